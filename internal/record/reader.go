@@ -61,6 +61,8 @@ func (b Batch) Records(l Limits) (*Reader, error) {
 	return r, nil
 }
 
+var errClosed = errors.New("record reader is closed")
+
 // Close releases the codec's buffers. It may be called more than once.
 func (r *Reader) Close() {
 	if r.flate != nil {
@@ -69,7 +71,7 @@ func (r *Reader) Close() {
 		r.cursor = cursor{}
 	}
 	if r.err == nil {
-		r.err = errors.New("record reader is closed")
+		r.err = errClosed
 	}
 }
 

@@ -146,9 +146,9 @@ func (c *Coordinator) sendTo(ctx context.Context, leader model.NodeID, m Markers
 			c.awaitReplacement(ctx, partitions)
 			cancel()
 		}).Stop()
-		answer, err := c.options.Network.RequestSince(ctx, model.Protocol3, leader, membership.KindMarkers, encode(request))
+		answer, err := c.options.Network.RequestSince(ctx, model.Protocol3, leader, membership.KindMarkers, encodeMarkers(request))
 		if err == nil {
-			done, err = decode[written](answer)
+			done, err = decodeWritten(answer)
 		}
 		if err != nil {
 			c.logger.Debug("markers were not written", "node", leader, "transactional_id", m.ID, "error", err)

@@ -90,7 +90,7 @@ type wire struct{ asked []byte }
 
 func (w *wire) RequestSince(_ context.Context, _ model.Protocol, _ model.NodeID, _ peer.Kind, body []byte) ([]byte, error) {
 	w.asked = body
-	return encode(admission{}), nil
+	return encodeAdmission(admission{}), nil
 }
 
 // A client of another character set has ids that are no UTF-8. Another node finds them all the same.

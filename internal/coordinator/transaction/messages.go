@@ -2,8 +2,6 @@ package transaction
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -13,26 +11,10 @@ import (
 	"github.com/chronik/chronik/internal/storage"
 )
 
-// What nodes ask each other for, as JSON. Both kinds of requests came with model.Protocol3.
-
-// question is an Add. Its id need not be UTF-8, which JSON asks of texts.
-type question struct {
-	Add
-	ID []byte
-}
-
-func encodeAdd(r Add) []byte { return encode(question{r, []byte(r.ID)}) }
-
-func decodeAdd(b []byte) (Add, error) {
-	q, err := decode[question](b)
-	q.Add.ID = string(q.ID)
-	return q.Add, err
-}
-
-// admission is the answer to a question: the transaction's, or a code of Kafka's.
+// admission is the answer to an Add: the transaction's, or a code of Kafka's.
 type admission struct {
-	Txn  storage.TxnID `json:"txn"`
-	Code int16         `json:"code,omitempty"`
+	Txn  storage.TxnID
+	Code int16
 }
 
 // Admit adds partitions that this node leads to an id's transaction, or looks whether they are
@@ -60,7 +42,7 @@ func (c *Coordinator) Admit(ctx context.Context, r Add) (storage.TxnID, error) {
 		c.logger.Debug("a transaction's coordinator does not answer", "node", leader, "error", err)
 		return storage.TxnID{}, kerr.CoordinatorNotAvailable
 	}
-	a, err := decode[admission](answer)
+	a, err := decodeAdmission(answer)
 	switch {
 	case err != nil:
 		return storage.TxnID{}, err
@@ -78,25 +60,25 @@ func (c *Coordinator) HandleAdd(ctx context.Context, body []byte) ([]byte, error
 	}
 	txn, err := c.Add(ctx, r)
 	if err != nil {
-		return encode(admission{Code: coordinator.CodeOf(err).Code}), nil
+		return encodeAdmission(admission{Code: coordinator.CodeOf(err).Code}), nil
 	}
-	return encode(admission{Txn: txn}), nil
+	return encodeAdmission(admission{Txn: txn}), nil
 }
 
 // markers are a transaction's for partitions that one node leads.
 type markers struct {
-	Producer   Producer      `json:"producer"`
-	Commit     bool          `json:"commit"`
-	Raised     bool          `json:"raised"`
-	Txn        storage.TxnID `json:"txn"`
-	Partitions []led         `json:"partitions"`
+	Producer   Producer
+	Commit     bool
+	Raised     bool
+	Txn        storage.TxnID
+	Partitions []led
 }
 
 // led is a partition, and the epoch that its leader is asked in. A request that arrives in a
 // later one is refused.
 type led struct {
-	Name  model.TopicPartition `json:"name"`
-	Epoch model.LeaderEpoch    `json:"epoch"`
+	Name  model.TopicPartition
+	Epoch model.LeaderEpoch
 }
 
 // written are the partitions that have their marker, in the order of the request.
@@ -104,24 +86,9 @@ type written []bool
 
 // HandleMarkers writes markers that another node's coordinator has sent.
 func (c *Coordinator) HandleMarkers(ctx context.Context, body []byte) ([]byte, error) {
-	m, err := decode[markers](body)
+	m, err := decodeMarkers(body)
 	if err != nil {
 		return nil, err
 	}
-	return encode(c.write(ctx, m)), nil
-}
-
-func encode(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic(fmt.Sprintf("transaction: encode %T: %v", v, err))
-	}
-	return b
-}
-
-func decode[T any](b []byte) (v T, err error) {
-	if err := json.Unmarshal(b, &v); err != nil {
-		return v, fmt.Errorf("decode %T: %w", v, err)
-	}
-	return v, nil
+	return encodeWritten(c.write(ctx, m)), nil
 }

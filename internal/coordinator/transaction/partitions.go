@@ -18,7 +18,7 @@ type Add struct {
 	VerifyOnly bool
 	// Connection is that of the producer, if the request came by it: see End. A request that was
 	// delayed would begin a transaction that only its timeout ends.
-	Connection int64 `json:"-"`
+	Connection int64
 }
 
 // Add adds partitions to the id's transaction, which begins with the first. The answer is the
