@@ -105,7 +105,7 @@ compare: build ## measure Apache Kafka and chronik in turn, three nodes each, on
 	bin/chronik-bench compare --report docs/benchmark.html --table docs/benchmark.md $(ARGS)
 
 # The system calls take strace, and leave to trace: without, /proc says less.
-profile: build ## load three nodes, and print what a batch costs them and where: SHAPE=callers|large|small|one|consume LENGTH=10 OUT=dir
+profile: build ## load three nodes, and print what a batch costs them and where: SHAPE=callers|large|small|one|consume|transactions LENGTH=10 OUT=dir
 	go run ./test profile -server bin/chronik-server -shape $(SHAPE) -seconds $(LENGTH) -out '$(OUT)'
 
 # Go's compiler takes the file for every build of chronik-server. Renew it when the way of a

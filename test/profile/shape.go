@@ -25,12 +25,16 @@ func shapes() []shape {
 	small := flood(100)
 	consume := produce(1024)
 	consume.Mode = load.Consume
+	transactions := produce(100)
+	transactions.Concurrency, transactions.Clients = 32, 32
+	transactions.Transactional, transactions.TransactionRecords = true, 1
 	return []shape{
 		{"callers", "128 callers that wait for each record of 256 B, 3 partitions", 3, callers},
 		{"large", "records of 1 KiB without waiting, 12 partitions", 12, flood(1024)},
 		{"small", "records of 100 B without waiting, 6 partitions", 6, small},
 		{"one", "one caller that waits for each record of 256 B, 1 partition", 1, one},
 		{"consume", "records of 1 KiB are read again and again, 12 partitions", 12, consume},
+		{"transactions", "32 producers with transactions of one record of 100 B, 1 partition", 1, transactions},
 	}
 }
 
@@ -62,7 +66,7 @@ func shapeNamed(name string) (shape, bool) {
 func shapeLines() string {
 	var lines []string
 	for _, s := range shapes() {
-		lines = append(lines, fmt.Sprintf("%-8s %s", s.name, s.what))
+		lines = append(lines, fmt.Sprintf("%-12s %s", s.name, s.what))
 	}
 	return strings.Join(lines, "\n")
 }
