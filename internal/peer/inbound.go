@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"sync"
 )
 
@@ -177,6 +178,7 @@ func (in *inbound) write(ctx context.Context) error {
 		} else {
 			select {
 			case <-in.wake:
+				runtime.Gosched() // others that are ready add to this write (docs/adr/0025)
 				continue
 			case <-beat.due():
 				beat.again()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -143,6 +144,7 @@ func (l *link) write(ctx context.Context, conn net.Conn, speaks model.Protocol, 
 		} else {
 			select {
 			case <-l.wake:
+				runtime.Gosched() // others that are ready add to this write (docs/adr/0025)
 				continue
 			case <-beat.due():
 				beat.again()

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"time"
 
@@ -237,6 +238,7 @@ func (f *feeds) write(ctx context.Context) error {
 		}
 		select {
 		case <-f.out.signal:
+			runtime.Gosched() // others that are ready add to this frame (docs/adr/0025)
 		case <-ctx.Done():
 			return ctx.Err()
 		}

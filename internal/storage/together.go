@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 )
 
@@ -31,6 +32,7 @@ func (d *Disk) openVolume() {
 
 // commitSome commits a log, together with all that wait if there are many.
 func (d *Disk) commitSome(first *Log) {
+	runtime.Gosched() // others that are ready add to this sync (docs/adr/0025)
 	if d.volume == nil || d.commit.len() < togetherMin || time.Now().UnixNano() < d.alone.Load() {
 		first.commit()
 		return
