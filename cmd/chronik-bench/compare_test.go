@@ -173,6 +173,9 @@ func TestShapesAreCommandLines(t *testing.T) {
 			s.Transactions > 0 && (!p.Transactional || p.TransactionRecords != s.Transactions || p.Clients != s.Producers) {
 			t.Errorf("%s: %+v", s.Name, p)
 		}
+		if s.InFlight > 0 && (p.Buffered != s.InFlight || p.Clients != s.Producers) {
+			t.Errorf("%s: %d clients with %d records in flight", s.Name, p.Clients, p.Buffered)
+		}
 	}
 }
 

@@ -37,6 +37,8 @@ func shapeFlags(bootstrap []string, s comparison.Shape) []string {
 	switch {
 	case s.Transactions > 0:
 		args = append(args, "--transactional", "--transaction-records", strconv.Itoa(s.Transactions), "--clients", strconv.Itoa(s.Producers))
+	case s.InFlight > 0:
+		args = append(args, "--idempotent", "--async", "--buffered", strconv.Itoa(s.InFlight), "--clients", strconv.Itoa(s.Producers))
 	case s.Callers > 0:
 		args = append(args, "--idempotent", "--concurrency", strconv.Itoa(s.Callers))
 	default:

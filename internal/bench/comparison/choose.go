@@ -18,8 +18,8 @@ func Names(all []Shape) []string {
 	return append(names, Failover)
 }
 
-// Choose keeps the shapes with some names, and those that write what they read, in their
-// order; no name: all. It says whether leaders are to be lost as well.
+// Choose keeps the shapes with some names, and those that write what they read or are their base,
+// in their order; no name: all. It says whether leaders are to be lost as well.
 func Choose(all []Shape, names []string) (chosen []Shape, failover bool, err error) {
 	if len(names) == 0 {
 		return all, true, nil
@@ -31,8 +31,10 @@ func Choose(all []Shape, names []string) (chosen []Shape, failover bool, err err
 	}
 	wanted := func(s Shape) bool { return slices.Contains(names, s.Short) }
 	for _, s := range all {
-		read := func(other Shape) bool { return other.Reads && wanted(other) && other.Topic == s.Topic }
-		if wanted(s) || slices.ContainsFunc(all, read) {
+		needs := func(other Shape) bool {
+			return wanted(other) && (other.Reads && other.Topic == s.Topic || other.base == s.Short)
+		}
+		if wanted(s) || slices.ContainsFunc(all, needs) {
 			chosen = append(chosen, s)
 		}
 	}

@@ -45,7 +45,8 @@ func longestGapLine(losses int) line {
 // loaded is a shape's load, and what the nodes used in its measured time.
 type loaded struct {
 	result.Result
-	used used
+	used     used
+	baseRate float64 // of the shape's base in the same turn; 0: it has none
 }
 
 // side is the one side of a shape's traffic; nil: nothing was measured.
@@ -62,6 +63,14 @@ func rate(l loaded) (float64, bool) {
 		return 0, false
 	}
 	return s.Rate(l.Seconds), true
+}
+
+func shareOfBase(l loaded) (float64, bool) {
+	own, known := rate(l)
+	if !known || l.baseRate == 0 {
+		return 0, false
+	}
+	return 100 * own / l.baseRate, true
 }
 
 func p50(l loaded) (float64, bool) {

@@ -22,6 +22,8 @@ type Shape struct {
 	// the other, each for itself.
 	Transactions int
 	Producers    int
+	// InFlight is how many records each of Producers has under way without transactions.
+	InFlight int
 	// EndToEnd is how many records are sent a second, each until a consumer has it; 0: only
 	// their acknowledgement is measured. Consumers of transactions use read_committed.
 	EndToEnd float64
@@ -30,6 +32,7 @@ type Shape struct {
 	Verify   bool          // everything that was acknowledged is read back
 
 	lines []line
+	base  string // Short of an earlier shape that lines compare this one with
 }
 
 // least is how long it takes at the least. What there is to read may be read soon.
@@ -98,18 +101,34 @@ func Shapes(warmUp, length time.Duration) []Shape {
 			},
 		},
 		{
-			Name: "transactions of one record of 100 B, 32 producers, 6 partitions", Short: "transactions", Topic: "transactions", Partitions: 6, RecordBytes: 100, Producers: 32, Transactions: 1,
+			Name: "transactions of one record of 100 B, 32 producers, 1 partition", Short: "transactions", Topic: "transactions", Partitions: 1, RecordBytes: 100, Producers: 32, Transactions: 1,
 			lines: []line{
-				{what: "32 producers, a record each: transactions", unit: "a second", better: report.More, of: rate, goals: []report.Goal{{Of: report.Value, Limit: 2500}}},
-				{what: "32 producers, a record each: p99 of a transaction", unit: "ms", better: report.Less, of: p99, goals: []report.Goal{{Of: report.Value, Limit: 30}}},
-				{what: "32 producers, a record each: servers' processor time", unit: "ms a transaction", better: report.Less, of: processorPerRecord,
+				{what: "32 producers, a record each, 1 partition: transactions", unit: "a second", better: report.More, of: rate, goals: []report.Goal{{Of: report.Value, Limit: 2500}}},
+				{what: "32 producers, a record each, 1 partition: p99 of a transaction", unit: "ms", better: report.Less, of: p99, goals: []report.Goal{{Of: report.Value, Limit: 30}}},
+				{what: "32 producers, a record each, 1 partition: servers' processor time", unit: "ms a transaction", better: report.Less, of: processorPerRecord,
 					goals: []report.Goal{{Of: report.Ratio, Limit: 0.2}}},
 			},
 		},
 		{
+			Name: "transactions of one record of 100 B, 32 producers, 6 partitions", Short: "spread", Topic: "spread", Partitions: 6, RecordBytes: 100, Producers: 32, Transactions: 1,
+			lines: []line{
+				{what: "32 producers, a record each, 6 partitions: transactions", unit: "a second", better: report.More, of: rate, goals: []report.Goal{{Of: report.Value, Limit: 2500}}},
+				{what: "32 producers, a record each, 6 partitions: p99 of a transaction", unit: "ms", better: report.Less, of: p99, goals: []report.Goal{{Of: report.Value, Limit: 30}}},
+			},
+		},
+		{
+			Name: "100 records of 1 KiB at a time without transactions, 32 producers, 6 partitions", Short: "plain", Topic: "plain", Partitions: 6, RecordBytes: 1024, Producers: 32, InFlight: 100,
+			lines: []line{
+				{what: "32 producers, 100 records of 1 KiB at a time, no transactions", unit: "records/s", better: report.More, of: rate},
+			},
+		},
+		{
 			Name: "transactions of 100 records of 1 KiB, 32 producers, 6 partitions", Short: "hundreds", Topic: "hundreds", Partitions: 6, RecordBytes: 1024, Producers: 32, Transactions: 100,
+			base: "plain",
 			lines: []line{
 				{what: "32 producers, transactions of 100 records of 1 KiB", unit: "records/s", better: report.More, of: rate, goals: []report.Goal{{Of: report.Ratio, Limit: 2}}},
+				{what: "32 producers, transactions of 100 records: share of the rate without", unit: "%", better: report.More, of: shareOfBase,
+					goals: []report.Goal{{Of: report.Value, Limit: 90}}},
 			},
 		},
 		{

@@ -44,7 +44,7 @@ func TestShapes(t *testing.T) {
 }
 
 func TestFiguresOfALoad(t *testing.T) {
-	l := loaded{used: used{processor: 30 * time.Second, residentBytes: 123e6}}
+	l := loaded{used: used{processor: 30 * time.Second, residentBytes: 123e6}, baseRate: 500}
 	l.Seconds = 4
 	l.Sides = []result.Side{{Records: 1000, Bytes: 2e9, Latency: result.Latency{P50: 1, P99: 2, Max: 3}}, {Latency: result.Latency{P50: 7, Max: 8}}}
 	f := func(name string, of func(loaded) (float64, bool), want float64) {
@@ -60,6 +60,7 @@ func TestFiguresOfALoad(t *testing.T) {
 		}
 	}
 	f("rate", rate, 250)
+	f("share", shareOfBase, 50)
 	f("p50", p50, 1)
 	f("p99", p99, 2)
 	f("processor", processorPerGB, 15)

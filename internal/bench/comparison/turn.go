@@ -17,10 +17,12 @@ type turn struct {
 	system  int
 	name    string
 	cluster Cluster
+	rates   map[string]float64 // of the shapes so far, by Short
 }
 
 func (t *turn) take(ctx context.Context) (err error) {
 	t.next("start")
+	t.rates = make(map[string]float64)
 	if t.cluster, err = t.Systems[t.system].Cluster(ctx); err != nil {
 		return err
 	}
@@ -84,7 +86,8 @@ func (t *turn) measure(ctx context.Context, s Shape) error {
 		return err
 	}
 	found.Name = s.Name
-	l := loaded{Result: found}
+	l := loaded{Result: found, baseRate: t.rates[s.base]}
+	t.rates[s.Short], _ = rate(l)
 	l.used = between(looks, l.Started, l.Started.Add(time.Duration(l.Seconds*float64(time.Second))))
 	for _, line := range s.lines {
 		value, known := line.of(l)
