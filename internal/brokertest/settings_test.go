@@ -157,7 +157,7 @@ func awaitStart(ctx context.Context, t *testing.T, admin *kadm.Client, want int6
 // Goal: each of Kafka's settings of transactions that is read at the start does what it says.
 // Method: a producer begins one, which creates the topic, and asks for more than is allowed.
 func TestSettingsOfTransactions(t *testing.T) {
-	b := Start(t, t.TempDir(), "transaction.state.log.num.partitions=3", "transaction.state.log.segment.bytes=2000000",
+	b := Start(t, t.TempDir(), "transaction.state.log.num.partitions=2", "transaction.state.log.segment.bytes=2000000",
 		"transaction.state.log.min.isr=2", "transaction.state.log.replication.factor=1", "transaction.max.timeout.ms=5000")
 	admin, id := kadm.NewClient(b.Client()), "t"
 	found := admin.FindTxnCoordinators(Context(t), id)
@@ -165,7 +165,7 @@ func TestSettingsOfTransactions(t *testing.T) {
 		t.Fatal(err)
 	}
 	topics, err := admin.ListTopicsWithInternal(Context(t), "__transaction_state")
-	if err != nil || len(topics["__transaction_state"].Partitions) != 3 {
+	if err != nil || len(topics["__transaction_state"].Partitions) != 2 {
 		t.Errorf("topics %+v, %v", topics, err)
 	}
 	described, err := admin.DescribeTopicConfigs(Context(t), "__transaction_state")

@@ -59,8 +59,9 @@ const (
 	staleMax = 100 * time.Millisecond
 	// retryAfter is when a deadline passes again whose record the log has refused.
 	retryAfter = time.Second
-	// idsMax is how many transactional ids a partition of the topic has.
-	idsMax = 200_000
+	// idsMax is how many transactional ids a partition of the topic may have. Flink takes new
+	// ones for each checkpoint, and they stay for a week.
+	idsMax = 1_000_000
 	// idBytesMax is the longest id that Kafka's records can hold.
 	idBytesMax = 1<<15 - 1
 )

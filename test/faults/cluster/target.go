@@ -57,7 +57,8 @@ func (Chronik) ChangesMembers() bool { return true }
 // StopsClean implements Target.
 func (Chronik) StopsClean() bool { return true }
 
-// Command implements Target, with nothing that an operator would not have to say.
+// Command implements Target, with nothing that an operator would not have to say, except that there
+// are several coordinators of transactions.
 func (c Chronik) Command(p Place) ([]string, error) {
 	var peers []string
 	for i, addr := range p.Addrs {
@@ -68,7 +69,8 @@ func (c Chronik) Command(p Place) ([]string, error) {
 	addr := p.Addrs[p.ID-1]
 	command := []string{c.Server, "--node-id", fmt.Sprint(p.ID), "--advertised-addr", addr, "--kafka-port", fmt.Sprint(clientPort),
 		"--data-dir", filepath.Join(p.Dir, "data"),
-		"raft-cluster", "--raft-addr", fmt.Sprintf("%s:%d", addr, peerPort), "--peers", strings.Join(peers, ",")}
+		"raft-cluster", "--raft-addr", fmt.Sprintf("%s:%d", addr, peerPort), "--peers", strings.Join(peers, ","),
+		"--override", "transaction.state.log.num.partitions=5"}
 	if !p.Joins {
 		command = append(command, "--bootstrap")
 	}
