@@ -186,7 +186,7 @@ func TestWrongComparisons(t *testing.T) {
 		"compare --losses 0":          "--losses 0: ",
 		"compare --duration 0":        "--duration 0s: ",
 		"compare --warm-up -1":        "--warm-up -1s: ",
-		"compare --only big":          `--only: "big" is none of callers, one, small, large, read, transaction, transactions, hundreds, committed, failover`,
+		"compare --only big":          `--only: "big" is none of callers, one, small, large, read, transaction, transactions, spread, plain, hundreds, committed, failover`,
 		"compare --table no/dir/t.md": "--table: open no/dir/",
 		"compare --server no/such":    "--server no/such: there is no such program",
 		"compare":                     "there is no chronik-server beside chronik-bench, in ",
