@@ -17,6 +17,8 @@ import (
 // committed. Partitions that do not exist are refused one by one.
 // Versions: v2 leader epoch; v3 flexible, and the consumer's membership; v5 adds the offsets to
 // the transaction (KIP-890), which up to v4 AddOffsetsToTxn has done; v6 topic ids.
+// Divergence: up to v4, a request that comes by an older connection than the producer's last
+// offsets is taken for one that was delayed, and its connection is closed.
 
 const (
 	txnOffsetsAdd = 5 // the version from which offsets need no AddOffsetsToTxn
@@ -29,18 +31,6 @@ func (h *Handler) txnOffsetCommit(ctx context.Context, c call, r *kmsg.TxnOffset
 		return err == nil
 	})
 	err := h.checkTransactional(r.TransactionalID)
-	admit := func(ctx context.Context) (storage.TxnID, error) {
-		ctx, cancel := context.WithTimeout(ctx, admissionMax)
-		defer cancel()
-		txn, err := h.Transactions.Admit(ctx, transaction.Add{
-			ID: r.TransactionalID, Producer: producerOf(r.ProducerID, r.ProducerEpoch),
-			Partitions: []model.TopicPartition{h.offsetsOf(r.Group)}, VerifyOnly: r.Version < txnOffsetsAdd, Generation: transaction.Raising,
-		})
-		if err != nil {
-			return txn, kerr.ErrorForCode(txnOffsetCode(err, r.Version))
-		}
-		return txn, nil
-	}
 	known := *r
 	known.Topics = nil
 	refused := make([][]int16, len(r.Topics)) // why each of the partitions is not passed on
@@ -68,9 +58,37 @@ func (h *Handler) txnOffsetCommit(ctx context.Context, c call, r *kmsg.TxnOffset
 	}
 	committed := kmsg.NewPtrTxnOffsetCommitResponse()
 	if len(known.Topics) > 0 {
-		committed = h.Groups.TxnOffsetCommit(ctx, &known, admit)
+		if committed, err = c.commitInTransaction(ctx, &known); err != nil {
+			return nil, err
+		}
 	}
 	return mergeTxnCommitted(r, refused, committed), nil
+}
+
+// commitInTransaction passes offsets to the group's coordinator, which asks the transaction's first.
+// An error closes the connection.
+func (c call) commitInTransaction(ctx context.Context, r *kmsg.TxnOffsetCommitRequest) (*kmsg.TxnOffsetCommitResponse, error) {
+	add := transaction.Add{
+		ID: r.TransactionalID, Producer: producerOf(r.ProducerID, r.ProducerEpoch),
+		Partitions: []model.TopicPartition{c.h.offsetsOf(r.Group)}, VerifyOnly: r.Version < txnOffsetsAdd, Generation: transaction.Raising,
+	}
+	var overtaken error
+	committed := c.h.Groups.TxnOffsetCommit(ctx, r, func(ctx context.Context) (storage.TxnID, error) {
+		ctx, cancel := context.WithTimeout(ctx, admissionMax)
+		defer cancel()
+		txn, err := c.h.Transactions.Admit(ctx, add)
+		if err != nil {
+			return txn, kerr.ErrorForCode(txnOffsetCode(err, r.Version))
+		}
+		// This comes after Admit, since the client may have gone on while that waited.
+		if r.Version < txnOffsetsAdd {
+			c.h.offsetConnections.Lock()
+			defer c.h.offsetConnections.Unlock()
+			overtaken = c.h.offsetConnections.Use(add.Producer, c.Conn.Number)
+		}
+		return txn, overtaken
+	})
+	return committed, overtaken
 }
 
 // txnOffsetCode is what the coordinator of transactions refuses with, in words of this request:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/logging"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/server"
@@ -31,6 +32,10 @@ type Handler struct {
 	// toldOfTransactions: the log says already that the cluster has none.
 	toldOfTransactions sync.Once
 	loggers            *logging.Loggers // nil: the log's level is fixed
+	offsetConnections  struct {
+		sync.Mutex
+		transaction.Connections
+	}
 }
 
 // New returns a handler of the services. It starts nothing.

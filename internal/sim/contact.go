@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/coordinator/transaction"
@@ -14,8 +16,8 @@ type contact struct {
 	// attempt counts requests: what was awaited before does not count.
 	attempt int
 	asking  bool
-	// timedOut is what the client does where no answer comes in time; nil: it asks again.
-	timedOut func()
+	// unanswered are the processes that have not answered a request in time. It may still arrive.
+	unanswered []*process
 }
 
 // service is what a node does for a request.
@@ -65,13 +67,16 @@ func (k *contact) ask(what func(connection int64) service, done func(answer any)
 	})
 	c.w.after(c.plan.transactional.patience, func() {
 		once(func() {
-			if k.timedOut != nil {
-				k.timedOut()
-				return
-			}
+			k.unanswered = append(k.unanswered, s.run)
 			again(true)
 		})
 	})
+}
+
+// mayArriveUnnoticed reports whether an unanswered request may reach a process that has taken none
+// of the client's since, and so cannot know that it is late. taken: the last request was.
+func (k *contact) mayArriveUnnoticed(taken bool) bool {
+	return slices.ContainsFunc(k.unanswered, func(p *process) bool { return !taken || p != k.session.run })
 }
 
 // passes reports whether a client asks again after an error.

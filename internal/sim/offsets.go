@@ -21,7 +21,7 @@ type admission struct {
 
 // decideIn is decide for an event whose records are part of a producer's transaction, once that is
 // admitted: coordinator.Runtime's DoInTransaction.
-func (s *shard[M]) decideIn(add transaction.Add, e decision[M], answer func(any)) {
+func (s *shard[M]) decideIn(add transaction.Add, connection int64, e decision[M], answer func(any)) {
 	if s == nil {
 		answer(kerr.NotCoordinator)
 		return
@@ -37,6 +37,9 @@ func (s *shard[M]) decideIn(add transaction.Add, e decision[M], answer func(any)
 		s.admissions[a] = struct{}{}
 		s.p.admit(add, func(txn storage.TxnID, err error) {
 			delete(s.admissions, a)
+			if err == nil && add.VerifyOnly {
+				err = s.p.offsetConnections.Use(add.Producer, connection)
+			}
 			switch {
 			case err != nil:
 				answer(err)
@@ -79,13 +82,13 @@ func (s *shard[M]) endTransaction(m transaction.Markers, to ledPartition, done f
 const inputTopic = "input"
 
 // commitOffset takes the position of a client as part of its transaction.
-func (p *process) commitOffset(add transaction.Add, number int, answer func(any)) {
+func (p *process) commitOffset(add transaction.Add, connection int64, number int, answer func(any)) {
 	r := kmsg.NewPtrTxnOffsetCommitRequest()
 	r.Version, r.Group, r.ProducerID, r.ProducerEpoch = 3, add.ID, int64(add.Producer.ID), int16(add.Producer.Epoch)
 	t := kmsg.NewTxnOffsetCommitRequestTopic()
 	t.Topic, t.Partitions = inputTopic, []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: int64(number)}}
 	r.Topics = append(r.Topics, t)
-	p.groups.decideIn(add, func(m *group.Groups, now time.Time, w *coordinator.Waiter) coordinator.Outcome {
+	p.groups.decideIn(add, connection, func(m *group.Groups, now time.Time, w *coordinator.Waiter) coordinator.Outcome {
 		return m.CommitTxnOffsets(now, w, r)
 	}, func(got any) {
 		if resp, ok := got.(*kmsg.TxnOffsetCommitResponse); ok {

@@ -52,7 +52,8 @@ type process struct {
 	transactions *shard[*transaction.Transactions]
 	groups       *shard[*group.Groups]
 	// connections counts those that were accepted.
-	connections int64
+	connections       int64
+	offsetConnections transaction.Connections
 
 	gate          *throttle.Gate[turn]
 	throttleAlarm alarm

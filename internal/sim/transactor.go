@@ -69,7 +69,6 @@ func (t *transactor) initialise(expected transaction.Producer) {
 
 // findPosition asks up to where the transactions of the id have read their input.
 func (t *transactor) findPosition() {
-	t.groups.timedOut = nil
 	t.groups.ask(func(int64) service {
 		return func(dst *process, answer func(any)) { dst.fetchOffset(t.id, answer) }
 	}, func(answer any) {
@@ -198,10 +197,15 @@ func (t *transactor) commitOffset() {
 	number := t.now.number
 	commit := func() {
 		t.c.checkers.Transactions.commitsOffset(t.now, t.c.offsets)
-		t.groups.ask(func(int64) service {
-			return func(dst *process, answer func(any)) { dst.commitOffset(add, number, answer) }
+		t.groups.unanswered = nil
+		t.groups.ask(func(connection int64) service {
+			return func(dst *process, answer func(any)) { dst.commitOffset(add, connection, number, answer) }
 		}, func(answer any) {
-			if _, refused := answer.(error); refused {
+			_, refused := answer.(error)
+			if !t.raising && t.groups.mayArriveUnnoticed(!refused) {
+				t.unresolved = true // only a new epoch keeps that request out (docs/adr/0024)
+			}
+			if refused {
 				t.abort()
 				return
 			}
@@ -212,8 +216,6 @@ func (t *transactor) commitOffset() {
 		commit()
 		return
 	}
-	// The same producer's next transaction would take a second request that is delayed for its own.
-	t.groups.timedOut = t.abort
 	t.add([]int{t.c.offsets}, commit)
 }
 

@@ -24,7 +24,7 @@ type End struct {
 
 // ErrOvertaken: the request has come by a connection that its client has replaced. That is to be
 // closed. A client that is still there asks again by a new one.
-var ErrOvertaken = &kerr.Error{Message: "OVERTAKEN", Description: "the transaction was begun by a newer connection"}
+var ErrOvertaken = &kerr.Error{Message: "OVERTAKEN", Description: "the producer has gone on by a newer connection"}
 
 // Markers are to be written to a transaction's partitions. It is an effect: its outcome is
 // committed.
