@@ -70,7 +70,7 @@ func transactions() []Mistake {
 		transactional("late-end-taken", "ends a transaction by a request that was delayed since the one before",
 			Edit{endGo, `r.Generation == Plain && r.Connection < t.connection`, `false`},
 		),
-		transactional("late-offsets-taken", "puts offsets into a transaction that were delayed since the one before",
+		transactional("overtaken-offsets-taken", "takes offsets by a connection that their client has replaced",
 			Edit{transactionDir + "connections.go", `connection < max(c.recent[p], c.older[p])`, `false`},
 		),
 		transactional("abort-called-commit", "tells a client whose transaction was aborted that it is committed",
