@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestNamesAreListed: without a name, for who asks for help, and for who mistypes one.
+// TestNamesAreListed: without a name, for a user who asks for help, and for a user who mistypes one.
 func TestNamesAreListed(t *testing.T) {
 	for _, c := range []struct {
 		args string

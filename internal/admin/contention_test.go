@@ -38,7 +38,7 @@ func TestContentionIsNotedWhileItIsAskedFor(t *testing.T) {
 	})
 }
 
-// Who asks for no time, or for none that there is, leaves it off.
+// A request that asks for no time, or for none that there is, leaves it off.
 func TestContentionStaysOff(t *testing.T) {
 	for _, page := range []string{"block", "mutex"} {
 		if w := ask(t, options(t), http.MethodGet, "/debug/pprof/"+page); w.Code != http.StatusOK {

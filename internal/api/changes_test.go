@@ -38,7 +38,7 @@ func TestChangesHaveABound(t *testing.T) {
 	}
 }
 
-// Who leaves by itself is nobody's change.
+// A member that leaves by itself is nobody's change.
 func TestMembersThatAreRemoved(t *testing.T) {
 	image := topics(t)
 	h := New(Services{Image: func() *meta.Image { return image }})

@@ -18,7 +18,7 @@ import (
 func sentinelCodes() []sentinelCode {
 	return []sentinelCode{
 		{partition.ErrNotLeader, kerr.NotLeaderForPartition},
-		// Who ends a transaction in a coordinator's partition looks for its leader, and asks again.
+		// A client that ends a transaction in a coordinator's partition looks for its leader, and asks again.
 		{coordinator.ErrNotLeader, kerr.NotLeaderForPartition},
 		{coordinator.ErrLoading, kerr.NotLeaderForPartition},
 		{partition.ErrFencedLeaderEpoch, kerr.FencedLeaderEpoch},

@@ -87,7 +87,7 @@ func TestMetadataNamesBrokersAsTheClientReachesThem(t *testing.T) {
 	}
 }
 
-// Who is told of as the controller is not the active one, so that its death is no
+// The node that is told of as the controller is not the active one, so that its death is no
 // client's matter; where it is alone it is.
 func TestTheControllerThatClientsAreToldOf(t *testing.T) {
 	image := threeBrokers(t)

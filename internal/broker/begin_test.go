@@ -8,7 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/vfs"
 )
 
-// Who has waited to be let in, and is told then to begin a cluster, begins one.
+// A node that has waited to be let in, and is told then to begin a cluster, begins one.
 func TestNodeThatHasWaitedCanBegin(t *testing.T) {
 	fs := vfs.NewMem()
 	joins := append(slices.Clone(waiting), "--override", "bootstrap=false")

@@ -122,7 +122,7 @@ func TestTheCommandBalances(t *testing.T) {
 	}
 }
 
-// Goal: who interrupts leaves a cluster that is whole, and another run goes on. Method: at
+// Goal: an operator who interrupts leaves a cluster that is whole, and another run goes on. Method: at
 // a rate at which each move would take hours only the first ones begin.
 func TestTheCommandIsInterrupted(t *testing.T) {
 	c := startUneven(t, unattendedLogger(t))

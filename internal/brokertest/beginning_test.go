@@ -117,7 +117,7 @@ func TestKafkasFilesBeginOneCluster(t *testing.T) {
 	}
 }
 
-// Who writes bootstrap=true into some of the files has the same cluster.
+// An operator who writes bootstrap=true into some of the files has the same cluster.
 func TestKafkasFilesWithBootstrapInSome(t *testing.T) {
 	for some := 1; some < clusterSize; some++ {
 		t.Run(fmt.Sprint(some), func(t *testing.T) {

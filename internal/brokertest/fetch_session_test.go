@@ -131,7 +131,7 @@ func TestFetchSessionsAreHeldToTheirEpochs(t *testing.T) {
 	c.refused(fetchOf(nil), kerr.FetchSessionIDNotFound)
 }
 
-// Who finds no slot free fetches without a session, and in full.
+// A client that finds no slot free fetches without a session, and in full.
 func TestFetchSessionsAreLimited(t *testing.T) {
 	b := Start(t, t.TempDir(), "max.incremental.fetch.session.cache.slots=1")
 	createTopic(t, b, 1, "t")

@@ -123,7 +123,7 @@ func TestAClusterThatGrewOutlivesItsFirstNode(t *testing.T) {
 	}
 }
 
-// Goal: who made a topic with one copy, of several nodes, keeps it like that unless somebody
+// Goal: a user who made a topic with one copy, of several nodes, keeps it like that unless somebody
 // asks for more; and is told.
 func TestACopyThatWasChosenStaysAlone(t *testing.T) {
 	c := StartCluster(t, unattendedLogger(t), []int{1, 2, 3})

@@ -303,7 +303,7 @@ func TestFirstReplicasAreElected(t *testing.T) {
 		}
 		return nil
 	})
-	m.fill(1) // on all three: who has not got so far as to hold what a new topic's leader does is not elected
+	m.fill(1) // on all three: a replica that lacks what the leader holds is not elected
 	before := leaders(false)
 	elected, err := m.admin.ElectLeaders(Context(t), kadm.ElectPreferredReplica, kadm.TopicsSet{})
 	if err != nil {

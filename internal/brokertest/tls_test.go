@@ -160,7 +160,7 @@ func (s secured) kafkaGo(t *testing.T, config *tls.Config) {
 	}
 }
 
-// Who shows no certificate, or one of another authority's, is not served; and a client
+// A client that shows no certificate, or one of another authority's, is not served; and a client
 // that knows another authority does not believe the broker.
 func TestStrangersAreNotServedOverTLS(t *testing.T) {
 	s := startSecured(t, "ssl.client.auth=required")

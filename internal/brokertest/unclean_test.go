@@ -140,7 +140,7 @@ func (d *divided) lines() (unclean []string) {
 }
 
 // Goal: an unclean election is held when somebody asks for it, loses what its leader lacks
-// and nothing else, and says so; who was in sync comes back with the same log; consumers go
+// and nothing else, and says so; a replica that was in sync comes back with the same log; consumers go
 // on. Method: of two replicas one has ten records more than the other.
 func TestAnUncleanElectionLosesWhatTheLeaderLacksAndSaysSo(t *testing.T) {
 	d := startDivided(t)

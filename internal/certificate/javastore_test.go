@@ -37,7 +37,7 @@ func TestStoresOfJavaAreToldByWhatTheyHold(t *testing.T) {
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f(pipe, "", "") // without waiting for who writes it
+	f(pipe, "", "") // without waiting for the process that writes it
 	f("/no/such.p12", "", "is a PKCS12 store")
 	f("/no/such", "BCFKS", "is a BCFKS store")
 }

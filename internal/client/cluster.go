@@ -13,7 +13,7 @@ import (
 const (
 	// answerMax is how long a cluster may take to answer what any cluster answers at once.
 	answerMax = 10 * time.Second
-	// metadataAge is for how long metadata is not asked for again: who waits for an election
+	// metadataAge is for how long metadata is not asked for again: a caller that waits for an election
 	// looks twice a second.
 	metadataAge = 100 * time.Millisecond
 )

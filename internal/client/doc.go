@@ -6,7 +6,7 @@
 // as a broker does, it finds out what is wrong with each address. A Cluster may be used
 // concurrently, until it is closed.
 //
-// Ask and Route speak over connections of their own, for who measures a broker: a client
+// Ask and Route speak over connections of their own, for a tool that measures a broker: a client
 // library connects, asks for versions and waits between tries when it sees fit. A Route
 // belongs to one goroutine. No goroutine outlives the call that starts it, but those of a
 // Cluster.

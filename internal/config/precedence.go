@@ -18,7 +18,7 @@ const (
 )
 
 // yield takes from Kafka's variables what nearer layers say otherwise, be it by another
-// name: an environment that was made for Kafka changes nothing for who has told chronik.
+// name: an environment that was made for Kafka changes nothing for an operator who has told chronik.
 func (l layer) yield(nearer ...layer) []Ignored {
 	has := func(name string) bool {
 		return slices.ContainsFunc(nearer, func(n layer) bool { return strings.TrimSpace(n[name].Text) != "" })

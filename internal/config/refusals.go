@@ -43,7 +43,7 @@ func unservedPolicies(g given) []string {
 	return all
 }
 
-// unauthenticatedClients: who wants certificates of clients, and has listeners that
+// unauthenticatedClients: a file that wants certificates of clients, and has listeners that
 // cannot ask for any, is not protected by it.
 func unauthenticatedClients(g given, listeners []Listener) []string {
 	const setting = "ssl.client.auth"

@@ -140,7 +140,7 @@ func (s secured) keyAndChain() (certificate.Identity, error) {
 	return certificate.Identity{}, fmt.Errorf("it speaks SSL and has no certificate; set ssl.keystore.location to a PEM file with the certificate chain and its private key")
 }
 
-// trust is the truststore, for who asks clients for certificates. Kafka falls back
+// trust is the truststore, for a listener that asks clients for certificates. Kafka falls back
 // on Java's, by which everybody is known who has a certificate for a web server.
 func (s secured) trust() (certificate.Source, error) {
 	file, fileName, hasFile := s.get("ssl.truststore.location")

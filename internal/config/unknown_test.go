@@ -104,7 +104,7 @@ func TestVariablesMeanWhatKafkasImageMakesOfThem(t *testing.T) {
 }
 
 // TestWhatIsSaidToChronikCountsBeforeWhatIsSaidToKafka: an environment that was made for
-// Kafka changes nothing for who has told chronik, by whichever name.
+// Kafka changes nothing for an operator who has told chronik, by whichever name.
 func TestWhatIsSaidToChronikCountsBeforeWhatIsSaidToKafka(t *testing.T) {
 	kafka := []string{"KAFKA_LISTENERS=A://:1,B://:2", "KAFKA_ADVERTISED_LISTENERS=A://a:1,B://b:2", "KAFKA_LOG_DIRS=/kafka",
 		"KAFKA_NODE_ID=5", "KAFKA_LOG_RETENTION_MS=1", "KAFKA_LOG_RETENTION_MINUTES=1", "KAFKA_PROCESS_ROLES=neither"}

@@ -21,7 +21,7 @@ func warnings(g given, c *Config) []string {
 	return all
 }
 
-// accessWarning is for who relies on an authorizer.
+// accessWarning is for an operator who relies on an authorizer.
 func accessWarning(g given, _ *Config) string {
 	names := slices.DeleteFunc(g.names(), func(name string) bool { return !settings.OfAuthorizer(name) || !g.hasAny(name) })
 	if len(names) == 0 {
@@ -30,7 +30,7 @@ func accessWarning(g given, _ *Config) string {
 	return fmt.Sprintf("%s set, and access control is not served yet: every client may do everything", namedAt(g, names))
 }
 
-// flushWarning is for who adds these settings for safety, as Kafka's own file suggests.
+// flushWarning is for an operator who adds these settings for safety, as Kafka's own file suggests.
 func flushWarning(g given, c *Config) string {
 	relaxed := func(static map[string]string) bool { return settings.Layers{Static: static}.FlushRelaxed(false) }
 	if !relaxed(c.Static) {
@@ -40,7 +40,7 @@ func flushWarning(g given, c *Config) string {
 	return fmt.Sprintf("%s set: records are acknowledged before they are on the disk, and a crash of the machine can lose them; without, every record is on the disk first", namedAt(g, names))
 }
 
-// sizeWarning is for who expects larger batches than can arrive.
+// sizeWarning is for an operator who expects larger batches than can arrive.
 func sizeWarning(_ given, c *Config) string {
 	v, err := settings.Layers{Static: c.Static}.TopicValues()
 	if err != nil || int64(v.MaxMessageBytes) <= int64(c.Limits.FrameBytesMax) {

@@ -126,7 +126,7 @@ func TestBrokersAreForgotten(t *testing.T) {
 	fails(t, err, kerr.BrokerIDNotRegistered, "0")
 }
 
-// Goal: who is about to get a replica, or about to lose it, is not forgotten either.
+// Goal: a broker that is about to get a replica, or about to lose it, is not forgotten either.
 func TestABrokerInAMoveIsNotForgotten(t *testing.T) {
 	c := newCluster(t, 3)
 	c.topic("a", nodes(0, 1))

@@ -34,7 +34,7 @@ type Env struct {
 	// NewID makes ids of topics.
 	NewID func() model.UUID
 	// Partitions and ReplicationFactor are num.partitions and
-	// default.replication.factor, for who asks for -1.
+	// default.replication.factor, for a client that asks for -1.
 	Partitions        int32
 	ReplicationFactor int16
 	// Voters are those of the metadata quorum.

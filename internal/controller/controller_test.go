@@ -374,7 +374,7 @@ func TestPartitionsAreAdded(t *testing.T) {
 	for n := range model.NodeID(2) {
 		must[BrokerChanged](c, FenceBroker{Node: n, Epoch: c.image.Brokers.ByID(n).Epoch})
 	}
-	// Who is down gets a replica where those that are up do not suffice, last.
+	// A broker that is down gets a replica where those that are up do not suffice, last.
 	if err := grow(GrowTopic{Name: "a", Count: 8}); err != nil {
 		t.Fatal(err)
 	}

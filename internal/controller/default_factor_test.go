@@ -6,8 +6,8 @@ import (
 	"github.com/chronik/chronik/internal/model"
 )
 
-// Who does not say how many copies a topic gets has as many as the cluster has nodes for, by
-// now or when all that vote are there; who says so is refused what there is no room for.
+// A client that does not say how many copies a topic gets has as many as the cluster has nodes for, by
+// now or when all that vote are there; a client that says so is refused what there is no room for.
 func TestDefaultFactorIsWhatThereAreNodesFor(t *testing.T) {
 	for _, tc := range []struct {
 		name            string

@@ -13,7 +13,7 @@ import (
 // ElectUncleanly asks for leaders of partitions that cannot have one without that
 // something that is committed may be lost (replication.md). It changes nothing: who
 // decides it then has the Supervisor ask the candidates (Supervisor.ElectUncleanly),
-// which forgets it with the controller's term. Who has asked asks again.
+// which forgets it with the controller's term. The client that has asked asks again.
 type ElectUncleanly struct {
 	Partitions []PartitionName
 	All        bool // every partition that has no leader

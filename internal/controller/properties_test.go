@@ -12,7 +12,7 @@ import (
 )
 
 // Goal: whatever is decided fits its image and leaves it consistent; epochs never
-// go back; of all proposals on one state of a partition one is decided; and who is
+// go back; of all proposals on one state of a partition one is decided; and a broker that is
 // lost stays so until a leader says otherwise. Method: random commands, of which
 // leaders' come more than once; cluster.do checks each.
 func TestRandomCommandsKeepTheImageConsistent(t *testing.T) {

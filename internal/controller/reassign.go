@@ -136,7 +136,7 @@ func checkTarget(image *meta.Image, target []model.NodeID) *wire.Error {
 	return nil
 }
 
-// moveTo begins to give a partition the replicas of target. Who was to come, is not in
+// moveTo begins to give a partition the replicas of target. A replica that was to come, is not in
 // sync yet and is not wanted any more is dropped at once.
 func moveTo(image *meta.Image, key partitionKey, p meta.Partition, originals, target []model.NodeID) []meta.Record {
 	next := p

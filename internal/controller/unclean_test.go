@@ -65,7 +65,7 @@ func TestOneOfThreeInSyncIsElectedWhenSomebodyAsks(t *testing.T) {
 	if told := st.s.Effects().Unclean; !reflect.DeepEqual(told, want) {
 		t.Errorf("told %+v, want %+v", told, want)
 	}
-	// Who was in sync is nobody special when it comes back.
+	// A replica that was in sync is nobody special when it comes back.
 	st.submit(UnfenceBroker{Node: 0, Epoch: st.epoch(0)})
 	st.fences(2)
 	st.does("")

@@ -57,7 +57,7 @@ func TestDirectoryIsOpenedAgainByItsNodeAlone(t *testing.T) {
 	}
 }
 
-// Who has lost the file might be another node, of another cluster.
+// A node that has lost the file might be another node, of another cluster.
 func TestDataThatSaysNotWhoseItIsIsLeftAlone(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := vfs.MkdirAllSynced(fs, filepath.Join("data", MetadataLog)); err != nil {

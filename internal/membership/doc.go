@@ -31,7 +31,7 @@
 // # Goroutines and locks
 //
 // Member.Run owns those of heartbeats, answers and proposals. Office is driven by
-// who calls it, and by its alarm; its lock is held for what a Supervisor does, never
+// its caller, and by its alarm; its lock is held for what a Supervisor does, never
 // while something is waited for. Each lock here is a leaf but for the quorum's and the
 // network's queues, which never block.
 package membership

@@ -19,13 +19,13 @@ const (
 	KindAnswer                                // message: controller.Answer
 	KindQuorum                                // request: nothing; quorum.Status
 	KindIndex                                 // request: nothing; the index of the newest image that is applied, JSON
-	KindStarted                               // message: nothing; who hears it connects at once
+	KindStarted                               // message: nothing; a node that hears it connects at once
 	KindPresence                              // request: nothing; nothing
 	KindJoin                                  // request, to any node: Joining; membersChanged
 	KindMembers                               // request, to the controller: memberChange; membersChanged
 	KindLoads                                 // request: nothing; balance.Report
 	KindRaftPiece                             // request: package peer's, a part of a message to the quorum; nothing
-	KindStanding                              // request, to any node: a model.BrokerEpoch of who asks, JSON; standing
+	KindStanding                              // request, to any node: a model.BrokerEpoch of the node that asks, JSON; standing
 	KindPace                                  // request, since Protocol2: throttle.Paced; nothing
 	KindBeginning                             // request: package broker's, of a cluster that begins; Founder
 	KindAddToTransaction                      // request, since Protocol3: transaction.Add; package transaction's
@@ -54,7 +54,7 @@ type memberChange struct {
 
 // membersChanged is what became of a memberChange.
 type membersChanged struct {
-	// Refused is for who has asked.
+	// Refused is for the node that has asked.
 	Refused *wire.Error `json:"refused,omitempty"`
 	// NotLeader: the node does not decide on it, and has not.
 	NotLeader bool `json:"notLeader,omitempty"`

@@ -11,7 +11,7 @@ import (
 )
 
 // presenceMax is how long a node's word that it is there is waited for. On a network that
-// works it takes a fraction of a millisecond; who cannot give it may be paused, which its
+// works it takes a fraction of a millisecond; a node that cannot give it may be paused, which its
 // session is for.
 const presenceMax = 20 * time.Millisecond
 

@@ -23,7 +23,7 @@ const standingMax = 500 * time.Millisecond
 // Any node may answer, also one that is behind: its answer about a run that has ended stays
 // true (controller.StandingOf). It says nothing of one whose registration it has
 // not applied; and a node that joins has not begun to send heartbeats. No lease comes by this
-// way, nor the leader's name: who is registered hears of the leader by the quorum, and one
+// way, nor the leader's name: a node that is registered hears of the leader by the quorum, and one
 // that the controller let serve without that would lead partitions that it does not know.
 func (m *Member) askStanding(ctx context.Context) error {
 	m.mu.Lock()

@@ -64,7 +64,7 @@ type Partition struct {
 	// future ones come first, and then those that go.
 	Replicas []model.NodeID
 	// Adding are the replicas that a reassignment has added, and Removing those that go
-	// when as many others are in sync; who is in both was added, and is not wanted any
+	// when as many others are in sync; a replica that is in both was added, and is not wanted any
 	// more. One that has neither is not being reassigned. Invariant: subsets of Replicas,
 	// in its order; Removing are the last of Replicas, and not all.
 	Adding, Removing []model.NodeID

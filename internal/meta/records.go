@@ -100,7 +100,7 @@ func (r *PartitionRecord) decode(d *decoder) {
 type PartitionChangeRecord struct {
 	Topic  model.TopicID
 	Index  model.Partition
-	ISR    []model.NodeID // empty: as it is; who leaves it leaves Lost too
+	ISR    []model.NodeID // empty: as it is; a replica that leaves it leaves Lost too
 	Elect  bool
 	Leader model.NodeID // where Elect is set: the leader, or NoNode
 	// SetLost: Lost takes the place of the lost members so far.
@@ -137,7 +137,7 @@ func (r *PartitionChangeRecord) decode(d *decoder) {
 	}
 }
 
-// ReplicasChangeRecord changes a partition's replicas. Who is none any more leaves
+// ReplicasChangeRecord changes a partition's replicas. A node that is no replica any more leaves
 // ISR and Lost, which take the new order. It counts the partition epoch up.
 type ReplicasChangeRecord struct {
 	Topic                      model.TopicID

@@ -19,7 +19,7 @@ import (
 //
 // Equal images have equal snapshots: the version and the cluster come first, then
 // brokers by id, topics by name each with its partitions, settings by resource
-// and name, and the producer ids. It carries no checksum; who stores it does.
+// and name, and the producer ids. It carries no checksum; the file that stores it does.
 
 const snapshotFormat = 1
 

@@ -90,7 +90,7 @@ func TestASilentStreamEnds(t *testing.T) {
 	})
 }
 
-// Goal: who connects and does not say who it is, or is not answered, does not wait
+// Goal: a peer that connects and does not say who it is, or is not answered, does not wait
 // for ever.
 func TestAHandshakeHasADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -178,7 +178,7 @@ func TestRedialing(t *testing.T) {
 	})
 }
 
-// Goal: who does not read does not hold a writer for ever. Method: a handler that does
+// Goal: a peer that does not read does not hold a writer for ever. Method: a handler that does
 // not return, on a network without buffers.
 func TestAStuckReaderEndsTheLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -200,7 +200,7 @@ func TestAStuckReaderEndsTheLink(t *testing.T) {
 	})
 }
 
-// Goal: who cannot accept for want of descriptors goes on when there are some again.
+// Goal: a listener that cannot accept for want of descriptors goes on when there are some again.
 func TestAcceptingGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &memNet{listeners: map[string]*memListener{}}

@@ -55,7 +55,7 @@ func TestProbeOfAHangingProcessIsAnswered(t *testing.T) {
 	}
 }
 
-// Who hangs up at once is neither there nor gone.
+// A peer that hangs up at once is neither there nor gone.
 func TestProbeThatIsHungUpOnIsNoAnswer(t *testing.T) {
 	full, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // confirms are the proofs of leadership that are asked for. One round is under
-// way; who asks meanwhile waits for the next, since an answer that was sent
+// way; a caller that asks meanwhile waits for the next, since an answer that was sent
 // before the question proves nothing.
 type confirms struct {
 	round   uint64 // the newest

@@ -29,7 +29,7 @@ func TestOneVoterConfirmsAtOnce(t *testing.T) {
 	})
 }
 
-// Goal: who no longer leads is not confirmed, though it has not heard so.
+// Goal: a node that no longer leads is not confirmed, though it has not heard so.
 func TestADeposedLeaderIsNotConfirmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := startVoters(t)

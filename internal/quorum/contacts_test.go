@@ -19,7 +19,7 @@ func (n *node) silences() map[model.NodeID]time.Duration {
 	return all
 }
 
-// Whoever leads, and however long ago that has changed: who is there is not silent, and what
+// Whoever leads, and however long ago that has changed: a node that is there is not silent, and what
 // a node cannot know it does not tell.
 func TestSilenceAfterAChangeOfLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

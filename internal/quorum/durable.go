@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/model"
 )
 
-// Raft's types, by the names that other packages use: who carries messages or
+// Raft's types, by the names that other packages use: a package that carries messages or
 // keeps entries knows them as they are, and not the algorithm.
 type (
 	Message   = raftpb.Message

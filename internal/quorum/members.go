@@ -83,7 +83,7 @@ type Change struct {
 // Complete is more than committed. The majority that committed the last entry of
 // the change need not know that it is, and those who do not would still ask the
 // removed nodes for their votes, also after a restart. So the leader has one more
-// entry committed. Who can be elected then has that entry, and knows by it that
+// entry committed. Any node that can be elected then has that entry, and knows by it that
 // what is before it is committed (stateAtStart). That is also why a leader does
 // not remove itself: it could not propose that entry.
 func (m *Machine) ChangeMembers(token any, change Change) error {

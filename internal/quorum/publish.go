@@ -9,7 +9,7 @@ import (
 )
 
 // publisher tells a part of the node about images, and answers the requests
-// that led to them afterwards: who submitted a command finds its effect. There are
+// that led to them afterwards: a caller that submitted a command finds its effect. There are
 // two. One tells Options.Publish, by which partitions open and take roles; that takes
 // as long as the disk does. The other tells Options.Follow and Lead: the active
 // controller's office must not wait for the logs of its own node, or all brokers

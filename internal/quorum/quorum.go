@@ -325,7 +325,7 @@ func (q *Quorum) Image() *meta.Image { return q.publisher.image.Load() }
 // Applied is the newest image of what is known to be committed, published or not.
 // From Recovered on it has what this node knew before its start, but for the log's last
 // entry perhaps, when Image still waits for a leader to say what is missing. It is for
-// who must not wait; roles follow Image.
+// a caller that must not wait; roles follow Image.
 func (q *Quorum) Applied() *meta.Image { return q.applied.Load() }
 
 // Recovered is closed when Run has applied what this node knew before its start.

@@ -16,7 +16,7 @@ type soon struct {
 	beats bool // the loop's copy
 }
 
-// ConfirmSoon is Confirm for who has the time of a heartbeat (heartbeatTicks): it costs
+// ConfirmSoon is Confirm for a caller that has the time of a heartbeat (heartbeatTicks): it costs
 // no message of its own.
 func (q *Quorum) ConfirmSoon(ctx context.Context) error {
 	r := newRequest(ctx)

@@ -83,7 +83,7 @@ func (r *Replica) checkISR(now time.Time) {
 		readmits = readmits || r.readmits(i)
 	}
 	if drops := current &^ next; drops != 0 && !r.safeWithout(next) {
-		next |= current // who joins may go first; who lags is counted on still
+		next |= current // a follower that joins may go first; a follower that lags is counted on still
 	}
 	if next != current || readmits {
 		r.propose(next, now)

@@ -14,7 +14,7 @@ type leading struct {
 	electedEnd model.Offset
 	// saving: the normal epoch is on its way to the disk.
 	saving bool
-	// end is the log end as of the newest event: who holds all below it has caught up.
+	// end is the log end as of the newest event: a follower that holds all below it has caught up.
 	end model.Offset
 	// progress is of the members of the view, by their place in it.
 	progress []progress
@@ -220,7 +220,7 @@ func (r *Replica) noteEarly(from model.NodeID, m Message) {
 	}
 }
 
-// earlyPositionsMax bounds what is kept for an epoch that may never come. Who finds no
+// earlyPositionsMax bounds what is kept for an epoch that may never come. A follower that finds no
 // room asks again.
 const earlyPositionsMax = 32
 

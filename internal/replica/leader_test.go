@@ -124,7 +124,7 @@ func TestAProposalIsMadeAgainUntilMetadataAnswersIt(t *testing.T) {
 	}
 }
 
-// Who joins has to hold what an earlier leader may have committed, not only what
+// A follower that joins has to hold what an earlier leader may have committed, not only what
 // this one knows to be.
 func TestAFollowerJoinsAtTheFloor(t *testing.T) {
 	s := newStory(t, newTestLog(0, 0, 0), 0)
@@ -421,7 +421,8 @@ func TestALeaseCountsFromWhenTheHeartbeatWasSent(t *testing.T) {
 	}
 }
 
-// Who lacks nothing has not caught up while its broker is down: for people that is what counts.
+// A follower that lacks nothing has not caught up while its broker is down: for people that is
+// what counts.
 func TestAMemberThatIsDownHasNotCaughtUp(t *testing.T) {
 	s := newStory(t, newTestLog(), model.NoLeaderEpoch)
 	s.leads("i", "i", "i")

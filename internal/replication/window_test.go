@@ -178,7 +178,7 @@ func TestWindowOfOnePartitionAndOfAll(t *testing.T) {
 			t.Errorf("partition %d has sent %d bytes", i, bytes)
 		}
 	}
-	// The window of all is full. Who has nothing under way may send all the same, once.
+	// The window of all is full. A feed that has nothing under way may send all the same, once.
 	if bytes := fill(&w, partitions[4], &ends[4]); bytes != sourceBatch {
 		t.Errorf("a partition with nothing under way has sent %d bytes", bytes)
 	}

@@ -43,7 +43,7 @@ func TestLargeAnswersAreCountedUntilTheyAreRead(t *testing.T) {
 	})
 }
 
-// Who does not read what it has asked for loses its connection when others wait for the
+// A client that does not read what it has asked for loses its connection when others wait for the
 // memory, and not before.
 func TestWhoDoesNotReadHoldsNobodyUpForLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

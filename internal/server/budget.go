@@ -54,7 +54,7 @@ func (c *claim) tryReserve(n int64) bool {
 }
 
 func (b *budget) tryLocked(c *claim, n int64) bool {
-	// Who overdraws passes the queue: all in it wait for what it will give back.
+	// A request that overdraws passes the queue: all in it wait for what it will give back.
 	return (b.overdraw == c || len(b.waiters) == 0) && b.grantLocked(c, n)
 }
 

@@ -97,7 +97,7 @@ func TestCertificatesSayWhoAsks(t *testing.T) {
 	}
 }
 
-// Who has proved who it is may begin with a request of any size.
+// A client that has proved who it is may begin with a request of any size.
 func TestProofLiftsTheFirstFrameLimit(t *testing.T) {
 	s := startTLS(t, handlerFunc(echo), tls.RequireAndVerifyClientCert)
 	c := s.connect(t, keyPair(t, s.authority.Issue(t, pkix.Name{CommonName: "alice"})))

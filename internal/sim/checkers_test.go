@@ -267,7 +267,7 @@ func TestAnUncleanElectionGivesUpWhatItsLeaderLacks(t *testing.T) {
 		t.Errorf("committed to %d, given up: %v", pc.ledger.end(), pc.Given.up)
 	}
 	pc.NoAckedLoss.check(k, 0, two, 1)            // it was acknowledged before
-	pc.Reads.check(k, 0, 0, two)                  // by who has not heard of it yet
+	pc.Reads.check(k, 0, 0, two)                  // by a reader that has not heard of it yet
 	pc.NoDuplicates.check(k, 0, batchAt(5, 6, 1)) // it may be sent again
 	if k.violation != nil {
 		t.Errorf("what is allowed breaks %v", k.violation)

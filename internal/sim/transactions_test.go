@@ -147,7 +147,7 @@ func TestCheckersOfTransactionsFire(t *testing.T) {
 	}
 }
 
-// Goal: who looks for a mistake in transactions runs the seeds that have some.
+// Goal: a search that looks for a mistake in transactions runs the seeds that have some.
 func TestOnlySomeSeedsHaveTransactions(t *testing.T) {
 	for seed := uint64(1); seed <= 8; seed++ {
 		r := Run(Options{Seed: seed, Calm: true})

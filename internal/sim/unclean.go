@@ -56,7 +56,7 @@ func (c *cluster) severLeader() {
 
 // losePowerRelaxed takes all machines down at one moment, where topics acknowledge unsynced
 // data: all members are lost then, and nobody can be elected but uncleanly. The only copy is
-// not marked: who relaxes its sync has agreed to lose the end of it (RegisterBroker).
+// not marked: a node that relaxes its sync has agreed to lose the end of it (RegisterBroker).
 func (c *cluster) losePowerRelaxed() {
 	for i, name := range c.topics {
 		topic := c.newest.Topics.ByName(name)

@@ -20,7 +20,7 @@ const (
 )
 
 // failoverPhase: leaders die and are stopped while records are produced, and none is
-// lost; who was away catches up.
+// lost; a node that was away catches up.
 func failoverPhase(s *stage) {
 	s.check("kill -9 of a leader that is not the controller: 100 of 100", func(c *check) { killLeader(c, "leader-dies", false) })
 	s.check("what was produced is on both that are left", func(c *check) { sameEverywhere(c, "leader-dies") })

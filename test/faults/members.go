@@ -49,7 +49,7 @@ func (s *striker) votes(ctx context.Context, b blow, bit *bite) error {
 	return ctx.Err()
 }
 
-// giveVotes gives all their votes back, but for who has damaged files: it may not come.
+// giveVotes gives all their votes back, but for a node that has damaged files: it may not come.
 func (s *striker) giveVotes(ctx context.Context) error {
 	rotten := s.damaged()
 	return s.admin.GiveVotes(ctx, slices.DeleteFunc(plan.All(), func(n int) bool { return n == rotten })...)

@@ -68,7 +68,7 @@ func (s *striker) move(ctx context.Context, b blow, bit *bite) error {
 // many: there are a hundred of them.
 const coordinatorsMove = 4
 
-// choice is two or three replicas for each partition that moves. Fewer could not write. Who has
+// choice is two or three replicas for each partition that moves. Fewer could not write. A node that has
 // damaged files is the one that is left out: the others' copies are the last ones.
 func choice(rng *rand.Rand, topics admin.Sizes, damaged int) admin.Replicas {
 	to := everywhere(rng, topics)
@@ -117,7 +117,7 @@ func cancels(moves admin.Replicas) admin.Replicas {
 }
 
 // bringBack asks for all replicas, where somebody may have moved them, and waits until all
-// but those on nodes that are excused have come. Who calls it holds moving, or is the last.
+// but those on nodes that are excused have come. The caller holds moving, or is the last.
 func (s *striker) bringBack(ctx context.Context, rng *rand.Rand, excused ...int) error {
 	if !s.moved {
 		return nil

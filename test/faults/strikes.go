@@ -209,7 +209,7 @@ func (s *striker) damage(ctx context.Context, b blow, bit *bite) error {
 	return errors.Join(err, b.node.Up())
 }
 
-// damageSpare ends a node, and damages its files once nobody needs them. Who moves
+// damageSpare ends a node, and damages its files once nobody needs them. A strike that moves
 // partitions leaves the others alone from then on.
 func (s *striker) damageSpare(ctx context.Context, b blow, bit *bite) error {
 	s.moving.Lock()

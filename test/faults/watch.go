@@ -33,7 +33,7 @@ func watchLeaders(ctx context.Context, a *admin.Admin) *watch {
 				continue
 			}
 			for _, p := range list {
-				// Who is cut off answers with what it knew.
+				// A node that is cut off answers with what it knew.
 				at := key{p.Topic, p.Number}
 				if before, seen := epochs[at]; !seen || p.Epoch > before {
 					if seen {

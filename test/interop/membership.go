@@ -111,7 +111,7 @@ func (n *newcomers) directory(c *check, id int) string {
 	return found[1]
 }
 
-// removesLeader takes the vote of who leads the quorum, and gives it back by our own command.
+// removesLeader takes the vote of the node that leads the quorum, and gives it back by our own command.
 func (n *newcomers) removesLeader(c *check) {
 	leader, err := n.view.AwaitController(c.Ctx, 1, 2, 3)
 	c.NoError(err)

@@ -41,7 +41,7 @@ func (m *moves) throttles(c *check) {
 	m.unthrottled(c, first, second)
 }
 
-// throttlesCancelled: who cancels a move clears its throttles.
+// throttlesCancelled: the tool that cancels a move clears its throttles.
 func (m *moves) throttlesCancelled(c *check) {
 	topic := c.topic("throttled-cancel")
 	m.assignedTo(c, topic, 1, 2)

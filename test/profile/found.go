@@ -23,7 +23,7 @@ type found struct {
 // work is what a cluster has done for its clients.
 type work struct{ records, bytes, batches float64 }
 
-// workOf is what all nodes together have done. Who reads is told bytes and answers, not
+// workOf is what all nodes together have done. A load that reads is told bytes and answers, not
 // records: there is a batch an answer, and of records as many as such bytes hold.
 func (f *found) workOf(nodes []counters) work {
 	all := sum(nodes)

@@ -110,7 +110,7 @@ func TestWhatIsReadIsCountedByItsBytes(t *testing.T) {
 	}
 }
 
-// TestNothingHasNoAverage: who reads only makes no syncs.
+// TestNothingHasNoAverage: a load that reads only makes no syncs.
 func TestNothingHasNoAverage(t *testing.T) {
 	if got := short(math.NaN()); got != "-" {
 		t.Errorf("an average of nothing is %s", got)

@@ -81,7 +81,7 @@ func TestOptionsSayWhatIsWrong(t *testing.T) {
 	f("-share -1", "-share", "-1")
 }
 
-// Goal: a client that believes in what was made gets through to who has the file.
+// Goal: a client that believes in what was made gets through to the server that has the file.
 func TestTheCertificateIsBelieved(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keystore.pem")
 	believed, err := makeCertificate(path)

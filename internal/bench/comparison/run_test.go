@@ -159,7 +159,7 @@ func TestWhatCannotBeCompared(t *testing.T) {
 	}
 }
 
-// What all cores can move is the ceiling of floods, and for who syncs what the disk takes.
+// What all cores can move is the ceiling of floods, and for a system that syncs what the disk takes.
 func TestCeilings(t *testing.T) {
 	c, _, err := compare(t.Context(), "", func(o *Options) {
 		o.Systems[1].(*fakeSystem).synced = true

@@ -73,7 +73,7 @@ func Run(ctx context.Context, o Options) (Outcome, error) {
 	keeping.Go(func() { r.watch(ctx) })
 	r.work(ctx)
 	if o.Plan.Mode == Consume {
-		r.finish() // all has been read; who writes may be done before the window is, and waits
+		r.finish() // all has been read; a client that writes may be done before the window is, and waits
 	}
 	keeping.Wait()
 

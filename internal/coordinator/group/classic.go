@@ -109,7 +109,7 @@ func (c *classic) count(m *member, sign int) {
 	}
 }
 
-// rename gives a static member another id: who had the old one is fenced.
+// rename gives a static member another id: the client that had the old one is fenced.
 func (c *classic) rename(m *member, id string) {
 	delete(c.byID, m.id)
 	if c.leader == m.id {

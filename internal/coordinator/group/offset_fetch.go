@@ -10,7 +10,7 @@ import (
 )
 
 // FetchOffsets looks offsets up: those asked for, or all where Topics is nil. A
-// group that is not there has none. Who asks for stable ones waits, by an error,
+// group that is not there has none. A client that asks for stable ones waits, by an error,
 // for transactions that are about to change them (KIP-447).
 func (s *Groups) FetchOffsets(w *waiter, r kmsg.OffsetFetchRequestGroup, stable bool) outcome {
 	resp := kmsg.NewOffsetFetchResponseGroup()

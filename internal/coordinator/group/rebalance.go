@@ -76,7 +76,7 @@ func (s *Groups) endJoin(now time.Time, c *classic) outcome {
 	return s.complete(now, c)
 }
 
-// complete ends the join phase: who has not rejoined is out, and who has is told
+// complete ends the join phase: a member that has not rejoined is out, and a member that has is told
 // the new generation.
 func (s *Groups) complete(now time.Time, c *classic) outcome {
 	joinKey := deadlineKey{kind: joinEnds, group: c.id}
@@ -119,7 +119,7 @@ func (s *Groups) complete(now time.Time, c *classic) outcome {
 	return out
 }
 
-// endSync is the deadline of the sync phase: who has not asked for its assignment
+// endSync is the deadline of the sync phase: a member that has not asked for its assignment
 // is out.
 func (s *Groups) endSync(now time.Time, c *classic) outcome {
 	var out outcome

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// askMax bounds one question: who asks is about to strike.
+	// askMax bounds one question: the caller is about to strike.
 	askMax = 5 * time.Second
 	// again is how long to wait before something is asked again.
 	again = 250 * time.Millisecond

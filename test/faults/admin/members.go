@@ -20,8 +20,8 @@ func (a *Admin) Controller(ctx context.Context) (int, error) {
 }
 
 // GiveVotes gives each of nodes a vote on the metadata that has none, and tries until all
-// have one, or ctx ends: who is to get one may have to come, or to catch up, first, and who
-// has one may lose it to a request that was given up before.
+// have one, or ctx ends: a node that is to get one may have to come, or to catch up, first, and a
+// node that has one may lose it to a request that was given up before.
 func (a *Admin) GiveVotes(ctx context.Context, nodes ...int) error {
 	return try(ctx, func(asked context.Context) error {
 		p, err := a.quorum(asked)

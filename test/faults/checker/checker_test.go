@@ -107,7 +107,7 @@ func TestAConsumerMayBeginAnew(t *testing.T) {
 	}
 }
 
-// TestManyAnomaliesAreCountedAndNotAllTold: who loses one often loses thousands.
+// TestManyAnomaliesAreCountedAndNotAllTold: a cluster that loses one often loses thousands.
 func TestManyAnomaliesAreCountedAndNotAllTold(t *testing.T) {
 	ops := clean()
 	for n := range int64(1000) {

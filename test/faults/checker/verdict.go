@@ -109,7 +109,7 @@ type Verdict struct {
 	Found     map[Kind]int
 }
 
-// anomaliesMax is of one kind; who loses one record often loses thousands.
+// anomaliesMax is of one kind; a cluster that loses one record often loses thousands.
 const anomaliesMax = 20
 
 func (v *Verdict) add(kind Kind, partition int32, offset int64, format string, args ...any) {

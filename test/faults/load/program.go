@@ -98,7 +98,7 @@ func record(h *history.Recorder, from io.Reader, finished func()) error {
 	return lines.Err()
 }
 
-// finish has those who write finish, and waits for them. Who does not come to an end has a
+// finish has the writers finish, and waits for them. One that does not come to an end has a
 // transaction that is pending.
 func (p *program) finish(h *history.Recorder) error {
 	_, err := io.WriteString(p.in, "\n")

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// value names a record: who sent it, where to, and as the how manyth. There is no other.
+// value names a record: its sender, its partition and its number. No two are alike.
 func value(client string, partition int32, sequence int64) string {
 	return fmt.Sprintf("%s.%d.%d", client, partition, sequence)
 }

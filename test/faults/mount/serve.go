@@ -62,7 +62,7 @@ func Serve(store, dir string, in io.Reader, out io.Writer) error {
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
-	// Who asked may have died, and left processes that have files open.
+	// The process that asked may have died, and left processes that have files open.
 	if m != nil && m.Unmount() != nil {
 		err = errors.Join(err, syscall.Unmount(dir, syscall.MNT_DETACH))
 	}

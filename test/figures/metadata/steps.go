@@ -121,7 +121,7 @@ func (s *scene) fence(ctx context.Context) error {
 		if err := elect(); err != nil {
 			return err
 		}
-		supervisor.Tick(time.Now().Add(timing.Retry)) // where it waits a moment for who has not answered
+		supervisor.Tick(time.Now().Add(timing.Retry)) // where it waits a moment for a broker that has not answered
 		return elect()
 	}); err != nil {
 		return err
