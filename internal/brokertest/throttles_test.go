@@ -61,7 +61,7 @@ func (m *mover) fill(batches int) int {
 }
 
 // A move with a throttle takes as long as it must, one that is far too slow holds up nobody
-// a client that writes, and a greater rate counts at once.
+// who writes, and a greater rate counts at once.
 func TestAMoveWithAThrottle(t *testing.T) {
 	m := startMover(t, 2)
 	m.reassign(sameReplicas(1, 2))
