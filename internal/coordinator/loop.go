@@ -42,16 +42,15 @@ func (s *shard[M]) loop(ctx context.Context) {
 
 func (s *shard[M]) resigned() bool { return s.elected.Err() != nil }
 
-// sleep reports whether pause has passed, not the node resigned.
+// sleep waits for pause, and reports whether the node still leads.
 func (s *shard[M]) sleep(pause time.Duration) bool {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-		return true
 	case <-s.elected.Done():
-		return false
 	}
+	return !s.resigned() // both may be ready
 }
 
 func (s *shard[M]) close() {
