@@ -1,10 +1,12 @@
 package broker
 
 import (
+	"context"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -50,23 +52,28 @@ func withoutFiles(fs vfs.FS) (faulty vfs.FS, failed func() int) {
 // TestANodeWithoutFilesWaitsForThem: its start, a topic, records, a group, a stop and the
 // next start go on through every file that could not be opened at once.
 func TestANodeWithoutFilesWaitsForThem(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
 	mem := vfs.NewMem()
 	for range 2 {
 		fs, failed := withoutFiles(mem)
 		b := start(t, fs, "chronik is ready")
 		<-b.Ready()
 		client, err := kgo.NewClient(kgo.SeedBrokers(b.Endpoints()[0].String()[len("PLAINTEXT://"):]), kgo.AllowAutoTopicCreation(),
-			kgo.DefaultProduceTopic("orders"), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"))
+			kgo.DefaultProduceTopic("orders"), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"),
+			// The node closes idle connections for their files. franz-go takes that for a wrong
+			// configuration if it happens before the first answer.
+			kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := client.ProduceSync(t.Context(), kgo.StringRecord("a")).FirstErr(); err != nil {
-			t.Error(err)
+		if err := client.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr(); err != nil {
+			t.Fatal(err)
 		}
-		if fetches := client.PollFetches(t.Context()); fetches.Err() != nil || fetches.NumRecords() == 0 {
+		if fetches := client.PollFetches(ctx); fetches.Err() != nil || fetches.NumRecords() == 0 {
 			t.Errorf("%d records, %v", fetches.NumRecords(), fetches.Err())
 		}
-		if err := client.CommitUncommittedOffsets(t.Context()); err != nil {
+		if err := client.CommitUncommittedOffsets(ctx); err != nil {
 			t.Error(err)
 		}
 		client.Close()
