@@ -25,6 +25,7 @@ func (s *suiteRun) onOwnNodes(flags func(id int) []string, do func(*ownCluster))
 		view, err := cluster.NewView(started)
 		c.NoError(err)
 		own = &ownCluster{suiteRun: s.on(started), Cluster: started, view: view}
+		c.NoError(awaitBrokers(c.Ctx, started))
 	})
 	if own == nil {
 		return

@@ -3,6 +3,7 @@ package interop
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -43,6 +44,10 @@ func runSuites(ctx context.Context, o options, t *tools, rep *checks.Report, lis
 		return
 	}
 	defer c.Close(o.keep)
+	if err := awaitBrokers(ctx, c); err != nil {
+		starts("three nodes", err, began)
+		return
+	}
 	runOnThree(o, c, several, begin)
 	begin("three nodes", nil).stopsCleanly(c)
 }
@@ -91,6 +96,19 @@ func openCluster(ctx context.Context, o options, flags func(id int) []string) (*
 		return nil, errors.Join(err, c.Close(o.keep))
 	}
 	return c, nil
+}
+
+// awaitBrokers returns when all nodes serve. A node listens before it has registered, and a topic
+// with a replica on each is refused until then.
+func awaitBrokers(ctx context.Context, c *cluster.Cluster) error {
+	return cluster.Await(ctx, startMax, 10*time.Millisecond, func(ctx context.Context) error {
+		for _, n := range c.Nodes {
+			if known, err := cluster.Brokers(ctx, n.Addr); known != len(c.Nodes) {
+				return errors.Join(fmt.Errorf("node %d knows %d brokers", n.ID, known), err)
+			}
+		}
+		return nil
+	})
 }
 
 // runOnThree gives each suite another node of the cluster to begin with; those that start
