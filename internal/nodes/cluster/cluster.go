@@ -56,7 +56,7 @@ func ChronikIn(server string, place func(id int) Place, env ...string) (*Cluster
 		n.ClusterAddr = net.JoinHostPort(at.Host, strconv.Itoa(raft[i]))
 		n.DataDir, n.program.Env, n.server = filepath.Join(c.Dir, fmt.Sprint("node", n.ID)), env, len(at.Inside)
 		n.program.Args = append(slices.Clone(at.Inside), server, "--node-id", strconv.Itoa(n.ID), "--advertised-addr", at.Host, "--kafka-port", strconv.Itoa(clients[i]),
-			"--data-dir", n.DataDir, "raft-cluster", "--raft-addr", fmt.Sprint("0.0.0.0:", raft[i]),
+			"--data-dir", n.DataDir, "raft-cluster", "--raft-addr", n.ClusterAddr,
 			"--peers", strings.Join(peers, ","), "--bootstrap")
 		n.secure = n.secureChronik
 	}

@@ -22,7 +22,7 @@ func (c *Cluster) Join(server string, id int, dir string, member *Node) (*Node, 
 	}
 	n.program.Args = []string{
 		server, "--node-id", strconv.Itoa(id), "--advertised-addr", "localhost", "--kafka-port", client, "--admin-addr", "none", "--data-dir", dir,
-		"raft-cluster", "--raft-addr", "0.0.0.0:" + raft, "--peers", member.asPeer(),
+		"raft-cluster", "--raft-addr", n.ClusterAddr, "--peers", member.asPeer(),
 	}
 	return n, nil
 }
