@@ -35,6 +35,8 @@ func sentinelCodes() []sentinelCode {
 		{storage.ErrNoRoom, kerr.KafkaStorageError},
 		{storage.ErrClosed, kerr.NotLeaderForPartition},
 		{storage.ErrOffsetOutOfRange, kerr.OffsetOutOfRange},
+		// Clients retry this one. librdkafka gives up on a sequence that is out of order.
+		{storage.ErrMayOvertake, kerr.NotEnoughReplicas},
 		{storage.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber},
 		{storage.ErrProducerFenced, kerr.InvalidProducerEpoch},
 		{storage.ErrCoordinatorFenced, kerr.TransactionCoordinatorFenced},

@@ -64,15 +64,9 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	if err := state.checkLeader(a.Epoch); err != nil {
 		return Pending{}, nil, err
 	}
-	lease := p.set.options.Lease
-	switch accepting := lease.Accepting(); {
-	case !accepting && a.Acks == AcksAll && state.MinInsync > 1 && lease.Alone():
-		// No other node leads, and the error tells the client why it has to wait.
-		return Pending{}, nil, state.tooFewReplicas([]model.NodeID{p.set.node})
-	case !accepting:
-		return Pending{}, nil, ErrNotLeader
-	case a.Acks == AcksAll && len(state.ISR) < state.MinInsync:
-		return Pending{}, nil, state.tooFewReplicas(state.ISR)
+	if err := p.checkAccepting(state, a.Acks); err != nil {
+		p.unsettle()
+		return Pending{}, nil, err
 	}
 	appended, err := p.log().Append(batches, storage.Append{
 		LeaderEpoch:      state.LeaderEpoch,
@@ -80,6 +74,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		Now:              a.Now,
 		Verified:         a.Verified,
 		SkipVerification: a.SkipVerification,
+		Unsettled:        int64(a.Now) < p.unsettledUntil.Load(),
 		Ending:           a.ending,
 	})
 	if err != nil {
@@ -96,6 +91,30 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	}
 	pending.waiter, err = p.awaitLocked(appended.EndOffset, a.Acks)
 	return pending, followers, err
+}
+
+// checkAccepting says why a leader takes no records for the moment.
+func (p *Partition) checkAccepting(state *State, acks Acks) error {
+	lease := p.set.options.Lease
+	switch accepting := lease.Accepting(); {
+	case !accepting && acks == AcksAll && state.MinInsync > 1 && lease.Alone():
+		// No other node leads, and the error tells the client why it has to wait.
+		return state.tooFewReplicas([]model.NodeID{p.set.node})
+	case !accepting:
+		return ErrNotLeader
+	case acks == AcksAll && len(state.ISR) < state.MinInsync:
+		return state.tooFewReplicas(state.ISR)
+	}
+	return nil
+}
+
+// unsettledFor is twice the request.timeout.ms of most clients, after which they send a batch again.
+const unsettledFor = time.Minute
+
+// unsettle notes that producers may have batches to send again, which later ones must not overtake
+// (storage.ErrMayOvertake).
+func (p *Partition) unsettle() {
+	p.unsettledUntil.Store(int64(model.TimestampOf(time.Now().Add(unsettledFor))))
 }
 
 // awaitLocked registers a waiter for end, unless end has been reached.

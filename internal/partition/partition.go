@@ -34,6 +34,8 @@ type Partition struct {
 	// exclusively, and may be read without it.
 	role  sync.RWMutex
 	state atomic.Pointer[State]
+	// unsettledUntil is a model.Timestamp; see unsettle.
+	unsettledUntil atomic.Int64
 
 	// receiving is held while a leader's message is applied, disk included: one at a time, even
 	// if an older stream has not quite ended.
@@ -160,6 +162,9 @@ func (p *Partition) become(to *placement) error {
 		Partition: *to.next, Leading: leads, MinInsync: to.view.MinInsync,
 		EpochStart: p.mu.replica.ElectedEnd(),
 	})
+	if leads && to.next.LeaderEpoch > max(prev.LeaderEpoch, 0) {
+		p.unsettle()
+	}
 	if leads && electedUncleanly(&prev.Partition, to.next) {
 		p.tellUncleanLocked(prev, to.next.LeaderEpoch)
 	}

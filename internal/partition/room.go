@@ -9,7 +9,13 @@ import (
 )
 
 // Full returns why producers are refused because the partition's disk is full, or nil.
-func (p *Partition) Full() error { return p.log().Full() }
+func (p *Partition) Full() error {
+	err := p.log().Full()
+	if err != nil {
+		p.unsettle() // the caller refuses a batch
+	}
+	return err
+}
 
 // appendFollower appends what the leader has sent, unless only the disk's reserve is left.
 // Offsets that groups commit are appended even then, as on leaders.

@@ -156,6 +156,8 @@ func (t *producerTable) check(p *producer, b record.Batch, a *Append, end model.
 		if before, err := t.checkKnown(p, b, a, end); before != nil || err != nil {
 			return before, err
 		}
+	} else if err := t.checkOvertaking(b, a); err != nil {
+		return nil, err
 	}
 	return nil, t.checkBegin(p, b, a, end)
 }

@@ -24,6 +24,9 @@ var (
 	// ErrOutOfOrderSequence: an idempotent producer left sequences out
 	// (OUT_OF_ORDER_SEQUENCE_NUMBER).
 	ErrOutOfOrderSequence = errors.New("producer sequence out of order")
+	// ErrMayOvertake: earlier batches of an unknown producer may still come. The batch is taken when
+	// it is sent again.
+	ErrMayOvertake = errors.New("earlier batches may be missing; send them and this one again")
 	// ErrProducerFenced: a newer instance of the producer has written
 	// (INVALID_PRODUCER_EPOCH).
 	ErrProducerFenced = errors.New("producer epoch is older than the latest seen")

@@ -168,6 +168,8 @@ type producerTable struct {
 	ended []endedTxn // by last offset
 	// forgottenEnd is the greatest ownEnd of producers that have expired.
 	forgottenEnd model.Offset
+	// doubted has the oldest batch that checkOvertaking has refused of each producer.
+	doubted map[model.ProducerID]record.Producer
 }
 
 func newProducerTable() *producerTable {

@@ -69,7 +69,9 @@ type Append struct {
 	// SkipVerification lets it begin one without
 	// (transaction.partition.verification.enable=false).
 	SkipVerification bool
-	Ending           Ending // of an end-transaction marker
+	// Unsettled: batches were refused lately, or sent to another leader; see ErrMayOvertake.
+	Unsettled bool
+	Ending    Ending // of an end-transaction marker
 }
 
 // Appended says where the batches of an append are.
