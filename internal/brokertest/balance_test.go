@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -62,6 +63,22 @@ func (c *Cluster) balance(ctx context.Context, o remote.Options) (string, error)
 	return out.String(), err
 }
 
+// agree waits until all nodes say the same of the topic. The command asks any of them, and plans by
+// what that one has applied.
+func (c *Cluster) agree(t *testing.T) {
+	t.Helper()
+	m := mover{T: t, c: c}
+	m.until(Context(t), func() error {
+		first := c.describe(t, c.Nodes[0], unevenTopic)
+		for _, node := range c.Nodes[1:] {
+			if other := c.describe(t, node, unevenTopic); !slices.Equal(first, other) {
+				return fmt.Errorf("one node has %v, another %v", first, other)
+			}
+		}
+		return nil
+	})
+}
+
 // spread is how many replicas each node has, and of how many it is the first.
 func (c *Cluster) spread(t *testing.T) (replicas, first [clusterSize]int) {
 	t.Helper()
@@ -97,6 +114,7 @@ func TestTheCommandBalances(t *testing.T) {
 	c.fill(t, 100)
 	f := func(o remote.Options, wantReplicas, wantFirst [clusterSize]int, words ...string) {
 		t.Helper()
+		c.agree(t)
 		out, err := c.balance(Context(t), o)
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -106,6 +124,7 @@ func TestTheCommandBalances(t *testing.T) {
 				t.Errorf("%q is not said in\n%s", w, out)
 			}
 		}
+		c.agree(t)
 		if replicas, first := c.spread(t); replicas != wantReplicas || first != wantFirst {
 			t.Errorf("replicas %v, first %v, want %v, %v\n%s", replicas, first, wantReplicas, wantFirst, out)
 		}
@@ -127,6 +146,7 @@ func TestTheCommandBalances(t *testing.T) {
 func TestTheCommandIsInterrupted(t *testing.T) {
 	c := startUneven(t, unattendedLogger(t))
 	c.fill(t, 100_000)
+	c.agree(t)
 	ctx, interrupt := context.WithCancel(Context(t))
 	ended := make(chan error, 1)
 	go func() {
@@ -159,9 +179,11 @@ func TestTheCommandIsInterrupted(t *testing.T) {
 		}
 		return nil
 	})
+	c.agree(t)
 	if out, err := c.balance(Context(t), remote.Options{}); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	c.agree(t)
 	if replicas, _ := c.spread(t); replicas != [clusterSize]int{8, 8, 8} {
 		t.Errorf("replicas %v", replicas)
 	}
