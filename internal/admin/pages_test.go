@@ -218,6 +218,7 @@ func TestPanicIsAnswered(t *testing.T) {
 func BenchmarkPartitionsPageOf10000(b *testing.B) {
 	o := options(b)
 	one := held(contact)[1]
+	one.Followers = one.Followers[:2] // of three replicas
 	o.Partitions = func(yield func(*metrics.Partition) bool) {
 		for i := range 10_000 {
 			p := one

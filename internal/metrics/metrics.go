@@ -67,6 +67,7 @@ type Metrics struct {
 		commits   recent
 		elections recent
 		replicas  int // number of replicas at the last scrape, to allocate as many at once
+		followers int // of those replicas
 	}
 }
 

@@ -98,8 +98,9 @@ func (m *Metrics) gather(now time.Time) *scrape {
 		r.receivedThrottled.Load(), r.sentThrottled.Load(), r.waiting.Load(),
 	}
 	s.replicas.each = make([]replica, 0, m.mu.replicas)
+	s.replicas.followers = make([]Follower, 0, m.mu.followers)
 	s.replicas.look(from.Partitions, from.Node)
-	m.mu.replicas = len(s.replicas.each)
+	m.mu.replicas, m.mu.followers = len(s.replicas.each), len(s.replicas.followers)
 	return s
 }
 

@@ -2,12 +2,19 @@ package sim
 
 import "testing"
 
-// BenchmarkRun is a seed: where its time goes is what -cpuprofile shows.
-func BenchmarkRun(b *testing.B) {
+// BenchmarkRun is what a seed without transactions costs.
+func BenchmarkRun(b *testing.B) { benchmarkRuns(b, false) }
+
+func BenchmarkRunWithTransactions(b *testing.B) { benchmarkRuns(b, true) }
+
+func benchmarkRuns(b *testing.B, transactional bool) {
 	b.ReportAllocs()
 	seed, events := uint64(0), 0
 	for b.Loop() {
 		seed++
+		for Transactional(seed) != transactional {
+			seed++
+		}
 		events += Run(Options{Seed: seed}).Stats.Events
 	}
 	b.ReportMetric(float64(events)/float64(b.N), "events/op")
