@@ -1,6 +1,6 @@
 // Package certificate makes TLS configurations from certificates, keys and authorities in PEM,
-// and renews a listener's configuration when its files change. It also writes a certificate's
-// subject in the form of Kafka's user names.
+// JKS or PKCS#12, and renews a listener's configuration when its files change. It also turns a
+// certificate's subject into the name of Kafka's user.
 //
 // It knows settings by name, for its errors. Each error is one sentence that names the setting
 // and says what to do. None contains a part of a key.

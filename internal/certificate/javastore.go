@@ -1,7 +1,6 @@
 package certificate
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -42,19 +41,11 @@ func (s JavaStore) Check() error {
 		s.Location, s.File, format, s.conversion(format), s.Location, withExtension(s.File, ".pem"), s.TypeName)
 }
 
-// The formats of stores, as Kafka names them.
-const (
-	pemFormat    = "PEM"
-	jksFormat    = "JKS"
-	jceksFormat  = "JCEKS"
-	pkcs12Format = "PKCS12"
-)
-
 // conversion returns the commands that convert the store to PEM. A file with private keys is
 // readable by its owner only.
 func (s JavaStore) conversion(format string) string {
 	pem := withExtension(s.File, ".pem")
-	from, to := shellWord(s.File), shellWord(pem)
+	from, to := ShellWord(s.File), ShellWord(pem)
 	switch {
 	case !s.Keys && format == pkcs12Format:
 		return fmt.Sprintf("make PEM of it with `openssl pkcs12 -in %s -nokeys -out %s` (add -legacy where that says unsupported)", from, to)
@@ -63,7 +54,7 @@ func (s JavaStore) conversion(format string) string {
 	case format == pkcs12Format:
 		return fmt.Sprintf("make PEM of it with `(umask 077; openssl pkcs12 -in %s -nodes -out %s)` (add -legacy where that says unsupported)", from, to)
 	}
-	between := shellWord(withExtension(s.File, ".p12"))
+	between := ShellWord(withExtension(s.File, ".p12"))
 	return fmt.Sprintf("make PEM of it with `(umask 077; keytool -importkeystore -srckeystore %s -destkeystore %s -deststoretype PKCS12 && openssl pkcs12 -in %s -nodes -out %s)`",
 		from, between, between, to)
 }
@@ -75,14 +66,6 @@ func withExtension(file, extension string) string {
 		return file + extension
 	}
 	return other
-}
-
-// shellWord quotes a file name for a shell.
-func shellWord(s string) string {
-	if !strings.ContainsFunc(s, func(r rune) bool { return strings.ContainsRune(" \t\n'\"\\$`&|;<>()*?[]#~!{}", r) }) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // storeFormat returns a file's format by its content, or "" if it cannot be read or is something
@@ -101,33 +84,6 @@ func storeFormat(path string) string {
 		return ""
 	}
 	return formatOf(head)
-}
-
-func formatOf(text []byte) string {
-	switch {
-	case bytes.HasPrefix(text, []byte{0xfe, 0xed, 0xfe, 0xed}):
-		return jksFormat
-	case bytes.HasPrefix(text, []byte{0xce, 0xce, 0xce, 0xce}):
-		return jceksFormat
-	case isPKCS12(text):
-		return pkcs12Format
-	case bytes.Contains(text, []byte("-----BEGIN ")):
-		return pemFormat
-	}
-	return ""
-}
-
-// isPKCS12 reports whether text begins like PKCS#12: a sequence that begins with version 3 (RFC
-// 7292, section 4).
-func isPKCS12(text []byte) bool {
-	if len(text) < 2 || text[0] != 0x30 {
-		return false
-	}
-	after := 2
-	if text[1] > 0x80 { // the length takes bytes of its own
-		after += int(text[1] & 0x7f)
-	}
-	return after < len(text) && bytes.HasPrefix(text[after:], []byte{0x02, 0x01, 0x03})
 }
 
 func formatByName(path string) string {

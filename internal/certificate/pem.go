@@ -1,8 +1,8 @@
 package certificate
 
 import (
+	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -13,7 +13,8 @@ import (
 // are in the same file, both have the same Source.
 type Identity struct {
 	Chain, Key Source
-	// Password decrypts an encrypted key. It cannot be in a file.
+	// Password decrypts an encrypted key. It cannot be in a file. Without it, a key in JKS is
+	// opened with the password of its store, as one in PKCS#12 always is.
 	Password Source
 }
 
@@ -22,6 +23,9 @@ func (i Identity) Load() (tls.Certificate, error) {
 	chain, err := i.Chain.read()
 	if err != nil {
 		return tls.Certificate{}, err
+	}
+	if isKeystore(chain) {
+		return i.fromKeystore(chain)
 	}
 	key := chain
 	if i.Key != i.Chain {
@@ -61,6 +65,8 @@ func (i Identity) open(text []byte) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
 
+func (i Identity) passwordSetting() string { return cmp.Or(i.Password.Setting, "ssl.key.password") }
+
 // where returns the settings that belong together, for errors.
 func (i Identity) where() string {
 	if i.Key == i.Chain {
@@ -84,7 +90,7 @@ func (i Identity) check(chain, key []byte) error {
 	case inKey.keys+inKey.encrypted == 0:
 		return fmt.Errorf("%s has no private key; put the key of the certificate there, in PEM", i.Key.where())
 	case inKey.encrypted > 0 && !i.Password.Given():
-		return fmt.Errorf("%s: the private key is encrypted; set ssl.key.password, or decrypt it with `openssl pkey` and protect the file by its permissions", i.Key.where())
+		return fmt.Errorf("%s: the private key is encrypted; set %s, or decrypt it with `openssl pkey` and protect the file by its permissions", i.Key.where(), i.passwordSetting())
 	case inKey.encrypted == 0 && i.Password.Given():
 		return fmt.Errorf("%s is given, and the private key of %s is not encrypted; leave the password out", i.Password.Setting, i.Key.where())
 	}
@@ -92,7 +98,7 @@ func (i Identity) check(chain, key []byte) error {
 }
 
 func (s Source) noPEM() error {
-	return fmt.Errorf("%s holds no PEM, which is text that begins with -----BEGIN; export it again in that format", s.where())
+	return fmt.Errorf("%s holds no PEM, which is text that begins with -----BEGIN, and is no store in JKS or PKCS#12; export it again in one of these formats", s.where())
 }
 
 // encryptedType is the block of an encrypted key in PKCS#8.
@@ -128,32 +134,13 @@ func take(text []byte) content {
 	}
 }
 
-// Authorities reads the certificates of authorities. Each block has to be valid: with only a part
-// of a file, clients could be locked out or let in by mistake.
-func (s Source) Authorities() (*x509.CertPool, error) {
-	text, err := s.read()
-	if err != nil {
-		return nil, err
-	}
-	switch c := take(text); {
-	case c.blocks == 0:
-		return nil, s.noPEM()
-	case c.certificates == 0:
-		return nil, fmt.Errorf("%s has no certificate; put those of the authorities there, in PEM", s.where())
-	}
-	pool := x509.NewCertPool()
-	for {
-		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
-			return pool, nil
+// certificatesOfPEM returns the certificates of a PEM text, in DER.
+func certificatesOfPEM(text []byte) [][]byte {
+	var all [][]byte
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			all = append(all, block.Bytes)
 		}
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		authority, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("%s: one of the certificates is damaged: %w; export it again", s.where(), err)
-		}
-		pool.AddCert(authority)
 	}
+	return all
 }

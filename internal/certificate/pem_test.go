@@ -38,7 +38,7 @@ func TestErrorsOfAnIdentitySayWhatToDo(t *testing.T) {
 	const old = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nAAAA\n-----END RSA PRIVATE KEY-----\n"
 	const damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
 	for name, c := range map[string]struct{ content, want string }{
-		"a keystore of Java's": {"\xfe\xed\xfe\xed\x00\x00\x00\x02", "holds no PEM, which is text that begins with -----BEGIN"},
+		"something else":       {"\x00\x00\x00\x02", "holds no PEM, which is text that begins with -----BEGIN"},
 		"nothing":              {"", "holds no PEM"},
 		"no key":               {pair.Certificate, "has no private key"},
 		"no certificate":       {pair.Key, "has no certificate"},

@@ -1,23 +1,39 @@
 package certificate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"regexp"
+	"strings"
 )
 
 // pemBytesMax limits the size of a file. A hundred authorities take a fifth of it. A log or core
 // dump that was named by mistake is refused at once.
 const pemBytesMax = 1 << 20
 
-// Source is PEM as a setting gives it: in a file, or as text.
+// Source is what a setting gives: a file in PEM, JKS or PKCS#12, or PEM as text.
 type Source struct {
 	Setting string // the name of the setting, for errors
 	File    string // if empty, Text is used
 	Text    string
+	// StorePassword opens a file in JKS or PKCS#12. PEM has no use for it.
+	StorePassword string
+	// PasswordSetting names the setting of StorePassword, for errors. If it is empty, that of
+	// x.location is x.password.
+	PasswordSetting string
+	// SkipDamaged passes over authorities that cannot be parsed, as long as one can.
+	SkipDamaged bool
+}
+
+// String leaves out the text and the password, which may be secrets.
+func (s Source) String() string { return s.where() }
+
+func (s Source) passwordSetting() string {
+	return cmp.Or(s.PasswordSetting, strings.TrimSuffix(s.Setting, ".location")+".password")
 }
 
 // Given reports whether the setting has a value.
@@ -31,7 +47,7 @@ func (s Source) where() string {
 	return s.Setting + ": " + s.File
 }
 
-// read returns the PEM. A file must not be larger than pemBytesMax.
+// read returns the content. A file must not be larger than pemBytesMax.
 func (s Source) read() ([]byte, error) {
 	if s.File == "" {
 		return unfold([]byte(s.Text)), nil
@@ -46,7 +62,10 @@ func (s Source) read() ([]byte, error) {
 		return nil, s.unreadable(err)
 	}
 	if len(text) > pemBytesMax {
-		return nil, fmt.Errorf("%s is larger than %d bytes; name a PEM file", s.where(), pemBytesMax)
+		return nil, fmt.Errorf("%s is larger than %d bytes; name a file in PEM, JKS or PKCS#12", s.where(), pemBytesMax)
+	}
+	if isKeystore(text) {
+		return text, nil
 	}
 	return unfold(text), nil
 }
@@ -55,7 +74,11 @@ func (s Source) unreadable(err error) error {
 	if e, ok := errors.AsType[*fs.PathError](err); ok {
 		err = e.Err
 	}
-	return fmt.Errorf("%s cannot be read: %w; name a PEM file that this process may read", s.where(), err)
+	kind := "PEM file"
+	if s.StorePassword != "" {
+		kind = "store"
+	}
+	return fmt.Errorf("%s cannot be read: %w; name a %s that this process may read", s.where(), err, kind)
 }
 
 // boundary matches the first or last line of a PEM block, with the space around it.

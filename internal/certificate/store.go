@@ -26,6 +26,8 @@ type Options struct {
 	Trust      Source
 	// MinVersion and MaxVersion are the oldest and the newest version that are served.
 	MinVersion, MaxVersion uint16
+	// CipherSuites are the only suites that are served; nil leaves the choice to Go.
+	CipherSuites []uint16
 }
 
 // Store has the TLS configuration of a listener, and renews it when its files change. Nothing
@@ -48,6 +50,9 @@ type Store struct {
 
 // Open reads the files, and fails if they cannot be used.
 func Open(o Options, log *slog.Logger) (*Store, error) {
+	if err := o.narrowVersions(log); err != nil {
+		return nil, fmt.Errorf("listener %s: %w", o.Listener, err)
+	}
 	s := &Store{options: o, log: log}
 	s.look.last, s.look.seen = time.Now(), s.stamps()
 	config, err := o.load()
@@ -61,12 +66,16 @@ func Open(o Options, log *slog.Logger) (*Store, error) {
 // Config returns the configuration that the listener's connections begin with.
 func (s *Store) Config() *tls.Config {
 	return &tls.Config{
-		MinVersion: s.options.MinVersion,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			s.maybeRenew()
-			return s.current.Load(), nil
-		},
+		MinVersion:         s.options.MinVersion,
+		ClientAuth:         s.options.ClientAuth,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.Current(), nil },
 	}
+}
+
+// Current returns the configuration for a handshake that begins now. It must not be changed.
+func (s *Store) Current() *tls.Config {
+	s.maybeRenew()
+	return s.current.Load()
 }
 
 // load makes a configuration from the files.
@@ -79,6 +88,7 @@ func (o *Options) load() (*tls.Config, error) {
 		Certificates: []tls.Certificate{identity},
 		ClientAuth:   o.ClientAuth,
 		MinVersion:   o.MinVersion, MaxVersion: o.MaxVersion,
+		CipherSuites: o.CipherSuites,
 		// A resumed session would rely on a certificate that was verified against earlier
 		// authorities. Kafka's clients keep their connections, so there is little to save.
 		SessionTicketsDisabled: true,
