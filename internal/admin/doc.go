@@ -2,9 +2,9 @@
 // readiness, what the node knows of partitions and of the metadata quorum, and Go's
 // profiles. It shows, and changes nothing; docs/metrics.md says what is where.
 //
-// There is no password, which is why its listener is on loopback unless somebody
-// says otherwise. Limits bound what a stranger there can hold: connections, headers,
-// and the time that a request and its answer may take.
+// The pages may ask for a certificate or a token; health and readiness tell anybody their
+// status. By default they ask for nothing, and the listener is on loopback. Limits bound what a
+// stranger can hold: connections, headers, and the time that a request and its answer may take.
 //
 // Run owns a goroutine a listener and one a connection, and returns when they have
 // ended. What a page shows is made when it is asked for, out of snapshots; nothing

@@ -33,12 +33,13 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("GET /debug/changes", s.changes)
 	// Not pprof.Cmdline: a command line may have secrets in it.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
+	mux.HandleFunc("GET /debug/pprof/goroutine", goroutines)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/block", s.blocked.page)
 	mux.HandleFunc("GET /debug/pprof/mutex", s.contended.page)
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-	return s.recovered(mux)
+	return s.recovered(s.guarded(mux))
 }
 
 // inTurn makes a page wait until few enough like it are being made.

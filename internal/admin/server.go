@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -64,6 +65,12 @@ type Options struct {
 	ConnectionsMax int
 	// Changes are api.Handler's.
 	Changes func() []slog.Record
+	// TLS, if not nil, is spoken on the listeners. With a ClientAuth, the pages ask for a
+	// certificate that it verifies.
+	TLS *tls.Config
+	// TokenFile, if not empty, has a bearer token that the pages ask for. Where they ask for a
+	// certificate too, either will do.
+	TokenFile string
 }
 
 // Server is the admin listener. New, then Run once.
@@ -76,6 +83,8 @@ type Server struct {
 	connections atomic.Int64
 	refused     atomic.Int64 // when it was last logged that one was; Unix nanoseconds
 
+	tokenUnusable atomic.Bool // it was logged that the file of the token cannot be used
+
 	blocked, contended *contention
 }
 
@@ -85,6 +94,12 @@ func New(o Options) (*Server, error) {
 		o.DiskErr == nil || o.Metrics == nil || o.Changes == nil {
 		return nil, errors.New("admin: an option is missing")
 	}
+	if o.TokenFile != "" {
+		if _, err := readToken(o.TokenFile); err != nil {
+			return nil, err
+		}
+	}
+	o.TLS = certificateOptional(o.TLS)
 	o.ConnectionsMax = cmp.Or(o.ConnectionsMax, connectionsMax)
 	s := &Server{options: o, turns: make(chan struct{}, pagesAtOnce), blocked: blocked(), contended: contended()}
 	s.http = http.Server{
@@ -144,6 +159,9 @@ func (s *Server) Run(ctx context.Context) error {
 	var serving sync.WaitGroup
 	errs := make([]error, len(s.options.Listeners))
 	for i, l := range s.options.Listeners {
+		if s.options.TLS != nil {
+			l = tls.NewListener(l, s.options.TLS)
+		}
 		serving.Go(func() {
 			defer stop()
 			if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
