@@ -25,7 +25,11 @@ func (s *Server) CloseIdle() int {
 		}
 		open++
 		if c.unanswered.Load() == 0 {
-			all = append(all, idle{c, c.lastWrite.Load()})
+			since := c.lastWrite.Load()
+			if c.listener.Login != nil && !c.authenticated.Load() {
+				since = 0 // it goes before any that has authenticated
+			}
+			all = append(all, idle{c, since})
 		}
 	}
 	s.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -20,22 +21,20 @@ import (
 
 // connState is how much a connection may ask for.
 //
-//	new ──first request of a served key and version──▶ identified ──▶ (closed)
+//	new ──a certificate, or a request that is served──▶ identified
+//	authenticating ──Request.Authenticate─────────────▶ identified
 //
-//	state       requests are bounded by     entered by
-//	new         Limits.FirstFrameBytesMax   newConn
-//	identified  Limits.FrameBytesMax        becomeIdentified
+// Requests are bounded by Limits.FirstFrameBytesMax until a connection is identified, and by
+// Limits.FrameBytesMax from then on.
 //
-// A listener that asks for no proof goes by the first request: speaking Kafka's
-// protocol is all that tells a client from a scanner, and the principal is
-// ANONYMOUS. A client that has proved by a certificate who it is enters identified
-// at the end of the TLS handshake, before any request, with that principal. A
-// listener that authenticates by requests stays in new until the exchange has
-// succeeded.
+// Connections of a SASL listener begin as authenticating, all others as new. A listener that asks
+// for no proof goes by the first request: speaking Kafka's protocol is all that tells a client
+// from a scanner, and the principal is ANONYMOUS.
 type connState uint8
 
 const (
 	stateNew connState = iota
+	stateAuthenticating
 	stateIdentified
 )
 
@@ -47,6 +46,7 @@ const clientIDKeptMax = 256
 type conn struct {
 	server   *Server
 	listener *listener
+	handler  Handler
 	nc       net.Conn // where requests come from: transport, or the TLS over it
 	// transport is nc below TLS. Closing it waits for nobody; TLS would say goodbye
 	// first, for which it may wait for the client.
@@ -59,6 +59,7 @@ type conn struct {
 
 	// The reader's own.
 	state    connState
+	login    login
 	info     *ConnInfo
 	prefix   [4]byte // of the frame that begins
 	clientID string  // the last one
@@ -67,8 +68,10 @@ type conn struct {
 	queue   chan *inflight // from the reader to the writer; nil before the first request
 	written chan struct{}  // closed when the writer has ended; nil like queue
 
-	unanswered atomic.Int32 // requests started whose Reply has not returned
-	lastWrite  atomic.Int64 // when a reply returned or was written; Unix nanoseconds
+	unanswered    atomic.Int32 // requests started whose Reply has not returned
+	lastWrite     atomic.Int64 // when a reply returned or was written; Unix nanoseconds
+	mutedUntil    atomic.Int64 // nanoseconds after Server.began; 0: it was never muted
+	authenticated atomic.Bool  // as in info, for other goroutines
 
 	// out holds responses that were not written yet.
 	out struct {
@@ -112,34 +115,26 @@ var (
 )
 
 func newConn(ctx context.Context, s *Server, l *listener, nc net.Conn, number int64) *conn {
-	c := &conn{server: s, listener: l, nc: nc, transport: nc, ip: ipOf(nc.RemoteAddr()), lastRead: time.Now()}
+	c := &conn{server: s, listener: l, handler: s.handler, nc: nc, transport: nc, ip: ipOf(nc.RemoteAddr()), lastRead: time.Now()}
 	if l.TLS != nil {
 		c.nc = tls.Server(nc, l.TLS)
+	}
+	if l.Login != nil {
+		c.state, c.handler = stateAuthenticating, l.Login()
 	}
 	c.socket = sendfile.Socket(c.nc)
 	c.ctx, c.cancel = context.WithCancelCause(ctx)
 	c.replyCtx = replyContext{c.ctx, c}
-	c.info = &ConnInfo{Number: number, Listener: l.Name, Local: nc.LocalAddr(), Remote: nc.RemoteAddr(), Principal: model.AnonymousPrincipal()}
+	c.info = &ConnInfo{Number: number, Listener: l.Name, Local: nc.LocalAddr(), Remote: nc.RemoteAddr(), IP: c.ip, Principal: model.AnonymousPrincipal()}
 	return c
-}
-
-// becomeIdentified lifts the limit on what the client may send. The ConnInfo is
-// replaced, not changed: requests in flight have the old one.
-func (c *conn) becomeIdentified(p model.Principal) {
-	if c.state != stateNew {
-		panic("BUG: connection identified twice")
-	}
-	c.state = stateIdentified
-	if p != c.info.Principal {
-		info := *c.info
-		info.Principal = p
-		c.info = &info
-	}
 }
 
 // serve is the connection's reader, and its whole life.
 func (c *conn) serve() {
-	ended := c.handshake()
+	ended := c.pace()
+	if ended == nil {
+		ended = c.handshake()
+	}
 	if ended == nil {
 		ended = c.readRequests()
 	}
@@ -182,7 +177,7 @@ const halfClosedMax = 10 * time.Second
 // own timeouts bound that.
 func (r CloseReason) answersEarlier() bool {
 	switch r {
-	case ClosedDrained, ClosedIdle, ClosedTooLarge, ClosedMalformed, ClosedByHandler, ClosedPanic:
+	case ClosedDrained, ClosedIdle, ClosedTooLarge, ClosedMalformed, ClosedByHandler, ClosedPanic, ClosedLoginFailed, ClosedNoLogin:
 		return true
 	default:
 		return false
@@ -265,7 +260,7 @@ func (c *conn) report() {
 		slog.String("reason", e.reason.String()), slog.String("listener", c.listener.Name),
 		slog.String("remote", c.info.Remote.String()), slog.Any("error", e.err),
 	}
-	if a := e.reason.advice(); a != "" {
+	if a := e.reason.advice(c.listener.Protocol); a != "" {
 		attrs = append(attrs, slog.String("advice", a))
 	}
 	if suppressed > 0 {
@@ -275,12 +270,12 @@ func (c *conn) report() {
 }
 
 // advice says what whoever runs the client should do.
-func (r CloseReason) advice() string {
+func (r CloseReason) advice(p Protocol) string {
 	switch r {
-	case ClosedTLS:
-		return "this listener is PLAINTEXT: set security.protocol=PLAINTEXT in the client"
-	case ClosedPlaintext:
-		return "this listener is SSL: set security.protocol=SSL in the client"
+	case ClosedTLS, ClosedPlaintext:
+		return fmt.Sprintf("this listener is %[1]s: set security.protocol=%[1]s in the client", p)
+	case ClosedNoLogin:
+		return fmt.Sprintf("the client needs security.protocol=%s, and has to authenticate again before its session expires", p)
 	case ClosedHTTP:
 		return "this port speaks Kafka's protocol and not HTTP: give the HTTP client another address"
 	default:

@@ -29,6 +29,12 @@
 // Limits.HandshakeMax, before the first request (handshake.go). What its certificates
 // are, and when they change, is its tls.Config's business.
 //
+// # SASL
+//
+// Each connection of a SASL listener has a Handler of its own, which says when the client has
+// authenticated (login.go). Until then the connection has little time, few frames, and memory
+// apart from that of all who have.
+//
 // # Locks
 //
 // Server.mu (the set of connections) → conn.end (why it ended). budget.mu is a

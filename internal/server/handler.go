@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net"
+	"net/netip"
 	"os"
 	"time"
 
@@ -30,12 +31,15 @@ type Request struct {
 	// would notice the sending.
 	GiveWay func()
 
-	// inserts are the Reply's, in the order of their places.
-	inserts    []insert
-	buffers    *buffers // nil in a Request that a test made
+	// Bare marks a frame that ExpectBareToken has announced. Neither it nor its response has a header.
+	Bare bool
+
 	sendsFiles bool
-	conn       *conn   // as buffers
-	answer     *answer // nil: the response is a small one
+	// inserts are the Reply's, in the order of their places.
+	inserts []insert
+	buffers *buffers // nil in a Request that a test made
+	conn    *conn    // as buffers
+	answer  *answer  // nil: the response is a small one
 }
 
 // Insert has the bytes stand in the response where result, which the Reply has so far,
@@ -108,7 +112,11 @@ type ConnInfo struct {
 	Listener  string // name of the listener, such as PLAINTEXT
 	Local     net.Addr
 	Remote    net.Addr
+	IP        netip.Addr // of Remote; invalid where the transport has none
 	Principal model.Principal
+	// Authenticated: the client has proved the principal, by SASL or a certificate. ByToken: by a
+	// delegation token.
+	Authenticated, ByToken bool
 }
 
 // Reply finishes a request: it appends the response (header and body, without

@@ -2,7 +2,6 @@ package server
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -30,25 +29,39 @@ func (c *conn) handshake() *endError {
 		return &endError{ClosedDrained, errDrain}
 	}
 	if err := secured.HandshakeContext(c.ctx); err != nil {
-		return c.handshakeEnd(err)
+		end := c.handshakeEnd(err)
+		if end.reason == ClosedHandshake {
+			c.certified(end.err)
+		}
+		return end
 	}
 	c.lastRead = time.Now()
 	state := secured.ConnectionState()
-	if len(state.VerifiedChains) == 0 { // of what nobody verified nothing is believed
+	// Only a verified certificate names the client, and only where SASL does not.
+	if len(state.VerifiedChains) == 0 || c.state == stateAuthenticating {
 		return nil
 	}
-	who, err := certificatePrincipal(state.PeerCertificates[0])
+	user, err := certificate.Subject(state.PeerCertificates[0])
+	if err == nil {
+		user, err = c.listener.MappingRules.User(user)
+	}
 	if err != nil {
+		c.certified(err)
 		return &endError{ClosedHandshake, err}
 	}
-	c.becomeIdentified(who)
+	c.becomeAuthenticated(model.Principal{Type: "User", Name: user}, false)
+	c.certified(nil)
 	return nil
 }
 
-// certificatePrincipal is Kafka's user of a certificate.
-func certificatePrincipal(leaf *x509.Certificate) (model.Principal, error) {
-	subject, err := certificate.Subject(leaf)
-	return model.Principal{Type: "User", Name: subject}, err
+// certified tells how an authentication by TLS has ended.
+func (c *conn) certified(failure error) {
+	if failure != nil {
+		c.listener.failedLogins.Add(1)
+	}
+	if c.listener.Certified != nil {
+		c.listener.Certified(c.info, failure)
+	}
 }
 
 // handshakeEnd says why a failed handshake ends the connection. A client that hangs up

@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/chronik/chronik/internal/certificate"
 )
 
 // Options is what New needs.
@@ -24,9 +26,17 @@ type Protocol string
 
 // The protocols that are served.
 const (
-	Plaintext Protocol = "PLAINTEXT" // TCP without encryption, and without authentication
-	SSL       Protocol = "SSL"       // TLS, by Kafka's name; authenticates clients that show a certificate
+	Plaintext     Protocol = "PLAINTEXT"      // TCP without encryption, and without authentication
+	SSL           Protocol = "SSL"            // TLS, by Kafka's name; authenticates clients that show a certificate
+	SASLPlaintext Protocol = "SASL_PLAINTEXT" // authenticates by SASL, without encryption
+	SASLSSL       Protocol = "SASL_SSL"       // authenticates by SASL, over TLS
 )
+
+// HasTLS reports whether connections are encrypted.
+func (p Protocol) HasTLS() bool { return p == SSL || p == SASLSSL }
+
+// HasSASL reports whether clients authenticate by SASL.
+func (p Protocol) HasSASL() bool { return p == SASLPlaintext || p == SASLSSL }
 
 // Listen is one listener.
 type Listen struct {
@@ -34,6 +44,14 @@ type Listen struct {
 	Address  string // host:port to bind; port 0 lets the system choose
 	Protocol Protocol
 	TLS      *tls.Config // what connections of an SSL listener begin with; nil of others
+	// MappingRules make a user of a certificate's subject; nil: the subject is the user.
+	MappingRules *certificate.MappingRules
+	// Certified hears of each client that a certificate has named, and of each TLS handshake that
+	// has failed. It may be nil, and must not block.
+	Certified func(conn *ConnInfo, failure error)
+	// Login makes the handler of one connection of a SASL listener, in place of Options.Handler.
+	// That handler calls Request.Authenticate or Request.Reject.
+	Login func() Handler
 	// Listener is used instead of Address where the caller has one already. The
 	// server owns it from Bind on.
 	Listener net.Listener
@@ -68,6 +86,9 @@ type Limits struct {
 	FilesFor func() int
 	// FilesAdvice says how to get more: it is logged with refusals.
 	FilesAdvice string
+	// Pace returns how long a new connection of an address has to wait, or false if it is refused
+	// (connection_creation_rate). It may be nil, and must not block.
+	Pace func(netip.Addr) (time.Duration, bool)
 	// PipelineMax bounds the requests of one connection that are read but not
 	// answered. Kafka answers one at a time; pipelining lets the batches of one
 	// producer share a disk sync, and more than 32 gained nothing.
@@ -83,6 +104,11 @@ type Limits struct {
 	FrameBytesPerSecondMin int
 	// HandshakeMax is how long a TLS handshake may take in all.
 	HandshakeMax time.Duration
+	// LoginMax is how long authentication by SASL may take after that.
+	LoginMax time.Duration
+	// FailedAuthenticationDelay is how long a client waits to hear that its authentication has
+	// failed (connection.failed.authentication.delay.ms).
+	FailedAuthenticationDelay time.Duration
 	// WriteStallMax is how long a client may take to receive the next
 	// writeChunkBytes of its responses.
 	WriteStallMax time.Duration
@@ -95,19 +121,21 @@ type Limits struct {
 // sets none by default) what a broker of any size can bear.
 func DefaultLimits() Limits {
 	return Limits{
-		FrameBytesMax:          100 << 20,
-		FirstFrameBytesMax:     512 << 10,
-		RequestMemoryBytesMax:  256 << 20,
-		RequestMemoryWaitMax:   30 * time.Second,
-		ConnectionsMax:         math.MaxInt32,
-		ConnectionsPerIPMax:    math.MaxInt32,
-		PipelineMax:            32,
-		IdleMax:                10 * time.Minute,
-		FrameStallMax:          30 * time.Second,
-		FrameBytesPerSecondMin: 8 << 10,
-		HandshakeMax:           15 * time.Second,
-		WriteStallMax:          30 * time.Second,
-		DrainMax:               3 * time.Second,
+		FrameBytesMax:             100 << 20,
+		FirstFrameBytesMax:        512 << 10,
+		RequestMemoryBytesMax:     256 << 20,
+		RequestMemoryWaitMax:      30 * time.Second,
+		ConnectionsMax:            math.MaxInt32,
+		ConnectionsPerIPMax:       math.MaxInt32,
+		PipelineMax:               32,
+		IdleMax:                   10 * time.Minute,
+		FrameStallMax:             30 * time.Second,
+		FrameBytesPerSecondMin:    8 << 10,
+		HandshakeMax:              15 * time.Second,
+		LoginMax:                  30 * time.Second,
+		FailedAuthenticationDelay: 100 * time.Millisecond,
+		WriteStallMax:             30 * time.Second,
+		DrainMax:                  3 * time.Second,
 	}
 }
 
@@ -125,9 +153,11 @@ func (o *Options) validate() error {
 			return fmt.Errorf("listeners: the listener at %q has no name", l.Address)
 		case names[l.Name+" "+l.Address]:
 			return fmt.Errorf("listeners: %s is given twice for %s", l.Name, l.Address)
-		case l.Protocol != Plaintext && l.Protocol != SSL:
-			return fmt.Errorf("listener.security.protocol.map: listener %s: protocol %q is not served, only PLAINTEXT and SSL are", l.Name, l.Protocol)
-		case (l.Protocol == SSL) != (l.TLS != nil):
+		case l.Protocol != Plaintext && l.Protocol != SSL && !l.Protocol.HasSASL():
+			return fmt.Errorf("listener.security.protocol.map: listener %s: protocol %q is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL", l.Name, l.Protocol)
+		case l.Protocol.HasSASL() != (l.Login != nil):
+			return fmt.Errorf("server: listener %s: a SASL listener, and no other, needs a Login", l.Name)
+		case l.Protocol.HasTLS() != (l.TLS != nil):
 			return fmt.Errorf("server: listener %s: an SSL listener, and no other, needs a TLS configuration", l.Name)
 		}
 		names[l.Name+" "+l.Address] = true
@@ -155,6 +185,7 @@ func (l *Limits) validate() error {
 		{"frame stall time", int64(l.FrameStallMax)},
 		{"frame bytes per second", int64(l.FrameBytesPerSecondMin)},
 		{"handshake time", int64(l.HandshakeMax)},
+		{"login time", int64(l.LoginMax)},
 		{"write stall time", int64(l.WriteStallMax)},
 		{"drain time", int64(l.DrainMax)},
 	}

@@ -1,20 +1,31 @@
 package server
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"time"
 
-	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/wire"
 )
 
 // readRequests reads frames and starts their requests until the connection ends.
 func (c *conn) readRequests() *endError {
-	for {
+	if c.state == stateAuthenticating {
+		c.awaitLogin()
+		defer c.login.late.Stop()
+	}
+	for c.login.rejected == nil {
 		size, end := c.readSize()
+		if end == nil && c.state == stateAuthenticating {
+			end = c.checkLoginFrame(size)
+		}
+		if end == nil {
+			end = c.pause(c.muted())
+		}
 		if end != nil {
 			return end
 		}
@@ -27,6 +38,7 @@ func (c *conn) readRequests() *endError {
 			return end
 		}
 	}
+	return c.login.rejected
 }
 
 // readSize waits for the next frame and returns its length, which is within the
@@ -53,7 +65,10 @@ func (c *conn) readSize() (int, *endError) {
 			return 0, &endError{ClosedIdle, fmt.Errorf("nothing read or written for %v (connections.max.idle.ms)", c.server.limits.IdleMax)}
 		}
 	}
-	if c.state == stateNew {
+	if c.login.bare { // it may be shorter than any request
+		return int(min(binary.BigEndian.Uint32(c.prefix[:]), math.MaxInt32)), nil
+	}
+	if c.state != stateIdentified {
 		if end := recognise(c.prefix); end != nil {
 			return 0, end
 		}
@@ -89,7 +104,7 @@ func (c *conn) idleDeadline() time.Time {
 // arrive.
 func (c *conn) readFrame(size int) (*inflight, *endError) {
 	s := c.server
-	f := &inflight{claim: claim{budget: s.budgetFor(size)}}
+	f := &inflight{claim: claim{budget: s.budgetFor(size, c.state)}}
 	began, got := c.lastRead, 0
 	for {
 		waited, err := f.grow(c, nextBufferBytes(len(f.buf), size))
@@ -124,29 +139,33 @@ func (c *conn) readFrame(size int) (*inflight, *endError) {
 // alone. A header that does not fit into the first buffer is.
 func (c *conn) tryIdentify(head []byte) bool {
 	h, _, err := wire.ParseHeader(head)
-	if err != nil || !c.server.handler.Accepts(h.Key, h.Version) {
+	if err != nil || !c.handler.Accepts(h.Key, h.Version) {
 		return false
 	}
-	c.becomeIdentified(model.AnonymousPrincipal())
+	c.state = stateIdentified
 	return true
 }
 
 // start hands a whole frame to the handler, and its reply to the writer.
 func (c *conn) start(f *inflight, size int) *endError {
-	h, body, err := wire.ParseHeader(f.buf[:size])
+	h, body, err := c.parseHeader(f.buf[:size])
 	if err != nil {
 		return &endError{ClosedMalformed, err}
 	}
-	if c.state == stateNew && c.server.handler.Accepts(h.Key, h.Version) {
-		c.becomeIdentified(model.AnonymousPrincipal())
+	if c.state == stateNew && c.handler.Accepts(h.Key, h.Version) {
+		c.state = stateIdentified
 	}
 	f.req = Request{
 		Key: h.Key, Version: h.Version, CorrelationID: h.CorrelationID, ClientID: c.keepClientID(h.ClientID),
 		Body: body, Conn: c.info, Received: c.lastRead, buffers: &c.server.buffers, sendsFiles: c.socket != nil, conn: c,
 	}
+	f.req.Bare, c.login.bare = c.login.bare, false
 	c.server.counters.requests.Add(1)
 	if f.reply, err = c.callStart(&f.req); err != nil {
 		return asEnd(err)
+	}
+	if c.login.rejected != nil {
+		_ = c.pause(c.server.limits.FailedAuthenticationDelay - time.Since(f.req.Received)) // the connection ends either way
 	}
 	if c.queue == nil {
 		c.queue = make(chan *inflight, c.server.limits.PipelineMax)
@@ -160,9 +179,16 @@ func (c *conn) start(f *inflight, size int) *endError {
 	return nil
 }
 
+func (c *conn) parseHeader(frame []byte) (wire.Header, []byte, error) {
+	if c.login.bare {
+		return wire.Header{Key: -1, ClientID: []byte(c.clientID)}, frame, nil
+	}
+	return wire.ParseHeader(frame)
+}
+
 func (c *conn) callStart(r *Request) (reply Reply, err error) {
 	defer c.recovered(r, &err)
-	return c.server.handler.Start(c.ctx, r)
+	return c.handler.Start(c.ctx, r)
 }
 
 func (c *conn) keepClientID(id []byte) string {
@@ -209,6 +235,9 @@ func readEnd(err error) *endError {
 func asEnd(err error) *endError {
 	if e, ok := errors.AsType[*endError](err); ok {
 		return e
+	}
+	if errors.Is(err, ErrNoLogin) {
+		return &endError{ClosedNoLogin, err}
 	}
 	return &endError{ClosedByHandler, err}
 }

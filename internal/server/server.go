@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/netip"
 	"sync"
@@ -23,19 +24,23 @@ type Server struct {
 	log       *slog.Logger
 	limits    Limits
 	listeners []*listener
+	began     time.Time
 
-	buffers  buffers
-	small    budget // for frames of at most firstBufferBytesMax
-	large    budget // for all others
-	answers  answers
-	counters counters
-	noise    [closeReasonsEnd]noise
-	accepts  noise // errors of accept
+	buffers buffers
+	small   budget // for frames of at most firstBufferBytesMax
+	large   budget // for all others
+	// Clients that have not authenticated take nothing from those two.
+	smallLogins, largeLogins budget
+	answers                  answers
+	counters                 counters
+	noise                    [closeReasonsEnd]noise
+	accepts                  noise // errors of accept
 
 	// draining is set once, before the readers' deadlines are moved to the
 	// past: a reader that sets a deadline looks at it afterwards, so that one of
 	// the two is seen.
 	draining atomic.Bool
+	drain    chan struct{} // closed then, for readers that pause
 
 	mu struct {
 		sync.Mutex
@@ -50,6 +55,8 @@ type listener struct {
 
 	connections atomic.Int64 // open now
 	accepted    atomic.Int64 // those refused left out
+
+	logins, failedLogins atomic.Int64
 }
 
 // New checks the options. It binds and starts nothing.
@@ -57,11 +64,14 @@ func New(o Options) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{handler: o.Handler, log: o.Logger, limits: o.Limits}
+	s := &Server{handler: o.Handler, log: o.Logger, limits: o.Limits, began: time.Now(), drain: make(chan struct{})}
 	// Frames that carry no records (heartbeats, joins, metadata) never wait for
 	// the memory that producers fill: an eighth is theirs.
 	s.small.limit = max(o.Limits.RequestMemoryBytesMax/8, 1)
 	s.large.limit = max(o.Limits.RequestMemoryBytesMax-s.small.limit, 1)
+	// loginFramesMax bounds the small frames of a connection. With a common limit, clients that
+	// stall could keep all others from authenticating.
+	s.smallLogins.limit, s.largeLogins.limit = math.MaxInt64, s.small.limit
 	s.answers.limit = max(o.Limits.RequestMemoryBytesMax/answersShare, 1)
 	s.answers.waiting = s.answers.cutOffLate
 	s.answers.late.all = make(map[*answer]struct{})
@@ -162,6 +172,7 @@ func (s *Server) Run(ctx context.Context) error {
 // any more.
 func (s *Server) stopReading() {
 	s.draining.Store(true)
+	close(s.drain)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.mu.conns {
@@ -180,9 +191,13 @@ func (s *Server) abortAll() {
 }
 
 // budgetFor is where a frame of the given size takes its memory from.
-func (s *Server) budgetFor(frameBytes int) *budget {
-	if frameBytes <= firstBufferBytesMax {
-		return &s.small
+func (s *Server) budgetFor(frameBytes int, state connState) *budget {
+	small, large := &s.small, &s.large
+	if state == stateAuthenticating {
+		small, large = &s.smallLogins, &s.largeLogins
 	}
-	return &s.large
+	if frameBytes <= firstBufferBytesMax {
+		return small
+	}
+	return large
 }

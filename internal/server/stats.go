@@ -29,6 +29,9 @@ const (
 	RefusedPerIP                          // Limits.ConnectionsPerIPMax and its overrides
 	RefusedFiles                          // Limits.FilesFor
 	ClosedForFiles                        // CloseIdle
+	ClosedLoginFailed                     // Request.Reject
+	ClosedNoLogin                         // ErrNoLogin, Limits.LoginMax
+	RefusedRate                           // Limits.Pace
 	closeReasonsEnd
 )
 
@@ -38,6 +41,7 @@ var closeReasonNames = [closeReasonsEnd]string{
 	"plaintext on an SSL listener", "TLS handshake failed", "no request memory", "closed by handler", "panic in handler",
 	"max.connections reached", "max.connections.per.ip reached",
 	"too few open files allowed", "idle, and its file was needed",
+	"authentication failed", "not authenticated", "connection_creation_rate reached",
 }
 
 func (r CloseReason) String() string { return closeReasonNames[r] }
@@ -67,6 +71,8 @@ type ListenerStats struct {
 	Name        string
 	Connections int64 // open now
 	Accepted    int64 // since New, those refused left out
+	// Logins and FailedLogins count authentications, by SASL and by TLS.
+	Logins, FailedLogins int64
 }
 
 type counters struct {
@@ -87,7 +93,7 @@ func (s *Server) Stats() Stats {
 		st.Closed[r] = s.counters.closed[r].Load()
 	}
 	st.Listeners = s.listenerStats()
-	for _, b := range [...]*budget{&s.small, &s.large} {
+	for _, b := range [...]*budget{&s.small, &s.large, &s.smallLogins, &s.largeLogins} {
 		u := b.usage()
 		st.RequestMemoryBytes += u.used
 		st.RequestMemoryWaiting += u.waiting
@@ -111,6 +117,8 @@ func (s *Server) listenerStats() []ListenerStats {
 		}
 		all[i].Connections += l.connections.Load()
 		all[i].Accepted += l.accepted.Load()
+		all[i].Logins += l.logins.Load()
+		all[i].FailedLogins += l.failedLogins.Load()
 	}
 	return all
 }

@@ -86,7 +86,7 @@ func (c *conn) answer(f *inflight) {
 	if giveWay != nil {
 		c.out.giveWay = giveWay
 	}
-	if err == nil && result != nil {
+	if err == nil && result != nil && !f.req.Bare {
 		err = checkResponse(result, len(held), correlationID)
 	}
 	if large != nil {

@@ -1,0 +1,66 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Mute has nothing more read from the connection for a time (KIP-219). Responses are still written.
+func (r *Request) Mute(d time.Duration) {
+	if r.conn == nil {
+		return
+	}
+	until := int64(time.Since(r.conn.server.began) + d)
+	for {
+		if old := r.conn.mutedUntil.Load(); old >= until || r.conn.mutedUntil.CompareAndSwap(old, until) {
+			return
+		}
+	}
+}
+
+// Muted returns for how long the connection stays muted.
+func (r *Request) Muted() time.Duration {
+	if r.conn == nil {
+		return 0
+	}
+	return r.conn.muted()
+}
+
+func (c *conn) muted() time.Duration {
+	until := c.mutedUntil.Load()
+	if until == 0 { // most connections never are, and need no clock
+		return 0
+	}
+	return max(time.Duration(until)-time.Since(c.server.began), 0)
+}
+
+// pace holds a new connection back whose address opens too many, or refuses it.
+func (c *conn) pace() *endError {
+	if c.server.limits.Pace == nil {
+		return nil
+	}
+	wait, ok := c.server.limits.Pace(c.ip)
+	if !ok {
+		return &endError{RefusedRate, errors.New("the address opens connections faster than its quota allows")}
+	}
+	return c.pause(wait)
+}
+
+// pause has the reader wait. The time does not count against the client.
+func (c *conn) pause(d time.Duration) *endError {
+	if d <= 0 {
+		return nil
+	}
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		c.lastRead = time.Now()
+		return nil
+	case <-c.server.drain:
+		return &endError{ClosedDrained, errDrain}
+	case <-c.ctx.Done():
+		return &endError{ClosedByPeer, context.Cause(c.ctx)}
+	}
+}
