@@ -71,7 +71,7 @@ func kafkaNodes(ctx context.Context, tools *kafka.Tools, size int, more ...strin
 			return c, err
 		}
 		n.program.Args, n.program.InOrder = tools.Broker(path), interruptedJVM
-		n.secure = func(keystore string) error { return n.secureKafka(path, controller, keystore) }
+		n.secure = func(protocol, keystore string) error { return n.secureKafka(path, controller, protocol, keystore) }
 	}
 	return c, nil
 }

@@ -29,10 +29,10 @@ type Node struct {
 	LogPath     string // what it prints, of all its runs
 
 	program nodes.Program
-	server  int                         // where in the program's arguments that of a node of chronik's is
-	flags   []string                    // what it is given before its other arguments
-	secure  func(keystore string) error // has it listen at SecureAddr as well, from its next start on
-	process *nodes.Process              // nil where it was not started, or was ended
+	server  int                                   // where in the program's arguments that of a node of chronik's is
+	flags   []string                              // what it is given before its other arguments
+	secure  func(protocol, keystore string) error // has it listen at SecureAddr as well, from its next start on
+	process *nodes.Process                        // nil where it was not started, or was ended
 }
 
 // CommandLine is what starts the node, as one types it.

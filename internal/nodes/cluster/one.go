@@ -9,13 +9,14 @@ import (
 // OneChronik is a node of chronik's that is alone, with its defaults but for the settings
 // given, each name=value. It does not run yet.
 func OneChronik(server string, settings ...string) (*Cluster, error) {
-	c, ports, err := empty("chronik", 1, 1)
+	c, ports, err := empty("chronik", 1, 2)
 	if err != nil {
 		return nil, err
 	}
 	n, port := c.Nodes[0], strconv.Itoa(ports[0])
 	n.Addr, n.DataDir = net.JoinHostPort("localhost", port), filepath.Join(c.Dir, "node1")
 	n.program.Args = []string{server, "--advertised-addr", "localhost", "--kafka-port", port, "--data-dir", n.DataDir}
+	n.SecureAddr, n.secure = net.JoinHostPort("localhost", strconv.Itoa(ports[1])), n.secureChronik
 	for _, s := range settings {
 		n.program.Args = append(n.program.Args, "-o", s)
 	}

@@ -14,6 +14,7 @@ import (
 func toolClasses() map[string]string {
 	const tools = "org.apache.kafka.tools."
 	return map[string]string{
+		"acls":                tools + "AclCommand",
 		"broker-api-versions": tools + "BrokerApiVersionsCommand",
 		"cluster":             tools + "ClusterTool",
 		"configs":             tools + "ConfigCommand",
@@ -21,6 +22,7 @@ func toolClasses() map[string]string {
 		"console-producer":    tools + "ConsoleProducer",
 		"consumer-groups":     tools + "consumer.group.ConsumerGroupCommand",
 		"consumer-perf-test":  tools + "ConsumerPerformance",
+		"delegation-tokens":   tools + "DelegationTokenCommand",
 		"delete-records":      tools + "DeleteRecordsCommand",
 		"dump-log":            tools + "DumpLogSegments",
 		"e2e-latency":         tools + "EndToEndLatency",
@@ -56,7 +58,7 @@ func (t *Tools) Line(bootstrap string, run Tool) command.Line {
 
 func (t *Tools) line(bootstrap string, run Tool, javaArgs ...string) command.Line {
 	args := append(t.java(), javaArgs...)
-	args = append(args, "-cp", filepath.Join(t.jars, "*"), t.class(run.Name))
+	args = append(args, "-cp", filepath.Join(t.jars, "*"), t.Class(run.Name))
 	switch {
 	case run.Local:
 		args = append(args, run.Args...)
@@ -77,8 +79,8 @@ func (t *Tools) line(bootstrap string, run Tool, javaArgs ...string) command.Lin
 	return command.Line{Name: title, Args: args, Stdin: run.Stdin}
 }
 
-// class is where a tool is in this release.
-func (t *Tools) class(tool string) string {
+// Class is where a tool is in this release.
+func (t *Tools) Class(tool string) string {
 	switch {
 	case t.older != "" && tool == "configs": // moved by 4.4
 		return "kafka.admin.ConfigCommand"
