@@ -69,6 +69,14 @@ var commandTypes = commandTable{
 	"UpdateFeatures":       {model.Protocol2, decode[UpdateFeatures]},
 	"UnfenceBroker":        {model.Protocol1, decode[UnfenceBroker]},
 	"UnregisterBroker":     {model.Protocol1, decode[UnregisterBroker]},
+
+	"AlterCredentials":    {model.Protocol3, decode[AlterCredentials]},
+	"AlterQuotas":         {model.Protocol3, decode[AlterQuotas]},
+	"CreateACLs":          {model.Protocol3, decode[CreateACLs]},
+	"CreateToken":         {model.Protocol3, decode[CreateToken]},
+	"DeleteACLs":          {model.Protocol3, decode[DeleteACLs]},
+	"RemoveExpiredTokens": {model.Protocol3, decode[RemoveExpiredTokens]},
+	"SetTokenExpiry":      {model.Protocol3, decode[SetTokenExpiry]},
 }
 
 // resultTypes are what they result in.
@@ -88,6 +96,13 @@ var resultTypes = resultTable{
 	"ReassignmentsAltered":   decode[ReassignmentsAltered],
 	"RegisteredBroker":       decode[RegisteredBroker],
 	"UncleanlyElecting":      decode[UncleanlyElecting],
+
+	"ACLsCreated":        decode[ACLsCreated],
+	"ACLsDeleted":        decode[ACLsDeleted],
+	"CredentialsAltered": decode[CredentialsAltered],
+	"QuotasAltered":      decode[QuotasAltered],
+	"TokenChanged":       decode[TokenChanged],
+	"TokensRemoved":      decode[TokensRemoved],
 }
 
 // grown is a command with fields that came after its type.

@@ -3,7 +3,7 @@
 //
 // All of it is pure: no clock, disk, socket, goroutine or lock; the time, and
 // where ids come from, are in Env. Commands are plain values that can be
-// serialised. The package imports meta, isr, settings, wire and model; it knows
+// serialised. The package imports meta and what that does, isr, settings and wire; it knows
 // nothing of the log that makes its records durable (package quorum).
 package controller
 
@@ -31,7 +31,7 @@ type Env struct {
 	Now time.Time
 	// Index is where in the metadata log the records will stand.
 	Index uint64
-	// NewID makes ids of topics.
+	// NewID makes ids of topics and tokens, and the seed of meta.Users: nobody may guess them.
 	NewID func() model.UUID
 	// Partitions and ReplicationFactor are num.partitions and
 	// default.replication.factor, for a client that asks for -1.

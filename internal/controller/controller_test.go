@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -25,10 +26,11 @@ type cluster struct {
 	}
 	image *meta.Image
 	ids   uint64
+	now   time.Time
 }
 
 func (c *cluster) env() Env {
-	return Env{Index: c.image.Index + 1, Partitions: 2, ReplicationFactor: 1, NewID: func() (id model.UUID) {
+	return Env{Now: c.now, Index: c.image.Index + 1, Partitions: 2, ReplicationFactor: 1, NewID: func() (id model.UUID) {
 		c.ids++
 		binary.BigEndian.PutUint64(id[:], c.ids)
 		return id

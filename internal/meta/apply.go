@@ -81,6 +81,7 @@ type editor struct {
 	byID     tableEdit[idKey, *Topic]
 	byMetric tableEdit[nameKey, *Topic]
 	configs  tableEdit[Resource, map[string]string]
+	secured  *securityEdit // see security
 
 	ownTopics  map[model.TopicID]bool
 	ownConfigs map[Resource]bool
@@ -102,6 +103,10 @@ func newEditor(i *Image, index uint64) *editor {
 func (e *editor) finish() *Image {
 	e.next.Topics = Topics{byName: e.byName.table, byID: e.byID.table, byMetric: e.byMetric.table}
 	e.next.Configs = Configs{byResource: e.configs.table}
+	if e.secured != nil {
+		e.secured.finish(&e.next)
+		e.secured = nil // the image keeps its editor in memory
+	}
 	return &e.next
 }
 

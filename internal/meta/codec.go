@@ -44,6 +44,13 @@ const (
 	ProducerIDsType
 	FlushChangeType
 	ReplicasChangeType
+	ACLType
+	SeedType
+	CredentialType
+	RemoveCredentialType
+	QuotaType
+	TokenType
+	RemoveTokenType
 )
 
 // layoutOf is the layout of a type's body that is written where a version is in force.
@@ -108,6 +115,20 @@ func newRecord(t uint64) Record {
 		return new(FlushChangeRecord)
 	case ReplicasChangeType:
 		return new(ReplicasChangeRecord)
+	case ACLType:
+		return new(ACLRecord)
+	case SeedType:
+		return new(SeedRecord)
+	case CredentialType:
+		return new(CredentialRecord)
+	case RemoveCredentialType:
+		return new(RemoveCredentialRecord)
+	case QuotaType:
+		return new(QuotaRecord)
+	case TokenType:
+		return new(TokenRecord)
+	case RemoveTokenType:
+		return new(RemoveTokenRecord)
 	}
 	return nil
 }
@@ -308,6 +329,9 @@ func (d *decoder) bytes() []byte {
 }
 
 func (d *decoder) text() string { return string(d.bytes()) }
+
+// copied is bytes in memory of their own; nil where there are none.
+func (d *decoder) copied() []byte { return append([]byte(nil), d.bytes()...) }
 
 func (d *decoder) uuid() (u model.UUID) {
 	if len(d.b) < len(u) {

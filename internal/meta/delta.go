@@ -12,7 +12,8 @@ import (
 
 // Delta is what differs between two images. A topic that came and went between
 // them is not in it; one that was deleted and created again is in Deleted as it
-// was and in Created as it is. All lists are sorted.
+// was and in Created as it is. All lists are sorted. ACLs, credentials, quotas and tokens
+// are not in it: whoever needs them looks into the newest image.
 type Delta struct {
 	Created []*Topic // with all their partitions
 	Deleted []*Topic // as they were

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/quota"
 )
 
 // Image is the cluster's metadata as of one index of the metadata log. It is
@@ -22,6 +24,11 @@ type Image struct {
 	Topics  Topics
 	Brokers Brokers
 	Configs Configs
+	ACLs    acl.Set
+	Users   Users
+	Tokens  Tokens
+	// Quotas has no entity without a limit. A change copies the whole of it.
+	Quotas quota.Table
 	// NextProducerID is the first producer id that has not been handed out.
 	NextProducerID model.ProducerID
 	// FlushChanged is the index of the last change to the brokers' defaults of

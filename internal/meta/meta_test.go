@@ -348,7 +348,9 @@ func checkDelta(t *rapid.T, old, next *Image, d Delta) {
 	}
 }
 
-func allRecords() []Record {
+func allRecords() []Record { return append(clusterRecords(), securityRecords()...) }
+
+func clusterRecords() []Record {
 	return append(topic(7, "t", 2),
 		&VersionRecord{1}, &ClusterRecord{"id"}, &TopicRecord{ID: id(3), Name: "x", Internal: true},
 		&PartitionRecord{Topic: id(7), Index: 9, Partition: Partition{Replicas: []model.NodeID{3, 1}, ISR: []model.NodeID{1}, Leader: model.NoNode, LeaderEpoch: 4, PartitionEpoch: 5}},
@@ -482,6 +484,7 @@ func FuzzDecodeRecords(f *testing.F) {
 func FuzzDecodeSnapshot(f *testing.F) {
 	f.Add(EncodeSnapshot(new(Image)))
 	f.Add(EncodeSnapshot(base(f)))
+	f.Add(EncodeSnapshot(secured(f)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		i, err := DecodeSnapshot(b)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/quota"
 )
 
 // A snapshot is an image as records:
@@ -19,7 +20,8 @@ import (
 //
 // Equal images have equal snapshots: the version and the cluster come first, then
 // brokers by id, topics by name each with its partitions, settings by resource
-// and name, and the producer ids. It carries no checksum; the file that stores it does.
+// and name, ACLs, credentials by user, quotas by entity, and tokens by id. It carries no
+// checksum; the file that stores it does.
 
 const snapshotFormat = 1
 
@@ -53,7 +55,8 @@ func DecodeSnapshot(b []byte) (*Image, error) {
 // order.
 func (i *Image) Records() func(yield func(Record) bool) {
 	return func(yield func(Record) bool) {
-		_ = i.yieldCluster(yield) && i.yieldBrokers(yield) && i.yieldTopics(yield) && i.yieldConfigs(yield)
+		_ = i.yieldCluster(yield) && i.yieldBrokers(yield) && i.yieldTopics(yield) && i.yieldConfigs(yield) &&
+			i.yieldACLs(yield) && i.yieldUsers(yield) && i.yieldQuotas(yield) && i.yieldTokens(yield)
 	}
 }
 
@@ -110,6 +113,49 @@ func (i *Image) yieldConfigs(yield func(Record) bool) bool {
 			if !yield(&ConfigRecord{Resource: r, Name: name, Value: values[name]}) {
 				return false
 			}
+		}
+	}
+	return true
+}
+
+func (i *Image) yieldACLs(yield func(Record) bool) bool {
+	for b := range i.ACLs.All() {
+		if !yield(&ACLRecord{Binding: b}) {
+			return false
+		}
+	}
+	return true
+}
+
+func (i *Image) yieldUsers(yield func(Record) bool) bool {
+	if i.Users.seed != nil && !yield(&SeedRecord{Seed: i.Users.seed}) {
+		return false
+	}
+	for _, user := range i.Users.Names() {
+		for _, m := range Mechanisms() {
+			if found, ok := i.Users.Credential(user, m); ok && !yield(&CredentialRecord{User: user, Mechanism: m, SCRAM: found}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func (i *Image) yieldQuotas(yield func(Record) bool) bool {
+	for _, entity := range slices.SortedFunc(maps.Keys(i.Quotas), CompareEntities) {
+		for key, limit := range i.Quotas[entity] {
+			if limit.Set && !yield(&QuotaRecord{Entity: entity, Key: quota.Key(key), Rate: limit.Rate}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func (i *Image) yieldTokens(yield func(Record) bool) bool {
+	for _, token := range i.Tokens.Sorted() {
+		if !yield(&TokenRecord{Token: *token}) {
+			return false
 		}
 	}
 	return true

@@ -18,7 +18,7 @@ type Version int16
 const (
 	Version1 Version = 1
 	Version2 Version = 2
-	// Version3: there are transactions.
+	// Version3: there are transactions, ACLs, SCRAM credentials, quotas and delegation tokens.
 	Version3 Version = 3
 )
 
@@ -59,6 +59,10 @@ var releases = []release{
 // HasTransactions reports whether clients may begin transactions: every node knows what
 // their markers are.
 func (v Version) HasTransactions() bool { return v >= Version3 }
+
+// HasSecurity reports whether there can be ACLs, SCRAM credentials, quotas and delegation tokens:
+// every node knows their records.
+func (v Version) HasSecurity() bool { return v >= Version3 }
 
 // Feature is the name of the metadata version among Kafka's features, and
 // TransactionFeature that of the protocol of transactions, which follows from it.
