@@ -29,6 +29,10 @@ func openStore(o storeOptions) (s *store, image *meta.Image, err error) {
 	if err := o.fs.MkdirAll(dir); err != nil {
 		return nil, nil, fmt.Errorf("make %s: %w", dir, err)
 	}
+	// Some file systems have no modes, and a node has to start on them too.
+	if err := vfs.MakePrivate(o.fs, dir); err != nil {
+		o.logger.Warn("Others may read the metadata, in which SCRAM credentials are kept: chmod 700 its directory", "dir", dir, "error", err)
+	}
 	if err := o.fs.SyncDir(o.dir); err != nil {
 		return nil, nil, fmt.Errorf("sync %s: %w", o.dir, err)
 	}
