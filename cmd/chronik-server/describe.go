@@ -30,7 +30,7 @@ func newConfigCommand() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				return explain(cmd.OutOrStdout(), args[0])
+				return explain(cmd.OutOrStdout(), config.LeadingName(args[0])) // a whole line may have a secret
 			}
 			return list(cmd.OutOrStdout())
 		},
@@ -130,6 +130,7 @@ func explain(w io.Writer, name string) error {
 		return nil
 	}
 	if d, ok := settings.LookupListener(name); ok {
+		d.PerListener, d.PerMechanism = false, false // the name has its prefix already
 		return explainOne(w, d)
 	}
 	if reason, ok := settings.UnservedTopic(name); ok {
@@ -162,6 +163,9 @@ func explainOne(w io.Writer, d *settings.Definition) error {
 	}
 	if d.PerListener {
 		row("for one listener", settings.ListenerName("NAME", d.Name)+", with its name in lower case")
+	}
+	if d.PerMechanism {
+		row("for one mechanism", settings.ListenerName("NAME.MECHANISM", d.Name)+", with both in lower case")
 	}
 	if d.Scope == settings.BrokerScope {
 		row("changes", map[settings.Update]string{

@@ -57,6 +57,11 @@ func serve(ctx context.Context, flags *config.Flags, stderr io.Writer, p process
 	if tuned != nil {
 		log.Debug("the node takes more processor time than it needs to", "error", tuned)
 	}
+	if cfg.HasSecrets() {
+		if err := tuning.ForbidCoreDumps(); err != nil {
+			log.Warn("a crash can leave keys and passwords in a core dump", "error", err)
+		}
+	}
 	report(log, cfg)
 	n, err := p.build(cfg, log)
 	if err != nil {
@@ -81,7 +86,7 @@ func goOnAtHangUp(log *slog.Logger) (release func()) {
 	go func() {
 		defer close(ended)
 		for range hangUps {
-			log.Info("going on after SIGHUP: clients' listeners find changed certificates by themselves, and settings count from the next start on", "pid", os.Getpid())
+			log.Info("going on after SIGHUP: changed certificates are found without it, and settings count from the next start on", "pid", os.Getpid())
 		}
 	}()
 	return func() {

@@ -1,10 +1,13 @@
 package config
 
 import (
+	"crypto/tls"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/chronik/chronik/internal/certificate"
 )
 
 const (
@@ -21,6 +24,11 @@ type Admin struct {
 	// Given: somebody has chosen Addr, and a start that cannot have it must fail.
 	// Otherwise the broker does without the pages.
 	Given bool
+	// TLS is nil where the pages are served by plain HTTP. If it has a Trust, they ask for a
+	// certificate, or the token.
+	TLS *certificate.Options
+	// TokenFile has the token that the pages ask for; "": none.
+	TokenFile string
 }
 
 // decideAdmin finds where the pages are served, beside the listeners of clients and the
@@ -80,4 +88,39 @@ func defaultAdmin(bound []endpoint, c *Cluster) (Admin, []string) {
 	}
 	return Admin{Addr: e.binds()[0]}, []string{fmt.Sprintf("listener %s has port %d, where metrics, health and debug pages are by default: they are at %s; choose another address with --admin-addr (%s)",
 		by, usual.port, e.binds()[0], adminSetting)}
+}
+
+// protectPages gives the pages their certificates and their token.
+func (s *security) protectPages(a *Admin) error {
+	if a.Addr == "" {
+		return nil
+	}
+	const keystore, truststore, token = "admin.ssl.keystore", "admin.ssl.truststore", "admin.token.file"
+	a.TokenFile = s.given.text(token)
+	s.addSecretFile(token, a.TokenFile)
+	for _, pair := range [...][2]string{
+		{keystore + ".password", keystore + ".location"},
+		{truststore + ".password", truststore + ".location"},
+		{truststore + ".location", keystore + ".location"},
+	} {
+		if v, ok := s.given.get(pair[0]); ok && !s.given.hasAny(pair[1]) {
+			return fmt.Errorf("%s: %s protects nothing without %s; set that too", v.Origin, pair[0], pair[1])
+		}
+	}
+	if !s.given.hasAny(keystore + ".location") {
+		return nil
+	}
+	store := func(name string) certificate.Source {
+		return certificate.Source{Setting: name + ".location", File: s.given.text(name + ".location"), StorePassword: s.given.text(name + ".password")}
+	}
+	keys := store(keystore)
+	s.addSecretFile(keys.Setting, keys.File)
+	password := certificate.Source{Setting: keystore + ".password", Text: keys.StorePassword}
+	a.TLS = &certificate.Options{Listener: adminSetting, Identity: certificate.Identity{Chain: keys, Key: keys, Password: password},
+		MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}
+	if trust := store(truststore); trust.Given() {
+		// The pages refuse, not the handshake: probes of health and holders of the token have no certificate.
+		a.TLS.ClientAuth, a.TLS.Trust = tls.VerifyClientCertIfGiven, trust
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"crypto/tls"
 	"strings"
 	"testing"
 )
@@ -47,4 +48,14 @@ func TestAdminPagesMakeWayForListeners(t *testing.T) {
 	f("127.0.0.1:19094", "OUT", "listeners=IN://:9092,OUT://127.0.0.1:19092,MORE://:19093"+protocols)
 	f("127.0.0.1:0", "OUT", "listeners=IN://:55535,OUT://:65535"+protocols)
 	f("127.0.0.1:19093", "between nodes", "node.id=1\npeers=2@localhost:1\nraft.addr=localhost:19092\n")
+}
+
+func TestAdminPagesAskForACertificateOrAToken(t *testing.T) {
+	a := warns(t, user{environ: []string{"KAFKA_ADMIN_TOKEN_FILE=/token"},
+		file: "admin.ssl.keystore.location=/k\nadmin.ssl.keystore.password=a\nadmin.ssl.truststore.location=/t\nadmin.ssl.truststore.password=b\n"}).Admin
+	if key, trust := a.TLS.Identity.Key, a.TLS.Trust; a.TokenFile != "/token" || a.TLS.ClientAuth != tls.VerifyClientCertIfGiven ||
+		key.File != "/k" || key.StorePassword != "a" || trust.File != "/t" || trust.StorePassword != "b" {
+		t.Errorf("%+v, TLS %+v", a, a.TLS)
+	}
+	stops(t, user{file: "admin.ssl.truststore.location=/t\n"}, "protects nothing without admin.ssl.keystore.location")
 }

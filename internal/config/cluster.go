@@ -48,9 +48,14 @@ type Balancer struct {
 	BytesPerSecond int64         // that a node sends, or is sent
 }
 
-// ClusterTLS names the files (PEM) by which nodes know each other.
+// ClusterTLS names the files by which nodes know each other.
 type ClusterTLS struct {
-	CertificateFile, KeyFile, CAFile string
+	CertificateFile, KeyFile, CAFile       string
+	StorePassword, KeyPassword, CAPassword string
+	// Optional: nodes without TLS are let in and spoken to, too.
+	Optional bool
+	// Stores, if not nil, count in place of the files.
+	Stores *NodeStores
 }
 
 const (
@@ -172,7 +177,7 @@ func formCluster(g given, nodes []nodeAddress, from value, l listening, asked bo
 	if c.TLS, err = clusterTLS(g); err != nil {
 		return clustering{}, err
 	}
-	decided := clustering{cluster: c, warnings: clusterWarnings(c, bind, others, l), refusals: unprotectedNodes(g, c)}
+	decided := clustering{cluster: c, warnings: clusterWarnings(others, l)}
 	if peersGiven && g.hasAny(votersSetting) {
 		decided.ignored = addIgnored(decided.ignored, []Ignored{{Reason: votersReason, Names: []string{votersSetting}}})
 	}
@@ -185,9 +190,9 @@ func formCluster(g given, nodes []nodeAddress, from value, l listening, asked bo
 // aloneIgnored are the settings that only a node among others looks at.
 func aloneIgnored(g given, l listening) []Ignored {
 	var names []string
-	for _, name := range append([]string{"auto.leader.rebalance.enable",
+	for _, name := range slices.Concat([]string{"auto.leader.rebalance.enable",
 		"balancer.check.interval.seconds", "balancer.enable", "balancer.max.bytes.per.second", "bootstrap", "broker.heartbeat.interval.ms", "broker.session.timeout.ms",
-		"leader.imbalance.check.interval.seconds", votersSetting, "raft.addr", "unclean.leader.election.enable"}, tlsSettings[:]...) {
+		"leader.imbalance.check.interval.seconds", votersSetting, "raft.addr", "unclean.leader.election.enable"}, tlsSettings[:], tlsDetails[:]) {
 		if g.hasAny(name) {
 			names = append(names, name)
 		}

@@ -93,6 +93,11 @@ func checkPeer(n nodeAddress, bind endpoint, origin string, from value, asked bo
 // tlsSettings are given together, or not at all.
 var tlsSettings = [...]string{"cluster.ssl.certificate.file", "cluster.ssl.key.file", "cluster.ssl.ca.file"}
 
+// tlsDetails say more of TLS between nodes.
+var tlsDetails = [...]string{"cluster.ssl.key.password", "cluster.ssl.keystore.password", "cluster.ssl.truststore.password", tlsRequiredSetting}
+
+const tlsRequiredSetting = "cluster.ssl.required"
+
 func clusterTLS(g given) (*ClusterTLS, error) {
 	missing := ""
 	for _, name := range tlsSettings {
@@ -102,19 +107,19 @@ func clusterTLS(g given) (*ClusterTLS, error) {
 	}
 	switch {
 	case missing == "":
-		return &ClusterTLS{CertificateFile: g.text(tlsSettings[0]), KeyFile: g.text(tlsSettings[1]), CAFile: g.text(tlsSettings[2])}, nil
+		return &ClusterTLS{
+			CertificateFile: g.text(tlsSettings[0]), KeyFile: g.text(tlsSettings[1]), CAFile: g.text(tlsSettings[2]),
+			KeyPassword: g.text("cluster.ssl.key.password"), StorePassword: g.text("cluster.ssl.keystore.password"),
+			CAPassword: g.text("cluster.ssl.truststore.password"), Optional: !truth(g, tlsRequiredSetting),
+		}, nil
 	case g.hasAny(tlsSettings[:]...):
 		return nil, fmt.Errorf("%s is missing; %s are given together, or none of them", missing, strings.Join(tlsSettings[:], ", "))
 	}
 	return nil, nil
 }
 
-func clusterWarnings(c *Cluster, bind endpoint, others []nodeAddress, l listening) []string {
+func clusterWarnings(others []nodeAddress, l listening) []string {
 	var all []string
-	if c.TLS == nil && !isPrivate(bind.host) {
-		all = append(all, fmt.Sprintf("the cluster port %s is open to the network without TLS: whoever reaches it can read and change everything; set %s, or bind it to a private address with raft.addr",
-			bind.address(), strings.Join(tlsSettings[:], ", ")))
-	}
 	elsewhere := slices.IndexFunc(others, func(n nodeAddress) bool { return !isLoopback(n.address.host) })
 	for _, told := range l.listeners {
 		if elsewhere >= 0 && isLoopback(told.AdvertisedHost) {

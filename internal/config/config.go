@@ -5,9 +5,14 @@ import (
 	"maps"
 	"time"
 
+	"github.com/chronik/chronik/internal/acl"
+	"github.com/chronik/chronik/internal/audit"
 	"github.com/chronik/chronik/internal/certificate"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
+	"github.com/chronik/chronik/internal/credential"
 	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/quota"
+	"github.com/chronik/chronik/internal/sasl"
 	"github.com/chronik/chronik/internal/server"
 )
 
@@ -31,6 +36,11 @@ type Config struct {
 	// of this node alone; nil: the same.
 	Alone *Config
 	Admin Admin
+	// Authorizer is nil where every client may do everything.
+	Authorizer *acl.Config
+	Tokens     credential.TokenConfig
+	Quotas     quota.Config
+	Audit      audit.Config
 	// Limits bounds what clients can make the server hold.
 	Limits  server.Limits
 	Sockets Sockets
@@ -45,7 +55,7 @@ type Config struct {
 	Memory       Memory
 	Log          Logging
 	// Static holds the broker settings that were given, by name, as
-	// DescribeConfigs shows them (settings.Layers.Static).
+	// DescribeConfigs shows them (settings.Layers.Static). It has no secret.
 	Static map[string]string
 	// Ignored lists the given settings that do nothing, by reason.
 	Ignored []Ignored
@@ -70,8 +80,12 @@ func (c *Config) asAlone(decided *clustering) *Config {
 type Listener struct {
 	Name     string // upper case, such as PLAINTEXT
 	Protocol server.Protocol
-	// TLS is nil of a listener that does not speak SSL.
+	// TLS is nil of a listener that speaks neither SSL nor SASL_SSL.
 	TLS *certificate.Options
+	// MappingRules make a user of a client's certificate; nil: its whole subject.
+	MappingRules *certificate.MappingRules
+	// SASL is nil of a listener that speaks neither SASL_PLAINTEXT nor SASL_SSL.
+	SASL *sasl.Config
 	// Binds are the addresses to open, as host:port: the first must open, the
 	// others are opened where this machine has them (::1 besides 127.0.0.1).
 	// Where the first has port 0, the others take the port it was given.

@@ -6,5 +6,7 @@
 // the file, then the defaults of package settings. Where a value came from is kept, and
 // named in errors; an error is one sentence that says what to do.
 //
+// No error, warning or list of names has the value of a secret.
+//
 // It starts no goroutine and holds no lock. Nothing below it may import it.
 package config

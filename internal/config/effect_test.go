@@ -54,6 +54,16 @@ func TestEveryBrokerSettingReachesTheConfigOrTheTopics(t *testing.T) {
 		"ssl.keystore.location":                   {value: "/k", company: ssl},
 		"ssl.truststore.certificates":             {value: "text", company: asking},
 		"ssl.truststore.location":                 {value: "/t", company: asking},
+		"allow.everyone.if.no.acl.found":          {value: "true", company: authorized},
+		"authorizer.class.name":                   {value: settings.StandardAuthorizer},
+		"super.users":                             {value: "User:a", company: authorized},
+		"connections.max.reauth.ms":               {value: "7", company: byScram},
+		"sasl.enabled.mechanisms":                 {value: "SCRAM-SHA-256", company: byScram},
+		"sasl.jaas.config":                        {value: plainLine + "user_a=b;", company: byPlain},
+		"ssl.cipher.suites":                       {value: "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", company: ssl + "ssl.keystore.location=/k"},
+		"ssl.keystore.password":                   {value: "text", company: ssl + "ssl.keystore.location=/k"},
+		"ssl.principal.mapping.rules":             {value: "RULE:a/b/", company: asking + "ssl.truststore.location=/t"},
+		"ssl.truststore.password":                 {value: "text", company: asking + "ssl.truststore.location=/t"},
 		"unclean.leader.election.enable":          {value: "true", company: twoNodes},
 	}
 	for _, d := range settings.Broker() {
@@ -61,8 +71,10 @@ func TestEveryBrokerSettingReachesTheConfigOrTheTopics(t *testing.T) {
 		switch {
 		case d.Name == "replica.alter.log.dirs.io.max.bytes.per.second":
 			continue // partition.Set reads it from the metadata, and what was given with it
-		case d.Name == "process.roles", strings.HasSuffix(d.Name, "store.type"):
-			continue // takes one value only
+		case d.Name == "process.roles", strings.HasSuffix(d.Name, "store.type"), d.Type == settings.Class:
+			continue // all values that it takes mean the same
+		case strings.HasPrefix(d.Name, bearer):
+			continue // TestTokensAreCheckedAsTheSettingsSay
 		case d.Update == settings.DynamicOnly:
 			continue // is not given at the start
 		case ok:
@@ -86,7 +98,7 @@ func anotherNumber(t *testing.T, d *settings.Definition) string {
 	t.Helper()
 	for n := int64(1_048_589); ; n++ {
 		text := strconv.FormatInt(n, 10)
-		if d.Type == settings.Short || d.Name == "default.replication.factor" {
+		if d.Type == settings.Short || d.Name == "default.replication.factor" || strings.Contains(d.Name, "quota.window.") {
 			text = "2"
 		}
 		if err := d.Validate(text); err != nil {
@@ -111,6 +123,6 @@ func typed(t *testing.T, file string) (typedValues, error) {
 		return typedValues{}, err
 	}
 	topic, err := settings.Layers{Static: c.Static, ReplicationFactor: 1}.TopicValues()
-	c.Static, c.Ignored = nil, nil
+	c.Static, c.Ignored, c.Warnings = nil, nil, nil
 	return typedValues{config: *c, topic: topic}, err
 }

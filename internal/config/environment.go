@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,7 +17,8 @@ const (
 	// Bitnami's.
 	kafkaPrefix   = "KAFKA_"
 	bitnamiPrefix = kafkaPrefix + "CFG_"
-	// kafkaSecrets is where Apache Kafka's image has the files of KAFKA_SSL_*_FILENAME.
+	// kafkaSecrets is where Apache Kafka's image has the files of KAFKA_SSL_*_FILENAME and
+	// KAFKA_SSL_*_CREDENTIALS.
 	kafkaSecrets = "/etc/kafka/secrets/"
 )
 
@@ -36,7 +38,7 @@ const variablesReason = "these variables are of images, of Java or of Kubernetes
 
 // Variable is the environment variable of a setting.
 func Variable(name string) string {
-	return environmentPrefix + strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
+	return environmentPrefix + strings.ToUpper(strings.NewReplacer(".", "_", "_", "__", "-", "___").Replace(name))
 }
 
 // variables are what the environment says.
@@ -83,20 +85,44 @@ func (v *variables) addOwn(variable, text string) error {
 	return nil
 }
 
-// addKafkas adds a variable of an image of Kafka's, which sets what Kafka has, and nothing
-// that chronik alone does.
+// addKafkas adds a variable of an image of Kafka's.
 func (v *variables) addKafkas(variable, text string) {
 	rest, bitnamis := strings.CutPrefix(variable, bitnamiPrefix)
 	name := settingOf(strings.TrimPrefix(rest, kafkaPrefix))
-	if store, ok := strings.CutSuffix(name, "store.filename"); ok && strings.HasPrefix(store, "ssl.") {
-		name, text = store+"store.location", kafkaSecrets+text
+	given := value{Text: text, Origin: variable, Rank: fromKafkaVariable}
+	switch name {
+	case "ssl.keystore.filename", "ssl.truststore.filename":
+		name, given.Text = strings.TrimSuffix(name, "filename")+"location", path.Join(kafkaSecrets, text)
+	case "ssl.key.credentials", "ssl.keystore.credentials", "ssl.truststore.credentials":
+		name, given.Text, given.InFile = strings.TrimSuffix(name, "credentials")+"password", path.Join(kafkaSecrets, text), true
+	case "opts":
+		if file := javaProperty(text, loginFileSetting); file != "" {
+			name, given.Text = loginFileSetting, file
+		}
 	}
-	_, ours := settings.LookupProcess(name)
-	if _, twice := v.kafka[name]; ours || isNoSetting(variable, name, text) {
+	if _, twice := v.kafka[name]; !hasKafkaVariable(name) || isNoSetting(variable, name, text) {
 		v.others = append(v.others, variable)
 	} else if !twice || !bitnamis { // Bitnami's image puts the other one first
-		v.kafka[name] = value{Text: text, Origin: variable, Rank: fromKafkaVariable}
+		v.kafka[name] = given
 	}
+}
+
+// hasKafkaVariable reports whether a variable that begins with KAFKA_ may set a name. Of what
+// chronik alone has, those are the protections, but for the cluster port's: a release has passed
+// over such variables, and its nodes speak in the clear.
+func hasKafkaVariable(name string) bool {
+	_, ours := settings.LookupProcess(name)
+	return !ours || name == loginFileSetting || isOwnProtection(name) && !strings.HasPrefix(name, "cluster.")
+}
+
+// javaProperty finds the value of -Dname=value among Java's options. The last one counts.
+func javaProperty(options, name string) (text string) {
+	for option := range strings.FieldsSeq(options) {
+		if rest, ok := strings.CutPrefix(strings.TrimLeft(option, `"'`), "-D"+name+"="); ok {
+			text = strings.Trim(rest, `"'`)
+		}
+	}
+	return text
 }
 
 // settingOf is the setting that a variable names, by the rules of Apache Kafka's image: _

@@ -17,6 +17,15 @@ const fileBytesMax = 1 << 20
 
 // readFile reads a server.properties file.
 func readFile(path string) (layer, error) {
+	text, err := readText(path)
+	if err != nil {
+		return nil, fmt.Errorf("configuration file %w", err)
+	}
+	return parseProperties(filepath.Base(path), text)
+}
+
+// readText reads a file of at most fileBytesMax. Errors begin with its name.
+func readText(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, openError(path, err)
@@ -27,23 +36,23 @@ func readFile(path string) (layer, error) {
 		return nil, openError(path, err)
 	}
 	if len(text) > fileBytesMax {
-		return nil, fmt.Errorf("configuration file %s is larger than %d bytes; is it the right one?", path, fileBytesMax)
+		return nil, fmt.Errorf("%s is larger than %d bytes; is it the right one?", path, fileBytesMax)
 	}
-	return parseProperties(filepath.Base(path), text)
+	return text, nil
 }
 
 func openError(path string, err error) error {
 	if pathError := (*fs.PathError)(nil); errors.As(err, &pathError) {
 		err = pathError.Err
 	}
-	return fmt.Errorf("configuration file %s cannot be read: %w", path, err)
+	return fmt.Errorf("%s cannot be read: %w", path, err)
 }
 
 // parseProperties reads Java's format. ${} is text, as in Kafka's own files.
 func parseProperties(file string, text []byte) (layer, error) {
 	all, err := properties.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("configuration file %s: %w", file, err)
+		return nil, fmt.Errorf("configuration file %s: %s", file, withoutEscape(err.Error()))
 	}
 	l := make(layer, len(all))
 	for _, p := range all {

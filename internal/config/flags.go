@@ -104,8 +104,8 @@ func (f *Flags) read() (layer, error) {
 	l := make(layer)
 	for _, override := range f.overrides {
 		name, text, ok := strings.Cut(override, "=")
-		if name = strings.TrimSpace(name); !ok || name == "" {
-			return nil, fmt.Errorf("--override %s: write it as name=value", override)
+		if name = strings.TrimSpace(name); !ok || name == "" || LeadingName(name) != name {
+			return nil, fmt.Errorf("--override %s: write it as name=value", knownName(name))
 		}
 		l[name] = value{Text: text, Origin: "--override", Rank: fromFlags}
 	}

@@ -32,6 +32,8 @@ type value struct {
 	// "CHRONIK_KAFKA_PORT", "server.properties:12".
 	Origin string
 	Rank   rank
+	// InFile: Text names a file that has the value, a password.
+	InFile bool
 }
 
 // layer is what one source gives, by name.
@@ -50,29 +52,41 @@ func (l layer) Read() (map[string]any, error) {
 func (l layer) ReadBytes() ([]byte, error) { return nil, errors.New("a layer has no bytes") }
 
 // given is what was given, all layers merged.
-type given struct{ merged *koanf.Koanf }
+type given struct {
+	values layer
+	sorted []string
+}
 
 // merge lays later layers over earlier ones.
 func merge(layers ...layer) (given, error) {
 	// Kafka's names are no tree (log.dir is a value, and so is
 	// log.dir.failure.timeout.ms): the delimiter is one that no name has.
-	g := given{merged: koanf.New("\n")}
+	merged := koanf.New("\n")
 	for _, l := range layers {
-		if err := g.merged.Load(l, nil); err != nil {
+		if len(l) == 0 {
+			continue
+		}
+		if err := merged.Load(l, nil); err != nil {
 			return given{}, fmt.Errorf("merge settings: %w", err)
 		}
+	}
+	// koanf copies a value whenever it is asked for one: each is asked for once.
+	g := given{sorted: merged.Keys()}
+	g.values = make(layer, len(g.sorted))
+	for _, name := range g.sorted {
+		g.values[name], _ = merged.Get(name).(value)
 	}
 	return g, nil
 }
 
 // get finds what was given for a name. Nothing but spaces counts as not given.
 func (g given) get(name string) (value, bool) {
-	v, ok := g.merged.Get(name).(value)
+	v, ok := g.values[name]
 	return v, ok && strings.TrimSpace(v.Text) != ""
 }
 
 // names are those that were given, sorted.
-func (g given) names() []string { return slices.Sorted(slices.Values(g.merged.Keys())) }
+func (g given) names() []string { return slices.Clone(g.sorted) }
 
 func (g given) hasAny(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { _, ok := g.get(name); return ok })
@@ -106,14 +120,14 @@ func lookup(name string) (*settings.Definition, bool) {
 }
 
 // check refuses values that their settings do not take, and has u sort out the names that
-// are no settings of chronik's, all of them.
+// are no settings of chronik's, all of them. Lenient settings are left to security.checkLenient.
 func (l layer) check(u *unknown) error {
 	var wrong error
 	for _, name := range slices.Sorted(maps.Keys(l)) {
 		v := l[name]
 		if d, ok := lookup(name); !ok {
 			u.add(name, v)
-		} else if wrong == nil {
+		} else if wrong == nil && !d.Lenient {
 			wrong = l.checkValue(d, v)
 		}
 	}
@@ -128,6 +142,9 @@ func (l layer) checkValue(d *settings.Definition, v value) error {
 		return nil
 	}
 	if err := d.Validate(v.Text); err != nil {
+		if assignsSecret(v.Text) {
+			return fmt.Errorf("%s: %s has another setting in its value; give each a line of its own, without a backslash before it", v.Origin, d.Name)
+		}
 		return fmt.Errorf("%s: %w", v.Origin, err)
 	}
 	return nil

@@ -63,6 +63,10 @@ func Load(flags *Flags, s Surroundings) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	security := newSecurity(g, listening.listeners)
+	if err := security.checkLenient(); err != nil {
+		return nil, err
+	}
 	clustering, err := decideCluster(g, flags.cluster, listening)
 	if err != nil {
 		return nil, err
@@ -73,9 +77,12 @@ func Load(flags *Flags, s Surroundings) (*Config, error) {
 	if c.Admin, moved, err = decideAdmin(g, listening.bound, clustering.cluster); err != nil {
 		return nil, err
 	}
-	c.Ignored = addIgnored(addIgnored(addIgnored(from.ignored, strange.ignored()), listening.ignored), clustering.ignored)
-	c.Warnings = slices.Concat(strange.warnings(), from.warnings, warnings(g, c), clustering.warnings, moved)
-	c.Refusals = append(refusals(g, listening), clustering.refusals...)
+	if err := security.decide(c, from); err != nil {
+		return nil, err
+	}
+	c.Ignored = addIgnored(addIgnored(addIgnored(from.ignored, strange.ignored()), security.ignored), clustering.ignored)
+	c.Warnings = slices.Concat(strange.warnings(), from.warnings, security.warnings, warnings(g, c), clustering.warnings, moved)
+	c.Refusals = slices.Concat(refusals(g, listening), clustering.refusals, unprotectedNodes(g, c.Cluster))
 	c.Log.NoColor = lookupEnvironment(s.Environ, "NO_COLOR") != ""
 	maps.Copy(c.Static, listening.static)
 	if clustering.alone != nil {
@@ -129,6 +136,8 @@ func whole(g given, name string) int64 {
 
 func duration(g given, name string) time.Duration { return settings.Milliseconds(whole(g, name)) }
 
+func seconds(g given, name string) time.Duration { return time.Duration(whole(g, name)) * time.Second }
+
 func truth(g given, name string) bool { return g.text(name) == "true" }
 
 func build(g given, memory Memory) *Config {
@@ -146,6 +155,9 @@ func build(g given, memory Memory) *Config {
 		Transactions: transactions(g),
 		Replication:  Replication{LagMax: duration(g, "replica.lag.time.max.ms")},
 		Storage:      storage(g),
+		Tokens:       tokens(g),
+		Quotas:       quotas(g),
+		Audit:        auditing(g),
 		Memory:       memory,
 		Log:          logging(g),
 		Static:       static(g),
@@ -195,6 +207,7 @@ func limits(g given, memory Memory) server.Limits {
 		panic("config: BUG: max.connections.per.ip.overrides after its check: " + err.Error())
 	}
 	l.ConnectionsPerIPOverrides = overrides
+	l.FailedAuthenticationDelay = duration(g, "connection.failed.authentication.delay.ms")
 	l.IdleMax = duration(g, "connections.max.idle.ms")
 	return l
 }
@@ -274,9 +287,13 @@ func logging(g given) Logging {
 // static are the broker settings that were given, as they count.
 func static(g given) map[string]string {
 	m := make(map[string]string)
-	for _, d := range settings.Broker() {
-		if v, ok := g.get(d.Name); ok {
-			m[d.Name] = d.Normalize(v.Text)
+	for _, name := range g.sorted {
+		switch d, ok := settings.LookupBroker(name); {
+		case !ok || !g.hasAny(name):
+		case d.Sensitive:
+			m[name] = "(hidden)"
+		default:
+			m[name] = d.Normalize(g.values[name].Text)
 		}
 	}
 	return m

@@ -13,7 +13,7 @@ import (
 // read and change everything. With them each node shows its own, which is more than any
 // of those settings asks for.
 func unprotectedNodes(g given, c *Cluster) []string {
-	if c.TLS != nil {
+	if c == nil || c.TLS != nil {
 		return nil
 	}
 	asked := nodeProtection(g)
@@ -24,7 +24,7 @@ func unprotectedNodes(g given, c *Cluster) []string {
 	if len(asked) > 1 {
 		verb = "ask"
 	}
-	return []string{fmt.Sprintf("%s %s for protection between nodes, and the cluster port would have none: set %s (PEM; each node shows its certificate), or leave that out",
+	return []string{fmt.Sprintf("%s %s for protection between nodes, and the cluster port would have none: set %s (each node shows its certificate in place of a password, and chronik-server init makes them), or leave that out",
 		strings.Join(asked, ", "), verb, strings.Join(tlsSettings[:], ", "))}
 }
 
@@ -61,6 +61,9 @@ func nodeProtection(g given) []string {
 			if of && asksForProtection(rest, v.Text) {
 				note(name, shown(rest, v.Text))
 			}
+		}
+		if slices.Contains(tlsDetails[:], name) && g.text(name) != "false" {
+			note(name, shown(name, v.Text))
 		}
 		if name == "sasl.mechanism.inter.broker.protocol" || name == "sasl.mechanism.controller.protocol" {
 			note(name, strings.TrimSpace(v.Text))

@@ -19,12 +19,15 @@ func refusals(g given, l listening) []string {
 func unservedLogins(g given, listeners []Listener) []string {
 	var all []string
 	for _, l := range listeners {
+		if l.SASL != nil {
+			continue
+		}
 		own := settings.ListenerName(l.Name, "")
 		for _, name := range g.names() {
 			if rest, of := strings.CutPrefix(name, own); of && strings.Contains("."+rest, ".sasl.") && g.hasAny(name) {
 				v, _ := g.get(name)
-				all = append(all, fmt.Sprintf("%s: %s asks for SASL, and listener %s speaks %s, where everybody is let in: have it speak SSL, with ssl.client.auth=required, or leave %s out",
-					v.Origin, name, l.Name, l.Protocol, name))
+				all = append(all, fmt.Sprintf("%s: %s asks for SASL, and listener %s speaks %s, where nobody is asked to log in: write %s:SASL_SSL in listener.security.protocol.map, or leave %s out",
+					v.Origin, name, l.Name, l.Protocol, l.Name, name))
 			}
 		}
 	}

@@ -53,6 +53,7 @@ func TestNodesThatWouldNotBeProtectedAreRefused(t *testing.T) {
 		controllers + "listener.name.controller.plain.sasl.jaas.config=x\n",
 		controllers + "sasl.mechanism.controller.protocol=PLAIN\n",
 		"security.inter.broker.protocol=SSL\n",
+		"cluster.ssl.required=true\n",
 		"security.inter.broker.protocol=SASL_PLAINTEXT\nsasl.mechanism.inter.broker.protocol=PLAIN\n",
 		"inter.broker.listener.name=IN\nlisteners=PLAINTEXT://127.0.0.1:9092,IN://127.0.0.1:9093\nssl.keystore.location=k.pem\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,IN:SSL\n",
 	} {

@@ -5,6 +5,8 @@ type sources struct {
 	layers   []layer // the weakest first
 	ignored  []Ignored
 	warnings []string
+	// secretFile is the configuration file, if it has a secret.
+	secretFile string
 }
 
 // readSources reads file, environment and flags.
@@ -36,6 +38,9 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 		given.ignored = append(given.ignored, Ignored{Reason: variablesReason, Names: environment.others})
 	}
 	given.ignored = append(given.ignored, file.overruled(environment.kafka)...)
+	if file.hasSecret() {
+		given.secretFile = path
+	}
 	given.layers = []layer{file, environment.kafka, environment.own, fromFlags}
 	return given, nil
 }

@@ -10,72 +10,25 @@ import (
 	"github.com/chronik/chronik/internal/settings"
 )
 
-// secured are settings of TLS as one listener has them: its own, or else all
-// listeners'.
-type secured struct {
-	given    given
-	listener string
-	used     map[string]bool // the names that were looked at, of all listeners
-}
-
-// get finds a setting, and the name that it was given by.
-func (s secured) get(setting string) (v value, name string, ok bool) {
-	for _, name := range [...]string{settings.ListenerName(s.listener, setting), setting} {
-		if v, ok := s.given.get(name); ok {
-			s.used[name] = true
-			return v, name, true
-		}
-	}
-	return value{}, setting, false
-}
-
-// text is the value that counts: what was given, or the default.
-func (s secured) text(setting string) string {
-	_, name, _ := s.get(setting)
-	return s.given.text(name)
-}
-
-const unusedSSLReason = "no listener uses it: none that it is for speaks SSL, asks for what it says, or has no value of its own"
-
-// decideSSL gives the listeners of protocol SSL their TLS. The files that are named
-// are for the broker to read.
-func decideSSL(g given, listeners []Listener) ([]Ignored, error) {
-	used := make(map[string]bool)
-	for i, l := range listeners {
-		if l.Protocol != server.SSL {
-			continue
-		}
-		options, err := secured{given: g, listener: l.Name, used: used}.options()
-		if err != nil {
-			return nil, fmt.Errorf("listener %s: %w", l.Name, err)
-		}
-		listeners[i].TLS = options
-	}
-	var unused []string
-	for _, name := range g.names() {
-		if d, ok := lookup(name); ok && d.PerListener && !used[name] && g.hasAny(name) {
-			unused = append(unused, name)
-		}
-	}
-	if unused == nil {
-		return nil, nil
-	}
-	return []Ignored{{Reason: unusedSSLReason, Names: unused}}, nil
-}
-
-func (s secured) options() (*certificate.Options, error) {
+// options are the TLS of a listener. The stores that they name are for the broker to read.
+func (s secured) options(protocol server.Protocol) (*certificate.Options, error) {
 	o := &certificate.Options{Listener: s.listener}
 	var err error
 	if o.Identity, err = s.identity(); err != nil {
 		return nil, err
 	}
-	if err := s.refuseUnserved(); err != nil {
-		return nil, err
+	if v, name, ok := s.get("ssl.engine.factory.class"); ok && strings.TrimSpace(v.Text) != kafkaSecurity+"ssl.DefaultSslEngineFactory" {
+		return nil, fmt.Errorf("%s: %s is not served: chronik runs no Java classes; leave it out", v.Origin, name)
+	}
+	if v, name, ok := s.get("ssl.cipher.suites"); ok {
+		if o.CipherSuites, err = certificate.CipherSuites(settings.SplitList(v.Text)); err != nil {
+			return nil, settingError(v, name, err)
+		}
 	}
 	if o.MinVersion, o.MaxVersion, err = s.versions(); err != nil {
 		return nil, err
 	}
-	switch s.text("ssl.client.auth") {
+	switch s.clientAuth(protocol) {
 	case "required":
 		o.ClientAuth = tls.RequireAndVerifyClientCert
 	case "requested":
@@ -87,33 +40,65 @@ func (s secured) options() (*certificate.Options, error) {
 	return o, err
 }
 
-// unservedSSL are settings that would do something in Kafka, and what to do instead.
-// The start fails on them: an operator who relies on one must hear of it before clients do.
-var unservedSSL = [...]struct{ name, instead string }{
-	{"ssl.cipher.suites", "is not served: Go's own choice of suites counts; leave it out, or narrow ssl.enabled.protocols"},
-	{"ssl.engine.factory.class", "is not served: chronik runs no Java classes; leave it out"},
+// clientAuth is ssl.client.auth. With SASL only the listener's own counts (KIP-684): files have
+// the general one for their listeners of protocol SSL.
+func (s secured) clientAuth(protocol server.Protocol) string {
+	const setting = "ssl.client.auth"
+	own := settings.ListenerName(s.listener, setting)
+	if !protocol.HasSASL() || s.given.hasAny(own) {
+		return s.text(setting)
+	}
+	if v, _ := s.given.get(setting); s.given.text(setting) == "required" {
+		s.warn("%s: %s does not count for listener %s, which speaks %s, as in Kafka: its clients show no certificate; set %s to required or none",
+			v.Origin, setting, s.listener, protocol, own)
+	}
+	return "none"
 }
 
-func (s secured) refuseUnserved() error {
-	for _, u := range unservedSSL {
-		if v, name, ok := s.get(u.name); ok {
-			return fmt.Errorf("%s: %s %s", v.Origin, name, u.instead)
-		}
+// mappingRules is nil where the user is the whole subject.
+func (s secured) mappingRules() (*certificate.MappingRules, error) {
+	v, name, ok := s.get("ssl.principal.mapping.rules")
+	if !ok || s.given.text(name) == "DEFAULT" {
+		return nil, nil
 	}
-	const rules = "ssl.principal.mapping.rules"
-	if v, name, ok := s.get(rules); ok && strings.TrimSpace(v.Text) != "DEFAULT" {
-		return fmt.Errorf("%s: %s is not served: the user is the whole subject of the certificate; leave it out", v.Origin, name)
+	rules, err := certificate.ParseMappingRules(s.given.text(name))
+	if err != nil {
+		return nil, settingError(v, name, err)
 	}
-	return nil
+	return rules, nil
 }
 
 // identity is the keystore.
 func (s secured) identity() (certificate.Identity, error) {
 	identity, err := s.keyAndChain()
-	if v, name, ok := s.get("ssl.key.password"); ok {
-		identity.Password = certificate.Source{Setting: name, Text: v.Text}
+	if err != nil {
+		return identity, err
 	}
+	s.addSecretFile(identity.Key.Setting, identity.Key.File)
+	identity.Password, err = s.password("ssl.key.password")
 	return identity, err
+}
+
+// password finds one as text; the zero Source where there is none.
+func (s secured) password(setting string) (certificate.Source, error) {
+	v, name, ok := s.get(setting)
+	if !ok {
+		return certificate.Source{}, nil
+	}
+	if v.InFile {
+		text, err := readText(v.Text)
+		if err != nil { // it has the name, and people write the password itself there
+			return certificate.Source{}, fmt.Errorf("%s names no file in %s that can be read; name one that has the password, or set %s", v.Origin, kafkaSecrets, name)
+		}
+		if isSecret(name, string(text)) {
+			s.addSecretFile(v.Origin, v.Text)
+		}
+		v.Text = string(text)
+	}
+	if s.strict || v.InFile { // Kafka drops the spaces around it; a release has kept them
+		v.Text = strings.TrimSpace(v.Text)
+	}
+	return certificate.Source{Setting: name, Text: v.Text}, nil
 }
 
 func (s secured) keyAndChain() (certificate.Identity, error) {
@@ -125,8 +110,8 @@ func (s secured) keyAndChain() (certificate.Identity, error) {
 		return certificate.Identity{}, fmt.Errorf("%s: %s and the texts %s and %s both say what the certificate is; leave one of them out",
 			file.Origin, fileName, chainName, keyName)
 	case hasFile:
-		source := certificate.Source{Setting: fileName, File: strings.TrimSpace(file.Text)}
-		return certificate.Identity{Chain: source, Key: source}, s.checkStore("ssl.keystore", true)
+		source, err := s.store("ssl.keystore")
+		return certificate.Identity{Chain: source, Key: source}, err
 	case hasChain && hasKey:
 		return certificate.Identity{
 			Chain: certificate.Source{Setting: chainName, Text: strings.TrimSpace(chain.Text)},
@@ -137,7 +122,7 @@ func (s secured) keyAndChain() (certificate.Identity, error) {
 	case hasKey:
 		return certificate.Identity{}, fmt.Errorf("%s: %s is given without its certificate; set ssl.keystore.certificate.chain", key.Origin, keyName)
 	}
-	return certificate.Identity{}, fmt.Errorf("it speaks SSL and has no certificate; set ssl.keystore.location to a PEM file with the certificate chain and its private key")
+	return certificate.Identity{}, fmt.Errorf("it speaks SSL and has no certificate; set ssl.keystore.location to a file (PEM, JKS or PKCS#12) with the certificate chain and its private key")
 }
 
 // trust is the truststore, for a listener that asks clients for certificates. Kafka falls back
@@ -149,25 +134,27 @@ func (s secured) trust() (certificate.Source, error) {
 	case hasFile && hasText:
 		return certificate.Source{}, fmt.Errorf("%s: %s and %s both say whose certificates count; leave one of them out", file.Origin, fileName, textName)
 	case hasFile:
-		return certificate.Source{Setting: fileName, File: strings.TrimSpace(file.Text)}, s.checkStore("ssl.truststore", false)
+		return s.store("ssl.truststore")
 	case hasText:
 		return certificate.Source{Setting: textName, Text: strings.TrimSpace(text.Text)}, s.checkType("ssl.truststore.type")
 	}
-	return certificate.Source{}, fmt.Errorf("ssl.client.auth is %s, and nothing says whose certificates count; set ssl.truststore.location to a PEM file with the authorities that sign those of clients",
+	return certificate.Source{}, fmt.Errorf("ssl.client.auth is %s, and nothing says whose certificates count; set ssl.truststore.location to a file (PEM, JKS or PKCS#12) with the authorities that sign those of clients",
 		s.text("ssl.client.auth"))
 }
 
-// checkStore refuses a file in another format than PEM, with the way to convert it.
-func (s secured) checkStore(store string, keys bool) error {
-	file, fileName, _ := s.get(store + ".location")
-	format, typeName, _ := s.get(store + ".type")
-	_, _, hasPassword := s.get(store + ".password")
-	err := certificate.JavaStore{Location: fileName, File: strings.TrimSpace(file.Text), TypeName: typeName, Type: format.Text,
-		Password: hasPassword, Keys: keys}.Check()
-	if err != nil {
-		return fmt.Errorf("%s: %w", file.Origin, err)
+// store is the file of ssl.keystore or ssl.truststore. Its content tells its format, as it does
+// for Java, whose type JKS reads PKCS#12 too.
+func (s secured) store(store string) (certificate.Source, error) {
+	switch format := s.text(store + ".type"); strings.ToUpper(format) {
+	case "PEM", "JKS", "PKCS12":
+	default:
+		v, name, _ := s.get(store + ".type")
+		return certificate.Source{}, fmt.Errorf("%s: %s is %s, and PEM, JKS and PKCS12 are served; convert the store with `keytool -importkeystore -deststoretype PKCS12`",
+			v.Origin, name, LeadingName(format))
 	}
-	return nil
+	file, name, _ := s.get(store + ".location")
+	password, err := s.password(store + ".password")
+	return certificate.Source{Setting: name, File: strings.TrimSpace(file.Text), StorePassword: password.Text}, err
 }
 
 // checkType is for certificates that are given as text, which is PEM.

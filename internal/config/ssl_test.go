@@ -42,15 +42,15 @@ func TestSettingsOfSSLThatNoListenerUsesAreListed(t *testing.T) {
 	c := mustLoad(t, user{file: "ssl.keystore.location=/k.jks\nssl.keystore.type=JKS\nssl.keystore.password=x\nssl.client.auth=required\nssl.enabled.protocols=TLSv1.1\nlistener.name.out.ssl.client.auth=none\n"})
 	var got []string
 	for _, ignored := range c.Ignored {
-		if ignored.Reason == unusedSSLReason {
+		if ignored.Reason == unusedReason {
 			got = ignored.Names
 		}
 	}
-	if want := []string{"listener.name.out.ssl.client.auth", "ssl.client.auth", "ssl.enabled.protocols", "ssl.keystore.location", "ssl.keystore.type"}; !slices.Equal(got, want) {
+	if want := []string{"listener.name.out.ssl.client.auth", "ssl.client.auth", "ssl.enabled.protocols", "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type"}; !slices.Equal(got, want) {
 		t.Errorf("listed %q, want %q", got, want)
 	}
 	c = mustLoad(t, user{file: "listeners=SSL://:1\nssl.keystore.certificate.chain=c\nssl.keystore.key=k\nssl.truststore.location=/t\n"})
-	if want := []Ignored{{unusedSSLReason, []string{"ssl.truststore.location"}}}; !reflect.DeepEqual(c.Ignored, want) {
+	if want := []Ignored{{unusedReason, []string{"ssl.truststore.location"}}}; !reflect.DeepEqual(c.Ignored, want) {
 		t.Errorf("ignored %+v, want %+v: no client is asked for a certificate", c.Ignored, want)
 	}
 }
@@ -64,20 +64,15 @@ func TestWhatIsWrongWithSSLIsSaidInASentence(t *testing.T) {
 		}
 	}
 	const at, key = "server.properties:2: ", "ssl.keystore.location=/k\n"
-	f("", "it speaks SSL and has no certificate; set ssl.keystore.location to a PEM file with the certificate chain and its private key")
+	f("", "it speaks SSL and has no certificate; set ssl.keystore.location to a file (PEM, JKS or PKCS#12) with the certificate chain and its private key")
 	f("ssl.keystore.key=x\n", at+"ssl.keystore.key is given without its certificate; set ssl.keystore.certificate.chain")
 	f("ssl.keystore.certificate.chain=x\n", at+"ssl.keystore.certificate.chain is given without its private key; set ssl.keystore.key")
 	f(key+"ssl.keystore.key=x\n", at+"ssl.keystore.location and the texts ssl.keystore.certificate.chain and ssl.keystore.key both say what the certificate is; leave one of them out")
-	f("ssl.keystore.location=broker.p12\nssl.keystore.type=PKCS12\nssl.keystore.password=secret\n", at+"ssl.keystore.location: broker.p12 is a PKCS12 store, and only PEM is served; "+
-		"make PEM of it with `(umask 077; openssl pkcs12 -in broker.p12 -nodes -out broker.pem)` (add -legacy where that says unsupported), "+
-		"set ssl.keystore.location=broker.pem and ssl.keystore.type=PEM, and leave the passwords out")
-	f("ssl.cipher.suites=A\n"+key, at+"ssl.cipher.suites is not served: Go's own choice of suites counts; leave it out, or narrow ssl.enabled.protocols")
-	f("ssl.principal.mapping.rules=RULE:x\n"+key, at+"ssl.principal.mapping.rules is not served: the user is the whole subject of the certificate; leave it out")
+	f("ssl.keystore.type=PKCS11\n"+key, at+"ssl.keystore.type is PKCS11, and PEM, JKS and PKCS12 are served; convert the store with `keytool -importkeystore -deststoretype PKCS12`")
+	f("ssl.engine.factory.class=a.B\n"+key, at+"ssl.engine.factory.class is not served: chronik runs no Java classes; leave it out")
 	f("ssl.enabled.protocols=TLSv1.1,TLSv1\n"+key, at+`ssl.enabled.protocols names "TLSv1.1,TLSv1", and only TLSv1.2 and TLSv1.3 are served; add one of them, or leave it out`)
-	f("ssl.client.auth=required\n"+key, "ssl.client.auth is required, and nothing says whose certificates count; set ssl.truststore.location to a PEM file with the authorities that sign those of clients")
+	f("ssl.client.auth=required\n"+key, "ssl.client.auth is required, and nothing says whose certificates count; set ssl.truststore.location to a file (PEM, JKS or PKCS#12) with the authorities that sign those of clients")
 	f("ssl.truststore.location=/t\nssl.truststore.certificates=x\nssl.client.auth=requested\n"+key, at+"ssl.truststore.location and ssl.truststore.certificates both say whose certificates count; leave one of them out")
-	f("ssl.truststore.location=/t.jks\nssl.truststore.password=x\nssl.client.auth=requested\n"+key, at+"ssl.truststore.location: /t.jks is a JKS store, and only PEM is served; "+
-		"make PEM of it with `keytool -list -rfc -keystore /t.jks > /t.pem`, set ssl.truststore.location=/t.pem and ssl.truststore.type=PEM, and leave the passwords out")
 	f("ssl.keystore.type=JKS\nssl.keystore.certificate.chain=c\nssl.keystore.key=k\n", at+"ssl.keystore.type is JKS, and the certificates are given as text, which is PEM; set ssl.keystore.type=PEM")
 }
 
@@ -86,5 +81,31 @@ func TestSettingsOfOneListenerAreCheckedAsThoseOfAll(t *testing.T) {
 	const want = `server.properties:1: listener.name.out.ssl.client.auth: "maybe" is not one of required, requested, none`
 	if err == nil || err.Error() != want {
 		t.Errorf("error %v\nwant  %s", err, want)
+	}
+}
+
+func TestStoresHaveTheirPasswordsAndCertificatesTheirUsers(t *testing.T) {
+	const ssl = "listeners=SSL://:1\nssl.keystore.location=/k.jks\n"
+	l := mustLoad(t, user{file: ssl + "ssl.keystore.password=store \nssl.key.password=key \nssl.client.auth=required\n" +
+		"ssl.truststore.location=/t.p12\nssl.truststore.type=pkcs12\nssl.truststore.password=trust\nssl.principal.mapping.rules=RULE:^CN=(.*?),.*$/$1/L\n"}).Listeners[0]
+	if i := l.TLS.Identity; i.Key.StorePassword != "store" || i.Chain != i.Key || i.Password.Text != "key" || l.TLS.Trust.StorePassword != "trust" {
+		t.Errorf("got %+v", l.TLS)
+	}
+	if name, err := l.MappingRules.User("CN=Alice,O=Shop"); name != "alice" {
+		t.Errorf("user %q, %v", name, err)
+	}
+	stops(t, user{file: ssl + "ssl.cipher.suites=A\n"}, "server.properties:3: ssl.cipher.suites: ")
+	stops(t, user{file: ssl + "ssl.principal.mapping.rules=RULE:x\n"}, "server.properties:3: ssl.principal.mapping.rules: ")
+}
+
+func TestWithSASLOnlyAListenersOwnClientAuthCounts(t *testing.T) {
+	const both = "listeners=SSL://:1,SASL_SSL://:2\nsasl.enabled.mechanisms=SCRAM-SHA-512\nssl.keystore.location=/k\nssl.truststore.location=/t\nssl.client.auth=required\n"
+	c := warns(t, user{file: both}, "set listener.name.sasl_ssl.ssl.client.auth to required or none")
+	if c.Listeners[0].TLS.ClientAuth != tls.RequireAndVerifyClientCert || c.Listeners[1].TLS.ClientAuth != tls.NoClientCert {
+		t.Errorf("SSL %v, SASL_SSL %v", c.Listeners[0].TLS.ClientAuth, c.Listeners[1].TLS.ClientAuth)
+	}
+	c = warns(t, user{file: both + "listener.name.sasl_ssl.ssl.client.auth=required\n"})
+	if got := c.Listeners[1].TLS.ClientAuth; got != tls.RequireAndVerifyClientCert {
+		t.Errorf("with its own: %v", got)
 	}
 }

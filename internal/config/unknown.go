@@ -28,7 +28,6 @@ type mistake struct{ name, origin, hint string }
 func (u *unknown) add(name string, v value) {
 	e, today := settings.UnknownBroker(name), settings.Successor(name)
 	switch {
-	case settings.OfAuthorizer(name): // warnings has it
 	case today != "" && !settings.Former(name) && v.Rank == fromFlags: // a topic's
 		u.mistakes = append(u.mistakes, mistake{name, v.Origin, "did you mean " + today + "?"})
 	case today != "", settings.Former(name):
@@ -50,7 +49,7 @@ func (u *unknown) addStranger(name string, v value) {
 		more = []string{"config", "data.dir"} // variables that no setting is called by
 	}
 	meant := settings.Misspelt(name, more...)
-	if _, own := settings.LookupProcess(meant); own && v.Rank == fromKafkaVariable {
+	if v.Rank == fromKafkaVariable && !hasKafkaVariable(meant) {
 		meant = ""
 	}
 	switch {
@@ -60,6 +59,8 @@ func (u *unknown) addStranger(name string, v value) {
 		u.mistakes = append(u.mistakes, mistake{name, v.Origin, "did you mean " + meant + "?"})
 	case v.Rank == fromFlags:
 		u.mistakes = append(u.mistakes, mistake{name, v.Origin, "`chronik-server config describe` lists those that exist"})
+	case v.Rank == fromFile && mayBeSecret(name, v):
+		u.foreign = append(u.foreign, "the line "+v.Origin)
 	default:
 		u.foreign = append(u.foreign, foreignName(name, v))
 	}

@@ -96,10 +96,10 @@ func TestVariablesMeanWhatKafkasImageMakesOfThem(t *testing.T) {
 	if !slices.Equal(c.Listeners[0].Binds, []string{"127.0.0.1:1"}) || c.Listeners[0].AdvertisedPort != 29092 {
 		t.Errorf("with listeners in the file: %+v", c.Listeners)
 	}
-	_, err := user{environ: []string{"KAFKA_ADVERTISED_LISTENERS=SSL://[::1]:9093", "KAFKA_SSL_KEYSTORE_FILENAME=kafka.jks", "KAFKA_SSL_KEYSTORE_CREDENTIALS=creds"}}.load(t)
-	const want = "listener SSL: KAFKA_SSL_KEYSTORE_FILENAME: ssl.keystore.location: /etc/kafka/secrets/kafka.jks is a JKS store, and only PEM is served; "
-	if err == nil || !strings.HasPrefix(err.Error(), want) {
-		t.Errorf("error %v\nwant  %s…", err, want)
+	c = mustLoad(t, user{environ: []string{"KAFKA_ADVERTISED_LISTENERS=SSL://[::1]:9093", "KAFKA_SSL_KEYSTORE_FILENAME=kafka.jks",
+		"KAFKA_SSL_KEYSTORE_CREDENTIALS=../../.." + written(t, "store\n", 0o600), "KAFKA_SSL_KEY_CREDENTIALS=../../.." + written(t, "key\n", 0o600)}})
+	if i := c.Listeners[0].TLS.Identity; i.Key.File != "/etc/kafka/secrets/kafka.jks" || i.Key.StorePassword != "store" || i.Password.Text != "key" {
+		t.Errorf("keystore %+v", i)
 	}
 }
 

@@ -1,9 +1,7 @@
 package config
 
 import (
-	"crypto/tls"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
@@ -13,21 +11,14 @@ import (
 // warnings finds what somebody may expect otherwise, or be harmed by.
 func warnings(g given, c *Config) []string {
 	var all []string
-	for _, find := range []func(given, *Config) string{accessWarning, flushWarning, sizeWarning, openWarning} {
+	for _, find := range []func(given, *Config) string{
+		accessWarning, auditWarning, flushWarning, sizeWarning, openWarning, clearWarning, pagesWarning, nodesWarning,
+	} {
 		if w := find(g, c); w != "" {
 			all = append(all, w)
 		}
 	}
 	return all
-}
-
-// accessWarning is for an operator who relies on an authorizer.
-func accessWarning(g given, _ *Config) string {
-	names := slices.DeleteFunc(g.names(), func(name string) bool { return !settings.OfAuthorizer(name) || !g.hasAny(name) })
-	if len(names) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s set, and access control is not served yet: every client may do everything", namedAt(g, names))
 }
 
 // flushWarning is for an operator who adds these settings for safety, as Kafka's own file suggests.
@@ -58,26 +49,4 @@ func namedAt(g given, names []string) string {
 	}
 	last := len(names) - 1
 	return v.Origin + ": " + strings.Join(names[:last], ", ") + " and " + names[last] + " are"
-}
-
-// openWarning names the listeners that other machines reach, and where clients need not
-// show who they are.
-func openWarning(_ given, c *Config) string {
-	var open []string
-	for _, l := range c.Listeners {
-		if l.TLS != nil && l.TLS.ClientAuth == tls.RequireAndVerifyClientCert || !slices.ContainsFunc(l.Binds, isOpen) {
-			continue
-		}
-		open = append(open, fmt.Sprintf("%s (%s)", l.Name, l.Binds[0]))
-	}
-	if open == nil {
-		return ""
-	}
-	return fmt.Sprintf("clients of other machines need not show who they are, and may read, write and delete everything, at %s: listen on localhost, or speak SSL with ssl.client.auth=required", strings.Join(open, ", "))
-}
-
-// isOpen reports whether other machines reach an address to open, host:port.
-func isOpen(bind string) bool {
-	host, _, err := net.SplitHostPort(bind)
-	return err != nil || !isLoopback(host)
 }

@@ -5,20 +5,6 @@ import (
 	"testing"
 )
 
-func TestWhoReliesOnAnAuthorizerIsWarned(t *testing.T) {
-	f := func(file string, want ...string) {
-		t.Helper()
-		if c := mustLoad(t, user{file: file}); !slices.Equal(c.Warnings, want) || len(c.Ignored) != 0 {
-			t.Errorf("%q: warnings %q, want %q; ignored %+v", file, c.Warnings, want, c.Ignored)
-		}
-	}
-	const sentence = " set, and access control is not served yet: every client may do everything"
-	f("authorizer.class.name=a.b.C\n", "server.properties:1: authorizer.class.name is"+sentence)
-	f("node.id=1\nsuper.users=User:ops\nallow.everyone.if.no.acl.found=true\nauthorizer.class.name=a.b.C\n",
-		"server.properties:3: allow.everyone.if.no.acl.found, authorizer.class.name and super.users are"+sentence)
-	f("authorizer.class.name=\n")
-}
-
 func TestFlushingByNumberOrTimeIsWarnedOf(t *testing.T) {
 	f := func(file string, want ...string) {
 		t.Helper()
@@ -43,7 +29,7 @@ func TestPortsThatAreOpenToOtherMachinesAreWarnedOf(t *testing.T) {
 		}
 		if want != "" {
 			want = "clients of other machines need not show who they are, and may read, write and delete everything, at " + want +
-				": listen on localhost, or speak SSL with ssl.client.auth=required"
+				": listen on localhost, or speak SASL_SSL, or SSL with ssl.client.auth=required (chronik-server init sets that up)"
 		}
 		if got := append(c.Warnings, "")[0]; got != want {
 			t.Errorf("%+v: %q, want %q", u, got, want)
@@ -57,6 +43,24 @@ func TestPortsThatAreOpenToOtherMachinesAreWarnedOf(t *testing.T) {
 	f("SSL (:1)", user{file: ssl + "none\n"})
 	f("SSL (:1)", user{file: ssl + "requested\n"})
 	f("", user{file: ssl + "required\n"})
+	f("", user{file: "listeners=SASL_SSL://:1\nssl.keystore.location=/k.pem\nsasl.enabled.mechanisms=SCRAM-SHA-256\n"})
+}
+
+func TestWaysAroundTheProtectionAreWarnedOf(t *testing.T) {
+	warns(t, user{file: byScram + "listeners=SASL_PLAINTEXT://:1\n"}, "logins cross the network without TLS at SASL_PLAINTEXT (:1)")
+	warns(t, user{file: byTokens + "sasl.oauthbearer.jwks.endpoint.url=http://id.example/keys\n"}, "can log in as anybody")
+
+	warns(t, user{file: "admin.addr=:2\n"}, "pages at :2 are open to other machines")
+	warns(t, user{file: "admin.addr=:2\nadmin.ssl.keystore.location=/k\n"}, "pages at :2 are open to other machines")
+	warns(t, user{file: "admin.addr=:2\nadmin.token.file=/t\n"}, "crosses the network without TLS at :2")
+	warns(t, user{file: "admin.addr=:2\nadmin.token.file=/t\nadmin.ssl.keystore.location=/k\n"})
+
+	const private = "node.id=1\npeers=2@localhost:3\nraft.addr=10.0.0.1:2\n"
+	warns(t, user{file: private})
+	warns(t, user{file: private + byScram}, "THE CLUSTER IS NOT SECURED: the cluster port 10.0.0.1:2")
+	warns(t, user{file: private + authorized + "super.users=User:a\n"}, "THE CLUSTER IS NOT SECURED")
+	warns(t, user{file: private + byScram + certified})
+	warns(t, user{file: private + byScram + "raft.addr=localhost:2\n"})
 }
 
 func TestBatchesThatCanNeverArriveAreWarnedOf(t *testing.T) {

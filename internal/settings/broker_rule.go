@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -72,6 +73,17 @@ func roles() rule {
 		}
 		return nil
 	})
+}
+
+// checkKeysURL never quotes the URL, which may have a password in it.
+func checkKeysURL(value string) error {
+	switch u, err := url.Parse(value); {
+	case err != nil, u.Scheme != "file" && (u.Host == "" || u.Scheme != "https" && u.Scheme != "http"):
+		return errors.New("this is no URL of keys; write https://host/path or file:/path")
+	case u.User != nil:
+		return errors.New("the URL has a user or a password, and is shown to clients; leave them out")
+	}
+	return nil
 }
 
 func connectionOverrides() rule {

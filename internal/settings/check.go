@@ -89,6 +89,12 @@ func ValidateDynamicBroker(values map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		d, ok := LookupBroker(name)
 		if !ok {
+			d, ok = LookupListener(name)
+		}
+		if !ok {
+			d, ok = LookupProcess(name)
+		}
+		if !ok {
 			return UnknownBroker(name)
 		}
 		if d.Update == ReadOnly {

@@ -96,6 +96,12 @@ type Definition struct {
 	// PerListener marks a setting that a single listener may have a value of its own
 	// for, as listener.name.<its name in lower case>.<Name>.
 	PerListener bool
+	// PerMechanism marks one that a single SASL mechanism of a listener may have a value for, as
+	// listener.name.<listener>.<mechanism>.<Name>, both in lower case.
+	PerMechanism bool
+	// Lenient marks a setting that a release has passed over, whatever its value. A configuration
+	// that started then is warned of a wrong value, and still starts.
+	Lenient bool
 	// Doc says in a sentence or two what the setting does.
 	Doc string
 	// Fallbacks are the broker settings that give the value where Name itself
@@ -137,17 +143,28 @@ func ListenerName(listener, setting string) string {
 // LookupListener finds the setting that a name such as
 // listener.name.internal.ssl.client.auth is of. Its Name is the whole of it.
 func LookupListener(name string) (*Definition, bool) {
-	rest, ok := strings.CutPrefix(name, listenerPrefix)
+	_, of, ok := CutListener(name)
 	if !ok {
 		return nil, false
 	}
-	for _, d := range brokerTable {
-		if listener, ok := strings.CutSuffix(rest, "."+d.Name); ok && d.PerListener && listener != "" {
-			d.Name = name
-			return &d, true
+	d := *of
+	d.Name = name
+	return &d, true
+}
+
+// CutListener splits such a name into the setting and its owner: a listener, or a listener and a
+// mechanism with a dot between them.
+func CutListener(name string) (owner string, d *Definition, ok bool) {
+	rest, ok := strings.CutPrefix(name, listenerPrefix)
+	for i := 1; ok && i < len(rest); i++ {
+		if rest[i] != '.' {
+			continue
+		}
+		if d, found := LookupBroker(rest[i+1:]); found && d.PerListener {
+			return rest[:i], d, true
 		}
 	}
-	return nil, false
+	return "", nil, false
 }
 
 // LookupProcess finds a setting of the process.

@@ -9,7 +9,8 @@
 // starts no goroutine, holds no lock, reads no file, flag or environment (that
 // is package config's), and imports nothing of the project.
 //
-// A listener may have its own value of those that are marked PerListener.
+// A listener may have its own value of those that are marked PerListener, and each of its SASL
+// mechanisms of those marked PerMechanism.
 //
 // A setting that is in a table takes effect, or its documentation says that it does
 // nothing: tools set some of Kafka's all the time, and would fail as a whole if they

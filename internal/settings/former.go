@@ -1,7 +1,5 @@
 package settings
 
-import "slices"
-
 const removedReason = "Kafka itself has removed it"
 
 // formerTable holds names that Kafka 4.4 passes over and files have all the same, with the
@@ -39,6 +37,7 @@ var formerTable = [...]reasoned{
 var successors = map[string]string{
 	"advertised.host.name":                    "advertised.listeners",
 	"advertised.port":                         "advertised.listeners",
+	"delegation.token.master.key":             "delegation.token.secret.key",
 	"host.name":                               "listeners",
 	"log.cleanup.interval.mins":               "log.retention.check.interval.ms",
 	"log.delete.delay.ms":                     "log.segment.delete.delay.ms",
@@ -66,10 +65,4 @@ func Successor(name string) string {
 		return ""
 	}
 	return d.Fallbacks[0]
-}
-
-// OfAuthorizer reports whether a setting says who may do what: whoever has set it relies on
-// access control.
-func OfAuthorizer(name string) bool {
-	return slices.Contains([]string{"allow.everyone.if.no.acl.found", "authorizer.class.name", "super.users"}, name)
 }

@@ -27,7 +27,10 @@ func TestAlteredBrokerSettings(t *testing.T) {
 		"message.max.bytes=100":              "",
 		"message.max.bytes=-1":               "message.max.bytes: -1 is below the least allowed value 0",
 		"max.connection.creation.rate=10":    "not served",
-		"sasl.enabled.mechanisms=PLAIN":      "not served",
+		"sasl.enabled.mechanisms=PLAIN":      "cannot update",
+		"super.users=User:a":                 "cannot update",
+		"audit.log.destination=file":         "cannot update",
+		"listener.name.a.sasl.jaas.config=x": "cannot update",
 		"transaction.partition.verify=false": "unknown setting transaction.partition.verify",
 	} {
 		key, value, _ := strings.Cut(name, "=")

@@ -51,6 +51,22 @@ func misspelt(name string, names iter.Seq[string]) string {
 	return best
 }
 
+// MisspeltForListener is Misspelt for what follows a listener's name, and maybe a mechanism's.
+func MisspeltForListener(name string) string {
+	if !strings.HasPrefix(name, listenerPrefix) {
+		return ""
+	}
+	for i := len(listenerPrefix); i < len(name); i++ {
+		if name[i] != '.' {
+			continue
+		}
+		if d, ok := LookupBroker(Misspelt(name[i+1:])); ok && d.PerListener {
+			return name[:i+1] + d.Name
+		}
+	}
+	return ""
+}
+
 func slipsMax(name string) int { return min(1+len(name)/8, 3) }
 
 // brokerNames yields every name that a broker's file may have, served or not, but for

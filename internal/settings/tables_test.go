@@ -22,7 +22,10 @@ func ownNames() []string {
 	return []string{
 		"max.decompressed.message.bytes", // Kafka 4.4's
 		"follower.replication.throttled.rate", "leader.replication.throttled.rate",
-		"replica.alter.log.dirs.io.max.bytes.per.second", // of QuotaConfig: dynamic alone
+		"replica.alter.log.dirs.io.max.bytes.per.second",                                         // of QuotaConfig: dynamic alone
+		"sasl.oauthbearer.allow.unverified.audience", "sasl.oauthbearer.allow.unverified.issuer", // Kafka 4.4's
+		"allow.everyone.if.no.acl.found", "super.users", // of its authorizer
+		"sasl.oauthbearer.jwks.endpoint.truststore.location", "sasl.oauthbearer.required.scope",
 		"log.dir.reserve.bytes",
 		"balancer.check.interval.seconds", "balancer.enable", "balancer.max.bytes.per.second",
 	}
@@ -77,7 +80,10 @@ func TestSettingsOfOneListener(t *testing.T) {
 		"listener.name.a.b.ssl.keystore.location":  "served",
 		"listener.name..ssl.client.auth":           "unknown",
 		"listener.name.ssl.client.auth":            "unused", // of a listener called ssl, as in listener.name.ssl.max.connections
-		"listener.name.out.ssl.cipher.suites":      "unused",
+		"listener.name.out.ssl.cipher.suites":      "served",
+		"listener.name.out.ssl.provider":           "unused",
+		"listener.name.a.plain.sasl.jaas.config":   "served",
+		"listener.name.a.plain.sasl.login.class":   "unused",
 		"listener.name.out.max.connections":        "unused",
 		"listener.name.out.ssl.client.atuh":        "unknown",
 		"listener.name.out.ssl.num.partitions":     "unknown",

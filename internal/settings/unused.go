@@ -14,7 +14,7 @@ type reasoned struct {
 // prefixed are names that Kafka's users make up, such as
 // listener.name.internal.max.connections.
 var prefixed = [...]struct{ prefix, reason string }{
-	{listenerPrefix, "of the settings of a single listener only those for TLS are served"},
+	{listenerPrefix, "of the settings of a single listener only those for TLS and for the authentication of clients are served"},
 	{"config.providers.", "chronik runs no Java classes"},
 	{"metrics.context.", "there is no JMX, and metrics are Prometheus's"},
 	{"metrics.jmx.", "there is no JMX, and metrics are Prometheus's"},
@@ -52,6 +52,9 @@ func Unused() map[string]string {
 // UnusedReason says why one of Kafka's broker settings does nothing; false
 // where Kafka has no such setting, or chronik serves it.
 func UnusedReason(name string) (reason string, ok bool) {
+	if _, served := LookupListener(name); served {
+		return "", false
+	}
 	// A listener may have the TLS settings that all listeners may have. Any other name is a
 	// mistake, and ignoring it could leave a port open that somebody has closed.
 	if rest, ok := strings.CutPrefix(name, listenerPrefix); ok {

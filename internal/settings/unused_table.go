@@ -3,13 +3,9 @@ package settings
 // unusedTable holds the settings of Kafka 4.4's brokers that do nothing in chronik, with
 // the reason. Never written.
 var unusedTable = [...]reasoned{
-	{"of TLS chronik serves what ssl.keystore, ssl.truststore, ssl.client.auth and ssl.enabled.protocols say", []string{
-		"ssl.cipher.suites", "ssl.engine.factory.class", "ssl.keystore.password", "ssl.principal.mapping.rules",
-		"ssl.truststore.password",
-	}},
 	{"TLS is Go's own, and no Java class", []string{
-		"security.providers", "ssl.keymanager.algorithm", "ssl.protocol", "ssl.provider", "ssl.secure.random.implementation",
-		"ssl.trustmanager.algorithm",
+		"security.providers", "ssl.engine.factory.class", "ssl.keymanager.algorithm", "ssl.protocol", "ssl.provider",
+		"ssl.secure.random.implementation", "ssl.trustmanager.algorithm",
 	}},
 	{"a certificate that has changed is taken, whatever its names", []string{
 		"ssl.allow.dn.changes", "ssl.allow.san.changes",
@@ -17,31 +13,22 @@ var unusedTable = [...]reasoned{
 	{"chronik's nodes do not connect to listeners", []string{
 		"ssl.endpoint.identification.algorithm",
 	}},
-	{"SASL is not served yet", []string{
-		"connection.failed.authentication.delay.ms", "connections.max.reauth.ms", "delegation.token.expiry.check.interval.ms",
-		"delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms", "delegation.token.secret.key",
-		"sasl.client.callback.handler.class", "sasl.enabled.mechanisms", "sasl.jaas.config", "sasl.kerberos.kinit.cmd",
-		"sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules", "sasl.kerberos.service.name",
-		"sasl.kerberos.ticket.renew.jitter", "sasl.kerberos.ticket.renew.window.factor", "sasl.login.callback.handler.class",
-		"sasl.login.class", "sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.login.refresh.buffer.seconds",
+	{"Kerberos is not served", []string{
+		"sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules",
+		"sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter", "sasl.kerberos.ticket.renew.window.factor",
+	}},
+	{"chronik's nodes know each other by certificates, and log in nowhere", []string{
+		"sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class",
+		"sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.login.refresh.buffer.seconds",
 		"sasl.login.refresh.min.period.seconds", "sasl.login.refresh.window.factor", "sasl.login.refresh.window.jitter",
 		"sasl.login.retry.backoff.max.ms", "sasl.login.retry.backoff.ms", "sasl.mechanism.controller.protocol",
-		"sasl.mechanism.inter.broker.protocol", "sasl.oauthbearer.allow.unverified.audience",
-		"sasl.oauthbearer.allow.unverified.issuer", "sasl.oauthbearer.assertion.algorithm", "sasl.oauthbearer.assertion.claim.aud",
+		"sasl.mechanism.inter.broker.protocol", "sasl.oauthbearer.assertion.algorithm", "sasl.oauthbearer.assertion.claim.aud",
 		"sasl.oauthbearer.assertion.claim.exp.seconds", "sasl.oauthbearer.assertion.claim.iss",
 		"sasl.oauthbearer.assertion.claim.jti.include", "sasl.oauthbearer.assertion.claim.nbf.seconds",
 		"sasl.oauthbearer.assertion.claim.sub", "sasl.oauthbearer.assertion.file", "sasl.oauthbearer.assertion.private.key.file",
 		"sasl.oauthbearer.assertion.private.key.passphrase", "sasl.oauthbearer.assertion.template.file",
 		"sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
-		"sasl.oauthbearer.clock.skew.seconds", "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.issuer",
-		"sasl.oauthbearer.jwks.endpoint.refresh.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
-		"sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.url",
-		"sasl.oauthbearer.jwt.retriever.class", "sasl.oauthbearer.jwt.validator.class", "sasl.oauthbearer.scope",
-		"sasl.oauthbearer.scope.claim.name", "sasl.oauthbearer.sub.claim.name", "sasl.oauthbearer.token.endpoint.url",
-		"sasl.server.callback.handler.class",
-	}},
-	{"access control is not served yet: every client may do everything", []string{
-		"allow.everyone.if.no.acl.found", "authorizer.class.name", "principal.builder.class", "super.users",
+		"sasl.oauthbearer.jwt.retriever.class", "sasl.oauthbearer.scope", "sasl.oauthbearer.token.endpoint.url",
 	}},
 	{"tiered storage is not served yet", []string{
 		"follower.fetch.last.tiered.offset.enable", "log.local.retention.bytes", "log.local.retention.ms",
@@ -106,11 +93,12 @@ var unusedTable = [...]reasoned{
 	{"a partition is added to a transaction once the one before has ended: nobody asks again and again", []string{
 		"add.partitions.to.txn.retry.backoff.max.ms", "add.partitions.to.txn.retry.backoff.ms",
 	}},
-	{"quotas are not served yet", []string{
+	{"throttled replicas are paced batch by batch, without windows", []string{
 		"alter.log.dirs.replication.quota.window.num", "alter.log.dirs.replication.quota.window.size.seconds",
-		"client.quota.callback.class", "controller.quota.window.num", "controller.quota.window.size.seconds",
-		"max.connection.creation.rate", "quota.window.num", "quota.window.size.seconds", "replication.quota.window.num",
-		"replication.quota.window.size.seconds",
+		"replication.quota.window.num", "replication.quota.window.size.seconds",
+	}},
+	{"new connections are limited for each address, by the quota connection_creation_rate", []string{
+		"max.connection.creation.rate",
 	}},
 	{"client telemetry is not served yet", []string{
 		"telemetry.max.bytes",
@@ -163,7 +151,7 @@ var unusedTable = [...]reasoned{
 		"socket.listen.backlog.size",
 	}},
 	{"chronik runs no Java classes", []string{
-		"alter.config.policy.class.name", "config.providers", "create.topic.policy.class.name",
+		"alter.config.policy.class.name", "client.quota.callback.class", "config.providers", "create.topic.policy.class.name",
 	}},
 	{"there is no JMX, and metrics are Prometheus's", []string{
 		"kafka.metrics.polling.interval.secs", "kafka.metrics.reporters", "metric.reporters", "metrics.num.samples",

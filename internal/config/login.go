@@ -1,0 +1,96 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/sasl/jaas"
+)
+
+const (
+	loginSetting     = "sasl.jaas.config"
+	loginFileSetting = "java.security.auth.login.config"
+	plainModule      = "plain.PlainLoginModule"
+)
+
+// loginSections are those of a JAAS file, by name.
+type loginSections map[string][]jaas.Module
+
+// loginModules finds what JAAS says of a mechanism, in Kafka's order: the mechanism's own line,
+// the listener's section of the file, the section of all listeners. A line for all mechanisms
+// comes last: Kafka passes over it, so that it must not replace the file's users.
+func (s secured) loginModules() ([]jaas.Module, error) {
+	if v, ok := s.given.get(loginFileSetting); ok && !s.given.hasAny(s.own(loginSetting)) {
+		modules, err := s.loginSection()
+		if err != nil {
+			return nil, settingError(v, loginFileSetting, err)
+		}
+		if len(modules) > 0 {
+			return modules, nil
+		}
+	}
+	v, name, ok := s.get(loginSetting)
+	if !ok {
+		return nil, nil
+	}
+	module, err := jaas.Parse(v.Text)
+	if err == nil {
+		err = checkModule(module)
+	}
+	if err != nil {
+		return nil, settingError(v, name, err)
+	}
+	return []jaas.Module{module}, nil
+}
+
+// loginSection is what the JAAS file has for the listener; it may be nothing.
+func (s secured) loginSection() ([]jaas.Module, error) {
+	// Java takes a URL too, and a second = for "this file alone".
+	path := strings.TrimPrefix(strings.TrimPrefix(s.text(loginFileSetting), "="), "file:")
+	if s.loginFile == nil {
+		text, err := readText(path)
+		if err != nil {
+			return nil, err
+		}
+		if s.loginFile, err = jaas.ParseFile(string(text)); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		if assignsSecret(string(text)) {
+			s.addSecretFile(loginFileSetting, path)
+		}
+	}
+	modules, ok := s.loginFile[strings.ToLower(s.listener)+".KafkaServer"]
+	if !ok {
+		modules = s.loginFile["KafkaServer"]
+	}
+	for _, m := range modules {
+		if err := checkModule(m); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return modules, nil
+}
+
+// checkModule refuses a module that would check clients in a way of its own. That of Kerberos is
+// for GSSAPI, which is never offered.
+func checkModule(m jaas.Module) error {
+	if isClassOf(m.Class, []string{plainModule, "scram.ScramLoginModule", "oauthbearer.OAuthBearerLoginModule"}) || strings.HasSuffix(m.Class, ".Krb5LoginModule") {
+		return nil
+	}
+	return fmt.Errorf("a login module is none of Kafka's own, such as %s, and chronik runs no Java classes; %s", kafkaSecurity+plainModule, whoChecks)
+}
+
+// plainUsers are the passwords by user; the first module that has a user counts. The options
+// username and password make no user: a broker of Kafka's logs in with them at others.
+func plainUsers(modules []jaas.Module) map[string]string {
+	users := make(map[string]string)
+	for _, m := range slices.Backward(modules) {
+		for option, password := range m.Options {
+			if user, ok := strings.CutPrefix(option, "user_"); ok && m.Class == kafkaSecurity+plainModule {
+				users[user] = password
+			}
+		}
+	}
+	return users
+}

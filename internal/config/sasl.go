@@ -1,0 +1,121 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/sasl"
+	"github.com/chronik/chronik/internal/sasl/oauth"
+	"github.com/chronik/chronik/internal/settings"
+)
+
+// bearer begins the settings of OAUTHBEARER.
+const bearer = "sasl.oauthbearer."
+
+// mechanisms are those that are served.
+var mechanisms = [...]string{sasl.Plain, "SCRAM-SHA-256", "SCRAM-SHA-512", sasl.OAuthBearer}
+
+// sasl decides how the clients of a listener log in. A mechanism by which nobody could is left
+// out with a warning, as long as another one remains.
+func (s secured) sasl() (*sasl.Config, error) {
+	served := strings.Join(mechanisms[:], ", ")
+	v, name, ok := s.get("sasl.enabled.mechanisms")
+	if !ok {
+		return nil, fmt.Errorf("it speaks SASL and has no mechanism; set %s to some of %s", name, served)
+	}
+	c := &sasl.Config{ReauthMax: make(map[string]time.Duration)}
+	var useless []string
+	for _, mechanism := range settings.SplitList(strings.ToUpper(v.Text)) {
+		s.mechanism = mechanism
+		switch {
+		case slices.Contains(c.Mechanisms, mechanism), mechanism == "" && len(c.Mechanisms) > 0:
+			continue
+		case mechanism == "GSSAPI":
+			useless = append(useless, fmt.Sprintf("%s: %s has GSSAPI, and Kerberos is not served; name some of %s", v.Origin, name, served))
+			continue
+		case !slices.Contains(mechanisms[:], mechanism):
+			return nil, fmt.Errorf("%s: %s: %q is not one of %s, with commas between them", v.Origin, name, LeadingName(mechanism), served)
+		}
+		if err := s.prepareMechanism(c); err != nil {
+			return nil, err
+		}
+		if mechanism == sasl.Plain && len(c.Plain) == 0 {
+			useless = append(useless, fmt.Sprintf(`PLAIN has no users; write %s=%s required user_NAME="PASSWORD";`, s.own(loginSetting), kafkaSecurity+plainModule))
+			continue
+		}
+		c.Mechanisms = append(c.Mechanisms, mechanism)
+		if session := duration(s.given, s.name("connections.max.reauth.ms")); session > 0 {
+			c.ReauthMax[mechanism] = session
+		}
+	}
+	if len(c.Mechanisms) == 0 {
+		return nil, errors.New(useless[len(useless)-1])
+	}
+	for _, why := range useless {
+		s.warn("listener %s offers only %s: %s", s.listener, strings.Join(c.Mechanisms, ", "), why)
+	}
+	return c, nil
+}
+
+// whoChecks is said to those who have a class of their own check passwords or tokens.
+const whoChecks = "PLAIN has its users in " + loginSetting + ", SCRAM has those of kafka-configs, and OAUTHBEARER takes tokens that a key of " + bearer + "jwks.endpoint.url has signed"
+
+// prepareMechanism adds to c what the mechanism checks clients against.
+func (s secured) prepareMechanism(c *sasl.Config) error {
+	if err := s.checkClass("sasl.server.callback.handler.class", whoChecks,
+		"plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler",
+		"oauthbearer.OAuthBearerValidatorCallbackHandler", "oauthbearer.secured.OAuthBearerValidatorCallbackHandler"); err != nil {
+		return err
+	}
+	modules, err := s.loginModules()
+	switch {
+	case err != nil:
+	case s.mechanism == sasl.Plain:
+		c.Plain = plainUsers(modules)
+	case s.mechanism == sasl.OAuthBearer:
+		c.OAuth, err = s.oauth()
+	}
+	return err
+}
+
+// oauth decides which tokens count.
+func (s secured) oauth() (*oauth.Config, error) {
+	if err := s.checkClass(bearer+"jwt.validator.class", whoChecks, "oauthbearer.DefaultJwtValidator", "oauthbearer.BrokerJwtValidator"); err != nil {
+		return nil, err
+	}
+	c := &oauth.Config{
+		JWKSURL:         s.text(bearer + "jwks.endpoint.url"),
+		TrustFile:       s.text(bearer + "jwks.endpoint.truststore.location"),
+		Refresh:         duration(s.given, s.name(bearer+"jwks.endpoint.refresh.ms")),
+		RetryBackoff:    duration(s.given, s.name(bearer+"jwks.endpoint.retry.backoff.ms")),
+		RetryBackoffMax: duration(s.given, s.name(bearer+"jwks.endpoint.retry.backoff.max.ms")),
+		ClockSkew:       seconds(s.given, s.name(bearer+"clock.skew.seconds")),
+		Issuer:          s.text(bearer + "expected.issuer"),
+		Audiences:       items(s.text(bearer + "expected.audience")),
+		RequiredScopes:  items(s.text(bearer + "required.scope")),
+		SubjectClaim:    s.text(bearer + "sub.claim.name"),
+		ScopeClaim:      s.text(bearer + "scope.claim.name"),
+	}
+	if c.JWKSURL == "" {
+		return nil, fmt.Errorf("OAUTHBEARER has no keys, and unsecured tokens, which everybody can make, are not served; set %[1]sjwks.endpoint.url, %[1]sexpected.issuer and %[1]sexpected.audience", bearer)
+	}
+	for _, claim := range [...]string{"issuer", "audience"} {
+		expected, waiver := bearer+"expected."+claim, bearer+"allow.unverified."+claim
+		if len(items(s.text(expected))) == 0 && !truth(s.given, s.name(waiver)) {
+			return nil, fmt.Errorf("OAUTHBEARER would take tokens of any %s; set %s, or else %s=true", claim, expected, waiver)
+		}
+	}
+	if u, err := url.Parse(c.JWKSURL); err == nil && u.Scheme == "http" && !isLoopback(u.Hostname()) {
+		s.warn("%s has no TLS: whoever can answer in place of %s can log in as anybody; use https", s.name(bearer+"jwks.endpoint.url"), u.Host)
+	}
+	return c, nil
+}
+
+// items are those of a list that are not empty.
+func items(list string) []string {
+	return slices.DeleteFunc(settings.SplitList(list), func(item string) bool { return item == "" })
+}

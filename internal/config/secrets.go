@@ -1,0 +1,104 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/certificate"
+)
+
+// HasSecrets reports whether the node will have keys, passwords or tokens in its memory.
+func (c *Config) HasSecrets() bool {
+	return c.Tokens.Enabled() || c.Admin.TLS != nil || c.Admin.TokenFile != "" || c.Cluster != nil && c.Cluster.TLS != nil ||
+		slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.TLS != nil || l.SASL != nil })
+}
+
+// secretFile is a file that other users must not read.
+type secretFile struct{ why, path string }
+
+// addSecretFile notes a file, once; a path of "" is none.
+func (s *security) addSecretFile(why, path string) {
+	if path != "" && !slices.ContainsFunc(s.secretFiles, func(f secretFile) bool { return f.path == path }) {
+		s.secretFiles = append(s.secretFiles, secretFile{why, path})
+	}
+}
+
+// checkSecretFiles names all that others may read at once.
+func (s *security) checkSecretFiles() error {
+	const setting = "secret.files.check.enable"
+	if !truth(s.given, setting) {
+		return nil
+	}
+	var open []string
+	for _, f := range s.secretFiles {
+		if err := certificate.CheckPrivate(f.path); err != nil {
+			open = append(open, f.why+": "+err.Error())
+		}
+	}
+	if open == nil {
+		return nil
+	}
+	return s.fault(fmt.Errorf("%s; or set %s=false", strings.Join(open, "; "), setting), "the node starts all the same")
+}
+
+func (l layer) hasSecret() bool {
+	for name, v := range l {
+		if isSecret(name, v.Text) {
+			return true
+		}
+	}
+	return false
+}
+
+// isSecret reports whether a value lets somebody in. It goes by the end of the name, since files
+// have the secrets of other software too. A truststore has nothing to hide.
+func isSecret(name, text string) bool {
+	ends := func(end string) bool { return strings.HasSuffix(name, end) }
+	switch {
+	case strings.TrimSpace(text) == "", ends("truststore.password"):
+		return false
+	case ends(loginSetting):
+		return assignsSecret(text)
+	}
+	return slices.ContainsFunc([]string{".password", ".passphrase", ".secret", ".secret.key", ".master.key", ".keystore.key"}, ends)
+}
+
+// assignsSecret reports whether a text has something like password=... in it.
+func assignsSecret(text string) bool {
+	names := strings.ToLower(text[:strings.LastIndexByte(text, '=')+1])
+	return slices.ContainsFunc([]string{"password", "secret", "user_", "keystore.key"}, func(word string) bool { return strings.Contains(names, word) })
+}
+
+// mayBeSecret reports whether a line of a file looks like no setting. The lines of a key or a
+// password become names where the backslash before them is missing.
+func mayBeSecret(name string, v value) bool {
+	return strings.Trim(v.Text, "= \t") == "" || !strings.Contains(name, ".") || LeadingName(name) != name
+}
+
+// LeadingName is the name that a text begins with. What follows it may be a secret.
+func LeadingName(text string) string {
+	text = strings.TrimSpace(text)
+	if end := strings.IndexFunc(text, func(r rune) bool { return !isListenerName(string(r)) }); end >= 0 {
+		return text[:end]
+	}
+	return text
+}
+
+// knownName is the setting that a text begins with, or else dots.
+func knownName(text string) string {
+	if d, ok := lookup(LeadingName(text)); ok {
+		return d.Name
+	}
+	return "..."
+}
+
+// withoutEscape takes the characters after a wrong \u out of the parser's message: they may be
+// those of a password.
+func withoutEscape(message string) string {
+	from, to := strings.Index(message, `\u`), strings.Index(message, " is no character")
+	if from < 0 || to < from {
+		return message
+	}
+	return message[:from] + `\u...` + message[to:]
+}

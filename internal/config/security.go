@@ -1,0 +1,185 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/server"
+	"github.com/chronik/chronik/internal/settings"
+)
+
+// kafkaSecurity begins the names of Kafka's own classes for authentication.
+const kafkaSecurity = "org.apache.kafka.common.security."
+
+// security decides how a node is protected, and gathers what is to be said of that.
+type security struct {
+	given given
+	// newListeners: a listener has SASL, or a part of TLS that came with it.
+	newListeners bool
+	// strict: no release without SASL has started with this configuration, so that a fault stops
+	// the start. Other configurations have run with their faults, and are warned.
+	strict bool
+
+	used        map[string]bool // the names that a listener has looked at
+	secretFiles []secretFile
+	loginFile   loginSections // nil until it is read
+	warnings    []string
+	ignored     []Ignored
+}
+
+func newSecurity(g given, listeners []Listener) *security {
+	s := &security{given: g, used: make(map[string]bool)}
+	s.newListeners = slices.ContainsFunc(listeners, func(l Listener) bool {
+		return l.Protocol.HasSASL() || l.Protocol.HasTLS() && s.of(l.Name).hasNewTLS()
+	})
+	s.strict = s.newListeners || slices.ContainsFunc(g.sorted, func(name string) bool { return isOwnProtection(name) && g.hasAny(name) })
+	clear(s.used) // this look was no use
+	return s
+}
+
+// hasNewTLS reports whether a listener has a setting of TLS that releases without SASL refuse.
+func (s secured) hasNewTLS() bool {
+	return slices.ContainsFunc([]string{"ssl.cipher.suites", "ssl.keystore.password", "ssl.keystore.type", "ssl.principal.mapping.rules", "ssl.truststore.password"},
+		func(setting string) bool { return !strings.EqualFold(s.text(setting), definition(setting).Default) })
+}
+
+// isOwnProtection reports whether a name is one of chronik's own settings that came with SASL.
+func isOwnProtection(name string) bool {
+	_, ours := settings.LookupProcess(name)
+	return slices.Contains(tlsDetails[:], name) || ours && slices.ContainsFunc([]string{"admin.ssl.", "admin.token.", "audit.", "secret."},
+		func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+// warn adds a warning, once.
+func (s *security) warn(format string, args ...any) {
+	if w := fmt.Sprintf(format, args...); !slices.Contains(s.warnings, w) {
+		s.warnings = append(s.warnings, w)
+	}
+}
+
+// fault returns err if the configuration is strict. Otherwise it warns of err, and of what holds
+// meanwhile.
+func (s *security) fault(err error, meanwhile string) error {
+	if s.strict {
+		return err
+	}
+	s.warn("%v (%s)", err, meanwhile)
+	return nil
+}
+
+// checkLenient checks the values of lenient settings, and the names of those of one listener.
+// A wrong value that does not stop the start is taken out of what was given.
+func (s *security) checkLenient() error {
+	for _, name := range s.given.sorted {
+		var wrong error
+		v := s.given.values[name]
+		if d, ok := lookup(name); !ok {
+			if meant := settings.MisspeltForListener(name); meant != "" {
+				wrong = fmt.Errorf("unknown setting %s in %s; did you mean %s?", name, v.Origin, meant)
+			}
+		} else if d.Lenient {
+			wrong = s.given.values.checkValue(d, v)
+		}
+		if wrong == nil {
+			continue
+		}
+		if err := s.fault(wrong, "it is passed over"); err != nil {
+			return err
+		}
+		delete(s.given.values, name)
+	}
+	return nil
+}
+
+// decide adds their protection to the ports of c.
+func (s *security) decide(c *Config, from sources) (err error) {
+	s.addSecretFile("the configuration has a secret", from.secretFile)
+	for i := range c.Listeners {
+		l := &c.Listeners[i]
+		if err := s.of(l.Name).protect(l); err != nil {
+			return fmt.Errorf("listener %s: %w", l.Name, err)
+		}
+	}
+	if c.Authorizer, err = s.authorizer(); err != nil {
+		return err
+	}
+	if err := s.protectNodes(c); err != nil {
+		return err
+	}
+	if err := s.protectPages(&c.Admin); err != nil {
+		return err
+	}
+	s.listUnused(c.Listeners)
+	return s.checkSecretFiles()
+}
+
+// protect gives a listener what its protocol asks for.
+func (s secured) protect(l *Listener) (err error) {
+	if l.Protocol == server.Plaintext {
+		return nil
+	}
+	const builder = "principal.builder.class"
+	if err := s.checkClass(builder, "ssl.principal.mapping.rules make users of certificates", "authenticator.DefaultKafkaPrincipalBuilder"); err != nil {
+		if err := s.fault(err, "a user is the subject of its certificate"); err != nil {
+			return err
+		}
+	}
+	if l.Protocol.HasTLS() {
+		if l.TLS, err = s.options(l.Protocol); err != nil {
+			return err
+		}
+	}
+	if l.Protocol.HasSASL() {
+		l.SASL, err = s.sasl()
+	} else {
+		l.MappingRules, err = s.mappingRules()
+	}
+	return err
+}
+
+const unusedReason = "no listener uses it: none that it is for has that protocol or mechanism, asks for what it says, or has no value of its own"
+
+// listUnused lists the settings of listeners that none has looked at. It warns of those that
+// were meant for one.
+func (s *security) listUnused(listeners []Listener) {
+	var unused []string
+	for _, name := range s.given.sorted {
+		v, given := s.given.get(name)
+		if d, ok := lookup(name); !ok || !given || s.used[name] || !d.PerListener && name != loginFileSetting {
+			continue
+		}
+		if meant := meantName(name, listeners); meant != name {
+			s.warn("%s: %s does nothing, in Kafka neither; write %s (in a variable, __ is an underscore and ___ a dash)", v.Origin, name, meant)
+		} else {
+			unused = append(unused, name)
+		}
+	}
+	if unused != nil {
+		s.ignored = []Ignored{{Reason: unusedReason, Names: unused}}
+	}
+}
+
+// meantName corrects the case and the separators of the listener and the mechanism in a name.
+func meantName(name string, listeners []Listener) string {
+	owner, d, ok := settings.CutListener(name)
+	if !ok {
+		return name
+	}
+	plain := strings.NewReplacer("_", ".", "-", ".").Replace
+	for _, l := range listeners {
+		if strings.EqualFold(plain(owner), plain(l.Name)) {
+			return settings.ListenerName(l.Name, d.Name)
+		}
+		for _, mechanism := range mechanisms {
+			switch both := l.Name + "." + mechanism; {
+			case !strings.EqualFold(plain(owner), plain(both)):
+			case d.PerMechanism:
+				return settings.ListenerName(both, d.Name)
+			default:
+				return settings.ListenerName(l.Name, d.Name)
+			}
+		}
+	}
+	return name
+}
