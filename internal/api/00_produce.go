@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
+	"github.com/chronik/chronik/internal/quota"
 	"github.com/chronik/chronik/internal/record"
 	"github.com/chronik/chronik/internal/server"
 	"github.com/chronik/chronik/internal/storage"
@@ -50,7 +51,9 @@ func startProduce(h *Handler, ctx context.Context, req *server.Request, kreq kms
 		return nil, fmt.Errorf("decoded %T for Produce", kreq)
 	}
 	p := h.produced.get()
-	h.appendProduced(ctx, h.newCall(req), r, p)
+	c := h.newCall(req)
+	c.charge(quota.ProducerByteRate, float64(len(req.Body)))
+	h.appendProduced(ctx, c, r, p)
 	return func(ctx context.Context, dst []byte) ([]byte, error) {
 		dst, err := h.finishProduce(ctx, req, r, p, dst)
 		h.produced.put(p)
@@ -90,8 +93,8 @@ func (h *Handler) appendProduced(ctx context.Context, c call, r *kmsg.ProduceReq
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		topic, err := c.topicSince(13, t.Topic, t.TopicID)
-		if err == nil && topic.Internal {
-			err = wire.Errorf(kerr.InvalidTopicException, "%s is internal: only the broker writes to it", topic.Name)
+		if err == nil {
+			err = h.checkWritable(topic)
 		}
 		var counts *topicCounts
 		if topic != nil {
@@ -142,7 +145,7 @@ func (c call) appendPartition(r *kmsg.ProduceRequest, name model.TopicPartition,
 	if acks != partition.AcksNone && acks != partition.AcksLeader && acks != partition.AcksAll {
 		return partition.Pending{}, wire.Errorf(kerr.InvalidRequiredAcks, "acks is %d; it may be 0, 1 or -1", r.Acks)
 	}
-	p, err := c.partition(name)
+	p, err := c.held(name)
 	if err != nil {
 		return partition.Pending{}, err
 	}

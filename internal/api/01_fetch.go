@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
+	"github.com/chronik/chronik/internal/quota"
 	"github.com/chronik/chronik/internal/server"
 	"github.com/chronik/chronik/internal/storage"
 )
@@ -74,12 +75,18 @@ func (f *fetch) run(ctx context.Context) (*kmsg.FetchResponse, lentRecords, erro
 		resp.ErrorCode = wireCode(err)
 		return resp, nil, nil
 	}
-	f.targets = f.handler.newCall(f.req).fetchTargets(plan)
+	c := f.handler.newCall(f.req)
+	if !c.limitFetch(f.request) {
+		return c.throttledFetch(plan), nil, nil
+	}
+	f.targets = c.fetchTargets(plan)
 	if err := f.poll(ctx); err != nil {
 		return nil, nil, err
 	}
 	f.count()
 	resp, lent := f.response(plan)
+	c.charge(quota.ConsumerByteRate, float64(f.bytes))
+	resp.ThrottleMillis = throttleMillis(f.req)
 	return resp, lent, nil
 }
 
@@ -109,32 +116,6 @@ func (f *fetch) response(plan *fetchPlan) (*kmsg.FetchResponse, lentRecords) {
 		resp.Brokers = append(resp.Brokers, b)
 	}
 	return resp, lent
-}
-
-// fetchTarget is a partition of a fetch as this node sees it.
-type fetchTarget struct {
-	asked  *fetchPartition
-	name   model.TopicPartition
-	counts *topicCounts // nil where there is no such topic
-	local  *partition.Partition
-	err    error
-}
-
-func (c call) fetchTargets(plan *fetchPlan) []fetchTarget {
-	targets := make([]fetchTarget, len(plan.partitions))
-	for i, asked := range plan.partitions {
-		t := fetchTarget{asked: asked}
-		topic, err := c.topicSince(13, asked.key.topic, asked.key.id)
-		if err != nil {
-			t.err = err
-		} else {
-			t.name = model.TopicPartition{Topic: topic.Name, Partition: model.Partition(asked.key.partition)}
-			t.counts = c.h.topics.of(topic.ID)
-			t.local, t.err = c.partition(t.name)
-		}
-		targets[i] = t
-	}
-	return targets
 }
 
 // fetch is one fetch in progress.

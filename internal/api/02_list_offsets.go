@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/storage"
@@ -75,10 +76,13 @@ func (h *Handler) listOffsets(_ context.Context, c call, r *kmsg.ListOffsetsRequ
 
 func (c call) listOffset(r *kmsg.ListOffsetsRequest, topic string, asked kmsg.ListOffsetsRequestTopicPartition) (storage.TimestampOffset, error) {
 	none := storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: model.NoOffset, LeaderEpoch: model.NoLeaderEpoch}
+	if err := c.check(acl.Topic, topic); err != nil {
+		return none, err
+	}
 	if since, ok := specialSince(asked.Timestamp); asked.Timestamp < 0 && (!ok || r.Version < since) {
 		return none, wire.Errorf(kerr.UnsupportedVersion, "timestamp %d has no meaning in version %d", asked.Timestamp, r.Version)
 	}
-	p, err := c.partition(model.TopicPartition{Topic: topic, Partition: model.Partition(asked.Partition)})
+	p, err := c.held(model.TopicPartition{Topic: topic, Partition: model.Partition(asked.Partition)})
 	if err != nil {
 		return none, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -44,7 +45,7 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 	resp := kmsg.NewPtrMetadataResponse()
 	resp.ClusterID = kmsg.StringPtr(c.image.ClusterID)
 	resp.ControllerID = int32(h.controllerID(c.image))
-	resp.AuthorizedOperations = operations(r.IncludeClusterAuthorizedOperations, clusterOperations)
+	resp.AuthorizedOperations = c.operations(r.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	v := metadataView{call: c, request: r, serving: map[model.NodeID]bool{}}
 	for _, b := range h.reachableBrokers(c.image, c.Conn) {
 		v.serving[b.id] = true
@@ -54,7 +55,9 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 	}
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, topic := range sortedTopics(c.image) {
-			resp.Topics = append(resp.Topics, v.describeTopic(topic))
+			if c.shows(acl.Topic, topic.Name) {
+				resp.Topics = append(resp.Topics, v.describeTopic(topic))
+			}
 		}
 		return resp, nil
 	}
@@ -92,7 +95,7 @@ func (c call) leadersAsked(r *kmsg.MetadataRequest) func(*meta.Image) iter.Seq[m
 	return func(image *meta.Image) iter.Seq[model.NodeID] {
 		return func(yield func(model.NodeID) bool) {
 			for _, asked := range r.Topics {
-				topic, err := c.at(image).topicAsked(asked)
+				topic, err := c.at(image).quietly().topicAsked(asked)
 				if err != nil {
 					continue
 				}
@@ -151,7 +154,6 @@ func (v *metadataView) describeAsked(asked kmsg.MetadataRequestTopic, failed map
 	}
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic, out.TopicID = asked.Topic, asked.TopicID
-	out.AuthorizedOperations = operations(r.IncludeTopicAuthorizedOperations, topicOperations)
 	switch {
 	case asked.Topic == nil:
 	case failed[*asked.Topic] != nil:
@@ -160,6 +162,9 @@ func (v *metadataView) describeAsked(asked kmsg.MetadataRequestTopic, failed map
 		err = wire.Errorf(kerr.InvalidTopicException, "no topic can have the name %q", *asked.Topic)
 	}
 	out.ErrorCode = wireCode(err)
+	if asked.Topic != nil && !isTopicDenial(err) {
+		out.AuthorizedOperations = v.operations(r.IncludeTopicAuthorizedOperations, acl.Topic, *asked.Topic)
+	}
 	if out.Topic == nil && r.Version < 12 {
 		out.Topic = kmsg.StringPtr("") // not nullable there
 	}
@@ -182,7 +187,7 @@ func (c call) topicAsked(asked kmsg.MetadataRequestTopic) (*meta.Topic, error) {
 func (v *metadataView) describeTopic(topic *meta.Topic) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic, out.TopicID, out.IsInternal = kmsg.StringPtr(topic.Name), topic.ID, topic.Internal
-	out.AuthorizedOperations = operations(v.request.IncludeTopicAuthorizedOperations, topicOperations)
+	out.AuthorizedOperations = v.operations(v.request.IncludeTopicAuthorizedOperations, acl.Topic, topic.Name)
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(topic.Partitions))
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]

@@ -4,6 +4,9 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/acl"
+	"github.com/chronik/chronik/internal/coordinator/group"
 )
 
 // OffsetFetch (key 9), v1–v10.
@@ -16,61 +19,84 @@ import (
 // (KIP-447); v8 several groups (KIP-709); v9 member id and epoch; v10 topic ids
 // (KIP-848).
 
+const (
+	offsetFetchErrors = 2 // the version from which a group has an error of its own
+	offsetFetchGroups = 8
+	offsetFetchIDs    = 10
+)
+
 func (h *Handler) offsetFetch(ctx context.Context, c call, r *kmsg.OffsetFetchRequest) (kmsg.Response, error) {
-	if r.Version < 10 {
-		return h.Groups.OffsetFetch(ctx, r), nil
-	}
-	byName := *r
-	byName.Groups = make([]kmsg.OffsetFetchRequestGroup, len(r.Groups))
-	unknown := make([][]kmsg.OffsetFetchResponseGroupTopic, len(r.Groups))
-	for i, g := range r.Groups {
-		byName.Groups[i], unknown[i] = c.groupByName(g)
-	}
-	resp := h.Groups.OffsetFetch(ctx, &byName)
-	for i := range resp.Groups {
-		g := &resp.Groups[i]
-		if g.ErrorCode != 0 { // it stands at the partitions too
-			g.Topics = append(g.Topics, unknown[i]...)
-			continue
-		}
-		kept := g.Topics[:0]
-		for _, t := range g.Topics {
-			// A topic that is gone has no id to name it by.
-			if topic, err := c.topic(t.Topic); err == nil {
-				t.TopicID = topic.ID
-				kept = append(kept, t)
-			}
-		}
-		g.Topics = append(kept, unknown[i]...)
-	}
-	return resp, nil
+	return group.EachOffsetFetch(r, func(g kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+		return c.fetchOffsets(ctx, g, r.RequireStable)
+	}), nil
 }
 
-// groupByName gives a group's topics their names, and the answer for those ids
+// fetchOffsets answers for one group, with the topics that the client may know of.
+func (c call) fetchOffsets(ctx context.Context, g kmsg.OffsetFetchRequestGroup, stable bool) kmsg.OffsetFetchResponseGroup {
+	if err := c.check(acl.Group, g.Group); err != nil {
+		out := kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: wireCode(err)}
+		if c.Version < offsetFetchErrors {
+			for _, t := range g.Topics {
+				out.Topics = append(out.Topics, unfetched(t, err))
+			}
+		}
+		return out
+	}
+	g, refused := c.groupByName(g)
+	out := c.h.Groups.OffsetFetch(ctx, &kmsg.OffsetFetchRequest{
+		Version: offsetFetchGroups, Groups: []kmsg.OffsetFetchRequestGroup{g}, RequireStable: stable,
+	}).Groups[0]
+	if out.ErrorCode == 0 { // an error stands at the partitions too
+		out.Topics = c.shownOffsets(out.Topics)
+	}
+	out.Topics = append(out.Topics, refused...)
+	return out
+}
+
+func (c call) shownOffsets(topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
+	kept := topics[:0]
+	for _, t := range topics {
+		topic, err := c.quietly().topic(t.Topic)
+		if err == nil {
+			t.TopicID = topic.ID
+		} else if isTopicDenial(err) || c.Version >= offsetFetchIDs { // a topic that is gone has no id to name it by
+			continue
+		}
+		kept = append(kept, t)
+	}
+	return kept
+}
+
+// groupByName gives a group's topics their names. It answers for those that are denied, and for ids
 // that no topic has.
 func (c call) groupByName(g kmsg.OffsetFetchRequestGroup) (kmsg.OffsetFetchRequestGroup, []kmsg.OffsetFetchResponseGroupTopic) {
 	if g.Topics == nil {
 		return g, nil
 	}
-	var unknown []kmsg.OffsetFetchResponseGroupTopic
+	var refused []kmsg.OffsetFetchResponseGroupTopic
 	topics := make([]kmsg.OffsetFetchRequestGroupTopic, 0, len(g.Topics))
 	for _, t := range g.Topics {
-		topic, err := c.topicByID(t.TopicID)
+		topic, err := c.topicSince(offsetFetchIDs, t.Topic, t.TopicID)
 		if err == nil {
 			t.Topic = topic.Name
-			topics = append(topics, t)
+		} else if isTopicDenial(err) || c.Version >= offsetFetchIDs {
+			refused = append(refused, unfetched(t, err))
 			continue
 		}
-		out := kmsg.NewOffsetFetchResponseGroupTopic()
-		out.TopicID = t.TopicID
-		for _, index := range t.Partitions {
-			p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-			p.Partition, p.Offset, p.LeaderEpoch, p.ErrorCode = index, -1, -1, wireCode(err)
-			p.Metadata = kmsg.StringPtr("")
-			out.Partitions = append(out.Partitions, p)
-		}
-		unknown = append(unknown, out)
+		topics = append(topics, t)
 	}
 	g.Topics = topics
-	return g, unknown
+	return g, refused
+}
+
+func unfetched(t kmsg.OffsetFetchRequestGroupTopic, err error) kmsg.OffsetFetchResponseGroupTopic {
+	out := kmsg.NewOffsetFetchResponseGroupTopic()
+	out.Topic, out.TopicID = t.Topic, t.TopicID
+	for _, index := range t.Partitions {
+		p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
+		p.Partition, p.Offset, p.LeaderEpoch, p.ErrorCode = index, -1, -1, wireCode(err)
+		p.Metadata = kmsg.StringPtr("")
+		out.Partitions = append(out.Partitions, p)
+	}
+	return out
 }

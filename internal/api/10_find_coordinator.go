@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -27,6 +28,11 @@ import (
 
 func (h *Handler) findCoordinator(ctx context.Context, c call, r *kmsg.FindCoordinatorRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrFindCoordinatorResponse()
+	keys := r.CoordinatorKeys
+	if r.Version < 4 {
+		keys = []string{r.CoordinatorKey}
+	}
+	c = c.knowing(ctx, len(keys), func(c call, i int) bool { return c.shows(coordinated(r.CoordinatorType), keys[i]) })
 	if r.Version < 4 {
 		found := h.coordinatorOf(ctx, c, r, r.CoordinatorKey)
 		resp.ErrorCode, resp.ErrorMessage = found.ErrorCode, found.ErrorMessage
@@ -61,6 +67,9 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 	if i < 0 {
 		return 0, meta.Endpoint{}, wire.Errorf(kerr.InvalidRequest, "coordinators of type %d are not served yet", keyType)
 	}
+	if err := c.check(coordinated(keyType), key); err != nil {
+		return 0, meta.Endpoint{}, err
+	}
 	internal := &h.InternalTopics[i]
 	if h.Image().Topics.ByName(internal.Name) == nil {
 		if err := h.createInternalTopic(ctx, internal); err != nil {
@@ -88,6 +97,14 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 		return 0, meta.Endpoint{}, errNoCoordinator()
 	}
 	return leader, endpoint, nil
+}
+
+// coordinated is the type of resource that keys of a type name.
+func coordinated(keyType int8) acl.ResourceType {
+	if coordinator.KeyType(keyType) == coordinator.TransactionKeys {
+		return acl.TransactionalID
+	}
+	return acl.Group
 }
 
 func errNoCoordinator() error {

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/acl"
 )
 
 // DescribeGroups (key 15), v0–v6.
@@ -13,11 +15,19 @@ import (
 // GROUP_ID_NOT_FOUND for a group that does not exist, where earlier ones say
 // Dead (KIP-1043).
 
-func (h *Handler) describeGroups(ctx context.Context, _ call, r *kmsg.DescribeGroupsRequest) (kmsg.Response, error) {
-	resp := h.Groups.DescribeGroups(ctx, r)
+func (h *Handler) describeGroups(ctx context.Context, c call, r *kmsg.DescribeGroupsRequest) (kmsg.Response, error) {
+	var denied []kmsg.DescribeGroupsResponseGroup
+	allowed := *r
+	allowed.Groups = c.checkGroups(r.Groups, func(id string, why error) {
+		g := kmsg.NewDescribeGroupsResponseGroup()
+		g.Group, g.ErrorCode = id, wireCode(why)
+		denied = append(denied, g)
+	})
+	resp := h.Groups.DescribeGroups(ctx, &allowed)
+	resp.Groups = append(denied, resp.Groups...)
 	for i := range resp.Groups {
 		if g := &resp.Groups[i]; g.ErrorCode == 0 {
-			g.AuthorizedOperations = operations(r.IncludeAuthorizedOperations, groupOperations)
+			g.AuthorizedOperations = c.operations(r.IncludeAuthorizedOperations, acl.Group, g.Group)
 		}
 	}
 	return resp, nil

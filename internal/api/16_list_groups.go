@@ -3,9 +3,11 @@ package api
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -20,7 +22,9 @@ import (
 
 func (h *Handler) listGroups(ctx context.Context, c call, r *kmsg.ListGroupsRequest) (kmsg.Response, error) {
 	h.awaitElections(ctx, c.Received, h.Image(), coordinators)
-	return h.Groups.ListGroups(ctx, r), nil
+	resp := h.Groups.ListGroups(ctx, r)
+	resp.Groups = slices.DeleteFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.shows(acl.Group, g.Group) })
+	return resp, nil
 }
 
 // coordinators are the nodes that coordinate groups, or NoNode, for each partition of the

@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/settings"
@@ -18,24 +20,46 @@ import (
 // Versions: v4 defaults for -1 (KIP-464); v5 flexible, and what was created
 // (KIP-525); v7 topic ids.
 
-func (h *Handler) createTopics(ctx context.Context, _ call, r *kmsg.CreateTopicsRequest) (kmsg.Response, error) {
+func (h *Handler) createTopics(ctx context.Context, c call, r *kmsg.CreateTopicsRequest) (kmsg.Response, error) {
+	c = c.knowing(ctx, len(r.Topics), func(c call, i int) bool { return c.shows(acl.Topic, r.Topics[i].Topic) })
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
 	defer cancel()
-	command := controller.CreateTopics{ValidateOnly: r.ValidateOnly}
+	asked := make([]controller.CreateTopic, len(r.Topics))
 	for i := range r.Topics {
-		command.Topics = append(command.Topics, h.newTopic(r.Version, &r.Topics[i]))
+		asked[i] = h.newTopic(r.Version, &r.Topics[i])
+	}
+	m := mutations{call: c, strict: r.Version >= 6 && !r.ValidateOnly}
+	check := func(t controller.CreateTopic) error {
+		if err := c.check(acl.Topic, t.Name); err != nil {
+			return err
+		}
+		return m.take(max(int(t.Partitions), len(t.Assignments)))
+	}
+	refused := func(t controller.CreateTopic, why error) controller.CreatedTopic {
+		return controller.CreatedTopic{Name: t.Name, Err: asWire(why)}
+	}
+	created := sift(asked, check, refused, func(topics []controller.CreateTopic) ([]controller.CreatedTopic, error) {
+		result, err := submit[controller.CreateTopicsResult](ctx, h.Controller, controller.CreateTopics{Topics: topics, ValidateOnly: r.ValidateOnly})
+		return result.Topics, err
+	})
+	if !r.ValidateOnly {
+		m.done = createdPartitions(created)
+		m.settle()
 	}
 	resp := kmsg.NewPtrCreateTopicsResponse()
-	result, err := submit[controller.CreateTopicsResult](ctx, h.Controller, command)
-	if err != nil {
-		for i := range r.Topics {
-			result.Topics = append(result.Topics, controller.CreatedTopic{Name: r.Topics[i].Topic, Err: asWire(err)})
-		}
-	}
-	for i := range result.Topics {
-		resp.Topics = append(resp.Topics, h.createdTopic(&result.Topics[i]))
+	for i := range created {
+		resp.Topics = append(resp.Topics, h.createdTopic(c, &created[i]))
 	}
 	return resp, nil
+}
+
+func createdPartitions(topics []controller.CreatedTopic) (n int) {
+	for i := range topics {
+		if topics[i].Err == nil {
+			n += int(topics[i].Partitions)
+		}
+	}
+	return n
 }
 
 func (h *Handler) newTopic(version int16, t *kmsg.CreateTopicsRequestTopic) controller.CreateTopic {
@@ -78,11 +102,15 @@ func asWire(err error) *wire.Error {
 	return &wire.Error{Code: wire.Code(wireCode(err)), Message: *message(err)}
 }
 
-func (h *Handler) createdTopic(t *controller.CreatedTopic) kmsg.CreateTopicsResponseTopic {
+func (h *Handler) createdTopic(c call, t *controller.CreatedTopic) kmsg.CreateTopicsResponseTopic {
 	out := kmsg.NewCreateTopicsResponseTopic()
 	out.Topic, out.NumPartitions, out.ReplicationFactor = t.Name, -1, -1
 	if t.Err != nil {
 		out.ErrorCode, out.ErrorMessage = int16(t.Err.Code), kmsg.StringPtr(t.Err.Message)
+		return out
+	}
+	if !c.sees(acl.DescribeConfigs, acl.Topic, t.Name) {
+		out.TopicID, out.ConfigErrorCode = t.ID, kerr.TopicAuthorizationFailed.Code
 		return out
 	}
 	out.TopicID, out.NumPartitions, out.ReplicationFactor = t.ID, t.Partitions, t.ReplicationFactor

@@ -6,7 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/controller"
+	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/wire"
 )
 
@@ -16,7 +19,7 @@ import (
 // groups have committed for them. It is refused with TOPIC_DELETION_DISABLED if
 // delete.topic.enable is false.
 
-func (h *Handler) deleteTopics(ctx context.Context, _ call, r *kmsg.DeleteTopicsRequest) (kmsg.Response, error) {
+func (h *Handler) deleteTopics(ctx context.Context, c call, r *kmsg.DeleteTopicsRequest) (kmsg.Response, error) {
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
 	defer cancel()
 	if r.Version < 6 {
@@ -27,7 +30,7 @@ func (h *Handler) deleteTopics(ctx context.Context, _ call, r *kmsg.DeleteTopics
 		}
 	}
 	resp := kmsg.NewPtrDeleteTopicsResponse()
-	deleted, err := h.submitDeletion(ctx, r)
+	deleted, err := h.submitDeletion(ctx, c, r)
 	for i, t := range r.Topics {
 		out := kmsg.NewDeleteTopicsResponseTopic()
 		out.Topic, out.TopicID = t.Topic, t.TopicID
@@ -49,31 +52,78 @@ func (h *Handler) deleteTopics(ctx context.Context, _ call, r *kmsg.DeleteTopics
 
 // submitDeletion has the controller delete all topics by one command, so that
 // one which is named twice is refused and not deleted by its first name.
-func (h *Handler) submitDeletion(ctx context.Context, r *kmsg.DeleteTopicsRequest) ([]controller.DeletedTopic, error) {
+func (h *Handler) submitDeletion(ctx context.Context, c call, r *kmsg.DeleteTopicsRequest) ([]controller.DeletedTopic, error) {
 	if !h.DeleteTopicsAllowed {
 		return nil, wire.Errorf(kerr.TopicDeletionDisabled, "delete.topic.enable is false")
 	}
-	command := controller.DeleteTopics{Topics: make([]controller.DeleteTopic, len(r.Topics))}
+	asked := make([]controller.DeleteTopic, len(r.Topics))
 	for i, t := range r.Topics {
-		command.Topics[i].ID = t.TopicID
+		asked[i].ID = t.TopicID
 		if t.Topic != nil {
-			command.Topics[i].Name = *t.Topic
+			asked[i].Name = *t.Topic
 		}
 	}
-	result, err := submit[controller.DeleteTopicsResult](ctx, h.Controller, command)
-	if err != nil {
-		return nil, err
+	c = c.knowing(ctx, len(asked), func(c call, i int) bool {
+		topic, _ := c.toDelete(asked[i])
+		return topic != nil
+	})
+	m := mutations{call: c, strict: r.Version >= 5}
+	defer m.settle()
+	partitions := make(map[model.TopicID]int)
+	check := func(t controller.DeleteTopic) error {
+		topic, err := c.toDelete(t)
+		if topic == nil {
+			return err
+		}
+		if h.isAuditLog(topic.Name) {
+			return h.checkWritable(topic)
+		}
+		partitions[topic.ID] = len(topic.Partitions)
+		return m.take(len(topic.Partitions))
 	}
-	return refuseNameless(result.Topics, command.Topics), nil
+	deleted := sift(asked, check, c.undeleted, func(topics []controller.DeleteTopic) ([]controller.DeletedTopic, error) {
+		result, err := submit[controller.DeleteTopicsResult](ctx, h.Controller, controller.DeleteTopics{Topics: topics})
+		return result.Topics, err
+	})
+	for _, t := range deleted {
+		if t.Err == nil {
+			m.done += partitions[t.ID]
+		}
+	}
+	return deleted, nil
 }
 
-// refuseNameless says what is wrong with topics that have neither a name nor an
-// id, rather than that there is no topic with id 0.
-func refuseNameless(deleted []controller.DeletedTopic, asked []controller.DeleteTopic) []controller.DeletedTopic {
-	for i, t := range asked {
-		if t.Name == "" && t.ID.IsZero() {
-			deleted[i].Err = wire.Errorf(kerr.InvalidRequest, "neither a topic's name nor its id is given")
+// toDelete finds a topic that the client may delete. Without a topic and an error, the controller
+// decides.
+func (c call) toDelete(t controller.DeleteTopic) (*meta.Topic, error) {
+	switch {
+	case t.Name == "" && t.ID.IsZero():
+		return nil, wire.Errorf(kerr.InvalidRequest, "neither a topic's name nor its id is given")
+	case t.Name != "" && !t.ID.IsZero():
+		return nil, wire.Errorf(kerr.InvalidRequest, "You may not specify both topic name and topic id.")
+	case t.Name == "":
+		topic, err := c.topicByID(t.ID)
+		if !c.guarded { // else an id that only the controller knows would pass unchecked
+			return topic, nil
+		}
+		return topic, err
+	}
+	topic, err := c.topic(t.Name)
+	switch {
+	case !isTopicDenial(err):
+		return topic, nil
+	case c.sees(acl.Describe, acl.Topic, t.Name):
+		if _, missing := c.unguarded().topic(t.Name); missing != nil {
+			return nil, missing
 		}
 	}
-	return deleted
+	return nil, err
+}
+
+// undeleted tells the name of an id only to a client that may describe the topic.
+func (c call) undeleted(t controller.DeleteTopic, why error) controller.DeletedTopic {
+	if topic, err := c.unguarded().topicByID(t.ID); err == nil && t.Name == "" && c.sees(acl.Describe, acl.Topic, topic.Name) {
+		t.Name = topic.Name
+	}
+	return controller.DeletedTopic{Name: t.Name, ID: t.ID, Err: asWire(why)}
 }

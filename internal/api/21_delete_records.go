@@ -52,8 +52,8 @@ func (c call) deleteRecords(ctx context.Context, name model.TopicPartition, befo
 	if err != nil {
 		return model.NoOffset, err
 	}
-	if topic.Internal {
-		return model.NoOffset, wire.Errorf(kerr.InvalidTopicException, "%s is internal: its records may not be deleted", name.Topic)
+	if err := c.h.checkWritable(topic); err != nil {
+		return model.NoOffset, err
 	}
 	values, err := c.h.topicLayers(c.image, topic).TopicValues()
 	if err != nil {

@@ -30,6 +30,7 @@ const (
 func (h *Handler) addPartitionsToTxn(ctx context.Context, c call, r *kmsg.AddPartitionsToTxnRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	if r.Version >= addTransactions {
+		c = c.unguarded() // CLUSTER_ACTION stands for the rights on topics
 		for i := range r.Transactions {
 			added, err := h.addTransaction(ctx, c, r.Version, &r.Transactions[i])
 			if err != nil {
@@ -123,7 +124,7 @@ func (c call) checkAdded(name model.TopicPartition, version int16) error {
 	if err := c.exists(name); err != nil {
 		return err
 	}
-	if topic, err := c.topic(name.Topic); err == nil && topic.Internal && version < addTransactions {
+	if topic, err := c.topic(name.Topic); err == nil && c.h.checkWritable(topic) != nil && version < addTransactions {
 		return wire.Errorf(kerr.TopicAuthorizationFailed, "%s is internal: only the broker writes to it", name.Topic)
 	}
 	return nil

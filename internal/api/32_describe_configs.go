@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/settings"
 	"github.com/chronik/chronik/internal/wire"
@@ -67,8 +68,23 @@ func (c call) plainTopic(asked *kmsg.DescribeConfigsRequestResource) (factor int
 	return len(topic.Partitions[0].Target()), true
 }
 
+// checkConfigs checks the right on a resource's settings. All but topics and groups are the cluster's.
+func (c call) checkConfigs(resource meta.Resource) error {
+	switch resource.Type {
+	case meta.TopicResource:
+		return c.check(acl.Topic, resource.Name)
+	case meta.GroupResource:
+		return c.check(acl.Group, resource.Name)
+	default:
+		return c.check(acl.Cluster, acl.ClusterName)
+	}
+}
+
 // effective resolves the settings of a resource.
 func (c call) effective(resource meta.Resource) ([]settings.Effective, error) {
+	if err := c.checkConfigs(resource); err != nil {
+		return nil, err
+	}
 	switch resource.Type {
 	case meta.TopicResource:
 		topic, err := c.validTopic(resource.Name)

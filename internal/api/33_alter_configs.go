@@ -14,7 +14,7 @@ import (
 // Behaviour: replaces all altered settings of a resource by the given ones.
 // IncrementalAlterConfigs is the newer way (KIP-339).
 
-func (h *Handler) alterConfigs(ctx context.Context, _ call, r *kmsg.AlterConfigsRequest) (kmsg.Response, error) {
+func (h *Handler) alterConfigs(ctx context.Context, c call, r *kmsg.AlterConfigsRequest) (kmsg.Response, error) {
 	command := controller.AlterConfigs{ValidateOnly: r.ValidateOnly, Replace: true}
 	for _, asked := range r.Resources {
 		resource := controller.AlterResource{Resource: meta.Resource{Type: meta.ResourceType(asked.ResourceType), Name: asked.ResourceName}}
@@ -23,7 +23,7 @@ func (h *Handler) alterConfigs(ctx context.Context, _ call, r *kmsg.AlterConfigs
 		}
 		command.Resources = append(command.Resources, resource)
 	}
-	errs := h.submitConfigs(ctx, command)
+	errs := c.alterAllowed(ctx, command, h.submitConfigs)
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	for i, asked := range r.Resources {
 		out := kmsg.NewAlterConfigsResponseResource()
@@ -32,6 +32,15 @@ func (h *Handler) alterConfigs(ctx context.Context, _ call, r *kmsg.AlterConfigs
 		resp.Resources = append(resp.Resources, out)
 	}
 	return resp, nil
+}
+
+// alterAllowed passes on the resources that the client may alter, and returns an error, or nil, for each.
+func (c call) alterAllowed(ctx context.Context, command controller.AlterConfigs, alter func(context.Context, controller.AlterConfigs) []error) []error {
+	check := func(r controller.AlterResource) error { return c.checkConfigs(r.Resource) }
+	return sift(command.Resources, check, justError, func(allowed []controller.AlterResource) ([]error, error) {
+		command.Resources = allowed
+		return alter(ctx, command), nil
+	})
 }
 
 // submitConfigs returns an error, or nil, for each resource of the command.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/model"
 )
@@ -13,11 +14,48 @@ import (
 //
 // Behaviour: raises the number of partitions of topics; never lowers it.
 
-func (h *Handler) createPartitions(ctx context.Context, _ call, r *kmsg.CreatePartitionsRequest) (kmsg.Response, error) {
+func (h *Handler) createPartitions(ctx context.Context, c call, r *kmsg.CreatePartitionsRequest) (kmsg.Response, error) {
+	c = c.knowing(ctx, len(r.Topics), func(c call, i int) bool {
+		_, err := c.topic(r.Topics[i].Topic)
+		return err == nil
+	})
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
 	defer cancel()
-	command := controller.CreatePartitions{ValidateOnly: r.ValidateOnly}
-	for _, t := range r.Topics {
+	m := mutations{call: c, strict: r.Version >= 3 && !r.ValidateOnly}
+	defer m.settle()
+	check := func(t kmsg.CreatePartitionsRequestTopic) error {
+		if err := c.check(acl.Topic, t.Topic); err != nil {
+			return err
+		}
+		return m.take(c.addedPartitions(t))
+	}
+	errs := sift(r.Topics, check, justError, func(topics []kmsg.CreatePartitionsRequestTopic) ([]error, error) {
+		return h.growTopics(ctx, topics, r.ValidateOnly)
+	})
+	resp := kmsg.NewPtrCreatePartitionsResponse()
+	for i, t := range r.Topics {
+		if errs[i] == nil && !r.ValidateOnly {
+			m.done += c.addedPartitions(t)
+		}
+		out := kmsg.NewCreatePartitionsResponseTopic()
+		out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, wireCode(errs[i]), message(errs[i])
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp, nil
+}
+
+func (c call) addedPartitions(t kmsg.CreatePartitionsRequestTopic) int {
+	topic, err := c.topic(t.Topic)
+	if err != nil {
+		return 0
+	}
+	return max(int(t.Count)-len(topic.Partitions), 0)
+}
+
+// growTopics returns an error, or nil, for each topic.
+func (h *Handler) growTopics(ctx context.Context, topics []kmsg.CreatePartitionsRequestTopic, validateOnly bool) ([]error, error) {
+	command := controller.CreatePartitions{ValidateOnly: validateOnly}
+	for _, t := range topics {
 		grow := controller.GrowTopic{Name: t.Topic, Count: t.Count}
 		if t.Assignment != nil {
 			grow.Assignments = make([][]model.NodeID, 0, len(t.Assignment))
@@ -28,16 +66,11 @@ func (h *Handler) createPartitions(ctx context.Context, _ call, r *kmsg.CreatePa
 		command.Topics = append(command.Topics, grow)
 	}
 	result, err := submit[controller.CreatePartitionsResult](ctx, h.Controller, command)
-	resp := kmsg.NewPtrCreatePartitionsResponse()
-	for i, t := range r.Topics {
-		out := kmsg.NewCreatePartitionsResponseTopic()
-		out.Topic = t.Topic
-		why := err
-		if err == nil && result.Topics[i].Err != nil {
-			why = result.Topics[i].Err
+	errs := make([]error, len(result.Topics))
+	for i, t := range result.Topics {
+		if t.Err != nil {
+			errs[i] = t.Err
 		}
-		out.ErrorCode, out.ErrorMessage = wireCode(why), message(why)
-		resp.Topics = append(resp.Topics, out)
 	}
-	return resp, nil
+	return errs, err
 }

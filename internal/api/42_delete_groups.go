@@ -11,6 +11,13 @@ import (
 // Behaviour: deletes groups without members, and their offsets (KIP-229).
 // Versions: v2 flexible; v3 says in a sentence why a group is not deleted.
 
-func (h *Handler) deleteGroups(ctx context.Context, _ call, r *kmsg.DeleteGroupsRequest) (kmsg.Response, error) {
-	return h.Groups.DeleteGroups(ctx, r), nil
+func (h *Handler) deleteGroups(ctx context.Context, c call, r *kmsg.DeleteGroupsRequest) (kmsg.Response, error) {
+	var denied []kmsg.DeleteGroupsResponseGroup
+	allowed := *r
+	allowed.Groups = c.checkGroups(r.Groups, func(id string, why error) {
+		denied = append(denied, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: wireCode(why)})
+	})
+	resp := h.Groups.DeleteGroups(ctx, &allowed)
+	resp.Groups = append(resp.Groups, denied...)
+	return resp, nil
 }

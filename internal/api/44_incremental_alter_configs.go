@@ -16,7 +16,7 @@ import (
 // changes or none. Levels of broker-loggers are changed on the node that is asked, until
 // it restarts.
 
-func (h *Handler) incrementalAlterConfigs(ctx context.Context, _ call, r *kmsg.IncrementalAlterConfigsRequest) (kmsg.Response, error) {
+func (h *Handler) incrementalAlterConfigs(ctx context.Context, c call, r *kmsg.IncrementalAlterConfigsRequest) (kmsg.Response, error) {
 	command := controller.AlterConfigs{ValidateOnly: r.ValidateOnly}
 	for _, asked := range r.Resources {
 		resource := controller.AlterResource{Resource: meta.Resource{Type: meta.ResourceType(asked.ResourceType), Name: asked.ResourceName}}
@@ -25,7 +25,7 @@ func (h *Handler) incrementalAlterConfigs(ctx context.Context, _ call, r *kmsg.I
 		}
 		command.Resources = append(command.Resources, resource)
 	}
-	errs := h.alterResources(ctx, command)
+	errs := c.alterAllowed(ctx, command, h.alterResources)
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for i, asked := range r.Resources {
 		out := kmsg.NewIncrementalAlterConfigsResponseResource()

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/model"
 )
 
@@ -36,14 +37,14 @@ func (h *Handler) offsetDelete(ctx context.Context, c call, r *kmsg.OffsetDelete
 	// Asked even where nothing is left: whether there is such a group comes first.
 	resp := h.Groups.OffsetDelete(ctx, &known)
 	if resp.ErrorCode == 0 {
-		resp.Topics = allDeleted(r, resp.Topics)
+		resp.Topics = c.allDeleted(r, resp.Topics)
 	}
 	return resp, nil
 }
 
-// allDeleted answers for all that was asked: what the coordinator was not asked, since it
-// does not exist, is unknown.
-func allDeleted(r *kmsg.OffsetDeleteRequest, deleted []kmsg.OffsetDeleteResponseTopic) []kmsg.OffsetDeleteResponseTopic {
+// allDeleted answers for all that was asked: what the coordinator was not asked is denied,
+// or does not exist.
+func (c call) allDeleted(r *kmsg.OffsetDeleteRequest, deleted []kmsg.OffsetDeleteResponseTopic) []kmsg.OffsetDeleteResponseTopic {
 	codes := make(map[model.TopicPartition]int16)
 	for _, t := range deleted {
 		for _, p := range t.Partitions {
@@ -53,9 +54,13 @@ func allDeleted(r *kmsg.OffsetDeleteRequest, deleted []kmsg.OffsetDeleteResponse
 	all := make([]kmsg.OffsetDeleteResponseTopic, len(r.Topics))
 	for i, t := range r.Topics {
 		all[i].Topic = t.Topic
+		refused := kerr.UnknownTopicOrPartition.Code
+		if !c.shows(acl.Topic, t.Topic) {
+			refused = kerr.TopicAuthorizationFailed.Code
+		}
 		for _, p := range t.Partitions {
 			out := kmsg.NewOffsetDeleteResponseTopicPartition()
-			out.Partition, out.ErrorCode = p.Partition, kerr.UnknownTopicOrPartition.Code
+			out.Partition, out.ErrorCode = p.Partition, refused
 			if code, ok := codes[model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p.Partition)}]; ok {
 				out.ErrorCode = code
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/meta"
 )
 
@@ -35,7 +36,7 @@ func (h *Handler) describeCluster(_ context.Context, c call, r *kmsg.DescribeClu
 		resp.ErrorMessage = kmsg.StringPtr("this is a broker's address: ask for brokers")
 		return resp, nil
 	}
-	resp.ClusterAuthorizedOperations = operations(r.IncludeClusterAuthorizedOperations, clusterOperations)
+	resp.ClusterAuthorizedOperations = c.operations(r.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	resp.ClusterID, resp.ControllerID = c.image.ClusterID, int32(h.controllerID(c.image))
 	for b := range c.image.Brokers.All() {
 		endpoint, ok := h.endpoint(c.image, b, c.Conn)

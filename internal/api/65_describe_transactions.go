@@ -1,9 +1,13 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/acl"
 )
 
 // DescribeTransactions (key 65), v0 (KIP-664).
@@ -13,7 +17,7 @@ import (
 func (h *Handler) describeTransactions(ctx context.Context, c call, r *kmsg.DescribeTransactionsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
 	for _, id := range r.TransactionalIDs {
-		err := h.checkTransactional(id)
+		err := cmp.Or(c.check(acl.TransactionalID, id), h.checkTransactional(id))
 		described := kmsg.NewDescribeTransactionsResponseTransactionState()
 		if err == nil {
 			described, err = h.Transactions.Describe(ctx, id)
@@ -21,6 +25,9 @@ func (h *Handler) describeTransactions(ctx context.Context, c call, r *kmsg.Desc
 		if err != nil {
 			described.TransactionalID, described.ErrorCode = id, wireCode(err)
 		}
+		described.Topics = slices.DeleteFunc(described.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
+			return !c.shows(acl.Topic, t.Topic)
+		})
 		resp.TransactionStates = append(resp.TransactionStates, described)
 	}
 	return resp, nil

@@ -3,11 +3,13 @@ package api
 import (
 	"context"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/model"
 )
@@ -46,6 +48,9 @@ func (h *Handler) listTransactions(ctx context.Context, c call, r *kmsg.ListTran
 		return resp, nil
 	}
 	list, err := h.Transactions.List(ctx, &filter)
+	list = slices.DeleteFunc(list, func(t kmsg.ListTransactionsResponseTransactionState) bool {
+		return !c.shows(acl.TransactionalID, t.TransactionalID)
+	})
 	resp.ErrorCode, resp.TransactionStates = wireCode(err), list
 	return resp, nil
 }

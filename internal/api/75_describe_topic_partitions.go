@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/meta"
 )
 
@@ -28,7 +29,7 @@ func (h *Handler) describeTopicPartitions(_ context.Context, c call, r *kmsg.Des
 		}
 		return resp, nil
 	}
-	for _, name := range topicNamesFrom(c.image, r) {
+	for _, name := range c.topicNamesFrom(r) {
 		first := 0
 		if r.Cursor != nil && r.Cursor.Topic == name {
 			first = int(r.Cursor.Partition)
@@ -36,7 +37,9 @@ func (h *Handler) describeTopicPartitions(_ context.Context, c call, r *kmsg.Des
 		topic, err := c.validTopic(name)
 		if err != nil {
 			out := undescribed(name, wireCode(err))
-			out.AuthorizedOperations = topicOperations
+			if !isTopicDenial(err) {
+				out.AuthorizedOperations = c.operations(true, acl.Topic, name)
+			}
 			resp.Topics = append(resp.Topics, out)
 			continue
 		}
@@ -45,7 +48,7 @@ func (h *Handler) describeTopicPartitions(_ context.Context, c call, r *kmsg.Des
 			return resp, nil
 		}
 		end := min(len(topic.Partitions), first+left)
-		resp.Topics = append(resp.Topics, describePartitions(c.image, topic, first, end))
+		resp.Topics = append(resp.Topics, c.describePartitions(topic, first, end))
 		left -= max(0, end-first)
 		if end < len(topic.Partitions) {
 			resp.NextCursor = nextCursor(name, end)
@@ -70,14 +73,16 @@ func nextCursor(topic string, partition int) *kmsg.DescribeTopicPartitionsRespon
 
 // topicNamesFrom lists the topics asked for, or all, by name and from the
 // cursor on.
-func topicNamesFrom(image *meta.Image, r *kmsg.DescribeTopicPartitionsRequest) []string {
+func (c call) topicNamesFrom(r *kmsg.DescribeTopicPartitionsRequest) []string {
 	var names []string
 	for _, t := range r.Topics {
 		names = append(names, t.Topic)
 	}
 	if len(r.Topics) == 0 {
-		for topic := range image.Topics.All() {
-			names = append(names, topic.Name)
+		for topic := range c.image.Topics.All() {
+			if c.shows(acl.Topic, topic.Name) {
+				names = append(names, topic.Name)
+			}
 		}
 	}
 	slices.Sort(names)
@@ -89,17 +94,17 @@ func topicNamesFrom(image *meta.Image, r *kmsg.DescribeTopicPartitionsRequest) [
 	return names
 }
 
-func describePartitions(image *meta.Image, topic *meta.Topic, first, end int) kmsg.DescribeTopicPartitionsResponseTopic {
+func (c call) describePartitions(topic *meta.Topic, first, end int) kmsg.DescribeTopicPartitionsResponseTopic {
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	out.Topic, out.TopicID, out.IsInternal = kmsg.StringPtr(topic.Name), topic.ID, topic.Internal
-	out.AuthorizedOperations = topicOperations
+	out.AuthorizedOperations = c.operations(true, acl.Topic, topic.Name)
 	for i := first; i < end; i++ {
 		p := &topic.Partitions[i]
 		part := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 		part.Partition, part.LeaderID, part.LeaderEpoch = int32(i), int32(p.Leader), int32(p.LeaderEpoch)
 		part.Replicas, part.ISR = nodeIDs(p.Replicas), nodeIDs(p.ISR)
 		part.EligibleLeaderReplicas, part.LastKnownELR = []int32{}, []int32{}
-		part.OfflineReplicas = nodeIDs(offlineReplicas(image, p))
+		part.OfflineReplicas = nodeIDs(offlineReplicas(c.image, p))
 		out.Partitions = append(out.Partitions, part)
 	}
 	return out

@@ -45,7 +45,7 @@ type made struct {
 // makeAnswer makes an answer when there is memory for it.
 func makeAnswer[R kmsg.Request](ctx context.Context, h *Handler, req *server.Request, r R, f func(*Handler, context.Context, call, R) (kmsg.Response, error)) (made, error) {
 	reserved := int64(0)
-	if n := h.newCall(req).expected(r); n > answerFree {
+	if n := h.newCall(req).quietly().expected(r); n > answerFree {
 		if err := req.ReserveAnswer(ctx, n); err != nil {
 			return made{}, err
 		}
@@ -102,7 +102,8 @@ func repeatable(r kmsg.Request) bool {
 	switch r.(type) {
 	case *kmsg.ListOffsetsRequest, *kmsg.MetadataRequest, *kmsg.OffsetFetchRequest, *kmsg.DescribeGroupsRequest,
 		*kmsg.ListGroupsRequest, *kmsg.DescribeConfigsRequest, *kmsg.DescribeLogDirsRequest, *kmsg.ListPartitionReassignmentsRequest,
-		*kmsg.DescribeProducersRequest, *kmsg.ListConfigResourcesRequest, *kmsg.DescribeTopicPartitionsRequest:
+		*kmsg.DescribeProducersRequest, *kmsg.ListConfigResourcesRequest, *kmsg.DescribeTopicPartitionsRequest,
+		*kmsg.DescribeACLsRequest, *kmsg.DescribeClientQuotasRequest, *kmsg.DescribeUserSCRAMCredentialsRequest, *kmsg.DescribeDelegationTokenRequest:
 		return true
 	}
 	return false
@@ -114,6 +115,11 @@ func (c call) expected(kreq kmsg.Request) int64 {
 	switch r := kreq.(type) {
 	case *kmsg.JoinGroupRequest, *kmsg.SyncGroupRequest:
 		return 0 // they wait for other members, who would wait for the memory
+	case *kmsg.ProduceRequest: // one that is refused; its records are not repeated
+		n = 0
+		for i := range r.Topics {
+			n += topicBytes + int64(len(r.Topics[i].Partitions))*partitionBytes
+		}
 	case *kmsg.MetadataRequest:
 		if r.Topics == nil {
 			for t := range c.image.Topics.All() {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -42,7 +43,7 @@ func renderApis(t *testing.T) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	out.WriteString("# APIs\n\nThe APIs of Kafka's protocol that chronik serves, with the same versions as Apache Kafka 4.4.\n`make apis` makes this page from `internal/api/table.go` and the files beside it.\n\n")
-	out.WriteString("| key | API | versions | |\n|---|---|---|---|\n")
+	out.WriteString("| key | API | versions | [ACLs](security.md#acls) that it needs | |\n|---|---|---|---|---|\n")
 	table := apiTable()
 	for _, e := range table {
 		note := ""
@@ -52,7 +53,7 @@ func renderApis(t *testing.T) []byte {
 		if e.since() > meta.Oldest {
 			note = fmt.Sprintf("from metadata.version %s on", e.since())
 		}
-		fmt.Fprintf(&out, "| %d | [%s](#%s) | %d–%d | %s |\n", e.key, e.name, strings.ToLower(e.name), e.advertisedMin, e.max, note)
+		fmt.Fprintf(&out, "| %d | [%s](#%s) | %d–%d | %s | %s |\n", e.key, e.name, strings.ToLower(e.name), e.advertisedMin, e.max, ruleText(e.rule), note)
 	}
 	for _, e := range table {
 		fmt.Fprintf(&out, "\n## %s\n\n%s", e.name, header(t, e))
@@ -95,4 +96,18 @@ func text(group *ast.CommentGroup) string {
 		out.WriteString(line)
 	}
 	return out.String()
+}
+
+func ruleText(r rule) string {
+	var words []string
+	for _, needed := range r.whole {
+		words = append(words, fmt.Sprintf("%s on the %s", needed.op, needed.on))
+	}
+	for _, needed := range r.parts {
+		words = append(words, strings.Replace(fmt.Sprintf("%s on each %s", needed.op, needed.on), "each CLUSTER", "the CLUSTER for brokers", 1))
+	}
+	if r.instead != 0 {
+		words = append(words, fmt.Sprintf("or %s on the CLUSTER", r.instead))
+	}
+	return strings.TrimSuffix(cmp.Or(strings.Join(words, ", "), "none")+"; "+r.note, "; ")
 }

@@ -6,7 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/controller"
+	"github.com/chronik/chronik/internal/quota"
 	"github.com/chronik/chronik/internal/wire"
 )
 
@@ -20,13 +22,19 @@ func (h *Handler) autoCreate(ctx context.Context, c call, r *kmsg.MetadataReques
 	create := controller.CreateTopics{}
 	asked := make(map[string]bool, len(r.Topics))
 	for _, t := range r.Topics {
-		if t.Topic == nil || asked[*t.Topic] || !controller.ValidTopicName(*t.Topic) {
+		if t.Topic == nil || asked[*t.Topic] || !controller.ValidTopicName(*t.Topic) || h.isAuditLog(*t.Topic) {
 			continue
 		}
-		if _, err := c.topic(*t.Topic); err == nil {
+		if _, err := c.quietly().topic(*t.Topic); err == nil || isTopicDenial(err) {
 			continue
 		}
 		asked[*t.Topic] = true
+		if !c.sees(acl.Create, acl.Cluster, acl.ClusterName) {
+			if err := c.require(acl.Create, acl.Topic, *t.Topic); err != nil {
+				failed[*t.Topic] = err
+				continue
+			}
+		}
 		if internal := h.internalTopic(*t.Topic); internal != nil { // its settings are its own
 			if err := h.createInternalTopic(ctx, internal); err != nil {
 				failed[*t.Topic] = wire.Errorf(kerr.LeaderNotAvailable, "%s", err)
@@ -38,18 +46,19 @@ func (h *Handler) autoCreate(ctx context.Context, c call, r *kmsg.MetadataReques
 		})
 	}
 	if len(create.Topics) > 0 {
-		h.createAsked(ctx, create, failed)
+		c.charge(quota.ControllerMutationRate, float64(h.createAsked(ctx, create, failed)))
 	}
 	return failed
 }
 
-func (h *Handler) createAsked(ctx context.Context, create controller.CreateTopics, failed map[string]error) {
+// createAsked returns how many partitions it has created.
+func (h *Handler) createAsked(ctx context.Context, create controller.CreateTopics, failed map[string]error) (partitions int) {
 	result, err := submit[controller.CreateTopicsResult](ctx, h.Controller, create)
 	if err != nil {
 		for _, t := range create.Topics {
 			failed[t.Name] = wire.Errorf(kerr.LeaderNotAvailable, "%s", err)
 		}
-		return
+		return 0
 	}
 	for _, t := range result.Topics {
 		// Another request may have been faster: then the topic is there.
@@ -57,4 +66,5 @@ func (h *Handler) createAsked(ctx context.Context, create controller.CreateTopic
 			failed[t.Name] = t.Err
 		}
 	}
+	return createdPartitions(result.Topics)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -15,14 +16,20 @@ import (
 
 // call is a request that is being answered: who asks, and the metadata that the answer is
 // taken from. A handler finds the topics and partitions that a client names by its methods
-// alone.
+// alone, which check the right that the API asks for.
 type call struct {
 	*server.Request
 	h     *Handler
 	image *meta.Image
+	// guarded: ACLs are in force. Below their metadata version nobody could be granted anything.
+	guarded bool
+	quiet   bool // denials are not recorded
 }
 
-func (h *Handler) newCall(req *server.Request) call { return call{req, h, h.Image()} }
+func (h *Handler) newCall(req *server.Request) call {
+	image := h.Image()
+	return call{Request: req, h: h, image: image, guarded: h.Authorizer != nil && image.Version.HasSecurity()}
+}
 
 // at is the same request, answered from another image.
 func (c call) at(image *meta.Image) call {
@@ -31,20 +38,23 @@ func (c call) at(image *meta.Image) call {
 }
 
 // knowing is the same request, answered from the newest image. Where has finds one of the
-// request's topics missing there, the active controller is asked what is new: what is missing
-// still does not exist.
+// request's topics or rights missing there, the active controller is asked what is new: what is
+// missing still does not exist.
 func (c call) knowing(ctx context.Context, topics int, has func(c call, i int) bool) call {
 	c.image = c.h.Image()
 	for i := range topics {
-		if !has(c, i) {
+		if !has(c.quietly(), i) {
 			return c.at(c.h.caughtUp(ctx))
 		}
 	}
 	return c
 }
 
-// topic finds a topic by its name.
+// topic finds a topic by its name. A client without the right does not learn whether it exists.
 func (c call) topic(name string) (*meta.Topic, error) {
+	if err := c.check(acl.Topic, name); err != nil {
+		return nil, err
+	}
 	if topic := c.image.Topics.ByName(name); topic != nil {
 		return topic, nil
 	}
@@ -54,6 +64,9 @@ func (c call) topic(name string) (*meta.Topic, error) {
 // topicByID finds a topic by its id.
 func (c call) topicByID(id model.TopicID) (*meta.Topic, error) {
 	if topic := c.image.Topics.ByID(id); topic != nil {
+		if err := c.check(acl.Topic, topic.Name); err != nil {
+			return nil, err
+		}
 		return topic, nil
 	}
 	return nil, wire.Errorf(kerr.UnknownTopicID, "there is no topic with id %s", id)
@@ -71,7 +84,7 @@ func (c call) topicSince(ids int16, name string, id model.TopicID) (*meta.Topic,
 // validTopic is topic that tells a name which no topic can have.
 func (c call) validTopic(name string) (*meta.Topic, error) {
 	topic, err := c.topic(name)
-	if err != nil && !controller.ValidTopicName(name) {
+	if err != nil && !isTopicDenial(err) && !controller.ValidTopicName(name) {
 		err = wire.Errorf(kerr.InvalidTopicException, "no topic can have the name %q", name)
 	}
 	return topic, err
@@ -79,6 +92,14 @@ func (c call) validTopic(name string) (*meta.Topic, error) {
 
 // partition finds a partition that exists and that this node holds, at this moment.
 func (c call) partition(name model.TopicPartition) (*partition.Partition, error) {
+	if err := c.check(acl.Topic, name.Topic); err != nil {
+		return nil, err
+	}
+	return c.held(name)
+}
+
+// held is partition, of a topic that this call has found already.
+func (c call) held(name model.TopicPartition) (*partition.Partition, error) {
 	if p := c.h.Partitions.Get(name); p != nil {
 		return p, nil
 	}
@@ -94,6 +115,9 @@ func (c call) partition(name model.TopicPartition) (*partition.Partition, error)
 // exists refuses a partition that is not in the metadata.
 func (c call) exists(name model.TopicPartition) error {
 	topic, err := c.topic(name.Topic)
+	if isTopicDenial(err) {
+		return err
+	}
 	if err != nil || name.Partition < 0 || int(name.Partition) >= len(topic.Partitions) {
 		return wire.Errorf(kerr.UnknownTopicOrPartition, "there is no partition %s", name)
 	}

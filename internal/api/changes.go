@@ -26,6 +26,8 @@ const (
 	changesMax = 500
 	// factBytesMax is where a value is cut: names and settings may have 32 KiB.
 	factBytesMax = 1 << 10
+	// outcomeFact is told only of a change that may or may not have happened.
+	outcomeFact = "outcome"
 )
 
 // changes records what clients have changed or deleted: a line each in the log, and the newest
@@ -126,7 +128,8 @@ func (h *Handler) watch(ctx context.Context, req *server.Request, kreq kmsg.Requ
 	case *kmsg.CreateTopicsRequest, *kmsg.DeleteTopicsRequest, *kmsg.CreatePartitionsRequest, *kmsg.DeleteRecordsRequest,
 		*kmsg.AlterConfigsRequest, *kmsg.IncrementalAlterConfigsRequest, *kmsg.AlterPartitionAssignmentsRequest,
 		*kmsg.AlterReplicaLogDirsRequest, *kmsg.ElectLeadersRequest, *kmsg.UpdateFeaturesRequest, *kmsg.UnregisterBrokerRequest,
-		*kmsg.AddRaftVoterRequest, *kmsg.RemoveRaftVoterRequest, *kmsg.DeleteGroupsRequest, *kmsg.OffsetDeleteRequest:
+		*kmsg.AddRaftVoterRequest, *kmsg.RemoveRaftVoterRequest, *kmsg.DeleteGroupsRequest, *kmsg.OffsetDeleteRequest,
+		*kmsg.WriteTxnMarkersRequest:
 	case *kmsg.LeaveGroupRequest:
 		if !slices.ContainsFunc(r.Members, removedByAdmin) {
 			return ctx, nil
@@ -193,6 +196,8 @@ func (c *change) tell(ctx context.Context, kreq kmsg.Request, answer kmsg.Respon
 		c.membersRemoved(r, answer.(*kmsg.LeaveGroupResponse))
 	case *kmsg.OffsetCommitRequest:
 		c.offsetsSet(ctx, r, answer.(*kmsg.OffsetCommitResponse))
+	case *kmsg.WriteTxnMarkersRequest:
+		c.markersWritten(r, answer.(*kmsg.WriteTxnMarkersResponse))
 	}
 }
 
@@ -202,15 +207,19 @@ func (c *change) came(code int16) (facts []fact, ok bool) {
 	switch {
 	case code == 0:
 		return nil, true
+	case code == kerr.TopicAuthorizationFailed.Code, code == kerr.ThrottlingQuotaExceeded.Code:
+		return nil, false // the controller never heard of it
 	case c.unknown || code == kerr.RequestTimedOut.Code:
-		return []fact{{"outcome", "unknown: the controller went away, or did not answer in time"}}, true
+		return []fact{{outcomeFact, "unknown: the controller went away, or did not answer in time"}}, true
 	}
 	return nil, false
 }
 
 // add tells of one change; outcome is came's.
 func (c *change) add(what string, outcome []fact, facts ...fact) {
-	c.h.changes.add(slog.LevelInfo, c.req, what, append(facts, outcome...)...)
+	facts = append(facts, outcome...)
+	c.h.changes.add(slog.LevelInfo, c.req, what, facts...)
+	c.h.recordChange(c.req, what, facts)
 }
 
 // logAltered tells of a level, which an answer does not show; at WARN, as Kafka does, for
@@ -218,5 +227,6 @@ func (c *change) add(what string, outcome []fact, facts ...fact) {
 func (h *Handler) logAltered(ctx context.Context, facts ...fact) {
 	if c, ok := ctx.Value(changeKey{}).(*change); ok {
 		h.changes.add(slog.LevelWarn, c.req, "Log level altered", facts...)
+		h.recordChange(c.req, "Log level altered", facts)
 	}
 }

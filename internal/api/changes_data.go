@@ -76,9 +76,8 @@ func committedTopic(image *meta.Image, r *kmsg.OffsetCommitRequest, i int) strin
 
 // committed are the offsets of a group, for some topics or, nil, all.
 func (h *Handler) committed(ctx context.Context, group string, of []kmsg.OffsetFetchRequestGroupTopic) offsets {
-	const severalGroups = 8 // the version of OffsetFetch that has them
 	r := kmsg.NewPtrOffsetFetchRequest()
-	r.SetVersion(severalGroups)
+	r.SetVersion(offsetFetchGroups)
 	asked := kmsg.NewOffsetFetchRequestGroup()
 	asked.Group, asked.Topics = group, of
 	r.Groups = append(r.Groups, asked)
@@ -121,6 +120,20 @@ func (c *change) directoriesAltered(r *kmsg.AlterReplicaLogDirsRequest, answer *
 			for _, p := range t.Partitions {
 				if name := (model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p)}); !refused[name] {
 					c.add("Partition sent to a log directory", nil, fact{"partition", name.String()}, fact{"directory", d.Dir})
+				}
+			}
+		}
+	}
+}
+
+func (c *change) markersWritten(r *kmsg.WriteTxnMarkersRequest, answer *kmsg.WriteTxnMarkersResponse) {
+	for i, m := range answer.Markers {
+		for _, t := range m.Topics {
+			for _, p := range t.Partitions {
+				if p.ErrorCode == 0 {
+					name := model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p.Partition)}
+					c.add("Transaction ended", nil, fact{"partition", name.String()},
+						fact{"producer", strconv.FormatInt(m.ProducerID, 10)}, fact{"committed", strconv.FormatBool(r.Markers[i].Committed)})
 				}
 			}
 		}

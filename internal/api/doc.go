@@ -7,5 +7,8 @@
 // budget of response memory have locks of their own, and no other is held
 // while a request waits.
 //
+// A request passes login.go on a SASL listener, then quotas.go and authorize.go, and only then
+// reaches its handler. The table has the rights that each API asks for.
+//
 // Where it differs from Kafka, the file's header says so.
 package api

@@ -80,6 +80,12 @@ func (s *fetchSessions) len() int {
 	return len(s.mu.byID)
 }
 
+func (s *fetchSessions) close(id int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.mu.byID, id)
+}
+
 // fetchPlan is one fetch after its session has been looked at.
 type fetchPlan struct {
 	sessionID   int32 // to answer with; 0 where there is no session

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 
+	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/server"
 )
@@ -22,4 +23,16 @@ func (h *Handler) untilStopping(ctx context.Context) (context.Context, context.C
 	ctx, cancel := context.WithCancel(ctx)
 	forget := context.AfterFunc(h.Stopping, cancel)
 	return ctx, func() { forget(); cancel() }
+}
+
+// checkGroups returns the groups that the client has the right on, and calls denied for the others.
+func (c call) checkGroups(ids []string, denied func(id string, why error)) (allowed []string) {
+	for _, id := range ids {
+		if err := c.check(acl.Group, id); err != nil {
+			denied(id, err)
+		} else {
+			allowed = append(allowed, id)
+		}
+	}
+	return allowed
 }

@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/logging"
 	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/quota"
 	"github.com/chronik/chronik/internal/server"
 	"github.com/chronik/chronik/internal/wire"
 )
@@ -29,6 +32,9 @@ type Handler struct {
 	timeouts  timeoutPool
 	changes   *changes
 	outsiders outsiders
+	denials   denials
+	meter     *quota.Meter
+	throttled [quota.KeysEnd]atomic.Int64 // nanoseconds
 	// toldOfTransactions: the log says already that the cluster has none.
 	toldOfTransactions sync.Once
 	loggers            *logging.Loggers // nil: the log's level is fixed
@@ -49,6 +55,8 @@ func New(s Services) *Handler {
 	s.Controller = watchedController{s.Controller}
 	h := &Handler{
 		Services:  s,
+		denials:   denials{seed: maphash.MakeSeed()},
+		meter:     quota.NewMeter(s.Quotas),
 		changes:   &changes{logger: s.Logger},
 		loggers:   logging.Of(s.Logger),
 		outsiders: outsiders{last: make(map[string]time.Time)},
@@ -89,22 +97,42 @@ func (h *Handler) Start(ctx context.Context, req *server.Request) (server.Reply,
 	if e == nil {
 		return nil, fmt.Errorf("api key %d is not served", req.Key)
 	}
-	if req.Version < e.min || req.Version > e.max {
-		if req.Key == apiVersionsKey {
+	c := h.newCall(req)
+	if req.Key == apiVersionsKey { // it comes before the client is known, and so under no quota
+		if req.Version < e.min || req.Version > e.max {
 			return h.unsupportedAPIVersions(req), nil
 		}
-		return nil, fmt.Errorf("%s version %d is not served (%d to %d are)", e.name, req.Version, e.min, e.max)
+	} else if q, ok := c.quota(quota.RequestPercentage); ok {
+		return c.startTimed(ctx, e, q)
 	}
-	kreq, err := wire.Decode(req.Key, req.Version, req.Body)
+	return c.start(ctx, e)
+}
+
+// start is where every request passes: it is decoded, authorized, and given to its handler.
+func (c call) start(ctx context.Context, e *entry) (server.Reply, error) {
+	kreq, err := c.h.decode(e, c.Request)
 	if err != nil {
 		return nil, err
 	}
-	h.requests[req.Key].begun(req.Version)
-	reply, err := e.start(h, ctx, req, kreq)
-	if req.Key == keyOfFetch && len(req.Body) > fetchUncounted && err == nil {
-		return counted(req, reply), nil
+	if err := c.authorize(ctx, kreq); err != nil {
+		return c.h.refuse(c.Request, kreq, err)
+	}
+	reply, err := e.start(c.h, ctx, c.Request, kreq)
+	if c.Key == keyOfFetch && len(c.Body) > fetchUncounted && err == nil {
+		return counted(c.Request, reply), nil
 	}
 	return reply, err
+}
+
+func (h *Handler) decode(e *entry, req *server.Request) (kmsg.Request, error) {
+	if req.Version < e.min || req.Version > e.max {
+		return nil, fmt.Errorf("%s version %d is not served (%d to %d are)", e.name, req.Version, e.min, e.max)
+	}
+	kreq, err := wire.Decode(req.Key, req.Version, req.Body)
+	if err == nil {
+		h.requests[req.Key].begun(req.Version)
+	}
+	return kreq, err
 }
 
 // startFunc begins a request; see server.Handler.Start.
@@ -137,6 +165,11 @@ func whole[R kmsg.Request](f func(*Handler, context.Context, call, R) (kmsg.Resp
 // appendResponse appends header and body.
 func appendResponse(dst []byte, req *server.Request, resp kmsg.Response) []byte {
 	resp.SetVersion(req.Version)
+	if millis := throttleMillis(req); millis > 0 {
+		if r, ok := resp.(kmsg.SetThrottleResponse); ok {
+			r.SetThrottle(millis)
+		}
+	}
 	dst = wire.AppendResponseHeader(dst, req.Key, req.Version, req.CorrelationID)
 	return resp.AppendTo(dst)
 }

@@ -1,31 +1,41 @@
 package api
 
-import "math"
+import (
+	"math"
 
-// Authorized operations are bit sets of Kafka's AclOperation numbers. Without an
-// authorizer everybody may do everything that the resource has.
-const (
-	opRead             = 1 << 3
-	opWrite            = 1 << 4
-	opCreate           = 1 << 5
-	opDelete           = 1 << 6
-	opAlter            = 1 << 7
-	opDescribe         = 1 << 8
-	opClusterAction    = 1 << 9
-	opDescribeConfigs  = 1 << 10
-	opAlterConfigs     = 1 << 11
-	opIdempotentWrite  = 1 << 12
-	notAskedOperations = math.MinInt32
-
-	topicOperations   = opRead | opWrite | opCreate | opDelete | opAlter | opDescribe | opDescribeConfigs | opAlterConfigs
-	groupOperations   = opRead | opDelete | opDescribe | opDescribeConfigs | opAlterConfigs
-	clusterOperations = opCreate | opAlter | opDescribe | opClusterAction | opDescribeConfigs | opAlterConfigs | opIdempotentWrite
+	"github.com/chronik/chronik/internal/acl"
 )
 
-// operations is set where the client asked for it.
-func operations(asked bool, set int32) int32 {
-	if !asked {
+// notAskedOperations stands for authorized operations that the client has not asked for.
+const notAskedOperations = math.MinInt32
+
+// operationsOf returns the operations that resources of a type have, as a set of bits.
+func operationsOf(on acl.ResourceType) int32 {
+	const common = 1<<acl.Describe | 1<<acl.DescribeConfigs | 1<<acl.AlterConfigs
+	switch on {
+	case acl.Topic:
+		return common | 1<<acl.Read | 1<<acl.Write | 1<<acl.Create | 1<<acl.Delete | 1<<acl.Alter
+	case acl.Group:
+		return common | 1<<acl.Read | 1<<acl.Delete
+	default:
+		return common | 1<<acl.Create | 1<<acl.Alter | 1<<acl.ClusterAction | 1<<acl.IdempotentWrite
+	}
+}
+
+// operations returns what the client may do with a resource, if it has asked (KIP-430). It learns
+// nothing of one that it may not describe.
+func (c call) operations(asked bool, on acl.ResourceType, name string) int32 {
+	switch {
+	case !asked:
 		return notAskedOperations
+	case !c.sees(acl.Describe, on, name):
+		return 0
+	}
+	set := operationsOf(on)
+	for op := acl.Read; op <= acl.IdempotentWrite; op++ {
+		if set&(1<<op) != 0 && !c.sees(op, on, name) {
+			set &^= 1 << op
+		}
 	}
 	return set
 }

@@ -7,13 +7,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/acl"
+	"github.com/chronik/chronik/internal/audit"
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/credential"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/quorum"
+	"github.com/chronik/chronik/internal/quota"
 	"github.com/chronik/chronik/internal/settings"
 	"github.com/chronik/chronik/internal/vfs"
 )
@@ -48,6 +52,14 @@ type Services struct {
 	// InternalTopics are those of the coordinators. CreateInternalTopic creates one of them.
 	InternalTopics      []coordinator.Topic
 	CreateInternalTopic func(context.Context, *coordinator.Topic) error
+	// Authorizer is nil where every client may do everything.
+	Authorizer *acl.Authorizer
+	Tokens     credential.TokenConfig
+	Quotas     quota.Config
+	// Audit is nil where there is no audit log. AuditsToTopic: it goes to audit.TopicName.
+	Audit         *audit.Log
+	AuditsToTopic bool
+
 	// LogDirs are the directories that hold partitions.
 	LogDirs []LogDir
 

@@ -1,6 +1,9 @@
 package api
 
-import "github.com/chronik/chronik/internal/meta"
+import (
+	"github.com/chronik/chronik/internal/acl"
+	"github.com/chronik/chronik/internal/meta"
+)
 
 // keyEnd is one above the greatest API key in the table.
 const keyEnd = 82
@@ -16,6 +19,8 @@ type entry struct {
 	// advertisedMin is the least version that ApiVersions lists.
 	advertisedMin int16
 	start         startFunc
+	// rule is what the API asks of its client. A row without one does not compile.
+	rule rule
 }
 
 // since is the metadata version that an API came with. Below it the API is neither listed nor
@@ -36,56 +41,63 @@ func (e *entry) since() meta.Version {
 // compression (KAFKA-18659).
 func apiTable() []entry {
 	return []entry{
-		{0, "Produce", 3, 13, 0, startProduce},
-		{1, "Fetch", 4, 18, 4, startFetch},
-		{2, "ListOffsets", 1, 11, 1, whole((*Handler).listOffsets)},
-		{3, "Metadata", 0, 13, 0, whole((*Handler).metadata)},
-		{8, "OffsetCommit", 2, 10, 2, whole((*Handler).offsetCommit)},
-		{9, "OffsetFetch", 1, 10, 1, whole((*Handler).offsetFetch)},
-		{10, "FindCoordinator", 0, 6, 0, whole((*Handler).findCoordinator)},
-		{11, "JoinGroup", 0, 9, 0, whole((*Handler).joinGroup)},
-		{12, "Heartbeat", 0, 4, 0, whole((*Handler).heartbeat)},
-		{13, "LeaveGroup", 0, 5, 0, whole((*Handler).leaveGroup)},
-		{14, "SyncGroup", 0, 5, 0, whole((*Handler).syncGroup)},
-		{15, "DescribeGroups", 0, 6, 0, whole((*Handler).describeGroups)},
-		{16, "ListGroups", 0, 5, 0, whole((*Handler).listGroups)},
-		{18, "ApiVersions", 0, 5, 0, whole((*Handler).apiVersions)},
-		{19, "CreateTopics", 2, 7, 2, whole((*Handler).createTopics)},
-		{20, "DeleteTopics", 1, 6, 1, whole((*Handler).deleteTopics)},
-		{21, "DeleteRecords", 0, 2, 0, whole((*Handler).deleteRecords)},
-		{22, "InitProducerId", 0, 5, 0, whole((*Handler).initProducerID)},
-		{23, "OffsetForLeaderEpoch", 2, 4, 2, whole((*Handler).offsetForLeaderEpoch)},
-		{24, "AddPartitionsToTxn", 0, 5, 0, whole((*Handler).addPartitionsToTxn)},
-		{25, "AddOffsetsToTxn", 0, 4, 0, whole((*Handler).addOffsetsToTxn)},
-		{26, "EndTxn", 0, 5, 0, whole((*Handler).endTxn)},
-		{27, "WriteTxnMarkers", 1, 2, 1, whole((*Handler).writeTxnMarkers)},
-		{28, "TxnOffsetCommit", 0, 6, 0, whole((*Handler).txnOffsetCommit)},
-		{29, "DescribeAcls", 1, 3, 1, whole((*Handler).describeACLs)},
-		{30, "CreateAcls", 1, 3, 1, whole((*Handler).createACLs)},
-		{31, "DeleteAcls", 1, 3, 1, whole((*Handler).deleteACLs)},
-		{32, "DescribeConfigs", 1, 4, 1, whole((*Handler).describeConfigs)},
-		{33, "AlterConfigs", 0, 2, 0, whole((*Handler).alterConfigs)},
-		{34, "AlterReplicaLogDirs", 1, 2, 1, whole((*Handler).alterReplicaLogDirs)},
-		{35, "DescribeLogDirs", 1, 5, 1, whole((*Handler).describeLogDirs)},
-		{37, "CreatePartitions", 0, 3, 0, whole((*Handler).createPartitions)},
-		{42, "DeleteGroups", 0, 3, 0, whole((*Handler).deleteGroups)},
-		{43, "ElectLeaders", 0, 2, 0, whole((*Handler).electLeaders)},
-		{44, "IncrementalAlterConfigs", 0, 1, 0, whole((*Handler).incrementalAlterConfigs)},
-		{45, "AlterPartitionReassignments", 0, 1, 0, whole((*Handler).alterPartitionReassignments)},
-		{46, "ListPartitionReassignments", 0, 0, 0, whole((*Handler).listPartitionReassignments)},
-		{47, "OffsetDelete", 0, 0, 0, whole((*Handler).offsetDelete)},
-		{48, "DescribeClientQuotas", 0, 1, 0, whole((*Handler).describeClientQuotas)},
-		{50, "DescribeUserScramCredentials", 0, 0, 0, whole((*Handler).describeUserSCRAMCredentials)},
-		{55, "DescribeQuorum", 0, 2, 0, whole((*Handler).describeQuorum)},
-		{57, "UpdateFeatures", 0, 2, 0, whole((*Handler).updateFeatures)},
-		{60, "DescribeCluster", 0, 2, 0, whole((*Handler).describeCluster)},
-		{61, "DescribeProducers", 0, 0, 0, whole((*Handler).describeProducers)},
-		{64, "UnregisterBroker", 0, 0, 0, whole((*Handler).unregisterBroker)},
-		{65, "DescribeTransactions", 0, 0, 0, whole((*Handler).describeTransactions)},
-		{66, "ListTransactions", 0, 2, 0, whole((*Handler).listTransactions)},
-		{74, "ListConfigResources", 0, 1, 0, whole((*Handler).listConfigResources)},
-		{75, "DescribeTopicPartitions", 0, 0, 0, whole((*Handler).describeTopicPartitions)},
-		{80, "AddRaftVoter", 0, 1, 0, whole((*Handler).addRaftVoter)},
-		{81, "RemoveRaftVoter", 0, 0, 0, whole((*Handler).removeRaftVoter)},
+		{0, "Produce", 3, 13, 0, startProduce, needs(onTransaction(acl.Write)).each(onTopic(acl.Write)).
+			noting("the former in a transaction only")},
+		{1, "Fetch", 4, 18, 4, startFetch, each(onTopic(acl.Read))},
+		{2, "ListOffsets", 1, 11, 1, whole((*Handler).listOffsets), each(onTopic(acl.Describe))},
+		{3, "Metadata", 0, 13, 0, whole((*Handler).metadata), each(onTopic(acl.Describe)).
+			noting("to create a topic by asking, the same as for CreateTopics")},
+		{8, "OffsetCommit", 2, 10, 2, whole((*Handler).offsetCommit), needs(onGroup(acl.Read)).each(onTopic(acl.Read))},
+		{9, "OffsetFetch", 1, 10, 1, whole((*Handler).offsetFetch), each(onGroup(acl.Describe), onTopic(acl.Describe))},
+		{10, "FindCoordinator", 0, 6, 0, whole((*Handler).findCoordinator), each(onGroup(acl.Describe), onTransaction(acl.Describe))},
+		{11, "JoinGroup", 0, 9, 0, whole((*Handler).joinGroup), needs(onGroup(acl.Read))},
+		{12, "Heartbeat", 0, 4, 0, whole((*Handler).heartbeat), needs(onGroup(acl.Read))},
+		{13, "LeaveGroup", 0, 5, 0, whole((*Handler).leaveGroup), needs(onGroup(acl.Read))},
+		{14, "SyncGroup", 0, 5, 0, whole((*Handler).syncGroup), needs(onGroup(acl.Read))},
+		{15, "DescribeGroups", 0, 6, 0, whole((*Handler).describeGroups), each(onGroup(acl.Describe))},
+		{16, "ListGroups", 0, 5, 0, whole((*Handler).listGroups), each(onGroup(acl.Describe)).orOnCluster(acl.Describe)},
+		{17, "SaslHandshake", 0, 1, 0, whole((*Handler).saslHandshake), anybody()},
+		{18, "ApiVersions", 0, 5, 0, whole((*Handler).apiVersions), anybody()},
+		{19, "CreateTopics", 2, 7, 2, whole((*Handler).createTopics), each(onTopic(acl.Create)).orOnCluster(acl.Create).
+			noting("DESCRIBE_CONFIGS to be told its settings")},
+		{20, "DeleteTopics", 1, 6, 1, whole((*Handler).deleteTopics), each(onTopic(acl.Delete)).orOnCluster(acl.Delete)},
+		{21, "DeleteRecords", 0, 2, 0, whole((*Handler).deleteRecords), each(onTopic(acl.Delete))},
+		{22, "InitProducerId", 0, 5, 0, whole((*Handler).initProducerID), needs(onTransaction(acl.Write)).
+			noting("without an id, WRITE on any TOPIC or IDEMPOTENT_WRITE on the CLUSTER")},
+		{23, "OffsetForLeaderEpoch", 2, 4, 2, whole((*Handler).offsetForLeaderEpoch), each(onTopic(acl.Describe)).orOnCluster(acl.ClusterAction)},
+		{24, "AddPartitionsToTxn", 0, 5, 0, whole((*Handler).addPartitionsToTxn), needs(onTransaction(acl.Write)).each(onTopic(acl.Write)).
+			noting("from v4 on, CLUSTER_ACTION on the CLUSTER in their place")},
+		{25, "AddOffsetsToTxn", 0, 4, 0, whole((*Handler).addOffsetsToTxn), needs(onTransaction(acl.Write), onGroup(acl.Read))},
+		{26, "EndTxn", 0, 5, 0, whole((*Handler).endTxn), needs(onTransaction(acl.Write))},
+		{27, "WriteTxnMarkers", 1, 2, 1, whole((*Handler).writeTxnMarkers), needs(onCluster(acl.ClusterAction)).orOnCluster(acl.Alter)},
+		{28, "TxnOffsetCommit", 0, 6, 0, whole((*Handler).txnOffsetCommit), needs(onTransaction(acl.Write), onGroup(acl.Read)).each(onTopic(acl.Read))},
+		{29, "DescribeAcls", 1, 3, 1, whole((*Handler).describeACLs), needs(onCluster(acl.Describe))},
+		{30, "CreateAcls", 1, 3, 1, whole((*Handler).createACLs), needs(onCluster(acl.Alter))},
+		{31, "DeleteAcls", 1, 3, 1, whole((*Handler).deleteACLs), needs(onCluster(acl.Alter))},
+		{32, "DescribeConfigs", 1, 4, 1, whole((*Handler).describeConfigs), each(onTopic(acl.DescribeConfigs), onGroup(acl.DescribeConfigs), onCluster(acl.DescribeConfigs))},
+		{33, "AlterConfigs", 0, 2, 0, whole((*Handler).alterConfigs), each(onTopic(acl.AlterConfigs), onGroup(acl.AlterConfigs), onCluster(acl.AlterConfigs))},
+		{34, "AlterReplicaLogDirs", 1, 2, 1, whole((*Handler).alterReplicaLogDirs), needs(onCluster(acl.Alter))},
+		{35, "DescribeLogDirs", 1, 5, 1, whole((*Handler).describeLogDirs), needs(onCluster(acl.Describe))},
+		{36, "SaslAuthenticate", 0, 2, 0, whole((*Handler).saslAuthenticate), anybody()},
+		{37, "CreatePartitions", 0, 3, 0, whole((*Handler).createPartitions), each(onTopic(acl.Alter))},
+		{42, "DeleteGroups", 0, 3, 0, whole((*Handler).deleteGroups), each(onGroup(acl.Delete))},
+		{43, "ElectLeaders", 0, 2, 0, whole((*Handler).electLeaders), needs(onCluster(acl.Alter))},
+		{44, "IncrementalAlterConfigs", 0, 1, 0, whole((*Handler).incrementalAlterConfigs), each(onTopic(acl.AlterConfigs), onGroup(acl.AlterConfigs), onCluster(acl.AlterConfigs))},
+		{45, "AlterPartitionReassignments", 0, 1, 0, whole((*Handler).alterPartitionReassignments), needs(onCluster(acl.Alter))},
+		{46, "ListPartitionReassignments", 0, 0, 0, whole((*Handler).listPartitionReassignments), needs(onCluster(acl.Describe))},
+		{47, "OffsetDelete", 0, 0, 0, whole((*Handler).offsetDelete), needs(onGroup(acl.Delete)).each(onTopic(acl.Read))},
+		{48, "DescribeClientQuotas", 0, 1, 0, whole((*Handler).describeClientQuotas), needs(onCluster(acl.DescribeConfigs))},
+		{50, "DescribeUserScramCredentials", 0, 0, 0, whole((*Handler).describeUserSCRAMCredentials), needs(onCluster(acl.Describe))},
+		{55, "DescribeQuorum", 0, 2, 0, whole((*Handler).describeQuorum), needs(onCluster(acl.Describe))},
+		{57, "UpdateFeatures", 0, 2, 0, whole((*Handler).updateFeatures), needs(onCluster(acl.Alter))},
+		{60, "DescribeCluster", 0, 2, 0, whole((*Handler).describeCluster), anybody()},
+		{61, "DescribeProducers", 0, 0, 0, whole((*Handler).describeProducers), each(onTopic(acl.Read))},
+		{64, "UnregisterBroker", 0, 0, 0, whole((*Handler).unregisterBroker), needs(onCluster(acl.Alter))},
+		{65, "DescribeTransactions", 0, 0, 0, whole((*Handler).describeTransactions), each(onTransaction(acl.Describe), onTopic(acl.Describe))},
+		{66, "ListTransactions", 0, 2, 0, whole((*Handler).listTransactions), each(onTransaction(acl.Describe))},
+		{74, "ListConfigResources", 0, 1, 0, whole((*Handler).listConfigResources), needs(onCluster(acl.DescribeConfigs))},
+		{75, "DescribeTopicPartitions", 0, 0, 0, whole((*Handler).describeTopicPartitions), each(onTopic(acl.Describe))},
+		{80, "AddRaftVoter", 0, 1, 0, whole((*Handler).addRaftVoter), needs(onCluster(acl.Alter))},
+		{81, "RemoveRaftVoter", 0, 0, 0, whole((*Handler).removeRaftVoter), needs(onCluster(acl.Alter))},
 	}
 }

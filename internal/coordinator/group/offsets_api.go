@@ -32,10 +32,17 @@ const fetchGroups = 8
 
 // OffsetFetch looks offsets up, of one group or several. Topics are by name.
 func (c *Coordinator) OffsetFetch(ctx context.Context, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
+	return EachOffsetFetch(r, func(g kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+		return c.fetchGroup(ctx, g, r.RequireStable)
+	})
+}
+
+// EachOffsetFetch answers a request of any version by a function that answers for one group.
+func EachOffsetFetch(r *kmsg.OffsetFetchRequest, fetch func(kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup) *kmsg.OffsetFetchResponse {
 	resp := r.ResponseKind().(*kmsg.OffsetFetchResponse)
 	if r.Version >= fetchGroups {
 		for _, g := range r.Groups {
-			resp.Groups = append(resp.Groups, c.fetchGroup(ctx, g, r.RequireStable))
+			resp.Groups = append(resp.Groups, fetch(g))
 		}
 		return resp
 	}
@@ -48,7 +55,7 @@ func (c *Coordinator) OffsetFetch(ctx context.Context, r *kmsg.OffsetFetchReques
 		asked.Topics[i] = kmsg.NewOffsetFetchRequestGroupTopic()
 		asked.Topics[i].Topic, asked.Topics[i].Partitions = t.Topic, t.Partitions
 	}
-	found := c.fetchGroup(ctx, asked, r.RequireStable)
+	found := fetch(asked)
 	resp.ErrorCode = found.ErrorCode
 	for _, t := range found.Topics {
 		one := kmsg.NewOffsetFetchResponseTopic()

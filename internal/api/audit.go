@@ -1,0 +1,101 @@
+package api
+
+import (
+	"hash/maphash"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/audit"
+	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/server"
+	"github.com/chronik/chronik/internal/wire"
+)
+
+// denials keeps a denial from being told too often.
+type denials struct {
+	count atomic.Int64
+	// recent has hashes of the last ones, since a handler may ask twice for one request.
+	recent [256]atomic.Uint64
+	seed   maphash.Seed
+	logged atomic.Int64 // the Unix second in which the node's log last had one
+}
+
+// recordDenial counts a denial, and gives it to the audit log. The node's log has one a second.
+func (c call) recordDenial(denied right, name string) {
+	type denial struct {
+		connection, received int64
+		right
+		name string
+	}
+	d := &c.h.denials
+	hash := maphash.Comparable(d.seed, denial{c.Conn.Number, c.Received.UnixNano(), denied, name})
+	if d.recent[hash%uint64(len(d.recent))].Swap(hash) == hash {
+		return
+	}
+	d.count.Add(1)
+	now := time.Now().Unix()
+	log := d.logged.Swap(now) != now
+	if !log && !c.h.Audit.Wants(audit.Denial) {
+		return
+	}
+	e := requestEvent(audit.Denial, c.Request, c.h.byKey[c.Key].name)
+	e.Operation, e.Resource, e.Result = denied.op.String(), denied.on.String()+":"+name, audit.Denied
+	c.h.Audit.Record(e)
+	if log {
+		c.h.Logger.Info("Access denied; kafka-acls grants it", "principal", e.Principal, "address", e.Address,
+			"request", e.Request, "operation", e.Operation, "resource", cut(e.Resource))
+	}
+}
+
+// recordChange gives a change to the audit log. Its first fact names the resource.
+func (h *Handler) recordChange(req *server.Request, what string, facts []fact) {
+	if !h.Audit.Wants(audit.Administration) {
+		return
+	}
+	e := requestEvent(audit.Administration, req, h.byKey[req.Key].name)
+	e.Operation, e.Result, e.Details = what, audit.Success, make(map[string]string, len(facts))
+	for i, f := range facts {
+		switch {
+		case f.name == outcomeFact:
+			e.Result, e.Reason = audit.Unknown, f.value
+		case i == 0:
+			e.Resource = strings.ToUpper(f.name) + ":" + f.value
+		default:
+			e.Details[f.name] = f.value
+		}
+	}
+	h.Audit.Record(e)
+}
+
+// Certified gives an authentication by TLS to the audit log. It is a server.Listen's.
+func (h *Handler) Certified(conn *server.ConnInfo, failure error) {
+	e := connectionEvent(audit.Authentication, conn)
+	e.Operation, e.Result = "SSL", audit.Success
+	if failure != nil {
+		e.Result, e.Reason = audit.Failure, failure.Error()
+	}
+	h.Audit.Record(e)
+}
+
+// checkWritable refuses the topics whose records only the broker writes and deletes.
+func (h *Handler) checkWritable(topic *meta.Topic) error {
+	if topic.Internal || h.isAuditLog(topic.Name) {
+		return wire.Errorf(kerr.InvalidTopicException, "%s is internal: only the broker writes to it", topic.Name)
+	}
+	return nil
+}
+
+func (h *Handler) isAuditLog(topic string) bool { return h.AuditsToTopic && topic == audit.TopicName }
+
+func connectionEvent(kind audit.Kind, conn *server.ConnInfo) audit.Event {
+	return audit.Event{Kind: kind, Principal: conn.Principal.String(), Address: conn.Remote.String(), Listener: conn.Listener}
+}
+
+func requestEvent(kind audit.Kind, req *server.Request, api string) audit.Event {
+	e := connectionEvent(kind, req.Conn)
+	e.ClientID, e.Request = req.ClientID, api
+	return e
+}

@@ -1,0 +1,132 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/audit"
+	"github.com/chronik/chronik/internal/sasl"
+	"github.com/chronik/chronik/internal/server"
+)
+
+const (
+	saslHandshakeKey    = 17
+	saslAuthenticateKey = 36
+	// strangerBodyMax bounds ApiVersions before authentication, so that its answer takes none of the
+	// memory that authenticated clients wait for.
+	strangerBodyMax = answerFree / answerPerRequestByte
+)
+
+// login is the handler of one connection of a SASL listener. Only that connection's reader calls it.
+//
+// Invariant: no request but ApiVersions reaches the Handler, unless the last exchange has succeeded
+// and its session has not expired. The principal never changes after the first.
+type login struct {
+	h             *Handler
+	authenticator *sasl.Authenticator
+
+	mechanism string
+	exchange  sasl.Exchange  // nil: none is under way
+	failure   *sasl.Failure  // of the exchange; the client has got a challenge, and is refused next
+	identity  *sasl.Identity // nil before the first success
+}
+
+// Login returns a handler for one connection, whose client has to authenticate first.
+func (h *Handler) Login(a *sasl.Authenticator) server.Handler { return &login{h: h, authenticator: a} }
+
+// Accepts implements server.Handler.
+func (l *login) Accepts(key, version int16) bool { return l.h.Accepts(key, version) }
+
+// Start implements server.Handler.
+func (l *login) Start(ctx context.Context, req *server.Request) (server.Reply, error) {
+	switch {
+	case l.exchange != nil && req.Bare:
+		return l.bareToken(ctx, req), nil
+	case req.Key == saslHandshakeKey, req.Key == saslAuthenticateKey && l.exchange != nil:
+		return l.startSASL(ctx, req)
+	case l.exchange != nil:
+		return nil, fmt.Errorf("%w: api key %d within the SASL exchange", server.ErrNoLogin, req.Key)
+	case l.identity == nil:
+		if req.Key != apiVersionsKey || len(req.Body) > strangerBodyMax {
+			return nil, fmt.Errorf("%w: api key %d before SaslHandshake", server.ErrNoLogin, req.Key)
+		}
+	case !l.identity.Expires.IsZero() && req.Received.After(l.identity.Expires):
+		return nil, fmt.Errorf("%w: the session of %s has expired (connections.max.reauth.ms, or its token)", server.ErrNoLogin, l.identity.Principal)
+	}
+	return l.h.Start(ctx, req)
+}
+
+// startSASL decides at once, since the next frame depends on it.
+func (l *login) startSASL(ctx context.Context, req *server.Request) (server.Reply, error) {
+	kreq, err := l.h.decode(l.h.byKey[req.Key], req)
+	if err != nil {
+		return nil, err
+	}
+	var resp kmsg.Response
+	switch r := kreq.(type) {
+	case *kmsg.SASLHandshakeRequest:
+		resp = l.handshake(req, r)
+	case *kmsg.SASLAuthenticateRequest:
+		resp = l.authenticate(ctx, req, r)
+	}
+	return func(_ context.Context, dst []byte) ([]byte, error) {
+		l.h.answered(req)
+		return appendResponse(dst, req, resp), nil
+	}, nil
+}
+
+// step takes the client's next message. After an error the connection ends.
+func (l *login) step(ctx context.Context, req *server.Request, message []byte) ([]byte, error) {
+	defer clear(message) // it may hold a password, and its buffer is used again
+	if l.failure != nil {
+		return nil, reject(req, l.failure)
+	}
+	reply, identity, err := l.exchange.Step(ctx, message)
+	if identity != nil && l.identity != nil && identity.Principal != l.identity.Principal {
+		err = &sasl.Failure{User: identity.Principal.Name, Reason: "the connection has another principal",
+			Message: "Cannot change principals during re-authentication"}
+	}
+	if err != nil {
+		if !errors.As(err, &l.failure) {
+			l.failure = &sasl.Failure{Reason: err.Error(), Message: "Authentication failed"}
+		}
+		l.record(req, l.failure) // now: a client need not answer the challenge
+		if l.failure.Challenge != nil {
+			return l.failure.Challenge, nil
+		}
+		return nil, reject(req, l.failure)
+	}
+	if identity != nil {
+		l.exchange, l.identity = nil, identity
+		req.Authenticate(identity.Principal, identity.ByToken)
+		l.record(req, nil)
+	}
+	return reply, nil
+}
+
+// reject ends the connection, with the reason for the node's log. It returns what the client is told.
+func reject(req *server.Request, f *sasl.Failure) error {
+	req.Reject(fmt.Errorf("user %q: %s", cut(f.User), f.Reason))
+	return f
+}
+
+// record gives the end of an exchange to the audit log.
+func (l *login) record(req *server.Request, f *sasl.Failure) {
+	e := requestEvent(audit.Authentication, req, "SaslAuthenticate")
+	e.Operation = l.mechanism
+	if f == nil {
+		e.Principal, e.Result = l.identity.Principal.String(), audit.Success
+		if l.identity.ByToken {
+			e.Details = map[string]string{"credential": "delegation token"}
+		}
+	} else {
+		e.Result, e.Reason = audit.Failure, f.Reason
+		if f.User != "" {
+			e.Principal = "User:" + f.User
+		}
+	}
+	l.h.Audit.Record(e)
+}
