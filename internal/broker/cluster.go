@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/quorum"
+	"github.com/chronik/chronik/internal/record"
 )
 
 // cluster is what a node does because of the other nodes of its cluster. A node that has others,
@@ -33,6 +34,8 @@ type cluster interface {
 	serve(ctx context.Context, running *stages) error
 	// applied is told of new metadata that the partitions have applied.
 	applied(delta meta.Delta, image *meta.Image)
+	// sendAudit has the leader of the audit log's topic append a batch, and waits for the commit.
+	sendAudit(ctx context.Context, leader model.NodeID, batch record.Batch) error
 	// handOver lets other nodes take over leadership, and waits for that for a while.
 	handOver()
 	// close ends what is not a stage.
