@@ -56,7 +56,7 @@ const (
 
 // newClustered binds the cluster port and makes what speaks over it.
 func newClustered(ctx context.Context, b *Broker) (*clustered, error) {
-	secrets, err := clusterTLS(b.config.Cluster.TLS)
+	secrets, err := clusterTLS(b.config.Cluster.TLS, b.logger)
 	if err != nil {
 		return nil, err
 	}

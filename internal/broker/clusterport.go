@@ -5,12 +5,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
+	"log/slog"
 	"net"
-	"os"
 	"sync"
 	"syscall"
 
+	"github.com/chronik/chronik/internal/certificate"
 	"github.com/chronik/chronik/internal/config"
 	"github.com/chronik/chronik/internal/peer"
 )
@@ -102,26 +102,38 @@ func (l *listeners) Close() error {
 	return err
 }
 
-// clusterTLS reads the certificates by which nodes know each other; nil: none.
-func clusterTLS(files *config.ClusterTLS) (*peer.TLS, error) {
-	if files == nil {
+// clusterTLS reads the certificates by which nodes know each other, and again when they change;
+// nil: none.
+func clusterTLS(c *config.ClusterTLS, log *slog.Logger) (*peer.TLS, error) {
+	if c == nil {
 		return nil, nil
 	}
-	certificate, err := tls.LoadX509KeyPair(files.CertificateFile, files.KeyFile)
+	secrets := &peer.TLS{Optional: c.Optional}
+	options := certificate.Options{
+		Listener: "between nodes", ClientAuth: tls.RequireAndVerifyClientCert,
+		Identity: certificate.Identity{
+			Chain: certificate.Source{Setting: "cluster.ssl.certificate.file", File: c.CertificateFile,
+				PasswordSetting: "cluster.ssl.keystore.password", StorePassword: c.StorePassword},
+			Key:      certificate.Source{Setting: "cluster.ssl.key.file", File: c.KeyFile},
+			Password: certificate.Source{Setting: "cluster.ssl.key.password", Text: c.KeyPassword},
+		},
+		// Released versions start with a file of which only some certificates can be parsed.
+		Trust: certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile, SkipDamaged: true,
+			PasswordSetting: "cluster.ssl.truststore.password", StorePassword: c.CAPassword},
+	}
+	if c.Stores != nil {
+		options.Identity, options.Trust, secrets.Admit = c.Stores.Identity, c.Stores.Trust, c.Stores.Admit
+	}
+	store, err := certificate.Open(options, log)
 	if err != nil {
-		return nil, fmt.Errorf("cluster.ssl.certificate.file and cluster.ssl.key.file: %w", err)
+		return nil, err
 	}
-	text, err := os.ReadFile(files.CAFile)
-	if err != nil {
-		return nil, fmt.Errorf("cluster.ssl.ca.file: %w", err)
+	if c.Optional {
+		log.Warn("the cluster port lets in whoever comes without TLS", "advice", "leave cluster.ssl.required=false out once every node has its certificate")
 	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("cluster.ssl.ca.file: %s has no certificate in PEM", files.CAFile)
+	secrets.Current = func() ([]tls.Certificate, *x509.CertPool) {
+		now := store.Current()
+		return now.Certificates, now.ClientCAs
 	}
-	certificates := []tls.Certificate{certificate}
-	return &peer.TLS{
-		Server: &tls.Config{Certificates: certificates, ClientCAs: pool, MinVersion: tls.VersionTLS13},
-		Client: &tls.Config{Certificates: certificates, RootCAs: pool, MinVersion: tls.VersionTLS13},
-	}, nil
+	return secrets, nil
 }

@@ -1,11 +1,17 @@
 package broker
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
+	"log/slog"
 	"net"
 	"strings"
 	"testing"
 
+	"github.com/chronik/chronik/internal/certificate"
+	"github.com/chronik/chronik/internal/certificate/certtest"
 	"github.com/chronik/chronik/internal/config"
 )
 
@@ -111,5 +117,50 @@ func TestClusterPortOfAddressesThatAreNotThere(t *testing.T) {
 	if l, err := bindCluster(t.Context(), &config.Cluster{Bind: []string{"192.0.2.1:0"}}); err == nil {
 		_ = l.Close()
 		t.Error("nothing is listened at, and nobody is told")
+	}
+}
+
+func TestClusterPortReadsStoresOfKeytool(t *testing.T) {
+	const stores = "../certificate/testdata/stores/"
+	log := slog.New(slog.DiscardHandler)
+	c := config.ClusterTLS{
+		CertificateFile: stores + "keystore.jks", KeyFile: stores + "keystore.jks", CAFile: stores + "truststore.p12",
+		StorePassword: "store-secret", KeyPassword: "key-sécret", CAPassword: "store-secret",
+	}
+	secrets, err := clusterTLS(&c, log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	own, authorities := secrets.Current()
+	if _, err := own[0].Leaf.Verify(x509.VerifyOptions{Roots: authorities, DNSName: "localhost", CurrentTime: own[0].Leaf.NotBefore}); err != nil {
+		t.Error(err)
+	}
+	for setting, password := range map[string]*string{
+		"cluster.ssl.keystore.password": &c.StorePassword, "cluster.ssl.key.password": &c.KeyPassword, "cluster.ssl.truststore.password": &c.CAPassword,
+	} {
+		right := *password
+		*password = "wrong"
+		if _, err := clusterTLS(&c, log); err == nil || !strings.Contains(err.Error(), setting) {
+			t.Errorf("a wrong %s: %v", setting, err)
+		}
+		*password = right
+	}
+}
+
+// A listener's truststore signs for clients too, so its signature alone makes nobody a node.
+func TestClusterPortWithAListenersStoresRefusesClients(t *testing.T) {
+	store := certificate.Source{File: "../certificate/testdata/stores/keystore-pkcs12.jks", StorePassword: "store-secret"}
+	stores := &config.NodeStores{Identity: certificate.Identity{Chain: store, Key: store}, Trust: store}
+	secrets, err := clusterTLS(&config.ClusterTLS{Stores: stores}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair := certtest.NewAuthority(t, "ca").Issue(t, pkix.Name{CommonName: "client"})
+	client, err := tls.X509KeyPair([]byte(pair.Certificate), []byte(pair.Key))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if secrets.Admit == nil || secrets.Admit(client.Leaf) == nil {
+		t.Error("a client is taken for a node")
 	}
 }

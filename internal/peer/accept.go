@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -96,14 +95,11 @@ func (n *Network) introduced(ctx context.Context, conn net.Conn) (net.Conn, Hell
 	if err := conn.SetDeadline(deadline); err != nil {
 		return nil, Hello{}, err
 	}
-	if n.o.TLS != nil {
-		secured := tls.Server(conn, n.o.TLS.Server)
-		if err := secured.HandshakeContext(ctx); err != nil {
-			return nil, Hello{}, err
-		}
-		conn = secured
+	conn, offer, err := n.accepted(ctx, conn)
+	if err != nil {
+		return nil, Hello{}, err
 	}
-	h, err := readOffer(conn)
+	h, err := readOffer(offer)
 	if err == nil {
 		if r := n.judge(h); r != nil {
 			err = r

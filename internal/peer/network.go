@@ -43,9 +43,6 @@ func New(o Options) *Network {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	if o.TLS != nil {
-		o.TLS = o.TLS.mutual()
-	}
 	o.ConnectionsMax = cmp.Or(o.ConnectionsMax, acceptedMax)
 	n := &Network{o: o, logger: o.Logger, handshakes: make(chan struct{}, min(handshakesMax, (o.ConnectionsMax+1)/2))}
 	n.dial = func(ctx context.Context, address string) (net.Conn, error) {
@@ -57,14 +54,6 @@ func New(o Options) *Network {
 	n.mu.failed = make(map[model.NodeID]int)
 	n.mu.conns = make(map[net.Conn]struct{})
 	return n
-}
-
-// mutual is the same with what mutual TLS cannot do without.
-func (t *TLS) mutual() *TLS {
-	m := &TLS{Server: t.Server.Clone(), Client: t.Client.Clone()}
-	m.Server.ClientAuth = tls.RequireAndVerifyClientCert
-	m.Server.MinVersion, m.Client.MinVersion = tls.VersionTLS13, tls.VersionTLS13
-	return m
 }
 
 // Run accepts and dials until ctx ends, and then returns nil when all connections
@@ -285,27 +274,6 @@ func (n *Network) connectAt(ctx context.Context, to model.NodeID, address string
 		}
 	}
 	return nil, Hello{}, err
-}
-
-func (n *Network) dialed(ctx context.Context, to model.NodeID, address string) (net.Conn, error) {
-	conn, err := n.dial(ctx, address)
-	if err != nil || n.o.TLS == nil {
-		return conn, err
-	}
-	config := n.o.TLS.Client
-	if config.ServerName == "" {
-		config = config.Clone()
-		if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
-			_ = conn.Close()
-			return nil, fmt.Errorf("the address of node %d: %w", to, err)
-		}
-	}
-	secured := tls.Client(conn, config)
-	if err := secured.HandshakeContext(ctx); err != nil {
-		hangUp(conn)
-		return nil, err
-	}
-	return secured, nil
 }
 
 func (n *Network) hello(purpose Purpose, to model.NodeID) Hello {

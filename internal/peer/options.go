@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -70,11 +69,6 @@ type Options struct {
 	Handler Handler
 	Logger  *slog.Logger
 }
-
-// TLS has both sides present a certificate that the other side verifies. The server's
-// ClientCAs and the client's RootCAs say by whom it has to be signed. A client
-// configuration without ServerName expects the host of the address that is dialed.
-type TLS struct{ Server, Client *tls.Config }
 
 // Handler takes what other nodes send. Its methods are called concurrently.
 type Handler interface {

@@ -66,14 +66,14 @@ func (a *authority) node(trusted *authority) *TLS {
 	pool := x509.NewCertPool()
 	pool.AddCert(trusted.cert)
 	certs := []tls.Certificate{a.issue()}
-	return &TLS{Server: &tls.Config{Certificates: certs, ClientCAs: pool}, Client: &tls.Config{Certificates: certs, RootCAs: pool}}
+	return &TLS{Current: func() ([]tls.Certificate, *x509.CertPool) { return certs, pool }}
 }
 
 func TestMutualTLS(t *testing.T) {
 	ours, theirs := newAuthority(t), newAuthority(t)
 	where := new(addresses)
-	anonymous := ours.node(ours)
-	anonymous.Client.Certificates = nil
+	_, pool := ours.node(ours).Current()
+	anonymous := &TLS{Current: func() ([]tls.Certificate, *x509.CertPool) { return nil, pool }}
 	a := startHost(t, hostOptions{node: 1, where: where, tls: ours.node(ours)})
 	b := startHost(t, hostOptions{node: 2, where: where, tls: ours.node(ours)})
 	b.got.onStream(echoStream)
@@ -118,4 +118,39 @@ func TestMutualTLS(t *testing.T) {
 	if len(b.got.lost) > 0 {
 		t.Errorf("a link of node %d was accepted", <-b.got.lost)
 	}
+}
+
+// Goal: the nodes of each stage on the way to TLS speak with those of the next, by TLS if both can.
+func TestOptionalTLSLiesBetweenPlainAndRequired(t *testing.T) {
+	ours := newAuthority(t)
+	required := ours.node(ours)
+	optional := &TLS{Current: required.Current, Optional: true}
+	foreign := &TLS{Current: newAuthority(t).node(ours).Current, Optional: true}
+	f := func(dialer, acceptor *TLS, want string) {
+		t.Helper()
+		where := new(addresses)
+		a := startHost(t, hostOptions{node: 1, where: where, tls: dialer})
+		startHost(t, hostOptions{node: 2, where: where, tls: acceptor})
+		conn, _, err := a.connectAt(t.Context(), 2, where.one(2), PurposeLink)
+		got := "refused"
+		if _, secured := conn.(*tls.Conn); secured {
+			got = "TLS"
+		} else if err == nil {
+			got = "plain"
+		}
+		if got != want {
+			t.Errorf("%s, want %s: %v", got, want, err)
+		}
+	}
+	f(nil, optional, "plain")
+	f(optional, nil, "plain")
+	f(optional, optional, "TLS")
+	f(optional, required, "TLS")
+	f(required, optional, "TLS")
+	f(required, nil, "refused")
+	f(nil, required, "refused")
+	f(optional, foreign, "refused")
+	f(foreign, optional, "refused")
+	f(optional, &TLS{Current: required.Current, Admit: func(*x509.Certificate) error { return nil }}, "TLS")
+	f(optional, &TLS{Current: required.Current, Admit: func(*x509.Certificate) error { return errors.New("a client") }}, "refused")
 }
