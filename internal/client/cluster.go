@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -41,7 +42,10 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		return nil, fmt.Errorf("--bootstrap-servers %s: nobody answers as a Kafka broker: %w", o.addresses(), o.diagnose(ctx, err))
+		if err = o.diagnose(ctx, err); errors.As(err, new(loginError)) {
+			return nil, fmt.Errorf("--bootstrap-servers %s: %w", o.addresses(), err)
+		}
+		return nil, fmt.Errorf("--bootstrap-servers %s: nobody answers as a Kafka broker: %w", o.addresses(), err)
 	}
 	return &Cluster{Client: kadm.NewClient(requests), requests: requests}, nil
 }

@@ -25,11 +25,9 @@ const (
 	keystoreChain      = "ssl.keystore.certificate.chain"
 	keystoreKey        = "ssl.keystore.key"
 	keystorePassword   = "ssl.keystore.password"
-	keystoreType       = "ssl.keystore.type"
 	truststoreFile     = "ssl.truststore.location"
 	truststoreText     = "ssl.truststore.certificates"
 	truststorePassword = "ssl.truststore.password"
-	truststoreType     = "ssl.truststore.type"
 )
 
 // fileBytesMax bounds a file: whoever names a log by mistake should hear so at once.
@@ -41,29 +39,29 @@ type settings map[string]string
 // get is a value, or nothing where there is none.
 func (s settings) get(name string) string { return strings.TrimSpace(s[name]) }
 
-// readCommandConfig reads a file such as Kafka's tools take with --command-config, and the
-// PEM files that it names; nil is a cluster that is spoken to in the clear.
-func readCommandConfig(path string) (*tls.Config, error) {
+// ReadCommandConfig reads a file such as Kafka's tools take with --command-config, and the
+// stores that it names. The options have no servers.
+func ReadCommandConfig(path string) (Options, error) {
 	text, err := readFile(path)
 	if err != nil {
 		if e, ok := errors.AsType[*fs.PathError](err); ok {
 			err = e.Err
 		}
-		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
+		return Options{}, fmt.Errorf("%s cannot be read: %w", path, err)
 	}
 	all, err := properties.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return Options{}, fmt.Errorf("%s: %w", path, err)
 	}
 	s := make(settings, len(all))
 	for _, p := range all {
 		s[p.Name] = p.Value
 	}
-	config, err := s.config()
+	o, err := s.options()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return Options{}, fmt.Errorf("%s: %w", path, err)
 	}
-	return config, nil
+	return o, nil
 }
 
 func readFile(path string) ([]byte, error) {
@@ -79,40 +77,25 @@ func readFile(path string) ([]byte, error) {
 	return text, err
 }
 
-func (s settings) config() (*tls.Config, error) {
-	switch p := strings.ToUpper(cmp.Or(s.get(protocol), "PLAINTEXT")); p {
-	case "SSL":
-		return s.secured()
+func (s settings) options() (o Options, err error) {
+	name := strings.ToUpper(cmp.Or(s.get(protocol), "PLAINTEXT"))
+	transport, logsIn := strings.CutPrefix(name, "SASL_")
+	switch transport {
 	case "PLAINTEXT":
-		return nil, nil
+	case "SSL":
+		o.TLS, err = s.secured()
 	default:
-		return nil, fmt.Errorf("%s is %s, and only PLAINTEXT and SSL are served", protocol, p)
+		err = fmt.Errorf("%s is %s; write PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol, name)
 	}
-}
-
-// checkStores refuses stores in other formats than PEM.
-func (s settings) checkStores() error {
-	for _, store := range []certificate.JavaStore{
-		{Location: truststoreFile, TypeName: truststoreType, Password: s.get(truststorePassword) != ""},
-		{Location: keystoreFile, TypeName: keystoreType, Password: s.get(keystorePassword) != "", Keys: true},
-	} {
-		store.File, store.Type = s.get(store.Location), s.get(store.TypeName)
-		if store.File == "" {
-			continue
-		}
-		if err := store.Check(); err != nil {
-			return err
-		}
+	if err == nil && logsIn {
+		o.SASL, err = s.login()
 	}
-	return nil
+	return o, err
 }
 
 // secured is the TLS of a client. Without a truststore those count that the operating
 // system believes, as in Java those that Java does.
 func (s settings) secured() (*tls.Config, error) {
-	if err := s.checkStores(); err != nil {
-		return nil, err
-	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	identity, err := s.identity()
 	if err != nil {
@@ -131,7 +114,7 @@ func (s settings) secured() (*tls.Config, error) {
 	}
 	trust := certificate.Source{Setting: truststoreText, Text: s.get(truststoreText)}
 	if file := s.get(truststoreFile); file != "" {
-		trust = certificate.Source{Setting: truststoreFile, File: file}
+		trust = certificate.Source{Setting: truststoreFile, File: file, StorePassword: s.get(truststorePassword)}
 	}
 	if trust.Given() {
 		if c.RootCAs, err = trust.Authorities(); err != nil {
@@ -150,7 +133,7 @@ func (s settings) identity() (certificate.Identity, error) {
 	case (chain == "") != (key == ""):
 		return certificate.Identity{}, fmt.Errorf("%s and %s are given together, or none of them", keystoreChain, keystoreKey)
 	case file != "":
-		source := certificate.Source{Setting: keystoreFile, File: file}
+		source := certificate.Source{Setting: keystoreFile, File: file, StorePassword: s.get(keystorePassword)}
 		return certificate.Identity{Chain: source, Key: source}, nil
 	}
 	return certificate.Identity{

@@ -2,7 +2,9 @@ package client
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"crypto/x509/pkix"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -12,7 +14,8 @@ import (
 
 func load(t *testing.T, text string) (*tls.Config, error) {
 	t.Helper()
-	return readCommandConfig(certtest.Write(t, t.TempDir(), "client.properties", text))
+	o, err := ReadCommandConfig(certtest.Write(t, t.TempDir(), "client.properties", text))
+	return o.TLS, err
 }
 
 // server is a TLS server on loopback that asks for certificates; it tells the name in
@@ -113,9 +116,7 @@ func TestWhatDoesNothingHereIsPassedOver(t *testing.T) {
 func TestFilesThatCannotBeFollowedAreRefused(t *testing.T) {
 	const ssl = "security.protocol=SSL\n"
 	for text, want := range map[string]string{
-		"security.protocol=SASL_SSL": "security.protocol is SASL_SSL, and only PLAINTEXT and SSL are served",
-		ssl + "ssl.truststore.location=trust.jks\nssl.truststore.password=changeit": "ssl.truststore.location: trust.jks is a JKS store, and only PEM is served; make PEM of it with `keytool -list -rfc -keystore trust.jks > trust.pem`",
-		ssl + "ssl.keystore.location=me.pfx\nssl.keystore.type=pkcs12":              "ssl.keystore.location: me.pfx is a PKCS12 store, and only PEM is served; make PEM of it with `(umask 077; openssl pkcs12 -in me.pfx",
+		"security.protocol=TLS":                                           "security.protocol is TLS; write PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
 		ssl + "ssl.keystore.key=x":                                        "ssl.keystore.certificate.chain and ssl.keystore.key are given together",
 		ssl + "ssl.truststore.location=/no":                               "ssl.truststore.location: /no cannot be read",
 		ssl + "ssl.keystore.location=/no":                                 "ssl.keystore.location: /no cannot be read",
@@ -130,7 +131,27 @@ func TestFilesThatCannotBeFollowedAreRefused(t *testing.T) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
-	if _, err := readCommandConfig("/no/such.properties"); err == nil || err.Error() != "/no/such.properties cannot be read: no such file or directory" {
+	if _, err := ReadCommandConfig("/no/such.properties"); err == nil || err.Error() != "/no/such.properties cannot be read: no such file or directory" {
 		t.Error(err)
+	}
+}
+
+func TestJavasStoresAreRead(t *testing.T) {
+	const file = "security.protocol=SSL\nssl.keystore.location=../certificate/testdata/stores/%s\nssl.truststore.location=../certificate/testdata/stores/%s\n" +
+		"ssl.keystore.password=store-secret\nssl.truststore.password=store-secret\n"
+	for _, text := range []string{
+		fmt.Sprintf(file, "keystore.jks", "truststore.jks") + `ssl.key.password=key-s\u00e9cret`,
+		fmt.Sprintf(file, "openssl.p12", "truststore.p12"),
+	} {
+		c, err := load(t, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Certificates[0].Leaf.Verify(x509.VerifyOptions{Roots: c.RootCAs, CurrentTime: c.Certificates[0].Leaf.NotBefore}); err != nil {
+			t.Error(err)
+		}
+		if _, err := load(t, text+"\nssl.keystore.password=wrong"); err == nil || !strings.Contains(err.Error(), "ssl.keystore.password") {
+			t.Errorf("with a wrong password: %v", err)
+		}
 	}
 }

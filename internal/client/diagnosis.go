@@ -26,6 +26,9 @@ const kafkaPort = "9092"
 // diagnose says what is wrong with each server after none has answered; failure, where
 // nothing is any more.
 func (o Options) diagnose(ctx context.Context, failure error) error {
+	if errors.As(failure, new(loginError)) { // there is no token to try with
+		return failure
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookMax)
 	defer cancel()
 	found := make([]error, len(o.Servers))
@@ -39,7 +42,7 @@ func (o Options) diagnose(ctx context.Context, failure error) error {
 		switch {
 		case err == nil:
 			return failure
-		case len(found) == 1:
+		case len(found) == 1, errors.As(err, new(loginError)):
 			return err
 		}
 		all = append(all, fmt.Sprintf("%s: %s", o.Servers[i], err))
@@ -70,10 +73,11 @@ func (o Options) look(ctx context.Context, server string) error {
 		conn = secured
 	}
 	until, _ := ctx.Deadline()
-	if _, err = ask[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest(), until); err != nil {
+	served, err := ask[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest(), until)
+	if err != nil {
 		return unanswered(err, o.TLS != nil)
 	}
-	return nil
+	return o.lookAtLogin(ctx, conn, served)
 }
 
 // unconnected explains why there is no connection.
@@ -92,7 +96,7 @@ func unconnected(err error) error {
 
 // unsecured explains why a TLS handshake has failed.
 func unsecured(err error) error {
-	const inTheClear = "it does not speak TLS: is this the port of a listener without? Leave security.protocol=SSL out of --command-config for that"
+	const inTheClear = "it does not speak TLS: is this the port of a listener without? security.protocol in --command-config is PLAINTEXT or SASL_PLAINTEXT for that"
 	certificate, elsewhere := (*tls.CertificateVerificationError)(nil), x509.HostnameError{}
 	switch {
 	case errors.As(err, new(tls.RecordHeaderError)), hungUp(err):
@@ -120,7 +124,7 @@ func unanswered(err error, secured bool) error {
 	case errors.As(err, &strange) && strange.http():
 		return errors.New("a web server answers there: is this the port of Kafka's protocol?")
 	case !secured && errors.As(err, &strange) && strange.tls(), !secured && hungUp(err):
-		return errors.New("it hangs up on who does not speak TLS: say so with --command-config, and security.protocol=SSL in the file; or is this another port?")
+		return errors.New("it hangs up on who does not speak TLS: say so with --command-config, and security.protocol=SSL or SASL_SSL in the file; or is this another port?")
 	case alerted(err): // by TLS 1.3 that comes after the handshake
 		return refusesCertificate(err)
 	case timedOut(err):

@@ -1,7 +1,7 @@
 // Package client is how our own programs reach a cluster: chronik-server's commands for
 // running clusters, chronik-bench, and what measures clusters. Nothing of it knows the broker.
 //
-// Flags and Options say where a cluster is and whether it is spoken to by TLS. Open returns a
+// Flags and Options say where a cluster is, and with which TLS and login it is reached. Open returns a
 // Cluster, which takes administrative requests and, by kmsg, any other; where nobody answers
 // as a broker does, it finds out what is wrong with each address. A Cluster may be used
 // concurrently, until it is closed.

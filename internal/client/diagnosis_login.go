@@ -1,0 +1,80 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// loginError is what is wrong with the login, at a broker that answers.
+type loginError struct{ error }
+
+func loginErrorf(format string, args ...any) error { return loginError{fmt.Errorf(format, args...)} }
+
+// lookAtLogin says whether a broker wants the login that the client has.
+func (o Options) lookAtLogin(ctx context.Context, conn net.Conn, served *kmsg.ApiVersionsResponse) error {
+	request := &kmsg.SASLHandshakeRequest{Version: 1}
+	if o.SASL != nil {
+		request.Mechanism = o.SASL.Name()
+	}
+	var offered []string
+	if slices.ContainsFunc(served.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == request.Key() }) {
+		until, _ := ctx.Deadline()
+		answer, err := ask[*kmsg.SASLHandshakeResponse](conn, request, until)
+		if err != nil {
+			return err
+		}
+		if answer.ErrorCode != kerr.IllegalSaslState.Code {
+			offered = answer.SupportedMechanisms
+		}
+	}
+	transport := "PLAINTEXT"
+	if o.TLS != nil {
+		transport = "SSL"
+	}
+	switch {
+	case o.SASL == nil && len(offered) == 0:
+		return nil
+	case o.SASL == nil:
+		return loginErrorf("it wants a login: give --command-config a file with %s=SASL_%s, %s=%s, and %s",
+			protocol, transport, mechanism, strings.Join(offered, " or "), jaasLine)
+	case len(offered) == 0:
+		return loginErrorf("it takes no login at this port: write %s=%s in --command-config, or is it another port?", protocol, transport)
+	case !slices.Contains(offered, request.Mechanism):
+		return loginErrorf("it takes no login by %s: write %s=%s in --command-config", request.Mechanism, mechanism, strings.Join(offered, " or "))
+	}
+	return o.logIn(ctx, conn)
+}
+
+// logIn goes through the exchange of a mechanism that the broker has agreed to.
+func (o Options) logIn(ctx context.Context, conn net.Conn) error {
+	until, _ := ctx.Deadline()
+	session, message, err := o.SASL.Authenticate(ctx, conn.RemoteAddr().String())
+	for done := false; err == nil && !done; {
+		var answer *kmsg.SASLAuthenticateResponse
+		if answer, err = ask[*kmsg.SASLAuthenticateResponse](conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message}, until); err != nil {
+			break
+		}
+		if refusal := kerr.ErrorForCode(answer.ErrorCode); refusal != nil {
+			if answer.ErrorMessage != nil {
+				refusal = errors.New(*answer.ErrorMessage)
+			}
+			return loginErrorf("it refuses the login in %s of --command-config: %w", jaasLine, refusal)
+		}
+		if o.SASL.Name() == "OAUTHBEARER" && len(answer.SASLAuthBytes) > 0 { // RFC 7628, 3.2.2
+			return loginErrorf("it refuses the token from %s of --command-config; are issuer, audience and scope those that it expects? It says %.200s",
+				tokenURL, answer.SASLAuthBytes)
+		}
+		done, message, err = session.Challenge(answer.SASLAuthBytes)
+	}
+	if err != nil {
+		return loginErrorf("log in by %s: %w", o.SASL.Name(), err)
+	}
+	return nil
+}

@@ -1,0 +1,51 @@
+package client
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/chronik/chronik/internal/sasl/jaas"
+)
+
+const (
+	mechanism = "sasl.mechanism"
+	jaasLine  = "sasl.jaas.config"
+)
+
+// login is how the client says who it is.
+func (s settings) login() (sasl.Mechanism, error) {
+	var options settings
+	if line := s.get(jaasLine); line != "" {
+		module, err := jaas.Parse(line)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", jaasLine, err)
+		}
+		options = module.Options
+	}
+	// A delegation token is a SCRAM user: its id is the name, and its HMAC the password.
+	user := scram.Auth{User: options["username"], Pass: options["password"], IsToken: strings.EqualFold(options["tokenauth"], "true")}
+	var login sasl.Mechanism
+	class := "scram.ScramLoginModule"
+	switch name := strings.ToUpper(s.get(mechanism)); name {
+	case "PLAIN":
+		login, class = plain.Auth{User: user.User, Pass: user.Pass}.AsMechanism(), "plain.PlainLoginModule"
+	case "SCRAM-SHA-256":
+		login = user.AsSha256Mechanism()
+	case "SCRAM-SHA-512":
+		login = user.AsSha512Mechanism()
+	case "OAUTHBEARER":
+		return s.bearer(options)
+	default:
+		return nil, fmt.Errorf("%s is %s; write PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", mechanism, cmp.Or(name, "missing"))
+	}
+	if user.User == "" || user.Pass == "" {
+		return nil, fmt.Errorf(`%s needs a name and a password: write %s=org.apache.kafka.common.security.%s required username="..." password="...";`,
+			login.Name(), jaasLine, class)
+	}
+	return login, nil
+}
