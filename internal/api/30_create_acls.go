@@ -3,21 +3,47 @@ package api
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/acl"
+	"github.com/chronik/chronik/internal/controller"
 )
 
-// CreateAcls (key 30), v1–v3.
+// CreateAcls (key 30), v1–v3 (KIP-140, KIP-290).
 //
-// Behaviour: refuses each with SECURITY_DISABLED, as Kafka does without an
-// authorizer.
+// Behaviour: creates up to 10,000 ACLs, each by itself; one that exists is no error. They are
+// in force at this node when it answers, and at the others a moment later. Without an authorizer,
+// or below metadata.version 31, each is refused with SECURITY_DISABLED.
+// Versions: v2 flexible; v3 resources of the type User (KIP-373).
 
-func (h *Handler) createACLs(_ context.Context, _ call, r *kmsg.CreateACLsRequest) (kmsg.Response, error) {
+// noAuthorizer is Kafka's answer to a client that changes ACLs where there is none.
+const noAuthorizer = "No Authorizer is configured."
+
+func (h *Handler) createACLs(ctx context.Context, c call, r *kmsg.CreateACLsRequest) (kmsg.Response, error) {
+	var result controller.ACLsCreated
+	err := c.newest(ctx).checkAuthorizer(r, noAuthorizer)
+	if err == nil {
+		var command controller.CreateACLs
+		for _, asked := range r.Creations {
+			command.Bindings = append(command.Bindings, bindingOf(asked))
+		}
+		result, err = submit[controller.ACLsCreated](ctx, h.Controller, command)
+	}
 	resp := kmsg.NewPtrCreateACLsResponse()
-	for range r.Creations {
-		refused := kmsg.NewCreateACLsResponseResult()
-		refused.ErrorCode, refused.ErrorMessage = kerr.SecurityDisabled.Code, kmsg.StringPtr(noAuthorizer)
-		resp.Results = append(resp.Results, refused)
+	for i := range r.Creations {
+		out := kmsg.NewCreateACLsResponseResult()
+		if out.ErrorCode, out.ErrorMessage = itemOutcome(err, result.Errs, i); out.ErrorCode == 0 {
+			out.ErrorMessage = kmsg.StringPtr("")
+		}
+		resp.Results = append(resp.Results, out)
 	}
 	return resp, nil
+}
+
+func bindingOf(c kmsg.CreateACLsRequestCreation) acl.Binding {
+	return acl.Binding{
+		Type: acl.ResourceType(c.ResourceType), Name: storedName(c.ResourceName), Pattern: acl.Pattern(c.ResourcePatternType),
+		Principal: storedName(c.Principal), Host: storedName(c.Host),
+		Operation: acl.Operation(c.Operation), Permission: acl.Permission(c.PermissionType),
+	}
 }

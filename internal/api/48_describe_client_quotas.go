@@ -2,17 +2,23 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/controller"
+	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/quota"
 	"github.com/chronik/chronik/internal/wire"
 )
 
 // DescribeClientQuotas (key 48), v0–v1 (KIP-546).
 //
-// Behaviour: returns no quotas: AlterClientQuotas is not served yet. kafka-configs asks
-// for them whenever it describes users or clients.
+// Behaviour: returns the quotas of the entities that match every component of the filter: by a
+// name, as the default, or by having a part of that type at all. With a strict filter they have no
+// other parts.
+// Versions: v1 flexible.
 
 // Match types of a component.
 const (
@@ -21,7 +27,7 @@ const (
 	quotaOfAny     = 2
 )
 
-func (h *Handler) describeClientQuotas(_ context.Context, _ call, r *kmsg.DescribeClientQuotasRequest) (kmsg.Response, error) {
+func (h *Handler) describeClientQuotas(ctx context.Context, _ call, r *kmsg.DescribeClientQuotasRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeClientQuotasResponse()
 	if err := checkQuotaFilter(r.Components); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = wireCode(err), message(err)
@@ -29,7 +35,59 @@ func (h *Handler) describeClientQuotas(_ context.Context, _ call, r *kmsg.Descri
 	}
 	resp.ErrorMessage = kmsg.StringPtr("")
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null stands for an error
+	quotas := h.caughtUp(ctx).Quotas
+	for _, entity := range matchingEntities(quotas, r) {
+		out := kmsg.DescribeClientQuotasResponseEntry{Entity: describeEntity(entity)}
+		for key, limit := range quotas[entity] {
+			if limit.Set {
+				out.Values = append(out.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: quota.Key(key).String(), Value: limit.Rate})
+			}
+		}
+		resp.Entries = append(resp.Entries, out)
+	}
 	return resp, nil
+}
+
+// matchingEntities are those that a checked filter asks for, sorted.
+func matchingEntities(quotas quota.Table, r *kmsg.DescribeClientQuotasRequest) []quota.Entity {
+	var parts []controller.EntityPart
+	for _, c := range r.Components {
+		parts = append(parts, controller.EntityPart{Type: c.EntityType, Name: storedNameOrNil(c.Match)})
+	}
+	// A name that no entity can have leaves this empty, and then matches none.
+	wanted, _ := controller.EntityOf(parts)
+	matches := func(e quota.Entity) bool {
+		for _, c := range r.Components {
+			part := controller.PartOf(&e, c.EntityType)
+			if part.Kind == quota.Absent || c.MatchType != quotaOfAny && *part != *controller.PartOf(&wanted, c.EntityType) {
+				return false
+			}
+			*part = quota.Name{} // leaves the parts that were not asked for
+		}
+		return !r.Strict || e == quota.Entity{}
+	}
+	var found []quota.Entity
+	for entity := range quotas {
+		if matches(entity) {
+			found = append(found, entity)
+		}
+	}
+	slices.SortFunc(found, meta.CompareEntities)
+	return found
+}
+
+func describeEntity(e quota.Entity) []kmsg.DescribeClientQuotasResponseEntryEntity {
+	var parts []kmsg.DescribeClientQuotasResponseEntryEntity
+	for _, entityType := range [...]string{controller.UserEntity, controller.ClientEntity, controller.IPEntity} {
+		switch name := controller.PartOf(&e, entityType); name.Kind {
+		case quota.Named:
+			parts = append(parts, kmsg.DescribeClientQuotasResponseEntryEntity{Type: entityType, Name: &name.Text})
+		case quota.Default:
+			parts = append(parts, kmsg.DescribeClientQuotasResponseEntryEntity{Type: entityType})
+		case quota.Absent:
+		}
+	}
+	return parts
 }
 
 // checkQuotaFilter refuses what Kafka refuses.
@@ -39,9 +97,9 @@ func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) er
 		switch c.EntityType {
 		case "":
 			return wire.Errorf(kerr.InvalidRequest, "Invalid empty entity type.")
-		case "user", "client-id", "ip":
+		case controller.UserEntity, controller.ClientEntity, controller.IPEntity:
 		default:
-			return wire.Errorf(kerr.UnsupportedVersion, "Unsupported entity type %s", c.EntityType)
+			return wire.Errorf(kerr.UnsupportedVersion, "Unsupported entity type %.100s", c.EntityType)
 		}
 		if seen[c.EntityType] {
 			return wire.Errorf(kerr.InvalidRequest, "Entity type %s cannot appear more than once in the filter.", c.EntityType)
@@ -58,7 +116,7 @@ func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) er
 			return wire.Errorf(kerr.InvalidRequest, "Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.")
 		}
 	}
-	if seen["ip"] && len(seen) > 1 {
+	if seen[controller.IPEntity] && len(seen) > 1 {
 		return wire.Errorf(kerr.InvalidRequest, "Invalid entity filter component combination. "+
 			"IP filter component should not be used with user or clientId filter component.")
 	}

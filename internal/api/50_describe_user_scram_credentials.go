@@ -5,34 +5,51 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/meta"
 )
 
 // DescribeUserScramCredentials (key 50), v0 (KIP-554).
 //
-// Behaviour: returns no users with SCRAM credentials: SASL is not served yet.
-// kafka-configs asks for them whenever it describes users. A user that is asked for by
-// name is RESOURCE_NOT_FOUND, or DUPLICATE_RESOURCE if it is named twice.
+// Behaviour: returns the mechanisms and iterations of the named users, or of all; never a salt
+// or a key. A user without a credential is RESOURCE_NOT_FOUND, and one that is named twice
+// DUPLICATE_RESOURCE.
 
-func (h *Handler) describeUserSCRAMCredentials(_ context.Context, _ call, r *kmsg.DescribeUserSCRAMCredentialsRequest) (kmsg.Response, error) {
-	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
-	resp.ErrorMessage = kmsg.StringPtr("")
+func (h *Handler) describeUserSCRAMCredentials(ctx context.Context, _ call, r *kmsg.DescribeUserSCRAMCredentialsRequest) (kmsg.Response, error) {
+	users := h.caughtUp(ctx).Users
+	var names []string
 	times := make(map[string]int, len(r.Users))
 	for _, u := range r.Users {
-		times[u.Name]++
+		if times[u.Name]++; times[u.Name] == 1 {
+			names = append(names, u.Name)
+		}
 	}
-	for _, u := range r.Users {
-		if times[u.Name] == 0 {
-			continue // answered
-		}
+	if len(names) == 0 {
+		names = users.Names()
+	}
+	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
+	resp.ErrorMessage = kmsg.StringPtr("")
+	for _, name := range names {
 		out := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
-		out.User, out.ErrorCode = u.Name, kerr.ResourceNotFound.Code
-		out.ErrorMessage = kmsg.StringPtr("Attempt to describe a user credential that does not exist: " + u.Name)
-		if times[u.Name] > 1 {
+		text := ""
+		if times[name] > 1 {
 			out.ErrorCode = kerr.DuplicateResource.Code
-			out.ErrorMessage = kmsg.StringPtr("Cannot describe SCRAM credentials for the same user twice in a single request: " + u.Name)
+			text = "Cannot describe SCRAM credentials for the same user twice in a single request: " + cut(name)
+		} else if out.CredentialInfos = credentialInfos(users, storedName(name)); out.CredentialInfos == nil {
+			out.ErrorCode = kerr.ResourceNotFound.Code
+			text = "Attempt to describe a user credential that does not exist: " + cut(name)
 		}
-		times[u.Name] = 0
+		out.User, out.ErrorMessage = name, &text
 		resp.Results = append(resp.Results, out)
 	}
 	return resp, nil
+}
+
+func credentialInfos(users meta.Users, name string) (infos []kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo) {
+	for _, m := range meta.Mechanisms() {
+		if found, ok := users.Credential(name, m); ok {
+			infos = append(infos, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{Mechanism: int8(m), Iterations: int32(found.Iterations)})
+		}
+	}
+	return infos
 }

@@ -7,8 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// There are no quotas to find, but a filter that Kafka refuses is refused here too: what
-// was tried out here works there.
+// A filter that Kafka refuses is refused here too: what was tried out here works there.
 func TestQuotaFilters(t *testing.T) {
 	type component = kmsg.DescribeClientQuotasRequestComponent
 	name := "x"
