@@ -31,7 +31,7 @@ func (s *security) authorizer() (*acl.Config, error) {
 		return &acl.Config{SuperUsers: users, AllowIfNoACL: truth(s.given, everyoneSetting)}, err
 	default:
 		return nil, s.fault(fmt.Errorf("%s set to %s, and chronik runs no Java classes; write %s to have ACLs enforced",
-			namedAt(s.given, []string{authorizerSetting}), LeadingName(class), settings.StandardAuthorizer), "every client may do everything")
+			namedAt(s.given, []string{authorizerSetting}), class, settings.StandardAuthorizer), "every client may do everything")
 	}
 }
 
@@ -44,7 +44,7 @@ func (s *security) superUsers() ([]model.Principal, error) {
 		switch {
 		case !ok && kind == "":
 		case !ok:
-			wrong := fmt.Errorf("%s: %s: %q is not of the form User:NAME", v.Origin, superUsersSetting, LeadingName(kind))
+			wrong := fmt.Errorf("%s: %s: %q is not of the form User:NAME", v.Origin, superUsersSetting, kind)
 			if err := s.fault(wrong, "it is passed over"); err != nil {
 				return nil, err
 			}

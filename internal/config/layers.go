@@ -143,7 +143,7 @@ func (l layer) checkValue(d *settings.Definition, v value) error {
 	}
 	if err := d.Validate(v.Text); err != nil {
 		if assignsSecret(v.Text) {
-			return fmt.Errorf("%s: %s has another setting in its value; give each a line of its own, without a backslash before it", v.Origin, d.Name)
+			return joinedError(d.Name, v)
 		}
 		return fmt.Errorf("%s: %w", v.Origin, err)
 	}

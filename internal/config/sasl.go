@@ -38,7 +38,7 @@ func (s secured) sasl() (*sasl.Config, error) {
 			useless = append(useless, fmt.Sprintf("%s: %s has GSSAPI, and Kerberos is not served; name some of %s", v.Origin, name, served))
 			continue
 		case !slices.Contains(mechanisms[:], mechanism):
-			return nil, fmt.Errorf("%s: %s: %q is not one of %s, with commas between them", v.Origin, name, LeadingName(mechanism), served)
+			return nil, fmt.Errorf("%s: %s: %q is not one of %s, with commas between them", v.Origin, name, mechanism, served)
 		}
 		if err := s.prepareMechanism(c); err != nil {
 			return nil, err

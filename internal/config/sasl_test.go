@@ -87,6 +87,7 @@ func TestLoginsThatAreNotServedAreRefusedWithWhatToWrite(t *testing.T) {
 	f(withSASL+"sasl.enabled.mechanisms=GSSAPI", "Kerberos is not served; name some of PLAIN")
 	f(withSASL+"sasl.enabled.mechanisms=,", `"" is not one of`)
 	f(withSASL+"sasl.enabled.mechanisms=SCRAM-SHA-512,AWS_MSK_IAM", `"AWS_MSK_IAM" is not one of`)
+	f(withSASL+"sasl.enabled.mechanisms='PLAIN'", `"'PLAIN'" is not one of`)
 	f(byPlain, "write "+ofListener+"plain.sasl.jaas.config="+plainLine+`user_NAME="PASSWORD";`)
 	f(byPlain+"sasl.jaas.config=com.example.LdapLoginModule required;", "server.properties:3: sasl.jaas.config: a login module is none of Kafka's own")
 	f(byPlain+ofListener+"plain.sasl.server.callback.handler.class=com.example.Ldap", "is com.example.Ldap, and chronik runs no Java classes")

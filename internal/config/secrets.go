@@ -70,6 +70,16 @@ func assignsSecret(text string) bool {
 	return slices.ContainsFunc([]string{"password", "secret", "user_", "keystore.key"}, func(word string) bool { return strings.Contains(names, word) })
 }
 
+// joinsSecret reports whether a value has the line of a secret setting in it, as after a
+// backslash too many.
+func joinsSecret(text string) bool {
+	return slices.ContainsFunc([]string{".password=", ".secret.key=", ".keystore.key=", loginSetting + "="}, func(end string) bool { return strings.Contains(text, end) })
+}
+
+func joinedError(name string, v value) error {
+	return fmt.Errorf("%s: %s has another setting in its value; give each a line of its own, without a backslash before it", v.Origin, name)
+}
+
 // mayBeSecret reports whether a line of a file looks like no setting. The lines of a key or a
 // password become names where the backslash before them is missing.
 func mayBeSecret(name string, v value) bool {

@@ -81,6 +81,7 @@ func TestNoSecretIsToldOfABrokenFile(t *testing.T) {
 		"ssl.key.password=\n%s.1",
 		"ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nMII%[1]s\n%[1]s==\n-----END PRIVATE KEY-----",
 		"num.partitions=1\\\nssl.key.password=%s",
+		byScram + "broker.rack=a \\\nssl.key.password=%s",
 		byScram + authorized + "super.users=User:a;\\\nssl.key.password=%s",
 		"sasl.oauthbearer.jwks.endpoint.url=https://a:%s@id.example/keys",
 		byTokens + "sasl.oauthbearer.jwks.endpoint.url=https://a:%s/@id.example/keys",

@@ -53,7 +53,7 @@ func (s secured) checkClass(setting, instead string, served ...string) error {
 	if !ok || isClassOf(strings.TrimSpace(v.Text), served) {
 		return nil
 	}
-	return fmt.Errorf("%s: %s is %s, and chronik runs no Java classes; leave it out: %s", v.Origin, name, LeadingName(v.Text), instead)
+	return fmt.Errorf("%s: %s is %s, and chronik runs no Java classes; leave it out: %s", v.Origin, name, strings.TrimSpace(v.Text), instead)
 }
 
 func isClassOf(class string, served []string) bool {

@@ -78,6 +78,8 @@ func (s *security) checkLenient() error {
 			if meant := settings.MisspeltForListener(name); meant != "" {
 				wrong = fmt.Errorf("unknown setting %s in %s; did you mean %s?", name, v.Origin, meant)
 			}
+		} else if (s.strict || d.Lenient) && !d.Sensitive && joinsSecret(v.Text) {
+			wrong = joinedError(name, v)
 		} else if d.Lenient {
 			wrong = s.given.values.checkValue(d, v)
 		}

@@ -150,7 +150,7 @@ func (s secured) store(store string) (certificate.Source, error) {
 	default:
 		v, name, _ := s.get(store + ".type")
 		return certificate.Source{}, fmt.Errorf("%s: %s is %s, and PEM, JKS and PKCS12 are served; convert the store with `keytool -importkeystore -deststoretype PKCS12`",
-			v.Origin, name, LeadingName(format))
+			v.Origin, name, format)
 	}
 	file, name, _ := s.get(store + ".location")
 	password, err := s.password(store + ".password")
