@@ -135,7 +135,9 @@ func (h *Handler) watch(ctx context.Context, req *server.Request, kreq kmsg.Requ
 			return ctx, nil
 		}
 	default:
-		return ctx, nil
+		if !changesSecurity(kreq) {
+			return ctx, nil
+		}
 	}
 	c := &change{h: h, req: req, before: h.Image(), offsets: h.offsetsBefore(ctx, kreq)}
 	return context.WithValue(ctx, changeKey{}, c), c
@@ -198,6 +200,8 @@ func (c *change) tell(ctx context.Context, kreq kmsg.Request, answer kmsg.Respon
 		c.offsetsSet(ctx, r, answer.(*kmsg.OffsetCommitResponse))
 	case *kmsg.WriteTxnMarkersRequest:
 		c.markersWritten(r, answer.(*kmsg.WriteTxnMarkersResponse))
+	default:
+		c.tellSecurity(kreq, answer)
 	}
 }
 

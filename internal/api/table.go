@@ -80,6 +80,14 @@ func apiTable() []entry {
 		{35, "DescribeLogDirs", 1, 5, 1, whole((*Handler).describeLogDirs), needs(onCluster(acl.Describe))},
 		{36, "SaslAuthenticate", 0, 2, 0, whole((*Handler).saslAuthenticate), anybody()},
 		{37, "CreatePartitions", 0, 3, 0, whole((*Handler).createPartitions), each(onTopic(acl.Alter))},
+		{38, "CreateDelegationToken", 1, 3, 1, whole((*Handler).createDelegationToken), anybody().
+			noting("a login, not by a token; for another owner, CREATE_TOKENS on that USER")},
+		{39, "RenewDelegationToken", 1, 2, 1, whole((*Handler).renewDelegationToken), anybody().
+			noting("a login as the token's owner, requester or renewer")},
+		{40, "ExpireDelegationToken", 1, 2, 1, whole((*Handler).expireDelegationToken), anybody().
+			noting("a login as the token's owner, requester or renewer")},
+		{41, "DescribeDelegationToken", 1, 3, 1, whole((*Handler).describeDelegationToken), anybody().
+			noting("a login; for tokens of others, DESCRIBE on the DELEGATION_TOKEN or DESCRIBE_TOKENS on its USER")},
 		{42, "DeleteGroups", 0, 3, 0, whole((*Handler).deleteGroups), each(onGroup(acl.Delete))},
 		{43, "ElectLeaders", 0, 2, 0, whole((*Handler).electLeaders), needs(onCluster(acl.Alter))},
 		{44, "IncrementalAlterConfigs", 0, 1, 0, whole((*Handler).incrementalAlterConfigs), each(onTopic(acl.AlterConfigs), onGroup(acl.AlterConfigs), onCluster(acl.AlterConfigs))},
@@ -87,7 +95,9 @@ func apiTable() []entry {
 		{46, "ListPartitionReassignments", 0, 0, 0, whole((*Handler).listPartitionReassignments), needs(onCluster(acl.Describe))},
 		{47, "OffsetDelete", 0, 0, 0, whole((*Handler).offsetDelete), needs(onGroup(acl.Delete)).each(onTopic(acl.Read))},
 		{48, "DescribeClientQuotas", 0, 1, 0, whole((*Handler).describeClientQuotas), needs(onCluster(acl.DescribeConfigs))},
+		{49, "AlterClientQuotas", 0, 1, 0, whole((*Handler).alterClientQuotas), needs(onCluster(acl.AlterConfigs))},
 		{50, "DescribeUserScramCredentials", 0, 0, 0, whole((*Handler).describeUserSCRAMCredentials), needs(onCluster(acl.Describe))},
+		{51, "AlterUserScramCredentials", 0, 0, 0, whole((*Handler).alterUserSCRAMCredentials), needs(onCluster(acl.Alter))},
 		{55, "DescribeQuorum", 0, 2, 0, whole((*Handler).describeQuorum), needs(onCluster(acl.Describe))},
 		{57, "UpdateFeatures", 0, 2, 0, whole((*Handler).updateFeatures), needs(onCluster(acl.Alter))},
 		{60, "DescribeCluster", 0, 2, 0, whole((*Handler).describeCluster), anybody()},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/api"
+	"github.com/chronik/chronik/internal/audit"
 	"github.com/chronik/chronik/internal/config"
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/coordinator"
@@ -21,6 +22,7 @@ import (
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/quorum"
+	"github.com/chronik/chronik/internal/sasl"
 	"github.com/chronik/chronik/internal/server"
 	"github.com/chronik/chronik/internal/settings"
 	"github.com/chronik/chronik/internal/storage"
@@ -35,24 +37,26 @@ type Broker struct {
 	files  files
 
 	// Built by Run, in this order.
-	dirs          *datadir.Directories
-	dir           *datadir.Directory // the data directory
-	bound         []server.Listen
-	endpoints     []meta.Endpoint
-	disks         []*storage.Disk // see newDisks
-	disk          *storage.Disk   // of the data directory
-	cluster       cluster
-	quorum        *quorum.Quorum
-	router        *membership.Router
-	member        *membership.Member
-	partitions    *partition.Set
-	groups        *group.Coordinator
-	transactions  *transaction.Coordinator
-	internal      []coordinator.Topic
-	handler       *api.Handler
-	server        *server.Server
-	adminListener net.Listener // of the admin listener; nil: none
-	observability observability
+	dirs           *datadir.Directories
+	dir            *datadir.Directory // the data directory
+	bound          []server.Listen
+	endpoints      []meta.Endpoint
+	disks          []*storage.Disk // see newDisks
+	disk           *storage.Disk   // of the data directory
+	cluster        cluster
+	quorum         *quorum.Quorum
+	router         *membership.Router
+	member         *membership.Member
+	partitions     *partition.Set
+	groups         *group.Coordinator
+	transactions   *transaction.Coordinator
+	internal       []coordinator.Topic
+	audit          *audit.Log // nil: none
+	handler        *api.Handler
+	authenticators []*sasl.Authenticator
+	server         *server.Server
+	adminListener  net.Listener // of the admin listener; nil: none
+	observability  observability
 
 	full chan struct{} // capacity 1: a disk has become full
 
@@ -216,6 +220,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.cluster.serve(ctx, running); err != nil {
 		return err
 	}
+	b.startSecurity(running) // where they are set: audit, sasl, tokens
 	running.start("server", b.server.Run)
 	return nil
 }
@@ -251,7 +256,13 @@ func (b *Broker) build(ctx context.Context) error {
 	b.groups = group.New(b.groupOptions())
 	b.transactions = transaction.New(b.transactionOptions())
 	b.internal = b.internalTopics()
+	if b.audit, err = b.newAudit(); err != nil {
+		return err
+	}
 	b.handler = api.New(b.apiServices())
+	if err := b.secureListeners(); err != nil {
+		return err
+	}
 	if b.server, err = server.New(b.serverOptions()); err != nil {
 		return err
 	}
@@ -366,24 +377,5 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 	}
 	if len(deleted) > 0 {
 		b.groups.TopicsDeleted(deleted)
-	}
-}
-
-// apiServices is what the request handlers work with.
-func (b *Broker) apiServices() api.Services {
-	c := b.config
-	return api.Services{
-		Node: c.NodeID, Logger: b.logger, Stopping: b.stopping, Image: b.quorum.Image, AwaitImage: b.quorum.Await, CatchUp: b.router.CatchUp,
-		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
-		Partitions: b.partitions, Groups: b.groups,
-		Transactions:   b.transactions,
-		InternalTopics: b.internal, CreateInternalTopic: b.createInternalTopic,
-		LogDirs:          b.logDirs(),
-		Static:           c.Static,
-		AutoCreateTopics: c.Topics.AutoCreate, DeleteTopicsAllowed: c.Topics.AllowDelete,
-		DefaultPartitions: c.Topics.DefaultPartitions, DefaultReplicationFactor: -1, // the controller knows how many nodes there are
-		DescribePartitionsMax: c.Topics.DescribePartitionsMax,
-		FetchBytesMax:         c.Fetch.BytesMax, FetchSessionsMax: c.Fetch.SessionsMax, RackAware: c.Fetch.RackAware,
-		ResponseBytesMax: c.Limits.RequestMemoryBytesMax,
 	}
 }

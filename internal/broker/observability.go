@@ -2,10 +2,12 @@ package broker
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"time"
 
 	"github.com/chronik/chronik/internal/admin"
+	"github.com/chronik/chronik/internal/certificate"
 	"github.com/chronik/chronik/internal/metrics"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
@@ -53,6 +55,7 @@ func (b *Broker) buildAdmin() error {
 		Node: b.config.NodeID, Incarnation: b.incarnation, Version: release.Version,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Server: b.server.Stats, Requests: b.handler.Stats,
 		Commits: b.disk.CommitStats, Partitions: b.describePartitions,
+		Audit:     b.audit,
 		Disk:      metrics.Disk{Usage: func() (vfs.Usage, error) { return b.fs.Usage(b.dir.Path) }, Err: b.diskErr},
 		LogDirs:   b.logDirUsages(),
 		Elections: b.observability.elections, Replication: &b.observability.replication, Transactions: b.observability.transactions,
@@ -60,11 +63,20 @@ func (b *Broker) buildAdmin() error {
 	if err != nil {
 		return err
 	}
+	var secured *tls.Config
+	if o := b.config.Admin.TLS; o != nil {
+		store, err := certificate.Open(*o, b.logger)
+		if err != nil {
+			return err
+		}
+		secured = store.Config()
+	}
 	b.observability.admin, err = admin.New(admin.Options{
 		Listeners: []net.Listener{b.adminListener}, Logger: b.logger, Node: b.config.NodeID, Incarnation: b.incarnation,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Partitions: b.describePartitions, DiskErr: b.diskErr, Full: b.diskFull, Metrics: m,
 		ConnectionsMax: b.files.admin(),
 		Changes:        b.handler.Changes,
+		TLS:            secured, TokenFile: b.config.Admin.TokenFile,
 	})
 	return err
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronik/chronik/internal/api"
+	"github.com/chronik/chronik/internal/audit"
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
@@ -106,7 +108,29 @@ func (b *Broker) allocateProducerIDs(ctx context.Context) (controller.ProducerID
 
 func (b *Broker) serverOptions() server.Options {
 	limits := b.config.Limits
+	limits.Pace = b.handler.Pace
 	limits.FilesAdvice = b.files.advice()
 	limits.FilesFor = func() int { return b.files.clients(b.openLogs(), b.config.Cluster != nil) }
 	return server.Options{Listeners: b.bound, Handler: b.handler, Limits: limits, Logger: b.logger}
+}
+
+// apiServices is what the request handlers work with.
+func (b *Broker) apiServices() api.Services {
+	c := b.config
+	return api.Services{
+		Node: c.NodeID, Logger: b.logger, Stopping: b.stopping, Image: b.quorum.Image, AwaitImage: b.quorum.Await, CatchUp: b.router.CatchUp,
+		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
+		Partitions: b.partitions, Groups: b.groups,
+		Transactions:   b.transactions,
+		InternalTopics: b.internal, CreateInternalTopic: b.createInternalTopic,
+		Authorizer: b.authorizer(), Tokens: c.Tokens, Quotas: c.Quotas,
+		Audit: b.audit, AuditsToTopic: c.Audit.Destination == audit.Topic,
+		LogDirs:          b.logDirs(),
+		Static:           c.Static,
+		AutoCreateTopics: c.Topics.AutoCreate, DeleteTopicsAllowed: c.Topics.AllowDelete,
+		DefaultPartitions: c.Topics.DefaultPartitions, DefaultReplicationFactor: -1, // the controller knows how many nodes there are
+		DescribePartitionsMax: c.Topics.DescribePartitionsMax,
+		FetchBytesMax:         c.Fetch.BytesMax, FetchSessionsMax: c.Fetch.SessionsMax, RackAware: c.Fetch.RackAware,
+		ResponseBytesMax: c.Limits.RequestMemoryBytesMax,
+	}
 }

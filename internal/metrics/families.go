@@ -5,7 +5,7 @@ import "slices"
 // families lists every metric, in the order in which they are written and documented.
 func families() []family {
 	return slices.Concat(
-		topicFamilies(), requestFamilies(), connectionFamilies(),
+		topicFamilies(), requestFamilies(), connectionFamilies(), securityFamilies(),
 		replicaFamilies(), partitionFamilies(), logFamilies(), cleanerFamilies(), transactionFamilies(),
 		controllerFamilies(), raftFamilies(),
 		processFamilies(),

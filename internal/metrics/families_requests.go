@@ -77,24 +77,16 @@ func kafkaRequests(api string) []string {
 
 // connectionFamilies are the metrics of connections.
 func connectionFamilies() []family {
-	listeners := func(value func(server.ListenerStats) int64) func(*scrape, *output) {
-		return func(s *scrape, out *output) {
-			for _, l := range s.server.Listeners {
-				out.add(float64(value(l)), l.Name)
-			}
-		}
-	}
-	const bean = "kafka.server:type=socket-server-metrics"
 	return []family{
 		{
 			name: "kafka_server_socket_server_metrics_connection_count", kind: gauge, labels: []string{"listener"},
-			mbean: bean, help: "Connections that are open.",
-			collect: listeners(func(l server.ListenerStats) int64 { return l.Connections }),
+			mbean: socketBean, help: "Connections that are open.",
+			collect: eachListener(func(l server.ListenerStats) int64 { return l.Connections }),
 		},
 		{
 			name: "kafka_server_socket_server_metrics_connection_creation_total", kind: counter, labels: []string{"listener"},
-			mbean: bean, help: "Connections that were accepted.",
-			collect: listeners(func(l server.ListenerStats) int64 { return l.Accepted }),
+			mbean: socketBean, help: "Connections that were accepted.",
+			collect: eachListener(func(l server.ListenerStats) int64 { return l.Accepted }),
 		},
 		{
 			name: "chronik_connections_closed_total", kind: counter, labels: []string{"reason"},
@@ -130,5 +122,15 @@ func connectionFamilies() []family {
 			help:    "How often a request had to wait for memory.",
 			collect: one(func(s *scrape) float64 { return float64(s.server.RequestMemoryWaits) }),
 		},
+	}
+}
+
+const socketBean = "kafka.server:type=socket-server-metrics"
+
+func eachListener(value func(server.ListenerStats) int64) func(*scrape, *output) {
+	return func(s *scrape, out *output) {
+		for _, l := range s.server.Listeners {
+			out.add(float64(value(l)), l.Name)
+		}
 	}
 }

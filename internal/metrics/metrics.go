@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/api"
+	"github.com/chronik/chronik/internal/audit"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/quorum"
@@ -34,6 +35,7 @@ type Sources struct {
 	Elections    *Elections
 	Replication  *Replication
 	Transactions *Transactions
+	Audit        *audit.Log // may be nil
 }
 
 // Disk is the data directory.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/api"
+	"github.com/chronik/chronik/internal/audit"
 	"github.com/chronik/chronik/internal/histogram"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/quorum"
@@ -28,6 +29,7 @@ type scrape struct {
 	disk     disk
 	logDirs  []logDirUsage
 	process  process
+	audit    audit.Stats
 
 	elections, recentElections, recentCommits histogram.Snapshot
 
@@ -91,6 +93,9 @@ func (m *Metrics) gather(now time.Time) *scrape {
 		if u, err := dir.Usage(); err == nil {
 			s.logDirs = append(s.logDirs, logDirUsage{dir.Path, float64(u.TotalBytes), float64(u.FreeBytes), number(dir.Full() != nil)})
 		}
+	}
+	if from.Audit != nil {
+		s.audit = from.Audit.Stats()
 	}
 	r := from.Replication
 	s.replication = replication{
