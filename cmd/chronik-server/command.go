@@ -20,7 +20,7 @@ tools use it unchanged. Without flags it serves localhost:9092 and keeps its dat
 in ./data. A record it has acknowledged is on the disk. Ctrl+C stops it cleanly.
 
 --advertised-addr has it serve other machines, too, which need not show who they are:
-keep that to a network that you trust, or use TLS with certificates as below.
+keep that to a network that you trust, or begin with "chronik-server init".
 
 Every setting has a name, which is Kafka's where Kafka has one. It may be given
 as a flag (below), with --override, as an environment variable (CHRONIK_ and the
@@ -34,6 +34,10 @@ const examples = `  # a broker on localhost:9092, data in ./data
   # with a file in the format of Kafka's server.properties, and one setting changed
   echo "log.retention.hours=24" > chronik.properties
   chronik-server --config chronik.properties --override num.partitions=6
+
+  # secured: TLS, users and ACLs
+  chronik-server init --dir secured
+  chronik-server --config secured/node1/server.properties
 
   # by TLS, with a certificate to try it with; its key is in the same file, for you alone
   openssl req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=localhost \
@@ -70,7 +74,7 @@ func newRootCommand(p process) *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	root.SetVersionTemplate("chronik-server {{.Version}}\n")
 	complete(root)
-	root.AddCommand(newClusterCommand(p), newDevCommand(), newBalanceCommand(), newQuorumCommand(), newVersionCommand(), newConfigCommand())
+	root.AddCommand(newInitCommand(), newClusterCommand(p), newDevCommand(), newBalanceCommand(), newQuorumCommand(), newVersionCommand(), newConfigCommand())
 	return root
 }
 
@@ -110,15 +114,30 @@ func noCommand(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	cmd.SuggestionsMinimumDistance = 2
+	if lacksValue(cmd) {
+		return noArguments(cmd, args)
+	}
 	return &usageError{fmt.Errorf("unknown command %q%s", args[0], didYouMean(cmd.SuggestionsFor(args[0])))}
 }
 
 // noArguments is for the commands below the root.
-func noArguments(_ *cobra.Command, args []string) error {
+func noArguments(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
+	if lacksValue(cmd) {
+		return &usageError{errors.New("--override takes name=value as one word; another word follows, which is not shown since it may be a secret")}
+	}
 	return &usageError{fmt.Errorf("unexpected argument %q", args[0])}
+}
+
+// lacksValue reports whether a stray word may be the value of an --override.
+func lacksValue(cmd *cobra.Command) bool {
+	given, err := cmd.Flags().GetStringArray("override")
+	return err == nil && slices.ContainsFunc(given, func(o string) bool {
+		_, value, _ := strings.Cut(o, "=")
+		return value == ""
+	})
 }
 
 func didYouMean(words []string) string {

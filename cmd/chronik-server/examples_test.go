@@ -68,7 +68,9 @@ func try(t *testing.T, line string) error {
 	switch c.CommandPath() {
 	case "chronik-server", "chronik-server raft-cluster", "chronik-server config describe":
 	default:
-		return c.ParseFlags(rest)
+		if args[0] != "init" {
+			return c.ParseFlags(rest)
+		}
 	}
 	var open error
 	var stderr bytes.Buffer

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/certificate"
+	"github.com/chronik/chronik/internal/setup"
+)
+
+const (
+	handOut = `
+Copy the .pem files to the nodes and clients on other machines, those with passwords too.
+Nodes use them within two seconds, and most clients once they are restarted.
+`
+	afterNewCA = "New CAs are trusted beside the old ones.\n" + handOut +
+		"When all have them, go on with \"init renew\", and after that with \"init drop-old-ca\".\n"
+	afterDrop = "Only the newest CAs are trusted.\n" + handOut +
+		"Open connections stay. To end those of old certificates, restart the nodes one by one.\n"
+)
+
+const firstStepsTemplate = `{expiries}
+{authority} can make more certificates. Keep it safe; no node needs it.
+
+{start}
+The administrator's file for --command-config is {client}:
+{client text}
+Make a first user with a password, and let her use a topic:
+  kafka-configs {as administrator} \
+    --alter --entity-type users --entity-name alice --add-config 'SCRAM-SHA-512=[password=PASSWORD]'
+  kafka-acls {as administrator} \
+    --add --allow-principal User:alice --producer --consumer --topic greetings --group alice
+
+She connects to {sasl} with these settings ("init user alice" makes a certificate instead):
+{password text}
+Metrics:
+  sed 's/^/Authorization: Bearer /' {token} | curl -H @- --cacert {ca} {metrics}
+`
+
+// firstSteps says what to do with a new directory. It shows no secret.
+func firstSteps(plan setup.Plan, nodes []setup.Holder, administrator setup.Holder) string {
+	start := "Start each node in a terminal of its own:\n"
+	if !plan.IsLocal() {
+		start = "Copy each node's directory to the same path on its host (scp -rp), and start it there:\n"
+	}
+	for _, h := range nodes {
+		start += startCommand(h)
+	}
+	client := typed(administrator.File(setup.ClientFile))
+	return strings.NewReplacer(
+		"{expiries}", expiries(nodes...)+expiries(administrator), "{start}", start,
+		"{authority}", typed(filepath.Join(filepath.Dir(nodes[0].Dir), setup.AuthorityFile)),
+		"{client}", client, "{client text}", inset(administrator.ClientProperties()),
+		"{as administrator}", "--bootstrap-server "+certificate.ShellWord(plan.Address(1, setup.SSLPort))+" --command-config "+client,
+		"{sasl}", plan.Address(1, setup.SASLPort), "{password text}", inset(administrator.PasswordProperties("alice", "PASSWORD")),
+		"{token}", typed(nodes[0].File(setup.TokenFile)), "{ca}", typed(nodes[0].File(setup.NodesCAFile)),
+		"{metrics}", certificate.ShellWord("https://"+plan.Address(1, setup.AdminPort)+"/metrics"),
+	).Replace(firstStepsTemplate)
+}
+
+func userSteps(h setup.Holder) string {
+	return fmt.Sprintf("%s\nUser:%s may do what kafka-acls allows. The file for --command-config is %s:\n%s",
+		expiries(h), h.Name, typed(h.File(setup.ClientFile)), inset(h.ClientProperties()))
+}
+
+func nodeSteps(h setup.Holder) string {
+	return expiries(h) + "\nWith that directory at the same path on its host, the node joins the cluster by:\n" + startCommand(h) +
+		"\"chronik-server balance\" then gives it partitions, and \"chronik-server quorum\" a vote.\n"
+}
+
+func startCommand(h setup.Holder) string {
+	if h.Host == "localhost" {
+		return "  chronik-server --config " + typed(h.File(setup.ServerFile)) + "\n"
+	}
+	return "  chronik-server --config " + certificate.ShellWord(h.File(setup.ServerFile)) + "  # on " + h.Host + "\n"
+}
+
+func expiries(holders ...setup.Holder) string {
+	var b strings.Builder
+	for _, h := range holders {
+		fmt.Fprintf(&b, "%s has a certificate until %s.\n", typed(h.Dir), h.Until.Format(time.DateOnly))
+	}
+	return b.String()
+}
+
+// typed returns a path as one would type it in the working directory.
+func typed(path string) string {
+	if here, err := os.Getwd(); err == nil {
+		path = strings.TrimPrefix(path, here+string(filepath.Separator))
+	}
+	return certificate.ShellWord(path)
+}
+
+func inset(lines string) string {
+	return "  " + strings.ReplaceAll(strings.TrimSuffix(lines, "\n"), "\n", "\n  ") + "\n"
+}
