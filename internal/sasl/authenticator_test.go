@@ -73,7 +73,8 @@ func newCluster(t testing.TB, changes ...func(*Options)) *cluster {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup
-	running.Go(func() { c.Run(t.Context()) })
+	ctx := t.Context() // a testing.F gives none once its target runs
+	running.Go(func() { c.Run(ctx) })
 	t.Cleanup(running.Wait)
 	return c
 }
