@@ -30,8 +30,12 @@ func TestBrokersStartWithTheFilesThatPeopleBring(t *testing.T) {
 		"bitnami-image.env":          {node: 5, warnings: []string{"KAFKA_ENABLE_KRAFT"}},
 		"confluent-image.env":        {node: 0, warnings: []string{"KAFKA_CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR, KAFKA_ZOOKEEPER_CONNECT"}},
 		"confluent-kraft-image.env":  {node: 1, warnings: []string{"KAFKA_CONFLUENT_SUPPORT_CUSTOMER_ID", "PLAINTEXT_HOST (0.0.0.0:"}},
-		"strimzi.properties":         {refusal: "cluster.keystore.p12 is a PKCS12 store, and only PEM is served"},
+		"strimzi.properties":         {refusal: "ssl.keystore.password is ${strimzienv:CERTS_STORE_PASSWORD}, which config.providers has a Java class fill in"},
 		"strimzi-secrets.properties": {refusal: "is ${strimzisecrets:namespace/secret:cluster.crt}, which config.providers has a Java class fill in"},
+		"sasl-ssl.properties":        {node: 1, secrets: true},
+		"oauth.properties":           {node: 2, secrets: true},
+		"sasl-image.env":             {node: 3, secrets: true},
+		"kerberos.properties":        {refusal: "Kerberos is not served; name some of PLAIN, SCRAM-SHA-256"},
 		"slips.properties":           {refusal: "unknown settings: log.retention.hour in slips.properties:4 (did you mean log.retention.hours?), min.insync.replica in "},
 	} {
 		t.Run(file, func(t *testing.T) {
@@ -71,13 +75,18 @@ func ofThisMachine(text string) string {
 // outcome is what becomes of a start.
 type outcome struct {
 	node     int
+	secrets  bool     // the file names those of writeSecrets
 	warnings []string // parts of them; there are no others
 	refusal  string   // a part of it; "": the broker starts
 }
 
 func (o outcome) check(t *testing.T, file, text string) {
 	t.Helper()
-	t.Chdir(t.TempDir())
+	dir := t.TempDir()
+	if o.secrets {
+		writeSecrets(t, dir)
+	}
+	t.Chdir(dir)
 	args := []string{"--log-format", "json", "--data-dir", "data", "--log-dirs", "data", "--override", "admin.addr=none"}
 	if strings.HasSuffix(file, ".env") {
 		for line := range strings.Lines(text) {
@@ -96,6 +105,8 @@ func (o outcome) check(t *testing.T, file, text string) {
 	log := &startLog{ready: stop}
 	code := run(ctx, args, log, log, process{build: newBroker})
 	switch {
+	case strings.Contains(log.String(), canary):
+		t.Errorf("a secret is told:\n%s", log)
 	case o.refusal != "":
 		if code != exitFailed || !strings.Contains(log.String(), o.refusal) {
 			t.Errorf("exit code %d, want a refusal with %q:\n%s", code, o.refusal, log)
