@@ -110,7 +110,7 @@ func EntityOf(parts []EntityPart) (quota.Entity, *wire.Error) {
 		if err != nil {
 			return refuse("%.100s is not a valid IP address. Names of hosts are not resolved.", e.IP.Text)
 		}
-		e.IP.Text = address.Unmap().String()
+		e.IP.Text = address.Unmap().WithZone("").String()
 	}
 	return e, nil
 }

@@ -158,6 +158,7 @@ func TestQuotasAreAltered(t *testing.T) {
 	f("combination", entry(slices.Concat(pair, address), good))
 	f("not a valid IP", entry([]EntityPart{{"ip", text("host")}}, connections))
 	f("duplicate entity", entry(address, connections), entry([]EntityPart{{"ip", text("192.0.2.1")}}))
+	f("duplicate entity", entry([]EntityPart{{"ip", text("fe80::1%eth0")}}), entry([]EntityPart{{"ip", text("[fe80::1]")}}))
 	f("Duplicate quota key", entry(pair, good, good))
 	f("key speed", entry(pair, good, set("speed", 1)))
 	f("key connection", entry(pair, connections))
@@ -199,6 +200,21 @@ func TestSecretsCannotBeAltered(t *testing.T) {
 			if err := must[AlterConfigsResult](c, AlterConfigs{Resources: []AlterResource{altered}}).Resources[0].Err; err == nil || strings.Contains(err.Message, "sesame") {
 				t.Errorf("%s: %v", name, err)
 			}
+		}
+	}
+}
+
+// This is the longest that a DeleteACLs holds up the quorum's leader.
+func BenchmarkMostComparisonsOfADeletion(b *testing.B) {
+	var bindings []acl.Binding
+	for n := range 100_000 {
+		bindings = append(bindings, reading(strconv.Itoa(n)))
+	}
+	image := &meta.Image{Version: meta.Newest, ACLs: acl.Set{}.With(bindings, nil)}
+	command := DeleteACLs{slices.Repeat([]acl.Filter{everyACL(text("12345"))}, comparisonsMax/len(bindings))}
+	for b.Loop() {
+		if records, _, err := command.Decide(image, Env{}); err != nil || len(records) != 1 {
+			b.Fatal(len(records), err)
 		}
 	}
 }
