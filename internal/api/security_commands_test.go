@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -57,7 +58,7 @@ func (n *laggingNode) Submit(_ context.Context, command controller.Command) (any
 }
 
 func loggedIn(name string) *server.ConnInfo {
-	return &server.ConnInfo{Principal: model.Principal{Type: "User", Name: name}, Authenticated: true}
+	return &server.ConnInfo{Principal: model.Principal{Type: "User", Name: name}, Authenticated: true, Remote: new(net.TCPAddr)}
 }
 
 // answerOf has a request answered, in its newest version.
