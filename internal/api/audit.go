@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"hash/maphash"
 	"strings"
 	"sync/atomic"
@@ -91,7 +92,7 @@ func (h *Handler) checkWritable(topic *meta.Topic) error {
 func (h *Handler) isAuditLog(topic string) bool { return h.AuditsToTopic && topic == audit.TopicName }
 
 func connectionEvent(kind audit.Kind, conn *server.ConnInfo) audit.Event {
-	return audit.Event{Kind: kind, Principal: conn.Principal.String(), Address: conn.Remote.String(), Listener: conn.Listener}
+	return audit.Event{Kind: kind, Principal: conn.Principal.String(), Address: fmt.Sprint(conn.Remote), Listener: conn.Listener}
 }
 
 func requestEvent(kind audit.Kind, req *server.Request, api string) audit.Event {

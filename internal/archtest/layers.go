@@ -53,6 +53,13 @@ func brokerLayers() []Row {
 		{Package: "internal/sendfile", Layer: layerModel},
 		{Package: "internal/release", Layer: layerModel},
 
+		{Package: "internal/acl", Layer: layerFormat},
+		{Package: "internal/credential", Layer: layerFormat},
+		{Package: "internal/quota", Layer: layerFormat},
+		{Package: "internal/sasl/jaas", Layer: layerFormat},
+		{Package: "internal/sasl/oauth", Layer: layerFormat},
+		{Package: "internal/sasl/oauth/oauthtest", Layer: layerFormat},
+		{Package: "internal/sasl", Layer: layerFormat, Beside: []string{"internal/credential", "internal/sasl/oauth"}},
 		{Package: "internal/certificate", Layer: layerFormat},
 		{Package: "internal/certificate/certtest", Layer: layerFormat},
 		{Package: "internal/properties", Layer: layerFormat},
@@ -78,6 +85,7 @@ func brokerLayers() []Row {
 		{Package: "internal/replication", Layer: layerReplication, Beside: []string{"internal/replica", "internal/partition", "internal/throttle"}},
 		{Package: "internal/membership", Layer: layerReplication, Beside: []string{"internal/replica", "internal/partition", "internal/peer"}},
 
+		{Package: "internal/audit", Layer: layerCoordinator},
 		{Package: "internal/coordinator", Layer: layerCoordinator},
 		{Package: "internal/coordinator/group", Layer: layerCoordinator, Beside: []string{"internal/coordinator"}},
 		{Package: "internal/coordinator/transaction", Layer: layerCoordinator, Beside: []string{"internal/coordinator"}},
@@ -90,13 +98,14 @@ func brokerLayers() []Row {
 		{Package: "internal/admin", Layer: layerProcess, Beside: []string{"internal/metrics"}},
 		{Package: "internal/broker", Layer: layerProcess, Beside: []string{"internal/config", "internal/metrics", "internal/admin"}},
 
+		{Package: "internal/setup", Layer: layerProcess},
 		{Package: "internal/localcluster", Layer: layerProcess, Beside: []string{"internal/nodes"}},
-		{Package: "internal/client", Layer: layerProcess, Alone: true, Beside: []string{"internal/certificate", "internal/model", "internal/properties"}},
+		{Package: "internal/client", Layer: layerProcess, Alone: true, Beside: []string{"internal/certificate", "internal/model", "internal/properties", "internal/sasl/jaas"}},
 		{Package: "internal/balance/remote", Layer: layerProcess, Beside: []string{"internal/client"}},
 		{Package: "internal/sim", Layer: layerProcess},
 		{Package: "internal/sim/mistakes", Layer: layerProcess, Alone: true},
 
-		{Package: "cmd/chronik-server", Layer: layerCommand, Beside: []string{"internal/bench/access"}},
+		{Package: "cmd/chronik-server", Layer: layerCommand},
 		{Package: "cmd/chronik-sim", Layer: layerCommand},
 		{Package: "internal/brokertest", Layer: layerCommand},
 		{Package: "internal/explore", Layer: layerCommand},
@@ -209,7 +218,7 @@ func restrictions() []Restriction {
 		{"github.com/twmb/franz-go/pkg/kgo", []string{"internal/bench", "internal/bench/load", "internal/bench/verify", "internal/brokertest", "internal/client", "test/catchup", "internal/nodes/cluster", "test/clients/transactors/golang", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/steady", "test/stress"}, "a broker is no client"},
 		{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/balance/remote", "internal/bench/target", "internal/brokertest", "internal/client", "test/catchup", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many"}, "a broker is no client"},
 		{"github.com/prometheus/...", nil, "its init costs a start; see docs/adr/0007"},
-		{"net/http/...", []string{"internal/admin", "test/figures/many", "test/profile", "test/stress/meter"}, "Kafka's protocol is not HTTP, but the admin listener's"},
+		{"net/http/...", []string{"internal/admin", "internal/client", "internal/sasl/oauth", "internal/sasl/oauth/oauthtest", "test/figures/many", "test/profile", "test/stress/meter"}, "only the admin listener and OAuth speak HTTP"},
 		{"github.com/hanwen/go-fuse/v2/...", []string{"test/faults/mount"}, "the disk below it can be tested without a mount"},
 		{"unsafe", nil, "bytes are bytes"},
 		{"log", nil, "logs go to an injected slog.Logger"},
@@ -219,7 +228,7 @@ func restrictions() []Restriction {
 // pure packages decide and do not act: no disk, no socket, no process.
 func pure() []string {
 	return []string{"internal/model", "internal/isr", "internal/settings", "internal/meta", "internal/controller", "internal/replica", "internal/throttle",
-		"test/faults/checker", "test/faults/plan"}
+		"internal/acl", "internal/credential", "internal/quota", "test/faults/checker", "test/faults/plan"}
 }
 
 // Imports checks that arrows point down. Tests may import what they need.

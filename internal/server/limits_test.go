@@ -344,7 +344,7 @@ func TestNewRefusesWhatMakesNoSense(t *testing.T) {
 		"given twice":                  func(o *Options) { o.Listeners = append(o.Listeners, o.Listeners[0]) },
 		"has no name":                  func(o *Options) { o.Listeners[0].Name = "" },
 		"not host:port":                func(o *Options) { o.Listeners[0].Address = "localhost" },
-		"protocol \"SASL_SSL\"":        func(o *Options) { o.Listeners[0].Protocol = "SASL_SSL" },
+		"protocol \"QUIC\"":            func(o *Options) { o.Listeners[0].Protocol = "QUIC" },
 		"needs a TLS configuration":    func(o *Options) { o.Listeners[0].Protocol = SSL },
 		"handshake time":               func(o *Options) { o.Limits.HandshakeMax = 0 },
 		"Handler":                      func(o *Options) { o.Handler = nil },

@@ -1,0 +1,223 @@
+package brokertest
+
+import (
+	"cmp"
+	"errors"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/chronik/chronik/internal/acl"
+	"github.com/chronik/chronik/internal/record"
+)
+
+// guardedBroker has an authorizer. Clients of its first listener are User:ANONYMOUS, who has only
+// what a test grants. It has the topics x and y, and groups and transactions of the same names.
+type guardedBroker struct {
+	*Broker
+	root *kgo.Client // a super user
+	x    [16]byte    // the topic's id
+}
+
+func startGuarded(t *testing.T) *guardedBroker {
+	t.Helper()
+	inner := "127.0.0.1:" + FreePort(t)
+	b := &guardedBroker{Broker: Start(t, t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://"+inner, "sasl.enabled.mechanisms=PLAIN",
+		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_root="secret";`,
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:root",
+		"offsets.topic.num.partitions=1", "auto.create.topics.enable=true")}
+	login := kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())
+	b.root = Client(t, inner, login)
+	ctx, admin := Context(t), kadm.NewClient(b.root)
+	created, err := admin.CreateTopics(ctx, 1, 1, nil, "x", "y")
+	b.x = created["x"].ID
+	var offsets kadm.Offsets
+	offsets.AddOffset("x", 0, 0, -1)
+	offsets.AddOffset("y", 0, 0, -1)
+	for _, name := range []string{"x", "y"} {
+		producer := Client(t, inner, login, kgo.TransactionalID(name))
+		err = errors.Join(err, admin.CommitAllOffsets(ctx, name, offsets), producer.BeginTransaction(),
+			producer.ProduceSync(ctx, &kgo.Record{Topic: "x"}, &kgo.Record{Topic: "y"}).FirstErr())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func (g grant) creation(name string) kmsg.CreateACLsRequestCreation {
+	if g.on == acl.Cluster {
+		name = acl.ClusterName
+	}
+	return kmsg.CreateACLsRequestCreation{
+		ResourceType: kmsg.ACLResourceType(g.on), ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:ANONYMOUS", Host: "127.0.0.1", Operation: kmsg.ACLOperation(g.op), PermissionType: kmsg.ACLPermissionTypeAllow,
+	}
+}
+
+// grantOnly replaces all ACLs.
+func (b *guardedBroker) grantOnly(name string, grants ...grant) {
+	b.t.Helper()
+	create := new(kmsg.CreateACLsRequest)
+	for _, g := range grants {
+		create.Creations = append(create.Creations, g.creation(name))
+	}
+	all := &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1}}}
+	for _, r := range []kmsg.Request{all, create} {
+		if resp, err := b.root.Request(Context(b.t), r); err != nil || len(fieldsOf[int16](resp, "ErrorCode")) > 0 {
+			b.t.Fatalf("%+v, %v", resp, err)
+		}
+	}
+}
+
+// fieldsOf returns the values of a field, wherever in a response it is not zero.
+func fieldsOf[T any](resp kmsg.Response, name string) (all []T) {
+	var walk func(v reflect.Value)
+	walk = func(v reflect.Value) {
+		if v.Kind() == reflect.Slice {
+			for i := range v.Len() {
+				walk(v.Index(i))
+			}
+		}
+		if v.Kind() == reflect.Struct {
+			if f := v.FieldByName(name); f.IsValid() && !f.IsZero() {
+				all = append(all, reflect.Indirect(f).Interface().(T))
+			}
+			for i := range v.NumField() {
+				walk(v.Field(i))
+			}
+		}
+	}
+	walk(reflect.ValueOf(resp).Elem())
+	return all
+}
+
+// deniedIn returns the type of resource that a response has a denial of; 0: none.
+func deniedIn(resp kmsg.Response) (on acl.ResourceType) {
+	for _, code := range fieldsOf[int16](resp, "ErrorCode") {
+		on = max(on, map[int16]acl.ResourceType{
+			kerr.TopicAuthorizationFailed.Code: acl.Topic, kerr.GroupAuthorizationFailed.Code: acl.Group,
+			kerr.ClusterAuthorizationFailed.Code: acl.Cluster, kerr.TransactionalIDAuthorizationFailed.Code: acl.TransactionalID,
+		}[code])
+	}
+	return on
+}
+
+// Each version of each API is sent with each of its rights missing, and then with just those.
+func TestEveryAPIAsksForItsRights(t *testing.T) {
+	t.Parallel()
+	b := startGuarded(t)
+	table := accessTable(b.x)
+	served := make(map[int16]kmsg.ApiVersionsResponseApiKey)
+	for _, api := range b.Raw(t).Ask(kmsg.NewPtrApiVersionsRequest()).(*kmsg.ApiVersionsResponse).ApiKeys {
+		if api.ApiKey == kmsg.Produce.Int16() {
+			api.MinVersion = 3 // older ones are only listed
+		}
+		served[api.ApiKey] = api
+		if !slices.ContainsFunc(table, func(a access) bool { return a.request.Key() == api.ApiKey }) {
+			t.Errorf("%s has no row in accessTable", kmsg.NameForKey(api.ApiKey))
+		}
+	}
+	for _, row := range table {
+		raw, api := b.Raw(t), served[row.request.Key()]
+		try := func(grants []grant, want acl.ResourceType) {
+			b.grantOnly("x", grants...)
+			for v := max(api.MinVersion, row.from); v <= cmp.Or(row.until, api.MaxVersion); v++ {
+				row.request.SetVersion(v)
+				if resp := raw.Ask(row.request); deniedIn(resp) != want {
+					t.Errorf("%T v%d with %v: %+v", row.request, v, grants, resp)
+				}
+			}
+		}
+		for i, missing := range row.needs {
+			try(slices.Delete(slices.Clone(row.needs), i, i+1), missing.on)
+		}
+		try(row.needs, 0)
+	}
+}
+
+func TestWhatOneMayNotSeeIsNotThere(t *testing.T) {
+	t.Parallel()
+	b := startGuarded(t)
+	b.grantOnly("x", grant{acl.Read, acl.Topic}, grant{acl.Read, acl.Group}, grant{acl.Write, acl.TransactionalID})
+	raw := b.Raw(t)
+	metadata := &kmsg.MetadataRequest{Version: 12, IncludeTopicAuthorizedOperations: true}
+	for r, field := range map[kmsg.Request]string{
+		metadata: "Topic",
+		kmsg.NewPtrDescribeTopicPartitionsRequest():                        "Topic",
+		&kmsg.OffsetFetchRequest{Version: 7, Group: "x"}:                   "Topic",
+		&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{"x"}}: "Topic",
+		&kmsg.ListGroupsRequest{}:                                          "Group",
+		&kmsg.ListTransactionsRequest{}:                                    "TransactionalID",
+	} {
+		if names := fieldsOf[string](raw.Ask(r), field); !slices.Equal(names, []string{"x"}) {
+			t.Errorf("%T shows %q", r, names)
+		}
+	}
+	for _, r := range []kmsg.Request{metadata, &kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{"x"}, IncludeAuthorizedOperations: true}} {
+		if sets := fieldsOf[int32](raw.Ask(r), "AuthorizedOperations"); !slices.Contains(sets, 1<<acl.Read|1<<acl.Describe) {
+			t.Errorf("%T: the authorized operations are %b", r, sets)
+		}
+	}
+}
+
+func TestCreatingATopicByAskingTakesTheRight(t *testing.T) {
+	t.Parallel()
+	b := startGuarded(t)
+	ask := &kmsg.MetadataRequest{Version: 12, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("new")}}}
+	describe, create := grant{acl.Describe, acl.Topic}, grant{acl.Create, acl.Cluster}
+	for _, grants := range [][]grant{{}, {create}, {describe}, {describe, create}} {
+		b.grantOnly("new", grants...)
+		resp := b.Raw(t).Ask(ask).(*kmsg.MetadataResponse)
+		if created := len(resp.Topics[0].Partitions) > 0; created != (len(grants) == 2) || !created && deniedIn(resp) != acl.Topic {
+			t.Errorf("with %v: %+v", grants, resp.Topics)
+		}
+	}
+}
+
+func TestARightEndsWithinAFetchSession(t *testing.T) {
+	t.Parallel()
+	b := startGuarded(t)
+	b.grantOnly("x", grant{acl.Read, acl.Topic})
+	raw := b.Raw(t)
+	opened := raw.Ask(fetchAllOf("x")).(*kmsg.FetchResponse)
+	b.grantOnly("x")
+	if resp := raw.Ask(&kmsg.FetchRequest{Version: 11, SessionID: opened.SessionID, SessionEpoch: 1}); deniedIn(opened) != 0 || deniedIn(resp) != acl.Topic {
+		t.Errorf("with the right %+v, and without %+v", opened, resp)
+	}
+}
+
+// The batch is one of another producer's open transaction, which the partition has verified already.
+func TestATransactionalBatchNeedsItsID(t *testing.T) {
+	t.Parallel()
+	b := startGuarded(t)
+	b.grantOnly("x", grant{acl.All, acl.Topic})
+	raw := b.Raw(t)
+	batch, _, err := record.Split(fieldsOf[[]byte](raw.Ask(fetchAllOf("x")), "RecordBatches")[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if resp := raw.Ask(produceBatchTo("x", batch)); deniedIn(resp) != acl.TransactionalID {
+		t.Errorf("%+v", resp)
+	}
+}
+
+// fetchAllOf opens a session on partition 0 of a topic.
+func fetchAllOf(topic string) *kmsg.FetchRequest {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.PartitionMaxBytes = 1 << 20
+	r := kmsg.NewPtrFetchRequest()
+	r.Version, r.SessionEpoch = 11, 0
+	r.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	return r
+}
+
+func produceBatchTo(topic string, batch []byte) *kmsg.ProduceRequest {
+	return &kmsg.ProduceRequest{Version: 9, Acks: 1, Topics: []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
+}
