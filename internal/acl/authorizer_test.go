@@ -116,6 +116,19 @@ func TestOneResourceIsEnoughForAny(t *testing.T) {
 	f(true, rule(Allow, Write, "*"), rule(Deny, Write, "h…"))
 }
 
+// The comparison with Kafka leaves these out, since Kafka gets them wrong.
+func TestOddNamesFollowTheRules(t *testing.T) {
+	a := NewAuthorizer(Config{})
+	set := setOf(rule(Allow, All, "*").whose("User:*"), rule(Deny, Write, "*").whose("User:*"), rule(Allow, Write, "*a"), rule(Deny, All, "!b"))
+	for _, who := range []Subject{alice(), {Principal: user("*")}} {
+		for _, name := range []string{"*a", "!a"} {
+			if !a.Allows(set, who, Read, Topic, name) || a.Allows(set, who, Write, Topic, name) {
+				t.Errorf("the wildcard does not count for %s and %s", who.Principal, name)
+			}
+		}
+	}
+}
+
 func TestUnknownTypesAreDenied(t *testing.T) {
 	a := NewAuthorizer(Config{AllowIfNoACL: true})
 	for _, kind := range []ResourceType{-1, 0, AnyResource, typesEnd} {

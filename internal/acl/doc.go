@@ -9,6 +9,10 @@
 //  5. Who is allowed to read, write, delete or alter may describe, and who is allowed to alter
 //     settings may describe them. A denial implies nothing.
 //
+// These rules also hold in three cases where Kafka 4.4 breaks them. It overlooks the bindings of
+// "*" for a name such as "*a", never answers for "!a" where "!b" has a binding, and throws for a
+// user who is called "*".
+//
 // The package is pure: its values never change, and any goroutine may use them. The suite
 // "authorizer" of test/interop compares its answers with those of Kafka's own classes.
 package acl
