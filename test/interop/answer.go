@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,14 +27,20 @@ type reader struct {
 	unique string // what the names of this scenario begin with
 }
 
+// uniquePart is what makes a scenario's names its own.
+var uniquePart = regexp.MustCompile(`\bs\d+-\w+-\d+-`)
+
 // others reports whether a name belongs to another scenario.
 func (r *reader) others(name string) bool {
-	return regexp.MustCompile(`^s\d+-\w+-\d+-`).MatchString(name) && !strings.HasPrefix(name, r.unique)
+	return uniquePart.MatchString(name) && !strings.Contains(name, r.unique)
 }
 
 // anonymous puts @ in place of what makes a scenario's names its own.
 func anonymous(text string) string {
-	return regexp.MustCompile(`\bs\d+-\w+-\d+-`).ReplaceAllString(text, "@")
+	if !strings.Contains(text, "-") { // most texts, and much quicker
+		return text
+	}
+	return uniquePart.ReplaceAllString(text, "@")
 }
 
 func (r *reader) fields(response kmsg.Response, err error) fields {
@@ -94,8 +101,39 @@ func (r *reader) elements(all fields, path, name string, v reflect.Value) {
 	}
 }
 
+// compoundLabel names an element that no single field tells from the others.
+func compoundLabel(element any) string {
+	var parts []string
+	entity := func(kind string, name *string) { parts = append(parts, kind+"="+*cmp.Or(name, new("<default>"))) }
+	switch e := element.(type) {
+	case *kmsg.DescribeACLsResponseResource:
+		return fmt.Sprint(e.ResourceType, e.ResourcePatternType, " ", e.ResourceName)
+	case *kmsg.DescribeACLsResponseResourceACL:
+		return fmt.Sprintf("%s %s %s %d", e.PermissionType, e.Principal, e.Host, e.Operation)
+	case *kmsg.DeleteACLsResponseResultMatchingACL:
+		return fmt.Sprintf("%s %s %s %s %s %s %d", e.ResourceType, e.ResourcePatternType, e.ResourceName, e.PermissionType, e.Principal, e.Host, e.Operation)
+	case *kmsg.DescribeDelegationTokenResponseTokenDetail: // its id is each broker's own
+		for _, renewer := range e.Renewers {
+			parts = append(parts, renewer.PrincipalName)
+		}
+	case *kmsg.DescribeClientQuotasResponseEntry:
+		for _, part := range e.Entity {
+			entity(part.Type, part.Name)
+		}
+	case *kmsg.AlterClientQuotasResponseEntry:
+		for _, part := range e.Entity {
+			entity(part.Type, part.Name)
+		}
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, " ")
+}
+
 func (r *reader) label(v reflect.Value) string {
-	for _, name := range []string{"Topic", "ResourceName", "Name", "Group", "TransactionalID", "CoordinatorKey", "Key", "Partition", "NodeID", "ApiKey", "ReplicaID", "MemberAssignment", "ProtocolMetadata"} {
+	if label := compoundLabel(v.Addr().Interface()); label != "" {
+		return label
+	}
+	for _, name := range []string{"Topic", "ResourceName", "Name", "Group", "TransactionalID", "CoordinatorKey", "Key", "Partition", "NodeID", "ApiKey", "ReplicaID", "MemberAssignment", "ProtocolMetadata", "User", "Mechanism", "Type"} {
 		field := v.FieldByName(name)
 		if !field.IsValid() || field.Kind() == reflect.Pointer && field.IsNil() {
 			continue
@@ -135,7 +173,7 @@ func own() []string {
 	return []string{
 		"Host", "Port", "ClusterID", "MemberID", "Documentation", "Dir", "TotalBytes", "UsableBytes", "Size",
 		"ClientHost", "ReplicaDirectoryID", "LastTimestamp", "LogAppendTime", "LastFetchTimestamp", "LastCaughtUpTimestamp",
-		"FinalizedFeaturesEpoch", "SessionID", "StartTimestamp",
+		"FinalizedFeaturesEpoch", "SessionID", "StartTimestamp", "TokenID", "IssueTimestamp",
 	}
 }
 
@@ -153,6 +191,12 @@ func (r *reader) text(name string, v reflect.Value) string {
 			return "null"
 		}
 		return "some"
+	case name == "HMAC":
+		return fmt.Sprint(v.Len(), " bytes")
+	case name == "SupportedMechanisms":
+		return fmt.Sprint(slices.Sorted(slices.Values(v.Interface().([]string))))
+	case (name == "ExpiryTimestamp" || name == "MaxTimestamp") && v.Int() > 0:
+		return fmt.Sprint("in ", time.Until(time.UnixMilli(v.Int())).Round(time.Hour))
 	case name == "TopicID":
 		return r.topicOf(v)
 	case name == "ProducerID" && v.Int() >= 0:

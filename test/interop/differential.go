@@ -19,7 +19,9 @@ import (
 // differential sends the same requests to Apache Kafka and to chronik, and compares the
 // answers field by field. Scenarios run beside each other: each has names of its own.
 type differential struct {
-	kafka, chronik *peer // of which each scenario has connections of its own
+	pairing
+	kafka, chronik *peer     // of which each scenario has connections of its own
+	loginAddrs     [2]string // where users log in, in the same order
 	mu             struct {
 		sync.Mutex
 		expected []*expected
@@ -38,18 +40,43 @@ type finding struct {
 	count int
 }
 
+// pairing is how both brokers are set up, and what they are compared in.
+type pairing struct {
+	scenarios string // a directory of the checkout
+	page      string // the file that lists what differs
+	start     func(context.Context, *suiteRun, []theme) ([]*cluster.Cluster, error)
+	everyAPI  string // the user that has to send every API; empty: who needs no login
+}
+
 func runDifferential(s *suiteRun) {
-	d := &differential{}
+	pairing{scenarios: "test/interop/differential", page: conformancePage, start: startOpen}.run(s)
+}
+
+func (p pairing) run(s *suiteRun) {
+	d := &differential{pairing: p}
+	var themes []theme
+	s.check("scenarios and differences can be read", func(c *check) {
+		var err error
+		d.mu.expected, err = readExpected(filepath.Join(c.tools.checkout(), p.page))
+		c.NoError(err)
+		themes, err = readThemes(filepath.Join(c.tools.checkout(), p.scenarios))
+		c.NoError(err)
+	})
+	if themes == nil {
+		return
+	}
 	var nodes []*cluster.Cluster
 	s.check("Apache Kafka and chronik start", func(c *check) {
 		var err error
-		nodes, err = startBoth(c.Ctx, c.suiteRun)
+		nodes, err = p.start(c.Ctx, c.suiteRun, themes)
 		c.NoError(err)
 		d.kafka, err = openPeer(nodes[0].Nodes[0].Addr)
 		c.NoError(err)
 		d.chronik, err = openPeer(nodes[1].Nodes[0].Addr)
 		c.NoError(err)
+		d.loginAddrs = [2]string{nodes[0].Nodes[0].SecureAddr, nodes[1].Nodes[0].SecureAddr}
 		c.NoError(errors.Join(d.kafka.awaitCoordinator(), d.chronik.awaitCoordinator()))
+		c.NoError(errors.Join(d.kafka.makeACLs(rightsOfUsers(themes)), d.chronik.makeACLs(rightsOfUsers(themes))))
 	})
 	for _, n := range nodes {
 		defer n.Close(s.broker.options.keep)
@@ -60,14 +87,6 @@ func runDifferential(s *suiteRun) {
 	defer d.kafka.close()
 	defer d.chronik.close()
 	suite := s.on(nodes[1])
-	var themes []theme
-	suite.check("scenarios and differences can be read", func(c *check) {
-		var err error
-		themes, err = readThemes(filepath.Join(c.tools.Sources, "..", "interop", "differential"))
-		c.NoError(err)
-		d.mu.expected, err = readExpected(filepath.Join(c.tools.checkout(), conformancePage))
-		c.NoError(err)
-	})
 	for _, t := range themes {
 		suite.check(t.name, func(c *check) { d.theme(c, t) })
 	}
@@ -78,31 +97,34 @@ func runDifferential(s *suiteRun) {
 			c.Note(e.row)
 		}
 		if len(gone) > 0 {
-			c.Failf("no longer occurs, and is to be taken out of %s:", conformancePage)
+			c.Failf("no longer occurs, and is to be taken out of %s:", p.page)
 		}
 	})
 }
 
-// startBoth starts one node of Kafka's and one of chronik's, which wait for no further
-// members of a group.
-func startBoth(ctx context.Context, s *suiteRun) ([]*cluster.Cluster, error) {
-	const (
-		soon = "group.initial.rebalance.delay.ms=0"
-		keep = "log.initial.task.delay.ms=3600000" // old records, while we look
-	)
-	kafka, err := cluster.OneKafka(ctx, s.tools.kafka, soon, keep, "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
-		"transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "share.coordinator.state.topic.replication.factor=1",
-		"share.coordinator.state.topic.min.isr=1")
+// startOpen starts one node of Kafka's and one of chronik's, where everybody may do everything.
+func startOpen(ctx context.Context, s *suiteRun, _ []theme) ([]*cluster.Cluster, error) {
+	kafka, err := cluster.OneKafka(ctx, s.tools.kafka, slices.Concat(settingsOfBoth, settingsOfKafka)...)
 	if err != nil {
 		return nil, err
 	}
-	chronik, err := cluster.OneChronik(s.broker.options.server, soon, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
+	chronik, err := cluster.OneChronik(s.broker.options.server, settingsOfBoth...)
 	if err != nil {
 		return nil, errors.Join(err, kafka.Close(false))
 	}
 	both := []*cluster.Cluster{kafka, chronik}
 	return both, errors.Join(kafka.Start(ctx, 1), chronik.Start(ctx, 1))
 }
+
+var (
+	// settingsOfBoth have them wait for no further members of a group.
+	settingsOfBoth = []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
+	// settingsOfKafka let it run alone, and keep old records while we look.
+	settingsOfKafka = []string{
+		"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1", "log.initial.task.delay.ms=3600000",
+	}
+)
 
 // theme runs the scenarios of a file, and fails for each difference that is new.
 func (d *differential) theme(c *check, t theme) {
@@ -124,7 +146,7 @@ func (d *differential) theme(c *check, t theme) {
 		rows = append(rows, fmt.Sprintf("| %s | `%s` | `%s` | `%s` | %s, %d times |", kmsg.NameForKey(f.api), f.path, f.kafka, f.chronik, f.first, f.count))
 	}
 	c.Failf("%d differences from Kafka in %d requests; mend them, or give each a row and a reason in %s:\n%s",
-		len(d.mu.found), d.mu.requests, conformancePage, strings.Join(rows, "\n"))
+		len(d.mu.found), d.mu.requests, d.page, strings.Join(rows, "\n"))
 }
 
 // levels are how often a scenario runs: as often as that of its APIs has versions that has most.
@@ -150,7 +172,7 @@ func (d *differential) lacksNone(c *check, themes []theme) {
 	for _, t := range themes {
 		for _, s := range t.scenarios {
 			for _, step := range s.steps {
-				tested[step.api] = tested[step.api] || step.everyVersion()
+				tested[step.api] = tested[step.api] || step.everyVersion() && slices.Contains(step.users, d.everyAPI)
 			}
 		}
 	}
@@ -162,7 +184,7 @@ func (d *differential) lacksNone(c *check, themes []theme) {
 	}
 	if lacking != nil {
 		slices.Sort(lacking)
-		c.Failf("no scenario for %s; add one below test/interop/differential", strings.Join(lacking, ", "))
+		c.Failf("no scenario for %s; add one below %s", strings.Join(lacking, ", "), d.scenarios)
 	}
 }
 

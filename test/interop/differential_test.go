@@ -25,10 +25,14 @@ func TestScenariosAreRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, theme := range themes {
+	secured, err := readThemes(filepath.Join("..", "..", securedScenarios))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, theme := range append(themes, secured...) {
 		for _, s := range theme.scenarios {
 			for _, step := range s.steps {
-				if step.topic != "" || step.await != "" {
+				if !step.isRequest() {
 					continue
 				}
 				f := &filler{blank(s), "unique-"}
@@ -124,6 +128,23 @@ func TestDifferencesAreToldOnce(t *testing.T) {
 		}
 		if strings.Join(got, "; ") != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestUsersHaveTheRightsInTheirNames(t *testing.T) {
+	users, err := parseUsers("none|stranger1|$t|ClusterAlter_TransactionalID*")
+	if err != nil || len(users) != 6 {
+		t.Fatalf("%q, %v", users, err)
+	}
+	got := fmt.Sprint(rightsOfUsers([]theme{{scenarios: []scenario{{steps: []step{{users: users[:4]}}}}}}))
+	const who = "ALLOW User:ClusterAlter_TransactionalIDDescribe from * to "
+	if want := "[" + who + "ALTER CLUSTER:LITERAL:kafka-cluster " + who + "DESCRIBE TRANSACTIONAL_ID:LITERAL:*]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	for _, wrong := range []string{"TopicSing", "Topic", "Song*", "TopicRead_"} {
+		if users, err := parseUsers(wrong); err == nil {
+			t.Errorf("%s is read as %q", wrong, users)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +19,7 @@ type pair struct {
 	*differential
 	kafka, chronik *peer
 	unique         string // what the names of this run begin with
+	logins         map[*peer]*userLogins
 }
 
 // patience is how long an answer that may still change is asked for again: Kafka says that a
@@ -25,9 +28,11 @@ const patience = 4 * time.Second
 
 // scenario runs once, each API in its lowest version and as many above that as level says.
 func (d *differential) scenario(ctx context.Context, s scenario, level int, unique string) error {
-	p := &pair{d, d.kafka.another(), d.chronik.another(), unique}
-	defer p.kafka.close()
-	defer p.chronik.close()
+	p := &pair{d, d.kafka.another(), d.chronik.another(), unique, map[*peer]*userLogins{}}
+	for i, one := range []*peer{p.kafka, p.chronik} {
+		p.logins[one] = &userLogins{one, d.loginAddrs[i], map[string]net.Conn{}}
+		defer p.logins[one].close()
+	}
 	for _, step := range s.steps {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -44,6 +49,12 @@ func (d *pair) step(s step, level int) error {
 	switch {
 	case s.topic != "":
 		return d.both(func(p *peer) error { return p.makeTopic(&filler{p, d.unique}, s) })
+	case s.acls != nil:
+		acls := slices.Clone(s.acls)
+		for i := range acls {
+			acls[i].Name = (&filler{unique: d.unique}).named(acls[i].Name)
+		}
+		return d.both(func(p *peer) error { return p.makeACLs(acls) })
 	case s.await != "":
 		answers := d.exchange(func(p *peer) (kmsg.Response, error) { return p.await(s.await) })
 		d.judge(s.at, answers.differences(answers.api()))
@@ -54,17 +65,30 @@ func (d *pair) step(s step, level int) error {
 	if s.pinned >= 0 {
 		version = int16(s.pinned)
 	}
+	for _, user := range s.users {
+		if err := d.requests(s, user, version); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// requests has a user send each of a step's alternatives and oddities.
+func (d *pair) requests(s step, user string, version int16) error {
 	at := s.at
+	if user != "" {
+		at += " as " + user
+	}
 	for nth := range choices(s.body) {
 		selected := selection{nth: nth}
 		body := selected.chosen(s.body)
 		s.at = strings.Join(append([]string{at}, selected.picked...), " ")
-		count, err := d.request(s, version, body, -1)
+		count, err := d.request(s, user, version, body, -1)
 		if err != nil {
 			return err
 		}
 		for odd := range count {
-			if _, err := d.request(s, version, body, odd); err != nil {
+			if _, err := d.request(s, user, version, body, odd); err != nil {
 				return err
 			}
 		}
@@ -73,7 +97,7 @@ func (d *pair) step(s step, level int) error {
 }
 
 // request sends one request, or its odd-th oddity, of which it returns the number.
-func (d *pair) request(s step, version int16, body any, odd int) (oddCount int, err error) {
+func (d *pair) request(s step, user string, version int16, body any, odd int) (oddCount int, err error) {
 	requests := map[*peer]kmsg.Request{}
 	var oddity string
 	for _, p := range []*peer{d.kafka, d.chronik} {
@@ -101,7 +125,11 @@ func (d *pair) request(s step, version int16, body any, odd int) (oddCount int, 
 	if s.later {
 		return 0, d.both(func(p *peer) error { return p.begin(s.answer, requests[p]) })
 	}
-	answers := d.settled(s.api, func(p *peer) (kmsg.Response, error) { return p.askInTurn(requests[p], d.unique) })
+	// A login that both refuse must not pass for an answer that they agree on.
+	if err := d.both(func(p *peer) error { return d.logins[p].open(user) }); err != nil {
+		return 0, err
+	}
+	answers := d.settled(s.api, func(p *peer) (kmsg.Response, error) { return d.askInTurn(p, user, requests[p]) })
 	if odd < 0 && s.answer != "" {
 		d.kafka.answers[s.answer], d.chronik.answers[s.answer] = answers[0].response, answers[1].response
 	}
@@ -116,7 +144,7 @@ func (d *pair) settled(api int16, ask func(*peer) (kmsg.Response, error)) answer
 		switch {
 		case onlyAsks(api):
 			both = d.exchange(ask)
-		case both[0].tooEarly():
+		case both.tooEarly():
 			both[0] = answerOf(d.kafka, d.unique, ask)
 		default:
 			return both
@@ -173,11 +201,11 @@ func (d *pair) both(do func(*peer) error) error {
 
 // askInTurn asks again while the broker is busy with the transaction before, or does not
 // coordinate yet, as clients do.
-func (p *peer) askInTurn(request kmsg.Request, unique string) (kmsg.Response, error) {
+func (d *pair) askInTurn(p *peer, user string, request kmsg.Request) (kmsg.Response, error) {
 	began := time.Now()
 	for {
-		response, err := p.ask(request)
-		if err != nil || time.Since(began) > patience || !(answered{response, (&reader{p, unique}).fields(response, nil)}).says(notYet()...) {
+		response, err := d.logins[p].ask(user, request)
+		if err != nil || time.Since(began) > patience || !(answered{response, (&reader{p, d.unique}).fields(response, nil)}).says(notYet()...) {
 			return response, err
 		}
 		time.Sleep(5 * time.Millisecond)
@@ -191,9 +219,11 @@ func onlyAsks(api int16) bool {
 		func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// tooEarly reports whether a broker has refused what it does not know yet.
-func (a answered) tooEarly() bool {
-	return a.says("UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID", "LEADER_NOT_AVAILABLE", "NOT_LEADER_FOR_PARTITION") || a.says(notYet()...)
+// tooEarly reports whether Kafka alone has refused something that it may not know yet.
+func (a answers) tooEarly() bool {
+	alone := answered{fields: maps.Clone(a[0].fields)}
+	maps.DeleteFunc(alone.fields, func(path, value string) bool { return a[1].fields[path] == value })
+	return alone.says("UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID", "LEADER_NOT_AVAILABLE", "NOT_LEADER_FOR_PARTITION") || alone.says(notYet()...)
 }
 
 // notYet are the errors of a coordinator after which the same request is sent again.

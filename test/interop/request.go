@@ -126,13 +126,17 @@ func (f *filler) fillScalar(target reflect.Value, value scalar) error {
 	case reflect.Bool:
 		target.SetBool(text == "true")
 	case reflect.Slice:
-		target.SetBytes([]byte(text))
+		target.SetBytes([]byte(strings.ReplaceAll(text, `\0`, "\x00")))
 	case reflect.Array: // a topic's id
 		id := f.topics[text]
 		if id == ([16]byte{}) {
 			copy(id[:], text)
 		}
 		target.Set(reflect.ValueOf(id))
+	case reflect.Float64:
+		n, err := strconv.ParseFloat(text, 64)
+		target.SetFloat(n)
+		return err
 	case reflect.Uint16:
 		n, err := strconv.ParseUint(text, 10, 16)
 		target.SetUint(n)
@@ -145,13 +149,8 @@ func (f *filler) fillScalar(target reflect.Value, value scalar) error {
 	return nil
 }
 
-// named puts what is the scenario's own before a name that begins with @.
-func (f *filler) named(word string) string {
-	if name, ours := strings.CutPrefix(word, "@"); ours {
-		return f.unique + name
-	}
-	return word
-}
+// named puts what is the scenario's own in place of the @ of a name.
+func (f *filler) named(word string) string { return strings.Replace(word, "@", f.unique, 1) }
 
 // refer takes a value out of an earlier answer: STEP.FIELD.INDEX.FIELD, and zero where the
 // answer has none.

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/acl"
 )
 
 // theme is a file of scenarios.
@@ -36,10 +38,15 @@ type step struct {
 	later   bool     // its answer is waited for by a step that begins with "await"
 	await   string
 	body    any
+	users   []string      // each of them sends it in turn; the empty name needs no login
+	acls    []acl.Binding // are made and waited for; then there is no api
 }
 
+// isRequest reports whether the step has an api.
+func (s step) isRequest() bool { return s.topic == "" && s.await == "" && s.acls == nil }
+
 // everyVersion reports whether the step is a request that is sent in each version.
-func (s step) everyVersion() bool { return s.pinned < 0 && s.topic == "" && s.await == "" }
+func (s step) everyVersion() bool { return s.pinned < 0 && s.isRequest() }
 
 // readThemes reads all scenarios of a directory.
 func readThemes(dir string) ([]theme, error) {
@@ -62,7 +69,7 @@ func readThemes(dir string) ([]theme, error) {
 }
 
 // readTheme reads a file: "== NAME" begins a scenario, "#" a comment, and a line that begins
-// with a blank goes on with the step before it.
+// with a blank goes on with the step before it. "as USERS" says who sends the rest of a scenario.
 func readTheme(file string) (theme, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -71,6 +78,7 @@ func readTheme(file string) (theme, error) {
 	t := theme{name: strings.TrimSuffix(filepath.Base(file), ".txt")}
 	folded := bytes.ReplaceAll(data, []byte("\n "), []byte("\x00"))
 	number := 0
+	var users []string
 	for line := range strings.Lines(string(folded)) {
 		number++
 		at := fmt.Sprintf("%s:%d", filepath.Base(file), number)
@@ -80,15 +88,19 @@ func readTheme(file string) (theme, error) {
 		switch {
 		case line == "" || strings.HasPrefix(line, "#"):
 		case begins:
-			t.scenarios = append(t.scenarios, scenario{name: title})
+			t.scenarios, users = append(t.scenarios, scenario{name: title}), []string{""}
 		case len(t.scenarios) == 0:
 			return t, fmt.Errorf("%s: a scenario begins with == and its name", at)
+		case strings.HasPrefix(line, "as "):
+			if users, err = parseUsers(line[len("as "):]); err != nil {
+				return t, fmt.Errorf("%s: %w", at, err)
+			}
 		default:
 			s, err := parseStep(line)
 			if err != nil {
 				return t, fmt.Errorf("%s: %w", at, err)
 			}
-			s.at = at
+			s.at, s.users = at, users
 			last := &t.scenarios[len(t.scenarios)-1]
 			last.steps = append(last.steps, s)
 		}
@@ -97,7 +109,7 @@ func readTheme(file string) (theme, error) {
 }
 
 // parseStep reads [NAME =] [odd [-FIELD=ODDITY]...] [later] API[/VERSION] {FIELDS}, or await NAME, or
-// topic @NAME {FIELDS}.
+// topic @NAME {FIELDS}, or allow|deny RIGHT NAME...
 func parseStep(line string) (s step, err error) {
 	words, body, fields := strings.Cut(line, "{")
 	s.pinned, s.body = -1, object{}
@@ -122,6 +134,9 @@ func parseStep(line string) (s step, err error) {
 		case head[0] == "await":
 			s.await = head[1]
 			return s, nil
+		case head[0] == "allow" || head[0] == "deny":
+			s.acls, err = parseRule(head)
+			return s, err
 		case head[0] == "topic":
 			s.topic = head[1]
 			return s, nil

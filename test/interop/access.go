@@ -1,0 +1,75 @@
+package interop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/nodes"
+	"github.com/chronik/chronik/internal/nodes/cluster"
+)
+
+// securedScenarios has a list of differences of its own: a row that is harmless between open
+// brokers could cover a right that is not checked.
+const securedScenarios = "test/interop/differential/secured"
+
+// runAccess is the differential suite between brokers with SASL, an authorizer and tokens.
+func runAccess(s *suiteRun) {
+	pairing{scenarios: securedScenarios, page: securedScenarios + "/README.md", start: startSecuredPair, everyAPI: "none"}.run(s)
+}
+
+// startSecuredPair starts both brokers with two listeners. Who comes to the first is a super user;
+// the users of the scenarios log in at the second.
+func startSecuredPair(ctx context.Context, s *suiteRun, themes []theme) ([]*cluster.Cluster, error) {
+	var addrs [5]string
+	for i := range addrs {
+		port, err := nodes.FreePort()
+		if err != nil {
+			return nil, err
+		}
+		addrs[i] = fmt.Sprint("127.0.0.1:", port)
+	}
+	open, login, controller := addrs[:2], addrs[2:4], addrs[4]
+	listeners := func(i int) string {
+		return fmt.Sprintf("listeners=PLAINTEXT://%s,SASL_PLAINTEXT://%s", open[i], login[i])
+	}
+	var passwords strings.Builder
+	for _, user := range usersOf(themes) {
+		fmt.Fprintf(&passwords, " user_%s=%q", user, scenarioPassword)
+	}
+	shared := []string{
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"super.users=User:ANONYMOUS;User:admin",
+		"delegation.token.secret.key=of the scenarios",
+		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required" + passwords.String() + ";",
+		"listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
+		"connection.failed.authentication.delay.ms=0",
+	}
+	kafkas := []string{
+		listeners(0) + ",CONTROLLER://" + controller, "controller.quorum.voters=1@" + controller, "controller.quorum.append.linger.ms=0",
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+	}
+	kafka, err := cluster.OneKafka(ctx, s.tools.kafka, slices.Concat(settingsOfBoth, settingsOfKafka, shared, kafkas)...)
+	if err != nil {
+		return nil, err
+	}
+	chronik, err := cluster.Custom(func(_ int, dataDir string) []string {
+		args := []string{s.broker.options.server, "--data-dir", dataDir, "-o", listeners(1)}
+		for _, setting := range slices.Concat(settingsOfBoth, shared) {
+			args = append(args, "-o", setting)
+		}
+		return args
+	})
+	if err != nil {
+		return nil, errors.Join(err, kafka.Close(false))
+	}
+	chronik.Nodes = chronik.Nodes[:1]
+	both := []*cluster.Cluster{kafka, chronik}
+	for i, c := range both {
+		c.Nodes[0].Addr, c.Nodes[0].SecureAddr = open[i], login[i]
+	}
+	return both, errors.Join(both[0].Start(ctx, 1), both[1].Start(ctx, 1))
+}
