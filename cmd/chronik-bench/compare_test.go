@@ -32,6 +32,10 @@ func (s testSystem) Describe(context.Context) (report.System, error) {
 
 func (s testSystem) Cluster(context.Context) (comparison.Cluster, error) { return s, nil }
 
+func (s testSystem) Node(context.Context, comparison.Security) (comparison.Node, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func (s testSystem) Start(ctx context.Context) (time.Duration, error) {
 	if s.start == nil {
 		return time.Second, nil
@@ -163,9 +167,9 @@ func TestCtrlCEndsAComparison(t *testing.T) {
 // TestShapesAreCommandLines of chronik-bench, which takes all of them.
 func TestShapesAreCommandLines(t *testing.T) {
 	for _, s := range comparison.Shapes(comparison.UsualWarmUp, comparison.UsualLength) {
-		o, err := shapeOptions([]string{"a:1", "b:2"}, s)
+		o, err := shapeOptions([]string{"a:1", "b:2", "c:3"}, s)
 		p := o.Plan
-		if err != nil || o.Name != s.Name || o.Topic != s.Topic || len(o.Servers) != 2 || o.Partitions != s.Partitions || o.Replication != 3 ||
+		if err != nil || o.Name != s.Name || o.Topic != s.Topic || len(o.Servers) != 3 || o.Partitions != s.Partitions || o.Replication != 3 ||
 			p.Duration != s.Length || p.WarmUp != s.WarmUp || p.Shape.Size != s.RecordBytes || o.Verify != s.Verify || p.Acks != -1 {
 			t.Errorf("%s: %+v, %v", s.Name, o, err)
 		}
@@ -186,7 +190,7 @@ func TestWrongComparisons(t *testing.T) {
 		"compare --losses 0":          "--losses 0: ",
 		"compare --duration 0":        "--duration 0s: ",
 		"compare --warm-up -1":        "--warm-up -1s: ",
-		"compare --only big":          `--only: "big" is none of callers, one, small, large, read, transaction, transactions, spread, plain, hundreds, committed, failover`,
+		"compare --only big":          `--only: "big" is none of callers, one, small, large, read, transaction, transactions, spread, plain, hundreds, committed, secured, failover`,
 		"compare --table no/dir/t.md": "--table: open no/dir/",
 		"compare --server no/such":    "--server no/such: there is no such program",
 		"compare":                     "there is no chronik-server beside chronik-bench, in ",

@@ -16,17 +16,17 @@ import (
 	"github.com/chronik/chronik/internal/bench/result"
 )
 
-// copies is how many of each record there are where systems are compared.
-const copies = 3
-
 // shapeFlags are a shape as one would give it to chronik-bench, so that what is compared
 // can be repeated by hand.
 func shapeFlags(bootstrap []string, s comparison.Shape) []string {
 	args := []string{
 		"--bootstrap-servers", strings.Join(bootstrap, ","), "--topic", s.Topic,
-		"--partitions", strconv.Itoa(s.Partitions), "--replication-factor", strconv.Itoa(copies),
+		"--partitions", strconv.Itoa(s.Partitions), "--replication-factor", strconv.Itoa(len(bootstrap)),
 		"--warm-up", s.WarmUp.String(), "--duration", s.Length.String(), "--message-size", strconv.Itoa(s.RecordBytes),
 		"--name", s.Name,
+	}
+	if s.CommandConfig != "" {
+		args = append(args, "--command-config", s.CommandConfig)
 	}
 	if s.Reads {
 		return append(args, "--mode", string(load.Consume))

@@ -15,7 +15,7 @@ func Names(all []Shape) []string {
 	for _, s := range all {
 		names = append(names, s.Short)
 	}
-	return append(names, Failover)
+	return append(slices.Compact(names), Failover)
 }
 
 // Choose keeps the shapes with some names, and those that write what they read or are their base,

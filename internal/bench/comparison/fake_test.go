@@ -39,6 +39,22 @@ func (s *fakeSystem) Cluster(context.Context) (Cluster, error) {
 	return &fakeCluster{fakeSystem: s}, s.did("cluster")
 }
 
+func (s *fakeSystem) Node(_ context.Context, security Security) (Node, error) {
+	if err := s.did(fmt.Sprint("node ", security)); err != nil {
+		return nil, err
+	}
+	s.open++
+	return fakeNode{&fakeCluster{fakeSystem: s}, security}, nil
+}
+
+type fakeNode struct {
+	*fakeCluster
+	security Security
+}
+
+func (n fakeNode) CommandConfig() string      { return n.security.String() }
+func (n fakeNode) Sync(context.Context) error { return n.did("sync") }
+
 var errFake = errors.New("as planned")
 
 func (s *fakeSystem) did(what string) error {

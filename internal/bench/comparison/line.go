@@ -65,6 +65,8 @@ func rate(l loaded) (float64, bool) {
 	return s.Rate(l.Seconds), true
 }
 
+func rateOfBase(l loaded) (float64, bool) { return l.baseRate, l.baseRate > 0 }
+
 func shareOfBase(l loaded) (float64, bool) {
 	own, known := rate(l)
 	if !known || l.baseRate == 0 {

@@ -68,6 +68,9 @@ func Run(ctx context.Context, o Options) (report.Comparison, error) {
 // begin describes what is going to be measured.
 func (r *run) begin(ctx context.Context) error {
 	r.found = report.Comparison{Title: r.Title, Date: time.Now(), Machine: r.Machine(), Notes: r.notes()}
+	if len(r.shapes(true)) > 0 {
+		r.found.Notes = append(r.found.Notes, securedNote())
+	}
 	for _, s := range r.Systems {
 		described, err := s.Describe(ctx)
 		if err != nil {
@@ -93,6 +96,11 @@ func (r *run) begin(ctx context.Context) error {
 		r.addRows(medianGapLine(r.Losses), longestGapLine(r.Losses))
 	}
 	return nil
+}
+
+// shapes are the paired ones, or the others.
+func (r *run) shapes(paired bool) []Shape {
+	return slices.DeleteFunc(slices.Clone(r.Shapes), func(s Shape) bool { return s.Paired != paired })
 }
 
 func (r *run) notes() []string {
@@ -125,8 +133,11 @@ func (r *run) add(system int, l line, value float64) {
 // turnLength is how long a turn takes at the least: what is known of it before.
 func (r *run) turnLength() time.Duration {
 	long := r.Settle
-	for _, s := range r.Shapes {
+	for _, s := range r.shapes(false) {
 		long += s.least()
+	}
+	for _, s := range r.shapes(true) {
+		long += 2 * (part(s.least(), 0) + s.least())
 	}
 	return long
 }

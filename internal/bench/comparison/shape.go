@@ -6,8 +6,8 @@ import (
 	"github.com/chronik/chronik/internal/bench/report"
 )
 
-// Shape is one kind of load. Records are produced with acks=all, to topics with three
-// replicas, by a client with its defaults.
+// Shape is one kind of load. Records are produced with acks=all, to topics with a replica on
+// each node, by a client with its defaults.
 type Shape struct {
 	Name        string
 	Short       string // what Choose calls it
@@ -30,6 +30,10 @@ type Shape struct {
 	WarmUp   time.Duration
 	Length   time.Duration // at most, of the measured time
 	Verify   bool          // everything that was acknowledged is read back
+	// Paired shapes load two single nodes by turns, in place of the cluster. The one with TLS alone
+	// is the other's base. CommandConfig is that of the node whose turn it is.
+	Paired        bool
+	CommandConfig string
 
 	lines []line
 	base  string // Short of an earlier shape that lines compare this one with
@@ -138,6 +142,7 @@ func Shapes(warmUp, length time.Duration) []Shape {
 			},
 		},
 	}
+	all = append(all, securedShapes()...)
 	for i := range all {
 		s := &all[i]
 		s.WarmUp, s.Length, s.Verify = warmUp, length, !s.Reads

@@ -13,6 +13,30 @@ type System interface {
 	Describe(ctx context.Context) (report.System, error)
 	// Cluster makes nodes on empty directories, none of which runs yet.
 	Cluster(ctx context.Context) (Cluster, error)
+	// Node starts a single node on an empty directory, and returns when clients can use it.
+	Node(ctx context.Context, s Security) (Node, error)
+}
+
+// Security is what a single node asks of its clients.
+type Security int
+
+// The two that are compared.
+const (
+	TLSAlone Security = iota // no login, no authorizer, no quota
+	Secured                  // SASL_SSL, 1,000 ACLs and quotas; clients may use SecuredTopics
+)
+
+func (s Security) String() string { return [...]string{"TLS alone", "secured"}[s] }
+
+// Node is a single node that runs. Bootstrap, Settle and Close are as a Cluster's.
+type Node interface {
+	Bootstrap() []string
+	// CommandConfig is the file of settings by which clients reach it.
+	CommandConfig() string
+	// Sync returns when what was written is on the disk. It stays in memory too.
+	Sync(ctx context.Context) error
+	Settle(ctx context.Context) error
+	Close() error
 }
 
 // Cluster is three nodes. Its methods are called one at a time.

@@ -20,18 +20,29 @@ type turn struct {
 	rates   map[string]float64 // of the shapes so far, by Short
 }
 
-func (t *turn) take(ctx context.Context) (err error) {
+func (t *turn) take(ctx context.Context) error {
+	if err := t.takeCluster(ctx); err != nil {
+		return err
+	}
+	return t.takePair(ctx)
+}
+
+// orCause is why a context has ended, if it has: all other errors follow from that.
+func orCause(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func (t *turn) takeCluster(ctx context.Context) (err error) {
 	t.next("start")
 	t.rates = make(map[string]float64)
 	if t.cluster, err = t.Systems[t.system].Cluster(ctx); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, t.cluster.Close()) }()
-	defer func() {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx) // from which all other errors follow
-		}
-	}()
+	defer func() { err = orCause(ctx, err) }()
 	took, err := t.cluster.Start(ctx)
 	if err != nil {
 		return err
@@ -40,7 +51,7 @@ func (t *turn) take(ctx context.Context) (err error) {
 	if err := t.rest(ctx); err != nil {
 		return err
 	}
-	for i, s := range t.Shapes {
+	for i, s := range t.shapes(false) {
 		t.next(s.Name)
 		if i > 0 && !s.Reads {
 			if err := t.cluster.Settle(ctx); err != nil {
@@ -89,6 +100,19 @@ func (t *turn) measure(ctx context.Context, s Shape) error {
 	l := loaded{Result: found, baseRate: t.rates[s.base]}
 	t.rates[s.Short], _ = rate(l)
 	l.used = between(looks, l.Started, l.Started.Add(time.Duration(l.Seconds*float64(time.Second))))
+	if err := t.addLines(s, l); err != nil {
+		return err
+	}
+	t.addRun(found)
+	return nil
+}
+
+func (t *turn) addRun(r result.Result) {
+	t.found.Runs = append(t.found.Runs, report.Run{System: t.found.Systems[t.system].Name, Result: r})
+}
+
+// addLines adds a value to each line of a shape.
+func (t *turn) addLines(s Shape, l loaded) error {
 	for _, line := range s.lines {
 		value, known := line.of(l)
 		if !known {
@@ -96,7 +120,6 @@ func (t *turn) measure(ctx context.Context, s Shape) error {
 		}
 		t.add(t.system, line, value)
 	}
-	t.found.Runs = append(t.found.Runs, report.Run{System: t.found.Systems[t.system].Name, Result: found})
 	return nil
 }
 

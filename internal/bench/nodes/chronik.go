@@ -33,3 +33,12 @@ func (c Chronik) Cluster(context.Context) (comparison.Cluster, error) {
 	nodes, err := cluster.Chronik(c.Server)
 	return three(nodes, err)
 }
+
+// Node starts a single node.
+func (c Chronik) Node(ctx context.Context, security comparison.Security) (comparison.Node, error) {
+	one, err := cluster.OneChronik(c.Server, settingsOf(security)...)
+	if err != nil {
+		return nil, err
+	}
+	return startSingle(ctx, one, security)
+}

@@ -39,3 +39,12 @@ func (k Kafka) Cluster(ctx context.Context) (comparison.Cluster, error) {
 	nodes, err := cluster.Kafka(ctx, k.tools)
 	return three(nodes, err)
 }
+
+// Node starts a single node.
+func (k Kafka) Node(ctx context.Context, security comparison.Security) (comparison.Node, error) {
+	one, err := cluster.OneKafka(ctx, k.tools, settingsOf(security)...)
+	if err != nil {
+		return nil, err
+	}
+	return startSingle(ctx, one, security)
+}

@@ -8,7 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/chronik/chronik/internal/bench/comparison"
+	"github.com/chronik/chronik/internal/client"
 )
 
 // Three real nodes start, are looked at, lose leaders and come back, and leave nothing.
@@ -39,6 +42,51 @@ func TestChronik(t *testing.T) {
 		}
 	}()
 	went(t, c)
+	reachSingle(t, system, comparison.TLSAlone)
+	secured := reachSingle(t, system, comparison.Secured)
+	admin, err := client.Open(t.Context(), client.Options{Servers: secured.Addrs()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	all := kmsg.DescribeACLsRequest{
+		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	}
+	answer, err := all.RequestWith(t.Context(), admin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	acls := 0
+	for _, r := range answer.Resources {
+		acls += len(r.ACLs)
+	}
+	if acls != 1000 {
+		t.Errorf("%d ACLs", acls)
+	}
+}
+
+// reachSingle starts a single node, and makes a topic there as a load does.
+func reachSingle(t *testing.T, system comparison.System, security comparison.Security) *single {
+	t.Helper()
+	node, err := system.Node(t.Context(), security)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Close() })
+	o, err := client.ReadCommandConfig(node.CommandConfig())
+	if err != nil || o.TLS == nil || (o.SASL != nil) != (security == comparison.Secured) {
+		t.Fatalf("%s: %+v, %v", security, o, err)
+	}
+	o.Servers = node.Bootstrap()
+	c, err := client.Open(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.CreateTopic(t.Context(), 1, 1, nil, comparison.SecuredTopics+"-1"); err != nil {
+		t.Error(err)
+	}
+	return node.(*single)
 }
 
 // went goes through all that a comparison asks for.

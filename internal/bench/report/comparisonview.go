@@ -76,12 +76,7 @@ func (c Comparison) verified(system string) *result.Verified {
 		if sum == nil {
 			sum = &result.Verified{}
 		}
-		sum.Acknowledged += v.Acknowledged
-		sum.Read += v.Read
-		sum.Missing += v.Missing
-		sum.Duplicated += v.Duplicated
-		sum.Damaged += v.Damaged
-		sum.Seconds += v.Seconds
+		sum.Add(*v)
 	}
 	return sum
 }

@@ -92,6 +92,16 @@ type Verified struct {
 	Seconds      float64 `json:"seconds"`
 }
 
+// Add adds what another run has read back.
+func (v *Verified) Add(other Verified) {
+	v.Acknowledged += other.Acknowledged
+	v.Read += other.Read
+	v.Missing += other.Missing
+	v.Duplicated += other.Duplicated
+	v.Damaged += other.Damaged
+	v.Seconds += other.Seconds
+}
+
 // Requirement is one condition of --require.
 type Requirement struct {
 	Text  string  `json:"text"` // as it was given, such as "p99<=100ms"

@@ -1,0 +1,143 @@
+package comparison
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/bench/report"
+	"github.com/chronik/chronik/internal/bench/result"
+)
+
+// SecuredTopics is what the topics of paired shapes begin with.
+const SecuredTopics = "secured"
+
+const (
+	// rounds is into how many parts a paired shape's times are cut. Its two nodes differ by less
+	// than the machine does from one minute to the next.
+	rounds = 8
+	// firstParts is how long round 0 is, which comes before those and does not count. A JVM's TLS
+	// is very slow until it is compiled.
+	firstParts = 3
+)
+
+// part is a round's part of a time.
+func part(whole time.Duration, round int) time.Duration {
+	if round == 0 {
+		return whole / rounds * firstParts
+	}
+	return whole / rounds
+}
+
+// securedShapes are those that tell what logins, ACLs and quotas cost. The callers send small
+// requests, each of which is checked.
+func securedShapes() []Shape {
+	all := []Shape{
+		{Name: "one node, 128 callers, 256 B", Topic: SecuredTopics + "-callers", Partitions: 3, RecordBytes: 256, Callers: 128},
+		{Name: "one node, produce 1 KiB", Topic: SecuredTopics, Partitions: 12, RecordBytes: 1024},
+		{Name: "one node, fetch 1 KiB", Reads: true, Topic: SecuredTopics, Partitions: 12, RecordBytes: 1024},
+	}
+	for i := range all {
+		s := &all[i]
+		s.Short, s.Paired = "secured", true
+		s.lines = []line{
+			{what: s.Name + ": TLS alone", unit: "records/s", better: report.More, of: rateOfBase},
+			{what: s.Name + ": SASL_SSL, 1,000 ACLs and quotas", unit: "records/s", better: report.More, of: rate},
+			{what: s.Name + ": that as a share of TLS alone", unit: "%", better: report.More, of: shareOfBase, goals: []report.Goal{{Of: report.Value, Limit: 95}}},
+		}
+	}
+	return all
+}
+
+func securedNote() string {
+	return fmt.Sprintf("Rows of one node compare two single nodes of a system, so that no replication hides what security costs. One has TLS alone. "+
+		"The other has SCRAM-SHA-512 over TLS, a user who is no super user, 1,000 ACLs, and quotas that are too high to throttle. "+
+		"They were loaded by turns, A B B A, in %d rounds a turn, and a share is of two loads that followed each other. "+
+		"Their details are those of the last round, with what all rounds have read back.", rounds)
+}
+
+// pair is a turn's two single nodes, by their Security.
+type pair struct {
+	*turn
+	nodes [2]Node
+	runs  map[string]int // where in the comparison the run of a name is
+}
+
+// takePair measures the paired shapes, when the cluster is gone.
+func (t *turn) takePair(ctx context.Context) (err error) {
+	shapes := t.shapes(true)
+	if len(shapes) == 0 {
+		return nil
+	}
+	p := pair{turn: t, runs: make(map[string]int)}
+	order := []Security{TLSAlone, Secured}
+	for _, security := range order {
+		t.next(fmt.Sprint("start of one node, ", security))
+		if p.nodes[security], err = t.Systems[t.system].Node(ctx, security); err != nil {
+			return orCause(ctx, err)
+		}
+		defer func() { err = errors.Join(err, p.nodes[security].Close()) }()
+	}
+	for round := range rounds + 1 {
+		for _, s := range shapes {
+			if err := p.measureBoth(ctx, s, round, order); err != nil {
+				return orCause(ctx, fmt.Errorf("%s: %w", s.Name, err))
+			}
+		}
+		slices.Reverse(order)
+	}
+	return nil
+}
+
+// measureBoth loads one node and then the other with a round's part of a shape.
+func (p *pair) measureBoth(ctx context.Context, s Shape, round int, order []Security) error {
+	p.next(fmt.Sprintf("%s, round %d of %d", s.Name, round, rounds))
+	s.Topic, s.WarmUp = fmt.Sprint(s.Topic, "-", round), part(s.WarmUp, round)
+	if !s.Reads { // reading ends with the round's records
+		s.Length = part(s.Length, round)
+	}
+	p.left -= 2 * s.least()
+	var found [2]loaded
+	for _, security := range order {
+		node := p.nodes[security]
+		s.CommandConfig = node.CommandConfig()
+		r, err := p.Load(ctx, node.Bootstrap(), s)
+		if err := errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		r.Name = fmt.Sprint(s.Name, ", ", security)
+		p.keep(r)
+		found[security].Result = r
+		// The other node is not to pay for this load. What is read next has to stay in memory.
+		settle := node.Sync
+		if s.Reads {
+			settle = node.Settle
+		}
+		if err := settle(ctx); err != nil {
+			return err
+		}
+	}
+	if round == 0 {
+		return nil
+	}
+	found[Secured].baseRate, _ = rate(found[TLSAlone])
+	return p.addLines(s, found[Secured])
+}
+
+// keep puts a result in place of the last round's, since each has its plots in the report. What was
+// read back adds up.
+func (p *pair) keep(r result.Result) {
+	i, there := p.runs[r.Name]
+	if !there {
+		p.runs[r.Name] = len(p.found.Runs)
+		p.addRun(r)
+		return
+	}
+	last := &p.found.Runs[i].Result
+	if r.Verified != nil && last.Verified != nil {
+		r.Verified.Add(*last.Verified)
+	}
+	*last = r
+}
