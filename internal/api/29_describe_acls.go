@@ -16,6 +16,7 @@ import (
 // SECURITY_DISABLED: every client may do everything. MirrorMaker 2 and kafka-acls know that
 // answer.
 // Versions: v2 flexible; v3 resources of the type User (KIP-373).
+// Divergence: a filter with a number that means nothing is an INVALID_REQUEST.
 
 func (h *Handler) describeACLs(ctx context.Context, c call, r *kmsg.DescribeACLsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeACLsResponse()

@@ -15,6 +15,8 @@ import (
 // in force at this node when it answers, and at the others a moment later. Without an authorizer,
 // or below metadata.version 31, each is refused with SECURITY_DISABLED.
 // Versions: v2 flexible; v3 resources of the type User (KIP-373).
+// Divergence: an ACL with UNKNOWN, ANY or MATCH is an INVALID_REQUEST, where Kafka closes the
+// connection or answers UNKNOWN_SERVER_ERROR.
 
 // noAuthorizer is Kafka's answer to a client that changes ACLs where there is none.
 const noAuthorizer = "No Authorizer is configured."

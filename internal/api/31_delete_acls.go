@@ -16,7 +16,7 @@ import (
 // refused with SECURITY_DISABLED.
 // Versions: v2 flexible; v3 resources of the type User (KIP-373).
 // Divergence: one request deletes 2 MiB of ACLs at most. Its filters that can match several
-// ACLs, times all ACLs, may be 5 million; more is a POLICY_VIOLATION.
+// ACLs, times all ACLs, may be 2 million; more is a POLICY_VIOLATION.
 
 func (h *Handler) deleteACLs(ctx context.Context, c call, r *kmsg.DeleteACLsRequest) (kmsg.Response, error) {
 	var result controller.ACLsDeleted

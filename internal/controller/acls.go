@@ -11,7 +11,7 @@ import (
 const (
 	// comparisonsMax bounds filters times ACLs in one DeleteACLs: the quorum's leader does
 	// nothing else while it compares them. Filters that name one ACL do not count.
-	comparisonsMax = 5_000_000
+	comparisonsMax = 2_000_000
 	// matchedBytesMax bounds the ACLs in the result of a DeleteACLs, of which each counts its
 	// texts and matchedBytesEach. JSON takes up to six bytes for one.
 	matchedBytesMax  = CommandBytesMax / 8

@@ -100,7 +100,7 @@ func TestOneCommandChangesOnlySoMuch(t *testing.T) {
 	f(AlterCredentials{make([]CredentialChange, changesMax+1)}, kerr.PolicyViolation, "may have 10000")
 	f(DeleteACLs{[]acl.Filter{everyACL(nil)}}, kerr.InvalidRequest, "more than 10000")
 	f(DeleteACLs{slices.Repeat([]acl.Filter{exactly(long)}, 100)}, kerr.InvalidRequest, "bytes")
-	f(DeleteACLs{slices.Repeat([]acl.Filter{everyACL(text("x"))}, 500)}, kerr.PolicyViolation, "at most 499")
+	f(DeleteACLs{slices.Repeat([]acl.Filter{everyACL(text("x"))}, 200)}, kerr.PolicyViolation, "at most 199")
 	if records, _, err := (DeleteACLs{each[1:]}).Decide(image, Env{}); err != nil || len(records) != changesMax {
 		t.Errorf("%d deleted: %v", len(records), err)
 	}
