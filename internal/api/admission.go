@@ -90,7 +90,7 @@ func (c call) verifies(name string) bool {
 
 func (c call) admit(ctx context.Context, r *kmsg.ProduceRequest, appends []produceAppend, first []firstBatch) (storage.TxnID, error) {
 	if r.TransactionID == nil {
-		return storage.TxnID{}, wire.Errorf(kerr.TransactionalIDAuthorizationFailed, "the records are part of a transaction, and the request names no transactional id")
+		return storage.TxnID{}, errNoTransactionalID()
 	}
 	if err := c.h.checkTransactional(*r.TransactionID); err != nil {
 		return storage.TxnID{}, err
@@ -112,4 +112,8 @@ func (c call) admit(ctx context.Context, r *kmsg.ProduceRequest, appends []produ
 		return txn, admissionError(err, r.Version)
 	}
 	return txn, nil
+}
+
+func errNoTransactionalID() error {
+	return wire.Errorf(kerr.TransactionalIDAuthorizationFailed, "the records are part of a transaction, and the request names no transactional id")
 }

@@ -24,8 +24,11 @@ func (c call) authorize(ctx context.Context, r kmsg.Request) error {
 func (c call) checkWhole(kreq kmsg.Request) error {
 	switch r := kreq.(type) {
 	case *kmsg.ProduceRequest:
-		if r.TransactionID == nil && !hasTransactionalBatch(r) {
+		if !hasTransactionalBatch(r) {
 			return nil
+		}
+		if r.TransactionID == nil {
+			return errNoTransactionalID()
 		}
 	case *kmsg.InitProducerIDRequest:
 		if r.TransactionalID != nil {
@@ -66,10 +69,7 @@ func resourceOf(r kmsg.Request, on acl.ResourceType) string {
 	case acl.Group:
 		return groupOf(r)
 	case acl.TransactionalID:
-		if id := transactionalIDOf(r); id != nil {
-			return *id
-		}
-		return ""
+		return transactionalIDOf(r)
 	default:
 		return acl.ClusterName
 	}
@@ -97,20 +97,20 @@ func groupOf(kreq kmsg.Request) string {
 	panic(fmt.Sprintf("BUG: %T names no group", kreq))
 }
 
-func transactionalIDOf(kreq kmsg.Request) *string {
+func transactionalIDOf(kreq kmsg.Request) string {
 	switch r := kreq.(type) {
 	case *kmsg.ProduceRequest:
-		return r.TransactionID
+		return *r.TransactionID
 	case *kmsg.InitProducerIDRequest:
-		return r.TransactionalID
+		return *r.TransactionalID
 	case *kmsg.AddPartitionsToTxnRequest:
-		return &r.TransactionalID
+		return r.TransactionalID
 	case *kmsg.AddOffsetsToTxnRequest:
-		return &r.TransactionalID
+		return r.TransactionalID
 	case *kmsg.EndTxnRequest:
-		return &r.TransactionalID
+		return r.TransactionalID
 	case *kmsg.TxnOffsetCommitRequest:
-		return &r.TransactionalID
+		return r.TransactionalID
 	}
 	panic(fmt.Sprintf("BUG: %T names no transactional id", kreq))
 }
@@ -140,14 +140,15 @@ func (c call) checkRight(needed right, name string) error {
 
 // require is may, with the error for the client.
 func (c call) require(op acl.Operation, on acl.ResourceType, name string) error {
-	switch {
-	case c.may(op, on, name):
+	if c.may(op, on, name) {
 		return nil
-	case c.quiet:
-		return denialCode(on) // nobody reads the words
+	}
+	code, kind := denialOf(on)
+	if c.quiet {
+		return code // nobody reads the words
 	}
 	// The name is left out: the client may know a topic only by its id.
-	return wire.Errorf(denialCode(on), "Authorization failed: %s needs an ACL that allows %s on this %s.", c.Conn.Principal, op, on)
+	return wire.Errorf(code, "%s authorization failed. %s needs an ACL that allows %s.", kind, c.Conn.Principal, op)
 }
 
 // may reports whether the client has a right, and records a denial.
@@ -180,16 +181,17 @@ func (c call) rule() *rule { return &c.h.byKey[c.Key].rule }
 
 func (c call) subject() acl.Subject { return acl.Subject{Principal: c.Conn.Principal, Host: c.Conn.IP} }
 
-func denialCode(on acl.ResourceType) *kerr.Error {
+// denialOf returns the code for a type of resource, and the word that Kafka's message begins with.
+func denialOf(on acl.ResourceType) (*kerr.Error, string) {
 	switch on {
 	case acl.Topic:
-		return kerr.TopicAuthorizationFailed
+		return kerr.TopicAuthorizationFailed, "Topic"
 	case acl.Group:
-		return kerr.GroupAuthorizationFailed
+		return kerr.GroupAuthorizationFailed, "Group"
 	case acl.TransactionalID:
-		return kerr.TransactionalIDAuthorizationFailed
+		return kerr.TransactionalIDAuthorizationFailed, "Transactional Id"
 	default:
-		return kerr.ClusterAuthorizationFailed
+		return kerr.ClusterAuthorizationFailed, "Cluster"
 	}
 }
 

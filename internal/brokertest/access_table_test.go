@@ -24,20 +24,22 @@ type grant struct {
 
 // accessTable is written from Kafka's documentation, and apart from the table that the broker goes by.
 // What lists show and what tokens need has tests of its own.
-func accessTable(id [16]byte) []access {
+func accessTable(id [16]byte, transactional []byte) []access {
 	x, first := kmsg.StringPtr("x"), []int32{0}
 	topic := func(op acl.Operation) grant { return grant{op, acl.Topic} }
 	group := func(op acl.Operation) grant { return grant{op, acl.Group} }
 	cluster := func(op acl.Operation) grant { return grant{op, acl.Cluster} }
 	transaction := func(op acl.Operation) grant { return grant{op, acl.TransactionalID} }
 	row := func(r kmsg.Request, needs ...grant) access { return access{request: r, needs: needs} }
-	produced := []kmsg.ProduceRequestTopic{{Topic: "x", TopicID: id, Partitions: make([]kmsg.ProduceRequestTopicPartition, 1)}}
+	produced := func(batch []byte) []kmsg.ProduceRequestTopic {
+		return []kmsg.ProduceRequestTopic{{Topic: "x", TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
+	}
 	added := &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "x", Partitions: first}}}
 	fetch := fetchAllOf("x")
 	fetch.Topics[0].TopicID = id
 	rows := []access{
-		row(&kmsg.ProduceRequest{Acks: 1, Topics: produced}, topic(acl.Write)),
-		row(&kmsg.ProduceRequest{Acks: 1, Topics: produced, TransactionID: x}, topic(acl.Write), transaction(acl.Write)),
+		row(&kmsg.ProduceRequest{Acks: 1, Topics: produced(nil)}, topic(acl.Write)),
+		row(&kmsg.ProduceRequest{Acks: 1, Topics: produced(transactional), TransactionID: x}, topic(acl.Write), transaction(acl.Write)),
 		row(fetch, topic(acl.Read)),
 		row(&kmsg.ListOffsetsRequest{Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "x", Partitions: make([]kmsg.ListOffsetsRequestTopicPartition, 1)}}}, topic(acl.Describe)),
 		row(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: x}}}, topic(acl.Describe)),

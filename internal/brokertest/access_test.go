@@ -113,7 +113,7 @@ func deniedIn(resp kmsg.Response) (on acl.ResourceType) {
 func TestEveryAPIAsksForItsRights(t *testing.T) {
 	t.Parallel()
 	b := startGuarded(t)
-	table := accessTable(b.x)
+	table := accessTable(b.x, b.transactionalBatch())
 	served := make(map[int16]kmsg.ApiVersionsResponseApiKey)
 	for _, api := range b.Raw(t).Ask(kmsg.NewPtrApiVersionsRequest()).(*kmsg.ApiVersionsResponse).ApiKeys {
 		if api.ApiKey == kmsg.Produce.Int16() {
@@ -193,19 +193,24 @@ func TestARightEndsWithinAFetchSession(t *testing.T) {
 	}
 }
 
-// The batch is one of another producer's open transaction, which the partition has verified already.
 func TestATransactionalBatchNeedsItsID(t *testing.T) {
 	t.Parallel()
 	b := startGuarded(t)
-	b.grantOnly("x", grant{acl.All, acl.Topic})
-	raw := b.Raw(t)
-	batch, _, err := record.Split(fieldsOf[[]byte](raw.Ask(fetchAllOf("x")), "RecordBatches")[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	if resp := raw.Ask(produceBatchTo("x", batch)); deniedIn(resp) != acl.TransactionalID {
+	if resp := b.Raw(t).Ask(produceBatchTo("x", b.transactionalBatch())); deniedIn(resp) != acl.TransactionalID {
 		t.Errorf("%+v", resp)
 	}
+}
+
+// transactionalBatch grants all on the topic x, and returns a batch of a transaction that is open
+// there. The partition would take it without asking the coordinator.
+func (b *guardedBroker) transactionalBatch() []byte {
+	b.t.Helper()
+	b.grantOnly("x", grant{acl.All, acl.Topic})
+	batch, _, err := record.Split(fieldsOf[[]byte](b.Raw(b.t).Ask(fetchAllOf("x")), "RecordBatches")[0])
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return batch
 }
 
 // fetchAllOf opens a session on partition 0 of a topic.
