@@ -23,10 +23,13 @@
 // application of Kafka Streams and a worker of Kafka Connect. With -long they go on for longer,
 // and with -kafka 3 they run against Apache Kafka.
 //
+// security has all clients and Kafka's tools log in to nodes that enforce ACLs and quotas; it
+// takes -long and -kafka too. securing follows docs/securing.md under load.
+//
 // A suite is a list of checks that run one after the other; suites run beside
 // each other, each with topics and groups of its own names. The checks were
 // written against Apache Kafka and must stay true of it: a check that Kafka
 // fails is a wrong check.
 //
-// It is a client of the broker and imports nothing of chronik's.
+// It is a client of the broker and imports none of its code.
 package interop

@@ -13,8 +13,8 @@ import (
 
 // built are programs of ours that suites have compiled.
 type built struct {
-	transactor, streams, connector string // directories of Java's classes
-	golang                         string
+	transactor, streams, connector, toolbox string // directories of Java's classes
+	golang, securedGolang                   string
 }
 
 // beside gives programs a directory, and says of those that have ended by themselves that they

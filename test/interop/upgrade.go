@@ -59,7 +59,7 @@ func upgradeFrom(s *suiteRun, from earlier, server string) {
 	before.options.server = server
 	old := *s
 	old.broker = &before
-	old.onOwnNodes(nil, func(own *ownCluster) {
+	old.onOwnNodes(from.flags, func(own *ownCluster) {
 		u := &upgrade{ownCluster: own, from: from, old: server, now: s.broker.options.server, runs: make(map[int]bool)}
 		own.check("release "+from.release+": produce all the time, with acks=all", u.begins)
 		if u.load == nil {
@@ -76,7 +76,13 @@ func upgradeFrom(s *suiteRun, from earlier, server string) {
 		}
 		own.check("all nodes are new, and nobody has raised the version", u.allNew)
 		own.check("transactions are refused until then", u.refusesTransactions)
+		if from.last {
+			own.check("users, ACLs and quotas are refused until then", u.refusesSecurity)
+		}
 		own.check("features upgrade: metadata.version", u.raises)
+		if from.last {
+			own.check("users and quotas are kept, and ACLs enforced", u.keepsSecurity)
+		}
 		own.check("transactions are committed, and read", u.commits)
 		own.check("features downgrade is refused, safe and unsafe", u.refusesToLower)
 		own.check("a node of the release before is refused", u.refusesOld)

@@ -1,0 +1,52 @@
+package interop
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// storePassword opens all stores that keytool makes here.
+const storePassword = "store-sesame"
+
+// makeStores has Java's keytool write these files to a directory:
+//
+//	key.p12, key.jks      a key with its chain, for localhost; in the second it has keyPassword
+//	trust.p12, trust.jks  the authority that has signed it
+//	ca.pem                the same, for clients that are not Java's
+func makeStores(c *check, dir string) {
+	const (
+		generate = "-genkeypair -keyalg RSA -keysize 2048 -validity 2 -keystore all.p12 "
+		copyKey  = "-importkeystore -srckeystore all.p12 -srcalias node -srcstorepass " + storePassword
+		trust    = "-importcert -noprompt -alias ca -file ca.pem "
+	)
+	for _, args := range []string{
+		generate + "-alias ca -dname CN=authority -ext bc:c -ext ku:c=keyCertSign",
+		generate + "-alias node -dname CN=localhost,OU=Billing,O=Interop -signer ca -ext san=dns:localhost",
+		"-exportcert -rfc -keystore all.p12 -alias ca -file ca.pem",
+		copyKey + " -destkeystore key.p12 -deststoretype PKCS12",
+		copyKey + " -destkeystore key.jks -deststoretype JKS -destkeypass " + keyPassword,
+		trust + "-keystore trust.p12 -storetype PKCS12",
+		trust + "-keystore trust.jks -storetype JKS",
+	} {
+		c.Exec(line{Name: "keytool " + args, Dir: dir, Args: strings.Fields("keytool -J-XX:+UseSerialGC " + args + " -storepass " + storePassword)})
+	}
+	// keytool lets everybody read what it writes, and chronik refuses such a key.
+	for _, name := range []string{"key.p12", "key.jks"} {
+		c.NoError(os.Chmod(filepath.Join(dir, name), 0o600))
+	}
+}
+
+// storeSettings name the stores of makeStores, for a broker or for a client.
+func storeSettings(dir string, jks bool) []string {
+	kind, extension, password := "PKCS12", ".p12", storePassword
+	if jks {
+		kind, extension, password = "JKS", ".jks", keyPassword
+	}
+	return []string{
+		"ssl.keystore.type=" + kind, "ssl.keystore.location=" + filepath.Join(dir, "key"+extension),
+		"ssl.keystore.password=" + storePassword, "ssl.key.password=" + password,
+		"ssl.truststore.type=" + kind, "ssl.truststore.location=" + filepath.Join(dir, "trust"+extension),
+		"ssl.truststore.password=" + storePassword,
+	}
+}

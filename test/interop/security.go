@@ -1,0 +1,235 @@
+package interop
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/chronik/chronik/internal/nodes"
+	"github.com/chronik/chronik/internal/nodes/cluster"
+	"github.com/chronik/chronik/internal/nodes/command"
+	"github.com/chronik/chronik/internal/sasl/oauth/oauthtest"
+)
+
+func installSecurity(ctx context.Context, t *tools) error {
+	t.built.securedGolang = filepath.Join(t.Cache, "secured")
+	build := line{Dir: t.checkout(), Limit: command.InstallMax, Args: []string{"go", "build", "-o", t.built.securedGolang, "./test/clients/secured/golang"}}
+	return errors.Join(installToolbox(ctx, t), installKcat(ctx, t), installKafkaJS(ctx, t), command.Succeed(ctx, build))
+}
+
+// guarded is a cluster that asks who is there, and enforces ACLs. Its nodes listen so:
+//
+//	SASL_SSL        with all mechanisms
+//	SASL_PLAINTEXT  with sessions of two seconds
+//	SSL             for clients with a certificate
+//	PLAINTEXT       for the suite's own view of the nodes, and for Kafka's among themselves
+type guarded struct {
+	*ownCluster
+	listeners map[string][]string // the addresses of all nodes, by the listener's name
+	// issuer signs the tokens that the nodes take; stranger signs others.
+	issuer, stranger *oauthtest.Server
+	java             *toolbox
+	settled          int // how often settle was called
+}
+
+const (
+	standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	tokenSecret        = "token-sesame"
+)
+
+// runSecurity has all clients and Kafka's tools log in, and be refused.
+func runSecurity(s *suiteRun) {
+	g := &guarded{ownCluster: &ownCluster{suiteRun: s}, listeners: map[string][]string{}}
+	defer g.close()
+	ready := false
+	s.check("nodes start with Kafka's settings and keytool's stores", func(c *check) {
+		g.start(c)
+		ready = true
+	})
+	if !ready {
+		return
+	}
+	g.clientChecks()
+	g.javaChecks()
+	g.toolChecks()
+	if s.broker.options.kafka == 0 {
+		g.stopsCleanly(g.Cluster)
+		g.check("no log has a secret", func(c *check) {
+			for _, n := range g.Nodes {
+				lacksSecrets(c, readLog(c, n))
+			}
+		})
+	}
+}
+
+func lacksSecrets(c *check, text string) {
+	const webToken = `eyJ[\w-]+\.eyJ`
+	c.Lacks(text, storePassword, keyPassword, tokenSecret, `\w+`+regexp.QuoteMeta(passwordOf("")), webToken)
+}
+
+func (g *guarded) start(c *check) {
+	var err error
+	g.Cluster, err = cluster.Bare()
+	c.NoError(err)
+	g.issuer, err = oauthtest.Start()
+	c.NoError(err)
+	g.stranger, err = oauthtest.Start()
+	c.NoError(err)
+	allowedURLs := "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + strings.Join([]string{g.issuer.JWKSURL, g.issuer.TokenURL, g.stranger.TokenURL}, ",")
+	g.java = startToolbox(c, g.Dir, allowedURLs)
+	makeStores(c, g.Dir)
+
+	o := c.broker.options
+	size := cmp.Or(o.kafka, cluster.Size)
+	for _, name := range guardedListeners() {
+		for range size {
+			g.listeners[name] = append(g.listeners[name], freeAddress(c))
+		}
+	}
+	for i, addr := range g.listeners["PLAINTEXT"] {
+		file := writeSettings(c, filepath.Join(g.Dir, nodeName(i+1)+".properties"), append(g.placeOf(i+1), g.protection(i+1)...))
+		args := []string{serverPath(c), "--config", file}
+		if o.kafka > 0 {
+			c.Exec(c.tools.kafka.Format("c2VjdXJpdHktaW50ZXJvcA", file))
+			args = append(c.tools.kafka.Java("512m"), allowedURLs, "kafka.Kafka", file)
+		}
+		g.ByHand(addr, nil, args...)
+	}
+	c.NoError(g.Start(c.Ctx, g.ids()...))
+	c.NoError(awaitBrokers(c.Ctx, g.Cluster))
+	g.suiteRun = g.on(g.Cluster)
+	g.broker.brokers = size
+	g.view, err = cluster.NewView(g.Cluster)
+	c.NoError(err)
+}
+
+func (g *guarded) close() {
+	if g.view != nil {
+		g.view.Close()
+	}
+	if g.java != nil {
+		g.java.kill()
+	}
+	if g.Cluster != nil {
+		g.Cluster.Close(g.broker.options.keep)
+	}
+	for _, server := range []*oauthtest.Server{g.issuer, g.stranger} {
+		if server != nil {
+			server.Close()
+		}
+	}
+}
+
+func guardedListeners() []string {
+	return []string{"PLAINTEXT", "SASL_SSL", "SASL_PLAINTEXT", "SSL", "CONTROLLER"}
+}
+
+// placeOf are the settings that make a node one of the cluster.
+func (g *guarded) placeOf(id int) []string {
+	var listeners, voters []string
+	for _, name := range guardedListeners() {
+		listeners = append(listeners, name+"://"+g.listeners[name][id-1])
+	}
+	for i, addr := range g.listeners["CONTROLLER"] {
+		voters = append(voters, fmt.Sprint(i+1, "@", addr))
+	}
+	return []string{
+		"process.roles=broker,controller",
+		fmt.Sprint("node.id=", id),
+		"log.dirs=" + filepath.Join(g.Dir, nodeName(id)),
+		"listeners=" + strings.Join(listeners, ","),
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+		"controller.listener.names=CONTROLLER",
+		"controller.quorum.voters=" + strings.Join(voters, ","),
+		"offsets.topic.num.partitions=1",
+		fmt.Sprint("offsets.topic.replication.factor=", len(voters)),
+		fmt.Sprint("transaction.state.log.replication.factor=", len(voters)),
+		fmt.Sprint("transaction.state.log.min.isr=", len(voters)/2+1),
+		noDelay,
+	}
+}
+
+// protection are a node's settings of security, as people have them for Kafka.
+func (g *guarded) protection(id int) []string {
+	const secure, brief = "listener.name.sasl_ssl.", "listener.name.sasl_plaintext."
+	return append(storeSettings(g.Dir, id == 1),
+		"authorizer.class.name="+standardAuthorizer,
+		"super.users=User:admin;User:ANONYMOUS",
+		"delegation.token.secret.key="+tokenSecret,
+		"quota.window.num=2",
+		"listener.name.ssl.ssl.client.auth=required",
+		"ssl.principal.mapping.rules=RULE:^CN=.*,OU=(.*),O=Interop$/$1/L,DEFAULT",
+		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+		fmt.Sprintf("%splain.sasl.jaas.config=%s required \\\n  user_admin=%q \\\n  user_plain=%q;", secure, plainModule, passwordOf("admin"), passwordOf("plain")),
+		secure+"scram-sha-256.sasl.jaas.config="+scramModule+" required;",
+		secure+"scram-sha-512.sasl.jaas.config="+scramModule+" required;",
+		secure+"oauthbearer.sasl.jaas.config="+oauthModule+" required;",
+		secure+"oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+		"sasl.oauthbearer.jwks.endpoint.url="+g.issuer.JWKSURL,
+		"sasl.oauthbearer.expected.issuer="+g.issuer.Issuer,
+		"sasl.oauthbearer.expected.audience="+g.issuer.Audience,
+		brief+"sasl.enabled.mechanisms=SCRAM-SHA-512",
+		brief+"scram-sha-512.sasl.jaas.config="+scramModule+" required;",
+		brief+"scram-sha-512.connections.max.reauth.ms=2000",
+	)
+}
+
+// settle returns when all nodes know what was changed so far. A node learns changes in order, so
+// it is enough that each knows a new topic.
+func (g *guarded) settle(c *check) {
+	g.settled++
+	g.creates(c, 1, fmt.Sprint("settled-", g.settled))
+}
+
+// as runs one of Kafka's tools with a login.
+func (g *guarded) as(c *check, who login, commandLine string) ending {
+	return g.java.tool(c, commandLine, "--bootstrap-server", g.bootstrap(who), "--command-config", g.clientFile(c, who))
+}
+
+// admin runs one of Kafka's tools as a super user.
+func (g *guarded) admin(c *check, commandLine string) ending {
+	return g.as(c, loginOf("admin", byPlain), commandLine)
+}
+
+// change runs tools as a super user, and returns when all nodes know what they have changed.
+func (g *guarded) change(c *check, commandLines ...string) {
+	for _, commandLine := range commandLines {
+		g.admin(c, commandLine).succeeds()
+	}
+	g.settle(c)
+}
+
+// admit lets a user write and read a new topic, in a group, both of the user's name, and do
+// nothing else.
+func (g *guarded) admit(c *check, who login, partitions int) {
+	if strings.HasPrefix(who.Mechanism, "SCRAM") {
+		g.admin(c, who.addition()).succeeds()
+	}
+	g.admin(c, who.grant("Write", "--topic "+who.User)).succeeds()
+	g.admin(c, who.grant("Read", "--topic "+who.User+" --group "+who.User)).succeeds()
+	g.creates(c, partitions, who.User)
+}
+
+func freeAddress(c *check) string {
+	port, err := nodes.FreePort()
+	c.NoError(err)
+	return fmt.Sprint("localhost:", port)
+}
+
+// serverPath finds chronik-server from any directory.
+func serverPath(c *check) string {
+	path, err := filepath.Abs(c.broker.options.server)
+	c.NoError(err)
+	return path
+}
+
+// writeSettings writes a file that its owner alone reads, and returns its path.
+func writeSettings(c *check, path string, settings []string) string {
+	c.NoError(os.WriteFile(path, []byte(text(settings)), 0o600))
+	return path
+}
