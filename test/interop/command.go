@@ -48,7 +48,7 @@ func parseOptions(args []string) options {
 	set.StringVar(&o.cache, "cache", ".cache/interop", "directory that keeps what is installed")
 	set.StringVar(&suite, "suite", "", "suites to run, by comma (empty: all): "+strings.Join(suiteNames(), ", "))
 	set.BoolVar(&o.keep, "keep", false, "keep the broker's data directory and log")
-	set.BoolVar(&o.long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security")
+	set.BoolVar(&o.long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer")
 	set.IntVar(&o.kafka, "kafka", 0, "run the same suites against so many nodes of Apache Kafka, one or three, to see that they are fair")
 	_ = set.Parse(args) // or it exits
 	if suite != "" {

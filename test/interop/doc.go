@@ -24,12 +24,13 @@
 // and with -kafka 3 they run against Apache Kafka.
 //
 // security has all clients and Kafka's tools log in to nodes that enforce ACLs and quotas; it
-// takes -long and -kafka too. securing follows docs/securing.md under load.
+// takes -long and -kafka too. securing follows docs/securing.md under load. access and authorizer
+// compare with Kafka what ACLs allow: the answers of brokers, and the decisions alone.
 //
 // A suite is a list of checks that run one after the other; suites run beside
 // each other, each with topics and groups of its own names. The checks were
 // written against Apache Kafka and must stay true of it: a check that Kafka
 // fails is a wrong check.
 //
-// It is a client of the broker and imports none of its code.
+// It is a client of the broker. Of the broker's code it runs only package acl.
 package interop

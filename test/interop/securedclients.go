@@ -54,7 +54,7 @@ func (g *guarded) clients() []securedClient {
 		{name: "confluent-kafka", run: python("confluent"), oauth: true,
 			noLogin: `code=_AUTHENTICATION.*SASL authentication error`, noTopic: `TOPIC_AUTHORIZATION_FAILED`, noGroup: `GROUP_AUTHORIZATION_FAILED`},
 		{name: "kcat", run: byKcat,
-			noLogin: `SASL authentication error`, noTopic: `Topic authorization failed`, noGroup: `FindCoordinator .*[Aa]uthorization failed`},
+			noLogin: `SASL authentication error`, noTopic: `Topic authorization failed`, noGroup: `Group authorization failed`},
 		{name: "kafka-python", run: python("kafka_python"),
 			noLogin: `SaslAuthenticationFailed`, noTopic: `TopicAuthorizationFailedError`, noGroup: `GroupAuthorizationFailedError`},
 		{name: "aiokafka", run: python("aiokafka"),

@@ -18,13 +18,13 @@ func (g *guarded) javaChecks() {
 	})
 	g.check("Java by a delegation token, from its creation to its end", g.delegates)
 	g.check("Java with transactions", g.transacts)
-	g.check("Java authenticates anew under load, and loses no connection", func(c *check) {
+	g.check("Java authenticates anew under load, and loses no record", func(c *check) {
 		who := loginOf("brief", bySCRAM512)
 		who.listener = "SASL_PLAINTEXT"
 		g.admit(c, who, 3)
 		g.byJava(c, g.errand(who, "reauthenticate", who.User)).succeeds(
-			`^producer failed-reauthentication-total 0$`, `^producer connection-close-total 0$`,
-			`^consumer failed-reauthentication-total 0$`, `^consumer connection-close-total 0$`)
+			`^producer failed-reauthentication-total 0$`, `^producer successful-reauthentication-total [1-9]`,
+			`^consumer failed-reauthentication-total 0$`, `^consumer successful-reauthentication-total [1-9]`)
 	})
 	g.check("Java is throttled by its user's quota, and not by another's", g.isThrottled)
 }

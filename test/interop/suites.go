@@ -51,6 +51,8 @@ func suites() []suite {
 		{name: "upgrade", install: installPrevious, run: runUpgrade, stage: ownNodes},
 		{name: "security", install: installSecurity, run: runSecurity, stage: ownNodes},
 		{name: "differential", install: installKafka, run: runDifferential, stage: ownNodes},
+		{name: "access", install: installKafka, run: runAccess, stage: ownNodes},
+		{name: "authorizer", install: installKafka, run: runAuthorizer, stage: ownNodes},
 		{name: "bring", install: installBring, run: runBring, stage: ownNodes},
 		{name: "pages", install: installPages, run: runPages, stage: ownNodes},
 		{name: "moves", install: installMoves, run: runMoves, stage: ownNodes},

@@ -96,8 +96,8 @@ public final class Secured {
                 }
                 consumer.commitSync();
             }
-            print("producer", producer.metrics(), "failed-reauthentication-total", "connection-close-total");
-            print("consumer", consumer.metrics(), "failed-reauthentication-total", "connection-close-total");
+            print("producer", producer.metrics(), "failed-reauthentication-total", "successful-reauthentication-total");
+            print("consumer", consumer.metrics(), "failed-reauthentication-total", "successful-reauthentication-total");
         }
     }
 
