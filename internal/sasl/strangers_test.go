@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,17 +61,24 @@ func TestUnknownUserHasAUsualSaltOfItsOwnOnEveryNode(t *testing.T) {
 	}
 }
 
+// The two kinds of refusal take turns, so that a busy machine slows both alike. The figures are medians.
 func BenchmarkRefusal(b *testing.B) {
 	c := newCluster(b)
 	for _, mechanism := range []string{Plain, scram256} {
-		for _, user := range []string{"alice", "alicf"} {
-			b.Run(mechanism+"/"+c.guess(mechanism, user).failure.Reason, func(b *testing.B) {
-				b.ReportAllocs()
-				for b.Loop() {
+		b.Run(mechanism, func(b *testing.B) {
+			var took [2][]time.Duration
+			for b.Loop() {
+				for i, user := range []string{"alice", "alicf"} {
+					began := time.Now()
 					c.guess(mechanism, user)
+					took[i] = append(took[i], time.Since(began))
 				}
-			})
-		}
+			}
+			for i, unit := range []string{"ns/wrong-password", "ns/unknown-user"} {
+				slices.Sort(took[i])
+				b.ReportMetric(float64(took[i][b.N/2]), unit)
+			}
+		})
 	}
 }
 
