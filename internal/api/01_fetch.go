@@ -154,6 +154,7 @@ func (f *fetch) poll(ctx context.Context) error {
 		f.discard() // nobody waits while holding memory
 		select {
 		case <-watch.C():
+			resumeStopwatch(ctx)
 		case <-timer.C:
 			return f.read(ctx)
 		case <-f.handler.Stopping.Done():

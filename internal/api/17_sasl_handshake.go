@@ -45,7 +45,7 @@ func (l *login) handshake(req *server.Request, r *kmsg.SASLHandshakeRequest) kms
 	case r.Version == 0:
 		req.ExpectBareToken()
 	}
-	l.mechanism, l.exchange = strings.Clone(r.Mechanism), exchange
+	l.mechanism, l.exchange, l.began = strings.Clone(r.Mechanism), exchange, req.Received
 	return resp
 }
 

@@ -28,7 +28,8 @@ func (h *Handler) createTopics(ctx context.Context, c call, r *kmsg.CreateTopics
 	for i := range r.Topics {
 		asked[i] = h.newTopic(r.Version, &r.Topics[i])
 	}
-	m := mutations{call: c, strict: r.Version >= 6 && !r.ValidateOnly}
+	m := mutations{call: c, strict: r.Version >= 6, validateOnly: r.ValidateOnly}
+	defer m.settle()
 	check := func(t controller.CreateTopic) error {
 		if err := c.check(acl.Topic, t.Name); err != nil {
 			return err
@@ -40,12 +41,9 @@ func (h *Handler) createTopics(ctx context.Context, c call, r *kmsg.CreateTopics
 	}
 	created := sift(asked, check, refused, func(topics []controller.CreateTopic) ([]controller.CreatedTopic, error) {
 		result, err := submit[controller.CreateTopicsResult](ctx, h.Controller, controller.CreateTopics{Topics: topics, ValidateOnly: r.ValidateOnly})
-		return result.Topics, err
+		return result.Topics, m.submitted(err)
 	})
-	if !r.ValidateOnly {
-		m.done = createdPartitions(created)
-		m.settle()
-	}
+	m.done += createdPartitions(created)
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	for i := range created {
 		resp.Topics = append(resp.Topics, h.createdTopic(c, &created[i]))

@@ -83,7 +83,7 @@ func (h *Handler) submitDeletion(ctx context.Context, c call, r *kmsg.DeleteTopi
 	}
 	deleted := sift(asked, check, c.undeleted, func(topics []controller.DeleteTopic) ([]controller.DeletedTopic, error) {
 		result, err := submit[controller.DeleteTopicsResult](ctx, h.Controller, controller.DeleteTopics{Topics: topics})
-		return result.Topics, err
+		return result.Topics, m.submitted(err)
 	})
 	for _, t := range deleted {
 		if t.Err == nil {

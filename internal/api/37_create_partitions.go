@@ -21,7 +21,7 @@ func (h *Handler) createPartitions(ctx context.Context, c call, r *kmsg.CreatePa
 	})
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
 	defer cancel()
-	m := mutations{call: c, strict: r.Version >= 3 && !r.ValidateOnly}
+	m := mutations{call: c, strict: r.Version >= 3, validateOnly: r.ValidateOnly}
 	defer m.settle()
 	check := func(t kmsg.CreatePartitionsRequestTopic) error {
 		if err := c.check(acl.Topic, t.Topic); err != nil {
@@ -30,11 +30,12 @@ func (h *Handler) createPartitions(ctx context.Context, c call, r *kmsg.CreatePa
 		return m.take(c.addedPartitions(t))
 	}
 	errs := sift(r.Topics, check, justError, func(topics []kmsg.CreatePartitionsRequestTopic) ([]error, error) {
-		return h.growTopics(ctx, topics, r.ValidateOnly)
+		errs, err := h.growTopics(ctx, topics, r.ValidateOnly)
+		return errs, m.submitted(err)
 	})
 	resp := kmsg.NewPtrCreatePartitionsResponse()
 	for i, t := range r.Topics {
-		if errs[i] == nil && !r.ValidateOnly {
+		if errs[i] == nil {
 			m.done += c.addedPartitions(t)
 		}
 		out := kmsg.NewCreatePartitionsResponseTopic()

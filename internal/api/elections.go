@@ -33,6 +33,7 @@ func (h *Handler) awaitElections(ctx context.Context, received time.Time, image 
 	if settled(image) {
 		return image
 	}
+	defer resumeStopwatch(ctx)
 	ctx, cancel := context.WithDeadline(ctx, received.Add(electionWaitMax))
 	defer cancel()
 	stop := context.AfterFunc(h.Stopping, cancel)

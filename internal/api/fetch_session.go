@@ -2,6 +2,7 @@ package api
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -80,10 +81,11 @@ func (s *fetchSessions) len() int {
 	return len(s.mu.byID)
 }
 
-func (s *fetchSessions) close(id int32) {
+// evict ends the session of a fetch. The client learns of it by its next one, and opens another.
+func (s *fetchSessions) evict(plan *fetchPlan) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.mu.byID, id)
+	delete(s.mu.byID, plan.sessionID)
 }
 
 // fetchPlan is one fetch after its session has been looked at.
@@ -146,8 +148,11 @@ func (f *fetchSession) update(r *kmsg.FetchRequest) {
 	for i := range r.ForgottenTopics {
 		t := &r.ForgottenTopics[i]
 		for _, p := range t.Partitions {
-			f.forget(fetchKey{topic: t.Topic, id: t.TopicID, partition: p})
+			delete(f.byKey, fetchKey{topic: t.Topic, id: t.TopicID, partition: p})
 		}
+	}
+	if len(f.order) > len(f.byKey) {
+		f.order = slices.DeleteFunc(f.order, func(p *fetchPartition) bool { return f.byKey[p.key] == nil })
 	}
 	for i := range r.Topics {
 		t := &r.Topics[i]
@@ -160,20 +165,6 @@ func (f *fetchSession) update(r *kmsg.FetchRequest) {
 				f.order = append(f.order, known)
 			}
 			known.params = p
-		}
-	}
-}
-
-func (f *fetchSession) forget(key fetchKey) {
-	known := f.byKey[key]
-	if known == nil {
-		return
-	}
-	delete(f.byKey, key)
-	for i, p := range f.order {
-		if p == known {
-			f.order = append(f.order[:i:i], f.order[i+1:]...)
-			return
 		}
 	}
 }

@@ -97,12 +97,12 @@ func (h *Handler) Start(ctx context.Context, req *server.Request) (server.Reply,
 	if e == nil {
 		return nil, fmt.Errorf("api key %d is not served", req.Key)
 	}
+	if req.Key == apiVersionsKey && (req.Version < e.min || req.Version > e.max) {
+		return h.unsupportedAPIVersions(req), nil
+	}
 	c := h.newCall(req)
-	if req.Key == apiVersionsKey { // it comes before the client is known, and so under no quota
-		if req.Version < e.min || req.Version > e.max {
-			return h.unsupportedAPIVersions(req), nil
-		}
-	} else if q, ok := c.quota(quota.RequestPercentage); ok {
+	// Before their logins all clients would share one quota, which any stranger could use up.
+	if q, ok := c.quota(quota.RequestPercentage); ok && (req.Key != apiVersionsKey || req.Conn.Authenticated) {
 		return c.startTimed(ctx, e, q)
 	}
 	return c.start(ctx, e)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,6 +19,8 @@ const (
 	// strangerBodyMax bounds ApiVersions before authentication, so that its answer takes none of the
 	// memory that authenticated clients wait for.
 	strangerBodyMax = answerFree / answerPerRequestByte
+	// exchangeMax keeps a client from finishing, much later, with a credential that has been deleted.
+	exchangeMax = 30 * time.Second
 )
 
 // login is the handler of one connection of a SASL listener. Only that connection's reader calls it.
@@ -30,6 +33,7 @@ type login struct {
 
 	mechanism string
 	exchange  sasl.Exchange  // nil: none is under way
+	began     time.Time      // the exchange
 	failure   *sasl.Failure  // of the exchange; the client has got a challenge, and is refused next
 	identity  *sasl.Identity // nil before the first success
 }
@@ -43,6 +47,8 @@ func (l *login) Accepts(key, version int16) bool { return l.h.Accepts(key, versi
 // Start implements server.Handler.
 func (l *login) Start(ctx context.Context, req *server.Request) (server.Reply, error) {
 	switch {
+	case l.exchange != nil && req.Received.Sub(l.began) > exchangeMax:
+		return nil, fmt.Errorf("%w: the SASL exchange took longer than %v", server.ErrNoLogin, exchangeMax)
 	case l.exchange != nil && req.Bare:
 		return l.bareToken(ctx, req), nil
 	case req.Key == saslHandshakeKey, req.Key == saslAuthenticateKey && l.exchange != nil:
@@ -80,7 +86,7 @@ func (l *login) startSASL(ctx context.Context, req *server.Request) (server.Repl
 
 // step takes the client's next message. After an error the connection ends.
 func (l *login) step(ctx context.Context, req *server.Request, message []byte) ([]byte, error) {
-	defer clear(message) // it may hold a password, and its buffer is used again
+	defer clear(req.Body) // it may hold a password, and its buffer is used again
 	if l.failure != nil {
 		return nil, reject(req, l.failure)
 	}

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"net/netip"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -57,16 +56,14 @@ func (c call) limitFetch(r *kmsg.FetchRequest) bool {
 	return ok
 }
 
-// throttledFetch is the answer without partitions. Clients know it by its throttle time, and open
-// no session by it.
+// throttledFetch is the answer without partitions. Clients know it by its throttle time.
 func (c call) throttledFetch(plan *fetchPlan) *kmsg.FetchResponse {
 	c.charge(quota.ConsumerByteRate, 0)
 	resp := kmsg.NewPtrFetchResponse()
 	resp.ThrottleMillis = max(throttleMillis(c.Request), 1)
+	c.h.sessions.evict(plan) // it has grown unchecked
 	if plan.incremental {
 		resp.SessionID = plan.sessionID
-	} else {
-		c.h.sessions.close(plan.sessionID)
 	}
 	return resp
 }
@@ -88,30 +85,48 @@ func (h *Handler) Pace(address netip.Addr) (time.Duration, bool) {
 	return wait, ok
 }
 
+// unsureMutationsMax bounds what a request costs whose outcome is unknown. Nobody has checked its numbers.
+const unsureMutationsMax = 10_000
+
 // mutations counts the partitions that one request creates or deletes (KIP-599).
 type mutations struct {
 	call
 	// strict: the client knows THROTTLING_QUOTA_EXCEEDED. Older ones are served, and muted.
 	strict bool
+	// validateOnly requests cost nothing.
+	validateOnly bool
 	// taken are the partitions that take has let pass, and done those of them that came to be.
 	taken, done int
 }
 
-// take refuses a topic while the client is over its quota.
+// take refuses a topic if those before it have used up the quota.
 func (m *mutations) take(partitions int) error {
 	q, ok := m.quota(quota.ControllerMutationRate)
-	if !ok || !m.strict || partitions <= 0 {
+	if !ok || m.validateOnly || partitions <= 0 {
 		return nil
 	}
-	if _, ok := m.h.meter.TryCharge(q, float64(partitions), 0, time.Now()); !ok {
+	if m.strict && m.h.meter.Saved(q, time.Now()) < float64(m.taken) {
 		return wire.Errorf(kerr.ThrottlingQuotaExceeded, "The throttling quota has been exceeded (controller_mutation_rate).")
 	}
 	m.taken += partitions
 	return nil
 }
 
-// settle has the client pay for what was done, and for nothing else.
-func (m *mutations) settle() { m.charge(quota.ControllerMutationRate, float64(m.done-m.taken)) }
+// submitted notes the error of the command. One that has timed out may still be carried out, and
+// the client chooses the timeout.
+func (m *mutations) submitted(err error) error {
+	if codeOf(err) == kerr.RequestTimedOut {
+		m.done = min(m.taken, unsureMutationsMax)
+	}
+	return err
+}
+
+// settle has the client pay for what was done.
+func (m *mutations) settle() {
+	if !m.validateOnly {
+		m.charge(quota.ControllerMutationRate, float64(m.done))
+	}
+}
 
 // startTimed is start for a client with a request_percentage. The time of the reply is known only
 // after its response, so the next request is throttled for it.
@@ -128,29 +143,4 @@ func (c call) startTimed(ctx context.Context, e *entry, q quota.Quota) (server.R
 		c.h.meter.Charge(q, watch.percent(), time.Now())
 		return dst, err
 	}, nil
-}
-
-// stopwatch times a stage of a request until it first waits, which it does by asking for Done. Go
-// does not tell the processor time of a goroutine.
-type stopwatch struct {
-	context.Context
-	began time.Time
-	took  atomic.Int64 // 0 while it runs
-}
-
-func startStopwatch(ctx context.Context) *stopwatch {
-	return &stopwatch{Context: ctx, began: time.Now()}
-}
-
-func (s *stopwatch) Done() <-chan struct{} {
-	s.stop()
-	return s.Context.Done()
-}
-
-func (s *stopwatch) stop() { s.took.CompareAndSwap(0, int64(time.Since(s.began))) }
-
-// percent returns the time in hundredths of a second, the unit of the quota.
-func (s *stopwatch) percent() float64 {
-	s.stop()
-	return time.Duration(s.took.Load()).Seconds() * 100
 }

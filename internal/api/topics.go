@@ -16,6 +16,7 @@ const catchUpMax = 300 * time.Millisecond
 // caughtUp is an image in which what is not there does not exist, unless the active
 // controller cannot be asked.
 func (h *Handler) caughtUp(ctx context.Context) *meta.Image {
+	defer resumeStopwatch(ctx)
 	ctx, cancel := context.WithTimeout(ctx, catchUpMax)
 	defer cancel()
 	stop := context.AfterFunc(h.Stopping, cancel)

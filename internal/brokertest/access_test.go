@@ -5,6 +5,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -190,6 +191,19 @@ func TestARightEndsWithinAFetchSession(t *testing.T) {
 	b.grantOnly("x")
 	if resp := raw.Ask(&kmsg.FetchRequest{Version: 11, SessionID: opened.SessionID, SessionEpoch: 1}); deniedIn(opened) != 0 || deniedIn(resp) != acl.Topic {
 		t.Errorf("with the right %+v, and without %+v", opened, resp)
+	}
+}
+
+func TestNoSessionKeepsManyDeniedPartitions(t *testing.T) {
+	t.Parallel()
+	fetch := fetchAllOf("x")
+	for i := range 1000 {
+		fetch.Topics = append(fetch.Topics, fetchAllOf(strconv.Itoa(i)).Topics...)
+	}
+	raw := startGuarded(t).Raw(t)
+	next := &kmsg.FetchRequest{Version: 11, SessionID: raw.Ask(fetch).(*kmsg.FetchResponse).SessionID, SessionEpoch: 1}
+	if resp := raw.Ask(next).(*kmsg.FetchResponse); resp.ErrorCode != kerr.FetchSessionIDNotFound.Code {
+		t.Errorf("error %d, %d topics", resp.ErrorCode, len(resp.Topics))
 	}
 }
 

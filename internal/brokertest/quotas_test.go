@@ -118,3 +118,12 @@ func TestAnAddressOverItsQuotaIsRefused(t *testing.T) {
 		t.Errorf("%d of 100 connections were served", served)
 	}
 }
+
+// A request that has timed out may be carried out all the same.
+func TestAMutationCountsWhateverItsTimeout(t *testing.T) {
+	t.Parallel()
+	b := startWithQuota(t, "client-id", "raw", "controller_mutation_rate", 1e-4)
+	if resp := b.Raw(t).Ask(&kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"t"}}); !throttledForLong(resp) {
+		t.Errorf("%+v", resp)
+	}
+}

@@ -28,6 +28,9 @@ func (c Config) burst(q Quota) float64 {
 const (
 	// waitMax is the longest wait that a response can tell.
 	waitMax = math.MaxInt32 * time.Millisecond
+	// debtMax is how much of an earlier debt a request inherits. A client that times out and connects
+	// again would else add to it for ever.
+	debtMax = 10 * time.Minute
 	// sweepMin is the number of buckets below which none is forgotten.
 	sweepMin = 256
 )
@@ -36,7 +39,7 @@ const (
 // go into debt, and its clients wait until that is paid.
 //
 // Invariant: clients that wait as they are told use at most the burst, plus the rate for the
-// time that has passed, plus one request each.
+// time that has passed, plus one request each, as long as they wait for less than debtMax.
 type Meter struct {
 	config Config
 
@@ -56,12 +59,14 @@ func NewMeter(c Config) *Meter {
 	return &Meter{config: c, buckets: make(map[account]*bucket), sweepAt: sweepMin}
 }
 
-// Charge counts units, and returns how long the client has to wait. Negative units are given back.
+// Charge counts units, and returns how long the client has to wait.
 func (m *Meter) Charge(q Quota, units float64, now time.Time) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b := m.bucketLocked(q, now)
-	b.tokens = min(b.tokens-units, b.burst)
+	if units > 0 {
+		b.tokens = max(b.tokens, -b.rate*debtMax.Seconds()) - units
+	}
 	return b.wait()
 }
 
@@ -75,6 +80,13 @@ func (m *Meter) TryCharge(q Quota, units float64, patience time.Duration, now ti
 		b.tokens -= units
 	}
 	return b.wait(), ok
+}
+
+// Saved returns how many units can be used without a wait; less than 0 in debt.
+func (m *Meter) Saved(q Quota, now time.Time) float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.bucketLocked(q, now).tokens
 }
 
 // Allowance returns how many units a request should take at most: what is saved up, and one

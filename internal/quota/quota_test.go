@@ -108,3 +108,11 @@ func BenchmarkCharge(b *testing.B) {
 		m.Charge(q, 1, now)
 	}
 }
+
+func TestDebtDoesNotGrowForEver(t *testing.T) {
+	m, now := newMeter()
+	m.Charge(Quota{rate: 1}, 1e6, now)
+	if wait := m.Charge(Quota{rate: 1}, 1, now); wait != debtMax+time.Second {
+		t.Errorf("it waits for %v", wait)
+	}
+}

@@ -78,12 +78,6 @@ func (s *Server) admit(ctx context.Context, l *listener, nc net.Conn) *conn {
 func (s *Server) register(c *conn) (CloseReason, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.mu.conns) >= s.limits.ConnectionsMax {
-		return RefusedConnections, false
-	}
-	if s.limits.FilesFor != nil && len(s.mu.conns) >= s.limits.FilesFor() {
-		return RefusedFiles, false
-	}
 	if c.ip.IsValid() {
 		perIPMax, ok := s.limits.ConnectionsPerIPOverrides[c.ip]
 		if !ok {
@@ -92,7 +86,15 @@ func (s *Server) register(c *conn) (CloseReason, bool) {
 		if s.mu.perIP[c.ip] >= perIPMax {
 			return RefusedPerIP, false
 		}
+	}
+	if reason, full := s.fullLocked(); full && !s.evictStrangerLocked() {
+		return reason, false
+	}
+	if c.ip.IsValid() {
 		s.mu.perIP[c.ip]++
+	}
+	if c.state == stateAuthenticating {
+		c.stranger = s.mu.strangers.PushBack(c)
 	}
 	c.lastWrite.Store(c.lastRead.UnixNano()) // CloseIdle takes it for one that has just been used
 	s.mu.conns[c] = struct{}{}
@@ -101,10 +103,18 @@ func (s *Server) register(c *conn) (CloseReason, bool) {
 	return 0, true
 }
 
+func (s *Server) fullLocked() (CloseReason, bool) {
+	if len(s.mu.conns) >= s.limits.ConnectionsMax {
+		return RefusedConnections, true
+	}
+	return RefusedFiles, s.limits.FilesFor != nil && len(s.mu.conns) >= s.limits.FilesFor()
+}
+
 func (s *Server) unregister(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.conns, c)
+	s.forgetStrangerLocked(c)
 	c.listener.connections.Add(-1)
 	if !c.ip.IsValid() {
 		return

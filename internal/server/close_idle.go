@@ -26,7 +26,7 @@ func (s *Server) CloseIdle() int {
 		open++
 		if c.unanswered.Load() == 0 {
 			since := c.lastWrite.Load()
-			if c.listener.Login != nil && !c.authenticated.Load() {
+			if c.stranger != nil {
 				since = 0 // it goes before any that has authenticated
 			}
 			all = append(all, idle{c, since})

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"container/list"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -68,10 +69,10 @@ type conn struct {
 	queue   chan *inflight // from the reader to the writer; nil before the first request
 	written chan struct{}  // closed when the writer has ended; nil like queue
 
-	unanswered    atomic.Int32 // requests started whose Reply has not returned
-	lastWrite     atomic.Int64 // when a reply returned or was written; Unix nanoseconds
-	mutedUntil    atomic.Int64 // nanoseconds after Server.began; 0: it was never muted
-	authenticated atomic.Bool  // as in info, for other goroutines
+	unanswered atomic.Int32  // requests started whose Reply has not returned
+	lastWrite  atomic.Int64  // when a reply returned or was written; Unix nanoseconds
+	mutedUntil atomic.Int64  // nanoseconds after Server.began; 0: it was never muted
+	stranger   *list.Element // in Server.mu.strangers, under that lock; nil: it is not there
 
 	// out holds responses that were not written yet.
 	out struct {
@@ -298,6 +299,6 @@ func (c *conn) recovered(r *Request, err *error) {
 	}
 	c.server.log.Error("panic while handling a request",
 		"key", r.Key, "version", r.Version, "correlation_id", r.CorrelationID, "client_id", r.ClientID,
-		"listener", c.listener.Name, "remote", c.info.Remote.String(),
+		"listener", c.listener.Name, "remote", r.Conn.Remote.String(),
 		"panic", p, "stack", string(debug.Stack()), "suppressed", n)
 }

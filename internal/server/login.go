@@ -12,6 +12,9 @@ import (
 // five, with ApiVersions asked twice.
 const loginFramesMax = 8
 
+// smallLoginBytesMax is the largest such frame that never waits for memory. OAuth tokens fit.
+const smallLoginBytesMax = 16 << 10
+
 // login is how far a connection of a SASL listener has come. It is the reader's own.
 type login struct {
 	late     *time.Timer // ends the connection after Limits.LoginMax
@@ -47,6 +50,10 @@ func (r *Request) ExpectBareToken() { r.conn.login.bare = true }
 func (r *Request) Authenticate(p model.Principal, byToken bool) {
 	r.conn.login.late.Stop()
 	r.conn.becomeAuthenticated(p, byToken)
+	s := r.conn.server
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.forgetStrangerLocked(r.conn)
 }
 
 // Reject ends the connection after this request's response. The response is held back until
@@ -66,6 +73,25 @@ func (c *conn) becomeAuthenticated(p model.Principal, byToken bool) {
 	info := *c.info
 	info.Principal, info.Authenticated, info.ByToken = p, true, byToken
 	c.state, c.info = stateIdentified, &info
-	c.authenticated.Store(true)
 	c.listener.logins.Add(1)
+}
+
+// evictStrangerLocked makes room for a new connection, by closing the one that has had the most time
+// to authenticate. It is false where there is none.
+func (s *Server) evictStrangerLocked() bool {
+	oldest := s.mu.strangers.Front()
+	if oldest == nil {
+		return false
+	}
+	c := oldest.Value.(*conn)
+	s.forgetStrangerLocked(c)
+	c.fail(&endError{ClosedNoLogin, errors.New("a newer connection has taken its place")})
+	return true
+}
+
+func (s *Server) forgetStrangerLocked(c *conn) {
+	if c.stranger != nil {
+		s.mu.strangers.Remove(c.stranger)
+		c.stranger = nil
+	}
 }

@@ -75,7 +75,7 @@ func TestStrangersThatStallHoldNobodyUp(t *testing.T) {
 			o.Limits.RequestMemoryBytesMax = 64 << 10
 		})
 		for i := range 100 {
-			mustWrite(t, f.dial(t), binary.BigEndian.AppendUint32(nil, uint32(firstBufferBytesMax+i%2)))
+			mustWrite(t, f.dial(t), binary.BigEndian.AppendUint32(nil, uint32(smallLoginBytesMax+i%2)))
 		}
 		synctest.Wait()
 		c := f.dial(t)
@@ -83,15 +83,43 @@ func TestStrangersThatStallHoldNobodyUp(t *testing.T) {
 	})
 }
 
+func TestAStrangerGivesWayToANewConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPipe(t, handlerFunc(echo), func(o *Options) {
+			withLogin(o)
+			o.Limits.ConnectionsMax = 2
+		})
+		known, stranger := f.dial(t), f.dial(t)
+		say(t, known, "right")
+		say(t, f.dial(t), "right")
+		took(t, 0, 0, func() { mustClose(t, stranger); mustClose(t, f.dial(t)) })
+		say(t, known, "")
+	})
+}
+
 func TestAMutedConnectionIsAnsweredAtOnceAndReadLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const mute = 5 * time.Minute // longer than a frame may stall
-		f := startPipe(t, handlerFunc(func(ctx context.Context, r *Request) (Reply, error) {
-			r.Mute(mute)
-			return echo(ctx, r)
-		}), nil)
+		f := startPipe(t, muting(mute), nil)
 		c := f.dial(t)
 		took(t, 0, 0, func() { say(t, c, "") })
 		took(t, mute, mute, func() { say(t, c, "") })
+	})
+}
+
+func TestAConnectionThatIsMutedForLongEndsAsIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPipe(t, muting(time.Hour), nil)
+		c := f.dial(t)
+		say(t, c, "")
+		mustWrite(t, c, binary.BigEndian.AppendUint32(nil, 100))
+		took(t, f.limits.IdleMax, f.limits.IdleMax, func() { mustClose(t, c) })
+	})
+}
+
+func muting(d time.Duration) Handler {
+	return handlerFunc(func(ctx context.Context, r *Request) (Reply, error) {
+		r.Mute(d)
+		return echo(ctx, r)
 	})
 }

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -33,6 +35,16 @@ func (c *conn) muted() time.Duration {
 		return 0
 	}
 	return max(time.Duration(until)-time.Since(c.server.began), 0)
+}
+
+// awaitUnmuted ends a connection that is muted for longer than it may be idle. Nobody would notice
+// if its client had gone.
+func (c *conn) awaitUnmuted() *endError {
+	wait, idleMax := c.muted(), c.server.limits.IdleMax
+	if idleMax < 0 || wait <= idleMax {
+		return c.pause(wait)
+	}
+	return cmp.Or(c.pause(idleMax), &endError{ClosedIdle, fmt.Errorf("muted for %v (connections.max.idle.ms)", idleMax)})
 }
 
 // pace holds a new connection back whose address opens too many, or refuses it.

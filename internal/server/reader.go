@@ -24,7 +24,7 @@ func (c *conn) readRequests() *endError {
 			end = c.checkLoginFrame(size)
 		}
 		if end == nil {
-			end = c.pause(c.muted())
+			end = c.awaitUnmuted()
 		}
 		if end != nil {
 			return end

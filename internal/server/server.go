@@ -1,6 +1,7 @@
 package server
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,8 @@ type Server struct {
 		sync.Mutex
 		conns map[*conn]struct{}
 		perIP map[netip.Addr]int // of conns; no zero entries
+		// strangers are those of conns that have yet to authenticate by SASL, the oldest first.
+		strangers list.List
 	}
 }
 
@@ -192,12 +195,13 @@ func (s *Server) abortAll() {
 
 // budgetFor is where a frame of the given size takes its memory from.
 func (s *Server) budgetFor(frameBytes int, state connState) *budget {
-	small, large := &s.small, &s.large
-	if state == stateAuthenticating {
-		small, large = &s.smallLogins, &s.largeLogins
+	switch {
+	case state == stateAuthenticating && frameBytes <= smallLoginBytesMax:
+		return &s.smallLogins
+	case state == stateAuthenticating:
+		return &s.largeLogins
+	case frameBytes <= firstBufferBytesMax:
+		return &s.small
 	}
-	if frameBytes <= firstBufferBytesMax {
-		return small
-	}
-	return large
+	return &s.large
 }
