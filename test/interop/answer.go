@@ -133,6 +133,9 @@ func (r *reader) label(v reflect.Value) string {
 	if label := compoundLabel(v.Addr().Interface()); label != "" {
 		return label
 	}
+	if t, is := v.Addr().Interface().(*kmsg.MetadataResponseTopic); is && t.ErrorCode == kerr.TopicAuthorizationFailed.Code && t.TopicID != [16]byte{} {
+		return r.topicOf(v.FieldByName("TopicID")) // whatever name was sent beside the id
+	}
 	for _, name := range []string{"Topic", "ResourceName", "Name", "Group", "TransactionalID", "CoordinatorKey", "Key", "Partition", "NodeID", "ApiKey", "ReplicaID", "MemberAssignment", "ProtocolMetadata", "User", "Mechanism", "Type"} {
 		field := v.FieldByName(name)
 		if !field.IsValid() || field.Kind() == reflect.Pointer && field.IsNil() {
