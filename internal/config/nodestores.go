@@ -63,6 +63,10 @@ func (s *security) protectNodes(c *Config) error {
 				return fmt.Errorf("nodes know each other by certificates, and the stores of listener %s do not allow that: %w; correct that, or set %s (chronik-server init makes them)",
 					listener, err, strings.Join(tlsSettings[:], ", "))
 			}
+			if !s.given.hasAny(of.own("ssl.client.auth")) || of.text("ssl.client.auth") != "required" {
+				s.warn("nodes know each other by certificates alone: whoever has one for a node's host, a wildcard too, that the truststore of listener %s accepts can change everything; set %s=required if that is meant, or else %s",
+					listener, of.own("ssl.client.auth"), strings.Join(tlsSettings[:], ", "))
+			}
 			c.Cluster.TLS = &ClusterTLS{Stores: stores, Optional: !truth(s.given, tlsRequiredSetting)}
 			return nil
 		}

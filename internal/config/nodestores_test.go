@@ -19,7 +19,8 @@ func saslBetweenNodes(t *testing.T, authority *certtest.Authority) string {
 func TestKafkasStoresAdmitNodesAndNoClients(t *testing.T) {
 	authority := certtest.NewAuthority(t, "shop")
 	file := saslBetweenNodes(t, authority) + authorized + "super.users=User:root\nssl.principal.mapping.rules=RULE:CN=(.*)/$1/\n"
-	stores := warns(t, user{file: file}).Cluster.TLS.Stores
+	stores := warns(t, user{file: file}, "by certificates alone").Cluster.TLS.Stores
+	warns(t, user{file: file + "listener.name.controller.ssl.client.auth=required\n"})
 	f := func(name string, forHost, want bool) {
 		t.Helper()
 		pair := authority.Issue(t, pkix.Name{CommonName: name})

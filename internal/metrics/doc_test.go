@@ -36,8 +36,8 @@ const docHead = `# Metrics and the admin listener
 Made by ` + "`" + `make metrics` + "`" + ` from ` + "`" + `internal/metrics` + "`" + `.
 
 Each node has an admin listener for HTTP (GET and HEAD). It listens on loopback, 10,000 above the
-port of the node's clients, unless ` + "`" + `admin.addr` + "`" + ` (` + "`" + `--admin-addr` + "`" + `) says otherwise. There is no password:
-whoever reaches it may read everything below.
+port of the node's clients, unless ` + "`" + `admin.addr` + "`" + ` (` + "`" + `--admin-addr` + "`" + `) says otherwise. Whoever reaches it may
+read everything below, unless it asks for [a token or a certificate](tls.md#metrics-and-debug-pages).
 
 | | |
 |---|---|
