@@ -44,7 +44,7 @@ func (h *Handler) createDelegationToken(ctx context.Context, c call, r *kmsg.Cre
 	if refused := c.checkNewToken(&command); refused != nil {
 		const none = int64(model.NoTimestamp)
 		resp.ErrorCode, resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = refused.Code, none, none, none
-		return resp, nil
+		return resp, nil //nolint:nilerr // the client is told
 	}
 	if !h.Tokens.Enabled() {
 		resp.ErrorCode = kerr.DelegationTokenAuthDisabled.Code
