@@ -59,7 +59,7 @@ func upgradeFrom(s *suiteRun, from earlier, server string) {
 	before.options.server = server
 	old := *s
 	old.broker = &before
-	old.onOwnNodes(from.flags, func(own *ownCluster) {
+	old.onOwnNodes(nil, func(own *ownCluster) {
 		u := &upgrade{ownCluster: own, from: from, old: server, now: s.broker.options.server, runs: make(map[int]bool)}
 		own.check("release "+from.release+": produce all the time, with acks=all", u.begins)
 		if u.load == nil {
@@ -100,15 +100,23 @@ func (u *upgrade) begins(c *check) {
 	c.NoError(err)
 }
 
+// uses gives a node the build of its next start. This one has an authorizer, whose settings the
+// earlier ones do not know.
+func (u *upgrade) uses(n *cluster.Node, now bool) {
+	if now {
+		n.Use(u.now)
+		n.Configure("-o", "authorizer.class.name="+standardAuthorizer, "-o", "allow.everyone.if.no.acl.found=true")
+	} else {
+		n.Use(u.old)
+		n.Configure()
+	}
+}
+
 // restarts stops a node in order, and starts it with this build, or the one before.
 func (u *upgrade) restarts(c *check, id int, now bool) {
 	_, err := u.Node(id).Stop()
 	c.NoError(err)
-	server := u.old
-	if now {
-		server = u.now
-	}
-	u.Node(id).Use(server)
+	u.uses(u.Node(id), now)
 	c.NoError(u.Start(c.Ctx, id))
 	u.runs[id] = now
 	_, err = u.view.AwaitTopic(c.Ctx, u.loaded, []int{1, 2, 3}, cluster.Whole)
@@ -369,11 +377,11 @@ func (u *upgrade) refusesOld(c *check) {
 	c.NoError(err)
 	log := n.LogPath
 	n.LogPath = filepath.Join(u.Dir, "refused.log")
-	n.Use(u.old)
+	u.uses(n, false)
 	c.NoError(n.Start())
 	ended := n.AwaitExit()
 	n.LogPath = log
-	n.Use(u.now)
+	u.uses(n, true)
 	c.Matches(fmt.Sprint(ended), regexp.QuoteMeta(u.from.ends))
 	c.NoError(u.Start(c.Ctx, n.ID))
 	_, err = u.view.AwaitTopic(c.Ctx, u.loaded, []int{1, 2, 3}, cluster.Whole)

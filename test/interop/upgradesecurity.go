@@ -1,14 +1,5 @@
 package interop
 
-// flags are those of a node through all of its upgrade. The last release starts with an
-// authorizer's name, and does nothing by it.
-func (e earlier) flags(int) []string {
-	if !e.last {
-		return nil
-	}
-	return []string{"-o", "authorizer.class.name=" + standardAuthorizer, "-o", "allow.everyone.if.no.acl.found=true"}
-}
-
 // securityChanges make a user, a quota and an ACL.
 func securityChanges() []string {
 	alice := loginOf("alice", bySCRAM512)
