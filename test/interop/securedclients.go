@@ -55,8 +55,9 @@ func (g *guarded) clients() []securedClient {
 			noLogin: `code=_AUTHENTICATION.*SASL authentication error`, noTopic: `TOPIC_AUTHORIZATION_FAILED`, noGroup: `GROUP_AUTHORIZATION_FAILED`},
 		{name: "kcat", run: byKcat,
 			noLogin: `SASL authentication error`, noTopic: `Topic authorization failed`, noGroup: `Group authorization failed`},
+		// kafka-python drops a reply that it reads together with the connection's end.
 		{name: "kafka-python", run: python("kafka_python"),
-			noLogin: `SaslAuthenticationFailed`, noTopic: `TopicAuthorizationFailedError`, noGroup: `GroupAuthorizationFailedError`},
+			noLogin: `SaslAuthenticationFailed|socket disconnected`, noTopic: `TopicAuthorizationFailedError`, noGroup: `GroupAuthorizationFailedError`},
 		{name: "aiokafka", run: python("aiokafka"),
 			noLogin: `SaslAuthenticationFailed`, noTopic: `TopicAuthorizationFailedError`, noGroup: `GroupAuthorizationFailedError`},
 		{name: "KafkaJS", run: g.byProgram("node", filepath.Join(sources, "kafkajs", "secured.js")),

@@ -302,7 +302,7 @@ func (u *upgrade) refusesTransactions(c *check) {
 	for _, n := range u.Nodes {
 		log, err := os.ReadFile(n.LogPath)
 		c.NoError(err)
-		told += strings.Count(string(log), raise)
+		told += len(regexp.MustCompile(`wants transactions.*`+regexp.QuoteMeta(raise)).FindAll(log, -1))
 	}
 	if told < 1 || told > cluster.Size {
 		c.Failf("the nodes' logs say %d times what to do", told)

@@ -27,6 +27,6 @@ func (u *upgrade) keepsSecurity(c *check) {
 	}
 	u.creates(c, 1, "anybodys") // A node that knows it knows the changes before it.
 	tool("configs --describe --user alice").succeeds(`producer_byte_rate=1000\.0`, `SCRAM-SHA-512=iterations=4096`)
-	tool("topics --create --topic hers").fails(`TopicAuthorizationException`)
+	tool("configs --alter --topic hers --add-config retention.ms=1").fails(`TopicAuthorizationException`)
 	c.NoError(u.load.GoesOn())
 }

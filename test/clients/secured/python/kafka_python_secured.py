@@ -13,7 +13,7 @@ class EndAtRefusal(logging.StreamHandler):
 
     def emit(self, record):
         super().emit(record)
-        if "SaslAuthenticationFailed" in record.getMessage():
+        if any(sign in record.getMessage() for sign in ("SaslAuthenticationFailed", "socket disconnected")):
             os._exit(1)
 
 
