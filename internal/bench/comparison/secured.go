@@ -21,6 +21,8 @@ const (
 	// firstParts is how long round 0 is, which comes before those and does not count. A JVM's TLS
 	// is very slow until it is compiled.
 	firstParts = 3
+	// triesMax bounds the loads of a node in one round. A part is so short that a stall can fill it.
+	triesMax = 4
 )
 
 // part is a round's part of a time.
@@ -55,7 +57,7 @@ func securedNote() string {
 	return fmt.Sprintf("Rows of one node compare two single nodes of a system, so that no replication hides what security costs. One has TLS alone. "+
 		"The other has SCRAM-SHA-512 over TLS, a user who is no super user, 1,000 ACLs, and quotas that are too high to throttle. "+
 		"They were loaded by turns, A B B A, in %d rounds a turn, and a share is of two loads that followed each other. "+
-		"Their details are those of the last round, with what all rounds have read back.", rounds)
+		"A load without any record was repeated. Their details are those of the last round, with what all rounds have read back.", rounds)
 }
 
 // pair is a turn's two single nodes, by their Security.
@@ -102,14 +104,10 @@ func (p *pair) measureBoth(ctx context.Context, s Shape, round int, order []Secu
 	var found [2]loaded
 	for _, security := range order {
 		node := p.nodes[security]
-		s.CommandConfig = node.CommandConfig()
-		r, err := p.Load(ctx, node.Bootstrap(), s)
-		if err := errors.Join(err, ctx.Err()); err != nil {
+		var err error
+		if found[security], err = p.load(ctx, s, security); err != nil {
 			return err
 		}
-		r.Name = fmt.Sprint(s.Name, ", ", security)
-		p.keep(r)
-		found[security].Result = r
 		// The other node is not to pay for this load. What is read next has to stay in memory.
 		settle := node.Sync
 		if s.Reads {
@@ -126,6 +124,24 @@ func (p *pair) measureBoth(ctx context.Context, s Shape, round int, order []Secu
 	return p.addLines(s, found[Secured])
 }
 
+// load loads a node, and again where no record falls into the measured time.
+func (p *pair) load(ctx context.Context, s Shape, security Security) (loaded, error) {
+	node := p.nodes[security]
+	s.CommandConfig = node.CommandConfig()
+	for try := 1; ; try++ {
+		r, err := p.Load(ctx, node.Bootstrap(), s)
+		r.Name = fmt.Sprint(s.Name, ", ", security)
+		again := len(r.Sides) > 0 && r.Sides[0].Records == 0 && try < triesMax && ctx.Err() == nil
+		if err := errors.Join(err, ctx.Err()); err != nil && !again {
+			return loaded{}, err
+		}
+		p.keep(r)
+		if !again {
+			return loaded{Result: r}, nil
+		}
+	}
+}
+
 // keep puts a result in place of the last round's, since each has its plots in the report. What was
 // read back adds up.
 func (p *pair) keep(r result.Result) {
@@ -136,7 +152,9 @@ func (p *pair) keep(r result.Result) {
 		return
 	}
 	last := &p.found.Runs[i].Result
-	if r.Verified != nil && last.Verified != nil {
+	if r.Verified == nil {
+		r.Verified = last.Verified
+	} else if last.Verified != nil {
 		r.Verified.Add(*last.Verified)
 	}
 	*last = r

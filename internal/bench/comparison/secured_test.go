@@ -22,7 +22,7 @@ func TestPairedNodesAlternate(t *testing.T) {
 		onlySecured(o)
 		o.Load = func(_ context.Context, _ []string, s Shape) (result.Result, error) {
 			round := int64(s.Topic[len(s.Topic)-1] - '0')
-			records := map[string]int64{"TLS alone": 100, "secured": 96}[s.CommandConfig] * round
+			records := map[string]int64{"TLS alone": 100, "secured": 96}[s.CommandConfig] * max(round, 1)
 			r := result.Result{Seconds: s.Length.Seconds(), Sides: []result.Side{{Records: records}}, Verified: &result.Verified{}}
 			if order == "" {
 				r.Verified.Missing = 1
@@ -39,6 +39,24 @@ func TestPairedNodesAlternate(t *testing.T) {
 	}
 	if got := c.Rows[2].Values[1]; len(got) != rounds || slices.Min(got) < 95.99 || slices.Max(got) > 96.01 {
 		t.Errorf("%s: %v", c.Rows[2].What, got)
+	}
+}
+
+func TestALoadWithoutARecordIsRepeated(t *testing.T) {
+	for stalls, want := range map[int]error{triesMax - 1: nil, triesMax: errFake} {
+		_, _, err := compare(t.Context(), "", func(o *Options) {
+			onlySecured(o)
+			load := o.Load
+			o.Load = func(ctx context.Context, bootstrap []string, s Shape) (result.Result, error) {
+				if stalls--; stalls >= 0 {
+					return result.Result{Seconds: 1, Sides: []result.Side{{}}}, errFake
+				}
+				return load(ctx, bootstrap, s)
+			}
+		})
+		if !errors.Is(err, want) {
+			t.Errorf("%v, want %v", err, want)
+		}
 	}
 }
 
