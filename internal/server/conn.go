@@ -154,6 +154,9 @@ func (c *conn) serve() {
 		close(c.queue)
 		<-c.written
 	}
+	if ended.reason == ClosedLoginFailed {
+		_ = c.pause(lingerMax) // kafka-python drops an answer that arrives together with the end
+	}
 	if ended.reason.saysGoodbye() {
 		c.goodbye()
 	}
@@ -218,7 +221,7 @@ func reset(transport net.Conn) {
 	}
 }
 
-// lingerMax bounds how long a drained connection waits for its client to close.
+// lingerMax bounds how long a connection that ends waits for its client to read.
 const lingerMax = 250 * time.Millisecond
 
 // linger lets the client read the last responses: closing a socket with unread

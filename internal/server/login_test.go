@@ -43,7 +43,7 @@ func TestAFailedLoginIsAnsweredLateAndEndsTheConnection(t *testing.T) {
 		f := startPipe(t, handlerFunc(echo), withLogin)
 		c, delay := f.dial(t), f.limits.FailedAuthenticationDelay
 		took(t, delay, delay, func() { say(t, c, "wrong") })
-		took(t, 0, 0, func() { mustClose(t, c) })
+		took(t, lingerMax, lingerMax, func() { mustClose(t, c) })
 		synctest.Wait()
 		f.wantClosed(t, ClosedLoginFailed, 1)
 	})
