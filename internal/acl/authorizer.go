@@ -37,8 +37,8 @@ func (a *Authorizer) Allows(s Set, who Subject, op Operation, t ResourceType, na
 		return false
 	}
 	q := question{who, op}
-	v := q.ask(s.types[t].get(wildcard).literal)
-	along(s.types[t], name, func(node *tree[resource]) {
+	v := q.ask(s.of(t).get(wildcard).literal)
+	along(s.of(t), name, func(node *tree[resource]) {
 		v |= q.ask(node.value.prefixed)
 		if len(node.key) == len(name) {
 			v |= q.ask(node.value.literal)
@@ -65,10 +65,10 @@ func (a *Authorizer) AllowsAny(s Set, who Subject, op Operation, t ResourceType)
 		return false
 	}
 	q := question{who, op}
-	if v := q.ask(s.types[t].get(wildcard).literal); v&(allowed|denied) != 0 {
+	if v := q.ask(s.of(t).get(wildcard).literal); v&(allowed|denied) != 0 {
 		return v&denied == 0
 	}
-	return s.types[t] != nil && q.allowedBelow(s.types[t])
+	return s.of(t) != nil && q.allowedBelow(s.of(t))
 }
 
 // allowedBelow reports whether a binding at a node or below it allows what none there takes back.

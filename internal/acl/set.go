@@ -11,7 +11,8 @@ import (
 // Bindings are filed by resource, then by principal, then by host. A decision therefore looks only
 // at those that speak of its subject, and a change copies only the way to its own.
 type Set struct {
-	types [typesEnd]*tree[resource] // by the names of resources
+	// types is by the names of resources. It is nil in the zero Set, which most images copy.
+	types *[typesEnd]*tree[resource]
 	count int
 }
 
@@ -52,7 +53,7 @@ type place struct {
 }
 
 func (s *Set) find(b Binding) place {
-	p := place{resource: s.types[b.Type].get(b.Name), hostKey: hostKey(b.Host), entry: entry{b.Principal, b.Host, b.Operation, b.Permission}}
+	p := place{resource: s.of(b.Type).get(b.Name), hostKey: hostKey(b.Host), entry: entry{b.Principal, b.Host, b.Operation, b.Permission}}
 	_, p.principal, _ = strings.Cut(b.Principal, ":")
 	p.principals = *p.resource.of(b.Pattern)
 	p.hosts = p.principals.get(p.principal)
@@ -83,11 +84,19 @@ func (s Set) Has(b Binding) bool { return b.hasPlace() && s.find(b).found }
 // number, and hardly on the set's size. Bindings should be valid: one whose type or pattern is
 // not is left out.
 func (s Set) With(add, remove []Binding) Set {
+	var own [typesEnd]*tree[resource]
+	if s.types != nil {
+		own = *s.types
+	}
+	s.types = &own
 	for _, b := range add {
 		s.put(b, true)
 	}
 	for _, b := range remove {
 		s.put(b, false)
+	}
+	if s.count == 0 {
+		return Set{}
 	}
 	return s
 }
@@ -118,9 +127,10 @@ func (s *Set) put(b Binding, wanted bool) {
 func (s Set) All() iter.Seq[Binding] {
 	return func(yield func(Binding) bool) {
 		var bindings []Binding
-		for t, resources := range s.types {
+		for t := range typesEnd {
+			resources := s.of(t)
 			for name, r := range resources.all {
-				bindings = appendBindings(bindings[:0], r.literal, ResourceType(t), name, Literal)
+				bindings = appendBindings(bindings[:0], r.literal, t, name, Literal)
 				bindings = appendBindings(bindings, r.prefixed, ResourceType(t), name, Prefixed)
 				slices.SortFunc(bindings, Compare)
 				for _, b := range bindings {
@@ -142,4 +152,11 @@ func appendBindings(to []Binding, from *principals, t ResourceType, name string,
 		}
 	}
 	return to
+}
+
+func (s Set) of(t ResourceType) *tree[resource] {
+	if s.types == nil {
+		return nil
+	}
+	return s.types[t]
 }

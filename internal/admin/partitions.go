@@ -96,6 +96,7 @@ func rowOf(p *metrics.Partition) partitionRow {
 	row.LogStart, row.HighWatermark, row.LogEnd = &offsets[0], &offsets[1], &offsets[2]
 	size := p.Size
 	row.Size = &size
+	row.Followers = slices.Grow(row.Followers, len(p.Followers))
 	for i := range p.Followers {
 		f := &p.Followers[i]
 		follower := followerRow{Node: f.Node, LogEnd: known(f.LogEnd), Down: f.Down, CaughtUp: f.CaughtUp, LastCaughtUp: at(f.LastCaughtUp)}

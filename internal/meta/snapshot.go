@@ -55,8 +55,7 @@ func DecodeSnapshot(b []byte) (*Image, error) {
 // order.
 func (i *Image) Records() func(yield func(Record) bool) {
 	return func(yield func(Record) bool) {
-		_ = i.yieldCluster(yield) && i.yieldBrokers(yield) && i.yieldTopics(yield) && i.yieldConfigs(yield) &&
-			i.yieldACLs(yield) && i.yieldUsers(yield) && i.yieldQuotas(yield) && i.yieldTokens(yield)
+		_ = i.yieldCluster(yield) && i.yieldBrokers(yield) && i.yieldTopics(yield) && i.yieldConfigs(yield) && i.yieldSecurity(yield)
 	}
 }
 
@@ -116,6 +115,13 @@ func (i *Image) yieldConfigs(yield func(Record) bool) bool {
 		}
 	}
 	return true
+}
+
+func (i *Image) yieldSecurity(yield func(Record) bool) bool {
+	if i.ACLs.Len()+len(i.Users.seed)+i.Users.byKey.length+len(i.Quotas)+i.Tokens.Len() == 0 {
+		return true // sorting allocates even where there is nothing
+	}
+	return i.yieldACLs(yield) && i.yieldUsers(yield) && i.yieldQuotas(yield) && i.yieldTokens(yield)
 }
 
 func (i *Image) yieldACLs(yield func(Record) bool) bool {

@@ -60,8 +60,9 @@ func (s *Sources) complete() bool {
 
 // Metrics writes what Prometheus scrapes. Its methods may be called concurrently.
 type Metrics struct {
-	sources Sources
-	started time.Time
+	sources  Sources
+	started  time.Time
+	families func() []family // made at the first scrape
 
 	mu struct {
 		sync.Mutex
@@ -78,7 +79,7 @@ func New(s Sources) (*Metrics, error) {
 	if !s.complete() {
 		return nil, errors.New("metrics: a source is missing")
 	}
-	m := &Metrics{sources: s, started: time.Now()}
+	m := &Metrics{sources: s, started: time.Now(), families: sync.OnceValue(families)}
 	m.mu.requests = make(map[string]*recent)
 	return m, nil
 }
@@ -94,8 +95,9 @@ func (m *Metrics) Write(w io.Writer) error {
 	s := m.gather(time.Now())
 	buffered := bufio.NewWriterSize(w, writeBytes)
 	out := &output{w: buffered}
-	for _, f := range families() {
-		out.write(&f, s)
+	all := m.families()
+	for i := range all {
+		out.write(&all[i], s)
 	}
 	return buffered.Flush()
 }
