@@ -57,7 +57,7 @@ func brokerLayers() []Row {
 		{Package: "internal/credential", Layer: layerFormat},
 		{Package: "internal/quota", Layer: layerFormat},
 		{Package: "internal/sasl/jaas", Layer: layerFormat},
-		{Package: "internal/sasl/oauth", Layer: layerFormat},
+		{Package: "internal/sasl/oauth", Layer: layerFormat, Beside: []string{"internal/certificate"}},
 		{Package: "internal/sasl/oauth/oauthtest", Layer: layerFormat},
 		{Package: "internal/sasl", Layer: layerFormat, Beside: []string{"internal/credential", "internal/sasl/oauth"}},
 		{Package: "internal/certificate", Layer: layerFormat},

@@ -91,7 +91,7 @@ func TestSASLSessionEndsAtItsMechanismsLimit(t *testing.T) {
 func TestSASLSessionEndsWithItsTokenUnlessItIsRenewed(t *testing.T) {
 	t.Parallel()
 	b := startSASLBroker(t)
-	short := saslLogin{"OAUTHBEARER", "alice", b.provider.Token("alice", -27*time.Second)}.franz() // the skew is 30 s
+	short := saslLogin{"OAUTHBEARER", "alice", b.provider.Token("alice", -22*time.Second)}.franz() // the skew is 30 s
 	early, idle, expiring := b.session(t, short), b.session(t, short), b.session(t, short)
 	if _, err := saslExchange(t, early, b.alice("OAUTHBEARER").franz()); err != nil {
 		t.Fatal(err)

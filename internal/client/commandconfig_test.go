@@ -124,7 +124,7 @@ func TestFilesThatCannotBeFollowedAreRefused(t *testing.T) {
 		ssl + "ssl.keystore.location=/k\nssl.keystore.key=x":              "both say what the certificate is",
 		ssl + "ssl.truststore.location=/k\nssl.truststore.certificates=x": "both say whose certificates count",
 		ssl + "ssl.endpoint.identification.algorithm=ldaps":               "write https, or nothing",
-		"\\u00zz=1": "line 1: \\u00zz is no character",
+		"\\u00zz=1": "line 1: \\u... is no character",
 	} {
 		_, err := load(t, text)
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {

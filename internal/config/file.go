@@ -52,7 +52,7 @@ func openError(path string, err error) error {
 func parseProperties(file string, text []byte) (layer, error) {
 	all, err := properties.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("configuration file %s: %s", file, withoutEscape(err.Error()))
+		return nil, fmt.Errorf("configuration file %s: %w", file, err)
 	}
 	l := make(layer, len(all))
 	for _, p := range all {

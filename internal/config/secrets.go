@@ -102,13 +102,3 @@ func knownName(text string) string {
 	}
 	return "..."
 }
-
-// withoutEscape takes the characters after a wrong \u out of the parser's message: they may be
-// those of a password.
-func withoutEscape(message string) string {
-	from, to := strings.Index(message, `\u`), strings.Index(message, " is no character")
-	if from < 0 || to < from {
-		return message
-	}
-	return message[:from] + `\u...` + message[to:]
-}

@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -113,7 +114,8 @@ func unescape(s string) (string, error) {
 func codePoint(s string) (r rune, rest string, err error) {
 	unit, ok := hexadecimal(s)
 	if !ok {
-		return 0, "", fmt.Errorf(`\u%.4s is no character: four hexadecimal digits follow \u; write \\ for a backslash`, s)
+		// The characters are left out: they may be those of a password.
+		return 0, "", errors.New(`\u... is no character: four hexadecimal digits follow \u; write \\ for a backslash`)
 	}
 	rest = s[4:]
 	if next, found := strings.CutPrefix(rest, `\u`); found && utf16.IsSurrogate(unit) {

@@ -59,8 +59,8 @@ func TestFilesOfOtherEncodingsAreRead(t *testing.T) {
 
 func TestOtherFilesAreRefusedWithTheReason(t *testing.T) {
 	for text, want := range map[string]string{
-		"a=1\nlog.dirs=C:\\users\\kafka": `line 2: \users is no character: four hexadecimal digits follow \u; write \\ for a backslash`,
-		"a=\\u00":                        `line 1: \u00 is no character: `,
+		"a=1\nlog.dirs=C:\\users\\kafka": `line 2: \u... is no character: four hexadecimal digits follow \u; write \\ for a backslash`,
+		"a=\\u00":                        `line 1: \u... is no character: `,
 		"\x7fELF\x00\x01\x00\x00":        "it holds zero bytes, which no text does; save it as UTF-8",
 	} {
 		if got, err := Parse([]byte(text)); err == nil || !strings.HasPrefix(err.Error(), want) {

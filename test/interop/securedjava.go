@@ -72,12 +72,12 @@ func (g *guarded) transacts(c *check) {
 }
 
 func (g *guarded) isThrottled(c *check) {
-	g.change(c, "configs --alter --user limited --add-config producer_byte_rate=50000,consumer_byte_rate=50000")
+	g.change(c, "configs --alter --user limited --add-config producer_byte_rate=10000,consumer_byte_rate=10000")
 	for user, millis := range map[string]string{"limited": `[1-9]\d*$`, "unlimited": `0$`} {
 		who := loginOf(user, bySCRAM512)
 		g.admit(c, who, 1)
 		e := g.errand(who, "throttle", user)
-		e.Count = 120 // kilobytes: more than both windows of the quota allow
+		e.Count = 30 // kilobytes: one batch of them is more than the quota saves up
 		g.byJava(c, e).succeeds(`^producer produce-throttle-time-max `+millis, `^consumer fetch-throttle-time-max `+millis)
 	}
 }

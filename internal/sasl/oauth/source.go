@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,8 @@ import (
 	"net/url"
 	"os"
 	"time"
+
+	"github.com/chronik/chronik/internal/certificate"
 )
 
 const (
@@ -62,13 +63,9 @@ func httpSource(c Config) (source, error) {
 	// Fetches are rare, so no connection is kept for the next.
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: documentBytesMax}
 	if c.TrustFile != "" {
-		text, err := os.ReadFile(c.TrustFile)
+		authorities, err := certificate.Source{Setting: trustSetting, File: c.TrustFile}.Authorities()
 		if err != nil {
-			return source{}, fmt.Errorf("%s: %w", trustSetting, err)
-		}
-		authorities := x509.NewCertPool()
-		if !authorities.AppendCertsFromPEM(text) {
-			return source{}, fmt.Errorf("%s: %s has no certificate in PEM", trustSetting, c.TrustFile)
+			return source{}, err
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: authorities}
 	}
