@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -46,8 +47,10 @@ func snapshotIndex(name string) (index uint64, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	var term uint64
-	if n, err := fmt.Sscanf(digits, "%d-%d", &index, &term); n != 2 || err != nil {
+	first, second, _ := strings.Cut(digits, "-")
+	index, indexErr := strconv.ParseUint(first, 10, 64)
+	term, termErr := strconv.ParseUint(second, 10, 64)
+	if indexErr != nil || termErr != nil {
 		return 0, false
 	}
 	return index, snapshotName(index, term) == name
