@@ -131,7 +131,7 @@ func (s Set) All() iter.Seq[Binding] {
 			resources := s.of(t)
 			for name, r := range resources.all {
 				bindings = appendBindings(bindings[:0], r.literal, t, name, Literal)
-				bindings = appendBindings(bindings, r.prefixed, ResourceType(t), name, Prefixed)
+				bindings = appendBindings(bindings, r.prefixed, t, name, Prefixed)
 				slices.SortFunc(bindings, Compare)
 				for _, b := range bindings {
 					if !yield(b) {

@@ -162,6 +162,9 @@ func (r *VersionRecord) apply(e *editor) error {
 	if !Supported.Contains(r.Version) {
 		return &UnsupportedVersionError{Version: r.Version}
 	}
+	if !r.Version.HasSecurity() && (e.secured != nil || e.next.hasSecurityRecords()) {
+		return fmt.Errorf("version %s cannot hold the ACLs, credentials, quotas or tokens that there are", r.Version)
+	}
 	e.next.Version = r.Version
 	return nil
 }

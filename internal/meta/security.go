@@ -95,3 +95,7 @@ func CompareEntities(a, b quota.Entity) int {
 	names := func(a, b quota.Name) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Text, b.Text)) }
 	return cmp.Or(names(a.User, b.User), names(a.Client, b.Client), names(a.IP, b.IP))
 }
+
+func (i *Image) hasSecurityRecords() bool {
+	return i.ACLs.Len()+len(i.Users.seed)+i.Users.byKey.length+len(i.Quotas)+i.Tokens.Len() > 0
+}

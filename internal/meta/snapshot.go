@@ -118,7 +118,7 @@ func (i *Image) yieldConfigs(yield func(Record) bool) bool {
 }
 
 func (i *Image) yieldSecurity(yield func(Record) bool) bool {
-	if i.ACLs.Len()+len(i.Users.seed)+i.Users.byKey.length+len(i.Quotas)+i.Tokens.Len() == 0 {
+	if !i.hasSecurityRecords() {
 		return true // sorting allocates even where there is nothing
 	}
 	return i.yieldACLs(yield) && i.yieldUsers(yield) && i.yieldQuotas(yield) && i.yieldTokens(yield)
