@@ -68,7 +68,8 @@ class Transactor:
             if transaction % 3 == 0:
                 self.abort()
                 for p in consumer.committed(consumer.assignment()):
-                    consumer.seek(TopicPartition(p.topic, p.partition, p.offset if p.offset >= 0 else OFFSET_BEGINNING))
+                    # Not OFFSET_BEGINNING: librdkafka 2.16 may keep a timer for that, and go there again later.
+                    consumer.seek(TopicPartition(p.topic, p.partition, max(p.offset, 0)))
             else:
                 self.commit()
             transaction += 1
