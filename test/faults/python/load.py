@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 # As in package history.
 SOURCE, TARGET = "source", "target"
@@ -198,7 +198,8 @@ def copy_some(consumer, identity):
         for p in consumer.committed(consumer.assignment(), ANSWER_S):
             if p.error:
                 raise KafkaException(p.error)
-            consumer.seek(TopicPartition(p.topic, p.partition, p.offset if p.offset >= 0 else OFFSET_BEGINNING))
+            # Not OFFSET_BEGINNING: librdkafka 2.16 may keep a timer for that, and go there again later.
+            consumer.seek(TopicPartition(p.topic, p.partition, max(p.offset, 0)))
 
 
 def main():
