@@ -18,7 +18,7 @@ func (c call) authorize(ctx context.Context, r kmsg.Request) error {
 	if !c.guarded || c.quietly().checkWhole(r) == nil {
 		return nil
 	}
-	return c.at(c.h.caughtUp(ctx)).checkWhole(r)
+	return c.newest(ctx).checkWhole(r)
 }
 
 func (c call) checkWhole(kreq kmsg.Request) error {

@@ -19,16 +19,20 @@ import (
 // alone, which check the right that the API asks for.
 type call struct {
 	*server.Request
-	h     *Handler
-	image *meta.Image
-	// guarded: ACLs are in force. Below their metadata version nobody could be granted anything.
-	guarded bool
+	h       *Handler
+	image   *meta.Image
+	guarded bool // ACLs are in force
 	quiet   bool // denials are not recorded
 }
 
 func (h *Handler) newCall(req *server.Request) call {
 	image := h.Image()
-	return call{Request: req, h: h, image: image, guarded: h.Authorizer != nil && image.Version.HasSecurity()}
+	return call{Request: req, h: h, image: image, guarded: h.enforcesACLs(image)}
+}
+
+// enforcesACLs is false below the metadata version of ACLs, where nobody could be granted anything.
+func (h *Handler) enforcesACLs(image *meta.Image) bool {
+	return h.Authorizer != nil && image.Version.HasSecurity()
 }
 
 // at is the same request, answered from another image.

@@ -15,7 +15,7 @@ import (
 // into force with that.
 func (c call) newest(ctx context.Context) call {
 	c.image = c.h.caughtUp(ctx)
-	c.guarded = c.h.Authorizer != nil && c.image.Version.HasSecurity()
+	c.guarded = c.h.enforcesACLs(c.image)
 	return c
 }
 
