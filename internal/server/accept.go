@@ -51,7 +51,7 @@ func (s *Server) accept(ctx context.Context, l *listener, start func(net.Conn)) 
 }
 
 // admit registers a new connection, or closes it where a limit is reached and
-// returns nil.
+// returns nil. On a full server a connection that still owes its login makes room instead.
 //
 // Kafka stops accepting at max.connections instead; then a client cannot tell a
 // full broker from a dead one and waits for its own timeout. Closing the newest

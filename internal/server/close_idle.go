@@ -8,8 +8,8 @@ import (
 
 var errFilesNeeded = errors.New("its file was needed for data")
 
-// CloseIdle closes connections on which nothing is asked, those first that were used
-// longest ago: as many as there are beyond Limits.FilesFor, and one at least. Clients
+// CloseIdle closes connections on which nothing is asked, as many as there are beyond
+// Limits.FilesFor, and one at least. Those without a login go first, then those used longest ago. Clients
 // connect again when they have something to ask. It returns how many it has closed.
 func (s *Server) CloseIdle() int {
 	type idle struct {
