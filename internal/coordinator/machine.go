@@ -50,8 +50,11 @@ type Outcome struct {
 	// Failed, where there is one, is called in place of Answers and Effects when
 	// Records could not be appended: it takes back what the event has changed
 	// already. Without it each of Answers fails with the code, and there are no
-	// Effects. Its own outcome has no Failed.
+	// Effects. Its own outcome has no Failed, and no Then.
 	Failed func(error) Outcome
+	// Then, where there is one, decides the event's next step, once Records are appended and
+	// replayed. No other event comes between. A crash may: every step leaves a state that is well.
+	Then func() Outcome
 }
 
 // Answer is the response for a Waiter.
@@ -60,8 +63,8 @@ type Answer struct {
 	Response any
 }
 
-// Join adds what another event leads to. At most one of the two has a Failed, and all records are
-// of the same transaction, or of none.
+// Join adds what another event leads to. At most one of the two has a Failed or a Then, and all
+// records are of the same transaction, or of none.
 func (o Outcome) Join(other Outcome) Outcome {
 	o.Divisible = o.Divisible && other.Divisible
 	o.Records = append(o.Records, other.Records...)
@@ -72,6 +75,41 @@ func (o Outcome) Join(other Outcome) Outcome {
 	}
 	if o.Failed == nil {
 		o.Failed = other.Failed
+	}
+	if o.Then == nil {
+		o.Then = other.Then
+	}
+	return o
+}
+
+// AndThen adds a step after the last. It is decided at once if nothing comes before it.
+func (o Outcome) AndThen(next func() Outcome) Outcome {
+	switch before := o.Then; {
+	case before != nil:
+		o.Then = func() Outcome { return before().AndThen(next) }
+	case len(o.Records) > 0 || len(o.Answers) > 0 || len(o.Effects) > 0:
+		o.Then = next
+	default:
+		return next()
+	}
+	return o
+}
+
+// OrFail has w fail if any step's records cannot be appended. It is for events whose last step
+// answers w. A step with a Failed of its own keeps it.
+func (o Outcome) OrFail(w *Waiter) Outcome {
+	then := o.Then
+	if then == nil {
+		return o
+	}
+	o.Then = func() Outcome { return then().OrFail(w) }
+	if answers := o.Answers; o.Failed == nil {
+		o.Failed = func(err error) (failed Outcome) {
+			for _, a := range append(answers, Answer{Waiter: w}) {
+				failed.Answers = append(failed.Answers, Answer{Waiter: a.Waiter, Response: a.Waiter.Fail(err)})
+			}
+			return failed
+		}
 	}
 	return o
 }

@@ -144,6 +144,20 @@ func (r *Runtime[M]) Shards() []model.Partition {
 	return list
 }
 
+// Inspect shows each active machine, with what is not committed yet. It is for monitoring, which
+// must work while nothing commits.
+func (r *Runtime[M]) Inspect(look func(M)) {
+	for _, p := range r.Shards() {
+		if s := r.shard(p); s != nil {
+			s.mu.Lock()
+			if s.mu.state == Active {
+				look(s.mu.machine)
+			}
+			s.mu.Unlock()
+		}
+	}
+}
+
 // Tell queues an event that nobody waits for in every shard. It does not block.
 func (r *Runtime[M]) Tell(event func(M, time.Time) Outcome) {
 	r.mu.Lock()

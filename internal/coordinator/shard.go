@@ -159,6 +159,11 @@ func (s *shard[M]) run(event func(M, time.Time) Outcome) (life context.Context, 
 // applyLocked carries out an outcome: append, replay, release.
 func (s *shard[M]) applyLocked(o Outcome, now time.Time) {
 	err := s.appendLocked(o, now)
+	for err == nil && o.Then != nil {
+		s.releaseLocked(o)
+		o = o.Then()
+		err = s.appendLocked(o, now)
+	}
 	if err != nil {
 		refusal := asRefusal(err)
 		if o.Failed != nil {

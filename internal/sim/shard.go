@@ -191,6 +191,9 @@ func (s *shard[M]) apply(o coordinator.Outcome) {
 			s.performNext()
 		}
 	}
+	if o.Then != nil && !s.p.dead {
+		s.apply(o.Then())
+	}
 	s.arm()
 }
 
