@@ -48,6 +48,9 @@ type Config struct {
 	Fetch   Fetch
 	Groups  Groups
 	Offsets Offsets
+	// ShareState says how __share_group_state is created. The other settings of consumer, share
+	// and streams groups are read from Static, below those of each group.
+	ShareState ShareState
 	// Transactions also says how __transaction_state is created.
 	Transactions transaction.Config
 	Replication  Replication
@@ -140,6 +143,14 @@ type Offsets struct {
 	Retention              time.Duration
 	RetentionCheckInterval time.Duration
 	MetadataBytesMax       int
+}
+
+// ShareState is about __share_group_state.
+type ShareState struct {
+	Partitions        model.Partition
+	ReplicationFactor int16
+	MinISR            int // 0: not set
+	SegmentBytes      int64
 }
 
 // Replication is about the replicas of a partition.

@@ -152,6 +152,7 @@ func build(g given, memory Memory) *Config {
 		Fetch:        fetch(g),
 		Groups:       groups(g),
 		Offsets:      offsets(g),
+		ShareState:   shareState(g),
 		Transactions: transactions(g),
 		Replication:  Replication{LagMax: duration(g, "replica.lag.time.max.ms")},
 		Storage:      storage(g),
@@ -248,6 +249,18 @@ func offsets(g given) Offsets {
 		RetentionCheckInterval: duration(g, "offsets.retention.check.interval.ms"),
 		MetadataBytesMax:       int(whole(g, "offset.metadata.max.bytes")),
 	}
+}
+
+func shareState(g given) ShareState {
+	s := ShareState{
+		Partitions:        model.Partition(whole(g, "share.coordinator.state.topic.num.partitions")),
+		ReplicationFactor: int16(whole(g, "share.coordinator.state.topic.replication.factor")),
+		SegmentBytes:      whole(g, "share.coordinator.state.topic.segment.bytes"),
+	}
+	if g.hasAny("share.coordinator.state.topic.min.isr") {
+		s.MinISR = int(whole(g, "share.coordinator.state.topic.min.isr"))
+	}
+	return s
 }
 
 func transactions(g given) transaction.Config {

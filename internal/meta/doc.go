@@ -4,5 +4,5 @@
 //
 // All of it is pure: no clock, disk, socket, goroutine or lock. An Image and
 // what it points to never change once Apply has returned it. The package
-// imports model, and the values of acl, credential and quota.
+// imports model, and the values of acl, credential, quota and settings.
 package meta

@@ -18,7 +18,8 @@ type Version int16
 const (
 	Version1 Version = 1
 	Version2 Version = 2
-	// Version3: there are transactions, ACLs, SCRAM credentials, quotas and delegation tokens.
+	// Version3: there are transactions, ACLs, SCRAM credentials, quotas and delegation tokens,
+	// and consumer, share and streams groups.
 	Version3 Version = 3
 )
 
@@ -63,6 +64,10 @@ func (v Version) HasTransactions() bool { return v >= Version3 }
 // HasSecurity reports whether there can be ACLs, SCRAM credentials, quotas and delegation tokens:
 // every node knows their records.
 func (v Version) HasSecurity() bool { return v >= Version3 }
+
+// HasGroupProtocols reports whether there can be consumer, share and streams groups, and settings
+// of groups: every node can coordinate them.
+func (v Version) HasGroupProtocols() bool { return v >= Version3 }
 
 // Feature is the name of the metadata version among Kafka's features, and
 // TransactionFeature that of the protocol of transactions, which follows from it.

@@ -107,6 +107,8 @@ type Definition struct {
 	// Fallbacks are the broker settings that give the value where Name itself
 	// is not set, in order. A topic's setting ends in a broker's default.
 	Fallbacks []string
+	// Least and Most name the broker settings that bound a group's setting; "": none does.
+	Least, Most string
 
 	rule rule
 }
@@ -120,7 +122,7 @@ func Broker() []Definition { return slices.Clone(brokerTable[:]) }
 
 // Group lists the settings of groups. Kafka's are all for the consumer, share
 // and streams protocols; a classic group's member brings its own timeouts.
-func Group() []Definition { return nil }
+func Group() []Definition { return slices.Clone(groupTable[:]) }
 
 // Process lists chronik's own settings of the process, which have a flag, an
 // environment variable and a name in the file, but are not shown to clients.
@@ -131,6 +133,9 @@ func LookupTopic(name string) (*Definition, bool) { return find(topicTable[:], n
 
 // LookupBroker finds a broker's setting.
 func LookupBroker(name string) (*Definition, bool) { return find(brokerTable[:], name) }
+
+// LookupGroup finds a group's setting.
+func LookupGroup(name string) (*Definition, bool) { return find(groupTable[:], name) }
 
 // listenerPrefix begins the names of settings of a single listener.
 const listenerPrefix = "listener.name."

@@ -12,13 +12,8 @@ import (
 // refused. Sorted by name; never written.
 var idleTable = [...]Definition{
 	idleNumber("background.threads", Int, "10", 1, byScheduler),
-	idleSwitch("errors.deadletterqueue.auto.create.topics.enable", "false", noShareGroups),
-	{Name: "errors.deadletterqueue.topic.name.prefix", Type: String, Scope: BrokerScope, Update: ClusterWide, Default: "dlq.", Doc: idleDoc(noShareGroups)},
 	idleSwitch("follower.fetch.last.tiered.offset.enable", "false", noTiers),
-	idleNumber("group.consumer.assignment.interval.ms", Int, "1000", 0, "the consumer group protocol of KIP-848 is not served yet"),
 	idleNumber("group.coordinator.cached.buffer.max.bytes", Int, "1048588", 524288, noBuffers),
-	idleNumber("group.share.assignment.interval.ms", Int, "1000", 0, noShareGroups),
-	idleNumber("group.streams.assignment.interval.ms", Int, "1000", 0, "streams groups are not served yet"),
 	idleNumber("log.cleaner.io.buffer.load.factor", Double, "0.9", 0, noBuffers),
 	idleNumber("log.cleaner.io.buffer.size", Int, "524288", 0, noBuffers),
 	idleNumber("log.cleaner.io.max.bytes.per.second", Double, "1.7976931348623157E308", 0, "compaction has no limit of its own"),
@@ -40,15 +35,14 @@ var idleTable = [...]Definition{
 	idleNumber("remote.log.manager.fetch.max.bytes.per.second", Long, "9223372036854775807", 1, noTiers),
 	idleNumber("remote.log.manager.follower.thread.pool.size", Int, "2", 1, noTiers),
 	idleNumber("remote.log.reader.threads", Int, "10", 1, noTiers),
-	idleNumber("share.coordinator.cached.buffer.max.bytes", Int, "1048588", 524288, noShareGroups),
+	idleNumber("share.coordinator.cached.buffer.max.bytes", Int, "1048588", 524288, noBuffers),
 }
 
 // Reasons that several have.
 const (
-	byScheduler   = "Go's scheduler sizes the threads"
-	noTiers       = "tiered storage is not served yet"
-	noShareGroups = "share groups are not served yet"
-	noBuffers     = "chronik has no such buffer"
+	byScheduler = "Go's scheduler sizes the threads"
+	noTiers     = "tiered storage is not served yet"
+	noBuffers   = "chronik has no such buffer"
 )
 
 func idleDoc(reason string) string { return "Does nothing here: " + reason + "." }

@@ -25,6 +25,7 @@ const (
 // empty. The maps are read only.
 type Layers struct {
 	Topic         map[string]string // set for the topic
+	Group         map[string]string // set for the group
 	Broker        map[string]string // altered at run time for this broker
 	BrokerDefault map[string]string // altered at run time for all brokers
 	Static        map[string]string // file, environment and flags

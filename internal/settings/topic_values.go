@@ -53,6 +53,9 @@ type TopicValues struct {
 	// only if its coordinator knows that the partition is part of it.
 	VerifyTransactions bool
 
+	// DeadLetters: share groups may use the topic for their dead letters (KIP-1191).
+	DeadLetters bool
+
 	// LeaderThrottled and FollowerThrottled are the replicas that replication throttles
 	// hold back (KIP-73).
 	LeaderThrottled, FollowerThrottled ThrottledReplicas
@@ -87,6 +90,7 @@ func (l Layers) TopicValues() (TopicValues, error) {
 		DeleteRetention:        r.duration("delete.retention.ms"),
 		MinCompactionLag:       r.duration("min.compaction.lag.ms"),
 		MaxCompactionLag:       r.duration("max.compaction.lag.ms"),
+		DeadLetters:            r.topic("errors.deadletterqueue.group.enable") == "true",
 		MinCleanableDirtyRatio: r.double("min.cleanable.dirty.ratio"),
 	}
 	if d, ok := LookupTopic("compression." + v.CompressionType + ".level"); ok {

@@ -22,19 +22,6 @@ var prefixed = [...]struct{ prefix, reason string }{
 	{"rlmm.config.", "tiered storage is not served yet"},
 }
 
-// unservedGroupTable holds Kafka's group settings, with the reason.
-var unservedGroupTable = [...]reasoned{
-	{"the consumer group protocol of KIP-848 is not served yet", []string{
-		"consumer.assignment.interval.ms", "consumer.heartbeat.interval.ms", "consumer.session.timeout.ms"}},
-	{"share groups are not served yet", []string{
-		"share.assignment.interval.ms", "share.auto.offset.reset", "share.delivery.count.limit", "share.heartbeat.interval.ms",
-		"share.isolation.level", "share.partition.max.record.locks", "share.record.lock.duration.ms",
-		"share.renew.acknowledge.enable", "share.session.timeout.ms"}},
-	{"streams groups are not served yet", []string{
-		"streams.assignment.interval.ms", "streams.heartbeat.interval.ms", "streams.initial.rebalance.delay.ms",
-		"streams.num.standby.replicas", "streams.session.timeout.ms"}},
-}
-
 // Unused gives every broker setting of Kafka's, of any release, that does nothing in
 // chronik, with a one-line reason.
 func Unused() map[string]string {
