@@ -15,15 +15,21 @@ import (
 // noDelay has groups not wait for more members.
 const noDelay = "group.initial.rebalance.delay.ms=0"
 
-// onTarget is onOwnNodes with all defaults; or, with -kafka, on Apache Kafka.
-func (s *suiteRun) onTarget(do func(*ownCluster)) {
+// onTarget is onOwnNodes with all defaults but for settings, each name=value; or, with -kafka, on
+// Apache Kafka.
+func (s *suiteRun) onTarget(do func(*ownCluster), settings ...string) {
+	settings = append([]string{noDelay}, settings...)
 	if s.broker.options.kafka == 0 {
-		s.onOwnNodes(func(int) []string { return []string{"-o", noDelay} }, do)
+		var flags []string
+		for _, setting := range settings {
+			flags = append(flags, "-o", setting)
+		}
+		s.onOwnNodes(func(int) []string { return flags }, do)
 		return
 	}
 	var own *ownCluster
 	s.check("Apache Kafka starts", func(c *check) {
-		started, err := startKafka(c.Ctx, c.suiteRun)
+		started, err := startKafka(c.Ctx, c.suiteRun, settings)
 		c.NoError(err)
 		view, err := cluster.NewView(started)
 		c.NoError(err)
@@ -38,13 +44,14 @@ func (s *suiteRun) onTarget(do func(*ownCluster)) {
 	do(own)
 }
 
-func startKafka(ctx context.Context, s *suiteRun) (*cluster.Cluster, error) {
+func startKafka(ctx context.Context, s *suiteRun, settings []string) (*cluster.Cluster, error) {
 	// Kafka looks for transactions that take too long every ten seconds.
-	settings := []string{noDelay, "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000"}
+	settings = append(settings, "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")
 	ids, start := []int{1, 2, 3}, cluster.Kafka
 	if s.broker.options.kafka == 1 {
 		ids, start = ids[:1], cluster.OneKafka
-		settings = append(settings, "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1")
+		settings = append(settings, "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")
 	}
 	c, err := start(ctx, s.tools.kafka, settings...)
 	if err != nil {
