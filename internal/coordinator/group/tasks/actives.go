@@ -1,0 +1,164 @@
+package tasks
+
+import (
+	"cmp"
+	"slices"
+)
+
+// quota is the even spread: every thread runs base tasks, and extra threads one more. It does
+// not say which, so those that have one more already can keep it.
+type quota struct {
+	base, extra int
+	// above counts the threads with more than base.
+	above int
+}
+
+func (q *quota) hasRoom(t *thread) bool {
+	return t.load < q.base || t.load == q.base && q.above < q.extra
+}
+
+func (q *quota) exceeds(t *thread) bool {
+	return t.load > q.base+1 || t.load == q.base+1 && q.above > q.extra
+}
+
+// move makes a task active on a thread, or with nil on none.
+func (q *quota) move(s *slot, to *thread) {
+	if from := s.active; from != nil {
+		if from.add(-1); from.load == q.base {
+			q.above--
+		}
+	}
+	if s.active = to; to != nil {
+		if to.add(1); to.load == q.base+1 {
+			q.above++
+		}
+	}
+}
+
+// placeActives spreads the active tasks evenly, with the fewest moves.
+func (p *plan) placeActives() {
+	q := &quota{base: len(p.slots) / len(p.threads), extra: len(p.slots) % len(p.threads)}
+	for i := range p.slots {
+		q.move(&p.slots[i], p.slots[i].previous)
+	}
+	p.moveToState(q)
+	p.shed(q)
+	p.sortProcesses()
+	// Stateful tasks cost more. Dealt out in a row, they are spread evenly too.
+	for _, stateful := range []bool{true, false} {
+		for i := range p.slots {
+			if s := &p.slots[i]; s.active == nil && s.stateful == stateful {
+				s.active = p.processes[0].idlest
+				p.addSorted(s.active, 1)
+			}
+		}
+	}
+}
+
+// moveToState makes those of the necessary moves that find state where they go.
+func (p *plan) moveToState(q *quota) {
+	type move struct {
+		*slot
+		to state
+	}
+	var orphaned, owned []move
+	for i := range p.slots {
+		s := &p.slots[i]
+		for _, to := range s.states {
+			if s.active == nil {
+				orphaned = append(orphaned, move{s, to})
+			} else if q.exceeds(s.active) {
+				owned = append(owned, move{s, to})
+			}
+		}
+	}
+	// Tasks without an owner choose first, since they stand still.
+	for _, moves := range [][]move{orphaned, owned} {
+		slices.SortStableFunc(moves, func(a, b move) int {
+			return cmp.Or(cmp.Compare(a.to.warmth, b.to.warmth), cmp.Compare(a.Partition, b.Partition))
+		})
+		for _, m := range moves {
+			to := m.to.thread
+			if !q.hasRoom(to) || m.to.warmth == dormant {
+				to = to.process.idlest
+			}
+			if q.hasRoom(to) && (m.active == nil || q.exceeds(m.active)) {
+				q.move(m.slot, to)
+			}
+		}
+	}
+}
+
+// shed takes from each thread what it has too much: of the subtopology that it has most of, so
+// that it keeps its mix, and rather a task without state.
+func (p *plan) shed(q *quota) {
+	type pile struct {
+		thread      *thread
+		subtopology string
+	}
+	type surplus struct {
+		*slot
+		rank int
+	}
+	var candidates []surplus
+	heights := map[pile]int{}
+	for i := range p.slots {
+		if s := &p.slots[i]; s.active != nil && q.exceeds(s.active) {
+			on := pile{s.active, s.Subtopology}
+			heights[on]++
+			rank := 2 * heights[on]
+			if !s.stateful {
+				rank++
+			}
+			candidates = append(candidates, surplus{s, rank})
+		}
+	}
+	slices.SortStableFunc(candidates, func(a, b surplus) int { return b.rank - a.rank })
+	for _, c := range candidates {
+		if q.exceeds(c.active) {
+			q.move(c.slot, nil)
+		}
+	}
+}
+
+// delayColdMoves leaves tasks where their state is, if they would stand still where they go.
+// The first of them are warmed up there, and the others wait for their turn.
+func (p *plan) delayColdMoves() {
+	if p.Warmups == 0 {
+		return
+	}
+	var begun, waiting []*slot
+	for i := range p.slots {
+		switch s := &p.slots[i]; {
+		case s.caretaker() == nil:
+		case s.hasState(s.active.process, laggingWarmup):
+			begun = append(begun, s)
+		default:
+			waiting = append(waiting, s)
+		}
+	}
+	for i, s := range append(begun, waiting...) {
+		if i < p.Warmups {
+			s.warmup = s.active
+		}
+		s.active = s.caretaker()
+	}
+}
+
+// caretaker is who runs a task until its new thread is ready; nil if waiting gains nothing.
+func (s *slot) caretaker() *thread {
+	to := s.active
+	if !s.stateful || !to.Reports || s.hasState(to.process, readyWarmup, readyStandby, running) {
+		return nil
+	}
+	if s.previous != nil {
+		return s.previous
+	}
+	for _, c := range s.states {
+		// A standby that seems to lag may only not have reported yet.
+		if c.warmth == readyWarmup || c.warmth == readyStandby || c.warmth == laggingStandby && !s.hasState(to.process, laggingStandby) {
+			return c.thread
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package tasks
+
+import "slices"
+
+// placeStandbys keeps copies where they are, adds those that lack, and then moves them as long
+// as that spreads a task over more racks, or the load more evenly.
+func (p *plan) placeStandbys() {
+	if p.Standbys == 0 {
+		return
+	}
+	racks := p.numberRacks()
+	var stateful []*slot
+	for i := range p.slots {
+		if s := &p.slots[i]; s.stateful {
+			stateful = append(stateful, s)
+			s.keepStandbys(p.Standbys)
+		}
+	}
+	p.sortProcesses()
+	for _, s := range stateful {
+		for len(s.standbys) < p.Standbys {
+			to := p.bestPlace(s, nil, racks)
+			if to == nil {
+				break
+			}
+			s.standbys = append(s.standbys, to)
+			p.addSorted(to, 1)
+		}
+	}
+	// Each move adds a rack or lessens the sum of the loads' squares, so this ends. Standbys
+	// that have no state yet move first: that costs nothing.
+	for moved := true; moved; {
+		moved = p.improve(stateful, racks, false) || p.improve(stateful, racks, true)
+	}
+}
+
+// numberRacks numbers the processes' values of each rack tag, and returns how many each has.
+func (p *plan) numberRacks() []int {
+	counts := make([]int, len(p.RackTags))
+	for i, tag := range p.RackTags {
+		numbers := map[string]int{}
+		for _, on := range p.processes {
+			value := on.threads[0].Tags[tag]
+			if value != "" && numbers[value] == 0 {
+				counts[i]++
+				numbers[value] = counts[i]
+			}
+			on.racks = append(on.racks, numbers[value])
+		}
+	}
+	return counts
+}
+
+func (s *slot) keepStandbys(wanted int) {
+	for _, c := range s.states {
+		if len(s.standbys) < wanted && s.admits(c.process, nil) {
+			s.standbys = append(s.standbys, c.thread)
+			c.add(1)
+		}
+	}
+}
+
+// admits reports whether a process has no copy of the task, once the standby on leaving is gone.
+func (s *slot) admits(on *process, leaving *thread) bool {
+	return s.active.process != on && (s.warmup == nil || s.warmup.process != on) &&
+		!slices.ContainsFunc(s.standbys, func(t *thread) bool { return t != leaving && t.process == on })
+}
+
+// covers reports whether the task has a copy in a rack, once the standby on leaving is gone.
+func (s *slot) covers(tag, rack int, leaving *thread) bool {
+	return s.active.process.racks[tag] == rack ||
+		slices.ContainsFunc(s.standbys, func(t *thread) bool { return t != leaving && t.process.racks[tag] == rack })
+}
+
+// gain counts the tags in which a process differs from all other copies of the task.
+func (s *slot) gain(on *process, leaving *thread) (tags int) {
+	for tag, rack := range on.racks {
+		if rack != 0 && !s.covers(tag, rack, leaving) {
+			tags++
+		}
+	}
+	return tags
+}
+
+// bestPlace is the idlest thread of those with the most gain; nil if every process has the task.
+func (p *plan) bestPlace(s *slot, leaving *thread, racks []int) (best *thread) {
+	possible, most := 0, -1
+	for tag, count := range racks {
+		for rack := 1; rack <= count; rack++ {
+			if !s.covers(tag, rack, leaving) {
+				possible++
+				break
+			}
+		}
+	}
+	for _, on := range p.processes {
+		if gain := s.gain(on, leaving); gain > most && s.admits(on, leaving) {
+			if best, most = on.idlest, gain; most == possible {
+				break
+			}
+		}
+	}
+	return best
+}
+
+// improve moves each standby that has a better place. One with state leaves its process only
+// if costly is set.
+func (p *plan) improve(stateful []*slot, racks []int, costly bool) (moved bool) {
+	for _, s := range stateful {
+		for i, from := range s.standbys {
+			to := from.process.idlest
+			if costly || !slices.ContainsFunc(s.states, func(c state) bool { return c.process == from.process }) {
+				to = p.bestPlace(s, from, racks)
+			}
+			if to.load+1 < from.load || s.gain(to.process, from) > s.gain(from.process, from) {
+				s.standbys[i], moved = to, true
+				p.addSorted(from, -1)
+				p.addSorted(to, 1)
+			}
+		}
+	}
+	return moved
+}
