@@ -1,0 +1,123 @@
+package sharestate
+
+import (
+	"math"
+	"slices"
+
+	"github.com/chronik/chronik/internal/model"
+)
+
+func (d Delivery) isFinal() bool { return d == Acknowledged || d == Archived }
+
+// then is the state of a record in d once next is written. A record never goes back, so a write
+// that comes late or twice does no harm.
+func (d Delivery) then(next Delivery) Delivery {
+	if d.isFinal() || next == Available {
+		return d
+	}
+	return next
+}
+
+// isInvalid also refuses the greatest offset, so that Last+1 never overflows.
+func (b Batch) isInvalid() bool {
+	known := b.State == Available || b.State == Archiving || b.State.isFinal()
+	return !known || b.First < 0 || b.Last < b.First || b.Last == math.MaxInt64 || b.Deliveries < 0
+}
+
+// ordered returns batches in order and without overlaps, as if each was written after those
+// before it. It halves the list, so its depth is the logarithm of the length.
+func ordered(batches []Batch) []Batch {
+	for i := 1; i < len(batches); i++ {
+		if batches[i].First <= batches[i-1].Last {
+			half := len(batches) / 2
+			return merge(0, ordered(batches[:half]), ordered(batches[half:]))
+		}
+	}
+	return batches
+}
+
+// merge returns what is known of the offsets from start on once later is written over earlier.
+// Both are ordered, and stay as they are. Neighbours that have fared alike become one batch.
+//
+// It is associative, so one record can stand for several writes.
+func merge(start model.Offset, earlier, later []Batch) (merged []Batch) {
+	for at := start; ; {
+		earlier, later = from(at, earlier), from(at, later)
+		if len(earlier)+len(later) == 0 {
+			return merged
+		}
+		if merged == nil {
+			merged = make([]Batch, 0, len(earlier)+len(later))
+		}
+		next := overlay(firstAt(at, earlier), firstAt(at, later))
+		if n := len(merged) - 1; n >= 0 && next.First == at && merged[n].State == next.State && merged[n].Deliveries == next.Deliveries {
+			merged[n].Last = next.Last
+		} else {
+			merged = append(merged, next)
+		}
+		at = next.Last + 1
+	}
+}
+
+// from drops the batches that end below an offset.
+func from(at model.Offset, batches []Batch) []Batch {
+	for len(batches) > 0 && batches[0].Last < at {
+		batches = batches[1:]
+	}
+	return batches
+}
+
+// firstAt is the first batch without its offsets below at. An empty list has one behind all others.
+func firstAt(at model.Offset, batches []Batch) Batch {
+	if len(batches) == 0 {
+		return Batch{First: math.MaxInt64, Last: math.MaxInt64}
+	}
+	first := batches[0]
+	first.First = max(first.First, at)
+	return first
+}
+
+// overlay is the first run of offsets that two batches say the same of.
+func overlay(earlier, later Batch) Batch {
+	switch {
+	case earlier.First < later.First:
+		earlier.Last = min(earlier.Last, later.First-1)
+		return earlier
+	case later.First < earlier.First:
+		later.Last = min(later.Last, earlier.First-1)
+		return later
+	}
+	return Batch{
+		First: earlier.First, Last: min(earlier.Last, later.Last),
+		State: earlier.State.then(later.State), Deliveries: max(earlier.Deliveries, later.Deliveries),
+	}
+}
+
+// countComplete counts the offsets of ordered batches whose state is final.
+func countComplete(batches []Batch) int32 {
+	var count model.Offset
+	for _, b := range batches {
+		if b.State.isFinal() {
+			count += b.Last - b.First + 1
+		}
+	}
+	return int32(min(count, math.MaxInt32))
+}
+
+func (s *State) isInvalid() bool {
+	return s.Start < NoStart || slices.ContainsFunc(s.Batches, Batch.isInvalid)
+}
+
+// apply writes a valid change with ordered batches over the state.
+func (s *State) apply(change State) {
+	s.LeaderEpoch, s.Start = max(s.LeaderEpoch, change.LeaderEpoch), max(s.Start, change.Start)
+	s.Batches = merge(s.Start, s.Batches, change.Batches)
+	s.Complete = countComplete(s.Batches)
+}
+
+// summary is the state without its batches.
+func (s *State) summary() State {
+	summary := *s
+	summary.Batches = nil
+	return summary
+}

@@ -1,0 +1,125 @@
+package sharestate
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/codec"
+	"github.com/chronik/chronik/internal/model"
+)
+
+type (
+	outcome = coordinator.Outcome
+	waiter  = coordinator.Waiter
+)
+
+// States is the state machine of one partition of __share_group_state. It implements
+// coordinator.Machine, and changes by Replay alone.
+//
+// Invariants:
+//  1. An entry's batches are ordered, and none is below its start.
+//  2. Within a state epoch the start, the leader epoch and the counts of deliveries only grow,
+//     and a final state stays.
+//  3. No state epoch that was ever given is greater than epoch.
+//  4. The last record of each key is enough to load the same state.
+type States struct {
+	groups map[string]map[Key]*entry // no group is empty
+	epoch  int32
+}
+
+// entry is a state, and how the log has it.
+type entry struct {
+	State
+	created       model.Timestamp
+	snapshotEpoch int32
+	// changed is what was written since the snapshot. Invariant: merged over the snapshot's
+	// batches it gives Batches.
+	changed []Batch
+	// updated counts the batches of all updates since the snapshot.
+	updated int
+}
+
+// noGroup is the group of the snapshot that keeps States.epoch when entries are deleted. No
+// share group has an empty id.
+const noGroup = ""
+
+// NewStates makes a machine that knows no group.
+func NewStates() *States { return &States{groups: make(map[string]map[Key]*entry)} }
+
+// Replay implements coordinator.Machine.
+func (s *States) Replay(r coordinator.Record) error {
+	kind, fields := codec.ReadKey(r.Key)
+	group, key := fields.KeyText(), readKey(fields)
+	switch {
+	case fields.Err() != nil:
+		return fmt.Errorf("read a key of %s: %w", Topic, fields.Err())
+	case kind != snapshotKind && kind != updateKind:
+		return fmt.Errorf("a key of %s is of the unknown kind %d", Topic, kind)
+	case r.Value == nil:
+		if kind == snapshotKind {
+			s.remove(group, key)
+		}
+		return nil
+	}
+	read, err := readValue(kind, r.Value)
+	if err != nil {
+		return fmt.Errorf("read the state of share group %q: %w", group, err)
+	}
+	read.Key = key
+	if kind == snapshotKind {
+		s.put(group, read)
+	} else if e := s.groups[group][key]; e != nil && e.snapshotEpoch == read.snapshotEpoch {
+		// Any other update has lost its snapshot to compaction, and a later one follows.
+		e.apply(read.State)
+		e.changed, e.updated = read.Batches, e.updated+len(read.Batches)
+	}
+	return nil
+}
+
+func (s *States) put(group string, e entry) {
+	s.epoch = max(s.epoch, e.StateEpoch)
+	if group == noGroup {
+		return
+	}
+	if s.groups[group] == nil {
+		s.groups[group] = make(map[Key]*entry)
+	}
+	s.groups[group][e.Key] = &e
+}
+
+func (s *States) remove(group string, key Key) {
+	delete(s.groups[group], key)
+	if len(s.groups[group]) == 0 {
+		delete(s.groups, group)
+	}
+}
+
+// Loaded implements coordinator.Machine.
+func (s *States) Loaded(time.Time) coordinator.Outcome { return outcome{} }
+
+// Tick implements coordinator.Machine.
+func (s *States) Tick(time.Time) coordinator.Outcome { return outcome{} }
+
+// Deadline implements coordinator.Machine. No state expires.
+func (s *States) Deadline() (time.Time, bool) { return time.Time{}, false }
+
+// keys are those of a group, in order.
+func (s *States) keys(group string) []Key {
+	return slices.SortedFunc(maps.Keys(s.groups[group]), Key.Compare)
+}
+
+// atomicBytesMax is how much of an event is written all or not at all: some thousand partitions.
+// More might not fit into a batch. Each record stands alone, and a request that fails is repeated.
+const atomicBytesMax = 512 << 10
+
+// answer appends records, and answers w once they are committed.
+func answer(w *waiter, response any, records []coordinator.Record) outcome {
+	size := 0
+	for _, r := range records {
+		size += len(r.Key) + len(r.Value)
+	}
+	return outcome{Records: records, Divisible: size > atomicBytesMax, Answers: []coordinator.Answer{{Waiter: w, Response: response}}}
+}
