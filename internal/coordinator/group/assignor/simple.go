@@ -1,0 +1,98 @@
+package assignor
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Simple assigns the partitions of a share group, where several members may read one partition.
+// It takes the topics that have the same subscribers together. Their partitions all get the same
+// number of members, the lowest that leaves no subscriber idle, and the subscribers all get the same
+// number of partitions, give or take one. Within that, members keep as much as possible.
+//
+// Racks play no part, because a share consumer can only read from the leader.
+func Simple(g Group) [][]Partition {
+	s := sharing{layout: newLayout(g), placeOf: make([]int, len(g.Members)), assignment: make([][]Partition, len(g.Members))}
+	for _, f := range s.families {
+		s.assign(f)
+	}
+	return sorted(s.assignment)
+}
+
+// sharing assigns family after family. A seat is one member's part in one partition.
+type sharing struct {
+	*layout
+	network    network
+	members    []int // of the family
+	placeOf    []int // by member: its index in members
+	seats      []int // by place: how many the member has in the family
+	assignment [][]Partition
+}
+
+func (s *sharing) assign(f family) {
+	// The members that have the least of other families are the first to get a seat more.
+	s.members = s.membersOf(f.subscriptions)
+	slices.SortFunc(s.members, func(a, b int) int { return cmp.Or(len(s.assignment[a])-len(s.assignment[b]), a-b) })
+	for place, m := range s.members {
+		s.placeOf[m] = place
+	}
+	s.seats = make([]int, len(s.members))
+	readers := (len(s.members) + f.size - 1) / f.size
+	share := readers * f.size / len(s.members)
+	free := s.keep(f, readers)
+
+	// Nobody gets a partition twice here: if partitions have several seats, then the share is 1.
+	for round := range share {
+		for place := range s.members {
+			if s.seats[place] == round {
+				s.give(place, free[0])
+				free = free[1:]
+			}
+		}
+	}
+	// The search ends, because the members with just their share outnumber a partition's other seats.
+	for place := 0; len(free) > 0; place = (place + 1) % len(s.members) {
+		if has := s.assignment[s.members[place]]; s.seats[place] == share && has[len(has)-1] != s.name(free[0]) {
+			s.give(place, free[0])
+			free = free[1:]
+		}
+	}
+}
+
+// keep leaves the members as many seats as balance allows, and returns the partition of each other seat.
+func (s *sharing) keep(f family, readers int) (free []int) {
+	// The first partitions are the likeliest to stay. In this order each topic loses its part.
+	partitions := s.partitionsOf(f)
+	slices.SortFunc(partitions, func(a, b int) int {
+		return cmp.Or(s.index(a)*s.Topics[s.topicOf[b]].Partitions-s.index(b)*s.Topics[s.topicOf[a]].Partitions, a-b)
+	})
+	n := &s.network
+	n.reset()
+	firstMember := n.addTakers(len(s.members), readers*f.size)
+	firstPartition := node(len(n.nodes))
+	for _, p := range partitions {
+		v := n.addSupply(readers)
+		for _, m := range s.holders[p] {
+			n.connect(v, firstMember+node(s.placeOf[m]), 1, 0)
+		}
+	}
+	free = make([]int, 0, n.solve())
+	for i, p := range partitions {
+		left := readers
+		for to := range n.outflows(firstPartition + node(i)) {
+			s.give(int(to-firstMember), p)
+			left--
+		}
+		for range left {
+			free = append(free, p)
+		}
+	}
+	slices.Sort(free)
+	return free
+}
+
+func (s *sharing) give(place, partition int) {
+	m := s.members[place]
+	s.assignment[m] = append(s.assignment[m], s.name(partition))
+	s.seats[place]++
+}

@@ -1,0 +1,81 @@
+package assignor
+
+import "slices"
+
+// tier is a part of a group that can be assigned by itself: in every assignment of the best balance,
+// the partitions of its families go to the members of its subscriptions, and these get nothing else.
+// Its families list only its own subscriptions.
+type tier struct {
+	families      []family
+	subscriptions []int
+}
+
+func (t tier) size() (partitions int) {
+	for _, f := range t.families {
+		partitions += f.size
+	}
+	return partitions
+}
+
+// evenTiers splits the group into tiers whose members can all have the same number of partitions,
+// give or take one. There are several where subscriptions force more on some members than on others.
+func (l *layout) evenTiers(n *network) (even []tier) {
+	whole := tier{families: l.families}
+	for s := range l.subscribers {
+		whole.subscriptions = append(whole.subscriptions, s)
+	}
+	nodes := make([]node, len(l.subscribers))
+	for open := []tier{whole}; len(open) > 0; open = open[1:] {
+		t := open[0]
+		if len(t.families) == 0 {
+			continue
+		}
+		size, members := t.size(), l.countMembers(t.subscriptions)
+		mean, remainder := size/members, size%members
+		someGetLess := mean > 0 && l.fill(n, t, nodes, mean) > remainder
+		if someGetLess || remainder > 0 && l.fill(n, t, nodes, mean+1) > 0 {
+			heavy, light := t.split(func(s int) bool { return n.congested(nodes[s]) })
+			open = append(open, heavy, light)
+		} else {
+			even = append(even, t)
+		}
+	}
+	return even
+}
+
+// fill returns how many partitions are left over if no member takes more than limit. It notes the
+// node of each subscription.
+func (l *layout) fill(n *network, t tier, nodes []node, limit int) (left int) {
+	n.reset()
+	for _, s := range t.subscriptions {
+		nodes[s] = n.addNode()
+		n.connect(nodes[s], sink, limit*len(l.subscribers[s]), 0)
+	}
+	for _, f := range t.families {
+		v := n.addSupply(f.size)
+		for _, s := range f.subscriptions {
+			n.connect(v, nodes[s], unlimited, 0)
+		}
+	}
+	return n.solve()
+}
+
+// split leaves to the overloaded subscriptions only the families that nobody else can take.
+func (t tier) split(overloaded func(subscription int) bool) (heavy, light tier) {
+	for _, s := range t.subscriptions {
+		if overloaded(s) {
+			heavy.subscriptions = append(heavy.subscriptions, s)
+		} else {
+			light.subscriptions = append(light.subscriptions, s)
+		}
+	}
+	for _, f := range t.families {
+		if others := slices.DeleteFunc(slices.Clone(f.subscriptions), overloaded); len(others) > 0 {
+			f.subscriptions = others
+			light.families = append(light.families, f)
+		} else {
+			heavy.families = append(heavy.families, f)
+		}
+	}
+	return heavy, light
+}
