@@ -105,7 +105,27 @@ func countComplete(batches []Batch) int32 {
 }
 
 func (s *State) isInvalid() bool {
-	return s.Start < NoStart || slices.ContainsFunc(s.Batches, Batch.isInvalid)
+	return s.Start < NoStart || slices.ContainsFunc(s.Batches, Batch.isInvalid) ||
+		slices.ContainsFunc(s.Ends, func(e EpochEnd) bool { return e.End < 0 })
+}
+
+// truncate forgets the offsets that the state's leader had and the next one has not. After an
+// unclean election other records get those offsets, and nobody has acknowledged them.
+func (s *State) truncate(ends []EpochEnd) {
+	if s.LeaderEpoch == model.NoLeaderEpoch || len(ends) == 0 {
+		return
+	}
+	end := ends[len(ends)-1].End
+	if i := slices.IndexFunc(ends, func(e EpochEnd) bool { return e.Epoch <= s.LeaderEpoch }); i >= 0 {
+		end = ends[i].End
+	}
+	var kept []Batch
+	for _, b := range s.Batches {
+		if b.Last = min(b.Last, end-1); b.First <= b.Last {
+			kept = append(kept, b)
+		}
+	}
+	s.Start, s.Batches, s.Complete = min(s.Start, end), kept, countComplete(kept)
 }
 
 // apply writes a valid change with ordered batches over the state.

@@ -35,9 +35,10 @@ func (s *States) Alter(now time.Time, w *coordinator.Waiter, group string, start
 		if start.isInvalid() {
 			return answer(w, kerr.InvalidRequest, nil)
 		}
-		e := entry{State: State{Key: start.Key, StateEpoch: s.epoch + 1, Start: start.Start}, created: model.TimestampOf(now)}
+		e := entry{created: model.TimestampOf(now)}
+		e.State = State{Key: start.Key, StateEpoch: s.epoch + 1, LeaderEpoch: model.NoLeaderEpoch, Start: start.Start}
 		if old := s.groups[group][e.Key]; old != nil {
-			e.LeaderEpoch, e.snapshotEpoch = old.LeaderEpoch, old.snapshotEpoch+1
+			e.snapshotEpoch = old.snapshotEpoch + 1
 		}
 		records[i] = snapshotRecord(now, group, &e)
 	}

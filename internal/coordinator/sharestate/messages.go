@@ -74,7 +74,8 @@ func replyOf(response any) (r reply) {
 //	request  int16 0 | int8 operation | string group | keys | states
 //	reply    int16 0 | int16 error code | results
 //	result   state | int16 error code
-//	state    key | int32 state epoch | int32 leader epoch | int64 start | int32 complete | batches
+//	state    key | int32 state epoch | int32 leader epoch | int64 start | int32 complete | batches | ends
+//	end      int32 leader epoch | int64 offset
 
 func (r *request) encode() []byte {
 	w := codec.AppendArray(codec.Value().Int8(int8(r.op)).Text(r.group), r.keys, appendKey)
@@ -110,13 +111,18 @@ func (r *request) decodeReply(body []byte) (reply, error) {
 
 func appendState(w codec.Writer, s State) codec.Writer {
 	w = appendKey(w, s.Key).Int32(s.StateEpoch).Int32(int32(s.LeaderEpoch)).Int64(int64(s.Start)).Int32(s.Complete)
-	return codec.AppendArray(w, s.Batches, appendBatch)
+	return codec.AppendArray(codec.AppendArray(w, s.Batches, appendBatch), s.Ends, func(w codec.Writer, e EpochEnd) codec.Writer {
+		return w.Int32(int32(e.Epoch)).Int64(int64(e.End))
+	})
 }
 
 func readState(r *codec.Reader) State {
 	return State{
 		Key: readKey(r), StateEpoch: r.Int32(), LeaderEpoch: model.LeaderEpoch(r.Int32()),
 		Start: model.Offset(r.Int64()), Complete: r.Int32(), Batches: codec.ReadArray(r, readBatch),
+		Ends: codec.ReadArray(r, func(r *codec.Reader) EpochEnd {
+			return EpochEnd{Epoch: model.LeaderEpoch(r.Int32()), End: model.Offset(r.Int64())}
+		}),
 	}
 }
 

@@ -15,26 +15,26 @@ import (
 const batchesMax = 1 << 15
 
 // Read answers with a []Result, a state for each that is asked for. It fences leaders with an
-// older epoch. A partition that is not initialized is UNKNOWN_TOPIC_OR_PARTITION.
+// older epoch, and drops what they knew of records that the new leader lacks. A partition that is
+// not initialized is UNKNOWN_TOPIC_OR_PARTITION.
 func (s *States) Read(now time.Time, w *coordinator.Waiter, group string, asked []State) coordinator.Outcome {
 	d := draft{stored: s.groups[group]}
 	results := make([]Result, len(asked))
 	for i, a := range asked {
-		e := d.stored[a.Key]
-		if e == nil {
-			results[i] = refused(a.Key, kerr.UnknownTopicOrPartition)
-			continue
-		}
-		results[i] = d.write(State{Key: a.Key, StateEpoch: e.StateEpoch, LeaderEpoch: a.LeaderEpoch, Start: NoStart})
-		if results[i].Err == nil {
-			results[i].Batches = slices.Clone(e.Batches)
-		}
+		results[i] = d.read(a)
 	}
-	return answer(w, results, d.records(now, group))
+	var records []coordinator.Record
+	for _, key := range d.order { // an update could not take anything back
+		records = append(records, nextSnapshot(now, group, d.changed[key]))
+	}
+	return answer(w, results, records)
 }
 
 // Write merges changes into states. It answers with a []Result, a state without batches for each.
 // A change with NoStart leaves the start where it is.
+//
+// A write that changes nothing has a record too. Its commit proves to the leader that no
+// successor has read the state, which a coordinator that was itself replaced could not know.
 func (s *States) Write(now time.Time, w *coordinator.Waiter, group string, updates []State) coordinator.Outcome {
 	d := draft{stored: s.groups[group]}
 	results := make([]Result, len(updates))
@@ -55,6 +55,27 @@ type draft struct {
 	order   []Key // of changed
 }
 
+func (d *draft) read(asked State) Result {
+	e := cmp.Or(d.changed[asked.Key], d.stored[asked.Key])
+	switch {
+	case asked.isInvalid():
+		return refused(asked.Key, kerr.InvalidRequest)
+	case e == nil:
+		return refused(asked.Key, kerr.UnknownTopicOrPartition)
+	case asked.LeaderEpoch < e.LeaderEpoch:
+		return refused(asked.Key, kerr.FencedLeaderEpoch)
+	}
+	next := *e
+	if asked.LeaderEpoch > e.LeaderEpoch {
+		next.truncate(asked.Ends)
+		next.LeaderEpoch = asked.LeaderEpoch
+		d.put(&next)
+	}
+	found := next.State
+	found.Batches = slices.Clone(found.Batches)
+	return Result{State: found}
+}
+
 func (d *draft) write(change State) Result {
 	e := cmp.Or(d.changed[change.Key], d.stored[change.Key])
 	switch {
@@ -71,10 +92,8 @@ func (d *draft) write(change State) Result {
 	if len(next.Batches) > batchesMax {
 		return refused(change.Key, kerr.InvalidRequest)
 	}
-	if next.LeaderEpoch != e.LeaderEpoch || next.Start != e.Start || !slices.Equal(next.Batches, e.Batches) {
-		next.changed = merge(next.Start, e.changed, change.Batches)
-		d.put(&next)
-	}
+	next.changed = merge(next.Start, e.changed, change.Batches)
+	d.put(&next)
 	return Result{State: next.summary()}
 }
 
@@ -96,9 +115,14 @@ func (d *draft) records(now time.Time, group string) []coordinator.Record {
 		if e := d.changed[key]; e.updated+len(e.changed) < len(e.Batches) {
 			records[i] = updateRecord(group, e)
 		} else {
-			e.snapshotEpoch++ // it may wrap: it is only compared for equality
-			records[i] = snapshotRecord(now, group, e)
+			records[i] = nextSnapshot(now, group, e)
 		}
 	}
 	return records
+}
+
+// nextSnapshot is the record of an entry of a draft.
+func nextSnapshot(now time.Time, group string, e *entry) coordinator.Record {
+	e.snapshotEpoch++ // it may wrap: it is only compared for equality
+	return snapshotRecord(now, group, e)
 }

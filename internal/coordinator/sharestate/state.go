@@ -57,6 +57,14 @@ type State struct {
 	// Batches are what is known of offsets from Start on. The coordinator answers with them
 	// in order and without overlaps; a change may have them in any order.
 	Batches []Batch
+	// Ends are given to Read alone: where earlier epochs end in the leader's log, the newest first.
+	Ends []EpochEnd
+}
+
+// EpochEnd says that a log has no record of Epoch, or of an earlier one, from End on.
+type EpochEnd struct {
+	Epoch model.LeaderEpoch
+	End   model.Offset
 }
 
 // Result is the answer for one partition. Its Key is set also with an error.

@@ -22,7 +22,7 @@ type (
 // Invariants:
 //  1. An entry's batches are ordered, and none is below its start.
 //  2. Within a state epoch the start, the leader epoch and the counts of deliveries only grow,
-//     and a final state stays.
+//     and a final state stays. Only the Read of a leader that has lost records takes any back.
 //  3. No state epoch that was ever given is greater than epoch.
 //  4. The last record of each key is enough to load the same state.
 type States struct {
