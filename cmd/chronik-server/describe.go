@@ -57,6 +57,7 @@ func sections() []section {
 		{"Settings of the broker (environment, file or --override)", brokerSettings(false)},
 		{"Settings of the broker while it runs (kafka-configs --alter)", brokerSettings(true)},
 		{"Settings of a topic (kafka-topics --config, kafka-configs --alter)", settings.Topic()},
+		{"Settings of a group (kafka-configs --alter --group)", settings.Group()},
 	}
 }
 
@@ -136,12 +137,15 @@ func explain(w io.Writer, name string) error {
 	if reason, ok := settings.UnservedTopic(name); ok {
 		return fmt.Errorf("%s is a topic setting of Kafka's that chronik does not have: %s", name, reason)
 	}
+	if reason, ok := settings.UnservedGroup(name); ok {
+		return fmt.Errorf("%s is a group setting of Kafka's that chronik does not have: %s", name, reason)
+	}
 	return settings.UnknownBroker(name)
 }
 
 func explainOne(w io.Writer, d *settings.Definition) error {
 	kind := map[settings.Scope]string{
-		settings.TopicScope: "topic", settings.BrokerScope: "broker", settings.ProcessScope: "process"}[d.Scope]
+		settings.TopicScope: "topic", settings.GroupScope: "group", settings.BrokerScope: "broker", settings.ProcessScope: "process"}[d.Scope]
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	row := func(name, text string) {
 		if text != "" {
@@ -152,13 +156,20 @@ func explainOne(w io.Writer, d *settings.Definition) error {
 	fmt.Fprintf(t, "  %s\n\n", d.Doc)                 //nolint:errcheck // as above
 	row("type", d.Type.String())
 	row("takes", d.ValidText())
-	if d.Scope == settings.TopicScope && len(d.Fallbacks) > 0 {
+	if d.Least != "" {
+		row("at least", boundText(d.Least))
+	}
+	if d.Most != "" {
+		row("at most", boundText(d.Most))
+	}
+	inMetadata := d.Scope == settings.TopicScope || d.Scope == settings.GroupScope
+	if inMetadata && len(d.Fallbacks) > 0 {
 		row("default", "the broker's "+strings.Join(d.Fallbacks, ", or else "))
-		row("without", topicDefault(d))
+		row("without", lastDefault(d))
 	} else {
 		row("default", defaultText(d))
 	}
-	if d.Scope != settings.TopicScope {
+	if !inMetadata {
 		row("set by", setBy(d.Name))
 	}
 	if d.PerListener {
@@ -174,8 +185,13 @@ func explainOne(w io.Writer, d *settings.Definition) error {
 	return t.Flush()
 }
 
-// topicDefault is what a topic has where no broker's setting is given.
-func topicDefault(d *settings.Definition) string {
+func boundText(name string) string {
+	d, _ := settings.LookupBroker(name)
+	return "the broker's " + name + ", " + d.Default + " by default"
+}
+
+// lastDefault is what a topic or a group has where no broker's setting is given.
+func lastDefault(d *settings.Definition) string {
 	if d.Null {
 		return "a majority of the replication factor"
 	}

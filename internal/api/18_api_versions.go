@@ -24,9 +24,8 @@ import (
 // names the cluster and the node that the client means: one that has reached
 // another, since an address has been given to somebody else, is told to begin
 // anew (REBOOTSTRAP_REQUIRED, KIP-1242).
-// The features are metadata.version and transaction.version, which follows from it. The
-// others belong to something that is not served yet (KIP-848 groups, share groups), and
-// clients decide by that.
+// The features are metadata.version and those that follow from it: transaction.version,
+// group.version, share.version and streams.version.
 
 // zeroLevels is the version from which features may begin with level 0. Older Java clients fail
 // when they see one, and could not use the broker at all (KAFKA-17011).
@@ -92,7 +91,9 @@ func features(image *meta.Image) (supported []kmsg.ApiVersionsResponseSupportedF
 		level = image.Version.Level()
 	}
 	add(meta.Feature, meta.Oldest.Level(), meta.Newest.Level(), level)
-	add(meta.TransactionFeature, 0, meta.TransactionLevelMax, image.Version.TransactionLevel())
+	for _, f := range meta.DerivedFeatures() {
+		add(f.Name, 0, f.Level, f.LevelAt(image.Version))
+	}
 	return supported, finalized
 }
 

@@ -100,7 +100,10 @@ func (c call) effective(resource meta.Resource) ([]settings.Effective, error) {
 		if resource.Name == "" {
 			return nil, wire.Errorf(kerr.InvalidRequest, "a group has a name")
 		}
-		return nil, nil // settings.Group is empty: see there
+		if !c.image.Version.HasGroupProtocols() {
+			return nil, nil
+		}
+		return c.image.GroupLayers(resource.Name, c.h.Node, c.h.Static).GroupSettings(), nil
 	}
 	return nil, wire.Errorf(kerr.InvalidRequest, "resources of type %d have no settings here", resource.Type)
 }

@@ -3,10 +3,12 @@ package api
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/wire"
 )
 
 // AlterConfigs (key 33), v0–v2.
@@ -36,11 +38,35 @@ func (h *Handler) alterConfigs(ctx context.Context, c call, r *kmsg.AlterConfigs
 
 // alterAllowed passes on the resources that the client may alter, and returns an error, or nil, for each.
 func (c call) alterAllowed(ctx context.Context, command controller.AlterConfigs, alter func(context.Context, controller.AlterConfigs) []error) []error {
-	check := func(r controller.AlterResource) error { return c.checkConfigs(r.Resource) }
+	check := func(r controller.AlterResource) error {
+		if err := c.checkConfigs(r.Resource); err != nil {
+			return err
+		}
+		return c.checkGroupBounds(command, &r)
+	}
 	return sift(command.Resources, check, justError, func(allowed []controller.AlterResource) ([]error, error) {
 		command.Resources = allowed
 		return alter(ctx, command), nil
 	})
+}
+
+// checkGroupBounds holds a group's settings against the bounds in this node's configuration,
+// which the controller does not see.
+func (c call) checkGroupBounds(command controller.AlterConfigs, r *controller.AlterResource) error {
+	if r.Resource.Type != meta.GroupResource || r.Resource.Name == "" || !c.image.Version.HasGroupProtocols() {
+		return nil
+	}
+	layers := c.image.GroupLayers(r.Resource.Name, c.h.Node, c.h.Static)
+	before := layers.Group
+	after, refused := command.After(r, before)
+	if refused != nil {
+		return refused
+	}
+	layers.Group = after
+	if err := layers.CheckGroupBounds(before); err != nil {
+		return wire.Errorf(kerr.InvalidConfig, "%s", err)
+	}
+	return nil
 }
 
 // submitConfigs returns an error, or nil, for each resource of the command.

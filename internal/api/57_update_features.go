@@ -12,8 +12,9 @@ import (
 //
 // Behaviour: raises metadata.version to a level that all nodes support (kafka-features),
 // or only says whether that is possible, and why not. All features in the request are
-// updated, or none. transaction.version follows from metadata.version: the level that it has
-// is accepted, and another one refused with what to do.
+// updated, or none. transaction.version, group.version, share.version and streams.version
+// follow from metadata.version: the level that each has is accepted, and another one refused
+// with what to do.
 // Versions: v1 upgrade types and validation only; v2 without a result for each feature.
 // Divergence: there are no other features. The levels of metadata.version have Kafka's
 // numbers, but stand for versions of chronik's own records. It is not lowered if the records

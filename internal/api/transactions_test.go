@@ -62,7 +62,7 @@ func TestTransactionsAreOfAMetadataVersion(t *testing.T) {
 	if err := h.checkTransactions(); err != nil {
 		t.Error(err)
 	}
-	if got := finalized(); !slices.Equal(got, []string{"metadata.version", "transaction.version"}) {
+	if got := finalized(); !slices.Equal(got, []string{"metadata.version", "transaction.version", "group.version", "share.version", "streams.version"}) {
 		t.Errorf("features in force: %v", got)
 	}
 }

@@ -126,12 +126,9 @@ func TestSettingsThatAreOffAreTaken(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range []string{"remote.storage.enable", "errors.deadletterqueue.group.enable"} {
-		on := "true"
-		got, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: name, Value: &on}}, "t")
-		if err != nil || got[0].Err == nil || !strings.Contains(got[0].ErrMessage, "not served") {
-			t.Errorf("%s=true: %v %+v", name, err, got)
-		}
+	got, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "remote.storage.enable", Value: new("true")}}, "t")
+	if err != nil || got[0].Err == nil || !strings.Contains(got[0].ErrMessage, "not served") {
+		t.Errorf("remote.storage.enable=true: %v %+v", err, got)
 	}
 }
 

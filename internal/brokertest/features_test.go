@@ -16,11 +16,11 @@ func TestMetadataVersionIsAFeature(t *testing.T) {
 	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "t", "1"
 	versions.Version = 4
 	resp := raw.Ask(versions).(*kmsg.ApiVersionsResponse)
-	if len(resp.SupportedFeatures) != 2 || resp.SupportedFeatures[0].Name != "metadata.version" ||
+	if len(resp.SupportedFeatures) != 5 || resp.SupportedFeatures[0].Name != "metadata.version" ||
 		resp.SupportedFeatures[0].MinVersion != 29 || resp.SupportedFeatures[0].MaxVersion != 31 {
 		t.Errorf("%+v", resp.SupportedFeatures)
 	}
-	if len(resp.FinalizedFeatures) != 2 || resp.FinalizedFeatures[1].Name != "transaction.version" || resp.FinalizedFeatures[1].MaxVersionLevel != 2 || resp.FinalizedFeatures[0].Name != "metadata.version" ||
+	if len(resp.FinalizedFeatures) != 5 || resp.FinalizedFeatures[1].Name != "transaction.version" || resp.FinalizedFeatures[1].MaxVersionLevel != 2 || resp.FinalizedFeatures[0].Name != "metadata.version" ||
 		resp.FinalizedFeatures[0].MaxVersionLevel != 31 || resp.FinalizedFeaturesEpoch < 1 {
 		t.Errorf("%+v of %d", resp.FinalizedFeatures, resp.FinalizedFeaturesEpoch)
 	}
@@ -61,5 +61,5 @@ func TestMetadataVersionIsAFeature(t *testing.T) {
 	update(0, func(_ *request, u *feature) { u.AllowDowngrade = true }, "")
 	update(0, func(_ *request, u *feature) { u.MaxVersionLevel = 29 }, "Can't downgrade the version")
 	update(0, func(_ *request, u *feature) { u.MaxVersionLevel, u.AllowDowngrade = 29, true }, "Unsupported metadata.version downgrade")
-	update(2, func(_ *request, u *feature) { u.Feature = "group.version" }, "It is not served")
+	update(2, func(_ *request, u *feature) { u.Feature = "kraft.version" }, "It is not served")
 }

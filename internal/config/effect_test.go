@@ -2,6 +2,7 @@ package config
 
 import (
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -36,6 +37,12 @@ func TestEveryBrokerSettingReachesTheConfigOrTheTopics(t *testing.T) {
 		"compression.zstd.level":                  {value: "5", company: "compression.type=zstd"},
 		"controller.listener.names":               {value: "B", company: "listeners=A://:1,B://:2\nlistener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT"},
 		"controller.quorum.voters":                {value: "1@localhost:1,2@localhost:2", company: "node.id=1"},
+		"group.consumer.assignors":                {value: "range"},
+		"group.consumer.migration.policy":         {value: "upgrade"},
+		"group.coordinator.rebalance.protocols":   {value: "classic"},
+		"group.share.delivery.count.limit":        {value: "3"},
+		"group.share.max.size":                    {value: "3"},
+		"group.share.partition.max.record.locks":  {value: "300"},
 		"listener.security.protocol.map":          {value: "A:PLAINTEXT", company: "listeners=A://:1"},
 		"listeners":                               {value: "PLAINTEXT://:1"},
 		"log.cleaner.min.cleanable.ratio":         {value: "0.25"},
@@ -75,6 +82,8 @@ func TestEveryBrokerSettingReachesTheConfigOrTheTopics(t *testing.T) {
 			continue // all values that it takes mean the same
 		case strings.HasPrefix(d.Name, bearer):
 			continue // TestTokensAreCheckedAsTheSettingsSay
+		case slices.ContainsFunc(settings.Group(), func(g settings.Definition) bool { return g.Least == d.Name || g.Most == d.Name }):
+			continue // the settings package tests every bound
 		case d.Update == settings.DynamicOnly:
 			continue // is not given at the start
 		case ok:
@@ -113,6 +122,7 @@ func anotherNumber(t *testing.T, d *settings.Definition) string {
 type typedValues struct {
 	config Config
 	topic  settings.TopicValues
+	group  settings.GroupValues
 }
 
 // typed loads a file, and drops what only repeats it.
@@ -123,6 +133,7 @@ func typed(t *testing.T, file string) (typedValues, error) {
 		return typedValues{}, err
 	}
 	topic, err := settings.Layers{Static: c.Static, ReplicationFactor: 1}.TopicValues()
+	group := settings.Layers{Static: c.Static}.GroupValues()
 	c.Static, c.Ignored, c.Warnings = nil, nil, nil
-	return typedValues{config: *c, topic: topic}, err
+	return typedValues{config: *c, topic: topic, group: group}, err
 }

@@ -92,6 +92,12 @@ func (g given) hasAny(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { _, ok := g.get(name); return ok })
 }
 
+// emptyCounts reports whether a setting was given for which an empty value is not the default.
+func (g given) emptyCounts(name string) bool {
+	_, ok := g.values[name]
+	return ok && name == "errors.deadletterqueue.topic.name.prefix"
+}
+
 // text is the value that counts: what was given, or the default.
 func (g given) text(name string) string {
 	d := definition(name)

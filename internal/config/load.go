@@ -302,7 +302,7 @@ func static(g given) map[string]string {
 	m := make(map[string]string)
 	for _, name := range g.sorted {
 		switch d, ok := settings.LookupBroker(name); {
-		case !ok || !g.hasAny(name):
+		case !ok || !g.hasAny(name) && !g.emptyCounts(name):
 		case d.Sensitive:
 			m[name] = "(hidden)"
 		default:

@@ -122,8 +122,7 @@ func TestKafkasOwnFileIsTakenAsItIs(t *testing.T) {
 	}
 	slices.Sort(ignored)
 	wantIgnored := []string{"CONTROLLER", "controller.quorum.bootstrap.servers", "inter.broker.listener.name", "num.io.threads",
-		"num.network.threads", "num.recovery.threads.per.data.dir", "share.coordinator.state.topic.min.isr",
-		"share.coordinator.state.topic.replication.factor"}
+		"num.network.threads", "num.recovery.threads.per.data.dir"}
 	if !slices.Equal(ignored, wantIgnored) || len(c.Warnings) != 0 {
 		t.Errorf("ignored %v, want %v; warnings %v", ignored, wantIgnored, c.Warnings)
 	}

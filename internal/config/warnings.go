@@ -18,7 +18,8 @@ func warnings(g given, c *Config) []string {
 			all = append(all, w)
 		}
 	}
-	return all
+	// Kafka stops at these. A release of chronik has started with them.
+	return append(all, settings.GroupContradictions(c.Static)...)
 }
 
 // flushWarning is for an operator who adds these settings for safety, as Kafka's own file suggests.

@@ -18,6 +18,9 @@ import (
 // valueBytesMax is Kafka's limit on the value of a setting.
 const valueBytesMax = 32767
 
+// groupIDBytesMax is the longest id that the records of a group can hold.
+const groupIDBytesMax = 32767
+
 // AlterConfigs alters the settings of resources, of each by itself: all its
 // changes happen or none.
 type AlterConfigs struct {
@@ -94,11 +97,23 @@ func (c AlterConfigs) alter(image *meta.Image, r *AlterResource) ([]meta.Record,
 	if err != nil {
 		return nil, err
 	}
+	before := image.Configs.Of(resource)
+	after, err := c.After(r, before)
+	if err != nil {
+		return nil, err
+	}
+	if resource.Type == meta.GroupResource && len(after) > 0 && !image.Version.HasGroupProtocols() {
+		return nil, wire.Errorf(kerr.InvalidConfig, "groups have no settings yet: %s", &meta.VersionNeededError{Needed: meta.Version3, InForce: image.Version})
+	}
+	return configRecords(resource, before, after), nil
+}
+
+// After is what the command makes of the settings of one of its resources, if that is valid.
+func (c AlterConfigs) After(r *AlterResource, before map[string]string) (map[string]string, *wire.Error) {
 	if twice := repeated(r.Ops, func(o ConfigOp) string { return o.Name }); len(twice) > 0 {
 		return nil, wire.Errorf(kerr.InvalidRequest, "Error due to duplicate config keys: %s",
 			strings.Join(slices.Sorted(maps.Keys(twice)), ", "))
 	}
-	before := image.Configs.Of(resource)
 	after := maps.Clone(before)
 	if after == nil || c.Replace {
 		after = make(map[string]string)
@@ -107,14 +122,11 @@ func (c AlterConfigs) alter(image *meta.Image, r *AlterResource) ([]meta.Record,
 		if c.Replace && op.Op != SetConfig {
 			return nil, wire.Errorf(kerr.InvalidRequest, "Unsupported operation %d for %s.", op.Op, op.Name)
 		}
-		if err := op.perform(resource.Type, after); err != nil {
+		if err := op.perform(r.Resource.Type, after); err != nil {
 			return nil, err
 		}
 	}
-	if err := checkSettings(resource.Type, after, before); err != nil {
-		return nil, err
-	}
-	return configRecords(resource, before, after), nil
+	return after, checkSettings(r.Resource.Type, after, before)
 }
 
 // checkResource is the resource under the name that its settings are kept by.
@@ -142,6 +154,9 @@ func checkResource(image *meta.Image, r meta.Resource) (meta.Resource, *wire.Err
 	case meta.GroupResource:
 		if r.Name == "" {
 			return r, wire.Errorf(kerr.InvalidRequest, "Default group resources are not allowed.")
+		}
+		if len(r.Name) > groupIDBytesMax {
+			return r, wire.Errorf(kerr.InvalidRequest, "The group id has %d bytes, which exceeds the maximum of %d.", len(r.Name), groupIDBytesMax)
 		}
 	default:
 		return r, wire.Errorf(kerr.InvalidRequest, "Settings of resource type %d cannot be altered.", r.Type)
@@ -185,11 +200,14 @@ func (o ConfigOp) perform(t meta.ResourceType, values map[string]string) *wire.E
 func listItems(t meta.ResourceType, o ConfigOp, values map[string]string) ([]string, *wire.Error) {
 	var d *settings.Definition
 	var ok bool
-	if t == meta.BrokerResource {
+	switch t {
+	case meta.BrokerResource:
 		if d, ok = settings.LookupBroker(o.Name); !ok {
 			d, ok = settings.LookupIdle(o.Name)
 		}
-	} else if t == meta.TopicResource {
+	case meta.GroupResource:
+		d, ok = settings.LookupGroup(o.Name)
+	case meta.TopicResource:
 		d, ok = settings.LookupTopic(o.Name)
 	}
 	if ok && d.Type != settings.List {

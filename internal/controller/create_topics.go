@@ -119,7 +119,7 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	out.ID = d.env.NewID()
 	out.Partitions = int32(len(partitions))
 	out.ReplicationFactor = int16(len(partitions[0].Replicas))
-	return out, topicRecords(&out, partitions)
+	return out, topicRecords(&out, partitions, d.image.Version)
 }
 
 func excessive() *wire.Error {
@@ -256,9 +256,9 @@ func topicConfigs(given map[string]*string) (map[string]string, *wire.Error) {
 	return values, nil
 }
 
-func topicRecords(t *CreatedTopic, partitions []meta.Partition) []meta.Record {
+func topicRecords(t *CreatedTopic, partitions []meta.Partition, v meta.Version) []meta.Record {
 	records := make([]meta.Record, 0, 1+len(partitions)+len(t.Configs))
-	records = append(records, &meta.TopicRecord{ID: t.ID, Name: t.Name, Internal: isInternal(t.Name)})
+	records = append(records, &meta.TopicRecord{ID: t.ID, Name: t.Name, Internal: isInternal(t.Name, v)})
 	for i, p := range partitions {
 		records = append(records, &meta.PartitionRecord{Topic: t.ID, Index: model.Partition(i), Partition: p})
 	}

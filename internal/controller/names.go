@@ -14,9 +14,10 @@ const topicNameMax = 249
 // metadataTopic is the name that the metadata log goes by in tools.
 const metadataTopic = "__cluster_metadata"
 
-// isInternal tells the topics that only coordinators write.
-func isInternal(name string) bool {
-	return name == "__consumer_offsets" || name == "__transaction_state"
+// isInternal tells the topics that only coordinators write. Before there are share groups,
+// __share_group_state is a name like any other.
+func isInternal(name string, v meta.Version) bool {
+	return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state" && v.HasGroupProtocols()
 }
 
 // ValidTopicName reports whether a topic may have a name.

@@ -10,7 +10,7 @@ import (
 )
 
 // UpdateFeatures raises the levels of Kafka's features (KIP-584), all that are named or
-// none. There are the metadata version and transaction.version, which follows from it.
+// none. There are the metadata version and the features that follow from it.
 //
 // The metadata version is raised to what every registered broker and every voter of the quorum is known to
 // support. It is not lowered to where the records are others: nodes of an earlier build
@@ -52,7 +52,7 @@ func (c UpdateFeatures) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 			return nil, nil, wire.Errorf(kerr.InvalidRequest, "The feature %q is named twice.", u.Feature)
 		}
 		seen[u.Feature] = true
-		if u.Feature != meta.Feature && u.Feature != meta.TransactionFeature {
+		if _, derived := meta.LookupDerivedFeature(u.Feature); !derived && u.Feature != meta.Feature {
 			return nil, nil, u.refused(notServed(image.Version))
 		}
 	}
@@ -101,8 +101,8 @@ func (u FeatureUpdate) decide(image *meta.Image, env Env, after meta.Version) (r
 	if u.Type < Upgrade || u.Type > UnsafeDowngrade {
 		return nil, "The controller does not support the given upgrade type."
 	}
-	if u.Feature == meta.TransactionFeature {
-		return nil, u.transactions(after)
+	if f, ok := meta.LookupDerivedFeature(u.Feature); ok {
+		return nil, u.derived(f, after)
 	}
 	next, ok := meta.VersionOf(u.Level)
 	switch {
@@ -124,16 +124,16 @@ func (u FeatureUpdate) decide(image *meta.Image, env Env, after meta.Version) (r
 	return &meta.VersionRecord{Version: next}, ""
 }
 
-// transactions says why transaction.version is not what somebody wants; "" where it is.
-func (u FeatureUpdate) transactions(v meta.Version) string {
+// derived says why a derived feature is not what somebody wants; "" where it is.
+func (u FeatureUpdate) derived(f meta.DerivedFeature, v meta.Version) string {
 	switch {
-	case u.Level == v.TransactionLevel():
+	case u.Level == f.LevelAt(v):
 		return ""
-	case v.HasTransactions():
-		return fmt.Sprintf("It is %d wherever %s is %s or later, and is not changed by itself.", v.TransactionLevel(), meta.Feature, meta.Version3)
+	case v >= f.Since:
+		return fmt.Sprintf("It is %d wherever %s is %s or later, and is not changed by itself.", f.Level, meta.Feature, f.Since)
 	}
 	return fmt.Sprintf("It follows from %s: when all nodes run release %s or later, raise that with kafka-features upgrade --feature %s=%d.",
-		meta.Feature, meta.Version3.Since(), meta.Feature, meta.Version3.Level())
+		meta.Feature, f.Since.Since(), meta.Feature, f.Since.Level())
 }
 
 // notSupporting says which node keeps the cluster from a version; "" is none.

@@ -60,8 +60,8 @@ func TestTheVersionIsRaisedToWhatAllSupport(t *testing.T) {
 	refused(update57(32, Upgrade), "The controller knows metadata.version 29 (4.2-IV1) to 31 (4.4-IV0).")
 	refused(update57(30, SafeDowngrade), "Can't downgrade to a newer version.")
 	refused(update57(30, 0), "does not support the given upgrade type")
-	refused(UpdateFeatures{Updates: []FeatureUpdate{{Feature: meta.Feature, Level: 30, Type: Upgrade}, {Feature: "share.version", Level: 1, Type: Upgrade}}},
-		"share.version. It is not served, and kafka-features upgrade --feature metadata.version=31 raises all that is.")
+	refused(UpdateFeatures{Updates: []FeatureUpdate{{Feature: meta.Feature, Level: 30, Type: Upgrade}, {Feature: "kraft.version", Level: 1, Type: Upgrade}}},
+		"kraft.version. It is not served, and kafka-features upgrade --feature metadata.version=31 raises all that is.")
 	raise.ValidateOnly = true
 	if records, result, err := raise.Decide(c.image, env); len(records) != 0 || result != any(FeaturesUpdated{}) || err != nil {
 		t.Error(records, result, err)
@@ -135,19 +135,19 @@ func TestTheVersionOfTransactionsFollows(t *testing.T) {
 		}
 	}
 	to := func(level int16, u UpgradeType) FeatureUpdate {
-		return FeatureUpdate{Feature: meta.TransactionFeature, Level: level, Type: u}
+		return FeatureUpdate{Feature: "transaction.version", Level: level, Type: u}
 	}
 	f("", to(0, SafeDowngrade))
 	f("It follows from metadata.version: when all nodes run release 0.3 or later, raise that with kafka-features upgrade --feature metadata.version=31.", to(2, Upgrade))
 	f("It follows from metadata.version", to(1, Upgrade))
 	f("It follows from metadata.version", to(2, Upgrade), FeatureUpdate{Feature: meta.Feature, Level: 30, Type: Upgrade})
-	f("group.version. It is not served", FeatureUpdate{Feature: meta.Feature, Level: 33, Type: Upgrade}, FeatureUpdate{Feature: "group.version", Level: 1, Type: Upgrade})
+	f("kraft.version. It is not served", FeatureUpdate{Feature: meta.Feature, Level: 33, Type: Upgrade}, FeatureUpdate{Feature: "kraft.version", Level: 1, Type: Upgrade})
 	f("", to(2, Upgrade), FeatureUpdate{Feature: meta.Feature, Level: 31, Type: Upgrade})
 	if c.image.Version != meta.Version3 {
 		t.Fatalf("version %d", c.image.Version)
 	}
 	f("", to(2, Upgrade))
-	f("It is not served, and all that is has its newest version already.", FeatureUpdate{Feature: "group.version", Level: 1, Type: Upgrade})
+	f("It is not served, and all that is has its newest version already.", FeatureUpdate{Feature: "kraft.version", Level: 1, Type: Upgrade})
 	f("does not support the given upgrade type", to(2, 0))
 	f("It is 2 wherever metadata.version is 31 (4.4-IV0) or later, and is not changed by itself.", to(1, SafeDowngrade))
 	f("It is 2 wherever", to(0, UnsafeDowngrade))

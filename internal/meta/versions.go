@@ -69,12 +69,8 @@ func (v Version) HasSecurity() bool { return v >= Version3 }
 // of groups: every node can coordinate them.
 func (v Version) HasGroupProtocols() bool { return v >= Version3 }
 
-// Feature is the name of the metadata version among Kafka's features, and
-// TransactionFeature that of the protocol of transactions, which follows from it.
-const (
-	Feature            = "metadata.version"
-	TransactionFeature = "transaction.version"
-)
+// TransactionFeature is the feature of the protocol of transactions.
+const TransactionFeature = "transaction.version"
 
 // TransactionLevelMax is the level of TransactionFeature where there are transactions: the
 // protocol of KIP-890. Clients choose by it. Those that do not know it speak the one before.

@@ -111,14 +111,34 @@ func ValidateDynamicBroker(values map[string]string) error {
 	return nil
 }
 
-// ValidateGroup checks the settings of a group, of which there are none yet.
+// ValidateGroup checks the names and values of a group's settings. What depends on a broker's
+// settings is left to Layers.CheckGroupBounds.
 func ValidateGroup(values map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		e := &UnknownError{Scope: GroupScope, Name: name}
-		e.Reason, _ = lookupReason(unservedGroupTable[:], name)
-		return e
+		d, ok := LookupGroup(name)
+		if !ok {
+			return unknownGroup(name)
+		}
+		if err := d.Validate(values[name]); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+func unknownGroup(name string) error {
+	e := &UnknownError{Scope: GroupScope, Name: name}
+	if reason, ok := UnservedGroup(name); ok {
+		e.Reason = reason
+	} else { // the broker's names begin with "group."
+		e.Nearest = Nearest(strings.TrimPrefix(name, "group."), namesOf(groupTable[:]))
+	}
+	return e
+}
+
+// UnservedGroup gives the reason why chronik does not have one of Kafka's group settings.
+func UnservedGroup(name string) (reason string, ok bool) {
+	return lookupReason(unservedGroupTable[:], name)
 }
 
 // UnknownBroker is the error for a name that no broker or process setting has that can

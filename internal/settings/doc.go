@@ -14,6 +14,6 @@
 //
 // A setting that is in a table takes effect, or its documentation says that it does
 // nothing: tools set some of Kafka's all the time, and would fail as a whole if they
-// were refused. What else Kafka has and chronik does not is in Unused and
-// UnservedTopic, with the reason why.
+// were refused. What else Kafka has and chronik does not is in Unused,
+// UnservedTopic and UnservedGroup, with the reason why.
 package settings

@@ -110,12 +110,20 @@ func (l Layers) GroupValues() GroupValues {
 	}
 }
 
+// groupKinds begin the names of the settings that make a Membership. Never written.
+var groupKinds = [...]string{"consumer", "share", "streams"}
+
+const (
+	heartbeatSuffix = ".heartbeat.interval.ms"
+	sessionSuffix   = ".session.timeout.ms"
+)
+
 func (l Layers) membership(kind string) Membership {
 	m := Membership{
 		// Kafka serves share groups whatever the list says.
 		Enabled:            kind == "share" || slices.Contains(SplitList(l.text("group.coordinator.rebalance.protocols")), kind),
-		HeartbeatInterval:  Milliseconds(l.number(kind + ".heartbeat.interval.ms")),
-		SessionTimeout:     Milliseconds(l.number(kind + ".session.timeout.ms")),
+		HeartbeatInterval:  Milliseconds(l.number(kind + heartbeatSuffix)),
+		SessionTimeout:     Milliseconds(l.number(kind + sessionSuffix)),
 		AssignmentInterval: Milliseconds(l.number(kind + ".assignment.interval.ms")),
 		MembersMax:         int(l.number("group." + kind + ".max.size")),
 	}

@@ -70,6 +70,24 @@ func (l Layers) BrokerSettings() []Effective {
 	return all
 }
 
+// GroupSettings resolves every setting of a group, by name.
+func (l Layers) GroupSettings() []Effective {
+	all := make([]Effective, len(groupTable))
+	for i := range groupTable {
+		all[i] = l.groupSetting(&groupTable[i])
+	}
+	return all
+}
+
+// GroupSetting resolves one setting of a group.
+func (l Layers) GroupSetting(name string) (Effective, bool) {
+	d, ok := LookupGroup(name)
+	if !ok {
+		return Effective{}, false
+	}
+	return l.groupSetting(d), true
+}
+
 // TopicSetting resolves one setting of a topic.
 func (l Layers) TopicSetting(name string) (Effective, bool) {
 	d, ok := LookupTopic(name)
@@ -105,6 +123,17 @@ func (l Layers) topicSetting(d *Definition) Effective {
 	}
 	first := e.Synonyms[0]
 	e.Value, e.Source = inMilliseconds(first.Name, first.Value), first.Source
+	return e
+}
+
+func (l Layers) groupSetting(d *Definition) Effective {
+	e := Effective{Definition: d, Value: d.Default, IsNull: d.Null, Source: FromDefault}
+	if value, ok := l.Group[d.Name]; ok {
+		e.Synonyms = append(e.Synonyms, Synonym{d.Name, d.Normalize(value), FromGroup})
+	}
+	if e.Synonyms = l.appendBrokerSynonyms(e.Synonyms, d.Fallbacks); len(e.Synonyms) > 0 {
+		e.Value, e.IsNull, e.Source = e.Synonyms[0].Value, false, e.Synonyms[0].Source
+	}
 	return e
 }
 

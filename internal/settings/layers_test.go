@@ -127,18 +127,12 @@ func TestOnlyClusterWideBrokerSettingsAlterAtRunTime(t *testing.T) {
 	if !errors.As(err, &unknown) || unknown.Reason == "" {
 		t.Errorf("num.io.threads: %v", err)
 	}
-	if err := ValidateGroup(map[string]string{"consumer.session.timeout.ms": "5"}); !errors.As(err, &unknown) || unknown.Reason == "" {
-		t.Errorf("group setting: %v", err)
-	}
-	if err := ValidateGroup(nil); err != nil {
-		t.Error(err)
-	}
 }
 
 func TestEveryTopicSettingChangesTheTypedValues(t *testing.T) {
 	others := map[string]string{
 		"cleanup.policy": "compact", "compression.type": "zstd", "message.timestamp.type": "LogAppendTime", "preallocate": "true",
-		"min.cleanable.dirty.ratio": "0.25", "segment.bytes": "1048577",
+		"min.cleanable.dirty.ratio": "0.25", "segment.bytes": "1048577", "errors.deadletterqueue.group.enable": "true",
 		"leader.replication.throttled.replicas": "*", "follower.replication.throttled.replicas": "0:1",
 	}
 	for _, d := range Topic() {

@@ -59,7 +59,7 @@ func TestNamesOfEveryReleaseAreKnown(t *testing.T) {
 }
 
 func TestEveryServedBrokerNameIsKafkasOrDeclaredOwn(t *testing.T) {
-	kafka := append(names(t, "kafka-4.3-broker-names.txt"), ownNames()...)
+	kafka := slices.Concat(names(t, "kafka-4.3-broker-names.txt"), names(t, "kafka-0.10-to-4.4-broker-names.txt"), ownNames())
 	for _, d := range Broker() {
 		if !slices.Contains(kafka, d.Name) {
 			t.Errorf("%s is no setting of Kafka's", d.Name)
@@ -106,7 +106,7 @@ func TestSettingsOfOneListener(t *testing.T) {
 	}
 }
 
-func TestEveryKafkaTopicAndGroupNameIsEitherServedOrHasAReason(t *testing.T) {
+func TestEveryKafkaTopicNameIsEitherServedOrHasAReason(t *testing.T) {
 	kafka := names(t, "kafka-4.4-topic-names.txt")
 	for _, name := range kafka {
 		_, served := LookupTopic(name)
@@ -119,15 +119,10 @@ func TestEveryKafkaTopicAndGroupNameIsEitherServedOrHasAReason(t *testing.T) {
 			t.Errorf("topic setting %s is not Kafka's", d.Name)
 		}
 	}
-	for _, name := range names(t, "kafka-4.3-group-names.txt") {
-		if _, ok := lookupReason(unservedGroupTable[:], name); !ok {
-			t.Errorf("group setting %s has no reason", name)
-		}
-	}
 }
 
 func TestTablesAreSortedAndComplete(t *testing.T) {
-	for _, table := range [][]Definition{Topic(), Broker(), Process()} {
+	for _, table := range [][]Definition{Topic(), Broker(), Group(), Process()} {
 		for i, d := range table {
 			if i > 0 && table[i-1].Name >= d.Name {
 				t.Errorf("%s does not come after %s", d.Name, table[i-1].Name)
@@ -187,6 +182,8 @@ func FuzzValidate(f *testing.F) {
 	f.Add("cleanup.policy", "compact, delete")
 	f.Add("min.cleanable.dirty.ratio", "NaN")
 	f.Add("max.connections.per.ip.overrides", "[::1]:5,10.0.0.1:7")
+	f.Add("share.auto.offset.reset", "by_duration:P1DT2H3M4.5S")
+	f.Add("share.heartbeat.interval.ms", "-1")
 	f.Add("segment.bites", "1")
 	f.Fuzz(func(t *testing.T, name, value string) {
 		if ValidateTopic(map[string]string{name: value}) == nil {
@@ -199,6 +196,11 @@ func FuzzValidate(f *testing.F) {
 			l := Layers{BrokerDefault: map[string]string{name: value}}
 			if _, err := l.TopicValues(); err != nil {
 				t.Fatalf("%s=%q was accepted and cannot be read: %v", name, value, err)
+			}
+		}
+		if own := map[string]string{name: value}; ValidateGroup(own) == nil {
+			if v := (Layers{Group: own}).GroupValues().Share; v.Reset.Duration < 0 || v.HeartbeatInterval <= 0 || v.HeartbeatInterval >= v.SessionTimeout {
+				t.Fatalf("%s=%q was accepted and gives %+v", name, value, v)
 			}
 		}
 		_, _ = ParseConnectionOverrides(value)

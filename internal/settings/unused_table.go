@@ -56,7 +56,7 @@ var unusedTable = [...]reasoned{
 	{"share groups have one assignor, simple, and streams groups one, sticky", []string{
 		"group.share.assignors", "group.streams.assignors",
 	}},
-	{"the state of share groups is written and pruned by rules and timings of chronik's own", []string{
+	{"the state of share groups is kept in a compacted topic, by rules and timings of chronik's own", []string{
 		"group.share.initialize.retry.interval.ms", "share.coordinator.cold.partition.snapshot.interval.ms",
 		"share.coordinator.snapshot.update.records.per.snapshot", "share.coordinator.state.topic.prune.interval.ms",
 		"share.coordinator.write.timeout.ms",

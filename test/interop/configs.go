@@ -69,6 +69,15 @@ func configChecks(s *suiteRun) {
 		c.produce(topic, "small\n")
 		c.SameLines(c.consume(topic, "1"), "small")
 	})
+	s.check("configs: a group's settings, within the broker's bounds", func(c *check) {
+		group := s.topic("configured")
+		c.kafka("configs", of("groups", group, "--alter", "--add-config", "consumer.session.timeout.ms=50000,share.auto.offset.reset=by_duration:PT1H")...)
+		c.Matches(c.kafkaFails("configs", of("groups", group, "--alter", "--add-config", "consumer.session.timeout.ms=60001")...),
+			`InvalidConfigurationException: .*consumer\.session\.timeout\.ms.*60000`)
+		c.Matches(c.kafka("configs", of("groups", group, "--describe", "--all")...),
+			`^  consumer\.session\.timeout\.ms=50000 sensitive=false synonyms=\{DYNAMIC_GROUP_CONFIG:consumer\.session\.timeout\.ms=50000\b`,
+			`^  share\.auto\.offset\.reset=by_duration:PT1H `, `^  share\.delivery\.count\.limit=5 `)
+	})
 }
 
 // brokerID asks for the id of a broker.
