@@ -14,8 +14,8 @@ import (
 // The caller asks again.
 var ErrOffsetNotAvailable = errors.New("high watermark has not reached the start of the leader epoch yet")
 
-// bound returns the end (exclusive) of what a reader may see.
-func (o Offsets) bound(i Isolation) model.Offset {
+// Bound returns the end (exclusive) of what a reader may see.
+func (o Offsets) Bound(i Isolation) model.Offset {
 	switch i {
 	case ReadCommitted:
 		return o.LastStable
@@ -28,11 +28,11 @@ func (o Offsets) bound(i Isolation) model.Offset {
 
 // LatestOffset returns the offset that the next visible record will have.
 func (p *Partition) LatestOffset(known model.LeaderEpoch, i Isolation) (storage.TimestampOffset, error) {
-	o, err := p.visible(known)
+	o, err := p.Visible(known)
 	if err != nil {
 		return storage.TimestampOffset{}, err
 	}
-	return storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: o.bound(i), LeaderEpoch: p.State().LeaderEpoch}, nil
+	return storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: o.Bound(i), LeaderEpoch: p.State().LeaderEpoch}, nil
 }
 
 // EarliestOffset returns the offset of the first record.
@@ -51,12 +51,12 @@ func (p *Partition) EarliestOffset(known model.LeaderEpoch) (storage.TimestampOf
 // OffsetForTimestamp returns the first visible record with a timestamp of at least ts; false if
 // there is none.
 func (p *Partition) OffsetForTimestamp(known model.LeaderEpoch, ts model.Timestamp, i Isolation) (storage.TimestampOffset, bool, error) {
-	o, err := p.visible(known)
+	o, err := p.Visible(known)
 	if err != nil {
 		return storage.TimestampOffset{}, false, err
 	}
 	found, err := onLog(p, func(l *storage.Log) (f foundTime, err error) {
-		f.at, f.ok, err = l.OffsetForTimestamp(ts, o.bound(i))
+		f.at, f.ok, err = l.OffsetForTimestamp(ts, o.Bound(i))
 		return f, err
 	})
 	if err != nil {
@@ -68,12 +68,12 @@ func (p *Partition) OffsetForTimestamp(known model.LeaderEpoch, ts model.Timesta
 // MaxTimestamp returns the visible record with the greatest timestamp, the first of them
 // (KIP-734); false if there is no record.
 func (p *Partition) MaxTimestamp(known model.LeaderEpoch, i Isolation) (storage.TimestampOffset, bool, error) {
-	o, err := p.visible(known)
+	o, err := p.Visible(known)
 	if err != nil {
 		return storage.TimestampOffset{}, false, err
 	}
 	found, err := onLog(p, func(l *storage.Log) (f foundTime, err error) {
-		f.at, f.ok, err = l.MaxTimestamp(o.bound(i))
+		f.at, f.ok, err = l.MaxTimestamp(o.Bound(i))
 		return f, err
 	})
 	if err != nil {
@@ -88,8 +88,8 @@ type foundTime struct {
 	ok bool
 }
 
-// visible returns the offsets, once it is certain that they will not go back.
-func (p *Partition) visible(known model.LeaderEpoch) (Offsets, error) {
+// Visible returns the offsets, once it is certain that they will not go back.
+func (p *Partition) Visible(known model.LeaderEpoch) (Offsets, error) {
 	if err := p.check(known); err != nil {
 		return Offsets{}, err
 	}

@@ -85,6 +85,15 @@ func (p *Partition) Read(r Read) (ReadResult, error) {
 	return result, nil
 }
 
+// Extent is storage.Log.Extent. It leaves damage to the Read that follows, which has it repaired.
+func (p *Partition) Extent(first, end model.Offset, bytesMax int) (int, error) {
+	n, err := onLog(p, func(l *storage.Log) (int, error) { return l.Extent(first, end, bytesMax) })
+	if isDamage(err) {
+		return bytesMax, nil
+	}
+	return n, err
+}
+
 // GiveWay is storage.Log.GiveWay.
 func (p *Partition) GiveWay() { p.log().GiveWay() }
 
@@ -124,7 +133,7 @@ func (p *Partition) lookUp(r Read) (result ReadResult, bound model.Offset, err e
 	case r.From < result.Start || r.From > result.End:
 		return result, r.From, p.outOfRange(r.From)
 	}
-	bound = max(result.bound(r.Isolation), r.From)
+	bound = max(result.Bound(r.Isolation), r.From)
 	if r.MaxBytes <= 0 && !r.MinOneBatch {
 		bound = r.From
 	}

@@ -13,7 +13,8 @@ func NewWatch() *Watch { return &Watch{signal: make(chan struct{}, 1)} }
 // log start or role, or it has failed.
 func (w *Watch) C() <-chan struct{} { return w.signal }
 
-func (w *Watch) notify() {
+// Notify signals the watch. It never blocks.
+func (w *Watch) Notify() {
 	select {
 	case w.signal <- struct{}{}:
 	default:
@@ -39,6 +40,6 @@ func (p *Partition) Unwatch(w *Watch) {
 
 func (p *Partition) notifyLocked() {
 	for w := range p.mu.watches {
-		w.notify()
+		w.Notify()
 	}
 }

@@ -88,7 +88,8 @@ type conn struct {
 	// end is why the connection ended; the first cause counts.
 	end struct {
 		sync.Mutex
-		err *endError // nil: it has not
+		err    *endError     // nil: it has not
+		signal chan struct{} // closed once err is set; nil: nobody has asked
 	}
 }
 
@@ -194,6 +195,9 @@ func (c *conn) ended(e *endError) {
 	defer c.end.Unlock()
 	if c.end.err == nil {
 		c.end.err = e
+		if c.end.signal != nil {
+			close(c.end.signal)
+		}
 	}
 }
 

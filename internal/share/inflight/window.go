@@ -110,7 +110,7 @@ func New(now time.Time, stored sharestate.State, initial model.Offset, rules Rul
 		}
 	}
 	w.tidy()
-	w.Touch()
+	w.latest = FirstTicket
 	return w
 }
 

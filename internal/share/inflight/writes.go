@@ -19,6 +19,9 @@ const (
 // Ticket stands for a change and all changes before it.
 type Ticket uint64
 
+// FirstTicket is committed with the first write of a window, which stores its start.
+const FirstTicket Ticket = 1
+
 // Write is a change to the stored state. It has all that is not known to be committed, so writes
 // may be lost, doubled or overtaken.
 type Write struct {
@@ -74,7 +77,7 @@ func (w *Window) Written(write Write) {
 // asks for a write, after which it agrees to the same time. It never agrees before the start is
 // stored.
 func (w *Window) Confirm(at time.Time) bool {
-	if w.committed > 0 && at.Sub(w.confirmed) < confirmedMax {
+	if w.Committed(FirstTicket) && at.Sub(w.confirmed) < confirmedMax {
 		return true
 	}
 	if at.Sub(w.taken.at) >= confirmedMax {
