@@ -93,6 +93,10 @@ func groupOf(kreq kmsg.Request) string {
 		return r.Group
 	case *kmsg.OffsetDeleteRequest:
 		return r.Group
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return r.Group
+	case *kmsg.ShareGroupHeartbeatRequest:
+		return r.GroupID
 	}
 	panic(fmt.Sprintf("BUG: %T names no group", kreq))
 }

@@ -36,3 +36,18 @@ func (c call) checkGroups(ids []string, denied func(id string, why error)) (allo
 	}
 	return allowed
 }
+
+// subscribing checks the topics that a member subscribes to. One that has just been created on
+// another node is known here afterwards, so the member need not wait a heartbeat for it.
+func (c call) subscribing(ctx context.Context, topics []string) (call, error) {
+	c = c.knowing(ctx, len(topics), func(c call, i int) bool {
+		_, err := c.topic(topics[i])
+		return err == nil
+	})
+	for _, name := range topics {
+		if err := c.check(acl.Topic, name); err != nil {
+			return c, err
+		}
+	}
+	return c, nil
+}

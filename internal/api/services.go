@@ -137,6 +137,8 @@ type Groups interface {
 	SyncGroup(context.Context, group.Client, *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse
 	Heartbeat(context.Context, group.Client, *kmsg.HeartbeatRequest) *kmsg.HeartbeatResponse
 	LeaveGroup(context.Context, group.Client, *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse
+	ConsumerGroupHeartbeat(context.Context, group.Client, *kmsg.ConsumerGroupHeartbeatRequest, group.Visible) *kmsg.ConsumerGroupHeartbeatResponse
+	ShareGroupHeartbeat(context.Context, group.Client, *kmsg.ShareGroupHeartbeatRequest) *kmsg.ShareGroupHeartbeatResponse
 	GroupAdmin
 }
 
@@ -151,6 +153,9 @@ type GroupAdmin interface {
 	DescribeGroups(context.Context, *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse
 	ListGroups(context.Context, *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse
 	DeleteGroups(context.Context, *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse
+	DescribeConsumers(ctx context.Context, id string, kind group.Type) kmsg.ConsumerGroupDescribeResponseGroup
+	CheckShareGroup(ctx context.Context, id string) error
+	WhileShareGroupEmpty(ctx context.Context, id string, create bool, change func(context.Context) error) error
 }
 
 // topicLayers is where the settings of a topic come from.

@@ -6,7 +6,7 @@ import (
 )
 
 // keyEnd is one above the greatest API key in the table.
-const keyEnd = 82
+const keyEnd = 93
 
 // apiVersionsKey is special: any version of it gets an answer (KIP-511).
 const apiVersionsKey = 18
@@ -28,6 +28,8 @@ type entry struct {
 func (e *entry) since() meta.Version {
 	switch e.key {
 	case 24, 25, 26, 27, 28, 65, 66: // transactions
+		return meta.Version3
+	case 68, 69, 76, 77, 78, 79, 88, 89, 90, 91, 92: // consumer, share and Streams groups
 		return meta.Version3
 	}
 	return meta.Oldest
@@ -105,8 +107,12 @@ func apiTable() []entry {
 		{64, "UnregisterBroker", 0, 0, 0, whole((*Handler).unregisterBroker), needs(onCluster(acl.Alter))},
 		{65, "DescribeTransactions", 0, 0, 0, whole((*Handler).describeTransactions), each(onTransaction(acl.Describe), onTopic(acl.Describe))},
 		{66, "ListTransactions", 0, 2, 0, whole((*Handler).listTransactions), each(onTransaction(acl.Describe))},
+		{68, "ConsumerGroupHeartbeat", 0, 1, 0, whole((*Handler).consumerGroupHeartbeat), needs(onGroup(acl.Read)).each(onTopic(acl.Describe))},
+		{69, "ConsumerGroupDescribe", 0, 1, 0, whole((*Handler).consumerGroupDescribe), each(onGroup(acl.Describe), onTopic(acl.Describe))},
 		{74, "ListConfigResources", 0, 1, 0, whole((*Handler).listConfigResources), needs(onCluster(acl.DescribeConfigs))},
 		{75, "DescribeTopicPartitions", 0, 0, 0, whole((*Handler).describeTopicPartitions), each(onTopic(acl.Describe))},
+		{76, "ShareGroupHeartbeat", 1, 1, 1, whole((*Handler).shareGroupHeartbeat), needs(onGroup(acl.Read)).each(onTopic(acl.Describe))},
+		{77, "ShareGroupDescribe", 1, 1, 1, whole((*Handler).shareGroupDescribe), each(onGroup(acl.Describe), onTopic(acl.Describe))},
 		{80, "AddRaftVoter", 0, 1, 0, whole((*Handler).addRaftVoter), needs(onCluster(acl.Alter))},
 		{81, "RemoveRaftVoter", 0, 0, 0, whole((*Handler).removeRaftVoter), needs(onCluster(acl.Alter))},
 	}

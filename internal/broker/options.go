@@ -69,6 +69,7 @@ func (b *Broker) groupOptions() group.Options {
 		Image:  func() *meta.Image { return b.quorum.Image() },
 		Logger: b.logger,
 		Config: group.Config{
+			Static:                b.config.Static,
 			InitialRebalanceDelay: g.InitialRebalanceDelay,
 			SessionTimeoutMin:     g.SessionTimeoutMin, SessionTimeoutMax: g.SessionTimeoutMax,
 			MembersMax: g.MembersMax, OffsetsPartitions: o.Partitions,

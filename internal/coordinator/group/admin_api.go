@@ -92,13 +92,25 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, r *kmsg.DeleteGroupsRequ
 		if slices.Contains(r.Groups[:i], id) {
 			continue
 		}
-		failure := func(err error) kmsg.DeleteGroupsResponseGroup {
-			return undeleted(id, coordinator.CodeOf(err), err.Error())
+		one := kmsg.DeleteGroupsResponseGroup{Group: id}
+		if err := c.deleteGroup(ctx, id); err != nil {
+			one.ErrorCode, one.ErrorMessage = onWire(err)
 		}
-		one := ask(ctx, c, id, failure, func(s *Groups, _ time.Time, w *waiter) outcome {
-			return s.DeleteGroup(w, id)
-		})
 		resp.Groups = append(resp.Groups, one)
 	}
 	return resp
+}
+
+func (c *Coordinator) deleteGroup(ctx context.Context, id string) error {
+	share := false
+	err := c.try(ctx, id, func(s *Groups, _ time.Time) (outcome, error) {
+		if share = s.managedOf(id, Share) != nil; share {
+			return outcome{}, nil
+		}
+		return s.deleteGroup(id)
+	})
+	if err == nil && share {
+		return c.deleteShareGroup(ctx, id)
+	}
+	return err
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/coordinator"
 )
 
 // classic is the state of a group whose members speak Kafka's classic protocol, and of one
@@ -26,6 +28,9 @@ type classic struct {
 	// leader is the id of the member that assigns. Invariant: a member, or ""
 	// where there are none.
 	leader string
+	// leaderless: the group has been a consumer group, so no member knows that it leads. Its record
+	// names no leader, and whoever loads that begins a rebalance.
+	leaderless bool
 	// members are in the order in which they joined.
 	members []*member
 	byID    map[string]*member
@@ -49,6 +54,8 @@ type classic struct {
 	// subscribed are the topics of the members, where known.
 	subscribed      map[string]struct{}
 	subscribedKnown bool
+	// shapes are those topics at the last assignment.
+	shapes shapes
 }
 
 func newClassic(id string, now time.Time) *classic {
@@ -58,6 +65,14 @@ func newClassic(id string, now time.Time) *classic {
 		pending: make(map[string]struct{}), unsynced: make(map[string]struct{}),
 		support: make(map[string]int),
 	}
+}
+
+func (c *classic) summary() Summary {
+	return Summary{ID: c.id, State: c.state.String(), Epoch: c.generation, Members: len(c.members)}
+}
+
+func (c *classic) tombstones() []coordinator.Record {
+	return []coordinator.Record{groupTombstone(c.id)}
 }
 
 // add makes m a member.

@@ -21,6 +21,9 @@ type Config struct {
 	// OffsetsPartitions is offsets.topic.num.partitions: what groups hash to
 	// as long as the topic does not exist.
 	OffsetsPartitions model.Partition
+	// Node and Static are where the settings of the other protocols come from, with the metadata.
+	Node   model.NodeID
+	Static map[string]string
 }
 
 // DefaultConfig is Kafka's defaults.

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator"
@@ -15,22 +16,29 @@ import (
 
 // Options are what a Coordinator needs.
 type Options struct {
-	Node       model.NodeID
-	Partitions *partition.Set
-	Image      func() *meta.Image
-	Config     Config
-	Logger     *slog.Logger
+	Node        model.NodeID
+	Partitions  *partition.Set
+	Image       func() *meta.Image
+	Config      Config
+	ShareStates ShareStates
+	Logger      *slog.Logger
 }
 
 // Coordinator serves the groups whose partition of the offsets topic this node
 // leads. All methods may be called concurrently; those that answer a request
 // may wait, until their ctx ends.
 type Coordinator struct {
-	node    model.NodeID
-	config  Config
-	image   func() *meta.Image
-	logger  *slog.Logger
-	runtime *coordinator.Runtime[*machine]
+	node        model.NodeID
+	config      Config
+	image       func() *meta.Image
+	logger      *slog.Logger
+	runtime     *coordinator.Runtime[*machine]
+	shareStates ShareStates
+
+	counted struct {
+		sync.Mutex
+		Stats
+	}
 }
 
 // New makes a coordinator that leads nothing yet.
@@ -41,16 +49,13 @@ func New(o Options) *Coordinator {
 }
 
 func newCoordinator(o Options, open func(model.Partition, model.LeaderEpoch) (coordinator.Log, error)) *Coordinator {
-	logger := o.Logger.With("component", "groups")
-	return &Coordinator{
-		node: o.Node, config: o.Config, image: o.Image, logger: logger,
-		runtime: coordinator.New(coordinator.Options[*machine]{
-			Logger: logger, Open: open,
-			New: func(model.Partition, model.LeaderEpoch) *machine {
-				return &machine{Groups: NewGroups(o.Config), logger: logger}
-			},
-		}),
-	}
+	o.Config.Node = o.Node
+	c := &Coordinator{node: o.Node, config: o.Config, image: o.Image, shareStates: o.ShareStates, logger: o.Logger.With("component", "groups")}
+	c.runtime = coordinator.New(coordinator.Options[*machine]{
+		Logger: c.logger, Open: open,
+		New: func(model.Partition, model.LeaderEpoch) *machine { return &machine{Groups: NewGroups(o.Config), c: c} },
+	})
+	return c
 }
 
 // Run serves until ctx ends.
@@ -79,24 +84,44 @@ func (c *Coordinator) PartitionFor(groupID string) model.Partition {
 	return coordinator.PartitionFor(groupID, count)
 }
 
-// machine is Groups, with its transitions logged.
+// machine is Groups, told of the metadata before each event, and with its changes logged.
 type machine struct {
 	*Groups
-	logger *slog.Logger
+	c *Coordinator
+}
+
+func (m *machine) informed() *Groups {
+	m.Observe(m.c.image())
+	return m.Groups
 }
 
 // Loaded implements coordinator.Machine.
-func (m *machine) Loaded(now time.Time) outcome { return m.logged(m.Groups.Loaded(now)) }
+func (m *machine) Loaded(now time.Time) outcome { return m.logged(m.informed().Loaded(now)) }
 
 // Tick implements coordinator.Machine.
-func (m *machine) Tick(now time.Time) outcome { return m.logged(m.Groups.Tick(now)) }
+func (m *machine) Tick(now time.Time) outcome { return m.logged(m.informed().Tick(now)) }
 
 func (m *machine) logged(o outcome) outcome {
 	for _, t := range m.TakeTransitions() {
-		m.logger.Info("group state", "group", t.Group, "from", t.From.String(), "to", t.To.String(),
+		m.c.logger.Info("group state", "group", t.Group, "from", t.From.String(), "to", t.To.String(),
 			"generation", t.Generation, "members", t.Members, "reason", t.Reason)
 	}
+	for _, r := range m.TakeReports() {
+		m.c.publish(&r)
+	}
+	if then := o.Then; then != nil {
+		o.Then = func() outcome { return m.logged(then()) }
+	}
 	return o
+}
+
+// try is ask for an event whose answer is only whether it has worked.
+func (c *Coordinator) try(ctx context.Context, groupID string, event func(*Groups, time.Time) (outcome, error)) error {
+	type result struct{ err error }
+	return ask(ctx, c, groupID, func(err error) result { return result{err} }, func(s *Groups, now time.Time, w *waiter) outcome {
+		out, err := event(s, now)
+		return out.AndThen(func() outcome { return answer(w, result{err}) }).OrFail(w)
+	}).err
 }
 
 // ask has the group's shard decide an event, and returns the answer. failure
@@ -108,7 +133,7 @@ func ask[R any](ctx context.Context, c *Coordinator, groupID string, failure fun
 func askPartition[R any](ctx context.Context, c *Coordinator, p model.Partition, failure func(error) R, event func(*Groups, time.Time, *waiter) outcome) R {
 	w := coordinator.NewWaiter(func(err error) any { return failure(err) })
 	got := c.runtime.Do(ctx, p, w, func(m *machine, now time.Time) outcome {
-		return m.logged(event(m.Groups, now, w))
+		return m.logged(event(m.informed(), now, w))
 	})
 	response, ok := got.(R)
 	if !ok {

@@ -120,16 +120,16 @@ func (c *cluster) elect(epoch model.LeaderEpoch) {
 	}
 }
 
-// consumer is a member as a client is one: it joins, assigns where it leads,
+// groupClient is a member as a client is one: it joins, assigns where it leads,
 // beats, and begins again where it is told to.
-type consumer struct {
+type groupClient struct {
 	c        *cluster
 	group    string
 	id       string
 	assigned chan string // each assignment it gets
 }
 
-func (m *consumer) run(ctx context.Context) {
+func (m *groupClient) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		generation, ok := m.join(ctx)
 		if !ok {
@@ -140,7 +140,7 @@ func (m *consumer) run(ctx context.Context) {
 	}
 }
 
-func (m *consumer) join(ctx context.Context) (generation int32, ok bool) {
+func (m *groupClient) join(ctx context.Context) (generation int32, ok bool) {
 	r := joinRequest(9, m.id, "", subscription("t"))
 	r.Group, r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = m.group, 45_000, 300_000
 	joined := m.c.JoinGroup(ctx, Client{ID: "c", Host: "/h"}, r)
@@ -176,7 +176,7 @@ func (m *consumer) join(ctx context.Context) (generation int32, ok bool) {
 }
 
 // beat waits, beats, and reports whether the generation goes on.
-func (m *consumer) beat(ctx context.Context, generation int32) bool {
+func (m *groupClient) beat(ctx context.Context, generation int32) bool {
 	m.pause(ctx)
 	if ctx.Err() != nil {
 		return false
@@ -192,7 +192,7 @@ func (m *consumer) beat(ctx context.Context, generation int32) bool {
 	return false
 }
 
-func (m *consumer) pause(ctx context.Context) {
+func (m *groupClient) pause(ctx context.Context) {
 	timer := time.NewTimer(3 * time.Second)
 	defer timer.Stop()
 	select {
@@ -215,7 +215,7 @@ func TestManyMembersAgree(t *testing.T) {
 		assigned := make(chan string, members*10)
 		var running sync.WaitGroup
 		for i := range members {
-			m := &consumer{c: c, group: "g", assigned: assigned}
+			m := &groupClient{c: c, group: "g", assigned: assigned}
 			mine := ctx
 			if i%2 == 0 {
 				mine = half

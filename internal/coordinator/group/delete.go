@@ -1,7 +1,6 @@
 package group
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,22 +10,25 @@ import (
 	"github.com/chronik/chronik/internal/model"
 )
 
-// DeleteGroup deletes a group that has no members, with its offsets. The answer
-// is a kmsg.DeleteGroupsResponseGroup.
-func (s *Groups) DeleteGroup(w *waiter, id string) outcome {
+// deleteGroup deletes a group that has no members, with its offsets.
+func (s *Groups) deleteGroup(id string) (outcome, error) {
 	g := s.groups[id]
 	switch {
 	case g == nil:
-		return answer(w, undeleted(id, kerr.GroupIDNotFound, fmt.Sprintf("Group %s not found.", id)))
-	case g.classic.state != Empty:
-		return answer(w, undeleted(id, kerr.NonEmptyGroup, fmt.Sprintf("Group %s has members. Stop them first.", id)))
+		return outcome{}, s.notFound(id, Classic)
+	case !g.empty():
+		return outcome{}, hasMembers(id)
 	}
-	resp := kmsg.NewDeleteGroupsResponseGroup()
-	resp.Group = id
-	out := answer(w, resp)
-	out.Divisible = true
-	out.Records = append(g.tombstones(func(string) bool { return true }), groupTombstone(id))
-	return out
+	return outcome{Divisible: true, Records: append(g.tombstones(func(string) bool { return true }), s.lastRecords(g)...)}, nil
+}
+
+func hasMembers(id string) error {
+	return refuse(kerr.NonEmptyGroup, "Group %s has members. Stop them first.", id)
+}
+
+// lastRecords delete a group whose offsets are deleted.
+func (s *Groups) lastRecords(g *group) []coordinator.Record {
+	return append(s.historyTombstones(g.id), g.membership().tombstones()...)
 }
 
 // tombstones delete a group's offsets of the topics that match, pending ones included.
@@ -48,20 +50,13 @@ func (g *group) tombstones(matches func(topic string) bool) []coordinator.Record
 	return list
 }
 
-// undeleted is the answer for a group that stays.
-func undeleted(id string, code *kerr.Error, message string) kmsg.DeleteGroupsResponseGroup {
-	resp := kmsg.NewDeleteGroupsResponseGroup()
-	resp.Group, resp.ErrorCode, resp.ErrorMessage = id, code.Code, &message
-	return resp
-}
-
 // DeleteOffsets deletes offsets of topics that no member subscribes to (KIP-496).
 func (s *Groups) DeleteOffsets(w *waiter, r *kmsg.OffsetDeleteRequest) outcome {
 	g := s.groups[r.Group]
 	switch {
 	case r.Group == "":
 		return answer(w, offsetDeleteError(r, kerr.InvalidGroupID))
-	case g == nil:
+	case g == nil || g.managed[Share] != nil:
 		return answer(w, offsetDeleteError(r, kerr.GroupIDNotFound))
 	case g.classic.state != Empty && g.classic.protocolType != consumerProtocol:
 		return answer(w, offsetDeleteError(r, kerr.NonEmptyGroup))
@@ -71,7 +66,7 @@ func (s *Groups) DeleteOffsets(w *waiter, r *kmsg.OffsetDeleteRequest) outcome {
 	out.Divisible = true
 	for _, t := range r.Topics {
 		var code *kerr.Error
-		if g.classic.subscribesTo(t.Topic) && g.classic.state != Empty {
+		if g.membership().subscribesTo(t.Topic) && !g.empty() {
 			code = kerr.GroupSubscribedToTopic
 		}
 		answered := kmsg.NewOffsetDeleteResponseTopic()

@@ -1,11 +1,9 @@
 package group
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -21,8 +19,7 @@ func (s *Groups) Describe(w *waiter, id string, version int16) outcome {
 	if c == nil {
 		resp.State = Dead.String()
 		if version >= describeNotFound {
-			message := fmt.Sprintf("Group %s not found.", id)
-			resp.ErrorCode, resp.ErrorMessage = kerr.GroupIDNotFound.Code, &message
+			resp.ErrorCode, resp.ErrorMessage = onWire(s.notFound(id, Classic))
 		}
 		return answer(w, resp)
 	}
@@ -43,22 +40,17 @@ func (s *Groups) Describe(w *waiter, id string, version int16) outcome {
 	return answer(w, resp)
 }
 
-// groupType is what ListGroups calls the groups of this protocol.
-const groupType = "classic"
-
 // List lists the groups that a request's filters let through.
-func (s *Groups) List(r *kmsg.ListGroupsRequest) []kmsg.ListGroupsResponseGroup {
-	var list []kmsg.ListGroupsResponseGroup
-	if !passes(r.TypesFilter, groupType) {
-		return nil
-	}
+func (s *Groups) List(r *kmsg.ListGroupsRequest) (list []kmsg.ListGroupsResponseGroup) {
 	for id, g := range s.groups {
-		if !passes(r.StatesFilter, g.classic.state.String()) {
-			continue
+		is := g.membership().summary()
+		one := kmsg.ListGroupsResponseGroup{Group: id, ProtocolType: is.Type.String(), GroupState: is.State, GroupType: is.Type.String()}
+		if is.Type == Classic {
+			one.ProtocolType = g.classic.protocolType
 		}
-		one := kmsg.NewListGroupsResponseGroup()
-		one.Group, one.ProtocolType, one.GroupState, one.GroupType = id, g.classic.protocolType, g.classic.state.String(), groupType
-		list = append(list, one)
+		if passes(r.TypesFilter, one.GroupType) && passes(r.StatesFilter, one.GroupState) {
+			list = append(list, one)
+		}
 	}
 	return list
 }

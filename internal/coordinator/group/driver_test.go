@@ -65,6 +65,9 @@ func (d *driver) apply(o outcome) {
 	for _, a := range o.Answers {
 		d.answer(a.Waiter, a.Response)
 	}
+	if o.Then != nil {
+		d.apply(o.Then())
+	}
 	d.check()
 }
 

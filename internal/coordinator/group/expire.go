@@ -23,8 +23,8 @@ func (s *Groups) expire(now time.Time) outcome {
 				}
 			}
 		}
-		if left == 0 && len(g.pending) == 0 && g.classic.abandoned() {
-			out.Records = append(out.Records, groupTombstone(id))
+		if left == 0 && len(g.pending) == 0 && g.membership().abandoned() {
+			out.Records = append(out.Records, s.lastRecords(g)...)
 		}
 	}
 	return out
@@ -33,7 +33,7 @@ func (s *Groups) expire(now time.Time) outcome {
 // expired tells whether an offset's time is over: nobody has used it for the
 // retention. One whose commit said when it expires does so then.
 func (s *Groups) expired(now time.Time, g *group, topic string, o offset) bool {
-	since, unused := g.classic.unusedSince(topic, o.committed.Time())
+	since, unused := g.membership().unusedSince(topic, o.committed.Time())
 	switch {
 	case !unused:
 		return false

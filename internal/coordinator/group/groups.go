@@ -2,12 +2,17 @@ package group
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/history"
+	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/settings"
 )
 
 // Groups is the state machine of one partition of the offsets topic. It
@@ -22,13 +27,25 @@ type Groups struct {
 	// live: the log has been read; group records that are replayed from now on
 	// are our own, and what they say is in the groups already.
 	live bool
-	// transitions are logged by the shell around the machine.
+	// transitions and reports are logged by the shell around the machine.
 	transitions []Transition
+	reports     []Report
+
+	image *meta.Image
+	// values are the groups' settings by that image, as far as they were needed.
+	values map[string]*settings.GroupValues
+	// histories are apart from groups, since a compacted log may have a history before its group.
+	histories map[string]*history.Log
+	// unstored are groups whose history has changed. Invariant: historyIsDue is set if there are any.
+	unstored []string
 }
 
-// NewGroups makes a machine without groups.
+// NewGroups makes a machine without groups, that knows of no topics.
 func NewGroups(c Config) *Groups {
-	return &Groups{config: c, groups: make(map[string]*group), held: make(map[model.ProducerID]map[place]offset)}
+	return &Groups{
+		config: c, groups: make(map[string]*group), held: make(map[model.ProducerID]map[place]offset),
+		image: new(meta.Image), histories: make(map[string]*history.Log),
+	}
 }
 
 type (
@@ -44,19 +61,40 @@ func answer(w *waiter, response any) outcome {
 // to be missed by this coordinator.
 func (s *Groups) Loaded(now time.Time) outcome {
 	s.live = true
+	maps.DeleteFunc(s.histories, func(id string, _ *history.Log) bool { return s.groups[id] == nil })
 	var out outcome
-	for _, g := range s.groups {
-		c := g.classic
-		c.subscribe()
-		for _, m := range c.members {
-			s.renew(now, c, m)
+	for _, id := range slices.Sorted(maps.Keys(s.groups)) {
+		g := s.groups[id]
+		g.prune()
+		if m := g.inForce(); m != nil {
+			m.loaded(now)
+		} else {
+			out = out.Join(s.resumeClassic(now, g.classic))
 		}
-		if len(c.members) > s.config.MembersMax {
-			out = out.Join(s.prepare(now, c, "the group is larger than group.max.size"))
+		if !g.empty() {
+			s.note(now, id, history.Change{Cause: history.NewLeader, Detail: fmt.Sprintf("node %d coordinates the group", s.config.Node)})
 		}
+		s.settle(now, id)
 	}
 	s.due.Set(deadlineKey{kind: expiryBegins}, now.Add(s.config.OffsetsRetentionCheckInterval))
 	return out
+}
+
+// resumeClassic goes on with a group as its record has it.
+func (s *Groups) resumeClassic(now time.Time, c *classic) outcome {
+	c.subscribe()
+	c.shapes = s.shapesOf(maps.Keys(c.subscribed))
+	for _, m := range c.members {
+		s.renew(now, c, m)
+	}
+	switch {
+	case len(c.members) > s.config.MembersMax:
+		return s.prepare(now, c, "the group is larger than group.max.size")
+	case c.leaderless:
+		c.leaderless = false
+		return s.prepare(now, c, "the group has been a consumer group")
+	}
+	return outcome{}
 }
 
 // Deadline is when Tick is wanted next.
@@ -68,8 +106,14 @@ func (s *Groups) Tick(now time.Time) outcome {
 	if !ok {
 		return outcome{}
 	}
+	if key.of != Classic {
+		if m := s.managedOf(key.group, key.of); m != nil {
+			return m.tick(now, key)
+		}
+		return outcome{}
+	}
 	c := s.classicOf(key.group)
-	if c == nil && key.kind != expiryBegins {
+	if c == nil && key.group != "" {
 		panic(fmt.Sprintf("group %q: a deadline of a group that is not there", key.group))
 	}
 	switch key.kind {
@@ -82,6 +126,8 @@ func (s *Groups) Tick(now time.Time) outcome {
 	case expiryBegins:
 		s.due.Set(key, now.Add(s.config.OffsetsRetentionCheckInterval))
 		return s.expire(now)
+	case historyIsDue:
+		return s.storeHistories()
 	}
 	panic(fmt.Sprintf("group %q: deadline of kind %d", key.group, key.kind))
 }
@@ -102,11 +148,15 @@ func (s *Groups) become(now time.Time, c *classic, next State, reason string) {
 		Group: c.id, From: c.state, To: next, Generation: c.generation, Members: len(c.members), Reason: reason,
 	})
 	c.previous, c.state, c.since = c.state, next, now
+	if next == Stable {
+		c.shapes = s.shapesOf(maps.Keys(c.subscribed))
+	}
+	s.settle(now, c.id)
 }
 
-// classicOf is the state of a group by the classic protocol; nil: there is no such group.
+// classicOf is nil where there is no such group, or it is of another type.
 func (s *Groups) classicOf(id string) *classic {
-	if g := s.groups[id]; g != nil {
+	if g := s.groups[id]; g != nil && g.inForce() == nil {
 		return g.classic
 	}
 	return nil
@@ -133,8 +183,8 @@ func (s *Groups) keeper(id string) *group {
 	return g
 }
 
-// drop forgets a group, and all that it waits for.
-func (s *Groups) drop(g *group) {
+// dropClassic forgets the classic state of a group, and all that it waits for.
+func (s *Groups) dropClassic(g *group) {
 	for _, m := range g.classic.members {
 		s.due.Cancel(sessionOf(g.classic, m.id))
 	}
@@ -143,7 +193,20 @@ func (s *Groups) drop(g *group) {
 	}
 	s.due.Cancel(deadlineKey{kind: joinEnds, group: g.id})
 	s.due.Cancel(deadlineKey{kind: syncEnds, group: g.id})
+	g.classic, g.recorded = newClassic(g.id, time.Time{}), false
+	s.dropIfUnused(g)
+}
+
+// dropIfUnused forgets a group that the log has nothing of. Offsets that are younger than its
+// deletion keep it, as one that has only them.
+func (s *Groups) dropIfUnused(g *group) {
+	if g.keeps() || g.recorded || g.inForce() != nil {
+		return
+	}
 	delete(s.groups, g.id)
+	if s.live {
+		delete(s.histories, g.id)
+	}
 }
 
 func sessionOf(c *classic, id string) deadlineKey {

@@ -9,6 +9,9 @@ import (
 
 // Heartbeat keeps a member's session alive, and tells it of a rebalance.
 func (s *Groups) Heartbeat(now time.Time, w *waiter, r *kmsg.HeartbeatRequest) outcome {
+	if c := s.consumersOf(r.Group, Consumer); c != nil {
+		return c.heartbeat(now, w, r)
+	}
 	return answer(w, heartbeatResponse(r, s.heartbeat(now, r)))
 }
 

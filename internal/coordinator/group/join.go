@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/history"
 )
 
 // Join is a JoinGroup request, and what the machine cannot make itself.
@@ -35,6 +36,9 @@ func (s *Groups) Join(now time.Time, w *waiter, j Join) outcome {
 	if c != nil {
 		return s.joinGroup(now, c, w, j)
 	}
+	if g := s.groups[r.Group]; g != nil {
+		return s.joinManaged(now, g, w, j)
+	}
 	if r.MemberID != "" {
 		return answer(w, joinError(r, r.MemberID, kerr.UnknownMemberID))
 	}
@@ -50,7 +54,7 @@ func (s *Groups) Join(now time.Time, w *waiter, j Join) outcome {
 	// Kafka: tools see it, and its id cannot be lost to another coordinator.
 	out.Records = append(out.Records, groupRecord(g.classic))
 	out.Failed = func(err error) outcome {
-		s.drop(g)
+		s.dropClassic(g)
 		return answer(w, joinError(r, "", coordinator.CodeOf(err)))
 	}
 	return out
@@ -156,6 +160,7 @@ func (s *Groups) enter(now time.Time, c *classic, id string, w *waiter, j Join, 
 	}
 	c.add(m)
 	s.due.Set(sessionOf(c, id), now.Add(newMemberTimeout))
+	s.note(now, c.id, m.causes(history.Joined, ""))
 	return s.rebalance(now, c, "a member has joined")
 }
 
@@ -203,6 +208,12 @@ func (s *Groups) rejoin(now time.Time, c *classic, w *waiter, j Join, protocols 
 
 // update gives a member that joins again its new protocols.
 func (s *Groups) update(now time.Time, c *classic, m *member, w *waiter, r *kmsg.JoinGroupRequest, protocols []protocol, reason string) outcome {
+	if c.state != PreparingRebalance {
+		s.note(now, c.id, s.whyRejoined(c, m, r, protocols))
+	}
+	if !m.fresh {
+		s.historyOf(c.id).Stop(now)
+	}
 	out := c.park(m, w, r, protocols)
 	return out.Join(s.rebalance(now, c, reason))
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/coordinator/group/history"
 )
 
 // leaveNamesMembers is the version of LeaveGroup from which several may leave at
@@ -16,55 +18,61 @@ func (s *Groups) Leave(now time.Time, w *waiter, r *kmsg.LeaveGroupRequest) outc
 	if r.Group == "" {
 		return answer(w, leaveError(r, kerr.InvalidGroupID))
 	}
-	leaving := r.Members
-	if r.Version < leaveNamesMembers {
-		leaving = []kmsg.LeaveGroupRequestMember{{MemberID: r.MemberID}}
+	if c := s.consumersOf(r.Group, Consumer); c != nil {
+		return c.leaveGroup(now, w, r)
 	}
 	c := s.classicOf(r.Group)
-	resp := r.ResponseKind().(*kmsg.LeaveGroupResponse)
 	var out outcome
 	left := false
-	for _, l := range leaving {
-		code := kerr.UnknownMemberID
-		if c != nil {
-			var told outcome
-			told, code = s.leave(c, l)
-			out = out.Join(told)
+	resp := eachLeaving(r, func(l kmsg.LeaveGroupRequestMember) *kerr.Error {
+		if c == nil {
+			return kerr.UnknownMemberID
 		}
-		left = left || code == nil
-		if r.Version < leaveNamesMembers {
-			resp.ErrorCode = numberOf(code)
-			continue
-		}
-		m := kmsg.NewLeaveGroupResponseMember()
-		m.MemberID, m.InstanceID, m.ErrorCode = l.MemberID, l.InstanceID, numberOf(code)
-		resp.Members = append(resp.Members, m)
-	}
+		told, code := s.leave(now, c, l)
+		out, left = out.Join(told), left || code == nil
+		return code
+	})
 	if left {
 		out = out.Join(s.afterRemoval(now, c, "a member has left"))
 	}
 	return out.Join(answer(w, resp))
 }
 
+// eachLeaving answers a request of any version by a function that answers for one member.
+func eachLeaving(r *kmsg.LeaveGroupRequest, leave func(kmsg.LeaveGroupRequestMember) *kerr.Error) *kmsg.LeaveGroupResponse {
+	resp := r.ResponseKind().(*kmsg.LeaveGroupResponse)
+	if r.Version < leaveNamesMembers {
+		resp.ErrorCode = numberOf(leave(kmsg.LeaveGroupRequestMember{MemberID: r.MemberID}))
+		return resp
+	}
+	for _, l := range r.Members {
+		resp.Members = append(resp.Members, kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID, ErrorCode: numberOf(leave(l))})
+	}
+	return resp
+}
+
 // leave takes one member out. An administrator names a static member by its
 // instance only.
-func (s *Groups) leave(c *classic, l kmsg.LeaveGroupRequestMember) (outcome, *kerr.Error) {
-	if l.MemberID == "" {
-		m := c.static[text(l.InstanceID)]
-		if m == nil {
-			return outcome{}, kerr.UnknownMemberID
-		}
-		return s.expel(c, m), nil
+func (s *Groups) leave(now time.Time, c *classic, l kmsg.LeaveGroupRequestMember) (outcome, *kerr.Error) {
+	id := l.MemberID
+	if m := c.static[text(l.InstanceID)]; m != nil && id == "" {
+		id = m.id
 	}
-	if _, ok := c.pending[l.MemberID]; ok {
-		delete(c.pending, l.MemberID)
-		s.due.Cancel(sessionOf(c, l.MemberID))
+	if _, ok := c.pending[id]; ok {
+		delete(c.pending, id)
+		s.due.Cancel(sessionOf(c, id))
+		if c.state != Empty {
+			s.note(now, c.id, history.Change{Cause: history.Left, Member: id, Detail: text(l.Reason)})
+		}
 		return outcome{}, nil
 	}
-	if code := c.check(l.MemberID, l.InstanceID); code != nil {
+	if code := c.check(id, l.InstanceID); code != nil {
 		return outcome{}, code
 	}
-	return s.expel(c, c.byID[l.MemberID]), nil
+	m := c.byID[id]
+	out := s.expel(c, m)
+	s.noteGone(now, now, c, m.causes(whyLeft(l), text(l.Reason)))
+	return out, nil
 }
 
 func leaveError(r *kmsg.LeaveGroupRequest, code *kerr.Error) *kmsg.LeaveGroupResponse {

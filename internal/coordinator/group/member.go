@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
@@ -41,6 +42,16 @@ type member struct {
 	// fresh: the member has not had a generation yet, and may be removed even
 	// while it waits for one.
 	fresh bool
+}
+
+// dismiss fails the requests that the member waits with.
+func (m *member) dismiss(code *kerr.Error) (answers []coordinator.Answer) {
+	for _, w := range []*waiter{m.joining, m.syncing} {
+		if w != nil {
+			answers = append(answers, coordinator.Answer{Waiter: w, Response: w.Fail(code)})
+		}
+	}
+	return answers
 }
 
 // metadata is what the member says of itself in a protocol.

@@ -3,7 +3,6 @@ package group
 import (
 	"errors"
 	"time"
-
 	"unicode/utf16"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -108,7 +107,7 @@ func (s *Groups) checkCommit(g *group, r *kmsg.OffsetCommitRequest) *kerr.Error 
 	case len(r.Group) > stringBytesMax:
 		return kerr.InvalidGroupID
 	case g != nil:
-		return g.classic.checkCommit(r)
+		return g.membership().checkCommit(r)
 	case r.Generation < 0 && len(s.groups) >= groupsMax:
 		return kerr.PolicyViolation
 	case r.Generation < 0:

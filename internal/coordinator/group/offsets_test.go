@@ -151,10 +151,12 @@ func TestDeleteOffsets(t *testing.T) {
 
 func (d *driver) deleteGroup(id string) int16 {
 	d.t.Helper()
-	return send(d, func(err error) kmsg.DeleteGroupsResponseGroup {
-		return undeleted(id, coordinator.CodeOf(err), err.Error())
-	},
-		func(w *waiter) outcome { return d.s.DeleteGroup(w, id) }).now().ErrorCode
+	out, err := d.s.deleteGroup(id)
+	if err != nil {
+		return coordinator.CodeOf(err).Code
+	}
+	d.apply(out)
+	return 0
 }
 
 func TestDeleteGroup(t *testing.T) {

@@ -1,11 +1,14 @@
 package group
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/history"
 )
 
 // rebalance begins a rebalance or, where one is in its join phase, looks whether
@@ -81,11 +84,13 @@ func (s *Groups) endJoin(now time.Time, c *classic) outcome {
 func (s *Groups) complete(now time.Time, c *classic) outcome {
 	joinKey := deadlineKey{kind: joinEnds, group: c.id}
 	s.due.Cancel(joinKey)
+	waited := now.Sub(c.since).Round(time.Millisecond)
 	for _, m := range append([]*member(nil), c.members...) {
 		// A static member is not expected before its session ends (KIP-345).
 		if m.joining == nil && m.instance == "" {
 			s.due.Cancel(sessionOf(c, m.id))
 			c.remove(m)
+			s.noteGone(now, c.since, c, m.causes(history.PollIntervalPassed, lateBy(waited)))
 		}
 	}
 	if len(c.members) > 0 && !c.electJoined() {
@@ -123,9 +128,10 @@ func (s *Groups) complete(now time.Time, c *classic) outcome {
 // is out.
 func (s *Groups) endSync(now time.Time, c *classic) outcome {
 	var out outcome
-	for id := range c.unsynced {
+	for _, id := range slices.Sorted(maps.Keys(c.unsynced)) {
 		if m := c.byID[id]; m != nil {
 			out = out.Join(s.expel(c, m))
+			s.noteGone(now, c.since, c, m.causes(history.PollIntervalPassed, lateBy(m.rebalanceTimeout)))
 		}
 	}
 	return out.Join(s.prepare(now, c, "members have not synced"))
@@ -142,20 +148,15 @@ func (s *Groups) endSession(now time.Time, c *classic, id string) outcome {
 		return outcome{} // who waits for us is there; the session begins again with the answer
 	}
 	out := s.expel(c, m)
+	s.noteGone(now, now.Add(-m.sessionTimeout), c, m.causes(history.SessionTimedOut, silentFor(m.sessionTimeout)))
 	return out.Join(s.afterRemoval(now, c, "a member's session has ended"))
 }
 
 // expel removes a member, and tells it so where it waits.
 func (s *Groups) expel(c *classic, m *member) outcome {
-	var out outcome
-	for _, w := range []*waiter{m.joining, m.syncing} {
-		if w != nil {
-			out.Answers = append(out.Answers, coordinator.Answer{Waiter: w, Response: w.Fail(kerr.UnknownMemberID)})
-		}
-	}
 	s.due.Cancel(sessionOf(c, m.id))
 	c.remove(m)
-	return out
+	return outcome{Answers: m.dismiss(kerr.UnknownMemberID)}
 }
 
 // afterRemoval goes on without who has been removed.

@@ -25,7 +25,7 @@ import (
 //	             │ stateSince int64 │ count int32 │ { memberId string │ instanceId string?
 //	             │ clientId string │ clientHost string │ rebalanceTimeout int32
 //	             │ sessionTimeout int32 │ subscription bytes │ assignment bytes }…
-//	keys 3 and up belong to other protocols, and are passed over
+//	keys 3 and up belong to the other protocols
 const (
 	offsetKeyOld    = 0
 	offsetKey       = 1
@@ -51,7 +51,7 @@ func groupRecord(c *classic) coordinator.Record {
 	if c.protocol != "" {
 		v.Protocol = &c.protocol
 	}
-	if c.leader != "" {
+	if c.leader != "" && !c.leaderless {
 		v.Leader = &c.leader
 	}
 	if c.state == Empty || c.state == PreparingRebalance {
@@ -127,8 +127,10 @@ func (s *Groups) Replay(r coordinator.Record) error {
 		return s.replayOffset(r)
 	case groupKey:
 		return s.replayGroup(r)
+	case historyKey:
+		return s.replayHistory(r)
 	}
-	return nil // of a protocol that this version does not have
+	return s.replayManaged(r)
 }
 
 // kindOf is what a record's key says that it is.
@@ -201,10 +203,13 @@ func (s *Groups) replayGroup(r coordinator.Record) error {
 		return fmt.Errorf("group record's key: %w", err)
 	}
 	if r.Value == nil {
-		s.replayDeletion(k.Group)
+		if g := s.groups[k.Group]; g != nil {
+			s.dropClassic(g)
+		}
 		return nil
 	}
 	if s.live {
+		s.keeper(k.Group).recorded = true
 		return nil // the group is where the record came from
 	}
 	v, err := readGroupValue(r.Value)
@@ -218,22 +223,9 @@ func (s *Groups) replayGroup(r coordinator.Record) error {
 	if err != nil {
 		return err
 	}
-	s.keeper(k.Group).classic = loaded
+	g := s.keeper(k.Group)
+	g.classic, g.recorded = loaded, true
 	return nil
-}
-
-// replayDeletion forgets a group. Offsets that are younger than its deletion
-// keep it, as one that has only them.
-func (s *Groups) replayDeletion(id string) {
-	g := s.groups[id]
-	if g == nil {
-		return
-	}
-	s.drop(g)
-	if g.keeps() {
-		g.classic = newClassic(id, time.Time{})
-		s.groups[id] = g
-	}
 }
 
 // classicFrom is the state that a group's record tells of.
@@ -262,7 +254,7 @@ func classicFrom(id string, v kmsg.GroupMetadataValue) (*classic, error) {
 		c.add(m)
 	}
 	if len(c.members) > 0 {
-		c.state = Stable
+		c.state, c.leaderless = Stable, v.Leader == nil
 		if c.byID[text(v.Leader)] != nil {
 			c.leader = *v.Leader
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/history"
 )
 
 // replaceStatic has a static member come back without its id, after a restart:
@@ -13,7 +14,7 @@ import (
 // assignment (KIP-345).
 func (s *Groups) replaceStatic(now time.Time, c *classic, m *member, w *waiter, j Join, protocols []protocol) outcome {
 	before, leaderBefore := *m, c.leader
-	fenced := fence(m)
+	fenced := m.dismiss(kerr.FencedInstanceID)
 	if m.joining != nil {
 		c.joined--
 	}
@@ -21,6 +22,7 @@ func (s *Groups) replaceStatic(now time.Time, c *classic, m *member, w *waiter, 
 	s.due.Cancel(sessionOf(c, m.id))
 	c.rename(m, newMemberID(m.instance, j.Unique))
 	m.client = j.Client
+	s.note(now, c.id, m.causes(history.Returned, ""))
 	s.renew(now, c, m)
 	out := outcome{Answers: fenced}.Join(c.park(m, w, j.Request, protocols))
 
@@ -38,17 +40,6 @@ func (s *Groups) replaceStatic(now time.Time, c *classic, m *member, w *waiter, 
 		panic("group: a static member in a group without members")
 	}
 	return out.Join(s.resume(now, c, m, j, resume{before: before, leader: leaderBefore, fenced: fenced}))
-}
-
-// fence answers what the member's old incarnation waits for.
-func fence(m *member) []coordinator.Answer {
-	var answers []coordinator.Answer
-	for _, w := range []*waiter{m.joining, m.syncing} {
-		if w != nil {
-			answers = append(answers, coordinator.Answer{Waiter: w, Response: w.Fail(kerr.FencedInstanceID)})
-		}
-	}
-	return answers
 }
 
 // resume is how a static member was before it came back.
@@ -85,5 +76,6 @@ func (s *Groups) resume(now time.Time, c *classic, m *member, j Join, was resume
 		return outcome{Answers: was.fenced}.Join(answer(w, joinError(r, "", coordinator.CodeOf(err))))
 	}
 	c.subscribe()
+	s.settle(now, c.id)
 	return out
 }

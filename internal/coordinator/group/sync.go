@@ -16,6 +16,9 @@ const syncNamesProtocol = 5
 
 // Sync gives a member its assignment: at once, or when the leader brings it.
 func (s *Groups) Sync(now time.Time, w *waiter, r *kmsg.SyncGroupRequest) outcome {
+	if c := s.consumersOf(r.Group, Consumer); c != nil {
+		return answer(w, c.sync(now, r))
+	}
 	c := s.classicOf(r.Group)
 	if code := checkSync(c, r); code != nil {
 		return answer(w, syncError(r, code))

@@ -1,0 +1,82 @@
+package group
+
+import (
+	"context"
+	"maps"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/codec"
+	"github.com/chronik/chronik/internal/meta"
+)
+
+// A client chooses a regular expression, and matching it against all topics may take long. So the
+// machine only asks for it, and the shell matches outside the shard's lock.
+
+// Match is the topics that a regular expression matches.
+type Match struct {
+	Pattern string
+	Topics  []string // sorted
+	// Index is that of the image which they are from.
+	Index uint64
+}
+
+// Unmatched is the answer to a heartbeat that has to come again with the Match of this pattern.
+type Unmatched string
+
+// MatchTopics finds the topics whose whole name matches, among those that the client may know of.
+func MatchTopics(ctx context.Context, image *meta.Image, pattern string, visible func(topic string) bool) (*Match, error) {
+	if len(pattern) > stringBytesMax {
+		return nil, refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex can't be longer than %d bytes.", stringBytesMax)
+	}
+	compiled, err := regexp.Compile(pattern)
+	if err != nil {
+		return nil, refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v.", pattern, err)
+	}
+	compiled.Longest()
+	m := &Match{Pattern: pattern, Index: image.Index}
+	for t := range image.Topics.All() {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if compiled.FindString(t.Name) == t.Name && visible(t.Name) {
+			m.Topics = append(m.Topics, t.Name)
+		}
+	}
+	slices.Sort(m.Topics)
+	return m, nil
+}
+
+// matchedAt reports whether a pattern's topics are known as of an image, or a later one.
+func (c *consumers) matchedAt(pattern string, index uint64) bool {
+	known := c.patterns[pattern]
+	return pattern == "" || known != nil && known.Index >= index
+}
+
+// rematch keeps a match that is newer than the group's. refresh then sees whether it matters.
+func (c *consumers) rematch(now time.Time, m *Match) outcome {
+	if m == nil || c.matchedAt(m.Pattern, m.Index) {
+		return outcome{}
+	}
+	if known := c.patterns[m.Pattern]; known != nil && slices.Equal(known.Topics, m.Topics) {
+		known.Index = m.Index // not worth a record: the next coordinator matches once more
+		return outcome{}
+	}
+	c.seen = 0
+	return outcome{Records: []coordinator.Record{c.patternRecord(m, now)}}
+}
+
+func (c *consumers) unusedPatterns() (tombstones []coordinator.Record) {
+	unused := maps.Clone(c.patterns)
+	for _, s := range c.subscriptions {
+		delete(unused, s.pattern)
+	}
+	for _, pattern := range slices.Sorted(maps.Keys(unused)) {
+		tombstones = append(tombstones, coordinator.Record{Key: codec.Key(patternKey, c.id, pattern)})
+	}
+	return tombstones
+}

@@ -1,0 +1,91 @@
+package group
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Classic consumers put their subscription and assignment into bytes that a classic coordinator
+// passes on unread. A consumer group has to understand them.
+
+// embeddedVersionMax is the newest version of both that is known. Newer ones only add fields.
+const embeddedVersionMax = 3
+
+var errMalformed = errors.New("the embedded consumer protocol is malformed")
+
+// claim is the partitions that a classic member says it still reads, and the generation that it
+// has got them in.
+type claim struct {
+	owned      holdings
+	generation int32
+}
+
+// classicProfile reads what a member says in the protocol that it prefers.
+func (s *Groups) classicProfile(m *member) (p profile, c claim, ok bool) {
+	if len(m.protocols) == 0 {
+		return p, c, false
+	}
+	r := &kbin.Reader{Src: m.protocols[0].metadata}
+	version := r.Int16()
+	var names []string
+	for n := r.ArrayLen(); n > 0 && r.Ok(); n-- {
+		names = append(names, r.String())
+	}
+	r.NullableBytes() // the assignor's own data
+	p = profile{
+		instance: m.instance, client: m.client, subscription: newSubscription(names, ""),
+		rebalanceTimeout: m.rebalanceTimeout, sessionTimeout: m.sessionTimeout, protocols: m.protocols,
+	}
+	c = claim{owned: holdings{}, generation: noGeneration}
+	if version >= 1 && len(r.Src) > 0 { // some clients say 1, and write 0
+		c.owned = s.readPartitions(r)
+	}
+	if version >= 2 {
+		c.generation = r.Int32()
+	}
+	if version >= 3 {
+		p.rack = text(r.NullableString())
+	}
+	return p, c, version >= 0 && r.Ok()
+}
+
+// readPartitions leaves out topics that do not exist. It never returns nil.
+func (s *Groups) readPartitions(r *kbin.Reader) holdings {
+	list := holdings{}
+	for topics := r.ArrayLen(); topics > 0 && r.Ok(); topics-- {
+		t := s.image.Topics.ByName(r.String())
+		for n := r.ArrayLen(); n > 0 && r.Ok(); n-- {
+			if number := r.Int32(); t != nil {
+				list = list.with(t.ID, []int32{number}, 0)
+			}
+		}
+	}
+	return list.sorted()
+}
+
+func (s *Groups) readClassicAssignment(b []byte) (holdings, error) {
+	if len(b) == 0 {
+		return nil, nil
+	}
+	r := &kbin.Reader{Src: b}
+	version, list, data := r.Int16(), s.readPartitions(r), r.NullableBytes()
+	switch {
+	case version < 0 || !r.Ok():
+		return nil, errMalformed
+	case len(data) > 0:
+		return nil, errors.New("its assignor hands data of its own to the members: change partition.assignment.strategy first")
+	}
+	return list, nil
+}
+
+// classicAssignment is in the version of the member's subscription.
+func (s *Groups) classicAssignment(m *consumer) []byte {
+	subscription := kbin.Reader{Src: m.protocols[0].metadata}
+	a := kmsg.ConsumerMemberAssignment{Version: min(subscription.Int16(), embeddedVersionMax)}
+	for _, t := range m.assigned.named(s.image) {
+		a.Topics = append(a.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	return a.AppendTo(nil)
+}
