@@ -141,7 +141,7 @@ func (m *groupClient) run(ctx context.Context) {
 }
 
 func (m *groupClient) join(ctx context.Context) (generation int32, ok bool) {
-	r := joinRequest(9, m.id, "", subscription("t"))
+	r := joinRequest(9, m.id, "", subscribing("t"))
 	r.Group, r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = m.group, 45_000, 300_000
 	joined := m.c.JoinGroup(ctx, Client{ID: "c", Host: "/h"}, r)
 	switch kerr.ErrorForCode(joined.ErrorCode) {

@@ -1,20 +1,23 @@
-// Package group coordinates consumer groups by Kafka's classic protocol, and
-// keeps their offsets in __consumer_offsets in Kafka's own record formats.
+// Package group coordinates groups of four types, and keeps them and their offsets in
+// __consumer_offsets in Kafka's own record formats.
 //
 // Groups is the pure state machine of one partition of that topic: an event and
-// the time go in; records, answers and deadlines come out. Coordinator is the
+// the time go in; records, answers and deadlines come out. Coordinator (the files *_api.go) is the
 // shell around it: requests in, responses out, one coordinator.Runtime. Neither
-// starts a goroutine or holds a lock but the runtime's (see package
-// coordinator).
+// starts a goroutine.
 //
-// A group is the offsets that it has committed, and the state of the protocol that its members
-// speak: classic is the one that there is. Each protocol has a state of its own, since a group
-// may change from one to another and keeps its offsets.
+// A group is the offsets that it has committed, its history, and the state of the protocol that
+// its members speak. They are one package, since a group may change its protocol and keeps the rest.
 //
-// The log keeps a group's offsets and its last synced generation, or that the group is
-// empty. A rebalance under way, the members that have joined so far and the ends of sessions
-// are in memory only: a new coordinator starts from the last generation, and members that do
-// not fit are told to join again.
+//	classic_*    a member assigns, and all rebalance together
+//	managed      what the three types have in common in which the broker assigns
+//	consumer*    KIP-848; migration converts from classic and back
+//	share        KIP-932: the same members, without owners. Package share has the records in flight
+//	streams_*    KIP-1071
+//
+// Of a classic group the log keeps the last synced generation, or that the group is
+// empty. A new coordinator starts from there, and members that do not fit are told to join again.
+// Of the others it keeps every step, so their members go on where they were.
 //
 // It must not know of connections, or of how metadata is agreed upon.
 package group

@@ -46,7 +46,7 @@ func TestOffsetsOfAnEmptyGroupExpireAfterItBecameEmpty(t *testing.T) {
 
 func TestOffsetsOfAGroupInUseStay(t *testing.T) {
 	d := newDriver(t, func(c *Config) { c.SessionTimeoutMax = 365 * 24 * time.Hour })
-	r := joinRequest(3, "", "", subscription("t"))
+	r := joinRequest(3, "", "", subscribing("t"))
 	r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = 1<<31-1, 60_000
 	j := d.join(r)
 	d.advance(0)

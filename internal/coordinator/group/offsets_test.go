@@ -11,8 +11,8 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 )
 
-// subscription is a consumer's metadata for some topics.
-func subscription(topics ...string) string {
+// subscribing is a consumer's metadata for some topics.
+func subscribing(topics ...string) string {
 	m := kmsg.NewConsumerMemberMetadata()
 	m.Version, m.Topics = 1, topics
 	return string(m.AppendTo(nil))
@@ -21,7 +21,7 @@ func subscription(topics ...string) string {
 // consumer makes a stable group of one consumer.
 func (d *driver) consumer(topics ...string) (id string, generation int32) {
 	d.t.Helper()
-	j, id := d.enter(subscription(topics...))
+	j, id := d.enter(subscribing(topics...))
 	d.advance(0)
 	generation = j.now().Generation
 	d.sync(id, "", generation, id, "all").now()
@@ -43,10 +43,10 @@ func TestCommitRules(t *testing.T) {
 	code(t, d.commit(id, -1, "t", 9), kerr.IllegalGeneration)
 	code(t, d.commit(id, generation+1, "t", 9), kerr.IllegalGeneration)
 	code(t, d.commit("no", generation, "t", 9), kerr.UnknownMemberID)
-	d.join(joinRequest(9, id, "", subscription("t"))).now() // a new generation
+	d.join(joinRequest(9, id, "", subscribing("t"))).now() // a new generation
 	code(t, d.commit(id, generation+1, "t", 9), kerr.RebalanceInProgress)
 	d.sync(id, "", generation+1).now()
-	d.enter(subscription("t"))
+	d.enter(subscribing("t"))
 	d.state(PreparingRebalance)
 	code(t, d.commit(id, generation+1, "t", 10), nil) // who gives partitions up commits first
 	if d.fetch("t") != 10 || d.reload().fetch("t") != 10 {
@@ -196,10 +196,10 @@ func TestDescribe(t *testing.T) {
 	got := d.describe(6)
 	if m := got.Members[0]; got.State != "Stable" || got.Protocol != "range" || got.ProtocolType != "consumer" ||
 		m.MemberID != id || m.ClientID != "c" || m.ClientHost != "/127.0.0.1" ||
-		string(m.ProtocolMetadata) != subscription("t") || string(m.MemberAssignment) != "all" {
+		string(m.ProtocolMetadata) != subscribing("t") || string(m.MemberAssignment) != "all" {
 		t.Errorf("stable: %+v", got)
 	}
-	d.enter(subscription("t"))
+	d.enter(subscribing("t"))
 	got = d.describe(6)
 	if got.State != "PreparingRebalance" || got.Protocol != "" || len(got.Members[0].ProtocolMetadata) != 0 || string(got.Members[0].MemberAssignment) != "all" {
 		t.Errorf("rebalancing: %+v", got)

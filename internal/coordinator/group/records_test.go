@@ -147,12 +147,12 @@ func randomStep(d *driver, random *rand.Rand, joins []joining) []joining {
 	id, generation := anyone()
 	switch random.IntN(12) {
 	case 0, 1:
-		j, _ := d.enter(subscription("t"))
+		j, _ := d.enter(subscribing("t"))
 		joins = append(joins, j)
 	case 2:
-		d.join(joinRequest(9, "", []string{"i", "j"}[random.IntN(2)], subscription("t", "u")))
+		d.join(joinRequest(9, "", []string{"i", "j"}[random.IntN(2)], subscribing("t", "u")))
 	case 3, 4:
-		d.join(joinRequest(9, id, "", subscription("u")))
+		d.join(joinRequest(9, id, "", subscribing("u")))
 	case 5, 6, 7:
 		if g := d.s.classicOf("g"); g != nil {
 			d.sync(g.leader, "", generation, id, fmt.Sprint(random.Int()))
@@ -247,7 +247,7 @@ func FuzzReplay(f *testing.F) {
 }
 
 func FuzzSubscription(f *testing.F) {
-	f.Add([]byte(subscription("t", "topic")))
+	f.Add([]byte(subscribing("t", "topic")))
 	f.Add([]byte{0, 0, 0x7f, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, metadata []byte) {
 		got, err := readSubscription(metadata)

@@ -62,7 +62,7 @@ func TestTxnCommitRules(t *testing.T) {
 	instance := txnRequest(3, id, generation, 2)
 	instance.InstanceID = new("i")
 	f(instance, kerr.UnknownMemberID)
-	d.join(joinRequest(9, id, "", subscription("t"))).now()
+	d.join(joinRequest(9, id, "", subscribing("t"))).now()
 	f(txnRequest(3, id, generation+1, 3), nil) // in a rebalance, where others may not
 
 	long := txnRequest(3, "", -1, 1)
