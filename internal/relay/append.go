@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/storage"
 )
 
-// RefusedError says that a topic's settings do not allow a batch. To send it again is in vain.
+// RefusedError says that a batch is too large for its topic. To send it again is in vain.
 type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return e.Reason }
@@ -63,15 +63,8 @@ func (r *Relay) appendHere(ctx context.Context, to Target, batch []byte) error {
 	switch {
 	case err == nil:
 		return pending.Wait(ctx)
-	case isRefusal(err):
+	case errors.Is(err, record.ErrTooLarge), errors.Is(err, storage.ErrMessageTooLarge), errors.Is(err, storage.ErrRecordListTooLarge):
 		return &RefusedError{Reason: err.Error()}
 	}
 	return err
-}
-
-func isRefusal(err error) bool {
-	var invalid *record.InvalidRecordError
-	var untimely *record.InvalidTimestampError
-	return errors.As(err, &invalid) || errors.As(err, &untimely) ||
-		errors.Is(err, record.ErrTooLarge) || errors.Is(err, storage.ErrMessageTooLarge) || errors.Is(err, storage.ErrRecordListTooLarge)
 }

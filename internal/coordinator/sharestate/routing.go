@@ -113,9 +113,6 @@ func (c *Coordinator) decide(ctx context.Context, p model.Partition, r *request)
 		if ctx.Err() != nil { // whoever wanted offsets altered no longer keeps members out
 			return answer(w, kerr.CoordinatorNotAvailable, nil)
 		}
-		if r.op.creates() {
-			c.doubtRequest(r)
-		}
 		return r.decide(s, now, w)
 	}))
 }

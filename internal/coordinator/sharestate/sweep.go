@@ -49,30 +49,18 @@ func (c *Coordinator) TopicsDeleted(topics []*meta.Topic) {
 	}
 }
 
-// doubtAll finds topics that were deleted while a shard had no leader, or could not write.
+// doubtAll finds topics that were deleted while a shard had no leader or could not write, or
+// while a request was on its way to it.
 func (c *Coordinator) doubtAll(s *States, _ time.Time) outcome {
+	image := c.relay.Image()
 	for _, entries := range s.groups {
 		for key := range entries {
-			c.maybeDoubt(key.Topic)
+			if image.Topics.ByID(key.Topic) == nil {
+				c.doubts.add(key.Topic)
+			}
 		}
 	}
 	return outcome{}
-}
-
-// doubtRequest finds topics that were deleted while a request was on its way.
-func (c *Coordinator) doubtRequest(r *request) {
-	for _, key := range r.keys {
-		c.maybeDoubt(key.Topic)
-	}
-	for _, s := range r.states {
-		c.maybeDoubt(s.Topic)
-	}
-}
-
-func (c *Coordinator) maybeDoubt(topic model.TopicID) {
-	if c.relay.Image().Topics.ByID(topic) == nil {
-		c.doubts.add(topic)
-	}
 }
 
 // sweep drops the state of the doubtful topics that the controller does not know, until ctx ends.

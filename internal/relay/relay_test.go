@@ -1,0 +1,90 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/chronik/chronik/internal/coordinator/codec"
+	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/partition"
+	"github.com/chronik/chronik/internal/peer"
+)
+
+type networkFunc func(context.Context, model.NodeID) ([]byte, error)
+
+func (f networkFunc) RequestSince(ctx context.Context, _ model.Protocol, to model.NodeID, _ peer.Kind, _ []byte) ([]byte, error) {
+	return f(ctx, to)
+}
+
+func ledBy(t *testing.T, leader model.NodeID) *meta.Image {
+	t.Helper()
+	id, nodes := model.TopicID{1}, []model.NodeID{leader}
+	image, err := meta.Build(&meta.VersionRecord{Version: meta.Version3}, &meta.TopicRecord{ID: id, Name: "t"},
+		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: nodes, ISR: nodes, Leader: leader}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return image
+}
+
+func TestALeaderThatHangsIsLeftWhenItIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		news := make(chan *meta.Image)
+		r := Relay{
+			AwaitImage: func(_ context.Context, until func(*meta.Image) bool) (*meta.Image, error) {
+				for {
+					if next := <-news; until(next) {
+						return next, nil
+					}
+				}
+			},
+			Network: networkFunc(func(ctx context.Context, _ model.NodeID) ([]byte, error) {
+				news <- ledBy(t, 1)
+				news <- ledBy(t, 2)
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}),
+		}
+		if err := r.Append(t.Context(), TargetIn(ledBy(t, 1), model.TopicID{1}, 0), nil); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+	})
+}
+
+// Node 1 answers, node 2 says too little, node 3 is gone, and the last partition has no leader.
+func TestBoundsAreUnknownWhereNoLeaderAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := Relay{Network: networkFunc(func(_ context.Context, to model.NodeID) ([]byte, error) {
+			switch to {
+			case 1:
+				return codec.Value().Int64(1).Int64(2).Int64(3).Int64(4), nil
+			case 2:
+				return codec.Value().Int64(1), nil
+			}
+			return nil, peer.ErrNotSent
+		})}
+		got := r.Bounds(t.Context(), []Target{{Leader: 1}, {Leader: 2}, {Leader: 1}, {Leader: 3}, {Leader: model.NoNode}})
+		if want := []Bounds{{1, 2}, {-1, -1}, {3, 4}, {-1, -1}, {-1, -1}}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
+
+// A node without partitions appends nothing, and its answer is never larger than the question.
+func FuzzRequests(f *testing.F) {
+	f.Add([]byte(appendTarget(codec.Value(), Target{}).Bytes([]byte("batch"))))
+	f.Add([]byte(codec.AppendArray(codec.Value(), []Target{{Partition: -1}}, appendTarget)))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		r := Relay{Partitions: &partition.Set{}}
+		if _, err := r.HandleAppend(t.Context(), body); err == nil {
+			t.Error("appended")
+		}
+		if answer, _ := r.HandleBounds(body); len(answer) > len(body) {
+			t.Errorf("%d bytes answer %d", len(answer), len(body))
+		}
+	})
+}
