@@ -53,10 +53,10 @@ func startFetch(h *Handler, _ context.Context, req *server.Request, kreq kmsg.Re
 		return nil, fmt.Errorf("decoded %T for Fetch", kreq)
 	}
 	return func(ctx context.Context, dst []byte) ([]byte, error) {
-		f := &fetch{handler: h, req: req, request: r}
+		f := &fetch{handler: h, heldRecords: heldRecords{memory: h.memory, req: req}, request: r}
 		// The records are counted, and their memory is theirs, until the client has taken
 		// them: one that asks and does not read must not make room for more.
-		req.OnWritten = func() { f.release(); f.releaseBuffers() }
+		req.OnWritten = func() { f.release(); f.releaseLent() }
 		resp, lent, err := f.run(ctx)
 		if err != nil {
 			return nil, err
@@ -76,7 +76,7 @@ func (f *fetch) run(ctx context.Context) (*kmsg.FetchResponse, lentRecords, erro
 		return resp, nil, nil
 	}
 	c := f.handler.newCall(f.req)
-	if !c.limitFetch(f.request) {
+	if !c.limitFetch(&f.request.MaxBytes) {
 		return c.throttledFetch(plan), nil, nil
 	}
 	f.targets = c.fetchTargets(plan)
@@ -120,16 +120,14 @@ func (f *fetch) response(plan *fetchPlan) (*kmsg.FetchResponse, lentRecords) {
 
 // fetch is one fetch in progress.
 type fetch struct {
-	handler  *Handler
-	req      *server.Request
-	request  *kmsg.FetchRequest
-	targets  []fetchTarget
-	results  []fetchResult
-	buffers  [][]byte // that the results' records are in
-	reserved int64
-	bytes    int
-	share    int  // what it may still take of the memory for responses
-	urgent   bool // a partition has an error or diverges: answer now
+	heldRecords
+	handler *Handler
+	request *kmsg.FetchRequest
+	targets []fetchTarget
+	results []fetchResult
+	bytes   int
+	share   int  // what it may still take of the memory for responses
+	urgent  bool // a partition has an error or diverges: answer now
 }
 
 // poll reads until there is enough to answer.
@@ -137,61 +135,29 @@ func (f *fetch) poll(ctx context.Context) error {
 	if err := f.read(ctx); err != nil || f.enough() || len(f.targets) == 0 {
 		return err
 	}
-	// Watch first and read again: what arrived in between signals nobody.
-	watch := partition.NewWatch()
-	for i := range f.targets {
-		if p := f.targets[i].local; p != nil {
-			p.Watch(watch)
-			defer p.Unwatch(watch)
-		}
+	wait := waitingRead{watch: partition.NewWatch(), waitMillis: f.request.MaxWaitMillis, stopping: f.handler.Stopping.Done()}
+	return wait.run(ctx, len(f.targets), func(i int) *partition.Partition { return f.targets[i].local }, f.readAgain)
+}
+
+func (f *fetch) readAgain(ctx context.Context, last bool) (done bool, err error) {
+	if err := f.read(ctx); err != nil || last || f.enough() {
+		return true, err
 	}
-	timer := time.NewTimer(time.Duration(f.request.MaxWaitMillis) * time.Millisecond)
-	defer timer.Stop()
-	for {
-		if err := f.read(ctx); err != nil || f.enough() {
-			return err
-		}
-		f.discard() // nobody waits while holding memory
-		select {
-		case <-watch.C():
-			resumeStopwatch(ctx)
-		case <-timer.C:
-			return f.read(ctx)
-		case <-f.handler.Stopping.Done():
-			return f.read(ctx)
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	f.discard() // nobody waits while holding memory
+	return false, nil
 }
 
 func (f *fetch) enough() bool {
 	return f.urgent || f.request.MaxWaitMillis <= 0 || f.bytes >= int(f.request.MinBytes)
 }
 
-func (f *fetch) release() {
-	f.handler.memory.give(f.reserved)
-	f.reserved = 0
-}
-
-func (f *fetch) releaseBuffers() {
-	for _, b := range f.buffers {
-		f.req.Release(b)
-	}
-	f.buffers = f.buffers[:0]
+func (f *fetch) releaseLent() {
 	for i := range f.results {
 		if lent := f.results[i].lent; lent != nil {
 			f.results[i].lent = nil
 			lent.Release()
 		}
 	}
-}
-
-// grow is partition.Read's.
-func (f *fetch) grow(buf []byte, n int) []byte {
-	grown := append(f.req.Buffer(len(buf)+n), buf...)
-	f.buffers = append(f.buffers, grown)
-	return grown
 }
 
 // count counts what is about to be answered.
@@ -212,7 +178,7 @@ func (f *fetch) count() {
 // discard gives up what was read.
 func (f *fetch) discard() {
 	f.release()
-	f.releaseBuffers()
+	f.releaseLent()
 	clear(f.results)
 	f.results, f.bytes, f.urgent = f.results[:0], 0, false
 	f.req.GiveWay = nil
@@ -325,25 +291,6 @@ func (f *fetch) preferredReplica(t *fetchTarget) (model.NodeID, bool) {
 		return isr[i], true
 	}
 	return 0, false
-}
-
-// reserve takes memory for a read of at most want bytes.
-func (f *fetch) reserve(ctx context.Context, want int, first bool) (int, error) {
-	if want <= 0 {
-		return 0, nil
-	}
-	got, err := f.handler.memory.take(ctx, int64(want), first && f.reserved == 0)
-	f.reserved += got
-	return int(got), err
-}
-
-// settle gives back what a read did not use. A single batch above the budget is
-// not counted: max.message.bytes bounds it.
-func (f *fetch) settle(budget, used int) {
-	if spare := int64(budget - used); spare > 0 {
-		f.handler.memory.give(spare)
-		f.reserved -= spare
-	}
 }
 
 // refuse tells the client why there is nothing, and who leads where this node does not.

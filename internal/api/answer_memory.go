@@ -91,7 +91,7 @@ func foreseen(r kmsg.Request) bool {
 	switch r.(type) {
 	case *kmsg.OffsetCommitRequest, *kmsg.FindCoordinatorRequest, *kmsg.HeartbeatRequest, *kmsg.LeaveGroupRequest,
 		*kmsg.ApiVersionsRequest, *kmsg.InitProducerIDRequest, *kmsg.ListOffsetsRequest, *kmsg.OffsetForLeaderEpochRequest,
-		*kmsg.MetadataRequest, *kmsg.DescribeConfigsRequest, *kmsg.CreateTopicsRequest:
+		*kmsg.MetadataRequest, *kmsg.DescribeConfigsRequest, *kmsg.CreateTopicsRequest, *kmsg.ShareAcknowledgeRequest:
 		return true
 	}
 	return false
@@ -115,6 +115,8 @@ func (c call) expected(kreq kmsg.Request) int64 {
 	switch r := kreq.(type) {
 	case *kmsg.JoinGroupRequest, *kmsg.SyncGroupRequest:
 		return 0 // they wait for other members, who would wait for the memory
+	case *kmsg.ShareAcknowledgeRequest:
+		return 0 // see reserveShareParts
 	case *kmsg.ProduceRequest: // one that is refused; its records are not repeated
 		n = 0
 		for i := range r.Topics {

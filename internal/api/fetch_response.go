@@ -159,14 +159,18 @@ func (e *fetchEncoder) brokers(all []kmsg.FetchResponseBroker) {
 	inner := fetchEncoder{flexible: true}
 	inner.arrayLen(len(all))
 	for i := range all {
-		inner.dst = kbin.AppendInt32(inner.dst, all[i].NodeID)
-		inner.dst = kbin.AppendCompactString(inner.dst, all[i].Host)
-		inner.dst = kbin.AppendInt32(inner.dst, all[i].Port)
-		inner.dst = kbin.AppendCompactNullableString(inner.dst, all[i].Rack)
-		inner.noTags()
+		inner.endpoint(all[i].NodeID, all[i].Host, all[i].Port, all[i].Rack)
 	}
 	e.tag(fetchBrokersTag, len(inner.dst))
 	e.dst = append(e.dst, inner.dst...)
+}
+
+func (e *fetchEncoder) endpoint(node int32, host string, port int32, rack *string) {
+	e.dst = kbin.AppendInt32(e.dst, node)
+	e.dst = kbin.AppendCompactString(e.dst, host)
+	e.dst = kbin.AppendInt32(e.dst, port)
+	e.dst = kbin.AppendCompactNullableString(e.dst, rack)
+	e.noTags()
 }
 
 func (e *fetchEncoder) arrayLen(n int) {

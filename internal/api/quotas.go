@@ -46,13 +46,13 @@ func throttleMillis(req *server.Request) int32 {
 
 // limitFetch lowers what a fetch asks for to what the client's quota allows, so that its waits are
 // short. It is false where the client gets nothing.
-func (c call) limitFetch(r *kmsg.FetchRequest) bool {
+func (c call) limitFetch(bytesMax *int32) bool {
 	q, ok := c.quota(quota.ConsumerByteRate)
 	if !ok {
 		return true
 	}
 	bytes, ok := c.h.meter.Allowance(q, time.Now())
-	r.MaxBytes = int32(min(float64(r.MaxBytes), bytes))
+	*bytesMax = int32(min(float64(*bytesMax), bytes))
 	return ok
 }
 
