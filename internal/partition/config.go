@@ -1,28 +1,10 @@
 package partition
 
 import (
-	"strconv"
-
-	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/record"
 	"github.com/chronik/chronik/internal/settings"
 	"github.com/chronik/chronik/internal/storage"
 )
-
-// topicValues resolves a topic's settings: the topic's own come first, then those of this broker,
-// those of all brokers, and those of the start.
-func (s *Set) topicValues(image *meta.Image, topic *meta.Topic) (settings.TopicValues, error) {
-	layers := settings.Layers{
-		Topic:         image.Configs.Of(meta.Resource{Type: meta.TopicResource, Name: topic.Name}),
-		Broker:        image.Configs.Of(meta.Resource{Type: meta.BrokerResource, Name: strconv.Itoa(int(s.node))}),
-		BrokerDefault: image.Configs.Of(meta.Resource{Type: meta.BrokerResource}),
-		Static:        s.options.Static,
-	}
-	if len(topic.Partitions) > 0 {
-		layers.ReplicationFactor = len(topic.Partitions[0].Target())
-	}
-	return layers.TopicValues()
-}
 
 // logConfig returns the settings of a topic's logs.
 func logConfig(v settings.TopicValues) storage.Config {

@@ -257,7 +257,7 @@ func (s *Set) placements(delta meta.Delta, image *meta.Image) []placement {
 
 // place adds those of a topic's partitions that are on this node.
 func (s *Set) place(all []placement, image *meta.Image, topic *meta.Topic, partitions []model.Partition) []placement {
-	values, err := s.topicValues(image, topic)
+	values, err := image.TopicLayers(topic, s.node, s.options.Static).TopicValues()
 	brokerEpoch := model.BrokerEpoch(-1)
 	if self := image.Brokers.ByID(s.node); self != nil {
 		brokerEpoch = self.Epoch
@@ -445,7 +445,7 @@ func (s *Set) reconfigure(delta meta.Delta, image *meta.Image) {
 		if topic == nil || !everything && !topics[topic.Name] {
 			continue
 		}
-		values, err := s.topicValues(image, topic)
+		values, err := image.TopicLayers(topic, s.node, s.options.Static).TopicValues()
 		if err != nil {
 			s.logger.Error("Settings of a topic cannot be used; the old ones stay in force", "topic", topic.Name, "error", err)
 			continue
