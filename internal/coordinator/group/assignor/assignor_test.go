@@ -145,6 +145,28 @@ func TestNoHandOversImproveOnUniform(t *testing.T) {
 	})
 }
 
+// With this many pairs of a member and a topic, Uniform first looks at a few of them.
+func TestUniformBalancesWideSubscriptions(t *testing.T) {
+	f := func(firstTopics []int, want ...int) {
+		t.Helper()
+		g := plainGroup(60, slices.Repeat([]int{10}, 120)...)
+		for m := range g.Members {
+			g.Members[m].Topics = slices.Delete(slices.Clone(g.Members[m].Topics), m, m+1)
+		}
+		g.Members[0].Topics = firstTopics
+		var counts []int
+		for _, partitions := range Uniform(g) {
+			counts = append(counts, len(partitions))
+		}
+		if got := slices.Compact(slices.Sorted(slices.Values(counts))); !slices.Equal(got, want) {
+			t.Errorf("members have %v partitions, want %v", got, want)
+		}
+	}
+	f([]int{1, 2, 3, 4, 5, 6, 7, 8, 9}, 20)
+	f([]int{1, 2}, 20)
+	f([]int{1}, 10, 20, 21)
+}
+
 func TestUniformSpreadsEachTopic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members := rapid.IntRange(2, 20).Draw(t, "members")
@@ -216,20 +238,29 @@ func TestFirstRangesGoByInstance(t *testing.T) {
 	}
 }
 
+func TestSimpleLeavesNobodyIdle(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		g := drawGroup(t, 30, 5, 8, 3)
+		for m, partitions := range Simple(g) {
+			if len(partitions) == 0 && slices.ContainsFunc(g.Members[m].Topics, func(topic int) bool { return g.Topics[topic].Partitions > 0 }) {
+				t.Fatalf("member %d has nothing", m)
+			}
+		}
+	})
+}
+
 func TestSimpleSharesEvenly(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGroup(t, 30, 3, 6, 8)
+		all := []int{0, 1, 2}[:len(g.Topics)]
+		for m := range g.Members {
+			g.Members[m].Topics = all
+		}
 		got := Simple(g)
-		for p, readers := range readersOf(got) {
-			var alike []int
-			subscribers, size := subscribersOf(g, topicOf(p)), 0
-			for i, topic := range g.Topics {
-				if slices.Equal(subscribersOf(g, i), subscribers) {
-					alike, size = append(alike, i), size+topic.Partitions
-				}
-			}
-			if seats := len(readers) * size; seats < len(subscribers) || seats-size >= len(subscribers) || spread(g, got, alike...) > 1 {
-				t.Fatalf("%d members on %d partitions: %d readers, a spread of %d", len(subscribers), size, len(readers), spread(g, got, alike...))
+		partitions := readersOf(got)
+		for _, readers := range partitions {
+			if spare := len(readers)*len(partitions) - len(g.Members); spare < 0 || spare >= len(partitions) || spread(g, got, all...) > 1 {
+				t.Fatalf("%d members on %d partitions: %d readers, a spread of %d", len(g.Members), len(partitions), len(readers), spread(g, got, all...))
 			}
 		}
 	})

@@ -3,7 +3,6 @@ package assignor
 import (
 	"bytes"
 	"cmp"
-	"slices"
 
 	"github.com/chronik/chronik/internal/model"
 )
@@ -45,11 +44,4 @@ func Compare(a, b Partition) int {
 		return cmp.Compare(a.Index, b.Index)
 	}
 	return bytes.Compare(a.Topic[:], b.Topic[:])
-}
-
-func sorted(assignment [][]Partition) [][]Partition {
-	for _, partitions := range assignment {
-		slices.SortFunc(partitions, Compare)
-	}
-	return assignment
 }

@@ -59,7 +59,10 @@ func drawGroup(t *rapid.T, membersMax, topicsMax, sizeMax, holdersMax int) Group
 			}
 		}
 	}
-	return having(g, sorted(held))
+	for _, partitions := range held {
+		slices.SortFunc(partitions, Compare)
+	}
+	return having(g, held)
 }
 
 // having is the group once its members have an assignment.

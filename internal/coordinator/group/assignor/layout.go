@@ -16,6 +16,9 @@ type layout struct {
 	holders     [][]int // by partition: the subscribers that have it now
 	subscribers [][]int // by subscription: the members that have it
 	families    []family
+
+	network network // one after the other, all problems use its memory
+	owned   [][]int // by member: what it has been given so far
 }
 
 // family is the topics that have the same subscribers. Most groups have one family.
@@ -26,7 +29,7 @@ type family struct {
 }
 
 func newLayout(g Group) *layout {
-	l := &layout{Group: g, first: make([]int, len(g.Topics))}
+	l := &layout{Group: g, first: make([]int, len(g.Topics)), owned: make([][]int, len(g.Members))}
 	for t, topic := range g.Topics {
 		l.first[t] = len(l.topicOf)
 		for range topic.Partitions {
@@ -134,8 +137,16 @@ func (l *layout) partitionsOf(f family) []int {
 
 func (l *layout) index(p int) int { return p - l.first[l.topicOf[p]] }
 
-func (l *layout) name(p int) Partition {
-	return Partition{Topic: l.Topics[l.topicOf[p]].ID, Index: model.Partition(l.index(p))}
+func (l *layout) assignment() [][]Partition {
+	all := make([][]Partition, len(l.Members))
+	for m, partitions := range l.owned {
+		all[m] = slices.Grow(all[m], len(partitions))
+		for _, p := range partitions {
+			all[m] = append(all[m], Partition{Topic: l.Topics[l.topicOf[p]].ID, Index: model.Partition(l.index(p))})
+		}
+		slices.SortFunc(all[m], Compare)
+	}
+	return all
 }
 
 // catalog numbers lists from 0, in the order in which it first sees them.

@@ -13,8 +13,13 @@ type racks struct {
 	sets [][]int
 }
 
+// noRacks has all members in one rack.
+func noRacks(l *layout) racks {
+	return racks{count: 1, ofMember: make([]int, len(l.Members)), setOf: make([]int, len(l.topicOf)), sets: [][]int{nil}}
+}
+
 func newRacks(l *layout) racks {
-	r := racks{ofMember: make([]int, len(l.Members)), setOf: make([]int, len(l.topicOf)), sets: [][]int{nil}}
+	r := noRacks(l)
 	numbers := map[string]int{}
 	for m, member := range l.Members {
 		if _, known := numbers[member.Rack]; !known {

@@ -15,23 +15,50 @@ import (
 // all.
 func Range(g Group) [][]Partition {
 	l := newLayout(g)
-	r := ranges{layout: l, racks: newRacks(l), nodeOf: make([]node, len(g.Members)), assignment: make([][]Partition, len(g.Members))}
+	r := ranges{layout: l, racks: newRacks(l), nodeOf: make([]node, len(g.Members))}
 	r.held, r.near = newTally(len(g.Members)), newTally(r.racks.count)
 	r.rackNodes = make([]node, r.racks.count)
+	order := byInstance(g.Members)
 	for _, f := range l.families {
 		members := l.membersOf(f.subscriptions)
-		slices.SortFunc(members, func(a, b int) int {
-			x, y := g.Members[a].Instance, g.Members[b].Instance
-			if x == "" || y == "" {
-				return cmp.Or(len(y)-len(x), a-b)
-			}
-			return cmp.Or(cmp.Compare(x, y), a-b)
-		})
+		order.sort(members)
 		for _, topics := range groupBy(f.topics, func(t int) int { return g.Topics[t].Partitions }) {
 			r.assign(topics, r.candidates(topics, members))
 		}
 	}
-	return sorted(r.assignment)
+	return l.assignment()
+}
+
+// lineup is an order of all members.
+type lineup struct {
+	members []int
+	chosen  []bool // by member; false between uses
+}
+
+func byInstance(members []Member) lineup {
+	var static, dynamic []int
+	for m, member := range members {
+		if member.Instance != "" {
+			static = append(static, m)
+		} else {
+			dynamic = append(dynamic, m)
+		}
+	}
+	slices.SortStableFunc(static, func(a, b int) int { return cmp.Compare(members[a].Instance, members[b].Instance) })
+	return lineup{append(static, dynamic...), make([]bool, len(members))}
+}
+
+// sort brings some members into the order. It compares nothing, since it runs for every family.
+func (l lineup) sort(some []int) {
+	for _, m := range some {
+		l.chosen[m] = true
+	}
+	for _, m := range l.members {
+		if l.chosen[m] {
+			some[0], l.chosen[m] = m, false
+			some = some[1:]
+		}
+	}
 }
 
 // ranges assigns one set of co-partitioned topics after the other. A unit of flow is a row: the
@@ -43,11 +70,9 @@ func Range(g Group) [][]Partition {
 type ranges struct {
 	*layout
 	racks      racks
-	network    network
 	nodeOf     []node // by member
 	rackNodes  []node // by rack; 0 if no candidate is there
 	held, near tally  // by member and by rack; empty between uses
-	assignment [][]Partition
 }
 
 // candidates leaves out members that cannot matter, to save time on small topics in large groups:
@@ -138,7 +163,7 @@ func (r *ranges) connectRow(topics []int, row int, v, hub node) {
 func (r *ranges) give(member int, topics, rows []int) {
 	for _, t := range topics {
 		for _, row := range rows {
-			r.assignment[member] = append(r.assignment[member], r.name(r.first[t]+row))
+			r.owned[member] = append(r.owned[member], r.first[t]+row)
 		}
 	}
 }

@@ -6,33 +6,41 @@ import (
 )
 
 // Simple assigns the partitions of a share group, where several members may read one partition.
-// It takes the topics that have the same subscribers together. Their partitions all get the same
-// number of members, the lowest that leaves no subscriber idle, and the subscribers all get the same
-// number of partitions, give or take one. Within that, members keep as much as possible.
+// All partitions get the same number of members, the lowest that leaves no member idle, and all
+// members get the same number of partitions, give or take one. Within that, members keep as much as
+// possible.
+//
+// Members with different subscriptions are balanced as by Uniform. Where that would leave some idle,
+// the rule above holds for each set of topics that have the same subscribers.
 //
 // Racks play no part, because a share consumer can only read from the leader.
 func Simple(g Group) [][]Partition {
-	s := sharing{layout: newLayout(g), placeOf: make([]int, len(g.Members)), assignment: make([][]Partition, len(g.Members))}
-	for _, f := range s.families {
-		s.assign(f)
+	l := newLayout(g)
+	u, s := newUniform(l, noRacks(l)), sharing{layout: l, placeOf: make([]int, len(g.Members))}
+	for _, t := range l.evenTiers() {
+		if len(t.families) > 1 && t.size() >= l.countMembers(t.subscriptions) {
+			u.assign(t)
+			continue
+		}
+		for _, f := range t.families {
+			s.assign(f)
+		}
 	}
-	return sorted(s.assignment)
+	return l.assignment()
 }
 
 // sharing assigns family after family. A seat is one member's part in one partition.
 type sharing struct {
 	*layout
-	network    network
-	members    []int // of the family
-	placeOf    []int // by member: its index in members
-	seats      []int // by place: how many the member has in the family
-	assignment [][]Partition
+	members []int // of the family
+	placeOf []int // by member: its index in members, if it is among them
+	seats   []int // by place: how many the member has in the family
 }
 
 func (s *sharing) assign(f family) {
 	// The members that have the least of other families are the first to get a seat more.
 	s.members = s.membersOf(f.subscriptions)
-	slices.SortFunc(s.members, func(a, b int) int { return cmp.Or(len(s.assignment[a])-len(s.assignment[b]), a-b) })
+	slices.SortFunc(s.members, func(a, b int) int { return cmp.Or(len(s.owned[a])-len(s.owned[b]), a-b) })
 	for place, m := range s.members {
 		s.placeOf[m] = place
 	}
@@ -52,7 +60,7 @@ func (s *sharing) assign(f family) {
 	}
 	// The search ends, because the members with just their share outnumber a partition's other seats.
 	for place := 0; len(free) > 0; place = (place + 1) % len(s.members) {
-		if has := s.assignment[s.members[place]]; s.seats[place] == share && has[len(has)-1] != s.name(free[0]) {
+		if has := s.owned[s.members[place]]; s.seats[place] == share && has[len(has)-1] != free[0] {
 			s.give(place, free[0])
 			free = free[1:]
 		}
@@ -73,7 +81,9 @@ func (s *sharing) keep(f family, readers int) (free []int) {
 	for _, p := range partitions {
 		v := n.addSupply(readers)
 		for _, m := range s.holders[p] {
-			n.connect(v, firstMember+node(s.placeOf[m]), 1, 0)
+			if place := s.placeOf[m]; place < len(s.members) && s.members[place] == m {
+				n.connect(v, firstMember+node(place), 1, 0)
+			}
 		}
 	}
 	free = make([]int, 0, n.solve())
@@ -93,6 +103,6 @@ func (s *sharing) keep(f family, readers int) (free []int) {
 
 func (s *sharing) give(place, partition int) {
 	m := s.members[place]
-	s.assignment[m] = append(s.assignment[m], s.name(partition))
+	s.owned[m] = append(s.owned[m], partition)
 	s.seats[place]++
 }

@@ -19,7 +19,7 @@ func (t tier) size() (partitions int) {
 
 // evenTiers splits the group into tiers whose members can all have the same number of partitions,
 // give or take one. There are several where subscriptions force more on some members than on others.
-func (l *layout) evenTiers(n *network) (even []tier) {
+func (l *layout) evenTiers() (even []tier) {
 	whole := tier{families: l.families}
 	for s := range l.subscribers {
 		whole.subscriptions = append(whole.subscriptions, s)
@@ -30,22 +30,51 @@ func (l *layout) evenTiers(n *network) (even []tier) {
 		if len(t.families) == 0 {
 			continue
 		}
-		size, members := t.size(), l.countMembers(t.subscriptions)
-		mean, remainder := size/members, size%members
-		someGetLess := mean > 0 && l.fill(n, t, nodes, mean) > remainder
-		if someGetLess || remainder > 0 && l.fill(n, t, nodes, mean+1) > 0 {
-			heavy, light := t.split(func(s int) bool { return n.congested(nodes[s]) })
-			open = append(open, heavy, light)
-		} else {
+		if thin, ok := t.tryThin(); ok && l.isEven(thin, nodes) || l.isEven(t, nodes) {
 			even = append(even, t)
+			continue
 		}
+		heavy, light := t.split(func(s int) bool { return l.network.congested(nodes[s]) })
+		open = append(open, heavy, light)
 	}
 	return even
 }
 
+// tryThin drops most pairs of a family and a subscription, if there are very many. A few of them are
+// mostly enough to show that the tier is even. Which ones stay changes only the time, not the result.
+func (t tier) tryThin() (thin tier, ok bool) {
+	const pairsEach = 12 // with fewer, one subscription of a thousand is often left without any
+	pairs := 0
+	for _, f := range t.families {
+		pairs += len(f.subscriptions)
+	}
+	stride := pairs / (pairsEach * max(len(t.families), len(t.subscriptions)))
+	if stride < 3 {
+		return tier{}, false
+	}
+	thin.subscriptions = t.subscriptions
+	for i, f := range t.families {
+		var some []int
+		for j := i % min(stride, len(f.subscriptions)); j < len(f.subscriptions); j += stride {
+			some = append(some, f.subscriptions[j])
+		}
+		thin.families = append(thin.families, family{f.topics, some, f.size})
+	}
+	return thin, true
+}
+
+// isEven says whether every member can get the mean, rounded down or up. If not, then some of the
+// subscriptions' nodes are congested afterwards, and some are not.
+func (l *layout) isEven(t tier, nodes []node) bool {
+	size, members := t.size(), l.countMembers(t.subscriptions)
+	mean, remainder := size/members, size%members
+	return (mean == 0 || l.fill(t, nodes, mean) == remainder) && (remainder == 0 || l.fill(t, nodes, mean+1) == 0)
+}
+
 // fill returns how many partitions are left over if no member takes more than limit. It notes the
 // node of each subscription.
-func (l *layout) fill(n *network, t tier, nodes []node, limit int) (left int) {
+func (l *layout) fill(t tier, nodes []node, limit int) (left int) {
+	n := &l.network
 	n.reset()
 	for _, s := range t.subscriptions {
 		nodes[s] = n.addNode()

@@ -17,22 +17,11 @@ import (
 // A partition that several members have counts as the first one's.
 func Uniform(g Group) [][]Partition {
 	l := newLayout(g)
-	u := uniform{
-		layout: l, racks: newRacks(l),
-		nodeOf: make([]node, len(g.Members)), owned: make([][]int, len(g.Members)), cohorts: make([][]cohort, len(l.subscribers)),
-	}
-	u.nearHubs = make([]node, u.racks.count)
-	for _, t := range l.evenTiers(&u.network) {
+	u := newUniform(l, newRacks(l))
+	for _, t := range l.evenTiers() {
 		u.assign(t)
 	}
-	assignment := make([][]Partition, len(g.Members))
-	for m, partitions := range u.owned {
-		assignment[m] = slices.Grow(assignment[m], len(partitions))
-		for _, p := range partitions {
-			assignment[m] = append(assignment[m], l.name(p))
-		}
-	}
-	return sorted(assignment)
+	return l.assignment()
 }
 
 // uniform assigns tier after tier. The flow says how many partitions take each way, and spread.go
@@ -44,9 +33,7 @@ func Uniform(g Group) [][]Partition {
 type uniform struct {
 	*layout
 	racks    racks
-	network  network
 	nodeOf   []node     // by member; 0 outside the tier
-	owned    [][]int    // by member: the result
 	cohorts  [][]cohort // by subscription
 	nearHubs []node     // by rack, while a family is added; else 0
 }
@@ -71,6 +58,10 @@ type holding struct {
 	member     int
 	partitions []int
 	stays      arc
+}
+
+func newUniform(l *layout, r racks) *uniform {
+	return &uniform{l, r, make([]node, len(l.Members)), make([][]cohort, len(l.subscribers)), make([]node, r.count)}
 }
 
 func (u *uniform) assign(t tier) {
