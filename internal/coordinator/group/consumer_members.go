@@ -75,12 +75,12 @@ func (c *consumers) enrol(now time.Time, id string, was *consumer, p *profile) o
 
 // remove takes a member out, which has read nothing since a time.
 func (c *consumers) remove(now, since time.Time, m *consumer, change history.Change) outcome {
-	epoch := c.nextEpoch()
+	epoch := []coordinator.Record{c.nextEpoch()}
 	if len(c.members) == 1 {
-		epoch = c.groupRecord(c.epoch+1, c.hash, now)
+		epoch = []coordinator.Record{c.groupRecord(c.epoch+1, c.hash, now), c.assignmentRecord(c.epoch+1, 0)}
 	}
 	c.stopReading(since, m.assigned)
-	return c.noting(now, change, append(c.memberTombstones(m.id), epoch)...)
+	return c.noting(now, change, append(c.memberTombstones(m.id), epoch...)...)
 }
 
 // stepAway keeps a static member's partitions for it, until its session ends.

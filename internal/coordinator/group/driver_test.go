@@ -20,9 +20,10 @@ type driver struct {
 	now     time.Time
 	log     []coordinator.Record
 	answers map[*waiter]any
-	// fail is what the next append fails with.
-	fail error
-	ids  int
+	// fail is what an append fails with, after failAfter that work.
+	fail      error
+	failAfter int
+	ids       int
 }
 
 func newDriver(t testing.TB, change ...func(*Config)) *driver {
@@ -39,7 +40,9 @@ func newDriver(t testing.TB, change ...func(*Config)) *driver {
 
 func (d *driver) apply(o outcome) {
 	d.t.Helper()
-	if len(o.Records) > 0 && d.fail != nil {
+	if len(o.Records) > 0 && d.failAfter > 0 {
+		d.failAfter--
+	} else if len(o.Records) > 0 && d.fail != nil {
 		err := d.fail
 		d.fail = nil
 		if o.Failed != nil {
@@ -164,6 +167,7 @@ func (d *driver) reload() *driver {
 			d.t.Fatalf("load: %v", err)
 		}
 	}
+	next.s.Observe(d.s.image)
 	next.apply(next.s.Loaded(d.now))
 	return next
 }

@@ -82,19 +82,19 @@ func (s *Groups) upgraded(old *classic) ([]*consumer, error) {
 }
 
 // downgrade makes a classic group of a consumer group whose members all speak that protocol. It
-// waits until they are in one epoch, which becomes the generation: a member of another would lose
-// its partitions without a commit.
+// waits until they are in the target's epoch, which becomes the generation. So no epoch comes twice,
+// and no member loses its partitions without a commit.
 func (c *consumers) downgrade(now time.Time) outcome {
 	s := c.s
 	if c.classics == 0 || c.classics < len(c.members) || c.classics > s.config.MembersMax || now.Before(c.downgradeAfter) || !s.settingsOf(c.id).Consumer.Downgrade {
 		return outcome{}
 	}
 	members := c.sorted()
-	if slices.ContainsFunc(members, func(m *consumer) bool { return m.epoch != members[0].epoch }) {
+	if slices.ContainsFunc(members, func(m *consumer) bool { return m.epoch != c.assignmentEpoch }) {
 		return outcome{}
 	}
 	next := newClassic(c.id, now)
-	next.state, next.generation, next.protocolType = Stable, members[0].epoch, consumerProtocol
+	next.state, next.generation, next.protocolType = Stable, c.assignmentEpoch, consumerProtocol
 	for _, m := range members {
 		next.add(&member{
 			id: m.id, instance: m.instance, client: m.client, protocols: m.protocols, assignment: s.classicAssignment(m),

@@ -254,7 +254,7 @@ func classicFrom(id string, v kmsg.GroupMetadataValue) (*classic, error) {
 		c.add(m)
 	}
 	if len(c.members) > 0 {
-		c.state, c.leaderless = Stable, v.Leader == nil
+		c.state, c.leaderless = Stable, v.Leader == nil && v.Protocol != nil
 		if c.byID[text(v.Leader)] != nil {
 			c.leader = *v.Leader
 		}

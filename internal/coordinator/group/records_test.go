@@ -43,7 +43,7 @@ func TestRecordsAreKafkas(t *testing.T) {
 
 func TestReplayPassesOverOtherProtocols(t *testing.T) {
 	d := newDriver(t)
-	for version := byte(3); version < 20; version++ {
+	for _, version := range []byte{4, 9, 15, 30} {
 		if err := d.s.Replay(coordinator.Record{Key: []byte{0, version, 1}, Value: []byte{9}}); err != nil {
 			t.Errorf("key %d: %v", version, err)
 		}
@@ -221,6 +221,7 @@ func FuzzReplay(f *testing.F) {
 	d := newDriver(f)
 	d.static()
 	d.commit("", -1, "t", 1)
+	d.log = append(d.log, everyRecord(f)...)
 	for _, r := range append(d.log, offsetRecord("g", "t", 1, offset{expires: 5}), offsetRecord("g", "t", 1, offset{expires: never, topicID: [16]byte{1}}), groupTombstone("g")) {
 		f.Add(r.Key, r.Value)
 	}

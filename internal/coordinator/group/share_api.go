@@ -50,16 +50,6 @@ func stateUnavailable(err error) error {
 	return refuse(kerr.CoordinatorNotAvailable, "The state of the share group cannot be written at this moment: %v.", err)
 }
 
-// CheckShareGroup returns nil for a share group that this node coordinates.
-func (c *Coordinator) CheckShareGroup(ctx context.Context, id string) error {
-	return c.try(ctx, id, func(s *Groups, _ time.Time) (outcome, error) {
-		if s.managedOf(id, Share) == nil {
-			return outcome{}, s.notFound(id, Share)
-		}
-		return outcome{}, nil
-	})
-}
-
 // WhileShareGroupEmpty runs change while a share group has no members, and lets none join.
 func (c *Coordinator) WhileShareGroupEmpty(ctx context.Context, id string, create bool, change func(context.Context) error) error {
 	token := unique()
