@@ -5,6 +5,8 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,10 +23,11 @@ import (
 // Behaviour: returns the leader of the partition that the key hashes to: a group's of
 // __consumer_offsets, a transactional id's of __transaction_state. The topic is created when
 // it is first needed.
-// Versions: v1 key types; v3 flexible; v4 several keys (KIP-699).
-// Share groups are not served yet: their key type is refused with INVALID_REQUEST, and nothing
-// in ApiVersions leads a client to ask. In a cluster whose metadata.version has no transactions
-// yet, TRANSACTIONAL_ID_AUTHORIZATION_FAILED says so.
+// Versions: v1 key types; v3 flexible; v4 several keys (KIP-699); v6 keys of __share_group_state,
+// "group:topicId:partition", which need CLUSTER_ACTION (KIP-932).
+// In a cluster whose metadata.version has no transactions yet,
+// TRANSACTIONAL_ID_AUTHORIZATION_FAILED says so.
+// Divergence: all share keys of a group have one coordinator.
 
 func (h *Handler) findCoordinator(ctx context.Context, c call, r *kmsg.FindCoordinatorRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrFindCoordinatorResponse()
@@ -58,16 +61,12 @@ func (h *Handler) coordinatorOf(ctx context.Context, c call, r *kmsg.FindCoordin
 }
 
 func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, key string) (model.NodeID, meta.Endpoint, error) {
-	if coordinator.KeyType(keyType) == coordinator.TransactionKeys {
-		if err := h.checkTransactions(); err != nil {
-			return 0, meta.Endpoint{}, err
-		}
-	}
 	i := slices.IndexFunc(h.InternalTopics, func(t coordinator.Topic) bool { return t.Keys == coordinator.KeyType(keyType) })
 	if i < 0 {
-		return 0, meta.Endpoint{}, wire.Errorf(kerr.InvalidRequest, "coordinators of type %d are not served yet", keyType)
+		return 0, meta.Endpoint{}, wire.Errorf(kerr.InvalidRequest, "coordinators of type %d are not known", keyType)
 	}
-	if err := c.check(coordinated(keyType), key); err != nil {
+	key, err := c.checkCoordinatorKey(keyType, key)
+	if err != nil {
 		return 0, meta.Endpoint{}, err
 	}
 	internal := &h.InternalTopics[i]
@@ -79,7 +78,7 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 	}
 	leaderOf := func(image *meta.Image) model.NodeID {
 		topic := image.Topics.ByName(internal.Name)
-		if topic == nil {
+		if topic == nil || !topic.Internal {
 			return model.NoNode
 		}
 		return topic.Partitions[coordinator.PartitionFor(key, len(topic.Partitions))].Leader
@@ -99,6 +98,37 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 	return leader, endpoint, nil
 }
 
+// checkCoordinatorKey returns the part of a key that decides on its coordinator.
+func (c call) checkCoordinatorKey(keyType int8, key string) (string, error) {
+	switch coordinator.KeyType(keyType) {
+	case coordinator.ShareKeys:
+		return c.groupOfShareKey(key)
+	case coordinator.TransactionKeys:
+		if err := c.h.checkTransactions(); err != nil {
+			return "", err
+		}
+	case coordinator.GroupKeys:
+	}
+	return key, c.check(coordinated(keyType), key)
+}
+
+func (c call) groupOfShareKey(key string) (string, error) {
+	if c.Version < 6 || !c.image.Version.HasGroupProtocols() {
+		return "", wire.Errorf(kerr.InvalidRequest, "share coordinators need version 6 of the request, and metadata.version %d", meta.Version3)
+	}
+	if err := c.require(acl.ClusterAction, acl.Cluster, acl.ClusterName); err != nil {
+		return "", err
+	}
+	last := max(strings.LastIndexByte(key, ':'), 0)
+	if end := strings.LastIndexByte(key[:last], ':'); end > 0 { // the group may have colons too
+		_, badTopic := model.ParseUUID(key[end+1 : last])
+		if _, err := strconv.ParseInt(key[last+1:], 10, 32); err == nil && badTopic == nil {
+			return key[:end], nil
+		}
+	}
+	return "", wire.Errorf(kerr.InvalidRequest, "the key of a share coordinator is group:topicId:partition")
+}
+
 // coordinated is the type of resource that keys of a type name.
 func coordinated(keyType int8) acl.ResourceType {
 	if coordinator.KeyType(keyType) == coordinator.TransactionKeys {
@@ -114,7 +144,7 @@ func errNoCoordinator() error {
 // internalTopic is the coordinators' topic of this name; nil: it is no such topic.
 func (h *Handler) internalTopic(name string) *coordinator.Topic {
 	i := slices.IndexFunc(h.InternalTopics, func(t coordinator.Topic) bool { return t.Name == name })
-	if i < 0 {
+	if i < 0 || h.InternalTopics[i].Keys == coordinator.ShareKeys && !h.Image().Version.HasGroupProtocols() {
 		return nil
 	}
 	return &h.InternalTopics[i]

@@ -103,7 +103,8 @@ func repeatable(r kmsg.Request) bool {
 	case *kmsg.ListOffsetsRequest, *kmsg.MetadataRequest, *kmsg.OffsetFetchRequest, *kmsg.DescribeGroupsRequest,
 		*kmsg.ListGroupsRequest, *kmsg.DescribeConfigsRequest, *kmsg.DescribeLogDirsRequest, *kmsg.ListPartitionReassignmentsRequest,
 		*kmsg.DescribeProducersRequest, *kmsg.ListConfigResourcesRequest, *kmsg.DescribeTopicPartitionsRequest,
-		*kmsg.DescribeACLsRequest, *kmsg.DescribeClientQuotasRequest, *kmsg.DescribeUserSCRAMCredentialsRequest, *kmsg.DescribeDelegationTokenRequest:
+		*kmsg.DescribeACLsRequest, *kmsg.DescribeClientQuotasRequest, *kmsg.DescribeUserSCRAMCredentialsRequest, *kmsg.DescribeDelegationTokenRequest,
+		*kmsg.DescribeShareGroupOffsetsRequest:
 		return true
 	}
 	return false

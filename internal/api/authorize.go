@@ -91,6 +91,10 @@ func groupOf(kreq kmsg.Request) string {
 		return r.Group
 	case *kmsg.TxnOffsetCommitRequest:
 		return r.Group
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		return r.GroupID
+	case *kmsg.DeleteShareGroupOffsetsRequest:
+		return r.GroupID
 	case *kmsg.OffsetDeleteRequest:
 		return r.Group
 	case *kmsg.ConsumerGroupHeartbeatRequest:

@@ -129,7 +129,7 @@ func (h *Handler) watch(ctx context.Context, req *server.Request, kreq kmsg.Requ
 		*kmsg.AlterConfigsRequest, *kmsg.IncrementalAlterConfigsRequest, *kmsg.AlterPartitionAssignmentsRequest,
 		*kmsg.AlterReplicaLogDirsRequest, *kmsg.ElectLeadersRequest, *kmsg.UpdateFeaturesRequest, *kmsg.UnregisterBrokerRequest,
 		*kmsg.AddRaftVoterRequest, *kmsg.RemoveRaftVoterRequest, *kmsg.DeleteGroupsRequest, *kmsg.OffsetDeleteRequest,
-		*kmsg.WriteTxnMarkersRequest:
+		*kmsg.WriteTxnMarkersRequest, *kmsg.AlterShareGroupOffsetsRequest, *kmsg.DeleteShareGroupOffsetsRequest:
 	case *kmsg.LeaveGroupRequest:
 		if !slices.ContainsFunc(r.Members, removedByAdmin) {
 			return ctx, nil
@@ -198,6 +198,10 @@ func (c *change) tell(ctx context.Context, kreq kmsg.Request, answer kmsg.Respon
 		c.membersRemoved(r, answer.(*kmsg.LeaveGroupResponse))
 	case *kmsg.OffsetCommitRequest:
 		c.offsetsSet(ctx, r, answer.(*kmsg.OffsetCommitResponse))
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		c.shareOffsetsSet(r, answer.(*kmsg.AlterShareGroupOffsetsResponse))
+	case *kmsg.DeleteShareGroupOffsetsRequest:
+		c.shareOffsetsDeleted(r, answer.(*kmsg.DeleteShareGroupOffsetsResponse))
 	case *kmsg.WriteTxnMarkersRequest:
 		c.markersWritten(r, answer.(*kmsg.WriteTxnMarkersResponse))
 	default:

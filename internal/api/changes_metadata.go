@@ -145,6 +145,8 @@ func (h *Handler) told(image *meta.Image, of meta.Resource, name string) string 
 	var e settings.Effective
 	var ok bool
 	switch topic := image.Topics.ByName(of.Name); {
+	case of.Type == meta.GroupResource:
+		e, ok = image.GroupLayers(of.Name, h.Node, h.Static).GroupSetting(name)
 	case of.Type == meta.TopicResource && topic != nil:
 		e, ok = h.topicLayers(image, topic).TopicSetting(name)
 	case of.Type == meta.BrokerResource && (of.Name == "" || of.Name == strconv.Itoa(int(h.Node))):
@@ -239,8 +241,8 @@ func (c *change) featuresUpdated(r *kmsg.UpdateFeaturesRequest, answer *kmsg.Upd
 	}
 	for _, u := range r.FeatureUpdates {
 		old := c.before.Version.Level()
-		if u.Feature == meta.TransactionFeature {
-			old = c.before.Version.TransactionLevel()
+		if f, ok := meta.LookupDerivedFeature(u.Feature); ok {
+			old = f.LevelAt(c.before.Version)
 		}
 		if old != u.MaxVersionLevel {
 			c.add("Feature updated", outcome, fact{"feature", u.Feature},

@@ -49,6 +49,7 @@ type Services struct {
 	Partitions   Partitions
 	Groups       Groups
 	Transactions Transactions
+	ShareStates  ShareStates
 	// InternalTopics are those of the coordinators. CreateInternalTopic creates one of them.
 	InternalTopics      []coordinator.Topic
 	CreateInternalTopic func(context.Context, *coordinator.Topic) error

@@ -115,5 +115,8 @@ func apiTable() []entry {
 		{77, "ShareGroupDescribe", 1, 1, 1, whole((*Handler).shareGroupDescribe), each(onGroup(acl.Describe), onTopic(acl.Describe))},
 		{80, "AddRaftVoter", 0, 1, 0, whole((*Handler).addRaftVoter), needs(onCluster(acl.Alter))},
 		{81, "RemoveRaftVoter", 0, 0, 0, whole((*Handler).removeRaftVoter), needs(onCluster(acl.Alter))},
+		{90, "DescribeShareGroupOffsets", 0, 1, 0, whole((*Handler).describeShareGroupOffsets), each(onGroup(acl.Describe), onTopic(acl.Describe))},
+		{91, "AlterShareGroupOffsets", 0, 0, 0, whole((*Handler).alterShareGroupOffsets), needs(onGroup(acl.Read)).each(onTopic(acl.Read))},
+		{92, "DeleteShareGroupOffsets", 0, 0, 0, whole((*Handler).deleteShareGroupOffsets), needs(onGroup(acl.Delete)).each(onTopic(acl.Read))},
 	}
 }

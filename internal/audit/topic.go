@@ -3,7 +3,6 @@ package audit
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/chronik/chronik/internal/meta"
@@ -17,12 +16,11 @@ const attemptMax = 30 * time.Second
 
 // TopicSink appends lines to the first partition of TopicName, a record each.
 type TopicSink struct {
-	Image      func() *meta.Image
-	AwaitImage func(ctx context.Context, until func(*meta.Image) bool) (*meta.Image, error)
+	Image func() *meta.Image
 	// Create makes the topic, and returns when Image has it.
 	Create func(ctx context.Context) error
-	// Append has a node, which may be this one, append a batch. It returns when that is committed.
-	Append func(ctx context.Context, leader model.NodeID, batch record.Batch) error
+	// Append has the leader of the first partition append a batch. It returns when that is committed.
+	Append func(ctx context.Context, topic *meta.Topic, batch record.Batch) error
 }
 
 // Check implements Sink. A leader of an earlier release would not take the lines.
@@ -38,8 +36,6 @@ func (s TopicSink) Write(ctx context.Context, lines [][]byte) error {
 	if err := s.Check(); err != nil {
 		return err
 	}
-	var watching sync.WaitGroup
-	defer watching.Wait()
 	ctx, cancel := context.WithTimeout(ctx, attemptMax)
 	defer cancel()
 	if s.Image().Topics.ByName(TopicName) == nil {
@@ -47,30 +43,16 @@ func (s TopicSink) Write(ctx context.Context, lines [][]byte) error {
 			return fmt.Errorf("create topic %s: %w", TopicName, err)
 		}
 	}
-	leader := leaderIn(s.Image())
-	if leader == model.NoNode {
+	topic := s.Image().Topics.ByName(TopicName)
+	if topic == nil || len(topic.Partitions) == 0 || topic.Partitions[0].Leader == model.NoNode {
 		return fmt.Errorf("topic %s has no leader", TopicName)
 	}
-	// A node that hangs does not say that it was replaced.
-	watching.Go(func() {
-		if _, err := s.AwaitImage(ctx, func(image *meta.Image) bool { return leaderIn(image) != leader }); err == nil {
-			cancel()
-		}
-	})
 	batch, now := record.NewBuilder(record.BuildOptions{}), model.TimestampOf(time.Now())
 	for _, line := range lines {
 		batch.Append(now, nil, line)
 	}
-	if err := s.Append(ctx, leader, batch.Build()); err != nil {
+	if err := s.Append(ctx, topic, batch.Build()); err != nil {
 		return fmt.Errorf("append to topic %s: %w", TopicName, err)
 	}
 	return nil
-}
-
-func leaderIn(image *meta.Image) model.NodeID {
-	topic := image.Topics.ByName(TopicName)
-	if topic == nil || len(topic.Partitions) == 0 {
-		return model.NoNode
-	}
-	return topic.Partitions[0].Leader
 }

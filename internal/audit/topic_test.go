@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -30,34 +29,22 @@ func TestTheTopicNeedsItsVersion(t *testing.T) {
 	}
 }
 
-func TestALeaderThatHangsIsLeftWhenItIsReplaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		image, news := &meta.Image{Version: meta.Version3}, make(chan *meta.Image)
-		s := TopicSink{
-			Image: func() *meta.Image { return image },
-			AwaitImage: func(_ context.Context, until func(*meta.Image) bool) (*meta.Image, error) {
-				for {
-					if next := <-news; until(next) {
-						return next, nil
-					}
-				}
-			},
-			Create: func(context.Context) error {
-				image = ledBy(t, 1)
-				return nil
-			},
-			Append: func(ctx context.Context, leader model.NodeID, batch record.Batch) error {
-				if leader != 1 || batch.Count() != 2 {
-					t.Errorf("%d records to node %d", batch.Count(), leader)
-				}
-				news <- ledBy(t, 1)
-				news <- ledBy(t, 2)
-				<-ctx.Done()
-				return ctx.Err()
-			},
-		}
-		if err := s.Write(t.Context(), [][]byte{{'a'}, {'b'}}); !errors.Is(err, context.Canceled) {
-			t.Error(err)
-		}
-	})
+func TestTheTopicIsCreatedForTheFirstLines(t *testing.T) {
+	image, lost := &meta.Image{Version: meta.Version3}, errors.New("lost")
+	s := TopicSink{
+		Image: func() *meta.Image { return image },
+		Create: func(context.Context) error {
+			image = ledBy(t, 1)
+			return nil
+		},
+		Append: func(_ context.Context, topic *meta.Topic, batch record.Batch) error {
+			if topic.Name != TopicName || batch.Count() != 2 {
+				t.Errorf("%d records to %s", batch.Count(), topic.Name)
+			}
+			return lost
+		},
+	}
+	if err := s.Write(t.Context(), [][]byte{{'a'}, {'b'}}); !errors.Is(err, lost) {
+		t.Error(err)
+	}
 }

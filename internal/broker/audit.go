@@ -7,11 +7,9 @@ import (
 
 	"github.com/chronik/chronik/internal/audit"
 	"github.com/chronik/chronik/internal/coordinator"
-	"github.com/chronik/chronik/internal/membership"
-	"github.com/chronik/chronik/internal/model"
-	"github.com/chronik/chronik/internal/partition"
+	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/record"
-	"github.com/chronik/chronik/internal/storage"
+	"github.com/chronik/chronik/internal/relay"
 )
 
 // auditRetention is how long the audit log's topic keeps events, until an operator says otherwise.
@@ -30,7 +28,7 @@ func (b *Broker) newAudit() (*audit.Log, error) {
 			return nil, err
 		}
 	case audit.Topic:
-		sink = audit.TopicSink{Image: b.quorum.Image, AwaitImage: b.quorum.Await, Create: b.createAuditTopic, Append: b.cluster.sendAudit}
+		sink = audit.TopicSink{Image: b.quorum.Image, Create: b.createAuditTopic, Append: b.appendAudit}
 	}
 	return audit.New(audit.Options{Node: b.config.NodeID, Kinds: c.Kinds, Sink: sink, Logger: b.logger}), nil
 }
@@ -49,35 +47,6 @@ func (b *Broker) createAuditTopic(ctx context.Context) error {
 	})
 }
 
-// sendAudit implements cluster.
-func (b alone) sendAudit(ctx context.Context, _ model.NodeID, batch record.Batch) error {
-	return b.appendAudit(ctx, batch)
-}
-
-// sendAudit implements cluster.
-func (b *clustered) sendAudit(ctx context.Context, leader model.NodeID, batch record.Batch) error {
-	if leader == b.config.NodeID {
-		return b.appendAudit(ctx, batch)
-	}
-	_, err := b.network.RequestSince(ctx, model.Protocol3, leader, membership.KindAudit, batch)
-	return err
-}
-
-// appendAudit appends any node's events where this one leads their topic, and waits until they are
-// committed. The log checks the batch.
-func (b *Broker) appendAudit(ctx context.Context, batch []byte) error {
-	p := b.partitions.Get(model.TopicPartition{Topic: audit.TopicName})
-	if p == nil {
-		return partition.ErrNotLeader
-	}
-	if err := p.Full(); err != nil { // the disk's reserve is for metadata and offsets
-		return err
-	}
-	pending, err := p.Append(batch, partition.Append{
-		Origin: storage.FromCoordinator, Acks: partition.AcksAll, Epoch: model.NoLeaderEpoch, Now: model.TimestampOf(time.Now()),
-	})
-	if err != nil {
-		return err
-	}
-	return pending.Wait(ctx)
+func (b *Broker) appendAudit(ctx context.Context, topic *meta.Topic, batch record.Batch) error {
+	return b.relay.Append(ctx, relay.Target{Topic: topic.ID, Leader: topic.Partitions[0].Leader}, batch)
 }

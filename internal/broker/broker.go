@@ -22,6 +22,7 @@ import (
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/quorum"
+	"github.com/chronik/chronik/internal/relay"
 	"github.com/chronik/chronik/internal/sasl"
 	"github.com/chronik/chronik/internal/server"
 	"github.com/chronik/chronik/internal/settings"
@@ -48,6 +49,8 @@ type Broker struct {
 	router         *membership.Router
 	member         *membership.Member
 	partitions     *partition.Set
+	relay          *relay.Relay
+	shares         shares
 	groups         *group.Coordinator
 	transactions   *transaction.Coordinator
 	internal       []coordinator.Topic
@@ -206,6 +209,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	running.start("partitions", b.partitions.Run)
 	// The coordinators run before the metadata is applied: it tells them which
 	// partitions to load.
+	running.start("share states", b.shares.states.Run)
 	running.start("groups", b.groups.Run)
 	running.start("transactions", b.transactions.Run)
 	running.start("quorum", b.quorum.Run)
@@ -220,6 +224,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.cluster.serve(ctx, running); err != nil {
 		return err
 	}
+	running.start("queues", b.shares.queues.Run)
 	b.startSecurity(running) // where they are set: audit, sasl, tokens
 	running.start("server", b.server.Run)
 	return nil
@@ -253,6 +258,8 @@ func (b *Broker) build(ctx context.Context) error {
 	if err := b.loadPartitions(); err != nil {
 		return err
 	}
+	b.relay = b.newRelay()
+	b.shares = b.newShares()
 	b.groups = group.New(b.groupOptions())
 	b.transactions = transaction.New(b.transactionOptions())
 	b.internal = b.internalTopics()
@@ -371,6 +378,7 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 	b.partitions.Apply(delta, image)
 	b.cluster.applied(delta, image)
 	b.member.Applied(image)
+	b.shares.states.TopicsDeleted(delta.Deleted)
 	deleted := make([]string, 0, len(delta.Deleted))
 	for _, topic := range delta.Deleted {
 		deleted = append(deleted, topic.Name)

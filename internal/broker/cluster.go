@@ -12,7 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/quorum"
-	"github.com/chronik/chronik/internal/record"
+	"github.com/chronik/chronik/internal/relay"
 )
 
 // cluster is what a node does because of the other nodes of its cluster. A node that has others,
@@ -27,6 +27,8 @@ type cluster interface {
 	// inspect refuses metadata that does not fit the configuration. Nothing runs yet.
 	inspect() error
 	partitionOptions(o *partition.Options)
+	// relayNetwork is the way to the other nodes; nil where there are none.
+	relayNetwork() relay.Network
 	transactionOptions(o *transaction.Options)
 	// join returns once the node has registered, and has applied that.
 	join(ctx context.Context, running *stages) error
@@ -34,8 +36,6 @@ type cluster interface {
 	serve(ctx context.Context, running *stages) error
 	// applied is told of new metadata that the partitions have applied.
 	applied(delta meta.Delta, image *meta.Image)
-	// sendAudit has the leader of the audit log's topic append a batch, and waits for the commit.
-	sendAudit(ctx context.Context, leader model.NodeID, batch record.Batch) error
 	// handOver lets other nodes take over leadership, and waits for that for a while.
 	handOver()
 	// close ends what is not a stage.
@@ -50,6 +50,7 @@ type alone struct{ *Broker }
 func (alone) quorumOptions(*quorum.Options)           {}
 func (alone) partitionOptions(*partition.Options)     {}
 func (alone) transactionOptions(*transaction.Options) {}
+func (alone) relayNetwork() relay.Network             { return nil }
 func (alone) serve(context.Context, *stages) error    { return nil }
 func (alone) applied(meta.Delta, *meta.Image)         {}
 func (alone) handOver()                               {}
@@ -77,6 +78,14 @@ func (b alone) inspect() error {
 
 func (b alone) join(ctx context.Context, _ *stages) error {
 	return b.member.Register(ctx, b.registration())
+}
+
+// newRelay is called once the partitions are built.
+func (b *Broker) newRelay() *relay.Relay {
+	return &relay.Relay{
+		Node: b.config.NodeID, Image: b.quorum.Image, AwaitImage: b.quorum.Await, Newest: b.router.Newest,
+		Partitions: b.partitions, Network: b.cluster.relayNetwork(),
+	}
 }
 
 // firstVoters are the nodes that begin a cluster, as configured.

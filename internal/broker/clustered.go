@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/peer"
 	"github.com/chronik/chronik/internal/quorum"
+	"github.com/chronik/chronik/internal/relay"
 	"github.com/chronik/chronik/internal/replication"
 )
 
@@ -147,6 +148,9 @@ func (b *clustered) inspect() error {
 func (b *clustered) partitionOptions(o *partition.Options) {
 	o.Peers, o.Controller, o.Lease, o.Damaged = b.streams, b.member, b.member, b.giveUp
 }
+
+// relayNetwork implements cluster.
+func (b *clustered) relayNetwork() relay.Network { return b.network }
 
 // transactionOptions implements cluster.
 func (b *clustered) transactionOptions(o *transaction.Options) { o.Network = b.network }

@@ -14,15 +14,6 @@ import (
 // internalTopics is the table of the topics that coordinators keep their state in.
 func (b *Broker) internalTopics() []coordinator.Topic {
 	o, t := b.config.Offsets, b.config.Transactions
-	states := map[string]string{
-		"cleanup.policy":                 "compact",
-		"compression.type":               "uncompressed",
-		"segment.bytes":                  strconv.FormatInt(t.StateSegmentBytes, 10),
-		"unclean.leader.election.enable": "false",
-	}
-	if t.StateMinISR > 0 {
-		states["min.insync.replicas"] = strconv.Itoa(t.StateMinISR)
-	}
 	return []coordinator.Topic{{
 		Name: group.OffsetsTopic, Keys: coordinator.GroupKeys, Coordinator: b.groups,
 		Partitions: o.Partitions, ReplicationFactor: o.ReplicationFactor,
@@ -34,8 +25,22 @@ func (b *Broker) internalTopics() []coordinator.Topic {
 	}, {
 		Name: transaction.StateTopic, Keys: coordinator.TransactionKeys, Coordinator: b.transactions,
 		Partitions: t.StatePartitions, ReplicationFactor: t.StateReplicationFactor,
-		Configs: states,
-	}}
+		Configs: stateConfigs(t.StateSegmentBytes, t.StateMinISR),
+	}, b.shareStateTopic()}
+}
+
+// stateConfigs are the settings of a topic that must lose no state. A minISR of 0 is not set.
+func stateConfigs(segmentBytes int64, minISR int) map[string]string {
+	configs := map[string]string{
+		"cleanup.policy":                 "compact",
+		"compression.type":               "uncompressed",
+		"segment.bytes":                  strconv.FormatInt(segmentBytes, 10),
+		"unclean.leader.election.enable": "false",
+	}
+	if minISR > 0 {
+		configs["min.insync.replicas"] = strconv.Itoa(minISR)
+	}
+	return configs
 }
 
 // createInternalTopic creates a topic as the table says.
@@ -44,13 +49,16 @@ func (b *Broker) createInternalTopic(ctx context.Context, t *coordinator.Topic) 
 	// coming up the controller refuses it, and the client asks again: what is on a single
 	// node would stay there.
 	factor := min(int(t.ReplicationFactor), max(len(b.firstVoters()), b.quorum.Image().Brokers.Len()))
-	configs := make(map[string]*string, len(t.Configs))
-	for name, value := range t.Configs {
-		configs[name] = &value
+	return b.createTopic(ctx, controller.CreateTopic{Name: t.Name, Partitions: int32(t.Partitions), ReplicationFactor: int16(factor)}, t.Configs)
+}
+
+// createTopic creates a topic that the node itself needs.
+func (b *Broker) createTopic(ctx context.Context, t controller.CreateTopic, configs map[string]string) error {
+	t.Configs = make(map[string]*string, len(configs))
+	for name, value := range configs {
+		t.Configs[name] = &value
 	}
-	result, err := b.router.Submit(ctx, controller.CreateTopics{Topics: []controller.CreateTopic{{
-		Name: t.Name, Partitions: int32(t.Partitions), ReplicationFactor: int16(factor), Configs: configs,
-	}}})
+	result, err := b.router.Submit(ctx, controller.CreateTopics{Topics: []controller.CreateTopic{t}})
 	if err != nil {
 		return err
 	}
@@ -65,10 +73,17 @@ func (b *Broker) roleChanged(change partition.RoleChange) {
 	for _, t := range b.internal {
 		switch {
 		case t.Name != change.Name.Topic:
-		case change.Leading:
+		case change.Leading && !b.isOrdinary(t.Name):
 			t.Coordinator.Elected(change.Name.Partition, change.Epoch)
 		default:
 			t.Coordinator.Resigned(change.Name.Partition)
 		}
 	}
+}
+
+// isOrdinary tells a topic that a user has made before a coordinator had its name. Roles change
+// before their image is published, so it asks the one that is applied.
+func (b *Broker) isOrdinary(name string) bool {
+	topic := b.quorum.Applied().Topics.ByName(name)
+	return topic != nil && !topic.Internal
 }

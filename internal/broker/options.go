@@ -66,8 +66,9 @@ func (b *Broker) groupOptions() group.Options {
 	g, o := b.config.Groups, b.config.Offsets
 	return group.Options{
 		Node: b.config.NodeID, Partitions: b.partitions,
-		Image:  func() *meta.Image { return b.quorum.Image() },
-		Logger: b.logger,
+		Image:       func() *meta.Image { return b.quorum.Image() },
+		Logger:      b.logger,
+		ShareStates: b.shares.states,
 		Config: group.Config{
 			Static:                b.config.Static,
 			InitialRebalanceDelay: g.InitialRebalanceDelay,
@@ -122,7 +123,7 @@ func (b *Broker) apiServices() api.Services {
 		Node: c.NodeID, Logger: b.logger, Stopping: b.stopping, Image: b.quorum.Image, AwaitImage: b.quorum.Await, CatchUp: b.router.CatchUp,
 		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
 		Partitions: b.partitions, Groups: b.groups,
-		Transactions:   b.transactions,
+		Transactions: b.transactions, ShareStates: b.shares.states,
 		InternalTopics: b.internal, CreateInternalTopic: b.createInternalTopic,
 		Authorizer: b.authorizer(), Tokens: c.Tokens, Quotas: c.Quotas,
 		Audit: b.audit, AuditsToTopic: c.Audit.Destination == audit.Topic,

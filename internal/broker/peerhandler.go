@@ -61,8 +61,12 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.transactions.HandleAdd(ctx, body)
 	case membership.KindMarkers:
 		return h.b.transactions.HandleMarkers(ctx, body)
-	case membership.KindAudit:
-		return nil, h.b.appendAudit(ctx, body)
+	case membership.KindAppend:
+		return h.b.relay.HandleAppend(ctx, body)
+	case membership.KindBounds:
+		return h.b.relay.HandleBounds(body)
+	case membership.KindShareState:
+		return h.b.shares.states.Handle(ctx, body)
 	case membership.KindBeginning:
 		return h.b.begun(ctx, body)
 	case membership.KindPace:

@@ -25,6 +25,8 @@ type KeyType int8
 const (
 	GroupKeys       KeyType = 0
 	TransactionKeys KeyType = 1
+	// ShareKeys name a partition that a share group reads.
+	ShareKeys KeyType = 2
 )
 
 // Elections is told of elections, in their order. It does not block.

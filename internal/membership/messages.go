@@ -30,7 +30,6 @@ const (
 	KindBeginning                             // request: package broker's, of a cluster that begins; Founder
 	KindAddToTransaction                      // request, since Protocol3: transaction.Add; package transaction's
 	KindMarkers                               // request, since Protocol3: package transaction's; the same
-	KindAudit                                 // request, since Protocol3: a record batch for the audit log's topic; nothing
 	KindAppend                                // request, since Protocol3: package relay's; the same
 	KindBounds                                // request, since Protocol3: package relay's; the same
 	KindShareState                            // request, since Protocol3: package sharestate's; the same

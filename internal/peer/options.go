@@ -29,7 +29,8 @@ const (
 	requestsMax = 256
 	// requestsOfKindMax bounds those of one Kind. Many may wait for a slow disk at the other node, as
 	// markers of transactions do. Heartbeats do not wait behind them: this node would be taken for dead.
-	requestsOfKindMax = requestsMax / 4
+	// Four kinds wait for disks, and together they leave room.
+	requestsOfKindMax = requestsMax / 5
 	// acceptedMax bounds the connections that are accepted, and handshakesMax those
 	// of them that have not said who they are.
 	acceptedMax   = 1024

@@ -99,7 +99,7 @@ func TestRequestsDoNotHoldUpMessages(t *testing.T) {
 	asked := make(chan error, 2*requestsMax)
 	for i := range cap(asked) {
 		go func() {
-			_, err := a.Request(t.Context(), 2, Kind(i%(requestsMax/requestsOfKindMax)), nil)
+			_, err := a.Request(t.Context(), 2, Kind(i%(requestsMax/requestsOfKindMax+1)), nil)
 			asked <- err
 		}()
 	}

@@ -1,0 +1,72 @@
+package api
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/sharestate"
+	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/wire"
+)
+
+// AlterShareGroupOffsets (key 91), v0.
+//
+// Behaviour: sets where a share group without members starts, and creates the group if there is
+// none. What it had acknowledged or tried in those partitions is forgotten. With a start of -1
+// share.auto.offset.reset decides again.
+// Divergence: a start below -1 is INVALID_REQUEST.
+
+func (h *Handler) alterShareGroupOffsets(ctx context.Context, c call, r *kmsg.AlterShareGroupOffsetsRequest) (kmsg.Response, error) {
+	c = c.at(h.caughtUp(ctx))
+	resp := kmsg.NewPtrAlterShareGroupOffsetsResponse()
+	wanted := make(map[sharestate.Key]model.Offset)
+	for _, t := range r.Topics {
+		resp.Topics = append(resp.Topics, c.checkShareStarts(t, wanted))
+	}
+	var starts []sharestate.State
+	for _, key := range slices.SortedFunc(maps.Keys(wanted), sharestate.Key.Compare) {
+		starts = append(starts, sharestate.State{Key: key, Start: wanted[key]})
+	}
+	err := h.changeShareStates(ctx, r.GroupID, true, func(ctx context.Context, _ []sharestate.Result) error {
+		if len(starts) == 0 {
+			return nil
+		}
+		return h.ShareStates.Alter(ctx, r.GroupID, starts)
+	})
+	if err != nil {
+		resp.ErrorCode, resp.ErrorMessage, resp.Topics = coordinator.CodeOf(err).Code, message(err), nil
+	}
+	return resp, nil
+}
+
+// checkShareStarts answers for a topic, and adds the starts that it does not refuse to wanted.
+func (c call) checkShareStarts(t kmsg.AlterShareGroupOffsetsRequestTopic, wanted map[sharestate.Key]model.Offset) kmsg.AlterShareGroupOffsetsResponseTopic {
+	out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
+	topic, missing := c.topic(t.Topic)
+	if missing == nil {
+		out.TopicID = topic.ID
+	}
+	for _, p := range t.Partitions {
+		var err error
+		switch start := model.Offset(p.StartOffset); {
+		case missing != nil && isTopicDenial(missing):
+			err = missing
+		case missing != nil || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):
+			// The name is left out: it may be long, and would be repeated for every partition.
+			err = wire.Errorf(kerr.UnknownTopicOrPartition, "there is no such topic or partition")
+		case start < sharestate.NoStart:
+			err = wire.Errorf(kerr.InvalidRequest, "a share group cannot start at offset %d", start)
+		default:
+			wanted[sharestate.Key{Topic: topic.ID, Partition: model.Partition(p.Partition)}] = start
+		}
+		out.Partitions = append(out.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{
+			Partition: p.Partition, ErrorCode: wireCode(err), ErrorMessage: message(err),
+		})
+	}
+	return out
+}

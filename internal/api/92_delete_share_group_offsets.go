@@ -1,0 +1,58 @@
+package api
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/sharestate"
+	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/wire"
+)
+
+// DeleteShareGroupOffsets (key 92), v0.
+//
+// Behaviour: a share group without members forgets all that it knows of topics. If it reads one
+// again, share.auto.offset.reset says where. A topic that it knows nothing of is
+// UNKNOWN_TOPIC_OR_PARTITION.
+
+func (h *Handler) deleteShareGroupOffsets(ctx context.Context, c call, r *kmsg.DeleteShareGroupOffsetsRequest) (kmsg.Response, error) {
+	c = c.at(h.caughtUp(ctx))
+	resp := kmsg.NewPtrDeleteShareGroupOffsetsResponse()
+	err := h.changeShareStates(ctx, r.GroupID, false, func(ctx context.Context, states []sharestate.Result) error {
+		var keys []sharestate.Key
+		resp.Topics, keys = c.chooseShareStates(r, states)
+		return h.ShareStates.Delete(ctx, r.GroupID, keys)
+	})
+	if err != nil {
+		resp.ErrorCode, resp.ErrorMessage, resp.Topics = coordinator.CodeOf(err).Code, message(err), nil
+	}
+	return resp, nil
+}
+
+// chooseShareStates answers for each topic, and returns the states that are to be deleted.
+func (c call) chooseShareStates(r *kmsg.DeleteShareGroupOffsetsRequest, states []sharestate.Result) (answers []kmsg.DeleteShareGroupOffsetsResponseTopic, keys []sharestate.Key) {
+	known, chosen := make(map[model.TopicID]bool), make(map[model.TopicID]bool)
+	for _, s := range states {
+		known[s.Topic] = true
+	}
+	for _, t := range r.Topics {
+		topic, err := c.topic(t.Topic)
+		if err == nil && !known[topic.ID] {
+			err = wire.Errorf(kerr.UnknownTopicOrPartition, "There is no offset information to delete.")
+		}
+		out := kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: t.Topic, ErrorCode: wireCode(err), ErrorMessage: message(err)}
+		if err == nil {
+			out.TopicID, chosen[topic.ID] = topic.ID, true
+		}
+		answers = append(answers, out)
+	}
+	for _, s := range states {
+		if chosen[s.Topic] {
+			keys = append(keys, s.Key)
+		}
+	}
+	return answers, keys
+}
