@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -99,6 +100,10 @@ func groupOf(kreq kmsg.Request) string {
 		return r.Group
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return r.Group
+	case *kmsg.ShareFetchRequest:
+		return *cmp.Or(r.GroupID, new(string))
+	case *kmsg.ShareAcknowledgeRequest:
+		return *cmp.Or(r.GroupID, new(string))
 	case *kmsg.ShareGroupHeartbeatRequest:
 		return r.GroupID
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/quorum"
 	"github.com/chronik/chronik/internal/quota"
 	"github.com/chronik/chronik/internal/settings"
+	"github.com/chronik/chronik/internal/share"
 	"github.com/chronik/chronik/internal/vfs"
 )
 
@@ -50,6 +51,7 @@ type Services struct {
 	Groups       Groups
 	Transactions Transactions
 	ShareStates  ShareStates
+	Shares       *share.Manager
 	// InternalTopics are those of the coordinators. CreateInternalTopic creates one of them.
 	InternalTopics      []coordinator.Topic
 	CreateInternalTopic func(context.Context, *coordinator.Topic) error
@@ -155,7 +157,6 @@ type GroupAdmin interface {
 	ListGroups(context.Context, *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse
 	DeleteGroups(context.Context, *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse
 	DescribeConsumers(ctx context.Context, id string, kind group.Type) kmsg.ConsumerGroupDescribeResponseGroup
-	CheckShareGroup(ctx context.Context, id string) error
 	WhileShareGroupEmpty(ctx context.Context, id string, create bool, change func(context.Context) error) error
 }
 

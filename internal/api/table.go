@@ -113,6 +113,8 @@ func apiTable() []entry {
 		{75, "DescribeTopicPartitions", 0, 0, 0, whole((*Handler).describeTopicPartitions), each(onTopic(acl.Describe))},
 		{76, "ShareGroupHeartbeat", 1, 1, 1, whole((*Handler).shareGroupHeartbeat), needs(onGroup(acl.Read)).each(onTopic(acl.Describe))},
 		{77, "ShareGroupDescribe", 1, 1, 1, whole((*Handler).shareGroupDescribe), each(onGroup(acl.Describe), onTopic(acl.Describe))},
+		{78, "ShareFetch", 1, 2, 1, startShareFetch, needs(onGroup(acl.Read)).each(onTopic(acl.Read))},
+		{79, "ShareAcknowledge", 1, 2, 1, whole((*Handler).shareAcknowledge), needs(onGroup(acl.Read)).each(onTopic(acl.Read))},
 		{80, "AddRaftVoter", 0, 1, 0, whole((*Handler).addRaftVoter), needs(onCluster(acl.Alter))},
 		{81, "RemoveRaftVoter", 0, 0, 0, whole((*Handler).removeRaftVoter), needs(onCluster(acl.Alter))},
 		{90, "DescribeShareGroupOffsets", 0, 1, 0, whole((*Handler).describeShareGroupOffsets), each(onGroup(acl.Describe), onTopic(acl.Describe))},

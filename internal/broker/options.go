@@ -123,7 +123,7 @@ func (b *Broker) apiServices() api.Services {
 		Node: c.NodeID, Logger: b.logger, Stopping: b.stopping, Image: b.quorum.Image, AwaitImage: b.quorum.Await, CatchUp: b.router.CatchUp,
 		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
 		Partitions: b.partitions, Groups: b.groups,
-		Transactions: b.transactions, ShareStates: b.shares.states,
+		Transactions: b.transactions, ShareStates: b.shares.states, Shares: b.shares.queues,
 		InternalTopics: b.internal, CreateInternalTopic: b.createInternalTopic,
 		Authorizer: b.authorizer(), Tokens: c.Tokens, Quotas: c.Quotas,
 		Audit: b.audit, AuditsToTopic: c.Audit.Destination == audit.Topic,
