@@ -1,6 +1,9 @@
 package tasks
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // placeStandbys keeps copies where they are, adds those that lack, and then moves them as long
 // as that spreads a task over more racks, or the load more evenly.
@@ -27,10 +30,15 @@ func (p *plan) placeStandbys() {
 			p.addSorted(to, 1)
 		}
 	}
-	// Each move adds a rack or lessens the sum of the loads' squares, so this ends. Standbys
-	// that have no state yet move first: that costs nothing.
+	total := 0
+	for _, on := range p.processes {
+		total += on.load
+	}
+	// Each move adds a rack or lessens the sum of the loads' squares, so this ends. Moves that
+	// lose no state come first, then those from threads above their share.
+	share := (total + len(p.threads) - 1) / len(p.threads)
 	for moved := true; moved; {
-		moved = p.improve(stateful, racks, false) || p.improve(stateful, racks, true)
+		moved = p.improve(stateful, racks, total) || p.improve(stateful, racks, share) || p.improve(stateful, racks, 0)
 	}
 }
 
@@ -103,16 +111,25 @@ func (p *plan) bestPlace(s *slot, leaving *thread, racks []int) (best *thread) {
 	return best
 }
 
-// improve moves each standby that has a better place. One with state leaves its process only
-// if costly is set.
-func (p *plan) improve(stateful []*slot, racks []int, costly bool) (moved bool) {
+// improve moves each standby that has a better place. One that would lose its state moves only
+// from a thread with more than the tolerated load.
+func (p *plan) improve(stateful []*slot, racks []int, tolerated int) (moved bool) {
 	for _, s := range stateful {
 		for i, from := range s.standbys {
-			to := from.process.idlest
-			if costly || !slices.ContainsFunc(s.states, func(c state) bool { return c.process == from.process }) {
-				to = p.bestPlace(s, from, racks)
+			to, warm := from, false
+			consider := func(t *thread) {
+				if cmp.Or(s.gain(t.process, from)-s.gain(from.process, from), from.load-1-t.load) > 0 && s.admits(t.process, from) {
+					to = t
+				}
 			}
-			if to.load+1 < from.load || s.gain(to.process, from) > s.gain(from.process, from) {
+			for _, c := range s.states {
+				warm = warm || c.process == from.process
+				consider(c.process.idlest)
+			}
+			if to == from && (!warm || from.load > tolerated) {
+				consider(p.bestPlace(s, from, racks))
+			}
+			if to != from {
 				s.standbys[i], moved = to, true
 				p.addSorted(from, -1)
 				p.addSorted(to, 1)

@@ -50,18 +50,32 @@ type Assignment [Roles]Set
 // Len counts the tasks of all roles.
 func (a Assignment) Len() int { return len(a[Active]) + len(a[Standby]) + len(a[Warmup]) }
 
+// Has reports whether a has t in any role.
+func (a Assignment) Has(t Task) bool {
+	return a[Active].Has(t) || a[Standby].Has(t) || a[Warmup].Has(t)
+}
+
+// All yields each task with its role.
+func (a Assignment) All(yield func(Role, Task) bool) {
+	for role, set := range a {
+		for _, t := range set {
+			if !yield(Role(role), t) {
+				return
+			}
+		}
+	}
+}
+
 // Equal reports whether a and b have the same tasks in the same roles.
 func (a Assignment) Equal(b Assignment) bool { return slices.EqualFunc(a[:], b[:], slices.Equal[Set]) }
 
 // Split divides a into what other has in the same role, and the rest.
 func (a Assignment) Split(other Assignment) (shared, rest Assignment) {
-	for role, set := range a {
-		for _, t := range set {
-			if other[role].Has(t) {
-				shared[role] = append(shared[role], t)
-			} else {
-				rest[role] = append(rest[role], t)
-			}
+	for role, t := range a.All {
+		if other[role].Has(t) {
+			shared[role] = append(shared[role], t)
+		} else {
+			rest[role] = append(rest[role], t)
 		}
 	}
 	return shared, rest

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// tasksMax bounds the memory of an assignment: a small topology can read one wide topic
-	// many times.
-	tasksMax = 100_000
+	// inputsMax bounds the partitions that a topology reads, and so its tasks and their memory:
+	// a small topology can read one wide topic many times.
+	inputsMax = 200_000
 	// listedMax bounds the names in a status, which is sent with every heartbeat.
 	listedMax = 10
 )
@@ -59,8 +59,8 @@ func Lay(t *Topology, partitions func(topic string) int32) Layout {
 	for i, s := range t.Subtopologies {
 		for _, name := range Inputs(&s) {
 			tasks[i] = max(tasks[i], c[name])
+			total += int64(c[name])
 		}
-		total += int64(tasks[i])
 		for _, topic := range s.StateChangelogTopics {
 			// A table may use its source topic as its changelog, which has its count already.
 			if c[topic.Topic] == 0 {
@@ -68,8 +68,8 @@ func Lay(t *Topology, partitions func(topic string) int32) Layout {
 			}
 		}
 	}
-	if total > tasksMax {
-		return Layout{Problem: &Problem{IncorrectlyPartitioned, fmt.Sprintf("The topology has %d tasks; a group can have %d.", total, tasksMax)}}
+	if total > inputsMax {
+		return Layout{Problem: &Problem{IncorrectlyPartitioned, fmt.Sprintf("The topology reads %d partitions; a group can read %d.", total, inputsMax)}}
 	}
 	maps.Copy(c, changelogs)
 	if missing, problem := c.compare(t, partitions); problem != nil {

@@ -74,7 +74,7 @@ func TestLayoutCountsPartitions(t *testing.T) {
 	f("two five &", unequal+"[{five=5, two=2}]")
 	f("two <r=3 &", unequal+"[{r=3, two=2}]")
 	f("two #five", "2 Existing topic five has different number of partitions: expected 2, found 5")
-	f("<r=2147483647; <s=2147483647", "2 The topology has 4294967294 tasks; a group can have 100000.")
+	f("<r=2147483647; <s=2147483647", "2 The topology reads 4294967294 partitions; a group can read 200000.")
 }
 
 func TestCheckRefuses(t *testing.T) {

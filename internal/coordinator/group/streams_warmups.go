@@ -1,0 +1,103 @@
+package group
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/coordinator/group/history"
+	"github.com/chronik/chronik/internal/coordinator/group/tasks"
+)
+
+// recovery is how far a member's copies of state are. It is in memory only: a member tells a new
+// coordinator again.
+//
+// Kafka Streams 4.4 reports when it joins, when its tasks change, every task offset interval, and
+// with each heartbeat while a warm-up is within the acceptable lag. Older ones report nothing.
+type recovery struct {
+	// offsets are sums over a task's changelogs, of all state that its process has but for the
+	// tasks that it runs. ends are those of the tasks that it restores.
+	offsets, ends map[tasks.Task]int64
+	// warming has warm-ups of the member's target.
+	warming map[tasks.Task]warming
+}
+
+// warming is how a warm-up gets on.
+type warming struct {
+	// lag is the least that was reported, at since.
+	lag   int64
+	since time.Time
+	// over: its move waits no longer.
+	over bool
+}
+
+// unknownSum is what a client reports for a sum that it does not know.
+const unknownSum = math.MaxInt64
+
+// takeOffsets keeps what a member reports of tasks that exist.
+func (a *application) takeOffsets(m *thread, r *streamsRequest) {
+	read := func(list []kmsg.TaskOffset, before map[tasks.Task]int64) map[tasks.Task]int64 {
+		if list == nil {
+			return before
+		}
+		sums := make(map[tasks.Task]int64)
+		for _, o := range list {
+			if i, known := a.parts[o.SubtopologyID]; known && a.ground.Problem == nil && o.Partition >= 0 && o.Partition < a.ground.Tasks[i] {
+				sums[tasks.Task{Subtopology: a.topology.Subtopologies[i].SubtopologyID, Partition: o.Partition}] = o.Offset
+			}
+		}
+		return sums
+	}
+	m.offsets, m.ends = read(r.TaskOffsets, m.offsets), read(r.TaskEndOffsets, m.ends)
+}
+
+// lag is how many offsets a member's copy is behind, or unknownSum.
+func (m *thread) lag(t tasks.Task) int64 {
+	end, known := m.ends[t]
+	if !known || end < 0 || end == unknownSum || m.offsets[t] == unknownSum || !m.assigned.Has(t) {
+		return unknownSum
+	}
+	return max(end-max(m.offsets[t], 0), 0)
+}
+
+// ready are the copies of a member's target that can become active without waiting.
+func (m *thread) ready(acceptable int64) (list tasks.Set) {
+	for role, t := range m.target.All {
+		if role != tasks.Active && (m.lag(t) <= acceptable || m.warming[t].over) {
+			list = append(list, t)
+		}
+	}
+	return tasks.NewSet(list)
+}
+
+func (m *thread) setTarget(target tasks.Assignment) {
+	m.target = target
+	maps.DeleteFunc(m.warming, func(t tasks.Task, _ warming) bool { return !target[tasks.Warmup].Has(t) })
+}
+
+// promote asks for another assignment when a member's warm-up has caught up, or has come no
+// nearer in the time of two reports. So no move waits for ever, whatever the member says.
+func (a *application) promote(now time.Time, m *thread) outcome {
+	v, detail := a.settings(), ""
+	patience := 2 * (v.TaskOffsetInterval + v.HeartbeatInterval)
+	for _, t := range m.target[tasks.Warmup] {
+		w, begun := m.warming[t]
+		if lag := m.lag(t); !begun || lag < w.lag && !w.over {
+			w = warming{lag: lag, since: now}
+		}
+		switch {
+		case w.lag <= v.AcceptableRecoveryLag:
+			w.over, detail = true, fmt.Sprintf("task %s_%d is %d offsets behind", t.Subtopology, t.Partition, w.lag)
+		case now.Sub(w.since) >= patience:
+			w.over, detail = true, fmt.Sprintf("task %s_%d has come no nearer for %s, and moves as it is", t.Subtopology, t.Partition, patience)
+		}
+		m.warming[t] = w
+	}
+	if detail == "" || a.assigning() {
+		return outcome{}
+	}
+	return a.noting(now, m.causes(history.WarmedUp, detail), a.nextEpoch())
+}
