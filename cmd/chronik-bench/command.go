@@ -72,7 +72,7 @@ func newCommand() *cobra.Command {
 	f.add(c.Flags())
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return &usageError{err} })
 	complete(c)
-	c.AddCommand(newCompareCommand(kafkaAndChronik), newLimitsCommand())
+	c.AddCommand(newCompareCommand(kafkaAndChronik), newGroupsCommand(), newLimitsCommand())
 	return c
 }
 

@@ -35,14 +35,15 @@ The shapes, as --only takes them: callers (128 of them, each waits for its recor
 large has written), transaction (one producer, a record each), transactions (32 producers),
 spread (the same over 6 partitions), hundreds (100 records each), plain (those records
 without transactions), committed (until read_committed has them), secured (a node with
-TLS alone and one with SASL_SSL, 1,000 ACLs and quotas, loaded by turns), failover (leaders
-are killed). Start and memory are always measured.
+TLS alone and one with SASL_SSL, 1,000 ACLs and quotas, loaded by turns), queue, redelivery,
+heartbeats, join (the loads of chronik-bench groups, of which only heartbeats goes by
+--duration and --warm-up), failover (leaders are killed). Start and memory are always measured.
 
 Exit code: 0 compared; 1 not, or not to the end; 2 what was asked for cannot be done; 3 a
 system has lost, doubled or damaged acknowledged records, or, with --strict, chronik has
 missed a goal.`
 
-const compareExamples = `  # everything, some twenty minutes
+const compareExamples = `  # everything, some forty minutes
   chronik-bench compare --report benchmark.html
 
   # latency and failover alone, three turns each

@@ -167,6 +167,12 @@ func TestCtrlCEndsAComparison(t *testing.T) {
 // TestShapesAreCommandLines of chronik-bench, which takes all of them.
 func TestShapesAreCommandLines(t *testing.T) {
 	for _, s := range comparison.Shapes(comparison.UsualWarmUp, comparison.UsualLength) {
+		if s.Groups != "" {
+			if o, err := groupsOptions([]string{"a:1", "b:2", "c:3"}, s); err != nil || len(o.Servers) != 3 || o.Plan.WarmUp != s.WarmUp {
+				t.Errorf("%s: %+v, %v", s.Name, o, err)
+			}
+			continue
+		}
 		o, err := shapeOptions([]string{"a:1", "b:2", "c:3"}, s)
 		p := o.Plan
 		if err != nil || o.Name != s.Name || o.Topic != s.Topic || len(o.Servers) != 3 || o.Partitions != s.Partitions || o.Replication != 3 ||
@@ -190,12 +196,16 @@ func TestWrongComparisons(t *testing.T) {
 		"compare --losses 0":          "--losses 0: ",
 		"compare --duration 0":        "--duration 0s: ",
 		"compare --warm-up -1":        "--warm-up -1s: ",
-		"compare --only big":          `--only: "big" is none of callers, one, small, large, read, transaction, transactions, spread, plain, hundreds, committed, secured, failover`,
+		"compare --only big":          `--only: "big" is none of callers, one, small, large, read, transaction, transactions, spread, plain, hundreds, committed, secured, queue, redelivery, heartbeats, join, failover`,
 		"compare --table no/dir/t.md": "--table: open no/dir/",
 		"compare --server no/such":    "--server no/such: there is no such program",
 		"compare":                     "there is no chronik-server beside chronik-bench, in ",
 		"compare Kafka":               `unexpected argument "Kafka"`,
 		"limits --format csv":         `--format: "csv" is neither table nor json`,
+		"groups stack":                `unexpected argument "stack"`,
+		"groups join --members 0":     "--members 0: it is from 1 to ",
+		"groups queue --lock 20":      "unknown flag: --lock",
+		"groups redelivery --lock 0":  "--lock 0s: it is from 1s to ",
 		"limits --each 0":             "--each 0s: ",
 		"limits --file-size 0":        "--file-size 0: ",
 	} {

@@ -102,15 +102,30 @@ func (f *flags) parse() (bench.Options, output.Format, error) {
 	if o.Name == "" {
 		o.Name = f.mode
 	}
-	o.Settings = map[string]string{}
-	f.set.VisitAll(func(flag *pflag.Flag) {
-		if flag.Name != "help" {
-			o.Settings[flag.Name] = flag.Value.String()
-		}
-	})
-	o.Settings["bootstrap-servers"] = strings.Join(o.Servers, ",")
+	o.Settings = settingsOf(f.set, o.Servers)
 	o.Settings["warm-up"], o.Settings["name"] = o.Plan.WarmUp.String(), o.Name
 	return o, format, o.Check()
+}
+
+// settingsOf are all flags as they are used, for a result.
+func settingsOf(set *pflag.FlagSet, servers []string) map[string]string {
+	settings := map[string]string{}
+	set.VisitAll(func(flag *pflag.Flag) {
+		if flag.Name != "help" {
+			settings[flag.Name] = flag.Value.String()
+		}
+	})
+	settings["bootstrap-servers"] = strings.Join(servers, ",")
+	return settings
+}
+
+// tableOrJSON reads the --format of a command whose result does not fit into CSV.
+func tableOrJSON(name string) (output.Format, error) {
+	format, err := output.ParseFormat(name)
+	if err != nil || format == output.CSV {
+		return "", fmt.Errorf("--format: %q is neither table nor json", name)
+	}
+	return format, nil
 }
 
 // checkFile refuses a flag's file that could not be written once all has been measured.

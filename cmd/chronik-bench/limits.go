@@ -50,10 +50,10 @@ func newLimitsCommand() *cobra.Command {
 }
 
 func measureLimits(cmd *cobra.Command, f *limitsFlags) error {
-	format, err := output.ParseFormat(f.format)
+	format, err := tableOrJSON(f.format)
 	switch {
-	case err != nil || format == output.CSV:
-		return &usageError{fmt.Errorf("--format: %q is neither table nor json", f.format)}
+	case err != nil:
+		return &usageError{err}
 	case f.each <= 0:
 		return &usageError{fmt.Errorf("--each %s: nothing can be measured in no time", &f.each)}
 	case f.fileMiB < 1:

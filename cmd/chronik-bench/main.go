@@ -1,9 +1,9 @@
 // Command chronik-bench measures a Kafka cluster, chronik's or any other, by Kafka's
 // protocol alone; its command compare starts Apache Kafka's nodes and chronik's to do so in
-// turn, and limits measures the machine itself.
+// turn, groups measures consumer groups and share groups, and limits measures the machine itself.
 //
-// It turns the command line into options, runs internal/bench, internal/bench/comparison or
-// internal/bench/limits with them, and writes the result. How it goes is on standard error,
+// It turns the command line into options, runs internal/bench, or its package comparison, groups or
+// limits, with them, and writes the result. How it goes is on standard error,
 // the result on standard output. It owns one goroutine, which waits for signals.
 package main
 

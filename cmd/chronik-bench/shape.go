@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/bench"
 	"github.com/chronik/chronik/internal/bench/comparison"
+	"github.com/chronik/chronik/internal/bench/groups"
 	"github.com/chronik/chronik/internal/bench/load"
 	"github.com/chronik/chronik/internal/bench/output"
 	"github.com/chronik/chronik/internal/bench/result"
@@ -62,15 +63,35 @@ func shapeOptions(bootstrap []string, s comparison.Shape) (bench.Options, error)
 	return o, err
 }
 
+// groupsOptions are what the flags of a shape of groups say.
+func groupsOptions(bootstrap []string, s comparison.Shape) (groups.Options, error) {
+	var f groupsFlags
+	set := pflag.NewFlagSet(s.Short, pflag.ContinueOnError)
+	f.add(set, groups.Load(s.Short))
+	if err := set.Parse(append(strings.Fields(s.Groups), "--bootstrap-servers", strings.Join(bootstrap, ","))); err != nil {
+		return groups.Options{}, err
+	}
+	return f.parse()
+}
+
 // loads loads clusters with shapes by chronik-bench itself, and says how that goes.
 func loads(stderr io.Writer) comparison.Load {
+	note := func(text string) { fmt.Fprintln(stderr, "  "+text) } //nolint:errcheck // it goes on, whoever reads
 	return func(ctx context.Context, bootstrap []string, s comparison.Shape) (result.Result, error) {
+		if s.Groups != "" {
+			o, err := groupsOptions(bootstrap, s)
+			if err != nil {
+				return result.Result{}, err
+			}
+			o.Note = note
+			return groups.Run(ctx, o)
+		}
 		o, err := shapeOptions(bootstrap, s)
 		if err != nil {
 			return result.Result{}, err
 		}
 		o.Second = output.NewProgress(stderr, progressSeconds(stderr)).Second
-		o.Note = func(text string) { fmt.Fprintln(stderr, "  "+text) } //nolint:errcheck // it goes on, whoever reads
+		o.Note = note
 		found, err := bench.Run(ctx, o)
 		if found == nil {
 			return result.Result{}, err

@@ -13,8 +13,8 @@
 // are. A turn adds one value to each line, and report.Comparison has them all; what medians,
 // ranges and ratios are is package report's business.
 //
-// A turn ends with the paired shapes (secured.go), on two single nodes that take shorter turns
-// of their own. Each of those rounds adds a value.
+// A turn goes on with the paired shapes (secured.go), on two single nodes that take shorter turns
+// of their own. Each of those rounds adds a value. It ends with groups, on three new nodes (groups.go).
 //
 // Three things are left to others, behind interfaces: System and Cluster start processes
 // and look at them (internal/bench/nodes), and Load loads them. The package itself knows no

@@ -68,8 +68,11 @@ func Run(ctx context.Context, o Options) (report.Comparison, error) {
 // begin describes what is going to be measured.
 func (r *run) begin(ctx context.Context) error {
 	r.found = report.Comparison{Title: r.Title, Date: time.Now(), Machine: r.Machine(), Notes: r.notes()}
-	if len(r.shapes(true)) > 0 {
+	if len(r.shapes(onPair)) > 0 {
 		r.found.Notes = append(r.found.Notes, securedNote())
+	}
+	if len(r.shapes(onGroupNodes)) > 0 {
+		r.found.Notes = append(r.found.Notes, groupsNote)
 	}
 	for _, s := range r.Systems {
 		described, err := s.Describe(ctx)
@@ -98,9 +101,9 @@ func (r *run) begin(ctx context.Context) error {
 	return nil
 }
 
-// shapes are the paired ones, or the others.
-func (r *run) shapes(paired bool) []Shape {
-	return slices.DeleteFunc(slices.Clone(r.Shapes), func(s Shape) bool { return s.Paired != paired })
+// shapes are those of a stage.
+func (r *run) shapes(of stage) []Shape {
+	return slices.DeleteFunc(slices.Clone(r.Shapes), func(s Shape) bool { return s.stage() != of })
 }
 
 func (r *run) notes() []string {
@@ -133,10 +136,10 @@ func (r *run) add(system int, l line, value float64) {
 // turnLength is how long a turn takes at the least: what is known of it before.
 func (r *run) turnLength() time.Duration {
 	long := r.Settle
-	for _, s := range r.shapes(false) {
+	for _, s := range slices.Concat(r.shapes(onCluster), r.shapes(onGroupNodes)) {
 		long += s.least()
 	}
-	for _, s := range r.shapes(true) {
+	for _, s := range r.shapes(onPair) {
 		long += 2 * (part(s.least(), 0) + s.least())
 	}
 	return long

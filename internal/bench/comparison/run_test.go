@@ -69,6 +69,19 @@ func TestSystemsTakeTurns(t *testing.T) {
 	}
 }
 
+func TestGroupsHaveNodesOfTheirOwn(t *testing.T) {
+	c, f, err := compare(t.Context(), "", func(o *Options) { o.Shapes, o.Turns, o.Losses = groupShapes(0, UsualLength)[:2], 1, 1 })
+	const want = "A cluster,A start,A lose,A close,A cluster,A start,A load ,A settle,A load ,A close,B cluster"
+	if did := strings.Join(f.events, ","); err != nil || !strings.Contains(did, want) {
+		t.Fatalf("%v after %s", err, did)
+	}
+	for _, r := range c.Rows {
+		if len(r.Values[0]) != 1 || len(r.Values[1]) != 1 {
+			t.Errorf("%s: %v", r.What, r.Values)
+		}
+	}
+}
+
 // Each turn adds a value to each line, of its own system.
 func TestLinesHaveAValueOfEachTurn(t *testing.T) {
 	c, _, err := compare(t.Context(), "", nil)

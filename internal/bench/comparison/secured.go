@@ -69,7 +69,7 @@ type pair struct {
 
 // takePair measures the paired shapes, when the cluster is gone.
 func (t *turn) takePair(ctx context.Context) (err error) {
-	shapes := t.shapes(true)
+	shapes := t.shapes(onPair)
 	if len(shapes) == 0 {
 		return nil
 	}

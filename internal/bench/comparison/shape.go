@@ -34,9 +34,32 @@ type Shape struct {
 	// is the other's base. CommandConfig is that of the node whose turn it is.
 	Paired        bool
 	CommandConfig string
+	// Groups are flags for the load of chronik-bench groups that Short names. They say all about such
+	// a shape; its WarmUp and Length only tell how long it takes.
+	Groups string
 
 	lines []line
 	base  string // Short of an earlier shape that lines compare this one with
+}
+
+// stage is the nodes that a shape loads.
+type stage int
+
+const (
+	onCluster stage = iota
+	onPair
+	onGroupNodes
+)
+
+func (s *Shape) stage() stage {
+	switch {
+	case s.Paired:
+		return onPair
+	case s.Groups != "":
+		return onGroupNodes
+	default:
+		return onCluster
+	}
 }
 
 // least is how long it takes at the least. What there is to read may be read soon.
@@ -150,5 +173,5 @@ func Shapes(warmUp, length time.Duration) []Shape {
 			s.WarmUp = min(warmUp, length/readWarmUpShare)
 		}
 	}
-	return all
+	return append(all, groupShapes(warmUp, length)...)
 }

@@ -15,6 +15,9 @@ func TestShapes(t *testing.T) {
 	written, lines := map[string]Shape{}, []line{startLine(), idleLine(), medianGapLine(5), longestGapLine(5)}
 	for _, s := range shapes {
 		lines = append(lines, s.lines...)
+		if s.Groups != "" {
+			continue
+		}
 		if len(s.lines) == 0 || s.Length != 8*time.Second || s.Partitions < 1 || s.RecordBytes < 1 {
 			t.Errorf("%+v", s)
 		}
@@ -66,5 +69,8 @@ func TestFiguresOfALoad(t *testing.T) {
 	f("processor", processorPerGB, 15)
 	f("processor of a record", processorPerRecord, 30)
 	f("p50 until it was read", p50EndToEnd, 7)
+	f("share of a core", shareOfCore, 750)
+	l.Joins = []result.Join{{Seconds: 5}, {Seconds: 9}, {Seconds: 6}}
+	f("worst join", worstJoin(func(j result.Join) float64 { return j.Seconds }), 9)
 	f("memory", residentMB, 123)
 }

@@ -24,7 +24,10 @@ func (t *turn) take(ctx context.Context) error {
 	if err := t.takeCluster(ctx); err != nil {
 		return err
 	}
-	return t.takePair(ctx)
+	if err := t.takePair(ctx); err != nil {
+		return err
+	}
+	return t.takeGroups(ctx)
 }
 
 // orCause is why a context has ended, if it has: all other errors follow from that.
@@ -51,7 +54,14 @@ func (t *turn) takeCluster(ctx context.Context) (err error) {
 	if err := t.rest(ctx); err != nil {
 		return err
 	}
-	for i, s := range t.shapes(false) {
+	if err := t.measureAll(ctx, t.shapes(onCluster)); err != nil {
+		return err
+	}
+	return t.lose(ctx)
+}
+
+func (t *turn) measureAll(ctx context.Context, shapes []Shape) error {
+	for i, s := range shapes {
 		t.next(s.Name)
 		if i > 0 && !s.Reads {
 			if err := t.cluster.Settle(ctx); err != nil {
@@ -63,7 +73,7 @@ func (t *turn) takeCluster(ctx context.Context) (err error) {
 		}
 		t.left -= s.least()
 	}
-	return t.lose(ctx)
+	return nil
 }
 
 func (t *turn) next(what string) {

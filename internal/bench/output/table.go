@@ -18,6 +18,7 @@ func writeTable(w io.Writer, r *result.Result) error {
 		plural(r.Cluster.Partitions, "partition"), plural(r.Cluster.Replication, "replica"), plural(r.Cluster.Brokers, "broker"))
 	figures(&b, r)
 	errorsByKind(&b, r)
+	joins(&b, r)
 	if v := r.Verified; v != nil {
 		fmt.Fprintf(&b, "\nread back in %s s: %s acknowledged, %s read, %s missing, %s duplicated, %s damaged\n", rounded(v.Seconds),
 			grouped(v.Acknowledged), grouped(v.Read), grouped(v.Missing), grouped(v.Duplicated), grouped(v.Damaged))
@@ -67,6 +68,15 @@ func errorsByKind(b *strings.Builder, r *result.Result) {
 		for _, kind := range kinds(s) {
 			fmt.Fprintf(b, "%14s  %s\n", grouped(s.Errors[kind]), kind)
 		}
+	}
+}
+
+func joins(b *strings.Builder, r *result.Result) {
+	if len(r.Joins) > 0 {
+		b.WriteString("\n")
+	}
+	for i, j := range r.Joins {
+		fmt.Fprintf(b, "join %d: settled after %s s, %s moved, %s disturbed\n", i+1, rounded(j.Seconds), plural(j.Moved, "partition"), plural(j.Disturbed, "member"))
 	}
 }
 

@@ -16,6 +16,14 @@ type Result struct {
 	Sides    []Side            `json:"sides"`              // produce, consume, end-to-end: those that there were
 	Verified *Verified         `json:"verified,omitempty"` // nil: nothing was read back
 	Required []Requirement     `json:"required,omitempty"`
+	Joins    []Join            `json:"joins,omitempty"`
+}
+
+// Join is how a consumer group took one more member.
+type Join struct {
+	Seconds   float64 `json:"seconds"`   // until all members had the new epoch, and all partitions an owner
+	Moved     int     `json:"moved"`     // partitions that have another owner
+	Disturbed int     `json:"disturbed"` // members that gave up a partition only to get it back
 }
 
 // Machine is where the clients ran.
