@@ -2,7 +2,10 @@ package assignor
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
+
+	"github.com/chronik/chronik/internal/model"
 )
 
 // Simple assigns the partitions of a share group, where several members may read one partition.
@@ -11,48 +14,77 @@ import (
 // possible.
 //
 // Members with different subscriptions are balanced as by Uniform. Where that would leave some idle,
-// the rule above holds for each set of topics that have the same subscribers.
+// each gets one partition, and the partitions get numbers of members as equal as can be.
 //
 // Racks play no part, because a share consumer can only read from the leader.
 func Simple(g Group) [][]Partition {
 	l := newLayout(g)
 	u, s := newUniform(l, noRacks(l)), sharing{layout: l, placeOf: make([]int, len(g.Members))}
 	for _, t := range l.evenTiers() {
-		if len(t.families) > 1 && t.size() >= l.countMembers(t.subscriptions) {
+		switch {
+		case len(t.families) == 1:
+			s.assign(t.families[0])
+		case t.size() >= l.countMembers(t.subscriptions):
 			u.assign(t)
-			continue
-		}
-		for _, f := range t.families {
-			s.assign(f)
+		default:
+			l.giveOneEach(t)
 		}
 	}
 	return l.assignment()
 }
 
-// sharing assigns family after family. A seat is one member's part in one partition.
+// giveOneEach spreads the members of a tier over its fewer partitions. That is Uniform's problem in
+// a mirror: a partition acts as a member, and a subscription as a topic whose partitions are its members.
+func (l *layout) giveOneEach(t tier) {
+	var mirror Group
+	images := make([]Partition, len(l.Members))
+	for s, members := range l.subscribers {
+		var id model.TopicID
+		binary.BigEndian.PutUint32(id[:], uint32(s))
+		mirror.Topics = append(mirror.Topics, Topic{ID: id, Partitions: len(members)})
+		for i, m := range members {
+			images[m] = Partition{id, model.Partition(i)}
+		}
+	}
+	var partitions []int
+	for _, f := range t.families {
+		for _, p := range l.partitionsOf(f) {
+			image := Member{Topics: f.subscriptions}
+			for _, m := range l.holders[p] {
+				image.Current = append(image.Current, images[m])
+			}
+			slices.SortFunc(image.Current, Compare)
+			partitions, mirror.Members = append(partitions, p), append(mirror.Members, image)
+		}
+	}
+	for i, readers := range Uniform(mirror) {
+		for _, image := range readers {
+			m := l.subscribers[binary.BigEndian.Uint32(image.Topic[:])][image.Index]
+			l.owned[m] = append(l.owned[m], partitions[i])
+		}
+	}
+}
+
+// sharing assigns the tiers that have one family. A seat is one member's part in one partition.
 type sharing struct {
 	*layout
 	members []int // of the family
 	placeOf []int // by member: its index in members, if it is among them
-	seats   []int // by place: how many the member has in the family
 }
 
 func (s *sharing) assign(f family) {
-	// The members that have the least of other families are the first to get a seat more.
 	s.members = s.membersOf(f.subscriptions)
-	slices.SortFunc(s.members, func(a, b int) int { return cmp.Or(len(s.owned[a])-len(s.owned[b]), a-b) })
 	for place, m := range s.members {
 		s.placeOf[m] = place
 	}
-	s.seats = make([]int, len(s.members))
 	readers := (len(s.members) + f.size - 1) / f.size
 	share := readers * f.size / len(s.members)
 	free := s.keep(f, readers)
 
 	// Nobody gets a partition twice here: if partitions have several seats, then the share is 1.
 	for round := range share {
-		for place := range s.members {
-			if s.seats[place] == round {
+		for place, m := range s.members {
+			if len(s.owned[m]) == round {
 				s.give(place, free[0])
 				free = free[1:]
 			}
@@ -60,7 +92,7 @@ func (s *sharing) assign(f family) {
 	}
 	// The search ends, because the members with just their share outnumber a partition's other seats.
 	for place := 0; len(free) > 0; place = (place + 1) % len(s.members) {
-		if has := s.owned[s.members[place]]; s.seats[place] == share && has[len(has)-1] != free[0] {
+		if has := s.owned[s.members[place]]; len(has) == share && has[len(has)-1] != free[0] {
 			s.give(place, free[0])
 			free = free[1:]
 		}
@@ -104,5 +136,4 @@ func (s *sharing) keep(f family, readers int) (free []int) {
 func (s *sharing) give(place, partition int) {
 	m := s.members[place]
 	s.owned[m] = append(s.owned[m], partition)
-	s.seats[place]++
 }
