@@ -98,6 +98,8 @@ func groupOf(kreq kmsg.Request) string {
 		return r.GroupID
 	case *kmsg.OffsetDeleteRequest:
 		return r.Group
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		return r.Group
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return r.Group
 	case *kmsg.ShareFetchRequest:

@@ -142,6 +142,7 @@ type Groups interface {
 	LeaveGroup(context.Context, group.Client, *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse
 	ConsumerGroupHeartbeat(context.Context, group.Client, *kmsg.ConsumerGroupHeartbeatRequest, group.Visible) *kmsg.ConsumerGroupHeartbeatResponse
 	ShareGroupHeartbeat(context.Context, group.Client, *kmsg.ShareGroupHeartbeatRequest) *kmsg.ShareGroupHeartbeatResponse
+	StreamsGroups
 	GroupAdmin
 }
 

@@ -117,6 +117,9 @@ func apiTable() []entry {
 		{79, "ShareAcknowledge", 1, 2, 1, whole((*Handler).shareAcknowledge), needs(onGroup(acl.Read)).each(onTopic(acl.Read))},
 		{80, "AddRaftVoter", 0, 1, 0, whole((*Handler).addRaftVoter), needs(onCluster(acl.Alter))},
 		{81, "RemoveRaftVoter", 0, 0, 0, whole((*Handler).removeRaftVoter), needs(onCluster(acl.Alter))},
+		{88, "StreamsGroupHeartbeat", 0, 1, 0, whole((*Handler).streamsGroupHeartbeat), needs(onGroup(acl.Read)).each(onTopic(acl.Describe)).
+			noting("for internal topics that are missing, the same as for CreateTopics")},
+		{89, "StreamsGroupDescribe", 0, 1, 0, whole((*Handler).streamsGroupDescribe), each(onGroup(acl.Describe), onTopic(acl.Describe))},
 		{90, "DescribeShareGroupOffsets", 0, 1, 0, whole((*Handler).describeShareGroupOffsets), each(onGroup(acl.Describe), onTopic(acl.Describe))},
 		{91, "AlterShareGroupOffsets", 0, 0, 0, whole((*Handler).alterShareGroupOffsets), needs(onGroup(acl.Read)).each(onTopic(acl.Read))},
 		{92, "DeleteShareGroupOffsets", 0, 0, 0, whole((*Handler).deleteShareGroupOffsets), needs(onGroup(acl.Delete)).each(onTopic(acl.Read))},

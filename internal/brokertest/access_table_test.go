@@ -73,6 +73,10 @@ func accessTable(id [16]byte, transactional []byte) []access {
 			group(acl.Delete), topic(acl.Read)),
 		row(&kmsg.ConsumerGroupHeartbeatRequest{Group: "x", SubscribedTopicNames: []string{"x"}}, group(acl.Read), topic(acl.Describe)),
 		row(&kmsg.ConsumerGroupDescribeRequest{Groups: []string{"x"}}, group(acl.Describe)),
+		row(&kmsg.StreamsGroupHeartbeatRequest{Group: "x", Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
+			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SourceTopics: []string{"x"}}},
+		}}, group(acl.Read), topic(acl.Describe)),
+		row(&kmsg.StreamsGroupDescribeRequest{Groups: []string{"x"}}, group(acl.Describe)),
 		row(&kmsg.ShareGroupHeartbeatRequest{GroupID: "x", SubscribedTopicNames: []string{"x"}}, group(acl.Read), topic(acl.Describe)),
 		row(&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"x"}}, group(acl.Describe)),
 		row(&kmsg.ShareFetchRequest{GroupID: x, MemberID: x, MaxRecords: 1, BatchSize: 1, Topics: []kmsg.ShareFetchRequestTopic{{TopicID: id, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)}}},

@@ -45,6 +45,7 @@ var managedTypes = [...]managedType{
 		func(s *Groups, id string) managed { return newConsumers(s, id, Consumer) }},
 	{Share, shareKeys.group, []int16{shareKeys.member, shareKeys.assignment, shareKeys.target, shareKeys.current},
 		func(s *Groups, id string) managed { return newConsumers(s, id, Share) }},
+	streamsType,
 }
 
 // Epochs that a member sends in place of its own.

@@ -1,0 +1,99 @@
+package api
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/acl"
+	"github.com/chronik/chronik/internal/controller"
+	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/coordinator/group/topology"
+	"github.com/chronik/chronik/internal/wire"
+)
+
+// StreamsGroupHeartbeat (key 88), v0–v1.
+//
+// Behaviour: has a thread of a Kafka Streams application join, stay in or leave its group, and
+// tells it its tasks (KIP-1071). Internal topics that are missing are created with the client's
+// rights; a status says why that fails.
+// Versions: v1 the acceptable recovery lag, and the status MISSING_CLIENT_TAGS.
+// Divergence: tasks are warmed up before they move; an empty group takes another topology.
+
+// internalTopicsWaitMillis bounds how long a heartbeat waits for its topics, well below a session.
+const internalTopicsWaitMillis = 3000
+
+// StreamsGroups is the coordinator of Streams groups.
+type StreamsGroups interface {
+	StreamsGroupHeartbeat(context.Context, group.Client, *kmsg.StreamsGroupHeartbeatRequest) group.StreamsAnswer
+	DescribeStreams(ctx context.Context, id string) kmsg.StreamsGroupDescribeResponseGroup
+}
+
+func (h *Handler) streamsGroupHeartbeat(ctx context.Context, c call, r *kmsg.StreamsGroupHeartbeatRequest) (kmsg.Response, error) {
+	if r.Topology != nil {
+		if err := c.checkTopology(ctx, topology.Topics(r.Topology)); err != nil {
+			resp := refusal(r, err).(*kmsg.StreamsGroupHeartbeatResponse)
+			resp.Status = []kmsg.StreamsGroupHeartbeatResponseStatus{}
+			return resp, nil
+		}
+	}
+	answer := h.Groups.StreamsGroupHeartbeat(ctx, groupClient(c.Request), r)
+	if len(answer.Missing) > 0 {
+		if why := c.at(h.Image()).createForStreams(ctx, answer.Missing); why != "" {
+			answer.NotCreated(why)
+		}
+	}
+	return answer.Response, nil
+}
+
+func (c call) checkTopology(ctx context.Context, topics []string) error {
+	for _, name := range topics {
+		switch {
+		case c.h.internalTopic(name) != nil:
+			return wire.Errorf(kerr.StreamsInvalidTopology, "Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", name)
+		case !controller.ValidTopicName(name):
+			return wire.Errorf(kerr.StreamsInvalidTopology, "Topic names %s are not valid topic names.", cut(name))
+		}
+	}
+	_, err := c.subscribing(ctx, topics)
+	return err
+}
+
+// createForStreams creates topics as if the client had sent CreateTopics, so quotas and the
+// audit log apply. It returns why not all of them are there, or nothing.
+func (c call) createForStreams(ctx context.Context, topics []kmsg.TopicInfo) (why string) {
+	const byDefault = -1
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Version, create.TimeoutMillis = create.MaxVersion(), internalTopicsWaitMillis
+	var denied, failed []string
+	for _, t := range topics {
+		if !c.sees(acl.Create, acl.Cluster, acl.ClusterName) && !c.may(acl.Create, acl.Topic, t.Topic) {
+			denied = append(denied, t.Topic)
+		}
+		topic := kmsg.CreateTopicsRequestTopic{Topic: t.Topic, NumPartitions: t.NumPartitions, ReplicationFactor: cmp.Or(t.ReplicationFactor, byDefault)}
+		for _, setting := range t.Configs {
+			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: setting.Key, Value: &setting.Value})
+		}
+		create.Topics = append(create.Topics, topic)
+	}
+	if len(denied) > 0 {
+		return "Unauthorized to CREATE on topics " + topology.List(denied) + "."
+	}
+	ctx, change := c.h.watch(ctx, c.Request, create)
+	resp, err := c.h.createTopics(ctx, c.unguarded(), create)
+	if err != nil {
+		return err.Error()
+	}
+	change.tell(ctx, create, resp)
+	for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
+		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code { // another member was faster
+			failed = append(failed, t.Topic+" ("+cut(*t.ErrorMessage)+")")
+		}
+	}
+	if len(failed) > 0 {
+		return "Creation failed: " + topology.List(failed) + "."
+	}
+	return ""
+}
