@@ -59,7 +59,7 @@ func (s *Groups) checkConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, i
 		return refuse(kerr.InvalidRequest, "TopicPartitions must be empty when (re-)joining.")
 	case joins && r.SubscribedTopicNames == nil && r.SubscribedTopicRegex == nil:
 		return refuse(kerr.InvalidRequest, "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
-	case r.MemberEpoch == awayEpoch && r.InstanceID == nil:
+	case r.MemberEpoch == awayEpoch && r.InstanceID == nil && !s.isStatic(r.Group, id): // franz-go does not repeat it
 		return refuse(kerr.InvalidRequest, "InstanceId can't be null.")
 	case r.MemberEpoch < awayEpoch:
 		return refuse(kerr.InvalidRequest, "MemberEpoch is invalid.")
@@ -67,6 +67,11 @@ func (s *Groups) checkConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, i
 		return refuse(kerr.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *r.ServerAssignor, strings.Join(v.Assignors, ", "))
 	}
 	return nil
+}
+
+func (s *Groups) isStatic(group, id string) bool {
+	c := s.consumersOf(group, Consumer)
+	return c != nil && c.members[id] != nil && c.members[id].instance != ""
 }
 
 func consumerResponse(r *kmsg.ConsumerGroupHeartbeatRequest, id string, to reply) *kmsg.ConsumerGroupHeartbeatResponse {

@@ -83,6 +83,7 @@ func TestStaticConsumerReturnsWithoutARebalance(t *testing.T) {
 	d.converge(a, b)
 	was := *a
 	code(t, again.beat(d), kerr.UnreleasedInstanceID)
+	a.instance = "" // as franz-go leaves
 	a.leave(d, awayEpoch)
 	d.advance(3 * time.Second)
 	b.has(d, 2)

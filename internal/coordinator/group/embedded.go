@@ -65,7 +65,9 @@ func (s *Groups) readPartitions(r *kbin.Reader) holdings {
 	return list.sorted()
 }
 
-func (s *Groups) readClassicAssignment(b []byte) (holdings, error) {
+// readClassicAssignment refuses data of the assignor's own, which the broker could not go on making.
+// That of librdkafka's sticky assignor only repeats the partitions.
+func (s *Groups) readClassicAssignment(b []byte, assignorName string) (holdings, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
@@ -74,7 +76,7 @@ func (s *Groups) readClassicAssignment(b []byte) (holdings, error) {
 	switch {
 	case version < 0 || !r.Ok():
 		return nil, errMalformed
-	case len(data) > 0:
+	case len(data) > 0 && assignorName != "cooperative-sticky":
 		return nil, errors.New("its assignor hands data of its own to the members: change partition.assignment.strategy first")
 	}
 	return list, nil

@@ -64,7 +64,7 @@ func (s *Groups) upgraded(old *classic) ([]*consumer, error) {
 			continue // it has nothing, may not know its id, and joins again
 		}
 		p, claimed, ok := s.classicProfile(from)
-		assigned, err := s.readClassicAssignment(from.assignment)
+		assigned, err := s.readClassicAssignment(from.assignment, old.protocol)
 		if !ok || err != nil {
 			return nil, cmp.Or(err, errMalformed)
 		}

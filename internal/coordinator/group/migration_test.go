@@ -32,7 +32,7 @@ func (d *driver) rejoinOwning(id string, partitions ...int32) (generation int32,
 	joined := d.join(joinRequest(9, id, "", owning(partitions...))).now()
 	synced := d.sync(id, "", joined.Generation).now()
 	code(d.t, cmp.Or(joined.ErrorCode, synced.ErrorCode), nil)
-	list, err := d.s.readClassicAssignment(synced.MemberAssignment)
+	list, err := d.s.readClassicAssignment(synced.MemberAssignment, "range")
 	if err != nil {
 		d.t.Fatal(err)
 	}
