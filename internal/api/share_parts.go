@@ -22,7 +22,7 @@ const shareMemberIDMax = 36
 // shareRequest checks who a ShareFetch or ShareAcknowledge is from.
 func (c call) shareRequest(group, member *string, epoch int32) (share.Request, error) {
 	switch {
-	case group == nil || *group == "" || len(*group) > math.MaxInt16:
+	case group == nil || len(*group) > math.MaxInt16:
 		return share.Request{}, wire.Errorf(kerr.InvalidRequest, "Invalid group id in the request.")
 	case member == nil || *member == "" || utf8.RuneCountInString(*member) > shareMemberIDMax:
 		return share.Request{}, wire.Errorf(kerr.InvalidRequest, "Invalid member id in the request.")

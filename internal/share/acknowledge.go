@@ -48,6 +48,9 @@ func (v *Visit) Await(ctx context.Context, parts []Part) error {
 	v.group.await(ctx, nil, func(late bool) bool {
 		for i := range parts {
 			p := &parts[i]
+			if len(p.Acquired) > 0 && p.queue.dropped != nil { // their locks are gone
+				p.Acquired, p.Records, p.Err = nil, nil, p.queue.dropped
+			}
 			switch q := p.acked; {
 			case q == nil:
 			case q.window.Committed(p.ticket):

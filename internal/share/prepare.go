@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/share/inflight"
 	"github.com/chronik/chronik/internal/wire"
 )
@@ -27,6 +28,9 @@ func (v *Visit) Prepare(ctx context.Context, stop <-chan struct{}, parts []Part,
 		if p := &parts[i]; p.Err == nil {
 			p.epoch = p.Log.State().LeaderEpoch
 			p.offsets, p.Err = p.Log.Visible(p.epoch)
+			if p.early = errors.Is(p.Err, partition.ErrOffsetNotAvailable); p.early {
+				p.Err = nil // the high watermark wakes the fetch
+			}
 		}
 	}
 	began := time.Now()
@@ -36,7 +40,7 @@ func (v *Visit) Prepare(ctx context.Context, stop <-chan struct{}, parts []Part,
 		for i := range parts {
 			p := &parts[i]
 			p.free = model.NoOffset
-			if found.Urgent || p.Err != nil || v.prepareLocked(p, began) {
+			if found.Urgent || p.Err != nil || p.early || v.prepareLocked(p, began) {
 				continue
 			}
 			done = false

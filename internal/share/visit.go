@@ -42,6 +42,7 @@ type Part struct {
 	queue    *queue
 	epoch    model.LeaderEpoch
 	offsets  partition.Offsets
+	early    bool         // the leader does not know yet what is committed
 	free     model.Offset // the first that Prepare has found; NoOffset: none
 }
 
