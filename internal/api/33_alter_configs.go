@@ -42,6 +42,9 @@ func (c call) alterAllowed(ctx context.Context, command controller.AlterConfigs,
 		if err := c.checkConfigs(r.Resource); err != nil {
 			return err
 		}
+		if r.Resource.Type == meta.BrokerResource {
+			return c.checkGroupDefaults(r.Ops)
+		}
 		return c.checkGroupBounds(command, &r)
 	}
 	return sift(command.Resources, check, justError, func(allowed []controller.AlterResource) ([]error, error) {
@@ -65,6 +68,20 @@ func (c call) checkGroupBounds(command controller.AlterConfigs, r *controller.Al
 	layers.Group = after
 	if err := layers.CheckGroupBounds(before); err != nil {
 		return wire.Errorf(kerr.InvalidConfig, "%s", err)
+	}
+	return nil
+}
+
+// checkGroupDefaults does the same for the broker's settings that groups fall back on.
+func (c call) checkGroupDefaults(ops []controller.ConfigOp) error {
+	layers := c.h.brokerLayers(c.image, c.h.Node)
+	for _, op := range ops {
+		if op.Op != controller.SetConfig || op.Value == nil {
+			continue
+		}
+		if err := layers.CheckGroupDefault(op.Name, *op.Value); err != nil {
+			return wire.Errorf(kerr.InvalidConfig, "%s", err)
+		}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -52,5 +53,22 @@ func TestGroupsHaveSettingsOfTheirOwn(t *testing.T) {
 	b.Raw(t).Ask(&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: ofGroup, ResourceName: "g"}}})
 	if got := listed(); len(got) != 0 {
 		t.Errorf("listed without settings: %+v", got)
+	}
+}
+
+func TestTheDefaultOfGroupsChangesWithinItsBounds(t *testing.T) {
+	b := Start(t, t.TempDir())
+	admin := kadm.NewClient(b.Client())
+	f := func(name, value string, want error) {
+		t.Helper()
+		if got, err := admin.AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: name, Value: &value}}); err != nil || got[0].Err != want {
+			t.Errorf("%s=%s: %v %+v, want %v", name, value, err, got, want)
+		}
+	}
+	f("group.share.assignment.interval.ms", "15000", nil)
+	f("group.share.assignment.interval.ms", "15001", kerr.InvalidConfig)
+	f("group.share.session.timeout.ms", "1", kerr.InvalidRequest) // read-only
+	if c := describedSetting(t, b, kmsg.ConfigResourceTypeGroupConfig, "g", "share.assignment.interval.ms"); *c.Value != "15000" {
+		t.Errorf("a group has %s", *c.Value)
 	}
 }

@@ -69,21 +69,6 @@ func (v Version) HasSecurity() bool { return v >= Version3 }
 // of groups: every node can coordinate them.
 func (v Version) HasGroupProtocols() bool { return v >= Version3 }
 
-// TransactionFeature is the feature of the protocol of transactions.
-const TransactionFeature = "transaction.version"
-
-// TransactionLevelMax is the level of TransactionFeature where there are transactions: the
-// protocol of KIP-890. Clients choose by it. Those that do not know it speak the one before.
-const TransactionLevelMax int16 = 2
-
-// TransactionLevel is the level of TransactionFeature that follows from the version.
-func (v Version) TransactionLevel() int16 {
-	if v.HasTransactions() {
-		return TransactionLevelMax
-	}
-	return 0
-}
-
 func (v Version) release() release {
 	for _, r := range releases {
 		if r.version == v {

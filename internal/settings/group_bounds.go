@@ -25,6 +25,20 @@ func (l Layers) CheckGroupBounds(before map[string]string) error {
 	return nil
 }
 
+// CheckGroupDefault checks a new value of a broker's setting, if that is the default of a group's
+// setting with bounds.
+func (l Layers) CheckGroupDefault(name, value string) error {
+	if d, ok := LookupBroker(name); !ok || d.Update == ReadOnly {
+		return nil // it is refused for that
+	}
+	if d, ok := LookupGroup(strings.TrimPrefix(name, "group.")); ok {
+		if problem := l.boundsProblem(d, value); problem != "" {
+			return &ValueError{Name: name, Problem: problem}
+		}
+	}
+	return nil
+}
+
 // GroupContradictions finds the broker's settings for groups that contradict each other. Each
 // sentence says what counts meanwhile.
 func GroupContradictions(static map[string]string) []string {

@@ -44,7 +44,7 @@ var groupTable = [...]Definition{
 	{Name: "streams.assignment.interval.ms", Type: Int, Scope: GroupScope, Default: "1000", rule: atLeast(0), Fallbacks: []string{"group.streams.assignment.interval.ms"},
 		Least: "group.streams.min.assignment.interval.ms", Most: "group.streams.max.assignment.interval.ms",
 		Doc: "The least time between two assignments of a streams group. Changes in between are assigned together."},
-	{Name: "streams.assignor.name", Type: String, Scope: GroupScope, Null: true, rule: oneOf("sticky"),
+	{Name: "streams.assignor.name", Type: String, Scope: GroupScope, Default: "sticky", rule: oneOf("sticky"), Fallbacks: []string{"group.streams.assignors"},
 		Doc: "The assignor of tasks. There is one, sticky."},
 	{Name: "streams.heartbeat.interval.ms", Type: Int, Scope: GroupScope, Default: "5000", rule: atLeast(1), Fallbacks: []string{"group.streams.heartbeat.interval.ms"},
 		Least: "group.streams.min.heartbeat.interval.ms", Most: "group.streams.max.heartbeat.interval.ms",

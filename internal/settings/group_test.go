@@ -22,6 +22,7 @@ func pairs(text string) map[string]string {
 // The file has scope, name, type, default and range, dumped from Kafka's ConfigDef.
 func TestGroupSettingsHaveKafkasTypesDefaultsAndRanges(t *testing.T) {
 	ours := map[string]string{
+		"streams.assignor.name":                        "string|sticky|", // which Kafka shows too
 		"share.coordinator.state.topic.min.isr":        "short|null|[1,...]",
 		"share.coordinator.state.topic.num.partitions": "int|1|[1,...]",
 		"share.coordinator.state.topic.segment.bytes":  "int|16777216|[1048576,...]",
@@ -116,6 +117,14 @@ func TestTheNearestLayerGivesAGroupItsValue(t *testing.T) {
 		e, _ := l.GroupSetting(name)
 		if used := l.GroupValues().Share.AssignmentInterval; e.Value != strconv.Itoa(i) || e.Source != layer.source || len(e.Synonyms) != i+2 || used != Milliseconds(int64(i)) {
 			t.Errorf("layer %d: %+v is shown, %v is used", i, e, used)
+		}
+	}
+}
+
+func TestEveryGroupSettingShowsItsDefault(t *testing.T) {
+	for _, e := range (Layers{}).GroupSettings() {
+		if e.Value != e.Default || e.Source != FromDefault || len(e.Synonyms) != 1 {
+			t.Errorf("%s: %+v", e.Name, e)
 		}
 	}
 }

@@ -127,13 +127,15 @@ func (l Layers) topicSetting(d *Definition) Effective {
 }
 
 func (l Layers) groupSetting(d *Definition) Effective {
-	e := Effective{Definition: d, Value: d.Default, IsNull: d.Null, Source: FromDefault}
+	e := Effective{Definition: d}
 	if value, ok := l.Group[d.Name]; ok {
 		e.Synonyms = append(e.Synonyms, Synonym{d.Name, d.Normalize(value), FromGroup})
 	}
-	if e.Synonyms = l.appendBrokerSynonyms(e.Synonyms, d.Fallbacks); len(e.Synonyms) > 0 {
-		e.Value, e.IsNull, e.Source = e.Synonyms[0].Value, false, e.Synonyms[0].Source
+	e.Synonyms = l.appendBrokerSynonyms(e.Synonyms, d.Fallbacks)
+	if len(d.Fallbacks) == 0 {
+		e.Synonyms = append(e.Synonyms, Synonym{d.Name, d.Default, FromDefault})
 	}
+	e.Value, e.Source = e.Synonyms[0].Value, e.Synonyms[0].Source
 	return e
 }
 

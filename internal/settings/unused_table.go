@@ -53,9 +53,6 @@ var unusedTable = [...]reasoned{
 	{"regular expressions are matched again when topics come or go", []string{
 		"group.consumer.regex.refresh.interval.ms",
 	}},
-	{"share groups have one assignor, simple, and streams groups one, sticky", []string{
-		"group.share.assignors", "group.streams.assignors",
-	}},
 	{"the state of share groups is kept in a compacted topic, by rules and timings of chronik's own", []string{
 		"group.share.initialize.retry.interval.ms", "share.coordinator.cold.partition.snapshot.interval.ms",
 		"share.coordinator.snapshot.update.records.per.snapshot", "share.coordinator.state.topic.prune.interval.ms",
