@@ -16,21 +16,20 @@ import (
 // changes is /debug/changes: who has deleted my topic?
 func (s *Server) changes(w http.ResponseWriter, r *http.Request) {
 	var lines []string
-	switch format := r.URL.Query().Get("format"); format {
-	case "", "json":
+	switch asText, ok := wantsText(w, r.URL.Query()); {
+	case !ok:
+	case !asText:
 		for _, change := range s.options.Changes() {
 			lines = append(lines, changeJSON(change))
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = fmt.Fprintf(w, "[\n%s\n]\n", strings.Join(lines, ",\n")) // its reader is gone
-	case "text":
+	default:
 		for _, change := range s.options.Changes() {
 			lines = append(lines, changeText(change)+"\n")
 		}
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		_, _ = io.WriteString(w, strings.Join(lines, "")) // as above
-	default:
-		http.Error(w, fmt.Sprintf("format is %q; it may be json or text", format), http.StatusBadRequest)
 	}
 }
 
@@ -58,11 +57,15 @@ func jsonText(s string) string {
 func changeText(change slog.Record) string {
 	line := change.Time.Format(time.DateTime) + "  " + change.Message
 	for a := range change.Attrs {
-		value := a.Value.String()
-		if value == "" || strings.ContainsAny(value, " \"=") || printable.Text(value) != value {
-			value = strconv.Quote(value)
-		}
-		line += " " + a.Key + "=" + value
+		line += " " + a.Key + "=" + word(a.Value.String())
 	}
 	return line
+}
+
+// word quotes a text that would not be read as one word.
+func word(s string) string {
+	if s == "" || strings.ContainsAny(s, " \"=") || printable.Text(s) != s {
+		return strconv.Quote(s)
+	}
+	return s
 }

@@ -1,5 +1,5 @@
 // Package admin is the HTTP server of the admin listener: metrics, health and
-// readiness, what the node knows of partitions and of the metadata quorum, and Go's
+// readiness, what the node knows of partitions, groups and the metadata quorum, and Go's
 // profiles. It shows, and changes nothing; docs/metrics.md says what is where.
 //
 // The pages may ask for a certificate or a token; health and readiness tell anybody their

@@ -14,11 +14,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/chronik/chronik/internal/api"
+	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/metrics"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/quorum"
 	"github.com/chronik/chronik/internal/server"
+	"github.com/chronik/chronik/internal/share"
 	"github.com/chronik/chronik/internal/storage"
 	"github.com/chronik/chronik/internal/vfs"
 )
@@ -87,6 +89,7 @@ func options(t testing.TB) Options {
 			}
 		},
 		DiskErr: func() error { return nil },
+		Groups:  fixedGroups{},
 		Changes: func() []slog.Record { return nil },
 	}
 	var err error
@@ -94,6 +97,8 @@ func options(t testing.TB) Options {
 		Node: 1, Incarnation: incarnation, Version: "1", Image: o.Image, Quorum: o.Quorum, Partitions: o.Partitions,
 		Server:    func() server.Stats { return server.Stats{} },
 		Requests:  func() api.Stats { return api.Stats{} },
+		Groups:    func() group.Stats { return group.Stats{} },
+		Shares:    func() share.Stats { return share.Stats{} },
 		Commits:   func() storage.CommitStats { return storage.CommitStats{} },
 		Disk:      metrics.Disk{Err: o.DiskErr, Usage: func() (vfs.Usage, error) { return vfs.Usage{}, nil }},
 		Elections: metrics.NewElections(), Replication: &metrics.Replication{}, Transactions: metrics.NewTransactions(),

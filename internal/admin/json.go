@@ -2,19 +2,42 @@ package admin
 
 import (
 	"encoding/json"
+	"fmt"
+	"io"
 	"net/http"
 	"time"
 
 	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/printable"
 )
 
 // writeJSON answers with a value on several lines, for people to read.
 func writeJSON(w http.ResponseWriter, code int, value any) {
+	page, err := json.MarshalIndent(value, "", "  ")
+	if err != nil {
+		panic(fmt.Sprintf("BUG: a page is no JSON: %v", err))
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	e := json.NewEncoder(w)
-	e.SetIndent("", "  ")
-	_ = e.Encode(value) // its reader is gone
+	_, _ = fmt.Fprintf(w, "%s\n", printable.JSON(page)) // its reader is gone
+}
+
+// writeRows writes a JSON array with a line for each row, so that it can be searched
+// with grep and is never in memory whole.
+func writeRows[Row any](w io.Writer, rows []Row) {
+	_, _ = io.WriteString(w, "[") // an error of w is its Flush's too
+	for i := range rows {
+		separator := ",\n"
+		if i == 0 {
+			separator = "\n"
+		}
+		line, err := json.Marshal(&rows[i])
+		if err != nil {
+			panic(fmt.Sprintf("BUG: a row is no JSON: %v", err))
+		}
+		_, _ = fmt.Fprintf(w, "%s%s", separator, printable.JSON(line))
+	}
+	_, _ = io.WriteString(w, "\n]\n")
 }
 
 // known is an offset, or nil where it is not known.

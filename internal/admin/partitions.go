@@ -3,7 +3,6 @@ package admin
 import (
 	"bufio"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -48,9 +47,9 @@ type followerRow struct {
 // where the query says topic=NAME.
 func (s *Server) partitions(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
-	topic, format := query.Get("topic"), query.Get("format")
-	if format != "" && format != "json" && format != "text" {
-		http.Error(w, fmt.Sprintf("format is %q; it may be json or text", format), http.StatusBadRequest)
+	topic := query.Get("topic")
+	asText, ok := wantsText(w, query)
+	if !ok {
 		return
 	}
 	rows := partitionRows(s.options.Partitions, topic)
@@ -59,7 +58,7 @@ func (s *Server) partitions(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	buffered := bufio.NewWriterSize(w, 64<<10)
-	if format == "text" {
+	if asText {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		writeTable(buffered, rows)
 	} else {
@@ -106,24 +105,6 @@ func rowOf(p *metrics.Partition) partitionRow {
 		row.Followers = append(row.Followers, follower)
 	}
 	return row
-}
-
-// writeRows writes a JSON array with a line for each row, so that it can be searched
-// with grep and is never in memory whole.
-func writeRows(w io.Writer, rows []partitionRow) {
-	_, _ = io.WriteString(w, "[") // an error of w is its Flush's too
-	for i := range rows {
-		separator := ",\n"
-		if i == 0 {
-			separator = "\n"
-		}
-		line, err := json.Marshal(&rows[i])
-		if err != nil {
-			panic(fmt.Sprintf("BUG: a partition is no JSON: %v", err))
-		}
-		_, _ = fmt.Fprintf(w, "%s%s", separator, line)
-	}
-	_, _ = io.WriteString(w, "\n]\n")
 }
 
 // writeTable writes the rows for people to read.

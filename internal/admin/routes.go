@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/pprof"
+	"net/url"
 	"runtime/debug"
 
 	"github.com/chronik/chronik/internal/metrics"
@@ -15,6 +17,7 @@ const index = `chronik: what this node tells of itself
 /metrics            for Prometheus
 /healthz            200 while the process lives and its disk is not fenced
 /readyz             200 while it is in the in-sync set of all that it holds
+/groups             the groups that it coordinates, as JSON; ?group=ID says why one has rebalanced; ?format=text
 /debug/partitions   its replicas, as JSON; ?topic=NAME, ?format=text
 /debug/raft         the metadata quorum, as JSON
 /debug/changes      what was changed and deleted through this node, and by whom, newest first; ?format=text
@@ -28,6 +31,7 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("GET /metrics", s.inTurn(s.metrics))
 	mux.HandleFunc("GET /healthz", s.healthz)
 	mux.HandleFunc("GET /readyz", s.readyz)
+	mux.HandleFunc("GET /groups", s.groups)
 	mux.HandleFunc("GET /debug/partitions", s.inTurn(s.partitions))
 	mux.HandleFunc("GET /debug/raft", s.raft)
 	mux.HandleFunc("GET /debug/changes", s.changes)
@@ -85,4 +89,14 @@ func text(w http.ResponseWriter, code int, body string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(code)
 	_, _ = io.WriteString(w, body) // its reader is gone
+}
+
+// wantsText reads the format that a query asks for. It answers one that is wrong.
+func wantsText(w http.ResponseWriter, query url.Values) (asText, ok bool) {
+	format := query.Get("format")
+	if format != "" && format != "json" && format != "text" {
+		http.Error(w, fmt.Sprintf("format is %q; it may be json or text", format), http.StatusBadRequest)
+		return false, false
+	}
+	return format == "text", true
 }

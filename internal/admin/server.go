@@ -55,6 +55,7 @@ type Options struct {
 	Image      func() *meta.Image
 	Quorum     func() quorum.Status
 	Partitions metrics.Partitions
+	Groups     Groups
 	// DiskErr is why the data directory is fenced; nil where it is not.
 	DiskErr func() error
 	// Full is why producers are refused, for a disk that is full; nil where none is. It may
@@ -91,7 +92,7 @@ type Server struct {
 // New checks the options. It starts nothing.
 func New(o Options) (*Server, error) {
 	if len(o.Listeners) == 0 || o.Logger == nil || o.Image == nil || o.Quorum == nil || o.Partitions == nil ||
-		o.DiskErr == nil || o.Metrics == nil || o.Changes == nil {
+		o.DiskErr == nil || o.Metrics == nil || o.Changes == nil || o.Groups == nil {
 		return nil, errors.New("admin: an option is missing")
 	}
 	if o.TokenFile != "" {

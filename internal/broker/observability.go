@@ -54,7 +54,7 @@ func (b *Broker) buildAdmin() error {
 	m, err := metrics.New(metrics.Sources{
 		Node: b.config.NodeID, Incarnation: b.incarnation, Version: release.Version,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Server: b.server.Stats, Requests: b.handler.Stats,
-		Commits: b.disk.CommitStats, Partitions: b.describePartitions,
+		Commits: b.disk.CommitStats, Partitions: b.describePartitions, Groups: b.groups.Stats, Shares: b.shares.queues.Stats,
 		Audit:     b.audit,
 		Disk:      metrics.Disk{Usage: func() (vfs.Usage, error) { return b.fs.Usage(b.dir.Path) }, Err: b.diskErr},
 		LogDirs:   b.logDirUsages(),
@@ -75,6 +75,7 @@ func (b *Broker) buildAdmin() error {
 		Listeners: []net.Listener{b.adminListener}, Logger: b.logger, Node: b.config.NodeID, Incarnation: b.incarnation,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Partitions: b.describePartitions, DiskErr: b.diskErr, Full: b.diskFull, Metrics: m,
 		ConnectionsMax: b.files.admin(),
+		Groups:         b.groups,
 		Changes:        b.handler.Changes,
 		TLS:            secured, TokenFile: b.config.Admin.TokenFile,
 	})

@@ -44,10 +44,29 @@ read everything below, unless it asks for [a token or a certificate](tls.md#metr
 | ` + "`" + `/metrics` + "`" + ` | the metrics below, for Prometheus |
 | ` + "`" + `/healthz` + "`" + ` | 200 while the process lives and its data directory is not fenced, else 503 |
 | ` + "`" + `/readyz` + "`" + ` | 200 while the node is registered, not fenced, not stopping, and in sync with all of its partitions. Else 503, and JSON that says what is missing. |
+| ` + "`" + `/groups` + "`" + ` | the groups that the node coordinates, each with its last change, as JSON; ` + "`" + `?group=ID` + "`" + ` for [the history of one](#why-a-group-has-rebalanced), ` + "`" + `?format=text` + "`" + ` for a table |
 | ` + "`" + `/debug/partitions` + "`" + ` | every replica of the node, as JSON; ` + "`" + `?topic=NAME` + "`" + ` for one topic, ` + "`" + `?format=text` + "`" + ` for a table |
 | ` + "`" + `/debug/raft` + "`" + ` | the metadata quorum as the node sees it, as JSON |
 | ` + "`" + `/debug/changes` + "`" + ` | the last 500 changes and deletions that this node was asked for, with the previous value and the client; newest first. ` + "`" + `?format=text` + "`" + ` is for people. The node's log has all of them. |
 | ` + "`" + `/debug/pprof/` + "`" + ` | Go's profiles. Waiting (` + "`" + `block` + "`" + `, ` + "`" + `mutex` + "`" + `) is measured only while ` + "`" + `?seconds=N` + "`" + ` asks for it. |
+
+## Why a group has rebalanced
+
+    curl -G localhost:19092/groups --data-urlencode group=billing -d format=text
+
+This lists the group's last hundred changes, newest first. In JSON they are ` + "`" + `changes` + "`" + `:
+
+| field | |
+|---|---|
+| ` + "`" + `time` + "`" + `, ` + "`" + `cause` + "`" + `, ` + "`" + `detail` + "`" + ` | when and why the group changed |
+| ` + "`" + `member` + "`" + `, ` + "`" + `instance` + "`" + `, ` + "`" + `client_id` + "`" + `, ` + "`" + `host` + "`" + ` | the member that caused it, if one did |
+| ` + "`" + `epoch` + "`" + `, ` + "`" + `members` + "`" + ` | the group just after the change |
+| ` + "`" + `settled` + "`" + ` | whether the group has been stable or empty since. Until then the next two are missing. |
+| ` + "`" + `took_ms` + "`" + ` | the time from the change until the group settled |
+| ` + "`" + `standstill_ms` + "`" + ` | the longest that a partition had no reader. Changes that overlap have the same. |
+
+Only the group's coordinator has its history. Another node answers 421, with that node's id as ` + "`" + `coordinator` + "`" + `.
+The status is 404 if there is no such group, and 503 while the coordinator moves or loads.
 
 ## Alerts
 
@@ -59,6 +78,8 @@ read everything below, unless it asks for [a token or a certificate](tls.md#metr
 | ` + "`" + `kafka_server_replicamanager_underreplicatedpartitions > 0` + "`" + ` for some minutes | replicas are out of sync |
 | ` + "`" + `sum(kafka_controller_kafkacontroller_activecontrollercount) != 1` + "`" + ` | there is no controller |
 | ` + "`" + `kafka_log_logmanager_offlinelogdirectorycount > 0` + "`" + ` | a disk has failed |
+| ` + "`" + `rate(chronik_group_standstill_seconds_total[10m])` + "`" + ` stays high | consumers lose time to rebalances; the label ` + "`" + `cause` + "`" + ` says why |
+| ` + "`" + `increase(chronik_share_dead_letters_dropped_total[10m]) > 0` + "`" + ` | a dead-letter topic refuses the records of a share group |
 | ` + "`" + `chronik_log_dir_full > 0` + "`" + `, or ` + "`" + `chronik_data_dir_free_bytes` + "`" + ` is low | producers are refused, or will be |
 
 ## Names
@@ -79,6 +100,8 @@ What differs from Kafka:
 - **` + "`" + `Fetch` + "`" + `** is always ` + "`" + `FetchConsumer` + "`" + `, since replicas do not use it.
 - **Series without the label ` + "`" + `topic` + "`" + `** are of all topics, also deleted ones, as in Kafka. Use them, or sum over
   ` + "`" + `topic!=""` + "`" + `.
+- **Rebalances** are counted by cause, in ` + "`" + `chronik_group_changes_total` + "`" + `. There are no ` + "`" + `…_rebalance_count` + "`" + `, and no series
+  of single groups.
 - **Metrics of the cluster** (` + "`" + `kafka_controller_…` + "`" + `) are the same on every node: take the maximum. Only
   ` + "`" + `activecontrollercount` + "`" + ` has to be summed.
 `
@@ -97,6 +120,8 @@ func renderDoc() []byte {
 		{"Partitions", partitionFamilies()},
 		{"Logs", append(logFamilies(), cleanerFamilies()...)},
 		{"Transactions", transactionFamilies()},
+		{"Groups", groupFamilies()},
+		{"Queues of share groups", shareFamilies()},
 		{"The cluster and its controller", controllerFamilies()},
 		{"The metadata quorum", raftFamilies()},
 		{"The process", processFamilies()},

@@ -7,7 +7,7 @@ func families() []family {
 	return slices.Concat(
 		topicFamilies(), requestFamilies(), connectionFamilies(), securityFamilies(),
 		replicaFamilies(), partitionFamilies(), logFamilies(), cleanerFamilies(), transactionFamilies(),
-		controllerFamilies(), raftFamilies(),
+		groupFamilies(), shareFamilies(), controllerFamilies(), raftFamilies(),
 		processFamilies(),
 	)
 }

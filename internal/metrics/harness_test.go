@@ -14,11 +14,13 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/chronik/chronik/internal/api"
+	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/histogram"
 	"github.com/chronik/chronik/internal/meta"
 	chronik "github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/quorum"
 	"github.com/chronik/chronik/internal/server"
+	"github.com/chronik/chronik/internal/share"
 	"github.com/chronik/chronik/internal/storage"
 	"github.com/chronik/chronik/internal/vfs"
 )
@@ -126,6 +128,8 @@ func sources(t testing.TB) Sources {
 				FetchSessions: 8,
 			}
 		},
+		Groups: func() group.Stats { return group.Stats{} },
+		Shares: func() share.Stats { return share.Stats{} },
 		Commits: func() storage.CommitStats {
 			return storage.CommitStats{Took: counted(300*time.Microsecond, 400*time.Microsecond), Appends: powers(1, 30), Bytes: powers(100, 9000)}
 		},

@@ -9,10 +9,12 @@ import (
 
 	"github.com/chronik/chronik/internal/api"
 	"github.com/chronik/chronik/internal/audit"
+	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/quorum"
 	"github.com/chronik/chronik/internal/server"
+	"github.com/chronik/chronik/internal/share"
 	"github.com/chronik/chronik/internal/storage"
 	"github.com/chronik/chronik/internal/vfs"
 )
@@ -29,6 +31,8 @@ type Sources struct {
 	Server       func() server.Stats
 	Requests     func() api.Stats
 	Commits      func() storage.CommitStats
+	Groups       func() group.Stats
+	Shares       func() share.Stats
 	Partitions   Partitions
 	Disk         Disk
 	LogDirs      []LogDir // may be none
@@ -54,7 +58,7 @@ type LogDir struct {
 }
 
 func (s *Sources) complete() bool {
-	return s.Image != nil && s.Quorum != nil && s.Server != nil && s.Requests != nil && s.Commits != nil &&
+	return s.Image != nil && s.Quorum != nil && s.Server != nil && s.Requests != nil && s.Commits != nil && s.Groups != nil && s.Shares != nil &&
 		s.Partitions != nil && s.Disk.Usage != nil && s.Disk.Err != nil && s.Elections != nil && s.Replication != nil && s.Transactions != nil
 }
 

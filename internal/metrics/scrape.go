@@ -6,10 +6,12 @@ import (
 
 	"github.com/chronik/chronik/internal/api"
 	"github.com/chronik/chronik/internal/audit"
+	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/histogram"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/quorum"
 	"github.com/chronik/chronik/internal/server"
+	"github.com/chronik/chronik/internal/share"
 	"github.com/chronik/chronik/internal/storage"
 )
 
@@ -30,6 +32,8 @@ type scrape struct {
 	logDirs  []logDirUsage
 	process  process
 	audit    audit.Stats
+	groups   group.Stats
+	shares   share.Stats
 
 	elections, recentElections, recentCommits histogram.Snapshot
 
@@ -73,7 +77,7 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	s := &scrape{
 		node: from.Node, version: from.Version, now: now, started: m.started,
 		cluster: clusterOf(from.Image(), from.Node, from.Incarnation), quorum: from.Quorum(), server: from.Server(),
-		topics: from.Requests(), commits: from.Commits(), process: thisProcess(),
+		topics: from.Requests(), commits: from.Commits(), process: thisProcess(), groups: from.Groups(), shares: from.Shares(),
 		elections: from.Elections.took.Snapshot(), unclean: from.Elections.unclean.Load(),
 		committed: from.Transactions.committed.Snapshot(), aborted: from.Transactions.aborted.Snapshot(),
 	}
