@@ -17,8 +17,8 @@ const Root = "root"
 // Names returns the loggers: root, and the packages of a node that log. A test compares them with
 // the sources.
 func Names() []string {
-	return []string{"admin", "api", "audit", "broker", "certificate", "coordinator", "coordinator.group", "coordinator.transaction", "datadir", "membership", "partition", "peer",
-		"quorum", "replication", Root, "sasl.oauth", "server", "storage"}
+	return []string{"admin", "api", "audit", "broker", "certificate", "coordinator", "coordinator.group", "coordinator.sharestate", "coordinator.transaction",
+		"datadir", "membership", "partition", "peer", "quorum", "replication", Root, "sasl.oauth", "server", "share", "storage"}
 }
 
 // Kafka's names for levels, and their levels here. Nothing is logged at FATAL, so it silences a
