@@ -55,6 +55,7 @@ func suites() []suite {
 		{name: "access", install: installKafka, run: runAccess, stage: ownNodes},
 		{name: "authorizer", install: installKafka, run: runAuthorizer, stage: ownNodes},
 		{name: "streams-tasks", install: installKafka, run: runStreamsTasks, stage: ownNodes},
+		{name: "assignors", install: installKafka, run: runAssignors, stage: ownNodes},
 		{name: "bring", install: installBring, run: runBring, stage: ownNodes},
 		{name: "pages", install: installPages, run: runPages, stage: ownNodes},
 		{name: "moves", install: installMoves, run: runMoves, stage: ownNodes},
