@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,11 +60,11 @@ func (a *application) runs(t *topology.Topology) bool {
 	return a.topology != nil && bytes.Equal(a.topologyRecord(t).Value, a.topologyRecord(a.topology).Value)
 }
 
-// checkTasks refuses tasks that nobody can have been given. A partition that is too high may be
-// of a topic that was deleted and made anew, so it passes.
+// checkTasks refuses tasks that do not exist, unless the member has them from when they did.
 func (a *application) checkTasks(m *thread, owned *tasks.Assignment) error {
+	a.survey()
 	for _, t := range owned.All {
-		if _, known := a.parts[t.Subtopology]; !known && !a.stale(m) || t.Partition < 0 {
+		if a.ground.Problem == nil && !a.has(t) && !slices.Contains(a.holders[t], m) {
 			return refuse(kerr.InvalidRequest, "Task %s_%d does not exist in the topology.", t.Subtopology, t.Partition)
 		}
 	}
@@ -166,12 +167,12 @@ func (a *application) leave(now time.Time, m *thread, r *streamsRequest) outcome
 
 // remove takes a member out, which has run nothing since a time.
 func (a *application) remove(now, since time.Time, m *thread, change history.Change) outcome {
-	epoch := a.nextEpoch()
-	if len(a.members) == 1 {
-		epoch = a.groupRecord(a.epoch+1, charter{premises: a.premises, emptySince: now})
+	records := []coordinator.Record{a.nextEpoch()}
+	if len(a.members) == 1 { // an empty group needs no assignment
+		records = []coordinator.Record{a.groupRecord(a.epoch+1, charter{premises: a.premises, emptySince: now}), a.assignmentRecord(a.epoch+1, 0)}
 	}
 	a.stopRunning(since, m.assigned[tasks.Active])
-	return a.noting(now, change, append(a.memberTombstones(m.id), epoch)...)
+	return a.noting(now, change, append(a.memberTombstones(m.id), records...)...)
 }
 
 func (a *application) deadline(kind deadlineKind, m *thread) deadlineKey {

@@ -58,6 +58,12 @@ func (a *application) survey() {
 	g.Layout = topology.Lay(a.topology, func(name string) int32 { return int32(found[name].partitions) })
 }
 
+// has reports whether a task exists.
+func (a *application) has(t tasks.Task) bool {
+	i, known := a.parts[t.Subtopology]
+	return known && a.ground.Problem == nil && t.Partition >= 0 && t.Partition < a.ground.Tasks[i]
+}
+
 // refresh records new premises. They begin an epoch, unless an assignment is to come anyway.
 func (a *application) refresh(now time.Time) outcome {
 	v, next := a.settings(), a.charter

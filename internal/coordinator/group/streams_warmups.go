@@ -45,8 +45,8 @@ func (a *application) takeOffsets(m *thread, r *streamsRequest) {
 		}
 		sums := make(map[tasks.Task]int64)
 		for _, o := range list {
-			if i, known := a.parts[o.SubtopologyID]; known && a.ground.Problem == nil && o.Partition >= 0 && o.Partition < a.ground.Tasks[i] {
-				sums[tasks.Task{Subtopology: a.topology.Subtopologies[i].SubtopologyID, Partition: o.Partition}] = o.Offset
+			if t := (tasks.Task{Subtopology: o.SubtopologyID, Partition: o.Partition}); a.has(t) {
+				sums[t] = o.Offset
 			}
 		}
 		return sums
