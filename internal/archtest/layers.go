@@ -236,7 +236,7 @@ func restrictions() []Restriction {
 		{"go.etcd.io/raft/v3/...", []string{"internal/quorum"}, "the rest knows images, not Raft"},
 		{"github.com/spf13/cobra", []string{"cmd/chronik-bench", "cmd/chronik-server"}, "commands are thin; the work is below them"},
 		{"github.com/knadh/koanf/...", []string{"internal/config"}, "config alone reads flags, environment and files"},
-		{"github.com/twmb/franz-go/pkg/kgo", []string{"internal/bench", "internal/bench/groups", "internal/bench/load", "internal/bench/verify", "internal/brokertest", "internal/client", "test/catchup", "internal/nodes/cluster", "test/clients/secured/golang", "test/clients/transactors/golang", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/steady", "test/stress"}, "a broker is no client"},
+		{"github.com/twmb/franz-go/pkg/kgo", []string{"internal/bench", "internal/bench/groups", "internal/bench/groups", "internal/bench/load", "internal/bench/verify", "internal/brokertest", "internal/client", "test/catchup", "internal/nodes/cluster", "test/clients/members/golang", "test/clients/secured/golang", "test/clients/transactors/golang", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/steady", "test/stress"}, "a broker is no client"},
 		{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/balance/remote", "internal/bench/nodes", "internal/bench/target", "internal/brokertest", "internal/client", "test/catchup", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many"}, "a broker is no client"},
 		{"github.com/prometheus/...", nil, "its init costs a start; see docs/adr/0007"},
 		{"net/http/...", []string{"internal/admin", "internal/client", "internal/sasl/oauth", "internal/sasl/oauth/oauthtest", "test/figures/many", "test/profile", "test/stress/meter"}, "only the admin listener and OAuth speak HTTP"},
@@ -249,7 +249,8 @@ func restrictions() []Restriction {
 // pure packages decide and do not act: no disk, no socket, no process.
 func pure() []string {
 	return []string{"internal/model", "internal/isr", "internal/settings", "internal/meta", "internal/controller", "internal/replica", "internal/throttle",
-		"internal/acl", "internal/credential", "internal/quota", "test/faults/checker", "test/faults/plan"}
+		"internal/acl", "internal/credential", "internal/quota", "internal/coordinator/codec", "internal/coordinator/group/assignor", "internal/coordinator/group/history",
+		"internal/coordinator/group/tasks", "internal/coordinator/group/topology", "internal/share/inflight", "test/faults/checker", "test/faults/plan"}
 }
 
 // Imports checks that arrows point down. Tests may import what they need.
