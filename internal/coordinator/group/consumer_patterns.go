@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/codec"
+	"github.com/chronik/chronik/internal/coordinator/group/history"
 	"github.com/chronik/chronik/internal/meta"
 )
 
@@ -57,17 +59,22 @@ func (c *consumers) matchedAt(pattern string, index uint64) bool {
 	return pattern == "" || known != nil && known.Index >= index
 }
 
-// rematch keeps a match that is newer than the group's. refresh then sees whether it matters.
+// rematch keeps a match that is newer than the group's. Other topics need another assignment, also
+// where the group has them already by another subscription.
 func (c *consumers) rematch(now time.Time, m *Match) outcome {
 	if m == nil || c.matchedAt(m.Pattern, m.Index) {
 		return outcome{}
 	}
-	if known := c.patterns[m.Pattern]; known != nil && slices.Equal(known.Topics, m.Topics) {
+	known := c.patterns[m.Pattern]
+	switch {
+	case known != nil && slices.Equal(known.Topics, m.Topics):
 		known.Index = m.Index // not worth a record: the next coordinator matches once more
 		return outcome{}
+	case c.assigning():
+		return outcome{Records: []coordinator.Record{c.patternRecord(m, now)}}
 	}
-	c.seen = 0
-	return outcome{Records: []coordinator.Record{c.patternRecord(m, now)}}
+	change := history.Change{Cause: history.TopicsChanged, Detail: fmt.Sprintf("topics that match %s: %d", m.Pattern, len(m.Topics))}
+	return c.noting(now, change, c.patternRecord(m, now), c.nextEpoch())
 }
 
 func (c *consumers) unusedPatterns() (tombstones []coordinator.Record) {

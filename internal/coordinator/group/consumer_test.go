@@ -118,6 +118,14 @@ func TestPatternFollowsTopics(t *testing.T) {
 	}
 }
 
+func TestTwoPatternsShareANewTopic(t *testing.T) {
+	d, a, b := newConsumerDriver(t, 1), &reader{id: "a", pattern: "u"}, &reader{id: "b", pattern: "(u)"}
+	d.converge(a, b)
+	d.grow("u", 2)
+	d.converge(a, b)
+	b.has(d, 1)
+}
+
 func TestSettingsOfAConsumerGroup(t *testing.T) {
 	d, a, b := newConsumerDriver(t, 2, "group.consumer.max.size", "2", "group.consumer.assignment.interval.ms", "1000"), newReader("a"), newReader("b")
 	a.has(d, 2)
