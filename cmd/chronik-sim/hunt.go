@@ -45,7 +45,7 @@ func withMistakes(ctx context.Context, o options, out, log io.Writer) (found boo
 
 // replayPlanted has a build with a mistake tell the story of a seed.
 func replayPlanted(ctx context.Context, p planted, o options, out, log io.Writer) (kept bool, err error) {
-	cmd := exec.CommandContext(ctx, p.program, "-replay", fmt.Sprint(o.replay), fmt.Sprintf("-calm=%t", o.calm))
+	cmd := exec.CommandContext(ctx, p.program, "-replay", fmt.Sprint(o.replay), fmt.Sprintf("-calm=%t", o.calm), fmt.Sprintf("-groups=%t", o.groups))
 	cmd.Env, cmd.Stdout, cmd.Stderr = mistakes.Environment(p.mistake), out, log
 	err = cmd.Run()
 	if cmd.ProcessState != nil && cmd.ProcessState.ExitCode() == exitBroken {
@@ -62,12 +62,13 @@ type hunt struct {
 	genuine []sim.Result
 }
 
-// newHunt looks among the runs with transactions for a mistake in them, and among the others for
-// any other.
+// newHunt looks among the runs with transactions or with a group for a mistake in those, and among
+// the others for any other.
 func newHunt(ctx context.Context, o options) hunt {
 	m, _ := mistakes.ByName(o.plant)
+	o.groups = o.groups || m.Groups
 	h := hunt{seeds: newSequence(ctx, o)}
-	h.seeds.only = func(seed uint64) bool { return sim.Transactional(seed) == m.Transactional }
+	h.seeds.only = func(seed uint64) bool { return o.groups || sim.Transactional(seed) == m.Transactional }
 	return h
 }
 
@@ -113,7 +114,7 @@ func huntOne(ctx context.Context, program string, o options, out, log io.Writer)
 	} else {
 		r := h.found
 		fmt.Fprintf(&b, "%s: found after %s seeds, by seed %d\n  %v\n  %s\n  %s\n",
-			o.plant, grouped(r.Seed-o.from+1), r.Seed, r.Violation, r.Plan, replayCommand(r.Seed, o))
+			o.plant, grouped(r.Seed-o.from+1), r.Seed, r.Violation, r.Plan, replayCommand(r, o))
 	}
 	_, err = io.WriteString(out, b.String())
 	return h.found != nil && len(h.genuine) == 0, err
@@ -215,6 +216,6 @@ func (h *hunt) row(mistake string, from uint64) string {
 func tellGenuine(b *strings.Builder, genuine []sim.Result, o options) {
 	o.plant = ""
 	for _, r := range genuine {
-		fmt.Fprintf(b, "\nseed %d breaks %v, with no mistake planted\n  %s\n  %s\n", r.Seed, r.Violation, r.Plan, replayCommand(r.Seed, o))
+		fmt.Fprintf(b, "\nseed %d breaks %v, with no mistake planted\n  %s\n  %s\n", r.Seed, r.Violation, r.Plan, replayCommand(&r, o))
 	}
 }

@@ -17,6 +17,7 @@ type options struct {
 	during      time.Duration
 	workers     int
 	calm, stop  bool
+	groups      bool
 
 	replays bool
 	replay  uint64
@@ -31,6 +32,7 @@ what happened in total, and each broken promise with its seed.
 
   go run ./cmd/chronik-sim -seeds 2000               seeds 1 to 2000
   go run ./cmd/chronik-sim -minutes 30 -from 100000  as many as there is time for
+  go run ./cmd/chronik-sim -groups -seeds 300        other runs, each with a group
   go run ./cmd/chronik-sim -replay 17                the story of one seed
   go run ./cmd/chronik-sim -plant list               the mistakes that can be planted
   go run ./cmd/chronik-sim -plants                   finds each of them
@@ -59,6 +61,7 @@ func parse(args []string, log io.Writer) (options, error) {
 	minutes := flags.Float64("minutes", 0, "begin no seed after `M` minutes; without -seeds, run until then")
 	flags.IntVar(&o.workers, "workers", runtime.NumCPU(), "processes to share the seeds among: `W`")
 	flags.BoolVar(&o.calm, "calm", false, "run without faults")
+	flags.BoolVar(&o.groups, "groups", false, "give each run a group with members: of consumers, of Streams, or a share group")
 	flags.BoolVar(&o.stop, "stop", false, "stop at the first broken promise")
 	flags.Uint64Var(&o.replay, "replay", 0, "print the story of `SEED`: a column a node, then its outcome and the hash of its trace")
 	name := flags.String("plant", "", "plant the mistake `NAME` and run seeds until it is found; \"list\" lists the names")
@@ -99,8 +102,8 @@ func (o *options) check(rest []string, given map[string]bool) error {
 		return errors.New("-workers: at least 1")
 	case given["minutes"] && o.during <= 0:
 		return errors.New("-minutes: more than 0")
-	case o.plants && (given["plant"] || o.replays):
-		return errors.New("-plants goes through all mistakes: not with -plant or -replay")
+	case o.plants && (given["plant"] || o.replays || o.groups):
+		return errors.New("-plants goes through all mistakes: not with -plant or -replay, nor with -groups")
 	case o.replays && (given["seeds"] || given["from"] || given["minutes"] || o.stop):
 		return errors.New("-replay runs one seed: not with -seeds, -from, -minutes or -stop")
 	case o.plant == "":

@@ -87,7 +87,7 @@ func (p *pool) do(w *worker, j job) (o outcome, alive bool) {
 		return o, true
 	}
 	died := p.end(w)
-	return outcome{Result: sim.Result{Seed: j.Seed, Violation: &sim.Violation{
+	return outcome{Result: sim.Result{Seed: j.Seed, Groups: j.Groups, Violation: &sim.Violation{
 		Checker: "ProcessDied", What: fmt.Sprintf("the process that ran it has died: %v", died),
 	}}}, false
 }

@@ -50,6 +50,17 @@ func happened(s sim.Stats) []row {
 		{"transactions begun", s.Transactions},
 		{"  committed, as clients know", s.Committed},
 		{"  aborted, as clients know", s.Aborted},
+		{"assignments given to members", s.Assignments},
+		{"members of groups fenced", s.FencedMembers},
+		{"classic groups converted", s.Upgrades},
+		{"  and converted back", s.Downgrades},
+		{"standby and warm-up tasks given", s.Standbys},
+		{"commits of members taken", s.OffsetCommits},
+		{"commits of members refused", s.RefusedCommits},
+		{"records given to share consumers", s.Deliveries},
+		{"  not for the first time", s.Redeliveries},
+		{"  accepted or rejected", s.Settled},
+		{"  dead letters", s.DeadLetters},
 		{"events", s.Events},
 	}
 }
@@ -69,7 +80,7 @@ func (t *totals) report(out io.Writer, o options, cpu time.Duration) error {
 	fmt.Fprintf(&b, "%-36s %14s (seed %d)\n", "slowest seed", t.slowestTook.Round(time.Millisecond), t.slowest)
 	fmt.Fprintf(&b, "%-36s %16x\n", "all traces", t.traces)
 	for _, r := range t.broken {
-		fmt.Fprintf(&b, "\nseed %d breaks %v\n  %s\n  %s\n", r.Seed, r.Violation, r.Plan, replayCommand(r.Seed, o))
+		fmt.Fprintf(&b, "\nseed %d breaks %v\n  %s\n  %s\n", r.Seed, r.Violation, r.Plan, replayCommand(&r, o))
 	}
 	fmt.Fprintf(&b, "\n%s seeds from %d in %s: %d broken\n", grouped(t.seeds), o.from, took.Round(time.Millisecond), len(t.broken))
 	_, err := io.WriteString(out, b.String())
@@ -77,15 +88,18 @@ func (t *totals) report(out io.Writer, o options, cpu time.Duration) error {
 }
 
 // replayCommand is what shows a seed's story.
-func replayCommand(seed uint64, o options) string {
+func replayCommand(r *sim.Result, o options) string {
 	more := ""
 	if o.plant != "" {
 		more = " -plant " + o.plant
 	}
+	if r.Groups {
+		more += " -groups"
+	}
 	if o.calm {
 		more += " -calm"
 	}
-	return fmt.Sprintf("go run ./cmd/chronik-sim%s -replay %d", more, seed)
+	return fmt.Sprintf("go run ./cmd/chronik-sim%s -replay %d", more, r.Seed)
 }
 
 // grouped writes a number with a comma at every thousand.

@@ -65,7 +65,7 @@ func (s *sequence) take() (job, bool) {
 		return job{}, false
 	}
 	s.next++
-	return job{Seed: s.next - 1, Calm: s.o.calm}, true
+	return job{Seed: s.next - 1, Calm: s.o.calm, Groups: s.o.groups}, true
 }
 
 // runSeeds runs seeds and reports on them.

@@ -20,8 +20,8 @@ const workerArgument = "-work-for-parent"
 
 // job is a seed to run.
 type job struct {
-	Seed uint64
-	Calm bool
+	Seed         uint64
+	Calm, Groups bool
 }
 
 // outcome is what came of a job.
@@ -61,14 +61,14 @@ func work(in io.Reader, out io.Writer) {
 
 func do(j job) outcome {
 	began := time.Now()
-	r := sim.Run(sim.Options{Seed: j.Seed, Calm: j.Calm})
+	r := sim.Run(sim.Options{Seed: j.Seed, Calm: j.Calm, Groups: j.Groups})
 	return outcome{Result: r, Took: time.Since(began)}
 }
 
 // replay tells the story of a seed.
 func replay(o options, out io.Writer) (kept bool, err error) {
 	story := bufio.NewWriter(out)
-	r := sim.Run(sim.Options{Seed: o.replay, Calm: o.calm, Story: story})
+	r := sim.Run(sim.Options{Seed: o.replay, Calm: o.calm, Groups: o.groups, Story: story})
 	_, _ = fmt.Fprintf(story, "\n%s\nseed %d: %s\ntrace %016x\n", verdict(r.Violation), r.Seed, r.Plan, r.Hash) // Flush tells
 	return r.Violation == nil, story.Flush()
 }

@@ -12,27 +12,27 @@ import (
 type moment uint8
 
 const (
-	onPropose  moment = iota // a leader has proposed an in-sync set
-	onElected                // a replica begins to lead
-	onAnswer                 // a replica answers an election
-	onAgreed                 // a follower has agreed with a new leader
-	onNormal                 // a replica's normal epoch is durable
-	onCommit                 // a leader has committed for the first time in its epoch
-	onRegister               // a broker has applied its registration
-	onVote                   // a node votes in the quorum
-	onJoin                   // a follower is about to be taken into the set
-	onAppend                 // a leader has appended a client's batch
-	onRead                   // a leader reads for a follower
-	onLoaded                 // a coordinator of transactions has loaded its log
-	onDecided                // the outcome of a transaction is committed, and no marker is sent
-	onMarker                 // a leader has appended a marker
+	onPropose      moment = iota // a leader has proposed an in-sync set
+	onElected                    // a replica begins to lead
+	onAnswer                     // a replica answers an election
+	onAgreed                     // a follower has agreed with a new leader
+	onNormal                     // a replica's normal epoch is durable
+	onCommit                     // a leader has committed for the first time in its epoch
+	onRegister                   // a broker has applied its registration
+	onVote                       // a node votes in the quorum
+	onJoin                       // a follower is about to be taken into the set
+	onAppend                     // a leader has appended a client's batch
+	onRead                       // a leader reads for a follower
+	onLoaded                     // a coordinator has loaded its log
+	onDecided                    // the outcome of a transaction is committed, and no marker is sent
+	onMarker                     // a leader has appended a marker
+	onAssigned                   // a coordinator has written what a member of a group has asked for
+	onAcknowledged               // a leader has taken a share consumer's acknowledgement
 	moments
-
-	transactional = onLoaded // the first that only runs with transactions have
 )
 
 func (m moment) String() string {
-	return [...]string{"propose", "elected", "answer", "agreed", "normal", "commit", "register", "vote", "join", "append", "read", "loaded", "decided", "marker"}[m]
+	return [...]string{"propose", "elected", "answer", "agreed", "normal", "commit", "register", "vote", "join", "append", "read", "loaded", "decided", "marker", "assigned", "acknowledged"}[m]
 }
 
 // liesInWait decides whether faults strike at a moment now.

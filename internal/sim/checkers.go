@@ -71,6 +71,9 @@ type checkers struct {
 
 	ThrottleSparesISR throttleSparesISR
 	Transactions      transactionsHold
+	// Owners and Deliveries are nil where the run has no group.
+	Owners     *ownersHold
+	Deliveries *deliveriesHold
 
 	lossless, reads int // how many acknowledgements and reads were compared
 }
@@ -159,6 +162,9 @@ func (k *checkers) committed(p *process, partition int, from, to model.Offset) {
 			pc.Order.check(k, partition, b)
 		}
 		k.Transactions.committed(k, partition, b)
+		if partition == k.c.offsets && k.Owners != nil {
+			k.Owners.committed(k, b)
+		}
 	}
 	pc.QuorumHolds.check(k, p, partition, to)
 }

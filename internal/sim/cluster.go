@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -29,10 +30,13 @@ type cluster struct {
 	producers []*producer
 	consumers []*consumer
 
-	// state and offsets are the partitions of __transaction_state and __consumer_offsets; -1: the
-	// run has no transactions.
-	state, offsets int
-	transactions   transactions
+	// state, offsets and shareState are the partitions of __transaction_state, __consumer_offsets
+	// and __share_group_state; -1: the run has none.
+	state, offsets, shareState int
+	transactions               transactions
+	// seats and inputs are of a run with a group.
+	seats  []*seat
+	inputs inputs
 
 	timing         timing
 	snapshots      quorum.SnapshotLimits
@@ -79,11 +83,9 @@ func newCluster(w *world, pl *plan) *cluster {
 		c.topics = append(c.topics, "t"+strconv.Itoa(i))
 		c.relaxed = append(c.relaxed, pl.relaxed && i == pl.partitions-1)
 	}
-	c.state, c.offsets = -1, -1
-	if pl.transactional != nil {
-		c.state, c.offsets = len(c.topics), len(c.topics)+1
-		c.topics, c.relaxed = append(c.topics, transaction.StateTopic, group.OffsetsTopic), append(c.relaxed, false, false)
-	}
+	c.state = c.maybeAddTopic(transaction.StateTopic, pl.transactional != nil)
+	c.offsets = c.maybeAddTopic(group.OffsetsTopic, pl.transactional != nil || pl.group != nil)
+	c.shareState = c.maybeAddTopic(sharestate.Topic, pl.group != nil && pl.group.kind == shareGroup)
 	c.proposed = make([][]proposal, len(c.topics))
 	c.net = newNetwork(c, pl.nodes)
 	c.net.delay.min, c.net.delay.max = 100*time.Microsecond, pl.delayMax
@@ -110,6 +112,15 @@ func newCluster(w *world, pl *plan) *cluster {
 		c.nodes = append(c.nodes, n)
 	}
 	return c
+}
+
+// maybeAddTopic adds a coordinator's topic if the run needs it, and returns its partition, or -1.
+func (c *cluster) maybeAddTopic(name string, needed bool) int {
+	if !needed {
+		return -1
+	}
+	c.topics, c.relaxed = append(c.topics, name), append(c.relaxed, false)
+	return len(c.topics) - 1
 }
 
 // newID is a random id from the run's chance.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -10,7 +11,10 @@ import (
 
 // contact is a coordinator as a client knows it: whoever leads a partition.
 type contact struct {
-	t         *transactor
+	c    *cluster
+	gone *bool // its client has ended
+	// parks is how long the coordinator may keep a request on purpose.
+	parks     time.Duration
 	partition int
 	session   *session
 	// attempt counts requests: what was awaited before does not count.
@@ -25,8 +29,8 @@ type service func(dst *process, answer func(any))
 
 // ask sends a request, and again until there is an answer that is not for the moment only.
 func (k *contact) ask(what func(connection int64) service, done func(answer any)) {
-	t, c := k.t, k.t.c
-	if t.gone {
+	c := k.c
+	if *k.gone {
 		return
 	}
 	if k.session == nil {
@@ -37,7 +41,7 @@ func (k *contact) ask(what func(connection int64) service, done func(answer any)
 	s, attempt := k.session, k.attempt
 	// once does something unless the client has gone on since.
 	once := func(do func()) {
-		if !t.gone && k.attempt == attempt {
+		if !*k.gone && k.attempt == attempt {
 			k.attempt++
 			do()
 		}
@@ -65,7 +69,7 @@ func (k *contact) ask(what func(connection int64) service, done func(answer any)
 			c.w.after(c.retryPause(), func() { once(func() { again(code.Retriable || code == transaction.ErrOvertaken) }) })
 		})
 	})
-	c.w.after(c.plan.transactional.patience, func() {
+	c.w.after(c.plan.requests.patience+k.parks, func() {
 		once(func() {
 			k.unanswered = append(k.unanswered, s.run)
 			again(true)

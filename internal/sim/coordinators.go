@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/model"
 )
@@ -27,9 +28,22 @@ func (p *process) elected(i int, epoch model.LeaderEpoch) {
 		})
 	case p.c.offsets:
 		p.groups = newShard(p, i, epoch, shardOptions[*group.Groups]{
-			create: func(model.LeaderEpoch) *group.Groups { return group.NewGroups(group.DefaultConfig()) },
-			begin:  func(*shard[*group.Groups]) {},
+			create: func(model.LeaderEpoch) *group.Groups { return p.inform(group.NewGroups(p.c.plan.group.config())) },
+			begin: func(s *shard[*group.Groups]) {
+				if p.c.plan.group != nil {
+					p.w.note(p.node.index, "coordinates groups, epoch %d", int64(s.epoch))
+				}
+			},
 		})
+	case p.c.shareState:
+		p.shareStates = newShard(p, i, epoch, shardOptions[*sharestate.States]{
+			create: func(model.LeaderEpoch) *sharestate.States { return sharestate.NewStates() },
+			begin:  func(*shard[*sharestate.States]) {},
+		})
+	default:
+		if h := p.replicas[i]; p.c.shareState >= 0 {
+			h.shares = &sharePartition{p: p, h: h, partition: i, epoch: epoch}
+		}
 	}
 }
 
@@ -42,5 +56,10 @@ func (p *process) resigned(i int) {
 	case i == p.c.offsets && p.groups != nil:
 		p.groups.closed = true
 		p.groups = nil
+	case i == p.c.shareState && p.shareStates != nil:
+		p.shareStates.closed = true
+		p.shareStates = nil
+	case p.replicas[i].shares != nil:
+		p.replicas[i].shares.close()
 	}
 }

@@ -332,6 +332,9 @@ func (c *cluster) rot() {
 	if l.batches[at].Attributes().Control() {
 		return // the checkers read markers where the leader has them
 	}
+	if c.plan.group != nil && i == c.offsets && l.batches[at].BaseOffset() >= c.checkers.partitions[i].ledger.end() {
+		return // and the records of a group, when they are committed
+	}
 	b := record.Batch(append([]byte(nil), l.batches[at]...))
 	b[record.HeaderSize] ^= 1 << c.w.rng.IntN(8)
 	l.batches[at] = b

@@ -23,6 +23,9 @@ type node struct {
 	// ahead is how far the node's clock has jumped. It never goes back (CLOCK_MONOTONIC).
 	ahead time.Duration
 
+	// clientsFrom is when requests of sessions reach it again.
+	clientsFrom time.Duration
+
 	paused   bool
 	deferred []event // what waits for the end of the pause
 	// lost: the disk has lost, at some time, what it may have acknowledged, by partition.

@@ -45,6 +45,9 @@ type plan struct {
 
 	// transactional is nil where the run has no transactions.
 	transactional *transactionPlan
+	// group is nil where the run has no group with members.
+	group    *groupPlan
+	requests requestPlan
 
 	ambushes     uint32 // by moment
 	ambushChance float64
@@ -119,15 +122,29 @@ func (p *plan) String() string {
 	for i, f := range p.faults {
 		names[i] = f.name
 	}
-	return p.transactional.String() + fmt.Sprintf("%d nodes, %d voters, %d partitions of %d replicas, min.insync %d, relaxed %t, sees death %t, prefers %t, raises %t, faults [%s] every %s, ambushes %s, loss %g, double %g, breaks %g, stale %g, delays to %s, syncs to %s",
+	return p.transactional.String() + p.group.String() + fmt.Sprintf("%d nodes, %d voters, %d partitions of %d replicas, min.insync %d, relaxed %t, sees death %t, prefers %t, raises %t, faults [%s] every %s, ambushes %s, loss %g, double %g, breaks %g, stale %g, delays to %s, syncs to %s",
 		p.nodes, p.voters, p.partitions, p.factor, p.minInsync, p.relaxed, p.seesDeath, p.prefers, p.raises, strings.Join(names, " "), p.every, p.ambushNames(),
 		p.loss, p.double, p.breaks, p.stale, p.delayMax, p.syncMax)
+}
+
+// has reports whether a moment comes in the plan's run.
+func (p *plan) has(m moment) bool {
+	switch m {
+	case onLoaded:
+		return p.transactional != nil || p.group != nil
+	case onDecided, onMarker:
+		return p.transactional != nil
+	case onAssigned, onAcknowledged:
+		return p.group != nil
+	default:
+		return true
+	}
 }
 
 func (p *plan) ambushNames() string {
 	var names []string
 	for m := range moments {
-		if p.ambushes&(1<<m) != 0 && (m < transactional || p.transactional != nil) {
+		if p.ambushes&(1<<m) != 0 && p.has(m) {
 			names = append(names, m.String())
 		}
 	}

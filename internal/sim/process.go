@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -51,6 +52,9 @@ type process struct {
 	// What this node coordinates; nil where it does not lead the partition.
 	transactions *shard[*transaction.Transactions]
 	groups       *shard[*group.Groups]
+	shareStates  *shard[*sharestate.States]
+	// withInputs is the image that the machine of groups has last been told of.
+	withInputs *meta.Image
 	// connections counts those that were accepted.
 	connections       int64
 	offsetConnections transaction.Connections
@@ -79,6 +83,8 @@ type host struct {
 	slowFrom, slowUntil time.Duration
 	// proposalsFrom is when proposals reach the controller again.
 	proposalsFrom time.Duration
+	// shares is of the last epoch in which it has led, in a run with a share group.
+	shares *sharePartition
 }
 
 // waiter is somebody who waits until what is below an offset is committed.
@@ -341,6 +347,9 @@ func (p *process) publish() {
 	old := p.image
 	p.image = image
 	p.c.observe(p.node.index, image)
+	if p.groups.refusal() == nil {
+		p.inform(p.groups.machine)
+	}
 	if !p.registered {
 		self := image.Brokers.ByID(p.node.id())
 		if self == nil || self.Incarnation != p.incarnation {
@@ -417,8 +426,8 @@ func (p *process) drop(i int, in model.LeaderEpoch) {
 	}
 	p.node.disk.dropped[i] = in
 	p.w.note(p.node.index, "partition %d: is not a replica any more", int64(i))
-	p.replicas[i] = nil
 	p.resigned(i)
+	p.replicas[i] = nil
 	h.failWaiters()
 	if !p.w.chance(0.3) {
 		p.node.disk.forget(i)

@@ -41,6 +41,19 @@ type Stats struct {
 	Ambushes               int
 	LostMessages           int
 	BrokenStreams          int
+
+	// Of runs with a group.
+	Assignments    int
+	FencedMembers  int
+	Upgrades       int // of groups with members
+	Downgrades     int
+	Standbys       int // and warm-ups
+	OffsetCommits  int
+	RefusedCommits int
+	Deliveries     int // of records to share consumers
+	Redeliveries   int
+	Settled        int // as share consumers were told
+	DeadLetters    int
 }
 
 // Add sums up.
@@ -77,6 +90,17 @@ func (s *Stats) Add(o Stats) {
 	s.Ambushes += o.Ambushes
 	s.LostMessages += o.LostMessages
 	s.BrokenStreams += o.BrokenStreams
+	s.Assignments += o.Assignments
+	s.FencedMembers += o.FencedMembers
+	s.Upgrades += o.Upgrades
+	s.Downgrades += o.Downgrades
+	s.Standbys += o.Standbys
+	s.OffsetCommits += o.OffsetCommits
+	s.RefusedCommits += o.RefusedCommits
+	s.Deliveries += o.Deliveries
+	s.Redeliveries += o.Redeliveries
+	s.Settled += o.Settled
+	s.DeadLetters += o.DeadLetters
 }
 
 // checkProgress holds the cluster to the promise: when faults have ended, every
@@ -133,6 +157,10 @@ func (c *cluster) checkProgress() {
 	}
 	if c.state >= 0 && !c.anyNeedsOperator() {
 		k.Transactions.ended(k)
+	}
+	if c.plan.group != nil && !c.anyNeedsOperator() {
+		k.Owners.ended(k)
+		k.Deliveries.ended(k)
 	}
 	for _, r := range c.consumers {
 		if c.needsOperator(&c.newest.Topics.ByName(c.topics[r.partition]).Partitions[0]) {

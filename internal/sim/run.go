@@ -17,11 +17,14 @@ type Options struct {
 	Story io.Writer
 	// Calm runs without faults.
 	Calm bool
+	// Groups gives the seed another run: one with a group and its members.
+	Groups bool
 }
 
 // Result is what came of a run.
 type Result struct {
 	Seed      uint64
+	Groups    bool       // as in Options
 	Hash      uint64     // of the trace: equal for equal seeds and builds
 	Violation *Violation // nil: every promise was kept
 	Stats     Stats
@@ -34,7 +37,10 @@ func Run(o Options) Result {
 	defer replaceChance(o.Seed)()
 	w := &world{rng: mathrand.New(mathrand.NewPCG(o.Seed, 1)), trace: trace{story: o.Story, hash: hashBasis}}
 	pl := newPlan(w.rng, o.Calm)
-	if Transactional(o.Seed) {
+	switch {
+	case o.Groups:
+		pl.addGroup(kindOf(o.Seed), mathrand.New(mathrand.NewPCG(o.Seed, 4)))
+	case Transactional(o.Seed):
 		pl.addTransactions(mathrand.New(mathrand.NewPCG(o.Seed, 3)))
 	}
 	c := newCluster(w, pl)
@@ -43,7 +49,7 @@ func Run(o Options) Result {
 	c.guarded(c.run)
 	c.sumUp()
 	return Result{
-		Seed: o.Seed, Hash: w.trace.hash, Violation: c.checkers.violation, Stats: c.stats, Plan: pl.String(),
+		Seed: o.Seed, Groups: o.Groups, Hash: w.trace.hash, Violation: c.checkers.violation, Stats: c.stats, Plan: pl.String(),
 	}
 }
 
@@ -108,6 +114,7 @@ func (c *cluster) beginClients() {
 		r.begin()
 	}
 	c.beginTransactions()
+	c.beginGroup()
 }
 
 // sumUp completes the totals.

@@ -16,14 +16,25 @@ func seedsOr(short, full uint64) uint64 {
 	return full
 }
 
+// runs are those of the first seeds: without a group, and with one.
+func runs(plain, groups uint64) (all []Options) {
+	for i := range plain {
+		all = append(all, Options{Seed: i + 1})
+	}
+	for i := range groups {
+		all = append(all, Options{Seed: i + 1, Groups: true})
+	}
+	return all
+}
+
 // Every promise is kept; and the faults bite: everything that is counted has happened.
 func TestSeedsKeepEveryPromise(t *testing.T) {
 	var total Stats
 	seeds := seedsOr(15, 300)
-	for seed := uint64(1); seed <= seeds; seed++ {
-		r := Run(Options{Seed: seed})
+	for _, o := range runs(seeds, seedsOr(4, 40)) {
+		r := Run(o)
 		if r.Violation != nil {
-			t.Errorf("seed %d breaks %v\n%s\ngo run ./cmd/chronik-sim -replay %d", seed, r.Violation, r.Plan, seed)
+			t.Errorf("seed %d breaks %v\n%s\ngo run ./cmd/chronik-sim -groups=%t -replay %d", o.Seed, r.Violation, r.Plan, o.Groups, o.Seed)
 		}
 		total.Add(r.Stats)
 	}
@@ -51,20 +62,31 @@ func TestACalmRunLosesAndFencesNobody(t *testing.T) {
 	}
 }
 
+// The checker of owners excuses members that the group has put out, so the group must not do that lightly.
+func TestACalmGroupFencesNoMember(t *testing.T) {
+	for _, o := range runs(0, seedsOr(1, 12)) {
+		o.Calm = true
+		if r := Run(o); r.Violation != nil || r.Stats.FencedMembers > 0 {
+			t.Errorf("seed %d: %d members fenced, and breaks %v", o.Seed, r.Stats.FencedMembers, r.Violation)
+		}
+	}
+}
+
 // A seed decides everything, whether or not somebody reads the story.
 func TestASeedGivesOneTrace(t *testing.T) {
 	hashes := map[uint64]bool{}
-	seeds := seedsOr(5, 30)
-	for seed := uint64(1); seed <= seeds; seed++ {
-		var story bytes.Buffer
-		first, second := Run(Options{Seed: seed}), Run(Options{Seed: seed, Story: &story})
+	all := runs(seedsOr(5, 30), seedsOr(0, 24))
+	for _, o := range all {
+		first := Run(o)
+		o.Story = new(bytes.Buffer)
+		second := Run(o)
 		if first.Hash != second.Hash || first.Stats != second.Stats {
-			t.Errorf("seed %d: trace %x, then %x\n%+v\n%+v", seed, first.Hash, second.Hash, first.Stats, second.Stats)
+			t.Errorf("seed %d: trace %x, then %x\n%+v\n%+v", o.Seed, first.Hash, second.Hash, first.Stats, second.Stats)
 		}
 		hashes[first.Hash] = true
 	}
-	if uint64(len(hashes)) != seeds {
-		t.Errorf("%d traces of %d seeds", len(hashes), seeds)
+	if len(hashes) != len(all) {
+		t.Errorf("%d traces of %d seeds", len(hashes), len(all))
 	}
 }
 

@@ -2,7 +2,7 @@ package sim
 
 import "time"
 
-// session is a transactional client's connection to a node: the process that has accepted it
+// session is a client's connection to a node: the process that has accepted it
 // takes its requests in order, one at a time.
 type session struct {
 	connection
@@ -27,8 +27,11 @@ func (c *cluster) connect(node int) *session {
 // ask sends a request. It tells the connection when the next one may be looked at, and answers
 // once at most.
 func ask[A any](s *session, serve func(dst *process, taken func(), answer func(A)), answered func(A)) {
-	if w := s.c.w; !s.c.healing && w.chance(s.c.plan.transactional.delayed) {
-		s.arrival[0] = w.now + w.between(0, 3*s.c.plan.transactional.patience)
+	if w := s.c.w; !s.c.healing && w.chance(s.c.plan.requests.delayed) {
+		s.arrival[0] = w.now + w.between(0, 3*s.c.plan.requests.patience)
+	}
+	if s.c.w.now < s.node.clientsFrom {
+		s.arrival[0] = max(s.arrival[0], s.node.clientsFrom+s.c.retryPause())
 	}
 	s.c.net.carry(&s.connection, 0, func() {
 		s.node.deliver(func(dst *process) {

@@ -74,12 +74,13 @@ func (s *shard[M]) load() {
 		return
 	}
 	s.machine = s.create(s.epoch)
+	gone := s.p.compactedAway(s.h)
 	for _, b := range s.h.log.batches {
 		if b.CheckCRC() != nil {
 			s.p.rotten()
 			return
 		}
-		s.replay(b)
+		s.replay(b, gone)
 	}
 	s.loaded, s.written = true, s.h.log.EndOffset()
 	s.apply(s.machine.Loaded(s.p.clock()))
@@ -87,13 +88,16 @@ func (s *shard[M]) load() {
 	s.p.c.ambush(onLoaded, s.p.node, s.partition)
 }
 
-// replay applies a batch of the log, which the machine has written.
-func (s *shard[M]) replay(b record.Batch) {
+// replay applies a batch of the log, which the machine has written, but for records that are gone.
+func (s *shard[M]) replay(b record.Batch, gone map[model.Offset]bool) {
 	if b.Attributes().Control() {
 		s.transactional().End(b.ProducerID(), commits(b))
 		return
 	}
 	for _, r := range recordsOf(b) {
+		if gone[r.Offset] {
+			continue
+		}
 		own := coordinator.Record{Key: r.Key, Value: r.Value, Offset: r.Offset}
 		var err error
 		if b.Attributes().Transactional() {
@@ -229,7 +233,7 @@ func (s *shard[M]) append(o *coordinator.Outcome) *kerr.Error {
 		return kerr.CoordinatorNotAvailable
 	}
 	s.written = end
-	s.replay(s.h.log.batches[len(s.h.log.batches)-1])
+	s.replay(s.h.log.batches[len(s.h.log.batches)-1], nil)
 	return nil
 }
 

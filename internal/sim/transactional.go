@@ -19,18 +19,14 @@ func Transactional(seed uint64) bool { return seed%4 == 0 }
 
 // transactionPlan is what the plan of a run with transactions has besides.
 type transactionPlan struct {
+	*requestPlan
 	raising []bool // by transactional id: of which generation its clients are
 	timeout time.Duration
-	// patience is how long a client waits for an answer before it asks again.
-	patience time.Duration
-	pace     time.Duration // between two transactions
+	pace    time.Duration // between two transactions
 	// Probabilities of a transaction: that its client stalls until it has timed out, dies, or
 	// another one takes the id over while the first goes on.
 	stalls, dies, overtaken float64
 	aborts                  float64 // when all is written, and as often before
-	// Probabilities of a request that takes seconds: a client's, and a node's of which the first
-	// copy has arrived in time.
-	delayed, copied float64
 	// worn: the ids have been used so much that their epochs run out soon.
 	worn bool
 	// expires: ids are forgotten as soon as nobody uses them for a moment.
@@ -48,10 +44,12 @@ func (t *transactionPlan) config() transaction.Config {
 // addTransactions makes a plan one with transactions. It draws from a chance of its own: a seed
 // without them has the run that it has always had.
 func (p *plan) addTransactions(rng *rand.Rand) {
+	p.requests.patience = 1500 * time.Millisecond
 	t := &transactionPlan{
-		timeout: time.Duration(pick(rng, 500, 1000, 3000)) * time.Millisecond,
-		pace:    time.Duration(pick(rng, 10, 50, 200)) * time.Millisecond,
-		aborts:  0.1, patience: 1500 * time.Millisecond, worn: rng.IntN(3) == 0, expires: rng.IntN(4) == 0,
+		requestPlan: &p.requests,
+		timeout:     time.Duration(pick(rng, 500, 1000, 3000)) * time.Millisecond,
+		pace:        time.Duration(pick(rng, 10, 50, 200)) * time.Millisecond,
+		aborts:      0.1, worn: rng.IntN(3) == 0, expires: rng.IntN(4) == 0,
 	}
 	for range pick(rng, 1, 2, 3, 4) {
 		t.raising = append(t.raising, rng.IntN(2) == 0)
@@ -76,7 +74,13 @@ func (p *plan) addTransactions(rng *rand.Rand) {
 	}
 	p.partitions, p.producers = pick(rng, 2, 2, 3), rng.IntN(2)
 	p.pace = min(p.pace, 40*time.Millisecond) // how often consumers look, too
-	// An unclean election gives up what is committed, and with it whole transactions or half of one.
+	p.keepCommitted()
+}
+
+// keepCommitted takes unclean elections out of a plan with coordinators, which need the newest
+// metadata version too. Such an election gives up what is committed: half a transaction, an
+// assignment, an acknowledgement.
+func (p *plan) keepCommitted() {
 	p.relaxed, p.raises = false, false
 	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
 		return slices.Contains([]string{"lose-in-sync", "sever-leader", "power-loss-relaxed", "allow-unclean"}, f.name)

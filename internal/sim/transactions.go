@@ -34,11 +34,11 @@ type txn struct {
 	client *transactor
 	asked  bool // for its commit
 	told   fate // to the client
-	shares []share
+	shares []txnShare
 }
 
-// share is what a partition has of a transaction.
-type share struct {
+// txnShare is what a partition has of a transaction.
+type txnShare struct {
 	sent, held int // batches
 	fate       fate
 	// late: there is more of it after its abort, which is to be aborted, too. An old client's request
@@ -74,7 +74,7 @@ func newTransactionsHold() transactionsHold {
 }
 
 func (h *transactionsHold) begin(t *transactor) *txn {
-	w := &txn{number: len(h.all) + 1, client: t, shares: make([]share, len(t.c.topics))}
+	w := &txn{number: len(h.all) + 1, client: t, shares: make([]txnShare, len(t.c.topics))}
 	h.all = append(h.all, w)
 	return w
 }

@@ -36,7 +36,7 @@ type transactor struct {
 
 func newTransactor(c *cluster, index int) *transactor {
 	t := &transactor{c: c, index: index, id: idOf(index), raising: c.plan.transactional.raising[index]}
-	t.coordinator, t.groups = contact{t: t, partition: c.state}, contact{t: t, partition: c.offsets}
+	t.coordinator, t.groups = contact{c: c, gone: &t.gone, partition: c.state}, contact{c: c, gone: &t.gone, partition: c.offsets}
 	for i := range c.plan.partitions {
 		t.boxes = append(t.boxes, &outbox{t: t, partition: i})
 	}

@@ -17,6 +17,8 @@ type Mistake struct {
 	Package, Test string
 	// Transactional says that only runs with transactions can find it.
 	Transactional bool
+	// Groups says that only runs with a group can find it.
+	Groups bool
 }
 
 // Edit replaces lines of a function.
