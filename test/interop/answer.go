@@ -20,6 +20,12 @@ import (
 // fields is an answer as text: values by paths such as Topics[t].Partitions[0].ErrorCode.
 type fields map[string]string
 
+// meet reports whether a condition FIELD=VALUE holds. The empty one always does.
+func (f fields) meet(condition string) bool {
+	path, value, _ := strings.Cut(condition, "=")
+	return f[path] == value
+}
+
 // reader makes fields of a broker's answers. What two brokers cannot have alike is told apart
 // only by whether it is there.
 type reader struct {
@@ -112,6 +118,15 @@ func compoundLabel(element any) string {
 		return fmt.Sprintf("%s %s %s %d", e.PermissionType, e.Principal, e.Host, e.Operation)
 	case *kmsg.DeleteACLsResponseResultMatchingACL:
 		return fmt.Sprintf("%s %s %s %s %s %s %d", e.ResourceType, e.ResourcePatternType, e.ResourceName, e.PermissionType, e.Principal, e.Host, e.Operation)
+	case *kmsg.ConsumerGroupDescribeResponseGroupMember:
+		if len(e.MemberID) > 1 { // scenarios call their members by a letter
+			return "named by the broker"
+		}
+		return e.MemberID
+	case *kmsg.ShareGroupDescribeResponseGroupMember:
+		return e.MemberID
+	case *kmsg.StreamsGroupDescribeResponseGroupMember:
+		return e.MemberID
 	case *kmsg.DescribeDelegationTokenResponseTokenDetail: // its id is each broker's own
 		for _, renewer := range e.Renewers {
 			parts = append(parts, renewer.PrincipalName)
@@ -136,7 +151,7 @@ func (r *reader) label(v reflect.Value) string {
 	if t, is := v.Addr().Interface().(*kmsg.MetadataResponseTopic); is && t.ErrorCode == kerr.TopicAuthorizationFailed.Code && t.TopicID != [16]byte{} {
 		return r.topicOf(v.FieldByName("TopicID")) // whatever name was sent beside the id
 	}
-	for _, name := range []string{"Topic", "ResourceName", "Name", "Group", "TransactionalID", "CoordinatorKey", "Key", "Partition", "NodeID", "ApiKey", "ReplicaID", "MemberAssignment", "ProtocolMetadata", "User", "Mechanism", "Type"} {
+	for _, name := range []string{"Topic", "ResourceName", "Name", "Group", "TransactionalID", "CoordinatorKey", "Key", "Partition", "NodeID", "ApiKey", "ReplicaID", "MemberAssignment", "ProtocolMetadata", "User", "Mechanism", "Type", "GroupID", "SubtopologyID", "StatusCode"} {
 		field := v.FieldByName(name)
 		if !field.IsValid() || field.Kind() == reflect.Pointer && field.IsNil() {
 			continue
@@ -187,15 +202,17 @@ func (r *reader) text(name string, v reflect.Value) string {
 		return "null"
 	case v.Kind() == reflect.Pointer:
 		return r.text(name, v.Elem())
-	case name == "ErrorCode":
+	case name == "ErrorCode" || name == "AcknowledgeErrorCode":
 		return errorName(int16(v.Int()))
-	case name == "ErrorMessage" || name == "Message":
+	case strings.HasSuffix(name, "Message") || name == "StatusDetail":
 		if v.Len() == 0 {
 			return "null"
 		}
 		return "some"
 	case name == "HMAC":
 		return fmt.Sprint(v.Len(), " bytes")
+	case name == "Partitions" && v.Type() == reflect.TypeFor[[]int32]():
+		return fmt.Sprint(slices.Sorted(slices.Values(v.Interface().([]int32))))
 	case name == "SupportedMechanisms":
 		return fmt.Sprint(slices.Sorted(slices.Values(v.Interface().([]string))))
 	case (name == "ExpiryTimestamp" || name == "MaxTimestamp") && v.Int() > 0:

@@ -76,6 +76,7 @@ func (p pairing) run(s *suiteRun) {
 		c.NoError(err)
 		d.loginAddrs = [2]string{nodes[0].Nodes[0].SecureAddr, nodes[1].Nodes[0].SecureAddr}
 		c.NoError(errors.Join(d.kafka.awaitCoordinator(), d.chronik.awaitCoordinator()))
+		c.NoError(errors.Join(d.kafka.awaitShareGroups(), d.chronik.awaitShareGroups()))
 		c.NoError(errors.Join(d.kafka.makeACLs(rightsOfUsers(themes)), d.chronik.makeACLs(rightsOfUsers(themes))))
 	})
 	for _, n := range nodes {
@@ -117,12 +118,17 @@ func startOpen(ctx context.Context, s *suiteRun, _ []theme) ([]*cluster.Cluster,
 }
 
 var (
-	// settingsOfBoth have them wait for no further members of a group.
-	settingsOfBoth = []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
-	// settingsOfKafka let it run alone, and keep old records while we look.
+	// settingsOfBoth have them wait for no further members of a group, and assign at once.
+	settingsOfBoth = []string{
+		"group.initial.rebalance.delay.ms=0", "group.streams.initial.rebalance.delay.ms=0",
+		"group.consumer.assignment.interval.ms=0", "group.share.assignment.interval.ms=0", "group.streams.assignment.interval.ms=0",
+		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
+	}
+	// settingsOfKafka let it run alone, keep old records while we look, and assign before it answers.
 	settingsOfKafka = []string{
 		"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1", "log.initial.task.delay.ms=3600000",
+		"group.consumer.assignor.offload.enable=false", "group.share.assignor.offload.enable=false", "group.streams.assignor.offload.enable=false",
 	}
 )
 

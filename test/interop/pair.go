@@ -19,6 +19,7 @@ type pair struct {
 	*differential
 	kafka, chronik *peer
 	unique         string // what the names of this run begin with
+	assigns        bool   // the scenario has groups that the broker assigns
 	logins         map[*peer]*userLogins
 }
 
@@ -28,7 +29,7 @@ const patience = 4 * time.Second
 
 // scenario runs once, each API in its lowest version and as many above that as level says.
 func (d *differential) scenario(ctx context.Context, s scenario, level int, unique string) error {
-	p := &pair{d, d.kafka.another(), d.chronik.another(), unique, map[*peer]*userLogins{}}
+	p := &pair{d, d.kafka.another(), d.chronik.another(), unique, slices.ContainsFunc(s.steps, step.isOfAssignedGroup), map[*peer]*userLogins{}}
 	for i, one := range []*peer{p.kafka, p.chronik} {
 		p.logins[one] = &userLogins{one, d.loginAddrs[i], map[string]net.Conn{}}
 		defer p.logins[one].close()
@@ -48,7 +49,13 @@ func (d *differential) scenario(ctx context.Context, s scenario, level int, uniq
 func (d *pair) step(s step, level int) error {
 	switch {
 	case s.topic != "":
-		return d.both(func(p *peer) error { return p.makeTopic(&filler{p, d.unique}, s) })
+		return d.both(func(p *peer) error {
+			f := &filler{p, d.unique}
+			if err := p.makeTopic(f, s); err != nil || !d.assigns {
+				return err
+			}
+			return p.awaitAssignable(f.named(s.topic))
+		})
 	case s.acls != nil:
 		acls := slices.Clone(s.acls)
 		for i := range acls {
@@ -129,7 +136,10 @@ func (d *pair) request(s step, user string, version int16, body any, odd int) (o
 	if err := d.both(func(p *peer) error { return d.logins[p].open(user) }); err != nil {
 		return 0, err
 	}
-	answers := d.settled(s.api, func(p *peer) (kmsg.Response, error) { return d.askInTurn(p, user, requests[p]) })
+	answers := d.settled(s.api, func(p *peer) (kmsg.Response, error) { return d.askUntil(p, user, requests[p], s.until) })
+	if !answers[0].fields.meet(s.until) {
+		return 0, fmt.Errorf("no answer of Kafka's has %s; the last is %v", s.until, answers[0].fields)
+	}
 	if odd < 0 && s.answer != "" {
 		d.kafka.answers[s.answer], d.chronik.answers[s.answer] = answers[0].response, answers[1].response
 	}
@@ -199,13 +209,14 @@ func (d *pair) both(do func(*peer) error) error {
 	return errors.Join(do(d.kafka), do(d.chronik))
 }
 
-// askInTurn asks again while the broker is busy with the transaction before, or does not
-// coordinate yet, as clients do.
-func (d *pair) askInTurn(p *peer, user string, request kmsg.Request) (kmsg.Response, error) {
+// askUntil asks again until the answer meets a step's condition. As clients do, it also asks again
+// while the broker is busy with the transaction before, or does not coordinate yet.
+func (d *pair) askUntil(p *peer, user string, request kmsg.Request, condition string) (kmsg.Response, error) {
 	began := time.Now()
 	for {
 		response, err := d.logins[p].ask(user, request)
-		if err != nil || time.Since(began) > patience || !(answered{response, (&reader{p, d.unique}).fields(response, nil)}).says(notYet()...) {
+		got := answered{response, (&reader{p, d.unique}).fields(response, err)}
+		if err != nil || time.Since(began) > patience || !got.says(notYet()...) && got.fields.meet(condition) {
 			return response, err
 		}
 		time.Sleep(5 * time.Millisecond)
@@ -215,7 +226,7 @@ func (d *pair) askInTurn(p *peer, user string, request kmsg.Request) (kmsg.Respo
 // onlyAsks reports whether a request changes nothing, and so can be sent again.
 func onlyAsks(api int16) bool {
 	name := kmsg.NameForKey(api)
-	return slices.ContainsFunc([]string{"Describe", "List", "Metadata", "Fetch", "OffsetFetch", "FindCoordinator", "OffsetForLeaderEpoch"},
+	return strings.Contains(name, "Describe") || slices.ContainsFunc([]string{"List", "Metadata", "Fetch", "OffsetFetch", "FindCoordinator", "OffsetForLeaderEpoch"},
 		func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 

@@ -86,12 +86,25 @@ func (f *filler) fillFields(target reflect.Value, fields object) error {
 		if !field.IsValid() {
 			return fmt.Errorf("%s has no field %s", target.Type().Name(), m.name)
 		}
-		if err := f.fill(field, m.value); err != nil {
+		if err := f.fillField(field, m); err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}
 	}
 	f.identify(target)
 	return nil
+}
+
+// fillField tells the bytes of a classic member's assignment from those of its subscription, which
+// have fields of the same names.
+func (f *filler) fillField(target reflect.Value, m field) error {
+	fields, isObject := m.value.(object)
+	if !isObject || m.name != "MemberAssignment" {
+		return f.fill(target, m.value)
+	}
+	var assignment kmsg.ConsumerMemberAssignment
+	err := f.fillFields(reflect.ValueOf(&assignment).Elem(), fields)
+	target.SetBytes(assignment.AppendTo(nil))
+	return err
 }
 
 // identify sets a topic's id where its name is given, for requests of which newer versions

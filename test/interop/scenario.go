@@ -37,6 +37,7 @@ type step struct {
 	without []string // oddities that are left out, as a broker does not answer them
 	later   bool     // its answer is waited for by a step that begins with "await"
 	await   string
+	until   string // FIELD=VALUE: each broker is asked again until it says so
 	body    any
 	users   []string      // each of them sends it in turn; the empty name needs no login
 	acls    []acl.Binding // are made and waited for; then there is no api
@@ -108,8 +109,8 @@ func readTheme(file string) (theme, error) {
 	return t, nil
 }
 
-// parseStep reads [NAME =] [odd [-FIELD=ODDITY]...] [later] API[/VERSION] {FIELDS}, or await NAME, or
-// topic @NAME {FIELDS}, or allow|deny RIGHT NAME...
+// parseStep reads [NAME =] [odd [-FIELD=ODDITY]...] [later] [until FIELD=VALUE] API[/VERSION] {FIELDS},
+// or await NAME, or topic @NAME {FIELDS}, or allow|deny RIGHT NAME...
 func parseStep(line string) (s step, err error) {
 	words, body, fields := strings.Cut(line, "{")
 	s.pinned, s.body = -1, object{}
@@ -131,6 +132,8 @@ func parseStep(line string) (s step, err error) {
 			s.odd = true
 		case head[0] == "later":
 			s.later = true
+		case head[0] == "until" && strings.Contains(head[1], "="):
+			s.until, head = head[1], head[1:]
 		case head[0] == "await":
 			s.await = head[1]
 			return s, nil
@@ -141,7 +144,7 @@ func parseStep(line string) (s step, err error) {
 			s.topic = head[1]
 			return s, nil
 		default:
-			return s, fmt.Errorf("%q: a step is [NAME =] [odd|later] API[/VERSION] {FIELDS}", words)
+			return s, fmt.Errorf("%q: a step is [NAME =] [odd|later|until FIELD=VALUE] API[/VERSION] {FIELDS}", words)
 		}
 		head = head[1:]
 	}
