@@ -23,6 +23,9 @@
 // application of Kafka Streams and a worker of Kafka Connect. With -long they go on for longer,
 // and with -kafka 3 they run against Apache Kafka.
 //
+// consumers and shares have Java, librdkafka and franz-go use the group protocols of KIP-848 and
+// KIP-932 while members and nodes are killed, and run Kafka's tools on their groups. Both take -kafka.
+//
 // security has all clients and Kafka's tools log in to nodes that enforce ACLs and quotas; it
 // takes -long and -kafka too. securing follows docs/securing.md under load. access and authorizer
 // compare with Kafka what ACLs allow: the answers of brokers, and the decisions alone.

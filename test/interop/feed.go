@@ -13,8 +13,8 @@ import (
 
 // built are programs of ours that suites have compiled.
 type built struct {
-	transactor, streams, connector, toolbox string // directories of Java's classes
-	golang, securedGolang                   string
+	transactor, streams, connector, toolbox, members string // directories of Java's classes
+	golang, securedGolang, membersGolang             string
 }
 
 // beside gives programs a directory, and says of those that have ended by themselves that they

@@ -49,7 +49,7 @@ func earlierReleases() []earlier {
 // installPrevious builds the releases before, of the history. Sources without a history
 // have none to build.
 func installPrevious(ctx context.Context, t *tools) error {
-	if err := installToolbox(ctx, t); err != nil {
+	if err := installMembers(ctx, t); err != nil {
 		return err
 	}
 	root := t.checkout()

@@ -50,6 +50,8 @@ func suites() []suite {
 		{name: "streams", install: installStreams, run: runStreams, stage: ownNodes},
 		{name: "streams-groups", install: installStreamsGroups, run: runStreamsGroups, stage: ownNodes},
 		{name: "upgrade", install: installPrevious, run: runUpgrade, stage: ownNodes},
+		{name: "consumers", install: installMembers, run: runConsumers, stage: ownNodes},
+		{name: "shares", install: installMembers, run: runShares, stage: ownNodes},
 		{name: "security", install: installSecurity, run: runSecurity, stage: ownNodes},
 		{name: "differential", install: installKafka, run: runDifferential, stage: ownNodes},
 		{name: "access", install: installKafka, run: runAccess, stage: ownNodes},

@@ -38,6 +38,7 @@ type upgrade struct {
 	load   *steady.Load
 	loaded string // the topic that it produces to
 	step   int
+	group  *team // of the last release; nil for the others
 }
 
 // runUpgrade upgrades three nodes of each earlier release.
@@ -73,21 +74,34 @@ func upgradeFrom(s *suiteRun, from earlier, server string) {
 			own.check("an old node takes a new controller's snapshot", u.snapshotOfNew)
 			own.check("all nodes are new, at the version before", u.allNew)
 			own.check("roll back, node by node", u.rollsBack)
+			u.withOldGroup(u.completes)
+		} else {
+			u.completes()
 		}
-		own.check("all nodes are new, and nobody has raised the version", u.allNew)
-		own.check("transactions are refused until then", u.refusesTransactions)
-		if from.last {
-			own.check("users, ACLs and quotas are refused until then", u.refusesSecurity)
-		}
-		own.check("features upgrade: metadata.version", u.raises)
-		if from.last {
-			own.check("users and quotas are kept, and ACLs enforced", u.keepsSecurity)
-		}
-		own.check("transactions are committed, and read", u.commits)
 		own.check("features downgrade is refused, safe and unsafe", u.refusesToLower)
 		own.check("a node of the release before is refused", u.refusesOld)
 		own.check("every record that was acknowledged is there", u.readsBack)
 	})
+}
+
+// completes upgrades the nodes that are old, and raises the version.
+func (u *upgrade) completes() {
+	u.check("all nodes are new, and nobody has raised the version", u.allNew)
+	u.check("transactions are refused until then", u.refusesTransactions)
+	if u.from.last {
+		u.check("users, ACLs and quotas are refused until then", u.refusesSecurity)
+	}
+	if u.group != nil {
+		u.check("the new kinds of groups are refused until then", u.refusesGroups)
+	}
+	u.check("features upgrade: metadata.version", u.raises)
+	if u.from.last {
+		u.check("users and quotas are kept, and ACLs enforced", u.keepsSecurity)
+	}
+	if u.group != nil {
+		u.check("a share group works, and the classic group converts", u.servesGroups)
+	}
+	u.check("transactions are committed, and read", u.commits)
 }
 
 func (u *upgrade) begins(c *check) {
@@ -271,14 +285,22 @@ func (u *upgrade) described(c *check) string {
 	return ""
 }
 
-// isAt checks what the tool says where metadata.version is at a level, and transaction.version,
-// which follows from it.
-func (u *upgrade) isAt(c *check, level, transactions string) {
+// isAt checks what the tool says where metadata.version is at a level, and of the features
+// that follow from it.
+func (u *upgrade) isAt(c *check, level string) {
 	line := func(feature, least, most, level string) string {
 		return `^Feature: ` + regexp.QuoteMeta(feature) + `\s+SupportedMinVersion: ` + regexp.QuoteMeta(least) + `\s+SupportedMaxVersion: ` + regexp.QuoteMeta(most) +
 			`\s+FinalizedVersionLevel: ` + regexp.QuoteMeta(level) + `\s`
 	}
-	c.Matches(u.described(c), line("metadata.version", nameFirst, nameNow, level), line("transaction.version", "0", "2", transactions))
+	out := u.described(c)
+	c.Matches(out, line("metadata.version", nameFirst, nameNow, level))
+	for feature, most := range map[string]string{"transaction.version": "2", "group.version": "1", "share.version": "2", "streams.version": "1"} {
+		at := "0"
+		if level == nameNow {
+			at = most
+		}
+		c.Matches(out, line(feature, "0", most, at))
+	}
 }
 
 // allNew upgrades the nodes that are not; it changes no version.
@@ -288,7 +310,7 @@ func (u *upgrade) allNew(c *check) {
 			u.restarts(c, id, true)
 		}
 	}
-	u.isAt(c, u.from.levelName, "0")
+	u.isAt(c, u.from.levelName)
 	u.works(c)
 }
 
@@ -344,7 +366,7 @@ func (u *upgrade) raises(c *check) {
 		}
 		return nil
 	})
-	u.isAt(c, u.from.levelName, "0")
+	u.isAt(c, u.from.levelName)
 	// What Kafka's release has besides is not served, and all is raised or nothing.
 	for _, release := range []string{"4.3", "4.4"} {
 		c.Matches(c.kafkaFails("features", "upgrade", "--release-version", release), `It is not served, and kafka-features upgrade --feature metadata\.version=`+levelNow+` raises all that is\.`)
@@ -356,7 +378,7 @@ func (u *upgrade) raises(c *check) {
 		}
 		return nil
 	})
-	u.isAt(c, nameNow, "2")
+	u.isAt(c, nameNow)
 	c.Matches(c.kafka("features", "upgrade", "--feature", "transaction.version=2"), `^transaction\.version was upgraded to 2\.$`)
 	u.works(c)
 }
@@ -366,7 +388,7 @@ func (u *upgrade) refusesToLower(c *check) {
 	for _, args := range [][]string{down, append(down, "--unsafe")} {
 		c.Matches(c.kafkaFails("features", args...), `Unsupported metadata\.version downgrade from `+levelNow+` to `+u.from.level)
 	}
-	u.isAt(c, nameNow, "2")
+	u.isAt(c, nameNow)
 }
 
 // refusesOld starts the release before on a node's directory: it says why it ends. This

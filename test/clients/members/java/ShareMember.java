@@ -1,0 +1,54 @@
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.AcknowledgeType;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.serialization.StringDeserializer;
+
+/** A share consumer, which does with each record what its value says. */
+final class ShareMember extends Member {
+    private final String topics = take("topics");
+    private final boolean explicit = "explicit".equals(settings.get("share.acknowledgement.mode"));
+    private final boolean renews = take("renew") != null;
+
+    ShareMember(String[] words) throws IOException {
+        super(words);
+        stalled = take("stalled") != null;
+    }
+
+    @Override
+    void work() throws InterruptedException {
+        try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            consumer.subscribe(List.of(topics.split(",")));
+            while (!leaving) {
+                Map<ConsumerRecord<String, String>, String> verdicts = new LinkedHashMap<>();
+                for (var record : consumer.poll(TURN)) {
+                    int delivery = record.deliveryCount().orElseThrow();
+                    note("delivered " + place(record) + " " + delivery);
+                    String[] steps = record.value().split(",");
+                    verdicts.put(record, renews && stalled ? "renew" : steps[Math.min(delivery, steps.length) - 1]);
+                }
+                if (explicit && !verdicts.isEmpty()) {
+                    acknowledge(consumer, verdicts);
+                }
+            }
+        }
+    }
+
+    private void acknowledge(KafkaShareConsumer<String, String> consumer, Map<ConsumerRecord<String, String>, String> verdicts) throws InterruptedException {
+        if (renews) {
+            sleep(TURN.toMillis());
+        } else {
+            awaitResume();
+        }
+        verdicts.forEach((record, verdict) -> consumer.acknowledge(record, AcknowledgeType.valueOf(verdict.toUpperCase(Locale.ROOT))));
+        consumer.commitSync().forEach((partition, error) -> verdicts.forEach((record, verdict) -> {
+            if (record.topic().equals(partition.topic()) && record.partition() == partition.partition()) {
+                note(error.map(e -> "refused " + place(record) + " " + e.getClass().getSimpleName()).orElse(verdict + " " + place(record)));
+            }
+        }));
+    }
+}
