@@ -164,7 +164,11 @@ func prepare(ctx context.Context, o options) (*environment, error) {
 	if err != nil {
 		return nil, err
 	}
-	classes, err := tools.Compile(ctx, p, filepath.Join(filepath.Dir(p.Sources), "faults", "java"), "faults-classes")
+	clients, err := kafka.InstallStreams(ctx, p) // with the Java client
+	if err != nil {
+		return nil, err
+	}
+	classes, err := clients.Compile(ctx, p, filepath.Join(filepath.Dir(p.Sources), "faults", "java"), "faults-classes")
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +176,7 @@ func prepare(ctx context.Context, o options) (*environment, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &environment{work: work, disk: []string{self, "faults", diskCommand}, java: append(tools.Java("256m", classes), "Load"),
+	e := &environment{work: work, disk: []string{self, "faults", diskCommand}, java: append(clients.Java("384m", classes), "Load"),
 		python: []string{python, "-u", filepath.Join(filepath.Dir(p.Sources), "faults", "python", "load.py")}}
 	switch o.target {
 	case "chronik":

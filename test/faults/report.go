@@ -51,6 +51,7 @@ func (r *report) add(res *result) {
 	}
 	t := v.Transactions
 	fmt.Fprintf(r.out, "   transactions: %d committed, %d aborted, %d unknown; %d records copied\n", t[history.Acked], t[history.Aborted], t[history.Unknown], v.Copied)
+	fmt.Fprintf(r.out, "   %s group: %d records handled, caught up after %.1f s\n", v.Guest, v.Handled, v.CaughtUp.Seconds())
 	fmt.Fprintf(r.out, "seed %d: %d sent, %d acknowledged, %d unknown, %d read, %d in the log, %d commits, %d changes of leaders, no acknowledgement for up to %.1f s, whole after %.1f s: %s\n",
 		res.plan.Seed, v.Sent, v.Acked, v.Unknown, v.Read, v.Final, v.Commits, res.leaders, v.Stall.Seconds(), res.whole.Seconds(), r.judge(res))
 }

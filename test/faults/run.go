@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// topic knows no transactions, unlike history.Source and Target. Each has so many partitions.
+	// topic knows no transactions, unlike history.Source, Target and Counts. Each has so many partitions.
 	topic      = "faults"
 	partitions = 4
 	// startMax is how long three nodes may take to form a cluster, a JVM each on a busy
@@ -104,7 +104,7 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 	if err := form(ctx, c, a); err != nil {
 		return nil, err
 	}
-	o := load.Options{Bootstrap: c.Bootstrap(), Topic: topic, Partitions: partitions, Group: "faults-group", History: h,
+	o := load.Options{Bootstrap: c.Bootstrap(), Topic: topic, Partitions: partitions, Group: "faults-group", Guest: history.GuestOf(p.Seed), History: h,
 		Java: e.java, Python: e.python, Logs: res.dir}
 	if err := strikeUnderLoad(ctx, e, c, a, o, res); err != nil {
 		return nil, err
@@ -125,8 +125,12 @@ func form(ctx context.Context, c *cluster.Cluster, a *admin.Admin) error {
 	if err := c.Start(ctx); err != nil {
 		return err
 	}
+	// A node that has the topics has this too, since it comes before them.
+	if err := a.SetForGroup(ctx, string(history.Share), "share.auto.offset.reset", "earliest"); err != nil {
+		return err
+	}
 	// Small segments, so that there are many: 1 MiB is the least that Kafka takes.
-	for _, name := range []string{topic, history.Source, history.Target} {
+	for _, name := range []string{topic, history.Source, history.Target, history.Counts} {
 		err := a.CreateTopic(ctx, name, partitions, map[string]string{"segment.bytes": "1048576", "min.insync.replicas": "2"})
 		if err != nil {
 			return err
@@ -143,6 +147,11 @@ func strikeUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	clients, err := load.Start(ctx, o)
 	if err != nil {
 		return err
+	}
+	starting, started := context.WithTimeout(ctx, startMax)
+	defer started()
+	if err := clients.AwaitGuest(starting); err != nil {
+		res.problem("after %s without faults %v", startMax, err)
 	}
 	began := time.Now()
 	w := watchLeaders(ctx, a)
@@ -177,7 +186,7 @@ func strikeUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 
 // readLast reads everything of every topic, and then from each node that is well.
 func readLast(ctx context.Context, c *cluster.Cluster, o load.Options, rotten int, res *result) {
-	for _, of := range []load.Options{o, o.Transactional(history.Source), o.Transactional(history.Target)} {
+	for _, of := range []load.Options{o, o.Transactional(history.Source), o.Transactional(history.Target), o.Transactional(history.Counts)} {
 		ends, err := load.ReadAll(ctx, of)
 		if err != nil {
 			res.problem("the last read: %v", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -56,6 +57,27 @@ func (a *Admin) CreateTopic(ctx context.Context, topic string, partitions int32,
 	})
 	if err != nil {
 		return fmt.Errorf("create topic %s: %w", topic, err)
+	}
+	return nil
+}
+
+// SetForGroup gives a group a setting, and tries until ctx ends.
+func (a *Admin) SetForGroup(ctx context.Context, group, name, value string) error {
+	err := try(ctx, func(asked context.Context) error {
+		request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+		request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}}}}
+		answer, err := request.RequestWith(asked, a.client)
+		if err != nil {
+			return err
+		}
+		for _, r := range answer.Resources {
+			err = errors.Join(err, kerr.ErrorForCode(r.ErrorCode))
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("set %s of group %s: %w", name, group, err)
 	}
 	return nil
 }

@@ -81,6 +81,9 @@ func TestEachAnomalyIsFound(t *testing.T) {
 		})
 		missed = slices.DeleteFunc(missed, func(k Kind) bool { return slices.Contains(c.want, k) })
 	}
+	for _, c := range guestCases() {
+		missed = slices.DeleteFunc(missed, func(k Kind) bool { return slices.Contains(c.want, k) })
+	}
 	if len(missed) > 0 {
 		t.Errorf("never planted: %q", missed)
 	}

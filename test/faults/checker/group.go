@@ -7,10 +7,31 @@ import (
 	"github.com/chronik/chronik/test/faults/history"
 )
 
+// group is what is known of one group's offsets in a topic.
+type group struct{ commits, committed []*history.Op }
+
+// greatestCommits are those that were acknowledged, by partition.
+func (g *group) greatestCommits() map[int32]int64 {
+	greatest := map[int32]int64{}
+	for _, op := range g.commits {
+		if op.Outcome == history.Acked {
+			greatest[op.Partition] = max(greatest[op.Partition], op.Offset)
+		}
+	}
+	return greatest
+}
+
+func groups(v *Verdict, x *index) {
+	for _, kind := range sortedKeys(x.groups) {
+		commits(v, x.groups[kind])
+		coverage(v, x, x.groups[kind])
+	}
+}
+
 // commits looks for offsets of the group that went back: one that was committed, or
 // asked for, at a time when a greater one had been acknowledged or seen.
-func commits(v *Verdict, x *index) {
-	known := slices.DeleteFunc(slices.Concat(x.commits, x.committed), func(op *history.Op) bool {
+func commits(v *Verdict, of *group) {
+	known := slices.DeleteFunc(slices.Concat(of.commits, of.committed), func(op *history.Op) bool {
 		return op.Kind == history.Commit && op.Outcome != history.Acked
 	})
 	byEnd := slices.Clone(known)
@@ -25,20 +46,17 @@ func commits(v *Verdict, x *index) {
 			byEnd = byEnd[1:]
 		}
 		if g := greatest[op.Partition]; g != nil && op.Offset < g.Offset {
-			v.add(CommitBackwards, op.Partition, op.Offset, "%s (%s), after %d (%s, %s)", op.Kind, op.Client, g.Offset, g.Kind, g.Client)
+			v.add(CommitBackwards, op.Partition, op.Offset, "%s group: %s (%s), after %d (%s, %s)", cmp.Or(op.Group, "classic"), op.Kind, op.Client, g.Offset, g.Kind, g.Client)
 		}
 	}
 }
 
 // coverage holds the group to at-least-once: whatever is below a committed offset was
 // given to some member.
-func coverage(v *Verdict, x *index) {
-	members, greatest := map[string]bool{}, map[int32]int64{}
-	for _, op := range x.commits {
+func coverage(v *Verdict, x *index, of *group) {
+	members, greatest := map[string]bool{}, of.greatestCommits()
+	for _, op := range of.commits {
 		members[op.Client] = true
-		if op.Outcome == history.Acked {
-			greatest[op.Partition] = max(greatest[op.Partition], op.Offset)
-		}
 	}
 	got := map[int32]map[int64]bool{}
 	for _, op := range x.reads {

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/chronik/chronik/test/faults/history"
@@ -14,8 +15,8 @@ type index struct {
 	produced   []*history.Op
 	sent       map[string]*history.Op // by value
 	reads      []*history.Op          // Read and Final
-	commits    []*history.Op
-	committed  []*history.Op
+	accepts    []*history.Op
+	groups     map[history.Group]*group
 	partitions map[int32]*partition
 }
 
@@ -57,7 +58,7 @@ func byTopic(ops []history.Op) map[string][]history.Op {
 const writesMax = 1 << 20
 
 func newIndex(ops []history.Op) *index {
-	x := &index{sent: map[string]*history.Op{}, partitions: map[int32]*partition{}}
+	x := &index{sent: map[string]*history.Op{}, groups: map[history.Group]*group{}, partitions: map[int32]*partition{}}
 	for i := range ops {
 		op := &ops[i]
 		switch op.Kind {
@@ -74,10 +75,15 @@ func newIndex(ops []history.Op) *index {
 			p := x.of(op.Partition)
 			p.end, p.told = max(p.end, op.Offset), true
 		case history.Commit:
-			x.commits = append(x.commits, op)
+			g := x.group(op.Group)
+			g.commits = append(g.commits, op)
 		case history.Committed:
-			x.committed = append(x.committed, op)
-		case history.Trouble, history.Transaction, history.Finished:
+			g := x.group(op.Group)
+			g.committed = append(g.committed, op)
+		case history.Accept:
+			x.accepts = append(x.accepts, op)
+			x.read(op)
+		case history.Trouble, history.Transaction, history.Finished, history.CaughtUp:
 		}
 	}
 	x.findLatest()
@@ -99,6 +105,13 @@ func (x *index) of(p int32) *partition {
 		x.partitions[p] = &partition{log: map[int64]string{}, at: map[string]int64{}, seen: map[int64][]sighting{}, latest: map[string]int64{}}
 	}
 	return x.partitions[p]
+}
+
+func (x *index) group(kind history.Group) *group {
+	if x.groups[kind] == nil {
+		x.groups[kind] = &group{}
+	}
+	return x.groups[kind]
 }
 
 func (x *index) read(op *history.Op) {
@@ -134,7 +147,7 @@ func (x *index) numbers() []int32 {
 	return sortedKeys(x.partitions)
 }
 
-func sortedKeys[K int32 | int64, V any](m map[K]V) []K {
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K {
 	keys := make([]K, 0, len(m))
 	for k := range m {
 		keys = append(keys, k)

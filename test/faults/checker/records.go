@@ -1,6 +1,10 @@
 package checker
 
-import "github.com/chronik/chronik/test/faults/history"
+import (
+	"slices"
+
+	"github.com/chronik/chronik/test/faults/history"
+)
 
 // acknowledged looks for every acknowledged record in the log, at the offset that was
 // acknowledged, and for records of which nobody ever heard again.
@@ -68,7 +72,7 @@ func values(v *Verdict, x *index) {
 			}
 		}
 	}
-	for _, op := range x.reads {
+	for _, op := range slices.Concat(x.reads, x.accepts) {
 		p := x.of(op.Partition)
 		for _, r := range op.Records {
 			if sent := x.sent[r.Value]; sent == nil {

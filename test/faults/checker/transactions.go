@@ -74,7 +74,7 @@ func copies(v *Verdict, source, target *index) {
 // committedLast is the group's offset as it was last seen.
 func committedLast(source *index, number int32) int64 {
 	var last *history.Op
-	for _, op := range source.committed {
+	for _, op := range source.group(history.Classic).committed {
 		if op.Partition == number && (last == nil || op.Ended > last.Ended) {
 			last = op
 		}

@@ -59,13 +59,23 @@ const (
 	CopyReordered Kind = "copied in another order"
 	// CopyUncommitted is a copy that is committed, and the offset with it is not.
 	CopyUncommitted Kind = "copied without its offset"
+
+	// Behind is a group that has not got to the end of its topic long after the last fault.
+	Behind Kind = "group stays behind"
+	// NotDelivered is a record that the share group never got, or not again after its release.
+	NotDelivered Kind = "not delivered"
+	// Redelivered came to the share group again after its acknowledgement was confirmed.
+	Redelivered Kind = "delivered after its acknowledgement"
+	// Miscounted is a result of the Streams application that is wrong, missing or one too many.
+	Miscounted Kind = "miscounted"
 )
 
 // Kinds lists every promise.
 func Kinds() []Kind {
 	return []Kind{Lost, Unseen, Unread, Duplicated, Inconsistent, Moved, Phantom, Invented, Reordered,
 		Backwards, Skipped, CommitBackwards, CommitSkipped, Stuck,
-		AbortedRead, Torn, NotCopied, CopiedTwice, CopiedInvented, CopyReordered, CopyUncommitted}
+		AbortedRead, Torn, NotCopied, CopiedTwice, CopiedInvented, CopyReordered, CopyUncommitted,
+		Behind, NotDelivered, Redelivered, Miscounted}
 }
 
 // Anomaly is one broken promise.
@@ -99,6 +109,11 @@ type Verdict struct {
 	// records that a transaction has copied.
 	Transactions map[history.Outcome]int
 	Copied       int
+	// Guest is the run's group of a newer kind. Handled counts the records that it has committed, had
+	// confirmed, or counted. CaughtUp is how long it was waited for in the end.
+	Guest    history.Group
+	Handled  int
+	CaughtUp time.Duration
 	// Troubles are the errors that consumers were told, by how often.
 	Troubles map[string]int
 	// Stall is the longest time in which nobody was acknowledged anything in some partition.
@@ -127,15 +142,19 @@ func (v *Verdict) OK() bool { return len(v.Found) == 0 }
 func Check(ops []history.Op) *Verdict {
 	v := &Verdict{Found: map[Kind]int{}, Troubles: map[string]int{}, Transactions: map[history.Outcome]int{}}
 	v.count(ops)
-	topics := map[string]*index{history.Source: newIndex(nil), history.Target: newIndex(nil)}
+	topics := map[string]*index{history.Source: newIndex(nil), history.Target: newIndex(nil), history.Counts: newIndex(nil)}
 	for name, about := range byTopic(ops) {
 		topics[name] = newIndex(about)
 	}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		x := topics[name]
-		x.transactional = name == history.Source || name == history.Target
+		x.transactional = name == history.Source || name == history.Target || name == history.Counts
+		checks := []func(*Verdict, *index){acknowledged, offsets, values, order, sessions, groups}
+		if name == history.Counts { // nobody writes down what Streams sends
+			checks = []func(*Verdict, *index){offsets, sessions}
+		}
 		v.of(name, func() {
-			for _, check := range []func(*Verdict, *index){acknowledged, offsets, values, order, sessions, commits, coverage} {
+			for _, check := range checks {
 				check(v, x)
 			}
 		})
@@ -145,6 +164,7 @@ func Check(ops []history.Op) *Verdict {
 	}
 	whole(v, ops, topics)
 	v.of(history.Target, func() { copies(v, topics[history.Source], topics[history.Target]) })
+	guests(v, ops, topics)
 	return v
 }
 
@@ -168,7 +188,7 @@ func (v *Verdict) count(ops []history.Op) {
 			default:
 				v.Unknown++
 			}
-		case history.Read:
+		case history.Read, history.Accept:
 			v.Read += len(op.Records)
 		case history.Final:
 			v.Final += len(op.Records)
@@ -180,7 +200,7 @@ func (v *Verdict) count(ops []history.Op) {
 			v.Troubles[op.Note]++
 		case history.Transaction:
 			v.Transactions[op.Outcome]++
-		case history.End, history.Committed, history.Finished:
+		case history.End, history.Committed, history.Finished, history.CaughtUp:
 		}
 	}
 }

@@ -40,6 +40,20 @@ type Place struct {
 	Joins bool     // its disk was emptied: it begins no cluster
 }
 
+// groupSettings are for both targets. With the defaults no session and no lock would end within a run.
+// A record may be delivered as often as Kafka allows, so that none is given up.
+func groupSettings() []string {
+	settings := []string{"share.coordinator.state.topic.num.partitions=5", "group.share.delivery.count.limit=10",
+		"group.share.min.record.lock.duration.ms=6000", "group.share.record.lock.duration.ms=6000",
+		"group.streams.num.standby.replicas=1", "group.streams.initial.rebalance.delay.ms=0"}
+	for _, kind := range []string{"consumer", "share", "streams"} {
+		for _, setting := range []string{"session.timeout.ms=6000", "heartbeat.interval.ms=1000"} {
+			settings = append(settings, "group."+kind+"."+setting, "group."+kind+".min."+setting)
+		}
+	}
+	return settings
+}
+
 // Chronik is chronik-server.
 type Chronik struct {
 	Server string // the binary
@@ -58,7 +72,7 @@ func (Chronik) ChangesMembers() bool { return true }
 func (Chronik) StopsClean() bool { return true }
 
 // Command implements Target, with nothing that an operator would not have to say, except that there
-// are several coordinators of transactions.
+// are several coordinators of transactions, and groupSettings.
 func (c Chronik) Command(p Place) ([]string, error) {
 	var peers []string
 	for i, addr := range p.Addrs {
@@ -71,6 +85,9 @@ func (c Chronik) Command(p Place) ([]string, error) {
 		"--data-dir", filepath.Join(p.Dir, "data"),
 		"raft-cluster", "--raft-addr", fmt.Sprintf("%s:%d", addr, peerPort), "--peers", strings.Join(peers, ","),
 		"--override", "transaction.state.log.num.partitions=5"}
+	for _, setting := range groupSettings() {
+		command = append(command, "--override", setting)
+	}
 	if !p.Joins {
 		command = append(command, "--bootstrap")
 	}
@@ -120,6 +137,7 @@ transaction.state.log.min.isr=2
 transaction.state.log.num.partitions=5
 group.initial.rebalance.delay.ms=0
 `, p.ID, strings.Join(voters, ","), addr, clientPort, addr, peerPort, filepath.Join(p.Dir, "data"))
+	properties += strings.Join(groupSettings(), "\n") + "\n"
 	file := filepath.Join(p.Work, "server.properties")
 	if err := os.WriteFile(file, []byte(properties), 0o644); err != nil {
 		return nil, err

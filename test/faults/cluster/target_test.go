@@ -21,7 +21,11 @@ func TestChronikIsStartedAsAnOperatorStartsIt(t *testing.T) {
 	got, err := Chronik{Server: "chronik-server"}.Command(p)
 	want := []string{"chronik-server", "--node-id", "2", "--advertised-addr", "10.0.0.2", "--kafka-port", "9092",
 		"--data-dir", filepath.Join(p.Dir, "data"), "raft-cluster", "--raft-addr", "10.0.0.2:9192",
-		"--peers", "1@10.0.0.1:9192,3@10.0.0.3:9192", "--override", "transaction.state.log.num.partitions=5", "--bootstrap"}
+		"--peers", "1@10.0.0.1:9192,3@10.0.0.3:9192", "--override", "transaction.state.log.num.partitions=5"}
+	for _, setting := range groupSettings() {
+		want = append(want, "--override", setting)
+	}
+	want = append(want, "--bootstrap")
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%q, %v; want %q", got, err, want)
 	}

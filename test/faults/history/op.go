@@ -22,10 +22,11 @@ const (
 	Final Kind = "final"
 	// End is the end of a partition as the last reader was told it: Partition, Offset.
 	End Kind = "end"
-	// Commit is an offset that a member of the group committed: Partition, Offset,
+	// Commit is an offset that a member of a group committed: Group, Partition, Offset,
 	// Outcome.
 	Commit Kind = "commit"
-	// Committed is the group's offset as it was asked for: Partition, Offset (-1: none).
+	// Committed is a group's offset as it was asked for: Group, Partition, Offset (-1: none). Of the
+	// share group it is the start offset.
 	Committed Kind = "committed"
 	// Trouble is an error that a consumer was told, which it goes on after: Note.
 	Trouble Kind = "trouble"
@@ -33,7 +34,31 @@ const (
 	Transaction Kind = "transaction"
 	// Finished is the last that comes of those who write transactions in one process.
 	Finished Kind = "finished"
+	// Accept is what a member of the share group has accepted of one poll: Partition, Records, and
+	// Outcome, which is Acked if the broker confirmed it. Began is when the member's client was made.
+	Accept Kind = "accept"
+	// CaughtUp is the wait for a run's guest to get to the end of its topic: Group, Outcome, Note.
+	CaughtUp Kind = "caught-up"
 )
+
+// Group is a kind of group. Every run has classic groups, and one of another kind, its guest. The guest's id
+// is its kind.
+type Group string
+
+// The kinds of groups.
+const (
+	Classic  Group = ""
+	Consumer Group = "consumer" // of KIP-848
+	Share    Group = "share"
+	Streams  Group = "streams"
+)
+
+// GuestOf has the kinds take turns by seed. All at once would leave the nodes too little of a small machine.
+func GuestOf(seed uint64) Group { return [...]Group{Streams, Consumer, Share}[seed%3] }
+
+// Counts is the topic that the Streams group writes. Record n of a partition, from 1, is Copy(n, value)
+// of record n of the same partition of Source.
+const Counts = "counts"
 
 // Source and Target are topics that transactions write to. A job copies all of Source into
 // Target, each record to the partition of the same number; its values are those of Copy.
@@ -79,6 +104,7 @@ type Op struct {
 	Ended  time.Duration `json:"ended"`
 	Client string        `json:"client"`
 	Kind   Kind          `json:"kind"`
+	Group  Group         `json:"group,omitempty"`
 
 	// Topic is empty for the one that knows no transactions.
 	Topic     string `json:"topic,omitempty"`

@@ -1,19 +1,31 @@
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 
 /**
  * A producer, a member of a consumer group, a producer of transactions and one of those who copy, that say what
  * they did and saw: each operation is a line of JSON in the form of package history. With the first line of
  * standard input those who write finish, and with its end the others.
- * Arguments: bootstrap servers, topic, partitions, group, group of those who copy.
+ * Arguments: bootstrap servers, topic, partitions, group, group of those who copy, kind of one more group, a directory.
  */
 public final class Load {
     /** The topics of transactions, as in package history. */
     static final String SOURCE = "source";
     static final String TARGET = "target";
+    static final String COUNTS = "counts";
+    /** The newer kinds of groups, which are also their ids. */
+    static final String CONSUMER = "consumer";
+    static final String SHARE = "share";
+    static final String STREAMS = "streams";
+
+    private static final long STAY_LEAST_MS = 10_000;
+    private static final long STAY_MOST_MS = 25_000;
 
     private Load() {
     }
@@ -25,6 +37,13 @@ public final class Load {
         AtomicBoolean reading = new AtomicBoolean(true);
         Copier copier = new Copier(bootstrap, args[4]);
         List<Thread> others = start(new Member(bootstrap, topic, args[3], reading), copier);
+        List<Thread> guests = switch (args[5]) {
+            case CONSUMER -> start(new Member(bootstrap, topic, CONSUMER, reading));
+            // With franz-go's there are more members than partitions, so that they have to share.
+            case SHARE -> start(IntStream.rangeClosed(1, partitions).mapToObj(n -> new Sharer("share-java-" + n, bootstrap, topic, reading)).toArray(Runnable[]::new));
+            case STREAMS -> start(new Counter(bootstrap, Path.of(args[6], "steady"), false, reading), new Counter(bootstrap, Path.of(args[6], "restless"), true, reading));
+            default -> throw new IllegalArgumentException("no kind of group: " + args[5]);
+        };
         Producer producer = new Producer(bootstrap, topic, partitions);
         Transactor transactor = new Transactor(bootstrap, partitions);
         List<Thread> writers = start(producer, transactor);
@@ -39,6 +58,7 @@ public final class Load {
         reading.set(false);
         copier.finish();
         join(others);
+        join(guests);
         System.out.flush();
         System.exit(0);
     }
@@ -90,7 +110,20 @@ public final class Load {
         }
     }
 
-    static String note(Exception e) {
+    /** When a member that joins now is to leave. */
+    static long endOfStay() {
+        return now() + ThreadLocalRandom.current().nextLong(STAY_LEAST_MS, STAY_MOST_MS) * 1_000_000;
+    }
+
+    static String json(ConsumerRecord<byte[], byte[]> record) {
+        return "{\"o\":" + record.offset() + ",\"v\":" + quoted(value(record.value())) + "}";
+    }
+
+    static String group(String kind) {
+        return ",\"group\":" + quoted(kind);
+    }
+
+    static String note(Throwable e) {
         String text = e.getClass().getSimpleName() + ": " + e.getMessage();
         return ",\"note\":" + quoted(text);
     }

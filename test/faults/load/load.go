@@ -22,10 +22,11 @@ type Options struct {
 	Topic      string
 	Partitions int32 // of every topic
 	Group      string
+	Guest      history.Group // the kind of one more group
 	History    *history.Recorder
 	// Java and Python are the commands of these languages' clients; their arguments are appended.
 	Java, Python []string
-	// Logs is a directory for what these clients complain of.
+	// Logs is a directory for what these clients complain of, and for the state of Streams.
 	Logs string
 
 	// committed tells that the topic has transactions, of which only what is committed is read.
@@ -121,7 +122,7 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	l := &Load{o: o}
 	bootstrap, partitions := strings.Join(o.Bootstrap, ","), fmt.Sprint(o.Partitions)
 	for name, args := range map[string][]string{
-		"java":       append(slices.Clone(o.Java), bootstrap, o.Topic, partitions, o.Group, copyGroup),
+		"java":       append(slices.Clone(o.Java), bootstrap, o.Topic, partitions, o.Group, copyGroup, string(o.Guest), o.Logs),
 		"librdkafka": append(slices.Clone(o.Python), bootstrap, partitions, copyGroup),
 	} {
 		p, err := start(o, name, args...)
@@ -149,10 +150,11 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	for _, of := range []Options{o, source} {
 		l.others.start(func() error { return observe(reading, of) })
 	}
+	l.startGuest(reading)
 	return l, nil
 }
 
-// Stop has producers finish what is under way, waits until all is copied, and then ends all
+// Stop has producers finish what is under way, waits for the groups, and then ends all
 // clients. What does not come to an end in time is in the history as pending.
 func (l *Load) Stop(ctx context.Context) error {
 	err := l.writers.end()
@@ -160,7 +162,7 @@ func (l *Load) Stop(ctx context.Context) error {
 		err = errors.Join(err, p.finish(l.o.History))
 	}
 	if err == nil {
-		err = awaitCopied(ctx, l.o.Transactional(history.Source))
+		err = awaitGroups(ctx, l.o)
 	}
 	for _, p := range l.programs {
 		err = errors.Join(err, p.stop())

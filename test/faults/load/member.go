@@ -36,10 +36,13 @@ type member struct {
 
 func newMember(o Options, name string) *member { return &member{o: o, name: name} }
 
-func (m *member) run(ctx context.Context) error {
+func (m *member) run(ctx context.Context) error { return comeAndGo(ctx, m.stay) }
+
+// comeAndGo has one membership follow the other until ctx ends.
+func comeAndGo(ctx context.Context, membership func(context.Context) error) error {
 	for ctx.Err() == nil {
 		stay, cancel := context.WithTimeout(ctx, memberLeast+rand.N(memberMost-memberLeast))
-		err := m.stay(stay)
+		err := membership(stay)
 		cancel()
 		if err != nil {
 			return err
@@ -51,18 +54,22 @@ func (m *member) run(ctx context.Context) error {
 // stay is one membership.
 func (m *member) stay(ctx context.Context) error {
 	m.session.Add(1)
-	client, err := m.o.client(
+	opts := []kgo.Opt{
 		kgo.ConsumerGroup(m.o.Group),
 		kgo.ConsumeTopics(m.o.Topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.Balancers(kgo.RangeBalancer()), // which the Java client has, too
 		kgo.SessionTimeout(sessionMax),
 		kgo.HeartbeatInterval(time.Second),
-		kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
 		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { m.session.Add(1) }),
-	)
+	}
+	if m.o.groupLabel() == history.Consumer {
+		opts = append(opts, kgo.ServerSideBalancer(), kgo.Balancers(kgo.CooperativeStickyBalancer())) // which asks for uniform
+	}
+	client, err := m.o.client(opts...)
 	if err != nil {
 		return err
 	}
@@ -110,7 +117,7 @@ func (m *member) commit(client *kgo.Client, offsets map[int32]kgo.EpochOffset) {
 			}
 		})
 	for partition, offset := range offsets {
-		op := history.Op{Began: began, Ended: history.Now(), Client: m.name, Kind: history.Commit, Partition: partition, Offset: offset.Offset, Outcome: history.Acked}
+		op := history.Op{Began: began, Ended: history.Now(), Client: m.name, Kind: history.Commit, Group: m.o.groupLabel(), Partition: partition, Offset: offset.Offset, Outcome: history.Acked}
 		if err := outcomes[partition]; err != nil {
 			op.Outcome, op.Note = history.Unknown, err.Error()
 		}

@@ -24,7 +24,12 @@ func observe(ctx context.Context, o Options) error {
 	defer client.Close()
 	for ctx.Err() == nil {
 		pause(ctx, observeEvery)
-		_, _ = askCommitted(ctx, client, o) // there may be no coordinator just now
+		// There may be no coordinator just now.
+		if o.groupLabel() == history.Share {
+			_ = noLag(ctx, client, o)
+		} else {
+			_, _ = askCommitted(ctx, client, o)
+		}
 	}
 	return nil
 }
@@ -38,7 +43,7 @@ func askCommitted(ctx context.Context, client *kgo.Client, o Options) (map[int32
 	}
 	ended, offsets := history.Now(), map[int32]int64{}
 	for partition := range o.Partitions {
-		op := history.Op{Began: began, Ended: ended, Client: "observer", Kind: history.Committed, Topic: o.label(), Partition: partition, Offset: history.NoOffset}
+		op := history.Op{Began: began, Ended: ended, Client: "observer", Kind: history.Committed, Group: o.groupLabel(), Topic: o.label(), Partition: partition, Offset: history.NoOffset}
 		if offset, ok := answer.Lookup(o.Topic, partition); ok {
 			if offset.Err != nil {
 				return nil, offset.Err

@@ -1,0 +1,155 @@
+//go:build linux
+
+package load
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/test/faults/history"
+)
+
+// caughtUpMax is how long a group may take for what is left, once nobody writes any more.
+const caughtUpMax = 60 * time.Second
+
+// guest are the options for the run's group of one of the newer kinds.
+func (o Options) guest() Options {
+	if o.Guest == history.Streams {
+		o = o.Transactional(history.Source)
+	}
+	o.Group = string(o.Guest)
+	return o
+}
+
+// groupLabel is how the history calls the group.
+func (o Options) groupLabel() history.Group {
+	if o.Group == string(o.Guest) {
+		return o.Guest
+	}
+	return history.Classic
+}
+
+// startGuest starts what franz-go does for that group. Java has the rest.
+func (l *Load) startGuest(ctx context.Context) {
+	o := l.o.guest()
+	l.others.start(func() error { return observe(ctx, o) })
+	l.others.start(func() error {
+		switch o.Guest {
+		case history.Share:
+			return comeAndGo(ctx, (&sharer{o: o}).stay)
+		case history.Streams:
+			return newReader(o.Transactional(history.Counts), "reader-counts", 0).run(ctx)
+		default:
+			return newMember(o, "consumer-go").run(ctx)
+		}
+	})
+}
+
+// AwaitGuest waits until the guest has done its first work. Streams takes seconds to start, and
+// faults before that would show nothing about it.
+func (l *Load) AwaitGuest(ctx context.Context) error {
+	return await(ctx, func() error {
+		for _, op := range l.o.History.Ops() {
+			if op.Group == l.o.Guest && op.Outcome == history.Acked || op.Topic == history.Counts && len(op.Records) > 0 {
+				return nil
+			}
+		}
+		return fmt.Errorf("the %s group does not begin to work", l.o.Guest)
+	})
+}
+
+// awaitGroups writes a last record to each partition, and waits until those who copy and the guest have
+// got beyond it. Where that is in vain, the checker finds what is missing.
+func awaitGroups(ctx context.Context, o Options) error {
+	ctx, cancel := context.WithTimeout(ctx, caughtUpMax)
+	defer cancel()
+	client, err := o.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	copiers, guest := o.Transactional(history.Source), o.guest()
+	sourceEnds, ends := writeLast(ctx, client, copiers), writeLast(ctx, client, o)
+	_ = await(ctx, func() error { return committedUpTo(ctx, client, copiers, sourceEnds) })
+
+	op := history.Op{Began: history.Now(), Client: lastName, Kind: history.CaughtUp, Topic: guest.label(), Group: o.Guest, Outcome: history.Acked}
+	if err := await(ctx, func() error {
+		switch o.Guest {
+		case history.Share:
+			return noLag(ctx, client, guest)
+		case history.Streams:
+			return errors.Join(committedUpTo(ctx, client, guest, sourceEnds), lastCounted(o))
+		default:
+			return committedUpTo(ctx, client, guest, ends)
+		}
+	}); err != nil {
+		op.Outcome, op.Note = history.Pending, err.Error()
+	}
+	op.Ended = history.Now()
+	o.History.Add(op)
+	return nil
+}
+
+// await asks until there is no error. When ctx ends, it returns the last one from before.
+func await(ctx context.Context, ask func() error) error {
+	last := ask()
+	for last != nil && ctx.Err() == nil {
+		pause(ctx, 100*time.Millisecond)
+		if err := ask(); ctx.Err() == nil {
+			last = err
+		}
+	}
+	return last
+}
+
+// writeLast writes a record to each partition, without a transaction.
+func writeLast(ctx context.Context, client *kgo.Client, o Options) Ends {
+	ends := Ends{}
+	for partition := range o.Partitions {
+		op := history.Op{Began: history.Now(), Client: lastName, Kind: history.Produce, Topic: o.label(), Partition: partition, Sequence: 1, Value: value(lastName, partition, 1)}
+		sent, err := client.ProduceSync(ctx, &kgo.Record{Topic: o.Topic, Partition: partition, Value: payload(op.Value, 1)}).First()
+		op.Ended, op.Offset, op.Outcome = history.Now(), history.NoOffset, history.Unknown
+		if err == nil {
+			op.Offset, op.Outcome = sent.Offset, history.Acked
+			ends[partition] = sent.Offset + 1
+		}
+		o.History.Add(op)
+	}
+	return ends
+}
+
+func committedUpTo(ctx context.Context, client *kgo.Client, o Options, ends Ends) error {
+	committed, err := askCommitted(ctx, client, o)
+	if err != nil {
+		return err
+	}
+	for partition, end := range ends {
+		if committed[partition] < end {
+			return fmt.Errorf("partition %d ends at %d, and %d is committed", partition, end, committed[partition])
+		}
+	}
+	return nil
+}
+
+// lastCounted succeeds once the counts of all last records have been read.
+func lastCounted(o Options) error {
+	counted := map[int32]bool{}
+	for _, op := range o.History.Ops() {
+		if op.Topic != history.Counts {
+			continue
+		}
+		for _, r := range op.Records {
+			if of, _ := history.CopyOf(r.Value); of == value(lastName, op.Partition, 1) {
+				counted[op.Partition] = true
+			}
+		}
+	}
+	if len(counted) < int(o.Partitions) {
+		return fmt.Errorf("%d of %d partitions are counted to their ends", len(counted), o.Partitions)
+	}
+	return nil
+}
