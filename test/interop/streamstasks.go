@@ -21,11 +21,13 @@ const (
 	coldActives
 	coldCopies
 	taskSpread
+	statefulSpread
 	taskCostsEnd
 )
 
 var taskCostNames = [taskCostsEnd]string{
-	"spread of active tasks", "active tasks moved", "copies lacking", "active tasks without their state", "copies built anew", "spread of all tasks",
+	"spread of active tasks", "active tasks moved", "copies lacking", "active tasks without their state", "copies built anew",
+	"spread of all tasks", "spread of active tasks with state",
 }
 
 // runStreamsTasks gives the same groups to our task assignor and to Kafka's. It needs no broker.
@@ -100,20 +102,25 @@ func costsOfTasks(g tasks.Group, result []tasks.Assignment) (costs taskCosts) {
 		had[m.Process] = append(had[m.Process], slices.Concat(m.Held[:]...)...)
 	}
 	var actives, all []int
+	heavy := make([]int, len(g.Members))
 	for i, m := range g.Members {
 		actives, all = append(actives, len(result[i][tasks.Active])), append(all, result[i].Len())
 		_, lost := m.Held.Split(result[i])
 		costs[activesMoved] += len(lost[tasks.Active])
 		costs[copiesLacking] -= result[i].Len()
-		for _, t := range slices.Concat(result[i][:]...) {
+		for role, t := range result[i].All {
+			if stateful[t.Subtopology] && role == tasks.Active {
+				heavy[i]++
+			}
 			if stateful[t.Subtopology] && !slices.Contains(had[m.Process], t) {
-				if costs[coldCopies]++; result[i][tasks.Active].Has(t) {
+				if costs[coldCopies]++; role == tasks.Active {
 					costs[coldActives]++
 				}
 			}
 		}
 	}
 	costs[activeSpread], costs[taskSpread] = slices.Max(actives)-slices.Min(actives), slices.Max(all)-slices.Min(all)
+	costs[statefulSpread] = slices.Max(heavy) - slices.Min(heavy)
 	return costs
 }
 

@@ -39,9 +39,9 @@ type worker struct {
 	id, instance string
 	topology     *topology.Topology
 	// reports: it tells that its copies are lag behind.
-	reports  bool
-	lag      int64
-	shutdown bool
+	reports, endUnknown bool
+	lag                 int64
+	shutdown            bool
 
 	epoch, directory int32
 	owned            tasks.Assignment
@@ -63,11 +63,15 @@ func (m *worker) request() *streamsRequest {
 	if all := assignmentOnWire(m.owned); !m.said {
 		r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = all.ActiveTasks, all.StandbyTasks, all.WarmupTasks
 	}
+	end := int64(1e6)
+	if m.endUnknown {
+		end = unknownSum
+	}
 	if m.reports {
 		r.TaskOffsets, r.TaskEndOffsets = []kmsg.TaskOffset{}, []kmsg.TaskOffset{}
 		for _, t := range slices.Concat(m.owned[tasks.Standby:]...) {
-			r.TaskEndOffsets = append(r.TaskEndOffsets, kmsg.TaskOffset{SubtopologyID: "0", Partition: t.Partition, Offset: max(m.lag, 1e6)})
-			r.TaskOffsets = append(r.TaskOffsets, kmsg.TaskOffset{SubtopologyID: "0", Partition: t.Partition, Offset: max(1e6-m.lag, 0)})
+			r.TaskEndOffsets = append(r.TaskEndOffsets, kmsg.TaskOffset{SubtopologyID: "0", Partition: t.Partition, Offset: end})
+			r.TaskOffsets = append(r.TaskOffsets, kmsg.TaskOffset{SubtopologyID: "0", Partition: t.Partition, Offset: 1e6 - m.lag})
 		}
 	}
 	m.said = false

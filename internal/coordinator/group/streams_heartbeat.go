@@ -140,7 +140,7 @@ func (a *application) respond(now time.Time, m *thread, r *streamsRequest, tell 
 		waits = p.Status == topology.MissingInternal
 	}
 	resp.HeartbeatIntervalMillis = heartbeatMillis(v.HeartbeatInterval, waits)
-	resp.TaskOffsetIntervalMillis, resp.AcceptableRecoveryLag = int32(v.TaskOffsetInterval.Milliseconds()), v.AcceptableRecoveryLag
+	resp.TaskOffsetIntervalMillis, resp.AcceptableRecoveryLag = int32(a.reportInterval(m).Milliseconds()), v.AcceptableRecoveryLag
 	a.addStatuses(now, m, resp)
 	if tell {
 		all := assignmentOnWire(m.assigned)

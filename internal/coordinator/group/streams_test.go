@@ -37,12 +37,15 @@ func TestStreamsTaskMovesOnceItIsGivenUp(t *testing.T) {
 }
 
 func TestStreamsWarmupLastsWhileItComesNearer(t *testing.T) {
+	endUnknown := false
 	f := func(want string, lags ...int64) {
 		t.Helper()
 		d, a, b := newStreamsDriver(t, 2, "num.standby.replicas=1"), newWorker("a"), newWorker("b")
-		b.reports = true
+		b.reports, b.endUnknown = true, endUnknown
 		a.has(d, "01//")
-		b.has(d, "/0/1")
+		if every := b.has(d, "/0/1").TaskOffsetIntervalMillis; every != 2500 {
+			t.Errorf("it is to report every %d ms", every)
+		}
 		d = d.reload()
 		for _, b.lag = range lags {
 			d.advance(44 * time.Second)
@@ -58,7 +61,10 @@ func TestStreamsWarmupLastsWhileItComesNearer(t *testing.T) {
 	}
 	f("is 10000 offsets behind", 9e5, 8e5, 7e5, 6e5, 5e5, 10_001, 10_000)
 	f("no nearer", 5e5, 7e5, 6e5, 5e5)
-	f("no nearer", unknownSum, unknownSum, unknownSum, unknownSum)
+	endUnknown = true
+	f("little to restore", 1e6, 1e6)
+	f("little to restore", 9e5, 8e5, 799_000)
+	f("no nearer", 9e5, 8e5, 7e5, 6e5)
 }
 
 func TestStreamsMembersAreMissed(t *testing.T) {

@@ -89,36 +89,72 @@ func (p *plan) moveToState(q *quota) {
 	}
 }
 
-// shed takes from each thread what it has too much: of the subtopology that it has most of, so
-// that it keeps its mix, and rather a task without state.
+// shed takes from each thread what it has too much. Tasks with state are dear to move, so only as
+// many go as the takers need for their share of them, or as there are no others.
 func (p *plan) shed(q *quota) {
-	type pile struct {
-		thread      *thread
-		subtopology string
+	stateful, total := map[*thread]int{}, 0
+	for _, s := range p.slots {
+		if s.stateful {
+			stateful[s.active]++
+			total++
+		}
 	}
-	type surplus struct {
-		*slot
-		rank int
+	share, needed := total/len(p.threads), -stateful[nil]
+	for i := range p.threads {
+		if t := &p.threads[i]; q.hasRoom(t) {
+			needed += max(share-stateful[t], 0)
+		}
 	}
-	var candidates []surplus
-	heights := map[pile]int{}
-	for i := range p.slots {
-		if s := &p.slots[i]; s.active != nil && q.exceeds(s.active) {
-			on := pile{s.active, s.Subtopology}
-			heights[on]++
-			rank := 2 * heights[on]
-			if !s.stateful {
-				rank++
+	levels := p.surplus(q)
+	for _, wanted := range []func(*slot) bool{
+		func(s *slot) bool { return s.stateful && needed > 0 && stateful[s.active] > share+1 },
+		func(s *slot) bool { return s.stateful && needed > 0 && stateful[s.active] > share },
+		func(s *slot) bool { return !s.stateful },
+		func(*slot) bool { return true },
+	} {
+		// A thread gives of the subtopology that it has most of. Ties go to the subtopologies in
+		// turn, so that the takers get a mix.
+		for _, level := range slices.Backward(levels) {
+			for turns := slices.Clone(level); len(turns) > 0; turns = turns[1:] {
+				row := turns[0]
+				i := slices.IndexFunc(row, func(s *slot) bool { return s.active != nil && q.exceeds(s.active) && wanted(s) })
+				if i < 0 {
+					continue
+				}
+				if row[i].stateful {
+					stateful[row[i].active]--
+					needed--
+				}
+				q.move(row[i], nil)
+				turns = append(turns, row[i+1:])
 			}
-			candidates = append(candidates, surplus{s, rank})
 		}
 	}
-	slices.SortStableFunc(candidates, func(a, b surplus) int { return b.rank - a.rank })
-	for _, c := range candidates {
-		if q.exceeds(c.active) {
-			q.move(c.slot, nil)
+}
+
+// surplus lists the tasks of threads that have too many. Level n has a row for each subtopology,
+// with the threads' n-th tasks of it.
+func (p *plan) surplus(q *quota) (levels [][][]*slot) {
+	heights := map[*thread]int{}
+	for i := range p.slots {
+		s := &p.slots[i]
+		if s.Partition == 0 {
+			clear(heights)
+		}
+		if s.active == nil || !q.exceeds(s.active) {
+			continue
+		}
+		n := heights[s.active]
+		if heights[s.active]++; n == len(levels) {
+			levels = append(levels, nil)
+		}
+		if last := len(levels[n]) - 1; last >= 0 && levels[n][last][0].Subtopology == s.Subtopology {
+			levels[n][last] = append(levels[n][last], s)
+		} else {
+			levels[n] = append(levels[n], []*slot{s})
 		}
 	}
+	return levels
 }
 
 // delayColdMoves leaves tasks where their state is, if they would stand still where they go.

@@ -162,6 +162,19 @@ func TestTasksFollowTheirState(t *testing.T) {
 		Member{Offsets: map[Task]int64{{"s", 0}: 9, {"s", 1}: 5}}, Assignment{of(1, 3)}, Assignment{of(0, 2)})
 }
 
+func TestMembersThatJoinInTurnShareEachSubtopology(t *testing.T) {
+	g := Group{Subtopologies: []Subtopology{{"0", 4, false}, {"1", 4, true}}}
+	for _, process := range []string{"a", "b", "c", "d"} {
+		g.Members = append(g.Members, Member{Process: process})
+		hold(g, Assign(g))
+	}
+	for _, m := range g.Members {
+		if active := m.Held[Active]; active[0].Subtopology == active[1].Subtopology {
+			t.Errorf("%s has %v", m.Process, active)
+		}
+	}
+}
+
 func BenchmarkAssign(b *testing.B) {
 	g := Group{Subtopologies: []Subtopology{{"0", 5000, true}, {"1", 5000, true}}, Standbys: 1, Warmups: 2, RackTags: []string{"zone"}}
 	for i := range 1000 {
