@@ -153,7 +153,7 @@ explore: ## visit all states of a small cluster, breadth first: STATES=1000000
 nightly: ## what takes hours: crashes, faults, simulated clusters, planted mistakes, states of a small cluster
 	$(MAKE) crash N=50
 	$(MAKE) faults RUNS=50 SEED=$$(date +%s)
-	go run ./test interop -server bin/chronik-server -suite transactions,streams,connect,security,authorizer -long
+	go run ./test interop -server bin/chronik-server -suite transactions,streams,connect,security,authorizer,assignors,streams-tasks -long
 	go run ./cmd/chronik-sim -minutes 60 -from $$(date +%s)00000
 	$(MAKE) plants
 	go test ./internal/explore -run Planted -timeout 2h -args -plants

@@ -23,7 +23,7 @@ const historyWaitMax = 5 * time.Second
 
 // Groups is this node's group.Coordinator.
 type Groups interface {
-	Summaries(context.Context) []group.Summary
+	Summaries() []group.Summary
 	History(ctx context.Context, id string) (group.Summary, []history.Change, error)
 }
 
@@ -81,11 +81,11 @@ func (s *Server) groups(w http.ResponseWriter, r *http.Request) {
 		s.oneGroup(r.Context(), w, query.Get("group"), asText)
 		return
 	}
-	s.inTurn(func(w http.ResponseWriter, r *http.Request) { s.allGroups(r.Context(), w, asText) })(w, r)
+	s.inTurn(func(w http.ResponseWriter, r *http.Request) { s.allGroups(w, asText) })(w, r)
 }
 
-func (s *Server) allGroups(ctx context.Context, w http.ResponseWriter, asText bool) {
-	all := s.options.Groups.Summaries(ctx)
+func (s *Server) allGroups(w http.ResponseWriter, asText bool) {
+	all := s.options.Groups.Summaries()
 	buffered := bufio.NewWriterSize(w, 64<<10)
 	if asText {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")

@@ -26,7 +26,7 @@ type fixedGroups struct {
 	err     error
 }
 
-func (f fixedGroups) Summaries(ctx context.Context) (all []group.Summary) {
+func (f fixedGroups) Summaries() (all []group.Summary) {
 	for _, id := range f.ids {
 		g, _, _ := f.History(ctx, id)
 		all = append(all, g)

@@ -48,6 +48,8 @@ func refusal(kreq kmsg.Request, why error) kmsg.Response {
 		resp.(*kmsg.AlterUserSCRAMCredentialsResponse).Results = e.users(r)
 	case *kmsg.AddPartitionsToTxnRequest, *kmsg.ElectLeadersRequest, *kmsg.AlterPartitionAssignmentsRequest:
 		e.list(to.FieldByName("Topics"), from.FieldByName("Topics")) // older versions have no error at the top
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		resp.(*kmsg.StreamsGroupHeartbeatResponse).Status = []kmsg.StreamsGroupHeartbeatResponseStatus{}
 	case *kmsg.InitProducerIDRequest:
 		resp.(*kmsg.InitProducerIDResponse).ProducerEpoch = int16(model.NoProducerEpoch)
 	default:

@@ -163,12 +163,7 @@ type GroupAdmin interface {
 
 // topicLayers is where the settings of a topic come from.
 func (h *Handler) topicLayers(image *meta.Image, topic *meta.Topic) settings.Layers {
-	layers := h.brokerLayers(image, h.Node)
-	layers.Topic = image.Configs.Of(meta.Resource{Type: meta.TopicResource, Name: topic.Name})
-	if len(topic.Partitions) > 0 {
-		layers.ReplicationFactor = len(topic.Partitions[0].Target())
-	}
-	return layers
+	return image.TopicLayers(topic, h.Node, h.Static)
 }
 
 // brokerLayers is where the settings of a broker come from.

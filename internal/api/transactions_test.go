@@ -27,6 +27,7 @@ func TestTransactionsAreOfAMetadataVersion(t *testing.T) {
 	var log bytes.Buffer
 	image := &meta.Image{Version: meta.Version2}
 	h := New(Services{Logger: slog.New(slog.NewTextHandler(&log, nil)), Image: func() *meta.Image { return image }})
+	h.InternalTopics = []coordinator.Topic{{Keys: coordinator.TransactionKeys}}
 	finalized := func() []string {
 		t.Helper()
 		resp, err := h.apiVersions(t.Context(), call{}, kmsg.NewPtrApiVersionsRequest())
@@ -47,7 +48,7 @@ func TestTransactionsAreOfAMetadataVersion(t *testing.T) {
 		if wireCode(err) != kerr.TransactionalIDAuthorizationFailed.Code || !strings.Contains(err.Error(), "--feature metadata.version=31") {
 			t.Errorf("a producer begins: %v", err)
 		}
-		_, _, err = h.locateCoordinator(t.Context(), call{}, int8(coordinator.TransactionKeys), id)
+		_, _, err = h.locateCoordinator(t.Context(), call{h: h}, int8(coordinator.TransactionKeys), id)
 		if wireCode(err) != kerr.TransactionalIDAuthorizationFailed.Code || !strings.Contains(*message(err), "--feature metadata.version=31") {
 			t.Errorf("a producer looks for its coordinator: %v", err)
 		}

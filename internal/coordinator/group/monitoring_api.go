@@ -44,7 +44,7 @@ func (c *Coordinator) Stats() Stats {
 }
 
 // Summaries lists the groups that this node coordinates, by id. It waits for no commit.
-func (c *Coordinator) Summaries(context.Context) (list []Summary) {
+func (c *Coordinator) Summaries() (list []Summary) {
 	c.runtime.Inspect(func(m *machine) {
 		for _, g := range m.groups {
 			list = append(list, m.summaryOf(g))
