@@ -86,6 +86,17 @@ func TestReplayTellsTheStoryOfTheSameRun(t *testing.T) {
 	}
 }
 
+func TestARunWithAGroupIsTheSameInAWorkerAndInItsReplay(t *testing.T) {
+	r := sim.Run(sim.Options{Seed: 1, Groups: true})
+	if _, out, _ := simulate("-groups", "-seeds", "1"); !strings.Contains(plain(out), fmt.Sprintf("events %d ", r.Stats.Events)) {
+		t.Errorf("want %d events:\n%s", r.Stats.Events, out)
+	}
+	_, args, _ := strings.Cut(replayCommand(&r, options{}), "chronik-sim")
+	if _, out, _ := simulate(strings.Fields(args)...); !strings.Contains(out, fmt.Sprintf("trace %016x", r.Hash)) {
+		t.Errorf("%s tells of another run", args)
+	}
+}
+
 func TestMinutesEnd(t *testing.T) {
 	code, out, _ := simulate("-minutes", "0.0001", "-calm")
 	if code != exitKept || !strings.Contains(out, ": 0 broken") {

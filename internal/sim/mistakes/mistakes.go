@@ -34,7 +34,7 @@ func simulated(name, what string, edits ...Edit) Mistake {
 
 // Table lists them all.
 func Table() []Mistake {
-	return slices.Concat(commits(), inSyncSets(), moves(), followers(), elections(), clients(), metadata(), logs(), waits(), groups(), transactions())
+	return slices.Concat(commits(), inSyncSets(), moves(), followers(), elections(), clients(), metadata(), logs(), waits(), groups(), transactions(), members(), queues())
 }
 
 // ByName finds a mistake.
