@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/coordinator/group/history"
+	"github.com/chronik/chronik/internal/settings"
 )
 
 // beat is a heartbeat to a consumer or share group. A client sends only what has changed, so nil
@@ -72,7 +73,7 @@ func (c *consumers) beat(now time.Time, w *waiter, b *beat) outcome {
 	case err != nil:
 		return answer(w, b.respond(reply{err: err}))
 	case b.epoch < 0:
-		return c.leave(now, was, b.epoch).AndThen(func() outcome { return answer(w, b.respond(reply{epoch: b.epoch})) })
+		return c.leave(now, was, b.epoch).AndThen(func() outcome { return c.downgradeAndAnswer(now, w, b.respond(reply{epoch: b.epoch})) })
 	}
 	p, changed := b.profile(was)
 	if pattern := p.subscription.pattern; (b.match == nil || b.match.Pattern != pattern) && !c.matchedAt(pattern, c.s.image.Index) {
@@ -89,12 +90,20 @@ func (c *consumers) beat(now time.Time, w *waiter, b *beat) outcome {
 		return c.rematch(now, b.match).
 			AndThen(func() outcome { return c.follow(now, m, b.owned, limits.AssignmentInterval) }).
 			AndThen(func() outcome {
-				return answer(w, b.respond(reply{
-					epoch: m.epoch, interval: heartbeatMillis(limits.HeartbeatInterval, c.waits(m)), assigned: m.assigned,
-					tell: b.full || b.epoch != before.epoch || !slices.Equal(m.assigned, before.assigned),
-				}))
+				news := b.full || b.epoch != before.epoch || !slices.Equal(m.assigned, before.assigned)
+				return answer(w, b.respond(c.reply(now, m, limits, news)))
 			})
 	})
+}
+
+// reply repeats a share member's partitions once a session. The shell then makes sure of their state
+// again, which a deletion that was given up may have reached late.
+func (c *consumers) reply(now time.Time, m *consumer, limits *settings.Membership, news bool) reply {
+	tell := news || c.kind == Share && now.Sub(m.told) >= limits.SessionTimeout
+	if tell {
+		m.told = now
+	}
+	return reply{epoch: m.epoch, interval: heartbeatMillis(limits.HeartbeatInterval, c.waits(m)), assigned: m.assigned, tell: tell}
 }
 
 // follow brings the target up to date, and a member nearer to it.
@@ -113,8 +122,8 @@ func (c *consumers) sender(b *beat) (*consumer, error) {
 		}
 		return m, err
 	}
-	if len(c.holds) > 0 {
-		return nil, refuse(kerr.CoordinatorLoadInProgress, "The offsets of group %s are being changed.", c.id)
+	if c.hold != "" {
+		return nil, isHeld(c.id)
 	}
 	m, err := c.place(b.member, b.instance)
 	if m != nil && m.id != b.member && m.epoch != awayEpoch && !m.classic() { // a classic member never says that it is away
@@ -166,5 +175,5 @@ func (c *consumers) leave(now time.Time, m *consumer, epoch int32) outcome {
 	if epoch == awayEpoch && !m.classic() {
 		return c.stepAway(now, m)
 	}
-	return c.remove(now, now, m, m.causes(history.Left, "")).AndThen(func() outcome { return c.downgrade(now) })
+	return c.remove(now, now, m, m.causes(history.Left, ""))
 }

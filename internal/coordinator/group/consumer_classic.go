@@ -96,7 +96,8 @@ func (c *consumers) heartbeat(now time.Time, w *waiter, r *kmsg.HeartbeatRequest
 	}
 	c.renew(now, m)
 	if out := c.downgrade(now); len(out.Records) > 0 {
-		return out.AndThen(func() outcome { return c.s.Heartbeat(now, w, r) }).OrFail(w)
+		out.Failed = func(error) outcome { return answer(w, heartbeatResponse(r, nil)) }
+		return out.AndThen(func() outcome { return c.s.Heartbeat(now, w, r) })
 	}
 	return c.refresh(now).AndThen(func() outcome {
 		// It rejoins once for all partitions that it waits for, since it may stop for each join.
@@ -131,5 +132,5 @@ func (c *consumers) leaveGroup(now time.Time, w *waiter, r *kmsg.LeaveGroupReque
 		}
 		return nil
 	})
-	return out.AndThen(func() outcome { return c.downgrade(now) }).AndThen(func() outcome { return answer(w, resp) }).OrFail(w)
+	return out.AndThen(func() outcome { return c.downgradeAndAnswer(now, w, resp) }).OrFail(w)
 }

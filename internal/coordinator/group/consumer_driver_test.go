@@ -171,7 +171,10 @@ func (d *driver) compactLog(before, tombstones int) {
 
 func (d *driver) shareBeat(id string, epoch int32) *kmsg.ShareGroupHeartbeatResponse {
 	d.t.Helper()
-	r := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "s", MemberID: id, MemberEpoch: epoch, SubscribedTopicNames: []string{"t"}}
+	r := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "s", MemberID: id, MemberEpoch: epoch}
+	if epoch == joinEpoch {
+		r.SubscribedTopicNames = []string{"t"}
+	}
 	return send(d, func(err error) *kmsg.ShareGroupHeartbeatResponse { return shareResponse(r, reply{err: err}) },
 		func(w *waiter) outcome { return d.s.ShareHeartbeat(d.now, w, Client{}, r) }).now()
 }

@@ -2,9 +2,11 @@ package group
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"time"
 
@@ -35,7 +37,7 @@ func MatchTopics(ctx context.Context, image *meta.Image, pattern string, visible
 	if len(pattern) > stringBytesMax {
 		return nil, refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex can't be longer than %d bytes.", stringBytesMax)
 	}
-	compiled, err := regexp.Compile(pattern)
+	compiled, err := compilePattern(pattern)
 	if err != nil {
 		return nil, refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v.", pattern, err)
 	}
@@ -51,6 +53,31 @@ func MatchTopics(ctx context.Context, image *meta.Image, pattern string, visible
 	}
 	slices.Sort(m.Topics)
 	return m, nil
+}
+
+// patternStepsMax bounds a compiled pattern. Counted repetitions make millions of a few bytes.
+const patternStepsMax = 50_000
+
+func compilePattern(pattern string) (*regexp.Regexp, error) {
+	tree, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil {
+		return nil, err
+	}
+	if stepsOf(tree) > patternStepsMax {
+		return nil, errors.New("its repetitions make it too large")
+	}
+	return regexp.Compile(pattern)
+}
+
+func stepsOf(tree *syntax.Regexp) int {
+	steps := 1 + len(tree.Rune)
+	for _, sub := range tree.Sub {
+		steps += stepsOf(sub)
+	}
+	if tree.Op == syntax.OpRepeat {
+		steps *= max(tree.Min, tree.Max, 1)
+	}
+	return steps
 }
 
 // matchedAt reports whether a pattern's topics are known as of an image, or a later one.

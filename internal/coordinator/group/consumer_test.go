@@ -111,7 +111,7 @@ func TestPatternFollowsTopics(t *testing.T) {
 	d.metadata(&meta.RemoveTopicRecord{ID: idOfTopic("t2")})
 	a.has(d, 2)
 	d.caused(history.TopicsChanged, history.PartitionsAdded, history.TopicsChanged)
-	for _, wrong := range []string{"(", `(?=t)`, strings.Repeat("t", 1<<15)} {
+	for _, wrong := range []string{"(", `(?=t)`, strings.Repeat("t", 1<<15), "(?:" + strings.Repeat("t", 3000) + "){1000}"} {
 		if _, err := MatchTopics(t.Context(), d.s.image, wrong, nil); !errors.Is(err, kerr.InvalidRegularExpression) {
 			t.Errorf("%.10s: %v", wrong, err)
 		}
@@ -175,8 +175,22 @@ func TestShareGroupHasNoOwners(t *testing.T) {
 		t.Fatal(err)
 	}
 	code(t, d.shareBeat("a", joinEpoch).ErrorCode, kerr.CoordinatorLoadInProgress)
+	if _, err := d.s.holdShareGroup("s", "y", false); !errors.Is(err, kerr.CoordinatorLoadInProgress) {
+		t.Fatalf("a second hold: %v", err)
+	}
 	d.s.releaseShareGroup("s", "x")
 	code(t, d.shareBeat("a", joinEpoch).ErrorCode, nil)
+}
+
+func TestShareMemberIsToldAgainOnceASession(t *testing.T) {
+	d := newConsumerDriver(t, 1)
+	epoch := d.shareBeat("a", joinEpoch).MemberEpoch
+	for i, want := range []bool{false, true, false} {
+		d.advance(30 * time.Second)
+		if told := d.shareBeat("a", epoch).Assignment != nil; told != want {
+			t.Errorf("heartbeat %d: told %t", i, told)
+		}
+	}
 }
 
 // Members come, go and change their topics, while answers are lost, appends fail, and other

@@ -46,8 +46,8 @@ type consumers struct {
 	shapes shapes
 	// unread has since when nobody reads a partition, for the history.
 	unread map[assignor.Partition]time.Time
-	// holds keep members out of a share group while its offsets are changed.
-	holds []string
+	// hold keeps members out of a share group while its offsets are changed; "": none.
+	hold string
 	// downgradeAfter is when a conversion that has failed is tried again.
 	downgradeAfter time.Time
 }
@@ -60,6 +60,8 @@ type consumer struct {
 	progress
 	// asked: a classic member has been told to rejoin, and its time runs. In memory only.
 	asked bool
+	// told is when it was last sent its partitions. In memory only.
+	told time.Time
 }
 
 // profile is what a member has said of itself.

@@ -102,7 +102,7 @@ func (c *consumers) downgrade(now time.Time) outcome {
 		})
 	}
 	next.protocol, next.leaderless = next.choose(), true
-	// Records that are too large for a batch must not fail every heartbeat.
+	// Records that are too large for a batch are not made at every heartbeat.
 	c.downgradeAfter = now.Add(time.Minute)
 	return outcome{Records: append([]coordinator.Record{groupRecord(next)}, c.tombstones()...), Then: func() outcome {
 		s.groups[c.id].classic = next
@@ -112,6 +112,13 @@ func (c *consumers) downgrade(now time.Time) outcome {
 		}
 		return s.resumeClassic(now, next)
 	}}
+}
+
+// downgradeAndAnswer ends a leave. The member has left even if the group cannot convert.
+func (c *consumers) downgradeAndAnswer(now time.Time, w *waiter, response any) outcome {
+	out := c.downgrade(now)
+	out.Failed = func(error) outcome { return answer(w, response) }
+	return out.AndThen(func() outcome { return answer(w, response) })
 }
 
 // joinManaged has a classic member join a group of another type. An empty one gives way.

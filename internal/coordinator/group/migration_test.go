@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group/history"
 )
 
@@ -72,6 +73,18 @@ func TestUpgradeInARebalanceRespectsWhatIsStillRead(t *testing.T) {
 	waiting, _ := d.enter(subscribing("t")) // this drops the assignments
 	b.has(d, 0)
 	code(t, waiting.now().ErrorCode, kerr.RebalanceInProgress)
+}
+
+func TestDowngradeThatFailsFailsNoMember(t *testing.T) {
+	d, b := newConsumerDriver(t, 2), newReader("b")
+	id, _ := d.classicOwner(0, 1)
+	b.has(d, 0)
+	generation, _ := d.rejoinOwning(id)
+	d.fail, d.failAfter = coordinator.ErrTooLarge, 1
+	b.leave(d, leaveEpoch)
+	d.fail, d.now = coordinator.ErrTooLarge, d.now.Add(time.Minute)
+	code(t, d.beat(id, "", generation), nil)
+	d.is(Consumer, "Assigning")
 }
 
 func TestMigrationPolicy(t *testing.T) {

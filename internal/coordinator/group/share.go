@@ -2,18 +2,22 @@ package group
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// shareIDBytesMax bounds a share group's id, which the state of each of its partitions repeats.
+const shareIDBytesMax = 1024
+
 // ShareHeartbeat has a member join, stay in or leave a share group.
 func (s *Groups) ShareHeartbeat(now time.Time, w *waiter, client Client, r *kmsg.ShareGroupHeartbeatRequest) outcome {
 	err := cmp.Or(checkEnabled(Share, &s.settingsOf(r.GroupID).Share.Membership), checkNames(r.GroupID, r.MemberID, nil, r.RackID))
 	switch {
 	case err != nil:
+	case len(r.GroupID) > shareIDBytesMax:
+		err = refuse(kerr.InvalidRequest, "The group.id of a share group can't be longer than %d bytes.", shareIDBytesMax)
 	case r.MemberEpoch == joinEpoch && len(r.SubscribedTopicNames) == 0:
 		err = refuse(kerr.InvalidRequest, "SubscribedTopicNames must be set in first request.")
 	case r.MemberEpoch < leaveEpoch:
@@ -48,7 +52,7 @@ func shareResponse(r *kmsg.ShareGroupHeartbeatRequest, to reply) *kmsg.ShareGrou
 // holdShareGroup keeps members out of an empty share group, until the token is released.
 func (s *Groups) holdShareGroup(id, token string, create bool) (out outcome, err error) {
 	switch c := s.consumersOf(id, Share); {
-	case id == "" || len(id) > stringBytesMax:
+	case id == "" || len(id) > shareIDBytesMax:
 		err = kerr.InvalidGroupID
 	case c == nil && create:
 		out, err = s.foundConsumers(id, Share)
@@ -56,19 +60,24 @@ func (s *Groups) holdShareGroup(id, token string, create bool) (out outcome, err
 		err = s.notFound(id, Share)
 	case len(c.members) > 0:
 		err = hasMembers(id)
+	case c.hold != "":
+		err = isHeld(id)
 	}
 	if err != nil {
 		return outcome{}, err
 	}
 	return out.AndThen(func() outcome {
-		c := s.consumersOf(id, Share)
-		c.holds = append(c.holds, token)
+		s.consumersOf(id, Share).hold = token
 		return outcome{}
 	}), nil
 }
 
 func (s *Groups) releaseShareGroup(id, token string) {
-	if c := s.consumersOf(id, Share); c != nil {
-		c.holds = slices.DeleteFunc(c.holds, func(held string) bool { return held == token })
+	if c := s.consumersOf(id, Share); c != nil && c.hold == token {
+		c.hold = ""
 	}
+}
+
+func isHeld(id string) error {
+	return refuse(kerr.CoordinatorLoadInProgress, "The offsets of group %s are being changed.", id)
 }
