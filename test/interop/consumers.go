@@ -136,7 +136,7 @@ func (t *team) losesCoordinator() {
 	t.c.Equal("what members have noticed", t.journal.lines[events:], []string{})
 	t.joins("java-late")
 	t.works(byUniform)
-	t.remembers("joined java", "new_leader", "joined java-late")
+	t.remembers("new_leader", "joined java-late") // The first joins may be too young to have been stored.
 	t.revives(node)
 	t.leaves(javaClient)
 	t.works(byUniform)

@@ -46,6 +46,8 @@ func (r *groupRig) shareChecks() {
 	if len(r.Nodes) > 1 {
 		r.spawn("orphaned", "kill -9 of each node in turn: nothing is lost, nothing acknowledged comes again", (*team).losesLeaders)
 		r.wait()
+		r.spawn("verdicts-java", "its history has outlived its coordinator", func(t *team) { t.remembers("joined java", "left java") })
+		r.wait()
 	}
 	r.check("dump-log --offsets-decoder and --share-group-state-decoder", r.dumpsShareGroups)
 }

@@ -25,8 +25,8 @@ func (u *upgrade) withOldGroup(rest func()) {
 func (u *upgrade) refusesGroups(c *check) {
 	t := u.group
 	t.c = c
-	t.isRefused("java-early", `UnsupportedVersionException`)
-	t.isRefused("librdkafka-early", `(?i)version`)
+	// librdkafka says nothing where the API is not listed: it waits.
+	t.isRefused("java-early", `UnsupportedVersionException: .*until the cluster is upgraded`)
 	t.tool("console-share-consumer --group queue --max-messages 1 --timeout-ms 30000 --topic " + fedTopic).succeeds(`UnsupportedVersionException`)
 	t.tool("configs --alter --group @ --add-config " + fromEarliest).fails(`metadata\.version.` + levelNow)
 	t.works("classic range")
