@@ -34,9 +34,7 @@ type StreamsGroups interface {
 func (h *Handler) streamsGroupHeartbeat(ctx context.Context, c call, r *kmsg.StreamsGroupHeartbeatRequest) (kmsg.Response, error) {
 	if r.Topology != nil {
 		if err := c.checkTopology(ctx, topology.Topics(r.Topology)); err != nil {
-			resp := refusal(r, err).(*kmsg.StreamsGroupHeartbeatResponse)
-			resp.Status = []kmsg.StreamsGroupHeartbeatResponseStatus{}
-			return resp, nil
+			return refusal(r, err), nil
 		}
 	}
 	answer := h.Groups.StreamsGroupHeartbeat(ctx, groupClient(c.Request), r)

@@ -2,7 +2,6 @@ package brokertest
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -39,8 +38,8 @@ func TestStreamsTopicsAreMadeWithTheClientsRights(t *testing.T) {
 	join("b", kmsg.TopicInfo{Topic: "log", ReplicationFactor: 3}, "Creation failed: log (")
 	b.grantOnly("*", append(member, grant{acl.Create, acl.Topic})...)
 	join("a", log, `"Internal topics are missing: log"`)
-	if resp := describe(); !slices.Equal(fieldsOf[int32](resp, "NumPartitions"), []int32{1}) {
-		t.Errorf("the changelog is not there: %+v", resp)
+	if s := describe().(*kmsg.StreamsGroupDescribeResponse).Groups[0].Topology.Subtopologies[0]; s.StateChangelogTopics[0].NumPartitions != 1 {
+		t.Errorf("the changelog is not there: %+v", s)
 	}
 
 	b.grantOnly("*", member[0])

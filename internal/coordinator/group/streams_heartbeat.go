@@ -46,7 +46,7 @@ const (
 func (s *Groups) StreamsHeartbeat(now time.Time, w *waiter, client Client, r *kmsg.StreamsGroupHeartbeatRequest) outcome {
 	var out outcome
 	err := cmp.Or(checkEnabled(Streams, &s.settingsOf(r.Group).Streams.Membership),
-		checkNames(r.Group, r.MemberID, r.InstanceID, r.RackID), checkStreamsRequest(r))
+		checkNames(r.Group, r.MemberID, r.InstanceID, r.RackID), checkStreamsRequest(r), checkTaskLists(r))
 	switch {
 	case err != nil, s.applicationOf(r.Group) != nil:
 	case r.MemberEpoch != joinEpoch:
@@ -85,6 +85,20 @@ func checkStreamsRequest(r *streamsRequest) error {
 	}
 	if err := topology.Check(r.Topology); err != nil {
 		return refuse(kerr.StreamsInvalidTopology, "Invalid topology: %s.", err)
+	}
+	return nil
+}
+
+// checkTaskLists bounds what is sorted while the shard's other groups wait.
+func checkTaskLists(r *streamsRequest) error {
+	owned := 0
+	for _, ids := range slices.Concat(r.ActiveTasks, r.StandbyTasks, r.WarmupTasks) {
+		if owned += len(ids.Partitions); len(ids.SubtopologyID) > topology.IDBytesMax {
+			return refuse(kerr.InvalidRequest, "SubtopologyId can't be longer than %d bytes.", topology.IDBytesMax)
+		}
+	}
+	if max(owned, len(r.TaskOffsets), len(r.TaskEndOffsets)) > topology.InputsMax {
+		return refuse(kerr.InvalidRequest, "A heartbeat can't name more than %d tasks.", topology.InputsMax)
 	}
 	return nil
 }

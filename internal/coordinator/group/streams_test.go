@@ -212,6 +212,8 @@ func TestStreamsHeartbeatsThatAreRefusedChangeNothing(t *testing.T) {
 	a.has(d, "0//")
 	f(kerr.InvalidRequest, func(r *streamsRequest) { r.MemberEpoch = awayEpoch })
 	f(kerr.InvalidRequest, func(r *streamsRequest) { r.ActiveTasks[0].Partitions[0] = 1 })
+	f(kerr.InvalidRequest, func(r *streamsRequest) { r.ActiveTasks[0].Partitions = make([]int32, topology.InputsMax+1) })
+	f(kerr.InvalidRequest, func(r *streamsRequest) { r.MemberID, r.ActiveTasks[0].SubtopologyID = "x", strings.Repeat("0", 256) })
 	f(kerr.FencedMemberEpoch, func(r *streamsRequest) { r.MemberEpoch++ })
 	f(kerr.FencedMemberEpoch, func(r *streamsRequest) { r.MemberEpoch-- })
 }

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// inputsMax bounds the partitions that a topology reads, and so its tasks and their memory:
+	// InputsMax bounds the partitions that a topology reads, and so its tasks and their memory:
 	// a small topology can read one wide topic many times.
-	inputsMax = 200_000
+	InputsMax = 200_000
 	// listedMax bounds the names in a status, which is sent with every heartbeat.
 	listedMax = 10
 )
@@ -68,8 +68,8 @@ func Lay(t *Topology, partitions func(topic string) int32) Layout {
 			}
 		}
 	}
-	if total > inputsMax {
-		return Layout{Problem: &Problem{IncorrectlyPartitioned, fmt.Sprintf("The topology reads %d partitions; a group can read %d.", total, inputsMax)}}
+	if total > InputsMax {
+		return Layout{Problem: &Problem{IncorrectlyPartitioned, fmt.Sprintf("The topology reads %d partitions; a group can read %d.", total, InputsMax)}}
 	}
 	maps.Copy(c, changelogs)
 	if missing, problem := c.compare(t, partitions); problem != nil {

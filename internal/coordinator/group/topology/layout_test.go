@@ -85,6 +85,7 @@ func TestCheckRefuses(t *testing.T) {
 		}
 	}
 	f(&Topology{Epoch: -1}, "negative")
+	f(&Topology{Subtopologies: []Subtopology{{SubtopologyID: strings.Repeat("0", IDBytesMax+1)}}}, "longer")
 	f(parse("#c"), "no source topics")
 	f(parse("a #c=1"), "undefined partition count")
 	f(parse("<r=-1"), "-1 partitions")

@@ -20,6 +20,10 @@ type (
 	Copartition = kmsg.StreamsGroupHeartbeatRequestTopologySubtopologyCopartitionGroup
 )
 
+// IDBytesMax bounds a subtopology's id, which every comparison of tasks reads. Kafka Streams uses
+// small numbers.
+const IDBytesMax = 255
+
 // Inputs are the topics that s reads: its sources, then its repartition sources.
 func Inputs(s *Subtopology) []string {
 	names := slices.Clone(s.SourceTopics)
@@ -49,6 +53,9 @@ func Check(t *Topology) error {
 	}
 	seen := map[string]bool{}
 	for _, s := range t.Subtopologies {
+		if len(s.SubtopologyID) > IDBytesMax {
+			return fmt.Errorf("a subtopology's id is longer than %d bytes", IDBytesMax)
+		}
 		if seen[s.SubtopologyID] {
 			return fmt.Errorf("subtopology %s is there twice", s.SubtopologyID)
 		}
