@@ -140,6 +140,7 @@ crash: ## kill -9 a broker under load and compare what it kept: N=5
 
 sim: ## run seeded clusters in virtual time, and look for broken promises: SEEDS=2000
 	go run ./cmd/chronik-sim -seeds $(SEEDS)
+	go run ./cmd/chronik-sim -groups -seeds $$(($(SEEDS) / 5 + 1))
 
 # Two of the mistakes are first found after more than 1,500 seeds.
 plants: SEEDS = 20000
@@ -155,6 +156,7 @@ nightly: ## what takes hours: crashes, faults, simulated clusters, planted mista
 	$(MAKE) faults RUNS=50 SEED=$$(date +%s)
 	go run ./test interop -server bin/chronik-server -suite transactions,streams,connect,security,authorizer,assignors,streams-tasks -long
 	go run ./cmd/chronik-sim -minutes 60 -from $$(date +%s)00000
+	go run ./cmd/chronik-sim -groups -minutes 30 -from $$(date +%s)00000
 	$(MAKE) plants
 	go test ./internal/explore -run Planted -timeout 2h -args -plants
 	go run ./cmd/chronik-explore -states 1000000000 -minutes 60 -memory 12

@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group/history"
 	"github.com/chronik/chronik/internal/model"
@@ -47,8 +44,6 @@ type group struct {
 // membership is what offsets and administrators need of a group's protocol.
 type membership interface {
 	summary() Summary
-	checkCommit(*kmsg.OffsetCommitRequest) *kerr.Error
-	checkTxnCommit(*kmsg.TxnOffsetCommitRequest) *kerr.Error
 	// subscribesTo reports whether a topic's offsets are in use.
 	subscribesTo(topic string) bool
 	// unusedSince tells since when nobody has used an offset; false: it is in use.

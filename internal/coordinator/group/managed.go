@@ -27,8 +27,8 @@ type managed interface {
 	loaded(now time.Time)
 	// tick lets a deadline of its type pass.
 	tick(now time.Time, key deadlineKey) outcome
-	// checkFetch says who may fetch offsets.
-	checkFetch(member *string, epoch int32) *kerr.Error
+	// committer is nil for one that is no member.
+	committer(id string) *committer
 }
 
 // managedType tells the records of a type from others.

@@ -18,10 +18,8 @@ func (s *Groups) FetchOffsets(w *waiter, r kmsg.OffsetFetchRequestGroup, stable 
 	var committed offsets
 	var pending map[model.TopicPartition]int
 	if g := s.groups[r.Group]; g != nil {
-		if m := g.inForce(); m != nil {
-			if code := m.checkFetch(r.MemberID, r.MemberEpoch); code != nil {
-				return answer(w, offsetFetchError(r, code))
-			}
+		if code := g.checkFetch(text(r.MemberID), r.MemberEpoch); code != nil {
+			return answer(w, offsetFetchError(r, code))
 		}
 		committed, pending = g.offsets, g.pending
 	}

@@ -107,7 +107,7 @@ func (s *Groups) checkCommit(g *group, r *kmsg.OffsetCommitRequest) *kerr.Error 
 	case len(r.Group) > stringBytesMax:
 		return kerr.InvalidGroupID
 	case g != nil:
-		return g.membership().checkCommit(r)
+		return g.checkCommit(r)
 	case r.Generation < 0 && len(s.groups) >= groupsMax:
 		return kerr.PolicyViolation
 	case r.Generation < 0:

@@ -51,7 +51,7 @@ func (s *Groups) checkTxnCommit(g *group, r *kmsg.TxnOffsetCommitRequest) *kerr.
 	case r.Group == "" || len(r.Group) > stringBytesMax:
 		return kerr.InvalidGroupID
 	case g != nil:
-		return g.membership().checkTxnCommit(r)
+		return g.checkTxnCommit(r)
 	case r.Generation < 0 && len(s.groups) >= groupsMax:
 		return kerr.PolicyViolation
 	case r.Generation < 0:

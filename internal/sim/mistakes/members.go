@@ -22,10 +22,10 @@ func members() []Mistake {
 			Edit{groupDir + "/migration.go", `take(m, assigned)`, `take(m, assigned[:0])`},
 		),
 		inGroups("expelled-member-commits", "takes offsets from a member that is not in the group any more",
-			Edit{groupDir + "/consumer_offsets.go", `case epoch < 0 && len(c.members) == 0:`, `case m == nil:`},
+			Edit{groupDir + "/managed_offsets.go", `case epoch < 0 && g.empty():`, `case m == nil:`},
 		),
 		inGroups("stale-epoch-commits", "takes offsets of an earlier epoch for a partition that has moved since",
-			Edit{groupDir + "/consumer_offsets.go", `case epoch == m.epoch:`, `case epoch <= m.epoch:`},
+			Edit{groupDir + "/consumer_offsets.go", `return ok && h.since <= epoch`, `return !ok || h.since <= epoch`},
 		),
 		inGroups("sessions-not-resumed", "never misses a member that has died under an earlier coordinator",
 			Edit{groupDir + "/consumer_members.go", `
@@ -45,7 +45,7 @@ func members() []Mistake {
 			Edit{groupDir + "/streams_reconcile.go", `role == tasks.Active && runs)`, `false && runs)`},
 		),
 		inGroups("moved-task-commits", "takes offsets of an earlier epoch for a task that has moved since",
-			Edit{groupDir + "/streams_offsets.go", `case epoch == m.epoch:`, `case epoch <= m.epoch:`},
+			Edit{groupDir + "/streams_offsets.go", `return runs && since <= epoch`, `return !runs || since <= epoch`},
 		),
 	}
 }
