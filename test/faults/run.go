@@ -148,11 +148,6 @@ func strikeUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	if err != nil {
 		return err
 	}
-	starting, started := context.WithTimeout(ctx, startMax)
-	defer started()
-	if err := clients.AwaitGuest(starting); err != nil {
-		res.problem("after %s without faults %v", startMax, err)
-	}
 	began := time.Now()
 	w := watchLeaders(ctx, a)
 	s := newStriker(e.target, c, a)

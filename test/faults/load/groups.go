@@ -13,6 +13,9 @@ import (
 	"github.com/chronik/chronik/test/faults/history"
 )
 
+// guestStartMax is how long the guest may take for its first record.
+const guestStartMax = 2 * time.Minute
+
 // caughtUpMax is how long a group may take for what is left, once nobody writes any more.
 const caughtUpMax = 60 * time.Second
 
@@ -33,33 +36,36 @@ func (o Options) groupLabel() history.Group {
 	return history.Classic
 }
 
-// startGuest starts what franz-go does for that group. Java has the rest.
-func (l *Load) startGuest(ctx context.Context) {
+// startGuest waits until the guest's members of Java have handled a record, and adds one of franz-go.
+// The other clients come later: beside them a JVM on two cores may take most of a run to start.
+func (l *Load) startGuest(ctx context.Context) error {
 	o := l.o.guest()
+	if o.Guest == history.Streams {
+		l.others.start(func() error { return newReader(o.Transactional(history.Counts), "reader-counts", 0).run(ctx) })
+	}
+	starting, cancel := context.WithTimeout(ctx, guestStartMax)
+	defer cancel()
+	if err := await(starting, func() error { return guestWorks(o) }); err != nil {
+		return err
+	}
 	l.others.start(func() error { return observe(ctx, o) })
-	l.others.start(func() error {
-		switch o.Guest {
-		case history.Share:
-			return comeAndGo(ctx, (&sharer{o: o}).stay)
-		case history.Streams:
-			return newReader(o.Transactional(history.Counts), "reader-counts", 0).run(ctx)
-		default:
-			return newMember(o, "consumer-go").run(ctx)
-		}
-	})
+	switch o.Guest {
+	case history.Consumer:
+		l.others.start(func() error { return newMember(o, "consumer-go").run(ctx) })
+	case history.Share:
+		l.others.start(func() error { return comeAndGo(ctx, (&sharer{o: o}).stay) })
+	default: // only Java has Streams
+	}
+	return nil
 }
 
-// AwaitGuest waits until the guest has done its first work. Streams takes seconds to start, and
-// faults before that would show nothing about it.
-func (l *Load) AwaitGuest(ctx context.Context) error {
-	return await(ctx, func() error {
-		for _, op := range l.o.History.Ops() {
-			if op.Group == l.o.Guest && op.Outcome == history.Acked || op.Topic == history.Counts && len(op.Records) > 0 {
-				return nil
-			}
+func guestWorks(o Options) error {
+	for _, op := range o.History.Ops() {
+		if op.Group == o.Guest && op.Outcome == history.Acked || op.Topic == history.Counts && len(op.Records) > 0 {
+			return nil
 		}
-		return fmt.Errorf("the %s group does not begin to work", l.o.Guest)
-	})
+	}
+	return fmt.Errorf("the %s group has handled no record in %s without faults", o.Guest, guestStartMax)
 }
 
 // awaitGroups writes a last record to each partition, and waits until those who copy and the guest have

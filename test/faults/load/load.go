@@ -121,19 +121,21 @@ func (p *phase) end() error {
 func Start(ctx context.Context, o Options) (*Load, error) {
 	l := &Load{o: o}
 	bootstrap, partitions := strings.Join(o.Bootstrap, ","), fmt.Sprint(o.Partitions)
-	for name, args := range map[string][]string{
-		"java":       append(slices.Clone(o.Java), bootstrap, o.Topic, partitions, o.Group, copyGroup, string(o.Guest), o.Logs),
-		"librdkafka": append(slices.Clone(o.Python), bootstrap, partitions, copyGroup),
-	} {
-		p, err := start(o, name, args...)
-		if err != nil {
-			return nil, err
-		}
-		l.programs = append(l.programs, p)
+	java, err := start(o, "java", append(slices.Clone(o.Java), bootstrap, o.Topic, partitions, o.Group, copyGroup, string(o.Guest), o.Logs)...)
+	if err != nil {
+		return nil, err
 	}
 	var writing, reading context.Context
 	l.writers, writing = newPhase(ctx)
 	l.others, reading = newPhase(ctx)
+	if err := l.startGuest(reading); err != nil {
+		return nil, errors.Join(err, java.stop(), l.writers.end(), l.others.end())
+	}
+	librdkafka, err := start(o, "librdkafka", append(slices.Clone(o.Python), bootstrap, partitions, copyGroup)...)
+	if err != nil {
+		return nil, errors.Join(err, java.stop(), l.writers.end(), l.others.end())
+	}
+	l.programs = []*program{java, librdkafka}
 	for n := range producers {
 		p := newProducer(o, n+1)
 		l.writers.start(func() error { return p.run(writing) })
@@ -150,7 +152,6 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	for _, of := range []Options{o, source} {
 		l.others.start(func() error { return observe(reading, of) })
 	}
-	l.startGuest(reading)
 	return l, nil
 }
 
