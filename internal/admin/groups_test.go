@@ -28,7 +28,7 @@ type fixedGroups struct {
 
 func (f fixedGroups) Summaries() (all []group.Summary) {
 	for _, id := range f.ids {
-		g, _, _ := f.History(ctx, id)
+		g, _, _ := f.History(context.Background(), id)
 		all = append(all, g)
 	}
 	return all

@@ -64,8 +64,9 @@ func TestBoundsAreUnknownWhereNoLeaderAnswers(t *testing.T) {
 				return codec.Value().Int64(1).Int64(2).Int64(3).Int64(4), nil
 			case 2:
 				return codec.Value().Int64(1), nil
+			default:
+				return nil, peer.ErrNotSent
 			}
-			return nil, peer.ErrNotSent
 		})}
 		got := r.Bounds(t.Context(), []Target{{Leader: 1}, {Leader: 2}, {Leader: 1}, {Leader: 3}, {Leader: model.NoNode}})
 		if want := []Bounds{{1, 2}, {-1, -1}, {3, 4}, {-1, -1}, {-1, -1}}; !slices.Equal(got, want) {
