@@ -185,8 +185,13 @@ func (t *team) keepsStaticMembers() {
 
 // isRefused has a consumer try to join, and demands that it fails for a reason.
 func (t *team) isRefused(name, why string, settings ...string) {
-	t.journal.gone[name] = true
 	t.joins(name, settings...)
+	t.fails(name, why)
+}
+
+// fails demands that a member that has just started ends for a reason.
+func (t *team) fails(name, why string) {
+	t.journal.gone[name] = true
 	t.notes(1, name+" failed")
 	t.noted(1, name+" failed .*("+why+")")
 	delete(t.present, name)

@@ -27,7 +27,8 @@ func (u *upgrade) refusesGroups(c *check) {
 	t.c = c
 	// librdkafka says nothing where the API is not listed: it waits.
 	t.isRefused("java-early", `UnsupportedVersionException: .*until the cluster is upgraded`)
-	t.tool("console-share-consumer --group queue --max-messages 1 --timeout-ms 30000 --topic " + fedTopic).succeeds(`UnsupportedVersionException`)
+	t.shares("java-sharing", "group.id=queue")
+	t.fails("java-sharing", `UnsupportedVersionException`)
 	t.tool("configs --alter --group @ --add-config " + fromEarliest).fails(`metadata\.version.` + levelNow)
 	t.works("classic range")
 	t.prints("consumer-groups --describe --group @ --state", `^@ .* range Stable 2$`)

@@ -5,7 +5,7 @@ package main
 import (
 	"bufio"
 	"context"
-	"log"
+	"fmt"
 	"os"
 	"strings"
 )
@@ -18,7 +18,7 @@ func main() {
 		case "consume":
 			journal, err := os.OpenFile(words[1], os.O_WRONLY|os.O_APPEND, 0)
 			if err != nil {
-				log.Fatal(err)
+				panic(err) // the driver's mistake
 			}
 			m := &member{name: words[2], journal: journal, settings: map[string]string{}}
 			for _, setting := range words[3:] {
@@ -31,7 +31,7 @@ func main() {
 		case "leave":
 			leave[id]()
 		default:
-			log.Fatal("unknown line: ", in.Text())
+			panic(fmt.Sprintf("unknown line %q", in.Text()))
 		}
 	}
 }

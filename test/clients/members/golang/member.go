@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"os"
 	"strconv"
 	"strings"
@@ -76,7 +75,7 @@ func (m *member) noting(event string) func(context.Context, *kgo.Client, map[str
 
 func (m *member) revoked(ctx context.Context, client *kgo.Client, topics map[string][]int32) {
 	if err := client.CommitUncommittedOffsets(ctx); err != nil {
-		log.Println(m.name, err)
+		fmt.Fprintln(os.Stderr, m.name, err)
 	}
 	m.noting("revoked")(ctx, client, topics)
 }

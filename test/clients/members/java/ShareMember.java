@@ -1,4 +1,5 @@
 import java.io.IOException;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -21,7 +22,8 @@ final class ShareMember extends Member {
 
     @Override
     void work() throws InterruptedException {
-        try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+        var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        try {
             consumer.subscribe(List.of(topics.split(",")));
             while (!leaving) {
                 Map<ConsumerRecord<String, String>, String> verdicts = new LinkedHashMap<>();
@@ -35,6 +37,8 @@ final class ShareMember extends Member {
                     acknowledge(consumer, verdicts);
                 }
             }
+        } finally {
+            consumer.close(Duration.ofSeconds(leaving ? 30 : 0)); // One that was refused would wait in vain.
         }
     }
 
