@@ -79,6 +79,10 @@ func (c *consumers) beat(now time.Time, w *waiter, b *beat) outcome {
 	if pattern := p.subscription.pattern; (b.match == nil || b.match.Pattern != pattern) && !c.matchedAt(pattern, c.s.image.Index) {
 		return answer(w, Unmatched(pattern))
 	}
+	if !changed && b.match == nil && c.seen == c.s.image.Index && c.arrived(was) { // most heartbeats end here
+		c.renew(now, was)
+		return answer(w, b.respond(c.reply(now, was, c.settings(), b.epoch != was.epoch)))
+	}
 	var out outcome
 	if changed {
 		out = c.enrol(now, b.member, was, &p)

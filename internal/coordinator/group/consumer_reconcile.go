@@ -30,7 +30,7 @@ const (
 // reconcile takes a member a step towards its target. owned is what it says that it has; nil: it
 // has not said so this time.
 func (c *consumers) reconcile(now time.Time, m *consumer, owned holdings) outcome {
-	if m.state == reconciled && m.epoch == c.assignmentEpoch && !c.assigning() || mayOwn(owned, m.revoking) {
+	if c.arrived(m) || mayOwn(owned, m.revoking) {
 		return outcome{}
 	}
 	before, next := m.progress, c.advance(m, owned)
@@ -43,6 +43,11 @@ func (c *consumers) reconcile(now time.Time, m *consumer, owned holdings) outcom
 		c.resumeReading(now, m)
 		return outcome{}
 	}}
+}
+
+// arrived reports whether a member has its target, and that is up to date.
+func (c *consumers) arrived(m *consumer) bool {
+	return m.state == reconciled && m.epoch == c.assignmentEpoch && !c.assigning()
 }
 
 // mayOwn reports whether a member may still read any of some partitions.
