@@ -220,6 +220,8 @@ func (t *team) followsRegex() {
 	t.fills("regex-2", 3)
 	t.settles(byUniform, 6)
 	t.catchesUp("regex-2")
+	t.leaves(javaClient) // It may hold on to a deleted topic, on Kafka too.
+	t.settles(byUniform, 6)
 	t.prints("topics --delete --topic regex-1")
 	t.settles(byUniform, 3)
 	t.noted(0, `\S+ assigned regex-other`)

@@ -100,7 +100,7 @@ func (r *groupRig) dumpsConsumerGroups(c *check) {
 	c.Matches(r.decoded(c, "__consumer_offsets", "--offsets-decoder"),
 		decodedRecord(3, "uniform", `"epoch":4`),
 		decodedRecord(5, "range", `"clientId":"java".*"subscribedTopicNames":\["fed"\].*"serverAssignor":"range"`),
-		decodedRecord(5, "static", `"instanceId":"franz"`),
+		decodedRecord(5, "static", `"instanceId":"java"`),
 		decodedRecord(5, "eager", `"classicMemberMetadata":.*"name":"range"`),
 		decodedRecord(6, "uniform", `"assignmentEpoch":4`),
 		decodedRecord(7, "uniform", `"partitions":\[\d,\d\]`),
