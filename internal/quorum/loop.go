@@ -126,6 +126,7 @@ func (q *Quorum) settle(ctx context.Context, g *errgroup.Group) error {
 		if rd == nil {
 			break
 		}
+		began := time.Now()
 		for i := range rd.Steps {
 			if err := rd.Steps[i].Perform(ctx, q.store, q.send); err != nil {
 				return err
@@ -135,6 +136,7 @@ func (q *Quorum) settle(ctx context.Context, g *errgroup.Group) error {
 		if err != nil {
 			return err
 		}
+		q.counter.advanced(q.machine, rd.raft.Entries, began)
 		if q.machine.CaughtUp() {
 			q.offer(replies)
 		} else {
@@ -173,6 +175,7 @@ func (q *Quorum) offer(replies []Reply) {
 
 func (q *Quorum) send(messages []*Message) {
 	if q.o.Transport != nil {
+		q.counter.sent(messages)
 		q.o.Transport.Send(messages)
 	}
 }

@@ -97,6 +97,7 @@ type Quorum struct {
 	publisher *publisher // of Publish
 	follower  *publisher // of Follow and Lead
 	contacts  contacts
+	counter   counter
 	status    atomic.Pointer[Status]
 	applied   atomic.Pointer[meta.Image]
 	recovered chan struct{} // closed when applied has what was found at the start
@@ -352,6 +353,7 @@ func (q *Quorum) Await(ctx context.Context, until func(*meta.Image) bool) (*meta
 func (q *Quorum) Step(ctx context.Context, message *Message) error {
 	return q.enqueue(ctx, func(m *Machine) {
 		q.contacts.heard(message.GetFrom())
+		q.counter.received(message)
 		if err := m.Step(message); err != nil {
 			q.logger.Debug("raft message dropped", "type", message.GetType().String(), "from", nodeOf(message.GetFrom()), "err", err)
 		}

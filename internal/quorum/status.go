@@ -16,6 +16,10 @@ type Status struct {
 	Commit   uint64 // index of the last entry known to be committed
 	Voters   []Replica
 	Learners []Replica
+
+	// These are for this node's metrics, and are not sent to others.
+	Vote   model.NodeID `json:"-"` // whom it has voted for in Term, or NoNode
+	Counts Counts       `json:"-"`
 }
 
 // Replica describes one copy of the metadata log, as far as this node can know of it: the
@@ -67,7 +71,7 @@ func (q *Quorum) noteStatus() {
 	q.members.Store(&members)
 	q.contacts.await(m.awaited())
 	before := q.status.Swap(&Status{
-		Leader: m.Leader(), Term: basic.GetTerm(), Commit: basic.GetCommit(),
+		Leader: m.Leader(), Term: basic.GetTerm(), Commit: basic.GetCommit(), Vote: nodeOf(basic.GetVote()),
 		Voters: replicas(m.conf.GetVoters()), Learners: replicas(m.conf.GetLearners()),
 	})
 	if before != nil && before.Leader != m.Leader() {
@@ -84,6 +88,7 @@ func (q *Quorum) Leader() model.NodeID { return q.status.Load().Leader }
 // Status describes the quorum at this moment.
 func (q *Quorum) Status() Status {
 	s := *q.status.Load()
+	s.Counts = q.counter.read()
 	leads := s.Leader == q.o.Node
 	s.Voters, s.Learners = q.complete(s.Voters, leads), q.complete(s.Learners, leads)
 	return s
