@@ -14,7 +14,7 @@ import (
 // index is the page at /.
 const index = `chronik: what this node tells of itself
 
-/metrics            for Prometheus
+/metrics            for Prometheus; ?names=strimzi or reporter for Strimzi's dashboards, ?exporter=false
 /healthz            200 while the process lives and its disk is not fenced
 /readyz             200 while it is in the in-sync set of all that it holds
 /groups             the groups that it coordinates, as JSON; ?group=ID says why one has rebalanced; ?format=text
@@ -72,9 +72,14 @@ func (s *Server) recovered(next http.Handler) http.Handler {
 	})
 }
 
-func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
+	dialect, err := metrics.ParseDialect(r.URL.Query())
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
 	w.Header().Set("Content-Type", metrics.ContentType)
-	_ = s.options.Metrics.Write(w) // its reader is gone
+	_ = s.options.Metrics.Write(w, dialect) // its reader is gone
 }
 
 func (s *Server) healthz(w http.ResponseWriter, _ *http.Request) {

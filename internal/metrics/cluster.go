@@ -8,6 +8,7 @@ import (
 // cluster has what the metadata says about all brokers and topics.
 type cluster struct {
 	known   bool
+	image   *meta.Image
 	applied uint64 // index in the metadata log
 
 	topics, partitions           int
@@ -33,7 +34,7 @@ func clusterOf(image *meta.Image, node model.NodeID, incarnation model.Incarnati
 	if image == nil {
 		return c
 	}
-	c.known, c.applied, c.topics = true, image.Index, image.Topics.Len()
+	c.known, c.image, c.applied, c.topics = true, image, image.Index, image.Topics.Len()
 	for topic := range image.Topics.All() {
 		c.partitions += len(topic.Partitions)
 		for i := range topic.Partitions {

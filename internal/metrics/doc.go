@@ -1,6 +1,7 @@
 // Package metrics has a node's metrics for Prometheus. Metrics that Kafka has too have the
 // names of its JMX exporter, so that dashboards made for Kafka show chronik; the others begin
 // with chronik_. families.go lists them, and docs/metrics.md is made from that list.
+// A Dialect gives them the names of other exporters.
 //
 // The package counts only elections and replication. A scrape asks the components for their
 // counts, and computes the rest from the metadata. Nothing runs between scrapes.

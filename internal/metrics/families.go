@@ -8,7 +8,7 @@ func families() []family {
 		topicFamilies(), requestFamilies(), connectionFamilies(), securityFamilies(),
 		replicaFamilies(), partitionFamilies(), logFamilies(), cleanerFamilies(), transactionFamilies(),
 		groupFamilies(), shareFamilies(), controllerFamilies(), raftFamilies(),
-		processFamilies(),
+		raftTrafficFamilies(), exporterFamilies(), processFamilies(),
 	)
 }
 

@@ -25,6 +25,8 @@ func processFamilies() []family {
 			func(p *process) (float64, bool) { return p.open, p.descriptorsKnown }),
 		processFamily("process_max_fds", gauge, "File descriptors that may be open.",
 			func(p *process) (float64, bool) { return p.openMax, p.descriptorsKnown }),
+		diskFamily("read", "Bytes that the process has read from disks, not from the page cache. Linux only.", func(p *process) float64 { return p.read }),
+		diskFamily("write", "Bytes that the process has written for disks. Linux only.", func(p *process) float64 { return p.written }),
 		processFamily("go_goroutines", gauge, "Goroutines.",
 			func(p *process) (float64, bool) { return float64(p.goroutines), true }),
 		processFamily("go_memstats_heap_alloc_bytes", gauge, "Memory of Go's objects, those not collected yet included.",
@@ -39,6 +41,15 @@ func processFamilies() []family {
 			func(p *process) (float64, bool) { return p.taken, true }),
 		processFamily("chronik_gc_cycles_total", counter, "Collections of Go's heap.",
 			func(p *process) (float64, bool) { return p.collections, true }),
+	}
+}
+
+// diskFamily only grows, but is a gauge in Kafka.
+func diskFamily(verb, help string, value func(*process) float64) family {
+	return family{
+		name: "kafka_server_kafkaserver_linux_disk_" + verb + "_bytes", kind: gauge, help: help,
+		mbean:   "kafka.server:type=KafkaServer,name=linux-disk-" + verb + "-bytes",
+		collect: oneKnown(func(s *scrape) (float64, bool) { return value(&s.process), s.process.diskKnown }),
 	}
 }
 

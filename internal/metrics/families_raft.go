@@ -8,15 +8,23 @@ import (
 	"github.com/chronik/chronik/internal/quorum"
 )
 
+const (
+	raftPrefix = "kafka_server_raft_metrics_"
+	// Raft's state has two names: newer JMX exporters drop the _info.
+	raftState, raftStateInfo = "current_state", "current_state_info"
+)
+
 // raftFamilies are the metrics of the metadata quorum. Offsets are indexes of its log; ends are exclusive.
 func raftFamilies() []family {
 	state := func(s *scrape, out *output) { out.add(1, RaftState(&s.quorum, s.node)) }
 	const stateHelp = "1, with what this node is in the metadata quorum: leader, follower, unattached (it knows no leader), observer."
 	return []family{
-		raft("current_state_info", []string{"state"}, stateHelp, state),
-		raft("current_state", []string{"state"}, "The same, as newer JMX exporters name it.", state),
+		raft(raftStateInfo, []string{"state"}, stateHelp, state),
+		raft(raftState, []string{"state"}, stateHelp, state),
 		raft("current_leader", nil, "Node that leads the metadata quorum; -1 if none is known.",
 			one(func(s *scrape) float64 { return float64(s.quorum.Leader) })),
+		raft("current_vote", nil, "Node that this one has voted for in this term; -1 if it has not voted.",
+			one(func(s *scrape) float64 { return float64(s.quorum.Vote) })),
 		raft("current_epoch", nil, "Raft's term.", one(func(s *scrape) float64 { return float64(s.quorum.Term) })),
 		raft("high_watermark", nil, "End of the committed part of the metadata log, as this node knows it.",
 			one(func(s *scrape) float64 { return float64(s.quorum.Commit) + 1 })),
@@ -61,7 +69,7 @@ func raftFamilies() []family {
 
 func raft(name string, labels []string, help string, collect func(*scrape, *output)) family {
 	return family{
-		name: "kafka_server_raft_metrics_" + name, kind: gauge, labels: labels, help: help,
+		name: raftPrefix + name, kind: gauge, labels: labels, help: help,
 		mbean: "kafka.server:type=raft-metrics", collect: collect,
 	}
 }

@@ -104,7 +104,8 @@ func sources(t testing.TB) Sources {
 		Node: 1, Incarnation: incarnation, Version: "1.2.3",
 		Image: func() *meta.Image { return i },
 		Quorum: func() quorum.Status {
-			return quorum.Status{Leader: 1, Term: 3, Commit: 41, Voters: []quorum.Replica{
+			counts := quorum.Counts{Commits: 1, Requests: 9, Responses: 7, SentBytes: 900, ReceivedBytes: 700}
+			return quorum.Status{Leader: 1, Vote: 1, Counts: counts, Term: 3, Commit: 41, Voters: []quorum.Replica{
 				{Node: 1, LogEnd: 43, LastContact: chronik.TimestampOf(now)},
 				{Node: 2, LogEnd: 40, LastContact: chronik.TimestampOf(now.Add(-time.Hour)), Awaited: true, Silence: time.Hour},
 				{Node: 3, LogEnd: 43, LastContact: chronik.NoTimestamp},
@@ -163,8 +164,13 @@ type scraped map[string]*dto.MetricFamily
 
 func parse(t testing.TB, m *Metrics) scraped {
 	t.Helper()
+	return parseIn(t, m, Dialect{})
+}
+
+func parseIn(t testing.TB, m *Metrics, d Dialect) scraped {
+	t.Helper()
 	var text bytes.Buffer
-	if err := m.Write(&text); err != nil {
+	if err := m.Write(&text, d); err != nil {
 		t.Fatal(err)
 	}
 	parser := expfmt.NewTextParser(model.LegacyValidation)

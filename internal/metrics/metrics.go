@@ -66,13 +66,14 @@ func (s *Sources) complete() bool {
 type Metrics struct {
 	sources  Sources
 	started  time.Time
-	families func() []family // made at the first scrape
+	families [namingsEnd]func() []family // each made at its first scrape
 
 	mu struct {
 		sync.Mutex
 		requests  map[string]*recent // by the API's name
 		commits   recent
 		elections recent
+		quorum    past[quorum.Counts]
 		replicas  int // number of replicas at the last scrape, to allocate as many at once
 		followers int // of those replicas
 	}
@@ -83,7 +84,11 @@ func New(s Sources) (*Metrics, error) {
 	if !s.complete() {
 		return nil, errors.New("metrics: a source is missing")
 	}
-	m := &Metrics{sources: s, started: time.Now(), families: sync.OnceValue(families)}
+	m := &Metrics{sources: s, started: time.Now()}
+	for n := range namingsEnd {
+		m.families[n] = sync.OnceValue(n.families)
+	}
+	m.mu.quorum.olderAt = m.started
 	m.mu.requests = make(map[string]*recent)
 	return m, nil
 }
@@ -94,14 +99,16 @@ const ContentType = "text/plain; version=0.0.4; charset=utf-8"
 // writeBytes is the size of the buffer for writing.
 const writeBytes = 64 << 10
 
-// Write writes every metric in Prometheus's text format. An error is one of w.
-func (m *Metrics) Write(w io.Writer) error {
+// Write writes the metrics of a dialect in Prometheus's text format. An error is one of w.
+func (m *Metrics) Write(w io.Writer, d Dialect) error {
 	s := m.gather(time.Now())
 	buffered := bufio.NewWriterSize(w, writeBytes)
 	out := &output{w: buffered}
-	all := m.families()
+	all := m.families[d.naming]()
 	for i := range all {
-		out.write(&all[i], s)
+		if !d.withoutExporter || !all[i].ofExporter() {
+			out.write(&all[i], s)
+		}
 	}
 	return buffered.Flush()
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"math"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -67,8 +68,9 @@ func TestNamesOfOurOwn(t *testing.T) {
 	for _, p := range problems {
 		t.Errorf("%s: %s", p.Metric, p.Text)
 	}
+	exporter := regexp.MustCompile(`^kafka_(brokers$|topic_|consumergroup_|exporter_)`)
 	for _, f := range families() {
-		if isKafka := strings.HasPrefix(f.name, "kafka_"); isKafka != (f.mbean != "") {
+		if isKafka := strings.HasPrefix(f.name, "kafka_") && !exporter.MatchString(f.name); isKafka != (f.mbean != "") {
 			t.Errorf("%s names the MBean %q", f.name, f.mbean)
 		}
 	}
@@ -300,7 +302,7 @@ func TestScrapesAtOnce(t *testing.T) {
 	for range 4 {
 		all.Go(func() {
 			for range 20 {
-				if err := m.Write(io.Discard); err != nil {
+				if err := m.Write(io.Discard, Dialect{}); err != nil {
 					t.Error(err)
 				}
 			}
@@ -311,7 +313,7 @@ func TestScrapesAtOnce(t *testing.T) {
 
 func TestScrapeEndsWithItsReader(t *testing.T) {
 	m := newMetrics(t, sources(t))
-	if err := m.Write(gone{}); !errors.Is(err, io.ErrClosedPipe) {
+	if err := m.Write(gone{}, Dialect{}); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("wrote to a reader that is gone: %v", err)
 	}
 }
@@ -365,12 +367,12 @@ func BenchmarkScrapeOf10000Partitions(b *testing.B) {
 	}
 	m := newMetrics(b, s)
 	var size bytes.Buffer
-	if err := m.Write(&size); err != nil {
+	if err := m.Write(&size, Dialect{}); err != nil {
 		b.Fatal(err)
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := m.Write(io.Discard); err != nil {
+		if err := m.Write(io.Discard, Dialect{}); err != nil {
 			b.Fatal(err)
 		}
 	}

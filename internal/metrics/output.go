@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/bits"
 	"strconv"
-	"strings"
 
 	"github.com/chronik/chronik/internal/histogram"
 )
@@ -79,7 +78,9 @@ func (o *output) series(suffix string, number float64, labels []string, le strin
 	b := o.line[:0]
 	if !o.begun {
 		o.begun = true
-		b = append(b, "# HELP "+o.row.name+" "+o.row.help+"\n# TYPE "+o.row.name+" "+string(o.row.kind)+"\n"...)
+		for _, part := range [...]string{"# HELP ", o.row.name, " ", o.row.help, "\n# TYPE ", o.row.name, " ", string(o.row.kind), "\n"} {
+			b = append(b, part...)
+		}
 	}
 	b = append(append(b, o.row.name...), suffix...)
 	separator := byte('{')
@@ -103,10 +104,21 @@ func (o *output) series(suffix string, number float64, labels []string, le strin
 
 func appendLabel(b []byte, name, value string) []byte {
 	b = append(append(b, name...), `="`...)
-	if mustEscape(value) {
-		value = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(value)
+	if !mustEscape(value) {
+		return append(append(b, value...), '"')
 	}
-	return append(append(b, value...), '"')
+	// A strings.Replacer would move every value to the heap.
+	for i := range len(value) {
+		switch c := value[i]; c {
+		case '\\', '"':
+			b = append(b, '\\', c)
+		case '\n':
+			b = append(b, `\n`...)
+		default:
+			b = append(b, c)
+		}
+	}
+	return append(b, '"')
 }
 
 // mustEscape is a loop since a scrape calls it for each topic of each line:

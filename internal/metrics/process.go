@@ -10,6 +10,8 @@ type process struct {
 	descriptorsKnown   bool
 	processorSeconds   float64
 	processorKnown     bool
+	read, written      float64 // bytes, from and to disks
+	diskKnown          bool
 	goroutines         int
 	heap, inUse, taken float64 // bytes: of objects not collected yet, of the heap in use, obtained from the system
 	allocated, objects float64 // since the start: bytes, and number of objects
@@ -21,6 +23,7 @@ func thisProcess() process {
 	p.virtual, p.resident, p.memoryKnown = memory()
 	p.open, p.openMax, p.descriptorsKnown = descriptors()
 	p.processorSeconds, p.processorKnown = processorSeconds()
+	p.read, p.written, p.diskKnown = diskBytes()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	p.heap, p.inUse, p.taken = float64(m.HeapAlloc), float64(m.HeapInuse), float64(m.Sys)

@@ -51,3 +51,23 @@ func processorSeconds() (seconds float64, ok bool) {
 	}
 	return float64(used.Utime.Nano()+used.Stime.Nano()) / nanoseconds, true
 }
+
+// diskBytes returns how much this process has had read from disks and written to them. Reads that
+// the page cache serves do not count. A kernel may be built without these counts.
+func diskBytes() (read, written float64, ok bool) {
+	text, err := os.ReadFile("/proc/self/io")
+	if err != nil {
+		return 0, 0, false
+	}
+	read, readKnown := numberAfter(text, "\nread_bytes: ")
+	written, writtenKnown := numberAfter(text, "\nwrite_bytes: ")
+	return read, written, readKnown && writtenKnown
+}
+
+// numberAfter returns the number between a key and the end of its line.
+func numberAfter(text []byte, key string) (float64, bool) {
+	_, rest, _ := bytes.Cut(text, []byte(key))
+	digits, _, _ := bytes.Cut(rest, []byte("\n"))
+	n, err := strconv.ParseUint(string(digits), 10, 64)
+	return float64(n), err == nil
+}

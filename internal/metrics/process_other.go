@@ -9,3 +9,5 @@ func memory() (virtual, resident float64, ok bool) { return 0, 0, false }
 func descriptors() (open, openMax float64, ok bool) { return 0, 0, false }
 
 func processorSeconds() (seconds float64, ok bool) { return 0, false }
+
+func diskBytes() (read, written float64, ok bool) { return 0, 0, false }

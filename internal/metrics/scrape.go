@@ -39,6 +39,10 @@ type scrape struct {
 
 	unclean int64 // elections
 
+	// Rates of the quorum cover the time since these counts.
+	quorumBefore   quorum.Counts
+	quorumBeforeAt time.Time
+
 	committed, aborted histogram.Snapshot // transactions
 
 	replicas    replicas
@@ -89,6 +93,7 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	}
 	s.recentCommits = m.mu.commits.of(s.commits.Took, now)
 	s.recentElections = m.mu.elections.of(s.elections, now)
+	s.quorumBefore, s.quorumBeforeAt = m.mu.quorum.before(s.quorum.Counts, now)
 	s.disk.fenced = from.Disk.Err() != nil
 	if u, err := from.Disk.Usage(); err == nil {
 		s.disk.known, s.disk.total, s.disk.free = true, float64(u.TotalBytes), float64(u.FreeBytes)

@@ -1,0 +1,223 @@
+# promtool test rules monitoring/alerts_test.yml
+# In each test all is well for ten minutes. The alert is silent a minute before it is due, and then fires.
+rule_files: [alerts.yml]
+
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="j", instance="a"}', values: 1x9 0x50}
+      - {series: 'chronik_build_info{job="j", instance="a"}', values: 1x9 stale}
+      - {series: 'up{job="j", instance="no-chronik"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: ChronikNodeDown, eval_time: 11m}
+      - alertname: ChronikNodeDown
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations: {summary: 'a does not answer.', description: 'Start the node, or read its log.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="j", instance="a"}', values: 1x9 0x50}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="j", instance="b"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: ChronikNoController, eval_time: 10m}
+      - alertname: ChronikNoController
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j}
+            exp_annotations: {summary: 'No node leads the metadata quorum.', description: 'Bring back a majority of the voters.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="j", instance="a"}', values: 0x9 1x50}
+      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="j", instance="b"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikNodeFenced, eval_time: 14m}
+      - alertname: ChronikNodeFenced
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j}
+            exp_annotations: {summary: 'A registered node does not serve.', description: 'Run "chronik cluster health".'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{job="j", instance="a"}', values: 0x9 2x50}
+    alert_rule_test:
+      - {alertname: ChronikPartitionsOffline, eval_time: 10m}
+      - alertname: ChronikPartitionsOffline
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j}
+            exp_annotations: {summary: 'Partitions have no leader.', description: 'Bring back the nodes of their in-sync replicas.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_replicamanager_underminisrpartitioncount{job="j", instance="a"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikUnderMinInsync, eval_time: 10m}
+      - alertname: ChronikUnderMinInsync
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a}
+            exp_annotations: {summary: 'a refuses producers with acks=all.', description: 'Bring back the replicas that are out of sync.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_replicamanager_underreplicatedpartitions{job="j", instance="a"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikUnderReplicated, eval_time: 19m}
+      - alertname: ChronikUnderReplicated
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations: {summary: 'a leads partitions with a replica out of sync.', description: 'Run "chronik cluster health".'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_controller_controllerstats_uncleanleaderelections_total{job="j", instance="a"}', values: 3x9 4x50}
+    alert_rule_test:
+      - {alertname: ChronikUncleanElection, eval_time: 9m}
+      - alertname: ChronikUncleanElection
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a}
+            exp_annotations: {summary: 'A leader was elected that may lack committed records.', description: 'The log of a names the partition.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_replicamanager_offlinereplicacount{job="j", instance="a"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikReplicaOffline, eval_time: 10m}
+      - alertname: ChronikReplicaOffline
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations: {summary: 'a cannot open the log of a partition.', description: 'Its page /debug/partitions says why.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_log_logmanager_offlinelogdirectorycount{job="j", instance="a"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikDiskFailed, eval_time: 9m}
+      - alertname: ChronikDiskFailed
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a}
+            exp_annotations: {summary: 'A write or sync has failed on a.', description: 'Check the disk, then restart or replace the node.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_log_dir_full{job="j", instance="a", dir="/d"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikDiskFull, eval_time: 9m}
+      - alertname: ChronikDiskFull
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a, dir: /d}
+            exp_annotations: {summary: 'a refuses producers for lack of space in /d.', description: 'Add space, or lower retention.bytes or retention.ms.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_log_dir_free_bytes{job="j", instance="a", dir="/d"}', values: 11x9 9x50}
+      - {series: 'chronik_log_dir_size_bytes{job="j", instance="a", dir="/d"}', values: 100x60}
+    alert_rule_test:
+      - {alertname: ChronikDiskLow, eval_time: 19m}
+      - alertname: ChronikDiskLow
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a, dir: /d}
+            exp_annotations: {summary: 'Less than a tenth of /d is free on a.', description: 'Add space, or lower retention.bytes or retention.ms.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_group_commit_duration_seconds_sum{job="j", instance="a"}', values: 0+9x9 101+20x50}
+      - {series: 'chronik_group_commit_duration_seconds_count{job="j", instance="a"}', values: 0+100x60}
+    alert_rule_test:
+      - {alertname: ChronikDiskSlow, eval_time: 19m}
+      - alertname: ChronikDiskSlow
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations: {summary: 'A sync takes more than 100 ms on a.', description: 'Run "chronik doctor".'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'process_open_fds{job="j", instance="a"}', values: 89x9 91x50}
+      - {series: 'process_max_fds{job="j", instance="a"}', values: 100x60}
+      - {series: 'chronik_build_info{job="j", instance="a"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: ChronikFilesRunOut, eval_time: 14m}
+      - alertname: ChronikFilesRunOut
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations: {summary: 'a has nine tenths of its file descriptors in use.', description: 'Raise its limit (LimitNOFILE, ulimit -n).'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_log_logcleanermanager_uncleanable_partitions_count{job="j", instance="a"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikCompactionFails, eval_time: 24m}
+      - alertname: ChronikCompactionFails
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations: {summary: 'a cannot compact a partition.', description: 'Its log has the reason.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_replicamanager_partitionswithlatetransactionscount{job="j", instance="a"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikTransactionHangs, eval_time: 14m}
+      - alertname: ChronikTransactionHangs
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations: {summary: 'A transaction holds up consumers with read_committed.', description: 'The log of a names it.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_group_lag_seconds{job="j", instance="a", group="g"}', values: 599x9 601x4 stale}
+      - {series: 'chronik_group_lag_seconds{job="j", instance="b", group="g"}', values: _x15 601x40}
+    alert_rule_test:
+      - {alertname: ChronikGroupLags, eval_time: 19m}
+      - alertname: ChronikGroupLags
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, group: g}
+            exp_annotations: {summary: 'Group g is more than ten minutes behind.', description: 'Run "chronik group describe".'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_group_standstill_seconds_total{job="j", instance="a", cause="c"}', values: 0+5x9 75+30x50}
+    alert_rule_test:
+      - {alertname: ChronikGroupsStandStill, eval_time: 24m}
+      - alertname: ChronikGroupsStandStill
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, cause: c}
+            exp_annotations: {summary: 'Consumers lose time to rebalances.', description: 'Run "chronik group history".'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_share_dead_letters_dropped_total{job="j", instance="a"}', values: 3x9 4x50}
+    alert_rule_test:
+      - {alertname: ChronikDeadLettersDropped, eval_time: 9m}
+      - alertname: ChronikDeadLettersDropped
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations: {summary: 'A dead-letter topic refuses the records of a share group.', description: 'The log of a says why.'}
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_audit_events_total{job="j", instance="a", outcome="dropped"}', values: 3x9 4x50}
+      - {series: 'chronik_audit_events_total{job="j", instance="a", outcome="written"}', values: 0+5x60}
+    alert_rule_test:
+      - {alertname: ChronikAuditEventsDropped, eval_time: 9m}
+      - alertname: ChronikAuditEventsDropped
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a, outcome: dropped}
+            exp_annotations: {summary: 'The audit log of a has lost events.', description: 'Check the file or topic that it writes to.'}
