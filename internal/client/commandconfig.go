@@ -42,26 +42,41 @@ func (s settings) get(name string) string { return strings.TrimSpace(s[name]) }
 // ReadCommandConfig reads a file such as Kafka's tools take with --command-config, and the
 // stores that it names. The options have no servers.
 func ReadCommandConfig(path string) (Options, error) {
+	s, err := ReadSettings(path)
+	if err != nil {
+		return Options{}, err
+	}
+	o, err := OptionsOf(s)
+	if err != nil {
+		return Options{}, fmt.Errorf("%s: %w", path, err)
+	}
+	return o, nil
+}
+
+// OptionsOf is ReadCommandConfig for settings that have been read.
+func OptionsOf(values map[string]string) (Options, error) { return settings(values).options() }
+
+// TLSOf is the TLS that the ssl.* settings describe, whatever security.protocol says.
+func TLSOf(values map[string]string) (*tls.Config, error) { return settings(values).secured() }
+
+// ReadSettings reads a file of Java's properties.
+func ReadSettings(path string) (map[string]string, error) {
 	text, err := readFile(path)
 	if err != nil {
 		if e, ok := errors.AsType[*fs.PathError](err); ok {
 			err = e.Err
 		}
-		return Options{}, fmt.Errorf("%s cannot be read: %w", path, err)
+		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
 	}
 	all, err := properties.Parse(text)
 	if err != nil {
-		return Options{}, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	s := make(settings, len(all))
+	s := make(map[string]string, len(all))
 	for _, p := range all {
 		s[p.Name] = p.Value
 	}
-	o, err := s.options()
-	if err != nil {
-		return Options{}, fmt.Errorf("%s: %w", path, err)
-	}
-	return o, nil
+	return s, nil
 }
 
 func readFile(path string) ([]byte, error) {

@@ -1,4 +1,4 @@
-// Package client is how our own programs reach a cluster: chronik-server's commands for
+// Package client is how our own programs reach a cluster: chronik, chronik-server's commands for
 // running clusters, chronik-bench, and what measures clusters. Nothing of it knows the broker.
 //
 // Flags and Options say where a cluster is, and with which TLS and login it is reached. Open returns a

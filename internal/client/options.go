@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,7 +18,16 @@ type Options struct {
 	TLS     *tls.Config    // nil: they are spoken to in the clear
 	SASL    sasl.Mechanism // nil: there is no login
 	ID      string         // what brokers are told that the client is; "": chronik
+	Origin  string         // who has named the servers, for errors; "": --bootstrap-servers
+	// Timeout is how long an answer is waited for. It is set where a person waits, so requests
+	// are also repeated sooner. 0 leaves both to package kgo.
+	Timeout time.Duration
 }
+
+// backoff begins low: a coordinator that loads, or a leader that is new, is ready in milliseconds.
+func backoff(failures int) time.Duration { return 5 * time.Millisecond << min(failures, 8) }
+
+func (o Options) origin() string { return cmp.Or(o.Origin, "--bootstrap-servers") }
 
 // Kafka are the same for a client of package kgo.
 func (o Options) Kafka() []kgo.Opt {
@@ -28,13 +38,20 @@ func (o Options) Kafka() []kgo.Opt {
 	if o.SASL != nil {
 		opts = append(opts, kgo.SASL(o.SASL))
 	}
+	if o.Timeout > 0 {
+		overhead := min(max(o.Timeout, time.Second), 15*time.Minute) // kgo takes no other
+		opts = append(opts, kgo.RetryTimeout(o.Timeout), kgo.RequestTimeoutOverhead(overhead), kgo.RetryBackoffFn(backoff))
+		if o.Timeout < answerMax {
+			opts = append(opts, kgo.DialTimeout(o.Timeout))
+		}
+	}
 	return opts
 }
 
 // Check says whether the addresses are any.
 func (o Options) Check() error {
 	if err := kgo.ValidateOpts(o.Kafka()...); err != nil {
-		return fmt.Errorf("--bootstrap-servers: %w", err)
+		return fmt.Errorf("%s: %w", o.origin(), err)
 	}
 	return nil
 }

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/testscript"
+)
+
+// waitMax bounds what scripts wait for. Only a failure takes that long.
+const waitMax = 40 * time.Second
+
+func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"chronik": main}) }
+
+// TestScripts runs testdata/script in parallel: what a user types and sees, against real nodes.
+// Each script has a home directory of its own. The functions in Cmds say what they add.
+func TestScripts(t *testing.T) {
+	server := buildServer(t)
+	testscript.Run(t, testscript.Params{
+		Dir: "testdata/script",
+		Setup: func(env *testscript.Env) error {
+			env.Setenv("PATH", env.Getenv("PATH")+string(filepath.ListSeparator)+filepath.Dir(server))
+			env.Setenv("HOME", filepath.Join(env.WorkDir, "home"))
+			env.Setenv("GORACE", "atexit_sleep_ms=0")
+			// A script without a cluster must not reach the developer's at the default address.
+			env.Setenv("CHRONIK_BROKERS", "127.0.0.1:0")
+			env.Values[clusterKey{}] = &testCluster{server: server, nodes: map[int]*testNode{}}
+			return nil
+		},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"chronik-server": func(ts *testscript.TestScript, fails bool, args []string) {
+				if err := ts.Exec(server, args...); (err != nil) != fails {
+					ts.Fatalf("unexpected result: %v", err)
+				}
+			},
+			"cluster":    scriptCommand(1, scriptCluster),
+			"node":       scriptCommand(2, scriptNode),
+			"eventually": scriptCommand(2, scriptEventually),
+			"exits":      scriptCommand(2, scriptExits),
+		},
+	})
+}
+
+// buildServer builds without the profile, which would have every package compiled again.
+// TEST_SERVER names a chronik-server to take instead.
+func buildServer(t *testing.T) string {
+	if path := os.Getenv("TEST_SERVER"); path != "" {
+		return path
+	}
+	path := filepath.Join(t.TempDir(), "chronik-server")
+	if out, err := exec.Command("go", "build", "-pgo=off", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "../chronik-server").CombinedOutput(); err != nil {
+		t.Fatalf("build chronik-server: %v\n%s", err, out)
+	}
+	return path
+}
+
+func scriptCommand(argsMin int, run func(*testscript.TestScript, []string)) func(*testscript.TestScript, bool, []string) {
+	return func(ts *testscript.TestScript, negated bool, args []string) {
+		if negated || len(args) < argsMin {
+			ts.Fatalf("this command takes %d arguments or more, and no !", argsMin)
+		}
+		run(ts, args)
+	}
+}
+
+func scriptNumber(ts *testscript.TestScript, text string) int {
+	n, err := strconv.Atoi(text)
+	ts.Check(err)
+	return n
+}
+
+// await repeats try until it succeeds.
+func await(ts *testscript.TestScript, try func() error) {
+	began := time.Now()
+	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 400*time.Millisecond) {
+		err := try()
+		if err == nil {
+			return
+		}
+		if time.Since(began) > waitMax {
+			ts.Fatalf("after %s: %v", waitMax, err)
+		}
+		<-time.After(pause)
+	}
+}
+
+// scriptEventually is "eventually REGEXP PROGRAM ARG...". It repeats the program until its standard
+// output matches, whatever its exit code.
+func scriptEventually(ts *testscript.TestScript, args []string) {
+	want, err := regexp.Compile("(?m)" + args[0])
+	ts.Check(err)
+	await(ts, func() error {
+		if err := ts.Exec(args[1], args[2:]...); !want.MatchString(ts.ReadFile("stdout")) {
+			return errors.Join(fmt.Errorf("no match for %#q", args[0]), err)
+		}
+		return nil
+	})
+}
+
+// scriptExits is "exits CODE PROGRAM ARG...".
+func scriptExits(ts *testscript.TestScript, args []string) {
+	code, err := 0, ts.Exec(args[1], args[2:]...)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		code, err = exit.ExitCode(), nil
+	}
+	ts.Check(err)
+	if code != scriptNumber(ts, args[0]) {
+		ts.Fatalf("the exit code is %d", code)
+	}
+}

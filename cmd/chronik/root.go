@@ -1,0 +1,48 @@
+package main
+
+import (
+	"runtime"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/release"
+)
+
+const description = `chronik looks into a cluster of chronik or of Apache Kafka, and changes it.
+
+The first of these names the cluster: --brokers or --profile; CHRONIK_BROKERS or
+CHRONIK_PROFILE; the current profile; localhost:9092.
+
+It exits with 0 on success, 1 on failure and 2 for a wrong command line, unless a
+command's help says otherwise.`
+
+func newRoot(env *cli.Env) *cobra.Command {
+	root := &cobra.Command{
+		Use:     "chronik",
+		Short:   "The command line for chronik and Apache Kafka",
+		Long:    description,
+		Version: release.Describe(),
+	}
+	root.SetVersionTemplate("chronik {{.Version}}\n")
+	env.AddFlags(root)
+	root.AddCommand(versionCommand(env))
+	return root
+}
+
+func versionCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "version",
+		Short:   "Print the version of this program",
+		Example: "  chronik version",
+		Args:    cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return env.Print(struct {
+				Version string `json:"version"`
+				Build   string `json:"build"`
+				OS      string `json:"os"`
+				Arch    string `json:"arch"`
+			}{release.Version, release.Describe(), runtime.GOOS, runtime.GOARCH}, func(p *cli.Page) { p.Line("chronik %s", release.Describe()) })
+		},
+	}
+}

@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/chronik/chronik/internal/printable"
+)
+
+// Print writes a result: the value as indented JSON or as YAML, both by its json tags, or the
+// page that table fills. Each call writes one document.
+func (e *Env) Print(value any, table func(*Page)) (err error) {
+	var text []byte
+	switch e.Format() {
+	case Table:
+		var p Page
+		table(&p)
+		text = p.render(colours(e.Out))
+	case JSON:
+		text, err = encodeJSON(value)
+		text = printable.JSON(text)
+	case YAML:
+		if text, err = encodeYAML(value); e.printed {
+			text = append([]byte("---\n"), text...)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	e.printed = true
+	_, err = e.Out.Write(text)
+	return err
+}
+
+func encodeJSON(value any) ([]byte, error) {
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+	err := encoder.Encode(value)
+	return b.Bytes(), err
+}
+
+// encodeYAML goes by way of JSON, so that both have one schema. Between double quotes the
+// escapes of printable are YAML's too.
+func encodeYAML(value any) ([]byte, error) {
+	text, err := encodeJSON(value)
+	if err != nil {
+		return nil, err
+	}
+	var document yaml.Node
+	if err := yaml.Unmarshal([]byte(printable.Lines(string(text))), &document); err != nil {
+		return nil, err
+	}
+	restyle(&document)
+	var b strings.Builder
+	encoder := yaml.NewEncoder(&b)
+	encoder.SetIndent(2)
+	err = errors.Join(encoder.Encode(&document), encoder.Close())
+	return []byte(printable.Lines(b.String())), err
+}
+
+// restyle takes JSON's brackets away, and the quotes that no reader needs.
+func restyle(n *yaml.Node) {
+	if n.Kind != yaml.ScalarNode || isPlain(n.Value) {
+		n.Style = 0
+	}
+	for _, below := range n.Content {
+		restyle(below)
+	}
+}
+
+// isPlain also minds readers of YAML 1.1, which take "no" for false and "1:30" for 90.
+func isPlain(text string) bool {
+	lower := strings.ToLower(text)
+	return text != "" && (lower[0] >= 'a' && lower[0] <= 'z' || lower[0] == '/') && text == printable.Text(text) &&
+		!slices.Contains([]string{"y", "n", "yes", "no", "on", "off"}, lower)
+}
