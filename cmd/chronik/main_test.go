@@ -44,6 +44,9 @@ func TestScripts(t *testing.T) {
 			"node":       scriptCommand(2, scriptNode),
 			"eventually": scriptCommand(2, scriptEventually),
 			"exits":      scriptCommand(2, scriptExits),
+			"pinned":     scriptCommand(2, scriptPinned),
+			"secured":    scriptCommand(1, scriptSecured),
+			"transact":   scriptCommand(1, scriptTransact),
 		},
 	})
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"os"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/nodes"
+	"github.com/chronik/chronik/internal/setup"
 )
 
 type clusterKey struct{}
@@ -153,4 +155,27 @@ func (n *testNode) awaitBrokers(ts *testscript.TestScript, want int) {
 		}
 		return err
 	})
+}
+
+// scriptSecured is "secured DIR". It runs chronik-server init, and starts its one node.
+// $NODE1 is where that asks for a certificate.
+func scriptSecured(ts *testscript.TestScript, args []string) {
+	c, port := ts.Value(clusterKey{}).(*testCluster), 0
+	await(ts, func() error {
+		// These ports lie hundreds apart, where nodes.FreePort would give them to other scripts.
+		port = 22_000 + rand.IntN(500)
+		for _, above := range []setup.Port{setup.SSLPort, setup.ClusterPort, setup.SASLPort, setup.AdminPort} {
+			l, err := net.Listen("tcp", fmt.Sprint("localhost:", port+int(above)))
+			if err != nil {
+				return err
+			}
+			l.Close()
+		}
+		return nil
+	})
+	ts.Check(ts.Exec(c.server, "init", "--dir", args[0], "--kafka-port", strconv.Itoa(port)))
+	n := &testNode{id: 1}
+	c.start(ts, n, []string{"--config", args[0] + "/node1/" + setup.ServerFile})
+	n.awaitReady(ts)
+	ts.Setenv("NODE1", fmt.Sprint("localhost:", port))
 }

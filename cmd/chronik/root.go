@@ -6,6 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/cli/access"
+	"github.com/chronik/chronik/internal/cli/cheat"
+	"github.com/chronik/chronik/internal/cli/profile"
+	"github.com/chronik/chronik/internal/cli/txn"
 	"github.com/chronik/chronik/internal/release"
 )
 
@@ -26,6 +30,8 @@ func newRoot(env *cli.Env) *cobra.Command {
 	}
 	root.SetVersionTemplate("chronik {{.Version}}\n")
 	env.AddFlags(root)
+	root.AddCommand(access.Commands(env)...)
+	root.AddCommand(txn.Command(env), profile.Command(env), cheat.Command(env))
 	root.AddCommand(versionCommand(env))
 	return root
 }

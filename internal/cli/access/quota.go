@@ -1,0 +1,224 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/cli"
+)
+
+var (
+	entityTypes = [...]string{"user", "client-id", "ip"}
+	quotaNames  = [...]string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate"}
+)
+
+type quota struct {
+	Entity entity  `json:"entity"`
+	Name   string  `json:"name"`
+	Value  float64 `json:"value"`
+}
+
+// entity is whom a quota is for. Its parts are in the order of entityTypes.
+type entity []entityPart
+
+type entityPart struct {
+	Type    string `json:"type"`
+	Name    string `json:"name"`
+	Default bool   `json:"default"`
+}
+
+func (p entityPart) wireName() *string {
+	if p.Default {
+		return nil
+	}
+	return &p.Name
+}
+
+func (e entity) String() string {
+	parts := make([]string, len(e))
+	for i, p := range e {
+		if parts[i] = p.Type + "=" + p.Name; p.Default {
+			parts[i] = "default-" + p.Type
+		}
+	}
+	return strings.Join(parts, ",")
+}
+
+func quotaCommand(env *cli.Env) *cobra.Command {
+	c := &cobra.Command{Use: "quota", Short: "Limit the rates of users, clients and addresses"}
+	var assignments []string
+	for _, name := range quotaNames {
+		assignments = append(assignments, name+"=")
+	}
+	c.AddCommand(onQuotas(env, setQuotas, &cobra.Command{
+		Use:   "set NAME=VALUE...",
+		Short: "Set quotas",
+		Long: `Set limits a user, a client id, both together, or an address. Each node counts for itself.
+
+  producer_byte_rate, consumer_byte_rate   bytes a second; KiB, MiB and GiB may follow
+  request_percentage                       share of one thread's time
+  controller_mutation_rate                 partitions created or deleted a second
+  connection_creation_rate                 connections a second, for addresses only`,
+		Example: `  chronik quota set --user alice producer_byte_rate=10MiB
+  chronik quota set --default-ip connection_creation_rate=100`,
+		Args:              cobra.MinimumNArgs(1),
+		ValidArgsFunction: cobra.FixedCompletions(assignments, cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
+	}), onQuotas(env, listQuotas, &cobra.Command{
+		Use:     "list",
+		Short:   "List the quotas that fit the flags, or all",
+		Example: "  chronik quota list --user alice",
+		Args:    cobra.NoArgs,
+	}), onQuotas(env, deleteQuotas, &cobra.Command{
+		Use:       "delete [NAME...]",
+		Short:     "Delete some or all quotas of a user, client or address",
+		Example:   "  chronik quota delete --user alice producer_byte_rate",
+		Args:      cobra.OnlyValidArgs,
+		ValidArgs: quotaNames[:],
+	}))
+	return c
+}
+
+// onQuotas gives a command the flags that name an entity, and prints what it has found or changed.
+func onQuotas(env *cli.Env, act func(context.Context, *cli.Env, entity, []string) ([]quota, error), c *cobra.Command) *cobra.Command {
+	parts := make(entity, len(entityTypes))
+	for i, t := range entityTypes {
+		parts[i].Type = t
+		c.Flags().StringVar(&parts[i].Name, t, "", "the `"+t+"` that the quotas are for")
+		c.Flags().BoolVar(&parts[i].Default, "default-"+t, false, "each "+t+" without quotas of its own")
+		c.MarkFlagsMutuallyExclusive(t, "default-"+t)
+	}
+	cli.CompleteFlag(c, "user", completeUsers(env))
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		named := slices.DeleteFunc(parts, func(p entityPart) bool { return !p.Default && !cmd.Flags().Changed(p.Type) })
+		all, err := act(cmd.Context(), env, named, args)
+		if err != nil {
+			return err
+		}
+		return env.Print(append([]quota{}, all...), func(p *cli.Page) {
+			rows := p.Table("entity", "quota", "value")
+			for _, q := range all {
+				rows.Row(q.Entity, q.Name, strconv.FormatFloat(q.Value, 'f', -1, 64))
+			}
+		})
+	}
+	return c
+}
+
+func (e entity) required() error {
+	if len(e) == 0 {
+		return cli.Usagef("say whose quotas: give --user, --client-id, --ip, or one of their defaults")
+	}
+	return nil
+}
+
+func parseQuota(name, text string) (float64, error) {
+	if !slices.Contains(quotaNames[:], name) {
+		return 0, cli.Usagef("%s is none of %s", name, strings.Join(quotaNames[:], ", "))
+	}
+	number, shift := text, 0
+	for i, unit := range [...]string{"KiB", "MiB", "GiB"} {
+		if before, ok := strings.CutSuffix(text, unit); ok && strings.HasSuffix(name, "_byte_rate") {
+			number, shift = before, 10*(i+1)
+		}
+	}
+	value, err := strconv.ParseFloat(number, 64)
+	if shift > 0 {
+		value = math.Round(math.Ldexp(value, shift))
+	}
+	if err != nil || value <= 0 || math.IsNaN(value) || math.IsInf(value, 0) {
+		return 0, cli.Usagef("%s=%s: write a number above 0; bytes may have KiB, MiB or GiB", name, text)
+	}
+	return value, nil
+}
+
+func setQuotas(ctx context.Context, env *cli.Env, e entity, args []string) (all []quota, _ error) {
+	given, err := cli.ParseSettings(args)
+	if err = errors.Join(err, e.required()); err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		value, err := parseQuota(name, *given[name])
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, quota{e, name, value})
+	}
+	return all, alterQuotas(ctx, env, all, false)
+}
+
+func deleteQuotas(ctx context.Context, env *cli.Env, e entity, names []string) ([]quota, error) {
+	if err := e.required(); err != nil {
+		return nil, err
+	}
+	all, err := listQuotas(ctx, env, e, names)
+	// The list also has the quotas of entities with more parts.
+	if all = slices.DeleteFunc(all, func(q quota) bool { return len(q.Entity) != len(e) }); len(all) == 0 {
+		return nil, cmp.Or(err, fmt.Errorf("%s has no such quota; see chronik quota list", e))
+	}
+	return all, alterQuotas(ctx, env, all, true)
+}
+
+// alterQuotas takes one or more quotas of one entity.
+func alterQuotas(ctx context.Context, env *cli.Env, all []quota, remove bool) error {
+	c, err := env.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	var entry kadm.AlterClientQuotaEntry
+	for _, p := range all[0].Entity {
+		entry.Entity = append(entry.Entity, kadm.ClientQuotaEntityComponent{Type: p.Type, Name: p.wireName()})
+	}
+	for _, q := range all {
+		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: q.Name, Value: q.Value, Remove: remove})
+	}
+	results, err := c.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
+	for _, r := range results {
+		err = cmp.Or(err, refusal(r.Err, &r.ErrMessage))
+	}
+	return err
+}
+
+// listQuotas returns quotas of all names where none is given.
+func listQuotas(ctx context.Context, env *cli.Env, e entity, names []string) (all []quota, _ error) {
+	c, err := env.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	filter := make([]kadm.DescribeClientQuotaComponent, len(e))
+	for i, p := range e {
+		filter[i] = kadm.DescribeClientQuotaComponent{Type: p.Type, MatchName: p.wireName(), MatchType: kmsg.QuotasMatchTypeExact}
+		if p.Default {
+			filter[i].MatchType = kmsg.QuotasMatchTypeDefault
+		}
+	}
+	found, err := c.DescribeClientQuotas(ctx, false, filter)
+	for _, d := range found {
+		var of entity
+		for _, p := range d.Entity {
+			of = append(of, entityPart{p.Type, *cmp.Or(p.Name, new("")), p.Name == nil})
+		}
+		slices.SortFunc(of, func(a, b entityPart) int {
+			return slices.Index(entityTypes[:], a.Type) - slices.Index(entityTypes[:], b.Type)
+		})
+		for _, v := range d.Values {
+			if len(names) == 0 || slices.Contains(names, v.Key) {
+				all = append(all, quota{of, v.Key, v.Value})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b quota) int {
+		return cmp.Or(cmp.Compare(a.Entity.String(), b.Entity.String()), cmp.Compare(a.Name, b.Name))
+	})
+	return all, err
+}
