@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronik/chronik/internal/api"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/doctor/host"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/metrics"
 	"github.com/chronik/chronik/internal/model"
@@ -91,6 +92,7 @@ func options(t testing.TB) Options {
 		DiskErr: func() error { return nil },
 		Groups:  fixedGroups{},
 		Changes: func() []slog.Record { return nil },
+		Host:    func() host.Page { return host.Page{} },
 	}
 	var err error
 	o.Metrics, err = metrics.New(metrics.Sources{

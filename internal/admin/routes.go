@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"runtime/debug"
 
+	"github.com/chronik/chronik/internal/doctor/host"
 	"github.com/chronik/chronik/internal/metrics"
 )
 
@@ -21,6 +22,7 @@ const index = `chronik: what this node tells of itself
 /debug/partitions   its replicas, as JSON; ?topic=NAME, ?format=text
 /debug/raft         the metadata quorum, as JSON
 /debug/changes      what was changed and deleted through this node, and by whom, newest first; ?format=text
+/debug/host         its disks, limits, clock, certificates and refused clients, as JSON, for "chronik doctor"
 /debug/pprof/       Go's profiles; block and mutex with ?seconds=N
 `
 
@@ -35,6 +37,7 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("GET /debug/partitions", s.inTurn(s.partitions))
 	mux.HandleFunc("GET /debug/raft", s.raft)
 	mux.HandleFunc("GET /debug/changes", s.changes)
+	mux.HandleFunc("GET "+host.Path, s.inTurn(s.host))
 	// Not pprof.Cmdline: a command line may have secrets in it.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/goroutine", goroutines)

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chronik/chronik/internal/doctor/host"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/metrics"
 	"github.com/chronik/chronik/internal/model"
@@ -66,6 +67,8 @@ type Options struct {
 	ConnectionsMax int
 	// Changes are api.Handler's.
 	Changes func() []slog.Record
+	// Host is what the node knows of itself and its machine.
+	Host func() host.Page
 	// TLS, if not nil, is spoken on the listeners. With a ClientAuth, the pages ask for a
 	// certificate that it verifies.
 	TLS *tls.Config
@@ -92,7 +95,7 @@ type Server struct {
 // New checks the options. It starts nothing.
 func New(o Options) (*Server, error) {
 	if len(o.Listeners) == 0 || o.Logger == nil || o.Image == nil || o.Quorum == nil || o.Partitions == nil ||
-		o.DiskErr == nil || o.Metrics == nil || o.Changes == nil || o.Groups == nil {
+		o.DiskErr == nil || o.Metrics == nil || o.Changes == nil || o.Groups == nil || o.Host == nil {
 		return nil, errors.New("admin: an option is missing")
 	}
 	if o.TokenFile != "" {

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/datadir"
+	"github.com/chronik/chronik/internal/doctor/host"
 	"github.com/chronik/chronik/internal/membership"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -67,6 +68,7 @@ type Broker struct {
 	registered  atomic.Bool // set by the applier's goroutine: see apply
 
 	patience patience
+	turnover host.Turnover
 
 	failed chan error // capacity 1: why the node has to stop
 	ready  chan struct{}
@@ -378,6 +380,7 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 	b.partitions.Apply(delta, image)
 	b.cluster.applied(delta, image)
 	b.member.Applied(image)
+	b.noteTurnover(delta, image)
 	b.shares.states.TopicsDeleted(delta.Deleted)
 	deleted := make([]string, 0, len(delta.Deleted))
 	for _, topic := range delta.Deleted {

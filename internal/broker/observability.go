@@ -77,6 +77,7 @@ func (b *Broker) buildAdmin() error {
 		ConnectionsMax: b.files.admin(),
 		Groups:         b.groups,
 		Changes:        b.handler.Changes,
+		Host:           b.hostPage,
 		TLS:            secured, TokenFile: b.config.Admin.TokenFile,
 	})
 	return err
