@@ -87,6 +87,8 @@ func try(t *testing.T, line string) error {
 // stopped is a node that has stopped cleanly.
 type stopped struct{}
 
+func (stopped) Ready() <-chan struct{} { return nil }
+
 func (stopped) Run(context.Context) error { return nil }
 
 // openTo finds a port that lets in whoever comes from another machine.

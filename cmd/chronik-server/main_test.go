@@ -77,6 +77,8 @@ type fakeNode struct {
 	log       *slog.Logger
 }
 
+func (fakeNode) Ready() <-chan struct{} { return nil }
+
 func (n fakeNode) Run(ctx context.Context) error {
 	switch n.behaviour {
 	case "fail":

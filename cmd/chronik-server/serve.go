@@ -20,6 +20,8 @@ import (
 // stop, which begins when ctx ends.
 type node interface {
 	Run(ctx context.Context) error
+	// Ready is closed once clients are served.
+	Ready() <-chan struct{}
 }
 
 // newNode builds the broker of a configuration, and starts nothing.
@@ -70,6 +72,7 @@ func serve(ctx context.Context, flags *config.Flags, stderr io.Writer, p process
 	defer goOnAtHangUp(log)()
 	ctx, release := stopOnSignals(ctx, log, os.Interrupt, syscall.SIGTERM)
 	defer release()
+	defer announce(ctx, n.Ready(), cfg, stderr)()
 	return n.Run(ctx)
 }
 

@@ -19,6 +19,12 @@ import (
 // Config is everything that is settled before a broker starts.
 type Config struct {
 	NodeID model.NodeID
+	// ClusterID is the id for a cluster that this node begins; "": a random one.
+	ClusterID string
+	// InImage: the node runs in chronik's container image.
+	InImage bool
+	// NotifySocket is where systemd waits to hear that the node is ready; "": nowhere.
+	NotifySocket string
 	// Rack is "" where the broker has none.
 	Rack string
 	// DataDir has what belongs to the node as a whole, as it was given.

@@ -30,6 +30,8 @@ var (
 	// service of its namespace. A service called "chronik" or "kafka" must not stop the
 	// broker, nor set its port.
 	serviceLink = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT|PORT_\d+_(TCP|UDP|SCTP)(_.*)?)$`)
+	// ofCommandLine matches the variables of the program chronik, which one shell may have for both.
+	ofCommandLine = regexp.MustCompile(`^CHRONIK_(BROKERS|PROFILE|PROFILES_FILE)$`)
 	// ofImages matches what images, start scripts and Java have for themselves.
 	ofImages = regexp.MustCompile(`^(CLUSTER_ID|(CHRONIK|KAFKA)_(.*_)?(VERSION|HOME|OPTS|CLUSTER_ID|JMX_PORT|JMX_HOSTNAME|LOG4J_LOGGERS|LOG4J_ROOT_LOGLEVEL|LOG4J_LOGLEVEL))$`)
 )
@@ -44,18 +46,23 @@ func Variable(name string) string {
 // variables are what the environment says.
 type variables struct {
 	own, kafka layer
+	clusterID  string
 	// others are no settings, for all that they are called.
 	others []string
 }
 
 // readEnvironment reads the variables that begin with CHRONIK_ or KAFKA_. An empty one
 // counts as not set: that is how a compose file leaves one out.
-func readEnvironment(environ []string) (variables, error) {
+func readEnvironment(s Surroundings) (variables, error) {
 	v := variables{own: make(layer), kafka: make(layer)}
-	for _, entry := range slices.Sorted(slices.Values(environ)) {
+	for _, entry := range slices.Sorted(slices.Values(s.Environ)) {
 		variable, text, _ := strings.Cut(entry, "=")
 		switch {
-		case variable == configVariable || strings.TrimSpace(text) == "":
+		case variable == configVariable || variable == imageVariable || strings.TrimSpace(text) == "":
+		case ofCommandLine.MatchString(variable):
+		case variable == logLevelVariable && s.inImage(): // imageDefaults reads it
+		case variable == clusterIDVariable && isClusterID(text):
+			v.clusterID = text
 		case strings.HasPrefix(variable, environmentPrefix):
 			if err := v.addOwn(variable, text); err != nil {
 				return variables{}, err

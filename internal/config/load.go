@@ -24,8 +24,8 @@ import (
 type Surroundings struct {
 	Environ  []string
 	Hostname func() (string, error) // nil: none
-	// Root is the file system's root, for the memory limits in /proc and /sys;
-	// nil: none.
+	// Root is the file system's root, for the memory limits in /proc and /sys, and
+	// for the image's volumes; nil: none.
 	Root fs.FS
 }
 
@@ -84,6 +84,7 @@ func Load(flags *Flags, s Surroundings) (*Config, error) {
 	c.Warnings = slices.Concat(strange.warnings(), from.warnings, security.warnings, warnings(g, c), clustering.warnings, moved)
 	c.Refusals = slices.Concat(refusals(g, listening), clustering.refusals, unprotectedNodes(g, c.Cluster))
 	c.Log.NoColor = lookupEnvironment(s.Environ, "NO_COLOR") != ""
+	c.ClusterID, c.InImage, c.NotifySocket = from.clusterID, s.inImage(), lookupEnvironment(s.Environ, "NOTIFY_SOCKET")
 	maps.Copy(c.Static, listening.static)
 	if clustering.alone != nil {
 		c.Alone = c.asAlone(clustering.alone)

@@ -7,6 +7,7 @@ type sources struct {
 	warnings []string
 	// secretFile is the configuration file, if it has a secret.
 	secretFile string
+	clusterID  string
 }
 
 // readSources reads file, environment and flags.
@@ -15,7 +16,7 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 	if err != nil {
 		return sources{}, err
 	}
-	environment, err := readEnvironment(s.Environ)
+	environment, err := readEnvironment(s)
 	if err != nil {
 		return sources{}, err
 	}
@@ -24,12 +25,15 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 	if path == "" {
 		path = lookupEnvironment(s.Environ, configVariable)
 	}
+	if path == "" && s.inImage() && s.has(imageFile) {
+		path = imageFile
+	}
 	if path != "" {
 		if file, err = readFile(path); err != nil {
 			return sources{}, err
 		}
 	}
-	given := sources{ignored: environment.kafka.yield(environment.own, fromFlags)}
+	given := sources{clusterID: environment.clusterID, ignored: environment.kafka.yield(environment.own, fromFlags)}
 	if given.warnings, err = environment.kafka.keepData(file, environment.own, fromFlags); err != nil {
 		return sources{}, err
 	}
@@ -42,5 +46,8 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 		given.secretFile = path
 	}
 	given.layers = []layer{file, environment.kafka, environment.own, fromFlags}
+	if s.inImage() {
+		given.layers = append([]layer{imageDefaults(s, given.layers)}, given.layers...)
+	}
 	return given, nil
 }

@@ -128,12 +128,12 @@ func TestWhatIsSaidToChronikCountsBeforeWhatIsSaidToKafka(t *testing.T) {
 func TestVariablesThatAreNobodysSettingsArePassedOver(t *testing.T) {
 	others := []string{
 		"CHRONIK_KAFKA_PORT=tcp://10.0.0.1:9092", "CHRONIK_PORT=tcp://10.0.0.1:9092", "CHRONIK_PORT_9092_TCP=tcp://10.0.0.1:9092", "CHRONIK_SERVICE_HOST=10.0.0.1",
-		"CHRONIK_SERVICE_PORT_KAFKA=9092", "CHRONIK_VERSION=1.2", "CLUSTER_ID=4L6g3nShT-eMCtK--X86sw", "KAFKA_GC_LOG_OPTS=x", "KAFKA_HEAP_OPTS=-Xmx1g",
+		"CHRONIK_SERVICE_PORT_KAFKA=9092", "CHRONIK_VERSION=1.2", "CLUSTER_ID=production", "KAFKA_GC_LOG_OPTS=x", "KAFKA_HEAP_OPTS=-Xmx1g",
 		"KAFKA_HOME=/opt/kafka", "KAFKA_JMX_PORT=9999", "KAFKA_JVM_PERFORMANCE_OPTS=x", "KAFKA_KRAFT_CLUSTER_ID=x", "KAFKA_LOG4J_LOGGERS=x", "KAFKA_LOG4J_OPTS=x",
 		"KAFKA_LOG4J_ROOT_LOGLEVEL=INFO", "KAFKA_LOG_LEVEL=nonsense", "KAFKA_OPTS=x", "KAFKA_PEERS=nonsense", "KAFKA_PORT=tcp://10.0.0.1:9092",
 		"KAFKA_PORT_9092_TCP_ADDR=10.0.0.1", "KAFKA_SERVICE_HOST=10.0.0.1", "KAFKA_TOOLS_LOG4J_LOGLEVEL=x", "KAFKA_VERSION=4.4.0",
 	}
-	c := mustLoad(t, user{environ: append([]string{"PATH=/bin", "VERSION=1"}, others...)})
+	c := mustLoad(t, user{environ: append([]string{"PATH=/bin", "VERSION=1", "CHRONIK_BROKERS=a:1", "CHRONIK_PROFILE=a"}, others...)})
 	for i := range others {
 		others[i], _, _ = strings.Cut(others[i], "=")
 	}
