@@ -1,0 +1,121 @@
+package topic
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/client"
+)
+
+type alteration struct {
+	partitions int32 // 0: as they are
+	changes    []kadm.AlterConfig
+	dryRun     bool
+}
+
+func alterCommand(env *cli.Env) *cobra.Command {
+	var o alteration
+	var set, unset []string
+	cmd := &cobra.Command{
+		Use: "alter TOPIC...", Short: "Change the settings of topics, or add partitions",
+		Long: `Changes the settings that are named, and leaves all others as they are.
+
+Partitions can be added, but never removed. New records of a key may then go to another
+partition than its old ones, so the command asks first.`,
+		Example: `  chronik topic alter orders -c retention.ms=86400000
+  chronik topic alter orders --unset retention.ms
+  chronik topic alter orders -p 12 --yes`,
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: env.CompleteTopics,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			settings, err := cli.ParseSettings(set)
+			if err != nil {
+				return err
+			}
+			for _, name := range slices.Sorted(maps.Keys(settings)) {
+				o.changes = append(o.changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: settings[name]})
+			}
+			for _, name := range distinct(unset) {
+				o.changes = append(o.changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
+			}
+			if cmd.Flags().Changed("partitions") && o.partitions < 1 {
+				return cli.Usagef("--partitions must be at least 1")
+			}
+			if len(o.changes) == 0 && o.partitions == 0 {
+				return cli.Usagef("say what to change: --config, --unset or --partitions")
+			}
+			return o.run(cmd.Context(), env, distinct(args))
+		},
+	}
+	f := cmd.Flags()
+	f.StringArrayVarP(&set, "config", "c", nil, "a setting, as `name=value`; may be repeated")
+	f.StringSliceVar(&unset, "unset", nil, "`name,...` of settings that go back to their defaults")
+	f.Int32VarP(&o.partitions, "partitions", "p", 0, "the new `number` of partitions, in all")
+	f.BoolVar(&o.dryRun, "dry-run", false, "only ask the cluster whether it would agree")
+	return cmd
+}
+
+func (o alteration) run(ctx context.Context, env *cli.Env, names []string) error {
+	c, topics, err := find(ctx, env, names...)
+	if err != nil {
+		return err
+	}
+	// All is validated first, so that a mistake leaves nothing half done.
+	outcomes := make([]outcome, len(names))
+	for i, name := range names {
+		if err := o.send(ctx, c, topics[name], true); err != nil {
+			return fmt.Errorf("topic %s: %w", name, err)
+		}
+		outcomes[i] = outcomeOf(name, "valid", nil)
+	}
+	if o.dryRun {
+		return printOutcomes(env, outcomes)
+	}
+	if slices.ContainsFunc(topics.Sorted(), o.resizes) {
+		question := fmt.Sprintf("Give %s %d partitions? Keys will go to other partitions, and there is no way back.", strings.Join(names, ", "), o.partitions)
+		if err := env.Confirm(question); err != nil {
+			return err
+		}
+	}
+	grown := map[string]int32{}
+	for i, name := range names {
+		err := o.send(ctx, c, topics[name], false)
+		if outcomes[i] = outcomeOf(name, "altered", err); err == nil && o.resizes(topics[name]) {
+			grown[name] = o.partitions
+		}
+	}
+	c.AwaitPartitions(ctx, grown)
+	return printOutcomes(env, outcomes)
+}
+
+func (o alteration) resizes(t kadm.TopicDetail) bool {
+	return o.partitions != 0 && int(o.partitions) != len(t.Partitions)
+}
+
+func (o alteration) send(ctx context.Context, c *client.Cluster, t kadm.TopicDetail, validateOnly bool) error {
+	alter, resize := c.AlterTopicConfigs, c.UpdatePartitions
+	if validateOnly {
+		alter, resize = c.ValidateAlterTopicConfigs, c.ValidateUpdatePartitions
+	}
+	if len(o.changes) > 0 {
+		answers, err := alter(ctx, o.changes, t.Topic)
+		for _, a := range answers {
+			err = cmp.Or(err, client.Explain(a.Err, a.ErrMessage))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if !o.resizes(t) {
+		return nil
+	}
+	answers, err := resize(ctx, int(o.partitions), t.Topic)
+	return cmp.Or(err, client.Explain(answers[t.Topic].Err, answers[t.Topic].ErrMessage))
+}

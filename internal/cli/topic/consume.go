@@ -1,0 +1,61 @@
+package topic
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/cli/topic/scan"
+)
+
+type consumption struct {
+	reading
+	printing
+	exit  bool
+	group string
+}
+
+func consumeCommand(env *cli.Env) *cobra.Command {
+	var o consumption
+	cmd := &cobra.Command{
+		Use: "consume TOPIC...", Short: "Print the records of topics",
+		Long: `Prints committed records, and waits for more unless -e, -n or -o FROM:TO ends it.
+Records are in order within each partition. Only --group joins a group and commits offsets.
+` + offsetHelp + layoutHelp,
+		Example: `  chronik topic consume orders -e
+  chronik topic consume orders -o -10 -e -f '%t %p %o %k %v\n'
+  chronik topic consume orders -o @-1h:end --format json
+  chronik topic consume orders -g billing -n 1`,
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: env.CompleteTopics,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			p, err := o.printer(cmd, env)
+			if err != nil {
+				return err
+			}
+			if o.group != "" {
+				return o.asMember(cmd.Context(), env, distinct(args), p)
+			}
+			return o.alone(cmd.Context(), env, distinct(args), p)
+		},
+	}
+	o.reading.addFlags(cmd, 0)
+	o.addOffsetFlag(cmd)
+	o.printing.addFlags(cmd, `%v\n`)
+	cmd.Flags().BoolVarP(&o.exit, "exit", "e", false, "end where the partitions end now")
+	cmd.Flags().StringVarP(&o.group, "group", "g", "", "join this `group`, and commit what was printed; -o counts where it has no offset")
+	cli.CompleteFlag(cmd, "group", env.CompleteGroups)
+	return cmd
+}
+
+func (o *consumption) alone(ctx context.Context, env *cli.Env, topics []string, p *printer) error {
+	reader, ranges, err := o.open(ctx, env, topics, o.exit)
+	if err != nil || len(ranges) == 0 {
+		return err
+	}
+	err = reader.Read(ctx, ranges, scan.Visitor{Record: p.write, Step: p.step})
+	if ctx.Err() != nil && ranges[0].To == scan.Endless { // Ctrl+C is the usual end
+		err = nil
+	}
+	return p.finish(err)
+}

@@ -1,0 +1,45 @@
+package topic
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/chronik/chronik/internal/cli"
+)
+
+// outcome is what a change has done to one topic.
+type outcome struct {
+	Topic  string `json:"topic"`
+	Status string `json:"status"` // created, exists, altered, deleted, absent, valid or failed
+	Error  string `json:"error"`
+}
+
+func outcomeOf(topic, status string, err error) outcome {
+	if err != nil {
+		return outcome{topic, "failed", err.Error()}
+	}
+	return outcome{Topic: topic, Status: status}
+}
+
+// printOutcomes fails if one of them is a failure.
+func printOutcomes(env *cli.Env, outcomes []outcome) error {
+	slices.SortFunc(outcomes, func(a, b outcome) int { return cmp.Compare(a.Topic, b.Topic) })
+	err := env.Print(outcomes, func(p *cli.Page) {
+		rows := p.Table("topic", "status")
+		for _, o := range outcomes {
+			if o.Error != "" {
+				rows.Row(o.Topic, cli.Bad(o.Status))
+			} else {
+				rows.Row(o.Topic, cli.Good(o.Status))
+			}
+		}
+	})
+	for _, o := range outcomes {
+		if o.Error != "" {
+			err = errors.Join(err, fmt.Errorf("topic %s: %s", o.Topic, o.Error))
+		}
+	}
+	return err
+}

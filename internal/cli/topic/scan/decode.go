@@ -1,0 +1,88 @@
+package scan
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/record"
+)
+
+// decompressedBytesMax bounds a batch. It is twice the default of max.decompressed.message.bytes.
+const decompressedBytesMax = 512 << 20
+
+type abortion = kmsg.FetchResponseTopicPartitionAbortedTransaction
+
+// decode visits the records of an answer that lie in the range, without markers and without
+// the transactions that the answer names as aborted. It moves From behind each whole batch.
+func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, visit func(*kgo.Record) error) error {
+	ahead := slices.SortedFunc(slices.Values(answer.AbortedTransactions), func(a, b abortion) int {
+		return cmp.Compare(a.FirstOffset, b.FirstOffset)
+	})
+	aborted := map[int64]bool{} // by producer: its open transaction will be aborted
+	for rest := answer.RecordBatches; len(rest) > 0 && r.From < r.To; {
+		batch, behind, err := record.Split(rest)
+		if errors.Is(err, record.ErrTruncated) { // a broker cuts its answer at any byte
+			return nil
+		}
+		if err == nil {
+			err = batch.CheckCRC()
+		}
+		if err != nil {
+			return r.failure(err)
+		}
+		for len(ahead) > 0 && ahead[0].FirstOffset <= int64(batch.LastOffset()) {
+			aborted[ahead[0].ProducerID], ahead = true, ahead[1:]
+		}
+		switch producer, a := int64(batch.ProducerID()), batch.Attributes(); {
+		case a.Control():
+			delete(aborted, producer)
+		case !a.Transactional() || !aborted[producer]:
+			if err := r.decodeBatch(batch, visit); err != nil {
+				return err
+			}
+		}
+		r.From, rest = min(max(r.From, int64(batch.NextOffset())), r.To), behind
+	}
+	return nil
+}
+
+func (r *Range) decodeBatch(batch record.Batch, visit func(*kgo.Record) error) error {
+	records, err := batch.Records(record.Limits{DecompressedBytesMax: decompressedBytesMax})
+	if err != nil {
+		return r.failure(err)
+	}
+	defer records.Close()
+	a := batch.Attributes()
+	attrs := kgo.RecordAttrsOpts{Codec: kgo.CompressionCodecType(a.Codec()), Transactional: a.Transactional()}
+	if a.LogAppendTime() {
+		attrs.TimestampType = 1
+	}
+	out := kgo.Record{
+		Topic: r.Topic, Partition: r.Partition, Attrs: kgo.NewRecordAttrs(attrs), LeaderEpoch: int32(batch.LeaderEpoch()),
+		ProducerID: int64(batch.ProducerID()), ProducerEpoch: int16(batch.ProducerEpoch()),
+	}
+	for {
+		in, ok, err := records.Next()
+		switch {
+		case err != nil:
+			return r.failure(err)
+		case !ok || int64(in.Offset) >= r.To:
+			return nil
+		case int64(in.Offset) < r.From:
+			continue
+		}
+		out.Offset, out.Timestamp = int64(in.Offset), time.UnixMilli(int64(in.Timestamp))
+		out.Key, out.Value, out.Headers = in.Key, in.Value, out.Headers[:0]
+		for _, h := range in.Headers {
+			out.Headers = append(out.Headers, kgo.RecordHeader(h))
+		}
+		if err := visit(&out); err != nil {
+			return err
+		}
+	}
+}

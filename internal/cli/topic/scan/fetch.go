@@ -1,0 +1,173 @@
+package scan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// fetchBytesMax keeps each answer short, so that a broker soon turns to its producers again.
+	fetchBytesMax = 512 << 10
+	// fetchWaitMax is Kafka's fetch.max.wait.ms. A broker that has records does not wait.
+	fetchWaitMax = 500 * time.Millisecond
+	// silencesMax empty answers below the watermark mean that compaction has left no batch at the end
+	// of the log: a broker that has one must send it (KIP-74).
+	silencesMax = 3
+)
+
+// fetch is one request to a leader, with its outcome.
+type fetch struct {
+	leader  int32
+	cursors []*cursor
+
+	err       error
+	answers   map[address]*kmsg.FetchResponseTopicPartition
+	bytes     int
+	throttled bool
+}
+
+// address is a partition in an answer. Versions from 13 on have the topic's id, older ones its name.
+type address struct {
+	topic     string
+	id        [16]byte
+	partition int32
+}
+
+func (r *Reader) fetch(ctx context.Context, leader int32, cursors []*cursor) *fetch {
+	request := kmsg.NewPtrFetchRequest()
+	request.ReplicaID, request.SessionEpoch = -1, -1
+	request.MinBytes, request.MaxBytes, request.MaxWaitMillis = 1, fetchBytesMax, int32(fetchWaitMax.Milliseconds())
+	if !r.Uncommitted {
+		request.IsolationLevel = 1
+	}
+	indexes := map[string]int{}
+	for _, c := range cursors {
+		if _, ok := indexes[c.Topic]; !ok {
+			indexes[c.Topic] = len(request.Topics)
+			request.Topics = append(request.Topics, kmsg.FetchRequestTopic{Topic: c.Topic, TopicID: c.id})
+		}
+		topic, p := &request.Topics[indexes[c.Topic]], kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.FetchOffset, p.PartitionMaxBytes = c.Partition, c.From, fetchBytesMax
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	response, err := request.RequestWith(ctx, r.Cluster.Broker(leader))
+	f := &fetch{leader: leader, cursors: cursors, err: err, answers: map[address]*kmsg.FetchResponseTopicPartition{}}
+	if err != nil {
+		return f
+	}
+	f.err, f.throttled = kerr.ErrorForCode(response.ErrorCode), response.ThrottleMillis > 0
+	for _, t := range response.Topics {
+		for i, p := range t.Partitions {
+			f.answers[address{t.Topic, t.TopicID, p.Partition}] = &t.Partitions[i]
+			f.bytes += len(p.RecordBatches)
+		}
+	}
+	return f
+}
+
+func (f *fetch) answer(c *cursor) *kmsg.FetchResponseTopicPartition {
+	if answer, ok := f.answers[address{id: c.id, partition: c.Partition}]; ok {
+		return answer
+	}
+	return f.answers[address{topic: c.Topic, partition: c.Partition}]
+}
+
+// take visits what a fetch has brought, and queues its cursors again. Those that got nothing go first.
+func (s *reading) take(ctx context.Context, f *fetch) error {
+	var hungry, served []*cursor
+	for _, c := range f.cursors {
+		var err error
+		switch answer := f.answer(c); {
+		case f.err != nil:
+			err = s.fail(c, f.err)
+		case answer == nil && f.throttled: // the client holds the next request back
+			hungry = append(hungry, c)
+		case answer == nil:
+			err = s.fail(c, errors.New("the leader leaves the partition out of its answer"))
+		case answer.ErrorCode == kerr.OffsetOutOfRange.Code:
+			err = s.skipDeleted(ctx, c)
+		case answer.ErrorCode != 0:
+			err = s.fail(c, kerr.ErrorForCode(answer.ErrorCode))
+		case len(answer.RecordBatches) == 0 && c.To != Endless && s.watermark(answer) < c.To:
+			err = s.fail(c, fmt.Errorf("the log now ends at %d", s.watermark(answer)))
+		default:
+			from := c.From
+			err = s.advance(c, answer, f.bytes == 0 && !f.throttled)
+			if c.From == from {
+				hungry = append(hungry, c)
+			} else if c.From < c.To {
+				served = append(served, c)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if queue := slices.Concat(s.queues[f.leader], hungry, served); len(queue) > 0 {
+		s.queues[f.leader] = queue
+	}
+	if wait := s.pace.spend(time.Now(), f.bytes, s.BytesPerSecond); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// watermark is how far the leader lets this reader read.
+func (r *Reader) watermark(answer *kmsg.FetchResponseTopicPartition) int64 {
+	if r.Uncommitted {
+		return answer.HighWatermark
+	}
+	return answer.LastStableOffset
+}
+
+// advance moves a cursor over a good answer. silent says that the broker had room, and sent nothing.
+func (s *reading) advance(c *cursor, answer *kmsg.FetchResponseTopicPartition, silent bool) error {
+	from := c.From
+	marks := kgo.FetchPartition{
+		Partition: c.Partition, HighWatermark: answer.HighWatermark, LastStableOffset: answer.LastStableOffset, LogStartOffset: answer.LogStartOffset,
+	}
+	if err := c.decode(answer, func(r *kgo.Record) error { return s.visitor.Record(&marks, r) }); err != nil {
+		return err
+	}
+	c.failingSince = time.Time{}
+	if !silent || c.To == Endless {
+		c.silences = 0
+	} else if c.silences++; c.silences == silencesMax {
+		c.From = c.To
+	}
+	return s.step(c, from, false)
+}
+
+// skipDeleted goes on at the log's start, if retention has overtaken a cursor.
+func (s *reading) skipDeleted(ctx context.Context, c *cursor) error {
+	starts, err := s.Cluster.ListStartOffsets(ctx, c.Topic)
+	start, ok := starts.Lookup(c.Topic, c.Partition)
+	switch {
+	case !ok || start.Err != nil:
+		return s.fail(c, errors.Join(errors.New("the log's start is not known"), err, start.Err))
+	case start.Offset <= c.From:
+		return c.failure(kerr.OffsetOutOfRange)
+	}
+	from := c.From
+	if c.From = min(start.Offset, c.To); c.From < c.To {
+		s.unplaced = append(s.unplaced, c)
+	}
+	return s.step(c, from, true)
+}
+
+func (s *reading) step(c *cursor, from int64, deleted bool) error {
+	if s.visitor.Step == nil || c.From == from {
+		return nil
+	}
+	return s.visitor.Step(Step{Range{c.Topic, c.Partition, from, c.From}, deleted})
+}

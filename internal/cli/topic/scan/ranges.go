@@ -1,0 +1,90 @@
+package scan
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/chronik/chronik/internal/cli/position"
+)
+
+// Endless is the end of a range that waits for new records.
+const Endless = math.MaxInt64
+
+// Range is the offsets [From, To) of a partition.
+type Range struct {
+	Topic     string
+	Partition int32
+	From, To  int64
+}
+
+// Offsets counts the offsets of ranges that end.
+func Offsets(ranges []Range) (n int64) {
+	for _, r := range ranges {
+		n += r.To - r.From
+	}
+	return n
+}
+
+// Selection says which part of some topics is read.
+type Selection struct {
+	Topics      []string
+	Partitions  []int32 // none: all
+	From        position.Position
+	To          *position.Position // nil: Endless
+	Uncommitted bool               // open transactions do not hold the end back
+}
+
+// Ranges has a range for each partition, in order. withheld counts the offsets that were left
+// out because they lie behind the start of an open transaction.
+func (s Selection) Ranges(ctx context.Context, admin *kadm.Client) (ranges []Range, withheld int64, err error) {
+	starts, err := s.From.Resolve(ctx, admin, s.Topics...)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, topic := range s.Topics {
+		for _, p := range s.Partitions {
+			if _, ok := starts.Lookup(topic, p); !ok {
+				return nil, 0, fmt.Errorf("topic %s has no partition %d; it has 0 to %d", topic, p, len(starts[topic])-1)
+			}
+		}
+	}
+	var ends, stable kadm.Offsets
+	if s.To != nil {
+		if ends, err = s.To.Resolve(ctx, admin, s.Topics...); err == nil && !s.Uncommitted {
+			stable, err = position.Stable(ctx, admin, s.Topics...)
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+	}
+	for _, start := range starts.Sorted() {
+		if len(s.Partitions) > 0 && !slices.Contains(s.Partitions, start.Partition) {
+			continue
+		}
+		r := Range{start.Topic, start.Partition, start.At, Endless}
+		if s.To != nil {
+			r.To = max(r.From, ends[r.Topic][r.Partition].At)
+		}
+		if open, ok := stable.Lookup(r.Topic, r.Partition); ok && open.At < r.To {
+			to := max(r.From, open.At)
+			withheld += r.To - to
+			r.To = to
+		}
+		ranges = append(ranges, r)
+	}
+	return ranges, withheld, nil
+}
+
+// failure says where reading has failed.
+func (r *Range) failure(err error) error {
+	return fmt.Errorf("read topic %s, partition %d, offset %d: %w", r.Topic, r.Partition, r.From, err)
+}
+
+// Describe names the range, at the start of a sentence.
+func (r *Range) Describe() string {
+	return fmt.Sprintf("Offsets %d to %d of %s-%d", r.From, r.To-1, r.Topic, r.Partition)
+}

@@ -1,0 +1,151 @@
+package scan
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client"
+)
+
+// retryPause lies between a failure and the next look at the metadata.
+const retryPause = 50 * time.Millisecond
+
+// Reader reads from a cluster. It serves one Read at a time; its rate spans all of them.
+type Reader struct {
+	Cluster        *client.Cluster
+	Uncommitted    bool          // also read open and aborted transactions
+	BytesPerSecond int64         // 0: no limit
+	Patience       time.Duration // how long a range that ends may fail; an Endless one waits
+
+	pace pace
+}
+
+// Visitor is told what is read. Its error ends Read, which returns it.
+type Visitor struct {
+	// Record gets each partition's records in order. The record and its bytes are valid only during
+	// the call. The partition has its watermarks, and no records.
+	Record func(*kgo.FetchPartition, *kgo.Record) error
+	// Step follows the records of each answer. It may be nil.
+	Step func(Step) error
+}
+
+// Step is some offsets that reading has passed.
+type Step struct {
+	Range
+	Deleted bool // they were deleted before they could be read
+}
+
+// cursor is what is left of a range.
+type cursor struct {
+	Range
+	id           [16]byte  // of the topic; zero before the first metadata
+	failingSince time.Time // zero: the last answer was good
+	silences     int       // answers in a row that had nothing, although the log goes on
+}
+
+// reading is one call of Read. Each unfinished cursor is in exactly one place: unplaced, a queue,
+// or a fetch in flight.
+type reading struct {
+	*Reader
+	visitor  Visitor
+	unplaced []*cursor           // their leader is not known
+	queues   map[int32][]*cursor // by leader
+	busy     map[int32]bool      // leaders with a fetch in flight
+}
+
+// Read visits the records of ranges, at most one range a partition. It returns nil only if all
+// were read to their ends. It follows leaders that change.
+func (r *Reader) Read(ctx context.Context, ranges []Range, v Visitor) error {
+	s := reading{Reader: r, visitor: v, queues: map[int32][]*cursor{}, busy: map[int32]bool{}}
+	for _, one := range ranges {
+		if one.From < one.To {
+			s.unplaced = append(s.unplaced, &cursor{Range: one})
+		}
+	}
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers, retry := make(chan *fetch, len(ranges)), time.After(0)
+	for len(s.unplaced)+len(s.queues)+len(s.busy) > 0 {
+		for leader, queue := range s.queues {
+			if !s.busy[leader] {
+				s.busy[leader] = true
+				delete(s.queues, leader)
+				requests.Go(func() { answers <- r.fetch(ctx, leader, queue) })
+			}
+		}
+		if retry == nil && len(s.unplaced) > 0 {
+			retry = time.After(retryPause)
+		}
+		var err error
+		select {
+		case <-retry:
+			retry, err = nil, s.place(ctx)
+		case f := <-answers:
+			delete(s.busy, f.leader)
+			err = s.take(ctx, f)
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// place queues the unplaced cursors at their leaders.
+func (s *reading) place(ctx context.Context) error {
+	cursors := s.unplaced
+	s.unplaced = nil
+	var names []string
+	for _, c := range cursors {
+		names = append(names, c.Topic)
+	}
+	slices.Sort(names)
+	topics, asked := s.Cluster.ListTopics(ctx, slices.Compact(names)...)
+	for _, c := range cursors {
+		topic := topics[c.Topic]
+		var err error
+		switch partition, ok := topic.Partitions[c.Partition]; {
+		case asked != nil:
+			err = s.fail(c, asked)
+		case topic.Err != nil:
+			err = s.fail(c, topic.Err)
+		case c.id != [16]byte{} && c.id != topic.ID:
+			err = c.failure(errors.New("the topic was deleted and created again"))
+		case !ok || partition.Leader < 0:
+			err = s.fail(c, kerr.LeaderNotAvailable)
+		default:
+			c.id = topic.ID
+			s.queues[partition.Leader] = append(s.queues[partition.Leader], c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fail has a cursor tried again, or returns the error if there is no hope.
+func (s *reading) fail(c *cursor, err error) error {
+	if c.failingSince.IsZero() {
+		c.failingSince = time.Now()
+	}
+	refusal, refused := errors.AsType[*kerr.Error](err)
+	waits := c.To == Endless && !errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.Is(err, kerr.CorruptMessage)
+	if refused && !refusal.Retriable || !waits && time.Since(c.failingSince) > s.Patience {
+		return c.failure(err)
+	}
+	s.unplaced = append(s.unplaced, c)
+	return nil
+}

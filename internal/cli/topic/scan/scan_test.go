@@ -1,0 +1,96 @@
+package scan
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/record"
+)
+
+// batch covers the offsets from base to last, and has records at some.
+func batch(o record.BuildOptions, base, last model.Offset, offsets ...model.Offset) []byte {
+	o.BaseOffset = base
+	b := record.NewBuilder(o)
+	for _, at := range offsets {
+		b.AppendAt(at, 1, nil, nil)
+	}
+	b.SetLastOffset(last)
+	return b.Build()
+}
+
+func TestDecodingPassesOffsetsWithoutRecords(t *testing.T) {
+	plain := record.BuildOptions{Codec: record.CodecSnappy}
+	open := record.BuildOptions{Transactional: true, Producer: &record.Producer{ID: 7}}
+	marker := open
+	marker.Control = true
+	whole := slices.Concat(
+		batch(open, 0, 0, 0), batch(plain, 1, 4, 1, 2), batch(marker, 5, 5, 5), // aborted
+		batch(open, 6, 6, 6), batch(marker, 7, 7, 7), // committed
+		batch(open, 8, 8, 8), batch(marker, 9, 9, 9), // aborted
+		batch(plain, 15, 19),
+	)
+	f := func(data []byte, r Range, next int64, failure error, want ...int64) {
+		t.Helper()
+		var got []int64
+		err := r.decode(&kmsg.FetchResponseTopicPartition{
+			RecordBatches: data, AbortedTransactions: []abortion{{ProducerID: 7, FirstOffset: 8}, {ProducerID: 7}},
+		}, func(r *kgo.Record) error { got = append(got, r.Offset); return nil })
+		if !errors.Is(err, failure) || r.From != next || !slices.Equal(got, want) {
+			t.Errorf("records %v, next %d, %v", got, r.From, err)
+		}
+	}
+	f(whole, Range{To: 20}, 20, nil, 1, 2, 6)
+	f(whole, Range{From: 2, To: 12}, 12, nil, 2, 6)
+	f(whole, Range{To: 2}, 2, nil, 1)
+	f(whole[:len(whole)-1], Range{To: 20}, 10, nil, 1, 2, 6)
+	whole[len(whole)-1]++
+	f(whole, Range{To: 20}, 10, record.ErrCorrupt, 1, 2, 6)
+}
+
+// The same answer without records comes again and again.
+func TestOnlySilenceBelowTheWatermarkEndsARange(t *testing.T) {
+	type answer = kmsg.FetchResponseTopicPartition
+	f := func(outcome fetch, a answer, want string) {
+		t.Helper()
+		outcome.cursors, outcome.answers = []*cursor{{Range: Range{To: 9}}}, map[address]*answer{{}: &a}
+		var got string
+		for range silencesMax {
+			s := reading{Reader: &Reader{Patience: time.Hour}, queues: map[int32][]*cursor{}}
+			switch err := s.take(t.Context(), &outcome); {
+			case err != nil:
+				got = "failed"
+			case len(s.unplaced) > 0:
+				got = "unplaced"
+			case len(s.queues) > 0:
+				got = "queued"
+			default:
+				got = "ended"
+			}
+		}
+		if got != want {
+			t.Errorf("%s; want %s", got, want)
+		}
+	}
+	f(fetch{}, answer{LastStableOffset: 9}, "ended")
+	f(fetch{throttled: true}, answer{LastStableOffset: 9}, "queued")
+	f(fetch{bytes: 1}, answer{LastStableOffset: 9}, "queued")
+	f(fetch{}, answer{LastStableOffset: 8, HighWatermark: 9}, "unplaced")
+	f(fetch{}, answer{ErrorCode: kerr.NotLeaderForPartition.Code}, "unplaced")
+	f(fetch{}, answer{ErrorCode: kerr.TopicAuthorizationFailed.Code}, "failed")
+}
+
+func TestPaceAllowsOneBurst(t *testing.T) {
+	var p pace
+	now := time.Unix(1, 0)
+	got := []time.Duration{p.spend(now, 200, 100), p.spend(now, 100, 100), p.spend(now.Add(time.Hour), 300, 100)}
+	if !slices.Equal(got, []time.Duration{0, time.Second, time.Second}) {
+		t.Errorf("waits %v", got)
+	}
+}

@@ -1,0 +1,106 @@
+package search
+
+import (
+	"context"
+	"hash/crc32"
+	"hash/fnv"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/cli/position"
+	"github.com/chronik/chronik/internal/cli/topic/scan"
+)
+
+// Plan is the order in which a search reads. Its passes cover each offset that may hold a hit
+// exactly once, and each partition's offsets in order.
+type Plan struct {
+	Query    Query
+	Likely   [][]scan.Range
+	Rest     [][]scan.Range // a caller in a hurry may drop them
+	Withheld int64          // offsets behind open transactions, which no pass covers
+}
+
+// NewPlan plans a search of what the topic holds now.
+func NewPlan(ctx context.Context, reader *scan.Reader, q Query) (*Plan, error) {
+	admin, end := reader.Cluster.Client, position.End()
+	selection := scan.Selection{Topics: []string{q.Topic}, Partitions: q.Partitions, To: &end, Uncommitted: reader.Uncommitted}
+	if q.Since.UnixMilli() > 0 {
+		selection.From = position.At(q.Since) // exact: all records before it are older
+	}
+	ranges, withheld, err := selection.Ranges(ctx, admin)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Query: q, Withheld: withheld}
+	var cuts kadm.Offsets
+	if !q.Until.IsZero() {
+		if cuts, err = position.At(q.Until).Resolve(ctx, admin, q.Topic); err != nil {
+			return nil, err
+		}
+	}
+	var homes []int32
+	if q.Key != nil && len(q.Partitions) == 0 && len(ranges) > 0 {
+		homes = homesOf(q.Key, len(ranges))
+	}
+	p.Likely, p.Rest = order(ranges, homes, cuts)
+	return p, nil
+}
+
+// homesOf are the partitions that the defaults of Java, librdkafka and Sarama give a key.
+func homesOf(key []byte, partitions int) []int32 {
+	fnv1a := func(b []byte) uint32 {
+		h := fnv.New32a()
+		_, _ = h.Write(b) // a hash takes all
+		return h.Sum32()
+	}
+	return []int32{
+		int32(kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: key}, partitions)),
+		int32(crc32.ChecksumIEEE(key) % uint32(partitions)),
+		int32(kgo.SaramaCompatHasher(fnv1a)(key, partitions)),
+	}
+}
+
+// order makes passes: each home by itself, then the other partitions, then what lies behind the cuts.
+func order(ranges []scan.Range, homes []int32, cuts kadm.Offsets) (likely, rest [][]scan.Range) {
+	likely = make([][]scan.Range, max(1, len(homes)))
+	var elsewhere, late []scan.Range
+	for _, r := range ranges {
+		if cut, ok := cuts.Lookup(r.Topic, r.Partition); ok && cut.At < r.To {
+			behind := r
+			behind.From = max(r.From, cut.At)
+			r.To, late = behind.From, append(late, behind)
+		}
+		switch i := slices.Index(homes, r.Partition); {
+		case len(homes) == 0:
+			likely[0] = append(likely[0], r)
+		case i >= 0:
+			likely[i] = append(likely[i], r)
+		default:
+			elsewhere = append(elsewhere, r)
+		}
+	}
+	return likely, [][]scan.Range{elsewhere, late}
+}
+
+// Offsets counts what Run will pass.
+func (p *Plan) Offsets() int64 {
+	return scan.Offsets(slices.Concat(p.Likely...)) + scan.Offsets(slices.Concat(p.Rest...))
+}
+
+// Run shows the visitor every hit and every step.
+func (p *Plan) Run(ctx context.Context, reader *scan.Reader, v scan.Visitor) error {
+	filter := scan.Visitor{Step: v.Step, Record: func(partition *kgo.FetchPartition, r *kgo.Record) error {
+		if !p.Query.Matches(r) {
+			return nil
+		}
+		return v.Record(partition, r)
+	}}
+	for _, pass := range slices.Concat(p.Likely, p.Rest) {
+		if err := reader.Read(ctx, pass, filter); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,58 @@
+// Package search finds records of a topic by key, value, header and time.
+//
+// Brokers have no index of keys, so a search reads. It reads the likely places first: the partition
+// that a known partitioner gives the key, and the offsets between two times. Then it reads the
+// rest, because producers choose partitions and timestamps freely.
+//
+// The package starts no goroutines of its own, and knows nothing of the command line.
+package search
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Query is what a record must have: all that is given. A null matches no pattern.
+type Query struct {
+	Topic      string
+	Partitions []int32 // none: all
+
+	Key          []byte // exactly; nil: any
+	KeyPattern   *regexp.Regexp
+	Value        *regexp.Regexp
+	Anywhere     *regexp.Regexp // in the key, the value or a header's value
+	Headers      []Header
+	Since, Until time.Time // [Since, Until); zero: no bound
+}
+
+// Header asks for a header of a name.
+type Header struct {
+	Name  string
+	Value *regexp.Regexp // nil: any
+}
+
+// Matches reports whether a record is a hit.
+func (q *Query) Matches(r *kgo.Record) bool {
+	switch {
+	case q.Key != nil && (r.Key == nil || !bytes.Equal(q.Key, r.Key)),
+		!q.Since.IsZero() && r.Timestamp.Before(q.Since),
+		!q.Until.IsZero() && !r.Timestamp.Before(q.Until),
+		!matches(q.KeyPattern, r.Key), !matches(q.Value, r.Value):
+		return false
+	}
+	for _, want := range q.Headers {
+		if !slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == want.Name && matches(want.Value, h.Value) }) {
+			return false
+		}
+	}
+	return matches(q.Anywhere, r.Key) || matches(q.Anywhere, r.Value) ||
+		slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return matches(q.Anywhere, h.Value) })
+}
+
+func matches(pattern *regexp.Regexp, b []byte) bool {
+	return pattern == nil || b != nil && pattern.Match(b)
+}
