@@ -7,8 +7,10 @@ import (
 
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/cli/access"
+	"github.com/chronik/chronik/internal/cli/backup"
 	"github.com/chronik/chronik/internal/cli/cheat"
 	"github.com/chronik/chronik/internal/cli/profile"
+	"github.com/chronik/chronik/internal/cli/topic"
 	"github.com/chronik/chronik/internal/cli/txn"
 	"github.com/chronik/chronik/internal/release"
 )
@@ -30,6 +32,8 @@ func newRoot(env *cli.Env) *cobra.Command {
 	}
 	root.SetVersionTemplate("chronik {{.Version}}\n")
 	env.AddFlags(root)
+	root.AddCommand(topic.Command(env))
+	root.AddCommand(backup.Commands(env)...)
 	root.AddCommand(access.Commands(env)...)
 	root.AddCommand(txn.Command(env), profile.Command(env), cheat.Command(env))
 	root.AddCommand(versionCommand(env))

@@ -1,0 +1,117 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/cli/backup/archive"
+	"github.com/chronik/chronik/internal/client"
+)
+
+// translation gives commits the offsets that their records have after a restore: the number of
+// saved records below them.
+type translation struct {
+	commits []archive.Commit // by offset; the first done of them are translated
+	done    int
+	records int64
+}
+
+// newTranslation changes the commits in place.
+func newTranslation(commits []archive.Commit) *translation {
+	slices.SortStableFunc(commits, func(a, b archive.Commit) int { return cmp.Compare(a.Offset, b.Offset) })
+	return &translation{commits: commits}
+}
+
+// pass takes the saved offset of each record, in order.
+func (t *translation) pass(offset int64) {
+	for ; t.done < len(t.commits) && t.commits[t.done].Offset <= offset; t.done++ {
+		t.commits[t.done].Offset = t.records
+	}
+	t.records++
+}
+
+// end follows the last record.
+func (t *translation) end() { t.pass(math.MaxInt64) }
+
+func listGroups(ctx context.Context, c *client.Cluster, patience time.Duration) (groups kadm.ListedGroups, err error) {
+	err = persist(ctx, patience, func(ctx context.Context) (err error) {
+		groups, err = c.ListGroups(ctx)
+		return err
+	})
+	return groups, err
+}
+
+func offsetsOf(ctx context.Context, c *client.Cluster, group string) (kadm.OffsetResponses, error) {
+	offsets, err := c.FetchOffsets(ctx, group)
+	if err = cmp.Or(err, offsets.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("group %q: %w", group, err)
+	}
+	return offsets, nil
+}
+
+func (r *restoration) commitsByGroup() map[string]kadm.Offsets {
+	groups := map[string]kadm.Offsets{}
+	for _, t := range r.targets {
+		for i, p := range t.Partitions {
+			for _, c := range p.Commits {
+				offsets := groups[c.Group]
+				offsets.Add(kadm.Offset{Topic: t.Name, Partition: int32(i), At: c.Offset, LeaderEpoch: -1, Metadata: string(c.Metadata)})
+				groups[c.Group] = offsets
+			}
+		}
+	}
+	return groups
+}
+
+// checkGroups fails if a commit would be refused, or would replace an offset.
+func (r *restoration) checkGroups(ctx context.Context) error {
+	wanted := r.commitsByGroup()
+	if len(wanted) == 0 {
+		return nil
+	}
+	groups, err := listGroups(ctx, r.cluster, r.env.Timeout())
+	if err != nil {
+		return fmt.Errorf("list groups: %w", err)
+	}
+	for _, g := range groups.Sorted() {
+		if wanted[g.Group] == nil {
+			continue
+		}
+		if g.ProtocolType == "share" || !slices.Contains([]string{"", "Empty", "Dead"}, g.State) {
+			return fmt.Errorf("group %q is in use; stop its members, or restore with --no-groups", g.Group)
+		}
+		offsets, err := offsetsOf(ctx, r.cluster, g.Group)
+		if err != nil {
+			return err
+		}
+		for _, o := range offsets.Sorted() {
+			if o.At >= 0 && wanted[g.Group][o.Topic] != nil {
+				return fmt.Errorf("group %q has offsets for topic %s; delete them, or restore with --no-groups", g.Group, o.Topic)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *restoration) commitGroups(ctx context.Context) error {
+	if err := r.checkGroups(ctx); err != nil { // again: the records may have taken hours
+		return err
+	}
+	groups := r.commitsByGroup()
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		err := persist(ctx, r.env.Timeout(), func(ctx context.Context) error { return r.cluster.CommitAllOffsets(ctx, group, groups[group]) })
+		if err != nil {
+			return fmt.Errorf("commit for group %q: %w", group, err)
+		}
+	}
+	return nil
+}
