@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"io"
-	"strconv"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/model"
@@ -57,18 +55,12 @@ func newQuorumCommand() *cobra.Command {
 		func(cmd *cobra.Command, cluster *client.Cluster, _ model.NodeID) error {
 			return describeQuorum(cmd.Context(), cmd.OutOrStdout(), cluster)
 		}))
-	c.AddCommand(newQuorumStep("add-controller", "Give a node a vote", "controller-id", "votes",
-		func(cmd *cobra.Command, cluster *client.Cluster, node model.NodeID) error {
-			return cluster.AddVoter(cmd.Context(), node)
-		}))
-	c.AddCommand(newQuorumStep("remove-controller", "Take a node's vote; it stays as a broker", "controller-id", "has no vote any more",
-		func(cmd *cobra.Command, cluster *client.Cluster, node model.NodeID) error {
-			return cluster.RemoveVoter(cmd.Context(), node)
-		}))
-	c.AddCommand(newQuorumStep("unregister-broker", "Have the cluster forget a node without partitions", "id", "is not of the cluster any more",
-		func(cmd *cobra.Command, cluster *client.Cluster, node model.NodeID) error {
-			return cluster.Unregister(cmd.Context(), node)
-		}))
+	for _, change := range client.MemberChanges() {
+		c.AddCommand(newQuorumStep(change.Name, change.Short, change.Flag, change.Done,
+			func(cmd *cobra.Command, cluster *client.Cluster, node model.NodeID) error {
+				return change.Apply(cluster, cmd.Context(), node)
+			}))
+	}
 	return c
 }
 
@@ -117,28 +109,8 @@ func describeQuorum(ctx context.Context, out io.Writer, cluster *client.Cluster)
 		return err
 	}
 	t := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	quorumRow(t, "NODE", "ROLE", "LOG END", "LAG", "DIRECTORY")
-	for i := range q.CurrentVoters {
-		describeReplica(t, q, &q.CurrentVoters[i], "voter")
-	}
-	for i := range q.Observers {
-		describeReplica(t, q, &q.Observers[i], "learner")
+	for _, row := range client.MemberTable(client.Members(q)) {
+		fmt.Fprintln(t, strings.Join(row, "\t")) //nolint:errcheck // Flush tells
 	}
 	return t.Flush()
-}
-
-func describeReplica(t io.Writer, q *client.Quorum, r *kmsg.DescribeQuorumResponseTopicPartitionReplicaState, role string) {
-	if r.ReplicaID == q.LeaderID {
-		role = "leader"
-	}
-	end, lag := "unknown", "unknown"
-	if r.LogEndOffset >= 0 {
-		end, lag = strconv.FormatInt(r.LogEndOffset, 10), strconv.FormatInt(max(q.HighWatermark-r.LogEndOffset, 0), 10)
-	}
-	quorumRow(t, strconv.Itoa(int(r.ReplicaID)), role, end, lag, base64.RawURLEncoding.EncodeToString(r.ReplicaDirectoryID[:]))
-}
-
-// quorumRow writes to a tabwriter, which keeps an error for Flush.
-func quorumRow(t io.Writer, node, role, end, lag, directory string) {
-	fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", node, role, end, lag, directory) //nolint:errcheck // Flush tells
 }

@@ -23,6 +23,8 @@ type Broker struct {
 	Alive bool
 	// Empty brokers must keep no replicas.
 	Empty bool
+	// Heir brokers get the replicas of Empty ones first, as far as racks and room allow.
+	Heir bool
 	// RoomBytes is how much more the broker may store; negative if unknown.
 	RoomBytes int64
 }

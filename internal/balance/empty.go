@@ -1,5 +1,20 @@
 package balance
 
+import (
+	"math"
+	"slices"
+)
+
+// Vacate returns a plan that only empties the brokers that must keep no replicas.
+func Vacate(c *Cluster, o Options) Plan {
+	s := newSearch(c, o)
+	plan := Plan{Before: s.shares()}
+	s.empty()
+	plan.After, plan.Remarks = s.shares(), s.remarks
+	plan.Moves = slices.DeleteFunc(s.moves(), func(m Move) bool { return slices.Equal(m.From, m.To) })
+	return plan
+}
+
 // empty moves all replicas off the brokers that must keep none. It chooses the target by how
 // well the partition is then spread over racks, and then by load.
 func (s *search) empty() {
@@ -31,7 +46,11 @@ func (s *search) vacate(p *candidate, broker int) bool {
 		l := p.weight(place)
 		for to := range s.brokers {
 			if s.fits(p, to) {
-				best = best.better(choice{place: place, to: to, crowding: s.crowding(p, place, to), gain: s.gain(&l, b, to), found: true})
+				gain := s.gain(&l, b, to)
+				if s.brokers[to].Heir {
+					gain = math.Inf(1)
+				}
+				best = best.better(choice{place: place, to: to, crowding: s.crowding(p, place, to), gain: gain, found: true})
 			}
 		}
 	}

@@ -58,11 +58,7 @@ func (o *session) copies(ctx context.Context, s *state, topics kadm.TopicDetails
 // factors returns the cluster's settings. It takes the highest value of all brokers: a node that
 // was once alone may still have the settings of a single node.
 func (o *session) factors(ctx context.Context, s *state) (map[string]int, error) {
-	var ids []int32
-	for id := range s.racks {
-		ids = append(ids, int32(id))
-	}
-	answers, err := o.admin.DescribeBrokerConfigs(ctx, ids...)
+	answers, err := o.admin.DescribeBrokerConfigs(ctx, s.up...)
 	if err != nil {
 		return nil, fmt.Errorf("ask for the settings of brokers: %w", err)
 	}

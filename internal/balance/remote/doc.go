@@ -1,5 +1,7 @@
-// Package remote balances a cluster from outside, by Kafka's protocol: chronik-server
-// balance. It asks for metadata and log directories, lets package balance make a plan, prints
+// Package remote balances a cluster from outside, by Kafka's protocol: chronik cluster balance,
+// chronik-server balance, and the moves of chronik node.
+//
+// It asks for metadata and log directories, lets package balance make a plan, prints
 // the plan with its reasons, and carries it out with AlterPartitionReassignments, a few moves at
 // a time, and ElectLeaders. Kafka's settings throttle replication meanwhile.
 //

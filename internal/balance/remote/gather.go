@@ -18,6 +18,7 @@ import (
 type state struct {
 	cluster balance.Cluster
 	racks   map[model.NodeID]string
+	up      []int32 // brokers; only they can be asked for their settings, or be given any
 	remarks []string
 	short   []balance.Shortage // topics that get more copies
 }
@@ -36,17 +37,17 @@ func (o *session) gather(ctx context.Context) (*state, error) {
 			return nil, fmt.Errorf("--topics: there is no topic %q", t)
 		}
 	}
-	s := &state{racks: make(map[model.NodeID]string)}
+	s := &state{racks: make(map[model.NodeID]string), up: metadata.Brokers.NodeIDs()}
 	first, rooms, err := o.logDirs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s.addBrokers(metadata.Brokers, rooms, o.Empty)
+	s.addBrokers(metadata.Brokers, rooms, o.Empty, o.Heirs)
 	rates, err := o.rates(ctx, first)
 	if err != nil {
 		return nil, err
 	}
-	moving, err := o.moving(ctx, nil)
+	moving, err := o.admin.Reassigning(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -54,6 +55,9 @@ func (o *session) gather(ctx context.Context) (*state, error) {
 		s.remarks = append(s.remarks, fmt.Sprintf("%d partitions are being reassigned already; they stay as they are asked to be", len(moving)))
 	}
 	s.addPartitions(metadata.Topics, first, rates, moving, o.Topics)
+	if o.OnlyEmpty {
+		return s, nil
+	}
 	return s, o.copies(ctx, s, metadata.Topics)
 }
 
@@ -120,22 +124,7 @@ func (o *session) rates(ctx context.Context, first sizes) (sizes, error) {
 	return second, nil
 }
 
-// moving returns which partitions are being reassigned, of some topics or of all.
-func (o *session) moving(ctx context.Context, of kadm.TopicsSet) (map[model.TopicPartition]bool, error) {
-	answers, err := o.admin.ListPartitionReassignments(ctx, of)
-	if err != nil {
-		return nil, fmt.Errorf("ask for what is being reassigned: %w", err)
-	}
-	moving := make(map[model.TopicPartition]bool)
-	for topic, partitions := range answers {
-		for p := range partitions {
-			moving[model.TopicPartition{Topic: topic, Partition: model.Partition(p)}] = true
-		}
-	}
-	return moving, nil
-}
-
-func (s *state) addBrokers(up kadm.BrokerDetails, rooms map[int32]int64, empty []model.NodeID) {
+func (s *state) addBrokers(up kadm.BrokerDetails, rooms map[int32]int64, empty, heirs []model.NodeID) {
 	for _, b := range up {
 		id, rack := model.NodeID(b.NodeID), ""
 		if b.Rack != nil {
@@ -149,7 +138,7 @@ func (s *state) addBrokers(up kadm.BrokerDetails, rooms map[int32]int64, empty [
 			s.remarks = append(s.remarks, fmt.Sprintf("less than a %dth of the disk of broker %d is free: it is given nothing", roomShare, id))
 		}
 		s.racks[id] = rack
-		s.cluster.Brokers = append(s.cluster.Brokers, balance.Broker{ID: id, Rack: rack, Alive: true, Empty: slices.Contains(empty, id), RoomBytes: room})
+		s.cluster.Brokers = append(s.cluster.Brokers, balance.Broker{ID: id, Rack: rack, Alive: true, Empty: slices.Contains(empty, id), Heir: slices.Contains(heirs, id), RoomBytes: room})
 	}
 	for _, id := range empty {
 		if _, ok := s.racks[id]; !ok {
@@ -161,14 +150,15 @@ func (s *state) addBrokers(up kadm.BrokerDetails, rooms map[int32]int64, empty [
 	slices.SortFunc(s.cluster.Brokers, func(a, b balance.Broker) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-func (s *state) addPartitions(topics kadm.TopicDetails, stored, rates sizes, moving map[model.TopicPartition]bool, only []string) {
+func (s *state) addPartitions(topics kadm.TopicDetails, stored, rates sizes, moving map[model.TopicPartition][]int32, only []string) {
 	lagging, down := 0, make(map[model.NodeID]bool)
 	for _, t := range topics.Sorted() {
 		for _, d := range t.Partitions.Sorted() {
 			p := balance.Partition{
 				Name: model.TopicPartition{Topic: t.Topic, Partition: model.Partition(d.Partition)}, Leader: model.NodeID(d.Leader),
 			}
-			p.Fixed = moving[p.Name] || len(only) > 0 && !slices.Contains(only, t.Topic)
+			_, reassigned := moving[p.Name]
+			p.Fixed = reassigned || len(only) > 0 && !slices.Contains(only, t.Topic)
 			for _, r := range d.Replicas {
 				p.Replicas = append(p.Replicas, model.NodeID(r))
 				if _, ok := s.racks[model.NodeID(r)]; !ok {

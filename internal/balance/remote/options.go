@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/chronik/chronik/internal/balance"
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/model"
 )
@@ -12,13 +13,25 @@ import (
 // Options say what to do.
 type Options struct {
 	client.Options
-	Out io.Writer
+	// Cluster is a connection to use and leave open. If it is nil, one is opened.
+	Cluster *client.Cluster
+	Out     io.Writer
+	// EndThrottleBy is the command that an interrupted run names for removing its throttle. The
+	// default is that of chronik-server.
+	EndThrottleBy string
+	// Planned, if set, gets the plan with all remarks before anything moves. Its error ends the run.
+	Planned func(*balance.Plan) error
+	// Progress, if set, gets the number of finished moves after every look at them.
+	Progress func(done, all int)
 	// DryRun plans, and changes nothing.
 	DryRun bool
 	// BytesPerSecond bounds what a broker sends or receives for moves; 0 is no limit.
 	BytesPerSecond int64
 	// Empty lists brokers that must keep no replicas.
 	Empty []model.NodeID
+	// OnlyEmpty leaves all other replicas where they are. Heirs get those of Empty first.
+	OnlyEmpty bool
+	Heirs     []model.NodeID
 	// Topics lists the topics that may move; empty means all. The load of the others counts too.
 	Topics []string
 	// ReplicationFactor is the least number of replicas that partitions get. If it is 0 the
@@ -47,6 +60,9 @@ type session struct {
 
 // open returns a session, which is closed when it is not needed any more.
 func (o Options) open(ctx context.Context) (*session, error) {
+	if o.Cluster != nil {
+		return &session{Options: o, admin: o.Cluster}, nil
+	}
 	cluster, err := client.Open(ctx, o.Options)
 	if err != nil {
 		return nil, err
@@ -54,4 +70,8 @@ func (o Options) open(ctx context.Context) (*session, error) {
 	return &session{Options: o, admin: cluster}, nil
 }
 
-func (o *session) close() { o.admin.Close() }
+func (o *session) close() {
+	if o.Cluster == nil {
+		o.admin.Close()
+	}
+}

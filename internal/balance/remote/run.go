@@ -1,9 +1,11 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"time"
@@ -34,8 +36,18 @@ func Run(ctx context.Context, options Options) error {
 	if err != nil {
 		return err
 	}
-	plan := balance.Propose(&s.cluster, balance.DefaultOptions())
+	propose := balance.Propose
+	if o.OnlyEmpty {
+		propose = balance.Vacate
+	}
+	plan := propose(&s.cluster, balance.DefaultOptions())
+	plan.Remarks = slices.Concat(s.remarks, plan.Remarks)
 	o.printPlan(s, &plan)
+	if o.Planned != nil {
+		if err := o.Planned(&plan); err != nil {
+			return err
+		}
+	}
 	if o.DryRun || len(plan.Moves) == 0 {
 		return nil
 	}
@@ -46,6 +58,7 @@ func Run(ctx context.Context, options Options) error {
 type execution struct {
 	*session
 	pace     *balance.Pace
+	up       []int32 // brokers
 	leader   map[model.TopicPartition]model.NodeID
 	waiting  []*balance.Move
 	underWay map[model.TopicPartition]*balance.Move
@@ -53,6 +66,7 @@ type execution struct {
 	elect    []*balance.Move                        // replicas are where they are to be
 	tries    map[*balance.Move]int
 	failed   int
+	failure  string // the first
 	done     int
 	all      int
 	bytes    int64 // of those that are done
@@ -61,7 +75,7 @@ type execution struct {
 
 func newExecution(o *session, s *state, moves []balance.Move) *execution {
 	e := &execution{
-		session: o, pace: balance.NewPace(o.BytesPerSecond), leader: make(map[model.TopicPartition]model.NodeID),
+		session: o, up: s.up, pace: balance.NewPace(o.BytesPerSecond), leader: make(map[model.TopicPartition]model.NodeID),
 		underWay: make(map[model.TopicPartition]*balance.Move), targets: make(map[model.TopicPartition]*balance.Move),
 		tries: make(map[*balance.Move]int), all: len(moves),
 	}
@@ -80,7 +94,7 @@ func newExecution(o *session, s *state, moves []balance.Move) *execution {
 func (e *execution) run(ctx context.Context) error {
 	e.printf("\n")
 	t := &throttle{session: e.session}
-	if err := t.set(ctx, e.waiting); err != nil {
+	if err := t.set(ctx, e.waiting, e.up); err != nil {
 		return err
 	}
 	told := time.Now()
@@ -89,6 +103,9 @@ func (e *execution) run(ctx context.Context) error {
 	for {
 		if err := e.step(ctx); err != nil {
 			return e.stopped(ctx, t, err)
+		}
+		if e.Progress != nil {
+			e.Progress(e.done, e.all)
 		}
 		if len(e.waiting)+len(e.underWay)+len(e.elect) == 0 {
 			break
@@ -105,6 +122,9 @@ func (e *execution) run(ctx context.Context) error {
 	e.progress()
 	if err := errors.Join(t.remove(ctx), e.verify(ctx)); err != nil {
 		return err
+	}
+	if e.failed > 0 && e.Out == io.Discard {
+		return fmt.Errorf("%d of %d partitions could not be changed, such as %s", e.failed, e.all, e.failure)
 	}
 	if e.failed > 0 {
 		return fmt.Errorf("%d of %d partitions could not be changed; what was said of each is above. Run it again when that is mended", e.failed, e.all)
@@ -135,16 +155,12 @@ func (e *execution) look(ctx context.Context) error {
 	if len(e.underWay) == 0 {
 		return nil
 	}
-	set := kadm.TopicsSet{}
-	for name := range e.underWay {
-		set.Add(name.Topic, int32(name.Partition))
-	}
-	moving, err := e.moving(ctx, set)
+	moving, err := e.admin.Reassigning(ctx)
 	if err != nil {
 		return err
 	}
 	for name, m := range e.underWay {
-		if moving[name] {
+		if _, ok := moving[name]; ok {
 			continue
 		}
 		delete(e.underWay, name)
@@ -205,13 +221,18 @@ func (e *execution) different(topics kadm.TopicDetails) (elsewhere map[string]st
 
 func (e *execution) differs(elsewhere map[string]string, unled []*balance.Move) {
 	for _, name := range slices.Sorted(maps.Keys(elsewhere)) {
-		e.failed++
-		e.printf("%s: somebody else has decided otherwise: it is on %s\n", name, elsewhere[name])
+		e.fail("%s: somebody else has decided otherwise: it is on %s", name, elsewhere[name])
 	}
 	for _, m := range unled {
-		e.failed++
-		e.printf("%s: broker %d does not lead, though it is the first replica\n", m.Partition, m.To[0])
+		e.fail("%s: broker %d does not lead, though it is the first replica", m.Partition, m.To[0])
 	}
+}
+
+// fail counts and reports a partition that is not as planned.
+func (e *execution) fail(format string, args ...any) {
+	why := fmt.Sprintf(format, args...)
+	e.failed, e.failure = e.failed+1, cmp.Or(e.failure, why)
+	e.printf("%s\n", why)
 }
 
 // arrived notes that a partition has the replicas of its move.
@@ -226,10 +247,9 @@ func (e *execution) arrived(m *balance.Move) {
 }
 
 func (e *execution) fails(m *balance.Move, err error) {
-	e.failed++
 	e.done++
 	delete(e.targets, m.Partition)
-	e.printf("%s: %s -> %s: %v\n", m.Partition, nodes(m.From), nodes(m.To), err)
+	e.fail("%s: %s -> %s: %v", m.Partition, nodes(m.From), nodes(m.To), err)
 }
 
 // begin asks for the next moves, as many as the limits and the rate allow.

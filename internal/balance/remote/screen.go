@@ -47,7 +47,7 @@ func (o *session) printPlan(s *state, plan *balance.Plan) {
 	if o.Sample > 0 {
 		o.printf("Written is what logs have grown by in %s; what consumers read is not known, and does not count.\n", o.Sample)
 	}
-	for _, r := range append(s.remarks, plan.Remarks...) {
+	for _, r := range plan.Remarks {
 		o.printf("Note: %s.\n", r)
 	}
 	if len(plan.Moves) == 0 {

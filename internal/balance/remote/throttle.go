@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ type throttle struct {
 }
 
 // set throttles the moves that copy data, on the brokers that send it and on those that get it.
-func (t *throttle) set(ctx context.Context, moves []*balance.Move) error {
+func (t *throttle) set(ctx context.Context, moves []*balance.Move, up []int32) error {
 	if t.BytesPerSecond == 0 {
 		return nil
 	}
@@ -59,6 +60,7 @@ func (t *throttle) set(ctx context.Context, moves []*balance.Move) error {
 			}
 		}
 	}
+	maps.DeleteFunc(brokers, func(id int32, _ bool) bool { return !slices.Contains(up, id) })
 	t.topics, t.brokers = slices.Sorted(maps.Keys(sends)), slices.Sorted(maps.Keys(brokers))
 	if len(t.topics) == 0 {
 		return nil
@@ -116,7 +118,8 @@ func (t *throttle) remove(ctx context.Context) error {
 // leave says how to remove the settings later.
 func (t *throttle) leave() {
 	if len(t.topics) > 0 {
-		t.printf("They are throttled until somebody takes that back: chronik-server balance --end-throttle, with the same --bootstrap-servers.\n")
+		t.printf("They are throttled until somebody takes that back: %s.\n",
+			cmp.Or(t.EndThrottleBy, "chronik-server balance --end-throttle, with the same --bootstrap-servers"))
 	}
 }
 
