@@ -9,6 +9,9 @@ import (
 	"github.com/chronik/chronik/internal/cli/access"
 	"github.com/chronik/chronik/internal/cli/backup"
 	"github.com/chronik/chronik/internal/cli/cheat"
+	"github.com/chronik/chronik/internal/cli/cluster"
+	"github.com/chronik/chronik/internal/cli/logfile"
+	"github.com/chronik/chronik/internal/cli/node"
 	"github.com/chronik/chronik/internal/cli/profile"
 	"github.com/chronik/chronik/internal/cli/topic"
 	"github.com/chronik/chronik/internal/cli/txn"
@@ -34,6 +37,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	env.AddFlags(root)
 	root.AddCommand(topic.Command(env))
 	root.AddCommand(backup.Commands(env)...)
+	root.AddCommand(cluster.Command(env), node.Command(env), logfile.Command(env))
 	root.AddCommand(access.Commands(env)...)
 	root.AddCommand(txn.Command(env), profile.Command(env), cheat.Command(env))
 	root.AddCommand(versionCommand(env))

@@ -1,0 +1,225 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/cli/cluster/survey"
+	"github.com/chronik/chronik/internal/client"
+)
+
+const configDescription = `config shows and alters the settings of brokers while they run. The first of these
+origins counts:
+
+  node     set with --node
+  cluster  set without --node, for all nodes
+  static   given at the node's start, by a flag, a variable or a file
+  default  nobody has set it
+
+Nodes that agree share a row. Secrets are never shown.`
+
+// configScope is the nodes that a command is about.
+type configScope struct {
+	env  *cli.Env
+	flag string // --node
+
+	cluster *client.Cluster
+	only    []int32 // the node of --node, if any
+	nodes   []int32 // that one, or all that are up
+}
+
+func configCommand(env *cli.Env) *cobra.Command {
+	s, all := &configScope{env: env}, false
+	c := &cobra.Command{Use: "config", Short: "Show and alter the settings of brokers", Long: configDescription}
+	c.PersistentFlags().StringVar(&s.flag, "node", "", "`id` of the only node that is meant")
+	cli.CompleteFlag(c, "node", CompleteNodes(env))
+	list := &cobra.Command{
+		Use: "list [TEXT]", Short: "List the settings that are not defaults, or all with TEXT in their names",
+		Example: "  chronik cluster config list\n  chronik cluster config list retention",
+		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: s.run(func(ctx context.Context, args []string) error { return s.list(ctx, strings.Join(args, ""), all) }),
+	}
+	list.Flags().BoolVarP(&all, "all", "a", false, "list the defaults too")
+	c.AddCommand(list, &cobra.Command{
+		Use: "get NAME...", Short: "Show settings, their origins, and the values that they hide",
+		Example: "  chronik cluster config get log.retention.ms",
+		Args:    cobra.MinimumNArgs(1), ValidArgsFunction: s.complete(false, ""), RunE: s.run(s.get),
+	}, &cobra.Command{
+		Use: "set NAME=VALUE...", Short: "Set settings for all nodes or for one; all of them or none",
+		Example: "  chronik cluster config set log.retention.ms=604800000",
+		Args:    cobra.MinimumNArgs(1), ValidArgsFunction: s.complete(true, "="),
+		RunE: s.run(func(ctx context.Context, args []string) error {
+			values, err := cli.ParseSettings(args)
+			if err != nil {
+				return err
+			}
+			return s.alter(ctx, values)
+		}),
+	}, &cobra.Command{
+		Use: "unset NAME...", Short: "Take back what set has set",
+		Example: "  chronik cluster config unset log.retention.ms",
+		Args:    cobra.MinimumNArgs(1), ValidArgsFunction: s.complete(true, ""),
+		RunE: s.run(func(ctx context.Context, names []string) error {
+			values := make(map[string]*string)
+			for _, name := range names {
+				values[name] = nil
+			}
+			return s.alter(ctx, values)
+		}),
+	})
+	return c
+}
+
+func (s *configScope) run(do func(context.Context, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("node") { // an empty one must not mean all
+			id, err := ParseNode(s.flag)
+			if err != nil {
+				return err
+			}
+			s.only = []int32{id}
+		}
+		if err := s.open(cmd.Context()); err != nil {
+			return err
+		}
+		return do(cmd.Context(), args)
+	}
+}
+
+func (s *configScope) open(ctx context.Context) (err error) {
+	if s.cluster, err = s.env.Connect(ctx); err != nil {
+		return err
+	}
+	metadata, err := s.cluster.BrokerMetadata(ctx)
+	if s.nodes = metadata.Brokers.NodeIDs(); err != nil || s.only == nil {
+		return err
+	}
+	if !slices.Contains(s.nodes, s.only[0]) {
+		return fmt.Errorf("--node: node %d is not up; these are: %s", s.only[0], survey.Some(s.nodes))
+	}
+	s.nodes = s.only
+	return nil
+}
+
+func (s *configScope) complete(alterable bool, suffix string) cobra.CompletionFunc {
+	names := s.env.Complete(func(ctx context.Context, _ *client.Cluster) (names []string, _ error) {
+		if err := s.open(ctx); err != nil {
+			return nil, err
+		}
+		rows, err := s.describe(ctx)
+		for _, r := range rows {
+			if !alterable || !r.ReadOnly {
+				names = append(names, r.Name+suffix)
+			}
+		}
+		return slices.Compact(names), err
+	})
+	return func(cmd *cobra.Command, args []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		words, directive := names(cmd, args, prefix)
+		if suffix != "" {
+			directive |= cobra.ShellCompDirectiveNoSpace
+		}
+		return words, directive
+	}
+}
+
+func (s *configScope) list(ctx context.Context, text string, all bool) error {
+	rows, err := s.describe(ctx)
+	if err != nil {
+		return err
+	}
+	rows = slices.DeleteFunc(rows, func(r setting) bool {
+		return !strings.Contains(r.Name, text) || r.Origin == originDefault && text == "" && !all
+	})
+	return s.env.Print(rows, rows.page)
+}
+
+func (s *configScope) get(ctx context.Context, names []string) error {
+	rows, err := s.describe(ctx)
+	if err = cmp.Or(err, rows.know(names...)); err != nil {
+		return err
+	}
+	rows = rows.named(names...)
+	return s.env.Print(rows, rows.page)
+}
+
+// alter sets the values, and unsets those that are nil. It then shows what is in force.
+func (s *configScope) alter(ctx context.Context, values map[string]*string) error {
+	before, err := s.describe(ctx)
+	if err != nil {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(values))
+	var changes []kadm.AlterConfig
+	for _, name := range names {
+		change := kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: values[name]}
+		if change.Value == nil {
+			change.Op = kadm.DeleteConfig
+			if err := before.know(name); err != nil { // brokers accept a misspelt one
+				return err
+			}
+		}
+		changes = append(changes, change)
+	}
+	answers, err := s.cluster.AlterBrokerConfigs(ctx, changes, s.only...)
+	for _, a := range answers {
+		err = cmp.Or(err, refusal(a.Err, a.ErrMessage))
+	}
+	if err != nil {
+		return err
+	}
+	origin := originCluster
+	if s.only != nil {
+		origin = originNode
+	}
+	// Nodes learn of the change a moment apart. One that spells the value otherwise never agrees.
+	var rows settingRows
+	began := time.Now()
+	err = Await(ctx, func() (bool, error) {
+		all, err := s.describe(ctx)
+		rows = all.named(names...)
+		return time.Since(began) > 2*time.Second || !slices.ContainsFunc(rows, func(r setting) bool { return !r.has(origin, values[r.Name]) }), err
+	})
+	if err != nil {
+		return fmt.Errorf("the change is made, but cannot be shown: %w", err)
+	}
+	for _, r := range rows {
+		if r.Origin == originNode && origin == originCluster {
+			s.env.Notef("Node %d keeps its own value until: chronik cluster config unset %s --node %[1]d", r.Nodes[0], r.Name)
+		}
+	}
+	return s.env.Print(rows, rows.page)
+}
+
+// describe asks each node for all its settings.
+func (s *configScope) describe(ctx context.Context) (settingRows, error) {
+	rows := settingRows{}
+	for _, node := range s.nodes {
+		ask := kmsg.NewPtrDescribeConfigsRequest()
+		ask.IncludeSynonyms = true
+		ask.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(node)}}
+		answer, err := ask.RequestWith(ctx, s.cluster.Broker(node))
+		for i := 0; err == nil && i < len(answer.Resources); i++ {
+			err = kerr.ErrorForCode(answer.Resources[i].ErrorCode)
+			for _, c := range answer.Resources[i].Configs {
+				rows = rows.add(node, c)
+			}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("ask node %d for its settings: %w", node, err)
+		}
+	}
+	slices.SortStableFunc(rows, func(a, b setting) int { return cmp.Compare(a.Name, b.Name) })
+	return rows, nil
+}

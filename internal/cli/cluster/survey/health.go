@@ -1,0 +1,77 @@
+package survey
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Status is the verdict on a cluster.
+type Status string
+
+// The verdicts.
+const (
+	Healthy Status = "healthy"
+	// Degraded clusters serve everything, but with fewer copies or nodes than they should have.
+	Degraded Status = "degraded"
+	// Unavailable clusters refuse some reads, writes or changes.
+	Unavailable Status = "unavailable"
+	// Unknown is for a cluster that could not be asked.
+	Unknown Status = "unknown"
+)
+
+// Health is a verdict with its reasons.
+type Health struct {
+	Status          Status   `json:"status"`
+	Reasons         []string `json:"reasons"`
+	Nodes           int      `json:"nodes"`
+	Partitions      int      `json:"partitions"`
+	QuorumLeader    int32    `json:"quorum_leader"`
+	NodesDown       []int32  `json:"nodes_down"`
+	Offline         []string `json:"offline_partitions"`
+	UnderMinISR     []string `json:"under_min_isr_partitions"`
+	UnderReplicated []string `json:"under_replicated_partitions"`
+}
+
+// Unasked is the health of a cluster that could not be asked.
+func Unasked(why error) Health {
+	h := (&State{Leader: -1}).Health()
+	h.Status, h.Reasons = Unknown, []string{why.Error()}
+	return h
+}
+
+// Health judges the cluster. It does not trust the metadata about nodes that do not answer:
+// without a quorum, nobody can record that they are gone.
+func (s *State) Health() Health {
+	down := s.IDs(func(n Node) bool { return n.State != Up })
+	inSync := func(p *Partition) []int32 {
+		return slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return slices.Contains(down, id) })
+	}
+	offline := func(p *Partition) bool { return p.Leader < 0 || slices.Contains(down, p.Leader) }
+	h := Health{
+		Status: Healthy, Reasons: []string{}, Nodes: len(s.Nodes), Partitions: len(s.Partitions), QuorumLeader: s.Leader, NodesDown: down,
+		Offline:         s.Names(offline),
+		UnderMinISR:     s.Names(func(p *Partition) bool { return !offline(p) && len(inSync(p)) < min(p.MinISR, len(p.Replicas)) }),
+		UnderReplicated: s.Names(func(p *Partition) bool { return len(inSync(p)) < len(p.Replicas)-len(p.Adding) }),
+	}
+	// The worst come first, and decide.
+	add := func(applies bool, status Status, format string, args ...any) {
+		if !applies {
+			return
+		}
+		if h.Reasons = append(h.Reasons, fmt.Sprintf(format, args...)); h.Status == Healthy {
+			h.Status = status
+		}
+	}
+	add(s.QuorumErr == nil && !s.Decides(), Unavailable, "the metadata quorum has no leader with a majority of the voters (%s)", Some(s.IDs(Node.Votes)))
+	add(len(h.Offline) > 0, Unavailable, "partitions without a leader: %s", Some(h.Offline))
+	add(len(h.UnderMinISR) > 0, Unavailable, "partitions below min.insync.replicas, which refuse acks=all: %s", Some(h.UnderMinISR))
+	add(len(down) > 0, Degraded, "nodes that are down or do not answer: %s", Some(down))
+	add(len(h.UnderReplicated) > 0, Degraded, "partitions with replicas out of sync: %s", Some(h.UnderReplicated))
+	add(s.QuorumErr != nil, Unknown, "the metadata quorum could not be checked: %v", s.QuorumErr)
+	return h
+}
+
+// Decides reports whether the metadata can change.
+func (s *State) Decides() bool {
+	return s.Leader >= 0 && len(s.IDs(func(n Node) bool { return n.Votes() && n.State == Up })) > len(s.IDs(Node.Votes))/2
+}

@@ -1,0 +1,113 @@
+// Package survey asks a cluster for its nodes, votes and partitions, and judges its health.
+//
+// Take is the only function that asks. A State is plain data in a fixed order, so whatever is
+// decided from it can be tested without a cluster.
+package survey
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/model"
+)
+
+// The states of a node.
+const (
+	Up   = "up"
+	Down = "down"
+	// Unreachable nodes count as up in the metadata, but have not answered us.
+	Unreachable = "unreachable"
+)
+
+// MetadataVersion is the name of the feature that all others follow.
+const MetadataVersion = "metadata.version"
+
+// State is a cluster at one moment.
+type State struct {
+	ID         string
+	Nodes      []Node      // by id
+	Partitions []Partition // by topic and number
+	// Leader leads the metadata quorum; -1 if nobody does, or if QuorumErr says why it is unknown.
+	Leader    int32
+	QuorumErr error
+	// Features has the levels in force.
+	Features map[string]int16
+}
+
+// Node is a broker, a member of the quorum, or both.
+type Node struct {
+	ID      int32  `json:"id"`
+	Address string `json:"address"`
+	Rack    string `json:"rack"`
+	State   string `json:"state"`
+	// Role is one of package client's, or empty.
+	Role      string `json:"role"`
+	Replicas  int    `json:"replicas"`
+	Leaders   int    `json:"leaders"`
+	OutOfSync int    `json:"out_of_sync"`
+	// VersionMax is the highest metadata.version that it supports; 0 if it has not said.
+	VersionMax int16 `json:"metadata_version_max"`
+}
+
+// Votes reports whether the node votes on the metadata.
+func (n Node) Votes() bool { return n.Role == client.RoleLeader || n.Role == client.RoleVoter }
+
+// Serves reports whether the node is a broker that is up. Kafka has nodes that only vote.
+func (n Node) Serves() bool { return n.State == Up && n.Address != "" }
+
+// Partition is where a partition's copies are.
+type Partition struct {
+	Name          model.TopicPartition
+	Leader        int32 // -1: none
+	Replicas, ISR []int32
+	// Adding are the replicas that a move has added.
+	Moving bool
+	Adding []int32
+	// MinISR is min.insync.replicas; 0 if it is not known.
+	MinISR int
+}
+
+// Node finds a node. One that the cluster does not know has an empty State.
+func (s *State) Node(id int32) Node {
+	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.ID == id }); i >= 0 {
+		return s.Nodes[i]
+	}
+	return Node{ID: id}
+}
+
+// IDs lists the nodes that meet a condition.
+func (s *State) IDs(keep func(Node) bool) []int32 {
+	ids := []int32{}
+	for _, n := range s.Nodes {
+		if keep(n) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// Names lists the partitions that meet a condition.
+func (s *State) Names(keep func(*Partition) bool) []string {
+	names := []string{}
+	for i := range s.Partitions {
+		if p := &s.Partitions[i]; keep(p) {
+			names = append(names, p.Name.String())
+		}
+	}
+	return names
+}
+
+// Some names the first items of a list, and counts the rest.
+func Some[T any](items []T) string {
+	const shown = 5
+	var words []string
+	for _, item := range items[:min(len(items), shown)] {
+		words = append(words, fmt.Sprint(item))
+	}
+	if len(items) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(words, ", "), len(items)-shown)
+	}
+	return strings.Join(words, ", ")
+}

@@ -1,0 +1,154 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/balance"
+	"github.com/chronik/chronik/internal/balance/remote"
+	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/cli/cluster"
+	"github.com/chronik/chronik/internal/cli/cluster/survey"
+	"github.com/chronik/chronik/internal/model"
+)
+
+// doubtMax is how long a change that has failed may take to show that it was made all the same.
+const doubtMax = 2 * time.Second
+
+// take takes one step, and returns when the cluster shows its effect.
+func (g *guide) take(ctx context.Context, st *step) error {
+	progress := g.env.Progress(strings.ReplaceAll(string(st.Action), "_", " "), 0)
+	defer progress.Done()
+	id := model.NodeID(st.Node)
+	switch st.Action {
+	case awaitNode:
+		g.env.Notef(startHint, id)
+		return g.awaitNode(ctx, st.Node, survey.Node.Serves)
+	case awaitSync:
+		return g.awaitNode(ctx, st.Node, func(n survey.Node) bool {
+			progress.Set(int64(n.Replicas-n.OutOfSync), int64(n.Replicas))
+			return n.Serves() && n.OutOfSync == 0 && !g.unready(ctx, n.ID)
+		})
+	case addVote:
+		return g.settle(ctx, g.cluster.AddVoter(ctx, id), st.Node, survey.Node.Votes)
+	case removeVote:
+		return g.settle(ctx, g.cluster.RemoveVoter(ctx, id), st.Node, func(n survey.Node) bool { return !n.Votes() })
+	case drain, even:
+		return g.move(ctx, st, progress)
+	case unregister:
+		// Topics may have been created since the drain.
+		if err := g.move(ctx, &step{Action: drain, Node: st.Node}, progress); err != nil {
+			return err
+		}
+		return g.settle(ctx, g.cluster.Unregister(ctx, id), st.Node, func(n survey.Node) bool { return n.State == "" })
+	case endThrottle:
+		return remote.EndThrottle(ctx, g.options(st))
+	}
+	panic("node: BUG: unknown action " + st.Action)
+}
+
+// await surveys until try is done. Nodes come and go meanwhile, so surveys may fail for --timeout.
+func (g *guide) await(ctx context.Context, try func(*survey.State) (bool, error)) error {
+	good := time.Now()
+	return cluster.Await(ctx, func() (bool, error) {
+		s, err := survey.Take(ctx, g.cluster, g.env.Timeout())
+		if err == nil {
+			err = changeable(s)
+		}
+		switch {
+		case err == nil:
+			defer func() { good = time.Now() }()
+			return try(s)
+		case time.Since(good) > g.env.Timeout():
+			return false, err
+		}
+		return false, nil
+	})
+}
+
+func (g *guide) awaitNode(ctx context.Context, id int32, done func(survey.Node) bool) error {
+	return g.await(ctx, func(s *survey.State) (bool, error) { return done(s.Node(id)), nil })
+}
+
+// settle waits for the effect of a change, whose answer was failure. The effect counts: a node
+// that is removed may stop before it answers, and the repeated request is then refused.
+func (g *guide) settle(ctx context.Context, failure error, id int32, done func(survey.Node) bool) error {
+	if failure != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, doubtMax)
+		defer cancel()
+	}
+	if err := g.awaitNode(ctx, id, done); err != nil {
+		return cmp.Or(failure, err)
+	}
+	return nil
+}
+
+// errStale says that a plan was made from the metadata of a node that lags.
+var errStale = errors.New("the plan lacks a node")
+
+// move drains or balances. It lets the moves of an earlier run end first, and drains again until
+// the node is empty.
+func (g *guide) move(ctx context.Context, st *step, progress *cli.Progress) error {
+	earlier := 0
+	return g.await(ctx, func(s *survey.State) (bool, error) {
+		if st.Action == drain && s.Node(st.Node).Replicas == 0 {
+			return true, nil
+		}
+		if n := moving(s, st); n > 0 {
+			earlier = max(earlier, n)
+			progress.Set(int64(earlier-n), int64(earlier))
+			return false, nil
+		}
+		o := g.options(st)
+		o.Progress = func(done, all int) { progress.Set(int64(done), int64(all)) }
+		o.Planned = func(p *balance.Plan) error {
+			for _, id := range s.IDs(survey.Node.Serves) {
+				if !slices.ContainsFunc(p.Before, func(x balance.Share) bool { return x.Broker == model.NodeID(id) }) {
+					return errStale
+				}
+			}
+			return empties(p, st.Node)
+		}
+		if err := remote.Run(ctx, o); !errors.Is(err, errStale) {
+			return st.Action == even, err
+		}
+		return false, nil
+	})
+}
+
+// moving counts the moves under way that a step has to wait for.
+func moving(s *survey.State, st *step) int {
+	return len(s.Names(func(p *survey.Partition) bool {
+		return p.Moving && (st.Action == even || slices.Contains(p.Replicas, st.Node))
+	}))
+}
+
+func (g *guide) options(st *step) remote.Options {
+	o := remote.Options{Cluster: g.cluster, Out: io.Discard, BytesPerSecond: g.throttle}
+	if st.Action == drain {
+		o.OnlyEmpty, o.Empty, o.Heirs = true, []model.NodeID{model.NodeID(st.Node)}, []model.NodeID{model.NodeID(g.plan.heir)}
+	}
+	return o
+}
+
+// empties refuses a plan that leaves replicas on a node.
+func empties(p *balance.Plan, id int32) error {
+	if slices.ContainsFunc(p.After, func(x balance.Share) bool { return x.Broker == model.NodeID(id) && x.Replicas > 0 }) {
+		return errors.New(strings.Join(p.Remarks, "; "))
+	}
+	return nil
+}
+
+// unready asks the node itself, if its admin listener is in reach. An in-sync set that could not
+// shrink still names a replica whose disk was lost, and Kafka's protocol does not tell that.
+func (g *guide) unready(ctx context.Context, id int32) bool {
+	status, answered := errors.AsType[*cli.StatusError](g.env.Admin(ctx, id, "/readyz", new([]byte)))
+	return answered && status.Code == http.StatusServiceUnavailable
+}
