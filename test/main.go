@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/test/figures/metadata"
 	"github.com/chronik/chronik/test/guard"
 	"github.com/chronik/chronik/test/interop"
+	"github.com/chronik/chronik/test/operator"
 	"github.com/chronik/chronik/test/profile"
 	"github.com/chronik/chronik/test/stress"
 )
@@ -41,6 +42,7 @@ func programs() []program {
 		{"figures", "measures start, idle memory and CPU, connections and commits", figures.Run},
 		{"figures-many", "measures three nodes with 10,000 partitions, three copies each", many.Run},
 		{"metadata", "measures the metadata of 1,000,000 partitions, in its own process", metadata.Run},
+		{"operator", "measures the commands of chronik, and topic grep over 10 million records", operator.Run},
 		{"profile", "loads three nodes, and says what a batch costs them and where", profile.Run},
 		{"guard", "compares the benchmarks with those of another commit", guard.Run},
 	}

@@ -1,0 +1,152 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/nodes/cluster"
+)
+
+const (
+	probeEvery = 2 * time.Millisecond
+	trials     = 9
+)
+
+// fill writes records with keys of their own and values of 100 bytes. They have one replica, since only
+// leaders are searched. The topic live has three.
+func (r *run) fill(ctx context.Context) error {
+	err := cluster.Await(ctx, 10*time.Second, 50*time.Millisecond, func(ctx context.Context) error {
+		_, err := r.execute(ctx, "topic create live -p 3 -r 3 --if-not-exists")
+		return err
+	})
+	if err == nil {
+		_, err = r.execute(ctx, fmt.Sprintf("topic create hay -p %d -r 1", r.partitions))
+	}
+	if err != nil {
+		return err
+	}
+	began, outcome := time.Now(), kgo.AbortingFirstErrPromise(r.producer)
+	r.first = began.Add(-time.Duration(r.records) * time.Millisecond)
+	for i := 0; i < r.records && ctx.Err() == nil; i++ {
+		value := fmt.Appendf(make([]byte, 0, 100), "order-%09d%85s", i, "paid")
+		at := r.first.Add(time.Duration(i) * time.Millisecond)
+		r.producer.Produce(ctx, &kgo.Record{Topic: "hay", Key: value[:15], Value: value, Timestamp: at}, outcome.Promise())
+	}
+	if err := r.producer.Flush(ctx); err != nil {
+		return err
+	}
+	fmt.Printf("%d records of 115 bytes, uncompressed, in %d partitions: written in %.1f s\n\n", r.records, r.partitions, time.Since(began).Seconds())
+	return outcome.Err()
+}
+
+func name(record int) string { return fmt.Sprintf("order-%09d", record) }
+
+func ms(d time.Duration) float64 { return d.Seconds() * 1000 }
+
+func (r *run) searches(ctx context.Context) error {
+	middle, last := r.records/2, name(r.records-1)
+	for _, s := range [][2]string{
+		{"time known to a minute", fmt.Sprintf("%s --since %d", name(middle), r.first.UnixMilli()+int64(middle)-60_000)},
+		{"key in the middle", "--key " + name(middle)},
+		{"key of the last record", "--key " + last},
+	} {
+		t, err := r.execute(ctx, "topic grep hay -n 1 "+s[1])
+		if err != nil {
+			return err
+		}
+		fmt.Printf("first hit, %-24s %6.0f ms\n", s[0], ms(t.firstOutput))
+	}
+	for _, flags := range []string{"--rate 0 --key", "--rate 0 --value", "--value"} {
+		t, err := r.execute(ctx, "topic grep hay "+flags+" "+last)
+		if err != nil {
+			return err
+		}
+		fmt.Printf("whole topic, %-22s %6.0f ms, %.2f million records a second\n", flags, ms(t.end), float64(r.records)/1e6/t.end.Seconds())
+	}
+	return nil
+}
+
+// producers takes turns, so that a drift of the machine shows.
+func (r *run) producers(ctx context.Context) error {
+	fmt.Println()
+	for _, searching := range []bool{false, true, false, true} {
+		phase, end := context.WithCancel(ctx)
+		var search errgroup.Group
+		search.Go(func() error {
+			for searching && phase.Err() == nil {
+				if _, err := r.execute(phase, "topic grep hay --value "+name(0)); err != nil && phase.Err() == nil {
+					return err
+				}
+			}
+			return nil
+		})
+		took, err := r.probe(ctx)
+		end()
+		if err := errors.Join(err, search.Wait()); err != nil {
+			return err
+		}
+		fmt.Printf("producer with acks=all, search %-5t  p50 %.2f ms, p99 %.2f ms, max %.2f ms of %d records\n",
+			searching, ms(took[len(took)/2]), ms(took[len(took)*99/100]), ms(took[len(took)-1]), len(took))
+	}
+	return nil
+}
+
+// probe produces at a steady rate, whether answers come or not, and returns the latencies in order.
+func (r *run) probe(ctx context.Context) ([]time.Duration, error) {
+	took, outcome := make([]time.Duration, r.phase/probeEvery), kgo.AbortingFirstErrPromise(r.producer)
+	tick := time.NewTicker(probeEvery)
+	defer tick.Stop()
+	for i := range took {
+		due, promise := <-tick.C, outcome.Promise()
+		r.producer.Produce(ctx, &kgo.Record{Topic: "live", Key: []byte(name(i)), Value: make([]byte, 100)}, func(sent *kgo.Record, err error) {
+			took[i] = time.Since(due)
+			promise(sent, err)
+		})
+	}
+	if err := r.producer.Flush(ctx); err != nil {
+		return nil, err
+	}
+	err := outcome.Err()
+	slices.Sort(took)
+	return took, err
+}
+
+func (r *run) commands(ctx context.Context) error {
+	if err := kadm.NewClient(r.producer).CommitAllOffsets(ctx, "billing", kadm.Offsets{"live": {0: {Topic: "live"}}}); err != nil {
+		return err
+	}
+	fmt.Printf("\n%-48s %9s %9s\n", "from start to exit, N is the trial", "median", "max")
+	var failures error
+	for _, line := range []string{
+		"topic create tN -p 3 -r 3", "topic list", "topic describe hay", "topic alter tN -c retention.ms=86400000", "topic produce tN -k a",
+		"topic consume tN -e", "topic consume hay -o -10 -e", "topic grep tN --key a", "topic analyze tN", "topic delete tN --yes",
+		"cluster info", "cluster health", "group list", "group describe billing",
+	} {
+		took, err := r.repeat(ctx, line)
+		if failures = errors.Join(failures, err); err == nil {
+			fmt.Printf("%-48s %6.0f ms %6.0f ms\n", line, ms(took[trials/2]), ms(took[trials-1]))
+		}
+	}
+	return failures
+}
+
+func (r *run) repeat(ctx context.Context, line string) (took []time.Duration, err error) {
+	for i := range trials {
+		t, err := r.execute(ctx, strings.ReplaceAll(line, "N", strconv.Itoa(i)))
+		if err != nil {
+			return nil, err
+		}
+		took = append(took, t.end)
+	}
+	slices.Sort(took)
+	return took, nil
+}
