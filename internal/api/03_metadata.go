@@ -23,7 +23,7 @@ import (
 // Behaviour: returns the brokers, at the address of the listener that the client came by,
 // and the topics asked for: all of them for an empty list in v0, and for null since v1. A
 // topic that does not exist is created if auto.create.topics.enable and the client allow
-// it.
+// it. A tagged field of chronik's asks for the deleted topics that are kept (undelete.go).
 // Versions: v4 may forbid creation; v7 leader epochs; v8–v10 authorized
 // operations; v9 flexible; v10 topic ids, v12 asking by them (KIP-516); v13
 // top-level error (KIP-1102).
@@ -46,6 +46,9 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 	resp.ClusterID = kmsg.StringPtr(c.image.ClusterID)
 	resp.ControllerID = int32(h.controllerID(c.image))
 	resp.AuthorizedOperations = c.operations(r.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
+	if err := c.listKept(ctx, r, resp); err != nil {
+		return nil, err
+	}
 	v := metadataView{call: c, request: r, serving: map[model.NodeID]bool{}}
 	for _, b := range h.reachableBrokers(c.image, c.Conn) {
 		v.serving[b.id] = true

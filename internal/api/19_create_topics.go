@@ -16,7 +16,8 @@ import (
 // CreateTopics (key 19), v2–v7.
 //
 // Behaviour: creates or refuses each topic by itself; a topic that is named twice is
-// refused. When the answer comes, the topic is ready and has leaders.
+// refused. When the answer comes, the topic is ready and has leaders. A setting of chronik's
+// brings a deleted topic back instead (undelete.go); its leaders are elected afterwards.
 // Versions: v4 defaults for -1 (KIP-464); v5 flexible, and what was created
 // (KIP-525); v7 topic ids.
 
@@ -40,6 +41,10 @@ func (h *Handler) createTopics(ctx context.Context, c call, r *kmsg.CreateTopics
 		return controller.CreatedTopic{Name: t.Name, Err: asWire(why)}
 	}
 	created := sift(asked, check, refused, func(topics []controller.CreateTopic) ([]controller.CreatedTopic, error) {
+		if undeletes(r) {
+			result, err := h.undelete(ctx, c, r)
+			return result.Topics, m.submitted(err)
+		}
 		result, err := submit[controller.CreateTopicsResult](ctx, h.Controller, controller.CreateTopics{Topics: topics, ValidateOnly: r.ValidateOnly})
 		return result.Topics, m.submitted(err)
 	})

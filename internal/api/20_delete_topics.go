@@ -17,7 +17,7 @@ import (
 //
 // Behaviour: deletes topics by name, or since v6 by id (KIP-516), with the offsets that
 // groups have committed for them. It is refused with TOPIC_DELETION_DISABLED if
-// delete.topic.enable is false.
+// delete.topic.enable is false. A topic can be brought back within delete.topic.grace.ms.
 
 func (h *Handler) deleteTopics(ctx context.Context, c call, r *kmsg.DeleteTopicsRequest) (kmsg.Response, error) {
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)

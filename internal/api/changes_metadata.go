@@ -41,10 +41,13 @@ func describe(image *meta.Image, name string) []fact {
 }
 
 func (c *change) topicsCreated(r *kmsg.CreateTopicsRequest, answer *kmsg.CreateTopicsResponse) {
-	after := c.h.Image()
+	after, what := c.h.Image(), "Topic created"
+	if undeletes(r) {
+		what = "Topic undeleted"
+	}
 	for i := range answer.Topics {
 		if outcome, ok := c.came(answer.Topics[i].ErrorCode); ok && !r.ValidateOnly {
-			c.add("Topic created", outcome, describe(after, answer.Topics[i].Topic)...)
+			c.add(what, outcome, describe(after, answer.Topics[i].Topic)...)
 		}
 	}
 }

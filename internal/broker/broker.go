@@ -62,7 +62,9 @@ type Broker struct {
 	adminListener  net.Listener // of the admin listener; nil: none
 	observability  observability
 
-	full chan struct{} // capacity 1: a disk has become full
+	full   chan struct{}              // capacity 1: a disk has become full
+	review chan struct{}              // capacity 1: a kept topic may have to go
+	placed atomic.Pointer[meta.Image] // the last that the partitions have applied
 
 	incarnation model.Incarnation
 	registered  atomic.Bool // set by the applier's goroutine: see apply
@@ -95,7 +97,7 @@ func New(o Options) (*Broker, error) {
 	}
 	b := &Broker{
 		config: o.Config, logger: o.Logger, files: filesOf(filesMax()), incarnation: model.NewUUID(),
-		full: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
+		full: make(chan struct{}, 1), review: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
 	}
 	b.cluster = alone{b}
 	b.fs = vfs.NewPatient(o.FS, b.again)
@@ -226,6 +228,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.cluster.serve(ctx, running); err != nil {
 		return err
 	}
+	running.start("purge", b.purgeKept)
 	running.start("queues", b.shares.queues.Run)
 	b.startSecurity(running) // where they are set: audit, sasl, tokens
 	running.start("server", b.server.Run)
@@ -378,10 +381,15 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 		delta = meta.Diff(nil, image)
 	}
 	b.partitions.Apply(delta, image)
+	b.placed.Store(image)
 	b.cluster.applied(delta, image)
 	b.member.Applied(image)
 	b.noteTurnover(delta, image)
+	if len(delta.Kept)+len(delta.Configs) > 0 {
+		b.reviewKept()
+	}
 	b.shares.states.TopicsDeleted(delta.Deleted)
+	b.shares.states.TopicsDeleted(delta.Purged)
 	deleted := make([]string, 0, len(delta.Deleted))
 	for _, topic := range delta.Deleted {
 		deleted = append(deleted, topic.Name)

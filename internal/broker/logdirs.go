@@ -21,7 +21,7 @@ func (b *Broker) newDisks() {
 	for _, dir := range all {
 		o := storage.DiskOptions{
 			FS: b.fs, Dir: dir.Path, Logger: b.logger, CheckpointInterval: b.config.Storage.CheckpointInterval,
-			Reserve: b.config.Storage.ReserveBytes, Filled: b.becameFull,
+			Reserve: b.config.Storage.ReserveBytes, Filled: b.becameFull, Short: b.reviewKept,
 			ReadFilesMax:  max(b.files.reading()/len(all), 1),
 			FollowedBytes: b.config.Memory.AvailableBytes / followedShare / int64(len(all)), Failed: b.fail,
 		}

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/chronik/chronik/internal/api"
@@ -49,7 +50,7 @@ func (b *Broker) controllerEnv() controller.Env {
 	return controller.Env{
 		Now: time.Now(), NewID: model.NewUUID,
 		Partitions: int32(t.DefaultPartitions), ReplicationFactor: t.DefaultReplicationFactor,
-		Heard: b.heard,
+		Heard: b.heard, Grace: b.grace,
 	}
 }
 
@@ -116,6 +117,21 @@ func (b *Broker) serverOptions() server.Options {
 	return server.Options{Listeners: b.bound, Handler: b.handler, Limits: limits, Logger: b.logger}
 }
 
+// describedStatic are the settings of the start as clients see them. The command line finds the
+// admin listener by them.
+func (b *Broker) describedStatic() map[string]string {
+	if b.adminListener == nil {
+		return b.config.Static
+	}
+	scheme := "http://"
+	if b.config.Admin.TLS != nil {
+		scheme = "https://"
+	}
+	static := map[string]string{"advertised.admin.url": scheme + b.adminListener.Addr().String()}
+	maps.Copy(static, b.config.Static)
+	return static
+}
+
 // apiServices is what the request handlers work with.
 func (b *Broker) apiServices() api.Services {
 	c := b.config
@@ -128,7 +144,7 @@ func (b *Broker) apiServices() api.Services {
 		Authorizer: b.authorizer(), Tokens: c.Tokens, Quotas: c.Quotas,
 		Audit: b.audit, AuditsToTopic: c.Audit.Destination == audit.Topic,
 		LogDirs:          b.logDirs(),
-		Static:           c.Static,
+		Static:           b.describedStatic(),
 		AutoCreateTopics: c.Topics.AutoCreate, DeleteTopicsAllowed: c.Topics.AllowDelete,
 		DefaultPartitions: c.Topics.DefaultPartitions, DefaultReplicationFactor: -1, // the controller knows how many nodes there are
 		DescribePartitionsMax: c.Topics.DescribePartitionsMax,

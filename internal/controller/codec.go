@@ -75,8 +75,10 @@ var commandTypes = commandTable{
 	"CreateACLs":          {model.Protocol3, decode[CreateACLs]},
 	"CreateToken":         {model.Protocol3, decode[CreateToken]},
 	"DeleteACLs":          {model.Protocol3, decode[DeleteACLs]},
+	"PurgeTopics":         {model.Protocol3, decode[PurgeTopics]},
 	"RemoveExpiredTokens": {model.Protocol3, decode[RemoveExpiredTokens]},
 	"SetTokenExpiry":      {model.Protocol3, decode[SetTokenExpiry]},
+	"UndeleteTopic":       {model.Protocol3, decode[UndeleteTopic]},
 }
 
 // resultTypes are what they result in.
@@ -103,6 +105,7 @@ var resultTypes = resultTable{
 	"QuotasAltered":      decode[QuotasAltered],
 	"TokenChanged":       decode[TokenChanged],
 	"TokensRemoved":      decode[TokensRemoved],
+	"TopicsPurged":       decode[TopicsPurged],
 }
 
 // grown is a command with fields that came after its type.

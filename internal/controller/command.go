@@ -37,6 +37,8 @@ type Env struct {
 	// default.replication.factor, for a client that asks for -1.
 	Partitions        int32
 	ReplicationFactor int16
+	// Grace is delete.topic.grace.ms. Nil: deleted topics are not kept.
+	Grace func(*meta.Image) time.Duration
 	// Voters are those of the metadata quorum.
 	Voters []model.NodeID
 	// Heard are the metadata versions that a broker's run has said it supports; zero where

@@ -27,10 +27,12 @@ type cluster struct {
 	image *meta.Image
 	ids   uint64
 	now   time.Time
+	grace time.Duration
 }
 
 func (c *cluster) env() Env {
-	return Env{Now: c.now, Index: c.image.Index + 1, Partitions: 2, ReplicationFactor: 1, NewID: func() (id model.UUID) {
+	grace := func(*meta.Image) time.Duration { return c.grace }
+	return Env{Now: c.now, Grace: grace, Index: c.image.Index + 1, Partitions: 2, ReplicationFactor: 1, NewID: func() (id model.UUID) {
 		c.ids++
 		binary.BigEndian.PutUint64(id[:], c.ids)
 		return id

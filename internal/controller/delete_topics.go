@@ -8,7 +8,8 @@ import (
 	"github.com/chronik/chronik/internal/wire"
 )
 
-// DeleteTopics deletes topics, each by itself, with their settings.
+// DeleteTopics deletes topics, each by itself, with their settings. They are kept for
+// Env.Grace, except for internal ones, which coordinators create again.
 type DeleteTopics struct{ Topics []DeleteTopic }
 
 // DeleteTopic names a topic by its name or by its id.
@@ -32,7 +33,7 @@ type DeletedTopic struct {
 func (DeleteTopics) Name() string { return "DeleteTopics" }
 
 // Decide implements Command.
-func (c DeleteTopics) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+func (c DeleteTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := DeleteTopicsResult{Topics: make([]DeletedTopic, len(c.Topics))}
 	found := make([]*meta.Topic, len(c.Topics))
 	times := make(map[model.TopicID]int)
@@ -43,11 +44,18 @@ func (c DeleteTopics) Decide(image *meta.Image, _ Env) ([]meta.Record, any, erro
 		}
 	}
 	var records []meta.Record
+	var grace model.Timestamp
+	if env.Grace != nil && image.Version.KeepsTopics() {
+		grace = model.Timestamp(env.Grace(image).Milliseconds())
+	}
 	for i, t := range found {
 		switch {
 		case t == nil:
 		case times[t.ID] > 1:
 			result.Topics[i].Err = wire.Errorf(kerr.InvalidRequest, "Topic '%s' is named more than once.", t.Name)
+		case grace > 0 && !t.Internal:
+			now := model.TimestampOf(env.Now)
+			records = append(records, &meta.KeepTopicRecord{ID: t.ID, Deleted: now, Until: now + grace})
 		default:
 			records = append(records, &meta.RemoveTopicRecord{ID: t.ID})
 		}

@@ -13,11 +13,16 @@ import (
 func (c RegisterBroker) partitions(image *meta.Image, old *meta.Broker) []meta.Record {
 	emptied := old == nil || old.Directory != c.Directory
 	var records []meta.Record
-	for _, t := range image.Topics.Sorted() {
+	topics := image.Topics.Sorted()
+	for _, kept := range image.Kept.Sorted() { // their lost replicas count when they come back
+		topics = append(topics, &kept.Topic)
+	}
+	for _, t := range topics {
+		live := image.Kept.ByID(t.ID) == nil
 		lost := emptied || c.Unclean && mayBeUnsynced(image, old, t)
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if change, changes := c.partition(p, lost, emptied); changes {
+			if change, changes := c.partition(p, lost, emptied); changes && (live || change.SetLost) {
 				change.Topic, change.Index = t.ID, model.Partition(i)
 				records = append(records, &change)
 			}
@@ -59,6 +64,9 @@ func mayBeUnsynced(image *meta.Image, old *meta.Broker, t *meta.Topic) bool {
 		return true
 	}
 	own := image.Configs.Of(meta.Resource{Type: meta.TopicResource, Name: t.Name})
+	if kept := image.Kept.ByID(t.ID); kept != nil {
+		own = kept.Settings
+	}
 	_, messages := own["flush.messages"]
 	_, interval := own["flush.ms"]
 	if image.FlushChanged > since && !(messages && interval) {

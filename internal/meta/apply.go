@@ -80,6 +80,7 @@ type editor struct {
 	byName   tableEdit[nameKey, *Topic]
 	byID     tableEdit[idKey, *Topic]
 	byMetric tableEdit[nameKey, *Topic]
+	kept     tableEdit[idKey, *KeptTopic]
 	configs  tableEdit[Resource, map[string]string]
 	secured  *securityEdit // see security
 
@@ -94,6 +95,7 @@ func newEditor(i *Image, index uint64) *editor {
 		byName:   edit(i.Topics.byName),
 		byID:     edit(i.Topics.byID),
 		byMetric: edit(i.Topics.byMetric),
+		kept:     edit(i.Kept.byID),
 		configs:  edit(i.Configs.byResource),
 	}
 	e.next.Index = index
@@ -102,6 +104,7 @@ func newEditor(i *Image, index uint64) *editor {
 
 func (e *editor) finish() *Image {
 	e.next.Topics = Topics{byName: e.byName.table, byID: e.byID.table, byMetric: e.byMetric.table}
+	e.next.Kept = KeptTopics{byID: e.kept.table}
 	e.next.Configs = Configs{byResource: e.configs.table}
 	if e.secured != nil {
 		e.secured.finish(&e.next)
@@ -110,11 +113,11 @@ func (e *editor) finish() *Image {
 	return &e.next
 }
 
-// topic is a topic that may be changed.
+// topic is a topic, or a kept one, that may be changed.
 func (e *editor) topic(id model.TopicID) (*Topic, error) {
 	t, ok := e.byID.get(idKey(id))
 	if !ok {
-		return nil, fmt.Errorf("there is no topic with id %s", id)
+		return e.keptTopic(id)
 	}
 	if e.ownTopics[id] {
 		return t, nil
@@ -125,11 +128,15 @@ func (e *editor) topic(id model.TopicID) (*Topic, error) {
 	return &own, nil
 }
 
-func (e *editor) putTopic(t *Topic) {
+func (e *editor) ownTopic(id model.TopicID) {
 	if e.ownTopics == nil {
 		e.ownTopics = make(map[model.TopicID]bool)
 	}
-	e.ownTopics[t.ID] = true
+	e.ownTopics[id] = true
+}
+
+func (e *editor) putTopic(t *Topic) {
+	e.ownTopic(t.ID)
 	e.byName.set(nameKey(t.Name), t)
 	e.byID.set(idKey(t.ID), t)
 	if collision, ok := collisionName(t.Name); ok {
@@ -165,6 +172,9 @@ func (r *VersionRecord) apply(e *editor) error {
 	if !r.Version.HasSecurity() && (e.secured != nil || e.next.hasSecurityRecords()) {
 		return fmt.Errorf("version %s cannot hold the ACLs, credentials, quotas or tokens that there are", r.Version)
 	}
+	if !r.Version.KeepsTopics() && e.kept.length > 0 {
+		return fmt.Errorf("version %s cannot hold the deleted topics that are kept", r.Version)
+	}
 	e.next.Version = r.Version
 	return nil
 }
@@ -178,7 +188,8 @@ func (r *ClusterRecord) apply(e *editor) error {
 }
 
 func (r *TopicRecord) apply(e *editor) error {
-	if _, ok := e.byID.get(idKey(r.ID)); ok {
+	_, kept := e.kept.get(idKey(r.ID))
+	if _, ok := e.byID.get(idKey(r.ID)); ok || kept {
 		return fmt.Errorf("there is a topic with id %s already", r.ID)
 	}
 	if _, ok := e.byName.get(nameKey(r.Name)); ok {

@@ -78,6 +78,11 @@ func (i *Image) Check() error {
 		return fmt.Errorf("%d topics, of which %d may collide, but lengths %d and %d",
 			counted, colliding, topics.Len(), topics.byMetric.length)
 	}
+	for t := range i.Kept.All() {
+		if topics.ByID(t.ID) != nil || len(t.Partitions) == 0 {
+			return fmt.Errorf("kept topic %q is not deleted, or has no partitions", t.Name)
+		}
+	}
 	for b := range i.Brokers.All() {
 		if i.Brokers.ByID(b.ID) != b || b.Epoch < 0 || uint64(b.Epoch) > i.Index || b.UnsyncedSince > b.Epoch {
 			return fmt.Errorf("broker %d: epoch %d, unsynced since %d, at index %d", b.ID, b.Epoch, b.UnsyncedSince, i.Index)

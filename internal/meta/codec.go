@@ -51,6 +51,9 @@ const (
 	QuotaType
 	TokenType
 	RemoveTokenType
+	KeepTopicType
+	UndeleteTopicType
+	PurgeTopicType
 )
 
 // layoutOf is the layout of a type's body that is written where a version is in force.
@@ -129,6 +132,12 @@ func newRecord(t uint64) Record {
 		return new(TokenRecord)
 	case RemoveTokenType:
 		return new(RemoveTokenRecord)
+	case KeepTopicType:
+		return new(KeepTopicRecord)
+	case UndeleteTopicType:
+		return new(UndeleteTopicRecord)
+	case PurgeTopicType:
+		return new(PurgeTopicRecord)
 	}
 	return nil
 }

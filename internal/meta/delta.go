@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"reflect"
@@ -18,6 +19,10 @@ type Delta struct {
 	Created []*Topic // with all their partitions
 	Deleted []*Topic // as they were
 	Changed []TopicChange
+	// Kept are the deleted topics that were not kept before, or were deleted again since. Purged
+	// are those that were kept, and are gone for good. One that is brought back is in Created.
+	Kept   []*KeptTopic
+	Purged []*Topic
 	// Configs are the resources whose settings differ, a created or deleted
 	// topic's among them.
 	Configs []Resource
@@ -35,7 +40,7 @@ type TopicChange struct {
 
 // Empty reports whether nothing differs that a Delta tells.
 func (d *Delta) Empty() bool {
-	return len(d.Created)+len(d.Deleted)+len(d.Changed)+len(d.Configs)+len(d.Brokers) == 0 && !d.Cluster
+	return len(d.Created)+len(d.Deleted)+len(d.Changed)+len(d.Kept)+len(d.Purged)+len(d.Configs)+len(d.Brokers) == 0 && !d.Cluster
 }
 
 // Diff compares two images, of which either may be nil for the empty one. It
@@ -49,6 +54,7 @@ func Diff(old, next *Image) Delta {
 	}
 	d := Delta{Cluster: old.ClusterID != next.ClusterID || old.Version != next.Version}
 	d.diffTopics(old, next)
+	d.diffKept(old, next)
 	old.Configs.byResource.compare(next.Configs.byResource, func(r Resource, was, is map[string]string, _, _ bool) {
 		if !maps.Equal(was, is) {
 			d.Configs = append(d.Configs, r)
@@ -78,6 +84,19 @@ func (d *Delta) diffTopics(old, next *Image) {
 	slices.SortFunc(d.Created, byName)
 	slices.SortFunc(d.Deleted, byName)
 	slices.SortFunc(d.Changed, func(a, b TopicChange) int { return byName(a.Topic, b.Topic) })
+}
+
+func (d *Delta) diffKept(old, next *Image) {
+	old.Kept.byID.compare(next.Kept.byID, func(_ idKey, was, is *KeptTopic, hadOld, hasNew bool) {
+		switch {
+		case !hadOld, hasNew && was.Until != is.Until:
+			d.Kept = append(d.Kept, is)
+		case !next.Holds(was.ID):
+			d.Purged = append(d.Purged, &was.Topic)
+		}
+	})
+	slices.SortFunc(d.Kept, func(a, b *KeptTopic) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(d.Purged, func(a, b *Topic) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 }
 
 func changedPartitions(was, is *Topic) []model.Partition {

@@ -22,6 +22,7 @@ type Image struct {
 	// it has all of Records, with all their fields.
 	Version Version
 	Topics  Topics
+	Kept    KeptTopics
 	Brokers Brokers
 	Configs Configs
 	ACLs    acl.Set
@@ -59,6 +60,9 @@ type Topic struct {
 	// flush.messages or flush.ms; 0: never. Until a broker has applied it, it may
 	// acknowledge by the older values.
 	FlushChanged uint64
+	// Undeleted has the leader epoch in which each partition was last brought back; nil if the
+	// topic was never deleted. Partitions that were added since are not in it.
+	Undeleted []model.LeaderEpoch
 }
 
 // ReplicasMax is how many replicas a partition may have: package replica keeps sets

@@ -348,7 +348,9 @@ func checkDelta(t *rapid.T, old, next *Image, d Delta) {
 	}
 }
 
-func allRecords() []Record { return append(clusterRecords(), securityRecords()...) }
+func allRecords() []Record {
+	return append(append(clusterRecords(), securityRecords()...), keptRecords()...)
+}
 
 func clusterRecords() []Record {
 	return append(topic(7, "t", 2),

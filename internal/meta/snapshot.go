@@ -19,7 +19,7 @@ import (
 //	└────────────┴───────────────┴─────────────────┘
 //
 // Equal images have equal snapshots: the version and the cluster come first, then
-// brokers by id, topics by name each with its partitions, settings by resource
+// brokers by id, kept topics by age, topics by name each with its partitions, settings by resource
 // and name, ACLs, credentials by user, quotas by entity, and tokens by id. It carries no
 // checksum; the file that stores it does.
 
@@ -55,7 +55,8 @@ func DecodeSnapshot(b []byte) (*Image, error) {
 // order.
 func (i *Image) Records() func(yield func(Record) bool) {
 	return func(yield func(Record) bool) {
-		_ = i.yieldCluster(yield) && i.yieldBrokers(yield) && i.yieldTopics(yield) && i.yieldConfigs(yield) && i.yieldSecurity(yield)
+		_ = i.yieldCluster(yield) && i.yieldBrokers(yield) && i.yieldKept(yield) &&
+			i.yieldTopics(yield) && i.yieldConfigs(yield) && i.yieldSecurity(yield)
 	}
 }
 
@@ -83,19 +84,26 @@ func (i *Image) yieldBrokers(yield func(Record) bool) bool {
 
 func (i *Image) yieldTopics(yield func(Record) bool) bool {
 	for _, t := range i.Topics.Sorted() {
-		if !yield(&TopicRecord{ID: t.ID, Name: t.Name, Internal: t.Internal}) {
+		if !t.yieldRecords(yield) {
 			return false
-		}
-		if t.FlushChanged != 0 && !yield(&FlushChangeRecord{Topic: t.ID, Index: t.FlushChanged}) {
-			return false
-		}
-		for n, p := range t.Partitions {
-			if !yield(&PartitionRecord{Topic: t.ID, Index: model.Partition(n), Partition: p}) {
-				return false
-			}
 		}
 	}
 	return true
+}
+
+func (t *Topic) yieldRecords(yield func(Record) bool) bool {
+	if !yield(&TopicRecord{ID: t.ID, Name: t.Name, Internal: t.Internal}) {
+		return false
+	}
+	if t.FlushChanged != 0 && !yield(&FlushChangeRecord{Topic: t.ID, Index: t.FlushChanged}) {
+		return false
+	}
+	for n, p := range t.Partitions {
+		if !yield(&PartitionRecord{Topic: t.ID, Index: model.Partition(n), Partition: p}) {
+			return false
+		}
+	}
+	return len(t.Undeleted) == 0 || yield(&UndeleteTopicRecord{ID: t.ID, Epochs: t.Undeleted})
 }
 
 func (i *Image) yieldConfigs(yield func(Record) bool) bool {

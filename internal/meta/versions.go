@@ -19,7 +19,7 @@ const (
 	Version1 Version = 1
 	Version2 Version = 2
 	// Version3: there are transactions, ACLs, SCRAM credentials, quotas and delegation tokens,
-	// and consumer, share and streams groups.
+	// and consumer, share and streams groups. Deleted topics are kept.
 	Version3 Version = 3
 )
 
@@ -68,6 +68,9 @@ func (v Version) HasSecurity() bool { return v >= Version3 }
 // HasGroupProtocols reports whether there can be consumer, share and streams groups, and settings
 // of groups: every node can coordinate them.
 func (v Version) HasGroupProtocols() bool { return v >= Version3 }
+
+// KeepsTopics reports whether deleted topics can be brought back: every node keeps their files.
+func (v Version) KeepsTopics() bool { return v >= Version3 }
 
 func (v Version) release() release {
 	for _, r := range releases {

@@ -25,6 +25,8 @@ type directory struct {
 	Directory
 	// held is how many partitions are here, open or not, as in Set.locations. Set.mu guards it.
 	held int
+	// keptBytes is the size of the logs of Set.kept that are here. Set.mu guards it.
+	keptBytes int64
 	// queue has the logs that are to move here, in order. Set.mu guards it. wake, of capacity 1,
 	// signals a change.
 	queue []*move
@@ -47,6 +49,9 @@ func (s *Set) survey() error {
 		for _, e := range entries {
 			if err := s.removeFuture(d, e.Name); err != nil {
 				return err
+			}
+			if kept, ok := d.Disk.FindKept(e.Name); ok {
+				s.addKept(d, kept)
 			}
 			if name, ok := storage.ParsePartitionDir(e.Name); ok && e.IsDir && e.Name != metadataLog {
 				found[name] = append(found[name], d)
@@ -97,10 +102,7 @@ func (s *Set) unique(name model.TopicPartition, at []*directory) error {
 // the same name. If there is no log, it chooses a directory and makes a place for the partition
 // there.
 func (s *Set) locate(to *placement) (*directory, error) {
-	s.mu.Lock()
-	known := s.locations[to.name]
-	s.mu.Unlock()
-	for _, d := range known {
+	for _, d := range s.locationsOf(to.name) {
 		topic, err := storage.ReadTopicID(s.options.FS, d.dir(to.name))
 		switch {
 		case errors.Is(err, fs.ErrNotExist):

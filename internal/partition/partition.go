@@ -181,6 +181,9 @@ func (p *Partition) become(to *placement) error {
 		p.mu.committed.fail(ErrNotLeader)
 		p.mu.durable.fail(ErrNotLeader)
 	}
+	if err == nil && leads && to.undeleted > 0 && to.next.LeaderEpoch != prev.LeaderEpoch {
+		p.abortOrphansLocked(to, now)
+	}
 	p.notifyLocked()
 	return err
 }

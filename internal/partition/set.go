@@ -91,6 +91,8 @@ type Set struct {
 	// locations has the directories of partitions, open or not: one for each, or several, of which
 	// all but one belong to earlier topics of that name.
 	locations map[model.TopicPartition][]*directory
+	// kept has the logs of deleted topics. Only Load and Apply change it, and they read it without mu.
+	kept map[model.TopicID]map[model.Partition]keptLog
 	// moves has the logs that are being moved to another directory.
 	moves map[*Partition]*move
 	// taking has the partitions whose copy is about to take over, with its directory. That cannot
@@ -125,6 +127,7 @@ func NewSet(o Options) *Set {
 		open:      make(map[model.TopicPartition]*Partition),
 		byTopic:   make(map[normalKey]*Partition),
 		offline:   make(map[model.TopicPartition]error),
+		kept:      make(map[model.TopicID]map[model.Partition]keptLog),
 		locations: make(map[model.TopicPartition][]*directory),
 	}
 	for _, d := range o.Directories {
@@ -195,7 +198,9 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	if len(delta.Brokers) > 0 {
 		delta.Changed = everything(delta, image) // every replica's view has the brokers that are up
 	}
+	s.keep(delta.Kept)
 	s.remove(s.departed(delta))
+	s.discardKept(image)
 	if !s.swept {
 		s.swept = true
 		if err := s.setStraysAside(image); err != nil {
@@ -203,7 +208,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		}
 	}
 	s.setPace(image)
-	placements := s.withinLimit(s.placements(delta, image))
+	placements := s.withinLimit(s.bringBack(s.placements(delta, image)))
 	s.makeDirs(placements)
 	var group errgroup.Group
 	group.SetLimit(openParallelism)
@@ -269,7 +274,7 @@ func (s *Set) place(all []placement, image *meta.Image, topic *meta.Topic, parti
 		}
 		placed := placement{
 			name: model.TopicPartition{Topic: topic.Name, Partition: number}, topic: topic.ID,
-			next: next, values: &values, brokerEpoch: brokerEpoch,
+			next: next, values: &values, brokerEpoch: brokerEpoch, undeleted: topic.UndeletedIn(number),
 		}
 		if err != nil {
 			s.setOffline(placed.name, err)
@@ -290,6 +295,8 @@ type placement struct {
 	values *settings.TopicValues // all of a topic's have the same
 	// brokerEpoch is of this run's registration.
 	brokerEpoch model.BrokerEpoch
+	// undeleted is the leader epoch in which the partition was last brought back, or 0.
+	undeleted model.LeaderEpoch
 	// made is where makeDirs has made the directory; nil: it has not.
 	made *directory
 }
@@ -366,9 +373,10 @@ func (s *Set) openLog(to *placement) (*Partition, error) {
 		}
 	}
 	p := newPartition(s, to.name, to.topic)
+	returning := s.returning(to) // a kept log was not closed in order
 	log, recovered, err := storage.Open(storage.Options{
 		FS: s.options.FS, Disk: at.Disk, Dir: at.dir(to.name), TopicPartition: to.name,
-		Config: logConfig(*to.values), Logger: s.logger, CleanShutdown: at.CleanShutdown,
+		Config: logConfig(*to.values), Logger: s.logger, CleanShutdown: at.CleanShutdown && !returning,
 		Durable: p.durableTo,
 	})
 	if err != nil {
@@ -378,7 +386,7 @@ func (s *Set) openLog(to *placement) (*Partition, error) {
 		s.logger.Warn("Recovered a log and cut off its torn end", "partition", to.name,
 			"bytes_cut", recovered.BytesCut, "segments_cut", recovered.SegmentsCut, "end", log.EndOffset())
 	}
-	if !recovered.Clean {
+	if !recovered.Clean && !returning {
 		s.mu.Lock()
 		s.checked.logs++
 		s.checked.bytesChecked += recovered.BytesChecked

@@ -87,24 +87,33 @@ func (s *Set) departed(delta meta.Delta) []model.TopicPartition {
 	return all
 }
 
+// detach takes a partition out of service, and returns it if it was open. Its log stays open.
+func (s *Set) detach(name model.TopicPartition) *Partition {
+	s.mu.Lock()
+	p := s.closedLocked(name)
+	delete(s.offline, name)
+	s.mu.Unlock()
+	if p == nil {
+		return nil
+	}
+	p.fail(ErrClosed)
+	s.options.Peers.Forget(p)
+	if p.State().Leading {
+		s.tell(RoleChange{Name: name, Epoch: p.State().LeaderEpoch})
+	}
+	s.stopMove(p)
+	return p
+}
+
 // remove deletes partitions that are no longer on this node.
 func (s *Set) remove(names []model.TopicPartition) {
 	in := make(map[*directory][]*Partition)
 	for _, name := range names {
-		s.mu.Lock()
-		p := s.closedLocked(name)
-		delete(s.offline, name)
-		s.mu.Unlock()
+		p := s.detach(name)
 		if p == nil {
 			continue
 		}
-		p.fail(ErrClosed)
 		s.normals.drop(p.normalKey())
-		s.options.Peers.Forget(p)
-		if p.State().Leading {
-			s.tell(RoleChange{Name: name, Epoch: p.State().LeaderEpoch})
-		}
-		s.stopMove(p)
 		p.moving.Lock()
 		defer p.moving.Unlock()
 		in[p.home.Load()] = append(in[p.home.Load()], p)

@@ -14,6 +14,8 @@ const StandardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthori
 // partitions read them from the metadata image. So are those of groups that Kafka
 // lets change. The others are read once, at the start.
 var brokerTable = [...]Definition{
+	{Name: "advertised.admin.url", Type: String, Scope: BrokerScope, Null: true,
+		Doc: "Where the command line reaches this node's admin listener. The default is the address that it is bound to."},
 	{Name: "advertised.listeners", Type: List, Scope: BrokerScope, Null: true,
 		Doc: "The addresses clients are told to connect to, as NAME://host:port, one for each listener. Where missing, that of listeners. The host auto tells each client the address that it came in by (advertised.addr)."},
 	{Name: "allow.everyone.if.no.acl.found", Type: Boolean, Scope: BrokerScope, Default: "false", Lenient: true,
@@ -72,6 +74,8 @@ var brokerTable = [...]Definition{
 		Doc: "The secret that the passwords of delegation tokens derive from. Where missing, there are no tokens. Give all nodes the same."},
 	{Name: "delete.topic.enable", Type: Boolean, Scope: BrokerScope, Default: "true",
 		Doc: "Whether topics may be deleted."},
+	{Name: "delete.topic.grace.ms", Type: Long, Scope: BrokerScope, Update: ClusterWide, Default: "3600000", rule: atLeast(0),
+		Doc: "How long a deleted topic can be brought back (chronik topic undelete); 0 keeps nothing. Its files stay that long, unless a disk needs the room. The active controller's value counts. Lowering it for the whole cluster at run time also applies to topics that are deleted already. It needs metadata.version 31."},
 	{Name: "errors.deadletterqueue.auto.create.topics.enable", Type: Boolean, Scope: BrokerScope, Update: ClusterWide, Default: "false", Lenient: true,
 		Doc: "Whether a share group's dead-letter topic is created when it is missing."},
 	{Name: "errors.deadletterqueue.topic.name.prefix", Type: String, Scope: BrokerScope, Update: ClusterWide, Default: "dlq.", Lenient: true,

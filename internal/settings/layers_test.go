@@ -80,7 +80,7 @@ func TestTopicValuesAreTyped(t *testing.T) {
 		IndexIntervalBytes: 4096, Preallocate: true, FileDeleteDelay: time.Minute, RetentionBytes: -1,
 		RetentionAge: -time.Millisecond, FlushMessages: math.MaxInt64, FlushInterval: math.MaxInt64,
 		DeleteRetention: 24 * time.Hour, MaxCompactionLag: math.MaxInt64, MinCleanableDirtyRatio: 0.25,
-		ProducerIDExpiration: 24 * time.Hour, VerifyTransactions: true,
+		DeleteGrace: time.Hour, ProducerIDExpiration: 24 * time.Hour, VerifyTransactions: true,
 	}
 	if !reflect.DeepEqual(v, want) {
 		t.Errorf("got %+v\nwant %+v", v, want)

@@ -26,7 +26,7 @@ func ownNames() []string {
 		"sasl.oauthbearer.allow.unverified.audience", "sasl.oauthbearer.allow.unverified.issuer", // Kafka 4.4's
 		"allow.everyone.if.no.acl.found", "super.users", // of its authorizer
 		"sasl.oauthbearer.jwks.endpoint.truststore.location", "sasl.oauthbearer.required.scope",
-		"log.dir.reserve.bytes",
+		"log.dir.reserve.bytes", "delete.topic.grace.ms", "advertised.admin.url",
 		"balancer.check.interval.seconds", "balancer.enable", "balancer.max.bytes.per.second",
 	}
 }

@@ -49,6 +49,8 @@ type TopicValues struct {
 	MinCleanableDirtyRatio float64
 
 	ProducerIDExpiration time.Duration
+	// DeleteGrace is how long the topic can be brought back after its deletion.
+	DeleteGrace time.Duration
 	// VerifyTransactions: the first records of an older client's transaction are taken
 	// only if its coordinator knows that the partition is part of it.
 	VerifyTransactions bool
@@ -97,6 +99,7 @@ func (l Layers) TopicValues() (TopicValues, error) {
 		v.CompressionLevel = int(r.whole(d.Name))
 	}
 	v.ProducerIDExpiration = Milliseconds(r.brokerWhole("producer.id.expiration.ms"))
+	v.DeleteGrace = Milliseconds(r.brokerWhole("delete.topic.grace.ms"))
 	v.VerifyTransactions = r.broker("transaction.partition.verification.enable") == "true"
 	v.LeaderThrottled = r.throttled("leader.replication.throttled.replicas")
 	v.FollowerThrottled = r.throttled("follower.replication.throttled.replicas")

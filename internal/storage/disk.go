@@ -37,6 +37,9 @@ type DiskOptions struct {
 	// Filled is called each time that only the disk's reserve is left. It may be nil, and must
 	// not block.
 	Filled func()
+	// Short is called again and again while the disk needs the space of kept logs. It may be nil,
+	// and must not block.
+	Short func()
 	// CountWith, if not nil, is the Disk of another directory, whose CommitStats include this
 	// one's.
 	CountWith *Disk
@@ -105,6 +108,7 @@ func NewDisk(o DiskOptions) *Disk {
 	}
 	d.handles.fs, d.handles.max = o.FS, cmp.Or(o.ReadFilesMax, readFilesMax)
 	d.room.setting, d.room.filled = o.Reserve, make(chan struct{}, 1)
+	d.room.tellShort = o.Short
 	d.remover.wake = make(chan struct{}, 1)
 	d.points.open = make(map[model.TopicPartition]*Log)
 	d.points.deleted = make(map[model.TopicPartition]uint64)

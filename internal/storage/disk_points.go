@@ -116,6 +116,14 @@ func (p *checkpoints) dropLocked(tp model.TopicPartition) {
 
 // adopt durably saves the points of a log that comes from another directory.
 func (d *Disk) adopt(tp model.TopicPartition, saved savedPoints) error {
+	if err := d.setPoints(tp, saved); err != nil {
+		return err
+	}
+	return d.writeAll()
+}
+
+// setPoints replaces the points of a log that is not open, in memory.
+func (d *Disk) setPoints(tp model.TopicPartition, saved savedPoints) error {
 	if _, err := d.loadedPoints(tp); err != nil {
 		return fmt.Errorf("adopt %s: %w", tp, err)
 	}
@@ -131,7 +139,7 @@ func (d *Disk) adopt(tp model.TopicPartition, saved savedPoints) error {
 		p.cleaned[tp] = saved.cleaned
 	}
 	p.mu.Unlock()
-	return d.writeAll()
+	return nil
 }
 
 // Forget durably removes the points of a partition that is not open. Call it before the directory

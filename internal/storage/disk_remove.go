@@ -16,6 +16,8 @@ type remover struct {
 	wake chan struct{}
 	mu   sync.Mutex
 	due  []removal
+
+	removing sync.Mutex // held while files are removed; taken before mu
 }
 
 type removal struct {
@@ -61,15 +63,7 @@ func (r *remover) serve(ctx context.Context, d *Disk) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
-		due, next := r.take(time.Now())
-		for _, path := range due {
-			if d.Err() != nil {
-				break
-			}
-			if err := d.fs.RemoveAll(path); err != nil {
-				d.logger.Warn("could not remove a deleted file; the next start tries again", "path", path, "err", err)
-			}
-		}
+		next := r.removeDue(d)
 		timer.Stop()
 		if !next.IsZero() {
 			timer.Reset(time.Until(next))
@@ -81,6 +75,22 @@ func (r *remover) serve(ctx context.Context, d *Disk) {
 		case <-timer.C:
 		}
 	}
+}
+
+// removeDue removes what is due, and returns when the next removal is.
+func (r *remover) removeDue(d *Disk) time.Time {
+	r.removing.Lock()
+	defer r.removing.Unlock()
+	due, next := r.take(time.Now())
+	for _, path := range due {
+		if d.Err() != nil {
+			break
+		}
+		if err := d.fs.RemoveAll(path); err != nil {
+			d.logger.Warn("could not remove a deleted file; the next start tries again", "path", path, "err", err)
+		}
+	}
+	return next
 }
 
 // findDeleted queues the directories of deleted partitions that an earlier process has left.

@@ -29,6 +29,7 @@ import (
 //	    *.cleaned, *.swap                a cleaning under way (see compact_swap.go)
 //	  <topic>-<partition>.<uuid>-delete/ a deleted partition, removed likewise
 //	  <topic>-<partition>.<uuid>-future/ a copy on its way from another directory (move.go)
+//	  <topic>.<topic id>.…-kept/         a deleted partition that can be brought back (kept.go)
 const (
 	logSuffix      = ".log"
 	indexSuffix    = ".index"
@@ -42,6 +43,7 @@ const (
 
 	deletedDirSuffix = "-delete"
 	futureDirSuffix  = "-future"
+	keptDirSuffix    = "-kept"
 
 	epochsFile   = "leader-epoch-checkpoint"
 	metadataFile = "partition.metadata"

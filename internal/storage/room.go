@@ -18,6 +18,7 @@ import (
 //
 //	free
 //	 │  everybody
+//	 ├─ two reserves and a margin ─ deleted topics that are kept are given up
 //	 ├─ reserve and a margin ─ producers go on again
 //	 ├─ reserve ────────────── producers are refused, and so are leaders' records, but for
 //	 │                         those of internal topics
@@ -75,7 +76,17 @@ type room struct {
 	mu        sync.Mutex // held while full changes
 	fullUntil time.Time  // full stays set until then; see Exhausted
 
-	setting int64 // log.dir.reserve.bytes: -1 depends on the volume, 0 is no reserve
+	setting   int64  // log.dir.reserve.bytes: -1 depends on the volume, 0 is no reserve
+	tellShort func() // DiskOptions.Short
+}
+
+// short reports whether kept logs have to go. It says so a whole reserve before producers are
+// refused, since the controller has to agree first.
+func (r *room) short(usage vfs.Usage) bool {
+	reserve := reserveOf(r.setting, usage.TotalBytes)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return usage.FreeBytes < reserve+enoughAfter(reserve) || time.Now().Before(r.fullUntil)
 }
 
 // reserveOf returns how much of a volume is kept free.
@@ -127,6 +138,9 @@ func (d *Disk) lookForRoom() {
 	r.mu.Unlock()
 	if r.full.Load() != nil {
 		d.remover.hurry() // deleted files must make room now, not after file.delete.delay.ms
+	}
+	if r.tellShort != nil && r.short(usage) {
+		r.tellShort()
 	}
 }
 

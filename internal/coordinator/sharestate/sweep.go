@@ -55,7 +55,7 @@ func (c *Coordinator) doubtAll(s *States, _ time.Time) outcome {
 	image := c.relay.Image()
 	for _, entries := range s.groups {
 		for key := range entries {
-			if image.Topics.ByID(key.Topic) == nil {
+			if !image.Holds(key.Topic) {
 				c.doubts.add(key.Topic)
 			}
 		}
@@ -77,7 +77,7 @@ func (c *Coordinator) sweep(ctx context.Context) {
 			if err != nil {
 				return false
 			}
-			maps.DeleteFunc(gone, func(id model.TopicID, _ bool) bool { return image.Topics.ByID(id) != nil })
+			maps.DeleteFunc(gone, func(id model.TopicID, _ bool) bool { return image.Holds(id) })
 			if len(gone) > 0 {
 				c.runtime.Tell(func(s *States, now time.Time) outcome { return s.deleteTopics(now, gone) })
 			}
