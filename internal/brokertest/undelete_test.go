@@ -105,14 +105,20 @@ func TestUndeleteWithNodesThatWereDown(t *testing.T) {
 	awaitPaths(t, 0, c.Nodes[0].Dir, "..", "*", "*-delete")
 }
 
-func TestUndeleteAfterANodeHasLostItsDisk(t *testing.T) {
+// Method: a node loses its copies, and its next start finds the directory damaged.
+func TestUndeleteAfterANodeHasLostData(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, unattendedLogger(t), []int{1, 2, 3})
 	values := strings.Split("abcdef", "")
 	single, replicated := filledTopic(t, c.Client(), "single", 3, 1, values...), filledTopic(t, c.Client(), "replicated", 3, 3, values...)
 	mustDelete(t, c.Client(), "single", "replicated")
+	awaitPaths(t, 4, c.Nodes[2].Dir, "*-kept")
 	c.Stop(3)
-	if err := os.RemoveAll(c.Nodes[2].Dir); err != nil {
+	copies, err := filepath.Glob(filepath.Join(c.Nodes[2].Dir, "*-kept"))
+	for _, dir := range copies {
+		err = errors.Join(err, os.RemoveAll(dir))
+	}
+	if err := errors.Join(err, os.Truncate(filepath.Join(c.Nodes[2].Dir, "normal-epoch-checkpoint"), 0)); err != nil {
 		t.Fatal(err)
 	}
 	c.Start(3)

@@ -30,7 +30,8 @@ func (c Chronik) Describe(ctx context.Context) (report.System, error) {
 
 // Cluster makes nodes on empty directories.
 func (c Chronik) Cluster(context.Context) (comparison.Cluster, error) {
-	nodes, err := cluster.Chronik(c.Server)
+	// The topic of one load must not take room from the next for longer than it does with Kafka.
+	nodes, err := cluster.Chronik(c.Server, "CHRONIK_DELETE_TOPIC_GRACE_MS=0")
 	return three(nodes, err)
 }
 

@@ -38,7 +38,7 @@ type scene struct {
 }
 
 func newScene(o options, out io.Writer) (*scene, error) {
-	c, err := cluster.Chronik(o.server)
+	c, err := cluster.Chronik(o.server, "CHRONIK_DELETE_TOPIC_GRACE_MS=0") // remove waits for the files to go
 	if err != nil {
 		return nil, err
 	}
