@@ -89,7 +89,7 @@ func (b *clustered) found(ctx context.Context) {
 func (b *clustered) agree(ctx context.Context, earlier map[model.NodeID]membership.Founder) map[model.NodeID]membership.Founder {
 	own := b.founder()
 	answers := b.tell(ctx, own.Voters, beginning{})
-	image, lacks, err := membership.Found(own, earlier, answers, model.NewUUID().String())
+	image, lacks, err := membership.Found(own, earlier, answers, b.newClusterID())
 	b.founding.set(lacks)
 	if err == nil && image != nil && ctx.Err() == nil {
 		b.logger.Info("All voters are there and new: a cluster begins", "cluster", image.ClusterID, "voters", own.Voters)

@@ -38,7 +38,7 @@ func (b *Broker) partitionOptions() partition.Options {
 
 func (b *Broker) quorumOptions() quorum.Options {
 	o := quorum.Options{
-		Node: b.config.NodeID, ClusterID: b.dir.ClusterID(), FS: b.fs, Dir: b.dir.Path, Disk: b.disk,
+		Node: b.config.NodeID, ClusterID: b.firstClusterID(), FS: b.fs, Dir: b.dir.Path, Disk: b.disk,
 		Logger: b.logger, CleanShutdown: b.dir.Clean, Publish: b.apply, Env: b.controllerEnv,
 	}
 	b.cluster.quorumOptions(&o)
