@@ -60,13 +60,16 @@ func refusal(code int16, why *string) error {
 type Quorum = kmsg.DescribeQuorumResponseTopicPartition
 
 // Quorum asks for the quorum as its leader knows it.
-func (c *Cluster) Quorum(ctx context.Context) (*Quorum, error) {
+func (c *Cluster) Quorum(ctx context.Context) (*Quorum, error) { return QuorumAt(ctx, c) }
+
+// QuorumAt is Cluster.Quorum by way of any node.
+func QuorumAt(ctx context.Context, to kmsg.Requestor) (*Quorum, error) {
 	ask := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic = "__cluster_metadata"
 	topic.Partitions = append(topic.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
 	ask.Topics = append(ask.Topics, topic)
-	answer, err := ask.RequestWith(ctx, c)
+	answer, err := ask.RequestWith(ctx, to)
 	switch {
 	case err != nil:
 		return nil, err

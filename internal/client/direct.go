@@ -1,0 +1,51 @@
+package client
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Direct is whoever answers at one address. Unlike a Cluster it follows no metadata and repeats
+// nothing, so that no other node can hide this one's failure.
+type Direct struct {
+	Versions *kmsg.ApiVersionsResponse
+	options  Options
+	client   *kgo.Client
+}
+
+// OpenDirect connects and logs in, or says why it cannot. The options need a Timeout.
+func OpenDirect(ctx context.Context, o Options, address string, hooks ...kgo.Hook) (*Direct, error) {
+	o.Servers = []string{address}
+	c, err := kgo.NewClient(append(o.Kafka(), kgo.WithHooks(hooks...), kgo.DisableClientMetrics())...)
+	if err != nil {
+		return nil, err
+	}
+	d, ask := &Direct{options: o, client: c}, kmsg.NewPtrApiVersionsRequest()
+	ask.ClientSoftwareName, ask.ClientSoftwareVersion = "chronik", "unknown"
+	if d.Versions, err = ask.RequestWith(ctx, d); err == nil {
+		err = kerr.ErrorForCode(d.Versions.ErrorCode)
+	}
+	if err != nil {
+		d.Close()
+		return nil, o.diagnose(ctx, err)
+	}
+	return d, nil
+}
+
+// Request implements kmsg.Requestor.
+func (d *Direct) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.options.Timeout)
+	defer cancel()
+	return d.client.SeedBrokers()[0].Request(ctx, r)
+}
+
+// Explain says what is wrong with the connection or the login, after a request has failed.
+func (d *Direct) Explain(ctx context.Context, failure error) error {
+	return d.options.diagnose(ctx, failure)
+}
+
+// Close closes the connections.
+func (d *Direct) Close() { d.client.Close() }
