@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/cli/backup"
 	"github.com/chronik/chronik/internal/cli/cheat"
 	"github.com/chronik/chronik/internal/cli/cluster"
+	"github.com/chronik/chronik/internal/cli/doctor"
 	"github.com/chronik/chronik/internal/cli/logfile"
 	"github.com/chronik/chronik/internal/cli/node"
 	"github.com/chronik/chronik/internal/cli/profile"
@@ -40,6 +41,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	root.AddCommand(cluster.Command(env), node.Command(env), logfile.Command(env))
 	root.AddCommand(access.Commands(env)...)
 	root.AddCommand(txn.Command(env), profile.Command(env), cheat.Command(env))
+	root.AddCommand(doctor.Command(env))
 	root.AddCommand(versionCommand(env))
 	return root
 }

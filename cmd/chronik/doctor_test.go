@@ -1,0 +1,61 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/settings"
+)
+
+// TestTheDoctorsCommandsExist finds them in its source, so that it misses no rare finding.
+func TestTheDoctorsCommandsExist(t *testing.T) {
+	server, found := buildServer(t), map[string]bool{}
+	files, _ := filepath.Glob("../../internal/doctor/*.go")
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range regexp.MustCompile(`"(chronik(?:-server)? [^"]+)"`).FindAllStringSubmatch(string(source), -1) {
+			found[match[1]] = true
+		}
+	}
+	if len(found) < 20 {
+		t.Errorf("only these were found: %v", found)
+	}
+	for command := range found {
+		if err := prescribable(server, strings.Fields(strings.NewReplacer("%s", "1", "%d", "1").Replace(command))); err != nil {
+			t.Errorf("%s: %v", command, err)
+		}
+	}
+}
+
+// prescribable checks a command's name, flags, number of arguments and settings, and runs nothing.
+func prescribable(server string, words []string) error {
+	for _, word := range words {
+		name, _, isSetting := strings.Cut(word, "=")
+		_, ofTopics := settings.LookupTopic(name)
+		if _, ofBrokers := settings.LookupBroker(name); isSetting && !ofTopics && !ofBrokers {
+			return fmt.Errorf("there is no setting %s", name)
+		}
+	}
+	if words[0] == "chronik-server" {
+		help, err := exec.Command(server, append(words[1:], "--help")...).CombinedOutput()
+		if path, _, _ := strings.Cut(strings.Join(words, " "), " -"); !strings.Contains(string(help), path+" [") {
+			return fmt.Errorf("this is not its help: %s", help)
+		}
+		return err
+	}
+	c, rest, err := newRoot(new(cli.Env)).Find(words[1:])
+	if err != nil || !c.Runnable() {
+		return errors.Join(errors.New("there is no such command"), err)
+	}
+	return errors.Join(c.ParseFlags(rest), c.ValidateArgs(c.Flags().Args()), c.ValidateRequiredFlags())
+}
