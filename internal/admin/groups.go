@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/group/history"
+	"github.com/chronik/chronik/internal/coordinator/group/insight"
 	"github.com/chronik/chronik/internal/model"
 )
 
@@ -23,40 +24,26 @@ const historyWaitMax = 5 * time.Second
 
 // Groups is this node's group.Coordinator.
 type Groups interface {
-	Summaries() []group.Summary
+	Standings(ctx context.Context, ids ...string) []group.Standing
 	History(ctx context.Context, id string) (group.Summary, []history.Change, error)
 }
 
 type groupRow struct {
-	Group      string       `json:"group"`
-	Type       string       `json:"type"`
-	State      string       `json:"state"`
-	Epoch      int32        `json:"epoch"`
-	Members    int          `json:"members"`
-	LastChange *groupChange `json:"last_change,omitempty"`
+	Group   string `json:"group"`
+	Type    string `json:"type"`
+	State   string `json:"state"`
+	Epoch   int32  `json:"epoch"`
+	Members int    `json:"members"`
+	insight.Behind
+	LastChange *insight.Change `json:"last_change,omitempty"`
 	// History is the group's page. It has the id exactly, also one that is no UTF-8.
 	History string `json:"history,omitempty"`
 }
 
 type groupPage struct {
 	groupRow
-	Changes []groupChange `json:"changes"` // newest first
-}
-
-// groupChange is a history.Change. Its durations are known once the group has settled.
-type groupChange struct {
-	Time         *time.Time `json:"time"`
-	Cause        string     `json:"cause"`
-	Epoch        int32      `json:"epoch"`
-	Members      int        `json:"members"`
-	Member       string     `json:"member,omitempty"`
-	Instance     string     `json:"instance,omitempty"`
-	ClientID     string     `json:"client_id,omitempty"`
-	Host         string     `json:"host,omitempty"`
-	Detail       string     `json:"detail,omitempty"`
-	Settled      bool       `json:"settled"`
-	TookMs       *int64     `json:"took_ms,omitempty"`
-	StandstillMs *int64     `json:"standstill_ms,omitempty"`
+	Partitions insight.Lag      `json:"partitions"`
+	Changes    []insight.Change `json:"changes"` // newest first
 }
 
 // groupRefusal says why a group is not shown.
@@ -81,11 +68,11 @@ func (s *Server) groups(w http.ResponseWriter, r *http.Request) {
 		s.oneGroup(r.Context(), w, query.Get("group"), asText)
 		return
 	}
-	s.inTurn(func(w http.ResponseWriter, r *http.Request) { s.allGroups(w, asText) })(w, r)
+	s.inTurn(func(w http.ResponseWriter, r *http.Request) { s.allGroups(r.Context(), w, asText) })(w, r)
 }
 
-func (s *Server) allGroups(w http.ResponseWriter, asText bool) {
-	all := s.options.Groups.Summaries()
+func (s *Server) allGroups(ctx context.Context, w http.ResponseWriter, asText bool) {
+	all := s.options.Groups.Standings(ctx)
 	buffered := bufio.NewWriterSize(w, 64<<10)
 	if asText {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -96,7 +83,7 @@ func (s *Server) allGroups(w http.ResponseWriter, asText bool) {
 			rows[i] = groupRowOf(g)
 			rows[i].History = "/groups?group=" + url.QueryEscape(g.ID)
 			if g.Last != nil {
-				rows[i].LastChange = new(groupChangeOf(g.Last))
+				rows[i].LastChange = new(insight.ChangeOf(g.Last))
 			}
 		}
 		w.Header().Set("Content-Type", "application/json")
@@ -108,7 +95,13 @@ func (s *Server) allGroups(w http.ResponseWriter, asText bool) {
 func (s *Server) oneGroup(ctx context.Context, w http.ResponseWriter, id string, asText bool) {
 	ctx, cancel := context.WithTimeout(ctx, historyWaitMax)
 	defer cancel()
-	g, changes, err := s.options.Groups.History(ctx, id)
+	summary, changes, err := s.options.Groups.History(ctx, id)
+	g := group.Standing{Summary: summary}
+	if err == nil {
+		for _, measured := range s.options.Groups.Standings(ctx, id) {
+			g.Lag = measured.Lag
+		}
+	}
 	switch {
 	case err != nil:
 		if code, refusal := s.whyNoGroup(id, err); asText {
@@ -119,9 +112,9 @@ func (s *Server) oneGroup(ctx context.Context, w http.ResponseWriter, id string,
 	case asText:
 		text(w, http.StatusOK, historyText(g, changes))
 	default:
-		page := groupPage{groupRow: groupRowOf(g), Changes: make([]groupChange, 0, len(changes))}
+		page := groupPage{groupRow: groupRowOf(g), Partitions: append(insight.Lag{}, g.Lag...), Changes: make([]insight.Change, 0, len(changes))}
 		for _, c := range slices.Backward(changes) {
-			page.Changes = append(page.Changes, groupChangeOf(&c))
+			page.Changes = append(page.Changes, insight.ChangeOf(&c))
 		}
 		writeJSON(w, http.StatusOK, page)
 	}
@@ -150,17 +143,6 @@ func (s *Server) whyNoGroup(id string, err error) (code int, _ groupRefusal) {
 		Error: fmt.Sprintf("node %d coordinates group %q; ask its admin listener", leader, id), Coordinator: &leader}
 }
 
-func groupRowOf(g group.Summary) groupRow {
-	return groupRow{Group: g.ID, Type: g.Type.String(), State: g.State, Epoch: g.Epoch, Members: g.Members}
-}
-
-func groupChangeOf(c *history.Change) groupChange {
-	row := groupChange{
-		Time: at(c.At), Cause: c.Cause.String(), Epoch: c.Epoch, Members: c.Members,
-		Member: c.Member, Instance: c.Instance, ClientID: c.ClientID, Host: c.Host, Detail: c.Detail, Settled: c.Settled,
-	}
-	if c.Settled {
-		row.TookMs, row.StandstillMs = new(c.Took.Milliseconds()), new(c.Standstill.Milliseconds())
-	}
-	return row
+func groupRowOf(g group.Standing) groupRow {
+	return groupRow{Group: g.ID, Type: g.Type.String(), State: g.State, Epoch: g.Epoch, Members: g.Members, Behind: g.Lag.Total()}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/group/history"
+	"github.com/chronik/chronik/internal/coordinator/group/insight"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
 )
@@ -26,10 +27,12 @@ type fixedGroups struct {
 	err     error
 }
 
-func (f fixedGroups) Summaries() (all []group.Summary) {
+func (f fixedGroups) Standings(context.Context, ...string) (all []group.Standing) {
 	for _, id := range f.ids {
 		g, _, _ := f.History(context.Background(), id)
-		all = append(all, g)
+		all = append(all, group.Standing{Summary: g, Lag: insight.Lag{
+			{Topic: "t", Offset: 4, End: new(model.Offset(9)), Behind: insight.Behind{Records: new(int64(5)), Seconds: new(1.5)}},
+		}})
 	}
 	return all
 }
@@ -49,7 +52,7 @@ func TestGroupsShowWhyTheyChanged(t *testing.T) {
 		{At: contact.Add(time.Minute), Cause: history.PartitionsAdded, Epoch: 8, Members: 2, Detail: "orders"},
 	}}
 	const (
-		state = `"type":"classic","state":"Stable","epoch":8,"members":2`
+		state = `"type":"classic","state":"Stable","epoch":8,"members":2,"lag_records":5,"lag_seconds":1.5`
 		older = `{"time":"2026-11-27T12:00:00Z","cause":"session_timed_out","epoch":7,"members":2,"member":"m","instance":"i","client_id":"c","host":"h",` +
 			`"settled":true,"took_ms":1500,"standstill_ms":46000}`
 		newer = `{"time":"2026-11-27T12:01:00Z","cause":"partitions_added","epoch":8,"members":2,"detail":"orders","settled":false}`
@@ -57,11 +60,11 @@ func TestGroupsShowWhyTheyChanged(t *testing.T) {
 	for target, want := range map[string]string{
 		"/groups": `[{"group":"a",` + state + `,"last_change":` + newer + `,"history":"/groups?group=a"},` +
 			`{"group":"b",` + state + `,"last_change":` + newer + `,"history":"/groups?group=b"}]`,
-		"/groups?group=a": `{"group":"a",` + state + `,"changes":[` + newer + `,` + older + `]}`,
-		"/groups?format=text": `type state epoch members last change group
-			classic Stable 8 2 2026-11-27 12:01:00 partitions_added a
-			classic Stable 8 2 2026-11-27 12:01:00 partitions_added b`,
-		"/groups?group=a&format=text": `classic group a: Stable, epoch 8, members 2
+		"/groups?group=a": `{"group":"a",` + state + `,"partitions":[{"topic":"t","partition":0,"offset":4,"end":9,"lag_records":5,"lag_seconds":1.5}],"changes":[` + newer + `,` + older + `]}`,
+		"/groups?format=text": `type state epoch members lag age last change group
+			classic Stable 8 2 5 1.5s 2026-11-27 12:01:00 partitions_added a
+			classic Stable 8 2 5 1.5s 2026-11-27 12:01:00 partitions_added b`,
+		"/groups?group=a&format=text": `classic group a: Stable, epoch 8, members 2, lag 5, age 1.5s
 			time cause epoch members took stood still client host member detail
 			2026-11-27 12:01:00 partitions_added 8 2 under way - - - - orders
 			2026-11-27 12:00:00 session_timed_out 7 2 1.5s 46s c h i -`,

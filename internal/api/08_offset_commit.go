@@ -47,7 +47,7 @@ func (h *Handler) offsetCommit(ctx context.Context, c call, r *kmsg.OffsetCommit
 	}
 	committed := kmsg.NewPtrOffsetCommitResponse()
 	if len(known.Topics) > 0 || len(r.Topics) == 0 {
-		committed = h.Groups.OffsetCommit(ctx, &known)
+		committed = h.Groups.OffsetCommit(ctx, c.author(), &known)
 	}
 	return mergeCommitted(r, refused, committed), nil
 }

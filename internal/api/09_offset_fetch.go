@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,6 +19,7 @@ import (
 // Versions: v2 top-level error; v5 leader epoch; v6 flexible; v7 require stable
 // (KIP-447); v8 several groups (KIP-709); v9 member id and epoch; v10 topic ids
 // (KIP-848).
+// Divergence: tagged field 10000 of a group asks for its lag, or for its history and kept offsets.
 
 const (
 	offsetFetchErrors = 2 // the version from which a group has an error of its own
@@ -26,9 +28,21 @@ const (
 )
 
 func (h *Handler) offsetFetch(ctx context.Context, c call, r *kmsg.OffsetFetchRequest) (kmsg.Response, error) {
-	return group.EachOffsetFetch(r, func(g kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+	caughtUp := false
+	resp := group.EachOffsetFetch(r, func(g kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+		// A topic that is news to this node may be one that is back, with its offsets.
+		if !caughtUp && slices.ContainsFunc(g.Topics, c.lacksFetched) {
+			c, caughtUp = c.at(h.caughtUp(ctx)), true
+		}
 		return c.fetchOffsets(ctx, g, r.RequireStable)
-	}), nil
+	})
+	c.addInsight(ctx, r.Groups, resp.Groups)
+	return resp, nil
+}
+
+func (c call) lacksFetched(t kmsg.OffsetFetchRequestGroupTopic) bool {
+	_, err := c.quietly().topicSince(offsetFetchIDs, t.Topic, t.TopicID)
+	return err != nil
 }
 
 // fetchOffsets answers for one group, with the topics that the client may know of.

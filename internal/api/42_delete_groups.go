@@ -17,7 +17,7 @@ func (h *Handler) deleteGroups(ctx context.Context, c call, r *kmsg.DeleteGroups
 	allowed.Groups = c.checkGroups(r.Groups, func(id string, why error) {
 		denied = append(denied, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: wireCode(why)})
 	})
-	resp := h.Groups.DeleteGroups(ctx, &allowed)
+	resp := h.Groups.DeleteGroups(ctx, c.author(), &allowed)
 	resp.Groups = append(resp.Groups, denied...)
 	return resp, nil
 }

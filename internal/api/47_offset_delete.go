@@ -35,7 +35,7 @@ func (h *Handler) offsetDelete(ctx context.Context, c call, r *kmsg.OffsetDelete
 		known.Topics = append(known.Topics, t)
 	}
 	// Asked even where nothing is left: whether there is such a group comes first.
-	resp := h.Groups.OffsetDelete(ctx, &known)
+	resp := h.Groups.OffsetDelete(ctx, c.author(), &known)
 	if resp.ErrorCode == 0 {
 		resp.Topics = c.allDeleted(r, resp.Topics)
 	}

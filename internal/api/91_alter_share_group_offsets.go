@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/wire"
@@ -32,9 +33,12 @@ func (h *Handler) alterShareGroupOffsets(ctx context.Context, c call, r *kmsg.Al
 	for _, key := range slices.SortedFunc(maps.Keys(wanted), sharestate.Key.Compare) {
 		starts = append(starts, sharestate.State{Key: key, Start: wanted[key]})
 	}
-	err := h.changeShareStates(ctx, r.GroupID, true, func(ctx context.Context, _ []sharestate.Result) error {
+	err := h.changeShareStates(ctx, r.GroupID, true, func(ctx context.Context, states []sharestate.Result) error {
 		if len(starts) == 0 {
 			return nil
+		}
+		if err := h.Groups.KeepShareStarts(ctx, c.author(), r.GroupID, undo.Set, replacedStarts(states, starts)); err != nil {
+			return err
 		}
 		return h.ShareStates.Alter(ctx, r.GroupID, starts)
 	})
@@ -42,6 +46,20 @@ func (h *Handler) alterShareGroupOffsets(ctx context.Context, c call, r *kmsg.Al
 		resp.ErrorCode, resp.ErrorMessage, resp.Topics = coordinator.CodeOf(err).Code, message(err), nil
 	}
 	return resp, nil
+}
+
+// replacedStarts returns the starts that differ from those wanted. states are in order.
+func replacedStarts(states []sharestate.Result, wanted []sharestate.State) (replaced []sharestate.Result) {
+	for _, next := range wanted {
+		old := sharestate.Result{State: sharestate.State{Key: next.Key, Start: sharestate.NoStart}}
+		if i, ok := slices.BinarySearchFunc(states, next.Key, sharestate.Result.Compare); ok {
+			old = states[i]
+		}
+		if old.Start != next.Start {
+			replaced = append(replaced, old)
+		}
+	}
+	return replaced
 }
 
 // checkShareStarts answers for a topic, and adds the starts that it does not refuse to wanted.

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/wire"
@@ -22,8 +23,14 @@ func (h *Handler) deleteShareGroupOffsets(ctx context.Context, c call, r *kmsg.D
 	c = c.at(h.caughtUp(ctx))
 	resp := kmsg.NewPtrDeleteShareGroupOffsetsResponse()
 	err := h.changeShareStates(ctx, r.GroupID, false, func(ctx context.Context, states []sharestate.Result) error {
-		var keys []sharestate.Key
-		resp.Topics, keys = c.chooseShareStates(r, states)
+		resp.Topics, states = c.chooseShareStates(r, states)
+		if err := h.Groups.KeepShareStarts(ctx, c.author(), r.GroupID, undo.Deleted, states); err != nil {
+			return err
+		}
+		keys := make([]sharestate.Key, len(states))
+		for i, s := range states {
+			keys[i] = s.Key
+		}
 		return h.ShareStates.Delete(ctx, r.GroupID, keys)
 	})
 	if err != nil {
@@ -33,7 +40,7 @@ func (h *Handler) deleteShareGroupOffsets(ctx context.Context, c call, r *kmsg.D
 }
 
 // chooseShareStates answers for each topic, and returns the states that are to be deleted.
-func (c call) chooseShareStates(r *kmsg.DeleteShareGroupOffsetsRequest, states []sharestate.Result) (answers []kmsg.DeleteShareGroupOffsetsResponseTopic, keys []sharestate.Key) {
+func (c call) chooseShareStates(r *kmsg.DeleteShareGroupOffsetsRequest, states []sharestate.Result) (answers []kmsg.DeleteShareGroupOffsetsResponseTopic, doomed []sharestate.Result) {
 	known, chosen := make(map[model.TopicID]bool), make(map[model.TopicID]bool)
 	for _, s := range states {
 		known[s.Topic] = true
@@ -51,8 +58,8 @@ func (c call) chooseShareStates(r *kmsg.DeleteShareGroupOffsetsRequest, states [
 	}
 	for _, s := range states {
 		if chosen[s.Topic] {
-			keys = append(keys, s.Key)
+			doomed = append(doomed, s)
 		}
 	}
-	return answers, keys
+	return answers, doomed
 }

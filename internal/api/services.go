@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/controller"
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/credential"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
@@ -144,6 +145,7 @@ type Groups interface {
 	ShareGroupHeartbeat(context.Context, group.Client, *kmsg.ShareGroupHeartbeatRequest) *kmsg.ShareGroupHeartbeatResponse
 	StreamsGroups
 	GroupAdmin
+	GroupInsight
 }
 
 // GroupAdmin is what is asked of groups from outside.
@@ -151,12 +153,12 @@ type GroupAdmin interface {
 	// PartitionFor is the partition of __consumer_offsets that a group is in.
 	PartitionFor(groupID string) model.Partition
 	TxnOffsetCommit(context.Context, *kmsg.TxnOffsetCommitRequest, coordinator.Admit) *kmsg.TxnOffsetCommitResponse
-	OffsetCommit(context.Context, *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse
+	OffsetCommit(context.Context, undo.Author, *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse
 	OffsetFetch(context.Context, *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse
-	OffsetDelete(context.Context, *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse
+	OffsetDelete(context.Context, undo.Author, *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse
 	DescribeGroups(context.Context, *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse
 	ListGroups(context.Context, *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse
-	DeleteGroups(context.Context, *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse
+	DeleteGroups(context.Context, undo.Author, *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse
 	DescribeConsumers(ctx context.Context, id string, kind group.Type) kmsg.ConsumerGroupDescribeResponseGroup
 	WhileShareGroupEmpty(ctx context.Context, id string, create bool, change func(context.Context) error) error
 }

@@ -390,11 +390,5 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 	}
 	b.shares.states.TopicsDeleted(delta.Deleted)
 	b.shares.states.TopicsDeleted(delta.Purged)
-	deleted := make([]string, 0, len(delta.Deleted))
-	for _, topic := range delta.Deleted {
-		deleted = append(deleted, topic.Name)
-	}
-	if len(deleted) > 0 {
-		b.groups.TopicsDeleted(deleted)
-	}
+	b.groups.TopicsChanged(delta, image)
 }

@@ -70,6 +70,7 @@ func (b *Broker) groupOptions() group.Options {
 		Image:       func() *meta.Image { return b.quorum.Image() },
 		Logger:      b.logger,
 		ShareStates: b.shares.states,
+		Leaders:     b.relay,
 		Config: group.Config{
 			Static:                b.config.Static,
 			InitialRebalanceDelay: g.InitialRebalanceDelay,

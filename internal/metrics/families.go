@@ -7,7 +7,7 @@ func families() []family {
 	return slices.Concat(
 		topicFamilies(), requestFamilies(), connectionFamilies(), securityFamilies(),
 		replicaFamilies(), partitionFamilies(), logFamilies(), cleanerFamilies(), transactionFamilies(),
-		groupFamilies(), shareFamilies(), controllerFamilies(), raftFamilies(),
+		groupFamilies(), lagFamilies(), shareFamilies(), controllerFamilies(), raftFamilies(),
 		raftTrafficFamilies(), exporterFamilies(), processFamilies(),
 	)
 }

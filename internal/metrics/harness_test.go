@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronik/chronik/internal/api"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/coordinator/group/insight"
 	"github.com/chronik/chronik/internal/histogram"
 	"github.com/chronik/chronik/internal/meta"
 	chronik "github.com/chronik/chronik/internal/model"
@@ -129,7 +130,9 @@ func sources(t testing.TB) Sources {
 				FetchSessions: 8,
 			}
 		},
-		Groups: func() group.Stats { return group.Stats{} },
+		Groups: func() group.Stats {
+			return group.Stats{Standings: []group.Standing{{Summary: group.Summary{ID: "g"}, Lag: insight.Lag{lagging("t", 0, 1, 1)}}}}
+		},
 		Shares: func() share.Stats { return share.Stats{} },
 		Commits: func() storage.CommitStats {
 			return storage.CommitStats{Took: counted(300*time.Microsecond, 400*time.Microsecond), Appends: powers(1, 30), Bytes: powers(100, 9000)}

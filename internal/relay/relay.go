@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator/codec"
@@ -32,6 +33,8 @@ type Relay struct {
 	Partitions *partition.Set
 	// Network reaches the other nodes; nil where there are none.
 	Network Network
+
+	readers atomic.Int32 // calls of boundsHere under way
 }
 
 // Network is package peer's.

@@ -61,30 +61,34 @@ func TestBoundsAreUnknownWhereNoLeaderAnswers(t *testing.T) {
 		r := Relay{Network: networkFunc(func(_ context.Context, to model.NodeID) ([]byte, error) {
 			switch to {
 			case 1:
-				return codec.Value().Int64(1).Int64(2).Int64(3).Int64(4), nil
+				return codec.Value().Int64(1).Int64(2).Int64(1).Int64(7).Int64(3).Int64(4).Int64(0).Int64(-1), nil
 			case 2:
 				return codec.Value().Int64(1), nil
 			default:
 				return nil, peer.ErrNotSent
 			}
 		})}
-		got := r.Bounds(t.Context(), []Target{{Leader: 1}, {Leader: 2}, {Leader: 1}, {Leader: 3}, {Leader: model.NoNode}})
-		if want := []Bounds{{1, 2}, {-1, -1}, {3, 4}, {-1, -1}, {-1, -1}}; !slices.Equal(got, want) {
+		var asked []Position
+		for _, leader := range []model.NodeID{1, 2, 1, 3, model.NoNode} {
+			asked = append(asked, Position{Target: Target{Leader: leader}})
+		}
+		got, unknown := r.Bounds(t.Context(), asked), unknownBounds()
+		if want := []Bounds{{1, 2, 1, 7}, unknown, {3, 4, 0, -1}, unknown, unknown}; !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	})
 }
 
-// A node without partitions appends nothing, and its answer is never larger than the question.
+// A node without partitions appends nothing, and its answer is never much larger than the question.
 func FuzzRequests(f *testing.F) {
 	f.Add([]byte(appendTarget(codec.Value(), Target{}).Bytes([]byte("batch"))))
-	f.Add([]byte(codec.AppendArray(codec.Value(), []Target{{Partition: -1}}, appendTarget)))
+	f.Add([]byte(codec.AppendArray(codec.Value(), []Position{{Target: Target{Partition: -1}}}, appendPosition)))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r := Relay{Partitions: &partition.Set{}}
 		if _, err := r.HandleAppend(t.Context(), body); err == nil {
 			t.Error("appended")
 		}
-		if answer, _ := r.HandleBounds(body); len(answer) > len(body) {
+		if answer, _ := r.HandleBounds(body); len(answer) > 2*len(body) {
 			t.Errorf("%d bytes answer %d", len(answer), len(body))
 		}
 	})

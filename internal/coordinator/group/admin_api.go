@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/model"
 )
 
@@ -86,14 +87,14 @@ func (c *Coordinator) awaitsShards(shards []model.Partition) bool {
 
 // DeleteGroups deletes groups that have no members. One that is named twice is
 // answered once: that it has just gone is no answer.
-func (c *Coordinator) DeleteGroups(ctx context.Context, r *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
+func (c *Coordinator) DeleteGroups(ctx context.Context, by undo.Author, r *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
 	resp := r.ResponseKind().(*kmsg.DeleteGroupsResponse)
 	for i, id := range r.Groups {
 		if slices.Contains(r.Groups[:i], id) {
 			continue
 		}
 		one := kmsg.DeleteGroupsResponseGroup{Group: id}
-		if err := c.deleteGroup(ctx, id); err != nil {
+		if err := c.deleteGroup(ctx, by, id); err != nil {
 			one.ErrorCode, one.ErrorMessage = onWire(err)
 		}
 		resp.Groups = append(resp.Groups, one)
@@ -101,16 +102,16 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, r *kmsg.DeleteGroupsRequ
 	return resp
 }
 
-func (c *Coordinator) deleteGroup(ctx context.Context, id string) error {
+func (c *Coordinator) deleteGroup(ctx context.Context, by undo.Author, id string) error {
 	share := false
-	err := c.try(ctx, id, func(s *Groups, _ time.Time) (outcome, error) {
+	err := c.try(ctx, id, func(s *Groups, now time.Time) (outcome, error) {
 		if share = s.managedOf(id, Share) != nil; share {
 			return outcome{}, nil
 		}
-		return s.deleteGroup(id)
+		return s.deleteGroup(now, by, id)
 	})
 	if err == nil && share {
-		return c.deleteShareGroup(ctx, id)
+		return c.deleteShareGroup(ctx, by, id)
 	}
 	return err
 }

@@ -21,6 +21,7 @@ type Options struct {
 	Image       func() *meta.Image
 	Config      Config
 	ShareStates ShareStates
+	Leaders     Leaders
 	Logger      *slog.Logger
 }
 
@@ -34,6 +35,7 @@ type Coordinator struct {
 	logger      *slog.Logger
 	runtime     *coordinator.Runtime[*machine]
 	shareStates ShareStates
+	leaders     Leaders
 
 	counted struct {
 		sync.Mutex
@@ -50,7 +52,7 @@ func New(o Options) *Coordinator {
 
 func newCoordinator(o Options, open func(model.Partition, model.LeaderEpoch) (coordinator.Log, error)) *Coordinator {
 	o.Config.Node = o.Node
-	c := &Coordinator{node: o.Node, config: o.Config, image: o.Image, shareStates: o.ShareStates, logger: o.Logger.With("component", "groups")}
+	c := &Coordinator{node: o.Node, config: o.Config, image: o.Image, shareStates: o.ShareStates, leaders: o.Leaders, logger: o.Logger.With("component", "groups")}
 	c.runtime = coordinator.New(coordinator.Options[*machine]{
 		Logger: c.logger, Open: open,
 		New: func(model.Partition, model.LeaderEpoch) *machine { return &machine{Groups: NewGroups(o.Config), c: c} },
@@ -69,10 +71,16 @@ func (c *Coordinator) Elected(p model.Partition, epoch model.LeaderEpoch) {
 // Resigned ceases to serve a partition's groups. It does not block.
 func (c *Coordinator) Resigned(p model.Partition) { c.runtime.Resigned(p) }
 
-// TopicsDeleted drops the offsets of topics that have been deleted. It does not
-// block.
-func (c *Coordinator) TopicsDeleted(names []string) {
-	c.runtime.Tell(func(m *machine, _ time.Time) outcome { return m.TopicsDeleted(names) })
+// TopicsChanged has offsets go and come back with their topics. It does not block.
+func (c *Coordinator) TopicsChanged(delta meta.Delta, image *meta.Image) {
+	deleted := delta.Deleted
+	if len(deleted)+len(delta.Created) == 0 {
+		return
+	}
+	c.runtime.Tell(func(m *machine, now time.Time) outcome {
+		m.observeNewer(image)
+		return m.informed().TopicsChanged(now, deleted)
+	})
 }
 
 // PartitionFor is the partition of the offsets topic that a group is in.
@@ -91,8 +99,15 @@ type machine struct {
 }
 
 func (m *machine) informed() *Groups {
-	m.Observe(m.c.image())
+	m.observeNewer(m.c.image())
 	return m.Groups
+}
+
+// observeNewer never goes back: TopicsChanged may bring an image before the node shows it.
+func (m *machine) observeNewer(image *meta.Image) {
+	if image.Index >= m.image.Index {
+		m.Observe(image)
+	}
 }
 
 // Loaded implements coordinator.Machine.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
@@ -270,11 +271,11 @@ func TestRequestsGoToTheGroupsShard(t *testing.T) {
 		c := newCluster(t, 50)
 		defer c.stop()
 		ctx := t.Context()
-		code(t, c.OffsetCommit(ctx, commitOf("g0", 8)).Topics[0].Partitions[0].ErrorCode, kerr.NotCoordinator)
+		code(t, c.OffsetCommit(ctx, undo.Author{Connection: 1}, commitOf("g0", 8)).Topics[0].Partitions[0].ErrorCode, kerr.NotCoordinator)
 		c.Elected(41, 1)
 		synctest.Wait()
-		code(t, c.OffsetCommit(ctx, commitOf("g0", 8)).Topics[0].Partitions[0].ErrorCode, nil)
-		code(t, c.OffsetCommit(ctx, commitOf("g1", 8)).Topics[0].Partitions[0].ErrorCode, kerr.NotCoordinator)
+		code(t, c.OffsetCommit(ctx, undo.Author{Connection: 1}, commitOf("g0", 8)).Topics[0].Partitions[0].ErrorCode, nil)
+		code(t, c.OffsetCommit(ctx, undo.Author{Connection: 1}, commitOf("g1", 8)).Topics[0].Partitions[0].ErrorCode, kerr.NotCoordinator)
 		if c.logs[41].end != 1 {
 			t.Errorf("log of partition 41 ends at %d", c.logs[41].end)
 		}
@@ -288,7 +289,7 @@ func TestOffsetFetchVersions(t *testing.T) {
 		c.Elected(41, 1)
 		synctest.Wait()
 		ctx := t.Context()
-		c.OffsetCommit(ctx, commitOf("g0", 8))
+		c.OffsetCommit(ctx, undo.Author{Connection: 1}, commitOf("g0", 8))
 		for version := int16(1); version <= 10; version++ {
 			got := c.OffsetFetch(ctx, offsetFetchOf(version, "g0"))
 			for _, p := range fetched(got) {
@@ -336,11 +337,11 @@ func TestWhileLoading(t *testing.T) {
 		code(t, c.DescribeGroups(ctx, describe).Groups[0].ErrorCode, kerr.CoordinatorLoadInProgress)
 		del := kmsg.NewPtrDeleteGroupsRequest()
 		del.Groups = []string{group}
-		code(t, c.DeleteGroups(ctx, del).Groups[0].ErrorCode, kerr.CoordinatorLoadInProgress)
+		code(t, c.DeleteGroups(ctx, undo.Author{Connection: 1}, del).Groups[0].ErrorCode, kerr.CoordinatorLoadInProgress)
 		close(c.gate)
 		synctest.Wait()
 		code(t, c.ListGroups(ctx, kmsg.NewPtrListGroupsRequest()).ErrorCode, nil)
-		code(t, c.DeleteGroups(ctx, del).Groups[0].ErrorCode, kerr.GroupIDNotFound)
+		code(t, c.DeleteGroups(ctx, undo.Author{Connection: 1}, del).Groups[0].ErrorCode, kerr.GroupIDNotFound)
 	})
 }
 
@@ -353,9 +354,9 @@ func TestTopicsDeletedReachesEveryShard(t *testing.T) {
 		ctx := t.Context()
 		groups := []string{"a", "b", "c", "d"}
 		for _, g := range groups {
-			c.OffsetCommit(ctx, commitOf(g, 8))
+			c.OffsetCommit(ctx, undo.Author{Connection: 1}, commitOf(g, 8))
 		}
-		c.TopicsDeleted([]string{"t"})
+		c.TopicsChanged(meta.Delta{Deleted: []*meta.Topic{{Name: "t"}}}, &meta.Image{Index: c.image.Index + 1})
 		synctest.Wait()
 		r := kmsg.NewPtrOffsetFetchRequest()
 		r.Version = 8
@@ -400,7 +401,7 @@ func TestResponsesEncodeInEveryVersion(t *testing.T) {
 				encode(c.LeaveGroup(ctx, Client{}, l), v)
 			}
 			for v := int16(2); v <= 9; v++ {
-				encode(c.OffsetCommit(ctx, commitOf("x", v)), v)
+				encode(c.OffsetCommit(ctx, undo.Author{Connection: 1}, commitOf("x", v)), v)
 			}
 			for v := range int16(7) {
 				encode(c.TxnOffsetCommit(ctx, txnRequest(v, "", -1, 1), admitted), v)
@@ -419,12 +420,12 @@ func BenchmarkOffsetCommit(b *testing.B) {
 	defer c.stop()
 	c.elect(1)
 	ctx := b.Context()
-	for c.OffsetCommit(ctx, commitOf("g", 8)).Topics[0].Partitions[0].ErrorCode != 0 {
+	for c.OffsetCommit(ctx, undo.Author{Connection: 1}, commitOf("g", 8)).Topics[0].Partitions[0].ErrorCode != 0 {
 	}
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			c.OffsetCommit(ctx, commitOf("g", 8))
+			c.OffsetCommit(ctx, undo.Author{Connection: 1}, commitOf("g", 8))
 		}
 	})
 }

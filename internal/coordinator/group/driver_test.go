@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/model"
 )
 
@@ -24,6 +25,7 @@ type driver struct {
 	fail      error
 	failAfter int
 	ids       int
+	by        undo.Author
 }
 
 func newDriver(t testing.TB, change ...func(*Config)) *driver {
@@ -273,7 +275,7 @@ func (d *driver) leave(version int16, members ...kmsg.LeaveGroupRequestMember) *
 func (d *driver) commitWith(r *kmsg.OffsetCommitRequest) int16 {
 	d.t.Helper()
 	resp := send(d, func(err error) *kmsg.OffsetCommitResponse { return commitError(r, commitCodeOf(err)) },
-		func(w *waiter) outcome { return d.s.CommitOffsets(d.now, w, r) }).now()
+		func(w *waiter) outcome { return d.s.CommitOffsets(d.now, w, d.by, r) }).now()
 	return resp.Topics[0].Partitions[0].ErrorCode
 }
 

@@ -10,7 +10,7 @@ import (
 // have neither members nor offsets left (KIP-211). What a transaction is about to
 // change stays until it has ended.
 func (s *Groups) expire(now time.Time) outcome {
-	out := outcome{Divisible: true}
+	out := outcome{Divisible: true, Records: s.kept.Expire(now)}
 	for id, g := range s.groups {
 		left := 0
 		for topic, partitions := range g.offsets {

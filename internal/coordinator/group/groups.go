@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group/history"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/settings"
@@ -38,6 +39,8 @@ type Groups struct {
 	histories map[string]*history.Log
 	// unstored are groups whose history has changed. Invariant: historyIsDue is set if there are any.
 	unstored []string
+	// kept are offsets from before they were reset or deleted. They outlive their groups.
+	kept undo.Store
 }
 
 // NewGroups makes a machine without groups, that knows of no topics.
@@ -77,7 +80,7 @@ func (s *Groups) Loaded(now time.Time) outcome {
 		s.settle(now, id)
 	}
 	s.due.Set(deadlineKey{kind: expiryBegins}, now.Add(s.config.OffsetsRetentionCheckInterval))
-	return out
+	return out.AndThen(func() outcome { return s.restore(now, s.kept.Groups()...) })
 }
 
 // resumeClassic goes on with a group as its record has it.

@@ -2,13 +2,12 @@ package group
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/coordinator/group/history"
+	"github.com/chronik/chronik/internal/coordinator/group/insight"
 )
 
 // Stats is what the metrics show of a coordinator.
@@ -19,7 +18,8 @@ type Stats struct {
 		Count      int64
 		Standstill time.Duration
 	}
-	Groups map[TypeState]int
+	Groups    map[TypeState]int
+	Standings []Standing
 }
 
 // TypeState is what groups are counted by.
@@ -28,30 +28,17 @@ type TypeState struct {
 	State string
 }
 
-// Stats waits for no commit.
+// Stats waits as long as Standings does.
 func (c *Coordinator) Stats() Stats {
 	c.counted.Lock()
 	stats := c.counted.Stats
 	c.counted.Unlock()
 	stats.Groups = make(map[TypeState]int)
-	c.runtime.Inspect(func(m *machine) {
-		for _, g := range m.groups {
-			summary := g.membership().summary()
-			stats.Groups[TypeState{summary.Type, summary.State}]++
-		}
-	})
+	stats.Standings = c.Standings(context.Background())
+	for _, g := range stats.Standings {
+		stats.Groups[TypeState{g.Type, g.State}]++
+	}
 	return stats
-}
-
-// Summaries lists the groups that this node coordinates, by id. It waits for no commit.
-func (c *Coordinator) Summaries() (list []Summary) {
-	c.runtime.Inspect(func(m *machine) {
-		for _, g := range m.groups {
-			list = append(list, m.summaryOf(g))
-		}
-	})
-	slices.SortFunc(list, func(a, b Summary) int { return strings.Compare(a.ID, b.ID) })
-	return list
 }
 
 func (s *Groups) summaryOf(g *group) Summary {
@@ -73,6 +60,15 @@ func (c *Coordinator) History(ctx context.Context, id string) (summary Summary, 
 		return outcome{}, nil
 	})
 	return summary, changes, err
+}
+
+// Past returns what is remembered of a group, also of one that is deleted.
+func (c *Coordinator) Past(ctx context.Context, id string) (past insight.Past, err error) {
+	err = c.try(ctx, id, func(s *Groups, _ time.Time) (outcome, error) {
+		past = s.past(id)
+		return outcome{}, nil
+	})
+	return past, err
 }
 
 // publish logs a report, and counts it.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/model"
 )
 
@@ -24,6 +25,8 @@ type offset struct {
 	topicID model.TopicID
 	// at is where the record is in the log.
 	at model.Offset
+	// mover is not stored, so any other commit clears it.
+	mover mover
 }
 
 // offsets are what a group has committed: by topic and partition.
@@ -52,7 +55,7 @@ const (
 
 // CommitOffsets keeps offsets. The topics are known to exist; their ids, where
 // they have one, are in the request.
-func (s *Groups) CommitOffsets(now time.Time, w *waiter, r *kmsg.OffsetCommitRequest) outcome {
+func (s *Groups) CommitOffsets(now time.Time, w *waiter, by undo.Author, r *kmsg.OffsetCommitRequest) outcome {
 	g := s.groups[r.Group]
 	code := s.checkCommit(g, r)
 	if code != nil {
@@ -78,7 +81,10 @@ func (s *Groups) CommitOffsets(now time.Time, w *waiter, r *kmsg.OffsetCommitReq
 		}
 		resp.Topics = append(resp.Topics, answered)
 	}
-	return out.Join(answer(w, resp))
+	if out = out.Join(answer(w, resp)); r.Generation < 0 {
+		return s.commitByHand(now, by, r, out).OrFail(w)
+	}
+	return out
 }
 
 func commitRecord(now time.Time, r *kmsg.OffsetCommitRequest, t kmsg.OffsetCommitRequestTopic, p kmsg.OffsetCommitRequestTopicPartition) coordinator.Record {

@@ -8,12 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/model"
 )
 
 // OffsetCommit keeps offsets. Topics are by name; their ids are filled in from
 // the metadata where the request has none.
-func (c *Coordinator) OffsetCommit(ctx context.Context, r *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
+func (c *Coordinator) OffsetCommit(ctx context.Context, by undo.Author, r *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
 	topics := c.image().Topics
 	for i := range r.Topics {
 		if t := topics.ByName(r.Topics[i].Topic); t != nil && r.Topics[i].TopicID == [16]byte{} {
@@ -22,7 +23,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, r *kmsg.OffsetCommitRequ
 	}
 	failure := func(err error) *kmsg.OffsetCommitResponse { return commitError(r, commitCodeOf(err)) }
 	return ask(ctx, c, r.Group, failure, func(s *Groups, now time.Time, w *waiter) outcome {
-		return s.CommitOffsets(now, w, r)
+		return s.CommitOffsets(now, w, by, r)
 	})
 }
 
@@ -79,7 +80,11 @@ func (c *Coordinator) fetchGroup(ctx context.Context, asked kmsg.OffsetFetchRequ
 		}
 		return offsetFetchError(refused, fetchCodeOf(err))
 	}
-	return ask(ctx, c, asked.Group, failure, func(s *Groups, _ time.Time, w *waiter) outcome {
+	return ask(ctx, c, asked.Group, failure, func(s *Groups, now time.Time, w *waiter) outcome {
+		// A consumer may learn that a topic is back before TopicsChanged has had its turn.
+		if restored := s.restore(now, asked.Group); len(restored.Records) > 0 {
+			return restored.AndThen(func() outcome { return s.FetchOffsets(w, asked, stable) }).OrFail(w)
+		}
 		return s.FetchOffsets(w, asked, stable)
 	})
 }
@@ -124,9 +129,9 @@ func offsetFetchError(asked kmsg.OffsetFetchRequestGroup, code *kerr.Error) kmsg
 }
 
 // OffsetDelete deletes offsets that no member uses.
-func (c *Coordinator) OffsetDelete(ctx context.Context, r *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse {
+func (c *Coordinator) OffsetDelete(ctx context.Context, by undo.Author, r *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse {
 	failure := func(err error) *kmsg.OffsetDeleteResponse { return offsetDeleteError(r, coordinator.CodeOf(err)) }
-	return ask(ctx, c, r.Group, failure, func(s *Groups, _ time.Time, w *waiter) outcome {
-		return s.DeleteOffsets(w, r)
+	return ask(ctx, c, r.Group, failure, func(s *Groups, now time.Time, w *waiter) outcome {
+		return s.DeleteOffsets(now, w, by, r)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/meta"
 )
 
 // subscribing is a consumer's metadata for some topics.
@@ -122,7 +123,7 @@ func (d *driver) deleteOffsets(group string, topics ...string) *kmsg.OffsetDelet
 		r.Topics = append(r.Topics, kmsg.OffsetDeleteRequestTopic{Topic: topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}})
 	}
 	return send(d, func(err error) *kmsg.OffsetDeleteResponse { return offsetDeleteError(r, coordinator.CodeOf(err)) },
-		func(w *waiter) outcome { return d.s.DeleteOffsets(w, r) }).now()
+		func(w *waiter) outcome { return d.s.DeleteOffsets(d.now, w, d.by, r) }).now()
 }
 
 func TestDeleteOffsets(t *testing.T) {
@@ -151,7 +152,7 @@ func TestDeleteOffsets(t *testing.T) {
 
 func (d *driver) deleteGroup(id string) int16 {
 	d.t.Helper()
-	out, err := d.s.deleteGroup(id)
+	out, err := d.s.deleteGroup(d.now, d.by, id)
 	if err != nil {
 		return coordinator.CodeOf(err).Code
 	}
@@ -178,7 +179,7 @@ func TestDeletedTopicsLoseTheirOffsets(t *testing.T) {
 	d := newDriver(t)
 	d.commit("", -1, "t", 1)
 	d.commit("", -1, "u", 2)
-	d.apply(d.s.TopicsDeleted([]string{"t", "never"}))
+	d.apply(d.s.TopicsChanged(d.now, []*meta.Topic{{Name: "t"}, {Name: "never"}}))
 	if d.fetch("t") != -1 || d.fetch("u") != 2 || d.reload().fetch("t") != -1 {
 		t.Error("not what was asked")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/model"
 )
 
@@ -129,6 +130,8 @@ func (s *Groups) Replay(r coordinator.Record) error {
 		return s.replayGroup(r)
 	case historyKey:
 		return s.replayHistory(r)
+	case undo.Kind:
+		return s.kept.Replay(r)
 	}
 	return s.replayManaged(r)
 }

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/meta"
 )
 
 // The bytes that Kafka 4.3.1 wrote for the same commits.
@@ -166,7 +167,7 @@ func randomStep(d *driver, random *rand.Rand, joins []joining) []joining {
 	case 11:
 		d.deleteOffsets("g", "t", "v")
 		d.deleteGroup("g")
-		d.apply(d.s.TopicsDeleted([]string{"u"}))
+		d.apply(d.s.TopicsChanged(d.now, []*meta.Topic{{Name: "u"}}))
 	}
 	return joins
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/model"
 )
@@ -15,6 +16,7 @@ import (
 type ShareStates interface {
 	// Initialize gives partitions a state, unless they have one.
 	Initialize(ctx context.Context, group string, keys []sharestate.Key) error
+	Describe(ctx context.Context, group string) ([]sharestate.Result, error)
 	DeleteGroup(ctx context.Context, group string) error
 }
 
@@ -61,15 +63,29 @@ func (c *Coordinator) WhileShareGroupEmpty(ctx context.Context, id string, creat
 	return change(ctx)
 }
 
+// KeepShareStarts keeps the starts of states that are about to change, for an undo.
+func (c *Coordinator) KeepShareStarts(ctx context.Context, by undo.Author, id string, why undo.Reason, states []sharestate.Result) error {
+	return c.try(ctx, id, func(s *Groups, now time.Time) (outcome, error) {
+		return s.keepShareStarts(id, undo.Change{At: now, Reason: why, By: by}, states), nil
+	})
+}
+
 // deleteShareGroup deletes the state first. A crash in between leaves a group that can be deleted
 // again, and never state that nobody can name.
-func (c *Coordinator) deleteShareGroup(ctx context.Context, id string) error {
+func (c *Coordinator) deleteShareGroup(ctx context.Context, by undo.Author, id string) error {
 	return c.WhileShareGroupEmpty(ctx, id, false, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, shareStateTimeout)
 		defer cancel()
+		states, err := c.shareStates.Describe(ctx, id)
+		if err != nil {
+			return stateUnavailable(err)
+		}
+		if err := c.KeepShareStarts(ctx, by, id, undo.GroupDeleted, states); err != nil {
+			return err
+		}
 		if err := c.shareStates.DeleteGroup(ctx, id); err != nil {
 			return stateUnavailable(err)
 		}
-		return c.try(ctx, id, func(s *Groups, _ time.Time) (outcome, error) { return s.deleteGroup(id) })
+		return c.try(ctx, id, func(s *Groups, now time.Time) (outcome, error) { return s.deleteGroup(now, by, id) })
 	})
 }

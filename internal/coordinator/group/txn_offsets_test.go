@@ -12,6 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/undo"
+	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/storage"
@@ -152,7 +154,7 @@ func TestDeletionReachesPendingOffsets(t *testing.T) {
 	}
 	f("DeleteGroups", func(d *driver) { d.deleteGroup("g") })
 	f("OffsetDelete", func(d *driver) { d.deleteOffsets("g", "t") })
-	f("DeleteTopics", func(d *driver) { d.apply(d.s.TopicsDeleted([]string{"t"})) })
+	f("DeleteTopics", func(d *driver) { d.apply(d.s.TopicsChanged(d.now, []*meta.Topic{{Name: "t"}})) })
 }
 
 func TestHoldRefusesWhatIsNoOffset(t *testing.T) {
@@ -292,7 +294,7 @@ func (w *txnWorld) plain(t *rapid.T) {
 	w.last++
 	r := commitRequest(8, "", -1, "t", w.last)
 	r.Group, r.Topics[0].Partitions[0].Partition = at.group, int32(at.Partition)
-	if got := w.c.OffsetCommit(context.Background(), r).Topics[0].Partitions[0].ErrorCode; got != 0 {
+	if got := w.c.OffsetCommit(context.Background(), undo.Author{Connection: 1}, r).Topics[0].Partitions[0].ErrorCode; got != 0 {
 		t.Fatalf("code %d", got)
 	}
 	w.model[at] = append(w.model[at], written{offset: w.last})
@@ -315,7 +317,7 @@ func (w *txnWorld) delete(t *rapid.T) {
 	r := kmsg.NewPtrOffsetDeleteRequest()
 	r.Group = at.group
 	r.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: int32(at.Partition)}}}}
-	w.c.OffsetDelete(context.Background(), r)
+	w.c.OffsetDelete(context.Background(), undo.Author{Connection: 1}, r)
 	w.model.delete(at)
 }
 
@@ -323,7 +325,7 @@ func (w *txnWorld) deleteGroup(t *rapid.T) {
 	at := drawPlace(t)
 	r := kmsg.NewPtrDeleteGroupsRequest()
 	r.Groups = []string{at.group}
-	w.c.DeleteGroups(context.Background(), r)
+	w.c.DeleteGroups(context.Background(), undo.Author{Connection: 1}, r)
 	for at.Partition = range 2 {
 		w.model.delete(at)
 	}

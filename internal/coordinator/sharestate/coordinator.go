@@ -121,19 +121,19 @@ func (c *Coordinator) askEach(ctx context.Context, r *request) []Result {
 // (KIP-1226). It is -1 where the state has no start, or the partition's leader does not answer.
 func (c *Coordinator) Lags(ctx context.Context, states []Result) []int64 {
 	image := c.relay.Image()
-	targets := make([]relay.Target, len(states))
+	targets := make([]relay.Position, len(states))
 	for i, s := range states {
-		targets[i] = relay.TargetIn(image, s.Topic, s.Partition)
+		targets[i] = relay.Position{Target: relay.TargetIn(image, s.Topic, s.Partition), Offset: model.NoOffset}
 	}
 	lags := make([]int64, len(states))
 	for i, bounds := range c.relay.Bounds(ctx, targets) {
-		lags[i] = states[i].lag(bounds)
+		lags[i] = states[i].Lag(bounds)
 	}
 	return lags
 }
 
-// lag leaves out what retention has deleted: a state learns of that only when the group reads again.
-func (s *State) lag(log relay.Bounds) int64 {
+// Lag leaves out what retention has deleted: a state learns of that only when the group reads again.
+func (s *State) Lag(log relay.Bounds) int64 {
 	if s.Start == NoStart || log.End == model.NoOffset {
 		return -1
 	}

@@ -153,7 +153,7 @@ func TestOnlyLargeEventsAreDivided(t *testing.T) {
 func TestLag(t *testing.T) {
 	f := func(s State, start, end model.Offset, want int64) {
 		t.Helper()
-		if got := s.lag(relay.Bounds{Start: start, End: end}); got != want {
+		if got := s.Lag(relay.Bounds{Start: start, End: end}); got != want {
 			t.Errorf("got %d, want %d", got, want)
 		}
 	}

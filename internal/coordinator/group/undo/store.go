@@ -1,0 +1,202 @@
+package undo
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/model"
+)
+
+const (
+	// Retention is how long a change is kept.
+	Retention = 7 * 24 * time.Hour
+	// changesMax bounds a group's changes, besides those of deleted topics. A consumer that assigns
+	// by hand adds a few for each connection, so there is room for a job with a hundred of them.
+	changesMax = 500
+	// bytesMax bounds a Store. That is some 50,000 offsets.
+	bytesMax = 8 << 20
+	// offsetBytes and changeBytes are about what each takes in memory, besides its texts.
+	offsetBytes = 128
+	changeBytes = 1024
+	// joinWithin is how soon further requests of a connection count as the same change. Tools go
+	// topic by topic, and an undo may need a commit and a deletion.
+	joinWithin = 2 * time.Second
+	// clientBytesMax bounds a client's id, which each record repeats.
+	clientBytesMax = 100
+)
+
+// Reason is what has happened to offsets. The numbers are in the records.
+type Reason int8
+
+// The reasons.
+const (
+	Set Reason = iota
+	Deleted
+	GroupDeleted
+	TopicDeleted
+	reasonsEnd
+)
+
+func (r Reason) String() string {
+	return [...]string{"offsets_set", "offsets_deleted", "group_deleted", "topic_deleted"}[r]
+}
+
+// Author is who changes offsets.
+type Author struct {
+	ClientID string
+	// Connection is this node's number of it, or 0. It is not stored.
+	Connection int64
+}
+
+// Place is a partition. The topic's id tells it from a later topic of the same name.
+type Place struct {
+	Topic     model.TopicID
+	Partition model.Partition
+}
+
+// Offset is what a group had at a Place. It is model.NoOffset if it had nothing.
+type Offset struct {
+	Topic       string
+	Offset      model.Offset
+	LeaderEpoch model.LeaderEpoch
+	Metadata    string
+}
+
+// Change has the offsets from before something happened to them.
+type Change struct {
+	// Number counts a group's changes, from 1.
+	Number int64
+	At     time.Time
+	Reason Reason
+	By     Author
+	// Share: the offsets are the starts of a share group.
+	Share  bool
+	Before map[Place]Offset
+}
+
+// Places returns those of Before, in order.
+func (c *Change) Places() []Place {
+	return slices.SortedFunc(maps.Keys(c.Before), func(a, b Place) int {
+		return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
+	})
+}
+
+// continues reports whether c is a further part of last.
+func (c *Change) continues(last *Change) bool {
+	if c.By.Connection == 0 || c.By != last.By || c.Share != last.Share || max(c.Reason, last.Reason) > Deleted || c.At.Sub(last.At) > joinWithin {
+		return false
+	}
+	for p := range c.Before {
+		if _, again := last.Before[p]; again {
+			return false
+		}
+	}
+	return true
+}
+
+// Store has the changes of the groups in one partition of the offsets topic. The zero value is empty.
+type Store struct {
+	// groups have their changes in the order of the numbers. Invariant: no list or change is empty.
+	groups map[string][]*Change
+	// bytes is the sum of sizeOf for all changes.
+	bytes int
+}
+
+// Of returns a group's changes, the oldest first. They are valid until the next Replay.
+func (s *Store) Of(group string) []*Change { return s.groups[group] }
+
+// Groups lists those that have changes, in order.
+func (s *Store) Groups() []string { return slices.Sorted(maps.Keys(s.groups)) }
+
+// Keep numbers a change and writes it. Then it drops what exceeds the limits.
+func (s *Store) Keep(group string, c Change) coordinator.Outcome {
+	if len(c.Before) == 0 {
+		return coordinator.Outcome{}
+	}
+	c.By.ClientID = c.By.ClientID[:min(len(c.By.ClientID), clientBytesMax)]
+	c.Number = 1
+	if list := s.groups[group]; len(list) > 0 {
+		last := list[len(list)-1]
+		if c.Number = last.Number + 1; c.continues(last) {
+			c.Number, c.At, c.Reason = last.Number, last.At, last.Reason
+		}
+	}
+	return coordinator.Outcome{Divisible: true, Records: c.records(group), Then: func() coordinator.Outcome {
+		list := s.groups[group]
+		newest := list[len(list)-1]
+		newest.By.Connection = c.By.Connection
+		return coordinator.Outcome{Divisible: true, Records: append(s.trimGroup(group), s.trim(newest)...)}
+	}}
+}
+
+func (s *Store) trimGroup(group string) (records []coordinator.Record) {
+	count := 0
+	for _, c := range slices.Backward(s.groups[group]) {
+		if c.Reason == TopicDeleted {
+			continue
+		}
+		if count++; count > changesMax {
+			records = append(records, c.tombstones(group)...)
+		}
+	}
+	return records
+}
+
+// trim makes room in a full store: an eighth at once, so that it seldom sorts. A change goes the
+// sooner the more its group has kept since, so a busy group does not push out the others.
+func (s *Store) trim(spared *Change) (records []coordinator.Record) {
+	if s.bytes <= bytesMax {
+		return nil
+	}
+	type candidate struct {
+		*Change
+		group       string
+		size, since int
+	}
+	var all []candidate
+	for _, group := range s.Groups() {
+		since := 0
+		for _, c := range slices.Backward(s.groups[group]) {
+			size := sizeOf(group, c)
+			if c != spared {
+				all = append(all, candidate{c, group, size, since})
+			}
+			since += size
+		}
+	}
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Or(cmp.Compare(b.since, a.since), a.At.Compare(b.At)) })
+	for left := s.bytes; left > bytesMax/8*7 && len(all) > 0; all = all[1:] {
+		records = append(records, all[0].tombstones(all[0].group)...)
+		left -= all[0].size
+	}
+	return records
+}
+
+func sizeOf(group string, c *Change) int {
+	size := changeBytes
+	for _, o := range c.Before {
+		size += o.size(group)
+	}
+	return size
+}
+
+// size counts the group's id, which each record repeats.
+func (o Offset) size(group string) int {
+	return offsetBytes + len(group) + len(o.Topic) + len(o.Metadata)
+}
+
+// Expire returns the tombstones of the changes that are older than Retention.
+func (s *Store) Expire(now time.Time) (records []coordinator.Record) {
+	for _, group := range s.Groups() {
+		for _, c := range s.groups[group] {
+			if now.Sub(c.At) >= Retention {
+				records = append(records, c.tombstones(group)...)
+			}
+		}
+	}
+	return records
+}
