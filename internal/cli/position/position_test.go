@@ -1,8 +1,12 @@
 package position
 
 import (
+	"errors"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 func TestOffsetsStayWithinThePartition(t *testing.T) {
@@ -30,6 +34,18 @@ func TestTimesAndRanges(t *testing.T) {
 			if from, to, err := ParseRange(prefix+text, now); err != nil || from != first || to == nil || *to != At(want) {
 				t.Errorf("%s: %v, %v, %v", prefix+text, from, to, err)
 			}
+		}
+	}
+}
+
+func TestOnlyWantedPartitionsMustAnswer(t *testing.T) {
+	listed, topics := kadm.ListedOffsets{"t": {0: {Offset: 7}}}, []string{"t"}
+	if got, err := pick(listed, kerr.LeaderNotAvailable, []int32{0}, topics); err != nil || got["t"][0].At != 7 {
+		t.Errorf("%v, %v", got, err)
+	}
+	for _, partitions := range [][]int32{nil, {0, 1}} {
+		if _, err := pick(listed, kerr.LeaderNotAvailable, partitions, topics); !errors.Is(err, kerr.LeaderNotAvailable) {
+			t.Errorf("partitions %v: %v", partitions, err)
 		}
 	}
 }

@@ -1,39 +1,47 @@
 package position
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// An election is waited for with pauses that double from pauseMin to pauseMax: 2.5 s in all.
+// An election is waited for with pauses that double from pauseMin, until electionMax is over.
 const (
-	pauseMin = 10 * time.Millisecond
-	pauseMax = 128 * pauseMin
+	pauseMin    = 10 * time.Millisecond
+	electionMax = 2 * time.Second
 )
 
 // Resolve finds the offset in each partition of the topics. An offset that a partition does not
 // have becomes its start or its end. Leader epochs are -1.
 func (p Position) Resolve(ctx context.Context, admin *kadm.Client, topics ...string) (kadm.Offsets, error) {
+	return p.ResolveIn(ctx, admin, nil, topics...)
+}
+
+// ResolveIn is Resolve for some partitions; none means all. The others may be offline.
+func (p Position) ResolveIn(ctx context.Context, admin *kadm.Client, partitions []int32, topics ...string) (kadm.Offsets, error) {
 	switch {
 	case p == Start():
-		return list(ctx, admin.ListStartOffsets, topics)
+		return list(ctx, admin.ListStartOffsets, partitions, topics)
 	case p == End():
-		return list(ctx, admin.ListEndOffsets, topics)
+		return list(ctx, admin.ListEndOffsets, partitions, topics)
 	case p.kind == byTime:
 		return list(ctx, func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
 			return admin.ListOffsetsAfterMilli(ctx, p.n, topics...)
-		}, topics)
+		}, partitions, topics)
 	}
-	offsets, err := list(ctx, admin.ListStartOffsets, topics)
+	offsets, err := list(ctx, admin.ListStartOffsets, partitions, topics)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := list(ctx, admin.ListEndOffsets, topics)
+	ends, err := list(ctx, admin.ListEndOffsets, partitions, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -45,40 +53,51 @@ func (p Position) Resolve(ctx context.Context, admin *kadm.Client, topics ...str
 }
 
 // Stable finds where the first open transaction of each partition begins, or else its end.
-func Stable(ctx context.Context, admin *kadm.Client, topics ...string) (kadm.Offsets, error) {
-	return list(ctx, admin.ListCommittedOffsets, topics)
+func Stable(ctx context.Context, admin *kadm.Client, partitions []int32, topics ...string) (kadm.Offsets, error) {
+	return list(ctx, admin.ListCommittedOffsets, partitions, topics)
 }
 
-func list(ctx context.Context, ask func(context.Context, ...string) (kadm.ListedOffsets, error), topics []string) (kadm.Offsets, error) {
+func list(ctx context.Context, ask func(context.Context, ...string) (kadm.ListedOffsets, error), partitions []int32, topics []string) (kadm.Offsets, error) {
 	if len(topics) == 0 { // kadm would list all
 		return kadm.Offsets{}, nil
 	}
-	for pause := pauseMin; ; pause *= 2 {
+	for pause, began := pauseMin, time.Now(); ; pause *= 2 {
 		listed, err := ask(ctx, topics...)
-		offsets := listed.Offsets()
-		for _, o := range offsets.Sorted() {
-			switch failure := listed[o.Topic][o.Partition].Err; {
-			case failure == nil:
-				o.LeaderEpoch = -1
-				offsets[o.Topic][o.Partition] = o
-			case o.Partition >= 0:
-				err = fmt.Errorf("topic %s, partition %d: %w", o.Topic, o.Partition, failure)
-			case errors.Is(failure, kerr.UnknownTopicOrPartition):
-				return nil, fmt.Errorf("there is no topic %q", o.Topic)
-			default:
-				err = fmt.Errorf("topic %s: %w", o.Topic, failure)
-			}
+		offsets, err := pick(listed, err, partitions, topics)
+		if !kerr.IsRetriable(err) || time.Since(began) > electionMax {
+			return offsets, err
 		}
-		if err == nil {
-			return offsets, nil
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil, err
 		}
-		if pause <= pauseMax && kerr.IsRetriable(err) {
-			select {
-			case <-time.After(pause):
-				continue
-			case <-ctx.Done():
-			}
-		}
-		return nil, fmt.Errorf("list offsets: %w", err)
 	}
+}
+
+// pick takes the wanted partitions out of an answer. missed is why the answer lacks some.
+func pick(listed kadm.ListedOffsets, missed error, partitions []int32, topics []string) (kadm.Offsets, error) {
+	offsets := kadm.Offsets{}
+	for _, topic := range topics {
+		wanted := partitions
+		switch err := listed[topic][-1].Err; { // kadm puts the topic's error there
+		case errors.Is(err, kerr.UnknownTopicOrPartition):
+			return nil, fmt.Errorf("there is no topic %q", topic)
+		case err != nil || missed != nil && len(wanted) == 0:
+			return nil, fmt.Errorf("list offsets: %w", cmp.Or(err, missed))
+		case len(wanted) == 0:
+			wanted = slices.Sorted(maps.Keys(listed[topic]))
+		}
+		for _, p := range wanted {
+			switch o, ok := listed[topic][p]; {
+			case !ok && missed == nil:
+				return nil, fmt.Errorf("topic %s has no partition %d; it has 0 to %d", topic, p, len(listed[topic])-1)
+			case !ok || o.Err != nil:
+				return nil, fmt.Errorf("list offsets of topic %s, partition %d: %w", topic, p, cmp.Or(o.Err, missed))
+			default:
+				offsets.AddOffset(topic, p, o.Offset, -1)
+			}
+		}
+	}
+	return offsets, nil
 }

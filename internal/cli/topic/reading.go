@@ -2,6 +2,7 @@ package topic
 
 import (
 	"context"
+	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,6 +46,8 @@ func (o *reading) reader(ctx context.Context, env *cli.Env) (*scan.Reader, error
 	if err != nil {
 		return nil, err
 	}
+	// The heap is a few answers large, so Go would collect after every few. That is a quarter of a search's time.
+	debug.SetGCPercent(400)
 	return &scan.Reader{Cluster: c, Uncommitted: o.uncommitted, BytesPerSecond: int64(o.mibPerSecond) << 20, Patience: env.Timeout()}, nil
 }
 

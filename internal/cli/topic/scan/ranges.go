@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -41,30 +40,20 @@ type Selection struct {
 // Ranges has a range for each partition, in order. withheld counts the offsets that were left
 // out because they lie behind the start of an open transaction.
 func (s Selection) Ranges(ctx context.Context, admin *kadm.Client) (ranges []Range, withheld int64, err error) {
-	starts, err := s.From.Resolve(ctx, admin, s.Topics...)
+	starts, err := s.From.ResolveIn(ctx, admin, s.Partitions, s.Topics...)
 	if err != nil {
 		return nil, 0, err
 	}
-	for _, topic := range s.Topics {
-		for _, p := range s.Partitions {
-			if _, ok := starts.Lookup(topic, p); !ok {
-				return nil, 0, fmt.Errorf("topic %s has no partition %d; it has 0 to %d", topic, p, len(starts[topic])-1)
-			}
-		}
-	}
 	var ends, stable kadm.Offsets
 	if s.To != nil {
-		if ends, err = s.To.Resolve(ctx, admin, s.Topics...); err == nil && !s.Uncommitted {
-			stable, err = position.Stable(ctx, admin, s.Topics...)
+		if ends, err = s.To.ResolveIn(ctx, admin, s.Partitions, s.Topics...); err == nil && !s.Uncommitted {
+			stable, err = position.Stable(ctx, admin, s.Partitions, s.Topics...)
 		}
 		if err != nil {
 			return nil, 0, err
 		}
 	}
 	for _, start := range starts.Sorted() {
-		if len(s.Partitions) > 0 && !slices.Contains(s.Partitions, start.Partition) {
-			continue
-		}
 		r := Range{start.Topic, start.Partition, start.At, Endless}
 		if s.To != nil {
 			r.To = max(r.From, ends[r.Topic][r.Partition].At)

@@ -36,7 +36,7 @@ func NewPlan(ctx context.Context, reader *scan.Reader, q Query) (*Plan, error) {
 	p := &Plan{Query: q, Withheld: withheld}
 	var cuts kadm.Offsets
 	if !q.Until.IsZero() {
-		if cuts, err = position.At(q.Until).Resolve(ctx, admin, q.Topic); err != nil {
+		if cuts, err = position.At(q.Until).ResolveIn(ctx, admin, q.Partitions, q.Topic); err != nil {
 			return nil, err
 		}
 	}
