@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/cli/cheat"
 	"github.com/chronik/chronik/internal/cli/cluster"
 	"github.com/chronik/chronik/internal/cli/doctor"
+	"github.com/chronik/chronik/internal/cli/group"
 	"github.com/chronik/chronik/internal/cli/logfile"
 	"github.com/chronik/chronik/internal/cli/node"
 	"github.com/chronik/chronik/internal/cli/profile"
@@ -36,7 +37,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	}
 	root.SetVersionTemplate("chronik {{.Version}}\n")
 	env.AddFlags(root)
-	root.AddCommand(topic.Command(env))
+	root.AddCommand(topic.Command(env), group.Command(env))
 	root.AddCommand(backup.Commands(env)...)
 	root.AddCommand(cluster.Command(env), node.Command(env), logfile.Command(env))
 	root.AddCommand(access.Commands(env)...)

@@ -1,0 +1,82 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/coordinator/group/insight"
+	"github.com/chronik/chronik/internal/model"
+)
+
+func describeCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:               "describe GROUP",
+		Short:             "Show a group's members, and its offset and lag in each partition",
+		Example:           "  chronik group describe billing",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: env.CompleteGroups,
+		RunE:              connected(env, session.describe),
+	}
+}
+
+type description struct {
+	*summary
+	Members    []member    `json:"members"`
+	Partitions insight.Lag `json:"partitions"`
+}
+
+func (s session) describe(ctx context.Context, args []string) error {
+	g, err := s.find(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	members, err := s.members(ctx, g)
+	if err != nil {
+		return fmt.Errorf("describe group %q: %w", g.Group, err)
+	}
+	slices.SortFunc(members, func(a, b member) int { return cmp.Compare(a.Member, b.Member) })
+	d := description{g, append([]member{}, members...), g.lag}
+	return s.env.Print(d, d.page)
+}
+
+func (d description) page(p *cli.Page) {
+	records, age := d.Words()
+	p.Field("group", d.Group)
+	p.Field("type", d.Type)
+	p.Field("state", d.State)
+	p.Field("coordinator", d.Coordinator)
+	p.Field("members", len(d.Members))
+	p.Field("lag", records)
+	p.Field("age", age)
+	readers := make(map[model.TopicPartition][]string)
+	if len(d.Members) > 0 {
+		rows := p.Table("member", "instance", "client", "host", "assigned")
+		for _, m := range d.Members {
+			var assigned []string
+			for _, topic := range slices.Sorted(maps.Keys(m.Assigned)) {
+				var numbers []string
+				for _, n := range slices.Sorted(slices.Values(m.Assigned[topic])) {
+					at := model.TopicPartition{Topic: topic, Partition: model.Partition(n)}
+					readers[at], numbers = append(readers[at], m.ClientID+m.Host), append(numbers, strconv.Itoa(int(n)))
+				}
+				assigned = append(assigned, topic+":"+strings.Join(numbers, ","))
+			}
+			rows.Row(m.Member, orDash(m.Instance), m.ClientID, m.Host, strings.Join(assigned, " "))
+		}
+	}
+	if len(d.Partitions) > 0 {
+		rows := p.Table("topic", "partition", "offset", "end", "lag", "age", "reader")
+		for _, l := range d.Partitions {
+			records, age := l.Words()
+			rows.Row(l.Topic, l.Partition, l.Offset, orDash(l.End), records, age, readers[model.TopicPartition{Topic: l.Topic, Partition: l.Partition}])
+		}
+	}
+}

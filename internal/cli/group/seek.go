@@ -1,0 +1,136 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/cli/position"
+	"github.com/chronik/chronik/internal/model"
+)
+
+// seeking is what the flags of seek say.
+type seeking struct {
+	to      *position.Position // nil: the offsets are those of toGroup, or the group's own, plus by
+	toGroup string
+	by      int64
+	chosen  selection
+	dryRun  bool
+}
+
+func seekCommand(env *cli.Env) *cobra.Command {
+	var o seeking
+	var to string
+	var topics []string
+	cmd := &cobra.Command{
+		Use:   "seek GROUP (--to POSITION | --by N | --to-group OTHER)",
+		Short: "Move a group's offsets, after a preview",
+		Long: `Show what the group would read again or skip, ask, and move its offsets. They stay within
+the log. The group must have no members. If it does not exist, --topic or --to-group creates it.`,
+		Example: `  chronik group seek billing --to start --dry-run
+  chronik group seek billing --to @-1h --topic orders --yes
+  chronik group seek billing --by 1 --topic orders:0 --yes`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: env.CompleteGroups,
+		PreRunE:           func(*cobra.Command, []string) error { return o.parse(to, topics) },
+		RunE:              connected(env, func(s session, ctx context.Context, args []string) error { return s.seek(ctx, args[0], o) }),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&to, "to", "", "a `position`: start, end, an offset, +N after the start, -N before the end, @2026-12-18T10:00 or @-1h")
+	flags.Int64Var(&o.by, "by", 0, "skip `N` offsets, or go back if it is negative")
+	flags.StringVar(&o.toGroup, "to-group", "", "take the offsets of another `group`")
+	flags.StringArrayVarP(&topics, "topic", "t", nil, "a `topic`, or partitions as in orders:0,3; may be repeated (default: all that have offsets)")
+	flags.BoolVar(&o.dryRun, "dry-run", false, "only show the preview")
+	cli.CompleteFlag(cmd, "to", cli.Words("start", "end"))
+	cli.CompleteFlag(cmd, "to-group", env.CompleteGroups)
+	cli.CompleteFlag(cmd, "topic", env.CompleteTopics)
+	return cmd
+}
+
+func (o *seeking) parse(to string, topics []string) (err error) {
+	if len(slices.DeleteFunc([]bool{to != "", o.by != 0, o.toGroup != ""}, func(given bool) bool { return !given })) != 1 {
+		return cli.Usagef("give one of --to, --by and --to-group")
+	}
+	if to != "" {
+		at, err := position.Parse(to, time.Now())
+		if err != nil {
+			return cli.Usagef("--to: %w", err)
+		}
+		o.to = &at
+	}
+	o.chosen, err = parseSelection(topics)
+	return err
+}
+
+func (s session) seek(ctx context.Context, id string, o seeking) error {
+	g, err := s.find(ctx, id)
+	if errors.Is(err, errNoGroup) && (o.toGroup != "" || o.to != nil && len(o.chosen) > 0) {
+		s.env.Notef("Group %q does not exist yet.", id)
+		g, err = &summary{Group: id}, nil
+	}
+	source := g
+	if err == nil && o.toGroup != "" {
+		source, err = s.find(ctx, o.toGroup)
+	}
+	if err != nil {
+		return err
+	}
+	g.Type = cmp.Or(g.Type, source.Type)
+	if len(o.chosen) == 0 {
+		for topic := range source.lag.Topics {
+			o.chosen[topic] = nil
+		}
+	}
+	if len(o.chosen) == 0 {
+		return fmt.Errorf("group %q has no offsets; name a topic with --topic", source.Group)
+	}
+	known, err := s.cluster.ListTopicsWithInternal(ctx, o.chosen.topics()...)
+	if err != nil {
+		return fmt.Errorf("look the topics up: %w", err)
+	}
+	moves, err := o.chosen.blankMoves(known)
+	if err != nil {
+		return err
+	}
+	logs := s.extents(ctx, o.chosen.topics())
+	if moves, err = s.aim(ctx, moves, o, source, logs); err != nil {
+		return err
+	}
+	return s.carryOut(ctx, g, moves, logs, o.dryRun)
+}
+
+// aim gives moves their targets. It drops those that have no offset to go by.
+func (s session) aim(ctx context.Context, moves []move, o seeking, source *summary, logs map[model.TopicPartition]extent) (aimed []move, err error) {
+	var resolved kadm.Offsets
+	if o.to != nil {
+		if resolved, err = o.to.Resolve(ctx, s.cluster.Client, o.chosen.topics()...); err != nil {
+			return nil, err
+		}
+	}
+	for _, m := range moves {
+		log, answered := logs[model.TopicPartition{Topic: m.Topic, Partition: m.Partition}]
+		from := source.offsetOf(m.Topic, m.Partition)
+		switch at, ok := resolved.Lookup(m.Topic, int32(m.Partition)); {
+		case ok:
+			m.To = new(model.Offset(at.At))
+		case o.to != nil || !answered:
+			return nil, fmt.Errorf("the leader of partition %d of topic %q does not answer", m.Partition, m.Topic)
+		case from == nil:
+			continue
+		default:
+			m.To = new(log.clamp(log.clamp(*from) + min(model.Offset(o.by), log.end)))
+		}
+		aimed = append(aimed, m)
+	}
+	if len(aimed) == 0 {
+		return nil, fmt.Errorf("group %q has no offsets in these partitions; use --to", source.Group)
+	}
+	return aimed, nil
+}

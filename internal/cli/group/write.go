@@ -1,0 +1,122 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/model"
+)
+
+// write makes moves, which are in order, by the requests that any tool sends.
+func (s session) write(ctx context.Context, g *summary, moves []move) error {
+	return s.retry(ctx, func(ctx context.Context) error {
+		if g.Type == share {
+			return s.alterStarts(ctx, g.Group, moves)
+		}
+		if err := s.commit(ctx, g.Group, moves); err != nil {
+			return err
+		}
+		var gone kadm.TopicsSet
+		for _, m := range moves {
+			if m.To == nil && m.From != nil {
+				gone.Add(m.Topic, int32(m.Partition))
+			}
+		}
+		return s.deleteCommitted(ctx, g.Group, gone)
+	})
+}
+
+// commit names topics by their ids, so that one that is replaced meanwhile gets nothing.
+func (s session) commit(ctx context.Context, id string, moves []move) error {
+	r := kmsg.NewPtrOffsetCommitRequest()
+	r.Group = id
+	for _, m := range moves {
+		if m.To == nil {
+			continue
+		}
+		if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != m.Topic {
+			r.Topics = append(r.Topics, kmsg.OffsetCommitRequestTopic{Topic: m.Topic, TopicID: m.topicID})
+		}
+		t := &r.Topics[len(r.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{
+			Partition: int32(m.Partition), Offset: int64(*m.To), LeaderEpoch: int32(m.leaderEpoch), Metadata: &m.metadata,
+		})
+	}
+	if len(r.Topics) == 0 {
+		return nil
+	}
+	resp, err := r.RequestWith(ctx, s.cluster)
+	if err != nil {
+		return err
+	}
+	var codes []int16
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			codes = append(codes, p.ErrorCode)
+		}
+	}
+	return refusal(codes)
+}
+
+func (s session) alterStarts(ctx context.Context, id string, moves []move) error {
+	r := kmsg.AlterShareGroupOffsetsRequest{GroupID: id}
+	for _, m := range moves {
+		if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != m.Topic {
+			r.Topics = append(r.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: m.Topic})
+		}
+		t := &r.Topics[len(r.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{
+			Partition: int32(m.Partition), StartOffset: int64(*cmp.Or(m.To, new(model.NoOffset))),
+		})
+	}
+	resp, err := r.RequestWith(ctx, s.cluster)
+	if err != nil {
+		return err
+	}
+	var codes []int16
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			codes = append(codes, p.ErrorCode)
+		}
+	}
+	return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), refusal(codes))
+}
+
+func (s session) deleteCommitted(ctx context.Context, id string, partitions kadm.TopicsSet) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	deleted, err := s.cluster.DeleteOffsets(ctx, id, partitions)
+	return cmp.Or(err, deleted.Error())
+}
+
+func (s session) deleteStarts(ctx context.Context, id string, topics []string) error {
+	r := kmsg.DeleteShareGroupOffsetsRequest{GroupID: id}
+	for _, topic := range topics {
+		r.Topics = append(r.Topics, kmsg.DeleteShareGroupOffsetsRequestTopic{Topic: topic})
+	}
+	resp, err := r.RequestWith(ctx, s.cluster)
+	if err != nil {
+		return err
+	}
+	var codes []int16
+	for _, t := range resp.Topics {
+		codes = append(codes, t.ErrorCode)
+	}
+	return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), refusal(codes))
+}
+
+// refusal is the first error among a request's parts. It says if other parts are done.
+func refusal(codes []int16) error {
+	err := kerr.ErrorForCode(cmp.Or(codes...))
+	if err != nil && slices.Contains(codes, 0) {
+		return fmt.Errorf("only a part is done, which `chronik group describe` shows: %w", err)
+	}
+	return err
+}
