@@ -242,7 +242,11 @@ func (w *world) compare() {
 
 // Whatever happens, each record fares as the model says, and in the end all are finished.
 func TestRangesFareAsSingleRecordsWould(t *testing.T) {
-	for seed := range uint64(500) {
+	seeds := uint64(500)
+	if testing.Short() {
+		seeds = 50
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newWorld(t, seed)
 			often := []func(){w.fetch, w.fetch, w.acknowledge, w.acknowledge, w.wait, w.write, w.write, w.mail}
