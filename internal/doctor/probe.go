@@ -19,7 +19,7 @@ func checkAddresses(f *Facts, out *findings) {
 	wrong := func(status Status, what, meaning string, nodes ...int32) {
 		out.add(Finding{
 			Status: status, What: what, Meaning: meaning,
-			Remedy:   "Give the node an address at which all clients reach it (advertised.listeners), or open the way there.",
+			Remedy:   "If the node runs, give it an address at which all clients reach it (advertised.listeners), or open the way there.",
 			Commands: run("chronik-server --advertised-addr HOST"),
 		}, nodes...)
 	}

@@ -3,6 +3,7 @@ package doctor
 
 import (
 	"context"
+	"net"
 	"slices"
 	"strings"
 
@@ -90,6 +91,9 @@ func (f *flags) examine(ctx context.Context, env *cli.Env, local bool) (none doc
 	if err != nil {
 		return none, err
 	}
-	facts := gather.Cluster(ctx, options, env.Admin)
+	facts := gather.Cluster(ctx, options, func(ctx context.Context, n *doctor.Node, path string, into any) error {
+		host, _, _ := net.SplitHostPort(n.Address) // the node was reached there
+		return env.AdminOf(ctx, cli.KnownNode{ID: n.ID, Host: host, Settings: n.Settings}, path, into)
+	})
 	return doctor.Examine(facts, f.skip), context.Cause(ctx)
 }

@@ -102,3 +102,14 @@ func TestCertificatesThatExpireAreFound(t *testing.T) {
 	c := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, "cluster.ssl.certificate.file="+sooner, "cluster.ssl.key.file="+sooner, "cluster.ssl.ca.file="+sooner)
 	expect(t, c.Nodes[0], nil, 2, `critical cluster.certificates: .* of the cluster port expires`)
 }
+
+func TestAServerThatHangsHidesNoOtherNode(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	b := brokertest.Start(t, t.TempDir())
+	b.Addr = silent.Addr().String() + "," + b.Addr
+	expect(t, b, nil, 0, "13 ok")
+}

@@ -35,7 +35,7 @@ func nagiosText(r *doctor.Report) string {
 		lines[0] += fmt.Sprintf(" %s=%d", s, r.Count(s))
 	}
 	for _, e := range all {
-		line := fmt.Sprintf("%s %s: %s. %s %s", e.Status, e.checks, strings.TrimSuffix(e.Headline(), "."), e.Meaning, e.Remedy)
+		line := fmt.Sprintf("%s %s: %s. %s %s", e.Status, e.checks, strings.TrimRight(e.Headline(), ".?"), e.Meaning, e.Remedy)
 		for _, command := range e.Commands {
 			line += " [" + command + "]"
 		}

@@ -22,7 +22,7 @@ import (
 )
 
 // Admin decodes a page of a node's admin listener. It is called concurrently.
-type Admin func(ctx context.Context, node int32, path string, into any) error
+type Admin func(ctx context.Context, node *doctor.Node, path string, into any) error
 
 // visit is one look at a cluster.
 type visit struct {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -80,9 +79,8 @@ func (v *visit) identify(ctx context.Context, d *client.Direct, n *doctor.Node) 
 }
 
 func (v *visit) readHost(ctx context.Context, n *doctor.Node) error {
-	if err := v.admin(ctx, n.ID, host.Path, &n.Host); err != nil {
-		// Without the node's name, the same reason on all nodes is one finding.
-		return errors.New(strings.TrimPrefix(err.Error(), fmt.Sprintf("node %d: ", n.ID)))
+	if err := v.admin(ctx, n, host.Path, &n.Host); err != nil {
+		return err
 	}
 	if n.Host.Node != n.ID || n.Host.ClusterID != textOf(v.metadata.ClusterID) {
 		return fmt.Errorf("the admin listener that answers is that of node %d of cluster %q", n.Host.Node, n.Host.ClusterID)
