@@ -73,8 +73,7 @@ func (r *restoration) commitsByGroup() map[string]kadm.Offsets {
 }
 
 // checkGroups fails if a commit would be refused, or would replace an offset.
-func (r *restoration) checkGroups(ctx context.Context) error {
-	wanted := r.commitsByGroup()
+func (r *restoration) checkGroups(ctx context.Context, wanted map[string]kadm.Offsets) error {
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -102,16 +101,25 @@ func (r *restoration) checkGroups(ctx context.Context) error {
 	return nil
 }
 
-func (r *restoration) commitGroups(ctx context.Context) error {
-	if err := r.checkGroups(ctx); err != nil { // again: the records may have taken hours
-		return err
-	}
+// commitGroups goes on after a group that fails, and names the offsets that it should have.
+func (r *restoration) commitGroups(ctx context.Context) (failed error) {
 	groups := r.commitsByGroup()
+	inUse := r.checkGroups(ctx, groups) != nil // again: the records may have taken hours
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
-		err := persist(ctx, r.env.Timeout(), func(ctx context.Context) error { return r.cluster.CommitAllOffsets(ctx, group, groups[group]) })
-		if err != nil {
-			return fmt.Errorf("commit for group %q: %w", group, err)
+		var err error
+		if inUse {
+			err = r.checkGroups(ctx, map[string]kadm.Offsets{group: groups[group]})
+		}
+		if err == nil {
+			err = persist(ctx, r.env.Timeout(), func(ctx context.Context) error { return r.cluster.CommitAllOffsets(ctx, group, groups[group]) })
+		}
+		if err == nil {
+			continue
+		}
+		failed = cmp.Or(failed, fmt.Errorf("commit for group %q: %w", group, err))
+		for _, o := range groups[group].Sorted() {
+			r.env.Notef("Not committed: group %q, topic %s, partition %d, offset %d", group, o.Topic, o.Partition, o.At)
 		}
 	}
-	return nil
+	return failed
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
@@ -62,6 +63,9 @@ func (r *restoration) run(ctx context.Context, names []string) error {
 			}
 			return err
 		}
+		if err := r.commitGroups(ctx); err != nil {
+			return fmt.Errorf("the topics are restored, but not all groups; chronik group seek sets their offsets: %w", err)
+		}
 		result.Status = "restored"
 	}
 	return r.env.Print(result, result.page)
@@ -91,7 +95,7 @@ func (r *restoration) checkCluster(ctx context.Context) (err error) {
 			r.env.Notef("Topic %s has records older than its retention.ms, which the cluster may delete at once; -c retention.ms=-1 keeps them.", t.Name)
 		}
 	}
-	return r.checkGroups(ctx)
+	return r.checkGroups(ctx, r.commitsByGroup())
 }
 
 func (r *restoration) eachPartition(ctx context.Context, label string, do func(context.Context, *target, int, *cli.Progress) error) error {
@@ -139,12 +143,19 @@ func (r *restoration) restore(ctx context.Context) error {
 		t.id, r.created = a.ID, append(r.created, t.Name)
 	}
 	r.cluster.AwaitPartitions(ctx, partitions)
+	if err := r.finishSettings(ctx, r.cluster.ValidateAlterTopicConfigs); err != nil { // a right may be missing
+		return err
+	}
 	if err := r.eachPartition(ctx, "restoring", r.load); err != nil {
 		return err
 	}
+	return r.finishSettings(ctx, r.cluster.AlterTopicConfigs)
+}
+
+func (r *restoration) finishSettings(ctx context.Context, alter func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error)) error {
 	for _, t := range r.targets {
 		_, changes := t.loading()
-		answers, err := r.cluster.AlterTopicConfigs(ctx, changes, t.Name)
+		answers, err := alter(ctx, changes, t.Name)
 		for _, a := range answers {
 			err = cmp.Or(err, client.Explain(a.Err, a.ErrMessage))
 		}
@@ -152,5 +163,5 @@ func (r *restoration) restore(ctx context.Context) error {
 			return fmt.Errorf("give topic %s its settings: %w", t.Name, err)
 		}
 	}
-	return r.commitGroups(ctx)
+	return nil
 }
