@@ -103,6 +103,7 @@ func (b *Broker) logDirUsages() []metrics.LogDir {
 		all = append(all, metrics.LogDir{
 			Path: dir.Absolute(), Full: b.diskOf(dir).Full,
 			Usage: func() (vfs.Usage, error) { return b.fs.Usage(dir.Path) },
+			Kept:  func() int64 { return b.partitions.KeptBytes(dir.Absolute()) },
 		})
 	}
 	return all

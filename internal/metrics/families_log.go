@@ -60,6 +60,11 @@ func logFamilies() []family {
 			help:    "1 if producers are refused, because only log.dir.reserve.bytes are free.",
 			collect: eachLogDir(func(d *logDirUsage) float64 { return d.full }),
 		},
+		{
+			name: "chronik_log_dir_kept_bytes", kind: gauge, labels: []string{"dir"},
+			help:    "Bytes of deleted topics that are kept for delete.topic.grace.ms. They are given up when the disk fills.",
+			collect: eachLogDir(func(d *logDirUsage) float64 { return d.kept }),
+		},
 	}
 }
 

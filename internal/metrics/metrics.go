@@ -55,6 +55,8 @@ type LogDir struct {
 	Usage func() (vfs.Usage, error)
 	// Full returns why producers are refused for lack of space, or nil.
 	Full func() error
+	// Kept returns the bytes of deleted topics that can be brought back.
+	Kept func() int64
 }
 
 func (s *Sources) complete() bool {

@@ -135,6 +135,7 @@ func TestValues(t *testing.T) {
 		"kafka_log_logflushstats_logflushrateandtimems_count": {"": 2},
 		"chronik_group_commit_appends":                        {"": 2},
 		"kafka_log_logmanager_offlinelogdirectorycount":       {"": 0},
+		"chronik_log_dir_kept_bytes":                          {"dir=/disk1": 300},
 		"chronik_data_dir_free_bytes":                         {"": 400},
 	} {
 		if values := got.values(name); !maps.Equal(values, want) {

@@ -66,6 +66,7 @@ type logDirUsage struct {
 	path        string
 	total, free float64
 	full        float64 // 1: producers are refused
+	kept        float64 // of deleted topics
 }
 
 type replication struct {
@@ -100,7 +101,7 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	}
 	for _, dir := range from.LogDirs {
 		if u, err := dir.Usage(); err == nil {
-			s.logDirs = append(s.logDirs, logDirUsage{dir.Path, float64(u.TotalBytes), float64(u.FreeBytes), number(dir.Full() != nil)})
+			s.logDirs = append(s.logDirs, logDirUsage{dir.Path, float64(u.TotalBytes), float64(u.FreeBytes), number(dir.Full() != nil), float64(dir.Kept())})
 		}
 	}
 	if from.Audit != nil {
