@@ -30,6 +30,9 @@
 // takes -long and -kafka too. securing follows docs/securing.md under load. access and authorizer
 // compare with Kafka what ACLs allow: the answers of brokers, and the decisions alone.
 //
+// dashboards has Prometheus scrape three nodes under load, and holds docs/metrics.md and the alerts
+// of monitoring/ to what it finds.
+//
 // A suite is a list of checks that run one after the other; suites run beside
 // each other, each with topics and groups of its own names. The checks were
 // written against Apache Kafka and must stay true of it: a check that Kafka

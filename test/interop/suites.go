@@ -60,6 +60,7 @@ func suites() []suite {
 		{name: "assignors", install: installKafka, run: runAssignors, stage: ownNodes},
 		{name: "bring", install: installBring, run: runBring, stage: ownNodes},
 		{name: "pages", install: installPages, run: runPages, stage: ownNodes},
+		{name: "dashboards", install: installPrometheus, run: runDashboards, stage: ownNodes},
 		{name: "moves", install: installMoves, run: runMoves, stage: ownNodes},
 		{name: "membership", install: installMoves, run: runMembership, stage: ownNodes},
 		{name: "leaders", install: installLeaders, run: runLeaders, stage: ownNodes},

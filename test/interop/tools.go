@@ -22,6 +22,7 @@ type tools struct {
 	python      string // the virtual environment's interpreter
 	nodeModules string
 	kcat        string
+	prometheus  string // the directory with prometheus and promtool
 	built       built
 	previous    []string // chronik-server of each of the releases before; empty: this is no git checkout
 }

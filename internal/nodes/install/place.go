@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 
 	"github.com/chronik/chronik/internal/nodes/command"
 )
@@ -97,24 +98,49 @@ func (p *Place) Need(ctx context.Context, program string, packages ...string) er
 
 // Apt installs Debian's packages.
 func (p *Place) Apt(ctx context.Context, packages ...string) error {
-	if _, err := exec.LookPath("apt-get"); err != nil {
-		return fmt.Errorf("install these and try again: %v", packages)
-	}
-	sudo := []string{}
-	if os.Geteuid() != 0 {
-		sudo = []string{"sudo"}
-	}
-	env := []string{"DEBIAN_FRONTEND=noninteractive"}
-	if !p.aptUpdated {
-		args := append(sudo, "apt-get", "update", "-q")
-		if err := command.Succeed(ctx, command.Line{Args: args, Env: env, Limit: command.InstallMax}); err != nil {
-			return err
-		}
-		p.aptUpdated = true
+	if err := p.updateApt(ctx, packages); err != nil {
+		return err
 	}
 	fmt.Fprintln(os.Stderr, "installing", packages)
-	args := append(sudo, "apt-get", "install", "-y", "-q", "--no-install-recommends")
-	return command.Succeed(ctx, command.Line{Args: append(args, packages...), Env: env, Limit: command.InstallMax})
+	return aptAsRoot(ctx, append([]string{"install", "-y", "-q", "--no-install-recommends"}, packages...)...)
+}
+
+// Unpacked returns a directory with the files of the Debian packages that a manifest names. Their
+// scripts do not run, so no service starts and no user is added. What they depend on is left out.
+func (p *Place) Unpacked(ctx context.Context, name, manifest string) (string, error) {
+	return p.Installed(name, manifest, func(dir string) error {
+		text, err := os.ReadFile(manifest)
+		if err != nil {
+			return err
+		}
+		packages := strings.Fields(string(text))
+		if err := p.updateApt(ctx, packages); err != nil {
+			return err
+		}
+		const script = `apt-get download -q "$@"; for file in *.deb; do dpkg-deb -x "$file" .; rm "$file"; done`
+		return command.Succeed(ctx, command.Line{Args: append([]string{"sh", "-ec", script, "sh"}, packages...), Dir: dir, Limit: command.InstallMax})
+	})
+}
+
+// updateApt renews apt's lists, once. Without apt its error names the packages that are wanted.
+func (p *Place) updateApt(ctx context.Context, wanted []string) error {
+	if _, err := exec.LookPath("apt-get"); err != nil {
+		return fmt.Errorf("install these and try again: %v", wanted)
+	}
+	if p.aptUpdated {
+		return nil
+	}
+	err := aptAsRoot(ctx, "update", "-q")
+	p.aptUpdated = err == nil
+	return err
+}
+
+func aptAsRoot(ctx context.Context, args ...string) error {
+	program := []string{"apt-get"}
+	if os.Geteuid() != 0 {
+		program = []string{"sudo", "apt-get"}
+	}
+	return command.Succeed(ctx, command.Line{Args: append(program, args...), Env: []string{"DEBIAN_FRONTEND=noninteractive"}, Limit: command.InstallMax})
 }
 
 // Exists tells whether a file is there.

@@ -1,0 +1,134 @@
+package interop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/nodes/cluster"
+)
+
+// watchedTopic is written and read while Prometheus scrapes.
+const watchedTopic, watchedPartitions = "watched", 6
+
+// watched is a cluster under load that Prometheus scrapes.
+type watched struct {
+	*ownCluster
+	prometheus
+	client *kgo.Client
+	load   *feed
+}
+
+// runDashboards checks what Strimzi's dashboards and the alerts of monitoring/ get from three nodes.
+func runDashboards(s *suiteRun) {
+	var admins []string
+	s.check("ports for admin listeners", func(c *check) { admins = []string{c.freeAddress(), c.freeAddress(), c.freeAddress()} })
+	if admins == nil {
+		return
+	}
+	s.onOwnNodes(func(id int) []string { return []string{"--admin-addr", admins[id-1]} }, func(o *ownCluster) {
+		o.beside(func(programs *cluster.Cluster) {
+			w := &watched{ownCluster: o}
+			o.check("Prometheus and the load start", func(c *check) {
+				w.prometheus = c.startPrometheus(programs, admins)
+				w.startLoad(c)
+			})
+			if w.client != nil {
+				defer w.client.Close()
+			}
+			if w.load != nil {
+				defer w.load.stop()
+				w.checks()
+			}
+		})
+	})
+}
+
+func (w *watched) checks() {
+	w.check("promtool passes the example and the alerts", promtoolPasses)
+	w.check("all nodes are scraped", func(c *check) { w.finds(c, "sum by (job) (up) == 3", namings()...) })
+	for _, names := range []string{"strimzi", "reporter"} {
+		w.check("panels with names="+names+" are as docs/metrics.md says", func(c *check) { w.showsPanels(c, names) })
+	}
+	w.check("alerts find their metrics", w.rulesHaveSeries)
+	w.check("sums over the nodes are what the client did", w.sumsAreTrue)
+	w.check("a deleted topic's bytes count as kept", w.keepsBytes)
+	w.check("a healthy cluster raises no alert", w.isCalm)
+	w.check("a killed node raises alerts", func(c *check) {
+		c.NoError(w.Node(3).Kill())
+		w.raises(c, "ChronikNodeDown", "ChronikNodeFenced", "ChronikUnderReplicated", "ChronikUnderMinInsync", "ChronikPartitionsOffline")
+		w.sums(c, "kafka_brokers", 2)
+		w.sums(c, `kafka_topic_partition_in_sync_replica{topic="watched"}`, 2*watchedPartitions)
+		w.sums(c, `kafka_topic_partition_replicas{topic="single"}`, cluster.Size) // one of them has no leader
+	})
+}
+
+// startLoad writes and reads in rounds. The group commits before it reads, so it stays a round behind.
+func (w *watched) startLoad(c *check) {
+	var err error
+	w.client, err = kgo.NewClient(kgo.SeedBrokers(w.Addrs()...), kgo.DefaultProduceTopic(watchedTopic),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(100*time.Millisecond), kgo.FetchMaxWait(100*time.Millisecond))
+	c.NoError(err)
+	admin := kadm.NewClient(w.client)
+	_, err = admin.CreateTopic(c.Ctx, cluster.Size, 1, nil, "single")
+	c.NoError(err)
+	_, err = admin.CreateTopic(c.Ctx, watchedPartitions, cluster.Size, map[string]*string{"min.insync.replicas": new("3")}, watchedTopic)
+	c.NoError(err)
+	w.whole(c, watchedTopic)
+	w.client.AddConsumeTopics(watchedTopic)
+	var read kadm.Offsets
+	w.load = feeding(func(first, last int) error {
+		ctx, cancel := context.WithTimeout(w.Ctx, time.Minute)
+		defer cancel()
+		var records []*kgo.Record
+		for n := first; n <= last; n++ {
+			records = append(records, kgo.StringRecord(strconv.Itoa(n)))
+		}
+		err := w.client.ProduceSync(ctx, records...).FirstErr()
+		if len(read) > 0 {
+			err = errors.Join(err, admin.CommitAllOffsets(ctx, "readers", read))
+		}
+		for left := len(records); left > 0 && err == nil; {
+			fetches := w.client.PollFetches(ctx)
+			fetches.EachRecord(func(r *kgo.Record) { read.AddOffset(r.Topic, r.Partition, r.Offset+1, r.LeaderEpoch) })
+			left, err = left-fetches.NumRecords(), fetches.Err()
+		}
+		return err
+	})
+}
+
+// sumsAreTrue ends the load. A series that two nodes serve, or none, would spoil a sum.
+func (w *watched) sumsAreTrue(c *check) {
+	written, err := w.load.end()
+	c.NoError(err)
+	const topic = `{topic="` + watchedTopic + `"}`
+	w.sums(c, "kafka_brokers", cluster.Size)
+	w.sums(c, "kafka_topic_partitions"+topic, watchedPartitions)
+	w.sums(c, "kafka_topic_partition_in_sync_replica"+topic, cluster.Size*watchedPartitions)
+	w.sums(c, "kafka_topic_partition_current_offset"+topic, written)
+	w.sums(c, "kafka_consumergroup_current_offset"+topic, written-feedSize)
+	w.sums(c, "kafka_consumergroup_lag"+topic, feedSize)
+}
+
+func (w *watched) keepsBytes(c *check) {
+	const topic = "deleted"
+	admin := kadm.NewClient(w.client)
+	_, err := admin.CreateTopic(c.Ctx, 1, cluster.Size, nil, topic)
+	c.NoError(err)
+	w.whole(c, topic)
+	c.NoError(w.client.ProduceSync(c.Ctx, &kgo.Record{Topic: topic}).FirstErr())
+	w.sums(c, "chronik_log_dir_kept_bytes", 0)
+	_, err = admin.DeleteTopic(c.Ctx, topic)
+	c.NoError(err)
+	w.finds(c, "chronik_log_dir_kept_bytes > 0", namings()...)
+}
+
+// sums waits until series add up to a number, in every naming.
+func (w *watched) sums(c *check, selector string, want int) {
+	w.finds(c, fmt.Sprintf("sum by (job) (%s) == %d", selector, want), namings()...)
+}

@@ -1,0 +1,123 @@
+package interop
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/nodes"
+	"github.com/chronik/chronik/internal/nodes/cluster"
+)
+
+// installPrometheus takes the machine's own, or unpacks Debian's. To install that would start a service.
+func installPrometheus(ctx context.Context, t *tools) error {
+	if path, err := exec.LookPath("prometheus"); err == nil {
+		t.prometheus = filepath.Dir(path)
+		return nil
+	}
+	dir, err := t.Unpacked(ctx, "prometheus", filepath.Join(t.Sources, "prometheus", "debian.txt"))
+	t.prometheus = filepath.Join(dir, "usr", "bin")
+	return err
+}
+
+// monitoring is the path of one of the files for Prometheus that come with chronik.
+func (t *tools) monitoring(name string) string {
+	return filepath.Join(t.checkout(), "monitoring", name)
+}
+
+// namings are the values of /metrics?names=. Each is scraped by a job of that name.
+func namings() []string { return []string{"jmx", "strimzi", "reporter"} }
+
+// prometheus is the address of one that runs.
+type prometheus string
+
+func (c *check) freeAddress() string {
+	port, err := nodes.FreePort()
+	c.NoError(err)
+	return fmt.Sprint("127.0.0.1:", port)
+}
+
+// startPrometheus has admin listeners scraped every second. Its jobs are copies of the example's,
+// so that the labels that users are given are those that are tested.
+func (c *check) startPrometheus(programs *cluster.Cluster, admins []string) prometheus {
+	example, err := os.ReadFile(c.tools.monitoring("prometheus.yml"))
+	c.NoError(err)
+	_, job, _ := strings.Cut(string(example), "scrape_configs:\n")
+	const targets = `"localhost:19092", "localhost:19093", "localhost:19094"`
+	c.Matches(job, `targets: \[`+targets+`\]`)
+	config := fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [%q]\nscrape_configs:\n", c.tools.monitoring("alerts.yml"))
+	for _, names := range namings() {
+		config += strings.NewReplacer("job_name: chronik", "job_name: "+names, "[strimzi]", "["+names+"]",
+			targets, `"`+strings.Join(admins, `", "`)+`"`).Replace(job)
+	}
+	file, addr := filepath.Join(programs.Dir, "prometheus.yml"), c.freeAddress()
+	c.NoError(os.WriteFile(file, []byte(config), 0o600))
+	server := programs.ByHand(addr, nil, filepath.Join(c.tools.prometheus, "prometheus"), "--config.file", file,
+		"--web.listen-address", addr, "--storage.tsdb.path", filepath.Join(programs.Dir, "series"))
+	c.NoError(server.Start())
+	return prometheus(addr)
+}
+
+// get decodes the data of an answer of Prometheus's API.
+func (p prometheus) get(ctx context.Context, path string, data any) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+string(p)+"/api/v1/"+path, nil)
+	if err != nil {
+		return err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	answer := struct {
+		Data  any
+		Error string
+	}{Data: data}
+	err = json.NewDecoder(response.Body).Decode(&answer)
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s %s", path, response.Status, answer.Error)
+	}
+	return err
+}
+
+// query returns the labels of each series of an expression.
+func (p prometheus) query(ctx context.Context, expression string) (series []map[string]string, err error) {
+	var data struct {
+		Result []struct{ Metric map[string]string }
+	}
+	err = p.get(ctx, "query?query="+url.QueryEscape(expression), &data)
+	for _, r := range data.Result {
+		series = append(series, r.Metric)
+	}
+	return series, err
+}
+
+// scraped waits for what later scrapes will show. look gets the check's context, so that its last
+// error says what is wrong, not that the time is over.
+func (c *check) scraped(look func(context.Context) error) {
+	c.NoError(cluster.Await(c.Ctx, 45*time.Second, 200*time.Millisecond, func(context.Context) error { return look(c.Ctx) }))
+}
+
+// finds waits until an expression has a series in each of the jobs.
+func (p prometheus) finds(c *check, expression string, jobs ...string) {
+	c.scraped(func(ctx context.Context) error {
+		series, err := p.query(ctx, expression)
+		if err != nil {
+			return err
+		}
+		for _, job := range jobs {
+			if !slices.ContainsFunc(series, func(labels map[string]string) bool { return labels["job"] == job }) {
+				return fmt.Errorf("names=%s has no series of %s", job, expression)
+			}
+		}
+		return nil
+	})
+}
