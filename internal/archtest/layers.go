@@ -37,7 +37,7 @@ type Row struct {
 // layers is the table. Think of the arrows before changing it: a new edge upwards or
 // sideways makes two packages one.
 func layers() []Row {
-	return slices.Concat(brokerLayers(), benchLayers(), nodesLayers(), testLayers())
+	return slices.Concat(brokerLayers(), cliLayers(), benchLayers(), nodesLayers(), testLayers())
 }
 
 // brokerLayers are the broker, and what runs it.
@@ -94,9 +94,11 @@ func brokerLayers() []Row {
 		{Package: "internal/coordinator/group/history", Layer: layerCoordinator, Beside: []string{"internal/coordinator/codec"}},
 		{Package: "internal/coordinator/group/tasks", Layer: layerCoordinator},
 		{Package: "internal/coordinator/group/topology", Layer: layerCoordinator},
+		{Package: "internal/coordinator/group/insight", Layer: layerCoordinator, Beside: []string{"internal/coordinator/group/history"}},
+		{Package: "internal/coordinator/group/undo", Layer: layerCoordinator, Beside: []string{"internal/coordinator", "internal/coordinator/codec"}},
 		{Package: "internal/coordinator/group", Layer: layerCoordinator,
 			Beside: []string{"internal/coordinator", "internal/coordinator/codec", "internal/coordinator/group/assignor", "internal/coordinator/group/history", "internal/coordinator/group/tasks",
-				"internal/coordinator/group/topology", "internal/coordinator/sharestate"}},
+				"internal/coordinator/group/topology", "internal/coordinator/sharestate", "internal/coordinator/group/insight", "internal/coordinator/group/undo", "internal/relay"}},
 		{Package: "internal/coordinator/transaction", Layer: layerCoordinator, Beside: []string{"internal/coordinator"}},
 		{Package: "internal/relay", Layer: layerCoordinator, Beside: []string{"internal/coordinator/codec"}},
 		{Package: "internal/share/inflight", Layer: layerCoordinator, Beside: []string{"internal/coordinator/sharestate"}},
@@ -126,6 +128,41 @@ func brokerLayers() []Row {
 		{Package: "cmd/chronik-explore", Layer: layerCommand, Beside: []string{"internal/explore"}},
 
 		{Package: "internal/archtest", Layer: layerCommand, Alone: true},
+	}
+}
+
+// cliLayers are the chronik command line. A broker links only doctor/host of it.
+func cliLayers() []Row {
+	return []Row{
+		{Package: "internal/doctor/host", Layer: layerFormat},
+		{Package: "internal/doctor", Layer: layerProcess},
+		{Package: "internal/doctor/gather", Layer: layerProcess, Beside: []string{"internal/client", "internal/doctor"}},
+
+		{Package: "internal/cli", Layer: layerCommand},
+		{Package: "internal/cli/position", Layer: layerCommand},
+		{Package: "internal/cli/access", Layer: layerCommand, Beside: []string{"internal/cli"}},
+		{Package: "internal/cli/backup", Layer: layerCommand,
+			Beside: []string{"internal/cli", "internal/cli/backup/archive", "internal/cli/position", "internal/cli/topic/scan"}},
+		{Package: "internal/cli/backup/archive", Layer: layerCommand},
+		{Package: "internal/cli/cheat", Layer: layerCommand, Beside: []string{"internal/cli"}},
+		{Package: "internal/cli/cluster", Layer: layerCommand, Beside: []string{"internal/cli", "internal/cli/cluster/survey"}},
+		{Package: "internal/cli/cluster/survey", Layer: layerCommand},
+		{Package: "internal/cli/doctor", Layer: layerCommand, Beside: []string{"internal/cli"}},
+		{Package: "internal/cli/group", Layer: layerCommand, Beside: []string{"internal/cli", "internal/cli/position"}},
+		{Package: "internal/cli/logfile", Layer: layerCommand, Beside: []string{"internal/cli", "internal/cli/logfile/inspect"}},
+		{Package: "internal/cli/logfile/inspect", Layer: layerCommand},
+		{Package: "internal/cli/node", Layer: layerCommand,
+			Beside: []string{"internal/cli", "internal/cli/cluster", "internal/cli/cluster/survey"}},
+		{Package: "internal/cli/profile", Layer: layerCommand, Beside: []string{"internal/cli"}},
+		{Package: "internal/cli/topic", Layer: layerCommand,
+			Beside: []string{"internal/cli", "internal/cli/position", "internal/cli/topic/scan", "internal/cli/topic/search"}},
+		{Package: "internal/cli/topic/scan", Layer: layerCommand, Beside: []string{"internal/cli/position"}},
+		{Package: "internal/cli/topic/search", Layer: layerCommand, Beside: []string{"internal/cli/position", "internal/cli/topic/scan"}},
+		{Package: "internal/cli/txn", Layer: layerCommand, Beside: []string{"internal/cli"}},
+		{Package: "cmd/chronik", Layer: layerCommand,
+			Beside: []string{"internal/cli", "internal/cli/access", "internal/cli/backup", "internal/cli/cheat", "internal/cli/cluster",
+				"internal/cli/doctor", "internal/cli/group", "internal/cli/logfile", "internal/cli/node", "internal/cli/profile",
+				"internal/cli/topic", "internal/cli/txn"}},
 	}
 }
 
@@ -178,8 +215,9 @@ func nodesLayers() []Row {
 func testLayers() []Row {
 	return []Row{
 		{Package: "test", Layer: layerCommand, Alone: true,
-			Beside: []string{"test/acceptance", "test/catchup", "test/failover", "test/faults", "test/figures", "test/figures/many", "test/figures/metadata",
-				"test/guard", "test/interop", "test/profile", "test/stress"}},
+			Beside: []string{"test/acceptance", "test/catchup", "test/failover", "test/faults", "test/figures",
+				"test/figures/many", "test/figures/metadata", "test/guard", "test/interop", "test/profile",
+				"test/stress", "test/operator"}},
 		{Package: "test/checks", Layer: layerCommand, Alone: true, Beside: []string{"internal/nodes/command"}},
 		{Package: "test/interop", Layer: layerCommand, Alone: true,
 			Beside: []string{"internal/nodes", "internal/nodes/command", "test/checks", "internal/nodes/install", "internal/nodes/kafka",
@@ -195,6 +233,7 @@ func testLayers() []Row {
 		{Package: "test/failover", Layer: layerCommand, Alone: true,
 			Beside: []string{"internal/bench/machine", "internal/nodes/command", "internal/nodes/install", "internal/nodes/kafka", "internal/nodes/cluster", "internal/nodes/nets"}},
 		{Package: "test/catchup", Layer: layerCommand, Alone: true, Beside: []string{"internal/bench/machine", "internal/nodes/cluster"}},
+		{Package: "test/operator", Layer: layerCommand, Alone: true, Beside: []string{"internal/bench/machine", "internal/nodes/cluster"}},
 		{Package: "test/guard", Layer: layerCommand, Alone: true, Beside: []string{"internal/bench/machine"}},
 		{Package: "test/profile", Layer: layerCommand, Alone: true,
 			Beside: []string{"internal/nodes/cluster", "internal/bench/load", "internal/bench/machine", "internal/bench/payload", "internal/bench/target", "internal/client"}},
@@ -234,10 +273,10 @@ type Restriction struct {
 func restrictions() []Restriction {
 	return []Restriction{
 		{"go.etcd.io/raft/v3/...", []string{"internal/quorum"}, "the rest knows images, not Raft"},
-		{"github.com/spf13/cobra", []string{"cmd/chronik-bench", "cmd/chronik-server"}, "commands are thin; the work is below them"},
+		{"github.com/spf13/cobra", []string{"cmd/chronik", "cmd/chronik-bench", "cmd/chronik-server", "internal/cli/..."}, "commands are thin; the work is below them"},
 		{"github.com/knadh/koanf/...", []string{"internal/config"}, "config alone reads flags, environment and files"},
-		{"github.com/twmb/franz-go/pkg/kgo", []string{"internal/bench", "internal/bench/groups", "internal/bench/groups", "internal/bench/load", "internal/bench/verify", "internal/brokertest", "internal/client", "test/catchup", "internal/nodes/cluster", "test/clients/members/golang", "test/clients/secured/golang", "test/clients/transactors/golang", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/interop", "test/steady", "test/stress"}, "a broker is no client"},
-		{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/balance/remote", "internal/bench/nodes", "internal/bench/target", "internal/brokertest", "internal/client", "test/catchup", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/interop"}, "a broker is no client"},
+		{"github.com/twmb/franz-go/pkg/kgo", []string{"internal/bench", "internal/bench/groups", "internal/bench/groups", "internal/bench/load", "internal/bench/verify", "internal/brokertest", "internal/cli/...", "internal/client", "internal/doctor/gather", "test/operator", "test/catchup", "internal/nodes/cluster", "test/clients/members/golang", "test/clients/secured/golang", "test/clients/transactors/golang", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/interop", "test/steady", "test/stress"}, "a broker is no client"},
+		{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/balance/remote", "internal/bench/nodes", "internal/bench/target", "internal/brokertest", "internal/cli/...", "internal/client", "internal/doctor/gather", "test/operator", "test/catchup", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/interop"}, "a broker is no client"},
 		{"github.com/prometheus/...", nil, "its init costs a start; see docs/adr/0007"},
 		{"net/http/...", []string{"internal/admin", "internal/client", "internal/sasl/oauth", "internal/sasl/oauth/oauthtest", "test/figures/many", "test/profile", "test/stress/meter"}, "only the admin listener and OAuth speak HTTP"},
 		{"github.com/hanwen/go-fuse/v2/...", []string{"test/faults/mount"}, "the disk below it can be tested without a mount"},
@@ -326,8 +365,7 @@ func forbidden(row Row, imported string, rows map[string]Row, limits []Restricti
 		}
 	}
 	for _, limit := range limits {
-		prefix, whole := strings.CutSuffix(limit.Import, "/...")
-		if (imported == prefix || whole && strings.HasPrefix(imported, prefix+"/")) && !slices.Contains(limit.Only, row.Package) {
+		if covers(limit.Import, imported) && !slices.ContainsFunc(limit.Only, func(only string) bool { return covers(only, row.Package) }) {
 			return fmt.Sprintf("imports %s: %s", imported, limit.Why)
 		}
 	}
@@ -335,4 +373,10 @@ func forbidden(row Row, imported string, rows map[string]Row, limits []Restricti
 		return fmt.Sprintf("imports %s; %s decides and does not act", imported, row.Package)
 	}
 	return ""
+}
+
+// covers reports whether a pattern names a package. One that ends with "/..." names those below too.
+func covers(pattern, pkg string) bool {
+	prefix, whole := strings.CutSuffix(pattern, "/...")
+	return pkg == prefix || whole && strings.HasPrefix(pkg, prefix+"/")
 }
