@@ -44,8 +44,8 @@ func Undelete(ctx context.Context, cluster kmsg.Requestor, name, id string) erro
 		return fmt.Errorf("the answer is about %d topics", len(resp.Topics))
 	}
 	answer := &resp.Topics[0]
-	if answer.ErrorCode == 0 || answer.ErrorMessage == nil {
+	if answer.ErrorMessage == nil {
 		return kerr.ErrorForCode(answer.ErrorCode)
 	}
-	return errors.New(*answer.ErrorMessage)
+	return Explain(kerr.ErrorForCode(answer.ErrorCode), *answer.ErrorMessage)
 }

@@ -84,6 +84,11 @@ func TestUndeleteSurvivesACrashAtEveryStep(t *testing.T) {
 }
 
 func TestACopyThatWasRemovedByHandDoesNotComeBackEmpty(t *testing.T) {
+	testRemovedByHand(t, "")
+	testRemovedByHand(t, "/00000000000000000000.log")
+}
+
+func testRemovedByHand(t *testing.T, file string) {
 	n := newNode(t, vfs.NewMem())
 	n.startDisk()
 	n.apply(&meta.VersionRecord{Version: meta.Newest})
@@ -94,7 +99,7 @@ func TestACopyThatWasRemovedByHandDoesNotComeBackEmpty(t *testing.T) {
 	entries, err := n.fs.ReadDir("data")
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name, "-kept") {
-			err = n.fs.RemoveAll("data/" + e.Name)
+			err = n.fs.RemoveAll("data/" + e.Name + file)
 		}
 	}
 	n.undelete(model.NoNode)

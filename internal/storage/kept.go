@@ -150,11 +150,13 @@ func (d *Disk) syncSegments(dir string) error {
 	return d.fs.SyncDir(dir)
 }
 
-// Intact reports whether a kept log's directory still says whose it is. Somebody may have removed
-// it by hand.
+// Intact reports whether a kept log's directory still has segments, and says whose they are.
+// Somebody may have removed files by hand.
 func (d *Disk) Intact(k Kept) bool {
-	topic, err := ReadTopicID(d.fs, filepath.Join(d.dir, k.name))
-	return err == nil && topic == k.Topic
+	var found survey
+	dir := filepath.Join(d.dir, k.name)
+	topic, err := ReadTopicID(d.fs, dir)
+	return err == nil && topic == k.Topic && found.list(d.fs, dir) == nil && len(found.segments) > 0
 }
 
 // BringBack durably gives kept logs their names again, which have to be free. They must be opened

@@ -18,7 +18,7 @@ import (
 func Command(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "topic", Aliases: []string{"topics"}, Short: "Manage topics, and write, read and search their records"}
 	cmd.AddCommand(
-		createCommand(env), listCommand(env), describeCommand(env), alterCommand(env), deleteCommand(env),
+		createCommand(env), listCommand(env), describeCommand(env), alterCommand(env), deleteCommand(env), undeleteCommand(env),
 		produceCommand(env), consumeCommand(env), grepCommand(env), analyzeCommand(env),
 	)
 	return cmd

@@ -12,7 +12,7 @@ import (
 // outcome is what a change has done to one topic.
 type outcome struct {
 	Topic  string `json:"topic"`
-	Status string `json:"status"` // created, exists, altered, deleted, absent, valid or failed
+	Status string `json:"status"` // created, exists, altered, deleted, undeleted, absent, valid or failed
 	Error  string `json:"error"`
 }
 
