@@ -23,7 +23,7 @@ import (
 // Behaviour: returns the brokers, at the address of the listener that the client came by,
 // and the topics asked for: all of them for an empty list in v0, and for null since v1. A
 // topic that does not exist is created if auto.create.topics.enable and the client allow
-// it. A tagged field of chronik's asks for the deleted topics that are kept (undelete.go).
+// it. A tagged field of chronik's asks for the deleted topics that are kept (ADR 28).
 // Versions: v4 may forbid creation; v7 leader epochs; v8–v10 authorized
 // operations; v9 flexible; v10 topic ids, v12 asking by them (KIP-516); v13
 // top-level error (KIP-1102).

@@ -17,7 +17,7 @@ import (
 //
 // Behaviour: creates or refuses each topic by itself; a topic that is named twice is
 // refused. When the answer comes, the topic is ready and has leaders. A setting of chronik's
-// brings a deleted topic back instead (undelete.go); its leaders are elected afterwards.
+// brings a deleted topic back instead (ADR 28); its leaders are elected afterwards.
 // Versions: v4 defaults for -1 (KIP-464); v5 flexible, and what was created
 // (KIP-525); v7 topic ids.
 

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"errors"
+	"io/fs"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -80,6 +81,23 @@ func TestUndeleteSurvivesACrashAtEveryStep(t *testing.T) {
 		if got, kept := after.partition().Offsets(), after.set.KeptBytes("/data"); got.Start != 1 || got.End != 3 || kept != 0 {
 			t.Fatalf("crash %d of %d: %+v, and %d bytes are kept", i, len(crashes), got, kept)
 		}
+	}
+}
+
+func TestKeepingALogThatCannotBeOpenedStopsNothing(t *testing.T) {
+	before := newNode(t, vfs.NewMem())
+	before.apply(&meta.VersionRecord{Version: meta.Newest})
+	before.create(self)
+	n := newNode(t, vfs.NewFaulty(before.fs, func(op vfs.Op) error {
+		if op.Kind == vfs.OpOpenReadWrite {
+			return fs.ErrPermission
+		}
+		return nil
+	}))
+	n.image = before.image
+	n.apply(&meta.KeepTopicRecord{ID: topicID})
+	if err := n.disk.Err(); err != nil || n.set.KeptBytes("/data") == 0 {
+		t.Errorf("it is not kept: %v", err)
 	}
 }
 

@@ -132,16 +132,22 @@ func (l *Log) syncAndShut() error {
 }
 
 // syncSegments syncs the records of a log that is not open. A process that was killed may have
-// left them in the page cache.
+// left them in the page cache. Files that cannot be opened are passed over: they may be why the
+// topic was deleted, and must not stop the node.
 func (d *Disk) syncSegments(dir string) error {
-	var found survey
-	if err := errors.Join(d.Err(), found.list(d.fs, dir)); err != nil {
+	if err := d.Err(); err != nil {
 		return err
+	}
+	var found survey
+	if err := found.list(d.fs, dir); err != nil {
+		d.logger.Warn("could not look into a deleted partition; it is kept as it is", "err", err)
+		return nil
 	}
 	for _, base := range found.segments {
 		f, err := d.fs.OpenReadWrite(segmentPath(dir, base) + logSuffix)
 		if err != nil {
-			return err
+			d.logger.Warn("could not open a segment of a deleted partition; it is kept as it is", "err", err)
+			continue
 		}
 		if err := errors.Join(f.Sync(), f.Close()); err != nil {
 			return err

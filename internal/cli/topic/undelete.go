@@ -103,6 +103,7 @@ func undelete(ctx context.Context, env *cli.Env, c *client.Cluster, topic model.
 	if err := printOutcomes(env, []outcome{outcomeOf(topic.Name, "undeleted", err)}); err != nil {
 		return err
 	}
+	env.Notef("Any transaction that was open at the deletion is aborted in this topic, even if it commits elsewhere; the leaders log each one.")
 	defer env.Progress("waiting for leaders", 0).Done()
 	c.AwaitPartitions(ctx, map[string]int32{topic.Name: int32(topic.Partitions)})
 	ctx, cancel := context.WithTimeout(ctx, env.Timeout())

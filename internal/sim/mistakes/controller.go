@@ -85,9 +85,9 @@ func metadata() []Mistake {
 	return []Mistake{
 		simulated("snapshot-lacks-lost", "leaves the lost members out of metadata snapshots",
 			Edit{"internal/meta/snapshot.go", `
-			if !yield(&PartitionRecord{`, `
-			p.Lost = nil
-			if !yield(&PartitionRecord{`},
+		if !yield(&PartitionRecord{`, `
+		p.Lost = nil
+		if !yield(&PartitionRecord{`},
 		),
 		simulated("vote-not-synced", "answers a candidate before the vote is durable",
 			Edit{stepsGo, stepsBegin, sentFirst("raftpb.MsgVoteResp")},
