@@ -16,6 +16,14 @@ func Commands(env *cli.Env) []*cobra.Command {
 	return []*cobra.Command{aclCommand(env), userCommand(env), quotaCommand(env)}
 }
 
+// table says what a command has done to the rows, or deleted ones would look like what is left.
+func table(p *cli.Page, cmd *cobra.Command, headers ...string) *cli.Rows {
+	if done, ok := map[string]string{"create": "Created", "alter": "Altered", "set": "Set", "delete": "Deleted"}[cmd.Name()]; ok {
+		p.Line("%s:", done)
+	}
+	return p.Table(headers...)
+}
+
 // refusal prefers the broker's own words to the general ones of an error code.
 func refusal(err error, message *string) error {
 	code, ok := errors.AsType[*kerr.Error](err)

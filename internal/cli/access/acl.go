@@ -55,7 +55,7 @@ func onACLs(env *cli.Env, s *selection, act aclAction, c *cobra.Command) *cobra.
 			return err
 		}
 		return errors.Join(err, env.Print(append([]binding{}, done...), func(p *cli.Page) {
-			rows := p.Table("principal", "host", "permission", "operation", "type", "name", "pattern")
+			rows := table(p, cmd, "principal", "host", "permission", "operation", "type", "name", "pattern")
 			for _, b := range done {
 				rows.Row(b.Principal, b.Host, b.Permission, b.Operation, b.Type, b.Name, b.Pattern)
 			}

@@ -106,7 +106,7 @@ func onQuotas(env *cli.Env, act func(context.Context, *cli.Env, entity, []string
 			return err
 		}
 		return env.Print(append([]quota{}, all...), func(p *cli.Page) {
-			rows := p.Table("entity", "quota", "value")
+			rows := table(p, cmd, "entity", "quota", "value")
 			for _, q := range all {
 				rows.Row(q.Entity, q.Name, strconv.FormatFloat(q.Value, 'f', -1, 64))
 			}

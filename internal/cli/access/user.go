@@ -46,7 +46,7 @@ func completeUsers(env *cli.Env) cobra.CompletionFunc {
 	})
 }
 
-func printUsers(env *cli.Env, users ...kadm.DescribedUserSCRAM) error {
+func printUsers(env *cli.Env, cmd *cobra.Command, users ...kadm.DescribedUserSCRAM) error {
 	type credential struct {
 		User       string `json:"user"`
 		Mechanism  string `json:"mechanism"`
@@ -60,7 +60,7 @@ func printUsers(env *cli.Env, users ...kadm.DescribedUserSCRAM) error {
 		}
 	}
 	return env.Print(all, func(p *cli.Page) {
-		rows := p.Table("user", "mechanism", "iterations")
+		rows := table(p, cmd, "user", "mechanism", "iterations")
 		for _, c := range all {
 			rows.Row(c.User, c.Mechanism, c.Iterations)
 		}
@@ -85,7 +85,7 @@ func findUser(ctx context.Context, c *client.Cluster, name string, isNew bool) (
 }
 
 // changeUser sends a request for each credential: brokers refuse one that names a user twice.
-func changeUser(env *cli.Env, u kadm.DescribedUserSCRAM, send func(kadm.CredInfo) (kadm.AlteredUserSCRAMs, error)) error {
+func changeUser(env *cli.Env, cmd *cobra.Command, u kadm.DescribedUserSCRAM, send func(kadm.CredInfo) (kadm.AlteredUserSCRAMs, error)) error {
 	for _, credential := range u.CredInfos {
 		results, err := send(credential)
 		if r := results[u.User]; err == nil {
@@ -95,7 +95,7 @@ func changeUser(env *cli.Env, u kadm.DescribedUserSCRAM, send func(kadm.CredInfo
 			return fmt.Errorf("%s of user %s: %w", credential.Mechanism, u.User, err)
 		}
 	}
-	return printUsers(env, u)
+	return printUsers(env, cmd, u)
 }
 
 func parseMechanisms(names []string) (all []kadm.ScramMechanism, _ error) {
@@ -153,7 +153,7 @@ func withPassword(env *cli.Env, isNew bool, c *cobra.Command) *cobra.Command {
 			return err
 		}
 		u.CredInfos = credentialsAfter(u.CredInfos, mechanisms, *iterations)
-		return changeUser(env, u, func(c kadm.CredInfo) (kadm.AlteredUserSCRAMs, error) {
+		return changeUser(env, cmd, u, func(c kadm.CredInfo) (kadm.AlteredUserSCRAMs, error) {
 			return cluster.AlterUserSCRAMs(cmd.Context(), nil, []kadm.UpsertSCRAM{{User: u.User, Mechanism: c.Mechanism, Iterations: c.Iterations, Password: password}})
 		})
 	}
@@ -175,7 +175,7 @@ func listUsersCommand(env *cli.Env) *cobra.Command {
 			if err = cmp.Or(err, users.Error()); err != nil {
 				return err
 			}
-			return printUsers(env, users.Sorted()...)
+			return printUsers(env, cmd, users.Sorted()...)
 		},
 	}
 }
@@ -200,7 +200,7 @@ func deleteUserCommand(env *cli.Env) *cobra.Command {
 			if err := env.Confirm("Delete user " + u.User + "?"); err != nil {
 				return err
 			}
-			return changeUser(env, u, func(c kadm.CredInfo) (kadm.AlteredUserSCRAMs, error) {
+			return changeUser(env, cmd, u, func(c kadm.CredInfo) (kadm.AlteredUserSCRAMs, error) {
 				return cluster.AlterUserSCRAMs(cmd.Context(), []kadm.DeleteSCRAM{{User: u.User, Mechanism: c.Mechanism}}, nil)
 			})
 		},
