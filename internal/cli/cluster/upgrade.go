@@ -19,7 +19,7 @@ import (
 )
 
 const upgradeDescription = `upgrade raises metadata.version, by default to the highest that the newest node
-supports. Run it once all nodes run the new release. The cluster refuses while one
+supports. Run it once all nodes run the new release. It refuses while one
 does not, and names it.
 
 This cannot be taken back: earlier releases cannot read the data afterwards.`
@@ -70,6 +70,9 @@ func (u *upgrade) run(ctx context.Context, env *cli.Env) error {
 		return fmt.Errorf("metadata.version is %d, and cannot be lowered to %d", u.From, u.To)
 	case u.To == u.From:
 		return nil
+	}
+	if old := s.IDs(func(n survey.Node) bool { return n.VersionMax > 0 && n.VersionMax < u.To }); len(old) > 0 {
+		return fmt.Errorf("these nodes do not support metadata.version %d, and need a newer release first: %s", u.To, survey.Some(old))
 	}
 	if err := u.ask(ctx, c, env.Timeout(), true); err != nil {
 		return err

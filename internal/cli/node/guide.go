@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,10 +39,12 @@ func (p *plan) find(actions ...action) *step {
 // check has the plan filled, or refuses. It changes nothing in the cluster.
 func (g *guide) check(ctx context.Context, fill func(*survey.State) error) (err error) {
 	var s *survey.State
-	if g.cluster, s, err = cluster.Survey(ctx, g.env); err != nil {
+	if g.cluster, err = g.env.Connect(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(changeable(s), fill(s)); err != nil {
+	progress := g.env.Progress("checking", 0)
+	defer progress.Done()
+	if err := g.await(ctx, func(now *survey.State) (bool, error) { s = now; return true, fill(s) }); err != nil {
 		return err
 	}
 	if g.plan.find(addVote, removeVote, unregister) != nil {
@@ -88,6 +89,9 @@ func (g *guide) run(ctx context.Context) error {
 		s := &g.plan.Steps[i]
 		g.env.Notef("[%d/%d] %s", i+1, len(g.plan.Steps), s.Description)
 		if err := g.take(ctx, s); err != nil {
+			if ctx.Err() != nil {
+				err = errors.New("it is not finished; moves under way go on")
+			}
 			return errors.Join(fmt.Errorf("step %d: %w\nRun the same command again to go on", i+1, err), g.env.Print(g.plan, func(*cli.Page) {}))
 		}
 		s.Done = true

@@ -72,7 +72,7 @@ func changeable(s *survey.State) error {
 		return fmt.Errorf("the metadata quorum has no leader with a majority, so nothing can change: start the voters (%s)", survey.Some(s.IDs(survey.Node.Votes)))
 	}
 	if ids := s.IDs(func(n survey.Node) bool { return n.State == survey.Unreachable }); len(ids) > 0 {
-		return fmt.Errorf("node %d does not answer at %s, though the cluster counts it as up: try again in a few seconds", ids[0], s.Node(ids[0]).Address)
+		return fmt.Errorf("node %d does not answer at %s, though the cluster counts it as up: check that this machine can reach it", ids[0], s.Node(ids[0]).Address)
 	}
 	return nil
 }

@@ -102,6 +102,9 @@ func (g *guide) move(ctx context.Context, st *step, progress *cli.Progress) erro
 			return true, nil
 		}
 		if n := moving(s, st); n > 0 {
+			if earlier == 0 {
+				g.env.Notef("Moves under way end first (%d). If they are throttled, chronik cluster balance --end-throttle lifts that.", n)
+			}
 			earlier = max(earlier, n)
 			progress.Set(int64(earlier-n), int64(earlier))
 			return false, nil

@@ -37,15 +37,22 @@ func Take(ctx context.Context, c *client.Cluster, patience time.Duration) (*Stat
 	if len(up) == 0 {
 		return nil, cmp.Or(ctx.Err(), errors.New("no node answers at the address that it advertises: check advertised.listeners"))
 	}
+	allAnswer := len(up) == len(s.Nodes)
+	if !allAnswer { // others may have taken the lead while we waited
+		if metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Broker(up[0])); err != nil {
+			return nil, fmt.Errorf("ask node %d for the metadata: %w", up[0], err)
+		}
+	}
 	s.addPartitions(metadata.Topics)
 	s.addFenced(ctx, c.Broker(up[0]))
 	asking, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var q *client.Quorum
-	if q, s.QuorumErr = c.Quorum(asking); s.QuorumErr == nil {
+	if q, s.QuorumErr = client.QuorumAt(asking, c.Broker(up[0])); s.QuorumErr == nil {
 		s.addQuorum(q)
 	}
-	if s.Decides() {
+	// This goes to the node that the metadata calls the controller, which could be one that is gone.
+	if s.Decides() && allAnswer {
 		moving, err := c.Reassigning(ctx)
 		if err != nil {
 			return nil, err
