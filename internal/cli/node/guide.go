@@ -52,6 +52,9 @@ func (g *guide) check(ctx context.Context, fill func(*survey.State) error) (err 
 			return err
 		}
 	}
+	if leaves := g.plan.find(unregister); leaves != nil {
+		g.noteDeleted(ctx, leaves.Node)
+	}
 	if g.throttle > 0 {
 		if g.plan.find(awaitSync) != nil {
 			return cli.Usagef("--throttle limits moves, and a node that comes back under its own id needs none")
@@ -69,6 +72,18 @@ func (g *guide) check(ctx context.Context, fill func(*survey.State) error) (err 
 		return empties(p, move.Node)
 	}
 	return remote.Run(ctx, o)
+}
+
+// noteDeleted names the deleted topics that the cluster still keeps. No drain moves them.
+func (g *guide) noteDeleted(ctx context.Context, id int32) {
+	kept, _ := client.KeptTopics(ctx, g.cluster) // an earlier release keeps none, and says so by an error
+	var names []string
+	for _, t := range kept {
+		names = append(names, t.Name)
+	}
+	if len(names) > 0 {
+		g.plan.note("deleted topics cannot be brought back afterwards if they had a replica on node %d; run chronik topic undelete first for any that you need: %s", id, survey.Some(names))
+	}
 }
 
 // run shows the plan, asks, and takes the steps. JSON and YAML come last, and say which are done.
