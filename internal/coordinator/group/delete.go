@@ -117,6 +117,25 @@ func (s *Groups) TopicsChanged(now time.Time, deleted []*meta.Topic) outcome {
 	return s.putAside(now, ids, gone).AndThen(func() outcome { return s.restore(now, s.kept.Groups()...) })
 }
 
+// catchUpOnTopics makes up for deletions that the last coordinator did not live to handle.
+func (s *Groups) catchUpOnTopics(now time.Time) outcome {
+	inUse := make(map[model.TopicID]bool)
+	for _, g := range s.groups {
+		for _, partitions := range g.offsets {
+			for _, o := range partitions {
+				inUse[o.topicID] = true
+			}
+		}
+	}
+	var missed []*meta.Topic
+	for _, t := range s.image.Kept.Sorted() {
+		if inUse[t.ID] {
+			missed = append(missed, &t.Topic)
+		}
+	}
+	return s.TopicsChanged(now, missed)
+}
+
 // putAside takes a step for each of the groups that has offsets of the topics.
 func (s *Groups) putAside(now time.Time, ids []string, gone map[string]*meta.Topic) outcome {
 	for i, id := range ids {

@@ -275,7 +275,7 @@ func (d *driver) leave(version int16, members ...kmsg.LeaveGroupRequestMember) *
 func (d *driver) commitWith(r *kmsg.OffsetCommitRequest) int16 {
 	d.t.Helper()
 	resp := send(d, func(err error) *kmsg.OffsetCommitResponse { return commitError(r, commitCodeOf(err)) },
-		func(w *waiter) outcome { return d.s.CommitOffsets(d.now, w, d.by, r) }).now()
+		func(w *waiter) outcome { return d.s.commitOffsetsBy(d.now, w, d.by, r) }).now()
 	return resp.Topics[0].Partitions[0].ErrorCode
 }
 

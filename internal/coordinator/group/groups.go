@@ -80,7 +80,7 @@ func (s *Groups) Loaded(now time.Time) outcome {
 		s.settle(now, id)
 	}
 	s.due.Set(deadlineKey{kind: expiryBegins}, now.Add(s.config.OffsetsRetentionCheckInterval))
-	return out.AndThen(func() outcome { return s.restore(now, s.kept.Groups()...) })
+	return out.AndThen(func() outcome { return s.catchUpOnTopics(now) })
 }
 
 // resumeClassic goes on with a group as its record has it.

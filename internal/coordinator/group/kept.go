@@ -143,8 +143,7 @@ func (s *Groups) appendRestored(records []coordinator.Record, now time.Time, id 
 		}
 		wanted := was.Offset != model.NoOffset
 		if g := s.groups[id]; g != nil {
-			is, has := g.offsets[t.Name][p.Partition]
-			wanted = wanted && g.managed[Share] == nil && (!has || !is.isOf(t.ID))
+			wanted = wanted && g.managed[Share] == nil && g.offsets[t.Name][p.Partition].topicID != t.ID
 		}
 		if wanted {
 			records = append(records, offsetRecord(id, t.Name, p.Partition, offset{

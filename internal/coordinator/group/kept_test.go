@@ -124,6 +124,7 @@ func TestOffsetsComeBackOnlyWithTheirOwnTopic(t *testing.T) {
 	deleted := remove()
 	other, one := model.TopicID{9}, []model.NodeID{1}
 	d.metadata(&meta.TopicRecord{ID: other, Name: "t"}, &meta.PartitionRecord{Topic: other, Partition: meta.Partition{Replicas: one, ISR: one, Leader: 1}})
+	d.isAt(-1)
 	d.apply(d.s.TopicsChanged(d.now, deleted))
 	d.isAt(-1)
 	d.setBy(2, "t", 7)
@@ -136,4 +137,13 @@ func TestOffsetsComeBackOnlyWithTheirOwnTopic(t *testing.T) {
 	d.apply(d.s.TopicsChanged(d.now, deleted)) // news of the deletion that comes late
 	d.isAt(5)
 	d.keeps("topic_deleted t=7, offsets_set t=-1, offsets_set t=-1")
+}
+
+func TestTheNextCoordinatorMakesUpForAMissedDeletion(t *testing.T) {
+	d := newConsumerDriver(t, 1)
+	d.setBy(1, "t", 5)
+	d.metadata(&meta.KeepTopicRecord{ID: idOfTopic("t")})
+	d = d.reload()
+	d.isAt(-1)
+	d.keeps("topic_deleted t=5, offsets_set t=-1")
 }

@@ -30,8 +30,13 @@ func (s *Groups) FetchOffsets(w *waiter, r kmsg.OffsetFetchRequestGroup, stable 
 	for _, t := range asked {
 		found := kmsg.NewOffsetFetchResponseGroupTopic()
 		found.Topic, found.TopicID = t.Topic, t.TopicID
+		live := s.image.Topics.ByName(t.Topic)
 		for _, p := range t.Partitions {
-			one := committed.fetch(t.Topic, model.Partition(p))
+			of := committed
+			if o := committed[t.Topic][model.Partition(p)]; live != nil && !o.isOf(live.ID) {
+				of = nil // an earlier topic's, whose deletion is not handled
+			}
+			one := of.fetch(t.Topic, model.Partition(p))
 			if stable && pending[model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p)}] > 0 {
 				one = offsets(nil).fetch(t.Topic, model.Partition(p))
 				one.ErrorCode = kerr.UnstableOffsetCommit.Code

@@ -55,7 +55,12 @@ const (
 
 // CommitOffsets keeps offsets. The topics are known to exist; their ids, where
 // they have one, are in the request.
-func (s *Groups) CommitOffsets(now time.Time, w *waiter, by undo.Author, r *kmsg.OffsetCommitRequest) outcome {
+func (s *Groups) CommitOffsets(now time.Time, w *waiter, r *kmsg.OffsetCommitRequest) outcome {
+	return s.commitOffsetsBy(now, w, undo.Author{}, r)
+}
+
+// commitOffsetsBy is CommitOffsets with an author, which matters only if that is no member.
+func (s *Groups) commitOffsetsBy(now time.Time, w *waiter, by undo.Author, r *kmsg.OffsetCommitRequest) outcome {
 	g := s.groups[r.Group]
 	code := s.checkCommit(g, r)
 	if code != nil {

@@ -23,7 +23,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, by undo.Author, r *kmsg.
 	}
 	failure := func(err error) *kmsg.OffsetCommitResponse { return commitError(r, commitCodeOf(err)) }
 	return ask(ctx, c, r.Group, failure, func(s *Groups, now time.Time, w *waiter) outcome {
-		return s.CommitOffsets(now, w, by, r)
+		return s.commitOffsetsBy(now, w, by, r)
 	})
 }
 
