@@ -52,16 +52,34 @@ SEED ?= 1
 SECONDS ?= 60
 FAULTS ?=
 
+# What a release is built for, as os/arch,os/arch (empty: all), and where it goes.
+PLATFORMS ?=
+DIST ?= dist
+
+# Not empty: the packages get the checks that take minutes, too.
+LONG ?=
+
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test race lint format interop acceptance failover catchup figures figures-many compare stress profile pgo bench guard faults fuzz crash sim plants explore nightly apis metrics clean
+.PHONY: help build release packages test race lint format interop acceptance failover catchup figures figures-many compare stress profile pgo bench guard faults fuzz crash sim plants explore nightly apis metrics clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build: ## build bin/chronik-server
-	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
+# The programs of a release take the same profile, so what they share is compiled once.
+RELEASED := ./cmd/chronik ./cmd/chronik-server
+
+build: ## build the programs into bin/
+	CGO_ENABLED=0 go build -trimpath -pgo=cmd/chronik-server/default.pgo -o bin/ $(RELEASED)
+	CGO_ENABLED=0 go build -trimpath -o bin/ $(filter-out $(RELEASED),$(wildcard ./cmd/*))
+
+release: ## build archives, .deb, .rpm, images and the chart of a tag, or else a snapshot: PLATFORMS=linux/amd64 DIST=dist
+	CGO_ENABLED=0 go -C packaging run -trimpath . -platforms '$(PLATFORMS)' -out '$(abspath $(DIST))'
+
+# As root. Installs what it needs: helm, iproute2, and with LONG debootstrap.
+packages: ## build the packages twice, compare them, and run the image and the chart's nodes: LONG=1
+	packaging/check/run $(if $(LONG),-long)
 
 test: ## run the tests
 	go test ./...
@@ -70,10 +88,10 @@ race: ## run the tests with the race detector
 	go test -race -short ./...
 
 format: ## format the sources
-	gofmt -w cmd internal test
+	gofmt -w cmd internal packaging test
 
 lint: $(LINT) ## check the sources (golangci-lint, pinned; built on first use)
-	@unformatted=$$(gofmt -l cmd internal test); [ -z "$$unformatted" ] || { echo "not formatted: $$unformatted"; exit 1; }
+	@unformatted=$$(gofmt -l cmd internal packaging test); [ -z "$$unformatted" ] || { echo "not formatted: $$unformatted"; exit 1; }
 	$(LINT) run ./...
 
 $(LINT):
@@ -161,6 +179,8 @@ nightly: ## what takes hours: crashes, faults, simulated clusters, planted mista
 	go test ./internal/explore -run Planted -timeout 2h -args -plants
 	go run ./cmd/chronik-explore -states 1000000000 -minutes 60 -memory 12
 	$(MAKE) fuzz T=1m
+	$(MAKE) packages LONG=1
+	$(MAKE) $(LINT) && cd packaging && ../$(LINT) run ./...
 
 apis: ## write docs/apis.md anew from the table of APIs
 	go test ./internal/api -run '^TestApisDoc' -count=1 -args -update
@@ -169,4 +189,4 @@ metrics: ## write docs/metrics.md anew from the list of metrics
 	go test ./internal/metrics -run '^TestMetricsDoc' -count=1 -args -update
 
 clean: ## remove what was built and installed
-	rm -rf bin .cache
+	rm -rf bin dist .cache

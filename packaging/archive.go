@@ -1,0 +1,104 @@
+package main
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"bytes"
+	"errors"
+	"io/fs"
+	"regexp"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
+)
+
+func (r *release) writeArchive(b *built) error {
+	pack, suffix := tarGzip, ".tar.gz"
+	if b.os == "windows" {
+		pack, suffix = zipOf, ".zip"
+	}
+	stem := r.stem(b.platform)
+	data, err := pack(below(stem, below("bin", b.programs), below("share", r.manuals), below("share/doc/chronik", b.licences)), r.time)
+	if err != nil {
+		return err
+	}
+	return r.write(stem+suffix, data)
+}
+
+var chartVersions = regexp.MustCompile(`(?m)^(version|appVersion): .*$`)
+
+// writeChart does what `helm package` does, so that a release needs no helm.
+func (r *release) writeChart() error {
+	files, err := readTree(r.asset("chart"))
+	if err != nil {
+		return err
+	}
+	for i, f := range files {
+		if f.name == "Chart.yaml" {
+			files[i].data = chartVersions.ReplaceAll(f.data, []byte("$1: "+r.version))
+		}
+	}
+	data, err := tarGzip(below("chronik", files), r.time)
+	if err != nil {
+		return err
+	}
+	return r.write("chronik-"+r.version+".tgz", data)
+}
+
+func tarOf(files []file, at time.Time) ([]byte, error) {
+	var b bytes.Buffer
+	w := tar.NewWriter(&b)
+	for _, f := range withParents(files) {
+		h := tar.Header{Typeflag: tar.TypeReg, Name: f.name, Mode: f.mode, Size: int64(len(f.data)), Uid: f.owner, ModTime: at}
+		switch {
+		case f.directory:
+			h.Typeflag, h.Name = tar.TypeDir, f.name+"/"
+		case f.link != "":
+			h.Typeflag, h.Linkname, h.Mode = tar.TypeSymlink, f.link, 0o777
+		}
+		if err := w.WriteHeader(&h); err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(f.data); err != nil {
+			return nil, err
+		}
+	}
+	err := w.Close()
+	return b.Bytes(), err
+}
+
+func tarGzip(files []file, at time.Time) ([]byte, error) {
+	data, err := tarOf(files, at)
+	if err != nil {
+		return nil, err
+	}
+	return gzipOf(data, at)
+}
+
+func gzipOf(data []byte, at time.Time) ([]byte, error) {
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	w.ModTime = at
+	_, err := w.Write(data)
+	err = errors.Join(err, w.Close())
+	return b.Bytes(), err
+}
+
+// zipOf takes regular files only.
+func zipOf(files []file, at time.Time) ([]byte, error) {
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	for _, f := range files {
+		h := zip.FileHeader{Name: f.name, Method: zip.Deflate, Modified: at}
+		h.SetMode(fs.FileMode(f.mode))
+		entry, err := w.CreateHeader(&h)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := entry.Write(f.data); err != nil {
+			return nil, err
+		}
+	}
+	err := w.Close()
+	return b.Bytes(), err
+}

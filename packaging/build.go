@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+type platform struct{ os, arch string }
+
+func (p platform) String() string { return p.os + "/" + p.arch }
+func (p platform) isLinux() bool  { return p.os == "linux" }
+
+// parsePlatforms reads os/arch,os/arch. An empty list means all.
+func parsePlatforms(list string) ([]platform, error) {
+	all := []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "amd64"}, {"darwin", "arm64"}, {"windows", "amd64"}, {"windows", "arm64"}}
+	if list == "" {
+		return all, nil
+	}
+	var chosen []platform
+	for name := range strings.SplitSeq(list, ",") {
+		i := slices.IndexFunc(all, func(p platform) bool { return p.String() == name })
+		if i < 0 {
+			return nil, fmt.Errorf("PLATFORMS: %q is none of %v", name, all)
+		}
+		chosen = append(chosen, all[i])
+	}
+	return chosen, nil
+}
+
+// built is what all packages of a platform are made of.
+type built struct {
+	platform
+	programs   []file
+	licences   []file
+	components []component
+}
+
+func (r *release) build(p platform) (*built, error) {
+	dir, err := r.compile(p)
+	if err != nil {
+		return nil, err
+	}
+	b := &built{platform: p}
+	if b.programs, err = readTree(dir); err != nil {
+		return nil, err
+	}
+	for i := range b.programs {
+		b.programs[i].mode = 0o755
+	}
+	if b.components, err = modulesOf(b.programs); err != nil {
+		return nil, err
+	}
+	b.licences, err = r.licencesOf(b.components)
+	return b, err
+}
+
+// compile returns the directory of the programs. For Linux it has the compiler's flags of
+// `make build`, and so shares its cache. The profile was taken there, and serves no other system.
+func (r *release) compile(p platform) (string, error) {
+	dir, profile := filepath.Join(r.scratch, p.String()), "off"
+	if p.isLinux() {
+		profile = "cmd/chronik-server/default.pgo"
+	}
+	environ := []string{
+		"GOOS=" + p.os, "GOARCH=" + p.arch, "CGO_ENABLED=0",
+		// The builder's own choices must not get into a release.
+		"GOFLAGS=-mod=readonly", "GOWORK=off", "GOAMD64=v1", "GOARM64=v8.0", "GOEXPERIMENT=", "GOFIPS140=off",
+	}
+	_, err := output(r.dir, environ, "go", "build", "-trimpath", "-pgo="+profile, "-ldflags=-s -w", "-o", dir+"/", "./cmd/chronik", "./cmd/chronik-server")
+	return dir, err
+}

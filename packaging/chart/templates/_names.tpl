@@ -1,0 +1,13 @@
+{{/* Kubernetes adds 11 characters to a StatefulSet's name, in a label of at most 63. */}}
+{{- define "chronik.name" -}}
+{{ contains "chronik" .Release.Name | ternary .Release.Name (print .Release.Name "-chronik") | trunc 52 | trimSuffix "-" }}
+{{- end }}
+
+{{/* What follows a pod's name in its address. */}}
+{{- define "chronik.domain" -}}
+{{ include "chronik.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "chronik.labels" -}}
+{{ dict "app.kubernetes.io/name" "chronik" "app.kubernetes.io/instance" .Release.Name | toJson }}
+{{- end }}

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+)
+
+const (
+	// imageUser and startScript are those of Apache Kafka's image.
+	imageUser   = 1000
+	startScript = "etc/kafka/docker/run"
+	// applets are the commands of BusyBox that start scripts, health checks and `kubectl cp` use.
+	applets = `awk basename cat chmod chown cp cut date df dirname du echo env false find grep gzip head hostname id kill
+		less ln ls mkdir mktemp mv nc netstat nslookup printf ps rm sed seq sh sleep sort stat tail tar tee test timeout
+		top touch tr true uname wc wget which whoami xargs`
+)
+
+func (r *release) writeImage(b *built) error {
+	base, components, err := r.debian.base(b.arch)
+	if err != nil {
+		return err
+	}
+	script, err := os.ReadFile(r.asset("image/run"))
+	if err != nil {
+		return err
+	}
+	packed, err := tarGzip(slices.Concat(base, skeleton(script), below("usr/bin", b.programs), below("usr/share/doc/chronik", b.licences)), r.time)
+	if err != nil {
+		return err
+	}
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed)), nil }, tarball.WithMediaType(types.OCILayer))
+	if err != nil {
+		return err
+	}
+	image, err := mutate.ConfigFile(mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON), r.imageConfig(b.platform))
+	if err != nil {
+		return err
+	}
+	if image, err = mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.time}, CreatedBy: "make release"}}); err != nil {
+		return err
+	}
+	data, err := r.imageArchive(image, b.platform)
+	if err != nil {
+		return err
+	}
+	stem := r.stem(b.platform) + ".image"
+	if err := r.write(stem+".tar", data); err != nil {
+		return err
+	}
+	return r.writeSBOM(stem, slices.Concat(components, b.components))
+}
+
+// skeleton has the user and the paths of Apache Kafka's image.
+func skeleton(script []byte) []file {
+	files := []file{
+		plain("etc/passwd", []byte("root:x:0:0::/:/bin/bash\nappuser:x:1000:1000::/home/appuser:/bin/bash\n")),
+		plain("etc/group", []byte("root:x:0:\nappuser:x:1000:\n")),
+		plain("etc/nsswitch.conf", []byte("hosts: files dns\n")),
+		{name: startScript, mode: 0o755, data: script},
+		{name: "tmp", mode: 0o1777, directory: true},
+		{name: "opt/kafka/config", link: "../../mnt/shared/config"},
+		{name: "usr/bin/env", link: "../../bin/busybox"},
+	}
+	// Root's group may write, because OpenShift runs an image as some user of that group.
+	for _, dir := range [...]string{"etc/kafka", "etc/kafka/secrets", "home/appuser", "mnt/shared/config", "opt/kafka", "var/lib/kafka", "var/lib/kafka/data"} {
+		files = append(files, file{name: dir, mode: 0o775, directory: true, owner: imageUser})
+	}
+	for name := range strings.FieldsSeq(applets) {
+		files = append(files, file{name: "bin/" + name, link: "busybox"})
+	}
+	return files
+}
+
+// imageConfig has no entry point, since Testcontainers replaces the command by a shell. The user
+// is a number, which Kubernetes needs for runAsNonRoot.
+func (r *release) imageConfig(p platform) *v1.ConfigFile {
+	const label = "org.opencontainers.image."
+	return &v1.ConfigFile{
+		OS: p.os, Architecture: p.arch, Created: v1.Time{Time: r.time}, RootFS: v1.RootFS{Type: "layers"},
+		Config: v1.Config{
+			User: "1000:1000", Cmd: []string{"/" + startScript}, WorkingDir: "/", Env: []string{"PATH=/usr/bin:/bin"},
+			ExposedPorts: map[string]struct{}{"9092/tcp": {}},
+			Volumes:      map[string]struct{}{"/etc/kafka/secrets": {}, "/mnt/shared/config": {}, "/var/lib/kafka/data": {}},
+			Labels: map[string]string{
+				label + "title": "chronik", label + "description": summary, label + "source": homepage,
+				label + "version": r.version, label + "revision": r.commit,
+			},
+		},
+	}
+}
+
+// imageArchive is an OCI layout. It also has the manifest.json that `docker load` looks for.
+func (r *release) imageArchive(image v1.Image, p platform) ([]byte, error) {
+	name := "chronik:" + r.version
+	dir, err := layout.Write(filepath.Join(r.scratch, "image-"+p.arch), empty.Index)
+	if err != nil {
+		return nil, err
+	}
+	// containerd wants the name in full, as Docker expands it.
+	names := map[string]string{"org.opencontainers.image.ref.name": r.version, "io.containerd.image.name": "docker.io/library/" + name}
+	if err := dir.AppendImage(image, layout.WithPlatform(v1.Platform{OS: p.os, Architecture: p.arch}), layout.WithAnnotations(names)); err != nil {
+		return nil, err
+	}
+	manifest, err := image.Manifest()
+	if err != nil {
+		return nil, err
+	}
+	blob := func(d v1.Descriptor) string { return path.Join("blobs", d.Digest.Algorithm, d.Digest.Hex) }
+	forDocker, err := json.Marshal(tarball.Manifest{{Config: blob(manifest.Config), RepoTags: []string{name}, Layers: []string{blob(manifest.Layers[0])}}})
+	if err != nil {
+		return nil, err
+	}
+	files, err := readTree(string(dir))
+	if err != nil {
+		return nil, err
+	}
+	return tarOf(append(files, plain("manifest.json", forDocker)), r.time)
+}

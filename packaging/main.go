@@ -1,0 +1,127 @@
+// Command packaging builds everything that a release consists of. `make release` runs it.
+//
+// The output depends on the commit, Go's version and the Debian packages of image/debian.sha256,
+// and on nothing else: every time in it is the commit's, and every list is sorted. It is a module
+// of its own, so that its libraries stay out of the product's.
+package main
+
+import (
+	"crypto/sha256"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	summary  = "Kafka-compatible message broker"
+	homepage = "https://github.com/chronik/chronik"
+	licence  = "Apache-2.0"
+)
+
+// release is one run.
+type release struct {
+	source
+	out     string
+	scratch string // removed at the end
+	debian  debian
+	manuals []file // man pages and completions, named as below /usr/share
+}
+
+func main() {
+	platforms := flag.String("platforms", "", "`os/arch,...` to build for (default: all)")
+	out := flag.String("out", "../dist", "empty `directory` for the result")
+	flag.Parse()
+	if err := run(*platforms, *out); err != nil {
+		fmt.Fprintln(os.Stderr, "packaging:", err)
+		os.Exit(1)
+	}
+}
+
+func run(platformList, out string) (err error) {
+	platforms, err := parsePlatforms(platformList)
+	if err != nil {
+		return err
+	}
+	if left, _ := os.ReadDir(out); len(left) > 0 {
+		return fmt.Errorf("%s is not empty: remove it, or choose another DIST", out)
+	}
+	r := release{out: out}
+	if r.scratch, err = os.MkdirTemp("", "chronik-release-"); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(r.scratch)) }()
+	checkout, err := filepath.Abs("..")
+	if err != nil {
+		return err
+	}
+	if r.source, err = openSource(checkout, r.scratch); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(platforms, platform.isLinux) {
+		if r.debian, err = r.openDebian(filepath.Join(checkout, ".cache/packaging/debian")); err != nil {
+			return err
+		}
+	}
+	if r.manuals, err = r.makeManuals(); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(out, 0o755); err != nil {
+		return err
+	}
+	for _, p := range platforms {
+		if err := r.writePlatform(p); err != nil {
+			return fmt.Errorf("%s: %w", p, err)
+		}
+	}
+	if err := r.writeChart(); err != nil {
+		return err
+	}
+	return r.writeChecksums()
+}
+
+func (r *release) writePlatform(p platform) error {
+	b, err := r.build(p)
+	if err != nil {
+		return err
+	}
+	var g errgroup.Group
+	g.Go(func() error { return r.writeArchive(b) })
+	g.Go(func() error { return r.writeSBOM(r.stem(p), b.components) })
+	if p.isLinux() {
+		g.Go(func() error { return r.writeLinuxPackages(b) })
+		g.Go(func() error { return r.writeImage(b) })
+	}
+	return g.Wait()
+}
+
+// stem begins the name of each file for a platform.
+func (r *release) stem(p platform) string {
+	return fmt.Sprintf("chronik_%s_%s_%s", r.version, p.os, p.arch)
+}
+
+func (r *release) write(name string, data []byte) error {
+	fmt.Fprintf(os.Stderr, "%10d %s\n", len(data), name)
+	return os.WriteFile(filepath.Join(r.out, name), data, 0o644)
+}
+
+func (r *release) writeChecksums() error {
+	all, err := readTree(r.out)
+	if err != nil {
+		return err
+	}
+	var sums []byte
+	for _, f := range all {
+		sums = append(sums, checksumLine(f.name, f.data)...)
+	}
+	return r.write("SHA256SUMS", sums)
+}
+
+// checksumLine is what sha256sum prints.
+func checksumLine(name string, data []byte) string {
+	return fmt.Sprintf("%x  %s\n", sha256.Sum256(data), name)
+}
