@@ -29,10 +29,9 @@ const firstStepsTemplate = `{expiries}
 The administrator's file for --command-config is {client}:
 {client text}
 Make a first user with a password, and let her use a topic:
-  kafka-configs {as administrator} \
-    --alter --entity-type users --entity-name alice --add-config 'SCRAM-SHA-512=[password=PASSWORD]'
-  kafka-acls {as administrator} \
-    --add --allow-principal User:alice --producer --consumer --topic greetings --group alice
+  chronik user create alice {as administrator}
+  chronik acl create {as administrator} \
+    --principal alice --producer --consumer --topic greetings --group alice
 
 She connects to {sasl} with these settings ("init user alice" makes a certificate instead):
 {password text}
@@ -54,7 +53,7 @@ func firstSteps(plan setup.Plan, nodes []setup.Holder, administrator setup.Holde
 		"{expiries}", expiries(nodes...)+expiries(administrator), "{start}", start,
 		"{authority}", typed(filepath.Join(filepath.Dir(nodes[0].Dir), setup.AuthorityFile)),
 		"{client}", client, "{client text}", inset(administrator.ClientProperties()),
-		"{as administrator}", "--bootstrap-server "+certificate.ShellWord(plan.Address(1, setup.SSLPort))+" --command-config "+client,
+		"{as administrator}", "--brokers "+certificate.ShellWord(plan.Address(1, setup.SSLPort))+" --command-config "+client,
 		"{sasl}", plan.Address(1, setup.SASLPort), "{password text}", inset(administrator.PasswordProperties("alice", "PASSWORD")),
 		"{token}", typed(nodes[0].File(setup.TokenFile)), "{ca}", typed(nodes[0].File(setup.NodesCAFile)),
 		"{metrics}", certificate.ShellWord("https://"+plan.Address(1, setup.AdminPort)+"/metrics"),
@@ -62,7 +61,7 @@ func firstSteps(plan setup.Plan, nodes []setup.Holder, administrator setup.Holde
 }
 
 func userSteps(h setup.Holder) string {
-	return fmt.Sprintf("%s\nUser:%s may do what kafka-acls allows. The file for --command-config is %s:\n%s",
+	return fmt.Sprintf("%s\nUser:%s may do what ACLs allow. The file for --command-config is %s:\n%s",
 		expiries(h), h.Name, typed(h.File(setup.ClientFile)), inset(h.ClientProperties()))
 }
 
