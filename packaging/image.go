@@ -68,6 +68,7 @@ func skeleton(script []byte) []file {
 	files := []file{
 		plain("etc/passwd", []byte("root:x:0:0::/:/bin/bash\nappuser:x:1000:1000::/home/appuser:/bin/bash\n")),
 		plain("etc/group", []byte("root:x:0:\nappuser:x:1000:\n")),
+		plain("etc/hosts", []byte("127.0.0.1 localhost\n::1 localhost\n")),
 		plain("etc/nsswitch.conf", []byte("hosts: files dns\n")),
 		{name: startScript, mode: 0o755, data: script},
 		{name: "tmp", mode: 0o1777, directory: true},
