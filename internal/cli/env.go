@@ -89,7 +89,18 @@ func (e *Env) findTarget() (target, error) {
 }
 
 // Options say how the cluster is reached, for a command that needs a client of its own.
+// After Connect they name only the server that has answered.
 func (e *Env) Options() (client.Options, error) {
+	e.cluster.Lock()
+	defer e.cluster.Unlock()
+	o, err := e.options()
+	if e.cluster.open != nil {
+		o.Servers = e.cluster.open.Seeds
+	}
+	return o, err
+}
+
+func (e *Env) options() (client.Options, error) {
 	t, err := e.target()
 	if err != nil {
 		return client.Options{}, err
@@ -109,7 +120,7 @@ func (e *Env) Connect(ctx context.Context) (*client.Cluster, error) {
 	if e.cluster.open != nil {
 		return e.cluster.open, nil
 	}
-	o, err := e.Options()
+	o, err := e.options()
 	if err != nil {
 		return nil, err
 	}

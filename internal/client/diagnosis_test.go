@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/chronik/chronik/internal/brokertest"
 	"github.com/chronik/chronik/internal/certificate/certtest"
 )
@@ -98,5 +100,22 @@ func TestAServerThatDoesNotAnswer(t *testing.T) {
 func TestAddressesThatAreNone(t *testing.T) {
 	if _, err := Open(t.Context(), Options{Servers: []string{"localhost:port"}}); err == nil || !strings.HasPrefix(err.Error(), "--bootstrap-servers: ") {
 		t.Error(err)
+	}
+}
+
+// A server that hangs is passed over. Waiting for it would outlast the test's context.
+func TestOpenPassesOverAServerThatHangs(t *testing.T) {
+	silent := listen(t, func(c net.Conn) { io.Copy(io.Discard, c) })
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	c, err := Open(ctx, Options{Servers: []string{silent, brokertest.Start(t, t.TempDir()).Addr, silent}, Timeout: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for range 6 { // kgo takes nodes and seeds in turn
+		if _, err := c.Request(ctx, kmsg.NewPtrMetadataRequest()); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
