@@ -93,6 +93,7 @@ format: ## format the sources
 lint: $(LINT) ## check the sources (golangci-lint, pinned; built on first use)
 	@unformatted=$$(gofmt -l cmd internal packaging test); [ -z "$$unformatted" ] || { echo "not formatted: $$unformatted"; exit 1; }
 	$(LINT) run ./...
+	cd packaging && CGO_ENABLED=0 GOFLAGS=-trimpath ../$(LINT) run ./...
 
 $(LINT):
 	@mkdir -p $(@D)
@@ -180,7 +181,6 @@ nightly: ## what takes hours: crashes, faults, simulated clusters, planted mista
 	go run ./cmd/chronik-explore -states 1000000000 -minutes 60 -memory 12
 	$(MAKE) fuzz T=1m
 	$(MAKE) packages LONG=1
-	$(MAKE) $(LINT) && cd packaging && ../$(LINT) run ./...
 
 apis: ## write docs/apis.md anew from the table of APIs
 	go test ./internal/api -run '^TestApisDoc' -count=1 -args -update

@@ -127,6 +127,8 @@ func brokerLayers() []Row {
 		{Package: "internal/explore", Layer: layerCommand},
 		{Package: "cmd/chronik-explore", Layer: layerCommand, Beside: []string{"internal/explore"}},
 
+		{Package: "packaging", Layer: layerCommand, Alone: true},
+		{Package: "packaging/check", Layer: layerCommand, Alone: true},
 		{Package: "internal/archtest", Layer: layerCommand, Alone: true},
 	}
 }

@@ -78,7 +78,7 @@ func skipDirectory(name string) bool {
 	base := path.Base(name)
 	return name != "." && strings.HasPrefix(base, ".") ||
 		slices.Contains([]string{"testdata", "node_modules", "__pycache__"}, base) ||
-		slices.Contains([]string{"bin", "data"}, name)
+		slices.Contains([]string{"bin", "data", "dist"}, name)
 }
 
 func (t *Tree) add(name string) error {
