@@ -125,7 +125,8 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 		return err
 	}
 	if b.dirs, err = datadir.Open(datadir.Options{
-		FS: b.fs, Data: b.config.DataDir, Logs: b.config.LogDirs, Node: b.config.NodeID, Clustered: b.config.Cluster != nil, Logger: b.logger,
+		FS: b.fs, Data: b.config.DataDir, Logs: b.config.LogDirs, Node: b.config.NodeID, Logger: b.logger,
+		Clustered: b.config.Cluster != nil, ClusterID: b.config.ClusterID,
 	}); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -42,8 +43,9 @@ type Options struct {
 	Logs []string // as log.dirs lists them; the data directory may be one of them
 	Node model.NodeID
 	// Clustered: the node learns its cluster's id from others (Joined). One that is alone
-	// makes it up.
+	// gives a new directory ClusterID, or else a random id.
 	Clustered bool
+	ClusterID string
 	Logger    *slog.Logger
 }
 
@@ -73,7 +75,7 @@ func Open(o Options) (d *Directories, err error) {
 	if err := d.checkListed(); err != nil {
 		return d, err
 	}
-	return d, d.begin(o.Clustered)
+	return d, d.begin(o.Clustered, o.ClusterID)
 }
 
 func (d *Directories) checkData() error {
@@ -251,7 +253,7 @@ func (d *Directories) checkListed() error {
 //
 // A crash in between leaves a log directory that the data directory does not know of, and
 // that holds nothing: the next start takes it as it is.
-func (d *Directories) begin(clustered bool) error {
+func (d *Directories) begin(clustered bool, clusterID string) error {
 	clean := true
 	for _, each := range d.All() {
 		if err := each.takeMarker(); err != nil {
@@ -261,7 +263,7 @@ func (d *Directories) begin(clustered bool) error {
 		clean = clean && each.Clean
 	}
 	if d.Data.fresh && !clustered {
-		d.Data.mu.identity.cluster = model.NewUUID().String()
+		d.Data.mu.identity.cluster = cmp.Or(clusterID, model.NewUUID().String())
 	}
 	known := make(map[model.DirectoryID]string)
 	for _, l := range d.Logs {
