@@ -72,12 +72,6 @@ func (p *Process) failed(what string) error {
 	return fmt.Errorf("%s %s; it has printed last:\n%s", p.program.Name, what, p.Last(lastLines))
 }
 
-// Pause has the process stand still; its connections stay open.
-func (p *Process) Pause() error { return p.Signal(syscall.SIGSTOP) }
-
-// Resume lets a paused process go on.
-func (p *Process) Resume() error { return p.Signal(syscall.SIGCONT) }
-
 // Interrupt asks the process to stop, as Ctrl+C does, and does not wait for it.
 func (p *Process) Interrupt() error { return p.Signal(syscall.SIGINT) }
 
