@@ -10,7 +10,7 @@ import (
 
 // DescribeGroups (key 15), v0–v6.
 //
-// Behaviour: returns the state and members of groups that this node coordinates.
+// Behaviour: returns the state and members of classic groups that this node coordinates.
 // Versions: v3 authorized operations; v4 static members; v5 flexible; v6
 // GROUP_ID_NOT_FOUND for a group that does not exist, where earlier ones say
 // Dead (KIP-1043).
