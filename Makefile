@@ -62,7 +62,7 @@ LONG ?=
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 
 .DEFAULT_GOAL := help
-.PHONY: help build release packages test race lint format interop acceptance failover catchup figures figures-many compare stress profile pgo bench guard faults fuzz crash sim plants explore nightly apis metrics clean
+.PHONY: help build release packages test race lint format interop acceptance failover catchup figures figures-many operator compare stress profile pgo bench guard faults fuzz crash sim plants explore nightly apis metrics clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -114,6 +114,9 @@ catchup: build ## measure a node that comes back and has missed a lot, and clien
 
 figures: build ## measure start, idle memory and CPU, connections, commits, of one node and of three: RUNS=5
 	go run ./test figures -server bin/chronik-server -runs $(RUNS)
+
+operator: build ## measure how fast chronik answers, and topic grep over ten million records
+	go run ./test operator -server bin/chronik-server -chronik bin/chronik
 
 # 10,000 partitions take 11,112 open files a node.
 figures-many: build ## measure three nodes with 10,000 partitions × 3, and metadata of 1,000,000 partitions in a process

@@ -98,7 +98,7 @@ func startWithJobs(t *testing.T, settings ...string) (*Cluster, *kgo.Client) {
 // Goal: every node knows a group's starts and lags, also once their coordinator is gone, until they
 // are deleted in one of the three ways.
 func TestShareOffsetsOutliveTheirCoordinator(t *testing.T) {
-	c, client := startWithJobs(t)
+	c, client := startWithJobs(t, "delete.topic.grace.ms=0")
 	awaitStarts(t, c.Nodes[0])
 	wantCodes(t, client, startsDeleted("jobs"), kerr.GroupIDNotFound)
 	wantCodes(t, client, startsAt("jobs", 0, 1, 7, 0), kerr.UnknownTopicOrPartition)
@@ -128,6 +128,19 @@ func TestShareOffsetsOutliveTheirCoordinator(t *testing.T) {
 	awaitStarts(t, left, "jobs-0=2+1")
 	wantCodes(t, client, &kmsg.DeleteGroupsRequest{Groups: []string{"q"}})
 	awaitStarts(t, left)
+}
+
+func TestShareOffsetsComeBackWithTheirTopic(t *testing.T) {
+	c, client := startWithJobs(t)
+	wantCodes(t, client, startsAt("jobs", 1))
+	awaitStarts(t, c.Nodes[0], "jobs-0=1+2")
+	gone := askSettled[*kmsg.DeleteTopicsResponse](t, client, &kmsg.DeleteTopicsRequest{TimeoutMillis: 30000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("jobs")}}})
+	awaitStarts(t, c.Nodes[0])
+	wantCodes(t, client, &kmsg.CreateTopicsRequest{TimeoutMillis: 30000, Topics: []kmsg.CreateTopicsRequestTopic{{
+		Topic: "jobs", NumPartitions: -1, ReplicationFactor: -1,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "undelete.topic.id", Value: new(model.TopicID(gone.Topics[0].TopicID).String())}},
+	}}})
+	awaitStarts(t, c.Nodes[0], "jobs-0=1+2")
 }
 
 // Goal: the letters of three nodes reach a topic with one partition, which all three want to create.

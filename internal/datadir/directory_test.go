@@ -151,7 +151,7 @@ func TestDirectoryKnowsOfTheMachinesRestart(t *testing.T) {
 				}
 			}
 			d.Data.boot = tt.now
-			if err := d.begin(true); err != nil {
+			if err := d.begin(true, ""); err != nil {
 				t.Fatal(err)
 			}
 			if d.Data.Rebooted != tt.wantRebooted || d.Clean() != tt.clean {
