@@ -77,6 +77,7 @@ func crashLoadOptions() []kgo.Opt {
 		kgo.DefaultProduceTopic("crash"), kgo.AllowAutoTopicCreation(), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.RecordRetries(1_000_000), kgo.ProducerLinger(0),
 		kgo.RecordDeliveryTimeout(2 * time.Minute), kgo.MaxBufferedRecords(2000), kgo.UnknownTopicRetries(-1),
+		kgo.AlwaysRetryEOF(), // a node may be killed in the first request of a connection
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }), kgo.MetadataMinAge(20 * time.Millisecond),
 	}
 }

@@ -40,6 +40,8 @@ func newWorld(t *testing.T) world {
 	_, err := kadm.NewClient(producer).CreateTopic(ctx, 1, 1, nil, "t")
 	w.must(errors.Join(err, producer.BeginTransaction(), producer.ProduceSync(ctx, records...).FirstErr(), producer.EndTransaction(ctx, kgo.TryCommit)))
 	w.must(w.Client(kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollFetches(ctx).Err()) // the marker is there
+	_, err = kadm.NewClient(producer).FetchOffsets(ctx, "none")                                                   // the coordinator has loaded: raw requests are not repeated
+	w.must(err)
 	return w
 }
 
