@@ -1,7 +1,9 @@
 package printable
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -41,12 +43,14 @@ func escape(s, keep string) string {
 // strings only, but for the white space between its parts.
 func JSON(json []byte) []byte {
 	plain := func(r rune) bool { return r < utf8.RuneSelf && r != '\x7f' || strconv.IsPrint(r) }
-	whole := string(json)
-	if !strings.ContainsFunc(whole, func(r rune) bool { return !plain(r) }) {
+	if !slices.ContainsFunc(json, func(b byte) bool { return b >= '\x7f' }) { // most JSON is plain ASCII
+		return json
+	}
+	if !bytes.ContainsFunc(json, func(r rune) bool { return !plain(r) }) {
 		return json
 	}
 	var b strings.Builder
-	for _, r := range whole {
+	for _, r := range string(json) {
 		switch {
 		case plain(r):
 			b.WriteRune(r)
