@@ -6,7 +6,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -70,12 +69,4 @@ func Await(ctx context.Context, try func() (done bool, err error)) error {
 			return ctx.Err()
 		}
 	}
-}
-
-// refusal prefers a broker's own words to those of its error code.
-func refusal(err error, message string) error {
-	if err != nil && message != "" {
-		return errors.New(message)
-	}
-	return err
 }

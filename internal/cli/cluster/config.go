@@ -174,7 +174,7 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 	}
 	answers, err := s.cluster.AlterBrokerConfigs(ctx, changes, s.only...)
 	for _, a := range answers {
-		err = cmp.Or(err, refusal(a.Err, a.ErrMessage))
+		err = cmp.Or(err, client.Explain(a.Err, a.ErrMessage))
 	}
 	if err != nil {
 		return err

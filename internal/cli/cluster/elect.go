@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/cli/cluster/survey"
+	"github.com/chronik/chronik/internal/client"
 )
 
 const electDescription = `elect has the first replica of each partition lead, where it is in sync. Without
@@ -98,7 +99,7 @@ func elect(ctx context.Context, env *cli.Env, names []string, unclean bool) erro
 		if a, ok := answers[e.Topic][e.Partition]; !ok {
 			due[i].Error, failed = "the cluster has not answered for it", cli.Exit(1)
 		} else if a.Err != nil && !errors.Is(a.Err, kerr.ElectionNotNeeded) {
-			due[i].Error, failed = refusal(a.Err, a.ErrMessage).Error(), cli.Exit(1)
+			due[i].Error, failed = client.Explain(a.Err, a.ErrMessage).Error(), cli.Exit(1)
 		}
 	}
 	return cmp.Or(env.Print(due, func(p *cli.Page) {

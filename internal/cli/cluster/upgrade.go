@@ -101,7 +101,7 @@ func (u *upgrade) ask(ctx context.Context, c *client.Cluster, timeout time.Durat
 	if code == 0 && len(answer.Results) > 0 {
 		code, message = answer.Results[0].ErrorCode, answer.Results[0].ErrorMessage
 	}
-	return refusal(kerr.ErrorForCode(code), *cmp.Or(message, new("")))
+	return client.Explain(kerr.ErrorForCode(code), *cmp.Or(message, new("")))
 }
 
 func (u *upgrade) page(p *cli.Page) {
