@@ -22,8 +22,8 @@ func TestTheCoordinatorShowsWhyAGroupChanged(t *testing.T) {
 	heartbeat.Group, heartbeat.MemberID, heartbeat.RebalanceTimeoutMillis = id, "m", 60_000
 	heartbeat.SubscribedTopicNames, heartbeat.Topics = []string{"t"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	for _, heartbeat.MemberEpoch = range []int32{0, -1} {
-		if got, err := heartbeat.RequestWith(ctx, client); err != nil || got.ErrorCode != 0 {
-			t.Fatalf("%+v, %v", got, err)
+		if got := askSettled[*kmsg.ConsumerGroupHeartbeatResponse](t, client, heartbeat); got.ErrorCode != 0 {
+			t.Fatalf("%+v", got)
 		}
 	}
 
