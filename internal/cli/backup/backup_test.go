@@ -13,9 +13,9 @@ import (
 	"github.com/chronik/chronik/internal/brokertest"
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/cli/backup/archive"
-	"github.com/chronik/chronik/internal/cli/position"
-	"github.com/chronik/chronik/internal/cli/topic/scan"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/client/scan"
 )
 
 func TestGroupsGoOnAtTheSameRecord(t *testing.T) {

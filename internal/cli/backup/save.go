@@ -16,9 +16,9 @@ import (
 
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/cli/backup/archive"
-	"github.com/chronik/chronik/internal/cli/position"
-	"github.com/chronik/chronik/internal/cli/topic/scan"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/record"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/cluster/survey"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/survey"
 )
 
 // Command returns "chronik cluster".

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/cluster/survey"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/survey"
 )
 
 const electDescription = `elect has the first replica of each partition lead, where it is in sync. Without

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/cluster/survey"
+	"github.com/chronik/chronik/internal/client/survey"
 )
 
 const healthDescription = `health asks every node, and says whether the cluster serves all its partitions.

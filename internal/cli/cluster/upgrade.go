@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/cluster/survey"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/survey"
 )
 
 const upgradeDescription = `upgrade raises metadata.version, by default to the highest that the newest node

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/position"
+	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/model"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/chronik/chronik/internal/balance/remote"
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/cli/cluster"
-	"github.com/chronik/chronik/internal/cli/cluster/survey"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/survey"
 )
 
 const startHint = `Start it with an empty directory, the settings of the other nodes, and without --bootstrap:

@@ -11,7 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/cli/cluster"
-	"github.com/chronik/chronik/internal/cli/cluster/survey"
+	"github.com/chronik/chronik/internal/client/survey"
 )
 
 const guided = `

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chronik/chronik/internal/cli/cluster/survey"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/model"
 )
 

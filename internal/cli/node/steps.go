@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/balance/remote"
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/cli/cluster"
-	"github.com/chronik/chronik/internal/cli/cluster/survey"
+	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/model"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/topic/scan"
+	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/record"
 )
 

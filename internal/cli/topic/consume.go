@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/topic/scan"
+	"github.com/chronik/chronik/internal/client/scan"
 )
 
 type consumption struct {

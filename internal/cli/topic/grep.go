@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/position"
-	"github.com/chronik/chronik/internal/cli/topic/scan"
-	"github.com/chronik/chronik/internal/cli/topic/search"
+	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/client/search"
 )
 
 type grepping struct {

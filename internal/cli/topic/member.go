@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/position"
+	"github.com/chronik/chronik/internal/client/position"
 )
 
 // asMember consumes in a group. It commits a record only after it was written out.

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/cli/position"
-	"github.com/chronik/chronik/internal/cli/topic/scan"
+	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/client/scan"
 )
 
 const offsetHelp = `

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/cli/topic/scan"
+	"github.com/chronik/chronik/internal/client/scan"
 )
 
 func TestHomesComeFirstAndNothingIsLeftOut(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/cli/position"
-	"github.com/chronik/chronik/internal/cli/topic/scan"
+	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/client/scan"
 )
 
 // Plan is the order in which a search reads. Its passes cover each offset that may hold a hit

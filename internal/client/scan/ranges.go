@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/chronik/chronik/internal/cli/position"
+	"github.com/chronik/chronik/internal/client/position"
 )
 
 // Endless is the end of a range that waits for new records.
