@@ -82,7 +82,7 @@ counts of frequent keys are lower bounds.
 			return env.Print(found, found.page)
 		},
 	}
-	o.addFlags(cmd, scanMiBPerSecond)
+	o.addFlags(cmd, scan.MiBPerSecond)
 	o.addOffsetFlag(cmd)
 	return cmd
 }

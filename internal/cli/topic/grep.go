@@ -57,7 +57,7 @@ Times are 2026-12-18T10:00 (local), 2026-12-18T09:00Z, -1h, -7d or milliseconds 
 			return o.run(cmd.Context(), env, q, p)
 		},
 	}
-	o.reading.addFlags(cmd, scanMiBPerSecond)
+	o.reading.addFlags(cmd, scan.MiBPerSecond)
 	o.printing.addFlags(cmd, `%t %p %o %k %v\n`)
 	f := cmd.Flags()
 	f.StringVarP(&o.key, "key", "k", "", "the key is exactly this `text`")

@@ -18,9 +18,6 @@ const offsetHelp = `
   @2026-12-18T10:00 local time  @2026-12-18T09:00Z  @-1h  @1797584400000
 `
 
-// scanMiBPerSecond is the default rate of commands that read whole topics beside producers.
-const scanMiBPerSecond = 100
-
 // reading is the flags of all commands that read records.
 type reading struct {
 	partitions   []int32

@@ -40,10 +40,10 @@ type address struct {
 	partition int32
 }
 
-func (r *Reader) fetch(ctx context.Context, leader int32, cursors []*cursor) *fetch {
+func (r *Reader) fetch(ctx context.Context, leader int32, cursors []*cursor, bytes int32) *fetch {
 	request := kmsg.NewPtrFetchRequest()
 	request.ReplicaID, request.SessionEpoch = -1, -1
-	request.MinBytes, request.MaxBytes, request.MaxWaitMillis = 1, fetchBytesMax, int32(fetchWaitMax.Milliseconds())
+	request.MinBytes, request.MaxBytes, request.MaxWaitMillis = 1, bytes, int32(fetchWaitMax.Milliseconds())
 	if !r.Uncommitted {
 		request.IsolationLevel = 1
 	}
@@ -54,7 +54,7 @@ func (r *Reader) fetch(ctx context.Context, leader int32, cursors []*cursor) *fe
 			request.Topics = append(request.Topics, kmsg.FetchRequestTopic{Topic: c.Topic, TopicID: c.id})
 		}
 		topic, p := &request.Topics[indexes[c.Topic]], kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = c.Partition, c.From, fetchBytesMax
+		p.Partition, p.FetchOffset, p.PartitionMaxBytes = c.Partition, c.From, bytes
 		topic.Partitions = append(topic.Partitions, p)
 	}
 	response, err := request.RequestWith(ctx, r.Cluster.Broker(leader))

@@ -78,7 +78,8 @@ func (r *Reader) Read(ctx context.Context, ranges []Range, v Visitor) error {
 			if !s.busy[leader] {
 				s.busy[leader] = true
 				delete(s.queues, leader)
-				requests.Go(func() { answers <- r.fetch(ctx, leader, queue) })
+				bytes := r.pace.fetchBytes()
+				requests.Go(func() { answers <- r.fetch(ctx, leader, queue, bytes) })
 			}
 		}
 		if retry == nil && len(s.unplaced) > 0 {

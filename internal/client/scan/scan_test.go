@@ -86,11 +86,23 @@ func TestOnlySilenceBelowTheWatermarkEndsARange(t *testing.T) {
 	f(fetch{}, answer{ErrorCode: kerr.TopicAuthorizationFailed.Code}, "failed")
 }
 
-func TestPaceAllowsOneBurst(t *testing.T) {
-	var p pace
-	now := time.Unix(1, 0)
-	got := []time.Duration{p.spend(now, 200, 100), p.spend(now, 100, 100), p.spend(now.Add(time.Hour), 300, 100)}
-	if !slices.Equal(got, []time.Duration{0, time.Second, time.Second}) {
-		t.Errorf("waits %v", got)
+func TestPace(t *testing.T) {
+	p, now := pace{free: 500}, time.Now()
+	for _, step := range []struct {
+		name  string
+		after time.Duration
+		bytes int
+		wait  time.Duration
+		next  int32
+	}{
+		{"free bytes", 0, 400, 0, fetchBytesMax},
+		{"partly free", 0, 200, time.Second - burst, fetchBytesMax / 4},
+		{"a pause is no credit", time.Hour, 300, 3*time.Second - burst, fetchBytesMax / 4},
+		{"slower than the rate", time.Hour, 1, 0, fetchBytesMax},
+	} {
+		now = now.Add(step.after)
+		if wait := p.spend(now, step.bytes, 100); wait != step.wait || p.fetchBytes() != step.next {
+			t.Errorf("%s: waits %v and asks for %d, want %v and %d", step.name, wait, p.fetchBytes(), step.wait, step.next)
+		}
 	}
 }

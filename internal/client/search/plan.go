@@ -13,6 +13,9 @@ import (
 	"github.com/chronik/chronik/internal/client/scan"
 )
 
+// hurriedBytes are read at full speed if a key or a time says where to look. The first hit ends that.
+const hurriedBytes = 256 << 20
+
 // Plan is the order in which a search reads. Its passes cover each offset that may hold a hit
 // exactly once, and each partition's offsets in order.
 type Plan struct {
@@ -91,10 +94,14 @@ func (p *Plan) Offsets() int64 {
 
 // Run shows the visitor every hit and every step.
 func (p *Plan) Run(ctx context.Context, reader *scan.Reader, v scan.Visitor) error {
+	if p.Query.Key != nil || !p.Query.Since.IsZero() {
+		reader.Hurry(hurriedBytes)
+	}
 	filter := scan.Visitor{Step: v.Step, Record: func(partition *kgo.FetchPartition, r *kgo.Record) error {
 		if !p.Query.Matches(r) {
 			return nil
 		}
+		reader.Hurry(0)
 		return v.Record(partition, r)
 	}}
 	for _, pass := range slices.Concat(p.Likely, p.Rest) {
