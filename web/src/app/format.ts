@@ -1,0 +1,72 @@
+type Figure = number | null | undefined;
+
+const unknown = "–";
+
+/** Keeps one decimal where it matters: 0.4, 12.5, 125. */
+function rounded(n: number): number {
+  return Number(n.toFixed(Math.abs(n) < 100 ? 1 : 0));
+}
+
+function padded(n: number): string {
+  return String(n).padStart(2, "0");
+}
+
+export function count(n: Figure): string {
+  return n == null ? unknown : String(rounded(n)).replace(/\B(?=(\d{3})+$)/g, ",");
+}
+
+export function bytes(n: Figure): string {
+  if (n == null) return unknown;
+  let size = Math.round(n);
+  for (const unit of ["B", "KiB", "MiB", "GiB", "TiB", "PiB"]) {
+    if (Math.abs(rounded(size)) < 1024) return `${rounded(size)} ${unit}`;
+    size /= 1024;
+  }
+  return `${rounded(size)} EiB`;
+}
+
+/** Gives the two largest units: "250 ms", "1.5 s", "3 min 20 s", "7 d". */
+export function duration(ms: Figure): string {
+  if (ms == null) return unknown;
+  if (ms < 0) return `-${duration(-ms)}`;
+  if (ms > 0 && ms < 1000) return `${rounded(ms)} ms`;
+  if (ms < 10_000) return `${rounded(ms / 1000)} s`;
+  const seconds = Math.round(ms / 1000);
+  const amounts = [seconds / 86400, (seconds / 3600) % 24, (seconds / 60) % 60, seconds % 60].map(Math.floor);
+  const first = amounts.findIndex((amount) => amount > 0);
+  return ["d", "h", "min", "s"].flatMap((unit, i) => (i <= first + 1 && amounts[i] > 0 ? `${count(amounts[i])} ${unit}` : [])).join(" ");
+}
+
+/** Gives "2026-03-01 14:05:09" in the browser's time zone. A producer can set a timestamp that is no date: that stays a number. */
+export function time(ms: Figure): string {
+  if (ms == null) return unknown;
+  const date = new Date(ms);
+  if (Number.isNaN(date.getTime())) return String(ms);
+  const day = [date.getFullYear(), date.getMonth() + 1, date.getDate()].map(padded).join("-");
+  return `${day} ${[date.getHours(), date.getMinutes(), date.getSeconds()].map(padded).join(":")}`;
+}
+
+/** Says how long ago a time was. */
+export function ago(ms: Figure): string {
+  if (ms == null) return unknown;
+  const age = Date.now() - ms;
+  // The browser's clock may be a little behind the cluster's.
+  if (age > -5000 && age < 1000) return "just now";
+  const step = Math.abs(age) < 60_000 ? 1000 : 60_000;
+  const span = duration(Math.floor(Math.abs(age) / step) * step);
+  return age < 0 ? `in ${span}` : `${span} ago`;
+}
+
+/** Gives "1 topic" or "1,200 topics". */
+export function plural(n: Figure, word: string, words = `${word}s`): string {
+  return `${count(n)} ${n === 1 ? word : words}`;
+}
+
+/** Quotes a text as one word for a shell. Control characters become escapes, so that pasting them does nothing to a terminal. */
+export function shellWord(text: string): string {
+  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text)) return text;
+  if (!/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(text)) return `'${text.replaceAll("'", "'\\''")}'`;
+  // Quotes are escaped by number too: a shell without $'…' then still sees one word.
+  const octal = (char: string) => Array.from(new TextEncoder().encode(char), (byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("");
+  return `$'${text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}'\\!]/gu, octal)}'`;
+}

@@ -1,0 +1,37 @@
+import type { IconName } from "../ui/Icon";
+
+type Section = { label: string; segment: string; icon: IconName };
+
+/** The navigation, in blocks. A section holds every page whose path starts with its segment. */
+export const sections: { title: string; items: Section[] }[] = [
+  {
+    title: "Cluster",
+    items: [
+      { label: "Overview", segment: "", icon: "overview" },
+      { label: "Partitions", segment: "partitions", icon: "partitions" },
+      { label: "Changes", segment: "changes", icon: "clock" },
+      { label: "Settings", segment: "settings", icon: "settings" },
+    ],
+  },
+  {
+    title: "Data",
+    items: [
+      { label: "Topics", segment: "topics", icon: "topics" },
+      { label: "Groups", segment: "groups", icon: "groups" },
+      { label: "Transactions", segment: "transactions", icon: "transactions" },
+    ],
+  },
+  {
+    title: "Access",
+    items: [
+      { label: "Users", segment: "users", icon: "user" },
+      { label: "ACLs", segment: "acls", icon: "shield" },
+      { label: "Quotas", segment: "quotas", icon: "gauge" },
+    ],
+  },
+];
+
+export function sectionOf(path: string): string {
+  const segment = path.split("/")[1];
+  return segment === "nodes" ? "" : segment;
+}

@@ -1,0 +1,30 @@
+import { createContext } from "preact";
+import { useContext } from "preact/hooks";
+
+/** Who uses the console, and how a command reaches the same cluster. */
+export type Session = {
+  state: "ready" | "login" | "closed";
+  /** Why the console is closed. */
+  reason: string;
+  /** The ways to log in. */
+  password: boolean;
+  oidc: boolean;
+  principal: string;
+  anonymous: boolean;
+  writable: boolean;
+  read_only_reason: string;
+  /** The node that serves the console. */
+  node: number;
+  version: string;
+  bootstrap: string;
+  security_protocol: string;
+  mechanism: string;
+};
+
+export const SessionContext = createContext<Session | null>(null);
+
+export function useSession(): Session {
+  const session = useContext(SessionContext);
+  if (!session) throw new Error("useSession was called before login");
+  return session;
+}

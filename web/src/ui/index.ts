@@ -1,0 +1,13 @@
+export { Button } from "./Button";
+export { Chart } from "./Chart";
+export { Command, Copy } from "./Copy";
+export { Dialog, FormDialog } from "./Dialog";
+export { Field } from "./Field";
+export { Brand, Icon } from "./Icon";
+export { Loaded } from "./Loaded";
+export { Card, Columns, Facts, Toolbar } from "./layout";
+export { Page, Tabs } from "./Page";
+export { Badge, Meter, Notice, Stat, Stats, type Tone } from "./status";
+export { type Column, Table } from "./Table";
+export { Text, Time, visible } from "./Text";
+export { toast } from "./toast";

@@ -1,0 +1,106 @@
+import "uplot/dist/uPlot.min.css";
+import uPlot from "uplot";
+
+/** Times are ascending milliseconds. A null value is a gap. */
+export type Lines = {
+  times: number[];
+  series: { label: string; values: (number | null)[] }[];
+  format: (value: number) => string;
+};
+
+const font = "11px system-ui, sans-serif";
+
+// Lines differ in their dashes as well as their colours, like the legend in style/chart.css.
+const dashes = [[], [6, 3], [2, 3], [10, 3]];
+
+/** Draws lines into a box, and follows the box's size and the theme. */
+export class Plot {
+  private chart?: uPlot;
+  private format: Lines["format"] = String;
+  private readonly repaint = () => this.chart?.redraw(false, true);
+  private readonly resizes = new ResizeObserver(() => this.chart?.setSize(this.size()));
+  private readonly chosenTheme = new MutationObserver(this.repaint);
+  private readonly systemTheme = matchMedia("(prefers-color-scheme: dark)");
+
+  constructor(
+    private readonly box: HTMLElement,
+    private readonly onPoint: (index: number | null) => void,
+  ) {
+    this.resizes.observe(box);
+    this.chosenTheme.observe(document.documentElement, { attributeFilter: ["data-theme"] });
+    this.systemTheme.addEventListener("change", this.repaint);
+  }
+
+  show({ times, series, format }: Lines) {
+    this.format = format;
+    const data: uPlot.AlignedData = [times, ...series.map((line) => line.values)];
+    if (times.length > 1 && this.chart?.series.length === data.length) {
+      this.chart.setData(data);
+      return;
+    }
+    this.chart?.destroy();
+    this.chart = times.length > 1 ? new uPlot(this.options(series.length), data, this.box) : undefined;
+  }
+
+  destroy() {
+    this.resizes.disconnect();
+    this.chosenTheme.disconnect();
+    this.systemTheme.removeEventListener("change", this.repaint);
+    this.chart?.destroy();
+  }
+
+  private size() {
+    return { width: this.box.clientWidth, height: this.box.clientHeight };
+  }
+
+  /** A canvas knows no CSS variables, so the box resolves them at each drawing. */
+  private colour(variable: string, percent = 100) {
+    return () => {
+      this.box.style.color = `color-mix(in srgb, var(${variable}) ${percent}%, transparent)`;
+      return getComputedStyle(this.box).color;
+    };
+  }
+
+  private options(lineCount: number): uPlot.Options {
+    const axis = { font, stroke: this.colour("--muted"), ticks: { show: false }, grid: { stroke: this.colour("--border"), width: 1 } };
+    const lines = Array.from({ length: lineCount }, (_, i) => ({
+      stroke: this.colour(`--series-${i % 4}`),
+      fill: i === 0 ? this.colour("--series-0", 8) : undefined,
+      dash: dashes[i % 4].map((length) => length * devicePixelRatio),
+      width: 1.5,
+      points: { show: false },
+    }));
+    return {
+      ...this.size(),
+      ms: 1,
+      padding: [8, 24, 0, 0],
+      legend: { show: false },
+      cursor: { y: false, drag: { x: false, y: false } },
+      scales: { y: { range: (_chart, _min, max) => [0, Math.max(1, max * 1.1)] } },
+      series: [{}, ...lines],
+      axes: [
+        { ...axis, grid: { show: false }, size: 24, space: 80, incrs: timeStepsMs, values: (_chart, ticks) => clockLabels(ticks) },
+        {
+          ...axis,
+          incrs: () => valueSteps(this.format),
+          values: (_chart, ticks) => ticks.map((tick) => this.format(tick)),
+          size: (_chart, labels) => 12 + 6.5 * Math.max(3, ...(labels ?? []).map((label) => label.length)),
+        },
+      ],
+      hooks: { setCursor: [(chart) => this.onPoint(chart.cursor.idx ?? null)] },
+    };
+  }
+}
+
+const timeStepsMs = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200, 86400].map((seconds) => seconds * 1000);
+
+/** Steps between grid lines that give round labels: powers of two for sizes, powers of ten otherwise. */
+function valueSteps(format: Lines["format"]): number[] {
+  if (format(1024).includes("KiB")) return Array.from({ length: 53 }, (_, i) => 2 ** i);
+  return Array.from({ length: 16 }, (_, i) => [10 ** i, 2 * 10 ** i, 5 * 10 ** i]).flat();
+}
+
+function clockLabels(ticks: number[]): string[] {
+  const wholeMinutes = ticks.every((tick) => tick % 60_000 === 0);
+  return ticks.map((tick) => new Date(tick).toTimeString().slice(0, wholeMinutes ? 5 : 8));
+}
