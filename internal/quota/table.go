@@ -76,8 +76,8 @@ type account struct {
 // ForClient finds the most specific quota of a user with a client id. The user counts for more
 // than the client id, as in Kafka.
 func (t Table) ForClient(key Key, user, client string) (Quota, bool) {
-	for _, u := range [...]Name{{Named, user}, {Kind: Default}, {}} {
-		for _, c := range [...]Name{{Named, client}, {Kind: Default}, {}} {
+	for _, u := range choices(user) {
+		for _, c := range choices(client) {
 			if limit := t[Entity{User: u, Client: c}][key]; limit.Set {
 				return Quota{account{key, Entity{User: u.resolve(user), Client: c.resolve(client)}}, limit.Rate}, true
 			}
