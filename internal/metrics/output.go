@@ -36,6 +36,11 @@ type output struct {
 	row   *family
 	begun bool   // HELP and TYPE of the family are written
 	line  []byte // reused for each line
+
+	// The head of line: its length, its name's suffix, and its first label's value, if it has one.
+	headBytes int
+	suffix    string
+	first     []byte
 }
 
 // write writes one family, or nothing if it has no values.
@@ -75,18 +80,10 @@ func (o *output) addQuantiles(recent histogram.Snapshot, labels ...string) {
 
 // series writes a line; le is a bucket's bound, or "".
 func (o *output) series(suffix string, number float64, labels []string, le string) {
-	b := o.line[:0]
-	if !o.begun {
-		o.begun = true
-		for _, part := range [...]string{"# HELP ", o.row.name, " ", o.row.help, "\n# TYPE ", o.row.name, " ", string(o.row.kind), "\n"} {
-			b = append(b, part...)
-		}
-	}
-	b = append(append(b, o.row.name...), suffix...)
-	separator := byte('{')
-	for i, value := range labels {
-		if value != "" {
-			b = appendLabel(append(b, separator), o.row.labels[i], value)
+	b, separator := o.head(suffix, labels)
+	for i := 1; i < len(labels); i++ {
+		if labels[i] != "" {
+			b = appendLabel(append(b, separator), o.row.labels[i], labels[i])
 			separator = ','
 		}
 	}
@@ -100,6 +97,28 @@ func (o *output) series(suffix string, number float64, labels []string, le strin
 	b = append(appendNumber(append(b, ' '), number), '\n')
 	_, _ = o.w.Write(b) // Flush returns the error
 	o.line = b
+}
+
+// head returns a line up to its first label, and what precedes the next label. The lines of a topic
+// follow each other, so most keep the head of the last.
+func (o *output) head(suffix string, labels []string) (b []byte, separator byte) {
+	if !o.begun {
+		o.begun, o.first = true, o.first[:0]
+		for _, part := range [...]string{"# HELP ", o.row.name, " ", o.row.help, "\n# TYPE ", o.row.name, " ", string(o.row.kind), "\n"} {
+			_, _ = o.w.WriteString(part) // Flush returns the error
+		}
+	}
+	labelled := len(labels) > 0 && labels[0] != ""
+	if labelled && suffix == o.suffix && labels[0] == string(o.first) {
+		return o.line[:o.headBytes], ','
+	}
+	b, o.first = append(append(o.line[:0], o.row.name...), suffix...), o.first[:0]
+	if !labelled {
+		return b, '{'
+	}
+	b = appendLabel(append(b, '{'), o.row.labels[0], labels[0])
+	o.headBytes, o.suffix, o.first = len(b), suffix, append(o.first, labels[0]...)
+	return b, ','
 }
 
 func appendLabel(b []byte, name, value string) []byte {
