@@ -57,7 +57,7 @@ func (o offsets) addTo(c *undo.Change, t *meta.Topic, p model.Partition) {
 }
 
 // commitByHand surrounds the commit of somebody who is no member.
-func (s *Groups) commitByHand(now time.Time, by undo.Author, r *kmsg.OffsetCommitRequest, commit outcome) outcome {
+func (s *Groups) commitByHand(now time.Time, w *waiter, by undo.Author, r *kmsg.OffsetCommitRequest, commit outcome) outcome {
 	var had offsets
 	if g := s.groups[r.Group]; g != nil {
 		had = g.offsets
@@ -69,6 +69,7 @@ func (s *Groups) commitByHand(now time.Time, by undo.Author, r *kmsg.OffsetCommi
 	}
 	var moved []move
 	for _, t := range r.Topics {
+		moved = slices.Grow(moved, len(t.Partitions))
 		for _, asked := range t.Partitions {
 			if s.tooMuchMetadata(text(asked.Metadata)) {
 				continue
@@ -86,20 +87,20 @@ func (s *Groups) commitByHand(now time.Time, by undo.Author, r *kmsg.OffsetCommi
 			moved = append(moved, move{model.TopicPartition{Topic: t.Topic, Partition: p}, m})
 		}
 	}
-	answers := commit.Answers
-	commit.Answers, commit.Then = nil, func() outcome {
+	commit.Then = func() outcome {
 		for _, at := range moved {
 			partitions := s.groups[r.Group].offsets[at.Topic]
 			o := partitions[at.Partition]
 			o.mover = at.by
 			partitions[at.Partition] = o
 		}
-		return outcome{Answers: answers}
+		return outcome{}
 	}
 	if len(change.Before) == 0 {
 		return commit
 	}
-	return s.keepBefore(r.Group, change, commit)
+	commit.Failed = func(err error) outcome { return answer(w, w.Fail(err)) } // OrFail's would answer w twice
+	return s.keepBefore(r.Group, change, commit).OrFail(w)
 }
 
 // keepShareStarts keeps where a share group starts.

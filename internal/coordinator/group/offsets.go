@@ -2,6 +2,7 @@ package group
 
 import (
 	"errors"
+	"slices"
 	"time"
 	"unicode/utf16"
 
@@ -74,6 +75,7 @@ func (s *Groups) commitOffsetsBy(now time.Time, w *waiter, by undo.Author, r *km
 	for _, t := range r.Topics {
 		answered := kmsg.NewOffsetCommitResponseTopic()
 		answered.Topic, answered.TopicID = t.Topic, t.TopicID
+		answered.Partitions, out.Records = slices.Grow(answered.Partitions, len(t.Partitions)), slices.Grow(out.Records, len(t.Partitions))
 		for _, p := range t.Partitions {
 			one := kmsg.NewOffsetCommitResponseTopicPartition()
 			one.Partition = p.Partition
@@ -86,8 +88,8 @@ func (s *Groups) commitOffsetsBy(now time.Time, w *waiter, by undo.Author, r *km
 		}
 		resp.Topics = append(resp.Topics, answered)
 	}
-	if out = out.Join(answer(w, resp)); r.Generation < 0 {
-		return s.commitByHand(now, by, r, out).OrFail(w)
+	if out.Answers = answer(w, resp).Answers; r.Generation < 0 {
+		return s.commitByHand(now, w, by, r, out)
 	}
 	return out
 }

@@ -95,7 +95,8 @@ func groupTombstone(id string) coordinator.Record {
 func offsetKeyOf(groupID, topic string, p model.Partition) []byte {
 	k := kmsg.NewOffsetCommitKey()
 	k.Version, k.Group, k.Topic, k.Partition = offsetKey, groupID, topic, int32(p)
-	return k.AppendTo(nil)
+	const fixedBytes = 10
+	return k.AppendTo(make([]byte, 0, fixedBytes+len(groupID)+len(topic)))
 }
 
 func offsetRecord(groupID, topic string, p model.Partition, o offset) coordinator.Record {
@@ -110,7 +111,8 @@ func offsetRecord(groupID, topic string, p model.Partition, o offset) coordinato
 	}
 	v.Offset, v.LeaderEpoch, v.Metadata = int64(o.offset), int32(o.leaderEpoch), o.metadata
 	v.CommitTimestamp, v.ExpireTimestamp, v.TopicID = int64(o.committed), int64(o.expires), o.topicID
-	return coordinator.Record{Key: offsetKeyOf(groupID, topic, p), Value: v.AppendTo(nil)}
+	const fixedBytesMax = 44
+	return coordinator.Record{Key: offsetKeyOf(groupID, topic, p), Value: v.AppendTo(make([]byte, 0, fixedBytesMax+len(o.metadata)))}
 }
 
 func offsetTombstone(groupID, topic string, p model.Partition) coordinator.Record {
