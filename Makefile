@@ -25,7 +25,8 @@ TRIALS ?= 20
 CLIENT ?= both
 TARGET ?= chronik
 
-# How Kafka and chronik are compared (bin/chronik-bench compare --help).
+# How Kafka and chronik are compared (bin/chronik-bench compare --help), or how large the
+# console's figures are (go run ./test console --help).
 ARGS ?=
 
 # How much a node misses before it comes back, and a cold reader reads.
@@ -56,16 +57,20 @@ FAULTS ?=
 PLATFORMS ?=
 DIST ?= dist
 
+# Which of the console's specs run, or which pages get screenshots (empty: all).
+SPEC ?=
+PAGE ?=
+
 # Not empty: the packages get the checks that take minutes, too.
 LONG ?=
 
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 
 .DEFAULT_GOAL := help
-.PHONY: help build release packages test race lint format interop acceptance failover catchup figures figures-many operator compare stress profile pgo bench guard faults fuzz crash sim plants explore nightly apis metrics clean
+.PHONY: help build release packages test race lint format web web-check console screenshots console-figures interop acceptance failover catchup figures figures-many operator compare stress profile pgo bench guard faults fuzz crash sim plants explore nightly apis metrics clean
 
 help: ## list the tasks
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # The programs of a release take the same profile, so what they share is compiled once.
 RELEASED := ./cmd/chronik ./cmd/chronik-server
@@ -99,6 +104,30 @@ $(LINT):
 	@mkdir -p $(@D)
 	GOBIN=$(CURDIR)/.cache/bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
 	mv .cache/bin/golangci-lint $@
+
+# npm writes this file last.
+NODE_MODULES := web/node_modules/.package-lock.json
+
+$(NODE_MODULES): web/package-lock.json
+	cd web && npm ci
+
+web: $(NODE_MODULES) ## build the console's files from web/ into internal/console/dist (needs Node)
+	cd web && npm run build
+
+web-check: $(NODE_MODULES) ## check the sources in web/, and that internal/console/dist was built from them
+	cd web && npm run check
+	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && cp -R internal/console/dist "$$before" && $(MAKE) -s web && \
+	{ diff -rq "$$before/dist" internal/console/dist || { echo 'internal/console/dist was out of date, and is now rebuilt: commit it'; exit 1; }; }
+
+# These three install what they need: Chromium, a font, kcat and npm's packages.
+console: build ## click through the console in Chromium, against real nodes: SPEC="topics groups"
+	go run ./test console $(SPEC)
+
+screenshots: build ## take pictures of the console's pages, into .cache/console/screenshots: PAGE=regexp
+	go run ./test console -task -screenshots -grep '$(PAGE)' screenshots
+
+console-figures: build ## measure the console's first view, and search and tail over ten million records: ARGS="-records 100000"
+	go run ./test console -task -runs $(RUNS) $(ARGS) figures
 
 interop: build ## run Kafka's tools and other clients against chronik: BROKER=host:port SUITE=name,name
 	go run ./test interop -server bin/chronik-server -broker '$(BROKER)' -suite '$(SUITE)' -data-dir '$(DATA_DIR)'

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/test/acceptance"
 	"github.com/chronik/chronik/test/catchup"
+	"github.com/chronik/chronik/test/console"
 	"github.com/chronik/chronik/test/failover"
 	"github.com/chronik/chronik/test/faults"
 	"github.com/chronik/chronik/test/figures"
@@ -35,6 +36,7 @@ func programs() []program {
 	return []program{
 		{"interop", "runs Kafka's tools and other clients against chronik", interop.Run},
 		{"acceptance", "goes through what three nodes must do, step by step", acceptance.Run},
+		{"console", "clicks through the console in a browser; takes its screenshots and figures", console.Run},
 		{"faults", "strikes clusters of real processes, and looks for broken promises", faults.Run},
 		{"stress", "puts three nodes under stress, and counts what they keep", stress.Run},
 		{"failover", "measures how long clients are held up when a node dies, is paused, restarts", failover.Run},

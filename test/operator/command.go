@@ -18,6 +18,7 @@ import (
 
 	"github.com/chronik/chronik/internal/bench/machine"
 	"github.com/chronik/chronik/internal/nodes/cluster"
+	"github.com/chronik/chronik/test/haystack"
 )
 
 // run is one measurement.
@@ -39,10 +40,10 @@ func Run(ctx context.Context, args []string) int {
 	set.StringVar(&r.chronik, "chronik", "bin/chronik", "the chronik to measure")
 	set.IntVar(&r.records, "records", 10_000_000, "how many records are searched")
 	set.IntVar(&r.partitions, "partitions", 12, "in how many partitions they are")
-	set.DurationVar(&r.phase, "phase", 5*time.Second, "how long the producer is watched each time: twice with a search, twice without")
+	set.DurationVar(&r.phase, "phase", 5*time.Second, "how long the producer is watched each time: five times with a search, five times without")
 	_ = set.Parse(args) // or it exits
-	if r.records < 1 || r.partitions < 1 || r.phase < probeEvery {
-		fmt.Fprintln(os.Stderr, "operator: -records and -partitions must be at least 1, and -phase", probeEvery)
+	if r.records < 1 || r.partitions < 1 || r.phase < haystack.ProbeEvery {
+		fmt.Fprintln(os.Stderr, "operator: -records and -partitions must be at least 1, and -phase", haystack.ProbeEvery)
 		return 2
 	}
 	if err := r.measure(ctx); err != nil {
@@ -60,8 +61,7 @@ func (r *run) measure(ctx context.Context) (err error) {
 	if err := r.nodes.Start(ctx, 1, 2, 3); err != nil {
 		return err
 	}
-	r.producer, err = kgo.NewClient(kgo.SeedBrokers(r.nodes.Addrs()...), kgo.ProducerLinger(0), kgo.MetadataMinAge(50*time.Millisecond),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(100_000))
+	r.producer, err = kgo.NewClient(append(haystack.ProducerOptions(), kgo.SeedBrokers(r.nodes.Addrs()...))...)
 	if err != nil {
 		return err
 	}

@@ -10,19 +10,18 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/nodes/cluster"
+	"github.com/chronik/chronik/test/haystack"
 )
 
 const (
-	probeEvery = 2 * time.Millisecond
-	trials     = 9
+	trials = 9 // of each command
+	turns  = 5 // of the producer with a search, and without
 )
 
-// fill writes records with keys of their own and values of 100 bytes. They have one replica, since only
-// leaders are searched. The topic live has three.
+// fill writes the topic hay, with one replica, since only leaders are searched. The topic live has three.
 func (r *run) fill(ctx context.Context) error {
 	err := cluster.Await(ctx, 10*time.Second, 50*time.Millisecond, func(ctx context.Context) error {
 		_, err := r.execute(ctx, "topic create live -p 3 -r 3 --if-not-exists")
@@ -34,29 +33,21 @@ func (r *run) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	began, outcome := time.Now(), kgo.AbortingFirstErrPromise(r.producer)
-	r.first = began.Add(-time.Duration(r.records) * time.Millisecond)
-	for i := 0; i < r.records && ctx.Err() == nil; i++ {
-		value := fmt.Appendf(make([]byte, 0, 100), "order-%09d%85s", i, "paid")
-		at := r.first.Add(time.Duration(i) * time.Millisecond)
-		r.producer.Produce(ctx, &kgo.Record{Topic: "hay", Key: value[:15], Value: value, Timestamp: at}, outcome.Promise())
-	}
-	if err := r.producer.Flush(ctx); err != nil {
+	began := time.Now()
+	if r.first, err = haystack.Fill(ctx, r.producer, "hay", r.records); err != nil {
 		return err
 	}
 	fmt.Printf("%d records of 115 bytes, uncompressed, in %d partitions: written in %.1f s\n\n", r.records, r.partitions, time.Since(began).Seconds())
-	return outcome.Err()
+	return nil
 }
-
-func name(record int) string { return fmt.Sprintf("order-%09d", record) }
 
 func ms(d time.Duration) float64 { return d.Seconds() * 1000 }
 
 func (r *run) searches(ctx context.Context) error {
-	middle, last := r.records/2, name(r.records-1)
+	middle, last := r.records/2, haystack.Key(r.records-1)
 	for _, s := range [][2]string{
-		{"time known to a minute", fmt.Sprintf("%s --since %d", name(middle), r.first.UnixMilli()+int64(middle)-60_000)},
-		{"key in the middle", "--key " + name(middle)},
+		{"time known to a minute", fmt.Sprintf("%s --since %d", haystack.Key(middle), r.first.UnixMilli()+int64(middle)-60_000)},
+		{"key in the middle", "--key " + haystack.Key(middle)},
 		{"key of the last record", "--key " + last},
 	} {
 		t, err := r.execute(ctx, "topic grep hay -n 1 "+s[1])
@@ -78,46 +69,29 @@ func (r *run) searches(ctx context.Context) error {
 // producers takes turns, so that a drift of the machine shows.
 func (r *run) producers(ctx context.Context) error {
 	fmt.Println()
-	for _, searching := range []bool{false, true, false, true} {
+	p99s := map[bool][]time.Duration{}
+	for _, searching := range slices.Repeat([]bool{false, true}, turns) {
 		phase, end := context.WithCancel(ctx)
 		var search errgroup.Group
 		search.Go(func() error {
 			for searching && phase.Err() == nil {
-				if _, err := r.execute(phase, "topic grep hay --value "+name(0)); err != nil && phase.Err() == nil {
+				if _, err := r.execute(phase, "topic grep hay --value "+haystack.Key(0)); err != nil && phase.Err() == nil {
 					return err
 				}
 			}
 			return nil
 		})
-		took, err := r.probe(ctx)
+		took, err := haystack.Probe(ctx, r.producer, "live", r.phase)
 		end()
 		if err := errors.Join(err, search.Wait()); err != nil {
 			return err
 		}
-		fmt.Printf("producer with acks=all, search %-5t  p50 %.2f ms, p99 %.2f ms, max %.2f ms of %d records\n",
-			searching, ms(took[len(took)/2]), ms(took[len(took)*99/100]), ms(took[len(took)-1]), len(took))
+		fmt.Printf("producer with acks=all, search %-5t  %s\n", searching, took)
+		p99s[searching] = append(p99s[searching], took.P99())
 	}
+	median := func(of []time.Duration) float64 { return ms(slices.Sorted(slices.Values(of))[turns/2]) }
+	fmt.Printf("median of p99: %.2f ms without a search, %.2f ms with one\n", median(p99s[false]), median(p99s[true]))
 	return nil
-}
-
-// probe produces at a steady rate, whether answers come or not, and returns the latencies in order.
-func (r *run) probe(ctx context.Context) ([]time.Duration, error) {
-	took, outcome := make([]time.Duration, r.phase/probeEvery), kgo.AbortingFirstErrPromise(r.producer)
-	tick := time.NewTicker(probeEvery)
-	defer tick.Stop()
-	for i := range took {
-		due, promise := <-tick.C, outcome.Promise()
-		r.producer.Produce(ctx, &kgo.Record{Topic: "live", Key: []byte(name(i)), Value: make([]byte, 100)}, func(sent *kgo.Record, err error) {
-			took[i] = time.Since(due)
-			promise(sent, err)
-		})
-	}
-	if err := r.producer.Flush(ctx); err != nil {
-		return nil, err
-	}
-	err := outcome.Err()
-	slices.Sort(took)
-	return took, err
 }
 
 func (r *run) commands(ctx context.Context) error {

@@ -1,0 +1,100 @@
+package stage
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"regexp"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// streamer is a member of a Streams group with one store. It takes its tasks, and runs none.
+type streamer struct {
+	client  *kgo.Client
+	next    kmsg.StreamsGroupHeartbeatRequest // belongs to the goroutine until that has ended
+	outcome atomic.Pointer[error]             // of the last heartbeat
+	stop    context.CancelFunc
+	beating sync.WaitGroup
+}
+
+func (c *scene) newStreamer(j joining) (member, error) {
+	client, err := c.client(j.clientID())
+	if err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(c.life)
+	m := &streamer{client: client, next: j.firstHeartbeat(), stop: stop}
+	m.outcome.Store(new(errNotJoined))
+	m.beating.Go(func() {
+		for ctx.Err() == nil {
+			m.outcome.Store(new(m.beat(c.life))) // one that was cut short would break the connection
+			select {
+			case <-time.After(heartbeatEvery):
+			case <-ctx.Done():
+			}
+		}
+	})
+	return m, nil
+}
+
+func (j joining) firstHeartbeat() kmsg.StreamsGroupHeartbeatRequest {
+	application := j.Group
+	if !regexp.MustCompile(`^[a-z0-9-]{1,200}$`).MatchString(application) { // it is part of a topic's name
+		application = fmt.Sprint("application-", crc32.ChecksumIEEE([]byte(j.Group)))
+	}
+	none := []kmsg.TaskIDs{}
+	request := kmsg.StreamsGroupHeartbeatRequest{
+		Group: j.Group, MemberID: rand.Text(), ProcessID: new(rand.Text()), RebalanceTimeoutMillis: int32(waitMax.Milliseconds()),
+		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
+			SubtopologyID: "0", SourceTopics: j.Topics, StateChangelogTopics: []kmsg.TopicInfo{{Topic: application + "-totals-changelog"}},
+		}}},
+	}
+	if j.InstanceID != "" {
+		request.InstanceID = &j.InstanceID
+	}
+	return request
+}
+
+func (m *streamer) beat(ctx context.Context) error {
+	request := m.next
+	coordinator := kadm.NewClient(m.client).FindGroupCoordinators(ctx, request.Group)[request.Group]
+	if coordinator.Err != nil {
+		return coordinator.Err
+	}
+	response, err := request.RequestWith(ctx, m.client.Broker(int(coordinator.NodeID)))
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
+		return err
+	}
+	m.next.MemberEpoch, m.next.Topology = response.MemberEpoch, nil
+	if response.ActiveTasks != nil {
+		m.next.ActiveTasks, m.next.StandbyTasks, m.next.WarmupTasks = response.ActiveTasks, response.StandbyTasks, response.WarmupTasks
+	}
+	return nil
+}
+
+func (m *streamer) joined(context.Context) error { return *m.outcome.Load() }
+
+func (m *streamer) read(context.Context, int) error {
+	return errors.New("a Streams member reads nothing: commit offsets before it joins")
+}
+
+func (m *streamer) leave(ctx context.Context) error {
+	defer m.client.Close()
+	m.stop()
+	m.beating.Wait()
+	m.next.MemberEpoch = -1
+	return m.beat(ctx)
+}

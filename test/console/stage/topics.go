@@ -1,0 +1,150 @@
+package stage
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/test/haystack"
+)
+
+type newTopics struct {
+	Topics     []string
+	Partitions int32
+	Replicas   int16
+	Settings   map[string]*string
+}
+
+// create returns when every partition has a leader that answers.
+func (c *scene) create(ctx context.Context, t newTopics) error {
+	client, err := c.client()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	admin := kadm.NewClient(client)
+	admin.SetTimeoutMillis(int32(waitMax.Milliseconds()))
+	created, err := admin.CreateTopics(ctx, t.Partitions, t.Replicas, t.Settings, t.Topics...)
+	if err := cmp.Or(err, created.Error()); err != nil {
+		return err
+	}
+	if err := c.settle(ctx); err != nil {
+		return err
+	}
+	return await(ctx, func(ctx context.Context) error {
+		ends, err := admin.ListEndOffsets(ctx, t.Topics...)
+		return cmp.Or(err, ends.Error())
+	})
+}
+
+// batch is what one producer writes.
+type batch struct {
+	Topic, Compression string
+	Records            []struct {
+		Key, Value []byte
+		Headers    []kgo.RecordHeader
+		Timestamp  *int64
+		Partition  *int32
+	}
+}
+
+type written struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+	Timestamp int64 `json:"timestamp"`
+}
+
+// byKey stands for a partition that the test has left open.
+const byKey = -1
+
+func partitioner(topic string) func(*kgo.Record, int) int {
+	hashed := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
+	return func(r *kgo.Record, partitions int) int {
+		if r.Partition == byKey && r.Key != nil {
+			return hashed.Partition(r, partitions)
+		}
+		return max(0, int(r.Partition))
+	}
+}
+
+func (b batch) options() []kgo.Opt {
+	codecs := map[string]kgo.CompressionCodec{
+		"gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}
+	// Batches fit a topic's default limit, unless one record is larger.
+	bytesMax := 1_000_000
+	for _, r := range b.Records {
+		bytesMax = max(bytesMax, len(r.Key)+len(r.Value)+32<<10)
+	}
+	return []kgo.Opt{kgo.RecordPartitioner(kgo.BasicConsistentPartitioner(partitioner)),
+		kgo.ProducerBatchCompression(codecs[b.Compression]), kgo.ProducerBatchMaxBytes(int32(bytesMax))}
+}
+
+func (b batch) write(ctx context.Context, producer *kgo.Client) ([]written, error) {
+	records := make([]*kgo.Record, len(b.Records))
+	for i, r := range b.Records {
+		records[i] = &kgo.Record{Topic: b.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Partition: byKey}
+		if r.Partition != nil {
+			records[i].Partition = *r.Partition
+		}
+		if r.Timestamp != nil {
+			records[i].Timestamp = time.UnixMilli(*r.Timestamp)
+		}
+	}
+	err := producer.ProduceSync(ctx, records...).FirstErr()
+	places := make([]written, len(records))
+	for i, r := range records {
+		places[i] = written{r.Partition, r.Offset, r.Timestamp.UnixMilli()}
+	}
+	return places, err
+}
+
+func (c *scene) produce(ctx context.Context, b batch) ([]written, error) {
+	producer, err := c.client(b.options()...)
+	if err != nil {
+		return nil, err
+	}
+	defer producer.Close()
+	return b.write(ctx, producer)
+}
+
+// bulk is a number of records whose content package haystack chooses.
+type bulk struct {
+	Topic string
+	Count int
+}
+
+func (c *scene) fill(ctx context.Context, b bulk) (int64, error) {
+	producer, err := c.client()
+	if err != nil {
+		return 0, err
+	}
+	defer producer.Close()
+	first, err := haystack.Fill(ctx, producer, b.Topic, b.Count)
+	return first.UnixMilli(), err
+}
+
+type probing struct {
+	Topic  string
+	Millis int
+}
+
+func (c *scene) probe(ctx context.Context, p probing) (map[string]any, error) {
+	producer, err := c.client()
+	if err != nil {
+		return nil, err
+	}
+	defer producer.Close()
+	// The first records wait for connections and a producer id, and do not count.
+	if _, err := haystack.Probe(ctx, producer, p.Topic, 20*haystack.ProbeEvery); err != nil {
+		return nil, err
+	}
+	took, err := haystack.Probe(ctx, producer, p.Topic, time.Duration(p.Millis)*time.Millisecond)
+	if err != nil {
+		return nil, err
+	}
+	return map[string]any{"text": took.String(), "p99": took.P99().Seconds() * 1000}, nil
+}
