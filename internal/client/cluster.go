@@ -23,7 +23,7 @@ const (
 	headStart = 100 * time.Millisecond
 )
 
-// Cluster is a cluster that has answered. The methods of kadm.Client are its administrative
+// Cluster is a client of a cluster. The methods of kadm.Client are its administrative
 // requests; Request, and with it RequestWith of package kmsg, carries any other.
 type Cluster struct {
 	*kadm.Client
@@ -55,19 +55,28 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-func (o Options) reach(ctx context.Context) (*Cluster, error) {
+// New is a cluster that is not reached before the first request.
+func New(o Options) (*Cluster, error) {
 	requests, err := kgo.NewClient(append(o.Kafka(), kgo.MetadataMinAge(metadataAge))...)
 	if err != nil {
 		return nil, err
 	}
+	return &Cluster{Client: kadm.NewClient(requests), Seeds: o.Servers, requests: requests}, nil
+}
+
+func (o Options) reach(ctx context.Context) (*Cluster, error) {
+	c, err := New(o)
+	if err != nil {
+		return nil, err
+	}
 	// A new connection's first exchange heeds no context, but it ends with the client.
-	abandon := sync.OnceFunc(requests.Close)
+	abandon := sync.OnceFunc(c.Close)
 	keep := context.AfterFunc(ctx, abandon)
-	if err := requests.Ping(ctx); !keep() || err != nil {
+	if err := c.requests.Ping(ctx); !keep() || err != nil {
 		abandon()
 		return nil, cmp.Or(ctx.Err(), err)
 	}
-	return &Cluster{Client: kadm.NewClient(requests), Seeds: o.Servers, requests: requests}, nil
+	return c, nil
 }
 
 // reachFirst takes the first server that answers as the only seed, and learns the other nodes

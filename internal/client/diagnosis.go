@@ -26,7 +26,7 @@ const kafkaPort = "9092"
 // diagnose says what is wrong with each server after none has answered; failure, where
 // nothing is any more.
 func (o Options) diagnose(ctx context.Context, failure error) error {
-	if errors.As(failure, new(loginError)) { // there is no token to try with
+	if o.Dial != nil || errors.As(failure, new(loginError)) { // there is no address, or no token, to try with
 		return failure
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookMax)

@@ -2,8 +2,10 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
@@ -22,6 +24,10 @@ type Options struct {
 	// Timeout is how long an answer is waited for. It is set where a person waits, so requests
 	// are also repeated sooner. 0 leaves both to package kgo.
 	Timeout time.Duration
+	// Dial, if not nil, makes the connections, with their TLS. Failures are then not diagnosed.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Tuning counts over what follows from the fields above.
+	Tuning []kgo.Opt
 }
 
 // backoff begins low: a coordinator that loads, or a leader that is new, is ready in milliseconds.
@@ -32,7 +38,9 @@ func (o Options) origin() string { return cmp.Or(o.Origin, "--bootstrap-servers"
 // Kafka are the same for a client of package kgo.
 func (o Options) Kafka() []kgo.Opt {
 	opts := []kgo.Opt{kgo.SeedBrokers(o.Servers...), kgo.ClientID(cmp.Or(o.ID, "chronik"))}
-	if o.TLS != nil {
+	if o.Dial != nil {
+		opts = append(opts, kgo.Dialer(o.Dial))
+	} else if o.TLS != nil {
 		opts = append(opts, kgo.DialTLSConfig(o.TLS))
 	}
 	if o.SASL != nil {
@@ -45,7 +53,7 @@ func (o Options) Kafka() []kgo.Opt {
 			opts = append(opts, kgo.DialTimeout(o.Timeout))
 		}
 	}
-	return opts
+	return append(opts, o.Tuning...)
 }
 
 // Check says whether the addresses are any.

@@ -51,7 +51,7 @@ func (c *Cluster) Unregister(ctx context.Context, node model.NodeID) error {
 func refusal(code int16, why *string) error {
 	err := kerr.ErrorForCode(code)
 	if err != nil && why != nil {
-		return errors.New(*why)
+		return Explain(err, *why)
 	}
 	return err
 }

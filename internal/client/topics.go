@@ -27,7 +27,7 @@ func (c *Cluster) ExistingTopics(ctx context.Context, names ...string) (kadm.Top
 	}
 	for _, t := range topics.Sorted() {
 		if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-			return nil, fmt.Errorf("there is no topic %q", t.Topic)
+			return nil, Explain(t.Err, fmt.Sprintf("there is no topic %q", t.Topic))
 		}
 		if t.Err != nil {
 			return nil, fmt.Errorf("topic %q: %w", t.Topic, t.Err)
@@ -78,7 +78,16 @@ func (c *Cluster) AwaitPartitions(ctx context.Context, want map[string]int32) {
 // Explain is the broker's own message for an error, if it has given one.
 func Explain(err error, message string) error {
 	if err != nil && message != "" {
-		return errors.New(message)
+		return explainedError{err, message}
 	}
 	return err
 }
+
+// explainedError has other words for an error, which errors.Is still finds.
+type explainedError struct {
+	cause   error
+	message string
+}
+
+func (e explainedError) Error() string { return e.message }
+func (e explainedError) Unwrap() error { return e.cause }

@@ -1,0 +1,81 @@
+// Package endpoint is what the console's areas are written with: routes that take a client of the
+// cluster and return JSON, and errors that a person can read. Sessions, limits and protection
+// against other sites are package console's, and the same for every route.
+package endpoint
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+
+	"github.com/chronik/chronik/internal/client"
+)
+
+// Call is one request of a browser.
+type Call struct {
+	// Cluster has the rights of the person who asks. The route must not close it.
+	Cluster *client.Cluster
+	// Options make another client with the same rights. The route closes that before it returns.
+	Options client.Options
+	Query   url.Values
+	// Node serves the console, so it is known to answer.
+	Node int32
+	// Principal is such as User:alice.
+	Principal string
+}
+
+// Route is one address below console/api/.
+type Route struct {
+	Method, Path string
+	// Streams is true if Serve calls send any number of times. Otherwise it does once, or fails.
+	Streams bool
+	Serve   func(ctx context.Context, c Call, body []byte, send func(any) error) error
+}
+
+// Get is a route that changes nothing. Its context has a deadline.
+func Get[T any](path string, f func(context.Context, Call) (T, error)) Route {
+	return Route{Method: http.MethodGet, Path: path, Serve: func(ctx context.Context, c Call, _ []byte, send func(any) error) error {
+		answer, err := f(ctx, c)
+		if err != nil {
+			return err
+		}
+		return send(answer)
+	}}
+}
+
+// Post is a route that changes something. Its context has a deadline.
+func Post[B, T any](path string, f func(context.Context, Call, B) (T, error)) Route {
+	return Route{Method: http.MethodPost, Path: path, Serve: func(ctx context.Context, c Call, body []byte, send func(any) error) error {
+		asked, err := Decode[B](body)
+		if err != nil {
+			return err
+		}
+		answer, err := f(ctx, c, asked)
+		if err != nil {
+			return err
+		}
+		return send(answer)
+	}}
+}
+
+// Stream is a route that changes nothing and answers with lines of JSON. It has a Cluster of its
+// own. Its context ends with the session or the reader. send may be called concurrently until f
+// returns, and blocks while the reader is behind.
+func Stream(path string, f func(ctx context.Context, c Call, send func(any) error) error) Route {
+	return Route{Method: http.MethodGet, Path: path, Streams: true, Serve: func(ctx context.Context, c Call, _ []byte, send func(any) error) error {
+		return f(ctx, c, send)
+	}}
+}
+
+// Decode reads the body of a request.
+func Decode[B any](body []byte) (asked B, err error) {
+	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
+		return asked, Invalid("The request is not a JSON object.")
+	}
+	if err := json.Unmarshal(body, &asked); err != nil {
+		return asked, Invalid("The request cannot be read: %w", err)
+	}
+	return asked, nil
+}
