@@ -35,6 +35,10 @@ Make a first user with a password, and let her use a topic:
 
 She connects to {sasl} with these settings ("init user alice" makes a certificate instead):
 {password text}
+The console is at {console} and its certificate is signed by {ca}.
+People log in there with their passwords. To give the administrator one:
+  chronik user create ` + setup.Administrator + ` {as administrator}
+
 Metrics:
   sed 's/^/Authorization: Bearer /' {token} | curl -H @- --cacert {ca} {metrics}
 `
@@ -56,6 +60,7 @@ func firstSteps(plan setup.Plan, nodes []setup.Holder, administrator setup.Holde
 		"{as administrator}", "--brokers "+certificate.ShellWord(plan.Address(1, setup.SSLPort))+" --command-config "+client,
 		"{sasl}", plan.Address(1, setup.SASLPort), "{password text}", inset(administrator.PasswordProperties("alice", "PASSWORD")),
 		"{token}", typed(nodes[0].File(setup.TokenFile)), "{ca}", typed(nodes[0].File(setup.NodesCAFile)),
+		"{console}", "https://"+plan.Address(1, setup.AdminPort)+"/",
 		"{metrics}", certificate.ShellWord("https://"+plan.Address(1, setup.AdminPort)+"/metrics"),
 	).Replace(firstStepsTemplate)
 }

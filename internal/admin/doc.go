@@ -1,6 +1,7 @@
 // Package admin is the HTTP server of the admin listener: metrics, health and
 // readiness, what the node knows of partitions, groups and the metadata quorum, and Go's
-// profiles. It shows, and changes nothing; docs/metrics.md says what is where.
+// profiles. It shows, and changes nothing; docs/metrics.md says what is where. Browsers are handed
+// to the Console, which has rules of its own.
 //
 // The pages may ask for a certificate or a token; health and readiness tell anybody their
 // status. By default they ask for nothing, and the listener is on loopback. Limits bound what a

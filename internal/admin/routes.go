@@ -46,7 +46,7 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("GET /debug/pprof/mutex", s.contended.page)
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-	return s.recovered(s.guarded(mux))
+	return s.recovered(s.withConsole(s.guarded(mux)))
 }
 
 // inTurn makes a page wait until few enough like it are being made.

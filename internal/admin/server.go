@@ -75,6 +75,8 @@ type Options struct {
 	// TokenFile, if not empty, has a bearer token that the pages ask for. Where they ask for a
 	// certificate too, either will do.
 	TokenFile string
+	// Console is nil where none is served. Run closes it.
+	Console Console
 }
 
 // Server is the admin listener. New, then Run once.
@@ -85,6 +87,7 @@ type Server struct {
 	turns       chan struct{}  // capacity pagesAtOnce: those being made
 	open        sync.WaitGroup // connections
 	connections atomic.Int64
+	browsing    atomic.Int64 // requests that the console is answering
 	refused     atomic.Int64 // when it was last logged that one was; Unix nanoseconds
 
 	tokenUnusable atomic.Bool // it was logged that the file of the token cannot be used
@@ -175,6 +178,9 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	<-ctx.Done()
 	endRequests()
+	if s.options.Console != nil {
+		s.options.Console.Close()
+	}
 	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopMax)
 	defer cancel()
 	if s.http.Shutdown(grace) != nil {

@@ -147,7 +147,7 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 	}
 	close(b.ready)
 	b.logger.Info("chronik is ready", "node", b.config.NodeID, "listeners", advertised(b.endpoints),
-		"data", b.config.DataDir, "admin", b.observability.address, "took", time.Since(began).Round(time.Millisecond))
+		"data", b.config.DataDir, "admin", b.observability.address, "console", b.ConsoleURL(), "took", time.Since(began).Round(time.Millisecond))
 
 	var failed error
 	select {

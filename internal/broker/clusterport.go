@@ -117,9 +117,7 @@ func clusterTLS(c *config.ClusterTLS, log *slog.Logger) (*peer.TLS, error) {
 			Key:      certificate.Source{Setting: "cluster.ssl.key.file", File: c.KeyFile},
 			Password: certificate.Source{Setting: "cluster.ssl.key.password", Text: c.KeyPassword},
 		},
-		// Released versions start with a file of which only some certificates can be parsed.
-		Trust: certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile, SkipDamaged: true,
-			PasswordSetting: "cluster.ssl.truststore.password", StorePassword: c.CAPassword},
+		Trust: c.Trust(),
 	}
 	if c.Stores != nil {
 		options.Identity, options.Trust, secrets.Admit = c.Stores.Identity, c.Stores.Trust, c.Stores.Admit

@@ -71,12 +71,17 @@ func (b *Broker) buildAdmin() error {
 		}
 		secured = store.Config()
 	}
+	console, err := b.newConsole()
+	if err != nil {
+		return err
+	}
 	b.observability.admin, err = admin.New(admin.Options{
 		Listeners: []net.Listener{b.adminListener}, Logger: b.logger, Node: b.config.NodeID, Incarnation: b.incarnation,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Partitions: b.describePartitions, DiskErr: b.diskErr, Full: b.diskFull, Metrics: m,
 		ConnectionsMax: b.files.admin(),
 		Groups:         b.groups,
 		Changes:        b.handler.Changes,
+		Console:        console,
 		Host:           b.hostPage,
 		TLS:            secured, TokenFile: b.config.Admin.TokenFile,
 	})

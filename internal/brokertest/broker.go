@@ -102,6 +102,9 @@ func (b *Broker) awaitReady() {
 	b.Addr = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 }
 
+// ConsoleURL is the address of its console.
+func (b *Broker) ConsoleURL() string { return b.running.ConsoleURL() }
+
 // Stop stops the broker in order; an error fails the test.
 func (b *Broker) Stop() {
 	b.t.Helper()

@@ -8,6 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/audit"
 	"github.com/chronik/chronik/internal/certificate"
+	"github.com/chronik/chronik/internal/console"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/credential"
 	"github.com/chronik/chronik/internal/model"
@@ -42,6 +43,8 @@ type Config struct {
 	// of this node alone; nil: the same.
 	Alone *Config
 	Admin Admin
+	// Console is nil where none is served.
+	Console *console.Config
 	// Authorizer is nil where every client may do everything.
 	Authorizer *acl.Config
 	Tokens     credential.TokenConfig

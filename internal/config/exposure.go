@@ -68,7 +68,7 @@ func nodesWarning(_ given, c *Config) string {
 	}
 	bind, files := c.Cluster.Bind[0], strings.Join(tlsSettings[:], ", ")
 	switch {
-	case isOpen(bind) && (c.Authorizer != nil || slices.ContainsFunc(c.Listeners, authenticates)):
+	case isOpen(bind) && c.hasSecurity():
 		return fmt.Sprintf("THE CLUSTER IS NOT SECURED: the cluster port %s is open to other machines without certificates, and whoever reaches it can read and change everything, past all passwords and ACLs; set %s (chronik-server init makes them)", bind, files)
 	case !isPrivate(hostOf(bind)):
 		return fmt.Sprintf("the cluster port %s is open to the network without TLS: whoever reaches it can read and change everything; set %s, or bind it to a private address with raft.addr", bind, files)

@@ -134,3 +134,9 @@ func (n *NodeStores) verifyOwn(host string) (*x509.Certificate, error) {
 	}
 	return chain[0], nil
 }
+
+// Trust is CAFile. Released versions start with one of which only some certificates can be parsed.
+func (c *ClusterTLS) Trust() certificate.Source {
+	return certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile, SkipDamaged: true,
+		PasswordSetting: "cluster.ssl.truststore.password", StorePassword: c.CAPassword}
+}

@@ -73,7 +73,7 @@ func assignsSecret(text string) bool {
 // joinsSecret reports whether a value has the line of a secret setting in it, as after a
 // backslash too many.
 func joinsSecret(text string) bool {
-	return slices.ContainsFunc([]string{".password=", ".secret.key=", ".keystore.key=", loginSetting + "="}, func(end string) bool { return strings.Contains(text, end) })
+	return slices.ContainsFunc([]string{".password=", ".secret.key=", consoleSecret + "=", ".keystore.key=", loginSetting + "="}, func(end string) bool { return strings.Contains(text, end) })
 }
 
 func joinedError(name string, v value) error {

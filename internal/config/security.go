@@ -112,6 +112,9 @@ func (s *security) decide(c *Config, from sources) (err error) {
 	if err := s.protectPages(&c.Admin); err != nil {
 		return err
 	}
+	if c.Console, err = s.decideConsole(c); err != nil {
+		return err
+	}
 	s.listUnused(c.Listeners)
 	return s.checkSecretFiles()
 }

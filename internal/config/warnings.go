@@ -12,7 +12,7 @@ import (
 func warnings(g given, c *Config) []string {
 	var all []string
 	for _, find := range []func(given, *Config) string{
-		accessWarning, auditWarning, flushWarning, sizeWarning, openWarning, clearWarning, pagesWarning, nodesWarning,
+		accessWarning, auditWarning, flushWarning, sizeWarning, openWarning, clearWarning, pagesWarning, consoleWarning, nodesWarning,
 	} {
 		if w := find(g, c); w != "" {
 			all = append(all, w)

@@ -3,6 +3,7 @@ package localcluster
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 
 	"github.com/chronik/chronik/internal/nodes"
 )
@@ -20,12 +21,21 @@ type event struct {
 	ended bool
 }
 
+// consoleOf finds the console's address in the line of readyText, in text or JSON; "": it has none.
+func consoleOf(ready []byte) string {
+	if found := regexp.MustCompile(`console(?:=|":")(https?://[^\s"]+)`).FindSubmatch(ready); found != nil {
+		return string(found[1])
+	}
+	return ""
+}
+
 // node is one process.
 type node struct {
 	id      int
 	program nodes.Program
 	process *nodes.Process // once it was started
 	events  chan<- event
+	console string // its address; set before the event that says it serves
 }
 
 // newNode makes what runs a node, and does not start it.
@@ -37,7 +47,7 @@ func newNode(id int, o *Options, screen *screen, events chan<- event) *node {
 		Line: func(text []byte) {
 			screen.line(id, text)
 			if !ready && bytes.Contains(text, []byte(readyText)) {
-				ready = true
+				ready, n.console = true, consoleOf(text)
 				events <- event{node: n}
 			}
 		},

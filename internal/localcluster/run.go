@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,10 +117,15 @@ func (c *cluster) happened(e event) {
 // announce says where clients connect to, and whom to kill.
 func (c *cluster) announce() {
 	var b strings.Builder
+	console := ""
 	for _, n := range c.nodes {
 		if c.ready[n.id] {
 			fmt.Fprintf(&b, "  node %d  %s  pid %d  %s\n", n.id, c.Plan.kafkaAddress(n.id), n.process.PID(), c.Plan.dataDir(n.id))
+			console = cmp.Or(console, n.console)
 		}
+	}
+	if console != "" {
+		fmt.Fprintf(&b, "The console is at %s\n", console)
 	}
 	c.screen.note("%d of %d nodes are ready; clients connect to %s\n%sCtrl+C stops them all; kill -9 with a pid shows how the others go on without.",
 		len(c.ready), len(c.nodes), c.Plan.bootstrap(), b.String())

@@ -17,7 +17,7 @@ const Root = "root"
 // Names returns the loggers: root, and the packages of a node that log. A test compares them with
 // the sources.
 func Names() []string {
-	return []string{"admin", "api", "audit", "broker", "certificate", "coordinator", "coordinator.group", "coordinator.sharestate", "coordinator.transaction",
+	return []string{"admin", "api", "audit", "broker", "certificate", "console", "coordinator", "coordinator.group", "coordinator.sharestate", "coordinator.transaction",
 		"datadir", "membership", "partition", "peer", "quorum", "replication", Root, "sasl.oauth", "server", "share", "storage"}
 }
 

@@ -36,7 +36,7 @@ cluster.ssl.certificate.file={keystore}
 cluster.ssl.key.file={keystore}
 cluster.ssl.ca.file={nodes}
 
-# Metrics and debug pages ask for the token. /healthz and /readyz do not.
+# Metrics and debug pages ask for the token. /healthz and /readyz do not. The console asks for a login.
 admin.addr={admin bind}
 admin.ssl.keystore.location={keystore}
 admin.token.file={token}

@@ -1,0 +1,57 @@
+package broker
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"github.com/chronik/chronik/internal/admin"
+	"github.com/chronik/chronik/internal/console"
+	"github.com/chronik/chronik/internal/console/login"
+	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/server"
+)
+
+// newConsole is nil where none is served. It gets addresses, and none of the node's components.
+func (b *Broker) newConsole() (admin.Console, error) {
+	c := b.config.Console
+	if c == nil {
+		return nil, nil
+	}
+	o := console.Options{Config: *c, Node: b.config.NodeID, Ready: b.ready, Logger: b.logger}
+	if name := c.Listener.Name; name != "" {
+		told := b.endpoints[slices.IndexFunc(b.endpoints, func(e meta.Endpoint) bool { return e.Listener == name })]
+		bound := b.bound[slices.IndexFunc(b.bound, func(l server.Listen) bool { return l.Name == name })]
+		o.Self = login.Self{Advertised: net.JoinHostPort(told.Host, strconv.Itoa(int(told.Port))), Bound: fromHere(bound.Listener).String(), TLS: bound.TLS}
+	}
+	return console.New(o)
+}
+
+// fromHere is where this machine reaches a listener.
+func fromHere(l net.Listener) netip.AddrPort {
+	address := netip.MustParseAddrPort(l.Addr().String())
+	if address.Addr().IsUnspecified() {
+		return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), address.Port())
+	}
+	return address
+}
+
+// ConsoleURL is what to open in a browser, or "" where no console is served; known once Ready is closed.
+func (b *Broker) ConsoleURL() string {
+	switch c := b.config.Console; {
+	case c == nil || b.adminListener == nil:
+		return ""
+	case c.URL != nil:
+		return c.URL.String()
+	}
+	address := fromHere(b.adminListener)
+	scheme, host := "http://", address.Addr().String()
+	if b.config.Admin.TLS != nil {
+		scheme = "https://"
+	}
+	if host == "127.0.0.1" {
+		host = "localhost"
+	}
+	return scheme + net.JoinHostPort(host, strconv.Itoa(int(address.Port()))) + "/"
+}

@@ -1,0 +1,112 @@
+package console
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/console/endpoint"
+	"github.com/chronik/chronik/internal/console/session"
+)
+
+const (
+	// callMax leaves time to answer within the admin listener's 30 seconds.
+	callMax = 20 * time.Second
+	// bodyBytesMax has room for a record of Kafka's usual limit, or the offsets of a large group.
+	bodyBytesMax = 4 << 20
+)
+
+// serveAPI has written nothing if it fails.
+func (c *Console) serveAPI(w http.ResponseWriter, r *http.Request, name string, admitted bool) error {
+	asked := r.Method + " " + name
+	if asked != "GET "+callbackRoute { // the provider sends the browser there; its state protects it
+		if err := c.checkSite(r); err != nil {
+			return err
+		}
+	}
+	if reason := c.whyClosed(r, admitted); reason != "" {
+		if asked == "GET session" {
+			return writeJSON(w, r, http.StatusOK, standing{State: "closed", Reason: reason})
+		}
+		return endpoint.Forbidden("%s", reason)
+	}
+	switch {
+	case asked == "GET session":
+		return c.describeSession(w, r)
+	case !c.isReady():
+		return endpoint.Unavailable("This node is starting: it recovers its logs, or waits for other nodes. Its log says which.")
+	case asked == "POST login" && c.gate.TakesPasswords():
+		return c.logIn(w, r)
+	case asked == "POST logout":
+		return c.logOut(w, r)
+	case asked == "POST oidc-start" && c.provider != nil:
+		return c.startOIDC(w, r)
+	case asked == "GET "+callbackRoute && c.provider != nil:
+		c.finishOIDC(w, r)
+		return nil
+	}
+	return c.serveArea(w, r, name)
+}
+
+func (c *Console) isReady() bool {
+	select {
+	case <-c.options.Ready:
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *Console) serveArea(w http.ResponseWriter, r *http.Request, name string) error {
+	at := slices.IndexFunc(c.routes(), func(route endpoint.Route) bool { return route.Method == r.Method && route.Path == name })
+	if at < 0 {
+		return endpoint.NotFound("The console does not know this request. Reload the page: the node may have been upgraded.")
+	}
+	s, err := c.sessionOf(r)
+	if err != nil {
+		return err
+	}
+	route := c.routes()[at]
+	if route.Streams {
+		return c.stream(w, r, s, route)
+	}
+	return orEnded(s, c.call(w, r, s, route))
+}
+
+func (c *Console) call(w http.ResponseWriter, r *http.Request, s *session.Session, route endpoint.Route) (err error) {
+	ctx, cancel := context.WithTimeout(s.Context(), callMax)
+	defer cancel()
+	var body []byte
+	if route.Method == http.MethodGet {
+		defer context.AfterFunc(r.Context(), cancel)() // a change is finished even if its tab is closed
+	} else if reason := c.whyReadOnly(); reason != "" {
+		return endpoint.Forbidden("%s", reason)
+	} else if body, err = readBody(w, r, bodyBytesMax); err != nil {
+		return err
+	}
+	call := c.callOf(r, s)
+	if call.Cluster, err = s.Cluster(); err != nil {
+		return err
+	}
+	return route.Serve(ctx, call, body, func(answer any) error { return writeJSON(w, r, http.StatusOK, answer) })
+}
+
+func (c *Console) callOf(r *http.Request, s *session.Session) endpoint.Call {
+	return endpoint.Call{Options: s.Options, Query: r.URL.Query(), Node: int32(c.options.Node), Principal: s.Principal}
+}
+
+// orEnded replaces an error that the end of the session has caused.
+func orEnded(s *session.Session, err error) error {
+	if ended := context.Cause(s.Context()); err != nil && ended != nil {
+		return ended
+	}
+	return err
+}
+
+func (c *Console) whyReadOnly() string {
+	if a := c.options.Anonymous; a != nil && !a.Changes {
+		return "The console is read-only, because this cluster has no logins. To allow changes, start the node with console.anonymous.changes.enable=true."
+	}
+	return ""
+}

@@ -1,0 +1,61 @@
+package login
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+)
+
+func (g *Gate) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	if address == g.self.Advertised {
+		address = g.self.Bound
+	}
+	plain := &net.Dialer{Timeout: silenceMax}
+	if g.self.TLS == nil {
+		return plain.DialContext(ctx, network, address)
+	}
+	secured := tls.Dialer{NetDialer: plain, Config: &tls.Config{
+		ServerName: host, InsecureSkipVerify: true, // verify does it, with several sets of authorities
+		VerifyConnection: func(s tls.ConnectionState) error { return g.verify(host, s.PeerCertificates) },
+	}}
+	return secured.DialContext(ctx, network, address)
+}
+
+// verify accepts this node's own certificate, and one for the host that a trusted authority has
+// signed. The stores are read each time, so that they may be renewed.
+func (g *Gate) verify(host string, chain []*x509.Certificate) error {
+	own, err := g.self.TLS.GetConfigForClient(nil)
+	if err != nil {
+		return err
+	}
+	if bytes.Equal(chain[0].Raw, own.Certificates[0].Certificate[0]) {
+		return nil
+	}
+	between := x509.NewCertPool()
+	for _, c := range chain[1:] {
+		between.AddCert(c)
+	}
+	var first error
+	for _, store := range g.listener.Trust {
+		o := x509.VerifyOptions{DNSName: host, Intermediates: between}
+		if store.Given() {
+			if o.Roots, err = store.Authorities(); err != nil {
+				first = cmp.Or(first, err)
+				continue
+			}
+		}
+		if _, err = chain[0].Verify(o); err == nil {
+			return nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return fmt.Errorf("the console does not trust the certificate of %s; console.ssl.truststore.location names who may sign it: %w", host, first)
+}

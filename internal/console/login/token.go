@@ -1,0 +1,72 @@
+package login
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"github.com/chronik/chronik/internal/console/oidc"
+)
+
+// Refresh gets the token that follows one.
+type Refresh func(context.Context, oidc.Token) (oidc.Token, error)
+
+// ByToken logs in by OAUTHBEARER. The identity lasts as long as the token, and those that follow it.
+func (g *Gate) ByToken(ctx context.Context, token oidc.Token, refresh Refresh) (Identity, error) {
+	b := &bearer{refresh: refresh}
+	b.hold(token)
+	if err := g.try(ctx, b); err != nil {
+		return Identity{}, err
+	}
+	return Identity{Principal: "User:" + token.Subject, Options: g.options(b), Check: b.check}, nil
+}
+
+// bearer is OAUTHBEARER with a session's newest token.
+type bearer struct {
+	token   atomic.Pointer[oidc.Token]
+	refresh Refresh
+	due     time.Time // of the next refresh; only check uses it
+}
+
+// hold plans a refresh for when half of the token's remaining time has passed.
+func (b *bearer) hold(token oidc.Token) {
+	b.token.Store(&token)
+	b.due = time.Now().Add(time.Until(token.Expires) / 2)
+}
+
+func (b *bearer) check(ctx context.Context) error {
+	token := *b.token.Load()
+	if token.Refresh != "" && !time.Now().Before(b.due) {
+		switch next, err := b.refresh(ctx, token); {
+		case errors.Is(err, oidc.ErrDenied), err == nil && next.Subject != token.Subject:
+			return ErrRefused
+		case err == nil:
+			token = next
+		}
+		b.hold(token) // while the provider is down, the old one still counts
+	}
+	if !time.Now().Before(token.Expires) {
+		return ErrRefused
+	}
+	return nil
+}
+
+func (*bearer) Name() string { return "OAUTHBEARER" }
+
+func (b *bearer) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+	_, first, err := oauth.Auth{Token: b.token.Load().Access}.AsMechanism().Authenticate(ctx, host)
+	return b, first, err
+}
+
+// Challenge takes the broker's answer, which is empty unless it refuses (RFC 7628, 3.2.2).
+func (*bearer) Challenge(answer []byte) (bool, []byte, error) {
+	if len(answer) > 0 {
+		return false, nil, fmt.Errorf("%w: %.200s", ErrRefused, answer)
+	}
+	return true, nil, nil
+}
