@@ -9,12 +9,14 @@ import (
 
 	"github.com/chronik/chronik/internal/acl"
 	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/nodeinfo"
 )
 
 // DescribeCluster (key 60), v0–v2 (KIP-700).
 //
 // Behaviour: returns the cluster's id and its brokers, at the address of the listener that
-// the client came by.
+// the client came by. A tagged field of chronik's asks for what the console shows of
+// this node: traffic, disks, changes, and since when partitions are out of sync.
 // Versions: v1 endpoint type (KIP-919); v2 fenced brokers.
 // Divergence: chronik's controllers have no address for Kafka clients, so the endpoint
 // type of controllers is refused.
@@ -46,6 +48,9 @@ func (h *Handler) describeCluster(_ context.Context, c call, r *kmsg.DescribeClu
 		resp.Brokers = append(resp.Brokers, describeBroker(b, endpoint))
 	}
 	slices.SortFunc(resp.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return int(a.NodeID - b.NodeID) })
+	if q, ok := nodeinfo.Asked(r); ok {
+		nodeinfo.Answer(resp, c.report(q))
+	}
 	return resp, nil
 }
 

@@ -104,7 +104,7 @@ func repeatable(r kmsg.Request) bool {
 		*kmsg.ListGroupsRequest, *kmsg.DescribeConfigsRequest, *kmsg.DescribeLogDirsRequest, *kmsg.ListPartitionReassignmentsRequest,
 		*kmsg.DescribeProducersRequest, *kmsg.ListConfigResourcesRequest, *kmsg.DescribeTopicPartitionsRequest,
 		*kmsg.DescribeACLsRequest, *kmsg.DescribeClientQuotasRequest, *kmsg.DescribeUserSCRAMCredentialsRequest, *kmsg.DescribeDelegationTokenRequest,
-		*kmsg.DescribeShareGroupOffsetsRequest:
+		*kmsg.DescribeShareGroupOffsetsRequest, *kmsg.DescribeClusterRequest:
 		return true
 	}
 	return false
@@ -226,7 +226,14 @@ func (w *weight) add(v reflect.Value) {
 		}
 	case reflect.String:
 		w.wire += lengthBytes + int64(v.Len())
-	case reflect.Map: // unknown tags, of which answers have none
+	case reflect.Map: // chronik's own tagged fields
+		if v.Len() == 0 {
+			return
+		}
+		for fields := v.MapRange(); fields.Next(); {
+			n := int64(fields.Value().Len())
+			w.memory, w.wire = w.memory+n, w.wire+tagBytes+lengthBytes+n
+		}
 	default:
 		w.wire += int64(v.Type().Size())
 	}

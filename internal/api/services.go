@@ -66,6 +66,7 @@ type Services struct {
 
 	// LogDirs are the directories that hold partitions.
 	LogDirs []LogDir
+	Self    Self
 
 	// Static holds the settings from file, environment and flags.
 	Static map[string]string

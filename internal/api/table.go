@@ -102,7 +102,8 @@ func apiTable() []entry {
 		{51, "AlterUserScramCredentials", 0, 0, 0, whole((*Handler).alterUserSCRAMCredentials), needs(onCluster(acl.Alter))},
 		{55, "DescribeQuorum", 0, 2, 0, whole((*Handler).describeQuorum), needs(onCluster(acl.Describe))},
 		{57, "UpdateFeatures", 0, 2, 0, whole((*Handler).updateFeatures), needs(onCluster(acl.Alter))},
-		{60, "DescribeCluster", 0, 2, 0, whole((*Handler).describeCluster), anybody()},
+		{60, "DescribeCluster", 0, 2, 0, whole((*Handler).describeCluster), anybody().
+			noting("for chronik's tagged field, DESCRIBE on the CLUSTER and on what it names")},
 		{61, "DescribeProducers", 0, 0, 0, whole((*Handler).describeProducers), each(onTopic(acl.Read))},
 		{64, "UnregisterBroker", 0, 0, 0, whole((*Handler).unregisterBroker), needs(onCluster(acl.Alter))},
 		{65, "DescribeTransactions", 0, 0, 0, whole((*Handler).describeTransactions), each(onTransaction(acl.Describe), onTopic(acl.Describe))},

@@ -21,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/membership"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/nodeinfo/timeline"
 	"github.com/chronik/chronik/internal/partition"
 	"github.com/chronik/chronik/internal/quorum"
 	"github.com/chronik/chronik/internal/relay"
@@ -71,6 +72,7 @@ type Broker struct {
 
 	patience patience
 	turnover host.Turnover
+	timeline *timeline.Timeline
 
 	failed chan error // capacity 1: why the node has to stop
 	ready  chan struct{}
@@ -99,7 +101,7 @@ func New(o Options) (*Broker, error) {
 		config: o.Config, logger: o.Logger, files: filesOf(filesMax()), incarnation: model.NewUUID(),
 		full: make(chan struct{}, 1), review: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
 	}
-	b.cluster = alone{b}
+	b.cluster, b.timeline = alone{b}, timeline.New(o.Config.NodeID)
 	b.fs = vfs.NewPatient(o.FS, b.again)
 	b.stopping, b.beginStop = context.WithCancel(context.Background())
 	context.AfterFunc(b.stopping, b.beginToStop)
@@ -381,6 +383,7 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 		b.registered.Store(true)
 		delta = meta.Diff(nil, image)
 	}
+	b.timeline.Follow(time.Now(), delta, image)
 	b.partitions.Apply(delta, image)
 	b.placed.Store(image)
 	b.cluster.applied(delta, image)

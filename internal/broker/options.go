@@ -145,6 +145,7 @@ func (b *Broker) apiServices() api.Services {
 		Authorizer: b.authorizer(), Tokens: c.Tokens, Quotas: c.Quotas,
 		Audit: b.audit, AuditsToTopic: c.Audit.Destination == audit.Topic,
 		LogDirs:          b.logDirs(),
+		Self:             b.self(),
 		Static:           b.describedStatic(),
 		AutoCreateTopics: c.Topics.AutoCreate, DeleteTopicsAllowed: c.Topics.AllowDelete,
 		DefaultPartitions: c.Topics.DefaultPartitions, DefaultReplicationFactor: -1, // the controller knows how many nodes there are

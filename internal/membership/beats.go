@@ -136,6 +136,7 @@ func (m *Member) answered(sent time.Time, answer controller.HeartbeatAnswer) err
 		m.mu.lease.Revoke()
 	default:
 		m.mu.lease.Renew(sent)
+		m.mu.heard = sent
 		close(m.mu.renewed)
 		m.mu.renewed = make(chan struct{})
 		if !m.mu.unfenced {

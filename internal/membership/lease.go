@@ -59,6 +59,13 @@ func (m *Member) OutOfTouch() bool {
 	return !m.mu.lease.Revoked() && m.mu.lease.Lapsed(time.Now()) >= m.grace()
 }
 
+// Heard returns when a controller last renewed the lease; zero for never.
+func (m *Member) Heard() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.heard
+}
+
 // Await implements partition.Lease.
 func (m *Member) Await(ctx context.Context) bool {
 	for {

@@ -64,6 +64,7 @@ type Member struct {
 		sync.Mutex
 		lease    replica.Lease
 		renewed  chan struct{}     // closed when the lease is renewed
+		heard    time.Time         // when the heartbeat was sent that last renewed the lease
 		epoch    model.BrokerEpoch // 0: not registered yet
 		serves   bool              // the image says that the broker is not fenced
 		leaving  bool

@@ -43,15 +43,11 @@ func Unasked(why error) Health {
 // without a quorum, nobody can record that they are gone.
 func (s *State) Health() Health {
 	down := s.IDs(func(n Node) bool { return n.State != Up })
-	inSync := func(p *Partition) []int32 {
-		return slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return slices.Contains(down, id) })
-	}
-	offline := func(p *Partition) bool { return p.Leader < 0 || slices.Contains(down, p.Leader) }
 	h := Health{
 		Status: Healthy, Reasons: []string{}, Nodes: len(s.Nodes), Partitions: len(s.Partitions), QuorumLeader: s.Leader, NodesDown: down,
-		Offline:         s.Names(offline),
-		UnderMinISR:     s.Names(func(p *Partition) bool { return !offline(p) && len(inSync(p)) < min(p.MinISR, len(p.Replicas)) }),
-		UnderReplicated: s.Names(func(p *Partition) bool { return len(inSync(p)) < len(p.Replicas)-len(p.Adding) }),
+		Offline:         s.Names(func(p *Partition) bool { return p.Offline(down) }),
+		UnderMinISR:     s.Names(func(p *Partition) bool { return p.UnderMinISR(down) }),
+		UnderReplicated: s.Names(func(p *Partition) bool { return p.UnderReplicated(down) }),
 	}
 	// The worst come first, and decide.
 	add := func(applies bool, status Status, format string, args ...any) {
@@ -69,6 +65,27 @@ func (s *State) Health() Health {
 	add(len(h.UnderReplicated) > 0, Degraded, "partitions with replicas out of sync: %s", Some(h.UnderReplicated))
 	add(s.QuorumErr != nil, Unknown, "the metadata quorum could not be checked: %v", s.QuorumErr)
 	return h
+}
+
+// InSync returns the in-sync replicas that are not on nodes that are down.
+func (p *Partition) InSync(down []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return slices.Contains(down, id) })
+}
+
+// Offline reports whether the partition has no leader that is up.
+func (p *Partition) Offline(down []int32) bool {
+	return p.Leader < 0 || slices.Contains(down, p.Leader)
+}
+
+// UnderMinISR reports whether the partition has a leader, and refuses acks=all. Replicas that a
+// move adds do not raise what it needs.
+func (p *Partition) UnderMinISR(down []int32) bool {
+	return !p.Offline(down) && len(p.InSync(down)) < min(p.MinISR, len(p.Replicas)-len(p.Adding))
+}
+
+// UnderReplicated reports whether the partition has fewer copies in sync than it should.
+func (p *Partition) UnderReplicated(down []int32) bool {
+	return len(p.InSync(down)) < len(p.Replicas)-len(p.Adding)
 }
 
 // Decides reports whether the metadata can change.

@@ -1,0 +1,145 @@
+package api
+
+import (
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/chronik/chronik/internal/acl"
+	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/model"
+	"github.com/chronik/chronik/internal/nodeinfo"
+	"github.com/chronik/chronik/internal/nodeinfo/timeline"
+	"github.com/chronik/chronik/internal/partition"
+)
+
+// Self is what a node's report needs beyond the other services. Nothing of it asks another node.
+type Self struct {
+	Started  time.Time
+	Timeline *timeline.Timeline
+	Machine  func() *nodeinfo.Machine
+	Quorum   func() *nodeinfo.Quorum
+}
+
+// report answers the tagged field of DescribeCluster. As in a list, what the client may not see is
+// left out, and is no denial: a console asks every few seconds.
+func (c call) report(q nodeinfo.Question) *nodeinfo.Report {
+	r := &nodeinfo.Report{
+		Node: int32(c.h.Node), Time: time.Now().UnixMilli(), Index: c.image.Index, Led: c.h.ControllerID() != model.NoNode,
+		Watching: c.h.Self.Timeline.Watching(), Limited: !c.sees(acl.Describe, acl.Cluster, acl.ClusterName),
+	}
+	if q.Layout {
+		r.Layout = c.reportLayout(q, r.Limited)
+	}
+	if q.Logs {
+		r.Logs = c.reportLogs(q, r.Limited)
+	}
+	if r.Limited {
+		return r
+	}
+	if q.Machine {
+		r.Machine = c.h.Self.Machine()
+	}
+	if q.Traffic {
+		r.Traffic = c.reportTraffic()
+	}
+	if q.Changes > 0 {
+		r.Changes = c.reportChanges(q.Changes)
+	}
+	return r
+}
+
+// reportedTopics are those that are asked for and that the client may describe.
+func (c call) reportedTopics(q nodeinfo.Question) []*meta.Topic {
+	topics := []*meta.Topic{c.image.Topics.ByName(q.Topic)}
+	if q.Topic == "" {
+		topics = sortedTopics(c.image)
+	}
+	return slices.DeleteFunc(topics, func(t *meta.Topic) bool { return t == nil || !c.sees(acl.Describe, acl.Topic, t.Name) })
+}
+
+func (c call) reportLayout(q nodeinfo.Question, limited bool) *nodeinfo.Layout {
+	l := &nodeinfo.Layout{ClusterID: c.image.ClusterID}
+	for _, b := range c.image.Brokers.Sorted() {
+		n := nodeinfo.Node{ID: int32(b.ID), Rack: b.Rack, Fenced: b.Fenced, Since: c.h.Self.Timeline.Node(b.ID)}
+		if e, ok := c.h.endpoint(c.image, b, c.Conn); ok {
+			n.Address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+		}
+		l.Nodes = append(l.Nodes, n)
+	}
+	for _, t := range c.reportedTopics(q) {
+		l.Topics = append(l.Topics, c.reportTopic(t, limited))
+	}
+	if !limited {
+		if l.Quorum = c.h.Self.Quorum(); q.Topic == "" {
+			l.Hidden = c.image.Topics.Len() - len(l.Topics)
+		}
+	}
+	return l
+}
+
+func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
+	out := nodeinfo.Topic{Name: t.Name, Partitions: make([]nodeinfo.Partition, len(t.Partitions))}
+	if !limited || c.sees(acl.DescribeConfigs, acl.Topic, t.Name) {
+		least, _ := c.h.topicLayers(c.image, t).TopicSetting("min.insync.replicas")
+		out.MinISR, _ = strconv.Atoi(least.Value) // 0 is unknown
+	}
+	for i := range t.Partitions {
+		p, to := &t.Partitions[i], &out.Partitions[i]
+		to.Leader, to.Replicas, to.Marks = int32(p.Leader), ids(p.Replicas), c.h.Self.Timeline.Partition(t.ID, model.Partition(i))
+		to.ISR = slices.DeleteFunc(ids(p.ISR), func(id int32) bool { return slices.Contains(p.Lost, model.NodeID(id)) })
+		if limited {
+			to.Moving = nodeinfo.Since{}
+		} else {
+			to.Adding, to.Removing = ids(p.Adding), ids(p.Removing)
+		}
+	}
+	return out
+}
+
+// reportLogs describes the partitions that this node leads.
+func (c call) reportLogs(q nodeinfo.Question, limited bool) (logs []nodeinfo.Log) {
+	for _, t := range c.reportedTopics(q) {
+		for i := range t.Partitions {
+			if placed := &t.Partitions[i]; placed.Leader != c.h.Node || q.Moving && (limited || !placed.Reassigning()) {
+				continue
+			}
+			if p := c.h.Partitions.Get(model.TopicPartition{Topic: t.Name, Partition: model.Partition(i)}); p != nil {
+				logs = append(logs, reportLog(p, limited))
+			}
+		}
+	}
+	return logs
+}
+
+func reportLog(p *partition.Partition, limited bool) nodeinfo.Log {
+	name, o := p.Name(), p.Offsets()
+	log := nodeinfo.Log{
+		Topic: name.Topic, Partition: int32(name.Partition), Epoch: int32(p.State().LeaderEpoch), Start: int64(o.Start), End: int64(o.HighWatermark),
+	}
+	if limited {
+		return log
+	}
+	log.Bytes, log.Lag = new(p.SizeBytes()), make(map[int32]int64)
+	for _, f := range p.Followers(nil) {
+		if f.Known {
+			log.Lag[int32(f.Node)] = int64(max(0, o.End-max(f.End, o.Start)))
+		}
+	}
+	return log
+}
+
+func (c call) reportTraffic() *nodeinfo.Traffic {
+	counts := func(s TopicStats) nodeinfo.Counts {
+		return nodeinfo.Counts{Topic: s.Topic, RecordsIn: s.MessagesIn, BytesIn: s.BytesIn, BytesOut: s.BytesOut}
+	}
+	topics, all := c.h.topics.stats()
+	t := &nodeinfo.Traffic{Started: c.h.Self.Started.UnixMilli(), Total: counts(all), Topics: []nodeinfo.Counts{}}
+	for _, s := range topics {
+		if s.BytesIn+s.BytesOut > 0 && c.sees(acl.Describe, acl.Topic, s.Topic) {
+			t.Topics = append(t.Topics, counts(s))
+		}
+	}
+	return t
+}

@@ -1,0 +1,76 @@
+package nodeinfo
+
+// Layout is the cluster's metadata as one node has it, with the times at which it changed. A node
+// that is cut off tells it too, while it refuses Metadata.
+type Layout struct {
+	ClusterID string  `json:"cluster_id"`
+	Nodes     []Node  `json:"nodes"`  // by id
+	Topics    []Topic `json:"topics"` // by name
+	Quorum    *Quorum `json:"quorum,omitempty"`
+	// Hidden counts the topics that the client may not describe; it is 0 in a Limited report.
+	Hidden int `json:"hidden,omitempty"`
+}
+
+// Since is when a state began. The zero value is for a state that does not hold, or an unknown time.
+type Since struct {
+	Time int64 `json:"time"`
+	// OrEarlier is set if the node has found the state so, and has not seen it begin.
+	OrEarlier bool `json:"or_earlier,omitempty"`
+}
+
+// Node is a registered broker.
+type Node struct {
+	ID      int32  `json:"id"`
+	Address string `json:"address"`
+	Rack    string `json:"rack"`
+	Fenced  bool   `json:"fenced"`
+	// Since is when it was last fenced or unfenced.
+	Since Since `json:"since,omitzero"`
+}
+
+// Topic has its partitions in the order of their numbers.
+type Topic struct {
+	Name string `json:"name"`
+	// MinISR is min.insync.replicas; 0 if the client may not know it.
+	MinISR     int         `json:"min_isr"`
+	Partitions []Partition `json:"partitions"`
+}
+
+// Partition is where a partition's copies are.
+type Partition struct {
+	Leader   int32   `json:"leader"`
+	Replicas []int32 `json:"replicas"`
+	// ISR leaves out members that may have lost data.
+	ISR      []int32 `json:"isr"`
+	Adding   []int32 `json:"adding,omitempty"`
+	Removing []int32 `json:"removing,omitempty"`
+	Marks
+}
+
+// Marks are the times of a partition.
+type Marks struct {
+	Offline   Since `json:"offline,omitzero"`
+	OutOfSync Since `json:"out_of_sync,omitzero"`
+	Moving    Since `json:"moving,omitzero"`
+	// Shrunk is when a partition that is out of sync last lost a copy.
+	Shrunk int64 `json:"shrunk,omitempty"`
+	// Elected is when its leader was elected, if the node has seen that.
+	Elected int64 `json:"elected,omitempty"`
+}
+
+// Quorum is what a node knows of the metadata quorum without asking another.
+type Quorum struct {
+	Leader int32   `json:"leader"` // -1: none
+	Voters []int32 `json:"voters"`
+	// Heard is when a controller last answered a heartbeat; 0 for never.
+	Heard int64 `json:"heard"`
+	// Dropouts are nodes that stopped serving, and Controllers those that were elected.
+	Dropouts    []Event `json:"dropouts,omitempty"`
+	Controllers []Event `json:"controllers,omitempty"`
+}
+
+// Event is a node and a time.
+type Event struct {
+	Node int32 `json:"node"`
+	Time int64 `json:"time"`
+}
