@@ -19,7 +19,8 @@ import (
 // Versions: v2 top-level error; v5 leader epoch; v6 flexible; v7 require stable
 // (KIP-447); v8 several groups (KIP-709); v9 member id and epoch; v10 topic ids
 // (KIP-848).
-// Divergence: tagged field 10000 of a group asks for its lag, or for its history and kept offsets.
+// Divergence: tagged fields 10000 and 10001 of a group ask for its lag, now or over time, or for its
+// history and kept offsets.
 
 const (
 	offsetFetchErrors = 2 // the version from which a group has an error of its own

@@ -18,6 +18,8 @@ import (
 // GroupInsight is what chronik's own tools ask of groups, and what lets them take a change back.
 type GroupInsight interface {
 	Standings(ctx context.Context, ids ...string) []group.Standing
+	WatchLag()
+	Trend(id string, shown func(topic string) bool) insight.Trend
 	Past(ctx context.Context, id string) (insight.Past, error)
 	KeepShareStarts(ctx context.Context, by undo.Author, id string, why undo.Reason, states []sharestate.Result) error
 }
@@ -35,6 +37,8 @@ func (c call) addInsight(ctx context.Context, asked []kmsg.OffsetFetchRequestGro
 		case answers[i].ErrorCode != 0:
 		case question == insight.OfPast && i == 0:
 			c.addPast(ctx, &answers[i])
+		case question == insight.OfTrend && i == 0:
+			insight.Answer(&answers[i], c.h.Groups.Trend(asked[i].Group, func(topic string) bool { return c.shows(acl.Topic, topic) }))
 		case question == insight.OfLag:
 			if lagging == nil {
 				lagging = make(map[string]int)
@@ -46,7 +50,12 @@ func (c call) addInsight(ctx context.Context, asked []kmsg.OffsetFetchRequestGro
 		return
 	}
 	for _, g := range c.h.Groups.Standings(ctx, slices.Collect(maps.Keys(lagging))...) {
-		insight.Answer(&answers[lagging[g.ID]], slices.DeleteFunc(g.Lag, func(p insight.PartitionLag) bool { return !c.shows(acl.Topic, p.Topic) }))
+		i := lagging[g.ID]
+		if insight.Watched(&asked[i]) {
+			c.h.Groups.WatchLag()
+			insight.TellMembers(&answers[i], g.Members)
+		}
+		insight.Answer(&answers[i], slices.DeleteFunc(g.Lag, func(p insight.PartitionLag) bool { return !c.shows(acl.Topic, p.Topic) }))
 	}
 }
 

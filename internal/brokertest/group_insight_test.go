@@ -30,11 +30,15 @@ func TestInsightShowsOnlyWhatTheClientMayDescribe(t *testing.T) {
 		for topic := range lag.Topics {
 			got += "lag " + topic + ";"
 		}
+		insight.Ask(&r.Groups[0], insight.OfTrend) // the question above has left a sample
+		if trend, _ := insight.Answered[insight.Trend](&b.Raw(t).Ask(r).(*kmsg.OffsetFetchResponse).Groups[0]); len(trend) > 0 {
+			got += "trend;"
+		}
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 	f("", grant{acl.Describe, acl.Topic})
 	f("", grant{acl.Describe, acl.Group})
-	f("kept x;lag x;", grant{acl.Describe, acl.Group}, grant{acl.Describe, acl.Topic})
+	f("kept x;lag x;trend;", grant{acl.Describe, acl.Group}, grant{acl.Describe, acl.Topic})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group/trend"
 	"github.com/chronik/chronik/internal/meta"
 	"github.com/chronik/chronik/internal/model"
 	"github.com/chronik/chronik/internal/partition"
@@ -36,6 +37,8 @@ type Coordinator struct {
 	runtime     *coordinator.Runtime[*machine]
 	shareStates ShareStates
 	leaders     Leaders
+	trends      trend.Store
+	sampler     trend.Sampler
 
 	counted struct {
 		sync.Mutex
@@ -57,11 +60,15 @@ func newCoordinator(o Options, open func(model.Partition, model.LeaderEpoch) (co
 		Logger: c.logger, Open: open,
 		New: func(model.Partition, model.LeaderEpoch) *machine { return &machine{Groups: NewGroups(o.Config), c: c} },
 	})
+	c.sampler.Measure = func(ctx context.Context) { c.Standings(ctx) }
 	return c
 }
 
 // Run serves until ctx ends.
-func (c *Coordinator) Run(ctx context.Context) error { return c.runtime.Run(ctx) }
+func (c *Coordinator) Run(ctx context.Context) error {
+	defer c.sampler.Close()
+	return c.runtime.Run(ctx)
+}
 
 // Elected begins to serve a partition's groups. It does not block.
 func (c *Coordinator) Elected(p model.Partition, epoch model.LeaderEpoch) {

@@ -4,7 +4,7 @@
 // Groups is the pure state machine of one partition of that topic: an event and
 // the time go in; records, answers and deadlines come out. Coordinator (the files *_api.go) is the
 // shell around it: requests in, responses out, one coordinator.Runtime. No
-// goroutine of theirs outlives its call.
+// goroutine of theirs outlives its call, but for that of package trend, which ends with Run.
 //
 // A group is the offsets that it has committed, its history, and the state of the protocol that
 // its members speak. They are one package, since a group may change its protocol and keeps the rest.

@@ -42,7 +42,8 @@ type whereabouts struct {
 }
 
 // Standings measures the named groups, or all, as far as this node coordinates them. They are in
-// the order of their ids. What no node has told in time is left unknown.
+// the order of their ids. What no node has told in time is left unknown. Each measurement is also
+// a sample for Trend.
 func (c *Coordinator) Standings(ctx context.Context, ids ...string) []Standing {
 	image := c.image()
 	var groups []whereabouts
@@ -65,9 +66,20 @@ func (c *Coordinator) Standings(ctx context.Context, ids ...string) []Standing {
 		if list[i].Summary = g.Summary; g.err == nil {
 			list[i].Lag = lagOf(now, image, g.states, logs[:len(g.states)])
 		}
+		if ctx.Err() == nil { // an asker who has left must not cause a gap
+			c.trends.Add(now, g.ID, list[i].Lag)
+		}
 		logs = logs[len(g.states):]
 	}
 	return list
+}
+
+// WatchLag has all groups measured regularly, for some hours from now.
+func (c *Coordinator) WatchLag() { c.sampler.Want() }
+
+// Trend returns the lag that this node has measured of a group, in the topics that are shown.
+func (c *Coordinator) Trend(id string, shown func(topic string) bool) insight.Trend {
+	return c.trends.Of(time.Now(), id, shown)
 }
 
 func (o offsets) asStates(image *meta.Image) (states []sharestate.Result) {

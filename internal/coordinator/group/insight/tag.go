@@ -2,44 +2,70 @@ package insight
 
 import (
 	"encoding/json"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tag is far from Kafka's, which count from 0.
-const tag = 10_000
+// The tags are far from Kafka's, which count from 0.
+const (
+	tag = 10_000
+	// watchTag is a field of its own, so that a node that does not know it still tells the lag.
+	watchTag = 10_001
+)
 
 // Question is the value of a request's field.
 type Question string
 
 // The questions, and the types of their answers.
 const (
-	OfLag  Question = "lag"  // Lag
-	OfPast Question = "past" // Past; only the first group of a request is answered
+	OfLag   Question = "lag"   // Lag
+	OfPast  Question = "past"  // Past; only the first group of a request is answered
+	OfTrend Question = "trend" // Trend; likewise
 )
 
 // Ask puts a question into a request.
 func Ask(g *kmsg.OffsetFetchRequestGroup, q Question) { g.UnknownTags.Set(tag, []byte(q)) }
 
 // Asked returns a request's question, or "".
-func Asked(g *kmsg.OffsetFetchRequestGroup) Question { return Question(field(&g.UnknownTags)) }
+func Asked(g *kmsg.OffsetFetchRequestGroup) Question { return Question(field(&g.UnknownTags, tag)) }
 
 // Answer puts an answer into a response. One that JSON cannot express is left out.
-func Answer[T Lag | Past](g *kmsg.OffsetFetchResponseGroup, answer T) {
+func Answer[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup, answer T) {
 	if text, err := json.Marshal(answer); err == nil {
 		g.UnknownTags.Set(tag, text)
 	}
 }
 
 // Answered returns a response's answer; false: the broker gave none that can be read.
-func Answered[T Lag | Past](g *kmsg.OffsetFetchResponseGroup) (answer T, ok bool) {
-	ok = json.Unmarshal(field(&g.UnknownTags), &answer) == nil
+func Answered[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup) (answer T, ok bool) {
+	ok = json.Unmarshal(field(&g.UnknownTags, tag), &answer) == nil
 	return answer, ok
 }
 
-func field(tags *kmsg.Tags) (found []byte) {
+// Watch adds to OfLag that somebody keeps looking. The node then samples the lag of its groups for
+// some hours, and tells how many members this one has.
+func Watch(g *kmsg.OffsetFetchRequestGroup) { g.UnknownTags.Set(watchTag, []byte{1}) }
+
+// Watched reports whether a request has that wish.
+func Watched(g *kmsg.OffsetFetchRequestGroup) bool { return len(field(&g.UnknownTags, watchTag)) > 0 }
+
+// TellMembers answers Watch.
+func TellMembers(g *kmsg.OffsetFetchResponseGroup, count int) {
+	g.UnknownTags.Set(watchTag, []byte(strconv.Itoa(count)))
+}
+
+// Members returns the answer to Watch, or nil.
+func Members(g *kmsg.OffsetFetchResponseGroup) *int {
+	if count, err := strconv.Atoi(string(field(&g.UnknownTags, watchTag))); err == nil {
+		return &count
+	}
+	return nil
+}
+
+func field(tags *kmsg.Tags, wanted uint32) (found []byte) {
 	tags.Each(func(number uint32, value []byte) {
-		if number == tag {
+		if number == wanted {
 			found = value
 		}
 	})

@@ -1,0 +1,70 @@
+package trend
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+const (
+	sampleEvery = 30 * time.Second
+	// sampleFor is how long sampling goes on after it was last wanted.
+	sampleFor = 6 * time.Hour
+)
+
+// Sampler measures regularly while that is wanted. It may be used concurrently.
+type Sampler struct {
+	Measure func(context.Context)
+
+	running sync.WaitGroup
+	mu      struct {
+		sync.Mutex
+		until  time.Time
+		stop   context.CancelFunc // nil: there is no goroutine
+		closed bool
+	}
+}
+
+// Want begins sampling, or prolongs it.
+func (s *Sampler) Want() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.until = time.Now().Add(sampleFor)
+	if s.mu.stop == nil && !s.mu.closed {
+		ctx, stop := context.WithCancel(context.Background())
+		s.mu.stop = stop
+		s.running.Go(func() { s.loop(ctx) })
+	}
+}
+
+func (s *Sampler) loop(ctx context.Context) {
+	for !s.maybeEnd() {
+		select {
+		case <-time.After(sampleEvery):
+			s.Measure(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *Sampler) maybeEnd() (ended bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Now().Before(s.mu.until) {
+		return false
+	}
+	s.mu.stop()
+	s.mu.stop = nil
+	return true
+}
+
+// Close ends sampling for good, and waits for the goroutine.
+func (s *Sampler) Close() {
+	s.mu.Lock()
+	if s.mu.closed = true; s.mu.stop != nil {
+		s.mu.stop()
+	}
+	s.mu.Unlock()
+	s.running.Wait()
+}
