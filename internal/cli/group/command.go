@@ -3,13 +3,12 @@ package group
 import (
 	"context"
 	"errors"
-	"time"
+	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/consumers"
 )
 
 // Command is `chronik group`.
@@ -21,8 +20,8 @@ func Command(env *cli.Env) *cobra.Command {
 
 // session is a command that has reached its cluster.
 type session struct {
-	env     *cli.Env
-	cluster *client.Cluster
+	env    *cli.Env
+	groups consumers.Client
 }
 
 // connected makes a command's RunE.
@@ -32,25 +31,24 @@ func connected(env *cli.Env, run func(s session, ctx context.Context, args []str
 		if err != nil {
 			return err
 		}
-		return run(session{env, cluster}, cmd.Context(), args)
+		return hinted(run(session{env, consumers.Client{Cluster: cluster, Timeout: env.Timeout()}}, cmd.Context(), args))
 	}
 }
 
-// retry repeats an attempt while a coordinator moves or loads, for --timeout.
-func (s session) retry(ctx context.Context, attempt func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, s.env.Timeout())
-	defer cancel()
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		err := attempt(ctx)
-		if !errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.CoordinatorNotAvailable) {
-			return err
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return err
-		}
+// hints say how to go on after a refusal.
+var hints = map[consumers.Refusal]string{
+	consumers.ErrHasMembers:     " (`chronik group describe` shows where they run)",
+	consumers.ErrNoOffsets:      " with --topic",
+	consumers.ErrNothingToShift: "; use --to",
+	consumers.ErrNotKept:        "; `chronik group history` lists those that are",
+	consumers.ErrTopicsGone:     ", and --change names an older change",
+}
+
+func hinted(err error) error {
+	if refusal, ok := errors.AsType[consumers.Refusal](err); ok {
+		return fmt.Errorf("%w%s", err, hints[refusal])
 	}
+	return err
 }
 
 // orDash is a cell of a figure that may be missing.

@@ -3,19 +3,18 @@ package group
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/client/consumers"
 )
 
 func deleteCommand(env *cli.Env) *cobra.Command {
 	var topics []string
-	var chosen selection
+	var chosen consumers.Selection
 	cmd := &cobra.Command{
 		Use:   "delete GROUP...",
 		Short: "Delete groups, or their offsets of some topics",
@@ -35,33 +34,22 @@ have members that read other topics. "chronik group undo" takes both back.`,
 	return cmd
 }
 
-// deletion is what goes of one group.
-type deletion struct {
-	Group   string `json:"group"`
-	Whole   bool   `json:"whole_group"`
-	Offsets int    `json:"offsets"`
-	Error   string `json:"error"`
-
-	share      bool
-	partitions kadm.TopicsSet
-}
-
 // deleteAll looks at all groups first, so that a mistyped name deletes nothing.
-func (s session) deleteAll(ctx context.Context, ids []string, chosen selection) error {
+func (s session) deleteAll(ctx context.Context, ids []string, chosen consumers.Selection) error {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
-	list := make([]deletion, len(ids))
+	list := make([]consumers.Deletion, len(ids))
 	for i, id := range ids {
-		g, err := s.find(ctx, id)
+		g, err := s.groups.Find(ctx, id)
 		if err != nil {
 			return err
 		}
-		if list[i], err = deletionOf(g, chosen); err != nil {
+		if list[i], err = consumers.DeletionOf(g, chosen); err != nil {
 			return err
 		}
 	}
 	what := "group " + strings.Join(ids, ", ")
 	if len(chosen) > 0 {
-		what = "offsets of " + strings.Join(chosen.topics(), ", ") + " in " + what
+		what = "offsets of " + strings.Join(chosen.Topics(), ", ") + " in " + what
 	}
 	undoing, err := s.confirm(ctx, ids[0], "Delete "+what+"?")
 	if err != nil {
@@ -69,7 +57,7 @@ func (s session) deleteAll(ctx context.Context, ids []string, chosen selection) 
 	}
 	var failed error
 	for i := range list {
-		if err := s.retry(ctx, func(ctx context.Context) error { return s.deleteOne(ctx, &list[i]) }); err != nil {
+		if err := s.groups.Delete(ctx, &list[i]); err != nil {
 			list[i].Error, failed = err.Error(), cli.Exit(1)
 		}
 	}
@@ -87,37 +75,4 @@ func (s session) deleteAll(ctx context.Context, ids []string, chosen selection) 
 			}
 		}
 	}), failed)
-}
-
-func deletionOf(g *summary, chosen selection) (deletion, error) {
-	d := deletion{Group: g.Group, Whole: len(chosen) == 0, share: g.Type == share}
-	for _, p := range g.lag {
-		if d.Whole || chosen.has(p.Topic, p.Partition) {
-			d.partitions.Add(p.Topic, int32(p.Partition))
-			d.Offsets++
-		}
-	}
-	for _, topic := range chosen.topics() {
-		if d.share && chosen[topic] != nil {
-			return d, fmt.Errorf("share group %q can forget only whole topics; leave the partitions out", g.Group)
-		}
-		if d.partitions[topic] == nil {
-			return d, fmt.Errorf("group %q has no such offsets of topic %q", g.Group, topic)
-		}
-	}
-	if d.Whole || d.share {
-		return d, g.checkEmpty()
-	}
-	return d, nil
-}
-
-func (s session) deleteOne(ctx context.Context, d *deletion) error {
-	switch {
-	case d.Whole:
-		deleted, err := s.cluster.DeleteGroup(ctx, d.Group)
-		return cmp.Or(err, deleted.Err)
-	case d.share:
-		return s.deleteStarts(ctx, d.Group, d.partitions.Topics())
-	}
-	return s.deleteCommitted(ctx, d.Group, d.partitions)
 }

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/client/consumers"
 	"github.com/chronik/chronik/internal/coordinator/group/insight"
 	"github.com/chronik/chronik/internal/model"
 )
@@ -28,22 +28,24 @@ func describeCommand(env *cli.Env) *cobra.Command {
 }
 
 type description struct {
-	*summary
-	Members    []member    `json:"members"`
-	Partitions insight.Lag `json:"partitions"`
+	*consumers.Summary
+	Members    []consumers.Reader `json:"members"`
+	Partitions insight.Lag        `json:"partitions"`
 }
 
 func (s session) describe(ctx context.Context, args []string) error {
-	g, err := s.find(ctx, args[0])
+	g, err := s.groups.Find(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	members, err := s.members(ctx, g)
+	roster, err := s.groups.Describe(ctx, g)
 	if err != nil {
 		return fmt.Errorf("describe group %q: %w", g.Group, err)
 	}
-	slices.SortFunc(members, func(a, b member) int { return cmp.Compare(a.Member, b.Member) })
-	d := description{g, append([]member{}, members...), g.lag}
+	d := description{g, []consumers.Reader{}, g.Lag}
+	for _, m := range roster.Members {
+		d.Members = append(d.Members, m.Reader)
+	}
 	return s.env.Print(d, d.page)
 }
 

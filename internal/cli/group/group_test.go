@@ -17,7 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/brokertest"
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/coordinator/group/insight"
+	"github.com/chronik/chronik/internal/client/consumers"
 )
 
 // The scripts of cmd/chronik have a cluster of three. Here is what needs clients of other kinds.
@@ -80,13 +80,6 @@ func TestLagIsTrueBehindMarkersAndRetention(t *testing.T) {
 	w.must(err)
 	w.run("describe g", "t 0 2 6 2 2h")
 	w.run("undo g --dry-run", "t 0 2 1 - - .*auto.offset.reset")
-
-	// Apache Kafka tells only the offset, so the marker counts.
-	plain := insight.Lag{{Topic: "t", Offset: 2}}
-	session{new(cli.Env), cluster}.subtract(ctx, []insight.Lag{plain})
-	if records, age := plain.Total().Words(); records != "3" || age != "-" {
-		t.Errorf("by subtraction the lag is %s, %s", records, age)
-	}
 }
 
 func TestAShareGroupIsMovedAndBroughtBack(t *testing.T) {
@@ -108,14 +101,14 @@ func TestAShareGroupIsMovedAndBroughtBack(t *testing.T) {
 
 func TestMembersOfEachTypeAreShownAndKeepOffsetsInPlace(t *testing.T) {
 	w := newWorld(t)
-	w.must(w.Client(kgo.ConsumerGroup(classic), kgo.ConsumeTopics("t")).PollFetches(brokertest.Context(t)).Err())
+	w.must(w.Client(kgo.ConsumerGroup(consumers.Classic), kgo.ConsumeTopics("t")).PollFetches(brokertest.Context(t)).Err())
 	raw, topics, none := w.Raw(t), []string{"t"}, []kmsg.TaskIDs{}
-	raw.Ask(&kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: consumer, MemberID: "m", RebalanceTimeoutMillis: 60_000,
+	raw.Ask(&kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: consumers.Consumer, MemberID: "m", RebalanceTimeoutMillis: 60_000,
 		SubscribedTopicNames: topics, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}})
-	raw.Ask(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: share, MemberID: "m", SubscribedTopicNames: topics})
-	raw.Ask(&kmsg.StreamsGroupHeartbeatRequest{Group: streams, MemberID: "m", ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+	raw.Ask(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: consumers.Share, MemberID: "m", SubscribedTopicNames: topics})
+	raw.Ask(&kmsg.StreamsGroupHeartbeatRequest{Group: consumers.Streams, MemberID: "m", ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
 		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SourceTopics: topics}}}})
-	for _, kind := range []string{classic, consumer, share, streams} {
+	for _, kind := range []string{consumers.Classic, consumers.Consumer, consumers.Share, consumers.Streams} {
 		w.run("describe "+kind, "type "+kind+" .*members 1 .* t:0")
 		w.run("history "+kind, "joined")
 		w.run("seek --topic t --to end "+kind, "has members.*exit 1")

@@ -2,17 +2,14 @@ package group
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/client/consumers"
 	"github.com/chronik/chronik/internal/coordinator/group/insight"
 )
-
-var errNoPast = errors.New("this needs chronik later than 0.2: the group's coordinator keeps no history and no old offsets")
 
 func historyCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
@@ -27,26 +24,11 @@ hundred rebalances. The newest comes first. JSON has the offsets themselves. It 
 	}
 }
 
-func (s session) past(ctx context.Context, id string) (past insight.Past, err error) {
-	err = s.retry(ctx, func(ctx context.Context) error {
-		answer, err := s.fetch(ctx, id, insight.OfPast)
-		if err != nil {
-			return fmt.Errorf("group %q: %w", id, err)
-		}
-		var ok bool
-		if past, ok = insight.Answered[insight.Past](answer); !ok {
-			return errNoPast
-		}
-		return nil
-	})
-	return past, err
-}
-
 func (s session) history(ctx context.Context, args []string) error {
-	past, err := s.past(ctx, args[0])
+	past, err := s.groups.Past(ctx, args[0])
 	nothing := len(past.Kept)+len(past.Changes) == 0
 	if err == nil && nothing {
-		_, err = s.find(ctx, args[0])
+		_, err = s.groups.Find(ctx, args[0])
 	}
 	if err != nil {
 		return err
@@ -66,11 +48,11 @@ func keptTable(p *cli.Page, list []insight.Kept) {
 	}
 	rows := p.Table("change", "time", "what", "client", "partitions", "topics")
 	for _, k := range list {
-		topics := make(selection)
+		topics := make(consumers.Selection)
 		for _, o := range k.Before {
 			topics[o.Topic] = nil
 		}
-		rows.Row(k.Number, k.Time.Local().Format(time.DateTime), k.Reason, k.ClientID, len(k.Before), topics.topics())
+		rows.Row(k.Number, k.Time.Local().Format(time.DateTime), k.Reason, k.ClientID, len(k.Before), topics.Topics())
 	}
 }
 

@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
-	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/coordinator/group/insight"
+	"github.com/chronik/chronik/internal/client/consumers"
 )
 
 func listCommand(env *cli.Env) *cobra.Command {
@@ -35,36 +32,13 @@ If a node does not answer, the groups of the others are listed, and the exit cod
 }
 
 func (s session) list(ctx context.Context, topic string) error {
-	nodes, err := s.cluster.ListBrokers(ctx)
+	nodes, err := s.groups.Nodes(ctx)
 	if err != nil {
-		return fmt.Errorf("list the nodes: %w", err)
+		return err
 	}
 	progress := s.env.Progress("asking the nodes", int64(len(nodes)))
-	parts, failures := make([][]*summary, len(nodes)), make([]error, len(nodes))
-	var asking sync.WaitGroup
-	for i, node := range nodes {
-		asking.Go(func() {
-			listing := s.retry(ctx, func(ctx context.Context) (err error) {
-				parts[i], err = s.groupsOf(ctx, node.NodeID)
-				return err
-			})
-			failures[i] = cmp.Or(listing, s.measure(ctx, parts[i]...))
-			progress.Add(1)
-		})
-	}
-	asking.Wait()
+	groups, failures := s.groups.List(ctx, nodes, consumers.Listing{Lag: true, Topic: topic, Asked: func() { progress.Add(1) }})
 	progress.Done()
-	groups := []*summary{}
-	for _, g := range slices.Concat(parts...) {
-		if topic != "" {
-			g.lag = slices.DeleteFunc(g.lag, func(p insight.PartitionLag) bool { return p.Topic != topic })
-			g.Behind = g.lag.Total()
-		}
-		if topic == "" || len(g.lag) > 0 {
-			groups = append(groups, g)
-		}
-	}
-	slices.SortFunc(groups, func(a, b *summary) int { return cmp.Compare(a.Group, b.Group) })
 	return cmp.Or(s.env.Print(groups, func(p *cli.Page) {
 		rows := p.Table("group", "type", "state", "coordinator", "lag", "age")
 		for _, g := range groups {

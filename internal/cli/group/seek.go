@@ -4,16 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/client/consumers"
 	"github.com/chronik/chronik/internal/client/position"
-	"github.com/chronik/chronik/internal/model"
 )
 
 // seeking is what the flags of seek say.
@@ -21,7 +19,7 @@ type seeking struct {
 	to      *position.Position // nil: the offsets are those of toGroup, or the group's own, plus by
 	toGroup string
 	by      int64
-	chosen  selection
+	chosen  consumers.Selection
 	dryRun  bool
 }
 
@@ -70,67 +68,22 @@ func (o *seeking) parse(to string, topics []string) (err error) {
 }
 
 func (s session) seek(ctx context.Context, id string, o seeking) error {
-	g, err := s.find(ctx, id)
-	if errors.Is(err, errNoGroup) && (o.toGroup != "" || o.to != nil && len(o.chosen) > 0) {
+	g, err := s.groups.Find(ctx, id)
+	if errors.Is(err, consumers.ErrNoGroup) && (o.toGroup != "" || o.to != nil && len(o.chosen) > 0) {
 		s.env.Notef("Group %q does not exist yet.", id)
-		g, err = &summary{Group: id}, nil
+		g, err = &consumers.Summary{Group: id}, nil
 	}
 	source := g
 	if err == nil && o.toGroup != "" {
-		source, err = s.find(ctx, o.toGroup)
+		source, err = s.groups.Find(ctx, o.toGroup)
 	}
 	if err != nil {
 		return err
 	}
 	g.Type = cmp.Or(g.Type, source.Type)
-	if len(o.chosen) == 0 {
-		for topic := range source.lag.Topics {
-			o.chosen[topic] = nil
-		}
-	}
-	if len(o.chosen) == 0 {
-		return fmt.Errorf("group %q has no offsets; name a topic with --topic", source.Group)
-	}
-	known, err := s.cluster.ListTopicsWithInternal(ctx, o.chosen.topics()...)
-	if err != nil {
-		return fmt.Errorf("look the topics up: %w", err)
-	}
-	moves, err := o.chosen.blankMoves(known)
+	planned, err := s.groups.PlanSeek(ctx, g, source, consumers.Seek{To: o.to, By: o.by, Chosen: o.chosen})
 	if err != nil {
 		return err
 	}
-	logs := s.extents(ctx, o.chosen.topics())
-	if moves, err = s.aim(ctx, moves, o, source, logs); err != nil {
-		return err
-	}
-	return s.carryOut(ctx, g, moves, logs, o.dryRun)
-}
-
-// aim gives moves their targets. It drops those that have no offset to go by.
-func (s session) aim(ctx context.Context, moves []move, o seeking, source *summary, logs map[model.TopicPartition]extent) (aimed []move, err error) {
-	var resolved kadm.Offsets
-	if o.to != nil {
-		if resolved, err = o.to.Resolve(ctx, s.cluster.Client, o.chosen.topics()...); err != nil {
-			return nil, err
-		}
-	}
-	for _, m := range moves {
-		log, answered := logs[model.TopicPartition{Topic: m.Topic, Partition: m.Partition}]
-		from := source.offsetOf(m.Topic, m.Partition)
-		switch at, ok := resolved.Lookup(m.Topic, int32(m.Partition)); {
-		case ok:
-			m.To = new(model.Offset(at.At))
-		case o.to != nil || !answered:
-			return nil, fmt.Errorf("the leader of partition %d of topic %q does not answer", m.Partition, m.Topic)
-		case from == nil:
-			continue
-		default:
-			m.To = new(log.clamp(log.clamp(*from) + min(model.Offset(o.by), log.end)))
-		}
-		aimed = append(aimed, m)
-	}
-	if len(aimed) == 0 {
-		return nil, fmt.Errorf("group %q has no offsets in these partitions; use --to", source.Group)
-	}
-	return aimed, nil
+	return s.carryOut(ctx, planned, o.dryRun)
 }

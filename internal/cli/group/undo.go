@@ -2,18 +2,11 @@ package group
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cli"
-	"github.com/chronik/chronik/internal/coordinator/group/insight"
-	"github.com/chronik/chronik/internal/model"
 )
 
 func undoCommand(env *cli.Env) *cobra.Command {
@@ -38,84 +31,15 @@ its number from "chronik group history".`,
 }
 
 func (s session) undo(ctx context.Context, id string, number int64, dryRun bool) error {
-	past, err := s.past(ctx, id)
+	u, err := s.groups.PlanUndo(ctx, id, number)
+	if kept := u.Kept; kept != nil {
+		s.env.Notef("Change %d: %s at %s, by client %q.", kept.Number, kept.Reason, kept.Time.Local().Format(time.DateTime), kept.ClientID)
+	}
+	for _, note := range u.LeftOut {
+		s.env.Notef("%s", note)
+	}
 	if err != nil {
 		return err
 	}
-	kept, err := choose(past, number)
-	if err != nil {
-		return fmt.Errorf("group %q: %w", id, err)
-	}
-	g, err := s.find(ctx, id)
-	switch {
-	case errors.Is(err, errNoGroup) && kept.Share:
-		g = &summary{Group: id, Type: share}
-	case errors.Is(err, errNoGroup):
-		g = &summary{Group: id, Type: classic}
-	case err != nil:
-		return err
-	case kept.Share != (g.Type == share):
-		return fmt.Errorf("change %d is of an earlier group; %q is a %s group now, which you would have to delete first", kept.Number, id, g.Type)
-	}
-	s.env.Notef("Change %d: %s at %s, by client %q.", kept.Number, kept.Reason, kept.Time.Local().Format(time.DateTime), kept.ClientID)
-	topics, err := s.sameTopics(ctx, kept.Before)
-	if err != nil {
-		return err
-	}
-	var moves []move
-	for _, o := range kept.Before {
-		if topicID, ok := topics[o.Topic]; ok && topicID.String() == o.TopicID {
-			m := move{Topic: o.Topic, Partition: o.Partition, topicID: topicID, leaderEpoch: o.LeaderEpoch, metadata: string(o.Metadata)}
-			if o.Offset >= 0 {
-				m.To = &o.Offset
-			}
-			moves = append(moves, m)
-		}
-	}
-	if len(moves) == 0 {
-		return errors.New("the topics of this change are deleted; `chronik topic undelete` brings one back with its offsets, and --change names an older change")
-	}
-	return s.carryOut(ctx, g, moves, s.extents(ctx, slices.Collect(maps.Keys(topics))), dryRun)
-}
-
-// choose finds a change by its number, or with 0 the last.
-func choose(past insight.Past, number int64) (*insight.Kept, error) {
-	for i, kept := range past.Kept {
-		if number == 0 || kept.Number == number {
-			return &past.Kept[i], nil
-		}
-	}
-	switch {
-	case !past.Keeps:
-		return nil, errors.New("the cluster keeps old offsets only from metadata.version 31 on")
-	case number != 0:
-		return nil, fmt.Errorf("change %d is not kept; `chronik group history` lists those that are", number)
-	}
-	return nil, errors.New("no reset or deletion is kept, so there is nothing to undo")
-}
-
-// sameTopics returns the topics that are still those of the offsets, and tells of the others.
-func (s session) sameTopics(ctx context.Context, offsets []insight.Offset) (map[string]model.TopicID, error) {
-	were := make(map[string]string)
-	for _, o := range offsets {
-		were[o.Topic] = o.TopicID
-	}
-	known, err := s.cluster.ListTopicsWithInternal(ctx, slices.Collect(maps.Keys(were))...)
-	if err != nil {
-		return nil, fmt.Errorf("look the topics up: %w", err)
-	}
-	same := make(map[string]model.TopicID)
-	for _, t := range known.Sorted() {
-		switch id := model.TopicID(t.ID); {
-		case errors.Is(t.Err, kerr.UnknownTopicOrPartition):
-			s.env.Notef("Topic %q is left out: it is deleted.", t.Topic)
-		case t.Err != nil:
-			return nil, fmt.Errorf("topic %q: %w", t.Topic, t.Err)
-		case id.String() != were[t.Topic]:
-			s.env.Notef("Topic %q is left out: another topic has its name now.", t.Topic)
-		default:
-			same[t.Topic] = id
-		}
-	}
-	return same, nil
+	return s.carryOut(ctx, u.Plan, dryRun)
 }

@@ -14,15 +14,16 @@ import (
 
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/transactors"
 )
 
 type aborted struct {
-	ProducerID int64       `json:"producer_id"`
-	Partitions []partition `json:"partitions"`
+	ProducerID int64               `json:"producer_id"`
+	Partitions []transactors.Place `json:"partitions"`
 }
 
 func abortCommand(env *cli.Env) *cobra.Command {
-	var at partition
+	var at transactors.Place
 	var start int64
 	c := &cobra.Command{
 		Use:   "abort [ID]",
@@ -64,7 +65,7 @@ that partition alone. This is refused while a coordinator could still commit it.
 
 // fence does what a new producer with the same id would do.
 func fence(ctx context.Context, env *cli.Env, c *client.Cluster, id string) (none aborted, _ error) {
-	d, err := describe(ctx, c, id)
+	d, err := transactors.Describe(ctx, c, id)
 	if err != nil {
 		return none, err
 	}
@@ -75,7 +76,7 @@ func fence(ctx context.Context, env *cli.Env, c *client.Cluster, id string) (non
 		return none, err
 	}
 	// The question may have waited for long.
-	if now, err := describe(ctx, c, id); err != nil || now.State != ongoing || now.StartMillis != d.StartMillis {
+	if now, err := transactors.Describe(ctx, c, id); err != nil || now.State != ongoing || now.StartMillis != d.StartMillis {
 		return none, cmp.Or(err, errors.New("the transaction has ended meanwhile"))
 	}
 	request := kmsg.NewPtrInitProducerIDRequest()
@@ -89,14 +90,14 @@ func fence(ctx context.Context, env *cli.Env, c *client.Cluster, id string) (non
 }
 
 // findHangingAt fails unless a transaction hangs at an offset.
-func findHangingAt(ctx context.Context, c *client.Cluster, at partition, start int64) (none open, _ error) {
-	all, err := findOpen(ctx, c, at.set())
-	if all = slices.DeleteFunc(all, func(o open) bool { return o.StartOffset != start }); len(all) == 0 {
+func findHangingAt(ctx context.Context, c *client.Cluster, at transactors.Place, start int64) (none transactors.Open, _ error) {
+	all, err := transactors.FindOpen(ctx, c, at.Set())
+	if all = slices.DeleteFunc(all, func(o transactors.Open) bool { return o.StartOffset != start }); len(all) == 0 {
 		return none, cmp.Or(err, fmt.Errorf("no open transaction begins at offset %d of %s", start, at))
 	}
-	hanging, known, err := hangingOf(ctx, c, all)
+	hanging, known, err := transactors.HangingOf(ctx, c, all)
 	switch {
-	case known.ends(all[0]):
+	case known.Ends(all[0]):
 		return none, fmt.Errorf("the transaction does not hang, and may still be committed; chronik txn abort with its id, %q, aborts all of it", known[all[0].ProducerID].TxnID)
 	case len(hanging) == 0:
 		return none, cmp.Or(err, errors.New("the transaction has just ended or gone on"))
@@ -104,7 +105,7 @@ func findHangingAt(ctx context.Context, c *client.Cluster, at partition, start i
 	return hanging[0], nil
 }
 
-func abortHanging(ctx context.Context, env *cli.Env, c *client.Cluster, at partition, start int64) (none aborted, _ error) {
+func abortHanging(ctx context.Context, env *cli.Env, c *client.Cluster, at transactors.Place, start int64) (none aborted, _ error) {
 	o, err := findHangingAt(ctx, c, at, start)
 	if err != nil {
 		return none, err
@@ -116,7 +117,7 @@ func abortHanging(ctx context.Context, env *cli.Env, c *client.Cluster, at parti
 		return none, err
 	}
 	// The coordinator's epoch is -1 where the producer has had no marker yet.
-	results, err := c.WriteTxnMarkers(ctx, kadm.TxnMarkers{ProducerID: o.ProducerID, ProducerEpoch: o.ProducerEpoch, CoordinatorEpoch: max(0, o.CoordinatorEpoch), Topics: at.set()})
+	results, err := c.WriteTxnMarkers(ctx, kadm.TxnMarkers{ProducerID: o.ProducerID, ProducerEpoch: o.ProducerEpoch, CoordinatorEpoch: max(0, o.CoordinatorEpoch), Topics: at.Set()})
 	results.EachPartition(func(p kadm.TxnMarkersPartitionResponse) { err = cmp.Or(err, p.Err) })
-	return aborted{o.ProducerID, []partition{at}}, err
+	return aborted{o.ProducerID, []transactors.Place{at}}, err
 }

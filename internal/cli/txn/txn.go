@@ -10,11 +10,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/transactors"
 )
 
 const ongoing = "Ongoing"
@@ -33,13 +32,6 @@ func completeIDs(env *cli.Env) cobra.CompletionFunc {
 		all, err := c.ListTransactions(ctx, nil, nil)
 		return all.TransactionalIDs(), err
 	})
-}
-
-type listed struct {
-	ID          string `json:"transactional_id"`
-	State       string `json:"state"`
-	ProducerID  int64  `json:"producer_id"`
-	Coordinator int32  `json:"coordinator"`
 }
 
 func listCommand(env *cli.Env) *cobra.Command {
@@ -65,9 +57,9 @@ func listCommand(env *cli.Env) *cobra.Command {
 			if err != nil && len(found) == 0 {
 				return err
 			}
-			all := []listed{}
+			all := []transactors.Listed{}
 			for _, t := range found.Sorted() {
-				all = append(all, listed{t.TxnID, t.State, t.ProducerID, t.Coordinator})
+				all = append(all, transactors.Listed{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator})
 			}
 			return errors.Join(err, env.Print(all, func(p *cli.Page) {
 				rows := p.Table("id", "state", "producer", "coordinator")
@@ -80,41 +72,6 @@ func listCommand(env *cli.Env) *cobra.Command {
 	c.Flags().StringSliceVar(&wanted, "state", nil, "only those in a `state`, such as Ongoing")
 	cli.CompleteFlag(c, "state", cli.Words(states[:]...))
 	return c
-}
-
-type partition struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-}
-
-func (p partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
-
-func (p partition) set() kadm.TopicsSet { return kadm.TopicsSet{p.Topic: {p.Partition: {}}} }
-
-type described struct {
-	listed
-	ProducerEpoch int16       `json:"producer_epoch"`
-	TimeoutMillis int32       `json:"timeout_ms"`
-	StartMillis   int64       `json:"start_time_ms"` // -1: none has begun
-	Partitions    []partition `json:"partitions"`
-}
-
-func describe(ctx context.Context, c *client.Cluster, id string) (d described, _ error) {
-	all, err := c.DescribeTransactions(ctx, id)
-	t, ok := all[id]
-	if err != nil {
-		return d, err
-	}
-	if !ok || errors.Is(t.Err, kerr.TransactionalIDNotFound) {
-		return d, fmt.Errorf("there is no transactional id %q; see chronik txn list", id)
-	}
-	d = described{listed{id, t.State, t.ProducerID, t.Coordinator}, t.ProducerEpoch, t.TimeoutMillis, t.StartTimestamp, []partition{}}
-	for _, topic := range t.Topics.Sorted() {
-		for _, p := range topic.Partitions {
-			d.Partitions = append(d.Partitions, partition{topic.Topic, p})
-		}
-	}
-	return d, t.Err
 }
 
 func moment(millis int64) string {
@@ -136,7 +93,7 @@ func describeCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			d, err := describe(cmd.Context(), cluster, args[0])
+			d, err := transactors.Describe(cmd.Context(), cluster, args[0])
 			if err != nil {
 				return err
 			}

@@ -1,8 +1,9 @@
-package group
+package consumers
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -15,21 +16,24 @@ import (
 	"github.com/chronik/chronik/internal/model"
 )
 
-// measure finds the offsets and the lag of groups. A group that fails keeps none of the others from it.
-func (s session) measure(ctx context.Context, groups ...*summary) error {
+// measure finds the offsets and the lag of one node's groups. A group that fails keeps none of the others from it.
+func (c Client) measure(ctx context.Context, groups ...*Summary) error {
 	if len(groups) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.env.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	r, byID := kmsg.NewPtrOffsetFetchRequest(), make(map[string]*summary)
+	r, byID := kmsg.NewPtrOffsetFetchRequest(), make(map[string]*Summary)
 	for _, g := range groups {
 		asked := kmsg.NewOffsetFetchRequestGroup()
 		asked.Group, byID[g.Group] = g.Group, g
 		insight.Ask(&asked, insight.OfLag)
+		if c.Watch {
+			insight.Watch(&asked)
+		}
 		r.Groups = append(r.Groups, asked)
 	}
-	resp, failed := r.RequestWith(ctx, s.cluster)
+	resp, failed := c.fetchLag(ctx, groups[0].Coordinator, r)
 	if resp == nil {
 		return fmt.Errorf("fetch offsets: %w", failed)
 	}
@@ -39,26 +43,41 @@ func (s session) measure(ctx context.Context, groups ...*summary) error {
 		if g == nil {
 			continue
 		}
-		if g.lag, _ = insight.Answered[insight.Lag](&answer); g.lag != nil {
+		g.MemberCount = insight.Members(&answer)
+		if g.Lag, _ = insight.Answered[insight.Lag](&answer); g.Lag != nil {
 			continue
 		}
 		var err error
-		if g.Type == share {
-			g.lag, err = s.shareStarts(ctx, g.Group)
-		} else {
-			g.lag, err = committed(&answer)
+		switch {
+		case c.Home != nil:
+			err = cmp.Or(kerr.ErrorForCode(answer.ErrorCode), errors.New("its coordinator does not tell the lag, and may run an older version"))
+		case g.Type == Share:
+			g.Lag, err = c.shareStarts(ctx, g.Group)
+		default:
+			g.Lag, err = committed(&answer)
 		}
 		if err != nil {
-			g.lag, failed = nil, cmp.Or(failed, fmt.Errorf("fetch the offsets of group %q: %w", g.Group, err))
+			g.Lag, failed = nil, cmp.Or(failed, fmt.Errorf("fetch the offsets of group %q: %w", g.Group, err))
 		}
-		slices.SortFunc(g.lag, insight.PartitionLag.Compare)
-		plain = append(plain, g.lag)
+		slices.SortFunc(g.Lag, insight.PartitionLag.Compare)
+		plain = append(plain, g.Lag)
 	}
-	s.subtract(ctx, plain)
+	c.subtract(ctx, plain)
 	for _, g := range groups {
-		g.Behind = g.lag.Total()
+		g.Behind = g.Lag.Total()
 	}
 	return failed
+}
+
+// fetchLag asks a cluster that is known to be chronik for the lag alone, without plain offsets to fall back on.
+func (c Client) fetchLag(ctx context.Context, node int32, r *kmsg.OffsetFetchRequest) (*kmsg.OffsetFetchResponse, error) {
+	if c.Home == nil {
+		return r.RequestWith(ctx, c.Cluster)
+	}
+	for i := range r.Groups {
+		r.Groups[i].Topics = []kmsg.OffsetFetchRequestGroupTopic{}
+	}
+	return r.RequestWith(ctx, c.Cluster.Broker(node))
 }
 
 func committed(answer *kmsg.OffsetFetchResponseGroup) (insight.Lag, error) {
@@ -73,9 +92,9 @@ func committed(answer *kmsg.OffsetFetchResponseGroup) (insight.Lag, error) {
 	return lag, kerr.ErrorForCode(code)
 }
 
-func (s session) shareStarts(ctx context.Context, id string) (insight.Lag, error) {
+func (c Client) shareStarts(ctx context.Context, id string) (insight.Lag, error) {
 	r := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
-	resp, err := r.RequestWith(ctx, s.cluster)
+	resp, err := r.RequestWith(ctx, c.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -98,14 +117,14 @@ func (s session) shareStarts(ctx context.Context, id string) (insight.Lag, error
 }
 
 // subtract works the lag in records out, for a coordinator that tells only offsets.
-func (s session) subtract(ctx context.Context, lags []insight.Lag) {
+func (c Client) subtract(ctx context.Context, lags []insight.Lag) {
 	var topics []string
 	for _, lag := range lags {
 		for topic := range lag.Topics {
 			topics = append(topics, topic)
 		}
 	}
-	logs := s.extents(ctx, topics)
+	logs := c.extents(ctx, topics)
 	for _, lag := range lags {
 		for i, p := range lag {
 			if log, ok := logs[model.TopicPartition{Topic: p.Topic, Partition: p.Partition}]; ok {
@@ -121,17 +140,17 @@ type extent struct{ start, end model.Offset }
 func (e extent) clamp(o model.Offset) model.Offset { return min(max(o, e.start), e.end) }
 
 // extents has the partitions whose leaders answer. Callers show the others as not known.
-func (s session) extents(ctx context.Context, topics []string) map[model.TopicPartition]extent {
+func (c Client) extents(ctx context.Context, topics []string) map[model.TopicPartition]extent {
 	if len(topics) == 0 {
 		return nil // kadm would list all
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.env.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	topics = slices.Compact(slices.Sorted(slices.Values(topics)))
 	var starts kadm.ListedOffsets
 	var asking sync.WaitGroup
-	asking.Go(func() { starts, _ = s.cluster.ListStartOffsets(ctx, slices.Clone(topics)...) })
-	ends, _ := s.cluster.ListEndOffsets(ctx, slices.Clone(topics)...)
+	asking.Go(func() { starts, _ = c.Cluster.ListStartOffsets(ctx, slices.Clone(topics)...) })
+	ends, _ := c.Cluster.ListEndOffsets(ctx, slices.Clone(topics)...)
 	asking.Wait()
 	logs := make(map[model.TopicPartition]extent)
 	ends.Each(func(end kadm.ListedOffset) {

@@ -1,4 +1,4 @@
-package group
+package consumers
 
 import (
 	"cmp"
@@ -9,17 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/chronik/chronik/internal/model"
 )
 
-// write makes moves, which are in order, by the requests that any tool sends.
-func (s session) write(ctx context.Context, g *summary, moves []move) error {
-	return s.retry(ctx, func(ctx context.Context) error {
-		if g.Type == share {
-			return s.alterStarts(ctx, g.Group, moves)
+// Apply makes the moves of a plan, by the requests that any tool sends.
+func (c Client) Apply(ctx context.Context, p *Plan) error {
+	g, moves := p.Group, p.Moves
+	return c.retry(ctx, func(ctx context.Context) error {
+		if g.Type == Share {
+			return c.alterStarts(ctx, g.Group, moves)
 		}
-		if err := s.commit(ctx, g.Group, moves); err != nil {
+		if err := c.commit(ctx, g.Group, moves); err != nil {
 			return err
 		}
 		var gone kadm.TopicsSet
@@ -28,12 +27,12 @@ func (s session) write(ctx context.Context, g *summary, moves []move) error {
 				gone.Add(m.Topic, int32(m.Partition))
 			}
 		}
-		return s.deleteCommitted(ctx, g.Group, gone)
+		return c.deleteCommitted(ctx, g.Group, gone)
 	})
 }
 
 // commit names topics by their ids, so that one that is replaced meanwhile gets nothing.
-func (s session) commit(ctx context.Context, id string, moves []move) error {
+func (c Client) commit(ctx context.Context, id string, moves []Move) error {
 	r := kmsg.NewPtrOffsetCommitRequest()
 	r.Group = id
 	for _, m := range moves {
@@ -51,7 +50,7 @@ func (s session) commit(ctx context.Context, id string, moves []move) error {
 	if len(r.Topics) == 0 {
 		return nil
 	}
-	resp, err := r.RequestWith(ctx, s.cluster)
+	resp, err := r.RequestWith(ctx, c.Cluster)
 	if err != nil {
 		return err
 	}
@@ -61,10 +60,10 @@ func (s session) commit(ctx context.Context, id string, moves []move) error {
 			codes = append(codes, p.ErrorCode)
 		}
 	}
-	return refusal(codes)
+	return firstError(codes)
 }
 
-func (s session) alterStarts(ctx context.Context, id string, moves []move) error {
+func (c Client) alterStarts(ctx context.Context, id string, moves []Move) error {
 	r := kmsg.AlterShareGroupOffsetsRequest{GroupID: id}
 	for _, m := range moves {
 		if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != m.Topic {
@@ -72,10 +71,10 @@ func (s session) alterStarts(ctx context.Context, id string, moves []move) error
 		}
 		t := &r.Topics[len(r.Topics)-1]
 		t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{
-			Partition: int32(m.Partition), StartOffset: int64(*cmp.Or(m.To, new(model.NoOffset))),
+			Partition: int32(m.Partition), StartOffset: int64(orNone(m.To)),
 		})
 	}
-	resp, err := r.RequestWith(ctx, s.cluster)
+	resp, err := r.RequestWith(ctx, c.Cluster)
 	if err != nil {
 		return err
 	}
@@ -85,23 +84,23 @@ func (s session) alterStarts(ctx context.Context, id string, moves []move) error
 			codes = append(codes, p.ErrorCode)
 		}
 	}
-	return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), refusal(codes))
+	return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), firstError(codes))
 }
 
-func (s session) deleteCommitted(ctx context.Context, id string, partitions kadm.TopicsSet) error {
+func (c Client) deleteCommitted(ctx context.Context, id string, partitions kadm.TopicsSet) error {
 	if len(partitions) == 0 {
 		return nil
 	}
-	deleted, err := s.cluster.DeleteOffsets(ctx, id, partitions)
+	deleted, err := c.Cluster.DeleteOffsets(ctx, id, partitions)
 	return cmp.Or(err, deleted.Error())
 }
 
-func (s session) deleteStarts(ctx context.Context, id string, topics []string) error {
+func (c Client) deleteStarts(ctx context.Context, id string, topics []string) error {
 	r := kmsg.DeleteShareGroupOffsetsRequest{GroupID: id}
 	for _, topic := range topics {
 		r.Topics = append(r.Topics, kmsg.DeleteShareGroupOffsetsRequestTopic{Topic: topic})
 	}
-	resp, err := r.RequestWith(ctx, s.cluster)
+	resp, err := r.RequestWith(ctx, c.Cluster)
 	if err != nil {
 		return err
 	}
@@ -109,11 +108,11 @@ func (s session) deleteStarts(ctx context.Context, id string, topics []string) e
 	for _, t := range resp.Topics {
 		codes = append(codes, t.ErrorCode)
 	}
-	return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), refusal(codes))
+	return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), firstError(codes))
 }
 
-// refusal is the first error among a request's parts. It says if other parts are done.
-func refusal(codes []int16) error {
+// firstError is the first error among a request's parts. It says if other parts are done.
+func firstError(codes []int16) error {
 	err := kerr.ErrorForCode(cmp.Or(codes...))
 	if err != nil && slices.Contains(codes, 0) {
 		return fmt.Errorf("only a part is done, which `chronik group describe` shows: %w", err)
