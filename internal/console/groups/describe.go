@@ -1,0 +1,48 @@
+package groups
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/console/endpoint"
+	"github.com/chronik/chronik/internal/coordinator/group/insight"
+)
+
+type description struct {
+	*consumers.Summary
+	consumers.Roster
+	MemberCount *int        `json:"member_count"`
+	Partitions  insight.Lag `json:"partitions"`
+	// The problems say why partitions or members are missing.
+	LagProblem     string `json:"lag_problem"`
+	MembersProblem string `json:"members_problem"`
+}
+
+func describe(ctx context.Context, c endpoint.Call) (description, error) {
+	groups := looking(c)
+	g, err := groups.Find(ctx, c.Query.Get("group"))
+	if g == nil {
+		return description{}, withStatus(err)
+	}
+	d := description{Summary: g, MemberCount: g.MemberCount, Partitions: append(insight.Lag{}, g.Lag...), LagProblem: endpoint.Explain(err)}
+	switch d.Roster, err = groups.Describe(ctx, g); {
+	case err == nil:
+		d.MemberCount = new(len(d.Members))
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		d.MembersProblem = "The members are hidden. You need the right to describe every topic that they read."
+	default:
+		d.MembersProblem = "The members are not known. " + endpoint.Explain(err)
+	}
+	return d, nil
+}
+
+func trend(ctx context.Context, c endpoint.Call) (insight.Trend, error) {
+	samples, err := looking(c).Trend(ctx, c.Query.Get("group"))
+	if err == nil && samples == nil {
+		err = endpoint.Conflict("The group's coordinator runs an older version, which does not keep the lag over time.")
+	}
+	return samples, err
+}

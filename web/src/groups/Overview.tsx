@@ -1,0 +1,40 @@
+import { count, duration } from "../app/format";
+import { href } from "../app/router";
+import { Stat, Stats, Text } from "../ui";
+import type { Group } from "./api";
+import { lagMs, Problems } from "./cells";
+import { LagCharts } from "./LagCharts";
+import { Partitions } from "./Partitions";
+
+function warnings(group: Group): string[] {
+  const unmeasured = group.partitions.filter((p) => p.end === null).length;
+  return [
+    group.lag_problem,
+    group.members_problem,
+    unmeasured > 0 ? `The lag is not known in ${count(unmeasured)} of the partitions, because no leader answers for them.` : "",
+    group.state === "NotReady" ? "No task is assigned. A topic of the topology is missing, or has the wrong number of partitions." : "",
+  ];
+}
+
+export function Overview({ group }: { group: Group }) {
+  const measured = group.partitions.length > 0;
+  const done = group.type === "share" ? "acknowledged" : "committed";
+  return (
+    <>
+      <Problems of={warnings(group)} />
+      <Stats>
+        <Stat label="Lag" value={count(measured ? group.lag_records : null)} hint={`records not yet ${done}`} />
+        <Stat label="Lag in time" value={duration(measured ? lagMs(group) : null)} hint="age of the oldest of them" />
+        <Stat
+          label="Members"
+          value={count(group.member_count)}
+          hint={group.assignor && <Text value={`${group.assignor} assignor`} />}
+          href={href(["groups", group.group, "members"])}
+        />
+        <Stat label="Coordinator" value={`Node ${group.coordinator}`} href={href(["nodes", group.coordinator])} />
+      </Stats>
+      {measured && <LagCharts name={group.group} />}
+      <Partitions group={group} />
+    </>
+  );
+}

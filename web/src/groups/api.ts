@@ -1,0 +1,74 @@
+export const refreshMs = 5000;
+
+export type Behind = { lag_records: number | null; lag_seconds: number | null };
+
+export type Summary = Behind & { group: string; type: string; state: string; coordinator: number };
+
+export type Listed = Summary & { members: number | null; topics: string[] };
+
+export type Listing = { groups: Listed[]; problems: string[] };
+
+/** Partitions by topic, or tasks by subtopology. Clients choose the keys, so read it with Object.entries only. */
+export type Assignment = Record<string, number[]>;
+
+export type Member = {
+  member: string;
+  instance: string | null;
+  client_id: string;
+  host: string;
+  assigned: Assignment;
+  target: Assignment | null;
+  thread: { process: string; active: Assignment; standby: Assignment; warmup: Assignment } | null;
+};
+
+export type PartitionLag = Behind & { topic: string; partition: number; offset: number | null; end: number | null };
+
+export type Group = Summary & {
+  protocol: string;
+  assignor: string;
+  member_count: number | null;
+  members: Member[];
+  partitions: PartitionLag[];
+  topology: { id: string; sources: string[]; sinks: string[]; changelogs: string[] }[];
+  lag_problem: string;
+  members_problem: string;
+};
+
+export type Sample = Behind & { time: number };
+
+export type Rebalance = {
+  time: number;
+  cause: string;
+  epoch: number;
+  members: number;
+  member?: string;
+  instance?: string;
+  client_id?: string;
+  host?: string;
+  detail?: string;
+  settled: boolean;
+  took_ms?: number;
+  standstill_ms?: number;
+};
+
+export type Kept = { number: number; time: number; reason: string; client_id: string; partitions: number; topics: string[] };
+
+export type Past = { keeps_offsets: boolean; kept: Kept[]; rebalances: Rebalance[] };
+
+/** A reset, or with `undo` the number of the change to take back. */
+export type Wish = { to?: string; by?: string; topics?: string; undo?: string };
+
+export type Move = {
+  topic: string;
+  partition: number;
+  from: number | null;
+  to: number | null;
+  read_again: number | null;
+  skipped: number | null;
+  out_of_range: boolean;
+};
+
+export type Preview = { moves: Move[]; digest: string; left_out: string[]; share: boolean; keeps_offsets: boolean };
+
+/** `undo` is 0 if the change cannot be taken back. */
+export type Changed = { undo: number };

@@ -1,0 +1,39 @@
+import { href, navigate } from "../app/router";
+import { Notice, Text, toast } from "../ui";
+import type { Changed, Group } from "./api";
+import { hostOf, nameOf } from "./Members";
+
+export const hasMembers = (group: Group) => group.state !== "Empty";
+
+export const topicsOf = (group: Group) => [...new Set(group.partitions.map((p) => p.topic))];
+
+/** Reports a change. Its Undo leads to a preview, since the group may have read on meanwhile. */
+export function report(text: string, name: string, { undo }: Changed) {
+  toast(text, undo ? { label: "Undo", run: () => navigate(href(["groups", name, "resets"], { undo })) } : undefined);
+}
+
+export function Undoable({ keeps }: { keeps: boolean }) {
+  if (keeps) return <p class="hint">The old offsets are kept for seven days. You can put them back under Resets.</p>;
+  return <Notice tone="warn">There is no undo. The cluster keeps old offsets only from metadata.version 31 on.</Notice>;
+}
+
+const namedMax = 3;
+
+export function StopMembers({ group }: { group: Group }) {
+  const named = group.members.slice(0, namedMax).map((member) => `${nameOf(member)} on ${hostOf(member)}`);
+  const more = group.members.length - namedMax;
+  return (
+    <Notice tone="warn">
+      <p>
+        <strong>Stop the group's members first.</strong> They would overwrite this change. One that was killed counts until its session
+        times out.
+      </p>
+      {named.length > 0 && (
+        <p>
+          Still active: <Text value={named.join(", ")} />
+          {more > 0 && ` and ${more} more`}.
+        </p>
+      )}
+    </Notice>
+  );
+}
