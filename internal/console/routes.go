@@ -4,9 +4,14 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/console/endpoint"
+	"github.com/chronik/chronik/internal/console/groups"
+	"github.com/chronik/chronik/internal/console/transactions"
 )
 
 // routes lists the areas.
 func routes() []endpoint.Route {
-	return slices.Concat[[]endpoint.Route]()
+	return slices.Concat(
+		groups.Routes(),
+		transactions.Routes(),
+	)
 }
