@@ -80,7 +80,7 @@ func (c call) reportLayout(q nodeinfo.Question, limited bool) *nodeinfo.Layout {
 }
 
 func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
-	out := nodeinfo.Topic{Name: t.Name, Partitions: make([]nodeinfo.Partition, len(t.Partitions))}
+	out := nodeinfo.Topic{Name: t.Name, ID: t.ID.String(), Internal: t.Internal, Partitions: make([]nodeinfo.Partition, len(t.Partitions))}
 	if !limited || c.sees(acl.DescribeConfigs, acl.Topic, t.Name) {
 		least, _ := c.h.topicLayers(c.image, t).TopicSetting("min.insync.replicas")
 		out.MinISR, _ = strconv.Atoi(least.Value) // 0 is unknown

@@ -3,6 +3,7 @@ package console
 import (
 	"slices"
 
+	"github.com/chronik/chronik/internal/console/cluster"
 	"github.com/chronik/chronik/internal/console/endpoint"
 	"github.com/chronik/chronik/internal/console/groups"
 	"github.com/chronik/chronik/internal/console/transactions"
@@ -11,6 +12,7 @@ import (
 // routes lists the areas.
 func routes() []endpoint.Route {
 	return slices.Concat(
+		cluster.Routes(),
 		groups.Routes(),
 		transactions.Routes(),
 	)

@@ -30,7 +30,9 @@ type Node struct {
 
 // Topic has its partitions in the order of their numbers.
 type Topic struct {
-	Name string `json:"name"`
+	Name     string `json:"name"`
+	ID       string `json:"id"`
+	Internal bool   `json:"internal,omitempty"`
 	// MinISR is min.insync.replicas; 0 if the client may not know it.
 	MinISR     int         `json:"min_isr"`
 	Partitions []Partition `json:"partitions"`

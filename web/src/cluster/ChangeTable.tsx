@@ -1,0 +1,103 @@
+import { href } from "../app/router";
+import { type Column, Table, Text, Time } from "../ui";
+import type { Change, Fact } from "./api";
+import { NodeLink } from "./phrases";
+
+/** Finds the page of what a change's first fact names. */
+function pageOf({ name, value }: Fact, what: string): string | undefined {
+  if (["Topic deleted", "Group deleted", "Broker unregistered"].includes(what)) return undefined;
+  const tab = what === "Setting altered" ? ["settings"] : [];
+  switch (name) {
+    case "topic":
+      return href(["topics", value, ...tab]);
+    case "partition":
+      return href(["topics", value.replace(/-\d+$/, ""), "partitions"]);
+    case "group":
+      return href(["groups", value]);
+    case "broker":
+    case "node":
+      return href(value === "all" ? ["settings"] : ["nodes", value, ...tab]);
+    case "user":
+      return href(["users"]);
+    case "acl":
+      return href(["acls"]);
+    case "entity":
+      return href(["quotas"]);
+    default:
+      return undefined;
+  }
+}
+
+function Details({ facts }: { facts: Fact[] }) {
+  return (
+    <div class="cluster-details">
+      {facts.map(
+        ({ name, value }) =>
+          value && (
+            <span key={name}>
+              <span class="hint">{name.replaceAll("_", " ")}</span> <Text value={value} />{" "}
+            </span>
+          ),
+      )}
+    </div>
+  );
+}
+
+function What({ change, brief }: { change: Change; brief: boolean }) {
+  const [subject, ...details] = change.facts;
+  const page = subject && pageOf(subject, change.what);
+  const name = subject && <Text value={subject.value} />;
+  return (
+    <div class={`cluster-change ${brief ? "cluster-brief" : ""}`}>
+      <strong>{change.what}</strong> <span class="hint">{subject?.name}</span> {page ? <a href={page}>{name}</a> : name}{" "}
+      <Details facts={details.filter((fact) => !brief || fact.name !== "id")} />
+    </div>
+  );
+}
+
+function Who({ change, brief }: { change: Change; brief: boolean }) {
+  const { principal, client, address } = change;
+  return (
+    <div class={`cluster-change ${brief ? "cluster-brief" : ""}`}>
+      {principal ? <Text value={principal} /> : "Anonymous"}{" "}
+      <Details
+        facts={[
+          { name: "client", value: client },
+          { name: "from", value: address },
+        ]}
+      />
+    </div>
+  );
+}
+
+function wordsOf(change: Change): string {
+  return [change.what, change.principal || "Anonymous", change.client, change.address, ...change.facts.map((fact) => fact.value)].join(" ");
+}
+
+/** brief: without the filter, and with long texts cut. */
+export function ChangeTable({ changes, brief = false }: { changes: Change[]; brief?: boolean }) {
+  const columns: Column<Change>[] = [
+    {
+      title: "When",
+      cell: (change) => (
+        <span class="cluster-when">
+          <Time ms={change.time} relative={brief} />
+        </span>
+      ),
+    },
+    { title: "What", cell: (change) => <What change={change} brief={brief} /> },
+    { title: "Who", minor: brief, cell: (change) => <Who change={change} brief={brief} /> },
+    { title: "Sent to", minor: true, cell: (change) => <NodeLink id={change.node} /> },
+  ];
+  return (
+    <Table
+      id="changes"
+      label="Changes"
+      rows={changes}
+      rowKey={(change) => changes.length - changes.indexOf(change)}
+      columns={columns}
+      filter={brief ? undefined : wordsOf}
+      empty="No changes to show since the nodes started."
+    />
+  );
+}

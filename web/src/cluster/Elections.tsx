@@ -1,0 +1,36 @@
+import { href } from "../app/router";
+import { Card, Time } from "../ui";
+import type { Overview, State } from "./api";
+import { NodeLink } from "./phrases";
+import { sentence } from "./states";
+
+const happenings = { controller: "became the controller", dropout: "went down" };
+
+export function Elections({ overview }: { overview: Overview }) {
+  const { states, controller, events } = overview;
+  const link = (state: State) => <a href={href(["partitions"], { state })}>{sentence(state, states[state].count)}</a>;
+  return (
+    <Card title="Elections">
+      <ul class="cluster-list">
+        {controller === null && <li>The voters are trying to elect a controller.</li>}
+        {states.offline.count > 0 && <li>{link("offline")}. One is elected as soon as enough in-sync replicas answer.</li>}
+        {controller !== null && states.offline.count === 0 && <li>No election is under way.</li>}
+        {states.elected.count > 0 && (
+          <li>
+            {link("elected")}, most recently <Time ms={states.elected.last} relative />.
+          </li>
+        )}
+        {states["not-preferred"].count > 0 && (
+          <li>
+            {link("not-preferred")}. Once that node is in sync, <code>chronik cluster elect</code> gives the lead back.
+          </li>
+        )}
+        {events.map(({ kind, node, time }) => (
+          <li key={`${kind} ${node} ${time}`}>
+            <NodeLink id={node} /> {happenings[kind]} <Time ms={time} relative />.
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}

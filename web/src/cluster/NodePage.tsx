@@ -1,0 +1,87 @@
+import { useResource } from "../app/api";
+import { count } from "../app/format";
+import { href } from "../app/router";
+import { SettingsTable } from "../settings/SettingsTable";
+import { Card, Facts, Loaded, Notice, Page, Stat, Stats, Tabs, Time } from "../ui";
+import { type Node, type Overview, refreshMs } from "./api";
+import { Disks } from "./Disks";
+import { NodeState, NodeTable, nodeCounts } from "./NodeTable";
+import { NeedsDescribe } from "./phrases";
+import { TrafficCards } from "./TrafficCards";
+import { useTraffic } from "./traffic";
+import { Findings } from "./Verdict";
+
+const roles = { leader: "Controller: it leads the quorum", voter: "Voter", learner: "Learner: it has no vote" };
+
+export function NodesPage() {
+  const resource = useResource<Overview>("overview", {}, refreshMs);
+  const traffic = useTraffic();
+  return (
+    <Page title="Nodes" crumbs={[{ label: "Overview", href: href([]) }]}>
+      <Loaded of={resource}>{(overview) => <NodeTable overview={overview} traffic={traffic} />}</Loaded>
+    </Page>
+  );
+}
+
+export function NodePage({ id, tab }: { id: string; tab?: string }) {
+  const resource = useResource<Overview>("overview", {}, refreshMs);
+  const node = resource.data?.nodes.find((n) => String(n.id) === id);
+  const settings = tab === "settings";
+  return (
+    <Page
+      title={`Node ${id}`}
+      crumbs={[{ label: "Nodes", href: href(["nodes"]) }]}
+      badge={node && !resource.error && <NodeState node={node} />}
+    >
+      <Tabs
+        items={[
+          { label: "Status", href: href(["nodes", id]), current: !settings },
+          { label: "Settings", href: href(["nodes", id, "settings"]), current: settings },
+        ]}
+      />
+      <Loaded of={resource}>
+        {(overview) => {
+          if (!node) return <Notice tone="warn">The cluster has no such node.</Notice>;
+          return settings ? <SettingsTable kind="node" name={id} /> : <NodeStatus node={node} overview={overview} />;
+        }}
+      </Loaded>
+    </Page>
+  );
+}
+
+function NodeStatus({ node, overview }: { node: Node; overview: Overview }) {
+  const { id, machine } = node;
+  const traffic = useTraffic();
+  const findings = overview.findings.filter((finding) => finding.node === id);
+  return (
+    <>
+      {findings.length > 0 && (
+        <Notice tone="warn">
+          <Findings findings={findings} overview={overview} />
+        </Notice>
+      )}
+      <Stats>
+        {nodeCounts.map(({ label, field, as }) => (
+          <Stat key={field} label={label} value={count(node[field])} href={href(["partitions"], { node: id, as })} />
+        ))}
+      </Stats>
+      <Card title="About">
+        <Facts
+          items={[
+            ["Address", node.address || "Unknown"],
+            node.rack !== "" && ["Rack", node.rack],
+            ["Metadata quorum", node.role ? roles[node.role] : "Unknown"],
+            ["Version", machine?.version ?? "Unknown"],
+            ["Started", machine ? <Time key="started" ms={machine.started} /> : "Unknown"],
+          ]}
+        />
+      </Card>
+      {machine && <TrafficCards traffic={traffic} node={id} />}
+      {machine && <Disks disks={machine.disks} />}
+      {overview.limited && <NeedsDescribe what="the version, traffic and disks" />}
+      {!machine && !overview.limited && node.state === "up" && (
+        <Notice>This node runs an older release, which does not report traffic and disks.</Notice>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,79 @@
+import { useResource } from "../app/api";
+import { count } from "../app/format";
+import { href } from "../app/router";
+import { Card, Columns, Loaded, Page, Stat, Stats, Text } from "../ui";
+import { type Overview, refreshMs } from "./api";
+import { ChangeTable } from "./ChangeTable";
+import { Elections } from "./Elections";
+import { Moves } from "./Moves";
+import { NodeTable } from "./NodeTable";
+import { NeedsDescribe } from "./phrases";
+import { states } from "./states";
+import { TrafficCards } from "./TrafficCards";
+import { useTraffic } from "./traffic";
+import { Verdict } from "./Verdict";
+
+export function OverviewPage() {
+  const resource = useResource<Overview>("overview", {}, refreshMs);
+  const traffic = useTraffic();
+  const id = resource.data && (
+    <span class="hint">
+      Cluster <Text value={resource.data.cluster_id} />
+    </span>
+  );
+  return (
+    <Page title="Overview" actions={id}>
+      <Loaded of={resource}>
+        {(overview) => (
+          <>
+            <Verdict overview={overview} stale={!!resource.error} />
+            <Figures overview={overview} />
+            <Card title="Nodes">
+              <NodeTable overview={overview} traffic={traffic} />
+            </Card>
+            {overview.limited ? (
+              <NeedsDescribe what="the controller, traffic, disks, moves and changes" />
+            ) : (
+              <>
+                <TrafficCards traffic={traffic} />
+                <Columns>
+                  <Moves overview={overview} />
+                  <Elections overview={overview} />
+                </Columns>
+                <Card title="Latest changes" actions={<a href={href(["changes"])}>All changes</a>}>
+                  <ChangeTable changes={overview.changes} brief />
+                </Card>
+              </>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Figures({ overview }: { overview: Overview }) {
+  const { nodes, controller, limited } = overview;
+  const up = nodes.filter((node) => node.state === "up").length;
+  return (
+    <Stats>
+      <Stat label="Nodes up" value={`${up} of ${nodes.length}`} href={href(["nodes"])} tone={up < nodes.length ? "warn" : "neutral"} />
+      {controller !== null && <Stat label="Controller" value={`Node ${controller}`} href={href(["nodes", controller])} />}
+      {controller === null && !limited && <Stat label="Controller" value="None" href={href(["nodes"])} tone="bad" />}
+      <Stat label="Topics" value={count(overview.topics)} href={href(["topics"], { internal: true })} />
+      <Stat label="Partitions" value={count(overview.partitions)} href={href(["partitions"])} />
+      {(["out-of-sync", "offline"] as const).map((state) => {
+        const n = overview.states[state].count;
+        return (
+          <Stat
+            key={state}
+            label={states[state].label}
+            value={count(n)}
+            href={href(["partitions"], { state })}
+            tone={n > 0 ? states[state].tone : "neutral"}
+          />
+        );
+      })}
+    </Stats>
+  );
+}

@@ -1,0 +1,102 @@
+import { bytes, count } from "../app/format";
+import { href } from "../app/router";
+import { Badge, type Column, Text } from "../ui";
+import type { Log, Partition } from "./api";
+import { NodeLink, SinceWhen } from "./phrases";
+import { isBehind, states } from "./states";
+
+/** Elections and preferred leaders are no trouble, so they show only if they are asked for. */
+function shownState(p: Partition, asked: string | null) {
+  return p.states.find(({ state }) => (asked ? state === asked : state !== "elected" && state !== "not-preferred"));
+}
+
+function PartitionState({ shown }: { shown?: Partition["states"][number] }) {
+  if (!shown) return <Badge tone="good">In sync</Badge>;
+  const { tone, label } = states[shown.state];
+  return (
+    <>
+      <Badge tone={tone}>{label}</Badge>{" "}
+      <div class="hint cluster-when">
+        <SinceWhen since={shown.since} />
+      </div>
+    </>
+  );
+}
+
+function Replica({ of, id }: { of: Partition; id: number }) {
+  const behind = isBehind(of, id);
+  const note = behind ? "out of sync" : of.removing?.includes(id) ? "leaving" : of.adding?.includes(id) ? "new" : "";
+  return (
+    <a href={href(["nodes", id])} class={`badge tone-${behind ? "warn" : "neutral"}`}>
+      <span class="sr-only">Node </span>
+      {`${id} ${note}`}
+    </a>
+  );
+}
+
+/** Gives the follower that lacks the most records. "None lags" needs word of all of them. */
+function slowest(p: Partition, log?: Log): { node: string; records: number } | undefined {
+  const known = Object.entries(log?.lag ?? {}).map(([node, records]) => ({ node, records }));
+  const worst = known.sort((a, b) => b.records - a.records).at(0);
+  return worst?.records === 0 && known.length < p.replicas.length - 1 ? undefined : worst;
+}
+
+export function partitionColumns(logOf: (p: Partition) => Log | undefined, asked: string | null): Column<Partition>[] {
+  const figure = (title: string, field: "start" | "end" | "bytes", format: typeof count): Column<Partition> => ({
+    title,
+    numeric: true,
+    minor: true,
+    cell: (p) => format(logOf(p)?.[field]),
+    sort: (p) => logOf(p)?.[field] ?? null,
+  });
+  const order = [...Object.keys(states), undefined];
+  return [
+    {
+      title: "Topic",
+      sort: (p) => p.topic,
+      cell: (p) => (
+        <a href={href(["topics", p.topic, "partitions"])}>
+          <Text value={p.topic} />
+        </a>
+      ),
+    },
+    { title: "Partition", numeric: true, sort: (p) => p.partition, cell: (p) => p.partition },
+    {
+      title: "State",
+      sort: (p) => order.indexOf(shownState(p, asked)?.state),
+      cell: (p) => <PartitionState shown={shownState(p, asked)} />,
+    },
+    { title: "Leader", sort: (p) => p.leader, cell: (p) => (p.leader === null ? "None" : <NodeLink id={p.leader} />) },
+    {
+      title: "Replicas",
+      minor: true,
+      cell: (p) => (
+        <span class="cluster-inline">
+          {p.replicas.map((id) => (
+            <Replica key={id} of={p} id={id} />
+          ))}
+        </span>
+      ),
+    },
+    {
+      title: "In sync",
+      numeric: true,
+      minor: true,
+      sort: (p) => p.in_sync.length,
+      cell: (p) => `${p.in_sync.length} of ${p.replicas.length}`,
+    },
+    figure("Start offset", "start", count),
+    figure("End offset", "end", count),
+    figure("Size", "bytes", bytes),
+    {
+      title: "Follower lag",
+      numeric: true,
+      minor: true,
+      sort: (p) => slowest(p, logOf(p))?.records ?? null,
+      cell: (p) => {
+        const worst = slowest(p, logOf(p));
+        return worst?.records ? `${count(worst.records)} on node ${worst.node}` : count(worst?.records);
+      },
+    },
+  ];
+}

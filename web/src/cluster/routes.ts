@@ -1,0 +1,15 @@
+import type { Route } from "../app/router";
+import { ChangesPage } from "./ChangesPage";
+import { NodePage, NodesPage } from "./NodePage";
+import { OverviewPage } from "./OverviewPage";
+import { PartitionsPage } from "./PartitionsPage";
+import "./cluster.css";
+
+export const routes: Route[] = [
+  { path: "/", page: OverviewPage },
+  { path: "/nodes", page: NodesPage },
+  { path: "/nodes/:id", page: NodePage },
+  { path: "/nodes/:id/:tab", page: NodePage },
+  { path: "/partitions", page: PartitionsPage },
+  { path: "/changes", page: ChangesPage },
+];

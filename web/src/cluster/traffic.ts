@@ -1,0 +1,54 @@
+import { useEffect, useState } from "preact/hooks";
+import { useResource } from "../app/api";
+import { bytes } from "../app/format";
+import { type Counts, type Gaps, refreshMs, type Traffic } from "./api";
+import { type Rates, ratesBetween } from "./rates";
+
+// A rate takes two answers and a line takes three, so the first ones come sooner.
+const soonMs = 500;
+const chartMs = 15 * 60_000;
+// Topics are ranked over several answers, so that the list does not jump with every burst.
+const rankedAnswers = 6;
+
+type Point = { time: number; nodes: Map<number, Counts> };
+
+/** The maps are by node. latest is from the last two answers, and recent from about ten seconds. */
+export type Measured = { points: Point[]; latest: Map<number, Rates>; recent: Map<number, Rates>; gaps?: Gaps };
+
+const nothing: Measured & { answers: Traffic[] } = { points: [], latest: new Map(), recent: new Map(), answers: [] };
+
+export function byteRate(n: number): string {
+  return `${bytes(n)}/s`;
+}
+
+function withAnswer({ answers, points }: typeof nothing, answer: Traffic): typeof nothing {
+  const time = Date.now();
+  const latest = ratesBetween(answers.at(-1)?.nodes ?? [], answer.nodes);
+  const point = { time, nodes: new Map(Array.from(latest, ([node, rates]) => [node, rates.total])) };
+  return {
+    answers: [...answers, answer].slice(1 - rankedAnswers),
+    points: answers.length === 0 ? [] : [...points.filter((p) => p.time > time - chartMs), point],
+    latest,
+    recent: ratesBetween(
+      answers.flatMap((a) => a.nodes),
+      answer.nodes,
+    ),
+    gaps: answer,
+  };
+}
+
+/** Measures the traffic for as long as the page is open. */
+export function useTraffic(): Measured {
+  const [measured, setMeasured] = useState(nothing);
+  const { data, error, reload } = useResource<Traffic>("traffic", {}, refreshMs);
+  useEffect(() => {
+    if (data) setMeasured((old) => withAnswer(old, data));
+  }, [data]);
+  const answered = measured.answers.length;
+  useEffect(() => {
+    if (answered === 0 || answered > 2) return;
+    const timer = setTimeout(reload, soonMs);
+    return () => clearTimeout(timer);
+  }, [answered, reload]);
+  return error ? { ...nothing, points: measured.points } : measured;
+}
