@@ -2,11 +2,7 @@
 package access
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cli"
 )
@@ -22,16 +18,4 @@ func table(p *cli.Page, cmd *cobra.Command, headers ...string) *cli.Rows {
 		p.Line("%s:", done)
 	}
 	return p.Table(headers...)
-}
-
-// refusal prefers the broker's own words to the general ones of an error code.
-func refusal(err error, message *string) error {
-	code, ok := errors.AsType[*kerr.Error](err)
-	switch {
-	case errors.Is(err, kerr.SecurityDisabled):
-		return errors.New("the cluster checks no ACLs: set authorizer.class.name on all nodes")
-	case ok && message != nil && *message != "":
-		return fmt.Errorf("%s: %s", code.Message, *message)
-	}
-	return err
 }

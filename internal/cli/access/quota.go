@@ -12,48 +12,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/client/rights"
 )
 
-var (
-	entityTypes = [...]string{"user", "client-id", "ip"}
-	quotaNames  = [...]string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate"}
-)
-
-type quota struct {
-	Entity entity  `json:"entity"`
-	Name   string  `json:"name"`
-	Value  float64 `json:"value"`
-}
-
-// entity is whom a quota is for. Its parts are in the order of entityTypes.
-type entity []entityPart
-
-type entityPart struct {
-	Type    string `json:"type"`
-	Name    string `json:"name"`
-	Default bool   `json:"default"`
-}
-
-func (p entityPart) wireName() *string {
-	if p.Default {
-		return nil
-	}
-	return &p.Name
-}
-
-func (e entity) String() string {
-	parts := make([]string, len(e))
-	for i, p := range e {
-		if parts[i] = p.Type + "=" + p.Name; p.Default {
-			parts[i] = "default-" + p.Type
-		}
-	}
-	return strings.Join(parts, ",")
-}
+var quotaNames = [...]string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate"}
 
 func quotaCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "quota", Short: "Limit the rates of users, clients and addresses"}
@@ -90,9 +54,9 @@ func quotaCommand(env *cli.Env) *cobra.Command {
 }
 
 // onQuotas gives a command the flags that name an entity, and prints what it has found or changed.
-func onQuotas(env *cli.Env, act func(context.Context, *cli.Env, entity, []string) ([]quota, error), c *cobra.Command) *cobra.Command {
-	parts := make(entity, len(entityTypes))
-	for i, t := range entityTypes {
+func onQuotas(env *cli.Env, act func(context.Context, *cli.Env, rights.Entity, []string) ([]rights.Quota, error), c *cobra.Command) *cobra.Command {
+	parts := make(rights.Entity, len(rights.EntityTypes))
+	for i, t := range rights.EntityTypes {
 		parts[i].Type = t
 		c.Flags().StringVar(&parts[i].Name, t, "", "the `"+t+"` that the quotas are for")
 		c.Flags().BoolVar(&parts[i].Default, "default-"+t, false, "each "+t+" without quotas of its own")
@@ -100,12 +64,12 @@ func onQuotas(env *cli.Env, act func(context.Context, *cli.Env, entity, []string
 	}
 	cli.CompleteFlag(c, "user", completeUsers(env))
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		named := slices.DeleteFunc(parts, func(p entityPart) bool { return !p.Default && !cmd.Flags().Changed(p.Type) })
+		named := slices.DeleteFunc(parts, func(p rights.EntityPart) bool { return !p.Default && !cmd.Flags().Changed(p.Type) })
 		all, err := act(cmd.Context(), env, named, args)
 		if err != nil {
 			return err
 		}
-		return env.Print(append([]quota{}, all...), func(p *cli.Page) {
+		return env.Print(append([]rights.Quota{}, all...), func(p *cli.Page) {
 			rows := table(p, cmd, "entity", "quota", "value")
 			for _, q := range all {
 				rows.Row(q.Entity, q.Name, strconv.FormatFloat(q.Value, 'f', -1, 64))
@@ -115,7 +79,7 @@ func onQuotas(env *cli.Env, act func(context.Context, *cli.Env, entity, []string
 	return c
 }
 
-func (e entity) required() error {
+func required(e rights.Entity) error {
 	if len(e) == 0 {
 		return cli.Usagef("say whose quotas: give --user, --client-id, --ip, or one of their defaults")
 	}
@@ -142,9 +106,9 @@ func parseQuota(name, text string) (float64, error) {
 	return value, nil
 }
 
-func setQuotas(ctx context.Context, env *cli.Env, e entity, args []string) (all []quota, _ error) {
+func setQuotas(ctx context.Context, env *cli.Env, e rights.Entity, args []string) (all []rights.Quota, _ error) {
 	given, err := cli.ParseSettings(args)
-	if err = errors.Join(err, e.required()); err != nil {
+	if err = errors.Join(err, required(e)); err != nil {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
@@ -152,73 +116,37 @@ func setQuotas(ctx context.Context, env *cli.Env, e entity, args []string) (all 
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, quota{e, name, value})
+		all = append(all, rights.Quota{Entity: e, Name: name, Value: value})
 	}
 	return all, alterQuotas(ctx, env, all, false)
 }
 
-func deleteQuotas(ctx context.Context, env *cli.Env, e entity, names []string) ([]quota, error) {
-	if err := e.required(); err != nil {
+func deleteQuotas(ctx context.Context, env *cli.Env, e rights.Entity, names []string) ([]rights.Quota, error) {
+	if err := required(e); err != nil {
 		return nil, err
 	}
 	all, err := listQuotas(ctx, env, e, names)
 	// The list also has the quotas of entities with more parts.
-	if all = slices.DeleteFunc(all, func(q quota) bool { return len(q.Entity) != len(e) }); len(all) == 0 {
+	if all = slices.DeleteFunc(all, func(q rights.Quota) bool { return len(q.Entity) != len(e) }); len(all) == 0 {
 		return nil, cmp.Or(err, fmt.Errorf("%s has no such quota; see chronik quota list", e))
 	}
 	return all, alterQuotas(ctx, env, all, true)
 }
 
-// alterQuotas takes one or more quotas of one entity.
-func alterQuotas(ctx context.Context, env *cli.Env, all []quota, remove bool) error {
+func alterQuotas(ctx context.Context, env *cli.Env, all []rights.Quota, remove bool) error {
 	c, err := env.Connect(ctx)
 	if err != nil {
 		return err
 	}
-	var entry kadm.AlterClientQuotaEntry
-	for _, p := range all[0].Entity {
-		entry.Entity = append(entry.Entity, kadm.ClientQuotaEntityComponent{Type: p.Type, Name: p.wireName()})
-	}
-	for _, q := range all {
-		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: q.Name, Value: q.Value, Remove: remove})
-	}
-	results, err := c.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
-	for _, r := range results {
-		err = cmp.Or(err, refusal(r.Err, &r.ErrMessage))
-	}
-	return err
+	return rights.QuotaChange{Quotas: all, Remove: remove}.Send(ctx, c)
 }
 
 // listQuotas returns quotas of all names where none is given.
-func listQuotas(ctx context.Context, env *cli.Env, e entity, names []string) (all []quota, _ error) {
+func listQuotas(ctx context.Context, env *cli.Env, e rights.Entity, names []string) ([]rights.Quota, error) {
 	c, err := env.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	filter := make([]kadm.DescribeClientQuotaComponent, len(e))
-	for i, p := range e {
-		filter[i] = kadm.DescribeClientQuotaComponent{Type: p.Type, MatchName: p.wireName(), MatchType: kmsg.QuotasMatchTypeExact}
-		if p.Default {
-			filter[i].MatchType = kmsg.QuotasMatchTypeDefault
-		}
-	}
-	found, err := c.DescribeClientQuotas(ctx, false, filter)
-	for _, d := range found {
-		var of entity
-		for _, p := range d.Entity {
-			of = append(of, entityPart{p.Type, *cmp.Or(p.Name, new("")), p.Name == nil})
-		}
-		slices.SortFunc(of, func(a, b entityPart) int {
-			return slices.Index(entityTypes[:], a.Type) - slices.Index(entityTypes[:], b.Type)
-		})
-		for _, v := range d.Values {
-			if len(names) == 0 || slices.Contains(names, v.Key) {
-				all = append(all, quota{of, v.Key, v.Value})
-			}
-		}
-	}
-	slices.SortFunc(all, func(a, b quota) int {
-		return cmp.Or(cmp.Compare(a.Entity.String(), b.Entity.String()), cmp.Compare(a.Name, b.Name))
-	})
-	return all, err
+	all, err := rights.FindQuotas(ctx, c, e)
+	return slices.DeleteFunc(all, func(q rights.Quota) bool { return len(names) > 0 && !slices.Contains(names, q.Name) }), err
 }

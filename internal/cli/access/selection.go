@@ -1,7 +1,6 @@
 package access
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -9,29 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cli"
+	"github.com/chronik/chronik/internal/client/rights"
 )
 
 const operationNames = "all, read, write, create, delete, alter, describe, cluster-action, describe-configs, alter-configs, idempotent-write, create-tokens, describe-tokens"
-
-// binding is one ACL. In a filter an empty text stands for any.
-type binding struct {
-	Principal  string                      `json:"principal"`
-	Host       string                      `json:"host"`
-	Permission kmsg.ACLPermissionType      `json:"permission"`
-	Operation  kmsg.ACLOperation           `json:"operation"`
-	Type       kmsg.ACLResourceType        `json:"resource_type"`
-	Name       string                      `json:"resource_name"`
-	Pattern    kmsg.ACLResourcePatternType `json:"pattern_type"`
-}
-
-// sorted returns each binding once.
-func sorted(all []binding) []binding {
-	slices.SortFunc(all, func(a, b binding) int {
-		return cmp.Or(cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pattern, b.Pattern),
-			cmp.Compare(a.Host, b.Host), cmp.Compare(a.Permission, b.Permission), cmp.Compare(a.Operation, b.Operation))
-	})
-	return slices.Compact(all)
-}
 
 // selection is the flags that name ACLs. They stand for every combination of their values.
 type selection struct {
@@ -81,7 +61,7 @@ func (s *selection) addFlags(env *cli.Env, c *cobra.Command) *cobra.Command {
 }
 
 // bindings are the ACLs to create, or the filters to look with.
-func (s *selection) bindings() (all []binding, _ error) {
+func (s *selection) bindings() (all []rights.Binding, _ error) {
 	if slices.Contains(slices.Concat(s.principals, s.hosts, s.topics, s.groups, s.transactionalIDs, s.tokens, s.users), "") {
 		return nil, cli.Usagef("a flag has an empty name")
 	}
@@ -105,9 +85,7 @@ func (s *selection) bindings() (all []binding, _ error) {
 			return nil, err
 		}
 		for _, b.Principal = range orElse(s.principals, "") {
-			if b.Principal != "" && !strings.Contains(b.Principal, ":") {
-				b.Principal = "User:" + b.Principal
-			}
+			b.Principal = rights.Principal(b.Principal)
 			for _, b.Host = range orElse(s.hosts, host) {
 				for _, b.Operation = range operations {
 					all = append(all, b)
@@ -115,7 +93,7 @@ func (s *selection) bindings() (all []binding, _ error) {
 			}
 		}
 	}
-	return sorted(all), nil
+	return rights.Sorted(all), nil
 }
 
 func orElse[T any](given []T, otherwise T) []T {
@@ -125,14 +103,14 @@ func orElse[T any](given []T, otherwise T) []T {
 	return given
 }
 
-func (s *selection) resources() (all []binding, _ error) {
+func (s *selection) resources() (all []rights.Binding, _ error) {
 	pattern, err := kmsg.ParseACLResourcePatternType(s.pattern)
 	if err != nil || !slices.Contains(s.patterns(), strings.ToLower(s.pattern)) {
 		return nil, cli.Usagef("--pattern is one of %s", strings.Join(s.patterns(), ", "))
 	}
 	add := func(t kmsg.ACLResourceType, names ...string) {
 		for _, name := range names {
-			all = append(all, binding{Type: t, Name: name, Pattern: pattern})
+			all = append(all, rights.Binding{Type: t, Name: name, Pattern: pattern})
 		}
 	}
 	add(kmsg.ACLResourceTypeTopic, s.topics...)
@@ -151,7 +129,7 @@ func (s *selection) resources() (all []binding, _ error) {
 	case s.creates && (len(all) == 0 || len(s.principals) == 0):
 		return nil, cli.Usagef("an ACL needs --principal and a resource, such as --topic, --group or --cluster")
 	}
-	return orElse(all, binding{Type: kmsg.ACLResourceTypeAny, Pattern: pattern}), nil
+	return orElse(all, rights.Binding{Type: kmsg.ACLResourceTypeAny, Pattern: pattern}), nil
 }
 
 func (s *selection) operationsOn(t kmsg.ACLResourceType) (all []kmsg.ACLOperation, _ error) {
@@ -164,15 +142,7 @@ func (s *selection) operationsOn(t kmsg.ACLResourceType) (all []kmsg.ACLOperatio
 			all = append(all, operation)
 		}
 	}
-	role := func(chosen bool, on kmsg.ACLResourceType, operations ...kmsg.ACLOperation) {
-		if chosen && on == t {
-			all = append(all, operations...)
-		}
-	}
-	role(s.producer, kmsg.ACLResourceTypeTopic, kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe, kmsg.ACLOperationCreate)
-	role(s.producer, kmsg.ACLResourceTypeTransactionalId, kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe)
-	role(s.consumer, kmsg.ACLResourceTypeTopic, kmsg.ACLOperationRead, kmsg.ACLOperationDescribe)
-	role(s.consumer, kmsg.ACLResourceTypeGroup, kmsg.ACLOperationRead)
+	all = append(all, rights.RoleOperations(t, s.producer, s.consumer)...)
 	if len(all) == 0 && (s.creates || s.producer || s.consumer) {
 		return nil, cli.Usagef("no operation is named for the %s: give --operation, --producer or --consumer", strings.ToLower(t.String()))
 	}

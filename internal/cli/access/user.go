@@ -3,22 +3,17 @@ package access
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/rights"
 )
-
-// Brokers take no other numbers of iterations.
-const iterationsMin, iterationsMax = 4096, 16384
 
 func userCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "user", Short: "Keep the users who log in with a password (SCRAM)"}
@@ -69,13 +64,10 @@ func printUsers(env *cli.Env, cmd *cobra.Command, users ...kadm.DescribedUserSCR
 
 // findUser returns a user, who must be new or must exist.
 func findUser(ctx context.Context, c *client.Cluster, name string, isNew bool) (kadm.DescribedUserSCRAM, error) {
-	users, err := c.DescribeUserSCRAMs(ctx, name)
-	u := users[name]
-	switch u.User = name; {
+	u, err := rights.FindUser(ctx, c, name)
+	switch {
 	case err != nil:
 		return u, err
-	case u.Err != nil && !errors.Is(u.Err, kerr.ResourceNotFound):
-		return u, refusal(u.Err, &u.ErrMessage)
 	case isNew && len(u.CredInfos) > 0:
 		return u, fmt.Errorf("user %s exists; chronik user alter changes the password", name)
 	case !isNew && len(u.CredInfos) == 0:
@@ -84,46 +76,15 @@ func findUser(ctx context.Context, c *client.Cluster, name string, isNew bool) (
 	return u, nil
 }
 
-// changeUser sends a request for each credential: brokers refuse one that names a user twice.
-func changeUser(env *cli.Env, cmd *cobra.Command, u kadm.DescribedUserSCRAM, send func(kadm.CredInfo) (kadm.AlteredUserSCRAMs, error)) error {
-	for _, credential := range u.CredInfos {
-		results, err := send(credential)
-		if r := results[u.User]; err == nil {
-			err = refusal(r.Err, &r.ErrMessage)
-		}
-		if err != nil {
-			return fmt.Errorf("%s of user %s: %w", credential.Mechanism, u.User, err)
-		}
-	}
-	return printUsers(env, cmd, u)
-}
-
 func parseMechanisms(names []string) (all []kadm.ScramMechanism, _ error) {
-	known := map[string]kadm.ScramMechanism{"SCRAM-SHA-256": kadm.ScramSha256, "SCRAM-SHA-512": kadm.ScramSha512}
 	for _, name := range names {
-		m, ok := known[strings.ToUpper(name)]
+		m, ok := rights.Mechanism(name)
 		if !ok {
 			return nil, cli.Usagef("--mechanism is SCRAM-SHA-256 or SCRAM-SHA-512")
 		}
 		all = append(all, m)
 	}
 	return all, nil
-}
-
-// credentialsAfter adds mechanisms to those of a user. With 0 iterations each keeps its own.
-func credentialsAfter(all []kadm.CredInfo, added []kadm.ScramMechanism, iterations int32) []kadm.CredInfo {
-	if len(all) == 0 {
-		added = orElse(added, kadm.ScramSha512)
-	}
-	for _, m := range added {
-		if !slices.ContainsFunc(all, func(c kadm.CredInfo) bool { return c.Mechanism == m }) {
-			all = append(all, kadm.CredInfo{Mechanism: m})
-		}
-	}
-	for i := range all {
-		all[i].Iterations = cmp.Or(iterations, all[i].Iterations, iterationsMin)
-	}
-	return all
 }
 
 func withPassword(env *cli.Env, isNew bool, c *cobra.Command) *cobra.Command {
@@ -137,8 +98,8 @@ func withPassword(env *cli.Env, isNew bool, c *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *iterations != 0 && (*iterations < iterationsMin || *iterations > iterationsMax) {
-			return cli.Usagef("--iterations is from %d to %d", iterationsMin, iterationsMax)
+		if *iterations != 0 && (*iterations < rights.IterationsMin || *iterations > rights.IterationsMax) {
+			return cli.Usagef("--iterations is from %d to %d", rights.IterationsMin, rights.IterationsMax)
 		}
 		cluster, err := env.Connect(cmd.Context())
 		if err != nil {
@@ -152,10 +113,11 @@ func withPassword(env *cli.Env, isNew bool, c *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		u.CredInfos = credentialsAfter(u.CredInfos, mechanisms, *iterations)
-		return changeUser(env, cmd, u, func(c kadm.CredInfo) (kadm.AlteredUserSCRAMs, error) {
-			return cluster.AlterUserSCRAMs(cmd.Context(), nil, []kadm.UpsertSCRAM{{User: u.User, Mechanism: c.Mechanism, Iterations: c.Iterations, Password: password}})
-		})
+		u.CredInfos = rights.CredentialsAfter(u.CredInfos, mechanisms, *iterations)
+		if err := rights.SetPassword(cmd.Context(), cluster, u, password); err != nil {
+			return err
+		}
+		return printUsers(env, cmd, u)
 	}
 	return c
 }
@@ -200,9 +162,10 @@ func deleteUserCommand(env *cli.Env) *cobra.Command {
 			if err := env.Confirm("Delete user " + u.User + "?"); err != nil {
 				return err
 			}
-			return changeUser(env, cmd, u, func(c kadm.CredInfo) (kadm.AlteredUserSCRAMs, error) {
-				return cluster.AlterUserSCRAMs(cmd.Context(), []kadm.DeleteSCRAM{{User: u.User, Mechanism: c.Mechanism}}, nil)
-			})
+			if err := rights.DeleteUser(cmd.Context(), cluster, u); err != nil {
+				return err
+			}
+			return printUsers(env, cmd, u)
 		},
 	}
 }

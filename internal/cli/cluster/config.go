@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cli"
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/origin"
 	"github.com/chronik/chronik/internal/client/survey"
 )
 
@@ -139,8 +139,8 @@ func (s *configScope) list(ctx context.Context, text string, all bool) error {
 	if err != nil {
 		return err
 	}
-	rows = slices.DeleteFunc(rows, func(r setting) bool {
-		return !strings.Contains(r.Name, text) || r.Origin == originDefault && text == "" && !all
+	rows = slices.DeleteFunc(rows, func(r origin.Setting) bool {
+		return !strings.Contains(r.Name, text) || r.Origin == origin.Default && text == "" && !all
 	})
 	return s.env.Print(rows, rows.page)
 }
@@ -179,9 +179,9 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 	if err != nil {
 		return err
 	}
-	origin := originCluster
+	altered := origin.Cluster
 	if s.only != nil {
-		origin = originNode
+		altered = origin.Node
 	}
 	// Nodes learn of the change a moment apart. One that spells the value otherwise never agrees.
 	var rows settingRows
@@ -189,13 +189,13 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 	err = Await(ctx, func() (bool, error) {
 		all, err := s.describe(ctx)
 		rows = all.named(names...)
-		return time.Since(began) > 2*time.Second || !slices.ContainsFunc(rows, func(r setting) bool { return !r.has(origin, values[r.Name]) }), err
+		return time.Since(began) > 2*time.Second || !slices.ContainsFunc(rows, func(r origin.Setting) bool { return !r.Has(altered, values[r.Name]) }), err
 	})
 	if err != nil {
 		return fmt.Errorf("the change is made, but cannot be shown: %w", err)
 	}
 	for _, r := range rows {
-		if r.Origin == originNode && origin == originCluster {
+		if r.Origin == origin.Node && altered == origin.Cluster {
 			s.env.Notef("Node %d keeps its own value until: chronik cluster config unset %s --node %[1]d", r.Nodes[0], r.Name)
 		}
 	}
@@ -204,22 +204,13 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 
 // describe asks each node for all its settings.
 func (s *configScope) describe(ctx context.Context) (settingRows, error) {
-	rows := settingRows{}
+	var answers [][]origin.Setting
 	for _, node := range s.nodes {
-		ask := kmsg.NewPtrDescribeConfigsRequest()
-		ask.IncludeSynonyms = true
-		ask.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(node)}}
-		answer, err := ask.RequestWith(ctx, s.cluster.Broker(node))
-		for i := 0; err == nil && i < len(answer.Resources); i++ {
-			err = kerr.ErrorForCode(answer.Resources[i].ErrorCode)
-			for _, c := range answer.Resources[i].Configs {
-				rows = rows.add(node, c)
-			}
-		}
+		answer, err := origin.Ask(ctx, s.cluster, node, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(node)})
 		if err != nil {
 			return nil, fmt.Errorf("ask node %d for its settings: %w", node, err)
 		}
+		answers = append(answers, answer)
 	}
-	slices.SortStableFunc(rows, func(a, b setting) int { return cmp.Compare(a.Name, b.Name) })
-	return rows, nil
+	return origin.Merge(answers...), nil
 }
