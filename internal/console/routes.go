@@ -3,7 +3,9 @@ package console
 import (
 	"slices"
 
+	"github.com/chronik/chronik/internal/console/access"
 	"github.com/chronik/chronik/internal/console/cluster"
+	"github.com/chronik/chronik/internal/console/configs"
 	"github.com/chronik/chronik/internal/console/endpoint"
 	"github.com/chronik/chronik/internal/console/groups"
 	"github.com/chronik/chronik/internal/console/transactions"
@@ -12,6 +14,8 @@ import (
 // routes lists the areas.
 func routes() []endpoint.Route {
 	return slices.Concat(
+		access.Routes(),
+		configs.Routes(),
 		cluster.Routes(),
 		groups.Routes(),
 		transactions.Routes(),

@@ -23,7 +23,8 @@ export function Value({ layer, secret, exact }: { layer: Layer; secret?: boolean
   if (human === null) return <Text value={value} />;
   return (
     <>
-      {human} {exact && <span class="muted">({value})</span>}
+      {human}
+      {exact && <span class="muted"> ({value})</span>}
     </>
   );
 }

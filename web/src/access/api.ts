@@ -1,0 +1,18 @@
+import type { Layer, Remarks } from "../settings/api";
+
+export const refreshMs = 15_000;
+
+export type User = { name: string; mechanisms: string[] };
+
+export type Acl = { type: string; name: string; pattern: string; principal: string; host: string; operation: string; permission: string };
+export type AclList = { enforced: boolean; acls: Acl[] };
+export type AclChange = Acl & { remove?: boolean; role?: string; with?: string };
+export type AclEffect = Remarks & { acls: Acl[] };
+export type Verdict = { allowed: boolean; reason: string; by: Acl[]; notes: string[] };
+
+/** What decides beside the ACLs. It has no settings for a person who may not see them. */
+export type Policy = { settings: (Layer & { nodes: number[] })[]; caveat: string; super_users: string[]; open: boolean };
+
+export type EntityPart = { type: "user" | "client-id" | "ip"; name: string; default: boolean };
+export type Quota = { entity: EntityPart[]; name: string; value: number };
+export type QuotaEffect = { before: Quota | null; after: Quota | null; shadowed: boolean };

@@ -1,0 +1,67 @@
+import { Fragment } from "preact";
+import { bytes } from "../../app/format";
+import { Text } from "../../ui";
+import type { EntityPart, Quota } from "../api";
+
+/** What each quota counts, and what happens above it. */
+export const kinds: Record<string, { counts: string; above: string }> = {
+  producer_byte_rate: { counts: "Bytes written a second", above: "Above the limit a producer is slowed down. Its writes are not refused." },
+  consumer_byte_rate: { counts: "Bytes read a second", above: "Above the limit a consumer is slowed down, and its fetches get smaller." },
+  request_percentage: { counts: "Time for requests, in percent of one thread", above: "Above the limit a client is slowed down." },
+  controller_mutation_rate: {
+    counts: "Partitions created or deleted a second",
+    above: "Above the limit a client is slowed down, and further topics get THROTTLING_QUOTA_EXCEEDED.",
+  },
+  connection_creation_rate: {
+    counts: "New connections a second",
+    above: "Above the limit new connections wait for up to two seconds, and further ones are closed.",
+  },
+};
+
+export const nouns = { user: "user", "client-id": "client id", ip: "address" };
+
+export function limit(quota?: Quota | null): string {
+  if (!quota) return "no limit";
+  if (quota.name.endsWith("_byte_rate")) return `${bytes(quota.value)}/s`;
+  return quota.value + (quota.name === "request_percentage" ? "%" : "/s");
+}
+
+export function Entity({ parts }: { parts: EntityPart[] }) {
+  return (
+    <>
+      {parts.map((part, i) => (
+        <Fragment key={part.type}>
+          {i > 0 && " with "}
+          {part.default ? (
+            `each ${nouns[part.type]} (default)`
+          ) : (
+            <>
+              {nouns[part.type]}{" "}
+              <strong>
+                <Text value={part.name} />
+              </strong>
+            </>
+          )}
+        </Fragment>
+      ))}
+    </>
+  );
+}
+
+/** A limit and its origin. */
+export function Applied({ quota }: { quota?: Quota | null }) {
+  return (
+    <>
+      {limit(quota)}
+      {quota && (
+        <>
+          , set for <Entity parts={quota.entity} />
+        </>
+      )}
+    </>
+  );
+}
+
+export function sharing(parts: EntityPart[]): string {
+  return `Connections with the same ${parts.map((part) => nouns[part.type]).join(" and ")} share the limit. Each node counts by itself.`;
+}

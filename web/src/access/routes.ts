@@ -1,0 +1,10 @@
+import type { Route } from "../app/router";
+import { AclsPage } from "./acls/AclsPage";
+import { QuotasPage } from "./quotas/QuotasPage";
+import { UsersPage } from "./users/UsersPage";
+
+export const routes: Route[] = [
+  { path: "/users", page: UsersPage },
+  { path: "/acls", page: AclsPage },
+  { path: "/quotas", page: QuotasPage },
+];
