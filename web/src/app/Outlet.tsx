@@ -25,7 +25,7 @@ export function Outlet({ routes }: { routes: Route[] }) {
 }
 
 function Boundary({ children }: { children: ComponentChildren }) {
-  const [error] = useErrorBoundary(console.error);
+  const [error] = useErrorBoundary((failure) => reportError(failure));
   if (!error) return <>{children}</>;
   return (
     <Page title="This page failed" actions={<Button onClick={() => location.reload()}>Reload</Button>}>

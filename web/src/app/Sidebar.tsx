@@ -1,6 +1,7 @@
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { Brand, Button, Icon, Text, toast } from "../ui";
 import { messageOf, post } from "./api";
+import { Jump } from "./Jump";
 import { href, usePath } from "./router";
 import { sectionOf, sections } from "./sections";
 import { useSession } from "./session";
@@ -8,14 +9,17 @@ import { ThemeSwitch } from "./ThemeSwitch";
 
 /** The navigation. On a narrow screen it is a bar with a menu. */
 export function Sidebar() {
-  const current = sectionOf(usePath());
+  const path = usePath();
+  const current = sectionOf(path);
   const [open, setOpen] = useState(false);
   const close = () => setOpen(false);
+  useLayoutEffect(close, [path]);
   return (
     <header class="sidebar">
       <a href={href([])} onClick={close}>
         <Brand />
       </a>
+      <Jump />
       <Button class="menu-button" aria-expanded={open} aria-controls="menu" onClick={() => setOpen(!open)}>
         <Icon name={open ? "close" : "menu"} />
         Menu

@@ -1,5 +1,6 @@
 import "uplot/dist/uPlot.min.css";
 import uPlot from "uplot";
+import { duration } from "../app/format";
 
 /** Times are ascending milliseconds. A null value is a gap. */
 export type Lines = {
@@ -68,7 +69,7 @@ export class Plot {
       fill: i === 0 ? this.colour("--series-0", 8) : undefined,
       dash: dashes[i % 4].map((length) => length * devicePixelRatio),
       width: 1.5,
-      points: { show: false },
+      points: { show: false, filter: lonePoints },
     }));
     return {
       ...this.size(),
@@ -76,7 +77,7 @@ export class Plot {
       padding: [8, 24, 0, 0],
       legend: { show: false },
       cursor: { y: false, drag: { x: false, y: false } },
-      scales: { y: { range: (_chart, _min, max) => [0, Math.max(1, max * 1.1)] } },
+      scales: { y: { range: (_chart, _min, max) => [0, Math.max(valueSteps(this.format)[0], max * 1.1)] } },
       series: [{}, ...lines],
       axes: [
         { ...axis, grid: { show: false }, size: 24, space: 80, incrs: timeStepsMs, values: (_chart, ticks) => clockLabels(ticks) },
@@ -92,12 +93,24 @@ export class Plot {
   }
 }
 
-const timeStepsMs = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200, 86400].map((seconds) => seconds * 1000);
+const decimalSteps = Array.from({ length: 16 }, (_, i) => [10 ** i, 2 * 10 ** i, 5 * 10 ** i]).flat();
+const timeStepsMs = [
+  ...[1, 2, 5, 10, 15, 30].map((seconds) => seconds * 1000),
+  ...[1, 2, 5, 10, 15, 30, 60, 120, 360, 720].map((minutes) => minutes * 60_000),
+  ...decimalSteps.map((days) => days * 86_400_000),
+];
 
-/** Steps between grid lines that give round labels: powers of two for sizes, powers of ten otherwise. */
+/** Steps between grid lines that give round labels in the given format. */
 function valueSteps(format: Lines["format"]): number[] {
+  if (format === duration) return timeStepsMs;
   if (format(1024).includes("KiB")) return Array.from({ length: 53 }, (_, i) => 2 ** i);
-  return Array.from({ length: 16 }, (_, i) => [10 ** i, 2 * 10 ** i, 5 * 10 ** i]).flat();
+  return decimalSteps;
+}
+
+/** A value between two gaps has no line, so it gets a dot. */
+function lonePoints(chart: uPlot, line: number): number[] {
+  const values = Array.from(chart.data[line]);
+  return values.flatMap((value, i) => (value != null && values[i - 1] == null && values[i + 1] == null ? i : []));
 }
 
 function clockLabels(ticks: number[]): string[] {
