@@ -1,0 +1,87 @@
+import type { ComponentChildren } from "preact";
+import { useResource } from "../app/api";
+import { bytes, count } from "../app/format";
+import { href } from "../app/router";
+import { Badge, Card, Notice, Page, Tabs } from "../ui";
+import { type DeletedTopic, refreshMs, type Topic } from "./api";
+import { DeletedTable } from "./DeletedTable";
+import { recordsText, retentionText, useFigures } from "./figures";
+import { Health } from "./Health";
+import { TopicActions } from "./TopicActions";
+
+const tabs = { messages: "Messages", partitions: "Partitions", groups: "Groups", settings: "Settings" };
+const crumbs = [{ label: "Topics", href: href(["topics"]) }];
+
+type Props = { topic: string; tab: keyof typeof tabs; actions?: ComponentChildren; children?: ComponentChildren };
+
+/** The frame of a topic's pages. Its children do not wait for it, and go if the topic is missing. */
+export function TopicPage({ topic, tab, actions, children }: Props) {
+  const { data, error } = useResource<Topic>("topic", { topic }, refreshMs);
+  if (error?.status === 404) {
+    return (
+      <Page title={topic} crumbs={crumbs}>
+        <Missing name={topic} reason={error.message} />
+      </Page>
+    );
+  }
+  const badge = data && (
+    <>
+      {!error && <Health topic={data} />}
+      {data.internal && <Badge>Internal</Badge>}
+    </>
+  );
+  const items = Object.entries(tabs).map(([name, label]) => ({
+    label,
+    href: href(name === "messages" ? ["topics", topic] : ["topics", topic, name]),
+    current: name === tab,
+  }));
+  return (
+    <Page
+      title={topic}
+      crumbs={crumbs}
+      badge={badge}
+      actions={
+        <>
+          {!data?.internal && <TopicActions topic={data} />}
+          {actions}
+        </>
+      }
+    >
+      <Summary topic={data} />
+      <Tabs items={items} />
+      {children}
+    </Page>
+  );
+}
+
+function Summary({ topic }: { topic?: Topic }) {
+  const { of, gaps } = useFigures(topic !== undefined, topic?.name);
+  const figures = topic ? of(topic) : { records: null, bytes: null };
+  const items = [
+    ["Partitions", count(topic?.partitions)],
+    ["Replicas", count(topic?.replicas)],
+    ["Records", recordsText(figures)],
+    ["Size", bytes(figures.bytes)],
+    ["Retention", retentionText(figures.retention)],
+  ];
+  return (
+    <dl class="topic-summary" title={gaps([figures]) || undefined}>
+      {items.map(([label, value]) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function Missing({ name, reason }: { name: string; reason: string }) {
+  const deleted = useResource<DeletedTopic[]>("topics/deleted", undefined, refreshMs).data?.filter((topic) => topic.name === name);
+  if (!deleted?.length) return <Notice tone="warn">{reason}</Notice>;
+  return (
+    <Card title="This topic was deleted">
+      <DeletedTable topics={deleted} />
+    </Card>
+  );
+}

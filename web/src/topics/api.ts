@@ -1,0 +1,23 @@
+/** A name can pass to another topic, so changes give the id too. */
+export type Target = { name: string; id: string };
+
+export type Topic = Target & {
+  internal: boolean;
+  partitions: number;
+  replicas: number;
+  /** Counts of partitions. They are unknown while there is no controller. */
+  health: { offline: number; under_min_isr: number; out_of_sync: number } | null;
+};
+
+/** A negative limit is none. */
+export type Retention = { topic: string; deletes: boolean; compacts: boolean; ms: number | null; bytes: number | null };
+
+export type DeletionPreview = { disabled: boolean; grace_ms: number | null; reason: string };
+
+export type DeletedTopic = Target & { partitions: number; deleted: number; kept_until: number; obstacle: string };
+
+export const refreshMs = 5000;
+
+/** What Kafka's protocol can carry. The cluster has lower limits, and names them. */
+export const partitionsMax = 2 ** 31 - 1;
+export const replicasMax = 2 ** 15 - 1;
