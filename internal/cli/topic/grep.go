@@ -77,16 +77,7 @@ Times are 2026-12-18T10:00 (local), 2026-12-18T09:00Z, -1h, -7d or milliseconds 
 func (o *grepping) query(topic, anywhere string, now time.Time) (search.Query, error) {
 	var mistakes []error
 	pattern := func(text string) *regexp.Regexp {
-		if text == "" {
-			return nil
-		}
-		if o.fixed {
-			text = regexp.QuoteMeta(text)
-		}
-		if o.ignoreCase {
-			text = "(?i)" + text
-		}
-		compiled, err := regexp.Compile(text)
+		compiled, err := search.Syntax{Fixed: o.fixed, IgnoreCase: o.ignoreCase}.Compile(text)
 		mistakes = append(mistakes, err)
 		return compiled
 	}

@@ -19,7 +19,11 @@ type abortion = kmsg.FetchResponseTopicPartitionAbortedTransaction
 
 // decode visits the records of an answer that lie in the range, without markers and without
 // the transactions that the answer names as aborted. It moves From behind each whole batch.
-func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, visit func(*kgo.Record) error) error {
+func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, bytesMax int, v Visitor) error {
+	marks := kgo.FetchPartition{
+		Partition: r.Partition, HighWatermark: answer.HighWatermark, LastStableOffset: answer.LastStableOffset, LogStartOffset: answer.LogStartOffset,
+	}
+	visit := func(one *kgo.Record) error { return v.Record(&marks, one) }
 	ahead := slices.SortedFunc(slices.Values(answer.AbortedTransactions), func(a, b abortion) int {
 		return cmp.Compare(a.FirstOffset, b.FirstOffset)
 	})
@@ -35,6 +39,12 @@ func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, visit func(*kgo
 		if err != nil {
 			return r.failure(err)
 		}
+		if v.Batch != nil {
+			if err := v.Batch(batch); err != nil {
+				return err
+			}
+		}
+		next := min(max(r.From, int64(batch.NextOffset())), r.To)
 		for len(ahead) > 0 && ahead[0].FirstOffset <= int64(batch.LastOffset()) {
 			aborted[ahead[0].ProducerID], ahead = true, ahead[1:]
 		}
@@ -42,17 +52,19 @@ func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, visit func(*kgo
 		case a.Control():
 			delete(aborted, producer)
 		case !a.Transactional() || !aborted[producer]:
-			if err := r.decodeBatch(batch, visit); err != nil {
+			if err := r.decodeBatch(batch, bytesMax, visit); v.Oversized != nil && errors.Is(err, record.ErrTooLarge) {
+				v.Oversized(Range{r.Topic, r.Partition, min(max(r.From, int64(batch.BaseOffset())), next), next})
+			} else if err != nil {
 				return err
 			}
 		}
-		r.From, rest = min(max(r.From, int64(batch.NextOffset())), r.To), behind
+		r.From, rest = next, behind
 	}
 	return nil
 }
 
-func (r *Range) decodeBatch(batch record.Batch, visit func(*kgo.Record) error) error {
-	records, err := batch.Records(record.Limits{DecompressedBytesMax: decompressedBytesMax})
+func (r *Range) decodeBatch(batch record.Batch, bytesMax int, visit func(*kgo.Record) error) error {
+	records, err := batch.Records(record.Limits{DecompressedBytesMax: bytesMax})
 	if err != nil {
 		return r.failure(err)
 	}

@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -54,7 +54,7 @@ func (r *Reader) fetch(ctx context.Context, leader int32, cursors []*cursor, byt
 			request.Topics = append(request.Topics, kmsg.FetchRequestTopic{Topic: c.Topic, TopicID: c.id})
 		}
 		topic, p := &request.Topics[indexes[c.Topic]], kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = c.Partition, c.From, bytes
+		p.Partition, p.FetchOffset, p.PartitionMaxBytes = c.Partition, c.From, cmp.Or(r.PartitionBytes, bytes)
 		topic.Partitions = append(topic.Partitions, p)
 	}
 	response, err := request.RequestWith(ctx, r.Cluster.Broker(leader))
@@ -81,6 +81,7 @@ func (f *fetch) answer(c *cursor) *kmsg.FetchResponseTopicPartition {
 
 // take visits what a fetch has brought, and queues its cursors again. Those that got nothing go first.
 func (s *reading) take(ctx context.Context, f *fetch) error {
+	s.fetched += int64(f.bytes)
 	var hungry, served []*cursor
 	for _, c := range f.cursors {
 		var err error
@@ -132,13 +133,11 @@ func (r *Reader) watermark(answer *kmsg.FetchResponseTopicPartition) int64 {
 
 // advance moves a cursor over a good answer. silent says that the broker had room, and sent nothing.
 func (s *reading) advance(c *cursor, answer *kmsg.FetchResponseTopicPartition, silent bool) error {
-	from := c.From
-	marks := kgo.FetchPartition{
-		Partition: c.Partition, HighWatermark: answer.HighWatermark, LastStableOffset: answer.LastStableOffset, LogStartOffset: answer.LogStartOffset,
-	}
-	if err := c.decode(answer, func(r *kgo.Record) error { return s.visitor.Record(&marks, r) }); err != nil {
+	from, began := c.From, time.Now()
+	if err := c.decode(answer, cmp.Or(s.BatchBytesMax, decompressedBytesMax), s.visitor); err != nil {
 		return err
 	}
+	s.pace.work += time.Since(began)
 	c.failingSince = time.Time{}
 	if !silent || c.To == Endless {
 		c.silences = 0

@@ -1,6 +1,9 @@
 package scan
 
-import "time"
+import (
+	"sync"
+	"time"
+)
 
 const (
 	// MiBPerSecond is a rate for reading whole topics beside producers (docs/performance.md).
@@ -9,11 +12,29 @@ const (
 	burst = 100 * time.Millisecond
 )
 
-// pace is a token bucket.
+// Budget is a token bucket. Readers that share one share their rate, and one processor.
+type Budget struct {
+	mu  sync.Mutex
+	due time.Time // when all reading so far is paid for
+}
+
+// spend pays for reading that has just taken the time of work, and returns the debt.
+func (b *Budget) spend(now time.Time, cost, work time.Duration) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if began := now.Add(-work); b.due.Before(began) {
+		b.due = began
+	}
+	b.due = b.due.Add(max(cost, work))
+	return b.due.Sub(now)
+}
+
+// pace is how one reader spends a budget.
 type pace struct {
-	due   time.Time // when all bytes so far are paid for
-	free  int       // bytes that cost nothing
-	ahead bool      // the rate limits reading, and not the network
+	budget *Budget
+	work   time.Duration // of decoding, not yet paid for
+	free   int           // bytes that cost nothing
+	ahead  bool          // the rate limits reading, and not the network
 }
 
 // spend returns how long to wait after some bytes were read.
@@ -22,12 +43,12 @@ func (p *pace) spend(now time.Time, bytes int, bytesPerSecond int64) time.Durati
 		return 0
 	}
 	bytes, p.free = max(0, bytes-p.free), max(0, p.free-bytes)
-	if p.due.Before(now) {
-		p.due = now
+	if p.budget == nil {
+		p.budget = new(Budget)
 	}
-	p.due = p.due.Add(time.Duration(bytes) * time.Second / time.Duration(bytesPerSecond))
-	p.ahead = p.due.Sub(now) > burst/2
-	return max(0, p.due.Sub(now)-burst)
+	debt := p.budget.spend(now, time.Duration(bytes)*time.Second/time.Duration(bytesPerSecond), p.work)
+	p.ahead, p.work = debt > burst/2, 0
+	return max(0, debt-burst)
 }
 
 // fetchBytes is how much to ask for. A producer may wait behind one answer, so a reader with time
@@ -38,6 +59,9 @@ func (p *pace) fetchBytes() int32 {
 	}
 	return fetchBytesMax
 }
+
+// Share has the reader spend a budget that others spend too.
+func (r *Reader) Share(b *Budget) { r.pace.budget = b }
 
 // Hurry exempts the next bytes from the rate.
 func (r *Reader) Hurry(bytes int) { r.pace.free = bytes }

@@ -7,10 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/record"
 )
 
 // retryPause lies between a failure and the next look at the metadata.
@@ -22,9 +24,19 @@ type Reader struct {
 	Uncommitted    bool          // also read open and aborted transactions
 	BytesPerSecond int64         // 0: no limit
 	Patience       time.Duration // how long a range that ends may fail; an Endless one waits
+	// Known saves each Read its first look at the metadata. It may be nil.
+	Known kadm.TopicDetails
+	// PartitionBytes is asked of a partition at once, by a reader that wants few records of each. It may be 0.
+	PartitionBytes int32
+	// BatchBytesMax bounds a decompressed batch; 0 is decompressedBytesMax.
+	BatchBytesMax int
 
-	pace pace
+	pace    pace
+	fetched int64
 }
+
+// Fetched counts the bytes of all answers so far.
+func (r *Reader) Fetched() int64 { return r.fetched }
 
 // Visitor is told what is read. Its error ends Read, which returns it.
 type Visitor struct {
@@ -33,6 +45,10 @@ type Visitor struct {
 	Record func(*kgo.FetchPartition, *kgo.Record) error
 	// Step follows the records of each answer. It may be nil.
 	Step func(Step) error
+	// Batch gets each batch before its records, markers too. It may be nil.
+	Batch func(record.Batch) error
+	// Oversized is told of offsets that are passed because of BatchBytesMax. If it is nil, Read fails there.
+	Oversized func(Range)
 }
 
 // Step is some offsets that reading has passed.
@@ -54,6 +70,7 @@ type cursor struct {
 type reading struct {
 	*Reader
 	visitor  Visitor
+	placed   bool                // Known has been used
 	unplaced []*cursor           // their leader is not known
 	queues   map[int32][]*cursor // by leader
 	busy     map[int32]bool      // leaders with a fetch in flight
@@ -113,7 +130,12 @@ func (s *reading) place(ctx context.Context) error {
 		names = append(names, c.Topic)
 	}
 	slices.Sort(names)
-	topics, asked := s.Cluster.ListTopics(ctx, slices.Compact(names)...)
+	var asked error
+	topics := s.Known
+	if topics == nil || s.placed {
+		topics, asked = s.Cluster.ListTopics(ctx, slices.Compact(names)...)
+	}
+	s.placed = true
 	for _, c := range cursors {
 		topic := topics[c.Topic]
 		var err error

@@ -41,7 +41,7 @@ func TestDecodingPassesOffsetsWithoutRecords(t *testing.T) {
 		var got []int64
 		err := r.decode(&kmsg.FetchResponseTopicPartition{
 			RecordBatches: data, AbortedTransactions: []abortion{{ProducerID: 7, FirstOffset: 8}, {ProducerID: 7}},
-		}, func(r *kgo.Record) error { got = append(got, r.Offset); return nil })
+		}, decompressedBytesMax, Visitor{Record: func(_ *kgo.FetchPartition, r *kgo.Record) error { got = append(got, r.Offset); return nil }})
 		if !errors.Is(err, failure) || r.From != next || !slices.Equal(got, want) {
 			t.Errorf("records %v, next %d, %v", got, r.From, err)
 		}
@@ -104,5 +104,15 @@ func TestPace(t *testing.T) {
 		if wait := p.spend(now, step.bytes, 100); wait != step.wait || p.fetchBytes() != step.next {
 			t.Errorf("%s: waits %v and asks for %d, want %v and %d", step.name, wait, p.fetchBytes(), step.wait, step.next)
 		}
+	}
+}
+
+// Three readers have each worked through the same second.
+func TestBudgetSharesOneProcessor(t *testing.T) {
+	var b Budget
+	now := time.Unix(9, 0)
+	got := []time.Duration{b.spend(now, 1, time.Second), b.spend(now, 1, time.Second), b.spend(now, 1, time.Second)}
+	if !slices.Equal(got, []time.Duration{0, time.Second, 2 * time.Second}) {
+		t.Errorf("debts %v", got)
 	}
 }

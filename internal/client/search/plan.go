@@ -43,12 +43,18 @@ func NewPlan(ctx context.Context, reader *scan.Reader, q Query) (*Plan, error) {
 			return nil, err
 		}
 	}
+	p.Likely, p.Rest = q.Passes(ranges, cuts)
+	return p, nil
+}
+
+// Passes puts the ranges of the query's partitions, one for each, into the order of a Plan. cuts are
+// the offsets of Until. The number of passes depends on the query alone.
+func (q *Query) Passes(ranges []scan.Range, cuts kadm.Offsets) (likely, rest [][]scan.Range) {
 	var homes []int32
 	if q.Key != nil && len(q.Partitions) == 0 && len(ranges) > 0 {
 		homes = homesOf(q.Key, len(ranges))
 	}
-	p.Likely, p.Rest = order(ranges, homes, cuts)
-	return p, nil
+	return order(ranges, homes, cuts)
 }
 
 // homesOf are the partitions that the defaults of Java, librdkafka and Sarama give a key.
@@ -92,11 +98,17 @@ func (p *Plan) Offsets() int64 {
 	return scan.Offsets(slices.Concat(p.Likely...)) + scan.Offsets(slices.Concat(p.Rest...))
 }
 
+// HurriedBytes is how much a search reads at full speed, until its first hit.
+func (q *Query) HurriedBytes() int {
+	if q.Key == nil && q.Since.IsZero() {
+		return 0
+	}
+	return hurriedBytes
+}
+
 // Run shows the visitor every hit and every step.
 func (p *Plan) Run(ctx context.Context, reader *scan.Reader, v scan.Visitor) error {
-	if p.Query.Key != nil || !p.Query.Since.IsZero() {
-		reader.Hurry(hurriedBytes)
-	}
+	reader.Hurry(p.Query.HurriedBytes())
 	filter := scan.Visitor{Step: v.Step, Record: func(partition *kgo.FetchPartition, r *kgo.Record) error {
 		if !p.Query.Matches(r) {
 			return nil

@@ -35,6 +35,26 @@ type Header struct {
 	Value *regexp.Regexp // nil: any
 }
 
+// Syntax says how the patterns of a query are written.
+type Syntax struct {
+	Fixed      bool // as plain text, not as regular expressions
+	IgnoreCase bool
+}
+
+// Compile makes a pattern. That of an empty text is nil, which asks for nothing.
+func (s Syntax) Compile(text string) (*regexp.Regexp, error) {
+	if text == "" {
+		return nil, nil
+	}
+	if s.Fixed {
+		text = regexp.QuoteMeta(text)
+	}
+	if s.IgnoreCase {
+		text = "(?i)" + text
+	}
+	return regexp.Compile(text)
+}
+
 // Matches reports whether a record is a hit.
 func (q *Query) Matches(r *kgo.Record) bool {
 	switch {
