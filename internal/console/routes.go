@@ -8,6 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/console/configs"
 	"github.com/chronik/chronik/internal/console/endpoint"
 	"github.com/chronik/chronik/internal/console/groups"
+	"github.com/chronik/chronik/internal/console/records"
 	"github.com/chronik/chronik/internal/console/transactions"
 )
 
@@ -18,6 +19,7 @@ func routes() []endpoint.Route {
 		configs.Routes(),
 		cluster.Routes(),
 		groups.Routes(),
+		records.Routes(),
 		transactions.Routes(),
 	)
 }

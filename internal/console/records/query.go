@@ -1,0 +1,93 @@
+package records
+
+import (
+	"cmp"
+	"encoding/hex"
+	"net/url"
+	"regexp"
+	"regexp/syntax"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/client/search"
+	"github.com/chronik/chronik/internal/console/endpoint"
+)
+
+const (
+	// absent is a number that the query does not have.
+	absent = -1
+	// Matching costs up to one step for each instruction and byte, and cannot be stopped within a record.
+	patternBytesMax        = 500
+	patternInstructionsMax = 600
+)
+
+func number(query url.Values, name string) (int64, error) {
+	if query.Get(name) == "" {
+		return absent, nil
+	}
+	n, err := strconv.ParseUint(query.Get(name), 10, 62)
+	if err != nil {
+		return 0, endpoint.Invalid("%q must be a whole number, 0 or more.", name)
+	}
+	return int64(n), nil
+}
+
+// filtered reports whether a query has any condition.
+func filtered(query url.Values) bool {
+	return cmp.Or(query.Get("q"), query.Get("key"), query.Get("value"), query.Get("header"), query.Get("since"), query.Get("until")) != ""
+}
+
+// conditions reads what records must have.
+func conditions(query url.Values) (q search.Query, mistake error) {
+	written := search.Syntax{Fixed: query.Get("regexp") != "1", IgnoreCase: query.Get("ignore_case") == "1"}
+	pattern := func(text string) *regexp.Regexp {
+		compiled, err := compile(written, text)
+		mistake = cmp.Or(mistake, err)
+		return compiled
+	}
+	when := func(name string) time.Time {
+		ms, err := number(query, name)
+		if mistake = cmp.Or(mistake, err); ms == absent {
+			return time.Time{}
+		}
+		return time.UnixMilli(ms)
+	}
+	q = search.Query{Anywhere: pattern(query.Get("q")), Value: pattern(query.Get("value")), Since: when("since"), Until: when("until")}
+	if header := query.Get("header"); header != "" {
+		name, value, _ := strings.Cut(header, "=")
+		q.Headers = []search.Header{{Name: name, Value: pattern(value)}}
+	}
+	switch key, match := query.Get("key"), query.Get("key_match"); {
+	case key == "":
+	case match == "contains":
+		q.KeyPattern = pattern(key)
+	case match == "hex":
+		var err error
+		if q.Key, err = hex.DecodeString(strings.Join(strings.Fields(key), "")); err != nil {
+			return q, endpoint.Invalid("The key is not hex. Write two digits for each byte, such as 00 ff 2a.")
+		}
+	default:
+		q.Key = []byte(key)
+	}
+	if mistake == nil && !q.Until.IsZero() && !q.Since.Before(q.Until) {
+		mistake = endpoint.Invalid(`"Since" must be earlier than "Until".`)
+	}
+	return q, mistake
+}
+
+func compile(written search.Syntax, text string) (*regexp.Regexp, error) {
+	if len(text) > patternBytesMax {
+		return nil, endpoint.Invalid("The text to search for is longer than %d bytes. Search for a part of it.", patternBytesMax)
+	}
+	if parsed, err := syntax.Parse(text, syntax.Perl); err == nil && !written.Fixed {
+		if program, err := syntax.Compile(parsed.Simplify()); err != nil || len(program.Inst) > patternInstructionsMax {
+			return nil, endpoint.Invalid("The regular expression is too large for the console. Use smaller counts in {}, or chronik topic grep.")
+		}
+	}
+	compiled, err := written.Compile(text)
+	if err != nil {
+		return nil, endpoint.Invalid("The regular expression is not valid: %s", strings.TrimPrefix(err.Error(), "error parsing regexp: "))
+	}
+	return compiled, nil
+}

@@ -1,0 +1,168 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/client/search"
+	"github.com/chronik/chronik/internal/console/endpoint"
+)
+
+const (
+	// stagePartitions are searched at once. A cursor names no more, so it fits into an address.
+	stagePartitions = 128
+	progressPause   = 200 * time.Millisecond
+)
+
+// errEnough ends a read that has what it came for.
+var errEnough = errors.New("enough was read")
+
+// progress is a line of a search. Its cursor lies exactly behind the hits so far, so a search that
+// is stopped after any line can go on from there. Counts are those of this request.
+type progress struct {
+	page
+	Searched int64 `json:"searched"` // records
+	Passed   int64 `json:"passed"`   // offsets
+	Total    int64 `json:"total"`    // offsets
+	Unlikely bool  `json:"unlikely"` // key or time have narrowed the search, and that part is done
+}
+
+// searching is one request of a search.
+type searching struct {
+	*source
+	wanted search.Query
+	send   func(any) error
+
+	stages [][]scan.Range
+	likely int // so many stages come first
+	at     cursor
+	line   progress
+	hits   int
+	sent   time.Time
+}
+
+// search reads until it has a page of hits, or has read all.
+func (s *service) search(ctx context.Context, c endpoint.Call, send func(any) error) error {
+	wanted, err := conditions(c.Query)
+	if err != nil {
+		return err
+	}
+	from, err := s.open(ctx, c)
+	if err != nil {
+		return err
+	}
+	at, err := from.cursor()
+	if err != nil {
+		return err
+	}
+	run := searching{source: from, wanted: wanted, send: send, at: at}
+	if at.mark == absent {
+		from.Hurry(wanted.HurriedBytes())
+	}
+	run.plan(ctx)
+	return run.run(ctx)
+}
+
+// plan makes the stages. A stage has the same number and partitions in every request of a search.
+func (s *searching) plan(ctx context.Context) {
+	var since, until map[int32]listed
+	if !s.wanted.Since.IsZero() {
+		since = s.list(ctx, s.wanted.Since.UnixMilli(), s.Uncommitted)
+	}
+	if !s.wanted.Until.IsZero() {
+		until = s.list(ctx, s.wanted.Until.UnixMilli(), s.Uncommitted)
+	}
+	var ranges []scan.Range
+	var cuts kadm.Offsets
+	for _, l := range s.logs {
+		r := s.rangeOf(l.partition, l.start, l.end)
+		if since != nil {
+			r.From = l.offsetOf(since)
+		}
+		ranges = append(ranges, r)
+		cuts.AddOffset(r.Topic, l.partition, l.offsetOf(until), -1)
+	}
+	if len(s.logs) == 1 {
+		s.wanted.Partitions = []int32{s.logs[0].partition}
+	}
+	likely, rest := s.wanted.Passes(ranges, cuts)
+	each := len(s.topic.Partitions)/stagePartitions + 1
+	s.stages, s.likely = make([][]scan.Range, each*(len(likely)+len(rest))), each*len(likely)
+	for i, pass := range slices.Concat(likely, rest) {
+		for _, r := range pass {
+			stage := i*each + int(r.Partition)/stagePartitions
+			s.stages[stage] = append(s.stages[stage], r)
+		}
+	}
+	s.at.mark = min(max(s.at.mark, 0), int64(len(s.stages)))
+}
+
+// stage is what is left of the cursor's stage.
+func (s *searching) stage() (ranges []scan.Range) {
+	for _, r := range s.stages[s.at.mark] {
+		ranges = append(ranges, s.rangeOf(r.Partition, max(r.From, s.at.offsets[r.Partition]), r.To))
+	}
+	return ranges
+}
+
+// left counts the offsets behind the cursor.
+func (s *searching) left() int64 {
+	if int(s.at.mark) == len(s.stages) {
+		return 0
+	}
+	n := scan.Offsets(s.stage())
+	for _, stage := range s.stages[s.at.mark+1:] {
+		n += scan.Offsets(stage)
+	}
+	return n
+}
+
+func (s *searching) run(ctx context.Context) error {
+	s.line.Records, s.line.Total = []row{}, s.left()
+	visitor := scan.Visitor{Step: s.step, Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
+		if s.line.Searched++; s.wanted.Matches(r) {
+			s.line.Records, s.at.offsets[r.Partition] = append(s.line.Records, rowOf(r)), r.Offset+1
+			s.Hurry(0)
+			if s.hits++; s.hits == pageRows {
+				return errEnough
+			}
+		}
+		return ctx.Err()
+	}}
+	err := s.report()
+	for err == nil && int(s.at.mark) < len(s.stages) {
+		if err = s.read(ctx, s.stage(), visitor); err == nil {
+			s.at.mark++
+			clear(s.at.offsets)
+		}
+	}
+	if errors.Is(err, errEnough) {
+		err = nil
+	}
+	return cmp.Or(err, s.report())
+}
+
+func (s *searching) step(passed scan.Step) error {
+	s.at.offsets[passed.Partition] = passed.To
+	if len(s.line.Records) == 0 && time.Since(s.sent) < progressPause {
+		return nil
+	}
+	return s.report()
+}
+
+func (s *searching) report() error {
+	line, left := s.line, s.left()
+	line.Passed, line.Gaps, line.Unlikely = line.Total-left, s.gaps(), int(s.at.mark) >= s.likely
+	if left > 0 {
+		line.Next = s.encode(s.at)
+	}
+	s.line.Records, s.sent = []row{}, time.Now()
+	return s.send(line)
+}
