@@ -15,6 +15,8 @@ const (
 	callMax = 20 * time.Second
 	// bodyBytesMax has room for a record of Kafka's usual limit, or the offsets of a large group.
 	bodyBytesMax = 4 << 20
+	// changesMax bounds the decoded bodies in memory. Further changes wait.
+	changesMax = 4
 )
 
 // serveAPI has written nothing if it fails.
@@ -80,16 +82,34 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request, s *session.Sessio
 	var body []byte
 	if route.Method == http.MethodGet {
 		defer context.AfterFunc(r.Context(), cancel)() // a change is finished even if its tab is closed
-	} else if reason := c.whyReadOnly(); reason != "" {
-		return endpoint.Forbidden("%s", reason)
-	} else if body, err = readBody(w, r, bodyBytesMax); err != nil {
-		return err
+	} else {
+		if body, err = c.beginChange(ctx, w, r); err != nil {
+			return err
+		}
+		defer func() { <-c.changes }()
 	}
 	call := c.callOf(r, s)
 	if call.Cluster, err = s.Cluster(); err != nil {
 		return err
 	}
 	return route.Serve(ctx, call, body, func(answer any) error { return writeJSON(w, r, http.StatusOK, answer) })
+}
+
+// beginChange returns the body, and has taken a place in c.changes unless it fails.
+func (c *Console) beginChange(ctx context.Context, w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	if reason := c.whyReadOnly(); reason != "" {
+		return nil, endpoint.Forbidden("%s", reason)
+	}
+	body, err := readBody(w, r, bodyBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case c.changes <- struct{}{}:
+		return body, nil
+	case <-ctx.Done():
+		return nil, endpoint.Unavailable("Earlier changes have not finished, so this one was not made. Try again.")
+	}
 }
 
 func (c *Console) callOf(r *http.Request, s *session.Session) endpoint.Call {

@@ -53,6 +53,7 @@ type Console struct {
 	sessions *session.Store
 	origins  http.CrossOriginProtection
 	streams  chan struct{} // capacity streamsMax: those that run
+	changes  chan struct{} // capacity changesMax: those being made
 	routes   func() []endpoint.Route
 	files    func() map[string]func() file
 }
@@ -61,7 +62,8 @@ type Console struct {
 func New(o Options) (*Console, error) {
 	c := &Console{
 		options: o, gate: login.NewGate(o.Listener, o.Self), sessions: session.NewStore(o.Sessions),
-		streams: make(chan struct{}, streamsMax), routes: sync.OnceValue(routes), files: sync.OnceValue(listFiles),
+		streams: make(chan struct{}, streamsMax), changes: make(chan struct{}, changesMax),
+		routes: sync.OnceValue(routes), files: sync.OnceValue(listFiles),
 	}
 	if o.URL == nil {
 		return c, nil

@@ -81,7 +81,8 @@ func isForwarded(r *http.Request) bool {
 
 // isProxied reports whether a request comes through the proxy of console.url, on this machine.
 func (c *Console) isProxied(r *http.Request) bool {
-	return c.options.URL != nil && peerOf(r).IsLoopback() && (isForwarded(r) || hostOf(r.Host) == hostOf(c.options.URL.Host))
+	host := hostOf(r.Host)
+	return c.options.URL != nil && peerOf(r).IsLoopback() && (host == hostOf(c.options.URL.Host) || isLoopback(host) && isForwarded(r))
 }
 
 // isEncrypted reports whether a request has had TLS all the way to this machine.

@@ -69,10 +69,16 @@ func Stream(path string, f func(ctx context.Context, c Call, send func(any) erro
 	}}
 }
 
+// valuesMax bounds what decoding allocates: three bytes of JSON can make a whole struct.
+const valuesMax = 200_000
+
 // Decode reads the body of a request.
 func Decode[B any](body []byte) (asked B, err error) {
 	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
 		return asked, Invalid("The request is not a JSON object.")
+	}
+	if bytes.Count(body, []byte(",")) > valuesMax {
+		return asked, Invalid("The request has more than %d values. Use the command line for a change of this size.", valuesMax)
 	}
 	if err := json.Unmarshal(body, &asked); err != nil {
 		return asked, Invalid("The request cannot be read: %w", err)
