@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/console/endpoint"
 	"github.com/chronik/chronik/internal/console/groups"
 	"github.com/chronik/chronik/internal/console/records"
+	"github.com/chronik/chronik/internal/console/topics"
 	"github.com/chronik/chronik/internal/console/transactions"
 )
 
@@ -20,6 +21,7 @@ func routes() []endpoint.Route {
 		cluster.Routes(),
 		groups.Routes(),
 		records.Routes(),
+		topics.Routes(),
 		transactions.Routes(),
 	)
 }

@@ -1,0 +1,76 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/console/endpoint"
+)
+
+// topicsPerRequest keeps requests and answers small in a cluster of many topics.
+const topicsPerRequest = 500
+
+// retention says when a topic's records go. A negative limit is none.
+type retention struct {
+	Topic    string `json:"topic"`
+	Deletes  bool   `json:"deletes"`
+	Compacts bool   `json:"compacts"`
+	Millis   *int64 `json:"ms"`
+	Bytes    *int64 `json:"bytes"`
+}
+
+// listRetention leaves out the topics whose settings the person may not see.
+func listRetention(ctx context.Context, c endpoint.Call) ([]retention, error) {
+	report, err := askLayout(ctx, c, c.Query.Get("topic"))
+	if err != nil {
+		return nil, err
+	}
+	all, names := []retention{}, []string{"cleanup.policy", "retention.ms", "retention.bytes"}
+	for some := range slices.Chunk(report.Layout.Topics, topicsPerRequest) {
+		req := kmsg.NewPtrDescribeConfigsRequest()
+		for _, t := range some {
+			// The report hides this setting too. Asking anyway would put a denial into the audit log at each refresh.
+			if t.MinISR > 0 {
+				req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+					ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: names,
+				})
+			}
+		}
+		resp, err := req.RequestWith(ctx, c.Cluster.Seed())
+		if err != nil {
+			return nil, fmt.Errorf("ask for the topics' settings: %w", err)
+		}
+		for _, r := range resp.Resources {
+			if r.ErrorCode != 0 {
+				continue
+			}
+			policy := valueOf(r, "cleanup.policy")
+			all = append(all, retention{
+				Topic: r.ResourceName, Deletes: strings.Contains(policy, "delete"), Compacts: strings.Contains(policy, "compact"),
+				Millis: number(valueOf(r, "retention.ms")), Bytes: number(valueOf(r, "retention.bytes")),
+			})
+		}
+	}
+	return all, nil
+}
+
+func valueOf(r kmsg.DescribeConfigsResponseResource, name string) string {
+	for _, setting := range r.Configs {
+		if setting.Name == name && setting.Value != nil {
+			return strings.TrimSpace(*setting.Value)
+		}
+	}
+	return ""
+}
+
+func number(text string) *int64 {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return &n
+	}
+	return nil
+}
