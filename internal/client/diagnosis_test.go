@@ -1,4 +1,4 @@
-package client
+package client_test
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronik/chronik/internal/brokertest"
 	"github.com/chronik/chronik/internal/certificate/certtest"
+	"github.com/chronik/chronik/internal/client"
 )
 
 // listen listens on loopback, and has one connection served after the other.
@@ -65,7 +66,7 @@ func TestOpenSaysWhatIsWrong(t *testing.T) {
 	trusting, strange := &tls.Config{RootCAs: authority.Pool()}, &tls.Config{RootCAs: another.Pool()}
 	f := func(secure *tls.Config, want string, servers ...string) {
 		t.Helper()
-		c, err := Open(brokertest.Context(t), Options{Servers: servers, TLS: secure})
+		c, err := client.Open(brokertest.Context(t), client.Options{Servers: servers, TLS: secure})
 		if err == nil {
 			c.Close()
 		}
@@ -91,14 +92,14 @@ func TestAServerThatDoesNotAnswer(t *testing.T) {
 	silent := listen(t, func(c net.Conn) { io.Copy(io.Discard, c) })
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	o := Options{Servers: []string{silent}}
-	if err := o.look(ctx, silent); err == nil || !strings.HasPrefix(err.Error(), "it accepts connections, but does not answer") {
+	o := client.Options{Servers: []string{silent}}
+	if err := o.Look(ctx, silent); err == nil || !strings.HasPrefix(err.Error(), "it accepts connections, but does not answer") {
 		t.Error(err)
 	}
 }
 
 func TestAddressesThatAreNone(t *testing.T) {
-	if _, err := Open(t.Context(), Options{Servers: []string{"localhost:port"}}); err == nil || !strings.HasPrefix(err.Error(), "--bootstrap-servers: ") {
+	if _, err := client.Open(t.Context(), client.Options{Servers: []string{"localhost:port"}}); err == nil || !strings.HasPrefix(err.Error(), "--bootstrap-servers: ") {
 		t.Error(err)
 	}
 }
@@ -108,7 +109,7 @@ func TestOpenPassesOverAServerThatHangs(t *testing.T) {
 	silent := listen(t, func(c net.Conn) { io.Copy(io.Discard, c) })
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	c, err := Open(ctx, Options{Servers: []string{silent, brokertest.Start(t, t.TempDir()).Addr, silent}, Timeout: time.Minute})
+	c, err := client.Open(ctx, client.Options{Servers: []string{silent, brokertest.Start(t, t.TempDir()).Addr, silent}, Timeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
