@@ -46,10 +46,11 @@ function Details({ facts }: { facts: Fact[] }) {
 function What({ change, brief }: { change: Change; brief: boolean }) {
   const [subject, ...details] = change.facts;
   const page = subject && pageOf(subject, change.what);
+  const kind = subject && !change.what.toLowerCase().startsWith(subject.name) && subject.name;
   const name = subject && <Text value={subject.value} />;
   return (
     <div class={`cluster-change ${brief ? "cluster-brief" : ""}`}>
-      <strong>{change.what}</strong> <span class="hint">{subject?.name}</span> {page ? <a href={page}>{name}</a> : name}{" "}
+      <strong>{change.what}</strong> <span class="hint">{kind}</span> {page ? <a href={page}>{name}</a> : name}{" "}
       <Details facts={details.filter((fact) => !brief || fact.name !== "id")} />
     </div>
   );
@@ -97,7 +98,7 @@ export function ChangeTable({ changes, brief = false }: { changes: Change[]; bri
       rowKey={(change) => changes.length - changes.indexOf(change)}
       columns={columns}
       filter={brief ? undefined : wordsOf}
-      empty="No changes to show since the nodes started."
+      empty="The nodes that are running have no changes to show."
     />
   );
 }

@@ -9,8 +9,8 @@ export function ChangesPage() {
   return (
     <Page title="Changes">
       <p class="hint">
-        These are the last 500 changes to topics, groups, settings and access. A node forgets those that were sent to it when it stops, but
-        its log keeps them.
+        These are the last 500 changes to topics, groups, settings and access. Those of a node that is down are missing. A node forgets the
+        changes that were sent to it when it stops, but its log keeps them.
       </p>
       <Loaded of={resource}>
         {(answer) => (

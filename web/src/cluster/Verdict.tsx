@@ -40,9 +40,10 @@ export function Findings({ findings, overview }: { findings: Finding[]; overview
         <li key={state ?? what}>
           <a href={state ? href(["partitions"], { state }) : href(node === null ? ["nodes"] : ["nodes", node])}>
             <strong>{state ? sentence(state, overview.states[state].count) : what}</strong>
-          </a>{" "}
-          <SinceWhen since={since} age />
+          </a>
           {state && <Topics state={state} tally={overview.states[state]} />}
+          {since && (state && overview.states[state].count > 1 ? ", the first " : ", ")}
+          <SinceWhen since={since} age />
           <div>{advice.split("`").map((part, i) => (i % 2 ? <code key={part}>{part}</code> : part))}</div>
         </li>
       ))}

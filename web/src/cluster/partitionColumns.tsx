@@ -5,9 +5,11 @@ import type { Log, Partition } from "./api";
 import { NodeLink, SinceWhen } from "./phrases";
 import { isBehind, states } from "./states";
 
-/** Elections and preferred leaders are no trouble, so they show only if they are asked for. */
+/** Gives the state that is asked for, unless requests are refused. Elections and preferred leaders show only if asked for. */
 function shownState(p: Partition, asked: string | null) {
-  return p.states.find(({ state }) => (asked ? state === asked : state !== "elected" && state !== "not-preferred"));
+  return p.states.find(
+    ({ state }) => state === asked || (asked ? states[state].tone === "bad" : state !== "elected" && state !== "not-preferred"),
+  );
 }
 
 function PartitionState({ shown }: { shown?: Partition["states"][number] }) {
@@ -29,7 +31,7 @@ function Replica({ of, id }: { of: Partition; id: number }) {
   return (
     <a href={href(["nodes", id])} class={`badge tone-${behind ? "warn" : "neutral"}`}>
       <span class="sr-only">Node </span>
-      {`${id} ${note}`}
+      {note ? `${id} (${note})` : id}
     </a>
   );
 }
@@ -68,7 +70,7 @@ export function partitionColumns(logOf: (p: Partition) => Log | undefined, asked
     },
     { title: "Leader", sort: (p) => p.leader, cell: (p) => (p.leader === null ? "None" : <NodeLink id={p.leader} />) },
     {
-      title: "Replicas",
+      title: "Replicas on nodes",
       minor: true,
       cell: (p) => (
         <span class="cluster-inline">
