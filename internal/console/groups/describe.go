@@ -27,7 +27,7 @@ func describe(ctx context.Context, c endpoint.Call) (description, error) {
 	if g == nil {
 		return description{}, withStatus(err)
 	}
-	d := description{Summary: g, MemberCount: g.MemberCount, Partitions: append(insight.Lag{}, g.Lag...), LagProblem: endpoint.Explain(err)}
+	d := description{Summary: shown(g), MemberCount: g.MemberCount, Partitions: append(insight.Lag{}, g.Lag...), LagProblem: endpoint.Explain(err)}
 	switch d.Roster, err = groups.Describe(ctx, g); {
 	case err == nil:
 		d.MemberCount = new(len(d.Members))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/consumers"
 	"github.com/chronik/chronik/internal/console/endpoint"
+	"github.com/chronik/chronik/internal/coordinator/group/insight"
 )
 
 type row struct {
@@ -19,6 +20,14 @@ type listing struct {
 	Problems []string `json:"problems"`
 }
 
+// shown takes the lag from a group without offsets, since 0 would say that it has read everything.
+func shown(g *consumers.Summary) *consumers.Summary {
+	if len(g.Lag) == 0 {
+		g.Behind = insight.Behind{}
+	}
+	return g
+}
+
 // list has figures only if the query has lag or a topic, since they wait for all leaders.
 func list(ctx context.Context, c endpoint.Call) (listing, error) {
 	groups, answer := looking(c), listing{[]row{}, []string{}}
@@ -29,7 +38,7 @@ func list(ctx context.Context, c endpoint.Call) (listing, error) {
 	topic := c.Query.Get("topic")
 	found, failures := groups.List(ctx, nodes, consumers.Listing{Lag: c.Query.Has("lag") || topic != "", Topic: topic})
 	for _, g := range found {
-		r := row{g, g.MemberCount, []string{}}
+		r := row{shown(g), g.MemberCount, []string{}}
 		for name := range g.Lag.Topics {
 			r.Topics = append(r.Topics, name)
 		}

@@ -61,6 +61,9 @@ export function GroupPage({ group: name, tab: wanted }: { group: string; tab?: s
       {tab === "Settings" && (
         <>
           {group?.type === "classic" && <Notice>These settings do not apply to a classic group. Its consumers bring their own.</Notice>}
+          {group && group.type !== "classic" && (
+            <p class="hint">This is a {group.type} group. Settings that are named after another type have no effect on it.</p>
+          )}
           <SettingsTable kind="group" name={name} />
         </>
       )}

@@ -68,7 +68,7 @@ export function Members({ group }: { group: Group }) {
         empty="The group has no members. A consumer that assigns partitions to itself commits offsets without being one."
         columns={[
           { title: "Member", cell: (m) => <Identity member={m} />, sort: (m) => m.client_id },
-          { title: "Host", cell: (m) => <Text value={hostOf(m)} />, sort: hostOf },
+          { title: "Host", cell: (m) => <span class="nowrap">{hostOf(m)}</span>, sort: hostOf },
           { title: "Partitions", cell: (m) => (foreign ? "–" : <Lines of={m.assigned} />) },
           ...(group.members.some((m) => m.target) ? [{ title: "Target", minor: true, cell: (m: Member) => <Target member={m} /> }] : []),
         ]}

@@ -26,13 +26,8 @@ export function MoveDialog({ title, name, group, wish, typing, onClose, children
   const changes = shown?.share || shown?.moves.some((move) => move.from !== move.to);
 
   async function apply() {
-    try {
-      const order = { ...wish, group: name, digest: shown?.digest, targets: shown?.moves.map((move) => move.to) };
-      report(`The offsets of ${name} are ${wish?.undo ? "back" : "reset"}.`, name, await post<Changed>("group/reset", order));
-    } catch (error) {
-      preview.reload();
-      throw error;
-    }
+    const order = { ...wish, group: name, digest: shown?.digest, targets: shown?.moves.map((move) => move.to) };
+    report(`The offsets of ${name} are ${wish?.undo ? "back" : "reset"}.`, name, await post<Changed>("group/reset", order));
   }
 
   return (

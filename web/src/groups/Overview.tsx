@@ -17,14 +17,13 @@ function warnings(group: Group): string[] {
 }
 
 export function Overview({ group }: { group: Group }) {
-  const measured = group.partitions.length > 0;
   const done = group.type === "share" ? "acknowledged" : "committed";
   return (
     <>
       <Problems of={warnings(group)} />
       <Stats>
-        <Stat label="Lag" value={count(measured ? group.lag_records : null)} hint={`records not yet ${done}`} />
-        <Stat label="Lag in time" value={duration(measured ? lagMs(group) : null)} hint="age of the oldest of them" />
+        <Stat label="Lag" value={count(group.lag_records)} hint={`records not yet ${done}`} />
+        <Stat label="Lag in time" value={duration(lagMs(group))} hint="age of the oldest of them" />
         <Stat
           label="Members"
           value={count(group.member_count)}
@@ -33,7 +32,7 @@ export function Overview({ group }: { group: Group }) {
         />
         <Stat label="Coordinator" value={`Node ${group.coordinator}`} href={href(["nodes", group.coordinator])} />
       </Stats>
-      {measured && <LagCharts name={group.group} />}
+      {group.partitions.length > 0 && <LagCharts name={group.group} />}
       <Partitions group={group} />
     </>
   );

@@ -48,6 +48,9 @@ export function Partitions({ group }: { group: Group }) {
   const share = group.type === "share";
   return (
     <Card title="Partitions">
+      {!group.lag_problem && rows.length > group.partitions.length && (
+        <p class="hint">The lag leaves out the partitions in which the group has no offset yet.</p>
+      )}
       <Table<Row>
         id="partitions"
         label="Partitions"

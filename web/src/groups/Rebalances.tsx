@@ -31,7 +31,7 @@ export function Rebalances({ group }: { group: Group }) {
   const past = useResource<Past>("group/past", { group: group.group }, refreshMs);
   return (
     <>
-      <p class="hint">These are the group's last 100 changes. Standstill is the longest time that a partition had no reader.</p>
+      <p class="hint">The last 100 changes are kept. Standstill is the longest time that a partition had no reader.</p>
       <Loaded of={past}>
         {({ rebalances }) => (
           <Table

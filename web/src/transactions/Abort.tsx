@@ -5,10 +5,13 @@ import type { Hold } from "./api";
 
 function AbortCommand({ words }: { words: string[] }) {
   const { bootstrap, security_protocol } = useSession();
+  // With --brokers the command would not use the profile, which has the login.
+  const secured = security_protocol !== "PLAINTEXT";
+  const where = secured ? [] : ["--brokers", bootstrap];
   return (
     <>
-      <Command text={["chronik", "txn", "abort", "--brokers", bootstrap, ...words].map(shellWord).join(" ")} />
-      {security_protocol !== "PLAINTEXT" && <p class="hint">The command takes TLS and your login from your chronik profile.</p>}
+      <Command text={["chronik", "txn", "abort", ...where, ...words].map(shellWord).join(" ")} />
+      {secured && <p class="hint">The command uses your current chronik profile. Check that it is the one for this cluster.</p>}
     </>
   );
 }

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { count, duration } from "../app/format";
 import { href } from "../app/router";
-import { Problems, placeColumns, placeKey } from "../groups/cells";
+import { Problems, placeKey } from "../groups/cells";
 import { Badge, Button, Dialog, Table } from "../ui";
 import { AbortById, AbortHanging } from "./Abort";
 import type { Hold, Holding } from "./api";
@@ -31,7 +31,7 @@ export function Holds({ holds, problems }: Holding) {
         filter={(h) => [placeKey(h), h.transactional_id, h.producer_id].join(" ")}
         empty="No open transaction was found in the topics that you may describe."
         columns={[
-          ...placeColumns,
+          { title: "Partition", cell: (h) => <a href={href(["topics", h.topic])}>{placeKey(h)}</a>, sort: placeKey },
           { title: "Transaction", cell: (h) => <Holder hold={h} />, sort: (h) => h.transactional_id },
           { title: "Producer", numeric: true, minor: true, cell: (h) => h.producer_id ?? "–" },
           { title: "Open for", numeric: true, minor: true, cell: (h) => duration(h.age_ms), sort: (h) => h.age_ms },
