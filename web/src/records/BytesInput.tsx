@@ -1,0 +1,35 @@
+import { Field } from "../ui";
+import { encodings, type Typed } from "./content";
+
+type Props = { label: string; hint?: string; multiline?: boolean; value: Typed; onChange: (value: Typed) => void };
+
+/** Takes bytes in an encoding. Typing into a null makes it text. */
+export function BytesInput({ label, hint, multiline, value: { encoding, text }, onChange }: Props) {
+  const isNull = encoding === "null";
+  const input = {
+    value: isNull ? "" : text,
+    placeholder: isNull ? "null" : "empty",
+    spellcheck: false,
+    autocapitalize: "off" as const,
+    onInput: (event: { currentTarget: { value: string } }) =>
+      onChange({ encoding: isNull ? "text" : encoding, text: event.currentTarget.value }),
+  };
+  return (
+    <Field label={label} hint={hint}>
+      <div class="record-input">
+        {multiline ? <textarea rows={7} {...input} /> : <input class="mono" {...input} />}
+        <select
+          aria-label={`${label} encoding`}
+          value={encoding}
+          onChange={(event) => onChange({ text, encoding: event.currentTarget.value as Typed["encoding"] })}
+        >
+          {Object.entries(encodings).map(([name, title]) => (
+            <option key={name} value={name}>
+              {title}
+            </option>
+          ))}
+        </select>
+      </div>
+    </Field>
+  );
+}

@@ -1,0 +1,53 @@
+import { useState } from "preact/hooks";
+import { href, navigate, queryString, useQuery } from "../app/router";
+import { TopicPage } from "../topics/TopicPage";
+import { Button, Dialog } from "../ui";
+import { Browse } from "./Browse";
+import { Commands } from "./Commands";
+import { ProduceDialog } from "./ProduceDialog";
+import { RecordView } from "./RecordView";
+import { readView } from "./recipes";
+import { Search } from "./Search";
+import { Tail } from "./Tail";
+import { ViewForm } from "./ViewForm";
+import { hasConditions, type View, viewOf, withView } from "./view";
+
+export function MessagesPage({ topic }: { topic: string }) {
+  const [query, patch] = useQuery();
+  const [producing, setProducing] = useState(false);
+  const [runs, setRuns] = useState(0);
+  const view = viewOf(query);
+  const List = view.from === "live" ? Tail : hasConditions(view) ? Search : Browse;
+  // A record opens above the list, so that a search or a tail goes on behind it.
+  const [, partition, offset] = query.get("record")?.match(/^(\d+)-(\d+)$/) ?? [];
+  const title =
+    List === Search
+      ? "Run this search"
+      : List === Browse && !view.from
+        ? "Read the last 50 offsets of each partition"
+        : "Read these records";
+
+  function show(next: View) {
+    navigate(href(["topics", topic], withView(query, next)));
+    setRuns(runs + 1);
+  }
+
+  const produce = (
+    <Button kind="primary" changes onClick={() => setProducing(true)}>
+      Produce
+    </Button>
+  );
+  return (
+    <TopicPage topic={topic} tab="messages" actions={produce}>
+      <ViewForm view={view} onShow={show} />
+      <List key={runs + queryString(view)} topic={topic} view={view} />
+      <Commands recipes={[[title, readView(topic, view)]]} />
+      {offset && (
+        <Dialog wide title={`Partition ${partition}, offset ${offset}`} onClose={() => patch({ record: null })}>
+          <RecordView topic={topic} partition={partition} offset={offset} />
+        </Dialog>
+      )}
+      {producing && <ProduceDialog topic={topic} onClose={() => setProducing(false)} />}
+    </TopicPage>
+  );
+}

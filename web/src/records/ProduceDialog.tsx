@@ -1,0 +1,89 @@
+import { useState } from "preact/hooks";
+import { post } from "../app/api";
+import { navigate, useQuery } from "../app/router";
+import { Button, Field, FormDialog, Icon, toast } from "../ui";
+import type { Place } from "./api";
+import { BytesInput } from "./BytesInput";
+import { Commands } from "./Commands";
+import { type Bytes, bytesOf, type Content, fromText, type Typed, toBase64, typedOf } from "./content";
+import { produceRecord } from "./recipes";
+import { permalink } from "./view";
+
+/** The name stays bytes, so that one that is not text survives "Produce again". */
+type Header = { key: Uint8Array; value: Typed };
+
+type Props = { topic: string; original?: Content & { partition: number }; onClose: () => void };
+
+const empty: Typed = { encoding: "text", text: "" };
+
+export function ProduceDialog({ topic, original, onClose }: Props) {
+  const [, patch] = useQuery();
+  const [key, setKey] = useState(() => typedOf(original?.key ?? null));
+  const [value, setValue] = useState(() => (original ? typedOf(original.value, true) : empty));
+  const [headers, setHeaders] = useState<Header[]>(() => original?.headers.map((h) => ({ ...h, value: typedOf(h.value) })) ?? []);
+  const [chosen, setChosen] = useState<string | null>(null);
+  const [firstKey] = useState(key);
+  // A copy goes where its original is, unless it gets another key.
+  const partition = chosen ?? (original && key === firstKey ? `${original.partition}` : "");
+
+  const content = (): Content => ({
+    key: bytesOf(key, "The key"),
+    value: bytesOf(value, "The value"),
+    headers: headers.map((header, i) => ({ ...header, value: bytesOf(header.value, `The value of header ${i + 1}`) })),
+  });
+
+  async function produce() {
+    const pair = (parts: { key: Bytes; value: Bytes }) => ({ key: toBase64(parts.key), value: toBase64(parts.value) });
+    const record = content();
+    const body = { topic, partition: partition ? Number(partition) : null, ...pair(record), headers: record.headers.map(pair) };
+    const place = await post<Place>("records/produce", body);
+    // The original's dialog would cover the toast.
+    patch({ record: null });
+    const show = { label: "Show record", run: () => navigate(permalink(topic, place)) };
+    toast(`The record is at offset ${place.offset} of partition ${place.partition}.`, show);
+  }
+
+  const tombstone = value.encoding === "null" ? "In a compacted topic, a null value deletes its key." : undefined;
+  return (
+    <FormDialog wide title={`Produce to ${topic}`} submit="Produce" onSubmit={produce} onClose={onClose}>
+      <BytesInput label="Key" value={key} onChange={setKey} />
+      <BytesInput label="Value" multiline hint={tombstone} value={value} onChange={setValue} />
+      {headers.map((header, i) => (
+        <HeaderInput key={i} number={i + 1} header={header} onChange={(...next) => setHeaders(headers.toSpliced(i, 1, ...next))} />
+      ))}
+      <Button onClick={() => setHeaders([...headers, { key: new Uint8Array(), value: empty }])}>Add header</Button>
+      <Field label="Partition" hint="If it is empty, the key decides as in Java's producer. A null key goes to any partition.">
+        <input
+          type="number"
+          class="record-number"
+          min={0}
+          max={2 ** 31 - 1}
+          placeholder="By key"
+          value={partition}
+          onInput={(event) => setChosen(event.currentTarget.value)}
+        />
+      </Field>
+      <Commands recipes={[["Produce this record", produceRecord(topic, content, partition)]]} />
+    </FormDialog>
+  );
+}
+
+/** onChange gets what replaces the header: another one, or nothing. */
+function HeaderInput({ number, header, onChange }: { number: number; header: Header; onChange: (...next: Header[]) => void }) {
+  return (
+    <div class="record-header">
+      <Field label={`Header ${number} name`}>
+        <input
+          class="mono"
+          spellcheck={false}
+          value={new TextDecoder().decode(header.key)}
+          onInput={(event) => onChange({ ...header, key: fromText(event.currentTarget.value) })}
+        />
+      </Field>
+      <BytesInput label={`Header ${number} value`} value={header.value} onChange={(value) => onChange({ ...header, value })} />
+      <Button kind="quiet" aria-label={`Remove header ${number}`} onClick={() => onChange()}>
+        <Icon name="close" />
+      </Button>
+    </div>
+  );
+}

@@ -1,0 +1,161 @@
+import { useLayoutEffect, useState } from "preact/hooks";
+import { time } from "../app/format";
+import { queryString } from "../app/router";
+import { Button, Field, Toolbar } from "../ui";
+import { hasConditions, type View } from "./view";
+
+type Edited = { currentTarget: { value: string } };
+type Inputs = ReturnType<typeof inputsOf>;
+
+/** Gives the props that tie an input to a name of the view. */
+function inputsOf(view: View, change: (view: View) => void) {
+  return {
+    text: (name: keyof View) => ({
+      value: view[name] ?? "",
+      spellcheck: false,
+      onInput: (event: Edited) => change({ ...view, [name]: event.currentTarget.value }),
+    }),
+    flag: (name: keyof View) => ({
+      checked: view[name] === "1",
+      onChange: () => change({ ...view, [name]: view[name] === "1" ? "" : "1" }),
+    }),
+    time: (name: keyof View) => ({ ms: view[name] ?? "", onChange: (ms: string) => change({ ...view, [name]: ms }) }),
+  };
+}
+
+/** Keeps what is typed while it means the same time: a half-typed date must not be rewritten. */
+function TimeInput({ ms, onChange }: { ms: string; onChange: (ms: string) => void }) {
+  const [typed, setTyped] = useState({ text: "", ms: "" });
+  function edit({ currentTarget: { value: text } }: Edited) {
+    const next = { text, ms: text && String(Math.max(0, new Date(text).getTime())) };
+    setTyped(next);
+    onChange(next.ms);
+  }
+  const value = typed.ms === ms ? typed.text : ms && time(Number(ms)).replace(" ", "T");
+  return <input type="datetime-local" step={1} max="9999-12-31T23:59:59" value={value} onInput={edit} />;
+}
+
+function hasFilters(view: View): boolean {
+  return hasConditions({ ...view, q: "" }) || Boolean(view.regexp || view.ignore_case || view.uncommitted);
+}
+
+export function ViewForm({ view, onShow }: { view: View; onShow: (view: View) => void }) {
+  const [draft, setDraft] = useState(view);
+  const [expanded, setExpanded] = useState(hasFilters(view));
+  useLayoutEffect(() => {
+    setDraft(view);
+    if (hasFilters(view)) setExpanded(true);
+  }, [queryString(view)]);
+  const inputs = inputsOf(draft, setDraft);
+  const live = view.from === "live";
+  const searches = hasConditions(draft);
+
+  function submit(event: Event) {
+    event.preventDefault();
+    onShow(searches && !live ? { ...draft, from: "", at: "" } : draft);
+  }
+
+  function startFrom(from: string) {
+    if (from === "offset") setDraft({ ...draft, from, at: "" });
+    else if (from === "time") setDraft({ ...draft, from, at: String(Math.floor(Date.now() / 60_000 - 60) * 60_000) });
+    else {
+      setDraft({ ...draft, from, at: "" });
+      onShow({ ...draft, from, at: "" });
+    }
+  }
+
+  return (
+    <form class="card stack record-form" aria-label="Records to show" onSubmit={submit}>
+      <Toolbar>
+        <Field label="Search">
+          <input type="search" aria-keyshortcuts="/" placeholder="Text in the key, the value or a header" {...inputs.text("q")} />
+        </Field>
+        {!live && !searches && <Start from={draft.from ?? ""} inputs={inputs} onChange={startFrom} />}
+        <Field label="Partition">
+          <input type="number" min={0} placeholder="All" {...inputs.text("partition")} />
+        </Field>
+        <div class="row">
+          <Button type="submit" kind="primary">
+            {searches && !live ? "Search" : "Show"}
+          </Button>
+          <Button aria-pressed={live} onClick={() => onShow({ ...draft, from: live ? "" : "live", at: "" })}>
+            Live
+          </Button>
+          <Button aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>
+            {expanded ? "Hide filters" : "More filters"}
+          </Button>
+          {hasConditions(view) && <Button onClick={() => onShow({ from: view.from })}>Clear</Button>}
+        </div>
+      </Toolbar>
+      {expanded && <Filters inputs={inputs} />}
+    </form>
+  );
+}
+
+function Start({ from, inputs, onChange }: { from: string; inputs: Inputs; onChange: (from: string) => void }) {
+  return (
+    <>
+      <Field label="Start from">
+        <select value={from === "newest" ? "" : from} onChange={(event) => onChange(event.currentTarget.value)}>
+          <option value="">Newest</option>
+          <option value="oldest">Oldest</option>
+          <option value="offset">An offset</option>
+          <option value="time">A time</option>
+        </select>
+      </Field>
+      {from === "offset" && (
+        <Field label="Offset">
+          <input type="number" class="record-number" min={0} placeholder="0" {...inputs.text("at")} />
+        </Field>
+      )}
+      {from === "time" && (
+        <Field label="Time">
+          <TimeInput {...inputs.time("at")} />
+        </Field>
+      )}
+    </>
+  );
+}
+
+function Filters({ inputs }: { inputs: Inputs }) {
+  return (
+    <>
+      <div class="record-filters">
+        <Field label="Key">
+          <div class="record-input">
+            <input {...inputs.text("key")} />
+            <select aria-label="How the key matches" {...inputs.text("key_match")}>
+              <option value="">Exact</option>
+              <option value="hex">Exact, hex</option>
+              <option value="contains">Contains</option>
+            </select>
+          </div>
+        </Field>
+        <Field label="Value contains">
+          <input {...inputs.text("value")} />
+        </Field>
+        <Field label="Header">
+          <input placeholder="name, or name=text" {...inputs.text("header")} />
+        </Field>
+      </div>
+      <Toolbar>
+        <Field label="Since">
+          <TimeInput {...inputs.time("since")} />
+        </Field>
+        <Field label="Until">
+          <TimeInput {...inputs.time("until")} />
+        </Field>
+        <Field label="Regular expressions">
+          <input type="checkbox" {...inputs.flag("regexp")} />
+        </Field>
+        <Field label="Ignore case">
+          <input type="checkbox" {...inputs.flag("ignore_case")} />
+        </Field>
+        <Field label="Include uncommitted">
+          <input type="checkbox" {...inputs.flag("uncommitted")} />
+        </Field>
+      </Toolbar>
+      <p class="hint">A record must meet all conditions. An exact key or a time finds it fastest. An exact key is compared byte by byte.</p>
+    </>
+  );
+}

@@ -1,0 +1,28 @@
+import { href } from "../app/router";
+import type { Place } from "./api";
+
+export const conditions = ["q", "key", "value", "header", "since", "until"] as const;
+const names = ["from", "at", "partition", "uncommitted", ...conditions, "key_match", "regexp", "ignore_case"] as const;
+
+/** Which records are shown. The address and the API use the same names. */
+export type View = Partial<Record<(typeof names)[number], string>>;
+
+export function viewOf(query: URLSearchParams): View {
+  return Object.fromEntries(names.map((name) => [name, query.get(name)]).filter(([, value]) => value));
+}
+
+/** Puts a view into a query in place of the last one. Other parameters, such as formats, stay. */
+export function withView(query: URLSearchParams, view: View): URLSearchParams {
+  const next = new URLSearchParams(query);
+  for (const name of [...names, "cursor", "record"]) next.delete(name);
+  for (const [name, value] of Object.entries(view)) if (value) next.set(name, value);
+  return next;
+}
+
+export function hasConditions(view: View): boolean {
+  return conditions.some((name) => view[name]);
+}
+
+export function permalink(topic: string, { partition, offset }: Place): string {
+  return href(["topics", topic, "records", partition, offset]);
+}
