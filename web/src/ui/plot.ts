@@ -74,7 +74,7 @@ export class Plot {
     return {
       ...this.size(),
       ms: 1,
-      padding: [8, 24, 0, 0],
+      padding: [8, 28, 0, 0],
       legend: { show: false },
       cursor: { y: false, drag: { x: false, y: false } },
       scales: { y: { range: (_chart, _min, max) => [0, Math.max(valueSteps(this.format)[0], max * 1.1)] } },
