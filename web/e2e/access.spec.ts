@@ -101,7 +101,7 @@ test("without an authorizer the page says that everybody may do everything", asy
 });
 
 test("a quota overrides a default until it is removed", async ({ page, cluster }) => {
-  const [user, client, dialog] = [hostile.markup, unique("importer"), page.getByRole("dialog")];
+  const [user, client, dialog] = [unique(hostile.markup), unique("importer"), page.getByRole("dialog")];
   await cluster.chronik(`quota set --default-user --client-id ${client} producer_byte_rate=1MiB`);
   await page.goto(cluster.url("/quotas"));
   await click(page, "Set quota");

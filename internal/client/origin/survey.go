@@ -15,7 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 )
 
-// othersMax is how long further nodes are waited for once one has answered.
+// othersMax is how long further nodes are waited for once the first has answered.
 const othersMax = 1500 * time.Millisecond
 
 // AskAll asks all nodes that the node first knows of, at once, and merges their answers. Where the
@@ -29,7 +29,6 @@ func AskAll(ctx context.Context, c *client.Cluster, first int32, resource kmsg.D
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	hurry := sync.OnceFunc(func() { time.AfterFunc(othersMax, cancel) })
 	answers, failures := make([][]Setting, len(cluster.Brokers)), make([]error, len(cluster.Brokers))
 	var asking sync.WaitGroup
 	for i, b := range cluster.Brokers {
@@ -42,8 +41,8 @@ func AskAll(ctx context.Context, c *client.Cluster, first int32, resource kmsg.D
 			own.ResourceName = fmt.Sprint(b.NodeID)
 		}
 		asking.Go(func() {
-			if answers[i], failures[i] = Ask(ctx, c, b.NodeID, own); failures[i] == nil || b.NodeID == first {
-				hurry()
+			if answers[i], failures[i] = Ask(ctx, c, b.NodeID, own); b.NodeID == first {
+				time.AfterFunc(othersMax, cancel)
 			}
 		})
 	}

@@ -64,6 +64,7 @@ func TestEffectsOfACLs(t *testing.T) {
 	f(closed, read, "", read, "ALLOW * ALL *")
 	f(closed, read, "outweighs this one", "DENY * READ *")
 	f(closed, "DENY ann READ a-1", "allowed from then on", "DENY ann READ a-1", read)
+	f(closed, "DENY ann DELETE a", "still allows", "ALLOW ann DELETE kafka-cluster")
 	f(closed, read+" ::1", "matches no client")
 	f(closed, read+" 10.0.0.1", "")
 	f(closed, read+"*", "no wildcard")

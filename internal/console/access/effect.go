@@ -105,8 +105,10 @@ func (c comparison) forPrincipal(b acl.Binding) (note, warning string) {
 		return "", "This principal matches no client. Those of clients begin with User:."
 	case added && strings.HasSuffix(b.Name, "*") && (b.Name != "*" || b.Pattern == acl.Prefixed):
 		return "", "This * is no wildcard. It is one only as the whole of an exact name. For names that begin alike, write a prefix without *."
+	case !after && q.decide(c.policy, c.after).Allowed:
+		return "", "The right " + b.Operation.String() + " on the cluster still allows it for every topic."
 	case added && b.Permission == acl.Deny:
-		return "", "The operation is refused from then on, whatever other ACLs allow."
+		return "", "The operation is refused from then on, whatever the resource's other ACLs allow."
 	case added && !after:
 		return "", "Another ACL denies " + right + ", and outweighs this one."
 	case added:

@@ -20,6 +20,9 @@ import (
 // nodeMax is how long another node may hold up its own page.
 const nodeMax = 2 * time.Second
 
+// uncleanSetting can be set for one node, but elections do not go by that value.
+const uncleanSetting = "unclean.leader.election.enable"
+
 // Routes are the area's endpoints.
 func Routes() []endpoint.Route {
 	return []endpoint.Route{

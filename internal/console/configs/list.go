@@ -66,10 +66,14 @@ func ignored(d *settings.Definition) bool { return strings.HasPrefix(d.Doc, "Doe
 
 // documentation of a broker's setting that is only a default also says what the setting does.
 func documentation(d *settings.Definition) string {
-	if h := heir(d); h != nil && h.Fallbacks[0] == d.Name {
+	switch h := heir(d); {
+	case h == nil:
+		return d.Doc
+	case h.Fallbacks[0] == d.Name:
 		return d.Doc + " " + h.Doc
+	default:
+		return d.Doc + " " + h.Fallbacks[0] + " overrides it, and changes without a restart."
 	}
-	return d.Doc
 }
 
 // heir is the setting of topics or groups that falls back on a broker's, if there is one.

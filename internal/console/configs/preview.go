@@ -44,17 +44,25 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 	if err := ch.send(ctx, c, true); err != nil {
 		return nil, err
 	}
-	all, _, err := ch.describe(ctx, c, ch.Setting)
+	all, silent, err := ch.describe(ctx, c, ch.Setting)
 	if err != nil {
 		return nil, ch.needs(err, "DESCRIBE_CONFIGS")
 	}
 	if len(all) == 0 {
 		return nil, endpoint.NotFound("No node that answers has the setting %s.", ch.Setting)
 	}
-	e := &effect{Warnings: []string{}}
+	e := &effect{Steps: []step{}, Warnings: []string{}}
+	if ch.Kind == origin.Node && d.Name == uncleanSetting {
+		e.warn("Elections ignore a value that is set for one node. Set it for the cluster or for a topic.")
+		e.note("The change is stored, and has no effect.")
+		return e, nil
+	}
 	e.note(ch.reach(d))
+	for _, node := range silent {
+		e.note(fmt.Sprintf("Node %d did not answer, so the effect there is unknown. It gets the change when it is back.", node))
+	}
 	for _, s := range all {
-		layers := layersOf(s, d)
+		layers := slices.DeleteFunc(layersOf(s, d), func(l origin.Layer) bool { return l.Name == uncleanSetting && l.Origin == origin.Node })
 		next := step{s.Nodes, layers[0], ch.after(layers)}
 		e.Steps = append(e.Steps, next)
 		if ch.Kind == origin.Cluster && next.After.Origin == origin.Node {

@@ -79,7 +79,7 @@ func (e *effect) judgeStep(name string, s step) {
 	before, _ := strconv.ParseInt(*s.Before.Value, 10, 64)
 	after, _ := strconv.ParseInt(*s.After.Value, 10, 64)
 	switch {
-	case name == "unclean.leader.election.enable" && *s.After.Value == "true":
+	case name == uncleanSetting && *s.After.Value == "true":
 		e.warn("When no safe election is possible, a replica that lacks acknowledged records may become leader. Those records are lost for good. This includes partitions that have no leader now.")
 	case name == "transaction.partition.verification.enable" && *s.After.Value == "false":
 		e.warn("A late request of an older client can begin a transaction that never ends. Consumers with read_committed then wait for it.")

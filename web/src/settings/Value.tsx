@@ -24,7 +24,7 @@ export function Value({ layer, secret, exact }: { layer: Layer; secret?: boolean
   return (
     <>
       {human}
-      {exact && <span class="muted"> ({value})</span>}
+      {exact && !human.startsWith(`${value} `) && <span class="muted"> ({value})</span>}
     </>
   );
 }

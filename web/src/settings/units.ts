@@ -16,7 +16,7 @@ function unitsOf(name: string): [string, number][] {
 
 /** Says what a number means, by the name of its setting or quota. Null where the number says it all. */
 export function meaning(name: string, value: string): string | null {
-  if (value === longMax) return name.includes("flush.") ? "sync every write" : "no limit";
+  if (value === longMax) return name.includes("flush.") ? "not in use" : "no limit";
   if (value === "-1" && /^(log\.)?retention\./.test(name)) return "no limit";
   if (!/^[1-9]\d*$/.test(value)) return null;
   const time = timeSuffixes.find(([suffix]) => name.endsWith(suffix));

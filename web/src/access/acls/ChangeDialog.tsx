@@ -64,7 +64,7 @@ export function AddDialog({ principal, onClose }: { principal: string; onClose: 
       {!change.role && <RightFields type={bind("type")} operation={bind("operation")} withAll />}
       {change.type !== "CLUSTER" && (
         <Columns>
-          <TextField label={resourceTypes[change.type]} hint="* is every one." {...bind("name")} />
+          <TextField label={resourceTypes[change.type]} hint="* matches all." {...bind("name")} />
           <Choice label="Match" options={{ LITERAL: "Exact name", PREFIXED: "Prefix" }} {...bind("pattern")} />
         </Columns>
       )}

@@ -2,7 +2,7 @@ import type { ComponentChild } from "preact";
 import { useState } from "preact/hooks";
 import { useResource } from "../../app/api";
 import { useQuery } from "../../app/router";
-import { Button, type Column, Loaded, Page, Table } from "../../ui";
+import { Button, type Column, Loaded, Page, Table, Text } from "../../ui";
 import { type Quota, refreshMs } from "../api";
 import { ApplyingCard } from "./ApplyingCard";
 import { ChangeDialog, NewDialog } from "./ChangeDialog";
@@ -16,16 +16,16 @@ export function QuotasPage() {
   const [dialog, open] = useState<ComponentChild>(null);
   const close = () => open(null);
   const columns: Column<Quota>[] = [
-    { title: "Set for", cell: (quota) => <Entity parts={quota.entity} />, sort: whose },
     {
-      title: "Limit",
+      title: "Quota",
       cell: (quota) => (
         <>
-          {limit(quota)} <span class="muted">{quota.name}</span>
+          <Text value={quota.name} /> of <Entity parts={quota.entity} />
         </>
       ),
-      sort: (quota) => quota.name,
+      sort: whose,
     },
+    { title: "Limit", cell: limit, sort: (quota) => quota.value, numeric: true },
     {
       title: "",
       cell: (quota) => (

@@ -95,7 +95,8 @@ export function DeleteDialog({ account: { name, superUser }, onClose }: { accoun
     <FormDialog title={`Delete user ${name}`} submit="Delete" danger onSubmit={submit} onClose={onClose}>
       <p>The SCRAM password stops working at once. A certificate, a token or a PLAIN password of this name still works.</p>
       <p>
-        {connectionsStay} {superUser ? "The name stays in super.users." : "An ACL that denies stops their requests at once."}
+        {connectionsStay}{" "}
+        {superUser ? "The name stays in super.users." : "Where ACLs are on, one that denies stops their requests at once."}
       </p>
       <p>ACLs and quotas stay. A new user of this name would get them.</p>
       <OwnUser name={name}>You cannot log in with it again.</OwnUser>
