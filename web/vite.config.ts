@@ -26,7 +26,6 @@ function writeChecksums() {
 
 export default defineConfig({
   base: "./",
-  resolve: { alias: { long: join(import.meta.dirname, "src/formats/protobuf/long.ts") } },
   plugins: [{ name: "checksums", writeBundle: writeChecksums }],
   experimental: {
     // The server has index.html at / and every other file at console/NAME.

@@ -19,6 +19,7 @@ test("the automatic format is JSON, text or hex", () => {
   expect(line("auto", '\0\0\0\0\x01{"a":1}')).toBe('json: {"a":1}');
   expect(line("auto", '[{"a":"b', true)).toBe('json: [{"a":"b…');
   expect(line("auto", "[2026-01-01] up", true)).toBe("text: [2026-01-01] up…");
+  expect(line("auto", "a\uFFFD")).toBe("text: a\uFFFD");
   expect(line("auto", "42")).toBe("text: 42");
   expect(line("auto", fromHex("61c3"), true)).toBe("text: a…");
   expect(line("auto", fromHex("61c3"))).toBe("hex: 61 c3");

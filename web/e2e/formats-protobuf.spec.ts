@@ -1,5 +1,7 @@
 // The decoder reads what protobufjs has written. These tests need no browser.
 
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { expect, test } from "@playwright/test";
 import protobuf from "protobufjs";
 import { type Codec, decode } from "../src/formats/decode";
@@ -116,8 +118,28 @@ test("Protobuf: imports are needed only for the types of fields", () => {
 
 test("Protobuf: bad schemas are explained", () => {
   expect(() => codecOf('syntax = "proto3";\nmessage M { int32 = 1; }')).toThrow(/0.proto: .*line 2/);
-  expect(() => codecOf("message M {".repeat(2000))).toThrow("depth");
-  expect(() => codecOf("message M {}".repeat(9999))).toThrow("declarations");
+  expect(() => codecOf("message M {".repeat(2000))).toThrow("nested too deeply");
+  expect(() => codecOf("message M {}".repeat(2))).toThrow("M is defined twice");
+  expect(() => codecOf("message M { int32 a = 1; int32 b = 1; }")).toThrow("two fields with the number 1");
+  expect(() => codecOf("message M { /* }")).toThrow('it ends where "}" is expected');
+});
+
+test("Protobuf: comments, options and unusual spellings", () => {
+  const schema = `/* " */ syntax = 'proto2'; option go_package = "a//b;}"; // {
+    message M {
+      reserved 2 to 4; option (a).b = { c: [1, 2]; d { e: "]" } };;
+      enum E { option allow_alias = true; A = -0x1 [deprecated = true]; B = -1; }
+      optional . late
+        .M.E message = 010 [default = A, (x) = { y: [] }];
+    }
+    package late;`;
+  expect(read(schema, "40 ffffffffffffffffff01").text).toBe('{"message":"A"}');
+});
+
+test("Protobuf: descriptor.proto is read as protobufjs reads it", () => {
+  const schema = readFileSync(createRequire(import.meta.url).resolve("protobufjs/google/protobuf/descriptor.proto"), "utf8");
+  const set = { file: [{ name: "a", message_type: [{ field: [{ number: 1, type: "TYPE_SINT64", options: { packed: true } }] }] }] };
+  expect(JSON.parse(decode(codecOf(schema), encode(schema, "FileDescriptorSet", set)).text)).toEqual(set);
 });
 
 test("Protobuf: bad and endless values end", () => {

@@ -1,6 +1,6 @@
 const digits = "0123456789abcdef";
-const strictly = { fatal: true, ignoreBOM: true };
-const wholeText = new TextDecoder("utf-8", strictly);
+const keepingBOM = { ignoreBOM: true };
+const wholeText = new TextDecoder("utf-8", keepingBOM);
 
 export function hex(bytes: Uint8Array): string {
   const text = new Uint8Array(2 * bytes.length);
@@ -28,11 +28,9 @@ export function hexDump(bytes: Uint8Array, offset: number, width: number): strin
 
 /** Returns undefined unless the bytes are UTF-8. Bytes that are cut may end within a character. */
 export function utf8(bytes: Uint8Array, cut = false): string | undefined {
-  try {
-    return cut ? new TextDecoder("utf-8", strictly).decode(bytes, { stream: true }) : wholeText.decode(bytes);
-  } catch {
-    return undefined;
-  }
+  const text = cut ? new TextDecoder("utf-8", keepingBOM).decode(bytes, { stream: true }) : wholeText.decode(bytes);
+  // A strict decoder would throw, which takes seconds for a value of many bad strings.
+  return !text.includes("\uFFFD") || new TextEncoder().encode(text).every((byte, i) => byte === bytes[i]) ? text : undefined;
 }
 
 /** Tells text from binary data, which can be valid UTF-8 too, by the share of control characters. */

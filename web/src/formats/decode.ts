@@ -32,9 +32,9 @@ export type Decoded = {
 };
 
 /** This many steps take a fraction of a second. */
-const wholeSteps = 300_000;
+const wholeSteps = 200_000;
 /** A list decodes hundreds of lines at once. */
-const lineMax = { steps: 2000, bytes: 16_384, characters: 500, hexBytes: 64 };
+const lineMax = { steps: 1000, bytes: 16_384, characters: 500, hexBytes: 64 };
 
 /** Decodes a key or value; `cut` says that the bytes are only its beginning. It never throws. */
 export function decode(codec: Codec, bytes: Uint8Array | null, cut = false, steps = wholeSteps): Decoded {

@@ -75,7 +75,7 @@ export class Printer {
   private single(type: Exclude<Field["type"], Message>, from: Cursor) {
     if (type.kind === "scalar") return type.write(from, this.out);
     const number = Number(BigInt.asIntN(32, from.varint()));
-    this.out.write(JSON.stringify(type.names[number] ?? number));
+    this.out.write(JSON.stringify(type.names.get(number) ?? number));
   }
 
   private map(entry: Message, pieces: Piece[], depth: number) {

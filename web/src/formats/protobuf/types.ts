@@ -1,12 +1,10 @@
-// protobufjs only parses here. It generates code to resolve a field or to decode a message, which
-// the content security policy forbids.
-
-import protobuf from "protobufjs";
-import { nameMax, parseFile, type SchemaFile } from "../schema";
+import { parseFile, type SchemaFile } from "../schema";
+import { type DeclaredField, type DeclaredMessage, ProtoFile } from "./parser";
 import { type Scalar, scalars } from "./scalars";
+import { wellKnown } from "./wellKnown";
 
 export type Message = { kind: "message"; name: string; fields: Map<number, Field>; nested: Message[] };
-type Enum = { kind: "enum"; names: Record<number, string> };
+type Enum = { kind: "enum"; names: Map<number, string> };
 
 export type Field = {
   name: string;
@@ -17,10 +15,6 @@ export type Field = {
   oneof?: string;
 };
 
-/** The parser's time grows with the square of the number of fields in a message. */
-const declarationsMax = 5000;
-const wellKnown = ["any", "duration", "empty", "field_mask", "struct", "timestamp", "wrappers"];
-
 export const newMessage = (name: string): Message => ({ kind: "message", name, fields: new Map(), nested: [] });
 
 const baseName = (path: string) => path.split("/").pop();
@@ -30,54 +24,46 @@ export class Types {
   readonly named = new Map<string, Message | Enum>();
   /** The outermost messages of each file. Files that no other imports come first. */
   readonly files: Message[][];
-  private readonly fields: { field: protobuf.FieldBase; implicit: boolean }[] = [];
 
   constructor(files: SchemaFile[]) {
-    if (files.flatMap(({ text }) => text.match(/[={]/g) ?? []).length > declarationsMax) {
-      throw new Error(`it has more than ${declarationsMax} declarations. Leave out what this topic does not use`);
-    }
-    for (const name of wellKnown)
-      this.collect(new protobuf.Root().addJSON(protobuf.common.get(`google/protobuf/${name}.proto`)?.nested ?? {}), true);
-    const parsed = files.map((file) => ({ ...file, ...parseFile(file, (text) => protobuf.parse(text, { keepCase: true })) }));
-    const imported = new Set(parsed.flatMap((file) => file.imports ?? []).map(baseName));
+    const parsed = files.map((file) => ({ name: file.name, proto: parseFile(file, (text) => new ProtoFile(text)) }));
+    const imported = new Set(parsed.flatMap(({ proto }) => proto.imports).map(baseName));
     parsed.sort((a, b) => Number(imported.has(a.name)) - Number(imported.has(b.name)));
-    this.files = parsed.map(({ root, text }) => this.collect(root, /^[\uFEFF \t]*syntax\s*=\s*["']proto3/m.test(text)));
-    for (const { field, implicit } of this.fields) this.link(field, implicit);
+    const protos = [...parsed.map(({ proto }) => proto), new ProtoFile(wellKnown)];
+    this.files = protos.map((proto) => this.declare(proto)).slice(0, -1);
+    for (const proto of protos) for (const field of proto.fields) this.link(field, proto);
   }
 
-  private collect(scope: protobuf.NamespaceBase, proto3: boolean): Message[] {
-    return scope.nestedArray.flatMap((item) => {
-      const name = item.fullName.slice(1);
-      if (name.length > nameMax) throw new Error(`a name has more than ${nameMax} characters`);
-      if (item instanceof protobuf.Type) {
-        const message = { ...newMessage(name), nested: this.collect(item, proto3) };
-        this.named.set(name, message);
-        for (const field of item.fieldsArray) {
-          if (!field.declaringField) this.fields.push({ field, implicit: proto3 && !field.partOf });
-        }
-        return [message];
-      }
-      if (item instanceof protobuf.Enum) this.named.set(name, { kind: "enum", names: item.valuesById });
-      if (item instanceof protobuf.Field) this.fields.push({ field: item, implicit: false });
-      return item instanceof protobuf.Namespace ? this.collect(item, proto3) : [];
-    });
+  private declare(proto: ProtoFile): Message[] {
+    const fullName = (name: string) => (proto.package + name).slice(1);
+    for (const { name, names } of proto.enums) this.named.set(fullName(name), { kind: "enum", names });
+    const add = ({ name, nested }: DeclaredMessage): Message => {
+      const message = { ...newMessage(fullName(name)), nested: nested.map(add) };
+      if (this.named.has(message.name) && proto.package !== ".google.protobuf") throw new Error(`${message.name} is defined twice`);
+      this.named.set(message.name, message);
+      return message;
+    };
+    return proto.messages.map(add);
   }
 
-  private link(field: protobuf.FieldBase, implicit: boolean): void {
-    const scope = field.parent?.fullName ?? "";
-    const owner = this.find(field.extend ?? scope, scope);
+  private link(field: DeclaredField, proto: ProtoFile) {
+    const { name, number, label, oneof, extended } = field;
+    const scope = proto.package + field.scope;
+    const owner = this.find(extended ?? scope, scope);
     if (owner?.kind !== "message") return; // It declares a custom option.
     const type = scalars.get(field.type) ?? this.find(field.type, scope);
     if (!type) throw new Error(`the type ${field.type} is not defined. Correct the name, or add the file that defines it`);
-    if (field instanceof protobuf.MapField) {
-      const entry = newMessage("");
-      entry.fields.set(1, { name: "key", type: scalars.get(field.keyType) as Scalar, rule: "implicit" });
-      entry.fields.set(2, { name: "value", type, rule: "implicit" });
-      owner.fields.set(field.id, { name: field.name, type: entry, rule: "map" });
+    if ((owner.fields.get(number)?.name ?? name) !== name) throw new Error(`${owner.name} has two fields with the number ${number}`);
+    if (field.key) {
+      const [entry, key] = [newMessage(""), scalars.get(field.key)];
+      if (!key || /float|double|bytes/.test(field.key)) throw new Error(`the map ${name} cannot have keys of the type ${field.key}`);
+      entry.fields.set(1, { name: "key", type: key, rule: "implicit" }).set(2, { name: "value", type, rule: "implicit" });
+      owner.fields.set(number, { name, type: entry, rule: "map" });
       return;
     }
-    const rule = field.repeated ? "repeated" : implicit && type.kind !== "message" ? "implicit" : "optional";
-    owner.fields.set(field.id, { name: field.extend ? `[${field.fullName.slice(1)}]` : field.name, type, rule, oneof: field.partOf?.name });
+    const implicit = proto.syntax === "proto3" && !label && !oneof && !extended && type.kind !== "message";
+    const rule = label === "repeated" ? label : implicit ? "implicit" : "optional";
+    owner.fields.set(number, { name: extended ? `[${`${scope}.${name}`.slice(1)}]` : name, type, rule, oneof });
   }
 
   /** Looks a name up from the innermost scope outwards. */

@@ -1,0 +1,149 @@
+import type { Locator, Page } from "@playwright/test";
+import { expect, hostile, hostileTopics, logIn, screenshots, test, unique, writable } from "./fixtures";
+
+const button = (within: Page | Locator, name: string) => within.getByRole("button", { name, exact: true });
+const link = (page: Page, name: string) => page.getByRole("main").getByRole("link", { name, exact: true });
+const row = (page: Page, topic: string) => page.getByRole("row").filter({ hasText: topic });
+const submit = (page: Page, name: string) => button(page.getByRole("dialog"), name).click();
+
+async function deleteTopic(page: Page, name: string, promise: string) {
+  await button(page, "Delete topic").click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog).toContainText(promise);
+  await dialog.getByRole("textbox").fill(name.slice(1));
+  await expect(button(dialog, "Delete topic")).toBeDisabled();
+  await dialog.getByRole("textbox").fill(name);
+  await submit(page, "Delete topic");
+}
+
+test("the list has each topic's figures, and leads to its tabs", async ({ page, cluster }) => {
+  const [orders, prices, group] = [unique("orders"), unique("prices"), unique("billing")];
+  await cluster.createTopic(orders, { partitions: 3, settings: { "retention.bytes": "1073741824" } });
+  await cluster.createTopic(prices, { settings: { "cleanup.policy": "compact" } });
+  await Promise.all([cluster.fill(orders, 1200), cluster.fill(prices, 5), cluster.commit(group, orders, [0])]);
+  await page.goto(cluster.url("/topics"));
+  const filter = page.getByRole("searchbox", { name: "Filter topics" });
+  await filter.fill(prices);
+  await expect(row(page, prices).getByRole("cell")).toHaveText([prices, "Healthy", "1", "3", "≤ 5", /\d (Ki)?B/, "Compacted"]);
+  await filter.fill("__consumer_offsets");
+  await expect(page.getByText("Nothing matches")).toBeVisible();
+  await page.getByLabel("Show internal topics").check();
+  await expect(row(page, "__consumer_offsets")).toContainText("Internal");
+  await filter.fill(orders);
+  await expect(row(page, orders).getByRole("cell")).toHaveText([
+    orders,
+    "Healthy",
+    "3",
+    "3",
+    "1,200",
+    /\d KiB/,
+    "7 d or 1 GiB per partition",
+  ]);
+
+  await link(page, "3").click();
+  await expect(page.getByRole("row")).toHaveCount(4);
+  await screenshots(page, "topic-partitions");
+  await link(page, "Groups").click();
+  await expect(link(page, group)).toBeVisible();
+  await link(page, "Settings").click();
+  await expect(page.getByText("retention.bytes", { exact: true })).toBeVisible();
+});
+
+test("a topic is created, and gets more partitions", async ({ page, cluster }) => {
+  const topic = unique("created");
+  await page.goto(cluster.url("/topics"));
+  await button(page, "Create topic").click();
+  const refused = async (label: string, wrong: string, problem: string | RegExp, right: string) => {
+    await page.getByLabel(label, { exact: true }).fill(wrong);
+    await submit(page, "Create topic");
+    await expect(page.getByRole("alert")).toContainText(problem);
+    await page.getByLabel(label, { exact: true }).fill(right);
+  };
+  await refused("Name", hostile.markup, /character/, topic);
+  await refused("Replicas", "4", /replication factor/i, "2");
+  await refused("Other settings", hostile.script, hostile.script, "");
+  await refused("Other settings", "__proto__=1", "__proto__", "\nmax.message.bytes = 4096\n");
+  await page.getByLabel("Partitions").fill("4");
+  await page.getByLabel("Retention").selectOption("1 day");
+  await screenshots(page, "topic-create");
+  await submit(page, "Create topic");
+  const summary = page.getByRole("definition");
+  await expect(summary).toContainText(["4", "2", "1 d"]);
+
+  await button(page, "Add partitions").click();
+  await page.getByLabel("New number of partitions").fill("6");
+  await expect(page.getByRole("dialog")).toContainText("About 67% of the keys will go to another partition");
+  await screenshots(page, "topic-grow");
+  await submit(page, "Add partitions");
+  await expect(summary.first()).toHaveText("6");
+  await cluster.settle();
+  const described = JSON.parse(await cluster.chronik(`topic describe ${topic} --format json`));
+  expect(described.partitions).toHaveLength(6);
+  expect(described.settings).toContainEqual(expect.objectContaining({ name: "max.message.bytes", value: "4096" }));
+});
+
+test("a deleted topic comes back with its records", async ({ page, cluster }) => {
+  const topic = unique("mistake");
+  await cluster.createTopic(topic);
+  await cluster.produce(topic, [{ value: "still here" }]);
+  await page.goto(cluster.url(`/topics/${topic}`));
+  await deleteTopic(page, topic, "It can be brought back for 1 h");
+  await button(page, "Undo").click();
+  await expect(page.getByText("still here")).toBeVisible();
+
+  await deleteTopic(page, topic, "It can be brought back for 1 h");
+  await link(page, "Recently deleted").click();
+  await expect(row(page, topic)).toContainText(/in 5\d min/);
+  await screenshots(page, "topics-deleted");
+  await cluster.settle();
+  expect(await cluster.chronik("topic list")).not.toContain(topic);
+  await page.goto(cluster.url(`/topics/${topic}`));
+  await button(page.getByRole("region", { name: "This topic was deleted" }), "Undelete").click();
+  await submit(page, "Undelete");
+  await expect(page.getByText("still here")).toBeVisible();
+});
+
+test("an empty cluster helps to begin, and a deletion without grace says so", async ({ page, startCluster }) => {
+  const cluster = await startCluster({ settings: { ...writable, "delete.topic.grace.ms": "0" } });
+  await page.goto(cluster.url("/topics"));
+  const command = await page.getByText("chronik topic create").innerText();
+  await screenshots(page, "topics-empty");
+  expect(await cluster.shell(command)).toMatchObject({ code: 0 });
+  await cluster.createTopic(hostileTopics);
+  await page.reload();
+  for (const name of ["orders", ...hostileTopics]) await expect(row(page, name)).toContainText("7 d");
+  await screenshots(page, "topics-hostile");
+  await link(page, "__proto__").click();
+  await deleteTopic(page, "__proto__", "It cannot be brought back.");
+  await expect(page.getByText("__proto__ was deleted.")).toBeVisible();
+  await expect(button(page, "Undo")).toBeHidden();
+  await page.goto(cluster.url(`/topics/${encodeURIComponent(hostile.markup)}`));
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText(hostile.markup);
+  await expect(page.getByText("This topic does not exist")).toBeVisible();
+});
+
+test("a topic on a dead node is offline, and has no figures", async ({ page, startCluster }) => {
+  const cluster = await startCluster({ size: 3 });
+  await cluster.createTopic("fragile", { partitions: 3, replicas: 1 });
+  await cluster.kill(3);
+  await page.goto(cluster.url("/topics"));
+  await expect(page.getByText("Records and size are left out")).toBeVisible();
+  await expect(row(page, "fragile").getByRole("cell")).toHaveText(["fragile", "1 offline", "3", "1", "–", "–", "7 d"]);
+  await expect(button(page, "Create topic")).toBeDisabled();
+  await link(page, "1 offline").click();
+  await expect(page.getByRole("table", { name: "Partitions" }).getByRole("row")).toHaveCount(2);
+});
+
+test("a reader sees its topics only, and is told which rights it lacks", async ({ page, secured }) => {
+  const [own, other, user] = [unique("own"), unique("other"), unique("reader")];
+  await secured.createTopic([own, other]);
+  await secured.createUser(user, "a long password", `--consumer --topic ${own} --group ${user}`);
+  await page.goto(secured.url("/topics"));
+  await logIn(page, user, "a long password");
+  await expect(page.getByText("Retention needs the right DESCRIBE_CONFIGS")).toBeVisible();
+  await expect(page.getByRole("cell")).toHaveText([own, "Healthy", "1", "1", "0", "–", "–"]);
+  await link(page, own).click();
+  await deleteTopic(page, own, "It may be gone for good.");
+  await expect(page.getByRole("alert")).toContainText("You need the right DELETE");
+  await screenshots(page, "topic-delete");
+});
