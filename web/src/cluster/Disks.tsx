@@ -28,7 +28,7 @@ export function DiskUse({ disk, href }: { disk: Disk; href?: string }) {
 
 const columns: Column<Disk>[] = [
   { title: "Directory", cell: (disk) => <Text value={disk.path} /> },
-  { title: "Replicas take", numeric: true, minor: true, cell: (disk) => bytes(disk.log_bytes) },
+  { title: "Size of replicas", numeric: true, minor: true, cell: (disk) => bytes(disk.log_bytes) },
   { title: "Disk size", numeric: true, minor: true, cell: (disk) => bytes(disk.total_bytes || null) },
   { title: "Space", cell: (disk) => <DiskUse disk={disk} /> },
 ];

@@ -37,7 +37,7 @@ export function TrafficCards({ traffic, node }: { traffic: Measured; node?: numb
         <Chart label="Traffic of clients" times={traffic.points.map((point) => point.time)} series={series} format={byteRate} />
         {node === undefined && traffic.gaps && <Missing gaps={traffic.gaps} what="figures" />}
       </Card>
-      <Card title="Busiest topics">
+      <Card title="Busiest topics" actions={<span class="hint">Average of about 10 s</span>}>
         <Table
           id="busiest"
           label="Busiest topics"

@@ -23,7 +23,7 @@ export function Verdict({ overview, stale }: { overview: Overview; stale: boolea
       <div>
         <h2 aria-live="polite">{text}</h2>
         {stale && <p>This page shows the last answer. Every other node has a console too.</p>}
-        {!stale && status === "healthy" && <p>Every node is up, and every replica is in sync.</p>}
+        {!stale && status === "healthy" && <p>Every node is up, and no partition is out of sync.</p>}
         <Findings findings={findings} overview={overview} />
         {limited && <p>Only the topics that you may describe are counted.</p>}
         {hidden_topics > 0 && <p>This leaves out {plural(hidden_topics, "topic")} that you may not describe.</p>}
