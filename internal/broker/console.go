@@ -49,6 +49,9 @@ func (b *Broker) ConsoleURL() string {
 	scheme, host := "http://", address.Addr().String()
 	if b.config.Admin.TLS != nil {
 		scheme = "https://"
+		if netip.MustParseAddrPort(b.observability.address).Addr().IsUnspecified() {
+			host = b.endpoints[0].Host // the certificate is for that name
+		}
 	}
 	if host == "127.0.0.1" {
 		host = "localhost"

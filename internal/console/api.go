@@ -13,6 +13,9 @@ import (
 const (
 	// callMax leaves time to answer within the admin listener's 30 seconds.
 	callMax = 20 * time.Second
+	// abandonedMax is how long a GET goes on after its reader has left. Cancelling closes connections
+	// that the session's other requests share. A change is always finished.
+	abandonedMax = 3 * time.Second
 	// bodyBytesMax has room for a record of Kafka's usual limit, or the offsets of a large group.
 	bodyBytesMax = 4 << 20
 	// changesMax bounds the decoded bodies in memory. Further changes wait.
@@ -81,7 +84,7 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request, s *session.Sessio
 	defer cancel()
 	var body []byte
 	if route.Method == http.MethodGet {
-		defer context.AfterFunc(r.Context(), cancel)() // a change is finished even if its tab is closed
+		defer context.AfterFunc(r.Context(), func() { time.AfterFunc(abandonedMax, cancel) })()
 	} else {
 		if body, err = c.beginChange(ctx, w, r); err != nil {
 			return err

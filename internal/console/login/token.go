@@ -3,7 +3,6 @@ package login
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -63,10 +62,10 @@ func (b *bearer) Authenticate(ctx context.Context, host string) (sasl.Session, [
 	return b, first, err
 }
 
-// Challenge takes the broker's answer, which is empty unless it refuses (RFC 7628, 3.2.2).
-func (*bearer) Challenge(answer []byte) (bool, []byte, error) {
-	if len(answer) > 0 {
-		return false, nil, fmt.Errorf("%w: %.200s", ErrRefused, answer)
+// Challenge acknowledges a refusal (RFC 7628, 3.2.3). The broker then logs why, and fails the login.
+func (*bearer) Challenge(refusal []byte) (done bool, answer []byte, err error) {
+	if len(refusal) > 0 {
+		return false, []byte{1}, nil
 	}
 	return true, nil, nil
 }

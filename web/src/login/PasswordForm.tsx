@@ -21,7 +21,7 @@ export function PasswordForm({ main, busy, onSubmit }: Props) {
         onSubmit(Object.fromEntries(new FormData(event.currentTarget)));
       }}
     >
-      <Field label="User name" hint="A user of this cluster, as your Kafka clients have.">
+      <Field label="User name" hint="Use your Kafka user of this cluster.">
         <input ref={user} name="user" required autocomplete="username" autocapitalize="none" spellcheck={false} />
       </Field>
       <Field label="Password">
