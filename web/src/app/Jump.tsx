@@ -8,7 +8,7 @@ import { href } from "./router";
 import { sections } from "./sections";
 import { jumpKeys, useShortcuts } from "./shortcuts";
 
-const shownMax = 10;
+const shownMax = 12;
 
 type Place = { name: string; kind: string; icon: IconName; href: string };
 

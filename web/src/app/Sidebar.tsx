@@ -3,14 +3,14 @@ import { Brand, Button, Icon, Text, toast } from "../ui";
 import { messageOf, post } from "./api";
 import { Jump } from "./Jump";
 import { href, usePath } from "./router";
-import { sectionOf, sections } from "./sections";
+import { sections } from "./sections";
 import { useSession } from "./session";
 import { ThemeSwitch } from "./ThemeSwitch";
 
 /** The navigation. On a narrow screen it is a bar with a menu. */
 export function Sidebar() {
   const path = usePath();
-  const current = sectionOf(path);
+  const current = path.split("/")[1];
   const [open, setOpen] = useState(false);
   const close = () => setOpen(false);
   useLayoutEffect(close, [path]);

@@ -8,6 +8,7 @@ export const sections: { title: string; items: Section[] }[] = [
     title: "Cluster",
     items: [
       { label: "Overview", segment: "", icon: "overview" },
+      { label: "Nodes", segment: "nodes", icon: "nodes" },
       { label: "Partitions", segment: "partitions", icon: "partitions" },
       { label: "Changes", segment: "changes", icon: "clock" },
       { label: "Settings", segment: "settings", icon: "settings" },
@@ -30,8 +31,3 @@ export const sections: { title: string; items: Section[] }[] = [
     ],
   },
 ];
-
-export function sectionOf(path: string): string {
-  const segment = path.split("/")[1];
-  return segment === "nodes" ? "" : segment;
-}

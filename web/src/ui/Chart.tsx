@@ -51,7 +51,7 @@ export function Chart({ label, ...lines }: Lines & { label: string }) {
         {pointed !== null && <time>{time(times[pointed]).slice(-8)}</time>}
       </div>
       <div ref={box} class="chart-plot" role="img" aria-label={describe(label, lines)} />
-      {(failed || times.length < 2) && <p>{failed ? "The chart did not load. Reload the page." : "Collecting data…"}</p>}
+      {(failed || times.length === 0) && <p>{failed ? "The chart did not load. Reload the page." : "Collecting data…"}</p>}
     </div>
   );
 }

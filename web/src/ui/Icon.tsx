@@ -4,6 +4,7 @@ const ring = circle(8, 8, 6);
 // Strokes on a grid of 16 by 16.
 const paths = {
   overview: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",
+  nodes: "M2 2.5h12V7H2zM2 9h12v4.5H2zM4.5 4.8h.1M4.5 11.3h.1",
   partitions: "M2.5 2.5h4v4h-4zM9.5 2.5h4v4h-4zM2.5 9.5h4v4h-4zM9.5 9.5h4v4h-4z",
   clock: `${ring}M8 5v3.2l2 1.3`,
   settings: `M2 4.5h6.5M12.5 4.5H14M2 11.5h1.5M7.5 11.5H14${circle(10.5, 4.5, 2)}${circle(5.5, 11.5, 2)}`,

@@ -35,12 +35,12 @@ export class Plot {
   show({ times, series, format }: Lines) {
     this.format = format;
     const data: uPlot.AlignedData = [times, ...series.map((line) => line.values)];
-    if (times.length > 1 && this.chart?.series.length === data.length) {
+    if (times.length > 0 && this.chart?.series.length === data.length) {
       this.chart.setData(data);
       return;
     }
     this.chart?.destroy();
-    this.chart = times.length > 1 ? new uPlot(this.options(series.length), data, this.box) : undefined;
+    this.chart = times.length > 0 ? new uPlot(this.options(series.length), data, this.box) : undefined;
   }
 
   destroy() {
@@ -77,7 +77,10 @@ export class Plot {
       padding: [8, 28, 0, 0],
       legend: { show: false },
       cursor: { y: false, drag: { x: false, y: false } },
-      scales: { y: { range: (_chart, _min, max) => [0, Math.max(valueSteps(this.format)[0], max * 1.1)] } },
+      scales: {
+        x: { range: (chart) => timeRange(chart.data[0]) },
+        y: { range: (_chart, _min, max) => [0, Math.max(valueSteps(this.format)[0], max * 1.1)] },
+      },
       series: [{}, ...lines],
       axes: [
         { ...axis, grid: { show: false }, size: 24, space: 80, incrs: timeStepsMs, values: (_chart, ticks) => clockLabels(ticks) },
@@ -105,6 +108,12 @@ function valueSteps(format: Lines["format"]): number[] {
   if (format === duration) return timeStepsMs;
   if (format(1024).includes("KiB")) return Array.from({ length: 53 }, (_, i) => 2 ** i);
   return decimalSteps;
+}
+
+/** Spans at least a minute, so that the first samples do not look like a trend. */
+function timeRange(times: ArrayLike<number>): [number, number] {
+  const last = times[times.length - 1];
+  return [Math.min(times[0], last - 60_000), last];
 }
 
 /** A value between two gaps has no line, so it gets a dot. */
