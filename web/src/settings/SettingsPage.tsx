@@ -7,8 +7,8 @@ export function SettingsPage() {
   return (
     <Page title={node ? `Settings of node ${node}` : "Settings"} crumbs={node ? [{ label: "Settings", href: href(["settings"]) }] : []}>
       <p class="muted">
-        A change here is for {node ? "this node only" : "all nodes"}. The first value found counts: set for the node, set for the cluster,
-        given at start, default.
+        A change here is for {node ? "this node only" : "all nodes"}. A value for a node overrides one for the cluster, which overrides one
+        given at start.
       </p>
       <SettingsTable key={node} kind={node ? "node" : "cluster"} name={node ?? ""} />
     </Page>

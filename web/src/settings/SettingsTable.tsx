@@ -19,8 +19,11 @@ function rank(kind: Kind, setting: Setting): number {
   const inForce = setting.states.map((state) => state.layers[0].origin);
   if (isSetBy(kind, setting)) return 0;
   if (inForce.includes("node") || inForce.includes("cluster")) return 1;
-  if (inForce.includes("static")) return 2;
-  return setting.ignored ? 4 : 3;
+  // What each node has of its own, such as its address, is no news.
+  const individual = setting.states.length > 2 && setting.states.every((state) => state.nodes.length === 1);
+  if (inForce.includes("static") && !individual) return 2;
+  if (setting.ignored) return 5;
+  return setting.read_only ? 4 : 3;
 }
 
 function searchText({ name, states }: Setting): string {
