@@ -7,10 +7,17 @@ import (
 	"errors"
 	"io/fs"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
 )
+
+// installed is what archives and packages have in common, named as below /usr.
+func (r *release) installed(b *built) []file {
+	return slices.Concat(below("bin", b.programs), below("share", r.manuals),
+		below("share/chronik/monitoring", r.monitoring), below("share/doc/chronik", b.licences))
+}
 
 func (r *release) writeArchive(b *built) error {
 	pack, suffix := tarGzip, ".tar.gz"
@@ -18,7 +25,7 @@ func (r *release) writeArchive(b *built) error {
 		pack, suffix = zipOf, ".zip"
 	}
 	stem := r.stem(b.platform)
-	data, err := pack(below(stem, below("bin", b.programs), below("share", r.manuals), below("share/doc/chronik", b.licences)), r.time)
+	data, err := pack(below(stem, r.installed(b)), r.time)
 	if err != nil {
 		return err
 	}

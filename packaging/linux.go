@@ -64,10 +64,11 @@ func (r *release) packageContents(b *built, format packageFormat) (files.Content
 		})
 	}
 	add(files.TypeDir, "", "/usr/share/chronik", 0o755)
+	add(files.TypeDir, "", "/usr/share/chronik/monitoring", 0o755)
 	add(files.TypeDir, "", "/usr/share/doc/chronik", 0o755)
 	add(files.TypeConfigNoReplace, r.asset("linux/server.properties"), "/etc/chronik/server.properties", 0o644)
 	add(files.TypeFile, r.asset("linux/chronik.service"), "/usr/lib/systemd/system/chronik.service", 0o644)
-	for i, f := range below("/usr", below("bin", b.programs), below("share", r.manuals), below("share/doc/chronik", b.licences)) {
+	for i, f := range below("/usr", r.installed(b)) {
 		staged := filepath.Join(r.scratch, "staged-"+strconv.Itoa(i))
 		if err := os.WriteFile(staged, f.data, 0o600); err != nil {
 			return nil, err

@@ -26,10 +26,11 @@ const (
 // release is one run.
 type release struct {
 	source
-	out     string
-	scratch string // removed at the end
-	debian  debian
-	manuals []file // man pages and completions, named as below /usr/share
+	out        string
+	scratch    string // removed at the end
+	debian     debian
+	manuals    []file // man pages and completions, named as below /usr/share
+	monitoring []file // for Prometheus
 }
 
 func main() {
@@ -68,6 +69,9 @@ func run(platformList, out string) (err error) {
 		}
 	}
 	if r.manuals, err = r.makeManuals(); err != nil {
+		return err
+	}
+	if r.monitoring, err = readTree(filepath.Join(r.dir, "monitoring")); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(out, 0o755); err != nil {

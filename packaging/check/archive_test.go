@@ -13,6 +13,7 @@ func TestArchiveHasProgramsManualsAndLicences(t *testing.T) {
 		contains(t, run(t, "zcat", dir+"/share/man/man1/"+page+".1.gz"), ".SH EXAMPLES")
 		run(t, "bash", "-ec", `. "$0/share/bash-completion/completions/$1"; complete -p "$1"`, dir, program)
 	}
+	contains(t, read(t, dir+"/share/chronik/monitoring/alerts.yml"), "ChronikNodeDown")
 	contains(t, read(t, dir+"/share/doc/chronik/third-party-licences"), "go.etcd.io/raft")
 	contains(t, read(t, released(t, forHost+".cdx.json")), "pkg:golang/go.etcd.io/raft")
 	contains(t, read(t, released(t, forHost+".image.cdx.json")), "pkg:deb/debian/busybox-static")

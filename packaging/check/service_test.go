@@ -95,6 +95,7 @@ func TestDebIsInstalledUpgradedAndRemoved(t *testing.T) {
 		for page in /usr/share/man/man1/chronik*; do man --warnings -l $page >/dev/null; done`); complaints != "" {
 		t.Error(complaints)
 	}
+	contains(t, read(t, m.root+"/usr/share/chronik/monitoring/alerts.yml"), "ChronikNodeDown")
 	m.shell(t, "dpkg --purge chronik; test ! -e /etc/chronik")
 	m.isRemoved(t)
 }
@@ -110,6 +111,7 @@ func TestRPMIsInstalledAndRemoved(t *testing.T) {
 	c.produce(t, "hello")
 	c.holds(t, "hello")
 	node.stop(t)
+	contains(t, read(t, m.root+"/usr/share/chronik/monitoring/alerts.yml"), "ChronikNodeDown")
 	m.shell(t, "rpm -e chronik")
 	m.isRemoved(t)
 }
