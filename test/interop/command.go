@@ -22,6 +22,8 @@ type options struct {
 	keep    bool
 	long    bool
 	kafka   int
+
+	dashboards string
 }
 
 // Run runs the suites of a command line. It returns the exit code: 1 where a check has failed, 2 where
@@ -47,6 +49,7 @@ func parseOptions(args []string) options {
 	set.StringVar(&o.dataDir, "data-dir", "", "data directory of a stopped broker, for -suite dump-log")
 	set.StringVar(&o.cache, "cache", ".cache/interop", "directory that keeps what is installed")
 	set.StringVar(&suite, "suite", "", "suites to run, by comma (empty: all): "+strings.Join(suiteNames(), ", "))
+	set.StringVar(&o.dashboards, "dashboards", "", "directory with Grafana's files in jmx/, strimzi/ or reporter/, whose expressions -suite dashboards runs")
 	set.BoolVar(&o.keep, "keep", false, "keep the broker's data directory and log")
 	set.BoolVar(&o.long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer")
 	set.IntVar(&o.kafka, "kafka", 0, "run the same suites against so many nodes of Apache Kafka, one or three, to see that they are fair")
@@ -69,7 +72,7 @@ func run(ctx context.Context, o options) (failed int, err error) {
 	}
 	started := time.Now()
 	rep := checks.NewReport(os.Stdout)
-	t := &tools{Place: place}
+	t := &tools{Place: place, dashboards: o.dashboards}
 	list = installAll(ctx, t, rep, list)
 	fmt.Printf("installed in %.0f s\n", time.Since(started).Seconds())
 

@@ -56,6 +56,12 @@ func (s panelSeries) expression(job string) string {
 	return expression + " >= 0"
 }
 
+func (c *check) metricsPage() string {
+	page, err := os.ReadFile(filepath.Join(c.tools.checkout(), "docs", "metrics.md"))
+	c.NoError(err)
+	return string(page)
+}
+
 // emptyPanels are those that docs/metrics.md lists, with a reason, as staying empty.
 func emptyPanels(page string) (titles []string) {
 	_, table, _ := strings.Cut(page, "| panel that stays empty |")
@@ -69,9 +75,8 @@ func emptyPanels(page string) (titles []string) {
 // showsPanels demands data for every panel but those that docs/metrics.md lists, none for
 // those, and that the page counts both rightly.
 func (p prometheus) showsPanels(c *check, job string) {
-	page, err := os.ReadFile(filepath.Join(c.tools.checkout(), "docs", "metrics.md"))
-	c.NoError(err)
-	all, empty := c.readPanels(), emptyPanels(string(page))
+	page := c.metricsPage()
+	all, empty := c.readPanels(), emptyPanels(page)
 	for _, title := range empty {
 		if !slices.ContainsFunc(all, func(s panelSeries) bool { return s.panel == title }) {
 			c.Failf("docs/metrics.md lists the panel %q, which no dashboard has", title)
@@ -93,7 +98,7 @@ func (p prometheus) showsPanels(c *check, job string) {
 	for _, dashboard := range slices.Sorted(maps.Keys(panels)) {
 		titles := panels[dashboard]
 		shown := slices.DeleteFunc(slices.Clone(titles), func(title string) bool { return slices.Contains(empty, title) })
-		if row := fmt.Sprintf("| %s | `names=%s` | %d of %d |", dashboard, job, len(shown), len(titles)); !strings.Contains(string(page), row) {
+		if row := fmt.Sprintf("| %s | `names=%s` | %d of %d |", dashboard, job, len(shown), len(titles)); !strings.Contains(page, row) {
 			c.Failf("docs/metrics.md lacks the row %s", row)
 		}
 	}

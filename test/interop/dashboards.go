@@ -22,6 +22,7 @@ type watched struct {
 	prometheus
 	client *kgo.Client
 	load   *feed
+	files  []dashboardFile
 }
 
 // runDashboards checks what Strimzi's dashboards and the alerts of monitoring/ get from three nodes.
@@ -35,7 +36,10 @@ func runDashboards(s *suiteRun) {
 		o.beside(func(programs *cluster.Cluster) {
 			w := &watched{ownCluster: o}
 			o.check("Prometheus and the load start", func(c *check) {
-				w.prometheus = c.startPrometheus(programs, admins)
+				w.prometheus = c.startPrometheus(programs, admins, namings()...)
+				if c.tools.dashboards != "" {
+					w.files = c.openDashboards(programs, admins)
+				}
 				w.startLoad(c)
 			})
 			if w.client != nil {
@@ -54,6 +58,9 @@ func (w *watched) checks() {
 	w.check("all nodes are scraped", func(c *check) { w.finds(c, "sum by (job) (up) == 3", namings()...) })
 	for _, names := range []string{"strimzi", "reporter"} {
 		w.check("panels with names="+names+" are as docs/metrics.md says", func(c *check) { w.showsPanels(c, names) })
+	}
+	for _, file := range w.files {
+		w.check(file.path+" shows data", file.showsData)
 	}
 	w.check("alerts find their metrics", w.rulesHaveSeries)
 	w.check("sums over the nodes are what the client did", w.sumsAreTrue)

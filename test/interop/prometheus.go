@@ -47,21 +47,22 @@ func (c *check) freeAddress() string {
 
 // startPrometheus has admin listeners scraped every second. Its jobs are copies of the example's,
 // so that the labels that users are given are those that are tested.
-func (c *check) startPrometheus(programs *cluster.Cluster, admins []string) prometheus {
+func (c *check) startPrometheus(programs *cluster.Cluster, admins []string, jobs ...string) prometheus {
 	example, err := os.ReadFile(c.tools.monitoring("prometheus.yml"))
 	c.NoError(err)
 	_, job, _ := strings.Cut(string(example), "scrape_configs:\n")
 	const targets = `"localhost:19092", "localhost:19093", "localhost:19094"`
 	c.Matches(job, `targets: \[`+targets+`\]`)
 	config := fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [%q]\nscrape_configs:\n", c.tools.monitoring("alerts.yml"))
-	for _, names := range namings() {
+	for _, names := range jobs {
 		config += strings.NewReplacer("job_name: chronik", "job_name: "+names, "[strimzi]", "["+names+"]",
 			targets, `"`+strings.Join(admins, `", "`)+`"`).Replace(job)
 	}
-	file, addr := filepath.Join(programs.Dir, "prometheus.yml"), c.freeAddress()
+	dir := filepath.Join(programs.Dir, "prometheus-"+strings.Join(jobs, "-"))
+	file, addr := dir+".yml", c.freeAddress()
 	c.NoError(os.WriteFile(file, []byte(config), 0o600))
 	server := programs.ByHand(addr, nil, filepath.Join(c.tools.prometheus, "prometheus"), "--config.file", file,
-		"--web.listen-address", addr, "--storage.tsdb.path", filepath.Join(programs.Dir, "series"))
+		"--web.listen-address", addr, "--storage.tsdb.path", dir)
 	c.NoError(server.Start())
 	return prometheus(addr)
 }

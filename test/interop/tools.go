@@ -23,6 +23,7 @@ type tools struct {
 	nodeModules string
 	kcat        string
 	prometheus  string // the directory with prometheus and promtool
+	dashboards  string // the directory of -dashboards, or empty
 	built       built
 	previous    []string // chronik-server of each of the releases before; empty: this is no git checkout
 }
