@@ -87,7 +87,7 @@ func (o *options) run(ctx context.Context) (passed bool, err error) {
 
 // playwright prints the results itself.
 func (o *options) playwright(ctx context.Context, socket string) (passed bool, err error) {
-	chromium, err := exec.LookPath("chromium")
+	chromium, err := exec.LookPath(browser)
 	if err != nil {
 		return false, err
 	}

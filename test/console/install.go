@@ -8,12 +8,16 @@ import (
 	"github.com/chronik/chronik/internal/nodes/install"
 )
 
-const webDir = "web"
+const (
+	webDir = "web"
+	// browser is Chromium without windows of its own, which it would draw anew for each test.
+	browser = "chromium-headless-shell"
+)
 
 // installMissing takes programs and a font from Debian, and the rest from npm.
 func installMissing(ctx context.Context) error {
 	var missing []string
-	for _, program := range []string{"chromium", "kcat", "npm"} {
+	for _, program := range []string{browser, "kcat", "npm"} {
 		if _, err := exec.LookPath(program); err != nil {
 			missing = append(missing, program)
 		}
