@@ -5,7 +5,7 @@ export default defineConfig({
   // Specs are tests. The files in tasks/ take screenshots and figures, and run on demand.
   projects: [
     { name: "specs", testMatch: "*.spec.ts" },
-    { name: "tasks", testMatch: "*.task.ts", timeout: 3_600_000 },
+    { name: "tasks", testMatch: "*.task.ts", timeout: 3_600_000, use: { screenshot: "off" } },
   ],
   workers: 1,
   retries: 0,
