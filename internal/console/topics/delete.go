@@ -147,5 +147,11 @@ func listDeleted(ctx context.Context, c endpoint.Call) ([]deletedTopic, error) {
 }
 
 func undelete(ctx context.Context, c endpoint.Call, asked target) (done struct{}, _ error) {
-	return done, naming("CREATE as well as DELETE", client.Undelete(ctx, c.Cluster.Seed(), asked.Name, asked.ID))
+	if err := client.Undelete(ctx, c.Cluster.Seed(), asked.Name, asked.ID); err != nil {
+		return done, naming("CREATE as well as DELETE", err)
+	}
+	if report, err := find(ctx, c, asked.Name); err == nil { // the next page reads from the other nodes too
+		c.Cluster.AwaitPartitions(ctx, map[string]int32{asked.Name: int32(len(report.Layout.Topics[0].Partitions))})
+	}
+	return done, nil
 }

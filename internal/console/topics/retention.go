@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/console/endpoint"
@@ -24,18 +25,25 @@ type retention struct {
 	Bytes    *int64 `json:"bytes"`
 }
 
-// listRetention leaves out the topics whose settings the person may not see.
-func listRetention(ctx context.Context, c endpoint.Call) ([]retention, error) {
+type retentions struct {
+	Topics []retention `json:"topics"`
+	// Limited is set if topics are left out because the person may not see their settings.
+	Limited bool `json:"limited"`
+}
+
+func listRetention(ctx context.Context, c endpoint.Call) (*retentions, error) {
 	report, err := askLayout(ctx, c, c.Query.Get("topic"))
 	if err != nil {
 		return nil, err
 	}
-	all, names := []retention{}, []string{"cleanup.policy", "retention.ms", "retention.bytes"}
+	all, names := &retentions{Topics: []retention{}}, []string{"cleanup.policy", "retention.ms", "retention.bytes"}
 	for some := range slices.Chunk(report.Layout.Topics, topicsPerRequest) {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		for _, t := range some {
 			// The report hides this setting too. Asking anyway would put a denial into the audit log at each refresh.
-			if t.MinISR > 0 {
+			if t.MinISR == 0 {
+				all.Limited = true
+			} else {
 				req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
 					ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: names,
 				})
@@ -47,10 +55,11 @@ func listRetention(ctx context.Context, c endpoint.Call) ([]retention, error) {
 		}
 		for _, r := range resp.Resources {
 			if r.ErrorCode != 0 {
+				all.Limited = all.Limited || r.ErrorCode == kerr.TopicAuthorizationFailed.Code
 				continue
 			}
 			policy := valueOf(r, "cleanup.policy")
-			all = append(all, retention{
+			all.Topics = append(all.Topics, retention{
 				Topic: r.ResourceName, Deletes: strings.Contains(policy, "delete"), Compacts: strings.Contains(policy, "compact"),
 				Millis: number(valueOf(r, "retention.ms")), Bytes: number(valueOf(r, "retention.bytes")),
 			})

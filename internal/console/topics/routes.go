@@ -1,7 +1,7 @@
 // Package topics answers the console's pages that list, create, grow, delete and undelete topics.
 //
 // It asks the console's own node, which passes changes on to the controller and applies them before
-// it answers. So the next view shows them, and a node that hangs holds nothing up. The package keeps
+// it answers. So the next view shows them, and a node that hangs holds no list up. The package keeps
 // nothing between calls, and starts no goroutines.
 package topics
 

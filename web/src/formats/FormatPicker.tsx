@@ -7,7 +7,7 @@ import { SchemaDialog } from "./SchemaDialog";
 /** Chooses how a topic's keys and values are read. */
 export function FormatPicker({ topic }: { topic: string }) {
   return (
-    <div class="toolbar">
+    <div class="toolbar format-picker">
       <PartPicker topic={topic} part="key" label="Key" />
       <PartPicker topic={topic} part="value" label="Value" />
     </div>

@@ -7,8 +7,7 @@ import { compile } from "./compile";
 import { type Codec, decodeLine, type Format, formatNames } from "./decode";
 import type { Schema, SchemaFile } from "./schema";
 
-/** Nothing is chosen for headers, so their format is automatic. */
-export type Part = "key" | "value" | "header";
+export type Part = "key" | "value";
 
 export type SchemaFormat = "avro" | "protobuf";
 export type Source = { files: SchemaFile[]; type: string };

@@ -31,10 +31,10 @@ export type Decoded = {
   partial?: boolean;
 };
 
-/** This many steps take a fraction of a second. */
+/** This many steps take less than a second. */
 const wholeSteps = 200_000;
 /** A list decodes hundreds of lines at once. */
-const lineMax = { steps: 1000, bytes: 16_384, characters: 500, hexBytes: 64 };
+const lineMax = { steps: 500, bytes: 16_384, characters: 500, hexBytes: 64 };
 
 /** Decodes a key or value; `cut` says that the bytes are only its beginning. It never throws. */
 export function decode(codec: Codec, bytes: Uint8Array | null, cut = false, steps = wholeSteps): Decoded {

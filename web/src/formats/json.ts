@@ -4,10 +4,13 @@ export type Token = { kind: "key" | "string" | "number" | "word" | "mark"; text:
 
 /** Deeper levels are not indented further. */
 const indentMax = 32;
+/** Parsing ten times as many characters can take more than a second. */
+const checkedMax = 1 << 20;
 
-/** Text that is cut can only be judged by how it begins. */
+/** Text that is cut or very long is judged by how it begins. */
 export function isJSON(text: string, cut: boolean): boolean {
-  if (cut) return /^[\s[]*(\{\s*"|\[\s*("|(-?[\d.]+|true|false|null)\s*[,\]]))/.test(text.slice(0, 200));
+  const likely = /^[\s[]*(\{\s*["}]|\[\s*($|["\]]|(-?[\d.]+|true|false|null)\s*[,\]]))/.test(text.slice(0, 200));
+  if (cut || (likely && text.length > checkedMax)) return likely;
   try {
     JSON.parse(text);
     return true;

@@ -14,7 +14,7 @@ export function hexView(bytes: Uint8Array): View {
     copy: () => hex(bytes),
     page(number) {
       const [start, end] = [number * pageMax.bytes, (number + 1) * pageMax.bytes];
-      const dump = hexDump(bytes.subarray(start, end), start, innerWidth < 720 ? 8 : 16);
+      const dump = hexDump(bytes.subarray(start, end), start, innerWidth < 1400 ? 8 : 16);
       return { content: <span class="hex-dump">{dump}</span>, last: end >= bytes.length };
     },
   };

@@ -3,12 +3,12 @@ import { post, useResource } from "../app/api";
 import { duration } from "../app/format";
 import { href, navigate } from "../app/router";
 import { Field, FormDialog, Loaded, Notice, toast } from "../ui";
-import { type DeletionPreview, refreshMs, type Target } from "./api";
+import type { DeletionPreview, Target } from "./api";
 import { undelete } from "./DeletedTable";
 
 export function DeleteDialog({ topic: { name, id }, onClose }: { topic: Target; onClose: () => void }) {
   const [typed, setTyped] = useState("");
-  const preview = useResource<DeletionPreview>("topic/delete-preview", { topic: name }, refreshMs);
+  const preview = useResource<DeletionPreview>("topic/delete-preview", { topic: name });
   const ready = typed.trim() === name && preview.data?.disabled === false;
 
   async function remove() {

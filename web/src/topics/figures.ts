@@ -10,9 +10,9 @@ export type Figures = { records: number | null; bytes: number | null; retention?
 export function useFigures(wanted: boolean, topic?: string) {
   const pauseMs = topic ? refreshMs : 2 * refreshMs;
   const logs = useResource<Logs>(wanted ? "partitions/logs" : null, { topic }, pauseMs);
-  const settings = useResource<Retention[]>(wanted ? "topics/retention" : null, { topic }, pauseMs);
+  const settings = useResource<{ topics: Retention[]; limited: boolean }>(wanted ? "topics/retention" : null, { topic }, pauseMs);
   const logsOf = useMemo(() => Map.groupBy(logs.data?.logs ?? [], (log) => log.topic), [logs.data]);
-  const retentionOf = useMemo(() => new Map(settings.data?.map((one) => [one.topic, one])), [settings.data]);
+  const retentionOf = useMemo(() => new Map(settings.data?.topics.map((one) => [one.topic, one])), [settings.data]);
 
   function of({ name, partitions }: Topic): Figures {
     const found = logsOf.get(name) ?? [];
@@ -31,7 +31,7 @@ export function useFigures(wanted: boolean, topic?: string) {
       (logs.error ?? settings.error)?.message,
       logs.data && all.some((one) => one.records === null) && "Records and size are left out until all leaders of a topic have told them.",
       logs.data?.limited && "Sizes need the right DESCRIBE on the cluster.",
-      settings.data && all.some((one) => !one.retention) && "Retention needs the right DESCRIBE_CONFIGS on the topic.",
+      settings.data?.limited && all.some((one) => !one.retention) && "Retention needs the right DESCRIBE_CONFIGS on the topic.",
     ]
       .filter(Boolean)
       .join(" ");
