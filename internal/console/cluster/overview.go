@@ -64,8 +64,13 @@ func getOverview(ctx context.Context, c endpoint.Call) (*overview, error) {
 func (v *view) overview() *overview {
 	l := v.told.Layout
 	o := &overview{
-		ClusterID: l.ClusterID, Limited: v.told.Limited, HiddenTopics: l.Hidden, Nodes: v.nodes(), Topics: len(l.Topics), Partitions: len(v.partitions),
+		ClusterID: l.ClusterID, Limited: v.told.Limited, HiddenTopics: l.Hidden, Nodes: v.nodes(), Partitions: len(v.partitions),
 		States: v.tallies(), Moves: v.moves(), Events: v.events(), Changes: v.changes(shownMax),
+	}
+	for _, t := range l.Topics {
+		if !t.Internal { // the list of topics hides them too
+			o.Topics++
+		}
 	}
 	if l.Quorum != nil && l.Quorum.Leader >= 0 {
 		o.Controller = &l.Quorum.Leader

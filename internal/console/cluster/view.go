@@ -32,7 +32,7 @@ type view struct {
 	told       *nodeinfo.Report // has a Layout
 	down       []int32
 	downSince  map[int32]nodeinfo.Since
-	partitions []partition
+	partitions []partition // by topic, the internal ones last
 }
 
 type partition struct {
@@ -62,11 +62,17 @@ func newView(r *round, told *nodeinfo.Report) *view {
 			v.down = append(v.down, n.ID)
 		}
 	}
+	var internal []partition
 	for _, t := range told.Layout.Topics {
 		for i := range t.Partitions {
-			v.partitions = append(v.partitions, v.describe(&t, i))
+			if p := v.describe(&t, i); t.Internal {
+				internal = append(internal, p)
+			} else {
+				v.partitions = append(v.partitions, p)
+			}
 		}
 	}
+	v.partitions = append(v.partitions, internal...)
 	return v
 }
 

@@ -28,6 +28,11 @@ function pageOf({ name, value }: Fact, what: string): string | undefined {
   }
 }
 
+const labels = new Map([
+  ["old", "from"],
+  ["new", "to"],
+]);
+
 function Details({ facts }: { facts: Fact[] }) {
   return (
     <div class="cluster-details">
@@ -35,7 +40,7 @@ function Details({ facts }: { facts: Fact[] }) {
         ({ name, value }) =>
           value && (
             <span key={name}>
-              <span class="hint">{name.replaceAll("_", " ")}</span> <Text value={value} />{" "}
+              <span class="hint">{labels.get(name) ?? name.replaceAll("_", " ")}</span> <Text value={value} />{" "}
             </span>
           ),
       )}
@@ -46,7 +51,7 @@ function Details({ facts }: { facts: Fact[] }) {
 function What({ change, brief }: { change: Change; brief: boolean }) {
   const [subject, ...details] = change.facts;
   const page = subject && pageOf(subject, change.what);
-  const kind = subject && !change.what.toLowerCase().startsWith(subject.name) && subject.name;
+  const kind = subject && subject.name !== "entity" && !change.what.toLowerCase().startsWith(subject.name) && subject.name;
   const name = subject && <Text value={subject.value} />;
   return (
     <div class={`cluster-change ${brief ? "cluster-brief" : ""}`}>

@@ -17,7 +17,7 @@ export function NodesPage() {
   const resource = useResource<Overview>("overview", {}, refreshMs);
   const traffic = useTraffic();
   return (
-    <Page title="Nodes" crumbs={[{ label: "Overview", href: href([]) }]}>
+    <Page title="Nodes">
       <Loaded of={resource}>{(overview) => <NodeTable overview={overview} traffic={traffic} />}</Loaded>
     </Page>
   );

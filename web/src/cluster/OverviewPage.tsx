@@ -60,7 +60,7 @@ function Figures({ overview }: { overview: Overview }) {
       <Stat label="Nodes up" value={`${up} of ${nodes.length}`} href={href(["nodes"])} tone={up < nodes.length ? "warn" : "neutral"} />
       {controller !== null && <Stat label="Controller" value={`Node ${controller}`} href={href(["nodes", controller])} />}
       {controller === null && !limited && <Stat label="Controller" value="None" href={href(["nodes"])} tone="bad" />}
-      <Stat label="Topics" value={count(overview.topics)} href={href(["topics"], { internal: true })} />
+      <Stat label="Topics" value={count(overview.topics)} href={href(["topics"])} />
       <Stat label="Partitions" value={count(overview.partitions)} href={href(["partitions"])} />
       {(["out-of-sync", "offline"] as const).map((state) => {
         const n = overview.states[state].count;

@@ -26,6 +26,7 @@ const columns: Column<Counts & { topic: string }>[] = [
 export function TrafficCards({ traffic, node }: { traffic: Measured; node?: number }) {
   const chosen = <T,>(byNode: Map<number, T>) => [...byNode].flatMap(([id, value]) => (node === undefined || id === node ? [value] : []));
   const totals = traffic.points.map((point) => chosen(point.nodes)).map((all) => (all.length > 0 ? sum(all) : null));
+  const latest = totals.at(-1);
   const recent = chosen(traffic.recent);
   const series = [
     { label: "In", values: totals.map((total) => total?.bytes_in ?? null) },
@@ -33,7 +34,7 @@ export function TrafficCards({ traffic, node }: { traffic: Measured; node?: numb
   ];
   return (
     <Columns>
-      <Card title="Traffic" actions={<span class="hint">Records in: {count(totals.at(-1)?.records_in)}/s</span>}>
+      <Card title="Traffic" actions={latest && <span class="hint">Records in: {count(latest.records_in)}/s</span>}>
         <Chart label="Traffic of clients" times={traffic.points.map((point) => point.time)} series={series} format={byteRate} />
         {node === undefined && traffic.gaps && <Missing gaps={traffic.gaps} what="figures" />}
       </Card>
