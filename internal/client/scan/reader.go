@@ -18,6 +18,9 @@ import (
 // retryPause lies between a failure and the next look at the metadata.
 const retryPause = 50 * time.Millisecond
 
+// ErrFetchedMax says that a Reader has fetched all that it may.
+var ErrFetchedMax = errors.New("the limit of fetched bytes is reached")
+
 // Reader reads from a cluster. It serves one Read at a time; its rate spans all of them.
 type Reader struct {
 	Cluster        *client.Cluster
@@ -30,6 +33,9 @@ type Reader struct {
 	PartitionBytes int32
 	// BatchBytesMax bounds a decompressed batch; 0 is decompressedBytesMax.
 	BatchBytesMax int
+	// FetchedMax, if not 0, ends Read with ErrFetchedMax. Unlike a Visitor's error it waits for the
+	// answers in flight, so that their connections stay open.
+	FetchedMax int64
 
 	pace    pace
 	fetched int64
@@ -91,8 +97,12 @@ func (r *Reader) Read(ctx context.Context, ranges []Range, v Visitor) error {
 	defer cancel()
 	answers, retry := make(chan *fetch, len(ranges)), time.After(0)
 	for len(s.unplaced)+len(s.queues)+len(s.busy) > 0 {
+		spent := r.FetchedMax > 0 && r.fetched >= r.FetchedMax
+		if spent && len(s.busy) == 0 {
+			return ErrFetchedMax
+		}
 		for leader, queue := range s.queues {
-			if !s.busy[leader] {
+			if !s.busy[leader] && !spent {
 				s.busy[leader] = true
 				delete(s.queues, leader)
 				bytes := r.pace.fetchBytes()

@@ -106,17 +106,7 @@ func TestLargeRecordsAreCutOrPassed(t *testing.T) {
 func TestTailAccountsForAFlood(t *testing.T) {
 	s := newStage(t, 2)
 	var all []string
-	var flooded records.News
-	err := s.serve(s.ctx, "records/tail", "", func(line any) error {
-		if flooded = line.(records.News); all != nil {
-			return context.Canceled
-		}
-		all = s.write(s.writer, 1000, func(i int) (int, int) { return min(i, 1), 1000 + i })
-		return nil
-	})
-	if !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
-	}
+	flooded := s.tail("", func() { all = s.write(s.writer, 1000, func(i int) (int, int) { return min(i, 1), 1000 + i }) })
 	behind, err := records.RoundBehind(s.ctx, s.call(""))
 	s.check(err)
 	for _, line := range []records.News{flooded, behind} {
@@ -125,6 +115,26 @@ func TestTailAccountsForAFlood(t *testing.T) {
 			t.Errorf("%d skipped", line.Skipped)
 		}
 	}
+}
+
+func TestFilteredTailKeepsTheNewestOfAllPartitions(t *testing.T) {
+	s := newStage(t, 2)
+	var all []string
+	line := s.tail("key=k", func() { all = s.write(s.writer, 300, func(i int) (int, int) { return i % 2, 1000 + i }) })
+	if s.equal(placesOf(line.Records), reversed(all[200:])); line.Dropped != 200 {
+		t.Errorf("%d dropped", line.Dropped)
+	}
+}
+
+func TestARoundOfATailFetchesTwoMiB(t *testing.T) {
+	s := newStage(t, 1)
+	writer := s.producer(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	line := s.tail("", func() {
+		for range 5 {
+			s.check(writer.ProduceSync(s.ctx, &kgo.Record{Value: make([]byte, 800<<10)}).FirstErr())
+		}
+	})
+	s.equal(placesOf(line.Records), []string{"0/2", "0/1", "0/0"})
 }
 
 func TestStopEndsASearchWithinItsAnswer(t *testing.T) {

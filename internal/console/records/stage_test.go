@@ -157,3 +157,21 @@ func (s *stage) lookUp(offset int) (f records.Finding) {
 	s.check(s.serve(s.ctx, "record", fmt.Sprint("partition=0&offset=", offset), func(answer any) error { f = answer.(records.Finding); return nil }))
 	return f
 }
+
+// tail writes after the first line of a tail, and returns the second.
+func (s *stage) tail(query string, write func()) (second records.News) {
+	s.Helper()
+	lines := 0
+	err := s.serve(s.ctx, "records/tail", query, func(line any) error {
+		if lines++; lines == 2 {
+			second = line.(records.News)
+			return context.Canceled
+		}
+		write()
+		return nil
+	})
+	if lines != 2 {
+		s.Fatal(err)
+	}
+	return second
+}

@@ -26,7 +26,7 @@ const (
 	partitionPause = 200 * time.Microsecond
 	roundRows      = 100
 	roundTimeMax   = 2 * time.Second
-	// A round fetches at most so many bytes. A filter gets more, since it has to see every record.
+	// A round ends after so many bytes. A filter gets more, since it has to see every record.
 	roundBytes         = 2 << 20
 	filteredRoundBytes = 8 << 20
 	// behindMax is how long a tail tries to catch up before it jumps to the end.
@@ -93,9 +93,10 @@ func (t *tailing) round(ctx context.Context, s *source) (news, error) {
 	if s.topic.ID != t.topic.ID {
 		return news{}, endpoint.Conflict("The topic was deleted and created again.")
 	}
-	line, ranges, budget := news{Records: []row{}}, t.unread(s), int64(filteredRoundBytes)
+	line, ranges := news{Records: []row{}}, t.unread(s)
+	s.FetchedMax = filteredRoundBytes
 	if !t.filtered {
-		s.PartitionBytes, budget = sipBytes, roundBytes
+		s.PartitionBytes, s.FetchedMax = sipBytes, roundBytes
 	}
 	if !t.filtered || !t.behindSince.IsZero() && time.Since(t.behindSince) > behindMax {
 		line.Skipped, t.behindSince = keepNewest(ranges, roundRows), time.Time{}
@@ -114,32 +115,35 @@ func (t *tailing) round(ctx context.Context, s *source) (news, error) {
 			return reading.Err()
 		},
 		Step: func(passed scan.Step) error {
-			if t.next[passed.Partition] = passed.To; s.Fetched() > budget {
-				return errEnough
-			}
+			t.next[passed.Partition] = passed.To
 			return nil
 		},
 	})
 	switch {
 	case err == nil:
 		t.behindSince = time.Time{}
-	case errors.Is(err, errEnough) || reading.Err() != nil:
+	case errors.Is(err, scan.ErrFetchedMax) || reading.Err() != nil:
 		t.behindSince = cmp.Or(t.behindSince, time.Now())
 	case !errors.Is(err, kerr.OffsetOutOfRange): // the next round finds the log's new end
 		return line, err
 	}
 	slices.Reverse(line.Records)
-	slices.SortStableFunc(line.Records, func(a, b row) int { return cmp.Compare(b.Timestamp, a.Timestamp) })
 	line.Gaps = s.gaps()
 	return line, nil
 }
 
+// add keeps the newest rows. They are oldest first until the round ends.
 func (n *news) add(r *kgo.Record) {
+	at, _ := slices.BinarySearchFunc(n.Records, r.Timestamp.UnixMilli(), func(kept row, timestamp int64) int {
+		return cmp.Or(cmp.Compare(kept.Timestamp, timestamp), -1) // behind its equals
+	})
 	if len(n.Records) == roundRows {
-		n.Records = n.Records[1:]
-		n.Dropped++
+		if n.Dropped++; at == 0 {
+			return
+		}
+		n.Records, at = n.Records[1:], at-1
 	}
-	n.Records = append(n.Records, rowOf(r))
+	n.Records = slices.Insert(n.Records, at, rowOf(r))
 }
 
 // unread are the new offsets, shuffled so that no partition is always the one left out. A partition
