@@ -136,9 +136,11 @@ test("Stop closes a search's connection, after the hits so far", async ({ page, 
   await expect(button(page, "Produce")).toBeDisabled();
 });
 
-test("a tail filters, pauses, counts a flood and outlives a leader", async ({ page, startCluster }) => {
+test("a tail filters, pauses, counts a flood and outlives a leader; lists name what is offline", async ({ page, startCluster }) => {
   const cluster = await startCluster({ size: 3 });
   const topic = await topicWith(cluster, orders);
+  await cluster.createTopic("single", { partitions: 3, replicas: 1 });
+  await cluster.produce("single", orders.slice(0, 3));
   const toEach = (key: string) =>
     cluster.produce(
       topic,
@@ -167,6 +169,15 @@ test("a tail filters, pauses, counts a flood and outlives a leader", async ({ pa
   await expect.poll(async () => (await counted())?.reduce((sum, n) => sum + Number(n), 0)).toBe(5006);
   await expect(keys(page)).toHaveCount(100);
   await screenshots(page, "records-tail");
+
+  for (const [query, lead] of [
+    ["", "Not shown"],
+    ["?q=order", "Not searched"],
+  ]) {
+    await page.goto(cluster.url(`/topics/single${query}`));
+    await expect(main(page)).toContainText(new RegExp(`${lead}: partition \\d, because no leader answered`));
+    await expect(keys(page)).toHaveCount(2);
+  }
 });
 
 test("a permalink tells of transactions, markers and missing records", async ({ page, cluster }) => {

@@ -1,4 +1,4 @@
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { useResource } from "../app/api";
 import { plural } from "../app/format";
 import { href, navigate, useQuery } from "../app/router";
@@ -8,13 +8,14 @@ import { GapNotice, hasGaps } from "./GapNotice";
 import { RecordTable } from "./RecordTable";
 import type { View } from "./view";
 
-const retryMs = 1000;
+const retryMs = 3000;
 
 /** Pages of records. Each page has an address of its own. */
 export function Browse({ topic, view }: { topic: string; view: View }) {
   const [query] = useQuery();
   const cursor = query.get("cursor");
-  const page = useResource<RecordsPage>("records", { topic, ...view, cursor });
+  const [incomplete, setIncomplete] = useState(false);
+  const page = useResource<RecordsPage>("records", { topic, ...view, cursor }, incomplete ? retryMs : undefined);
   const top = useRef<HTMLDivElement>(null);
   // The cursor of the page before each page that was visited.
   const { current: before } = useRef(new Map<string | null, string | null>());
@@ -22,11 +23,7 @@ export function Browse({ topic, view }: { topic: string; view: View }) {
   const [back, on] = backwards ? ["Newer", "Older"] : ["Older", "Newer"];
   const { data, reload } = page;
 
-  useEffect(() => {
-    if (!data?.gaps.unavailable.length) return;
-    const timer = setTimeout(reload, retryMs);
-    return () => clearTimeout(timer);
-  }, [data, reload]);
+  useEffect(() => setIncomplete(Boolean(data?.gaps.unavailable.length)), [data]);
 
   function turn(to: string | null) {
     if (to && to === data?.next) before.set(to, cursor);

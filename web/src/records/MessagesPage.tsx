@@ -10,7 +10,7 @@ import { readView } from "./recipes";
 import { Search } from "./Search";
 import { Tail } from "./Tail";
 import { ViewForm } from "./ViewForm";
-import { hasConditions, type View, viewOf, withView } from "./view";
+import { hasConditions, type View, viewOf } from "./view";
 
 export function MessagesPage({ topic }: { topic: string }) {
   const [query, patch] = useQuery();
@@ -28,20 +28,21 @@ export function MessagesPage({ topic }: { topic: string }) {
         : "Read these records";
 
   function show(next: View) {
-    navigate(href(["topics", topic], withView(query, next)));
+    navigate(href(["topics", topic], viewOf(new URLSearchParams(next))));
     setRuns(runs + 1);
   }
 
   const produce = (
-    <Button kind="primary" changes onClick={() => setProducing(true)}>
+    <Button changes onClick={() => setProducing(true)}>
       Produce
     </Button>
   );
   return (
     <TopicPage topic={topic} tab="messages" actions={produce}>
-      <ViewForm view={view} onShow={show} />
+      <ViewForm view={view} onShow={show}>
+        <Commands recipes={[[title, readView(topic, view)]]} />
+      </ViewForm>
       <List key={runs + queryString(view)} topic={topic} view={view} />
-      <Commands recipes={[[title, readView(topic, view)]]} />
       {offset && (
         <Dialog wide title={`Partition ${partition}, offset ${offset}`} onClose={() => patch({ record: null })}>
           <RecordView topic={topic} partition={partition} offset={offset} />

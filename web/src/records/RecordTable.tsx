@@ -18,7 +18,7 @@ export function RecordTable({ topic, rows, status, empty }: Props) {
   const values = useDecoder(topic, "value");
   return (
     <div class="table">
-      <div class="row spread">
+      <div class="row spread record-tools">
         <div class="row">{status}</div>
         <FormatPicker topic={topic} />
       </div>

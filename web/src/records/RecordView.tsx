@@ -22,9 +22,15 @@ const reasons = {
   marker: "This offset holds the marker that ends a transaction. Consumers do not see markers.",
 };
 
+/** Says whether a reader of committed records may miss it. */
+function isUncommitted(record: Detail, transaction: Transaction | null): boolean {
+  return record.withheld || (transaction !== null && transaction.outcome !== "committed");
+}
+
 export function RecordView({ topic, partition, offset }: Where) {
   const finding = useResource<Finding>("record", { topic, partition, offset });
-  const onwards = href(["topics", topic], { from: "offset", at: offset, partition });
+  const uncommitted = finding.data?.record && isUncommitted(finding.data.record, finding.data.transaction) ? 1 : null;
+  const onwards = href(["topics", topic], { from: "offset", at: offset, partition, uncommitted });
   const place = { partition: Number(partition), offset: Number(offset) };
   return (
     <Loaded of={finding}>
@@ -56,13 +62,11 @@ function Present({ topic, record, transaction, onwards }: Props) {
   const content = useMemo(() => contentOf(record), [record]);
   const isCut = (part: "key" | "value") => (content[part]?.length ?? 0) < record[`${part}_size`];
   const whole = !isCut("key") && !isCut("value") && content.headers.length === record.header_count;
-  const recipes: [string, Recipe][] = [
-    ["Read this record", readRecord(topic, record, record.withheld || transaction?.outcome === "aborted")],
-  ];
+  const recipes: [string, Recipe][] = [["Read this record", readRecord(topic, record, isUncommitted(record, transaction))]];
   if (whole) recipes.push(["Produce it again", produceRecord(topic, () => content, `${record.partition}`)]);
   return (
     <>
-      <div class="row spread">
+      <div class="row spread record-tools">
         <div class="row">
           <Copy label="Copy link" text={new URL(permalink(topic, record), location.href).href} />
           <a class="button" href={onwards}>

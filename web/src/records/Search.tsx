@@ -43,7 +43,7 @@ function add(found: Found, before: Found, line: Progress, ms: number): Found {
 function scope({ uncommitted, partition, since }: View): string {
   const records = uncommitted === "1" ? "committed and uncommitted records" : "committed records";
   const where = partition ? `partition ${count(Number(partition))}` : "all partitions";
-  return `The search covers the ${records} of ${where}, from ${since ? time(Number(since)) : "the oldest"} on. It compares stored bytes, not decoded fields.`;
+  return `The search covers the ${records} of ${where}, from ${since ? time(Number(since)) : "the oldest"} on. It compares stored bytes, not decoded fields. Matches are listed as they are found.`;
 }
 
 export function Search({ topic, view }: { topic: string; view: View }) {

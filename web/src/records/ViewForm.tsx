@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { time } from "../app/format";
 import { queryString } from "../app/router";
@@ -39,7 +40,7 @@ function hasFilters(view: View): boolean {
   return hasConditions({ ...view, q: "" }) || Boolean(view.regexp || view.ignore_case || view.uncommitted);
 }
 
-export function ViewForm({ view, onShow }: { view: View; onShow: (view: View) => void }) {
+export function ViewForm({ view, onShow, children }: { view: View; onShow: (view: View) => void; children: ComponentChildren }) {
   const [draft, setDraft] = useState(view);
   const [expanded, setExpanded] = useState(hasFilters(view));
   useLayoutEffect(() => {
@@ -52,7 +53,8 @@ export function ViewForm({ view, onShow }: { view: View; onShow: (view: View) =>
 
   function submit(event: Event) {
     event.preventDefault();
-    onShow(searches && !live ? { ...draft, from: "", at: "" } : draft);
+    const since = draft.since || (draft.from === "time" && draft.at) || "";
+    onShow(searches && !live ? { ...draft, since, from: "", at: "" } : draft);
   }
 
   function startFrom(from: string) {
@@ -84,10 +86,11 @@ export function ViewForm({ view, onShow }: { view: View; onShow: (view: View) =>
           <Button aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>
             {expanded ? "Hide filters" : "More filters"}
           </Button>
-          {hasConditions(view) && <Button onClick={() => onShow({ from: view.from })}>Clear</Button>}
+          {hasConditions(view) && <Button onClick={() => onShow({ from: live ? "live" : "" })}>Clear</Button>}
         </div>
       </Toolbar>
       {expanded && <Filters inputs={inputs} />}
+      {children}
     </form>
   );
 }

@@ -11,14 +11,6 @@ export function viewOf(query: URLSearchParams): View {
   return Object.fromEntries(names.map((name) => [name, query.get(name)]).filter(([, value]) => value));
 }
 
-/** Puts a view into a query in place of the last one. Other parameters, such as formats, stay. */
-export function withView(query: URLSearchParams, view: View): URLSearchParams {
-  const next = new URLSearchParams(query);
-  for (const name of [...names, "cursor", "record"]) next.delete(name);
-  for (const [name, value] of Object.entries(view)) if (value) next.set(name, value);
-  return next;
-}
-
 export function hasConditions(view: View): boolean {
   return conditions.some((name) => view[name]);
 }
