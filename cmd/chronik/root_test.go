@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,30 +60,21 @@ func TestEveryCommandIsComplete(t *testing.T) {
 	})
 }
 
-// Each example is taken by the real tree, whose commands are replaced by ones that do nothing.
-func TestExamplesParse(t *testing.T) {
-	invocation := regexp.MustCompile(`(?m)^(?:[^#\n]*[|&])? *chronik ((?:'[^']*'|"[^"]*"|[^|&<>#\n])*)`)
-	word := regexp.MustCompile(`(?:'[^']*'|"[^"]*"|\S)+`)
+// Each example is a line of a script, word for word, so TestScripts runs it.
+func TestEveryExampleIsRun(t *testing.T) {
+	waiting := regexp.MustCompile(`(?m)^eventually ('[^']*'|\S+) `)
+	lines := strings.Split(waiting.ReplaceAllString(readAll(t, "testdata/script/examples*.txtar"), ""), "\n")
 	eachCommand(newRoot(&cli.Env{}), func(c *cobra.Command) {
-		examples := invocation.FindAllStringSubmatch(strings.ReplaceAll(c.Example, "\\\n", ""), -1)
-		if c.Example != "" && len(examples) == 0 {
-			t.Errorf("no example of %s is understood", c.CommandPath())
-		}
-		for _, example := range examples {
-			args := word.FindAllString(example[1], -1)
-			for i := range args {
-				args[i] = strings.Trim(args[i], `'"`)
+		for example := range strings.Lines(c.Example) {
+			example = strings.TrimSpace(example)
+			if example == "" || example[0] == '#' {
+				continue
 			}
-			var out strings.Builder
-			env := &cli.Env{Out: &out, Err: &out}
-			root, ran := newRoot(env), false
-			eachCommand(root, func(c *cobra.Command) {
-				if c.Runnable() {
-					c.RunE = func(*cobra.Command, []string) error { ran = true; return nil }
-				}
-			})
-			if env.Run(t.Context(), root, args); !ran {
-				t.Errorf("chronik %s: %s", example[1], &out)
+			if strings.Contains(example, " | ") {
+				example = "exec sh -c '" + strings.ReplaceAll(example, "'", "''") + "'"
+			}
+			if !slices.Contains(lines, example) {
+				t.Errorf("add this line to one of testdata/script/examples*.txtar: %s", example)
 			}
 		}
 	})
