@@ -33,7 +33,7 @@ func newWorld(t *testing.T) world {
 	cluster, err := client.Open(w.ctx, options)
 	w.must(err)
 	t.Cleanup(cluster.Close)
-	w.call = endpoint.Call{Cluster: cluster, Options: options}
+	w.call = endpoint.Call{Cluster: cluster, Options: options, Node: 1}
 	_, err = cluster.CreateTopic(w.ctx, 1, 1, nil, "t")
 	w.must(err)
 	w.produce(10)

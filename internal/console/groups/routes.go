@@ -21,12 +21,14 @@ const (
 
 // Routes are those of this area.
 func Routes() []endpoint.Route {
+	const offsets = "__consumer_offsets"
+	missing := withStatus(consumers.ErrNoGroup)
 	return []endpoint.Route{
 		endpoint.Get("groups", list),
-		endpoint.Get("group", describe),
-		endpoint.Get("group/trend", trend),
-		endpoint.Get("group/past", past),
-		endpoint.Get("group/reset-preview", previewReset),
+		endpoint.Get("group", describe).Coordinated(offsets, missing),
+		endpoint.Get("group/trend", trend).Coordinated(offsets, missing),
+		endpoint.Get("group/past", past).Coordinated(offsets, missing),
+		endpoint.Get("group/reset-preview", previewReset).Coordinated(offsets, missing),
 		endpoint.Post("group/reset", reset),
 		endpoint.Post("group/delete", remove),
 	}

@@ -15,12 +15,14 @@ import (
 // lookMax is how long a node is waited for.
 const lookMax = 2 * time.Second
 
+var errUnknown = endpoint.NotFound("There is no such transactional id. An unused one expires after transactional.id.expiration.ms.")
+
 // Routes are those of this area.
 func Routes() []endpoint.Route {
 	return []endpoint.Route{
 		endpoint.Get("transactions", list),
 		endpoint.Get("transactions/holds", holds),
-		endpoint.Get("transaction", describe),
+		endpoint.Get("transaction", describe).Coordinated("__transaction_state", errUnknown),
 	}
 }
 
@@ -63,7 +65,7 @@ func describe(ctx context.Context, c endpoint.Call) (description, error) {
 	defer cancel()
 	d, err := transactors.Describe(ctx, c.Cluster, c.Query.Get("id"))
 	if errors.Is(err, transactors.ErrUnknown) {
-		err = endpoint.NotFound("There is no such transactional id. An unused one expires after transactional.id.expiration.ms.")
+		err = errUnknown
 	}
 	return description{transactionOf(d.Listed, d.TimeoutMillis, d.StartMillis), d.ProducerEpoch, d.Partitions}, err
 }
