@@ -37,7 +37,7 @@ type Row struct {
 // layers is the table. Think of the arrows before changing it: a new edge upwards or
 // sideways makes two packages one.
 func layers() []Row {
-	return slices.Concat(brokerLayers(), cliLayers(), benchLayers(), nodesLayers(), testLayers())
+	return slices.Concat(brokerLayers(), clientLayers(), consoleLayers(), cliLayers(), benchLayers(), nodesLayers(), testLayers())
 }
 
 // brokerLayers are the broker, and what runs it.
@@ -65,6 +65,7 @@ func brokerLayers() []Row {
 		{Package: "internal/properties", Layer: layerFormat},
 		{Package: "internal/record", Layer: layerFormat},
 		{Package: "internal/settings", Layer: layerFormat},
+		{Package: "internal/nodeinfo", Layer: layerFormat},
 		{Package: "internal/wire", Layer: layerFormat},
 		{Package: "internal/wire/schemagen", Layer: layerFormat, Beside: []string{"internal/wire"}},
 
@@ -80,6 +81,7 @@ func brokerLayers() []Row {
 
 		{Package: "internal/replica", Layer: layerReplication},
 		{Package: "internal/throttle", Layer: layerReplication},
+		{Package: "internal/nodeinfo/timeline", Layer: layerReplication},
 		{Package: "internal/partition", Layer: layerReplication, Beside: []string{"internal/replica"}},
 		{Package: "internal/peer", Layer: layerReplication},
 		{Package: "internal/replication", Layer: layerReplication, Beside: []string{"internal/replica", "internal/partition", "internal/throttle"}},
@@ -95,10 +97,12 @@ func brokerLayers() []Row {
 		{Package: "internal/coordinator/group/tasks", Layer: layerCoordinator},
 		{Package: "internal/coordinator/group/topology", Layer: layerCoordinator},
 		{Package: "internal/coordinator/group/insight", Layer: layerCoordinator, Beside: []string{"internal/coordinator/group/history"}},
+		{Package: "internal/coordinator/group/trend", Layer: layerCoordinator, Beside: []string{"internal/coordinator/group/insight"}},
 		{Package: "internal/coordinator/group/undo", Layer: layerCoordinator, Beside: []string{"internal/coordinator", "internal/coordinator/codec"}},
 		{Package: "internal/coordinator/group", Layer: layerCoordinator,
 			Beside: []string{"internal/coordinator", "internal/coordinator/codec", "internal/coordinator/group/assignor", "internal/coordinator/group/history", "internal/coordinator/group/tasks",
-				"internal/coordinator/group/topology", "internal/coordinator/sharestate", "internal/coordinator/group/insight", "internal/coordinator/group/undo", "internal/relay"}},
+				"internal/coordinator/group/topology", "internal/coordinator/sharestate", "internal/coordinator/group/insight", "internal/coordinator/group/undo", "internal/relay",
+				"internal/coordinator/group/trend"}},
 		{Package: "internal/coordinator/transaction", Layer: layerCoordinator, Beside: []string{"internal/coordinator"}},
 		{Package: "internal/relay", Layer: layerCoordinator, Beside: []string{"internal/coordinator/codec"}},
 		{Package: "internal/share/inflight", Layer: layerCoordinator, Beside: []string{"internal/coordinator/sharestate"}},
@@ -109,10 +113,12 @@ func brokerLayers() []Row {
 		{Package: "internal/server", Layer: layerRequests},
 		{Package: "internal/api", Layer: layerRequests, Beside: []string{"internal/server"}},
 
-		{Package: "internal/config", Layer: layerProcess},
+		{Package: "internal/config", Layer: layerProcess,
+			Beside: []string{"internal/console", "internal/console/login", "internal/console/oidc", "internal/console/session"}},
 		{Package: "internal/metrics", Layer: layerProcess},
 		{Package: "internal/admin", Layer: layerProcess, Beside: []string{"internal/metrics"}},
-		{Package: "internal/broker", Layer: layerProcess, Beside: []string{"internal/config", "internal/metrics", "internal/admin"}},
+		{Package: "internal/broker", Layer: layerProcess,
+			Beside: []string{"internal/config", "internal/metrics", "internal/admin", "internal/console", "internal/console/login"}},
 
 		{Package: "internal/setup", Layer: layerProcess},
 		{Package: "internal/localcluster", Layer: layerProcess, Beside: []string{"internal/nodes"}},
@@ -133,6 +139,53 @@ func brokerLayers() []Row {
 	}
 }
 
+// clientLayers are what the command line and the console share.
+func clientLayers() []Row {
+	return []Row{
+		{Package: "internal/client/consumers", Layer: layerProcess, Beside: []string{"internal/client", "internal/client/position"}},
+		{Package: "internal/client/origin", Layer: layerProcess, Beside: []string{"internal/client"}},
+		{Package: "internal/client/position", Layer: layerProcess},
+		{Package: "internal/client/rights", Layer: layerProcess, Beside: []string{"internal/client"}},
+		{Package: "internal/client/scan", Layer: layerProcess, Beside: []string{"internal/client", "internal/client/position"}},
+		{Package: "internal/client/search", Layer: layerProcess, Beside: []string{"internal/client/position", "internal/client/scan"}},
+		{Package: "internal/client/survey", Layer: layerProcess, Beside: []string{"internal/client"}},
+		{Package: "internal/client/transactors", Layer: layerProcess, Beside: []string{"internal/client"}},
+	}
+}
+
+// consoleLayers are the web console. It is a client, so it imports none of a node's components.
+func consoleLayers() []Row {
+	return []Row{
+		{Package: "internal/console/endpoint", Layer: layerProcess, Alone: true, Beside: []string{"internal/client"}},
+		{Package: "internal/console/oidc", Layer: layerProcess, Alone: true, Beside: []string{"internal/certificate"}},
+		{Package: "internal/console/login", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/certificate", "internal/client", "internal/console/oidc"}},
+		{Package: "internal/console/session", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/client", "internal/console/endpoint", "internal/console/login"}},
+		{Package: "internal/console/access", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/acl", "internal/client/origin", "internal/client/rights", "internal/console/endpoint", "internal/model",
+				"internal/quota"}},
+		{Package: "internal/console/cluster", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/client", "internal/client/survey", "internal/console/endpoint", "internal/model", "internal/nodeinfo"}},
+		{Package: "internal/console/configs", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/client", "internal/client/origin", "internal/console/endpoint", "internal/isr", "internal/settings"}},
+		{Package: "internal/console/groups", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/client", "internal/client/consumers", "internal/client/position", "internal/console/endpoint", "internal/coordinator/group/insight",
+				"internal/model"}},
+		{Package: "internal/console/records", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/client/scan", "internal/client/search", "internal/console/endpoint", "internal/record"}},
+		{Package: "internal/console/topics", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/client", "internal/client/survey", "internal/console/endpoint", "internal/model", "internal/nodeinfo",
+				"internal/release"}},
+		{Package: "internal/console/transactions", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/client", "internal/client/transactors", "internal/console/endpoint"}},
+		{Package: "internal/console", Layer: layerProcess, Alone: true,
+			Beside: []string{"internal/client", "internal/console/access", "internal/console/cluster", "internal/console/configs", "internal/console/endpoint",
+				"internal/console/groups", "internal/console/login", "internal/console/oidc", "internal/console/records", "internal/console/session",
+				"internal/console/topics", "internal/console/transactions", "internal/model", "internal/release"}},
+	}
+}
+
 // cliLayers are the chronik command line. A broker links only doctor/host of it.
 func cliLayers() []Row {
 	return []Row{
@@ -141,25 +194,21 @@ func cliLayers() []Row {
 		{Package: "internal/doctor/gather", Layer: layerProcess, Beside: []string{"internal/client", "internal/doctor"}},
 
 		{Package: "internal/cli", Layer: layerCommand},
-		{Package: "internal/client/position", Layer: layerProcess},
 		{Package: "internal/cli/access", Layer: layerCommand, Beside: []string{"internal/cli"}},
 		{Package: "internal/cli/backup", Layer: layerCommand,
-			Beside: []string{"internal/cli", "internal/cli/backup/archive", "internal/client/position", "internal/client/scan"}},
+			Beside: []string{"internal/cli", "internal/cli/backup/archive"}},
 		{Package: "internal/cli/backup/archive", Layer: layerCommand},
 		{Package: "internal/cli/cheat", Layer: layerCommand, Beside: []string{"internal/cli"}},
-		{Package: "internal/cli/cluster", Layer: layerCommand, Beside: []string{"internal/cli", "internal/client/survey"}},
-		{Package: "internal/client/survey", Layer: layerProcess, Beside: []string{"internal/client"}},
+		{Package: "internal/cli/cluster", Layer: layerCommand, Beside: []string{"internal/cli"}},
 		{Package: "internal/cli/doctor", Layer: layerCommand, Beside: []string{"internal/cli"}},
-		{Package: "internal/cli/group", Layer: layerCommand, Beside: []string{"internal/cli", "internal/client/position"}},
+		{Package: "internal/cli/group", Layer: layerCommand, Beside: []string{"internal/cli"}},
 		{Package: "internal/cli/logfile", Layer: layerCommand, Beside: []string{"internal/cli", "internal/cli/logfile/inspect"}},
 		{Package: "internal/cli/logfile/inspect", Layer: layerCommand},
 		{Package: "internal/cli/node", Layer: layerCommand,
-			Beside: []string{"internal/cli", "internal/cli/cluster", "internal/client/survey"}},
+			Beside: []string{"internal/cli", "internal/cli/cluster"}},
 		{Package: "internal/cli/profile", Layer: layerCommand, Beside: []string{"internal/cli"}},
 		{Package: "internal/cli/topic", Layer: layerCommand,
-			Beside: []string{"internal/cli", "internal/client/position", "internal/client/scan", "internal/client/search"}},
-		{Package: "internal/client/scan", Layer: layerProcess, Beside: []string{"internal/client/position", "internal/client"}},
-		{Package: "internal/client/search", Layer: layerProcess, Beside: []string{"internal/client/position", "internal/client/scan"}},
+			Beside: []string{"internal/cli"}},
 		{Package: "internal/cli/txn", Layer: layerCommand, Beside: []string{"internal/cli"}},
 		{Package: "cmd/chronik", Layer: layerCommand,
 			Beside: []string{"internal/cli", "internal/cli/access", "internal/cli/backup", "internal/cli/cheat", "internal/cli/cluster",
@@ -219,7 +268,7 @@ func testLayers() []Row {
 		{Package: "test", Layer: layerCommand, Alone: true,
 			Beside: []string{"test/acceptance", "test/catchup", "test/failover", "test/faults", "test/figures",
 				"test/figures/many", "test/figures/metadata", "test/guard", "test/interop", "test/profile",
-				"test/stress", "test/operator"}},
+				"test/stress", "test/operator", "test/console"}},
 		{Package: "test/checks", Layer: layerCommand, Alone: true, Beside: []string{"internal/nodes/command"}},
 		{Package: "test/interop", Layer: layerCommand, Alone: true,
 			Beside: []string{"internal/nodes", "internal/nodes/command", "test/checks", "internal/nodes/install", "internal/nodes/kafka",
@@ -235,7 +284,13 @@ func testLayers() []Row {
 		{Package: "test/failover", Layer: layerCommand, Alone: true,
 			Beside: []string{"internal/bench/machine", "internal/nodes/command", "internal/nodes/install", "internal/nodes/kafka", "internal/nodes/cluster", "internal/nodes/nets"}},
 		{Package: "test/catchup", Layer: layerCommand, Alone: true, Beside: []string{"internal/bench/machine", "internal/nodes/cluster"}},
-		{Package: "test/operator", Layer: layerCommand, Alone: true, Beside: []string{"internal/bench/machine", "internal/nodes/cluster"}},
+		{Package: "test/operator", Layer: layerCommand, Alone: true,
+			Beside: []string{"internal/bench/machine", "internal/nodes/cluster", "test/haystack"}},
+		{Package: "test/haystack", Layer: layerCommand, Alone: true},
+		{Package: "test/console", Layer: layerCommand, Alone: true,
+			Beside: []string{"internal/nodes/command", "internal/nodes/install", "test/console/stage"}},
+		{Package: "test/console/stage", Layer: layerCommand, Alone: true,
+			Beside: []string{"internal/client", "internal/nodes/cluster", "internal/nodes/command", "internal/setup", "test/haystack"}},
 		{Package: "test/guard", Layer: layerCommand, Alone: true, Beside: []string{"internal/bench/machine"}},
 		{Package: "test/profile", Layer: layerCommand, Alone: true,
 			Beside: []string{"internal/nodes/cluster", "internal/bench/load", "internal/bench/machine", "internal/bench/payload", "internal/bench/target", "internal/client"}},
@@ -277,10 +332,10 @@ func restrictions() []Restriction {
 		{"go.etcd.io/raft/v3/...", []string{"internal/quorum"}, "the rest knows images, not Raft"},
 		{"github.com/spf13/cobra", []string{"cmd/chronik", "cmd/chronik-bench", "cmd/chronik-server", "internal/cli/..."}, "commands are thin; the work is below them"},
 		{"github.com/knadh/koanf/...", []string{"internal/config"}, "config alone reads flags, environment and files"},
-		{"github.com/twmb/franz-go/pkg/kgo", []string{"internal/bench", "internal/bench/groups", "internal/bench/load", "internal/bench/verify", "internal/brokertest", "internal/cli/...", "internal/client/...", "internal/doctor/gather", "test/operator", "test/catchup", "internal/nodes/cluster", "test/clients/members/golang", "test/clients/secured/golang", "test/clients/transactors/golang", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/interop", "test/steady", "test/stress"}, "a broker is no client"},
-		{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/balance/remote", "internal/bench/nodes", "internal/bench/target", "internal/brokertest", "internal/cli/...", "internal/client/...", "internal/doctor/gather", "test/operator", "test/catchup", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/interop"}, "a broker is no client"},
+		{"github.com/twmb/franz-go/pkg/kgo", []string{"internal/bench", "internal/bench/groups", "internal/bench/load", "internal/bench/verify", "internal/brokertest", "internal/cli/...", "internal/client/...", "internal/console/...", "test/console/...", "test/haystack", "internal/doctor/gather", "test/operator", "test/catchup", "internal/nodes/cluster", "test/clients/members/golang", "test/clients/secured/golang", "test/clients/transactors/golang", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/interop", "test/steady", "test/stress"}, "a broker is no client"},
+		{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/balance/remote", "internal/bench/nodes", "internal/bench/target", "internal/brokertest", "internal/cli/...", "internal/client/...", "internal/console/...", "test/console/...", "test/haystack", "internal/doctor/gather", "test/operator", "test/catchup", "test/failover", "test/faults/admin", "test/faults/load", "test/figures/many", "test/interop"}, "a broker is no client"},
 		{"github.com/prometheus/...", nil, "its init costs a start; see docs/adr/0007"},
-		{"net/http/...", []string{"internal/admin", "internal/cli", "internal/cli/node", "internal/client", "internal/sasl/oauth", "internal/sasl/oauth/oauthtest", "test/figures/many", "test/interop", "test/profile", "test/stress/meter"}, "only the admin listener, its readers and OAuth speak HTTP"},
+		{"net/http/...", []string{"internal/admin", "internal/cli", "internal/cli/node", "internal/client", "internal/console/...", "test/console/...", "internal/sasl/oauth", "internal/sasl/oauth/oauthtest", "test/figures/many", "test/interop", "test/profile", "test/stress/meter"}, "only the admin listener, the console, their readers and OAuth speak HTTP"},
 		{"github.com/hanwen/go-fuse/v2/...", []string{"test/faults/mount"}, "the disk below it can be tested without a mount"},
 		{"unsafe", nil, "bytes are bytes"},
 		{"log", nil, "logs go to an injected slog.Logger"},
