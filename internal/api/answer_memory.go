@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/meta"
+	"github.com/chronik/chronik/internal/nodeinfo"
 	"github.com/chronik/chronik/internal/server"
 )
 
@@ -153,6 +154,10 @@ func (c call) expected(kreq kmsg.Request) int64 {
 			default:
 				n += topicConfigsBytes
 			}
+		}
+	case *kmsg.DescribeClusterRequest:
+		if q, ok := nodeinfo.Asked(r); ok {
+			n += c.reportBytes(q)
 		}
 	case *kmsg.CreateTopicsRequest:
 		n += int64(len(r.Topics)) * topicConfigsBytes

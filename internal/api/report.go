@@ -50,6 +50,19 @@ func (c call) report(q nodeinfo.Question) *nodeinfo.Report {
 	return r
 }
 
+// reportBytes is about what a report takes while it is made.
+func (c call) reportBytes(q nodeinfo.Question) (n int64) {
+	if q.Layout || q.Logs && !q.Moving {
+		for _, t := range c.reportedTopics(q) {
+			n += 2 * describedBytes(t) // as structures, and as JSON
+		}
+	}
+	if q.Traffic {
+		n += int64(c.image.Topics.Len()) * topicBytes
+	}
+	return n + int64(min(max(q.Changes, 0), changesMax))*2*factBytesMax
+}
+
 // reportedTopics are those that are asked for and that the client may describe.
 func (c call) reportedTopics(q nodeinfo.Question) []*meta.Topic {
 	topics := []*meta.Topic{c.image.Topics.ByName(q.Topic)}
@@ -81,14 +94,22 @@ func (c call) reportLayout(q nodeinfo.Question, limited bool) *nodeinfo.Layout {
 
 func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 	out := nodeinfo.Topic{Name: t.Name, ID: t.ID.String(), Internal: t.Internal, Partitions: make([]nodeinfo.Partition, len(t.Partitions))}
-	if !limited || c.sees(acl.DescribeConfigs, acl.Topic, t.Name) {
-		least, _ := c.h.topicLayers(c.image, t).TopicSetting("min.insync.replicas")
-		out.MinISR, _ = strconv.Atoi(least.Value) // 0 is unknown
+	setting, _ := c.h.topicLayers(c.image, t).TopicSetting("min.insync.replicas")
+	least, _ := strconv.Atoi(setting.Value) // 0 is unknown
+	if c.sees(acl.DescribeConfigs, acl.Topic, t.Name) {
+		out.MinISR = least
 	}
 	for i := range t.Partitions {
 		p, to := &t.Partitions[i], &out.Partitions[i]
 		to.Leader, to.Replicas, to.Marks = int32(p.Leader), ids(p.Replicas), c.h.Self.Timeline.Partition(t.ID, model.Partition(i))
 		to.ISR = slices.DeleteFunc(ids(p.ISR), func(id int32) bool { return slices.Contains(p.Lost, model.NodeID(id)) })
+		live := len(to.ISR)
+		for _, id := range offlineReplicas(c.image, p) {
+			if slices.Contains(to.ISR, int32(id)) {
+				live--
+			}
+		}
+		to.UnderMinISR = p.Leader != model.NoNode && live < min(least, len(p.Target()), p.Copies())
 		if limited {
 			to.Moving = nodeinfo.Since{}
 		} else {

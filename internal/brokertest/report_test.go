@@ -61,7 +61,7 @@ func TestReportHasOnlyWhatTheClientMayDescribe(t *testing.T) {
 	f(asker, "machine traffic quorum hidden alice", `secret open" open-0 throttled`)
 	describe := []grant{{acl.Describe, acl.Cluster}, {acl.Describe, acl.Topic}, {acl.Describe, acl.Group}}
 	b.grantOnly("open", describe...)
-	f(asker, `open-0=1 "open-0" "open","records_in":1`, "secret zstd cleanup.policy throttled")
+	f(asker, `open-0=1 "open-0" "open","records_in":1 "min_isr":0`, "secret zstd cleanup.policy throttled")
 	b.grantOnly("open", append(describe, grant{acl.DescribeConfigs, acl.Topic}, grant{acl.DescribeConfigs, acl.Cluster})...)
-	f(asker, "zstd cleanup.policy throttled", "secret")
+	f(asker, `zstd cleanup.policy throttled "min_isr":1`, "secret under_min_isr")
 }

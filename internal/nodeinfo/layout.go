@@ -33,7 +33,7 @@ type Topic struct {
 	Name     string `json:"name"`
 	ID       string `json:"id"`
 	Internal bool   `json:"internal,omitempty"`
-	// MinISR is min.insync.replicas; 0 if the client may not know it.
+	// MinISR is min.insync.replicas; 0 without DESCRIBE_CONFIGS on the topic.
 	MinISR     int         `json:"min_isr"`
 	Partitions []Partition `json:"partitions"`
 }
@@ -46,6 +46,8 @@ type Partition struct {
 	ISR      []int32 `json:"isr"`
 	Adding   []int32 `json:"adding,omitempty"`
 	Removing []int32 `json:"removing,omitempty"`
+	// UnderMinISR is set if it has a leader and refuses acks=all, also where MinISR is not told.
+	UnderMinISR bool `json:"under_min_isr,omitempty"`
 	Marks
 }
 

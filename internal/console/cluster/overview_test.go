@@ -42,6 +42,8 @@ func TestVerdicts(t *testing.T) {
 	f("degraded; Node 3 is down since 5; out-of-sync since 5")
 	p.ISR, p.OutOfSync.Time, p.Shrunk = []int32{2}, 3, 4
 	f("unavailable; under-min-isr since 4; out-of-sync since 3")
+	p.ISR, p.UnderMinISR, l.Topics[0].MinISR = []int32{2}, true, 0
+	f("unavailable; under-min-isr; out-of-sync")
 	p.Leader, p.Offline.Time = -1, 7
 	f("unavailable; offline since 7")
 	r.Silent = []int32{2, 3} // but the controller hears them

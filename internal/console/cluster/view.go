@@ -101,7 +101,7 @@ func (v *view) describe(t *nodeinfo.Topic, i int) partition {
 		lastLoss = 0
 	}
 	add(!led, offline, known(cmp.Or(p.Offline, v.downSince[p.Leader])))
-	add(s.UnderMinISR(v.down), underMinISR, known(nodeinfo.Since{Time: lastLoss, OrEarlier: true}))
+	add(led && p.UnderMinISR || s.UnderMinISR(v.down), underMinISR, known(nodeinfo.Since{Time: lastLoss, OrEarlier: true}))
 	add(s.UnderReplicated(v.down), outOfSync, short)
 	moves := len(p.Adding)+len(p.Removing) > 0
 	add(moves, moving, known(p.Moving))

@@ -26,6 +26,7 @@ export function Verdict({ overview, stale }: { overview: Overview; stale: boolea
         {!stale && status === "healthy" && <p>Every node is up, and no partition is out of sync.</p>}
         <Findings findings={findings} overview={overview} />
         {limited && <p>Only the topics that you may describe are counted.</p>}
+        {overview.nodes.some((node) => node.state === "up" && !node.machine) && <p>Not all disks could be checked.</p>}
         {hidden_topics > 0 && <p>This leaves out {plural(hidden_topics, "topic")} that you may not describe.</p>}
       </div>
     </section>
