@@ -293,11 +293,12 @@ func (b *clustered) handOver() {
 		b.logger.Warn("Stopping without having handed over: no controller has answered in time", "error", err)
 		return
 	}
-	if ended := b.office.Ended(); ended != nil {
+	if ended := b.office.Ended(); ended != nil && len(b.quorum.Members().Voters) > 1 {
 		if err := b.quorum.Yield(ctx); err == nil {
 			select {
 			case <-ended:
 			case <-ctx.Done():
+				b.logger.Info("No other voter has taken the metadata quorum over")
 			}
 		}
 	}

@@ -186,3 +186,16 @@ func TestAClusterOfTwoSaysWhatItCannotDo(t *testing.T) {
 		}
 	}
 }
+
+// The only voter has nobody to hand the quorum to. Waiting for that would hold up each stop for three seconds.
+func TestTheOnlyVoterWaitsForNoSuccessor(t *testing.T) {
+	g := &grown{T: t, layout: newLayout(t)}
+	g.kafka[0] = FreePort(t)
+	g.start(1, g.joined(1, "--bootstrap")...)
+	if err := g.nodes[0].Interrupt(Context(t)); err != nil {
+		t.Fatal(err)
+	}
+	if log := g.nodes[0].Log(); strings.Contains(log, "No other voter") || !strings.Contains(log, "Handed leadership over") {
+		t.Error(log)
+	}
+}
