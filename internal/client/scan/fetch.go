@@ -114,13 +114,17 @@ func (s *reading) take(ctx context.Context, f *fetch) error {
 	if queue := slices.Concat(s.queues[f.leader], hungry, served); len(queue) > 0 {
 		s.queues[f.leader] = queue
 	}
-	if wait := s.pace.spend(time.Now(), f.bytes, s.BytesPerSecond); wait > 0 {
+	return nil
+}
+
+// pay books bytes and the work so far, and waits while the budget is in debt.
+func (s *reading) pay(ctx context.Context, bytes int) {
+	if wait := s.pace.spend(time.Now(), bytes, s.BytesPerSecond); wait > 0 {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
 		}
 	}
-	return nil
 }
 
 // watermark is how far the leader lets this reader read.
@@ -134,10 +138,10 @@ func (r *Reader) watermark(answer *kmsg.FetchResponseTopicPartition) int64 {
 // advance moves a cursor over a good answer. silent says that the broker had room, and sent nothing.
 func (s *reading) advance(c *cursor, answer *kmsg.FetchResponseTopicPartition, silent bool) error {
 	from, began := c.From, time.Now()
-	if err := c.decode(answer, cmp.Or(s.BatchBytesMax, decompressedBytesMax), s.visitor); err != nil {
+	err := c.decode(answer, cmp.Or(s.BatchBytesMax, decompressedBytesMax), s.visitor)
+	if s.pace.work += time.Since(began); err != nil {
 		return err
 	}
-	s.pace.work += time.Since(began)
 	c.failingSince = time.Time{}
 	if !silent || c.To == Endless {
 		c.silences = 0

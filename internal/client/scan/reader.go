@@ -91,6 +91,9 @@ func (r *Reader) Read(ctx context.Context, ranges []Range, v Visitor) error {
 			s.unplaced = append(s.unplaced, &cursor{Range: one})
 		}
 	}
+	if len(s.unplaced) > 0 {
+		s.pay(ctx, 0)
+	}
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -118,7 +121,11 @@ func (r *Reader) Read(ctx context.Context, ranges []Range, v Visitor) error {
 			retry, err = nil, s.place(ctx)
 		case f := <-answers:
 			delete(s.busy, f.leader)
-			err = s.take(ctx, f)
+			if err = s.take(ctx, f); err == nil {
+				s.pay(ctx, f.bytes)
+			} else {
+				s.pace.spend(time.Now(), f.bytes, s.BytesPerSecond) // the next Read waits for it
+			}
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {

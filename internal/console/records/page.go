@@ -60,6 +60,11 @@ func readPage(ctx context.Context, s *source) (page, error) {
 // that is later than the mark, since that one came after the first page. The first page sets the mark.
 func (s *source) lanesBackwards(ctx context.Context, c *cursor) (lanes []*lane) {
 	first, newest := c.mark < 0, s.list(ctx, maxTimestamp, s.Uncommitted)
+	if missing := s.gaps().Unavailable; first && len(missing) <= stagePartitions {
+		for _, p := range missing { // the mark says nothing of them: they begin at their ends when they are back
+			c.offsets[p] = math.MaxInt64
+		}
+	}
 	var later map[int32]listed
 	if !first && c.mark < math.MaxInt64 {
 		later = s.list(ctx, c.mark+1, s.Uncommitted)

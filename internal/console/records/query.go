@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/chronik/chronik/internal/client/search"
 	"github.com/chronik/chronik/internal/console/endpoint"
 )
@@ -20,7 +22,27 @@ const (
 	// Matching costs up to one step for each instruction and byte, and cannot be stopped within a record.
 	patternBytesMax        = 500
 	patternInstructionsMax = 600
+	stepsMax               = 1 << 27 // for one record: a second or two
 )
+
+// filter is a query with its price.
+type filter struct {
+	search.Query
+	instructions int64 // of its patterns, but for plain texts, which are found fast
+}
+
+// matches counts a record as oversized if matching it could take too long.
+func (s *source) matches(f *filter, r *kgo.Record) bool {
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Value)
+	}
+	if int64(size)*f.instructions > stepsMax {
+		s.oversized++
+		return false
+	}
+	return f.Matches(r)
+}
 
 func number(query url.Values, name string) (int64, error) {
 	if query.Get(name) == "" {
@@ -39,10 +61,10 @@ func filtered(query url.Values) bool {
 }
 
 // conditions reads what records must have.
-func conditions(query url.Values) (q search.Query, mistake error) {
+func conditions(query url.Values) (q filter, mistake error) {
 	written := search.Syntax{Fixed: query.Get("regexp") != "1", IgnoreCase: query.Get("ignore_case") == "1"}
 	pattern := func(text string) *regexp.Regexp {
-		compiled, err := compile(written, text)
+		compiled, err := q.compile(written, text)
 		mistake = cmp.Or(mistake, err)
 		return compiled
 	}
@@ -53,7 +75,7 @@ func conditions(query url.Values) (q search.Query, mistake error) {
 		}
 		return time.UnixMilli(ms)
 	}
-	q = search.Query{Anywhere: pattern(query.Get("q")), Value: pattern(query.Get("value")), Since: when("since"), Until: when("until")}
+	q.Query = search.Query{Anywhere: pattern(query.Get("q")), Value: pattern(query.Get("value")), Since: when("since"), Until: when("until")}
 	if header := query.Get("header"); header != "" {
 		name, value, _ := strings.Cut(header, "=")
 		q.Headers = []search.Header{{Name: name, Value: pattern(value)}}
@@ -76,14 +98,18 @@ func conditions(query url.Values) (q search.Query, mistake error) {
 	return q, mistake
 }
 
-func compile(written search.Syntax, text string) (*regexp.Regexp, error) {
+func (f *filter) compile(written search.Syntax, text string) (*regexp.Regexp, error) {
 	if len(text) > patternBytesMax {
 		return nil, endpoint.Invalid("The text to search for is longer than %d bytes. Search for a part of it.", patternBytesMax)
 	}
-	if parsed, err := syntax.Parse(text, syntax.Perl); err == nil && !written.Fixed {
-		if program, err := syntax.Compile(parsed.Simplify()); err != nil || len(program.Inst) > patternInstructionsMax {
+	if parsed, err := syntax.Parse(text, syntax.Perl); err == nil && !written.Fixed && text != "" {
+		program, err := syntax.Compile(parsed.Simplify())
+		if err != nil || len(program.Inst) > patternInstructionsMax {
 			return nil, endpoint.Invalid("The regular expression is too large for the console. Use smaller counts in {}, or chronik topic grep.")
 		}
+		f.instructions += int64(len(program.Inst))
+	} else if written.IgnoreCase {
+		f.instructions += int64(len(text))
 	}
 	compiled, err := written.Compile(text)
 	if err != nil {

@@ -98,6 +98,8 @@ func TestLargeRecordsAreCutOrPassed(t *testing.T) {
 	if p := s.page(""); p.Gaps.Oversized != 1 || len(p.Records) != 1 || len(p.Records[0].Value) != records.RowValueBytes {
 		t.Errorf("%+v, %d records", p.Gaps, len(p.Records))
 	}
+	s.equal(s.hits("regexp=1&value=^.{9}", false), []string{"0/0"})
+	s.equal(s.hits("regexp=1&value=^.{99}", false), nil) // too many steps
 	if shown, missing := len(s.lookUp(0).Record.Value), s.lookUp(1).Missing; shown != records.PartBytesMax || missing != "oversized" {
 		t.Errorf("%d bytes, and %q", shown, missing)
 	}

@@ -1,8 +1,8 @@
 // Package records is the console's messages: pages of a topic, its live tail, search, one record, and
 // producing one.
 //
-// It keeps nothing between requests: a cursor tells the next request where to go on. All reading
-// shares one scan.Budget. Goroutines live only as long as the request that started them.
+// It keeps nothing between requests: a cursor tells the next request where to go on. All searches
+// and tails share one scan.Budget. Goroutines end with the request that started them.
 package records
 
 import (
@@ -21,8 +21,9 @@ const hurriedBytes = 32 << 20
 
 // service is what all requests share.
 type service struct {
-	budget scan.Budget
-	reads  chan struct{}
+	budget     scan.Budget // of searches and tails
+	pageBudget scan.Budget // apart, so that a slow search holds no page up
+	reads      chan struct{}
 }
 
 // Routes are the area's addresses.
@@ -47,6 +48,7 @@ func inTurn[T any](s *service, read func(context.Context, *source) (T, error)) f
 		select {
 		case s.reads <- struct{}{}:
 			defer func() { <-s.reads }()
+			from.Share(&s.pageBudget)
 			from.Hurry(hurriedBytes)
 			return read(ctx, from)
 		case <-ctx.Done():

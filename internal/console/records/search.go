@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client/scan"
-	"github.com/chronik/chronik/internal/client/search"
 	"github.com/chronik/chronik/internal/console/endpoint"
 )
 
@@ -37,7 +36,7 @@ type progress struct {
 // searching is one request of a search.
 type searching struct {
 	*source
-	wanted search.Query
+	wanted filter
 	send   func(any) error
 
 	stages [][]scan.Range
@@ -127,7 +126,7 @@ func (s *searching) left() int64 {
 func (s *searching) run(ctx context.Context) error {
 	s.line.Records, s.line.Total = []row{}, s.left()
 	visitor := scan.Visitor{Step: s.step, Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
-		if s.line.Searched++; s.wanted.Matches(r) {
+		if s.line.Searched++; s.matches(&s.wanted, r) {
 			s.line.Records, s.at.offsets[r.Partition] = append(s.line.Records, rowOf(r)), r.Offset+1
 			s.Hurry(0)
 			if s.hits++; s.hits == pageRows {

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client/scan"
-	"github.com/chronik/chronik/internal/client/search"
 	"github.com/chronik/chronik/internal/console/endpoint"
 )
 
@@ -29,6 +28,8 @@ const (
 	// A round ends after so many bytes. A filter gets more, since it has to see every record.
 	roundBytes         = 2 << 20
 	filteredRoundBytes = 8 << 20
+	// shareMin offsets of a partition are read, or none: its last alone may be a marker.
+	shareMin = 4
 	// behindMax is how long a tail tries to catch up before it jumps to the end.
 	behindMax = 2 * time.Second
 )
@@ -43,7 +44,7 @@ type news struct {
 
 // tailing is what lasts from round to round.
 type tailing struct {
-	wanted      search.Query
+	wanted      filter
 	filtered    bool
 	topic       kadm.TopicDetail // at the start
 	next        map[int32]int64
@@ -108,7 +109,7 @@ func (t *tailing) round(ctx context.Context, s *source) (news, error) {
 	defer cancel()
 	err := s.read(reading, ranges, scan.Visitor{
 		Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
-			if t.wanted.Matches(r) {
+			if s.matches(&t.wanted, r) {
 				line.add(r)
 			}
 			t.next[r.Partition] = r.Offset + 1
@@ -161,11 +162,11 @@ func (t *tailing) unread(s *source) (ranges []scan.Range) {
 }
 
 // keepNewest cuts ranges down to so many offsets together, and returns how many it has cut. Quiet
-// partitions keep all of theirs, and the others share the rest.
+// partitions are served first, and the others share the rest.
 func keepNewest(ranges []scan.Range, offsets int64) (skipped int64) {
 	slices.SortStableFunc(ranges, func(a, b scan.Range) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
 	for i, r := range ranges {
-		kept := min(r.To-r.From, offsets/int64(len(ranges)-i))
+		kept := min(r.To-r.From, offsets, max(shareMin, offsets/int64(len(ranges)-i)))
 		ranges[i].From, offsets, skipped = r.To-kept, offsets-kept, skipped+r.To-r.From-kept
 	}
 	return skipped

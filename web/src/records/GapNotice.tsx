@@ -45,7 +45,7 @@ export function GapNotice({ topic, gaps, lead }: { topic: string; gaps: Gaps; le
       )}
       {oversized > 0 && (
         <p>
-          {lead}: {plural(oversized, "offset")} in batches that are too large for the console. The <code>chronik</code> command reads them.
+          {lead}: {plural(oversized, "offset")} with records too large for the console. The <code>chronik</code> command reads them.
         </p>
       )}
     </Notice>
