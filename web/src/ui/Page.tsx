@@ -39,9 +39,9 @@ export function Page({ title, crumbs = [], badge, actions, children }: PageProps
   );
 }
 
-export function Tabs({ items, label = "Sections" }: { items: (Link & { current: boolean })[]; label?: string }) {
+export function Tabs({ items }: { items: (Link & { current: boolean })[] }) {
   return (
-    <nav class="tabs" aria-label={label}>
+    <nav class="tabs" aria-label="Sections">
       {items.map((item) => (
         <a key={item.href} href={item.href} aria-current={item.current ? "page" : undefined}>
           {item.label}
