@@ -25,9 +25,6 @@ func (c *scene) newConsumer(j joining) (member, error) {
 	} else {
 		opts = append(opts, kgo.Balancers(kgo.RangeBalancer())) // which takes one rebalance, not two
 	}
-	if j.InstanceID != "" {
-		opts = append(opts, kgo.InstanceID(j.InstanceID))
-	}
 	client, err := c.client(opts...)
 	return consumer{client}, err
 }

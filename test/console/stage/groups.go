@@ -23,8 +23,8 @@ type member interface {
 }
 
 type joining struct {
-	Group, Kind, ClientID, InstanceID string
-	Topics                            []string
+	Group, Kind, ClientID string
+	Topics                []string
 }
 
 func (j joining) clientID() kgo.Opt { return kgo.ClientID(cmp.Or(j.ClientID, j.Kind+"-client")) }

@@ -59,9 +59,6 @@ func (j joining) firstHeartbeat() kmsg.StreamsGroupHeartbeatRequest {
 			SubtopologyID: "0", SourceTopics: j.Topics, StateChangelogTopics: []kmsg.TopicInfo{{Topic: application + "-totals-changelog"}},
 		}}},
 	}
-	if j.InstanceID != "" {
-		request.InstanceID = &j.InstanceID
-	}
 	return request
 }
 

@@ -1,11 +1,40 @@
 import { expect, screenshots } from "../fixtures";
 import { pages, test, visit } from "../fixtures/pages";
 
-// The overview comes last, when its charts have the most to show.
-for (const one of [...pages].reverse()) {
+// Charts begin when somebody looks. These pages are watched for a minute first.
+const watched = ["overview", "group-classic"];
+
+for (const one of pages) {
   test(one.name, async ({ page, shop }) => {
     await visit(page, shop, one);
+    if (watched.includes(one.name)) await page.waitForTimeout(62_000);
     await screenshots(page, one.name);
+  });
+}
+
+// The specs take the other dialogs: go run ./test console -screenshots
+const dialogs = [
+  {
+    name: "produce",
+    route: "/topics/orders",
+    button: "Produce",
+    fill: { Key: "order-48123", Value: '{"status": "refunded"}' },
+    shows: "Add header",
+  },
+  { name: "reset", route: "/groups/nightly-report", button: "Reset offsets", fill: {}, shows: "140" },
+  { name: "setting", route: "/topics/orders/settings", button: "Edit retention.ms", fill: { "New value": "2h" }, shows: "2 h" },
+  { name: "acl", route: "/acls", button: /^Add/, fill: { User: "shipping", Topic: "orders" }, shows: "orders" },
+];
+
+for (const { name, route, button, fill, shows } of dialogs) {
+  test(`dialog-${name}`, async ({ page, shop }) => {
+    await page.goto(shop.url(route));
+    await page.getByRole("button", { name: button, exact: true }).click();
+    const dialog = page.getByRole("dialog");
+    for (const [label, value] of Object.entries(fill)) await dialog.getByLabel(label, { exact: true }).fill(value);
+    await expect(dialog).toContainText(shows);
+    await expect(dialog.locator("[aria-busy=true]")).toHaveCount(0);
+    await screenshots(page, `dialog-${name}`);
   });
 }
 
