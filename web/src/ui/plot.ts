@@ -9,7 +9,7 @@ export type Lines = {
   format: (value: number) => string;
 };
 
-const font = "11px system-ui, sans-serif";
+const font = "11px Inter, system-ui, sans-serif";
 
 // Lines differ in their dashes as well as their colours, like the legend in style/chart.css.
 const dashes = [[], [6, 3], [2, 3], [10, 3]];
