@@ -91,17 +91,26 @@ func (b *Builder) Size() int { return len(b.buf) }
 
 // Append adds a record at the next offset. Nil is null, for key and value.
 func (b *Builder) Append(ts model.Timestamp, key, value []byte, headers ...Header) {
-	b.append(b.last+1, ts, key, value, headers)
+	b.append(b.last+1, ts, key, value, headers, nil)
 }
 
 // AppendAt adds a record at an offset behind the last one's: compaction leaves
 // gaps.
 func (b *Builder) AppendAt(offset model.Offset, ts model.Timestamp, key, value []byte, headers ...Header) {
+	b.append(b.deltaOf(offset), ts, key, value, headers, nil)
+}
+
+// Copy is AppendAt for a record of a Reader. It keeps headers that were skipped.
+func (b *Builder) Copy(r Record) {
+	b.append(b.deltaOf(r.Offset), r.Timestamp, r.Key, r.Value, r.Headers, r.skipped)
+}
+
+func (b *Builder) deltaOf(offset model.Offset) int32 {
 	delta := offset - b.options.BaseOffset
 	if delta <= model.Offset(b.last) || delta > math.MaxInt32 {
 		panic(fmt.Sprintf("record: append at %d, base %d, last delta %d", offset, b.options.BaseOffset, b.last))
 	}
-	b.append(int32(delta), ts, key, value, headers)
+	return int32(delta)
 }
 
 // SetLastOffset makes the batch cover the offsets up to last, even without records at them. A
@@ -114,7 +123,8 @@ func (b *Builder) SetLastOffset(last model.Offset) {
 	b.lastReserved = int32(delta)
 }
 
-func (b *Builder) append(delta int32, ts model.Timestamp, key, value []byte, headers []Header) {
+// append takes headers as a list, or encoded with their count.
+func (b *Builder) append(delta int32, ts model.Timestamp, key, value []byte, headers []Header, encoded []byte) {
 	if b.count == 0 {
 		b.max = ts
 		if b.options.DeleteHorizon <= 0 {
@@ -123,7 +133,7 @@ func (b *Builder) append(delta int32, ts model.Timestamp, key, value []byte, hea
 	}
 	b.max = max(b.max, ts)
 	tsDelta := int64(ts - b.base)
-	size := 1 + varintSize(tsDelta) + varintSize(int64(delta)) + sizeOfBytes(key) + sizeOfBytes(value) + varintSize(int64(len(headers)))
+	size := 1 + varintSize(tsDelta) + varintSize(int64(delta)) + sizeOfBytes(key) + sizeOfBytes(value) + max(len(encoded), varintSize(int64(len(headers))))
 	for i := range headers {
 		size += varintSize(int64(len(headers[i].Key))) + len(headers[i].Key) + sizeOfBytes(headers[i].Value)
 	}
@@ -133,7 +143,11 @@ func (b *Builder) append(delta int32, ts model.Timestamp, key, value []byte, hea
 	buf = appendVarint(buf, int64(delta))
 	buf = appendBytes(buf, key)
 	buf = appendBytes(buf, value)
-	buf = appendVarint(buf, int64(len(headers)))
+	if encoded != nil {
+		buf = append(buf, encoded...)
+	} else {
+		buf = appendVarint(buf, int64(len(headers)))
+	}
 	for i := range headers {
 		buf = appendVarint(buf, int64(len(headers[i].Key)))
 		buf = append(buf, headers[i].Key...)

@@ -13,6 +13,9 @@ type Limits struct {
 	// DecompressedBytesMaxDefault. Memory in use stays far below it: records are read as a
 	// stream, and only the largest one is in memory as a whole (in Reader).
 	DecompressedBytesMax int
+	// SkipHeaders has a Reader check headers without listing them. A list takes up to twenty times
+	// their bytes, so one that would exceed DecompressedBytesMax is ErrTooLarge.
+	SkipHeaders bool
 }
 
 func (l Limits) decompressedBytesMax() int64 {

@@ -23,6 +23,8 @@ type Record struct {
 	Key, Value  []byte // nil: null
 	Headers     []Header
 	Size        int // of the record with its length, uncompressed
+
+	skipped []byte // under SkipHeaders: the headers with their count, as the batch has them
 }
 
 // Reader reads the records of a batch one after the other.
@@ -34,6 +36,7 @@ type Reader struct {
 	next    int32 // index of the next record
 	last    int32 // offset delta of the last one; they grow
 	headers []Header
+	skips   bool // Limits.SkipHeaders
 	err     error
 }
 
@@ -48,7 +51,7 @@ func (b Batch) Records(l Limits) (*Reader, error) {
 	if !codec.known() {
 		return nil, fmt.Errorf("codec %d: %w", int8(codec), ErrUnsupportedCodec)
 	}
-	r := &Reader{batch: b, limit: l.decompressedBytesMax(), last: -1}
+	r := &Reader{batch: b, limit: l.decompressedBytesMax(), last: -1, skips: l.SkipHeaders}
 	if codec == CodecNone || b.Count() <= 0 { // an empty batch, left by compaction, has no stream
 		r.cursor = sliceCursor(b.Payload())
 		return r, nil
@@ -112,6 +115,8 @@ func (r *Reader) finish() error {
 
 func (r *Reader) fail(p problem) error {
 	switch err := r.cursor.failure(); {
+	case p == problemHeaders:
+		r.err = fmt.Errorf("record %d: %s: %w", r.next, p, ErrTooLarge)
 	case err == nil:
 		r.err = fmt.Errorf("record %d: %s: %w", r.next, p, ErrCorrupt)
 	case errors.Is(err, ErrTooLarge):
@@ -158,6 +163,12 @@ func (r *Reader) read() (Record, problem) {
 	return rec, ""
 }
 
+const (
+	// listedHeaderBytes is the size of a Header, and as much again for a list that grows.
+	listedHeaderBytes         = 80
+	problemHeaders    problem = "it has too many headers"
+)
+
 func (r *Reader) parse(f *fields) Record {
 	f.byte() // attributes: unused
 	rec := Record{
@@ -165,6 +176,9 @@ func (r *Reader) parse(f *fields) Record {
 		OffsetDelta: f.varint32(),
 		Key:         f.bytes(-1),
 		Value:       f.bytes(-1),
+	}
+	if r.skips {
+		rec.skipped = f.b
 	}
 	n := f.varint32()
 	if n < 0 && f.p == "" {
@@ -175,6 +189,13 @@ func (r *Reader) parse(f *fields) Record {
 		key := f.bytes(0)
 		value := f.bytes(-1)
 		if f.p != "" {
+			return Record{}
+		}
+		if r.skips {
+			continue
+		}
+		if int64(len(r.headers))*listedHeaderBytes > r.limit {
+			f.fail(problemHeaders)
 			return Record{}
 		}
 		r.headers = append(r.headers, Header{Key: string(key), Value: value})

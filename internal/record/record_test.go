@@ -79,3 +79,28 @@ func TestDecompressionStopsAtTheLimit(t *testing.T) {
 		}
 	}
 }
+
+// Millions of empty headers compress to a few kilobytes. Listing them took gigabytes, in
+// compaction and in every search by time.
+func TestManyHeadersAreSkippedOrRefused(t *testing.T) {
+	o := BuildOptions{Codec: CodecZstd}
+	b := NewBuilder(o)
+	b.Append(7, []byte("k"), nil, append(make([]Header, 100_000), Header{"last", []byte("v")})...)
+	batch := b.Build()
+
+	listing, _ := batch.Records(Limits{DecompressedBytesMax: 1 << 20})
+	if _, _, err := listing.Next(); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("listing: %v", err)
+	}
+
+	skipping, _ := batch.Records(Limits{DecompressedBytesMax: 1 << 20, SkipHeaders: true})
+	defer skipping.Close()
+	r, _, err := skipping.Next()
+	if err != nil || cap(r.Headers) > 0 {
+		t.Fatalf("skipping: room for %d headers, %v", cap(r.Headers), err)
+	}
+	again := NewBuilder(o)
+	if again.Copy(r); !bytes.Equal(again.Build(), batch) {
+		t.Error("the copy differs")
+	}
+}

@@ -79,7 +79,7 @@ func (s *scanner) addBatches(batches []byte, aborted []storage.Aborted) error {
 
 // addFirst looks into a batch, since the reader may be in the middle of it.
 func (s *scanner) addFirst(b record.Batch) error {
-	records, err := b.Records(record.Limits{})
+	records, err := b.Records(record.Limits{SkipHeaders: true})
 	if err != nil {
 		return err
 	}

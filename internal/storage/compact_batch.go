@@ -142,7 +142,7 @@ func (f *filter) rebuild(horizon model.Timestamp) (record.Batch, error) {
 	}
 	err := eachRecord(f.batch, f.pass.config.limits(), func(r record.Record) error {
 		if f.keep(r) {
-			f.pass.builder.AppendAt(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers...)
+			f.pass.builder.Copy(r)
 		}
 		return nil
 	})

@@ -125,6 +125,7 @@ func (p *cleanPass) noteBatch(b record.Batch) error {
 }
 
 func eachRecord(b record.Batch, limits record.Limits, do func(record.Record) error) error {
+	limits.SkipHeaders = true
 	records, err := b.Records(limits)
 	if err != nil {
 		return err

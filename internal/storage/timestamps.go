@@ -109,7 +109,7 @@ func searchBatch(h *handle, s *segment, position, n int64, want search) (*Timest
 
 // stored has the limits for reading batches of the log. Each batch was within the limits of its
 // time, and is read as a stream.
-var stored = record.Limits{DecompressedBytesMax: math.MaxInt}
+var stored = record.Limits{DecompressedBytesMax: math.MaxInt, SkipHeaders: true}
 
 // readBatch reads the batch of n bytes at a position. The size is known to be within the file.
 func readBatch(h *handle, s *segment, position, n int64) (record.Batch, error) {
