@@ -6,6 +6,7 @@
 package nodeinfo
 
 import (
+	"context"
 	"encoding/json"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -36,6 +37,15 @@ func (q Question) Request() *kmsg.DescribeClusterRequest {
 	r := kmsg.NewPtrDescribeClusterRequest()
 	put(&r.UnknownTags, q)
 	return r
+}
+
+// Ask tries twice: the first try may meet a connection to the node's earlier run.
+func (q Question) Ask(ctx context.Context, node kmsg.Requestor) (*kmsg.DescribeClusterResponse, error) {
+	resp, err := q.Request().RequestWith(ctx, node)
+	if err != nil && ctx.Err() == nil {
+		return q.Request().RequestWith(ctx, node)
+	}
+	return resp, err
 }
 
 // Asked returns a request's question; false: it has none that can be read.

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/chronik/chronik/internal/console/endpoint"
 	"github.com/chronik/chronik/internal/nodeinfo"
 )
@@ -33,7 +31,7 @@ type gaps struct {
 
 // askOwn asks the console's node as the seed, which works while it is fenced or cut off.
 func askOwn(ctx context.Context, c endpoint.Call, q nodeinfo.Question) (own *nodeinfo.Report, others []int32, err error) {
-	resp, err := ask(ctx, c.Cluster.Seed(), q)
+	resp, err := q.Ask(ctx, c.Cluster.Seed())
 	if err != nil {
 		return nil, nil, fmt.Errorf("ask node %d: %w", c.Node, err)
 	}
@@ -48,19 +46,10 @@ func askOwn(ctx context.Context, c endpoint.Call, q nodeinfo.Question) (own *nod
 	return own, others, nil
 }
 
-// ask tries twice: the first try may meet a connection to the node's earlier run.
-func ask(ctx context.Context, node kmsg.Requestor, q nodeinfo.Question) (*kmsg.DescribeClusterResponse, error) {
-	resp, err := q.Request().RequestWith(ctx, node)
-	if err != nil && ctx.Err() == nil {
-		return q.Request().RequestWith(ctx, node)
-	}
-	return resp, err
-}
-
 func askOther(ctx context.Context, c endpoint.Call, node int32, q nodeinfo.Question) (r *nodeinfo.Report, answers bool) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	resp, err := ask(ctx, c.Cluster.Broker(node), q)
+	resp, err := q.Ask(ctx, c.Cluster.Broker(node))
 	if err != nil {
 		return nil, false
 	}

@@ -64,7 +64,7 @@ func askLayout(ctx context.Context, c endpoint.Call, name string) (*nodeinfo.Rep
 	if len(name) > nameBytesMax {
 		return nil, endpoint.NotFound("this topic does not exist: a name has at most %d characters", nameBytesMax)
 	}
-	resp, err := nodeinfo.Question{Layout: true, Topic: name}.Request().RequestWith(ctx, c.Cluster.Seed())
+	resp, err := nodeinfo.Question{Layout: true, Topic: name}.Ask(ctx, c.Cluster.Seed())
 	if err != nil {
 		return nil, fmt.Errorf("ask node %d for the topics: %w", c.Node, err)
 	}
@@ -104,7 +104,7 @@ func healthOf(t nodeinfo.Topic, down []int32) *health {
 		if p.Offline(down) {
 			h.Offline++
 		}
-		if p.UnderMinISR(down) {
+		if p.UnderMinISR(down) || placed.UnderMinISR && !p.Offline(down) { // MinISR is 0 without DESCRIBE_CONFIGS
 			h.UnderMinISR++
 		}
 		if p.UnderReplicated(down) {
