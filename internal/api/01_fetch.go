@@ -29,7 +29,8 @@ import (
 // since v12, by every node, whether it has a replica or not.
 // Divergence: a replica id is ignored. chronik's replicas do not fetch by this API, and a
 // client that claims to be one gets what a consumer gets. Records are sent from the log's
-// files where possible, and else from memory (docs/adr/0014).
+// files where possible, and else from memory (docs/adr/0014). The tagged field 10021 has records
+// from the disk sent without pauses (docs/adr/0021).
 
 // fetchResult is one partition of a fetch's answer.
 type fetchResult struct {
@@ -265,10 +266,15 @@ func (f *fetch) readRecords(ctx context.Context, from *partition.Partition, p km
 	read, refused = from.Read(asked)
 	f.settle(asked.MaxBytes, len(read.Batches))
 	f.share -= len(read.Batches)
-	if read.Cold { // of several log directories that of the last one counts
+	if read.Cold && !f.hurries() { // of several log directories that of the last one counts
 		f.req.GiveWay = from.GiveWay
 	}
 	return read, refused, nil
+}
+
+func (f *fetch) hurries() (asked bool) {
+	f.request.UnknownTags.Each(func(tag uint32, _ []byte) { asked = asked || tag == model.HurryTag })
+	return asked
 }
 
 // preferredReplica is the replica in sync in the consumer's rack, where this node

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/model"
 )
 
 const (
@@ -40,8 +42,11 @@ type address struct {
 	partition int32
 }
 
-func (r *Reader) fetch(ctx context.Context, leader int32, cursors []*cursor, bytes int32) *fetch {
-	request := kmsg.NewPtrFetchRequest()
+func (r *Reader) fetch(ctx context.Context, leader int32, cursors []*cursor, pace pace) *fetch {
+	request, bytes := kmsg.NewPtrFetchRequest(), pace.fetchBytes()
+	if pace.free > 0 {
+		request.UnknownTags.Set(model.HurryTag, nil)
+	}
 	request.ReplicaID, request.SessionEpoch = -1, -1
 	request.MinBytes, request.MaxBytes, request.MaxWaitMillis = 1, bytes, int32(fetchWaitMax.Milliseconds())
 	if !r.Uncommitted {

@@ -63,5 +63,5 @@ func (p *pace) fetchBytes() int32 {
 // Share has the reader spend a budget that others spend too.
 func (r *Reader) Share(b *Budget) { r.pace.budget = b }
 
-// Hurry exempts the next bytes from the rate.
+// Hurry exempts the next bytes from the rate, and from the pauses of a broker that reads them from its disk.
 func (r *Reader) Hurry(bytes int) { r.pace.free = bytes }

@@ -108,8 +108,8 @@ func (r *Reader) Read(ctx context.Context, ranges []Range, v Visitor) error {
 			if !s.busy[leader] && !spent {
 				s.busy[leader] = true
 				delete(s.queues, leader)
-				bytes := r.pace.fetchBytes()
-				requests.Go(func() { answers <- r.fetch(ctx, leader, queue, bytes) })
+				pace := r.pace // a copy, for the goroutine
+				requests.Go(func() { answers <- r.fetch(ctx, leader, queue, pace) })
 			}
 		}
 		if retry == nil && len(s.unplaced) > 0 {

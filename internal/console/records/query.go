@@ -29,6 +29,9 @@ const (
 type filter struct {
 	search.Query
 	instructions int64 // of its patterns, but for plain texts, which are found fast
+	// guessedKey is the text of the main search field. People paste ids there, so the partitions of
+	// such a key are read first.
+	guessedKey []byte
 }
 
 // matches counts a record as oversized if matching it could take too long.
@@ -91,6 +94,9 @@ func conditions(query url.Values) (q filter, mistake error) {
 		}
 	default:
 		q.Key = []byte(key)
+	}
+	if q.Anywhere != nil && written.Fixed && q.Key == nil && q.Since.IsZero() && q.Until.IsZero() {
+		q.guessedKey = []byte(query.Get("q"))
 	}
 	if mistake == nil && !q.Until.IsZero() && !q.Since.Before(q.Until) {
 		mistake = endpoint.Invalid(`"Since" must be earlier than "Until".`)

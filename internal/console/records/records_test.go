@@ -55,6 +55,9 @@ func TestManyPartitions(t *testing.T) {
 	}
 	s.equal(s.pages("", ""), reversed(all))
 	s.equal(sorted(s.hits("key=k", false)), sorted(all))
+	anywhere := s.hits("q=k", false)
+	s.equal(anywhere[:3], s.hits("key=k", false)[:3]) // the key's partitions come first
+	s.equal(sorted(anywhere), sorted(all))
 }
 
 func TestAbortedAndDeletedRecordsArePassed(t *testing.T) {

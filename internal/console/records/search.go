@@ -62,9 +62,6 @@ func (s *service) search(ctx context.Context, c endpoint.Call, send func(any) er
 		return err
 	}
 	run := searching{source: from, wanted: wanted, send: send, at: at}
-	if at.mark == absent {
-		from.Hurry(wanted.HurriedBytes())
-	}
 	run.plan(ctx)
 	return run.run(ctx)
 }
@@ -91,7 +88,17 @@ func (s *searching) plan(ctx context.Context) {
 	if len(s.logs) == 1 {
 		s.wanted.Partitions = []int32{s.logs[0].partition}
 	}
-	likely, rest := s.wanted.Passes(ranges, cuts)
+	order := s.wanted.Query
+	if s.wanted.guessedKey != nil {
+		order.Key = s.wanted.guessedKey
+	}
+	if s.at.mark == absent {
+		s.Hurry(order.HurriedBytes())
+	}
+	likely, rest := order.Passes(ranges, cuts)
+	if s.wanted.guessedKey != nil { // the text may be anywhere else too
+		likely, rest = slices.Concat(likely, rest), nil
+	}
 	each := len(s.topic.Partitions)/stagePartitions + 1
 	s.stages, s.likely = make([][]scan.Range, each*(len(likely)+len(rest))), each*len(likely)
 	for i, pass := range slices.Concat(likely, rest) {

@@ -28,7 +28,6 @@ type stage struct {
 
 func newStage(t *testing.T, partitions int32, settings ...string) *stage {
 	t.Helper()
-	t.Parallel()
 	s := &stage{T: t, ctx: brokertest.Context(t), broker: brokertest.Start(t, t.TempDir(), settings...)}
 	var err error
 	s.cluster, err = client.Open(s.ctx, s.call("").Options)
