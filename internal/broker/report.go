@@ -24,7 +24,7 @@ func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
 	for p := range b.partitions.All() {
 		held[p.Directory()] += p.SizeBytes()
 	}
-	for range b.partitions.EachOffline {
+	for range b.partitions.EachOffline { //nolint:errcheck // they are only counted
 		m.Unopened++
 	}
 	for _, dir := range b.dirs.All() {

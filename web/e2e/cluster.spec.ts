@@ -31,11 +31,8 @@ async function createTopicAs(cluster: Cluster, node: number, clientId: string, t
   socket.destroy();
 }
 
-// With this, only a node's death has it fenced: neither a pause nor a starved machine.
-const patient = { size: 3, settings: { "broker.session.timeout.ms": "120000" } } as const;
-
 test("each number leads to what it counts, and a throttled move shows its progress", async ({ page, startCluster }) => {
-  const cluster = await startCluster(patient);
+  const cluster = await startCluster({ size: 3 });
   await cluster.createTopic("orders", { partitions: 3, replicas: 2 });
   for (const partition of [0, 1, 2]) await cluster.produce("orders", Array(7).fill({ value: "paid", partition }));
   await page.goto(cluster.url("/"));
@@ -97,7 +94,7 @@ test("each number leads to what it counts, and a throttled move shows its progre
 });
 
 test("nodes hang, die and come back while one looks", async ({ page, startCluster }) => {
-  const cluster = await startCluster(patient);
+  const cluster = await startCluster({ size: 3 });
   await cluster.createTopic("orders", { partitions: 3 });
   await cluster.createTopic("clicks", { partitions: 3, replicas: 1 });
   const health = region(page, "Health");

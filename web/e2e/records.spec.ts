@@ -146,7 +146,8 @@ test("a tail filters, pauses, counts a flood and outlives a leader; lists name w
       topic,
       [0, 1, 2].map((partition) => ({ key, value: "{}", partition })),
     );
-  await page.goto(cluster.url(`/topics/${topic}`));
+  // The times of an earlier search must not filter the tail.
+  await page.goto(cluster.url(`/topics/${topic}?until=1000`));
   await field(main(page), "Search").fill("order");
   await button(page, "Live").click();
   await expect(main(page)).toContainText("Following");
@@ -315,4 +316,31 @@ test("a person who may only describe a topic is told which right is missing", as
   await button(page, "Produce").click();
   await button(page.getByRole("dialog"), "Produce").click();
   await expect(page.getByRole("dialog")).toContainText("an ACL that allows Write");
+});
+
+test("a tail ends in a forgotten tab, and a topic that is created again shows its own records", async ({ page, cluster }) => {
+  const topic = await topicWith(cluster, [{ key: "old", value: "{}" }]);
+  const hide = (hidden: boolean) =>
+    page.evaluate((value) => {
+      Object.defineProperty(document, "hidden", { value, configurable: true });
+      document.dispatchEvent(new Event("visibilitychange"));
+    }, hidden);
+  await page.clock.install();
+  await page.goto(cluster.url(`/topics/${topic}?from=live`));
+  await expect(main(page)).toContainText("Following");
+  await expect(main(page)).toContainText("Healthy");
+  await hide(true);
+  await expect(async () => {
+    await page.clock.fastForward("05:00");
+    expect(await main(page).innerText()).toContain("this tab was hidden");
+  }).toPass();
+
+  await hide(false);
+  await button(page, "Live").click();
+  await expect(keys(page)).toHaveText(["old"]);
+  await hide(true);
+  await cluster.chronik(["topic", "delete", topic, "--yes"]);
+  await cluster.createTopic(topic);
+  await hide(false);
+  await expect(keys(page)).toHaveCount(0);
 });

@@ -36,5 +36,10 @@ test("500 topics, 500 groups and 1,500 partitions can be found, and pages stay s
   await open("/topics/wide/partitions", "1–50 of 1,000");
   await page.getByRole("button", { name: "Next" }).click();
   await expect(main).toContainText("51–100 of 1,000");
-  await open("/topics/wide?key=needle", "in the last partition");
+  await page.goto(cluster.url("/topics/wide?key=needle"));
+  // A search leaves out a leader that answers late.
+  await expect(async () => {
+    await page.reload();
+    await expect(main).toContainText("in the last partition", { timeout: 10_000 });
+  }).toPass();
 });

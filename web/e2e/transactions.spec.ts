@@ -9,7 +9,7 @@ test("an open transaction shows where it holds readers up, and its command ends 
   const cells = page.getByRole("row", { name: id }).getByRole("cell");
   await expect(cells).toHaveText([id, "Ongoing", /\d:\d/, /\d/, /\d/, /\d/]);
   await screenshots(page, "transactions");
-  await page.getByRole("link", { name: "Holding readers up" }).click();
+  await page.getByRole("link", { name: "Blocking consumers" }).click();
   await expect(cells).toHaveText([`${topic}/0`, id, /\d/, /\d/, "1", "2", "How to end it"]);
   await screenshots(page, "transactions-held");
   await page.getByRole("link", { name: id }).click();

@@ -29,6 +29,7 @@ type plan struct {
 // flags have groups form within a fraction of a second, unless the plan says otherwise.
 func (p plan) flags() (flags []string) {
 	settings := map[string]string{"offsets.topic.num.partitions": "6", "group.streams.initial.rebalance.delay.ms": "0"}
+	settings["broker.session.timeout.ms"] = "120000" // a busy machine must not fence a node
 	for _, kind := range []string{"consumer", "share", "streams"} {
 		settings["group."+kind+".heartbeat.interval.ms"] = fmt.Sprint(heartbeatEvery.Milliseconds())
 		settings["group."+kind+".min.heartbeat.interval.ms"] = fmt.Sprint(heartbeatEvery.Milliseconds())

@@ -20,6 +20,7 @@ async function read(cluster: Cluster, path: string, onLine: (line: Line) => bool
     "response",
   );
   for await (const text of createInterface(response)) {
+    if (!text) continue; // keeps the connection open
     const line = JSON.parse(text);
     if (line.error) throw new Error(line.error);
     if (!onLine(line)) break;
@@ -50,7 +51,7 @@ async function searches(browser: Browser, cluster: Cluster, firstTime: number) {
   const [middle, last] = [filledKey(records >> 1), filledKey(records - 1)];
   for (const [what, query, hit] of [
     ["time known to a minute", `q=${middle}&since=${firstTime + (records >> 1) - 60_000}`, middle],
-    ["key of the first record", `key=${filledKey(0)}`, filledKey(0)],
+    ["a late key in the main field", `q=${filledKey(records - 2)}`, filledKey(records - 2)],
     ["key in the middle", `key=${middle}`, middle],
     ["key of the last record", `key=${last}`, last],
   ]) {

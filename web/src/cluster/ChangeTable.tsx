@@ -85,11 +85,7 @@ export function ChangeTable({ changes, brief = false }: { changes: Change[]; bri
   const columns: Column<Change>[] = [
     {
       title: "When",
-      cell: (change) => (
-        <span class="cluster-when">
-          <Time ms={change.time} relative={brief} />
-        </span>
-      ),
+      cell: (change) => <Time ms={change.time} relative={brief} />,
     },
     { title: "What", cell: (change) => <What change={change} brief={brief} /> },
     { title: "Who", minor: brief, cell: (change) => <Who change={change} brief={brief} /> },
@@ -98,6 +94,7 @@ export function ChangeTable({ changes, brief = false }: { changes: Change[]; bri
   return (
     <Table
       id="changes"
+      stacked
       label="Changes"
       rows={changes}
       rowKey={(change) => changes.length - changes.indexOf(change)}

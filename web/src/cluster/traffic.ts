@@ -6,6 +6,7 @@ import { type Rates, ratesBetween } from "./rates";
 
 // A rate takes two answers and a line takes three, so the first ones come sooner.
 const soonMs = 500;
+const pauseMs = 15_000;
 const chartMs = 15 * 60_000;
 // Topics are ranked over several answers, so that the list does not jump with every burst.
 const rankedAnswers = 6;
@@ -21,13 +22,15 @@ export function byteRate(n: number): string {
   return `${bytes(n)}/s`;
 }
 
-function withAnswer({ answers, points }: typeof nothing, answer: Traffic): typeof nothing {
+function withAnswer({ answers: earlier, points }: typeof nothing, answer: Traffic): typeof nothing {
   const time = Date.now();
+  // A hidden tab does not ask. A rate across that pause would be its average.
+  const answers = time - (points.at(-1)?.time ?? time) > pauseMs ? [] : earlier;
   const latest = ratesBetween(answers.at(-1)?.nodes ?? [], answer.nodes);
   const point = { time, nodes: new Map(Array.from(latest, ([node, rates]) => [node, rates.total])) };
   return {
     answers: [...answers, answer].slice(1 - rankedAnswers),
-    points: answers.length === 0 ? [] : [...points.filter((p) => p.time > time - chartMs), point],
+    points: earlier.length === 0 ? [] : [...points.filter((p) => p.time > time - chartMs), point],
     latest,
     recent: ratesBetween(
       answers.flatMap((a) => a.nodes),

@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { useResource } from "../app/api";
 import { href } from "../app/router";
 import { SettingsTable } from "../settings/SettingsTable";
@@ -20,6 +20,9 @@ export function GroupPage({ group: name, tab: wanted }: { group: string; tab?: s
   const [dialog, setDialog] = useState<"reset" | "delete" | null>(null);
   const gone = resource.error?.status === 404;
   const group = gone ? undefined : resource.data;
+  useEffect(() => {
+    if (gone) setDialog(null);
+  }, [gone]);
   const tab = tabs.find((label) => label.toLowerCase() === wanted) ?? "Overview";
   const address = (label: string) => href(label === "Overview" ? ["groups", name] : ["groups", name, label.toLowerCase()]);
   const offered = tabs.filter((label) => label !== "Topology" || label === tab || group?.type === "streams");

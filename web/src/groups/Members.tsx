@@ -61,6 +61,7 @@ export function Members({ group }: { group: Group }) {
       {foreign && <Notice>{`The members use the protocol "${group.protocol}", which assigns other work than partitions.`}</Notice>}
       <Table<Member>
         id="members"
+        stacked
         label="Members"
         rows={group.members}
         rowKey={(m) => m.member}

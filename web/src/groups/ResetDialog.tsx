@@ -67,7 +67,7 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
           </select>
         </Field>
         {form.to === "time" && (
-          <Field label="Your local time">
+          <Field label="Your local time" hint={new Date(form.time).toJSON()?.replace("T", " ").replace(".000Z", " UTC")}>
             <input type="datetime-local" step={1} {...bind("time")} />
           </Field>
         )}

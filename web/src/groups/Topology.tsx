@@ -20,6 +20,7 @@ export function Topology({ group }: { group: Group }) {
       <Card title="Subtopologies">
         <Table
           id="topology"
+          stacked
           label="Subtopologies"
           rows={group.topology}
           rowKey={(s) => s.id}
@@ -39,6 +40,7 @@ export function Topology({ group }: { group: Group }) {
         </p>
         <Table
           id="tasks"
+          stacked
           label="Tasks"
           rows={group.members}
           rowKey={(m) => m.member}

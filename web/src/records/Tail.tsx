@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { count, plural } from "../app/format";
 import { Badge, Button, Notice } from "../ui";
 import type { News } from "./api";
@@ -8,6 +8,7 @@ import { useStream } from "./useStream";
 import { hasConditions, type View } from "./view";
 
 const rowsMax = 100;
+const hiddenMsMax = 5 * 60_000;
 // A busy topic nearly always has an open transaction. Only one that holds the tail up for so many lines is mentioned.
 const stalledLines = 8;
 
@@ -28,14 +29,32 @@ function add(seen: Seen, line: News): Seen {
   };
 }
 
+/** A node serves few tails at once, so a forgotten tab must not keep one. */
+function useWhenForgotten(stop: () => void) {
+  useEffect(() => {
+    let timer: number | undefined;
+    function look() {
+      clearTimeout(timer);
+      if (document.hidden) timer = window.setTimeout(stop, hiddenMsMax);
+    }
+    look();
+    document.addEventListener("visibilitychange", look);
+    return () => {
+      clearTimeout(timer);
+      document.removeEventListener("visibilitychange", look);
+    };
+  }, []);
+}
+
 export function Tail({ topic, view }: { topic: string; view: View }) {
   const [seen, setSeen] = useState(nothing);
   const [frozen, setFrozen] = useState<Seen | null>(null);
-  const { running, error, start } = useStream<News>("records/tail", () => {
+  const { running, stopped, error, start, stop } = useStream<News>("records/tail", () => {
     setSeen(nothing);
     setFrozen(null);
     return [{ topic, ...view }, (line) => setSeen((last) => add(last, line))];
   });
+  useWhenForgotten(stop);
   const { received, skipped, dropped, gaps } = seen;
   const filtered = hasConditions(view);
   const state = !running ? "Ended" : frozen ? "Paused" : seen.begun ? "Following" : "Connecting";
@@ -56,6 +75,7 @@ export function Tail({ topic, view }: { topic: string; view: View }) {
   return (
     <>
       {error && <Notice tone="bad">{error}</Notice>}
+      {stopped && <Notice tone="neutral">The tail has ended, because this tab was hidden for five minutes.</Notice>}
       {skipped + dropped > 0 && (
         <Notice tone={filtered && skipped > 0 ? "warn" : "neutral"}>
           Records came faster than the tail can show them.

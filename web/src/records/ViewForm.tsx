@@ -80,7 +80,7 @@ export function ViewForm({ view, onShow, children }: { view: View; onShow: (view
           <Button type="submit" kind="primary">
             {searches && !live ? "Search" : "Show"}
           </Button>
-          <Button aria-pressed={live} onClick={() => onShow({ ...draft, from: live ? "" : "live", at: "" })}>
+          <Button aria-pressed={live} onClick={() => onShow({ ...draft, from: live ? "" : "live", at: "", since: "", until: "" })}>
             Live
           </Button>
           <Button aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>
@@ -158,7 +158,7 @@ function Filters({ inputs }: { inputs: Inputs }) {
           <input type="checkbox" {...inputs.flag("uncommitted")} />
         </Field>
       </Toolbar>
-      <p class="hint">A record must meet all conditions. An exact key or a time finds it fastest. An exact key is compared byte by byte.</p>
+      <p class="hint">A record must meet all conditions. An exact key or a time finds it fastest. Times are in your browser's time zone.</p>
     </>
   );
 }

@@ -25,7 +25,7 @@ export function ChangeDialog({ owner, setting, reset, onClose }: Props) {
       title={`${reset ? "Reset" : "Edit"} ${setting.name}`}
       submit={reset ? "Reset" : "Apply"}
       danger={!!preview?.data?.warnings.length}
-      disabled={!preview?.data}
+      disabled={!preview?.data || !!preview.error}
       onSubmit={submit}
       onClose={onClose}
     >

@@ -4,12 +4,13 @@ import { duration } from "../app/format";
 import { href, navigate } from "../app/router";
 import { Field, FormDialog, Loaded, Notice, toast } from "../ui";
 import type { DeletionPreview, Target } from "./api";
+import { refreshMs } from "./api";
 import { undelete } from "./DeletedTable";
 
 export function DeleteDialog({ topic: { name, id }, onClose }: { topic: Target; onClose: () => void }) {
   const [typed, setTyped] = useState("");
-  const preview = useResource<DeletionPreview>("topic/delete-preview", { topic: name });
-  const ready = typed.trim() === name && preview.data?.disabled === false;
+  const preview = useResource<DeletionPreview>("topic/delete-preview", { topic: name }, refreshMs);
+  const ready = typed.trim() === name && !preview.error && preview.data?.disabled === false;
 
   async function remove() {
     const { kept } = await post<{ kept: boolean }>("topic/delete", { name, id });

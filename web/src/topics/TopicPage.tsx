@@ -1,4 +1,5 @@
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, Fragment } from "preact";
+import { useRef } from "preact/hooks";
 import { useResource } from "../app/api";
 import { bytes, count } from "../app/format";
 import { href } from "../app/router";
@@ -17,6 +18,10 @@ type Props = { topic: string; tab: keyof typeof tabs; actions?: ComponentChildre
 /** The frame of a topic's pages. Its children do not wait for it, and go if the topic is missing. */
 export function TopicPage({ topic, tab, actions, children }: Props) {
   const { data, error } = useResource<Topic>("topic", { topic }, refreshMs);
+  // A new topic of the same name gets new children: they hold the old one's records.
+  const firstId = useRef<string>();
+  firstId.current ??= data?.id;
+  const successor = data && data.id !== firstId.current ? data.id : "";
   if (error?.status === 404) {
     return (
       <Page title={topic} crumbs={crumbs}>
@@ -49,7 +54,7 @@ export function TopicPage({ topic, tab, actions, children }: Props) {
     >
       <Summary topic={data} />
       <Tabs items={items} />
-      {children}
+      <Fragment key={successor}>{children}</Fragment>
     </Page>
   );
 }

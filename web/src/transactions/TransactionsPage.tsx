@@ -19,13 +19,13 @@ export function TransactionsPage() {
       <Tabs
         items={[
           { label: "Transactional ids", href: href(["transactions"]), current: !held },
-          { label: `Holding readers up${holds.length > 0 ? ` (${count(holds.length)})` : ""}`, href: heldAddress, current: held },
+          { label: `Blocking consumers${holds.length > 0 ? ` (${count(holds.length)})` : ""}`, href: heldAddress, current: held },
         ]}
       />
       {!held && holds.some((hold) => hold.hangs) && (
         <Notice tone="warn">
           <p>
-            A transaction seems to hang, and holds readers up. <a href={heldAddress}>See how to end it.</a>
+            A transaction seems to hang, and blocks consumers. <a href={heldAddress}>See how to end it.</a>
           </p>
         </Notice>
       )}

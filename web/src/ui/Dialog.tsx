@@ -64,7 +64,12 @@ export function FormDialog({ submit, danger, disabled, onSubmit, children, ...di
         <div class="dialog-foot stack">
           {error && <Notice tone="bad">{error}</Notice>}
           <div class="row">
-            <Button onClick={() => dialog.onClose()}>Cancel</Button>
+            {busy && (
+              <span class="hint" role="status">
+                Sent. Closing does not cancel it.
+              </span>
+            )}
+            <Button onClick={() => dialog.onClose()}>{busy ? "Close" : "Cancel"}</Button>
             <Button type="submit" kind={danger ? "danger" : "primary"} disabled={disabled} aria-disabled={busy || undefined}>
               {submit}
             </Button>

@@ -27,6 +27,8 @@ type Props<T> = {
   filter?(row: T): string;
   /** Further controls, next to the filter. */
   tools?: ComponentChildren;
+  /** On telephones, a row's cells stand below each other. */
+  stacked?: boolean;
   empty: ComponentChildren;
 };
 
@@ -34,7 +36,7 @@ function classOf<T>({ title, numeric, minor }: Column<T>): string {
   return [numeric && "numeric", minor && "minor", !title && "buttons"].filter(Boolean).join(" ");
 }
 
-export function Table<T>({ id, label, rows, rowKey, columns, filter, tools, empty }: Props<T>) {
+export function Table<T>({ id, label, rows, rowKey, columns, filter, tools, stacked, empty }: Props<T>) {
   const [query, patch] = useQuery();
   const [wanted, order, wantedPage] = ["filter", "sort", "page"].map((name) => query.get(`${id}.${name}`) ?? "");
   const set = (name: string, value: string) => patch({ [`${id}.page`]: null, [`${id}.${name}`]: value || null });
@@ -59,7 +61,7 @@ export function Table<T>({ id, label, rows, rowKey, columns, filter, tools, empt
         <div class="empty">{rows.length === 0 ? empty : "Nothing matches the filter."}</div>
       ) : (
         <div class="table-scroll">
-          <table aria-label={label}>
+          <table aria-label={label} class={stacked ? "stacked" : undefined}>
             <thead>
               <tr>
                 {columns.map((column) => (
@@ -71,7 +73,7 @@ export function Table<T>({ id, label, rows, rowKey, columns, filter, tools, empt
               {ordered.slice((page - 1) * pageSize, page * pageSize).map((row) => (
                 <tr key={rowKey(row)}>
                   {columns.map((column) => (
-                    <td key={column.title} class={classOf(column)}>
+                    <td key={column.title} class={classOf(column)} data-title={column.title}>
                       {column.cell(row)}
                     </td>
                   ))}

@@ -19,7 +19,7 @@ export function ChangeDialog({ change, onClose, children }: { change: AclChange;
       title={change.remove ? "Remove this ACL" : "Add ACLs"}
       submit={change.remove ? "Remove" : "Add"}
       danger={change.remove || !!preview?.data?.warnings.length}
-      disabled={!preview?.data}
+      disabled={!preview?.data || !!preview.error}
       onSubmit={submit}
       onClose={onClose}
     >

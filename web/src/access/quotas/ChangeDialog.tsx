@@ -22,7 +22,14 @@ export function ChangeDialog({ quota, remove, onClose, children }: Props) {
     toast(remove ? "The quota is removed." : "The quota is set.");
   }
   return (
-    <FormDialog title={`${verb} quota`} submit={verb} danger={remove} disabled={!preview?.data} onSubmit={submit} onClose={onClose}>
+    <FormDialog
+      title={`${verb} quota`}
+      submit={verb}
+      danger={remove}
+      disabled={!preview?.data || !!preview.error}
+      onSubmit={submit}
+      onClose={onClose}
+    >
       {children ?? (
         <p>
           <code>{name}</code> of <Entity parts={entity} />
