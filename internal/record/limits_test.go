@@ -29,6 +29,9 @@ func recordOfZeros(valueBytes int) []byte {
 // TestBombsTakeLittleMemory: a batch of at most a few hundred KiB that decompresses
 // to 256 MiB, each codec, is refused without the memory that it asks for.
 func TestBombsTakeLittleMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compresses a gigabyte, which takes the race detector a minute")
+	}
 	const bombBytes, limit, memoryMax = 256 << 20, 64 << 20, 12 << 20
 	plain := recordOfZeros(bombBytes)
 	for _, codec := range []Codec{CodecGzip, CodecLZ4, CodecZstd, CodecSnappy} {
