@@ -30,7 +30,7 @@ import (
 // Divergence: a replica id is ignored. chronik's replicas do not fetch by this API, and a
 // client that claims to be one gets what a consumer gets. Records are sent from the log's
 // files where possible, and else from memory (docs/adr/0014). The tagged field 10021 has records
-// from the disk sent without pauses (docs/adr/0021).
+// from the disk read and sent without pauses (docs/adr/0021).
 
 // fetchResult is one partition of a fetch's answer.
 type fetchResult struct {
@@ -54,7 +54,7 @@ func startFetch(h *Handler, _ context.Context, req *server.Request, kreq kmsg.Re
 		return nil, fmt.Errorf("decoded %T for Fetch", kreq)
 	}
 	return func(ctx context.Context, dst []byte) ([]byte, error) {
-		f := &fetch{handler: h, heldRecords: heldRecords{memory: h.memory, req: req}, request: r}
+		f := &fetch{handler: h, heldRecords: heldRecords{memory: h.memory, req: req}, request: r, hurries: hasTag(&r.UnknownTags, model.HurryTag)}
 		// The records are counted, and their memory is theirs, until the client has taken
 		// them: one that asks and does not read must not make room for more.
 		req.OnWritten = func() { f.release(); f.releaseLent() }
@@ -129,6 +129,7 @@ type fetch struct {
 	bytes   int
 	share   int  // what it may still take of the memory for responses
 	urgent  bool // a partition has an error or diverges: answer now
+	hurries bool // the request has model.HurryTag
 }
 
 // poll reads until there is enough to answer.
@@ -263,18 +264,14 @@ func (f *fetch) readRecords(ctx context.Context, from *partition.Partition, p km
 	if asked.MaxBytes, err = f.reserve(ctx, min(want, f.share), first); err != nil {
 		return read, nil, err
 	}
+	asked.Hurries = f.hurries
 	read, refused = from.Read(asked)
 	f.settle(asked.MaxBytes, len(read.Batches))
 	f.share -= len(read.Batches)
-	if read.Cold && !f.hurries() { // of several log directories that of the last one counts
+	if read.Cold && !f.hurries { // of several log directories that of the last one counts
 		f.req.GiveWay = from.GiveWay
 	}
 	return read, refused, nil
-}
-
-func (f *fetch) hurries() (asked bool) {
-	f.request.UnknownTags.Each(func(tag uint32, _ []byte) { asked = asked || tag == model.HurryTag })
-	return asked
 }
 
 // preferredReplica is the replica in sync in the consumer's rack, where this node

@@ -40,9 +40,7 @@ func (h *Handler) undelete(ctx context.Context, c call, r *kmsg.CreateTopicsRequ
 
 // listKept adds the deleted topics that the client may describe, if it asks (model.KeptTopicsTag).
 func (c call) listKept(ctx context.Context, r *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) error {
-	asked := false
-	r.UnknownTags.Each(func(tag uint32, _ []byte) { asked = asked || tag == model.KeptTopicsTag })
-	if !asked {
+	if !hasTag(&r.UnknownTags, model.KeptTopicsTag) {
 		return nil
 	}
 	c = c.newest(ctx)

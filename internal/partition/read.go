@@ -32,6 +32,8 @@ type Read struct {
 	Epoch model.LeaderEpoch
 	// AnyReplica allows reading from a follower (KIP-392).
 	AnyReplica bool
+	// Hurries is that of storage.Read.
+	Hurries bool
 	// LastEpoch is the epoch of the reader's last record, or NoLeaderEpoch. If the log diverges
 	// from it, the reader is told and gets no records (KIP-595).
 	LastEpoch model.LeaderEpoch
@@ -67,7 +69,7 @@ func (p *Partition) Read(r Read) (ReadResult, error) {
 	read, err := onLog(p, func(l *storage.Log) (storage.ReadResult, error) {
 		return l.Read(storage.Read{
 			From: r.From, To: bound, MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch, Committed: r.Isolation == ReadCommitted,
-			Passes: true, Buffer: r.Buffer, Grow: r.Grow,
+			Passes: true, Hurries: r.Hurries, Buffer: r.Buffer, Grow: r.Grow,
 		})
 	})
 	if err == nil || isDamage(err) {

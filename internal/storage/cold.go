@@ -66,14 +66,14 @@ func (c *coldReads) giveWay() {
 
 // readAt is segmentReader.ReadAt with commits first. cold is set if some of it came from the
 // disk. A reader on its way to the log's end leaves only the last pages in memory.
-func (c *coldReads) readAt(s *segment, h *handle, p []byte, off int64, passes bool) (done int, cold bool, err error) {
+func (c *coldReads) readAt(s *segment, h *handle, p []byte, off int64, how *Read) (done int, cold bool, err error) {
 	for look := len(p); done < len(p); look = coldPieceBytes { // try all of it first
 		rest, at := p[done:], off+int64(done)
 		n := h.ReadCached(rest[:min(len(rest), look)], at)
 		if n == 0 && look <= coldPieceBytes {
 			cold = true
 			s.noteFromDisk(off + int64(len(p)))
-			if n, err = c.piece(h, rest, at, passes); err != nil {
+			if n, err = c.piece(h, rest, at, how); err != nil {
 				return done + n, cold, err
 			}
 		}
@@ -83,8 +83,8 @@ func (c *coldReads) readAt(s *segment, h *handle, p []byte, off int64, passes bo
 }
 
 // piece reads some of p, or all of it.
-func (c *coldReads) piece(h *handle, p []byte, off int64, passes bool) (int, error) {
-	if !c.yields() {
+func (c *coldReads) piece(h *handle, p []byte, off int64, how *Read) (int, error) {
+	if how.Hurries || !c.yields() {
 		return h.ReadAt(p, off)
 	}
 	c.turn.Lock()
@@ -93,7 +93,7 @@ func (c *coldReads) piece(h *handle, p []byte, off int64, passes bool) (int, err
 	n, err := h.ReadAt(p[:min(len(p), coldPieceBytes)], off)
 	if c.yields() {
 		pause := min(coldPause*time.Since(began), coldPauseMax)
-		if passes {
+		if how.Passes {
 			forgetBehind(h, off, int64(n))
 		}
 		time.Sleep(pause)

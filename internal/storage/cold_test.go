@@ -34,10 +34,11 @@ func TestColdReadsYieldToCommits(t *testing.T) {
 		h := newHandle(f)
 		defer h.release()
 		var c coldReads
+		how := Read{Passes: true}
 		read := func() (reads []int64, passed time.Duration) {
 			sizes = nil
 			began, got := time.Now(), make([]byte, len(want))
-			n, cold, err := c.readAt(&segment{}, h, got, 0, true)
+			n, cold, err := c.readAt(&segment{}, h, got, 0, &how)
 			if err != nil || n != len(want) {
 				t.Fatalf("read %d bytes, %v; want %d", n, err, len(want))
 			}
@@ -60,6 +61,11 @@ func TestColdReadsYieldToCommits(t *testing.T) {
 		}
 		c.beginCommit()
 		inPieces("with a commit")
+		how.Hurries = true
+		if reads, passed := read(); passed != took {
+			t.Errorf("in a hurry it read %v in %v", reads, passed)
+		}
+		how.Hurries = false
 		<-time.After(time.Minute)
 		inPieces("with a commit that takes long")
 		c.endCommit()
@@ -69,7 +75,7 @@ func TestColdReadsYieldToCommits(t *testing.T) {
 			t.Errorf("long after a commit it read %v", reads)
 		}
 		// What is not there is an error as ever.
-		if n, _, err := c.readAt(&segment{}, h, make([]byte, 10), int64(len(want))-4, true); n != 4 || err == nil {
+		if n, _, err := c.readAt(&segment{}, h, make([]byte, 10), int64(len(want))-4, &how); n != 4 || err == nil {
 			t.Errorf("%d bytes, %v", n, err)
 		}
 	})
@@ -155,7 +161,7 @@ func TestAReaderIsForgottenBehind(t *testing.T) {
 		}
 		for at, i := int64(0), 0; at < size; i++ {
 			p := make([]byte, min(size-at, int64(3*coldPieceBytes-1000*(i%7))))
-			n, _, err := c.readAt(&segment{}, h, p, at, passes)
+			n, _, err := c.readAt(&segment{}, h, p, at, &Read{Passes: passes})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -95,7 +95,9 @@ type Read struct {
 	// Passes says that the reader goes on from here to the log's end, as consumers do. What it
 	// reads from the disk need not stay in memory.
 	Passes bool
-	Buffer []byte // used if its capacity suffices; may be nil
+	// Hurries reads from the disk without pauses for commits.
+	Hurries bool
+	Buffer  []byte // used if its capacity suffices; may be nil
 	// Grow returns buf with room for n more bytes; it may reuse its memory. If Grow is nil, the
 	// collector frees what is allocated.
 	Grow func(buf []byte, n int) []byte

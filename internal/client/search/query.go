@@ -74,5 +74,10 @@ func (q *Query) Matches(r *kgo.Record) bool {
 }
 
 func matches(pattern *regexp.Regexp, b []byte) bool {
-	return pattern == nil || b != nil && pattern.Match(b)
+	if pattern == nil {
+		return true
+	}
+	// Most records lack even the pattern's first letters, and starting a match costs more than looking.
+	prefix, _ := pattern.LiteralPrefix()
+	return b != nil && bytes.Contains(b, []byte(prefix)) && pattern.Match(b)
 }
