@@ -52,7 +52,12 @@ func (r *release) build(p platform) (*built, error) {
 	if b.components, err = modulesOf(b.programs); err != nil {
 		return nil, err
 	}
+	bundled, notices, err := r.consoleLibraries()
+	if err != nil {
+		return nil, err
+	}
 	b.licences, err = r.licencesOf(b.components)
+	b.components, b.licences = append(b.components, bundled...), append(b.licences, notices)
 	return b, err
 }
 

@@ -46,6 +46,17 @@ func modulesOf(programs []file) ([]component, error) {
 	return slices.Compact(all), nil
 }
 
+var bundledHeading = regexp.MustCompile(`(?m)^## (\S+) - (\S+)`)
+
+// consoleLibraries lists the JavaScript in the server, from the licences that its bundler has written.
+func (r *release) consoleLibraries() (all []component, licences file, err error) {
+	text, err := os.ReadFile(filepath.Join(r.dir, "internal", "console", "dist", "licenses.txt"))
+	for _, m := range bundledHeading.FindAllStringSubmatch(string(text), -1) {
+		all = append(all, component{"library", m[1], m[2], "pkg:npm/" + m[1] + "@" + m[2]})
+	}
+	return all, plain("console-licences", text), err
+}
+
 func (r *release) writeSBOM(stem string, components []component) error {
 	data, err := json.MarshalIndent(map[string]any{
 		"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1, "components": components,

@@ -16,6 +16,8 @@ func TestArchiveHasProgramsManualsAndLicences(t *testing.T) {
 	contains(t, read(t, dir+"/share/chronik/monitoring/alerts.yml"), "ChronikNodeDown")
 	contains(t, read(t, dir+"/share/doc/chronik/third-party-licences"), "go.etcd.io/raft")
 	contains(t, read(t, released(t, forHost+".cdx.json")), "pkg:golang/go.etcd.io/raft")
+	contains(t, read(t, released(t, forHost+".cdx.json")), "pkg:npm/preact@")
+	contains(t, read(t, dir+"/share/doc/chronik/console-licences"), "uplot")
 	contains(t, read(t, released(t, forHost+".image.cdx.json")), "pkg:deb/debian/busybox-static")
 }
 
