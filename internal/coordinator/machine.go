@@ -95,7 +95,7 @@ func (o Outcome) AndThen(next func() Outcome) Outcome {
 	return o
 }
 
-// OrFail has w fail if any step's records cannot be appended. It is for events whose last step
+// OrFail has w fail if any step's records cannot be appended. No records may follow the step that
 // answers w. A step with a Failed of its own keeps it.
 func (o Outcome) OrFail(w *Waiter) Outcome {
 	then := o.Then
@@ -105,9 +105,12 @@ func (o Outcome) OrFail(w *Waiter) Outcome {
 	o.Then = func() Outcome { return then().OrFail(w) }
 	if answers := o.Answers; o.Failed == nil {
 		o.Failed = func(err error) (failed Outcome) {
-			for _, a := range append(answers, Answer{Waiter: w}) {
-				failed.Answers = append(failed.Answers, Answer{Waiter: a.Waiter, Response: a.Waiter.Fail(err)})
+			for _, a := range answers {
+				if a.Waiter != w {
+					failed.Answers = append(failed.Answers, Answer{Waiter: a.Waiter, Response: a.Waiter.Fail(err)})
+				}
 			}
+			failed.Answers = append(failed.Answers, Answer{Waiter: w, Response: w.Fail(err)})
 			return failed
 		}
 	}

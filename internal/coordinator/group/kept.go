@@ -99,7 +99,6 @@ func (s *Groups) commitByHand(now time.Time, w *waiter, by undo.Author, r *kmsg.
 	if len(change.Before) == 0 {
 		return commit
 	}
-	commit.Failed = func(err error) outcome { return answer(w, w.Fail(err)) } // OrFail's would answer w twice
 	return s.keepBefore(r.Group, change, commit).OrFail(w)
 }
 
