@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/quota"
 	"github.com/chronik/chronik/internal/server"
 	"github.com/chronik/chronik/internal/storage"
+	"github.com/chronik/chronik/internal/wire"
 )
 
 // Fetch (key 1), v4–v18.
@@ -54,7 +55,8 @@ func startFetch(h *Handler, _ context.Context, req *server.Request, kreq kmsg.Re
 		return nil, fmt.Errorf("decoded %T for Fetch", kreq)
 	}
 	return func(ctx context.Context, dst []byte) ([]byte, error) {
-		f := &fetch{handler: h, heldRecords: heldRecords{memory: h.memory, req: req}, request: r, hurries: hasTag(&r.UnknownTags, model.HurryTag)}
+		f := &fetch{handler: h, heldRecords: heldRecords{memory: h.memory, req: req}, request: r}
+		_, f.hurries = wire.Tagged(&r.UnknownTags, model.HurryTag)
 		// The records are counted, and their memory is theirs, until the client has taken
 		// them: one that asks and does not read must not make room for more.
 		req.OnWritten = func() { f.release(); f.releaseLent() }

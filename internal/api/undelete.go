@@ -40,7 +40,7 @@ func (h *Handler) undelete(ctx context.Context, c call, r *kmsg.CreateTopicsRequ
 
 // listKept adds the deleted topics that the client may describe, if it asks (model.KeptTopicsTag).
 func (c call) listKept(ctx context.Context, r *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) error {
-	if !hasTag(&r.UnknownTags, model.KeptTopicsTag) {
+	if _, asked := wire.Tagged(&r.UnknownTags, model.KeptTopicsTag); !asked {
 		return nil
 	}
 	c = c.newest(ctx)

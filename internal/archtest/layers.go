@@ -65,7 +65,7 @@ func brokerLayers() []Row {
 		{Package: "internal/properties", Layer: layerFormat},
 		{Package: "internal/record", Layer: layerFormat},
 		{Package: "internal/settings", Layer: layerFormat},
-		{Package: "internal/nodeinfo", Layer: layerFormat},
+		{Package: "internal/nodeinfo", Layer: layerFormat, Beside: []string{"internal/wire"}},
 		{Package: "internal/wire", Layer: layerFormat},
 		{Package: "internal/wire/schemagen", Layer: layerFormat, Beside: []string{"internal/wire"}},
 

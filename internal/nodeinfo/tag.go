@@ -10,6 +10,8 @@ import (
 	"encoding/json"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/wire"
 )
 
 const (
@@ -50,7 +52,7 @@ func (q Question) Ask(ctx context.Context, node kmsg.Requestor) (*kmsg.DescribeC
 
 // Asked returns a request's question; false: it has none that can be read.
 func Asked(r *kmsg.DescribeClusterRequest) (q Question, ok bool) {
-	text := field(&r.UnknownTags)
+	text, _ := wire.Tagged(&r.UnknownTags, tag)
 	ok = len(text) > 0 && len(text) <= questionBytesMax && json.Unmarshal(text, &q) == nil
 	return q, ok
 }
@@ -61,7 +63,7 @@ func Answer(resp *kmsg.DescribeClusterResponse, r *Report) { put(&resp.UnknownTa
 // Answered returns a response's report; nil: it has none that can be read.
 func Answered(resp *kmsg.DescribeClusterResponse) *Report {
 	r := new(Report)
-	if json.Unmarshal(field(&resp.UnknownTags), r) != nil {
+	if text, _ := wire.Tagged(&resp.UnknownTags, tag); json.Unmarshal(text, r) != nil {
 		return nil
 	}
 	return r
@@ -71,13 +73,4 @@ func put(tags *kmsg.Tags, value any) {
 	if text, err := json.Marshal(value); err == nil {
 		tags.Set(tag, text)
 	}
-}
-
-func field(tags *kmsg.Tags) (found []byte) {
-	tags.Each(func(number uint32, value []byte) {
-		if number == tag {
-			found = value
-		}
-	})
-	return found
 }

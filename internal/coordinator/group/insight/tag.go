@@ -5,6 +5,8 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/wire"
 )
 
 // The tags are far from Kafka's, which count from 0.
@@ -28,7 +30,10 @@ const (
 func Ask(g *kmsg.OffsetFetchRequestGroup, q Question) { g.UnknownTags.Set(tag, []byte(q)) }
 
 // Asked returns a request's question, or "".
-func Asked(g *kmsg.OffsetFetchRequestGroup) Question { return Question(field(&g.UnknownTags, tag)) }
+func Asked(g *kmsg.OffsetFetchRequestGroup) Question {
+	text, _ := wire.Tagged(&g.UnknownTags, tag)
+	return Question(text)
+}
 
 // Answer puts an answer into a response. One that JSON cannot express is left out.
 func Answer[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup, answer T) {
@@ -39,7 +44,8 @@ func Answer[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup, answer T) {
 
 // Answered returns a response's answer; false: the broker gave none that can be read.
 func Answered[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup) (answer T, ok bool) {
-	ok = json.Unmarshal(field(&g.UnknownTags, tag), &answer) == nil
+	text, _ := wire.Tagged(&g.UnknownTags, tag)
+	ok = json.Unmarshal(text, &answer) == nil
 	return answer, ok
 }
 
@@ -48,7 +54,10 @@ func Answered[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup) (answer T,
 func Watch(g *kmsg.OffsetFetchRequestGroup) { g.UnknownTags.Set(watchTag, []byte{1}) }
 
 // Watched reports whether a request has that wish.
-func Watched(g *kmsg.OffsetFetchRequestGroup) bool { return len(field(&g.UnknownTags, watchTag)) > 0 }
+func Watched(g *kmsg.OffsetFetchRequestGroup) bool {
+	text, _ := wire.Tagged(&g.UnknownTags, watchTag)
+	return len(text) > 0
+}
 
 // TellMembers answers Watch.
 func TellMembers(g *kmsg.OffsetFetchResponseGroup, count int) {
@@ -57,17 +66,9 @@ func TellMembers(g *kmsg.OffsetFetchResponseGroup, count int) {
 
 // Members returns the answer to Watch, or nil.
 func Members(g *kmsg.OffsetFetchResponseGroup) *int {
-	if count, err := strconv.Atoi(string(field(&g.UnknownTags, watchTag))); err == nil {
+	text, _ := wire.Tagged(&g.UnknownTags, watchTag)
+	if count, err := strconv.Atoi(string(text)); err == nil {
 		return &count
 	}
 	return nil
-}
-
-func field(tags *kmsg.Tags, wanted uint32) (found []byte) {
-	tags.Each(func(number uint32, value []byte) {
-		if number == wanted {
-			found = value
-		}
-	})
-	return found
 }
