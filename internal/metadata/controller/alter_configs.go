@@ -104,6 +104,11 @@ func (c AlterConfigs) alter(image *meta.Image, r *AlterResource, room *int) ([]m
 	if err := checkVersion(image.Version, scopeOf(resource.Type), after, before); err != nil {
 		return nil, err
 	}
+	if resource.Type == meta.TopicResource {
+		if err := checkTieringChange(image, image.Topics.ByName(resource.Name), after); err != nil {
+			return nil, err
+		}
+	}
 	if resource.Type == meta.GroupResource {
 		more := settingsBytes(resource, after) - settingsBytes(resource, before)
 		if more > max(*room, 0) {

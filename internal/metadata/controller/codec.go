@@ -80,7 +80,10 @@ var commandTypes = commandTable{
 	"SetTokenExpiry":      {model.Protocol3, decode[SetTokenExpiry]},
 	"UndeleteTopic":       {model.Protocol3, decode[UndeleteTopic]},
 
-	"AdvanceLogStarts": {model.Protocol4, decode[AdvanceLogStarts]},
+	"AdvanceLogStarts":   {model.Protocol4, decode[AdvanceLogStarts]},
+	"AdvanceLocalStarts": {model.Protocol4, decode[AdvanceLocalStarts]},
+	"CommitRemoteLogs":   {model.Protocol4, decode[CommitRemoteLogs]},
+	"UpdateBucket":       {model.Protocol4, decode[UpdateBucket]},
 }
 
 // resultTypes lists all results of commands.
@@ -110,6 +113,7 @@ var resultTypes = resultTable{
 	"TopicsPurged":       decode[TopicsPurged],
 
 	"LogStartsAdvanced": decode[LogStartsAdvanced],
+	"RemoteLogsChanged": decode[RemoteLogsChanged],
 }
 
 // extendedCommand is a command that gained fields in later protocol versions.

@@ -112,10 +112,25 @@ func (e *editor) topic(id model.TopicID) (*Topic, error) {
 	if e.ownTopics[id] {
 		return t, nil
 	}
-	own := *t
-	own.Partitions, own.Starts = slices.Clone(t.Partitions), slices.Clone(t.Starts)
+	own := t.clone()
 	e.putTopic(&own)
 	return &own, nil
+}
+
+// topicWith is topic, but fails unless the topic has a partition.
+func (e *editor) topicWith(id model.TopicID, p model.Partition) (*Topic, error) {
+	t, err := e.topic(id)
+	if err == nil && (p < 0 || int(p) >= len(t.Partitions)) {
+		return nil, fmt.Errorf("topic %q has no partition %d", t.Name, p)
+	}
+	return t, err
+}
+
+// clone returns a copy whose entries for each partition can be replaced.
+func (t *Topic) clone() Topic {
+	own := *t
+	own.Partitions, own.Starts, own.Remotes = slices.Clone(t.Partitions), slices.Clone(t.Starts), slices.Clone(t.Remotes)
+	return own
 }
 
 func (e *editor) ownTopic(id model.TopicID) {
@@ -165,8 +180,8 @@ func (r *VersionRecord) apply(e *editor) error {
 	if !r.Version.HasSoftDelete() && e.softDeleted.length > 0 {
 		return fmt.Errorf("version %s cannot hold the soft-deleted topics that exist", r.Version)
 	}
-	if e.next.Version.HasLogStarts() && !r.Version.HasLogStarts() && e.hasLogStarts() {
-		return fmt.Errorf("version %s cannot hold the log start offsets that there are", r.Version)
+	if e.next.Version.HasLogStarts() && !r.Version.HasLogStarts() && e.needsVersion4() {
+		return fmt.Errorf("version %s cannot hold the log start offsets or remote logs that there are", r.Version)
 	}
 	e.next.Version = r.Version
 	return nil
@@ -209,12 +224,9 @@ func (r *PartitionRecord) apply(e *editor) error {
 
 // changePartition replaces a partition with a changed copy whose partition epoch is one higher.
 func (e *editor) changePartition(topic model.TopicID, index model.Partition, change func(*Partition)) error {
-	t, err := e.topic(topic)
+	t, err := e.topicWith(topic, index)
 	if err != nil {
 		return err
-	}
-	if index < 0 || int(index) >= len(t.Partitions) {
-		return fmt.Errorf("topic %q has no partition %d", t.Name, index)
 	}
 	p := t.Partitions[index]
 	p.PartitionEpoch++

@@ -53,6 +53,9 @@ const (
 	UndeleteTopicType
 	PurgeTopicType
 	LogStartType
+	RemoteLogType
+	LocalStartType
+	BucketType
 )
 
 // layoutOf returns the layout in which records of a type are written under a metadata version.
@@ -109,6 +112,9 @@ var recordTypes = [...]func() Record{
 	UndeleteTopicType:    func() Record { return new(UndeleteTopicRecord) },
 	PurgeTopicType:       func() Record { return new(PurgeTopicRecord) },
 	LogStartType:         func() Record { return new(LogStartRecord) },
+	RemoteLogType:        func() Record { return new(RemoteLogRecord) },
+	LocalStartType:       func() Record { return new(LocalStartRecord) },
+	BucketType:           func() Record { return new(BucketRecord) },
 }
 
 // newRecord returns an empty record of a type, or nil if the type is unknown.
@@ -199,6 +205,13 @@ func decodeRecord(b []byte) (Record, []byte, error) {
 func appendText(b []byte, s string) []byte {
 	b = binary.AppendUvarint(b, uint64(len(s)))
 	return append(b, s...)
+}
+
+func appendVarints(b []byte, values ...int64) []byte {
+	for _, v := range values {
+		b = binary.AppendVarint(b, v)
+	}
+	return b
 }
 
 func appendBool(b []byte, v bool) []byte {

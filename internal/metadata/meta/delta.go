@@ -13,7 +13,7 @@ import (
 
 // Delta is the difference between two images. A topic that was created and deleted between them is not in it. A topic
 // that was deleted and created again is in Deleted with its old state and in Created with its new one. All lists are
-// sorted. ACLs, credentials, quotas and tokens are not covered: their users read the newest image.
+// sorted. ACLs, credentials, quotas, tokens and the bucket are not covered: their users read the newest image.
 type Delta struct {
 	Created []*Topic // with all their partitions
 	Deleted []*Topic // with their last state
@@ -103,7 +103,8 @@ func changedPartitions(was, is *Topic) []model.Partition {
 	var changed []model.Partition
 	for i := range is.Partitions {
 		number := model.Partition(i)
-		if i >= len(was.Partitions) || !was.Partitions[i].Equal(&is.Partitions[i]) || was.StartOf(number) != is.StartOf(number) {
+		if i >= len(was.Partitions) || !was.Partitions[i].Equal(&is.Partitions[i]) || was.StartOf(number) != is.StartOf(number) ||
+			!sameRemoteLog(was.RemoteOf(number), is.RemoteOf(number)) {
 			changed = append(changed, number)
 		}
 	}

@@ -28,6 +28,7 @@ type Image struct {
 	Users       Users
 	Tokens      Tokens
 	Quotas      quota.Table
+	Bucket      Bucket
 	// NextProducerID is the first producer id that has not been handed out.
 	NextProducerID model.ProducerID
 	// FlushChanged is the index of the last change to the broker defaults of flush.messages and flush.ms, or 0.
@@ -60,6 +61,8 @@ type Topic struct {
 	Undeleted []model.LeaderEpoch
 	// Starts holds the partitions' log start offsets. It may be shorter than Partitions; use StartOf.
 	Starts []model.Offset
+	// Remotes holds the partitions' remote logs. It may be shorter than Partitions, and have nils; use RemoteOf.
+	Remotes []*model.RemoteLog
 }
 
 // ReplicasMax is the maximum number of replicas of a partition. Package replica keeps a set of replicas in one 64-bit word.

@@ -43,12 +43,9 @@ func (r *LogStartRecord) decode(d *decoder) {
 }
 
 func (r *LogStartRecord) apply(e *editor) error {
-	t, err := e.topic(r.Topic)
+	t, err := e.topicWith(r.Topic, r.Index)
 	if err != nil {
 		return err
-	}
-	if r.Index < 0 || int(r.Index) >= len(t.Partitions) {
-		return fmt.Errorf("topic %q has no partition %d", t.Name, r.Index)
 	}
 	if start := t.StartOf(r.Index); r.Start <= start {
 		return fmt.Errorf("partition %d of topic %q starts at %d, which %d is not above", r.Index, t.Name, start, r.Start)
@@ -60,10 +57,11 @@ func (r *LogStartRecord) apply(e *editor) error {
 	return nil
 }
 
-// hasLogStarts reports whether any partition of a live or soft-deleted topic has a log start offset.
-func (e *editor) hasLogStarts() (found bool) {
+// needsVersion4 reports whether there is a bucket, or a live or soft-deleted topic has a log start offset or a remote log.
+func (e *editor) needsVersion4() bool {
+	found := e.next.Bucket.Generation > 0
 	none := func(t *Topic) bool {
-		found = found || len(t.Starts) > 0
+		found = found || len(t.Starts)+len(t.Remotes) > 0
 		return !found
 	}
 	e.byID.all(func(_ idKey, t *Topic) bool { return none(t) })

@@ -371,7 +371,14 @@ func clusterRecords() []Record {
 		&ReplicasChangeRecord{Topic: id(7), Index: 1, Replicas: []model.NodeID{3, 1}, Adding: []model.NodeID{3},
 			Removing: []model.NodeID{1}},
 		&FlushChangeRecord{Topic: id(7), Index: 300}, &FlushChangeRecord{Index: 1},
-		&ProducerIDsRecord{Next: 1000, Node: 4}, &LogStartRecord{Topic: id(7), Index: 2, Start: 1 << 40})
+		&ProducerIDsRecord{Next: 1000, Node: 4}, &LogStartRecord{Topic: id(7), Index: 2, Start: 1 << 40},
+		&RemoteLogRecord{Topic: id(7), Index: 1, Log: model.RemoteLog{
+			Generation: 2, Manifest: "m", Start: 3, End: 1 << 40, LocalStart: 5, Bytes: 6, Objects: 7, MaxTimestamp: -1, Written: 11,
+			Oldest: model.RemoteObject{End: 8, Bytes: 9, MaxTimestamp: 10}, Compacted: true, Epochs: []model.EpochStart{{Epoch: 12, Start: 3}},
+		}},
+		&LocalStartRecord{Topic: id(7), Index: 1, LocalStart: 13},
+		&BucketRecord{Bucket{Generation: 1, ID: "a", Sources: []BucketSource{{"b", "s3://c", true}},
+			Newest: RestorePoint{"n", 2}, Oldest: RestorePoint{"o", 3}}})
 }
 
 // eachNewest encodes each record in the newest version, even after a VersionRecord that sets an earlier one.

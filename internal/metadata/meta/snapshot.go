@@ -68,6 +68,9 @@ func (i *Image) yieldCluster(yield func(Record) bool) bool {
 	if i.FlushChanged != 0 && !yield(&FlushChangeRecord{Index: i.FlushChanged}) {
 		return false
 	}
+	if i.Bucket.Generation != 0 && !yield(&BucketRecord{i.Bucket}) {
+		return false
+	}
 	return i.NextProducerID == 0 || yield(&ProducerIDsRecord{Next: i.NextProducerID, Node: model.NoNode})
 }
 
@@ -106,7 +109,7 @@ func (t *Topic) yieldRecords(yield func(Record) bool) bool {
 			return false
 		}
 	}
-	return len(t.Undeleted) == 0 || yield(&UndeleteTopicRecord{ID: t.ID, Epochs: t.Undeleted})
+	return t.yieldRemotes(yield) && (len(t.Undeleted) == 0 || yield(&UndeleteTopicRecord{ID: t.ID, Epochs: t.Undeleted}))
 }
 
 func (i *Image) yieldConfigs(yield func(Record) bool) bool {

@@ -173,7 +173,7 @@ func (e *editor) softDeletedTopic(id model.TopicID) (*Topic, error) {
 		return &softDeleted.Topic, nil
 	}
 	own := *softDeleted
-	own.Partitions, own.Starts = slices.Clone(softDeleted.Partitions), slices.Clone(softDeleted.Starts)
+	own.Topic = softDeleted.clone()
 	e.ownTopic(id)
 	e.softDeleted.set(idKey(id), &own)
 	return &own.Topic, nil

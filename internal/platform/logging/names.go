@@ -36,6 +36,9 @@ var loggerOfPackage = map[string]string{
 	"internal/node/server":             "server",
 	"internal/coordinator/share":       "share",
 	"internal/log/storage":             "storage",
+	"internal/cluster/tiering":         "tiering",
+	"internal/cluster/restorepoint":    "tiering",
+	"internal/cluster/restore":         "tiering",
 }
 
 // Names returns the names of all loggers, sorted.

@@ -12,12 +12,12 @@ import (
 // not the other entries of its own layer.
 func layers() [][]string {
 	return slices.Concat(
-		folder("platform", "bounded errno histogram logging loopback plaintext pattern printable release sendfile tuning units vfs", "host properties"),
+		folder("platform", "bounded errno histogram logging loopback plaintext pattern printable release sendfile tuning units vfs", "host objstore properties"),
 		folder("kafka", "codec isr model", "history record settings wire", "insight nodeinfo"),
 		folder("security", "acl certificate credential quota", "sasl"),
-		folder("log", "journal pacing segment", "storage", "datadir"),
+		folder("log", "journal pacing segment", "storage tier", "datadir"),
 		folder("metadata", "balance meta", "controller", "quorum"),
-		folder("cluster", "peer replica throttle", "partition", "membership replication", "balancer bootstrap relay"),
+		folder("cluster", "peer replica throttle", "partition", "membership replication", "balancer bootstrap relay", "tiering", "restorepoint", "restore"),
 		folder("coordinator", "coordinatortest", "sharestate", "group share transaction"),
 		folder("client"),
 		folder("gateway", "console"),
