@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -136,17 +137,36 @@ func (p *Partition) advanceOwnStart(start model.Offset, epoch model.LeaderEpoch)
 	return nil
 }
 
-// followStart raises the log start offset to the one in the metadata, but not beyond the log's end. A leader's log
-// ends below it only after it has lost committed records, as by an unclean election. It then skips to the start, so
-// that no offset of a deleted record is used again. The caller holds role exclusively.
-func (p *Partition) followStart(to *placement) (skipped bool, err error) {
-	log := p.log()
-	switch end := log.EndOffset(); {
-	case to.start <= log.StartOffset():
-		return false, nil
-	case to.start > end && to.next.Leader == p.set.node:
-		return true, log.TruncateFullyAndStartAt(to.start)
-	default:
-		return false, log.FollowStart(min(to.start, end))
+// followStart moves the start of the log to where the metadata has it; see replica.PlanStart. The caller holds role
+// exclusively.
+func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
+	if state := p.state.Load(); state.Remote != to.remote { // first, so that a reader finds there what the log gives up
+		next := *state
+		next.Remote = to.remote
+		p.state.Store(&next)
 	}
+	log := p.log()
+	plan := replica.PlanStart(p.set.node, &to.view, log, to.start, to.remote)
+	switch {
+	case plan.StartOver:
+		if plan.Start > to.start {
+			p.set.logger.Warn("The leader's log does not continue the records in the object store; it starts over after them",
+				"partition", p.name, "from", log.EndOffset(), "to", plan.Start)
+		}
+		return true, log.TruncateFullyAndStartAt(plan.Start)
+	case plan.Start > log.StartOffset():
+		return false, log.FollowStart(plan.Start)
+	}
+	return false, nil
+}
+
+// starts returns Offsets.Start and Offsets.LocalStart, given the start that the log has just had.
+func (p *Partition) starts(ofLog model.Offset) (start, local model.Offset) {
+	state := p.state.Load()
+	start = max(state.Start, state.Remote.Start)
+	local = max(start, ofLog, state.Remote.LocalStart)
+	if state.Remote.Exists() {
+		return start, local
+	}
+	return local, local // the log's own start counts: below metadata.version 32 it is the only one
 }

@@ -80,6 +80,8 @@ type State struct {
 	meta.Partition
 	// Start is the log start offset that the metadata has.
 	Start model.Offset
+	// Remote is the part of the log that is in the object store. It is never nil.
+	Remote *model.RemoteLog
 	// Leading is set if this node is the leader.
 	Leading bool
 	// MinInsync is min.insync.replicas, but at most the number of replicas: a setting for topics
@@ -92,7 +94,7 @@ type State struct {
 
 func newPartition(s *Set, name model.TopicPartition, topic model.TopicID) *Partition {
 	p := &Partition{name: name, topic: topic, set: s}
-	p.state.Store(&State{Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch}})
+	p.state.Store(&State{Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch}, Remote: new(model.RemoteLog)})
 	return p
 }
 
@@ -126,9 +128,12 @@ func (p *Partition) TopicID() model.TopicID { return p.topic }
 // State is the partition's role at this moment.
 func (p *Partition) State() *State { return p.state.Load() }
 
-// Offsets has the ends of a partition's log. Invariant: Start ≤ LastStable ≤ HighWatermark ≤ End.
+// Offsets has the ends of a partition's log. Invariant: Start ≤ LocalStart ≤ LastStable ≤ HighWatermark ≤ End.
 type Offsets struct {
+	// Start is the log start offset, as clients see it.
 	Start model.Offset
+	// LocalStart is the first offset that is read from this node's disk. Records below it are read from the object store.
+	LocalStart model.Offset
 	// LastStable is where the first open transaction begins, or the high watermark: read_committed consumers see what
 	// is below it (KIP-98).
 	LastStable    model.Offset
@@ -143,13 +148,11 @@ func (p *Partition) Offsets() Offsets {
 	p.mu.Unlock()
 	// Read after the high watermark: start and end only grow while this node leads, so the invariant's outer bounds
 	// hold whatever happens in between.
-	o := Offsets{
-		Start: max(p.log().StartOffset(), p.state.Load().Start), HighWatermark: mark,
-		LastStable: p.log().LastStableOffset(mark), End: p.log().EndOffset(),
-	}
-	// The start is committed, although this replica may not have heard of that yet.
-	o.HighWatermark = max(o.HighWatermark, o.Start)
-	o.LastStable = max(o.LastStable, o.Start)
+	o := Offsets{HighWatermark: mark, LastStable: p.log().LastStableOffset(mark), End: p.log().EndOffset()}
+	o.Start, o.LocalStart = p.starts(p.log().StartOffset())
+	// All below the local start is committed, although this replica may not have heard of that yet.
+	o.HighWatermark = max(o.HighWatermark, o.LocalStart)
+	o.LastStable = max(o.LastStable, o.LocalStart)
 	o.End = max(o.End, o.HighWatermark)
 	return o
 }
@@ -161,7 +164,7 @@ func (p *Partition) applyRole(to *placement) error {
 	defer p.role.Unlock()
 	prev := p.state.Load()
 	p.values.Store(to.values)
-	skipped, err := p.followStart(to)
+	startedOver, err := p.followStart(to)
 	if err != nil {
 		return err
 	}
@@ -171,14 +174,14 @@ func (p *Partition) applyRole(to *placement) error {
 		return p.mu.failed
 	}
 	now := time.Now()
-	p.mu.replica.Apply(to.view, now)
-	if skipped {
+	if startedOver {
 		p.mu.durableEnd = p.log().DurableEnd()
-		p.mu.replica.Synced(p.mu.durableEnd, now)
+		p.mu.replica.StartedOver()
 	}
+	p.mu.replica.Apply(to.view, now)
 	_, leads := p.mu.replica.Leads()
 	p.state.Store(&State{
-		Partition: *to.next, Start: to.start, Leading: leads, MinInsync: to.view.MinInsync,
+		Partition: *to.next, Start: to.start, Remote: to.remote, Leading: leads, MinInsync: to.view.MinInsync,
 		EpochStart: p.mu.replica.ElectedEnd(),
 	})
 	if leads && to.next.LeaderEpoch > max(prev.LeaderEpoch, 0) {

@@ -278,7 +278,8 @@ func (s *Set) appendPlacements(all []placement, image *meta.Image, topic *meta.T
 		}
 		placed := placement{
 			name: model.TopicPartition{Topic: topic.Name, Partition: number}, topic: topic.ID,
-			next: next, start: topic.StartOf(number), values: &values, brokerEpoch: brokerEpoch, undeleted: topic.UndeletedIn(number),
+			next: next, start: topic.StartOf(number), remote: topic.RemoteOf(number),
+			values: &values, brokerEpoch: brokerEpoch, undeleted: topic.UndeletedIn(number),
 		}
 		if err != nil {
 			s.setOffline(placed.name, err)
@@ -294,8 +295,9 @@ func (s *Set) appendPlacements(all []placement, image *meta.Image, topic *meta.T
 type placement struct {
 	name   model.TopicPartition
 	topic  model.TopicID
-	next   *meta.Partition // the image's
-	start  model.Offset    // the image's
+	next   *meta.Partition  // the image's
+	start  model.Offset     // the image's
+	remote *model.RemoteLog // the image's
 	view   replica.View
 	values *settings.TopicValues // all of a topic's have the same
 	// brokerEpoch is of this run's registration.
@@ -468,7 +470,7 @@ func (s *Set) reconfigure(delta meta.Delta, image *meta.Image) {
 		p.setLogConfig(values)
 		next := &topic.Partitions[p.name.Partition]
 		view := replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas)
-		to := placement{next: next, start: topic.StartOf(p.name.Partition), view: view, values: &values}
+		to := placement{next: next, start: topic.StartOf(p.name.Partition), remote: topic.RemoteOf(p.name.Partition), view: view, values: &values}
 		if err := p.applyRole(&to); err != nil {
 			s.logger.Error("Settings of a topic cannot be used; the old ones stay in force", "topic", topic.Name, "error", err)
 		}
