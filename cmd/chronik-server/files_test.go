@@ -34,7 +34,10 @@ func TestBrokersStartWithTheFilesThatPeopleBring(t *testing.T) {
 		},
 		"amazon.properties": {node: 1, warnings: []string{"zookeeper.session.timeout.ms", "every client may do everything"}},
 		"tiered.properties": {
-			node: 1, warnings: []string{"client.quota.callback.static.produce, cruise.control.metrics.reporter.bootstrap.servers"},
+			node: 1, warnings: []string{
+				"client.quota.callback.static.produce, cruise.control.metrics.reporter.bootstrap.servers",
+				"tiered storage is off: remote.storage.url turns it on",
+			},
 		},
 		"apache-image.env":  {node: 5},
 		"bitnami-image.env": {node: 5, warnings: []string{"KAFKA_ENABLE_KRAFT"}},

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,7 +49,7 @@ func ValidateTopic(values map[string]string) error {
 			return err
 		}
 	}
-	return validateLags(values)
+	return cmp.Or(validateLags(values), validateRemote(values))
 }
 
 func validateLags(values map[string]string) error {

@@ -82,6 +82,7 @@ func TestTopicValuesAreTyped(t *testing.T) {
 		RetentionAge: -time.Millisecond, FlushMessages: math.MaxInt64, FlushInterval: math.MaxInt64,
 		DeleteRetention: 24 * time.Hour, MaxCompactionLag: math.MaxInt64, MinCleanableDirtyRatio: 0.25,
 		DeleteGrace: time.Hour, ProducerIDExpiration: 24 * time.Hour, VerifyTransactions: true,
+		Remote: RemoteTopicValues{LocalRetentionBytes: -1, LocalRetentionAge: -time.Millisecond, CopyLagBytes: -1},
 	}
 	if !reflect.DeepEqual(v, want) {
 		t.Errorf("got %+v\nwant %+v", v, want)
@@ -111,8 +112,6 @@ func TestErrorsNameTheSettingAndWhatItTakes(t *testing.T) {
 		"min.compaction.lag.ms: 5 is above max.compaction.lag.ms, which is 3")
 	f(map[string]string{"retention.sm": "5"}, "unknown topic setting retention.sm; did you mean retention.ms?")
 	f(map[string]string{"entirely.else": "5"}, "unknown topic setting entirely.else")
-	f(map[string]string{"remote.storage.enable": "true"},
-		"remote.storage.enable: only false is accepted: tiered storage is not supported yet")
 	f(map[string]string{"remote.storage.enable": "False", "local.retention.ms": "-2"}, "")
 	f(map[string]string{"cleanup.policy": "", "retention.bytes": "-7", "retention.ms": " -1 "}, "")
 }
@@ -143,11 +142,13 @@ func TestEveryTopicSettingChangesTheTypedValues(t *testing.T) {
 		if d.Name == "unclean.leader.election.enable" {
 			continue // the controller's, and nothing to the log
 		}
-		if strings.Contains(d.Doc, "Does nothing here") || strings.Contains(d.Doc, "Only false is accepted") {
+		if strings.Contains(d.Doc, "Does nothing here") {
 			continue
 		}
 		value, ok := others[d.Name]
-		if !ok {
+		if !ok && d.Type == Boolean {
+			value = "true"
+		} else if !ok {
 			value = "5"
 		}
 		topic := map[string]string{}

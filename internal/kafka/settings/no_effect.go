@@ -13,7 +13,7 @@ var noEffectTable = inScope(BrokerScope, []Definition{
 	{Name: "background.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "10", rule: atLeast(1),
 		Doc: noEffectDoc(byScheduler)},
 	{Name: "follower.fetch.last.tiered.offset.enable", Type: Boolean, Update: ClusterWide, Since: 31, Default: "false",
-		Doc: noEffectDoc(noTiers)},
+		Doc: noEffectDoc(fromLocalStart)},
 	{Name: "group.coordinator.cached.buffer.max.bytes", Type: Int, Update: ClusterWide, Since: 31, Default: "1048588",
 		rule: atLeast(524288),
 		Doc:  noEffectDoc(noBuffers)},
@@ -26,14 +26,6 @@ var noEffectTable = inScope(BrokerScope, []Definition{
 		Doc: noEffectDoc("compaction is not throttled")},
 	{Name: "log.cleaner.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "1", rule: atLeast(0),
 		Doc: noEffectDoc(byScheduler)},
-	{Name: "log.local.retention.bytes", Type: Long, Update: ClusterWide, Since: 31, Default: "-2", rule: atLeast(-2),
-		Doc: noEffectDoc(noTiers)},
-	{Name: "log.local.retention.ms", Type: Long, Update: ClusterWide, Since: 31, Default: "-2", rule: atLeast(-2),
-		Doc: noEffectDoc(noTiers)},
-	{Name: "log.remote.copy.lag.bytes", Type: Long, Update: ClusterWide, Since: 31, Default: "-1", rule: atLeast(-1),
-		Doc: noEffectDoc(noTiers)},
-	{Name: "log.remote.copy.lag.ms", Type: Long, Update: ClusterWide, Since: 31, Default: "0", rule: atLeast(-1),
-		Doc: noEffectDoc(noTiers)},
 	{Name: "num.io.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "8", rule: atLeast(1),
 		Doc: noEffectDoc(byScheduler)},
 	{Name: "num.network.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "3", rule: atLeast(1),
@@ -42,27 +34,13 @@ var noEffectTable = inScope(BrokerScope, []Definition{
 		Doc: noEffectDoc(byScheduler)},
 	{Name: "num.replica.fetchers", Type: Int, Update: ClusterWide, Since: 31, Default: "1", rule: atLeast(1),
 		Doc: noEffectDoc("replicas are sent over streams, without fetchers")},
-	{Name: "remote.fetch.max.wait.ms", Type: Int, Update: ClusterWide, Since: 31, Default: "500", rule: atLeast(1),
-		Doc: noEffectDoc(noTiers)},
-	{Name: "remote.list.offsets.request.timeout.ms", Type: Long, Update: ClusterWide, Since: 31, Default: "30000", rule: atLeast(1),
-		Doc: noEffectDoc(noTiers)},
 	{Name: "remote.log.index.file.cache.total.size.bytes", Type: Long, Update: ClusterWide, Since: 31, Default: "1073741824",
 		rule: atLeast(1),
-		Doc:  noEffectDoc(noTiers)},
-	{Name: "remote.log.manager.copier.thread.pool.size", Type: Int, Update: ClusterWide, Since: 31, Default: "10", rule: atLeast(1),
-		Doc: noEffectDoc(noTiers)},
-	{Name: "remote.log.manager.copy.max.bytes.per.second", Type: Long, Update: ClusterWide, Since: 31,
-		Default: "9223372036854775807", rule: atLeast(1),
-		Doc: noEffectDoc(noTiers)},
+		Doc:  noEffectDoc(ownTiering)},
 	{Name: "remote.log.manager.expiration.thread.pool.size", Type: Int, Update: ClusterWide, Since: 31, Default: "10", rule: atLeast(1),
-		Doc: noEffectDoc(noTiers)},
-	{Name: "remote.log.manager.fetch.max.bytes.per.second", Type: Long, Update: ClusterWide, Since: 31,
-		Default: "9223372036854775807", rule: atLeast(1),
-		Doc: noEffectDoc(noTiers)},
+		Doc: noEffectDoc(ownTiering)},
 	{Name: "remote.log.manager.follower.thread.pool.size", Type: Int, Update: ClusterWide, Since: 31, Default: "2", rule: atLeast(1),
-		Doc: noEffectDoc(noTiers)},
-	{Name: "remote.log.reader.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "10", rule: atLeast(1),
-		Doc: noEffectDoc(noTiers)},
+		Doc: noEffectDoc(ownTiering)},
 	{Name: "share.coordinator.cached.buffer.max.bytes", Type: Int, Update: ClusterWide, Since: 31, Default: "1048588",
 		rule: atLeast(524288),
 		Doc:  noEffectDoc(noBuffers)},
@@ -70,9 +48,11 @@ var noEffectTable = inScope(BrokerScope, []Definition{
 
 // Reasons that several settings share.
 const (
-	byScheduler = "Go's scheduler sizes the threads"
-	noTiers     = "tiered storage is not supported yet"
-	noBuffers   = "chronik has no such buffer"
+	byScheduler    = "Go's scheduler sizes the threads"
+	ownTiering     = "tiered storage has its own tasks, cache and timings"
+	noPlugins      = "tiered storage is built in, and remote.storage.url turns it on"
+	fromLocalStart = "a new replica copies what its leader has on disk"
+	noBuffers      = "chronik has no such buffer"
 )
 
 func noEffectDoc(reason string) string { return "Does nothing here: " + reason + "." }

@@ -101,6 +101,33 @@ var processTable = inScope(ProcessScope, []Definition{
 	{Name: "raft.addr", Type: String, Default: "localhost:9192",
 		Doc: "The cluster port, as host:port, which other nodes connect to for metadata and replication; clients never use it. " +
 			"An empty host means every interface, and localhost both loopback addresses."},
+	{Name: "remote.log.cache.bytes", Type: Long, Default: "-1", rule: orMinusOne(),
+		Doc: "The memory for records that are read from the object store. -1 means an eighth of the available memory, " +
+			"between 32 and 512 MiB."},
+	{Name: "remote.restore.secret.key", Type: Password, Null: true, Sensitive: true,
+		Doc: "A secret that encrypts users' SCRAM keys in restore points. Use the same value on all nodes, and keep it elsewhere too: " +
+			"the cluster that restores needs it."},
+	{Name: "remote.storage.addressing", Type: String, Default: "auto", rule: oneOf("auto", "path", "virtual"),
+		Doc: "Whether S3 requests name the bucket in the path or in the host name (virtual). auto means the host name for Amazon, " +
+			"Google and Alibaba, and the path for other endpoints."},
+	{Name: "remote.storage.ca.file", Type: String, Null: true,
+		Doc: "A PEM file with CA certificates that verify remote.storage.endpoint, besides the system's."},
+	{Name: "remote.storage.credentials.file", Type: String, Null: true,
+		Doc: "A file with the object store's credentials, instead of the environment's: for S3 in the format of ~/.aws/credentials, " +
+			"for Azure a connection string. It is read again within a minute of a change."},
+	{Name: "remote.storage.credentials.instance.enable", Type: Boolean, Default: "false",
+		Doc: "Whether the metadata service of the instance or container is asked for credentials if there are no others: " +
+			"an EC2 or ECS role, EKS Pod Identity, or Azure's managed identity."},
+	{Name: "remote.storage.encryption", Type: String, Default: "default", rule: oneOf("default", "AES256", "aws:kms"),
+		Doc: "The server-side encryption that S3 is asked for: the bucket's default, S3's own keys (AES256), or a key in KMS."},
+	{Name: "remote.storage.encryption.key.id", Type: String, Null: true,
+		Doc: "The KMS key for remote.storage.encryption=aws:kms, or the encryption scope on Azure."},
+	{Name: "remote.storage.endpoint", Type: String, Null: true,
+		Doc: "The object store's server, as https://host:port. If unset, Amazon's for the region, or Azure's for the account."},
+	{Name: "remote.storage.profile", Type: String, Null: true,
+		Doc: "The profile in remote.storage.credentials.file, or else in ~/.aws/credentials. If unset, AWS_PROFILE, or default."},
+	{Name: "remote.storage.region", Type: String, Null: true,
+		Doc: "The region of the S3 bucket. If unset, AWS_REGION, or else the store is asked."},
 	{Name: "secret.files.check.enable", Type: Boolean, Default: "true",
 		Doc: "Whether startup fails if other users can read a file with keys or passwords. It is only a warning in a configuration that " +
 			"has no SASL, Java keystores, cipher suites, mapping rules, audit log or protected admin listener, " +

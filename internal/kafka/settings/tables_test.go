@@ -28,6 +28,8 @@ func ownNames() []string {
 		"sasl.oauthbearer.jwks.endpoint.truststore.location", "sasl.oauthbearer.required.scope",
 		"log.cold.read.bytes.per.second", "log.dir.reserve.bytes", "delete.topic.grace.ms", "advertised.admin.url",
 		"balancer.check.interval.seconds", "balancer.enable", "balancer.max.bytes.per.second", "coordinator.max.bytes.per.user",
+		"log.remote.storage.enable", "remote.log.copy.interval.ms", "remote.restore.retention.ms", "remote.storage.lag.max.ms",
+		"remote.storage.object.bytes", "remote.storage.url", "remote.sweep.interval.ms",
 	}
 }
 

@@ -46,9 +46,12 @@ var topicTable = inScope(TopicScope, []Definition{
 		Doc: "The leaders that leader.replication.throttled.rate applies to when they send to out-of-sync followers, " +
 			"as partition:broker,partition:broker, or * for all. kafka-reassign-partitions sets and clears it."},
 	{Name: "local.retention.bytes", Type: Long, Since: 31, Default: "-2", rule: atLeast(-2),
-		Doc: "Does nothing here: it applies only to tiered storage, which is not supported."},
-	{Name: "local.retention.ms", Type: Long, Since: 31, Default: "-2", rule: atLeast(-2),
-		Doc: "Does nothing here: it applies only to tiered storage, which is not supported."},
+		Fallbacks: []string{"log.local.retention.bytes"},
+		Doc: "With remote.storage.enable, how much of a partition stays on disk once it is copied; -2 means as much as retention.bytes. " +
+			"Compacted topics stay whole on disk."},
+	{Name: "local.retention.ms", Type: Long, Since: 31, Default: "-2", rule: atLeast(-2), Fallbacks: []string{"log.local.retention.ms"},
+		Doc: "With remote.storage.enable, how long records stay on disk if they are copied; -2 means as long as retention.ms. " +
+			"Compacted topics stay whole on disk."},
 	{Name: "max.compaction.lag.ms", Type: Long, Since: 29, Default: "9223372036854775807", rule: atLeast(1),
 		Fallbacks: []string{"log.cleaner.max.compaction.lag.ms"},
 		Doc:       "The maximum time that a record stays uncompacted, regardless of the dirty ratio."},
@@ -77,15 +80,20 @@ var topicTable = inScope(TopicScope, []Definition{
 	{Name: "preallocate", Type: Boolean, Since: 29, Default: "false", Fallbacks: []string{"log.preallocate"},
 		Doc: "Whether the disk space of a new segment is allocated in advance."},
 	{Name: "remote.copy.lag.bytes", Type: Long, Since: 31, Default: "-1", rule: atLeast(-1),
-		Doc: "Does nothing here: it applies only to tiered storage, which is not supported."},
-	{Name: "remote.copy.lag.ms", Type: Long, Since: 31, Default: "0", rule: atLeast(-1),
-		Doc: "Does nothing here: it applies only to tiered storage, which is not supported."},
+		Fallbacks: []string{"log.remote.copy.lag.bytes"},
+		Doc: "Records are copied to the object store once this many newer bytes follow them, or remote.copy.lag.ms has passed. " +
+			"-1 means local.retention.bytes."},
+	{Name: "remote.copy.lag.ms", Type: Long, Since: 31, Default: "0", rule: atLeast(-1), Fallbacks: []string{"log.remote.copy.lag.ms"},
+		Doc: "Records are copied to the object store once they are this old, or remote.copy.lag.bytes follow them. " +
+			"-1 means local.retention.ms. A restore lacks the records that are held back."},
 	{Name: "remote.log.copy.disable", Type: Boolean, Since: 31, Default: "false",
-		Doc: "Does nothing here: it applies only to tiered storage, which is not supported."},
+		Doc: "Whether copying to the object store stops. What is there can still be read, and expires by retention."},
 	{Name: "remote.log.delete.on.disable", Type: Boolean, Since: 31, Default: "false",
-		Doc: "Does nothing here: it applies only to tiered storage, which is not supported."},
-	{Name: "remote.storage.enable", Type: Boolean, Since: 31, Default: "false", rule: onlyFalse("tiered storage is not supported yet"),
-		Doc: "Whether the topic uses tiered storage. Only false is accepted: tiered storage is not supported yet."},
+		Doc: "Must be true to set remote.storage.enable back to false, which deletes the records that are only in the object store."},
+	{Name: "remote.storage.enable", Type: Boolean, Since: 31, Default: "false", Fallbacks: []string{"log.remote.storage.enable"},
+		earlier: []earlierRule{{32, onlyFalse()}},
+		Doc: "Whether the topic is copied to the object store of remote.storage.url, so that its older records can leave the disks. " +
+			"true needs metadata.version 32."},
 	{Name: "retention.bytes", Type: Long, Since: 29, Default: "-1", Fallbacks: []string{"log.retention.bytes"},
 		Doc: "Retention by size: how large a partition may grow before its oldest segments are deleted; -1 means no limit."},
 	{Name: "retention.ms", Type: Long, Since: 29, Default: "604800000", rule: atLeast(-1),
@@ -110,11 +118,11 @@ var topicTable = inScope(TopicScope, []Definition{
 
 func cleanupPolicies() rule { return oneOf("compact", "delete") }
 
-// onlyFalse is the rule for a feature that cannot be enabled. false is accepted because tools copy all settings of a topic.
-func onlyFalse(why string) rule {
+// onlyFalse is the rule of a release that lacked a feature. It accepted false because tools copy all settings of a topic.
+func onlyFalse() rule {
 	return checked("[false]", func(value string) error {
 		if strings.EqualFold(value, "true") {
-			return errors.New("only false is accepted: " + why)
+			return errors.New("only false is accepted")
 		}
 		return nil
 	})

@@ -37,6 +37,8 @@ type TopicValues struct {
 	RetentionBytes int64         // negative: no limit
 	RetentionAge   time.Duration // negative: no limit
 
+	Remote RemoteTopicValues
+
 	// FlushMessages and FlushInterval have their maximum values by default, which means an fsync before every acknowledgement.
 	FlushMessages int64
 	FlushInterval time.Duration
@@ -85,6 +87,7 @@ func (l Layers) TopicValues() (TopicValues, error) {
 		FileDeleteDelay:        r.duration("file.delete.delay.ms"),
 		RetentionBytes:         r.integer("retention.bytes"),
 		RetentionAge:           r.duration("retention.ms"),
+		Remote:                 r.remote(),
 		FlushMessages:          r.integer("flush.messages"),
 		FlushInterval:          r.duration("flush.ms"),
 		DeleteRetention:        r.duration("delete.retention.ms"),

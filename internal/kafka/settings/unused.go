@@ -17,8 +17,8 @@ var unusedPrefixes = [...]struct{ prefix, reason string }{
 	{"config.providers.", "chronik runs no Java classes"},
 	{"metrics.context.", "there is no JMX; metrics are in Prometheus format"},
 	{"metrics.jmx.", "there is no JMX; metrics are in Prometheus format"},
-	{"rsm.config.", "tiered storage is not supported yet"},
-	{"rlmm.config.", "tiered storage is not supported yet"},
+	{"rsm.config.", noPlugins},
+	{"rlmm.config.", noPlugins},
 }
 
 // Unused gives every broker setting of Kafka's, of any release, that does nothing in

@@ -170,7 +170,7 @@ func TestStoredSettingsOfOtherReleasesBlockNothing(t *testing.T) {
 	f(meta.Version2, settings.TopicScope, "local.retention.ms", "1", ofTopic)
 	f(meta.Newest, settings.BrokerScope, "no.such", "1", ofBroker)
 	f(meta.Newest, settings.BrokerScope, "num.partitions", "1", ofBroker)
-	f(meta.Newest, settings.TopicScope, "remote.storage.enable", "true", ofTopic)
+	f(meta.Newest, settings.TopicScope, "compression.type", "brotli", ofTopic)
 	f(meta.Newest, settings.GroupScope, "no.such", "1", ofGroup)
 }
 

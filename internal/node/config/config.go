@@ -61,6 +61,7 @@ type Config struct {
 	Transactions transaction.Config
 	Replication  Replication
 	Storage      Storage
+	Remote       Remote
 	Memory       Memory
 
 	CoordinatorUserBytesMax int64 // coordinator.max.bytes.per.user

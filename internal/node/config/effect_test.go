@@ -54,6 +54,7 @@ func TestEveryBrokerSettingReachesTheConfigOrTheTopics(t *testing.T) {
 		"log.message.timestamp.type":             {value: "LogAppendTime"},
 		"max.connections.per.ip.overrides":       {value: "10.0.0.1:5"},
 		"min.insync.replicas":                    {value: "2"},
+		"remote.storage.url":                     {value: "s3://b"},
 		"replica.selector.class":                 {value: settings.RackAwareReplicaSelector},
 		"ssl.client.auth": {value: "requested",
 			company: ssl + "ssl.keystore.location=/k\nssl.truststore.location=/t"},
@@ -130,6 +131,7 @@ type typedValues struct {
 	config Config
 	topic  settings.TopicValues
 	group  settings.GroupValues
+	remote settings.RemoteValues
 }
 
 // typed loads a file, and drops what only repeats it.
@@ -141,6 +143,7 @@ func typed(t *testing.T, file string) (typedValues, error) {
 	}
 	topic, err := settings.Layers{Static: c.Static, ReplicationFactor: 1}.TopicValues()
 	group := settings.Layers{Static: c.Static}.GroupValues()
+	remote := settings.Layers{Static: c.Static}.RemoteValues()
 	c.Static, c.Ignored, c.Warnings = nil, nil, nil
-	return typedValues{config: *c, topic: topic, group: group}, err
+	return typedValues{config: *c, topic: topic, group: group, remote: remote}, err
 }

@@ -83,6 +83,9 @@ func Load(flags *Flags, s Surroundings) (*Config, error) {
 	if err := security.decide(c, from); err != nil {
 		return nil, err
 	}
+	if c.Remote, err = decideRemote(g, c.Memory, s.Environ); err != nil {
+		return nil, err
+	}
 	c.Ignored = addIgnored(addIgnored(addIgnored(from.ignored, unknown.ignored()), security.ignored), clustering.ignored)
 	c.Warnings = slices.Concat(unknown.warnings(), from.warnings, security.warnings, warnings(g, c), clustering.warnings, moved,
 		s.unusedVolumes(c))

@@ -133,10 +133,6 @@ func TestSettingsThatAreOffAreTaken(t *testing.T) {
 			}
 		}
 	}
-	got, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "remote.storage.enable", Value: new("true")}}, "t")
-	if err != nil || got[0].Err == nil || !strings.Contains(got[0].ErrMessage, "not supported") {
-		t.Errorf("remote.storage.enable=true: %v %+v", err, got)
-	}
 }
 
 // kafka-configs can alter broker settings that have no effect in chronik. They survive a restart, and their
