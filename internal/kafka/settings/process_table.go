@@ -124,7 +124,7 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "The KMS key for remote.storage.encryption=aws:kms, or the encryption scope on Azure."},
 	{Name: "remote.storage.endpoint", Type: String, Null: true,
 		Doc: "The object store's server, as https://host:port. If unset, Amazon's for the region, or Azure's for the account."},
-	{Name: "remote.storage.profile", Type: String, Null: true,
+	{Name: "remote.storage.profile.name", Type: String, Null: true,
 		Doc: "The profile in remote.storage.credentials.file, or else in ~/.aws/credentials. If unset, AWS_PROFILE, or default."},
 	{Name: "remote.storage.region", Type: String, Null: true,
 		Doc: "The region of the S3 bucket. If unset, AWS_REGION, or else the store is asked."},

@@ -8,15 +8,6 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-func pairs(text string) map[string]string {
-	values := map[string]string{}
-	for field := range strings.FieldsSeq(text) {
-		name, value, _ := strings.Cut(field, "=")
-		values[name] = value
-	}
-	return values
-}
-
 func TestLocalRetentionAndCopyLagAreResolved(t *testing.T) {
 	f := func(topic, broker, want string) {
 		t.Helper()

@@ -53,7 +53,7 @@ func decideRemote(g given, memory Memory, environ []string) (Remote, error) {
 		Encryption:          g.text(remoteEncryption),
 		EncryptionKey:       g.text(remoteKeyID),
 		CredentialsFile:     g.text(remoteCredentials),
-		Profile:             g.text("remote.storage.profile"),
+		Profile:             g.text("remote.storage.profile.name"),
 		InstanceCredentials: boolean(g, "remote.storage.credentials.instance.enable"),
 		Getenv:              func(name string) string { return lookupEnvironment(environ, name) },
 	}
@@ -62,7 +62,7 @@ func decideRemote(g given, memory Memory, environ []string) (Remote, error) {
 
 // checkStore refuses settings that the kind of store would ignore: an operator may rely on them, as on encryption.
 func checkStore(g given, scheme string, c *objstore.Config) error {
-	onlyS3 := []string{"remote.storage.addressing", "remote.storage.profile", remoteEncryption, "remote.storage.region"}
+	onlyS3 := []string{"remote.storage.addressing", "remote.storage.profile.name", remoteEncryption, "remote.storage.region"}
 	foreign := map[string][]string{objstore.Azure: onlyS3, objstore.File: append(onlyS3,
 		"remote.storage.ca.file", remoteCredentials, "remote.storage.credentials.instance.enable", remoteKeyID, remoteEndpoint)}[scheme]
 	foreign = slices.DeleteFunc(foreign, func(name string) bool { return g.text(name) == definition(name).Default })

@@ -44,17 +44,25 @@ type Call struct {
 // Hook decides the fault of a call. It runs on the caller's goroutine without a lock, so it may wait or use the store.
 type Hook func(ctx context.Context, call Call) Fault
 
-// Store implements objstore.Store. Stored bytes never change, so maps share them.
+// Store implements objstore.Store.
 type Store struct {
+	*content
+	hook Hook // guarded by mu
+}
+
+// content is what the views of a store share. Stored bytes never change, so maps share them.
+type content struct {
 	mu      sync.Mutex
 	objects map[string][]byte
 	settled map[string][]byte
 	late    []func()
-	hook    Hook
 }
 
 // New returns an empty store.
-func New() *Store { return &Store{objects: map[string][]byte{}} }
+func New() *Store { return &Store{content: &content{objects: map[string][]byte{}}} }
+
+// View returns the same objects under a hook of their own, as one node sees them.
+func (s *Store) View(hook Hook) *Store { return &Store{content: s.content, hook: hook} }
 
 // SetHook replaces the hook, at any time; nil removes it.
 func (s *Store) SetHook(hook Hook) {
@@ -84,7 +92,7 @@ func (s *Store) Keys() []string {
 func (s *Store) Clone() *Store {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return &Store{objects: maps.Clone(s.objects)}
+	return &Store{content: &content{objects: maps.Clone(s.objects)}}
 }
 
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
