@@ -38,6 +38,7 @@ const (
 	KindInquiry                               // since Protocol4: package transaction/service
 	KindConfirmedIndex                        // since Protocol4: KindIndex, after the controller has confirmed its leadership
 	KindTicket                                // since Protocol4: forward.Ticket → the browser's netip.Addr
+	KindRestore                               // since Protocol4: package restore
 )
 
 // commandResponse is the response to a forwarded command.

@@ -28,6 +28,8 @@ type Add struct {
 func (s *Transactions) Add(now time.Time, w *waiter, r Add) outcome {
 	t := s.ids[r.ID]
 	switch {
+	case s.predatesRestore(r.Producer):
+		return refuse(w, kerr.ProducerFenced)
 	case t == nil || !t.hasUsed(r.Producer.ID):
 		return refuse(w, kerr.InvalidProducerIDMapping)
 	case t.client() != r.Producer, r.Producer.IsFenced():

@@ -53,6 +53,9 @@ type Markers struct {
 // End commits or aborts a transaction, and answers with the Producer that the client continues with. If one of the
 // transaction's topics was deleted meanwhile, it aborts and refuses the commit.
 func (s *Transactions) End(now time.Time, w *waiter, r End) outcome {
+	if s.predatesRestore(r.Producer) {
+		return refuse(w, kerr.ProducerFenced)
+	}
 	t := s.ids[r.ID]
 	if t == nil {
 		return refuse(w, kerr.InvalidProducerIDMapping)

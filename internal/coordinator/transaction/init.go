@@ -27,6 +27,9 @@ var ErrNeedsProducerID = &kerr.Error{Message: "NEEDS_PRODUCER_ID", Description: 
 // Init fences the transactional id's previous producer, aborts its open transaction, and answers with the new
 // Producer.
 func (s *Transactions) Init(now time.Time, w *waiter, r Init) outcome {
+	if s.predatesRestore(r.Expected) {
+		return refuse(w, kerr.ProducerFenced)
+	}
 	t := s.ids[r.ID]
 	if t == nil {
 		return s.create(now, w, r)
@@ -49,7 +52,7 @@ func (s *Transactions) Init(now time.Time, w *waiter, r Init) outcome {
 	next := t.changed(now, Empty)
 	next.timeout, next.lastEpoch, next.started = r.Timeout, r.Expected.Epoch, time.Time{}
 	next.connection = 0 // delayed requests have an older epoch, and this producer may have connected earlier
-	if t.producer.exhausted() {
+	if s.NeedsProducerID(r.ID) {
 		if r.NewProducerID == model.NoProducerID {
 			return refuse(w, ErrNeedsProducerID)
 		}
@@ -63,7 +66,13 @@ func (s *Transactions) Init(now time.Time, w *waiter, r Init) outcome {
 // NeedsProducerID reports whether an Init of the transactional id would use a new producer id.
 func (s *Transactions) NeedsProducerID(id string) bool {
 	t := s.ids[id]
-	return t == nil || t.producer.exhausted()
+	return t == nil || t.producer.exhausted() || s.predatesRestore(t.producer)
+}
+
+// predatesRestore reports whether a producer is from before the cluster was restored. Such a producer is fenced, since it
+// would go on after transactions that are lost. Bumping the epoch would not do: it may have reached any later one.
+func (s *Transactions) predatesRestore(p Producer) bool {
+	return s.image().Bucket.Restore.Predates(p.ID)
 }
 
 func (s *Transactions) create(now time.Time, w *waiter, r Init) outcome {

@@ -82,6 +82,8 @@ var commandTypes = commandTable{
 
 	"AdvanceLogStarts":   {model.Protocol4, decode[AdvanceLogStarts]},
 	"AdvanceLocalStarts": {model.Protocol4, decode[AdvanceLocalStarts]},
+	"BeginRestore":       {model.Protocol4, decode[BeginRestore]},
+	"ContinueRestore":    {model.Protocol4, decode[ContinueRestore]},
 	"CommitRemoteLogs":   {model.Protocol4, decode[CommitRemoteLogs]},
 	"UpdateBucket":       {model.Protocol4, decode[UpdateBucket]},
 }
@@ -114,6 +116,7 @@ var resultTypes = resultTable{
 
 	"LogStartsAdvanced": decode[LogStartsAdvanced],
 	"RemoteLogsChanged": decode[RemoteLogsChanged],
+	"RestoreAdvanced":   decode[RestoreAdvanced],
 }
 
 // extendedCommand is a command that gained fields in later protocol versions.

@@ -52,6 +52,9 @@ func (CreateTopics) Name() string { return "CreateTopics" }
 
 // Decide implements Command.
 func (c CreateTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
+	if image.Bucket.Restoring() && (len(c.Topics) != 1 || c.Topics[0].Name != AuditTopic) {
+		return nil, nil, errRestoring()
+	}
 	d := topicCreation{
 		image: image, env: env,
 		placer:  newPlacer(image),

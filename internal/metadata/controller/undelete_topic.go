@@ -63,6 +63,9 @@ func (c UndeleteTopic) Decide(image *meta.Image, env Env) ([]meta.Record, any, e
 // CheckUndelete returns why a soft-deleted topic cannot be undeleted now, or nil. A node that is merely down is no
 // obstacle: elections wait for it if they need it.
 func CheckUndelete(image *meta.Image, t *meta.SoftDeletedTopic) *wire.Error {
+	if image.Bucket.Restoring() {
+		return errRestoring()
+	}
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		if at := slices.IndexFunc(p.Replicas, func(n model.NodeID) bool { return image.Brokers.ByID(n) == nil }); at >= 0 {

@@ -18,7 +18,25 @@ type Bucket struct {
 	Sources []BucketSource
 	// Newest and Oldest are the ends of the restore points that are kept.
 	Newest, Oldest RestorePoint
+	// Restore is zero unless this cluster was restored, or is being restored.
+	Restore Restore
 }
+
+// Restore describes the restore of a cluster from another one's restore point.
+type Restore struct {
+	Point RestorePoint
+	Began model.Timestamp
+	// Attempt is the metadata index at which the current attempt began, or 0 once the restore is complete.
+	Attempt uint64
+	// FirstProducerID is above the ids of all producers from before the restore.
+	FirstProducerID model.ProducerID
+}
+
+// Restoring reports whether a restore has begun, and is neither complete nor cancelled.
+func (b *Bucket) Restoring() bool { return b.Restore.Attempt != 0 }
+
+// Predates reports whether a producer got its id before the restore. It may have seen records that did not come back.
+func (r *Restore) Predates(id model.ProducerID) bool { return 0 <= id && id < r.FirstProducerID }
 
 // BucketSource is the folder of another cluster.
 type BucketSource struct {
@@ -47,10 +65,10 @@ func (r *BucketRecord) encode(b []byte, _ uint64) []byte {
 	for _, s := range r.Sources {
 		b = appendBool(appendText(appendText(b, s.ID), s.URL), s.Owned)
 	}
-	for _, p := range []RestorePoint{r.Newest, r.Oldest} {
+	for _, p := range []RestorePoint{r.Newest, r.Oldest, r.Restore.Point} {
 		b = binary.AppendVarint(appendText(b, p.Key), int64(p.Time))
 	}
-	return b
+	return binary.AppendUvarint(appendVarints(b, int64(r.Restore.Began), int64(r.Restore.FirstProducerID)), r.Restore.Attempt)
 }
 
 func (r *BucketRecord) decode(d *decoder) {
@@ -60,6 +78,8 @@ func (r *BucketRecord) decode(d *decoder) {
 	}
 	r.Newest = RestorePoint{Key: d.text(), Time: model.Timestamp(d.int64())}
 	r.Oldest = RestorePoint{Key: d.text(), Time: model.Timestamp(d.int64())}
+	r.Restore.Point = RestorePoint{Key: d.text(), Time: model.Timestamp(d.int64())}
+	r.Restore.Began, r.Restore.FirstProducerID, r.Restore.Attempt = model.Timestamp(d.int64()), model.ProducerID(d.int64()), d.uvarint()
 }
 
 func (r *BucketRecord) apply(e *editor) error {

@@ -378,7 +378,7 @@ func clusterRecords() []Record {
 		}},
 		&LocalStartRecord{Topic: id(7), Index: 1, LocalStart: 13},
 		&BucketRecord{Bucket{Generation: 1, ID: "a", Sources: []BucketSource{{"b", "s3://c", true}},
-			Newest: RestorePoint{"n", 2}, Oldest: RestorePoint{"o", 3}}})
+			Newest: RestorePoint{"n", 2}, Oldest: RestorePoint{"o", 3}, Restore: Restore{RestorePoint{"r", 4}, 5, 6, 7}}})
 }
 
 // eachNewest encodes each record in the newest version, even after a VersionRecord that sets an earlier one.

@@ -71,6 +71,9 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 	if err != nil {
 		return 0, meta.Endpoint{}, err
 	}
+	if h.Image().Bucket.Restoring() { // clients wait, and then find their state
+		return 0, meta.Endpoint{}, errNoCoordinator()
+	}
 	internal := &h.InternalTopics[i]
 	if h.Image().Topics.ByName(internal.Name) == nil {
 		if err := h.createInternalTopic(ctx, internal); err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
@@ -14,13 +15,16 @@ import (
 // or only says whether that is possible, and why not. All features in the request are
 // updated, or none. transaction.version, group.version, share.version and streams.version
 // follow from metadata.version: the level that each has is accepted, and another one refused
-// with what to do.
+// with what to do. A tagged field of chronik's restores the cluster or verifies its bucket instead.
 // Versions: v1 upgrade types and validation only; v2 without a result for each feature.
 // Divergence: there are no other features. The levels of metadata.version have Kafka's
 // numbers, but stand for versions of chronik's own records. It is not lowered if the records
 // differ, safe or unsafe.
 
-func (h *Handler) updateFeatures(ctx context.Context, _ call, r *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
+func (h *Handler) updateFeatures(ctx context.Context, c call, r *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
+	if q, ok := bucketjob.Asked(r); ok {
+		return c.bucketJob(ctx, q), nil
+	}
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
 	defer cancel()
 	command := controller.UpdateFeatures{ValidateOnly: r.ValidateOnly}

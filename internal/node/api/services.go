@@ -52,6 +52,7 @@ type Services struct {
 	Transactions Transactions
 	ShareStates  ShareStates
 	Shares       *share.Manager
+	BucketJobs   BucketJobs
 	// InternalTopics are the coordinators' topics. CreateInternalTopic creates one of them.
 	InternalTopics      []coordinator.Topic
 	CreateInternalTopic func(context.Context, *coordinator.Topic) error

@@ -50,6 +50,7 @@ const (
 	Transaction ResourceType = "transactional_id"
 	Token       ResourceType = "token"
 	ACL         ResourceType = "acl"
+	Cluster     ResourceType = "cluster"
 	Broker      ResourceType = "broker"
 	Node        ResourceType = "node"
 	Feature     ResourceType = "feature"

@@ -13,7 +13,7 @@ import (
 func layers() [][]string {
 	return slices.Concat(
 		folder("platform", "bounded errno histogram logging loopback plaintext pattern printable release sendfile tuning units vfs", "host objstore properties"),
-		folder("kafka", "codec isr model", "history record settings wire", "insight nodeinfo"),
+		folder("kafka", "codec isr model", "history record settings wire", "bucketjob insight nodeinfo"),
 		folder("security", "acl certificate credential quota", "sasl"),
 		folder("log", "journal pacing segment", "storage tier", "datadir"),
 		folder("metadata", "balance meta", "controller", "quorum"),

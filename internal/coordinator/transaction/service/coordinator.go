@@ -114,7 +114,7 @@ func (c *Coordinator) Resigned(p model.Partition) { c.runtime.Resigned(p) }
 
 // NewProducerID returns an id for an idempotent producer without transactions.
 func (c *Coordinator) NewProducerID(ctx context.Context) (model.ProducerID, error) {
-	return c.ids.next(ctx)
+	return c.ids.next(ctx, c.relay.Image().Bucket.Restore.FirstProducerID)
 }
 
 // Init serves InitProducerId for a transactional id.
@@ -151,7 +151,7 @@ func withProducerID(
 	if !errors.Is(err, transaction.ErrNeedsProducerID) {
 		return got, err
 	}
-	if *fresh, err = c.ids.next(ctx); err != nil {
+	if *fresh, err = c.NewProducerID(ctx); err != nil {
 		c.logger.Warn("cannot allocate a producer id", "error", err)
 		return transaction.NoProducer(), kerr.CoordinatorLoadInProgress // retriable
 	}

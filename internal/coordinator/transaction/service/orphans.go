@@ -35,6 +35,9 @@ func (c *Coordinator) followTopics(ctx context.Context) {
 // deleted, or whose state topic was replaced by an undeleted one. They would block read_committed consumers. It
 // reports whether none is left.
 func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done bool) {
+	if image.Bucket.Restoring() { // the state topic comes last, and may have decided on these transactions
+		return true
+	}
 	done = true
 	replaced := replacedStateTopicIsSoftDeleted(image)
 	var open []storage.OpenTxn

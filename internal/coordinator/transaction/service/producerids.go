@@ -23,15 +23,15 @@ func newProducerIDs(allocate func(context.Context) (controller.ProducerIDs, erro
 	return &producerIDs{allocate: allocate, turn: make(chan struct{}, 1)}
 }
 
-// next returns an id that no producer has had.
-func (p *producerIDs) next(ctx context.Context) (model.ProducerID, error) {
+// next returns an id that no producer has had. It gives up a block below least, which a restore has raised.
+func (p *producerIDs) next(ctx context.Context, least model.ProducerID) (model.ProducerID, error) {
 	select {
 	case p.turn <- struct{}{}:
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
 	defer func() { <-p.turn }()
-	if p.first == p.end {
+	if p.first == p.end || p.first < least {
 		block, err := p.allocate(ctx)
 		if err != nil {
 			return 0, fmt.Errorf("allocate producer ids: %w", err)

@@ -1,0 +1,130 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/log/storage"
+)
+
+// A restore builds logs before their topics are in the metadata, and Apply then finds them as after a restart. These
+// methods may be called concurrently with Apply, as long as no image gives their names to a topic.
+
+// NewLog is a log that a restore builds.
+type NewLog struct {
+	Name   model.TopicPartition
+	Topic  model.TopicID
+	Values *settings.TopicValues
+}
+
+// SetLeftoversAside sets aside the directories of topics that the metadata does not have, such as those that a crash in
+// a restore has left. It does not delete them, since an operator may have put them there.
+func (s *Set) SetLeftoversAside(topics map[string]bool) error {
+	var names []model.TopicPartition
+	s.mu.RLock()
+	for name := range s.locations {
+		if topics[name.Topic] {
+			names = append(names, name)
+		}
+	}
+	s.mu.RUnlock()
+	for _, name := range names {
+		for _, d := range s.locationsOf(name) {
+			if err := s.setAside(d.dir(name), "a restore needs its name"); err != nil {
+				return err
+			}
+			s.removeLocation(name, d)
+		}
+	}
+	return nil
+}
+
+// BuildLogs creates empty logs, passes them to fill in the same order, and closes them. They are durable if it returns nil.
+func (s *Set) BuildLogs(all []NewLog, fill func([]*storage.Log) error) error {
+	placements := make([]placement, len(all))
+	for i, l := range all {
+		placements[i] = placement{name: l.Name, topic: l.Topic}
+	}
+	s.makeDirs(placements)
+	logs := make([]*storage.Log, len(all))
+	err := forEachLog(len(all), func(i int) (err error) {
+		at := placements[i].made
+		if at == nil {
+			if at, err = s.locate(&placements[i]); err != nil {
+				return err
+			}
+		}
+		logs[i], err = s.openNew(all[i], at, false)
+		return err
+	})
+	if err == nil {
+		err = fill(logs)
+	}
+	return errors.Join(err, forEachLog(len(all), func(i int) error {
+		if logs[i] == nil {
+			return nil
+		}
+		return logs[i].Close()
+	}))
+}
+
+// CheckRoom returns an error if this node cannot open so many more logs.
+func (s *Set) CheckRoom(logs int) error {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if limit := s.options.LogsMax; limit > 0 && len(s.open)+logs > limit {
+		return fmt.Errorf("it would have %d logs, and can keep %d open; add nodes, or raise the limit of open files "+
+			"(ulimit -n, or LimitNOFILE= of its systemd unit)", len(s.open)+logs, limit)
+	}
+	return nil
+}
+
+// DiscardLogs deletes logs that BuildLogs has made, unless they are in use.
+func (s *Set) DiscardLogs(all []NewLog) error {
+	var failures []error
+	logs, names := make(map[*directory][]*storage.Log), make(map[*directory][]model.TopicPartition)
+	for _, l := range all {
+		at := s.directoryOf(l.Name, l.Topic)
+		if at == nil || s.Get(l.Name) != nil {
+			continue
+		}
+		log, err := s.openNew(l, at, true)
+		if err != nil {
+			failures = append(failures, err)
+			continue
+		}
+		logs[at], names[at] = append(logs[at], log), append(names[at], l.Name)
+	}
+	for at := range logs {
+		if err := at.Disk.Delete(logs[at]...); err != nil {
+			failures = append(failures, err)
+			continue
+		}
+		for _, name := range names[at] {
+			s.removeLocation(name, at)
+		}
+	}
+	return errors.Join(failures...)
+}
+
+func (s *Set) openNew(l NewLog, at *directory, closed bool) (*storage.Log, error) {
+	log, _, err := storage.Open(storage.Options{
+		FS: s.options.FS, Disk: at.Disk, Dir: at.dir(l.Name), TopicPartition: l.Name, Config: logConfig(*l.Values), Logger: s.logger,
+		CleanShutdown: closed,
+	})
+	return log, err
+}
+
+// forEachLog calls do with the numbers below count, several at a time, and returns the first error.
+func forEachLog(count int, do func(i int) error) error {
+	var group errgroup.Group
+	group.SetLimit(openParallelism)
+	for i := range count {
+		group.Go(func() error { return do(i) })
+	}
+	return group.Wait()
+}

@@ -1,0 +1,113 @@
+// Package bucketjob defines the work that a client can ask a node to do with the object store: list restore points,
+// restore the cluster, and verify the bucket. Each is a job that runs on the node that was asked, and that the client
+// polls. Questions and answers are JSON, in a tagged field of an UpdateFeatures request without updates, which changes
+// nothing in Kafka and in older nodes.
+package bucketjob
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/wire"
+)
+
+const (
+	tag = 10_034
+	// questionBytesMax has room for a URL, a key and a topic's name.
+	questionBytesMax = 4 << 10
+)
+
+// PollWait is how long a node delays the answer for a job that has not ended.
+const PollWait = 500 * time.Millisecond
+
+// Question starts a job or polls one. Exactly one field is set.
+type Question struct {
+	// Job is the id of a job to poll. It is random, and is all the right that polling needs: restored ACLs must not keep
+	// the operator from learning the outcome.
+	Job     string   `json:"job,omitempty"`
+	List    *List    `json:"list,omitempty"`
+	Restore *Restore `json:"restore,omitempty"`
+	// Cancel ends a restore that has not changed the metadata yet.
+	Cancel bool    `json:"cancel,omitempty"`
+	Verify *Verify `json:"verify,omitempty"`
+}
+
+// List asks for the restore points below a URL.
+type List struct {
+	From   string `json:"from"`
+	Folder string `json:"folder,omitempty"` // "": all
+}
+
+// Restore asks for a restore. Repeating it continues an interrupted restore, and changes nothing after a complete one.
+type Restore struct {
+	// From is the remote.storage.url of the cluster to restore.
+	From string `json:"from"`
+	// Folder is that cluster's folder below From. It is needed only if several are candidates.
+	Folder string `json:"folder,omitempty"`
+	// At selects the newest point that is not after it; zero selects the newest of all. Point selects one by its key.
+	At    time.Time `json:"at,omitzero"`
+	Point string    `json:"point,omitempty"`
+	// TakeOver lets this cluster delete objects in the other one's folder.
+	TakeOver bool `json:"take_over,omitempty"`
+	DryRun   bool `json:"dry_run,omitempty"`
+}
+
+// Verify asks for a check of the bucket against the metadata.
+type Verify struct {
+	Topic string `json:"topic,omitempty"` // "": all, and the newest restore point
+	// ReadAll reads every byte, and checks it against its checksum.
+	ReadAll bool `json:"read_all,omitempty"`
+}
+
+// Answer is the state of a job. A job that has failed is answered with the response's error instead.
+type Answer struct {
+	Job      string   `json:"job"`
+	Progress Progress `json:"progress"`
+	// Done is set once the job has succeeded. The field for its kind then has the result.
+	Done     bool      `json:"done,omitempty"`
+	Points   []Point   `json:"points,omitempty"`
+	Restored *Restored `json:"restored,omitempty"`
+	Verified *Verified `json:"verified,omitempty"`
+}
+
+// Progress is how far a job is in its current step. A Total of 0 is unknown.
+type Progress struct {
+	Step  string `json:"step"`
+	Done  int64  `json:"done"`
+	Total int64  `json:"total"`
+}
+
+// Request returns a request that asks the question.
+func (q Question) Request() *kmsg.UpdateFeaturesRequest {
+	r := kmsg.NewPtrUpdateFeaturesRequest()
+	r.TimeoutMillis = int32(PollWait.Milliseconds())
+	put(&r.UnknownTags, q)
+	return r
+}
+
+// Asked returns the question in a request. ok is false if there is none. A malformed question is the zero value.
+func Asked(r *kmsg.UpdateFeaturesRequest) (q Question, ok bool) {
+	text, ok := wire.Tagged(&r.UnknownTags, tag)
+	if len(text) > questionBytesMax || json.Unmarshal(text, &q) != nil {
+		q = Question{}
+	}
+	return q, ok && len(r.FeatureUpdates) == 0
+}
+
+// Put puts the answer into a response.
+func (a Answer) Put(resp *kmsg.UpdateFeaturesResponse) { put(&resp.UnknownTags, a) }
+
+// Answered returns the answer in a response. ok is false if there is none, or it is malformed.
+func Answered(resp *kmsg.UpdateFeaturesResponse) (a Answer, ok bool) {
+	text, _ := wire.Tagged(&resp.UnknownTags, tag)
+	ok = json.Unmarshal(text, &a) == nil
+	return a, ok
+}
+
+func put(tags *kmsg.Tags, value any) {
+	if text, err := json.Marshal(value); err == nil {
+		tags.Set(tag, text)
+	}
+}

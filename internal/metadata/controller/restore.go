@@ -1,0 +1,145 @@
+package controller
+
+import (
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// AuditTopic is the topic of the audit log. It alone may be created during a restore, so that no event is dropped.
+const AuditTopic = "__audit"
+
+// restoredProducerIDGap is more producer ids than a cluster can have handed out after its restore point.
+const restoredProducerIDGap = 1 << 32
+
+// BeginRestore begins an attempt to restore the cluster, and ends any earlier one. Until the restore is complete or
+// cancelled no topic can be created, so clients that connect early wait.
+type BeginRestore struct {
+	Point meta.RestorePoint
+	// NextProducerID is that of the point's image.
+	NextProducerID model.ProducerID
+}
+
+// RestoreAdvanced is the result of BeginRestore and ContinueRestore.
+type RestoreAdvanced struct{ Attempt uint64 }
+
+// Name implements Command.
+func (BeginRestore) Name() string { return "BeginRestore" }
+
+// Decide implements Command.
+func (c BeginRestore) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
+	if err := checkRemoteLogs(image); err != nil {
+		return nil, nil, err
+	}
+	bucket, result := image.Bucket, RestoreAdvanced{Attempt: env.Index}
+	bucket.Generation++
+	bucket.Restore.Attempt = env.Index
+	if len(bucket.Sources) > 0 { // something has been restored
+		if !image.Bucket.Restoring() || bucket.Restore.Point != c.Point {
+			return nil, nil, wire.Errorf(kerr.PolicyViolation, "this cluster has been restored from %s: start nodes with empty directories",
+				bucket.Restore.Point.Key)
+		}
+		return []meta.Record{&meta.BucketRecord{Bucket: bucket}}, result, nil
+	}
+	used := max(c.NextProducerID, image.NextProducerID)
+	if used > math.MaxInt64-restoredProducerIDGap {
+		return nil, nil, wire.Errorf(kerr.UnknownServerError, "all producer ids have been handed out")
+	}
+	first := used + restoredProducerIDGap
+	bucket.Restore = meta.Restore{Point: c.Point, Began: model.TimestampOf(env.Now), Attempt: env.Index, FirstProducerID: first}
+	return []meta.Record{&meta.BucketRecord{Bucket: bucket}, &meta.ProducerIDsRecord{Next: first, Node: model.NoNode}}, result, nil
+}
+
+func errRestoring() *wire.Error {
+	return wire.Errorf(kerr.PolicyViolation, "The cluster is being restored. If that was interrupted, "+
+		"run chronik cluster restore again, or end it with chronik cluster restore --cancel.")
+}
+
+// ContinueRestore adds a part of a restore point's metadata. What the cluster has already stays as it is: a setting, a
+// quota, a user with any credential. So a part may be sent again, and the operator keeps their password.
+type ContinueRestore struct {
+	Attempt uint64
+	// Brokers has the incarnations that have built the logs. One that has restarted since may have lost them.
+	Brokers map[model.NodeID]model.BrokerEpoch
+	// Records is in the encoding of meta.AppendRecords. It has whole topics and whole users.
+	Records []byte
+	Sources []meta.BucketSource
+	// Last completes the restore.
+	Last bool
+}
+
+// Name implements Command.
+func (ContinueRestore) Name() string { return "ContinueRestore" }
+
+// Decide implements Command.
+func (c ContinueRestore) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
+	if c.Attempt == 0 || c.Attempt != image.Bucket.Restore.Attempt {
+		return nil, nil, wire.Errorf(kerr.PolicyViolation, "the restore has been cancelled, or begun again")
+	}
+	for node, epoch := range c.Brokers {
+		if b := image.Brokers.ByID(node); b == nil || b.Epoch != epoch || b.Fenced || b.Leaving {
+			return nil, nil, wire.Errorf(kerr.BrokerNotAvailable, "a node has stopped or restarted during the restore")
+		}
+	}
+	given, err := meta.DecodeRecords(c.Records)
+	if err != nil {
+		return nil, nil, wire.Errorf(kerr.InvalidRequest, "%s", err)
+	}
+	bucket := image.Bucket
+	bucket.Generation++
+	bucket.Sources = c.Sources
+	if c.Last {
+		bucket.Restore.Attempt = 0
+	}
+	records := append(missingRecords(image, env, given), &meta.BucketRecord{Bucket: bucket})
+	if _, err := image.After(records, env.Index); err != nil {
+		return nil, nil, wire.Errorf(kerr.InvalidRequest, "the restore point does not fit this cluster: %s", err)
+	}
+	return records, RestoreAdvanced{Attempt: c.Attempt}, nil
+}
+
+// missingRecords leaves out the records of what the image has, and those of types that a restore does not bring back.
+func missingRecords(image *meta.Image, env Env, given []meta.Record) []meta.Record {
+	var records, credentials []meta.Record
+	for _, record := range given {
+		missing := false
+		switch r := record.(type) {
+		case *meta.TopicRecord, *meta.PartitionRecord, *meta.LogStartRecord, *meta.RemoteLogRecord, *meta.UndeleteTopicRecord:
+			missing = true
+		case *meta.ConfigRecord:
+			_, set := image.Configs.Of(r.Resource)[r.Name]
+			missing = !set
+		case *meta.ACLRecord:
+			missing = !image.ACLs.Has(r.Binding)
+		case *meta.QuotaRecord:
+			missing = int(r.Key) < len(image.Quotas.Get(r.Entity)) && !image.Quotas.Get(r.Entity)[r.Key].Set
+		case *meta.CredentialRecord:
+			if credentialsOf(image, r.User) == 0 {
+				credentials = append(credentials, r)
+			}
+		}
+		if missing {
+			records = append(records, record)
+		}
+	}
+	return append(records, withSeed(image, env, credentials)...)
+}
+
+// Placer assigns the replicas of restored topics, as CreateTopics would if they were created one after the other.
+type Placer struct{ placer *placer }
+
+// NewPlacer returns a placer for the brokers and topics of an image.
+func NewPlacer(image *meta.Image) Placer { return Placer{newPlacer(image)} }
+
+// Place assigns a topic's partitions. It lowers the replication factor to the number of brokers that can take replicas.
+func (p Placer) Place(topic string, partitions, factor int) ([]meta.Partition, *wire.Error) {
+	room := len(p.placer.ring)
+	if isInternal(topic, p.placer.image.Version) {
+		room += len(p.placer.cordoned)
+	}
+	return p.placer.place(nil, partitions, min(factor, max(room, 1)), topic)
+}

@@ -1,0 +1,62 @@
+package api
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/node/change"
+)
+
+// BucketJobs restores the cluster and verifies its bucket. Errors of type *wire.Error are for the client.
+type BucketJobs interface {
+	// Start starts the job that a question asks for, and returns its id.
+	Start(q bucketjob.Question) (job string, err error)
+	// Poll returns a job's state once it has ended, or when ctx ends.
+	Poll(ctx context.Context, job string) (bucketjob.Answer, error)
+}
+
+// bucketJob answers chronik's tagged field of UpdateFeatures.
+func (c call) bucketJob(ctx context.Context, q bucketjob.Question) kmsg.Response {
+	job, err := q.Job, error(nil)
+	if job == "" {
+		if job, err = c.h.BucketJobs.Start(q); err == nil {
+			c.recordBucketJob(ctx, q)
+		}
+	}
+	var answer bucketjob.Answer
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, bucketjob.PollWait)
+		defer cancel()
+		answer, err = c.h.BucketJobs.Poll(ctx, job)
+	}
+	resp := kmsg.NewPtrUpdateFeaturesResponse()
+	resp.ErrorCode, resp.ErrorMessage = wireCode(err), errorMessage(err)
+	if err == nil {
+		answer.Put(resp)
+	}
+	return resp
+}
+
+// recordBucketJob records the request for a change rather than its outcome, since the job outlives the request.
+func (c call) recordBucketJob(ctx context.Context, q bucketjob.Question) {
+	tracker, ok := ctx.Value(trackerKey{}).(*changeTracker)
+	cluster := change.Cluster.Named(c.image.ClusterID)
+	switch r := q.Restore; {
+	case !ok:
+	case q.Cancel:
+		tracker.record("Cancellation of a restore requested", changed, cluster)
+	case r != nil && !r.DryRun:
+		point := r.Point
+		if point == "" && !r.At.IsZero() {
+			point = r.At.UTC().Format(time.RFC3339Nano)
+		} else if point == "" {
+			point = "newest"
+		}
+		tracker.record("Restore requested", changed, cluster,
+			change.Text("from", r.From), change.Text("point", point), change.Text("take_over", strconv.FormatBool(r.TakeOver)))
+	}
+}
