@@ -1,0 +1,172 @@
+package point
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
+	"github.com/chronik/chronik/internal/kafka/codec"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// The body of a point is one zstd frame. Numbers and lengths in it are varints:
+//
+//	image       length | metadata snapshot without users and tokens
+//	secrets     length | see secrets.go
+//	history     count  | for each: key
+//	tails       count  | for each: sequence | key | bytes | written | small
+//	partitions  for each partition of the image's topics, by name:
+//	            coverage | cut - from | epoch | count | for each run: first | last - first | cut - end | small
+const (
+	// pointBytesMax bounds a point, compressed or not. A million partitions take a quarter of it.
+	pointBytesMax = 1 << 30
+	// windowBytes is the compressor's window. What repeats in a point is close together.
+	windowBytes = 256 << 10
+)
+
+// Encode returns the object of a point. With a secret, the users and tokens of its image are encrypted.
+func (p *Point) Encode(secret string) ([]byte, error) {
+	secrets, err := sealSecrets(p.Image, secret)
+	if err != nil {
+		return nil, err
+	}
+	body := p.encodeBody(secrets)
+	if len(body) >= pointBytesMax {
+		return nil, fmt.Errorf("the restore point has %d bytes, and the limit is %d", len(body), pointBytesMax)
+	}
+	compressor, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(windowBytes), zstd.WithEncoderCRC(false))
+	if err != nil {
+		return nil, err
+	}
+	return seal(p.Key, compressor.EncodeAll(body, header(pointMagic))), nil
+}
+
+func (p *Point) encodeBody(secrets []byte) []byte {
+	public := *p.Image
+	public.Users, public.Tokens = meta.Users{}, meta.Tokens{}
+	w := codec.Writer(nil).VarintText(string(meta.EncodeSnapshot(&public))).VarintText(string(secrets))
+	w = w.Varints(int64(len(p.History)))
+	for _, h := range p.History {
+		w = w.VarintText(h.Key)
+	}
+	w = w.Varints(int64(len(p.Tails)))
+	for _, t := range p.Tails {
+		w = w.Varints(t.Sequence).VarintText(t.Key).Varints(t.Bytes, int64(t.Written), flag(t.Small))
+	}
+	for _, topic := range p.Image.Topics.Sorted() {
+		for _, part := range p.Partitions[topic.ID] {
+			w = w.Varints(int64(part.Coverage), int64(part.Cut-part.From), int64(part.Epoch), int64(len(part.Runs)))
+			for _, r := range part.Runs {
+				w = w.Varints(r.First, r.Last-r.First, int64(part.Cut-r.End), flag(r.Small))
+			}
+		}
+	}
+	return w
+}
+
+func flag(set bool) int64 {
+	if set {
+		return 1
+	}
+	return 0
+}
+
+// Decode checks and decodes the object of a point.
+func Decode(key string, data []byte) (*Point, error) {
+	name, ok := ParseKey(key)
+	if !ok {
+		return nil, errors.New("that is not the key of a restore point")
+	}
+	compressed, err := unseal(key, pointMagic, data)
+	if err != nil {
+		return nil, err
+	}
+	body, err := decompress(compressed)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	return decodeBody(name, body)
+}
+
+// decompress reads a stream, so that memory follows the bytes that there are, and not a size that the frame claims.
+func decompress(compressed []byte) ([]byte, error) {
+	r, err := zstd.NewReader(bytes.NewReader(compressed), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(32*windowBytes))
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return io.ReadAll(io.LimitReader(r, pointBytesMax))
+}
+
+func decodeBody(name Name, body []byte) (*Point, error) {
+	r := codec.NewReader(body)
+	image, err := meta.DecodeSnapshot([]byte(r.VarintText()))
+	if err != nil {
+		return nil, err // says so if the metadata is of a later release
+	}
+	p := &Point{Name: name, Image: image, secrets: []byte(r.VarintText())}
+	for n := r.VarintCount(); n > 0 && r.Err() == nil; n-- {
+		earlier := p.readKey(r, pointsKind)
+		p.History = append(p.History, meta.RestorePoint{Key: earlier.Key, Time: earlier.Time})
+	}
+	for n, previous := r.VarintCount(), int64(-1); n > 0 && r.Err() == nil; n-- {
+		t := Tail{Sequence: between(r, previous+1, math.MaxInt64-1), Key: p.readKey(r, tailsKind).Key}
+		t.Bytes, t.Written, t.Small = between(r, 0, tailBytesMax), model.Timestamp(r.Varint()), r.Varint() != 0
+		p.Tails, previous = append(p.Tails, t), t.Sequence
+	}
+	p.Partitions = make(map[model.TopicID][]Partition, image.Topics.Len())
+	for _, topic := range image.Topics.Sorted() {
+		partitions := make([]Partition, len(topic.Partitions))
+		for n := range partitions {
+			partitions[n] = readPartition(r, rules.TailStart(topic, model.Partition(n)))
+		}
+		p.Partitions[topic.ID] = partitions
+	}
+	if err := r.Finish(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	return p, nil
+}
+
+// readKey reads the key of an object in the point's own folder.
+func (p *Point) readKey(r *codec.Reader, kind string) Name {
+	name, ok := ParseKey(r.VarintText())
+	if !ok || !strings.HasPrefix(name.Key, p.Folder+kind) {
+		r.Fail(errors.New("it names an object that is not its cluster's"))
+	}
+	return name
+}
+
+func readPartition(r *codec.Reader, from model.Offset) Partition {
+	p := Partition{Coverage: Coverage(between(r, 0, int64(FirstCopy))), From: from}
+	p.Cut = from + model.Offset(between(r, 0, math.MaxInt64-int64(from)))
+	p.Epoch = model.LeaderEpoch(between(r, math.MinInt32, math.MaxInt32))
+	for n := r.VarintCount(); n > 0 && r.Err() == nil; n-- {
+		run := Run{First: between(r, 0, math.MaxInt64-1)}
+		run.Last = run.First + between(r, 0, math.MaxInt64-1-run.First)
+		run.End = p.Cut - model.Offset(between(r, 0, int64(p.Cut-p.Uploaded())-1))
+		run.Small = r.Varint() != 0
+		p.Runs = append(p.Runs, run)
+	}
+	if p.Coverage == Covered && p.Uploaded() != p.Cut || p.Coverage != Covered && len(p.Runs) > 0 {
+		r.Fail(errors.New("a partition's tail does not fit its cut"))
+	}
+	return p
+}
+
+// between reads a number that must be from least to most (inclusive).
+func between(r *codec.Reader, least, most int64) int64 {
+	n := r.Varint()
+	if n < least || n > most {
+		r.Fail(fmt.Errorf("%d is not between %d and %d", n, least, most))
+		return least
+	}
+	return n
+}

@@ -1,0 +1,135 @@
+package point
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/codec"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// The body of the object at NewestKey is: the point's key | the cluster id, each with its length as a varint.
+const newestBytesMax = 4 << 10
+
+// ErrNone says that there is no such restore point.
+var ErrNone = errors.New("there is no restore point")
+
+// Write uploads a point, and then names it as the newest of its folder. It returns the point's size.
+func (p *Point) Write(ctx context.Context, store objstore.Store, secret string) (int, error) {
+	data, err := p.Encode(secret)
+	if err == nil {
+		err = store.Put(ctx, p.Key, data)
+	}
+	if err == nil {
+		key := NewestKey(p.Folder)
+		err = store.Put(ctx, key, seal(key, codec.Writer(header(newestMagic)).VarintText(p.Key).VarintText(p.Image.ClusterID)))
+	}
+	if err != nil {
+		return 0, fmt.Errorf("write a restore point: %w", err)
+	}
+	return len(data), nil
+}
+
+// Read downloads and decodes a point.
+func Read(ctx context.Context, store objstore.Store, key string) (p *Point, err error) {
+	data, err := store.GetAll(ctx, key, pointBytesMax)
+	if err == nil {
+		p, err = Decode(key, data)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the restore point %s: %w", key, err)
+	}
+	return p, nil
+}
+
+// Cluster is a folder with restore points.
+type Cluster struct {
+	Folder string
+	// ClusterID is "" if only reading a point can tell.
+	ClusterID string
+	// Points is in the order in which they were written.
+	Points []Name
+}
+
+// Clusters returns the folders of a store that have restore points. It reads none of those.
+func Clusters(ctx context.Context, store objstore.Store) (clusters []Cluster, err error) {
+	folders, err := store.Folders(ctx, "")
+	if err != nil {
+		return nil, fmt.Errorf("list the clusters: %w", err)
+	}
+	for _, folder := range folders {
+		if objstore.CheckKey(folder) != nil {
+			continue // something else is kept below the same URL
+		}
+		c, err := List(ctx, store, folder)
+		if err != nil {
+			return nil, err
+		}
+		if len(c.Points) > 0 {
+			clusters = append(clusters, c)
+		}
+	}
+	return clusters, nil
+}
+
+// List returns the restore points of a folder. The newest is among them even if the store's listing is out of date.
+func List(ctx context.Context, store objstore.Store, folder string) (Cluster, error) {
+	c := Cluster{Folder: folder}
+	for entry, err := range store.List(ctx, PointsPrefix(folder)) {
+		if err != nil {
+			return Cluster{}, fmt.Errorf("list the restore points of %s: %w", folder, err)
+		}
+		if name, ok := ParseKey(entry.Key); ok {
+			c.Points = append(c.Points, name)
+		}
+	}
+	newest, clusterID, err := readNewest(ctx, store, folder)
+	switch {
+	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, ErrCorrupt) && len(c.Points) > 0:
+		return c, nil // the listing has to do
+	case err != nil:
+		return Cluster{}, fmt.Errorf("read %s: %w", NewestKey(folder), err)
+	}
+	// Others of its generation are attempts that were given up.
+	c.Points = append(slices.DeleteFunc(c.Points, func(n Name) bool { return n.Generation == newest.Generation }), newest)
+	slices.SortStableFunc(c.Points, func(a, b Name) int { return cmp.Compare(a.Generation, b.Generation) })
+	c.ClusterID = clusterID
+	return c, nil
+}
+
+func readNewest(ctx context.Context, store objstore.Store, folder string) (name Name, clusterID string, err error) {
+	data, err := store.GetAll(ctx, NewestKey(folder), newestBytesMax)
+	if err != nil {
+		return Name{}, "", err
+	}
+	body, err := unseal(NewestKey(folder), newestMagic, data)
+	if err != nil {
+		return Name{}, "", err
+	}
+	r := codec.NewReader(body)
+	name, ok := ParseKey(r.VarintText())
+	if clusterID = r.VarintText(); !ok || name.Folder != folder || r.Finish() != nil {
+		return Name{}, "", ErrCorrupt
+	}
+	return name, clusterID, nil
+}
+
+// At returns the newest point that is not later than a time; with model.NoTimestamp, the newest of all.
+func (c *Cluster) At(at model.Timestamp) (Name, error) {
+	for _, name := range slices.Backward(c.Points) {
+		if at == model.NoTimestamp || name.Time <= at {
+			return name, nil
+		}
+	}
+	if len(c.Points) == 0 {
+		return Name{}, fmt.Errorf("%w in %s", ErrNone, c.Folder)
+	}
+	const layout = "2006-01-02T15:04:05.999Z07:00"
+	return Name{}, fmt.Errorf("%w at or before %s: the oldest is of %s", ErrNone,
+		at.Time().In(time.UTC).Format(layout), c.Points[0].Time.Time().In(time.UTC).Format(layout))
+}
