@@ -1,0 +1,104 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"strings"
+
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// Options configures a Bucket. Only Store is required.
+type Options struct {
+	Store objstore.Store
+	// Route returns the store of the folder that a key begins with. If it is nil or returns nil, that is Store.
+	Route func(bucketID string) objstore.Store
+	// ObjectBytes is the size of a full data object; 0: 16 MiB.
+	ObjectBytes int
+	// CacheBytes bounds the memory for reads; 0: 64 MiB.
+	CacheBytes int64
+	// Readers and FetchBytesPerSecond are the first arguments of SetLimits.
+	Readers             int
+	FetchBytesPerSecond int64
+	Logger              *slog.Logger
+}
+
+const (
+	defaultObjectBytes = 16 << 20
+	defaultCacheBytes  = 64 << 20
+	defaultReaders     = 10
+	// blockBytesMax is the size of a full block, and so what a random read downloads.
+	blockBytesMax = 1 << 20
+)
+
+// Bucket writes and reads the remote logs of a node. All methods may be called concurrently.
+type Bucket struct {
+	store       objstore.Store
+	route       func(bucketID string) objstore.Store
+	objectBytes int
+	blockBytes  int
+	buffers     buffers
+	cache       cache
+}
+
+// New returns a Bucket. It makes no request.
+func New(o Options) *Bucket {
+	b := &Bucket{store: o.Store, route: o.Route, objectBytes: cmp.Or(o.ObjectBytes, defaultObjectBytes)}
+	b.blockBytes = min(blockBytesMax, b.objectBytes/4+1)
+	b.cache.setUp(cmp.Or(o.CacheBytes, defaultCacheBytes), &b.buffers, cmp.Or(o.Logger, slog.New(slog.DiscardHandler)))
+	b.SetLimits(o.Readers, o.FetchBytesPerSecond)
+	return b
+}
+
+// Run waits until ctx ends. Then it cancels the cache's downloads, waits for them, and returns nil.
+func (b *Bucket) Run(ctx context.Context) error {
+	<-ctx.Done()
+	b.cache.close()
+	return nil
+}
+
+// SetLimits sets how many downloads the cache runs at a time (0: ten), and how many bytes a second it downloads for
+// fetches (0 or less: any).
+func (b *Bucket) SetLimits(readers int, fetchBytesPerSecond int64) {
+	c := &b.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.readers = max(1, cmp.Or(readers, defaultReaders))
+	c.quota.setRate(fetchBytesPerSecond)
+	c.advanceLocked()
+}
+
+// Stats describes the cache and the reads through it. The counters only grow.
+type Stats struct {
+	CacheBytes, CacheBytesMax int64
+	Waiting                   int // reads that wait for a download
+	Downloads                 int // that are running
+
+	Hits, Misses    int64 // calls of Read that found their records, and that started to wait
+	ReadBytes       int64 // returned by Read
+	DownloadedBytes int64 // of data objects
+	UnusedBytes     int64 // downloaded, and evicted before anybody read them
+	Errors, Damaged int64 // downloads that failed, and those of them that returned wrong bytes
+	Throttled       int64 // downloads that waited for the fetch quota
+}
+
+// Stats returns the current figures.
+func (b *Bucket) Stats() Stats {
+	c := &b.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.stats
+	s.CacheBytes, s.CacheBytesMax, s.Downloads = c.reserved, c.capacity, c.loading
+	return s
+}
+
+func (b *Bucket) storeOf(key string) objstore.Store {
+	if b.route != nil {
+		id, _, _ := strings.Cut(key, "/")
+		if s := b.route(id); s != nil {
+			return s
+		}
+	}
+	return b.store
+}

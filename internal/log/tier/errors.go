@@ -1,0 +1,27 @@
+package tier
+
+import (
+	"errors"
+	"fmt"
+)
+
+var (
+	// ErrPending is returned by Read while the records are being downloaded.
+	ErrPending = errors.New("records are being read from the object store")
+	// ErrOutOfRange is wrapped by the error for an offset that the remote log does not cover.
+	ErrOutOfRange = errors.New("offset is not in the object store")
+	// ErrBusy is returned by Read while too many other reads are pending.
+	ErrBusy = fmt.Errorf("%d reads wait for the object store already; try again later", demandsMax)
+	// ErrClosed is returned by reads once Run has ended.
+	ErrClosed = errors.New("reading from the object store has stopped")
+)
+
+// DamagedError reports that the store has returned other bytes than were written.
+type DamagedError struct {
+	Key    string
+	Reason string
+}
+
+func (e *DamagedError) Error() string {
+	return fmt.Sprintf("object %s is damaged: %s; `chronik cluster verify` checks the whole bucket", e.Key, e.Reason)
+}

@@ -1,0 +1,99 @@
+package tier
+
+import (
+	"context"
+	"iter"
+	"math"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// Object describes a data object, which covers the offsets [Start, End).
+type Object struct {
+	Key        string
+	Start, End model.Offset
+	Bytes      int64 // of its batches
+	// MaxTimestamp is its records' greatest timestamp or, if they have none, the time of the upload.
+	MaxTimestamp model.Timestamp
+}
+
+// Objects yields a log's data objects, oldest first. Like Keys and Batches it reads a page only when it gets there, and
+// ends with the first error.
+func (b *Bucket) Objects(ctx context.Context, log *model.RemoteLog) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		err := b.walk(ctx, log, log.Start, func(e *entry) bool {
+			return e.isPage() || yield(Object{e.key, e.start, e.end, e.bytes, e.maxTimestamp}, nil)
+		})
+		if err != nil {
+			yield(Object{}, err)
+		}
+	}
+}
+
+// Keys yields the key of everything that a log needs: its root, pages and data objects.
+func (b *Bucket) Keys(ctx context.Context, log *model.RemoteLog) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		if log.Manifest == "" || !yield(log.Manifest, nil) {
+			return
+		}
+		if err := b.walk(ctx, log, log.Start, func(e *entry) bool { return yield(e.key, nil) }); err != nil {
+			yield("", err)
+		}
+	}
+}
+
+// Batches yields a log's batches, about a MiB at a time, beginning with the one that contains or follows from. They have
+// passed all checks, and are valid until the next are yielded.
+func (b *Bucket) Batches(ctx context.Context, log *model.RemoteLog, from model.Offset) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		err := b.walk(ctx, log, from, func(e *entry) bool {
+			if e.isPage() {
+				return true
+			}
+			blocks, buf, err := b.getRun(ctx, e.runAt(from, e.end, math.MaxInt))
+			if err != nil {
+				yield(nil, err)
+				return false
+			}
+			defer b.buffers.put(buf)
+			for i := range blocks {
+				if !yield(blocks[i].from(from), nil) {
+					return false
+				}
+			}
+			return true
+		})
+		if err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+// walk visits the entries that end after an offset, a page before its objects, until visit returns false.
+func (b *Bucket) walk(ctx context.Context, log *model.RemoteLog, from model.Offset, visit func(*entry) (more bool)) error {
+	if log.Manifest == "" {
+		return nil
+	}
+	root, err := b.getRoot(ctx, log)
+	if err != nil {
+		return err
+	}
+	for _, e := range root.entries[root.search(from):] {
+		if !visit(&e) {
+			return nil
+		}
+		if !e.isPage() {
+			continue
+		}
+		page, err := b.getPage(ctx, e)
+		if err != nil {
+			return err
+		}
+		for _, e := range page.entries[page.search(from):] {
+			if !visit(&e) {
+				return nil
+			}
+		}
+	}
+	return nil
+}
