@@ -39,6 +39,7 @@ const (
 	KindConfirmedIndex                        // since Protocol4: KindIndex, after the controller has confirmed its leadership
 	KindTicket                                // since Protocol4: forward.Ticket → the browser's netip.Addr
 	KindRestore                               // since Protocol4: package restore
+	KindRestorePoint                          // since Protocol4: package restorepoint
 )
 
 // commandResponse is the response to a forwarded command.
