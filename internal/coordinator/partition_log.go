@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -14,6 +15,9 @@ import (
 // loadBytes is how much of the log a load reads at a time: enough for sequential disk speed, and little memory for
 // fifty shards that load at once.
 const loadBytes = 256 << 10
+
+// downloadWaitMax bounds a load's wait for the object store. It needs that only if its topic is no longer compacted.
+const downloadWaitMax = 5 * time.Second
 
 // partitionLog is a partition as a coordinator's log, under one leader epoch.
 type partitionLog struct {
@@ -68,7 +72,9 @@ func (l *partitionLog) WaitCommitted(ctx context.Context, end model.Offset) erro
 
 // Read implements Log.
 func (l *partitionLog) Read(from model.Offset) ([]byte, error) {
-	result, err := l.partition.Read(partition.Read{
+	ctx, cancel := context.WithTimeout(context.Background(), downloadWaitMax)
+	defer cancel()
+	result, err := l.partition.ReadWait(ctx, partition.Read{
 		From: from, MaxBytes: loadBytes, MinOneBatch: true, Isolation: partition.ReadLogEnd,
 		Epoch: l.epoch, LastEpoch: model.NoLeaderEpoch, Buffer: l.buffer,
 	})

@@ -165,8 +165,15 @@ func (p *Partition) starts(ofLog model.Offset) (start, local model.Offset) {
 	state := p.state.Load()
 	start = max(state.Start, state.Remote.Start)
 	local = max(start, ofLog, state.Remote.LocalStart)
-	if state.Remote.Exists() {
+	// A follower may hear of a local start from its leader before its metadata has any copy.
+	if state.Remote.Exists() || !state.Leading && p.set.options.Bucket != nil && p.set.startsInMetadata.Load() {
 		return start, local
 	}
 	return local, local // the log's own start counts: below metadata.version 32 it is the only one
+}
+
+// LogStart returns the log start offset as of the append. Appended.StartOffset is the local start.
+func (p *Pending) LogStart() model.Offset {
+	start, _ := p.partition.starts(p.StartOffset)
+	return start
 }

@@ -1,11 +1,13 @@
 package partition
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/tier"
 )
 
 // ErrOffsetNotAvailable: this node has just become leader and does not know yet how far its
@@ -39,17 +41,14 @@ func (p *Partition) EarliestOffset(known model.LeaderEpoch) (storage.TimestampOf
 	if err := p.check(known); err != nil {
 		return storage.TimestampOffset{}, err
 	}
-	start := p.Offsets().Start
-	epoch, ok := p.log().EpochAt(start)
-	if !ok {
-		epoch = model.NoLeaderEpoch
-	}
-	return storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: start, LeaderEpoch: epoch}, nil
+	return p.withEpoch(p.Offsets().Start), nil
 }
 
-// OffsetForTimestamp returns the first visible record with a timestamp of at least ts; false if
-// there is none.
-func (p *Partition) OffsetForTimestamp(known model.LeaderEpoch, ts model.Timestamp, i Isolation) (storage.TimestampOffset, bool, error) {
+// OffsetForTimestamp returns the first visible record with a timestamp of at least ts; false if there is none. ctx ends
+// the wait for the object store.
+func (p *Partition) OffsetForTimestamp(
+	ctx context.Context, known model.LeaderEpoch, ts model.Timestamp, i Isolation,
+) (storage.TimestampOffset, bool, error) {
 	o, err := p.Visible(known)
 	if err != nil {
 		return storage.TimestampOffset{}, false, err
@@ -58,15 +57,21 @@ func (p *Partition) OffsetForTimestamp(known model.LeaderEpoch, ts model.Timesta
 		f.at, f.ok, err = l.OffsetForTimestamp(ts, o.Bound(i))
 		return f, err
 	})
+	if err == nil {
+		err = found.prefer(p.searchRemote(ts,
+			func(b *tier.Bucket, remote *model.RemoteLog, start, end model.Offset) (*storage.TimestampOffset, error) {
+				return b.FindTimestamp(ctx, remote, ts, start, end)
+			}))
+	}
 	if err != nil {
 		err = fmt.Errorf("look up time %d in %s: %w", ts, p.name, err)
 	}
 	return found.at, found.ok, err
 }
 
-// MaxTimestamp returns the visible record with the greatest timestamp, the first of them
-// (KIP-734); false if there is no record.
-func (p *Partition) MaxTimestamp(known model.LeaderEpoch, i Isolation) (storage.TimestampOffset, bool, error) {
+// MaxTimestamp returns the visible record with the greatest timestamp, the first of them (KIP-734); false if there is no
+// record. ctx ends the wait for the object store.
+func (p *Partition) MaxTimestamp(ctx context.Context, known model.LeaderEpoch, i Isolation) (storage.TimestampOffset, bool, error) {
 	o, err := p.Visible(known)
 	if err != nil {
 		return storage.TimestampOffset{}, false, err
@@ -75,6 +80,16 @@ func (p *Partition) MaxTimestamp(known model.LeaderEpoch, i Isolation) (storage.
 		f.at, f.ok, err = l.MaxTimestamp(o.Bound(i))
 		return f, err
 	})
+	if err == nil {
+		least := model.NoTimestamp
+		if found.ok {
+			least = found.at.Timestamp
+		}
+		err = found.prefer(p.searchRemote(least,
+			func(b *tier.Bucket, remote *model.RemoteLog, start, end model.Offset) (*storage.TimestampOffset, error) {
+				return b.MaxTimestamp(ctx, remote, start, end)
+			}))
+	}
 	if err != nil {
 		err = fmt.Errorf("look up latest time in %s: %w", p.name, err)
 	}
@@ -85,6 +100,14 @@ func (p *Partition) MaxTimestamp(known model.LeaderEpoch, i Isolation) (storage.
 type foundTime struct {
 	at storage.TimestampOffset
 	ok bool
+}
+
+// prefer takes the result of searchRemote, whose record comes before any local one.
+func (f *foundTime) prefer(remote *storage.TimestampOffset, err error) error {
+	if remote != nil {
+		*f = foundTime{at: *remote, ok: true}
+	}
+	return err
 }
 
 // Visible returns the partition's offsets, or ErrOffsetNotAvailable while a new leader's high watermark may still be
@@ -105,7 +128,7 @@ func (p *Partition) EpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, 
 	if err := p.check(known); err != nil {
 		return storage.EpochEnd{}, err
 	}
-	return p.log().EpochEnd(asked), nil
+	return p.epochEnd(asked), nil
 }
 
 // Producers lists the producers whose state the log keeps.

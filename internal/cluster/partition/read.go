@@ -35,6 +35,8 @@ type Read struct {
 	// Urgent and Reader are passed on to storage.Read.
 	Urgent bool
 	Reader *storage.ColdReader
+	// Single is set if the caller will not go on reading, so that nothing is downloaded ahead.
+	Single bool
 	// LastEpoch is the epoch of the consumer's last record, or NoLeaderEpoch. If the log has diverged from it, the
 	// result has Diverging and no records (KIP-595).
 	LastEpoch model.LeaderEpoch
@@ -52,6 +54,8 @@ type ReadResult struct {
 	Batches []byte
 	// Cold is set if some of Batches came from the disk; see storage.Log.PaceSending.
 	Cold bool
+	// Remote is set if the object store was read. More may be there than Batches has, even within Read.MaxBytes.
+	Remote bool
 	// FileRecords is set instead of Batches by ReadFileRecords.
 	FileRecords *storage.FileRecords
 	// Aborted lists the aborted transactions in what was read, under ReadCommitted.
@@ -61,15 +65,21 @@ type ReadResult struct {
 	Diverging *storage.EpochEnd
 }
 
-// Read reads batches. It does not wait: see Watch.
+// Read reads batches. It does not wait: see Watch. With an error for which AwaitsStore holds, the result has the offsets.
 func (p *Partition) Read(r Read) (ReadResult, error) {
 	result, bound, err := p.prepareRead(r)
 	if err != nil || bound == r.From {
 		return result, err
 	}
+	from := r.From
+	if from < result.LocalStart {
+		if from, err = p.readRemote(&r, bound, &result); from >= bound {
+			return result, err
+		}
+	}
 	read, err := onLog(p, func(l *storage.Log) (storage.ReadResult, error) {
 		return l.Read(storage.Read{
-			From: r.From, To: bound, MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch, Committed: r.Isolation == ReadCommitted,
+			From: from, To: bound, MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch, Committed: r.Isolation == ReadCommitted,
 			Sequential: true, Urgent: r.Urgent, Reader: r.Reader, Buffer: r.Buffer, Grow: r.Grow,
 		})
 	})
@@ -77,10 +87,12 @@ func (p *Partition) Read(r Read) (ReadResult, error) {
 		err = p.verifyRead(read.Batches, bound, err)
 	}
 	switch {
+	case errors.Is(err, storage.ErrOffsetOutOfRange) && p.Offsets().LocalStart > from:
+		return p.Read(r) // a start moved past it meanwhile
 	case errors.Is(err, storage.ErrOffsetOutOfRange) && r.From >= p.Offsets().Start && !p.state.Load().Leading:
 		return result, ErrOffsetNotAvailable // this follower has just started over
 	case errors.Is(err, storage.ErrOffsetOutOfRange):
-		return result, p.outOfRange(r.From) // the start moved past it meanwhile
+		return result, p.outOfRange(r.From)
 	case errors.Is(err, ErrOffline):
 		return result, err
 	case err != nil:
@@ -90,8 +102,12 @@ func (p *Partition) Read(r Read) (ReadResult, error) {
 	return result, nil
 }
 
-// Extent is storage.Log.Extent. It ignores corruption, which the following Read finds and reports.
+// Extent is storage.Log.Extent, or an estimate for records in the object store. It ignores corruption, which the following
+// Read finds and reports.
 func (p *Partition) Extent(first, end model.Offset, bytesMax int) (int, error) {
+	if remote := p.State().Remote; remote.Exists() && first < p.log().StartOffset() {
+		return remoteExtent(remote, end-first, bytesMax), nil
+	}
 	n, err := onLog(p, func(l *storage.Log) (int, error) { return l.Extent(first, end, bytesMax) })
 	if isDamage(err) {
 		return bytesMax, nil
@@ -112,6 +128,9 @@ func (p *Partition) ReadFileRecords(r Read) (ReadResult, bool) {
 	if err != nil || bound == r.From {
 		return result, err == nil // there is nothing to read, and Read would say the same
 	}
+	if r.From < result.LocalStart {
+		return result, false
+	}
 	result.FileRecords, err = p.log().ReadFileRecords(storage.Read{
 		From: r.From, To: bound, MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch, Committed: r.Isolation == ReadCommitted,
 	})
@@ -130,7 +149,7 @@ func (p *Partition) prepareRead(r Read) (result ReadResult, bound model.Offset, 
 	}
 	result = ReadResult{Offsets: p.Offsets()}
 	if r.LastEpoch != model.NoLeaderEpoch {
-		end := p.log().EpochEnd(r.LastEpoch)
+		end := p.epochEnd(r.LastEpoch)
 		if end.Epoch < r.LastEpoch || end.EndOffset < r.From {
 			result.Diverging = &end
 			return result, r.From, nil

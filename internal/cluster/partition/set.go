@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -51,6 +52,8 @@ type Options struct {
 	// Metadata commits the starts of logs, and confirms that settings are current. Without it the Set
 	// decides alone.
 	Metadata Metadata
+	// Bucket reads the records below the local starts; nil if this node has no object store.
+	Bucket *tier.Bucket
 	// Lease is this node's permission to serve; nil if it always has it.
 	Lease Lease
 	// Shrunk and Expanded, if not nil, are called when the ISR of a partition that this

@@ -2,9 +2,9 @@ package partition
 
 import "sync"
 
-// Watch tells a fetch which of several partitions have changed: their high watermark, log start or role, or they have
-// failed. A partition reports one change for each call of Partition.Watch, so a watch that nobody looks at any more
-// does not slow its partitions.
+// Watch tells a fetch which of several partitions have changed: their high watermark, log start or role, a download has
+// ended, or they have failed. A partition reports one change for each call of Partition.Watch, so a watch that
+// nobody looks at any more does not slow its partitions.
 type Watch struct {
 	signal chan struct{} // capacity 1
 
@@ -51,6 +51,12 @@ func (p *Partition) Unwatch(w *Watch) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.mu.watches, w)
+}
+
+func (p *Partition) notify() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.notifyLocked()
 }
 
 func (p *Partition) notifyLocked() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
+	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/codec"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -121,29 +122,57 @@ func (r *Relay) HandleBounds(body []byte) ([]byte, error) {
 	return answer, nil
 }
 
+// localBounds first goes over all positions without waiting, which starts the downloads that they need, and then waits for
+// those.
 func (r *Relay) localBounds(asked []Position) []Bounds {
-	mayRead, began := r.scanners.Add(1) <= scannersMax, time.Now()
+	timeMax := scanTimeMax
+	if r.scanners.Add(1) > scannersMax {
+		timeMax = 0
+	}
 	defer r.scanners.Add(-1)
+	ctx, cancel := context.WithTimeout(context.Background(), timeMax)
+	defer cancel()
 	bounds := make([]Bounds, len(asked))
-	var s scanner
+	s := scanner{remote: &r.scans}
+	var pending []int
 	for i, at := range asked {
-		bounds[i] = unknownBounds()
-		p := r.Partitions.Find(at.Topic, at.Partition)
-		if p == nil {
-			continue
+		s.pending = false
+		bounds[i] = r.boundsAt(ctx, &s, at, (*partition.Partition).Read)
+		if s.pending {
+			pending = append(pending, i)
 		}
-		o, err := p.Visible(model.NoLeaderEpoch)
-		if err != nil {
-			continue
+	}
+	wait := func(p *partition.Partition, read partition.Read) (partition.ReadResult, error) {
+		return p.ReadWait(ctx, read)
+	}
+	for _, i := range pending {
+		if ctx.Err() == nil {
+			bounds[i] = r.boundsAt(ctx, &s, asked[i], wait)
 		}
-		from := min(max(at.Offset, o.Start), o.HighWatermark)
-		bounds[i] = Bounds{Start: o.Start, End: o.HighWatermark, Unread: int64(o.HighWatermark - from), Since: model.NoTimestamp}
-		unstable := from == o.LastStable && from < o.HighWatermark
-		if at.Offset >= 0 && mayRead && time.Since(began) < scanTimeMax {
-			bounds[i].Unread, bounds[i].Since = s.unread(p.Read, from, o)
-			unstable = s.unstable
-		}
-		bounds[i].Blocked = unstable && at.Offset <= o.LastStable
 	}
 	return bounds
+}
+
+// boundsAt returns the Bounds of one position. It scans no records once ctx has ended.
+func (r *Relay) boundsAt(
+	ctx context.Context, s *scanner, at Position, read func(*partition.Partition, partition.Read) (partition.ReadResult, error),
+) Bounds {
+	p := r.Partitions.Find(at.Topic, at.Partition)
+	if p == nil {
+		return unknownBounds()
+	}
+	o, err := p.Visible(model.NoLeaderEpoch)
+	if err != nil {
+		return unknownBounds()
+	}
+	from := min(max(at.Offset, o.Start), o.HighWatermark)
+	b := Bounds{Start: o.Start, End: o.HighWatermark, Unread: int64(o.HighWatermark - from), Since: model.NoTimestamp}
+	unstable := from == o.LastStable && from < o.HighWatermark
+	if at.Offset >= 0 && ctx.Err() == nil {
+		b.Unread, b.Since = s.unread(func(r partition.Read) (partition.ReadResult, error) { return read(p, r) },
+			scanStart{at.Topic, at.Partition, from}, o)
+		unstable = s.unstable
+	}
+	b.Blocked = unstable && at.Offset <= o.LastStable
+	return b
 }

@@ -35,6 +35,7 @@ type Relay struct {
 	Network Network
 
 	scanners atomic.Int32 // calls of localBounds in progress
+	scans    remoteScans
 }
 
 // Network sends requests to other nodes. *peer.Network implements it.

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -21,42 +22,76 @@ const (
 // compaction have offsets too, but a consumer that has read everything may never commit past them.
 type scanner struct {
 	buffer []byte
+	// remote has what earlier scans have found in the object store, so that a consumer that stays behind costs one download.
+	remote *remoteScans
 
-	next, end model.Offset // [next, end) is not scanned yet
-	count     int64
-	since     model.Timestamp
+	progress
+	end model.Offset // [next, end) is not scanned yet
 	// unstable is set if the scan has found no record below the last stable offset, and the log goes on after that.
 	unstable bool
+	// pending is set if the scan has stopped at records that are being downloaded.
+	pending bool
+}
+
+// progress is what a scan has found below next.
+type progress struct {
+	next  model.Offset
+	count int64
+	since model.Timestamp
+	// spare is what is left of scanBytes after a read that has ended with an object.
+	spare int
 }
 
 // unread returns Bounds.Unread and Bounds.Since. from is within the log.
 func (s *scanner) unread(
-	read func(partition.Read) (partition.ReadResult, error), from model.Offset, o partition.Offsets,
+	read func(partition.Read) (partition.ReadResult, error), from scanStart, o partition.Offsets,
 ) (int64, model.Timestamp) {
-	*s = scanner{buffer: s.buffer, next: from, end: o.HighWatermark, since: model.NoTimestamp}
-	for i := 0; i < scansMax && s.count == 0 && s.next < s.end; i++ {
-		isolation := partition.ReadUncommitted
-		s.unstable = s.next >= o.LastStable
-		if !s.unstable {
-			isolation = partition.ReadCommitted
-		}
-		got, err := read(partition.Read{
-			From: s.next, MaxBytes: scanBytes, MinOneBatch: true, Isolation: isolation,
-			Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch, Buffer: s.buffer,
-		})
+	*s = scanner{buffer: s.buffer, remote: s.remote, progress: progress{next: from.offset, since: model.NoTimestamp}, end: o.HighWatermark}
+	if from.offset < o.LocalStart {
+		s.remote.recall(from, &s.progress)
+	}
+	for i := 0; i < scansMax && s.next < s.end && (s.count == 0 || s.spare > 0 && s.next < o.LastStable); i++ {
+		remote, err := s.step(read, o)
 		if err != nil {
+			s.pending = errors.Is(err, partition.ErrRemotePending)
 			break
 		}
-		if len(got.Batches) == 0 { // compaction has left nothing
-			s.next = o.Bound(isolation)
-			continue
-		}
-		s.buffer = got.Batches
-		if s.addBatches(got.Batches, got.Aborted) != nil {
-			break
+		if remote {
+			s.remote.remember(from, s.progress)
 		}
 	}
 	return s.count + int64(max(s.end-s.next, 0)), s.since
+}
+
+// step scans the batches of one read, and reports whether that was from the object store.
+func (s *scanner) step(read func(partition.Read) (partition.ReadResult, error), o partition.Offsets) (remote bool, err error) {
+	r := partition.Read{
+		From: s.next, MaxBytes: scanBytes, MinOneBatch: true, Single: true, Isolation: partition.ReadCommitted,
+		Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch, Buffer: s.buffer,
+	}
+	if s.unstable = s.next >= o.LastStable; s.unstable {
+		r.Isolation = partition.ReadUncommitted
+	}
+	if s.count > 0 {
+		r.MaxBytes, r.MinOneBatch = s.spare, false
+	}
+	got, err := read(r)
+	if err != nil {
+		return false, err
+	}
+	s.spare = 0
+	switch {
+	case len(got.Batches) > 0:
+		if got.Remote {
+			s.spare = r.MaxBytes - len(got.Batches)
+		}
+		s.buffer = got.Batches
+		return got.Remote, s.addBatches(got.Batches, got.Aborted)
+	case s.count == 0: // compaction has left nothing
+		s.next = o.Bound(r.Isolation)
+		return false, nil
+	}
+	return got.Remote, nil
 }
 
 func (s *scanner) addBatches(batches []byte, aborted []storage.Aborted) error {

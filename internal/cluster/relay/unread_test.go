@@ -38,7 +38,7 @@ func TestOnlyWhatAConsumerGetsIsUnread(t *testing.T) {
 				result.Aborted = []storage.Aborted{{ProducerID: 7, FirstOffset: 6}}
 			}
 			return result, nil
-		}, from, partition.Offsets{LastStable: 11, HighWatermark: 11})
+		}, scanStart{offset: from}, partition.Offsets{LastStable: 11, HighWatermark: 11})
 		if got != want || since != wantSince {
 			t.Errorf("%d since %d, want %d since %d", got, since, want, wantSince)
 		}

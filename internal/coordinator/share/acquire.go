@@ -36,6 +36,7 @@ type acquisition struct {
 func (v *Call) Acquire(parts []Part, limits Limits) (records, bytes int) {
 	a := acquisition{Call: v, limits: limits}
 	turn := v.turn
+	v.AwaitsStore = false
 	for i := 0; i < len(parts) && a.records < limits.RecordsMax; i++ {
 		at := (turn + i) % len(parts)
 		p := &parts[at]
@@ -67,6 +68,10 @@ func (a *acquisition) take(p *Part) {
 	}
 	p.Acquired = claim.Ranges
 	a.records += claim.Records
+	if partition.AwaitsStore(err) { // the log wakes the fetch
+		a.AwaitsStore = true
+		return
+	}
 	if err == nil || claim.Records > 0 { // the next fetch meets the error again
 		return
 	}
@@ -94,6 +99,9 @@ func (a *acquisition) takeRun(p *Part, claim *inflight.Claim) (more bool, err er
 		From: first, MaxBytes: size, MinOneBatch: whole, Isolation: a.isolation,
 		Epoch: sp.epoch, LastEpoch: model.NoLeaderEpoch, Grow: a.limits.Grow,
 	})
+	if partition.AwaitsStore(err) {
+		return false, err
+	}
 	a.bytes += max(size, len(read.Batches))
 	if err == nil {
 		err = sp.log.CheckLeader(sp.epoch) // if this node has become a follower, its log may have been truncated during the read

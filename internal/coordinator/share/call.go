@@ -51,6 +51,8 @@ type Call struct {
 	// Keys are the session's partitions, sorted. The caller does not change them.
 	Keys         []sharestate.Key
 	LockDuration time.Duration
+	// AwaitsStore is set if the last Acquire has left out records that have yet to come from the object store.
+	AwaitsStore bool
 
 	group     *group
 	session   *session

@@ -2,6 +2,7 @@ package share
 
 import (
 	"cmp"
+	"context"
 	"iter"
 	"slices"
 	"time"
@@ -22,7 +23,7 @@ type Log interface {
 	CheckLeader(known model.LeaderEpoch) error
 	Visible(known model.LeaderEpoch) (partition.Offsets, error)
 	EpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, error)
-	OffsetForTimestamp(model.LeaderEpoch, model.Timestamp, partition.Isolation) (storage.TimestampOffset, bool, error)
+	OffsetForTimestamp(context.Context, model.LeaderEpoch, model.Timestamp, partition.Isolation) (storage.TimestampOffset, bool, error)
 	Extent(first, end model.Offset, bytesMax int) (int, error)
 	Read(partition.Read) (partition.ReadResult, error)
 }
@@ -45,14 +46,14 @@ func epochEnds(log Log, epoch model.LeaderEpoch) (ends []sharestate.EpochEnd, er
 }
 
 // initialOffset returns a group's first start offset, by share.auto.offset.reset.
-func initialOffset(log Log, epoch model.LeaderEpoch, reset settings.OffsetReset) (model.Offset, error) {
+func initialOffset(ctx context.Context, log Log, epoch model.LeaderEpoch, reset settings.OffsetReset) (model.Offset, error) {
 	offsets, err := log.Visible(epoch)
 	if err != nil || reset.Earliest {
 		return offsets.Start, err
 	}
 	if reset.ByDuration {
 		since := model.Timestamp(max(time.Now().Add(-reset.Duration).UnixMilli(), 0))
-		if found, ok, err := log.OffsetForTimestamp(epoch, since, partition.ReadUncommitted); ok || err != nil {
+		if found, ok, err := log.OffsetForTimestamp(ctx, epoch, since, partition.ReadUncommitted); ok || err != nil {
 			return found.Offset, err
 		}
 	}

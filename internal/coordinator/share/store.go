@@ -17,6 +17,9 @@ const (
 	// storeWaitMax bounds one attempt to read or write state, and a request's wait for it. It is
 	// the default of Kafka's share.coordinator.write.timeout.ms.
 	storeWaitMax = 5 * time.Second
+	// searchWaitMax bounds a round's wait for the object store, which holds up the group's other partitions. Clients ask
+	// again for those that are left, and find what has been downloaded meanwhile.
+	searchWaitMax = time.Second
 	// writeBatchesMax bounds a write, which is one append. Further partitions go into the next one.
 	writeBatchesMax = 8192
 )
@@ -106,10 +109,13 @@ func (g *group) load(partitions []*sharePartition) bool {
 	}
 	ctx, cancel := context.WithTimeout(g.manager.ctx, storeWaitMax)
 	defer cancel()
+	results := g.manager.options.States.Read(ctx, g.id, asked)
+	searching, stop := context.WithTimeout(g.manager.ctx, searchWaitMax)
+	defer stop()
 	ok := true
-	for i, result := range g.manager.options.States.Read(ctx, g.id, asked) {
+	for i, result := range results {
 		if result.Err == nil {
-			asking[i].finishLoad(result.State)
+			asking[i].finishLoad(searching, result.State)
 			continue
 		}
 		g.mu.Lock()
@@ -121,7 +127,7 @@ func (g *group) load(partitions []*sharePartition) bool {
 
 // finishLoad creates the window from the stored state. Fetches still wait for the first write, which stores the start
 // offset.
-func (sp *sharePartition) finishLoad(stored sharestate.State) {
+func (sp *sharePartition) finishLoad(ctx context.Context, stored sharestate.State) {
 	g := sp.group
 	g.mu.Lock()
 	reset := g.valuesLocked().Reset
@@ -129,7 +135,7 @@ func (sp *sharePartition) finishLoad(stored sharestate.State) {
 	var err error
 	start := stored.Start
 	if start == sharestate.NoStart {
-		start, err = initialOffset(sp.log, sp.epoch, reset)
+		start, err = initialOffset(ctx, sp.log, sp.epoch, reset)
 	}
 	g.mu.Lock()
 	defer g.unlock()

@@ -210,7 +210,7 @@ func (h *Handler) finishProduce(
 			a.resp.ErrorCode = kerr.DuplicateSequenceNumber.Code
 		}
 		a.resp.LogAppendTime = int64(a.pending.LogAppendTime)
-		a.resp.LogStartOffset = int64(a.pending.StartOffset)
+		a.resp.LogStartOffset = int64(a.pending.LogStart())
 	}
 	for _, l := range h.leaderEndpoints(req.Conn, leaders) {
 		b := kmsg.NewProduceResponseBroker()

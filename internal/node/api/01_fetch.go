@@ -23,7 +23,8 @@ import (
 // Behaviour: waits until there are min.bytes, a partition has an error, max.wait has
 // passed, or the node stops. The first partition with data returns at least one batch,
 // whatever its size (KIP-74). Records are returned up to the last stable offset under
-// read_committed, else up to the high watermark.
+// read_committed, else up to the high watermark. Records from the object store are returned as soon as there are any. A
+// fetch that has nothing else waits for them, at least remote.fetch.max.wait.ms, and only then reports a store that fails.
 // Versions: v5 log start; v7 sessions (KIP-227); v9 leader epoch (KIP-320); v11
 // rack (KIP-392); v12 flexible, last fetched epoch and divergence (KIP-595);
 // v13 topic ids (KIP-516); v16 node endpoints (KIP-951). The new leader is named
@@ -38,6 +39,7 @@ type fetchResult struct {
 	partition *fetchPartition
 	resp      kmsg.FetchResponseTopicPartition
 	lent      *storage.FileRecords // its records, if they are sent from a file and are not in resp
+	storeErr  error                // why the object store cannot be read
 	diverging bool
 	omitted   bool // from an incremental response
 }
@@ -95,6 +97,7 @@ func (f *fetch) run(ctx context.Context) (*kmsg.FetchResponse, fileRecords, erro
 	if err != nil {
 		return nil, nil, err
 	}
+	f.reportStoreErrors()
 	f.count()
 	resp, lent := f.response(plan)
 	c.charge(quota.ConsumerByteRate, float64(f.bytes))
@@ -138,16 +141,17 @@ func (f *fetch) response(plan fetchPlan) (*kmsg.FetchResponse, fileRecords) {
 // fetch is one fetch in progress.
 type fetch struct {
 	recordBuffers
-	handler    *Handler
-	request    *kmsg.FetchRequest
-	partitions *fetchSet
-	results    []fetchResult // of the partitions that are due
-	cold       *storage.ColdReader
-	bytes      int
-	share      int                      // how much of the record budget it may still take
-	urgent     bool                     // a partition has an error or diverges: answer now
-	growBuffer func([]byte, int) []byte // recordBuffers.grow, which would be allocated for each read
-	hurries    bool                     // the request has model.HurryTag
+	handler     *Handler
+	request     *kmsg.FetchRequest
+	partitions  *fetchSet
+	results     []fetchResult // of the partitions that are due
+	cold        *storage.ColdReader
+	bytes       int
+	share       int                      // how much of the record budget it may still take
+	urgent      bool                     // a partition has an error, diverges, or has records from the store: answer now
+	awaitsStore bool                     // a partition's records are being downloaded, or that has failed
+	growBuffer  func([]byte, int) []byte // recordBuffers.grow, which would be allocated for each read
+	hurries     bool                     // the request has model.HurryTag
 }
 
 // poll reads until there is enough to answer.
@@ -157,6 +161,9 @@ func (f *fetch) poll(ctx context.Context) error {
 	}
 	f.partitions.startWatching()
 	wait := longPoll{watch: f.partitions.watch, waitMillis: f.request.MaxWaitMillis, stopping: f.handler.Stopping.Done()}
+	if f.needsStore() {
+		wait.waitMillis = f.handler.storeWaitMillis(wait.waitMillis)
+	}
 	return wait.run(ctx, f.readAgain)
 }
 
@@ -169,7 +176,24 @@ func (f *fetch) readAgain(ctx context.Context, last bool) (done bool, err error)
 }
 
 func (f *fetch) enough() bool {
-	return f.urgent || f.request.MaxWaitMillis <= 0 || f.bytes >= int(f.request.MinBytes)
+	return f.urgent || !f.needsStore() && (f.request.MaxWaitMillis <= 0 || f.bytes >= int(f.request.MinBytes))
+}
+
+// needsStore reports whether the response would be empty only because the object store has not delivered. The client would
+// ask again at once.
+func (f *fetch) needsStore() bool { return f.awaitsStore && f.bytes == 0 }
+
+// reportStoreErrors tells the client of a failing store if there are no records. An error next to records would have it
+// refresh its metadata, or pause, at every fetch.
+func (f *fetch) reportStoreErrors() {
+	if !f.needsStore() {
+		return
+	}
+	for i := range f.results {
+		if r := &f.results[i]; r.storeErr != nil {
+			f.setError(&r.resp, r.partition, r.storeErr)
+		}
+	}
 }
 
 func (f *fetch) releaseLent() {
@@ -204,7 +228,7 @@ func (f *fetch) discard() {
 	f.release()
 	f.releaseLent()
 	clear(f.results)
-	f.results, f.bytes, f.urgent = f.results[:0], 0, false
+	f.results, f.bytes, f.urgent, f.awaitsStore = f.results[:0], 0, false, false
 }
 
 // read makes one pass over the partitions that are due.
@@ -256,7 +280,14 @@ func (f *fetch) readPartition(ctx context.Context, t *fetchPartition, left int) 
 	if err != nil {
 		return result, err
 	}
-	if refused != nil {
+	switch {
+	case refused == nil:
+		f.urgent = f.urgent || read.Remote && len(read.Batches) > 0
+	case errors.Is(refused, partition.ErrRemotePending):
+		f.awaitsStore = true
+	case errors.Is(refused, partition.ErrRemoteFailed):
+		f.awaitsStore, result.storeErr = true, refused
+	default:
 		f.urgent = true
 		f.setError(out, t, refused)
 		return result, nil

@@ -2,9 +2,11 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -21,6 +23,8 @@ import (
 // Versions: v2 isolation level; v4 leader epochs; v6 flexible; v7 max timestamp
 // (KIP-734); v8 earliest local (KIP-405); v9 latest tiered (KIP-1005); v10
 // timeout; v11 earliest pending upload (KIP-1023).
+// Searches by time that may need the object store run concurrently. They get REQUEST_TIMED_OUT after the request's timeout,
+// or else remote.list.offsets.request.timeout.ms.
 // Without tiered storage the earliest local offset is the log's start, and the
 // latest tiered and earliest pending upload are -1, as Kafka answers then.
 
@@ -52,62 +56,106 @@ func specialTimestampSince(timestamp int64) (version int16, ok bool) {
 	return 0, false
 }
 
-func (h *Handler) listOffsets(_ context.Context, c call, r *kmsg.ListOffsetsRequest) (kmsg.Response, error) {
+// remoteSearchesMax is how many partitions of one request are searched in the object store at a time.
+const remoteSearchesMax = 32
+
+func (h *Handler) listOffsets(ctx context.Context, c call, r *kmsg.ListOffsetsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListOffsetsResponse()
-	for _, t := range r.Topics {
-		topic := kmsg.NewListOffsetsResponseTopic()
-		topic.Topic = t.Topic
-		for _, p := range t.Partitions {
-			out := kmsg.NewListOffsetsResponseTopicPartition()
-			out.Partition, out.Timestamp, out.Offset, out.LeaderEpoch = p.Partition, -1, -1, -1
-			found, err := c.listOffset(r, t.Topic, p)
-			if err != nil {
-				out.ErrorCode = listOffsetsCode(r.Version, err)
-			} else {
-				out.Timestamp, out.Offset = int64(found.Timestamp), int64(found.Offset)
-				out.LeaderEpoch = int32(found.LeaderEpoch)
+	resp.Topics = make([]kmsg.ListOffsetsResponseTopic, len(r.Topics))
+	var remote []offsetLookup
+	for i, t := range r.Topics {
+		topic := &resp.Topics[i]
+		*topic = kmsg.NewListOffsetsResponseTopic()
+		topic.Topic, topic.Partitions = t.Topic, make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))
+		for j := range t.Partitions {
+			l := offsetLookup{request: r, asked: &t.Partitions[j], out: &topic.Partitions[j]}
+			*l.out = kmsg.NewListOffsetsResponseTopicPartition()
+			l.out.Partition, l.out.Timestamp, l.out.Offset, l.out.LeaderEpoch = l.asked.Partition, -1, -1, -1
+			var err error
+			switch l.partition, err = c.listable(r.Version, t.Topic, l.asked); {
+			case err != nil:
+				l.out.ErrorCode = listOffsetsCode(r.Version, err)
+			case (l.asked.Timestamp >= 0 || l.asked.Timestamp == maxTimestamp) && l.partition.HasRemoteOnly():
+				remote = append(remote, l)
+			default:
+				l.answer(ctx)
 			}
-			topic.Partitions = append(topic.Partitions, out)
 		}
-		resp.Topics = append(resp.Topics, topic)
+	}
+	if len(remote) > 0 {
+		h.searchRemote(ctx, r, remote)
 	}
 	return resp, nil
 }
 
-func (c call) listOffset(
-	r *kmsg.ListOffsetsRequest, topic string, asked kmsg.ListOffsetsRequestTopicPartition,
-) (storage.TimestampOffset, error) {
-	none := storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: model.NoOffset, LeaderEpoch: model.NoLeaderEpoch}
+// searchRemote answers the lookups that may need the object store.
+func (h *Handler) searchRemote(ctx context.Context, r *kmsg.ListOffsetsRequest, lookups []offsetLookup) {
+	timeout := h.remoteValues().ListOffsetsTimeout
+	if r.Version >= 10 && r.TimeoutMillis > 0 {
+		timeout = time.Duration(r.TimeoutMillis) * time.Millisecond
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	defer context.AfterFunc(h.Stopping, cancel)()
+	var group errgroup.Group
+	group.SetLimit(remoteSearchesMax)
+	for i := range lookups {
+		group.Go(func() error { lookups[i].answer(ctx); return nil })
+	}
+	_ = group.Wait() // the functions return no error
+	resumeStopwatch(ctx)
+}
+
+// listable returns the partition that a lookup is for, if the client may ask that.
+func (c call) listable(version int16, topic string, asked *kmsg.ListOffsetsRequestTopicPartition) (*partition.Partition, error) {
 	if err := c.check(acl.Topic, topic); err != nil {
-		return none, err
+		return nil, err
 	}
-	if since, ok := specialTimestampSince(asked.Timestamp); asked.Timestamp < 0 && (!ok || r.Version < since) {
-		return none, wire.Errorf(kerr.UnsupportedVersion, "timestamp %d has no meaning in version %d", asked.Timestamp, r.Version)
+	if since, ok := specialTimestampSince(asked.Timestamp); asked.Timestamp < 0 && (!ok || version < since) {
+		return nil, wire.Errorf(kerr.UnsupportedVersion, "timestamp %d has no meaning in version %d", asked.Timestamp, version)
 	}
-	p, err := c.localPartition(topicPartition(topic, asked.Partition))
-	if err != nil {
-		return none, err
+	return c.localPartition(topicPartition(topic, asked.Partition))
+}
+
+// offsetLookup is one partition of a request, and its place in the response.
+type offsetLookup struct {
+	request   *kmsg.ListOffsetsRequest
+	asked     *kmsg.ListOffsetsRequestTopicPartition
+	partition *partition.Partition
+	out       *kmsg.ListOffsetsResponseTopicPartition
+}
+
+func (l *offsetLookup) answer(ctx context.Context) {
+	switch found, ok, err := l.find(ctx); {
+	case err != nil && ctx.Err() != nil:
+		l.out.ErrorCode = kerr.RequestTimedOut.Code
+	case err != nil:
+		l.out.ErrorCode = listOffsetsCode(l.request.Version, err)
+	case ok:
+		l.out.Timestamp, l.out.Offset, l.out.LeaderEpoch = int64(found.Timestamp), int64(found.Offset), int32(found.LeaderEpoch)
 	}
-	epoch := model.LeaderEpoch(asked.CurrentLeaderEpoch)
-	isolation := partition.Isolation(r.IsolationLevel & 1)
-	var found storage.TimestampOffset
-	var ok bool
-	switch asked.Timestamp {
+}
+
+func (l *offsetLookup) find(ctx context.Context) (found storage.TimestampOffset, ok bool, err error) {
+	p, epoch := l.partition, model.LeaderEpoch(l.asked.CurrentLeaderEpoch)
+	isolation := partition.Isolation(l.request.IsolationLevel & 1)
+	switch l.asked.Timestamp {
 	case latestTimestamp:
-		return p.LatestOffset(epoch, isolation)
-	case earliestTimestamp, earliestLocalTimestamp:
-		return p.EarliestOffset(epoch)
-	case latestTieredTimestamp, earliestPendingTimestamp:
-		return none, p.CheckLeader(epoch)
+		found, err = p.LatestOffset(epoch, isolation)
+	case earliestTimestamp:
+		found, err = p.EarliestOffset(epoch)
+	case earliestLocalTimestamp:
+		found, err = p.EarliestLocalOffset(epoch)
+	case latestTieredTimestamp:
+		found, err = p.LatestTieredOffset(epoch)
+	case earliestPendingTimestamp:
+		found, err = p.EarliestPendingOffset(epoch)
 	case maxTimestamp:
-		found, ok, err = p.MaxTimestamp(epoch, isolation)
+		return p.MaxTimestamp(ctx, epoch, isolation)
 	default:
-		found, ok, err = p.OffsetForTimestamp(epoch, model.Timestamp(asked.Timestamp), isolation)
+		return p.OffsetForTimestamp(ctx, epoch, model.Timestamp(l.asked.Timestamp), isolation)
 	}
-	if err != nil || !ok {
-		return none, err
-	}
-	return found, nil
+	return found, true, err
 }
 
 // listOffsetsCode gives clients from before KIP-207 (v5) the retriable code that

@@ -45,6 +45,8 @@ type shareFetch struct {
 	parts   []share.Part
 	fetched []share.Part // the first of parts; the others are only acknowledged
 	held    recordBuffers
+	// needsStore is set if the last read has found no records because the object store has not delivered.
+	needsStore bool
 }
 
 func startShareFetch(h *Handler, _ context.Context, req *server.Request, kreq kmsg.Request) (server.Reply, error) {
@@ -170,7 +172,7 @@ func (f *shareFetch) log(i int) *partition.Partition {
 }
 
 func (f *shareFetch) poll(ctx context.Context) error {
-	if done, err := f.read(ctx, f.request.MaxWaitMillis <= 0); err != nil || done {
+	if done, err := f.read(ctx, f.request.MaxWaitMillis <= 0); err != nil || done && !f.needsStore {
 		return err
 	}
 	for i := range f.fetched {
@@ -181,6 +183,9 @@ func (f *shareFetch) poll(ctx context.Context) error {
 	}
 	// A client that has died must not acquire more, and its session ends only after this reply.
 	wait := longPoll{watch: f.watch, waitMillis: f.request.MaxWaitMillis, stopping: f.call.h.Stopping.Done(), hungUp: f.call.HungUp()}
+	if f.needsStore {
+		wait.waitMillis = f.call.h.storeWaitMillis(wait.waitMillis)
+	}
 	var changed []*partition.Partition
 	return wait.run(ctx, func(ctx context.Context, last bool) (bool, error) {
 		changed = f.watch.Changed(changed)
@@ -213,6 +218,7 @@ func (f *shareFetch) read(ctx context.Context, last bool) (done bool, err error)
 		BytesMax: budget, Grow: f.held.grow,
 	})
 	f.held.releaseUnused(budget, bytes)
+	f.needsStore = records == 0 && !found.Urgent && f.visit.AwaitsStore
 	if records == 0 {
 		f.held.release()
 	}

@@ -26,6 +26,7 @@ func sentinelCodes() []sentinelCode {
 		{partition.ErrNotEnoughReplicas, kerr.NotEnoughReplicas},
 		{partition.ErrOffsetNotAvailable, kerr.OffsetNotAvailable},
 		{partition.ErrOffline, kerr.KafkaStorageError},
+		{partition.ErrRemoteFailed, kerr.KafkaStorageError}, // also for a bad batch or a deadline that it wraps
 		{partition.ErrNoSuchDirectory, kerr.LogDirNotFound},
 		{partition.ErrNoLocalReplica, kerr.ReplicaNotAvailable},
 		{partition.ErrClosed, kerr.NotLeaderForPartition},

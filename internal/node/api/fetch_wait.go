@@ -2,9 +2,11 @@ package api
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/kafka/settings"
 )
 
 // longPoll is the wait of a Fetch or ShareFetch whose first read has found too little.
@@ -38,4 +40,14 @@ func (w longPoll) run(ctx context.Context, read func(ctx context.Context, last b
 			return ctx.Err()
 		}
 	}
+}
+
+// storeWaitMillis returns how long a fetch waits if it has nothing but records to come from the object store.
+func (h *Handler) storeWaitMillis(asked int32) int32 {
+	return max(asked, int32(min(h.remoteValues().FetchWaitMax.Milliseconds(), math.MaxInt32)))
+}
+
+// remoteValues returns this node's settings for tiered storage.
+func (h *Handler) remoteValues() settings.RemoteValues {
+	return h.brokerLayers(h.Image(), h.Node).RemoteValues()
 }

@@ -48,7 +48,9 @@ func (w *Writer) Write(ctx context.Context, rules settings.DeadLetter, letters [
 	p := packer{destination: to, now: model.TimestampOf(time.Now())}
 	p.send = func(number model.Partition, batch record.Batch) error { return w.send(ctx, to.topic, number, batch) }
 	if rules.CopyRecord {
-		p.originals = &originals{read: w.read}
+		p.originals = &originals{read: func(source model.TopicPartition, offset model.Offset) ([]byte, error) {
+			return w.read(ctx, source, offset)
+		}}
 		defer p.originals.close()
 	}
 	return p.pack(letters)
@@ -108,14 +110,15 @@ func (w *Writer) find(image *meta.Image, name string) (destination, error) {
 }
 
 // read returns the batch at an offset.
-func (w *Writer) read(source model.TopicPartition, offset model.Offset) ([]byte, error) {
+func (w *Writer) read(ctx context.Context, source model.TopicPartition, offset model.Offset) ([]byte, error) {
 	p := w.Relay.Partitions.Get(source)
 	if p == nil {
 		return nil, partition.ErrNotLeader
 	}
 	// The record was delivered, so it is committed, although a new leader may not know that yet.
-	result, err := p.Read(partition.Read{
-		From: offset, MinOneBatch: true, Isolation: partition.ReadLogEnd, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch,
+	result, err := p.ReadWait(ctx, partition.Read{
+		From: offset, MinOneBatch: true, Single: true, Isolation: partition.ReadLogEnd,
+		Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch,
 	})
 	return result.Batches, err
 }
