@@ -115,6 +115,9 @@ func runAll(ctx context.Context, o options) (broken int, err error) {
 			return 0, fmt.Errorf("-faults: the members of %s do not change while it runs", e.target.Name())
 		}
 	}
+	if !e.target.HasStore() {
+		o.kinds = slices.DeleteFunc(o.kinds, func(k plan.Kind) bool { return k == plan.StoreDown })
+	}
 	rep := &report{out: os.Stdout, target: e.target}
 	for n := range uint64(o.runs) {
 		if ctx.Err() != nil {

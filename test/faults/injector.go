@@ -30,7 +30,7 @@ func (b impact) String() string {
 		mark = "no effect"
 	}
 	whom := fmt.Sprint("node ", b.victim)
-	if b.fault.Kind.IsAdminRequest() {
+	if !b.fault.Kind.HasVictim() {
 		whom = "      "
 	}
 	return fmt.Sprintf("%5.1f s  %-17s %s  %s: %s", b.fault.Begin.Seconds(), b.fault.Kind, whom, mark, b.what)
@@ -41,6 +41,7 @@ type injector struct {
 	target  cluster.Target
 	cluster *cluster.Cluster
 	admin   *admin.Admin
+	store   *store // nil unless the run is tiered
 	// syncing is held, per node, by a fault that makes its fsyncs fail, and by one that needs them to succeed.
 	syncing [plan.Nodes + 1]sync.Mutex
 	// moving is held during reassignments, and while a node's data is destroyed, because the other replicas must then stay
@@ -122,6 +123,7 @@ func (s *injector) handler(kind plan.Kind) func(context.Context, activeFault, *i
 		plan.DiskFull: s.fillDisk, plan.SyncErrors: s.refuseSyncs, plan.PowerOne: s.losePower, plan.PowerAll: s.losePower,
 		plan.BitFlips: s.damage, plan.Truncations: s.damage, plan.RollingRestart: s.rollingRestart,
 		plan.Move: s.move, plan.ElectPreferred: s.electPreferred, plan.Votes: s.toggleVoter, plan.LostDisk: s.loseDisk,
+		plan.StoreDown: s.failStore,
 	}[kind]
 }
 

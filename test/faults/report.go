@@ -63,6 +63,9 @@ func (r *report) add(res *result) {
 		fmt.Fprintf(r.out, "   journal: %s\n", &res.journal)
 		r.journal.add(res.journal)
 	}
+	if res.store != nil {
+		fmt.Fprintf(r.out, "   tiered storage: the final read got %d offsets from the store\n", res.remoteOnly)
+	}
 	fmt.Fprintf(r.out, "seed %d: %d sent, %d acknowledged, %d unknown, %d read, %d in the log, %d commits, %d changes of "+
 		"leaders, no acknowledgement for up to %.1f s, recovered after %.1f s: %s\n",
 		res.plan.Seed, v.Sent, v.Acked, v.Unknown, v.Read, v.Final, v.Commits, res.leaders,

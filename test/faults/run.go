@@ -49,6 +49,9 @@ type result struct {
 	errors   map[string]int
 	journal  journalUse
 	dir      string
+	store    *store // nil unless the run is tiered
+	// remoteOnly counts the offsets that the final read has got from the store.
+	remoteOnly int64
 }
 
 // ok reports whether all guarantees held.
@@ -92,7 +95,14 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 	if err != nil {
 		return nil, err
 	}
-	c, err := cluster.New(cluster.Options{Target: e.target, Nodes: plan.Nodes, Work: res.dir, Disk: e.disk})
+	nodes := cluster.Options{Target: e.target, Nodes: plan.Nodes, Work: res.dir, Disk: e.disk}
+	if p.Tiered && e.target.HasStore() {
+		if res.store, err = newStore(res.dir); err != nil {
+			return nil, errors.Join(err, h.Close())
+		}
+		nodes.Settings = res.store.settings()
+	}
+	c, err := cluster.New(nodes)
 	if err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
@@ -102,7 +112,7 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 		return nil, err
 	}
 	defer a.Close()
-	if err := formCluster(ctx, c, a); err != nil {
+	if err := formCluster(ctx, c, a, res.store != nil); err != nil {
 		return nil, err
 	}
 	o := load.Options{Bootstrap: c.Bootstrap(), Topic: topic, Partitions: partitions, Group: "faults-group",
@@ -126,7 +136,7 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 }
 
 // formCluster starts the nodes, creates the topics, and waits until all replicas are in sync.
-func formCluster(ctx context.Context, c *cluster.Cluster, a *admin.Admin) error {
+func formCluster(ctx context.Context, c *cluster.Cluster, a *admin.Admin, tiered bool) error {
 	ctx, cancel := context.WithTimeout(ctx, startMax)
 	defer cancel()
 	if err := c.Start(ctx); err != nil {
@@ -136,15 +146,21 @@ func formCluster(ctx context.Context, c *cluster.Cluster, a *admin.Admin) error 
 	if err := a.SetForGroup(ctx, string(history.Share), "share.auto.offset.reset", "earliest"); err != nil {
 		return err
 	}
+	create := func(name string, partitions int32, settings map[string]string) error {
+		if tiered {
+			addTieredSettings(name, settings)
+		}
+		return a.CreateTopic(ctx, name, partitions, settings)
+	}
 	// Small segments, so that there are many. 1 MiB is Kafka's minimum.
 	for _, name := range []string{topic, history.Source, history.Target, history.Counts} {
-		err := a.CreateTopic(ctx, name, partitions, map[string]string{"segment.bytes": "1048576", "min.insync.replicas": "2"})
+		err := create(name, partitions, map[string]string{"segment.bytes": "1048576", "min.insync.replicas": "2"})
 		if err != nil {
 			return err
 		}
 	}
 	for _, name := range history.Operated() {
-		if err := a.CreateTopic(ctx, name, operatedPartitions, operatedSettings(name)); err != nil {
+		if err := create(name, operatedPartitions, operatedSettings(name)); err != nil {
 			return err
 		}
 	}
@@ -163,6 +179,7 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	began := time.Now()
 	w := watchLeaders(ctx, a)
 	s := newInjector(e.target, c, a)
+	s.store = res.store
 	op := &operator{injector: s, history: o.History, seed: o.Seed, cli: e.cli, dir: res.dir}
 	stopOperating := op.start(ctx)
 	res.impacts, err = s.run(ctx, res.plan, began)
@@ -186,6 +203,9 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	}
 	if err := op.backUp(ctx, "last"); err != nil {
 		res.problem("the last backup: %v", err)
+	}
+	if s.store != nil {
+		s.countRemoteOnly(ctx, res)
 	}
 	s.readLast(ctx, o, res)
 	if e.target.StopsClean() {

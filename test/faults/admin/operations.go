@@ -22,6 +22,11 @@ func (a *Admin) Starts(ctx context.Context, topic string) map[int32]int64 {
 	return offsets(ctx, topic, a.admin.ListStartOffsets)
 }
 
+// LocalStarts returns the offsets below which records are read from the object store.
+func (a *Admin) LocalStarts(ctx context.Context, topic string) map[int32]int64 {
+	return offsets(ctx, topic, a.admin.ListLocalLogStartOffsets)
+}
+
 // Ends returns the high watermarks of those partitions of a topic whose leaders answer.
 func (a *Admin) Ends(ctx context.Context, topic string) map[int32]int64 {
 	return offsets(ctx, topic, a.admin.ListEndOffsets)

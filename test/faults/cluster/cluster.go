@@ -34,6 +34,8 @@ type Options struct {
 	Work string
 	// Disk is the command that serves a disk; its store and its directory are appended.
 	Disk []string
+	// Settings are added to those of each chronik node, as name=value.
+	Settings []string
 }
 
 // stopMax is how long a node may take to shut down cleanly.
@@ -74,7 +76,8 @@ func (c *Cluster) add(o Options, id int, addrs []string) error {
 		return err
 	}
 	c.Nodes = append(c.Nodes, &Node{ID: id, Addr: addrs[id-1], Log: filepath.Join(o.Work, fmt.Sprintf("node%d.log", id)),
-		target: o.Target, place: Place{ID: id, Addrs: addrs, Dir: dir, Work: work}, inside: c.net.Inside(id), disk: d})
+		target: o.Target, place: Place{ID: id, Addrs: addrs, Dir: dir, Work: work, Settings: o.Settings},
+		inside: c.net.Inside(id), disk: d})
 	return nil
 }
 

@@ -27,17 +27,20 @@ type Target interface {
 	ChangesMembers() bool
 	// CanUndelete reports whether a deleted topic can be undeleted.
 	CanUndelete() bool
+	// HasStore reports whether it can use a directory as its object store.
+	HasStore() bool
 	// StopsClean reports whether a node that is asked to stop exits with code 0, even if the others are down.
 	StopsClean() bool
 }
 
 // Place is a node's identity, addresses and directories.
 type Place struct {
-	ID    int
-	Addrs []string // of all nodes; the first is node 1's
-	Dir   string   // on the node's disk
-	Work  string   // outside the node's disk
-	Joins bool     // its disk was emptied, so it must not bootstrap a cluster
+	ID       int
+	Addrs    []string // of all nodes; the first is node 1's
+	Dir      string   // on the node's disk
+	Work     string   // outside the node's disk
+	Settings []string // of this run, as name=value
+	Joins    bool     // its disk was emptied, so it must not bootstrap a cluster
 }
 
 // shortSettings returns short timeouts for both targets. With the defaults, no session or lock would expire within a run,
@@ -72,6 +75,9 @@ func (Chronik) ChangesMembers() bool { return true }
 // CanUndelete implements Target.
 func (Chronik) CanUndelete() bool { return true }
 
+// HasStore implements Target.
+func (Chronik) HasStore() bool { return true }
+
 // StopsClean implements Target.
 func (Chronik) StopsClean() bool { return true }
 
@@ -88,7 +94,7 @@ func (c Chronik) Command(p Place) ([]string, error) {
 		"--data-dir", filepath.Join(p.Dir, "data"),
 		"raft-cluster", "--raft-addr", fmt.Sprintf("%s:%d", addr, peerPort), "--peers", strings.Join(peers, ","),
 		"--override", "transaction.state.log.num.partitions=5"}
-	for _, setting := range shortSettings() {
+	for _, setting := range append(shortSettings(), p.Settings...) {
 		command = append(command, "--override", setting)
 	}
 	if !p.Joins {
@@ -114,6 +120,9 @@ func (Kafka) ChangesMembers() bool { return false }
 
 // CanUndelete implements Target.
 func (Kafka) CanUndelete() bool { return false }
+
+// HasStore implements Target: Kafka ships none.
+func (Kafka) HasStore() bool { return false }
 
 // StopsClean implements Target: a JVM that is asked to stop ends with 143, and a broker
 // whose controllers are gone waits for them.

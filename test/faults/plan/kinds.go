@@ -42,12 +42,14 @@ const (
 	// LostDisk empties the disk of a node that is down and out of sync, and has it join again
 	// under its id.
 	LostDisk Kind = "lost-disk"
+	// StoreDown makes the object store fail for all nodes. It comes on top of the other faults, in tiered runs.
+	StoreDown Kind = "store-down"
 )
 
 // Kinds lists the faults.
 func Kinds() []Kind {
 	return []Kind{KillOne, KillTwo, KillAll, Pause, Isolate, Unplug, OneWay, FromController, DiskFull, SyncErrors,
-		PowerOne, PowerAll, BitFlips, Truncations, RollingRestart, Move, ElectPreferred, Votes, LostDisk}
+		PowerOne, PowerAll, BitFlips, Truncations, RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown}
 }
 
 // ChangesMembers reports whether the fault needs a quorum with dynamic membership.
@@ -56,15 +58,15 @@ func (k Kind) ChangesMembers() bool { return k == Votes || k == LostDisk }
 // damagesFiles reports whether the fault damages fsynced data.
 func (k Kind) damagesFiles() bool { return k == BitFlips || k == Truncations }
 
-// IsAdminRequest reports whether the fault is an administrative request, which has no victim.
-func (k Kind) IsAdminRequest() bool { return k == Move || k == ElectPreferred }
+// HasVictim reports whether the fault hits a node. Administrative requests and the store's failure do not.
+func (k Kind) HasVictim() bool { return k != Move && k != ElectPreferred && k != StoreDown }
 
 // durationRange returns the minimum and maximum duration of the fault. Kafka needs nine seconds to notice a silent broker.
 func (k Kind) durationRange() (least, most time.Duration) {
 	switch k {
 	case Pause, Isolate, Unplug, OneWay, FromController:
 		return 4 * time.Second, 15 * time.Second
-	case BitFlips, Truncations, SyncErrors, DiskFull, ElectPreferred, Votes:
+	case BitFlips, Truncations, SyncErrors, DiskFull, ElectPreferred, Votes, StoreDown:
 		return 5 * time.Second, 12 * time.Second
 	case Move:
 		return 8 * time.Second, 20 * time.Second

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -40,7 +41,7 @@ type Fault struct {
 func (s Fault) String() string {
 	victim := fmt.Sprintf("  %s, or %d", s.Role, s.Victim)
 	switch {
-	case s.Kind.IsAdminRequest():
+	case !s.Kind.HasVictim():
 		victim = ""
 	case s.Role == Any:
 		victim = fmt.Sprint("  node ", s.Victim)
@@ -52,6 +53,8 @@ func (s Fault) String() string {
 type Plan struct {
 	Seed   uint64
 	Length time.Duration
+	// Tiered is set, for odd seeds, if the cluster is to have an object store.
+	Tiered bool
 	Faults []Fault // ordered by Begin
 }
 
@@ -75,10 +78,14 @@ const (
 	pauseMax = 4 * time.Second
 )
 
-// New returns the plan for a seed. All given kinds of faults occur equally often.
+// New returns the plan for a seed. All given kinds of faults but StoreDown occur equally often.
 func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 	rng := rand.New(rand.NewPCG(seed, 0))
-	p := Plan{Seed: seed, Length: length}
+	p := Plan{Seed: seed, Length: length, Tiered: seed%2 == 1}
+	if p.Tiered && slices.Contains(kinds, StoreDown) {
+		p.Faults = storeOutages(length, rand.New(rand.NewPCG(seed, 1)))
+	}
+	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return k == StoreDown })
 	damaged := 1 + rng.IntN(Nodes)
 	deck := []Kind{}
 	for at := quietPeriod; at < length-quietPeriod && len(kinds) > 0; {
@@ -97,7 +104,21 @@ func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 			at = between(s.Begin+time.Second, s.End+time.Second, rng)
 		}
 	}
+	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.Begin, b.Begin) })
 	return p
+}
+
+// storeUpMin and storeUpMax bound how long the store works before it fails.
+const storeUpMin, storeUpMax = 10 * time.Second, 30 * time.Second
+
+func storeOutages(length time.Duration, rng *rand.Rand) (outages []Fault) {
+	for at := between(storeUpMin, storeUpMax, rng); at < length-quietPeriod; {
+		s := newFault(StoreDown, at, rng)
+		s.Role, s.End = Any, min(s.End, length)
+		outages = append(outages, s)
+		at = s.End + between(storeUpMin, storeUpMax, rng)
+	}
+	return outages
 }
 
 func shuffled(kinds []Kind, rng *rand.Rand) []Kind {
