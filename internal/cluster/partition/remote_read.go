@@ -63,8 +63,9 @@ func (p *Partition) readRemote(r *Read, bound model.Offset, result *ReadResult) 
 		case bucket == nil:
 			return bound, errNoBucket
 		}
+		to := min(bound, endOfEpochAt(remote, next))
 		read, err := bucket.Read(remote, tier.Read{
-			From: next, To: min(bound, remote.End), MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch,
+			From: next, To: to, MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch,
 			Committed: r.Isolation == ReadCommitted, Single: r.Single, Buffer: r.Buffer, Grow: r.Grow, Wake: p.notify,
 		})
 		switch {
@@ -72,14 +73,25 @@ func (p *Partition) readRemote(r *Read, bound model.Offset, result *ReadResult) 
 			return bound, err
 		case err != nil:
 			return bound, fmt.Errorf("%w: %s at %d: %w", ErrRemoteFailed, p.name, next, err)
-		case len(read.Batches) > 0 || read.NextOffset <= next:
+		case len(read.Batches) > 0 || !r.MinOneBatch || to == bound:
 			result.Batches, result.Aborted = read.Batches, read.Aborted
 			return bound, nil
 		}
-		next = read.NextOffset
+		next = min(to, result.LocalStart)
 	}
 	result.Remote = false
 	return next, nil
+}
+
+// endOfEpochAt returns where the remote records of an offset's leader epoch end. A read stops there: an unclean election
+// may have lost the marker of an aborted transaction, and a client would then drop the producer's later records too.
+func endOfEpochAt(remote *model.RemoteLog, offset model.Offset) model.Offset {
+	for _, e := range remote.Epochs {
+		if e.Start > offset {
+			return min(e.Start, remote.End)
+		}
+	}
+	return remote.End
 }
 
 // remoteExtent estimates Extent for offsets below the local start, generously, from the average size of a record.

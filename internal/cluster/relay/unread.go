@@ -38,7 +38,7 @@ type progress struct {
 	next  model.Offset
 	count int64
 	since model.Timestamp
-	// spare is what is left of scanBytes after a read that has ended with an object.
+	// spare is what is left of scanBytes after a read that the object store has ended early.
 	spare int
 }
 

@@ -1,0 +1,108 @@
+package partition
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/chronik/chronik/internal/cluster/replica"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+func withBucket(t *testing.T) (*node, *fakePeers) {
+	n, peers, _ := withController(t, meta.Newest)
+	n.set.options.Bucket = tier.New(tier.Options{Store: memstore.New()})
+	n.apply(&meta.ConfigRecord{Resource: meta.Resource{Type: meta.BrokerResource}, Name: "min.insync.replicas", Value: "1"})
+	return n, peers
+}
+
+// uploadBatches uploads batches, and returns the record that commits them as all of [0, end), none of it local.
+func (n *node) uploadBatches(end model.Offset, batches ...[]byte) *meta.RemoteLogRecord {
+	n.t.Helper()
+	ctx := n.t.Context()
+	edit, err := n.set.options.Bucket.Edit(ctx, new(model.RemoteLog), tier.Name{Bucket: "b", Topic: topicID, Generation: 1})
+	require.NoError(n.t, err)
+	source := func(from, _ model.Offset, _ int, buf []byte) ([]byte, []segment.Aborted, model.Offset, error) {
+		if from > 0 {
+			return nil, nil, from, nil
+		}
+		return append(buf[:0], slices.Concat(batches...)...), nil, record.Batch(batches[len(batches)-1]).NextOffset(), nil
+	}
+	_, _, err = edit.Append(ctx, source, 0, end)
+	require.NoError(n.t, err)
+	remote, err := edit.Finish(ctx, 1)
+	require.NoError(n.t, err)
+	remote.Generation, remote.LocalStart = 1, end
+	for _, b := range batches {
+		remote.Epochs = append(remote.Epochs, model.EpochStart{Epoch: record.Batch(b).LeaderEpoch(), Start: record.Batch(b).BaseOffset()})
+	}
+	return &meta.RemoteLogRecord{Topic: topicID, Log: remote}
+}
+
+// replicate has a new follower get batches from its leader, whose log begins at start.
+func replicate(t *testing.T, p *Partition, peers *fakePeers, start, end model.Offset, batches []byte) {
+	position := peers.await(t, replica.Position)
+	m := replica.Message{Kind: replica.Agreed, Stream: position.Stream, Epoch: position.Epoch, End: start, StartOver: start > 0}
+	p.Receive(2, m, nil)
+	m.Kind, m.Start, m.HighWatermark = replica.Data, start, end
+	p.Receive(2, m, batches)
+}
+
+func anyReplicaFrom(from model.Offset) Read {
+	return Read{From: from, MaxBytes: 1 << 20, MinOneBatch: true, AnyReplica: true, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}
+}
+
+func (n *node) expectBatchAt(p *Partition, from, want model.Offset) {
+	n.t.Helper()
+	got, err := p.ReadWait(n.t.Context(), anyReplicaFrom(from))
+	require.NoError(n.t, err)
+	if b, rest, err := record.Split(got.Batches); err != nil || b.BaseOffset() != want || len(rest) > 0 {
+		n.t.Fatalf("read at %d: %d bytes, %v; want only the batch at %d", from, len(got.Batches), err, want)
+	}
+}
+
+func TestAFollowerThatHearsOfTheLocalStartFirstSaysNotAvailable(t *testing.T) {
+	n, peers := withBucket(t)
+	p := n.create(2, self)
+	replicate(t, p, peers, 2, 3, stamped(2, 0, "c"))
+	if got, err := p.Read(anyReplicaFrom(0)); !errors.Is(err, ErrOffsetNotAvailable) || got.Start != 0 {
+		t.Fatalf("start %d, %v", got.Start, err)
+	}
+	n.apply(n.uploadBatches(2, stamped(0, 0, "a", "b")))
+	n.expectBatchAt(p, 0, 0)
+	n.expectBatchAt(p, 2, 2)
+}
+
+// The follower's records of epoch 0 from offset 1 on were never committed. The store has others there, after a gap.
+func TestADivergedFollowerStartsOverWhenItIsElected(t *testing.T) {
+	n, peers := withBucket(t)
+	p := n.create(2, self)
+	replicate(t, p, peers, 0, 0, stamped(0, 0, "a", "x", "x", "x", "x", "x", "x", "x"))
+	leaderless := &meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: model.NoNode}
+	n.apply(leaderless, leaderless, leaderless, n.uploadBatches(6, stamped(0, 0, "a"), stamped(3, 2, "b", "b", "b")))
+	n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: self, ISR: []model.NodeID{self}})
+	n.commit("c")
+	if o := p.Offsets(); o != (Offsets{Start: 0, LocalStart: 6, LastStable: 7, HighWatermark: 7, End: 7}) {
+		t.Fatalf("offsets %+v", o)
+	}
+	for from, want := range []model.Offset{0, 3, 3, 3, 3, 3, 6} {
+		n.expectBatchAt(p, model.Offset(from), want)
+	}
+	for asked, want := range []storage.EpochEnd{{EndOffset: 3}, {EndOffset: 3}, {Epoch: 2, EndOffset: 6}, {Epoch: 2, EndOffset: 6},
+		{Epoch: 4, EndOffset: 7}, {Epoch: -1, EndOffset: -1}} {
+		if got, err := p.EpochEnd(model.NoLeaderEpoch, model.LeaderEpoch(asked)); got != want || err != nil {
+			t.Errorf("epoch %d: %+v, %v; want %+v", asked, got, err, want)
+		}
+	}
+	n.set.options.Bucket = nil
+	if _, err := p.Read(anyReplicaFrom(0)); !errors.Is(err, ErrRemoteFailed) {
+		t.Errorf("without a store: %v", err)
+	}
+}
