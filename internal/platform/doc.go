@@ -1,6 +1,7 @@
 // Package platform is the folder for what knows nothing of Kafka: the operating system, Go's runtime and text.
 //
 //   - vfs is the interface to the file system: the real one, one in memory that can lose power, and injected faults.
+//   - objstore is the interface to object stores, with backends for S3, Azure, a directory and memory.
 //   - sendfile, tuning and host use the kernel: zero-copy sends, garbage collection and timers, facts about the machine.
 //   - errno recognizes the errors of sockets, also on Windows.
 //   - logging has the loggers' names and levels; histogram counts latencies; release has the version.

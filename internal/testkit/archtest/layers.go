@@ -48,7 +48,7 @@ type Restriction struct {
 }
 
 func restrictions() []Restriction {
-	const ours = modulePath + "/internal/"
+	const ours, stores = modulePath + "/internal/", "internal/platform/objstore/"
 	return []Restriction{
 		{
 			Imports: []string{ours + "log", ours + "metadata", ours + "cluster", ours + "coordinator", ours + "node"},
@@ -71,9 +71,11 @@ func restrictions() []Restriction {
 		{
 			Imports: []string{"net/http"},
 			Except: []string{"internal/security/sasl/oauth", "internal/client", "internal/gateway", "internal/node/admin",
-				"internal/tools/cli", "internal/tools/kubernetes", "test"},
-			Why: "only the admin listener, the gateway, their clients, OAuth and the chart's pods speak HTTP",
+				"internal/tools/cli", "internal/tools/kubernetes", "test", stores + "azurestore", stores + "httpstore", stores + "open",
+				stores + "s3store"},
+			Why: "only the admin listener, the gateway, their clients, OAuth, object stores and the chart's pods speak HTTP",
 		},
+		{Imports: []string{"github.com/minio/minio-go/v7"}, Except: []string{stores + "s3store"}, Why: "the rest knows objstore.Store"},
 		{Imports: []string{"github.com/prometheus"}, Why: "its init slows the start; see docs/adr/0007"},
 		{Imports: []string{"github.com/hanwen/go-fuse/v2"}, Except: []string{"test/faults/mount"},
 			Why: "the simulated disk must be testable without a mount"},

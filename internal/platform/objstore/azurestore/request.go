@@ -1,0 +1,159 @@
+package azurestore
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/httpstore"
+)
+
+const (
+	apiVersion     = "2021-08-06"
+	backoff        = 200 * time.Millisecond // at most, before the second attempt
+	answerBytesMax = 64 << 10               // of an error or a token
+)
+
+type request struct {
+	method string
+	key    string // "": the container
+	query  url.Values
+	header map[string]string // an empty value is left out
+	body   []byte
+	read   func(*http.Response) error // reads a success; may be nil
+}
+
+func (s *Store) onBlob(ctx context.Context, r request) error {
+	if err := objstore.CheckKey(r.key); err != nil {
+		return err
+	}
+	return s.send(ctx, r)
+}
+
+func (s *Store) send(ctx context.Context, r request) error {
+	a, err := s.accounts.Get(ctx)
+	if err != nil {
+		return err
+	}
+	for attempt := 1; ; attempt++ {
+		retry, err := s.attempt(ctx, a, r)
+		if _, refused := errors.AsType[*objstore.RefusedError](err); refused || err == nil {
+			return err
+		}
+		if !retry || attempt == httpstore.Attempts {
+			return fmt.Errorf("%s %s: %w", r.method, cmp.Or(r.key, s.container), err)
+		}
+		select {
+		case <-time.After(rand.N(backoff * time.Duration(attempt))):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func (s *Store) attempt(ctx context.Context, a account, r request) (retry bool, err error) {
+	u := *a.endpoint
+	if u.Path += "/" + s.container; r.key != "" {
+		u.Path += "/" + s.prefix + r.key
+	}
+	u.RawPath = strings.ReplaceAll(u.EscapedPath(), "+", "%2B")
+	u.RawQuery = strings.Trim(r.query.Encode()+"&"+a.signature, "&")
+	req, err := http.NewRequestWithContext(ctx, r.method, u.String(), nil)
+	if err != nil {
+		return false, httpstore.Explain(err)
+	}
+	if len(r.body) > 0 {
+		body := httpstore.NewBody(r.body)
+		defer body.Release()
+		req.Body, req.ContentLength = io.NopCloser(body), int64(len(r.body))
+	}
+	for name, value := range r.header {
+		if value != "" {
+			req.Header.Set(name, value)
+		}
+	}
+	req.Header.Set("x-ms-version", apiVersion)
+	req.Header.Set("x-ms-date", time.Now().UTC().Format(http.TimeFormat))
+	a.authorize(req)
+	resp, err := s.client.Do(req)
+	if err != nil {
+		return true, httpstore.Explain(err)
+	}
+	defer resp.Body.Close()
+	switch {
+	case resp.StatusCode >= http.StatusMultipleChoices:
+		return resp.StatusCode >= http.StatusInternalServerError, s.explain(resp, a)
+	case r.read == nil:
+		return false, nil
+	}
+	return false, r.read(resp)
+}
+
+// authorize adds a token, or a signature by the scheme Shared Key. A shared access signature is in the URL already.
+func (a account) authorize(req *http.Request) {
+	if a.token != "" {
+		req.Header.Set("Authorization", "Bearer "+a.token)
+	}
+	if a.key == nil {
+		return
+	}
+	length := ""
+	if req.ContentLength > 0 {
+		length = strconv.FormatInt(req.ContentLength, 10)
+	}
+	// The empty lines are for standard headers that no request here has.
+	lines := []string{req.Method, "", "", length, req.Header.Get("Content-MD5"), "", "", "", "", "", "", ""}
+	for _, name := range slices.Sorted(maps.Keys(req.Header)) {
+		if strings.HasPrefix(name, "X-Ms-") {
+			lines = append(lines, strings.ToLower(name)+":"+req.Header.Get(name))
+		}
+	}
+	lines = append(lines, "/"+a.name+req.URL.EscapedPath())
+	query := req.URL.Query()
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		lines = append(lines, name+":"+query.Get(name))
+	}
+	mac := hmac.New(sha256.New, a.key)
+	mac.Write([]byte(strings.Join(lines, "\n")))
+	req.Header.Set("Authorization", "SharedKey "+a.name+":"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+}
+
+func (s *Store) explain(resp *http.Response, a account) error {
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, answerBytesMax)) // the status says enough
+	var answer struct{ Code, Message string }
+	if xml.Unmarshal(body, &answer) != nil {
+		answer.Message = string(body)
+	}
+	code := cmp.Or(resp.Header.Get("x-ms-error-code"), answer.Code)
+	switch {
+	case code == "BlobNotFound":
+		return objstore.ErrNotFound
+	case resp.StatusCode == http.StatusRequestedRangeNotSatisfiable:
+		return io.ErrUnexpectedEOF
+	case code == "ContainerNotFound", code == "InvalidResourceName":
+		return refusal("the container "+s.container+" does not exist", "create it, or correct remote.storage.url")
+	case code != "" && (resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden):
+		return refusal("access is denied ("+httpstore.Quote(code)+")",
+			"correct "+a.source+", or allow reading, writing, deleting and listing in the container "+s.container)
+	}
+	return httpstore.Unexpected(resp.StatusCode, code, answer.Message)
+}
+
+func refusal(problem, remedy string) error {
+	return &objstore.RefusedError{Problem: problem, Remedy: remedy}
+}

@@ -1,0 +1,62 @@
+package s3store
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/httpstore"
+)
+
+// explain turns an error of the library into one of the store. action is the right that the request needs.
+func (s *Store) explain(action, key string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if answer, ok := errors.AsType[minio.ErrorResponse](err); ok {
+		err = s.explainAnswer(action, answer)
+	} else {
+		err = httpstore.Explain(err)
+	}
+	if _, refused := errors.AsType[*objstore.RefusedError](err); refused {
+		return err
+	}
+	return fmt.Errorf("%s: %w", strings.TrimSpace(action+" "+key), err)
+}
+
+func (s *Store) explainAnswer(action string, a minio.ErrorResponse) error {
+	refused := func(problem, remedy string) error { return &objstore.RefusedError{Problem: problem, Remedy: remedy} }
+	said := " (" + httpstore.Quote(a.Message) + ")"
+	switch a.Code {
+	case "NoSuchKey":
+		return objstore.ErrNotFound
+	case "InvalidRange":
+		return io.ErrUnexpectedEOF
+	case "NoSuchBucket", "InvalidBucketName":
+		return refused("the bucket "+s.bucket+" does not exist", "create it, or correct remote.storage.url or remote.storage.endpoint")
+	case "InvalidAccessKeyId", "InvalidToken", "InvalidTokenId", "Unauthorized":
+		return refused("the store does not know the access key", "correct "+s.source+", or remote.storage.endpoint")
+	case "SignatureDoesNotMatch":
+		return refused("the secret key is wrong", "correct "+s.source)
+	case "AuthorizationHeaderMalformed", "InvalidRegion", "InvalidRegionName", "PermanentRedirect", "IllegalLocationConstraintException":
+		if a.Region != "" {
+			return refused("the bucket is in another region", "set remote.storage.region="+httpstore.Quote(a.Region))
+		}
+		return refused("the bucket is in another region"+said, "correct remote.storage.region")
+	case "AccessDenied", "AllAccessDisabled":
+		return refused("access is denied"+said, fmt.Sprintf("correct %s, or allow s3:%s in the bucket %s", s.source, action, s.bucket))
+	}
+	if s.encryption != nil && action == "PutObject" && (strings.HasPrefix(strings.ToUpper(a.Code), "KMS") &&
+		a.StatusCode < http.StatusInternalServerError && a.Code != "KMS.ThrottlingException" || a.Code == "NotImplemented") {
+		return refused("the store cannot encrypt as it is asked to"+said, "correct remote.storage.encryption and its key")
+	}
+	if strings.Contains(a.Code, " ") { // the library's stand-in, such as "400 Bad Request"
+		a.Code = ""
+	}
+	return httpstore.Unexpected(a.StatusCode, a.Code, a.Message)
+}
