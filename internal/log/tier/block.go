@@ -59,6 +59,8 @@ func sealBlock(object []byte, position int, start model.Offset, aborted []segmen
 		b, after, err := record.Split(rest)
 		if err == nil {
 			err = b.CheckCRC()
+		} else {
+			err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
 		}
 		// Only the first batch may begin before the offset that was asked for.
 		if err == nil && (b.NextOffset() <= info.end || info.end > start && b.BaseOffset() < info.end) {

@@ -96,6 +96,11 @@ func (l *cachedLog) search(offset model.Offset) (int, *item) {
 	return i, nil
 }
 
+func (l *cachedLog) insert(it *item) {
+	i, _ := l.search(it.start)
+	l.items = slices.Insert(l.items, i, it)
+}
+
 // cache has the state of all reads. The package's comment lists its invariants.
 type cache struct {
 	capacity int64

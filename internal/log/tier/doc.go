@@ -19,7 +19,7 @@
 //  2. Nobody waits for memory while holding a pin, so every reservation is granted in the end.
 //  3. A block that a reader has asked for is not evicted before it was read, or for unreadLease. It is found without
 //     its manifest. So readers progress with any cache, and however often the manifest changes.
-//  4. Reading ahead never waits for memory, and does not take what a reader waits for.
+//  4. A block is read ahead only if memory is free at once, and nobody waits for it.
 //
 // Goroutines exist only while something is downloaded or waited for, and a timer only while the cache is not empty.
 // There is one lock, which is never held during a request to the store, a copy or a callback.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -68,9 +67,9 @@ func outOfRange(log *model.RemoteLog, offset model.Offset) error {
 }
 
 // newRunLocked describes the download of an object's blocks from an offset on, which l does not have. It leaves out
-// what l has. The caller inserts the item into l.items at index i.
-func (b *Bucket) newRunLocked(l *cachedLog, object *entry, offset model.Offset, bytesMax int) (it *item, i int) {
-	i, _ = l.search(offset)
+// what l has.
+func (b *Bucket) newRunLocked(l *cachedLog, object *entry, offset model.Offset, bytesMax int) *item {
+	i, _ := l.search(offset)
 	low, high := model.Offset(0), model.Offset(math.MaxInt64)
 	if i > 0 {
 		low = l.items[i-1].end
@@ -88,7 +87,7 @@ func (b *Bucket) newRunLocked(l *cachedLog, object *entry, offset model.Offset, 
 			blocks, buf, err := b.getRun(ctx, r)
 			return content{blocks: blocks, buf: buf}, err
 		},
-	}, i
+	}
 }
 
 // blocksAt returns a pinned item that has an offset, and downloads its block if necessary.
@@ -119,9 +118,9 @@ func (b *Bucket) pinBlocks(log *model.RemoteLog, offset model.Offset, p priority
 		if object == nil {
 			return nil
 		}
-		var i int
-		it, i = b.newRunLocked(l, object, offset, 0)
-		l.items, c.waiting = slices.Insert(l.items, i, it), append(c.waiting, it)
+		it = b.newRunLocked(l, object, offset, 0)
+		l.insert(it)
+		c.waiting = append(c.waiting, it)
 	}
 	c.pinLocked(it, p)
 	it.read = it.read || p == forLookup

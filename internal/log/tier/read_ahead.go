@@ -95,6 +95,7 @@ func (b *Bucket) nextAheadLocked(log *model.RemoteLog, l *cachedLog, s *stream, 
 func (b *Bucket) plan(log *model.RemoteLog, s *stream) {
 	c := &b.cache
 	var object entry
+	var reached model.Offset
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
@@ -103,7 +104,11 @@ func (b *Bucket) plan(log *model.RemoteLog, s *stream) {
 		if !ok {
 			break
 		}
-		if next < object.start || next >= object.end {
+		if next < reached { // it has evicted its own blocks, for a manifest perhaps
+			s.window /= 2
+			break
+		}
+		if reached = next; next >= object.end {
 			var err error
 			c.mu.Unlock()
 			object, err = b.locate(c.ctx, log, next)
@@ -115,12 +120,13 @@ func (b *Bucket) plan(log *model.RemoteLog, s *stream) {
 			continue
 		}
 		// Several requests share the window, so that some are under way while the reader is in the first.
-		it, i := b.newRunLocked(l, &object, next, min(s.window/8, runBytesMax))
+		it := b.newRunLocked(l, &object, next, min(s.window/8, runBytesMax))
 		if !c.makeRoomLocked(it, now) {
 			s.window -= s.window / 4
 			break
 		}
-		l.items = slices.Insert(l.items, i, it)
+		reached = it.end
+		l.insert(it)
 		c.reserveLocked(it)
 		c.advanceLocked()
 	}
