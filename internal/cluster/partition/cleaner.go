@@ -71,6 +71,9 @@ func (s *Set) compactionCandidates(now time.Time) (all []compactionCandidate, co
 			continue
 		}
 		compacted, held[p] = true, true
+		if p.hasRemoteOnly() { // a tombstone would go, and the records that it deletes would stay
+			continue
+		}
 		n := compactionCandidate{partition: p, config: logConfig(*values), stable: p.Offsets().LastStable}
 		if s.uncleanable.inBackoff(p, n.config, now) {
 			continue
@@ -117,6 +120,9 @@ func (s *Set) compact(n compactionCandidate, now time.Time) bool {
 		return false
 	}
 	took := time.Since(began)
+	if cleaned.SegmentsRead > 0 && p.State().Remote.Exists() { // which may have to be rewritten
+		p.notify()
+	}
 	if n.overdue {
 		s.uncleanable.pause(p, now.Add(took+max(s.options.Maintenance.CompactionBackoff, took)))
 	}

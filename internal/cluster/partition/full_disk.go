@@ -1,15 +1,71 @@
 package partition
 
 import (
+	"context"
 	"errors"
+	"math"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
 // Full returns why producers are refused because the partition's disk is full, or nil.
 func (p *Partition) Full() error { return p.log().Full() }
+
+// EvictCopied makes room on the disks that are low on space: whatever local retention says, it removes the segments that
+// are in the object store. It seals active segments that are copied in part, so that a later call can remove those.
+// It returns how many local starts it has had advanced.
+func (s *Set) EvictCopied(ctx context.Context) int {
+	short := slices.DeleteFunc(slices.Clone(s.directories), func(d *directory) bool { return !d.Disk.LowOnSpace() })
+	if len(short) == 0 {
+		return 0
+	}
+	var evicted []*Partition
+	var changes []controller.LocalStartChange
+	for p := range s.All() {
+		remote, log, values := p.State().Remote, p.log(), p.Values()
+		// With remote.log.delete.on.disable the remote log may be about to go, and all that is evicted with it.
+		if !remote.Exists() || remote.Compacted || values.Compact || !values.Remote.Enable && values.Remote.DeleteOnDisable ||
+			!slices.Contains(short, p.dir.Load()) {
+			continue
+		}
+		if log.SegmentBase(math.MaxInt64) < remote.End {
+			p.logRetentionFailure(log.Seal())
+			p.notify() // the rest of a sealed segment is copied at once
+		}
+		start := log.SegmentBase(remote.End)
+		if start > max(remote.LocalStart, log.StartOffset()) {
+			changes = append(changes, controller.LocalStartChange{Topic: p.topic, Partition: p.name.Partition, LocalStart: start})
+		}
+		evicted = append(evicted, p)
+	}
+	if err := s.AdvanceLocalStarts(ctx, changes); err != nil {
+		s.logger.Debug("copied records are not evicted yet", "error", err)
+		changes = nil
+	}
+	for _, p := range evicted {
+		p.RemoveBelowStart()
+	}
+	for _, d := range short {
+		d.Disk.RemoveDeleted()
+	}
+	return len(changes)
+}
+
+// AdvanceLocalStarts has the controller commit local starts. The partitions' states show which it has taken.
+func (s *Set) AdvanceLocalStarts(ctx context.Context, changes []controller.LocalStartChange) error {
+	ctx, cancel := context.WithTimeout(ctx, confirmWait)
+	defer cancel()
+	for some := range slices.Chunk(changes, startsAtOnce) {
+		if _, err := s.options.Metadata.Submit(ctx, controller.AdvanceLocalStarts{Changes: some}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // appendFollower appends the leader's batches, unless the disk is full. Internal topics, such as committed offsets,
 // may use the reserve, as they do on leaders.

@@ -106,7 +106,7 @@ func TestOnlyALeaderWithCurrentSettingsAppliesRetention(t *testing.T) {
 			n.commit("a", "b")
 			retains := func(when string, want model.Offset) {
 				t.Helper()
-				n.set.applyRetention(t.Context(), model.TimestampOf(time.Now().Add(time.Hour)))
+				n.set.ApplyRetention(t.Context(), model.TimestampOf(time.Now().Add(time.Hour)), n.set.All(), nil)
 				if start := p.Offsets().Start; start != want {
 					t.Fatalf("%s the log starts at %d, want %d", when, start, want)
 				}

@@ -16,7 +16,14 @@ const moveRate = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 const unlimited = math.MaxInt64
 
-// rateLimiter limits the rate of moves between log directories. The rate may change at any time.
+// RateLimiter limits how fast logs are copied, to another directory or to the object store. The rate may change at any time.
+type RateLimiter = rateLimiter
+
+// NewRateLimiter returns a limiter without a limit.
+func NewRateLimiter() *RateLimiter {
+	return &RateLimiter{bytesPerSecond: unlimited, changed: make(chan struct{})}
+}
+
 type rateLimiter struct {
 	mu             sync.Mutex
 	bytesPerSecond int64
@@ -24,8 +31,8 @@ type rateLimiter struct {
 	changed        chan struct{} // closed when the rate changes
 }
 
-// wait counts bytes that were copied, and returns when more may be copied.
-func (p *rateLimiter) wait(ctx context.Context, bytes int) error {
+// Wait counts bytes that were copied, and returns when more may be copied.
+func (p *rateLimiter) Wait(ctx context.Context, bytes int) error {
 	p.mu.Lock()
 	if p.bytesPerSecond == unlimited {
 		p.mu.Unlock()
@@ -55,7 +62,8 @@ func (p *rateLimiter) wait(ctx context.Context, bytes int) error {
 	return ctx.Err()
 }
 
-func (p *rateLimiter) set(bytesPerSecond int64) {
+// Set changes the rate, and ends all waits.
+func (p *rateLimiter) Set(bytesPerSecond int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.bytesPerSecond == bytesPerSecond {
@@ -81,5 +89,5 @@ func (s *Set) setMoveRate(image *meta.Image) {
 		s.logger.Error("A setting cannot be used; the old value stays in force", "setting", moveRate, "error", err)
 		return
 	}
-	s.moveLimiter.set(rate)
+	s.moveLimiter.Set(rate)
 }

@@ -241,7 +241,7 @@ func (s *Set) moveLog(m *move) error {
 	if err := errors.Join(p.failure(), m.ctx.Err()); err != nil {
 		return err
 	}
-	copied, err := p.log().StartMove(m.future, s.moveLimiter.wait)
+	copied, err := p.log().StartMove(m.future, s.moveLimiter.Wait)
 	if err != nil {
 		return err
 	}

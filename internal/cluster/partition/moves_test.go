@@ -102,7 +102,7 @@ func TestMoveEndsEarly(t *testing.T) {
 	fs := vfs.NewMem()
 	n := newDisksNode(t, fs)
 	n.topic("t", 1, 1)
-	n.set.moveLimiter.set(0)
+	n.set.moveLimiter.Set(0)
 	p := n.partition()
 	home := p.Directory()
 	n.append(p, AcksLeader, "x")

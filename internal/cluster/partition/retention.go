@@ -4,9 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
+	"math"
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/cluster/tiering/policy"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 )
@@ -23,7 +28,7 @@ func (s *Set) retentionLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-retention.C:
-			s.applyRetention(ctx, model.TimestampOf(time.Now()))
+			s.ApplyRetention(ctx, model.TimestampOf(time.Now()), s.All(), nil)
 			s.removeBelowStarts(ctx)
 		case <-expiration.C:
 			for p := range s.All() {
@@ -33,33 +38,49 @@ func (s *Set) retentionLoop(ctx context.Context) {
 	}
 }
 
-// applyRetention moves the starts of the logs that this node leads past the segments that exceed retention.ms or
-// retention.bytes. A segment is deleted only if it has expired by the same clock reading both before and after the
-// settings were confirmed. So it had expired under the settings in force, however long the node is held up.
-func (s *Set) applyRetention(ctx context.Context, now model.Timestamp) {
+// RemoteObjects yields the objects of a remote log; see policy.RetentionStart. It may be called concurrently.
+type RemoteObjects func(*model.RemoteLog) iter.Seq[model.RemoteObject]
+
+// retentionParallelism is how many partitions may wait for RemoteObjects at once.
+const retentionParallelism = 16
+
+// ApplyRetention moves the starts of those partitions that this node leads past the segments and objects that exceed
+// retention.ms or retention.bytes. The Set calls it regularly without objects, so that it does not depend on the object store.
+//
+// A record is deleted only if it has expired by the same clock reading both before and after the settings were confirmed.
+// So it had expired under the settings in force, however long the node is held up.
+func (s *Set) ApplyRetention(ctx context.Context, now model.Timestamp, partitions iter.Seq[*Partition], objects RemoteObjects) {
 	var due []*Deletion
-	for p := range s.All() {
-		d := Deletion{Partition: p, epoch: p.State().LeaderEpoch}
-		d.Before = p.retentionStart(now)
-		if d.Before != model.NoOffset {
-			due = append(due, &d)
-		}
+	for p := range partitions {
+		due = append(due, &Deletion{Partition: p, Before: math.MaxInt64, epoch: p.State().LeaderEpoch})
 	}
-	if len(due) == 0 || !s.settingsAreCurrent(ctx) {
+	if due = keepExpired(due, now, objects); len(due) == 0 || !s.settingsAreCurrent(ctx) {
 		return
 	}
-	for _, d := range due {
-		d.Before = min(d.Before, d.Partition.retentionStart(now))
-	}
+	due = keepExpired(due, now, objects)
 	ctx, cancel := context.WithTimeout(ctx, confirmWait)
 	defer cancel()
-	// What fails is found again by the next round.
-	s.advanceStarts(ctx, slices.DeleteFunc(due, func(d *Deletion) bool { return d.Before == model.NoOffset }))
+	s.advanceStarts(ctx, due) // what fails is found again by the next round
+}
+
+// keepExpired lowers deletions to what retention calls for, and returns those that still delete something.
+func keepExpired(all []*Deletion, now model.Timestamp, objects RemoteObjects) []*Deletion {
+	var group errgroup.Group
+	group.SetLimit(retentionParallelism)
+	for _, d := range all {
+		if objects == nil {
+			d.Before = min(d.Before, d.Partition.retentionStart(now, nil))
+			continue
+		}
+		group.Go(func() error { d.Before = min(d.Before, d.Partition.retentionStart(now, objects)); return nil })
+	}
+	_ = group.Wait() // the functions return no error
+	return slices.DeleteFunc(all, func(d *Deletion) bool { return d.Before == model.NoOffset })
 }
 
 // retentionStart returns the log start offset that retention calls for, or NoOffset if there is no change or another
 // replica decides. Only records below the high watermark are deleted, since the others are not committed yet.
-func (p *Partition) retentionStart(now model.Timestamp) model.Offset {
+func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) model.Offset {
 	state, log := p.State(), p.log()
 	decided, decides := state.Start, state.Leading
 	if !p.set.startsInMetadata.Load() {
@@ -70,6 +91,10 @@ func (p *Partition) retentionStart(now model.Timestamp) model.Offset {
 		return model.NoOffset
 	}
 	start, err := log.RetentionStart(now, p.Offsets().HighWatermark)
+	// Checked afterwards: if the log has given up records that are only remote, its result would delete them.
+	if p.hasRemoteOnly() {
+		start, err = p.tieredRetentionStart(now, objects)
+	}
 	p.logRetentionFailure(err)
 	if err != nil || start <= decided {
 		return model.NoOffset
@@ -77,18 +102,39 @@ func (p *Partition) retentionStart(now model.Timestamp) model.Offset {
 	return start
 }
 
-// removeBelowStarts removes the segments whose records are all deleted.
+// hasRemoteOnly reports whether some records are read from the object store.
+func (p *Partition) hasRemoteOnly() bool {
+	o := p.Offsets()
+	return o.LocalStart > o.Start
+}
+
+func (p *Partition) tieredRetentionStart(now model.Timestamp, objects RemoteObjects) (model.Offset, error) {
+	tiers, err := p.Tiers()
+	if err != nil {
+		return 0, err
+	}
+	var listed iter.Seq[model.RemoteObject]
+	if objects != nil {
+		listed = objects(tiers.Remote)
+	}
+	return policy.RetentionStart(policy.TotalRetention(p.Values()), &tiers, listed, now), nil
+}
+
 func (s *Set) removeBelowStarts(ctx context.Context) {
 	for p := range s.All() {
-		if ctx.Err() != nil {
-			return
+		if ctx.Err() == nil {
+			p.RemoveBelowStart()
 		}
-		removed, err := p.log().RemoveBelowStart()
-		p.logRetentionFailure(err)
-		if err == nil && removed.Segments > 0 {
-			s.logger.Info("Deleted old segments", "partition", p.name, "segments", removed.Segments,
-				"bytes", removed.Bytes, "start", removed.StartOffset)
-		}
+	}
+}
+
+// RemoveBelowStart removes the segments whose records are all deleted, or below the local start.
+func (p *Partition) RemoveBelowStart() {
+	removed, err := p.log().RemoveBelowStart()
+	p.logRetentionFailure(err)
+	if err == nil && removed.Segments > 0 {
+		p.set.logger.Info("Deleted old segments", "partition", p.name, "segments", removed.Segments,
+			"bytes", removed.Bytes, "start", removed.StartOffset)
 	}
 }
 

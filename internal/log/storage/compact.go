@@ -187,7 +187,8 @@ func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
 	p.start, p.dirty = s.start, max(s.cleanedTo, s.segments[0].base)
 	p.newest = newOffsetMap(o.MapBytes)
 	removedTo, _ := l.RemovedTombstones()
-	p.keepsTombstones = o.Copying && o.Copied < max(p.end, removedTo)
+	needed, keep := max(p.end, removedTo), l.removal.keep.Load()
+	p.keepsTombstones = o.Copying && o.Copied < needed || keep != nil && o.Now.Before(keep.until) && keep.copied < needed
 	if err := p.keepCommittedBatches(o.EndOffset); err != nil {
 		return nil, fmt.Errorf("clean %s: %w", l.tp, err)
 	}

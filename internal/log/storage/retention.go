@@ -214,25 +214,24 @@ func (l *Log) expired(s *segmentList, now model.Timestamp, highWatermark model.O
 	return len(s.segments), nil
 }
 
-// pastRetentionAge reports whether the newest record of segment i is older than retention.ms. Without timestamps the file's
-// modification time counts, as in Kafka.
+// pastRetentionAge reports whether the newest record of segment i is older than retention.ms.
 func (l *Log) pastRetentionAge(s *segmentList, i int, now model.Timestamp, c *Config) (bool, error) {
 	if !c.Delete || c.RetentionAge < 0 || c.RetentionAge == never {
 		return false, nil
 	}
+	newest, err := l.newestWrite(s, i)
+	return err == nil && now.Time().Sub(newest.Time()) > c.RetentionAge, err
+}
+
+// newestWrite returns the greatest timestamp in segment i. Without timestamps the file's modification time counts, as in
+// Kafka.
+func (l *Log) newestWrite(s *segmentList, i int) (model.Timestamp, error) {
 	e, err := s.largestTimestamp(&l.disk.handles, i)
-	if err != nil {
-		return false, err
+	if err != nil || e.Timestamp >= 0 {
+		return e.Timestamp, err
 	}
-	newest := e.Timestamp
-	if newest < 0 {
-		info, err := l.fs.Stat(s.segments[i].logPath)
-		if err != nil {
-			return false, err
-		}
-		newest = model.TimestampOf(info.ModTime)
-	}
-	return now.Time().Sub(newest.Time()) > c.RetentionAge, nil
+	info, err := l.fs.Stat(s.segments[i].logPath)
+	return model.TimestampOf(info.ModTime), err
 }
 
 // dropOldest removes the first n segments; at least one stays. The caller holds maintenance.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -23,6 +24,19 @@ type tombstoneRemoval struct {
 
 	file  sync.Mutex   // held while the file is written
 	saved atomic.Int64 // what the file has
+
+	keep atomic.Pointer[keptTombstones] // nil if KeepTombstones was never called
+}
+
+type keptTombstones struct {
+	copied model.Offset
+	until  time.Time
+}
+
+// KeepTombstones is like CleanOptions.Copied, for the passes of the cleaner that begin before a time. It replaces the
+// previous call.
+func (l *Log) KeepTombstones(copied model.Offset, until time.Time) {
+	l.removal.keep.Store(&keptTombstones{copied, until})
 }
 
 func (r *tombstoneRemoval) raise(to model.Offset) {

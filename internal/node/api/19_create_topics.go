@@ -39,6 +39,11 @@ func (h *Handler) createTopics(ctx context.Context, c call, r *kmsg.CreateTopics
 		if err := checkName(t.Name); err != nil {
 			return err
 		}
+		for name, value := range t.Configs {
+			if err := h.checkStoreFor(name, value); err != nil {
+				return err
+			}
+		}
 		return m.take(max(int(t.Partitions), len(t.Assignments)))
 	}
 	refused := func(t controller.CreateTopic, why error) controller.CreatedTopic {

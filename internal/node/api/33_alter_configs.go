@@ -44,6 +44,11 @@ func (c call) alterAllowed(
 		if err := c.checkConfigs(r.Resource); err != nil {
 			return err
 		}
+		for _, op := range r.Ops {
+			if err := c.h.checkStoreFor(op.Name, op.Value); err != nil && op.Op == controller.SetConfig {
+				return err
+			}
+		}
 		if r.Resource.Type == meta.BrokerResource {
 			return c.checkGroupDefaults(r.Ops)
 		}

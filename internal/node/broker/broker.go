@@ -28,6 +28,7 @@ import (
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/node/timeline"
 	"github.com/chronik/chronik/internal/platform/host"
+	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/security/sasl"
 )
@@ -41,6 +42,8 @@ type Broker struct {
 	listen listenFunc                                                  // nil means TCP
 	dial   func(ctx context.Context, address string) (net.Conn, error) // nil means TCP
 
+	givenStore objstore.Store // Options.Store
+
 	// Built by Run, in this order.
 	dirs           *datadir.Directories
 	dir            *datadir.Directory // the data directory
@@ -52,6 +55,7 @@ type Broker struct {
 	quorum         *quorum.Quorum
 	router         *membership.Router
 	member         *membership.Member
+	tiered         *tiered // nil: the node has no object store
 	partitions     *partition.Set
 	relay          *relay.Relay
 	budget         *coordinator.Budget
@@ -98,6 +102,8 @@ type Options struct {
 	// TCP.
 	Listen func(ctx context.Context, address string) (net.Listener, error)
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	// Store, if not nil, is used in place of the object store at remote.storage.url.
+	Store objstore.Store
 }
 
 // New returns a broker. It starts nothing and touches no file.
@@ -111,7 +117,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
 		full: make(chan struct{}, 1), purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
-		waiting: make(chan struct{}, 1),
+		waiting: make(chan struct{}, 1), givenStore: o.Store,
 	}
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
 	b.fs = vfs.NewRetrying(o.FS, b.retryFileOperation)
@@ -125,6 +131,9 @@ func (b *Broker) Ready() <-chan struct{} { return b.ready }
 
 // Endpoints returns the advertised addresses. They are valid once Ready is closed.
 func (b *Broker) Endpoints() []meta.Endpoint { return b.endpoints }
+
+// Image returns the metadata as this node has it. It may be called once Ready is closed.
+func (b *Broker) Image() *meta.Image { return b.quorum.Image() }
 
 // Run serves until ctx ends, then stops in order and returns nil. It returns an error if the start fails, a
 // component ends by itself, or a disk fails.
@@ -228,6 +237,9 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 		running.start("certificates", b.certificates.warnOfExpiry)
 	}
 	running.start("disk", b.runDisks)
+	if b.tiered != nil {
+		running.start("remote reads", b.tiered.bucket.Run)
+	}
 	running.start("partitions", b.partitions.Run)
 	// The coordinators run before the metadata is applied: it tells them which
 	// partitions to load.
@@ -246,6 +258,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.cluster.serve(ctx, running); err != nil {
 		return err
 	}
+	b.startTiering(running) // if configured: copier, restore points
 	running.start("purge", b.purgeSoftDeleted)
 	running.start("queues", b.shares.queues.Run)
 	b.startSecurity(running) // if configured: audit, sasl, tokens
@@ -280,6 +293,9 @@ func (b *Broker) build(ctx context.Context) error {
 	if err := b.cluster.checkMetadata(); err != nil {
 		return err
 	}
+	if err := b.openTiering(ctx); err != nil {
+		return err
+	}
 	b.partitions = partition.NewSet(b.partitionOptions())
 	if err := b.loadPartitions(); err != nil {
 		return err
@@ -290,6 +306,7 @@ func (b *Broker) build(ctx context.Context) error {
 	b.groups = groupservice.New(b.groupOptions())
 	b.transactions = txnservice.New(b.transactionOptions())
 	b.internal = b.internalTopics()
+	b.buildTiering()
 	if b.audit, err = b.newAudit(); err != nil {
 		return err
 	}
@@ -408,6 +425,7 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 		b.applyColdReadLimit(image)
 	}
 	b.partitions.Apply(delta, image)
+	b.applyTiering(delta, image)
 	b.appliedImage.Store(image)
 	b.cluster.applied(delta, image)
 	b.member.Applied(image)

@@ -36,6 +36,9 @@ func (b *Broker) partitionOptions() partition.Options {
 		RoleChanged: b.roleChanged, Metadata: b.router,
 		Shrunk: b.observability.replication.Shrunk, Expanded: b.observability.replication.Expanded,
 	}
+	if b.tiered != nil {
+		o.Bucket = b.tiered.bucket
+	}
 	b.cluster.partitionOptions(&o)
 	return o
 }

@@ -32,9 +32,10 @@ func (b *Broker) wakePurger() {
 
 // purgeSoftDeleted asks the controller to purge soft-deleted topics when their grace period is over, or when a
 // disk of this node needs their space (ADR 28), until ctx ends. Every node does this, so none has to know who the
-// controller is.
+// controller is. Records that are in the object store make room first, since nothing is lost with them.
 func (b *Broker) purgeSoftDeleted(ctx context.Context) error {
 	for ctx.Err() == nil {
+		b.evictCopied(ctx)
 		var due <-chan time.Time
 		image := b.appliedImage.Load()
 		if at, ok := controller.NextPurge(image); ok {

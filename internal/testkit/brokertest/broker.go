@@ -16,8 +16,10 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
+	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 // startMax bounds how long a broker may take to start or to stop before the
@@ -42,17 +44,41 @@ func Start(t testing.TB, dir string, settings ...string) *Broker {
 	return start(t, dir, logger(t), settings...)
 }
 
-func start(t testing.TB, dir string, logger *slog.Logger, settings ...string) *Broker {
+// StoreURL is the remote.storage.url of brokers that are given a store.
+const StoreURL = "file:///brokertest"
+
+// StartTiered is Start for a broker with an object store, such as a memstore.
+func StartTiered(t testing.TB, dir string, store objstore.Store, settings ...string) *Broker {
 	t.Helper()
-	b := launch(t, dir, logger, settings...)
+	return StartWith(t, dir, broker.Options{Logger: logger(t), Store: store}, settings...)
+}
+
+// StartWith is Start with all options but the Config.
+func StartWith(t testing.TB, dir string, o broker.Options, settings ...string) *Broker {
+	t.Helper()
+	b := launchWith(t, dir, o, settings...)
 	b.awaitReady()
 	return b
+}
+
+func start(t testing.TB, dir string, logger *slog.Logger, settings ...string) *Broker {
+	t.Helper()
+	return StartWith(t, dir, broker.Options{Logger: logger}, settings...)
 }
 
 // launch starts a broker without waiting until it is ready.
 func launch(t testing.TB, dir string, logger *slog.Logger, settings ...string) *Broker {
 	t.Helper()
+	return launchWith(t, dir, broker.Options{Logger: logger}, settings...)
+}
+
+// launchWith is launch with all options but the Config.
+func launchWith(t testing.TB, dir string, o broker.Options, settings ...string) *Broker {
+	t.Helper()
 	args := []string{"--data-dir", dir}
+	if o.Store != nil {
+		args = append(args, "--override", "remote.storage.url="+StoreURL)
+	}
 	for _, s := range settings {
 		args = append(args, "--override", s)
 	}
@@ -66,7 +92,8 @@ func launch(t testing.TB, dir string, logger *slog.Logger, settings ...string) *
 		Hostname: os.Hostname, Root: os.DirFS("/"), // and no environment: the test alone decides
 	})
 	must(t, err)
-	running, err := broker.New(broker.Options{Config: cfg, Logger: logger})
+	o.Config = cfg
+	running, err := broker.New(o)
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &Broker{Dir: dir, t: t, running: running, stop: cancel, done: make(chan error, 1)}
@@ -93,6 +120,9 @@ func (b *Broker) awaitReady() {
 	e := b.running.Endpoints()[0]
 	b.Addr = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 }
+
+// Image is the metadata as the broker has it.
+func (b *Broker) Image() *meta.Image { return b.running.Image() }
 
 // ConsoleURL is the address of its console.
 func (b *Broker) ConsoleURL() string { return b.running.ConsoleURL() }

@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 // clusterSize is how many nodes the clusters of tests have.
@@ -50,6 +53,8 @@ func (l *layout) peers(id int) string {
 // Cluster is a cluster of three brokers in the test's process.
 type Cluster struct {
 	Nodes [clusterSize]*Broker // nil: not started
+	// Stores has the object store that each node gets at its next start; nil: none, unless a setting names one.
+	Stores [clusterSize]objstore.Store
 
 	t        testing.TB
 	layout   layout
@@ -66,11 +71,21 @@ func StartCluster(t testing.TB, logger *slog.Logger, order []int, settings ...st
 	return c
 }
 
+// StartTieredCluster is StartCluster for three nodes with an object store, such as a memstore.
+func StartTieredCluster(t testing.TB, logger *slog.Logger, store objstore.Store, settings ...string) *Cluster {
+	t.Helper()
+	c := StartCluster(t, logger, nil, settings...)
+	c.Stores = [...]objstore.Store{store, store, store}
+	c.Start(1, 2, 3)
+	return c
+}
+
 // Start starts nodes, one right after the other, and returns when they serve clients.
 func (c *Cluster) Start(ids ...int) {
 	c.t.Helper()
 	for _, id := range ids {
-		c.Nodes[id-1] = launch(c.t, c.layout.dirs[id-1], c.logger.With("on", id), append([]string{
+		o := broker.Options{Logger: c.logger.With("on", id), Store: c.Stores[id-1]}
+		c.Nodes[id-1] = launchWith(c.t, c.layout.dirs[id-1], o, append([]string{
 			"node.id=" + strconv.Itoa(id), "raft.addr=127.0.0.1:" + c.layout.raft[id-1], "peers=" + c.layout.peers(id), "bootstrap=true",
 			longSessionTimeout,
 		}, c.settings...)...)

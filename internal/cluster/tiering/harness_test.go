@@ -1,0 +1,245 @@
+package tiering_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+const (
+	topic = "t"
+	// valueBytes is the size of a record. A segment has at least a mebibyte, and so ten records; an object has two.
+	valueBytes = 100_000
+)
+
+// nodeSettings make objects small and retention prompt. There are no restore points, and nothing is swept.
+func nodeSettings(more ...string) []string {
+	return append([]string{
+		"remote.storage.object.bytes=220000", "log.retention.check.interval.ms=50", "log.cleaner.backoff.ms=20",
+		"remote.storage.lag.max.ms=-1", "admin.addr=none", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+	}, more...)
+}
+
+// fixture is brokers with a store, and the topic t.
+type fixture struct {
+	t        *testing.T
+	store    *memstore.Store
+	log      logBuffer
+	node     *brokertest.Broker // whose metadata the test looks at
+	client   *kgo.Client
+	admin    *kadm.Client
+	produced int
+}
+
+func newFixture(t *testing.T) *fixture {
+	t.Parallel()
+	return &fixture{t: t, store: memstore.New()}
+}
+
+func (f *fixture) logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(io.MultiWriter(&f.log, f.t.Output()), nil))
+}
+
+// start starts one broker; fs may be nil.
+func (f *fixture) start(dir string, fs vfs.FS, settings ...string) {
+	f.t.Helper()
+	f.node = brokertest.StartWith(f.t, dir, broker.Options{Logger: f.logger(), Store: f.store, FS: fs}, nodeSettings(settings...)...)
+	f.connect(f.node.Client)
+}
+
+func (f *fixture) connect(client func(...kgo.Opt) *kgo.Client) {
+	f.client = client(kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	f.admin = kadm.NewClient(f.client)
+}
+
+// startOne starts one broker, and creates a tiered topic with further settings.
+func startOne(t *testing.T, topicSettings ...string) *fixture {
+	t.Helper()
+	f := newFixture(t)
+	f.start(t.TempDir(), nil)
+	f.create(1, 1, topicSettings...)
+	return f
+}
+
+func (f *fixture) ctx() context.Context { return brokertest.Context(f.t) }
+
+func (f *fixture) create(partitions int32, replicas int16, settings ...string) {
+	f.t.Helper()
+	configs := make(map[string]*string)
+	for _, s := range append([]string{"remote.storage.enable=true", "segment.bytes=1048576"}, settings...) {
+		name, value, _ := strings.Cut(s, "=")
+		configs[name] = &value
+	}
+	_, err := f.admin.CreateTopic(f.ctx(), partitions, replicas, configs, topic)
+	require.NoError(f.t, err)
+	f.await("the topic", func() bool { return f.topic() != nil })
+}
+
+func changes(settings []string) (all []kadm.AlterConfig) {
+	for _, s := range settings {
+		name, value, _ := strings.Cut(s, "=")
+		all = append(all, kadm.AlterConfig{Name: name, Value: &value})
+	}
+	return all
+}
+
+func (f *fixture) alter(settings ...string) {
+	f.t.Helper()
+	f.mustAlter(f.admin.AlterTopicConfigs(f.ctx(), changes(settings), topic))
+}
+
+func (f *fixture) alterBrokers(settings ...string) {
+	f.t.Helper()
+	f.mustAlter(f.admin.AlterBrokerConfigs(f.ctx(), changes(settings)))
+}
+
+func (f *fixture) mustAlter(answers kadm.AlterConfigsResponses, err error) {
+	f.t.Helper()
+	require.NoError(f.t, err)
+	if a := answers[0]; a.Err != nil {
+		f.t.Fatal(a.Err, a.ErrMessage)
+	}
+}
+
+func valueAt(offset int) []byte { return fmt.Appendf(nil, "%0*d", valueBytes, offset) }
+
+// produce writes n batches, whose values tell their offsets.
+func (f *fixture) produce(n int) {
+	f.t.Helper()
+	for range n {
+		f.send(&kgo.Record{Value: valueAt(f.produced)})
+	}
+}
+
+func (f *fixture) send(r *kgo.Record) {
+	f.t.Helper()
+	require.NoError(f.t, f.client.ProduceSync(f.ctx(), r).FirstErr())
+	f.produced++
+}
+
+func (f *fixture) deleteRecords(before int64) {
+	f.t.Helper()
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, before, -1)
+	answers, err := f.admin.DeleteRecords(f.ctx(), offsets)
+	require.NoError(f.t, err)
+	require.NoError(f.t, answers.Error())
+}
+
+func (f *fixture) topic() *meta.Topic       { return f.node.Image().Topics.ByName(topic) }
+func (f *fixture) remote() *model.RemoteLog { return f.topic().RemoteOf(0) }
+func (f *fixture) logStart() model.Offset   { return f.topic().StartOf(0) }
+
+func (f *fixture) await(what string, done func() bool) {
+	f.t.Helper()
+	for ctx := f.ctx(); !done(); {
+		select {
+		case <-time.After(5 * time.Millisecond):
+		case <-ctx.Done():
+			if t := f.topic(); t != nil {
+				f.t.Logf("start %d, remote log %+v", t.StartOf(0), t.RemoteOf(0))
+			}
+			f.t.Fatalf("still waiting for %s", what)
+		}
+	}
+}
+
+// awaitEvicted waits until all that was produced is only in the store.
+func (f *fixture) awaitEvicted() {
+	f.t.Helper()
+	f.await("the eviction of all records", func() bool { return int(f.remote().LocalStart) == f.produced })
+}
+
+// segments returns the base offsets of the segments on a node's disk.
+func (f *fixture) segments(node *brokertest.Broker) (bases []int) {
+	names, _ := filepath.Glob(filepath.Join(node.Dir, topic+"-0", "*.log"))
+	for _, name := range names {
+		var base int
+		fmt.Sscanf(filepath.Base(name), "%d.log", &base)
+		bases = append(bases, base)
+	}
+	return bases
+}
+
+// checkRecords consumes the topic from its start, which has to be at an offset.
+func (f *fixture) checkRecords(start int) {
+	f.t.Helper()
+	consumer, ctx := f.node.Client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())), f.ctx()
+	defer consumer.Close()
+	for next := start; next < f.produced; {
+		fetches := consumer.PollFetches(ctx)
+		require.NoError(f.t, ctx.Err())
+		for _, r := range fetches.Records() {
+			if int(r.Offset) != next || !slices.Equal(r.Value, valueAt(next)) {
+				f.t.Fatalf("got offset %d, or other bytes, in place of %d", r.Offset, next)
+			}
+			next++
+		}
+	}
+}
+
+// remoteOffsets returns the offsets of the records that a remote log has.
+func (f *fixture) remoteOffsets(remote *model.RemoteLog) (offsets []int) {
+	f.t.Helper()
+	for batches, err := range tier.New(tier.Options{Store: f.store.View(nil)}).Batches(f.t.Context(), remote, remote.Start) {
+		require.NoError(f.t, err)
+		for len(batches) > 0 {
+			var b record.Batch
+			b, batches, err = record.Split(batches)
+			require.NoError(f.t, err)
+			if b.Count() > 0 {
+				offsets = append(offsets, int(b.BaseOffset()))
+			}
+		}
+	}
+	return offsets
+}
+
+// breakStore gives every call a fault.
+func (f *fixture) breakStore(fault memstore.Fault) {
+	f.store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return fault })
+}
+
+func isLogWrite(call memstore.Call) bool {
+	_, ok := tier.ParseKey(call.Key)
+	return ok && call.Op == objstore.OpPut
+}
+
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *logBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *logBuffer) count(text string) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return strings.Count(b.text.String(), text)
+}

@@ -1,0 +1,39 @@
+package tiering
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/chronik/chronik/internal/cluster/partition"
+)
+
+// partitionQueue hands partitions to one goroutine. It holds each at most once, and adding never blocks.
+type partitionQueue struct {
+	wake chan struct{} // capacity 1
+
+	mu      sync.Mutex
+	waiting map[*partition.Partition]struct{}
+}
+
+func newPartitionQueue() *partitionQueue {
+	return &partitionQueue{wake: make(chan struct{}, 1), waiting: make(map[*partition.Partition]struct{})}
+}
+
+func (q *partitionQueue) add(p *partition.Partition) {
+	q.mu.Lock()
+	q.waiting[p] = struct{}{}
+	q.mu.Unlock()
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (q *partitionQueue) take() []*partition.Partition {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	all := slices.Collect(maps.Keys(q.waiting))
+	q.waiting = make(map[*partition.Partition]struct{})
+	return all
+}
