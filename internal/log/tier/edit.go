@@ -69,7 +69,7 @@ func (e *Edit) Append(ctx context.Context, source Source, from, to model.Offset)
 func (e *Edit) upload(ctx context.Context, source Source, offsets span, bytesMax int) (entry, error) {
 	b := e.bucket
 	object := entry{span: span{offsets.start, offsets.start, model.NoTimestamp}, key: e.name.newKey(e.lineage, kindData), objects: 1}
-	buf := b.buffers.get(b.blockBytes)[:0] // enough for a quiet partition
+	buf := b.buffers.get(b.blockBytes + blockTrailerSize)[:0] // enough for a quiet partition
 	for object.end < offsets.end && (len(buf) == 0 || bytesMax-len(buf) > b.blockBytes/2) {
 		if len(object.blocks) == 1 {
 			small := buf
