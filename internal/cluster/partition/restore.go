@@ -18,6 +18,7 @@ import (
 type NewLog struct {
 	Name   model.TopicPartition
 	Topic  model.TopicID
+	Start  model.Offset
 	Values *settings.TopicValues
 }
 
@@ -114,7 +115,7 @@ func (s *Set) DiscardLogs(all []NewLog) error {
 func (s *Set) openNew(l NewLog, at *directory, closed bool) (*storage.Log, error) {
 	log, _, err := storage.Open(storage.Options{
 		FS: s.options.FS, Disk: at.Disk, Dir: at.dir(l.Name), TopicPartition: l.Name, Config: logConfig(*l.Values), Logger: s.logger,
-		CleanShutdown: closed,
+		CleanShutdown: closed, Start: l.Start,
 	})
 	return log, err
 }

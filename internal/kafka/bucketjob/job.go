@@ -15,7 +15,7 @@ import (
 
 const (
 	tag = 10_034
-	// questionBytesMax has room for a URL, a key and a topic's name.
+	// questionBytesMax has room for a URL, a folder and a topic's name.
 	questionBytesMax = 4 << 10
 )
 
@@ -46,12 +46,13 @@ type Restore struct {
 	From string `json:"from"`
 	// Folder is that cluster's folder below From. It is needed only if several are candidates.
 	Folder string `json:"folder,omitempty"`
-	// At selects the newest point that is not after it; zero selects the newest of all. Point selects one by its key.
-	At    time.Time `json:"at,omitzero"`
-	Point string    `json:"point,omitempty"`
+	// At selects the newest point that is not after it; zero selects the newest of all.
+	At time.Time `json:"at,omitzero"`
 	// TakeOver lets this cluster delete objects in the other one's folder.
 	TakeOver bool `json:"take_over,omitempty"`
-	DryRun   bool `json:"dry_run,omitempty"`
+	// WithoutUsers leaves the users out, for when the secret that they are encrypted with is lost.
+	WithoutUsers bool `json:"without_users,omitempty"`
+	DryRun       bool `json:"dry_run,omitempty"`
 }
 
 // Verify asks for a check of the bucket against the metadata.

@@ -38,7 +38,7 @@ func Open(o Options) (*Log, Recovered, error) {
 	buf := checkBuffers.Get().(*[segment.ScanBufferBytes]byte)
 	defer checkBuffers.Put(buf)
 	r := recovery{log: l, progress: o.Progress, started: time.Now(), buf: buf[:]}
-	if err := r.run(o.CleanShutdown); err != nil {
+	if err := r.run(o.CleanShutdown, o.Start); err != nil {
 		l.abandon()
 		return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
 	}
@@ -67,7 +67,7 @@ func (l *Log) abandon() {
 }
 
 // run examines the directory and makes a log from it.
-func (r *recovery) run(clean bool) error {
+func (r *recovery) run(clean bool, startIfNew model.Offset) error {
 	l := r.log
 	saved, err := l.disk.loadedPoints(l.tp)
 	if err != nil {
@@ -81,7 +81,7 @@ func (r *recovery) run(clean bool) error {
 	r.found.LeftoversRemoved = found.removed
 	l.write.snapshots, r.snapshots = found.snapshots, slices.Clone(found.snapshots)
 	if len(found.segments) == 0 {
-		return r.create(start)
+		return r.create(max(start, startIfNew))
 	}
 	r.point, r.cleanShutdown = saved.recovery, clean
 	for _, base := range found.segments {

@@ -20,6 +20,8 @@ type Options struct {
 	// CleanShutdown says that the directory was closed properly. Then nothing is torn, and
 	// recovery only reads where the log ends.
 	CleanShutdown bool
+	// Start is where the log begins if it has to be created.
+	Start model.Offset
 	// Durable is called when the durable end offset (exclusive) has grown. It is called on one of the disk's goroutines
 	// with no lock held, and must neither block nor call Close or Delete. Keep the maximum: two calls may overlap, or
 	// arrive out of order.

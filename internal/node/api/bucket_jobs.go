@@ -50,13 +50,11 @@ func (c call) recordBucketJob(ctx context.Context, q bucketjob.Question) {
 	case q.Cancel:
 		tracker.record("Cancellation of a restore requested", changed, cluster)
 	case r != nil && !r.DryRun:
-		point := r.Point
-		if point == "" && !r.At.IsZero() {
-			point = r.At.UTC().Format(time.RFC3339Nano)
-		} else if point == "" {
-			point = "newest"
+		at := "newest"
+		if !r.At.IsZero() {
+			at = r.At.UTC().Format(time.RFC3339Nano)
 		}
-		tracker.record("Restore requested", changed, cluster,
-			change.Text("from", r.From), change.Text("point", point), change.Text("take_over", strconv.FormatBool(r.TakeOver)))
+		tracker.record("Restore requested", changed, cluster, change.Text("from", r.From), change.Text("folder", r.Folder),
+			change.Text("at", at), change.Text("take_over", strconv.FormatBool(r.TakeOver)))
 	}
 }

@@ -1,7 +1,9 @@
 package audit
 
+import "github.com/chronik/chronik/internal/metadata/controller"
+
 // TopicName is the topic that all nodes write to where the destination is Topic.
-const TopicName = "__audit"
+const TopicName = controller.AuditTopic
 
 // Config says which events are logged, and where.
 type Config struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/relay"
+	"github.com/chronik/chronik/internal/cluster/restore"
 	"github.com/chronik/chronik/internal/coordinator"
 	groupservice "github.com/chronik/chronik/internal/coordinator/group/service"
 	txnservice "github.com/chronik/chronik/internal/coordinator/transaction/service"
@@ -58,6 +59,7 @@ type Broker struct {
 	tiered         *tiered // nil: the node has no object store
 	partitions     *partition.Set
 	relay          *relay.Relay
+	restores       *restore.Service
 	budget         *coordinator.Budget
 	shares         shares
 	groups         *groupservice.Coordinator
@@ -241,6 +243,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 		running.start("remote reads", b.tiered.bucket.Run)
 	}
 	running.start("partitions", b.partitions.Run)
+	running.start("restore", b.restores.Run)
 	// The coordinators run before the metadata is applied: it tells them which
 	// partitions to load.
 	running.start("share states", b.shares.states.Run)
@@ -301,6 +304,7 @@ func (b *Broker) build(ctx context.Context) error {
 		return err
 	}
 	b.relay = b.newRelay()
+	b.restores = b.newRestores()
 	b.budget = coordinator.NewBudget(b.config.CoordinatorUserBytesMax, b.logger.With("component", "groups"))
 	b.shares = b.newShares()
 	b.groups = groupservice.New(b.groupOptions())
@@ -424,6 +428,7 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 	if len(delta.Configs) > 0 || b.appliedImage.Load() == nil {
 		b.applyColdReadLimit(image)
 	}
+	b.restores.Apply(image)
 	b.partitions.Apply(delta, image)
 	b.applyTiering(delta, image)
 	b.appliedImage.Store(image)

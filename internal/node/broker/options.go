@@ -149,7 +149,7 @@ func (b *Broker) apiServices() api.Services {
 		CatchUp:    b.router.CatchUp,
 		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
 		Partitions: b.partitions, Groups: b.groups,
-		Transactions: b.transactions, ShareStates: b.shares.states, Shares: b.shares.queues,
+		Transactions: b.transactions, ShareStates: b.shares.states, Shares: b.shares.queues, BucketJobs: b.restores,
 		InternalTopics: b.internal, CreateInternalTopic: b.createInternalTopic,
 		Authorizer: b.authorizer(), Tokens: c.Tokens, Quotas: c.Quotas,
 		Audit: b.audit, AuditsToTopic: c.Audit.Destination == audit.Topic,

@@ -1,0 +1,118 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"github.com/chronik/chronik/internal/cluster/relay"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// Options has what a Service needs.
+type Options struct {
+	Relay  *relay.Relay
+	Submit func(context.Context, controller.Command) (any, error)
+	Voters func() []model.NodeID
+	// URL is remote.storage.url, or "". Open opens that or another URL, with this node's endpoint and credentials.
+	URL  string
+	Open func(url string) (objstore.Store, error)
+	// Secret is remote.restore.secret.key.
+	Secret string
+	Static map[string]string
+	// AuditsToTopic is set if this cluster writes its own events to controller.AuditTopic.
+	AuditsToTopic bool
+	Logger        *slog.Logger
+}
+
+// Service runs a node's jobs, and its part of other nodes' restores. All methods may be called concurrently.
+type Service struct {
+	Options
+	ctx        context.Context // ends with Run
+	end        context.CancelFunc
+	goroutines sync.WaitGroup
+
+	builds struct {
+		sync.Mutex
+		attempt uint64 // of the image that was applied last
+		current *build // of that attempt, or nil
+	}
+	mu struct {
+		sync.Mutex
+		jobs map[string]*job
+	}
+}
+
+// New returns a Service. It starts nothing.
+func New(o Options) *Service {
+	s := &Service{Options: o}
+	s.ctx, s.end = context.WithCancel(context.Background())
+	s.mu.jobs = make(map[string]*job)
+	return s
+}
+
+// Run waits until ctx ends, and then ends all jobs and builds.
+func (s *Service) Run(ctx context.Context) error {
+	<-ctx.Done()
+	s.mu.Lock()
+	s.end()
+	s.mu.Unlock()
+	s.goroutines.Wait()
+	return nil
+}
+
+var (
+	errStopping = errors.New("the node is stopping")
+	errNoStore  = errors.New("tiered storage is off: start all nodes with remote.storage.url")
+)
+
+// spawnLocked starts a goroutine that Run waits for.
+func (s *Service) spawnLocked(f func()) error {
+	if s.ctx.Err() != nil {
+		return errStopping
+	}
+	s.goroutines.Go(f)
+	return nil
+}
+
+// route returns a function that finds an object's store by the folder that its key begins with.
+func (s *Service) route(sources []meta.BucketSource) (func(key string) objstore.Store, error) {
+	if s.URL == "" {
+		return nil, errNoStore
+	}
+	own, err := s.Open(s.URL)
+	if err != nil {
+		return nil, err
+	}
+	stores := make(map[string]objstore.Store, len(sources))
+	for i, source := range sources {
+		store, err := s.Open(source.URL)
+		if err == nil {
+			stores[source.ID] = store
+		} else if i == 0 { // the older ones may have been removed once nothing there was needed
+			return nil, err
+		}
+	}
+	return func(key string) objstore.Store {
+		if store := stores[folderOf(key)]; store != nil {
+			return store
+		}
+		return own
+	}, nil
+}
+
+// logReader returns a reader of remote logs. Only its methods that bypass the cache are used, so it need not run.
+func logReader(storeOf func(string) objstore.Store) *tier.Bucket {
+	return tier.New(tier.Options{Store: storeOf(""), Route: storeOf})
+}
+
+func folderOf(key string) string {
+	folder, _, _ := strings.Cut(key, "/")
+	return folder
+}

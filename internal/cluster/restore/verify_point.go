@@ -1,0 +1,131 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/tier"
+)
+
+const (
+	nextPoint = " Otherwise the next restore point replaces it, once anything has been written. Until then, restore with --at."
+	copyTails = " Otherwise no restore is possible until these records have been copied: lower remote.log.copy.interval.ms for a while."
+)
+
+// checkNewestPoint checks what a restore would read now.
+func (v *verification) checkNewestPoint(ctx context.Context) error {
+	for range roundsMax {
+		name, ok := point.ParseKey(v.Relay.Image().Bucket.Newest.Key)
+		if !ok {
+			return nil
+		}
+		findings, err := v.checkPoint(ctx, name)
+		if err != nil {
+			return err
+		}
+		if len(findings) > 0 {
+			image, err := v.Relay.Newest(ctx)
+			if err != nil {
+				return err
+			}
+			if oldest, _ := point.ParseKey(image.Bucket.Oldest.Key); oldest.Generation > name.Generation {
+				continue // it has expired
+			}
+		}
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		v.result.Point = new(describePoint(name))
+		for _, f := range findings {
+			v.addLocked(f)
+		}
+		return nil
+	}
+	return nil
+}
+
+func pointFinding(key, problem, remedy string) bucketjob.Finding {
+	return bucketjob.Finding{Partition: -1, Key: key, Problem: problem, Remedy: remedy}
+}
+
+func (v *verification) checkPoint(ctx context.Context, name point.Name) (findings []bucketjob.Finding, _ error) {
+	p, err := point.Read(ctx, v.storeOf(name.Key), name.Key)
+	if isDamage(err) {
+		return []bucketjob.Finding{pointFinding(name.Key, name.Key+" "+damageOf(err), bringBack+nextPoint)}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if _, err := p.WithSecrets(v.Secret); err != nil {
+		findings = append(findings, pointFinding(name.Key, fmt.Sprintf("node %d cannot decrypt the users", v.Relay.Node),
+			"Give all nodes the same remote.restore.secret.key."))
+	}
+	ofTails, err := v.checkTails(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	ofLogs, err := v.checkLogsOf(ctx, p)
+	return append(append(findings, ofTails...), ofLogs...), err
+}
+
+func (v *verification) checkTails(ctx context.Context, p *point.Point) (findings []bucketjob.Finding, _ error) {
+	var tails []tier.Object
+	for _, t := range p.TailsOf(nil) {
+		tails = append(tails, tier.Object{Key: t.Key, Bytes: t.Bytes})
+	}
+	v.shown.set("checking the restore point", 0, int64(len(tails)))
+	damage, err := v.probe(ctx, tails, v.shown)
+	for i, t := range tails {
+		if damage[i] != "" {
+			findings = append(findings, pointFinding(t.Key, "tail "+t.Key+" "+damage[i], bringBack+copyTails))
+		}
+	}
+	if err != nil || !v.readAll || len(findings) > 0 {
+		return findings, err
+	}
+	var offsets int64
+	for _, partitions := range p.Partitions {
+		for i := range partitions {
+			offsets += int64(partitions[i].Uploaded() - partitions[i].From)
+		}
+	}
+	v.shown.set("reading the records of the restore point", 0, offsets)
+	err = p.ReadTails(ctx, v.storeOf(p.Key), nil, func(piece point.Piece) error {
+		v.shown.add(int64(piece.End - piece.From))
+		return nil
+	})
+	if isDamage(err) {
+		return []bucketjob.Finding{pointFinding(p.Key, err.Error(), bringBack+copyTails)}, nil
+	}
+	return nil, err
+}
+
+// checkLogsOf checks the point's remote logs where they differ from those that have been checked.
+func (v *verification) checkLogsOf(ctx context.Context, p *point.Point) (findings []bucketjob.Finding, _ error) {
+	var mu sync.Mutex
+	group, ctx := v.newGroup(ctx)
+	for t := range p.Image.Topics.All() {
+		for n := range model.Partition(len(t.Partitions)) {
+			log, from := t.RemoteOf(n), model.Offset(0)
+			if known := v.checked[partitionID{t.ID, n}]; known != nil && known.Manifest == log.Manifest {
+				continue
+			} else if known != nil && !log.Compacted {
+				from = known.End
+			}
+			group.Go(func() error {
+				faults, err := v.checkLog(ctx, log, from, new(progress))
+				mu.Lock()
+				defer mu.Unlock()
+				for _, f := range faults {
+					findings = append(findings, pointFinding(f.key, fmt.Sprintf("%s-%d: %s", t.Name, n, f.problem), bringBack+nextPoint))
+				}
+				return err
+			})
+		}
+	}
+	err := group.Wait()
+	return findings, err
+}

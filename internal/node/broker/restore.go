@@ -1,0 +1,20 @@
+package broker
+
+import (
+	"github.com/chronik/chronik/internal/cluster/restore"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/node/audit"
+)
+
+// newRestores is called once the relay is built. A node without an object store has the service too, which says so.
+func (b *Broker) newRestores() *restore.Service {
+	o := restore.Options{
+		Relay: b.relay, Submit: b.router.Submit, Voters: func() []model.NodeID { return b.quorum.Members().Voters },
+		Open: b.openStore, Secret: b.config.Remote.SecretKey, Static: b.config.Static,
+		AuditsToTopic: b.config.Audit.Destination == audit.Topic, Logger: b.logger,
+	}
+	if store := b.config.Remote.Store; store != nil {
+		o.URL = store.URL
+	}
+	return restore.New(o)
+}
