@@ -119,6 +119,7 @@ type Set struct {
 	moveLimiter rateLimiter
 
 	uncleanable uncleanable // has a lock of its own
+	gate        Gate        // likewise
 }
 
 // recovery counts what was checked when logs were opened that had not been closed.

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/cluster/restore"
+	"github.com/chronik/chronik/internal/cluster/restorepoint"
 	"github.com/chronik/chronik/internal/coordinator"
 	groupservice "github.com/chronik/chronik/internal/coordinator/group/service"
 	txnservice "github.com/chronik/chronik/internal/coordinator/transaction/service"
@@ -65,7 +66,8 @@ type Broker struct {
 	groups         *groupservice.Coordinator
 	transactions   *txnservice.Coordinator
 	internal       []coordinator.Topic
-	audit          *audit.Log // nil: none
+	points         *restorepoint.Service // nil without an object store
+	audit          *audit.Log            // nil: none
 	handler        *api.Handler
 	authenticators []*sasl.Authenticator
 	server         *server.Server

@@ -74,6 +74,8 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.shares.states.Handle(ctx, body)
 	case membership.KindRestore:
 		return h.b.restores.Handle(ctx, body)
+	case membership.KindRestorePoint:
+		return h.b.points.Handle(ctx, body)
 	case membership.KindFound:
 		return h.b.bootstrap.HandleFound(ctx, body)
 	case membership.KindTicket:

@@ -81,6 +81,7 @@ func (b *Broker) buildTiering() {
 	if t == nil {
 		return
 	}
+	b.points = b.newRestorePoints()
 	t.copier = tiering.New(tiering.Options{
 		Node: b.config.NodeID, Partitions: b.partitions, Bucket: t.bucket, Folder: t.folder, Metadata: b.router, Static: b.config.Static,
 		RetentionInterval: b.config.Storage.RetentionCheckInterval, MemoryBytes: b.config.Memory.AvailableBytes / copyMemoryShare,
@@ -95,6 +96,7 @@ func (b *Broker) startTiering(running *stages) {
 		return
 	}
 	running.start("copier", t.copier.Run)
+	running.start("restore points", b.points.Run)
 }
 
 // applyTiering passes on metadata that the partitions have applied.

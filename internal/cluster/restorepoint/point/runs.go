@@ -28,7 +28,9 @@ type Run struct {
 	Small       bool
 }
 
-func (r *Run) has(t *Tail) bool { return r.Small == t.Small && r.First <= t.Sequence && t.Sequence <= r.Last }
+func (r *Run) has(t *Tail) bool {
+	return r.Small == t.Small && r.First <= t.Sequence && t.Sequence <= r.Last
+}
 
 // Extend records that an object continues the tail up to an offset. epoch is that of the offset before it.
 func (p *Partition) Extend(t *Tail, end model.Offset, epoch model.LeaderEpoch) {
@@ -45,7 +47,7 @@ func (p *Partition) BeginAt(from model.Offset) {
 	if from < p.From {
 		p.Runs = nil
 	}
-	p.From, p.Cut = from, max(p.Cut, from)
+	p.From = from
 	p.Runs = slices.DeleteFunc(p.Runs, func(r Run) bool { return r.End <= from })
 }
 
