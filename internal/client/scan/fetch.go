@@ -94,7 +94,8 @@ func (s *readState) handle(ctx context.Context, f *fetch) error {
 		switch answer := f.answer(c); {
 		case f.err != nil:
 			err = s.fail(c, f.err)
-		case answer == nil && f.throttled: // kgo delays the next request
+		case f.throttled && (answer == nil || answer.ErrorCode == 0 && f.bytes == 0):
+			// A quota or a slow object store; neither progress nor a failure. kgo delays the next request.
 			starved = append(starved, c)
 		case answer == nil:
 			err = s.fail(c, errors.New("the leader leaves the partition out of its answer"))
@@ -106,7 +107,7 @@ func (s *readState) handle(ctx context.Context, f *fetch) error {
 			err = s.fail(c, fmt.Errorf("the log now ends at %d", s.watermark(answer)))
 		default:
 			from := c.From
-			err = s.advance(c, answer, f.bytes == 0 && !f.throttled)
+			err = s.advance(c, answer, f.bytes == 0)
 			if c.From == from {
 				starved = append(starved, c)
 			} else if c.From < c.To {

@@ -25,6 +25,7 @@ import (
 // whatever its size (KIP-74). Records are returned up to the last stable offset under
 // read_committed, else up to the high watermark. Records from the object store are returned as soon as there are any. A
 // fetch that has nothing else waits for them, at least remote.fetch.max.wait.ms, and only then reports a store that fails.
+// Such a response has a throttle time of at least 1 ms, which Kafka's has not.
 // Versions: v5 log start; v7 sessions (KIP-227); v9 leader epoch (KIP-320); v11
 // rack (KIP-392); v12 flexible, last fetched epoch and divergence (KIP-595);
 // v13 topic ids (KIP-516); v16 node endpoints (KIP-951). The new leader is named
@@ -102,6 +103,9 @@ func (f *fetch) run(ctx context.Context) (*kmsg.FetchResponse, fileRecords, erro
 	resp, lent := f.response(plan)
 	c.charge(quota.ConsumerByteRate, float64(f.bytes))
 	resp.ThrottleMillis = throttleMillis(f.req)
+	if f.needsStore() { // or a client may conclude that compaction has left no record, and skip the rest
+		resp.ThrottleMillis = max(resp.ThrottleMillis, 1)
+	}
 	return resp, lent, nil
 }
 
