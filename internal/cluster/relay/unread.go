@@ -69,7 +69,8 @@ func (s *scanner) step(read func(partition.Read) (partition.ReadResult, error), 
 		From: s.next, MaxBytes: scanBytes, MinOneBatch: true, Single: true, Isolation: partition.ReadCommitted,
 		Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch, Buffer: s.buffer,
 	}
-	if s.unstable = s.next >= o.LastStable; s.unstable {
+	s.unstable = s.next >= o.LastStable
+	if s.unstable {
 		r.Isolation = partition.ReadUncommitted
 	}
 	if s.count > 0 {

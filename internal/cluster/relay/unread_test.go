@@ -51,3 +51,18 @@ func TestOnlyWhatAConsumerGetsIsUnread(t *testing.T) {
 	f(11, 9, 0, -1)
 	f(4, 0, 7, -1)
 }
+
+func TestAPositionInTheStoreIsReadOnce(t *testing.T) {
+	b := record.NewBuilder(record.BuildOptions{})
+	b.Append(100, nil, make([]byte, scanBytes))
+	s, reads := scanner{remote: new(remoteScans)}, 0
+	for _, end := range []model.Offset{5, 9} {
+		got, since := s.unread(func(partition.Read) (partition.ReadResult, error) {
+			reads++
+			return partition.ReadResult{Batches: b.Build(), Remote: true}, nil
+		}, scanStart{}, partition.Offsets{LocalStart: 3, LastStable: end, HighWatermark: end})
+		if got != int64(end) || since != 100 || reads != 1 {
+			t.Errorf("%d since %d, after %d reads", got, since, reads)
+		}
+	}
+}
