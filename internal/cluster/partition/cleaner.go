@@ -50,6 +50,10 @@ func (s *Set) compactRound(ctx context.Context, now time.Time) (changed, compact
 	return changed, compacted
 }
 
+// errRemoteOnly keeps the cleaner from removing a tombstone while the records that it deletes stay in the object store. Only
+// a changed default of cleanup.policy gets a topic there.
+var errRemoteOnly = errors.New("some of its records are only in the object store")
+
 // compactionCandidate is a log that is due for compaction.
 type compactionCandidate struct {
 	partition *Partition
@@ -71,11 +75,12 @@ func (s *Set) compactionCandidates(now time.Time) (all []compactionCandidate, co
 			continue
 		}
 		compacted, held[p] = true, true
-		if p.hasRemoteOnly() { // a tombstone would go, and the records that it deletes would stay
-			continue
-		}
 		n := compactionCandidate{partition: p, config: logConfig(*values), stable: p.Offsets().LastStable}
 		if s.uncleanable.inBackoff(p, n.config, now) {
+			continue
+		}
+		if p.hasRemoteOnly() {
+			s.markUncleanable(n, now, errRemoteOnly)
 			continue
 		}
 		c, err := p.log().Cleanable(model.TimestampOf(now), n.stable)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
@@ -17,13 +18,13 @@ func (p *Partition) Full() error { return p.log().Full() }
 
 // EvictCopied makes room on the disks that are low on space: whatever local retention says, it removes the segments that
 // are in the object store. It seals active segments that are copied in part, so that a later call can remove those.
-// It returns how many local starts it has had advanced.
-func (s *Set) EvictCopied(ctx context.Context) int {
+// It returns how many local starts have advanced.
+func (s *Set) EvictCopied(ctx context.Context) (evicted int) {
 	short := slices.DeleteFunc(slices.Clone(s.directories), func(d *directory) bool { return !d.Disk.LowOnSpace() })
 	if len(short) == 0 {
 		return 0
 	}
-	var evicted []*Partition
+	candidates := make(map[*Partition]model.Offset) // with their local starts
 	var changes []controller.LocalStartChange
 	for p := range s.All() {
 		remote, log, values := p.State().Remote, p.log(), p.Values()
@@ -40,19 +41,21 @@ func (s *Set) EvictCopied(ctx context.Context) int {
 		if start > max(remote.LocalStart, log.StartOffset()) {
 			changes = append(changes, controller.LocalStartChange{Topic: p.topic, Partition: p.name.Partition, LocalStart: start})
 		}
-		evicted = append(evicted, p)
+		candidates[p] = remote.LocalStart
 	}
 	if err := s.AdvanceLocalStarts(ctx, changes); err != nil {
 		s.logger.Debug("copied records are not evicted yet", "error", err)
-		changes = nil
 	}
-	for _, p := range evicted {
+	for p, before := range candidates {
 		p.RemoveBelowStart()
+		if p.State().Remote.LocalStart > before {
+			evicted++
+		}
 	}
 	for _, d := range short {
 		d.Disk.RemoveDeleted()
 	}
-	return len(changes)
+	return evicted
 }
 
 // AdvanceLocalStarts has the controller commit local starts. The partitions' states show which it has taken.

@@ -106,6 +106,8 @@ func compactionHelp(err error) string {
 	switch {
 	case errors.Is(err, record.ErrTooLarge):
 		return "raise max.decompressed.message.bytes of the topic"
+	case errors.Is(err, errRemoteOnly):
+		return "set cleanup.policy=delete for the topic, or delete its records below the local start"
 	case isDamage(err):
 		return "the log is damaged: the error says what can be done"
 	default:

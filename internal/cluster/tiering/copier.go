@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -95,29 +96,43 @@ func New(o Options) *Copier {
 // Apply tells the copier of metadata that the partitions have applied. It does not block.
 func (c *Copier) Apply(delta meta.Delta, image *meta.Image) {
 	previous := c.image.Load()
-	reconfigured := previous == nil || previous.Version != image.Version || len(delta.Configs) > 0
-	if reconfigured {
+	all := previous == nil || previous.Version != image.Version || len(delta.Brokers) > 0 ||
+		slices.ContainsFunc(delta.Configs, func(r meta.Resource) bool { return r.Type == meta.BrokerResource })
+	if all {
 		values := image.TopicLayers(new(meta.Topic), c.options.Node, c.options.Static).RemoteValues()
 		c.values.Store(&values)
 		c.quota.Set(values.CopyRate)
 	}
 	c.image.Store(image)
-	if reconfigured || len(delta.Created) > 0 {
+	if all {
 		for p := range c.options.Partitions.All() {
 			c.enqueue(p)
 		}
 		return
 	}
+	topics := slices.Clone(delta.Created)
+	for _, resource := range delta.Configs {
+		if topic := image.Topics.ByName(resource.Name); topic != nil && resource.Type == meta.TopicResource {
+			topics = append(topics, topic)
+		}
+	}
+	for _, topic := range topics {
+		for number := range model.Partition(len(topic.Partitions)) {
+			c.enqueue(c.options.Partitions.Find(topic.ID, number))
+		}
+	}
 	for _, change := range delta.Changed {
 		for _, number := range change.Partitions {
-			if p := c.options.Partitions.Find(change.Topic.ID, number); p != nil {
-				c.enqueue(p)
-			}
+			c.enqueue(c.options.Partitions.Find(change.Topic.ID, number))
 		}
 	}
 }
 
+// enqueue has a partition looked at. p is nil if it is not on this node.
 func (c *Copier) enqueue(p *partition.Partition) {
+	if p == nil {
+		return
+	}
 	state := p.State()
 	if state.Leading {
 		c.changed.add(p)

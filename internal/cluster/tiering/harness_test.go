@@ -203,7 +203,7 @@ func (f *fixture) checkRecords(start int) {
 // remoteOffsets returns the offsets of the records that a remote log has.
 func (f *fixture) remoteOffsets(remote *model.RemoteLog) (offsets []int) {
 	f.t.Helper()
-	for batches, err := range tier.New(tier.Options{Store: f.store.View(nil)}).Batches(f.t.Context(), remote, remote.Start) {
+	for batches, err := range f.bucket().Batches(f.t.Context(), remote, remote.Start) {
 		require.NoError(f.t, err)
 		for len(batches) > 0 {
 			var b record.Batch
@@ -216,6 +216,21 @@ func (f *fixture) remoteOffsets(remote *model.RemoteLog) (offsets []int) {
 	}
 	return offsets
 }
+
+// checkRemote checks that the remote log has each record from an offset on, once.
+func (f *fixture) checkRemote(start int) {
+	f.t.Helper()
+	var want []int
+	for offset := start; offset < f.produced; offset++ {
+		want = append(want, offset)
+	}
+	if got := f.remoteOffsets(f.remote()); !slices.Equal(got, want) {
+		f.t.Fatalf("the store has the offsets %v, want %v", got, want)
+	}
+}
+
+// bucket reads the store without its faults.
+func (f *fixture) bucket() *tier.Bucket { return tier.New(tier.Options{Store: f.store.View(nil)}) }
 
 // breakStore gives every call a fault.
 func (f *fixture) breakStore(fault memstore.Fault) {

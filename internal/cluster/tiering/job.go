@@ -128,7 +128,7 @@ func (c *Copier) takeTurn(ctx context.Context, j *job) error {
 		return errObsolete
 	}
 	// While all uploads fail, a turn is kept for a pause. Otherwise thousands of partitions would read their logs in vain.
-	if rounds := c.noteUpload(err) / copiers; rounds > 1 {
+	if rounds := c.noteUpload(j.leadership, err) / copiers; rounds > 1 {
 		pause(ctx, backoff(rounds))
 	}
 	return err
@@ -165,6 +165,9 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 		if j.gap = end == j.at; !j.gap {
 			j.at, j.objects, j.bytes = end, j.objects+1, j.bytes+bytes
 		}
+		if j.plan.Action == policy.Rewrite {
+			j.partition.NoteCopied(j.at)
+		}
 	}
 	if j.more() {
 		return nil
@@ -199,9 +202,6 @@ func (c *Copier) beginEdit(ctx context.Context, j *job) error {
 func (c *Copier) source(ctx context.Context, j *job) tier.Source {
 	p := j.partition
 	return func(from, to model.Offset, maxBytes int, buf []byte) ([]byte, []storage.Aborted, model.Offset, error) {
-		if j.plan.Action == policy.Rewrite {
-			p.NoteCopied(from)
-		}
 		batches, aborted, next, err := p.ReadLocal(from, to, maxBytes, buf)
 		if err != nil {
 			return nil, nil, from, err

@@ -1,6 +1,8 @@
 package tiering
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -117,18 +119,6 @@ func (c *Copier) Backlog(p *partition.Partition) (Backlog, bool) {
 	return b, true
 }
 
-// CaughtUp reports whether this node leads a partition whose records are copied without delay, and whose first copy is
-// over. Those are the partitions that a restore point has in full.
-func (c *Copier) CaughtUp(p *partition.Partition) bool {
-	image := c.image.Load()
-	if image == nil {
-		return false
-	}
-	topic := image.Topics.ByID(p.TopicID())
-	s, log, err := c.state(&leadership{partition: p, epoch: p.State().LeaderEpoch, internal: topic != nil && topic.Internal})
-	return err == nil && policy.CaughtUp(&s, &log)
-}
-
 func (c *Copier) notePlan(l *leadership, log *policy.Log, plan *policy.Plan) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -146,16 +136,18 @@ func (c *Copier) notePlan(l *leadership, log *policy.Log, plan *policy.Plan) {
 }
 
 // noteUpload counts the result of a turn, and returns how many have failed in a row on this node.
-func (c *Copier) noteUpload(err error) int64 {
+func (c *Copier) noteUpload(l *leadership, err error) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.failedUploads++; err == nil {
 		c.mu.failedUploads = 0
+		c.clearFailureLocked(l)
 	}
 	return c.mu.failedUploads
 }
 
-// failuresReported is after how many failures in a row of one partition the log tells of them. Single ones are normal.
+// failuresReported is after how many failures in a row of one partition the log tells of them. Single ones are normal,
+// but not a request that has run into its deadline.
 const failuresReported = 3
 
 // noteFailure records a failed attempt, and returns how many there were in a row.
@@ -174,7 +166,8 @@ func (c *Copier) noteFailure(l *leadership, err error) int64 {
 		stats.Failing++
 	}
 	l.err, stats.LastError, stats.Errors = err, err, stats.Errors+1
-	failures, since, report := l.failures, stats.FailingSince, l.failures >= failuresReported && !c.mu.reported
+	failures, since := l.failures, stats.FailingSince
+	report := !c.mu.reported && (failures >= failuresReported || errors.Is(err, context.DeadlineExceeded))
 	c.mu.reported = c.mu.reported || report
 	c.mu.Unlock()
 	if report {

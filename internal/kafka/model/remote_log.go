@@ -23,9 +23,6 @@ type RemoteLog struct {
 	Written Timestamp
 	// Compacted is set if the log is compacted. It then stays whole on disk, and LocalStart does not move.
 	Compacted bool
-	// CaughtUp is set once the first copy is over, for as long as records are copied without delay. It tells a new leader
-	// whether a backlog is that of a first copy, which restore points leave out.
-	CaughtUp bool
 	// Epochs has the leader epochs of the records, in ascending order.
 	Epochs []EpochStart
 }

@@ -34,9 +34,6 @@ type RemoteLogRecord struct {
 	Log   model.RemoteLog
 }
 
-// The flags of a RemoteLogRecord.
-const remoteCompacted, remoteCaughtUp = 1, 2
-
 // Type implements Record.
 func (*RemoteLogRecord) Type() RecordType { return RemoteLogType }
 
@@ -49,14 +46,7 @@ func (r *RemoteLogRecord) encode(b []byte, _ uint64) []byte {
 	b = appendText(b, l.Manifest)
 	b = appendVarints(b, int64(l.Start), int64(l.End), int64(l.LocalStart), l.Bytes, l.Objects, int64(l.MaxTimestamp),
 		int64(l.Oldest.End), l.Oldest.Bytes, int64(l.Oldest.MaxTimestamp), int64(l.Written))
-	var flags byte
-	if l.Compacted {
-		flags |= remoteCompacted
-	}
-	if l.CaughtUp {
-		flags |= remoteCaughtUp
-	}
-	b = append(b, flags)
+	b = appendBool(b, l.Compacted)
 	b = binary.AppendUvarint(b, uint64(len(l.Epochs)))
 	for _, e := range l.Epochs {
 		b = appendVarints(b, int64(e.Epoch), int64(e.Start))
@@ -70,12 +60,7 @@ func (r *RemoteLogRecord) decode(d *decoder) {
 	l.Start, l.End, l.LocalStart = model.Offset(d.int64()), model.Offset(d.int64()), model.Offset(d.int64())
 	l.Bytes, l.Objects, l.MaxTimestamp = d.int64(), d.int64(), model.Timestamp(d.int64())
 	l.Oldest = model.RemoteObject{End: model.Offset(d.int64()), Bytes: d.int64(), MaxTimestamp: model.Timestamp(d.int64())}
-	l.Written = model.Timestamp(d.int64())
-	flags := d.byte()
-	if flags > remoteCompacted|remoteCaughtUp {
-		d.fail()
-	}
-	l.Compacted, l.CaughtUp = flags&remoteCompacted != 0, flags&remoteCaughtUp != 0
+	l.Written, l.Compacted = model.Timestamp(d.int64()), d.bool()
 	for range d.count(2) {
 		l.Epochs = append(l.Epochs, model.EpochStart{Epoch: model.LeaderEpoch(d.int32()), Start: model.Offset(d.int64())})
 	}

@@ -41,7 +41,9 @@ func (b *Broker) purgeSoftDeleted(ctx context.Context) error {
 		if at, ok := controller.NextPurge(image); ok {
 			wait := time.Until(at.Time())
 			if topic := b.partitions.OldestSoftDeletedOnFullDisk(image); topic != nil || wait <= 0 {
-				b.purge(ctx, topic)
+				if wait <= 0 || !b.evictCopied(ctx) { // the disk may have become low only just now
+					b.purge(ctx, topic)
+				}
 				continue
 			}
 			due = time.After(wait)

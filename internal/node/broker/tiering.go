@@ -167,15 +167,17 @@ func (b *Broker) openStore(url string) (objstore.Store, error) {
 	return t.sources[c.URL], nil
 }
 
-// evictCopied removes what is in the object store from the disks that are low on space.
-func (b *Broker) evictCopied(ctx context.Context) {
+// evictCopied removes what is in the object store from the disks that are low on space, and reports whether there was any.
+func (b *Broker) evictCopied(ctx context.Context) bool {
 	t := b.tiered
 	if t == nil {
-		return
+		return false
 	}
-	if n := b.partitions.EvictCopied(ctx); n > 0 && time.Since(t.evictionLogged) > evictionLogInterval {
+	n := b.partitions.EvictCopied(ctx)
+	if n > 0 && time.Since(t.evictionLogged) > evictionLogInterval {
 		t.evictionLogged = time.Now()
 		b.logger.Warn("A disk is low on space: records that are in the object store leave it before their local retention is over",
 			"partitions", n, "advice", "lower local.retention.bytes or local.retention.ms, or make the disk larger")
 	}
+	return n > 0
 }

@@ -7,12 +7,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-const (
-	// A partition commits after it has added commitBytes, or commitObjectsMax objects.
-	commitBytes, commitObjectsMax = 64 << 20, 32
-	// caughtUpBytes is the backlog at which a first copy is over.
-	caughtUpBytes = 64 << 20
-)
+// A partition commits after it has added commitBytes, or commitObjectsMax objects.
+const commitBytes, commitObjectsMax = 64 << 20, 32
 
 // Log is what a leader knows about its partition.
 type Log struct {
@@ -53,7 +49,7 @@ const (
 	Extend
 	// Rewrite replaces all objects by [From, To), in one commit.
 	Rewrite
-	// Amend commits the same manifest as the next generation: with other flags, or so that abandoned uploads can be swept.
+	// Amend commits the same manifest as the next generation: to change Compacted, or so that abandoned uploads can be swept.
 	Amend
 	// Drop ends the remote log.
 	Drop
@@ -69,8 +65,8 @@ type Plan struct {
 	// [From, To) is to be copied. An Extend ends after Objects objects, even below To.
 	From, To model.Offset
 	Objects  int
-	// Compacted and CaughtUp are the flags of the next remote log.
-	Compacted, CaughtUp bool
+	// Compacted is that of the next remote log.
+	Compacted bool
 	// Time is when the plan was made. After a Wait, Again is when time alone calls for a change, or 0.
 	Time, Again model.Timestamp
 }
@@ -81,7 +77,7 @@ type Plan struct {
 // completes the remote log: it takes all that waits, and leaves out all that was deleted.
 func Decide(s *Settings, l *Log, now model.Timestamp) Plan {
 	remote, whole := l.Remote, l.LocalStart <= l.Start
-	p := Plan{Start: l.Start, From: l.From(), To: l.From(), Compacted: s.Compact && whole, CaughtUp: CaughtUp(s, l), Time: now}
+	p := Plan{Start: l.Start, From: l.From(), To: l.From(), Compacted: s.Compact && whole, Time: now}
 	next := nextInterval(s.Interval, l.Phase, now)
 	complete := !remote.Exists() || nextInterval(s.Interval, l.Phase, remote.Written) != next
 	if s.Copy {
@@ -106,7 +102,7 @@ func Decide(s *Settings, l *Log, now model.Timestamp) Plan {
 		}
 	case p.To > p.From, untrimmed && (complete || remote.Oldest.End <= l.Start):
 		p.Action, p.Trim = Extend, complete
-	case l.Uploaded, remote.Exists() && (p.Compacted != remote.Compacted || p.CaughtUp != remote.CaughtUp):
+	case l.Uploaded, remote.Exists() && p.Compacted != remote.Compacted:
 		p.Action = Amend
 	case cleaned, untrimmed, s.Copy && !s.Delayed && l.Stable > p.From:
 		p.Again = next
@@ -134,12 +130,6 @@ func copyEnd(s *Settings, l *Log, complete bool) (to model.Offset, objects int) 
 	return from, 0
 }
 
-// CaughtUp reports whether a partition's records are copied without delay, and its first copy is over. Only then can a
-// restore point afford to hold all that is not copied yet.
-func CaughtUp(s *Settings, l *Log) bool {
-	return s.Copy && !s.Delayed && (l.Remote.CaughtUp || l.WaitingBytes <= caughtUpBytes)
-}
-
 // nextInterval returns when the interval after that of a time begins.
 func nextInterval(interval time.Duration, phase uint32, t model.Timestamp) model.Timestamp {
 	length := model.Timestamp(max(interval.Milliseconds(), 1))
@@ -160,7 +150,7 @@ func (p *Plan) Next(current *model.RemoteLog, written model.RemoteLog, epochs []
 	default:
 		return model.RemoteLog{Generation: current.Generation + 1}
 	}
-	next.Generation, next.Compacted, next.CaughtUp = current.Generation+1, p.Compacted, p.CaughtUp
+	next.Generation, next.Compacted = current.Generation+1, p.Compacted
 	return next
 }
 

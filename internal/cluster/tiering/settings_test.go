@@ -1,0 +1,61 @@
+package tiering_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// Records are written between all changes, while the copier is still busy with earlier ones.
+func TestTieringIsSwitchedOnAndOff(t *testing.T) {
+	f := startOne(t, "remote.storage.enable=false", "local.retention.ms=1")
+	f.produce(12)
+	f.alter("remote.storage.enable=true")
+	f.produce(3)
+	f.awaitEvicted()
+
+	f.alter("remote.log.copy.disable=true", "local.retention.ms=-2")
+	f.produce(12)
+	f.checkRecords(0)
+	if end := f.remote().End; end != 15 {
+		t.Fatalf("copied up to %d while copying is disabled", end)
+	}
+
+	f.alter("remote.storage.enable=false", "remote.log.delete.on.disable=true")
+	f.produce(2)
+	f.await("the end of the remote log", func() bool { return !f.remote().Exists() })
+	f.checkRecords(15)
+
+	f.alter("remote.storage.enable=true", "remote.log.copy.disable=false", "local.retention.ms=1")
+	f.produce(3)
+	f.awaitEvicted()
+	f.checkRemote(15)
+	f.checkRecords(15)
+}
+
+func TestANodeWithoutAStoreRefusesTiering(t *testing.T) {
+	t.Parallel()
+	admin, ctx := kadm.NewClient(brokertest.Start(t, t.TempDir(), "admin.addr=none").Client()), brokertest.Context(t)
+	check := func(err error, message string) {
+		t.Helper()
+		if !errors.Is(err, kerr.InvalidConfig) || !strings.Contains(message, "Set remote.storage.url") {
+			t.Errorf("%v: %s", err, message)
+		}
+	}
+	created, err := admin.CreateTopic(ctx, 1, 1, map[string]*string{"remote.storage.enable": new("TRUE")}, topic)
+	check(err, created.ErrMessage)
+	_, err = admin.CreateTopic(ctx, 1, 1, map[string]*string{"remote.storage.enable": new("false")}, topic)
+	require.NoError(t, err)
+	altered, err := admin.AlterTopicConfigs(ctx, changes([]string{"remote.storage.enable=true"}), topic)
+	require.NoError(t, err)
+	check(altered[0].Err, altered[0].ErrMessage)
+	altered, err = admin.AlterBrokerConfigs(ctx, changes([]string{"log.remote.storage.enable=true"}))
+	require.NoError(t, err)
+	check(altered[0].Err, altered[0].ErrMessage)
+}
