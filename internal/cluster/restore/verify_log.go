@@ -66,7 +66,7 @@ func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *progr
 		c.probes <- struct{}{}
 		group.Go(func() error {
 			defer func() { <-c.probes }()
-			err := c.storeOf(o.Key).Get(ctx, o.Key, max(o.Bytes-1, 0), make([]byte, 1))
+			err := c.storeOf(o.Key).Get(ctx, o.Key, max(o.Size-1, 0), make([]byte, 1))
 			if damage[i] = damageOf(err); damage[i] != "" {
 				err = nil
 			}

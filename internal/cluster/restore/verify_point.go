@@ -74,7 +74,7 @@ func (v *verification) checkPoint(ctx context.Context, name point.Name) (finding
 func (v *verification) checkTails(ctx context.Context, p *point.Point) (findings []bucketjob.Finding, _ error) {
 	var tails []tier.Object
 	for _, t := range p.TailsOf(nil) {
-		tails = append(tails, tier.Object{Key: t.Key, Bytes: t.Bytes})
+		tails = append(tails, tier.Object{Key: t.Key, Size: t.Bytes})
 	}
 	v.shown.set("checking the restore point", 0, int64(len(tails)))
 	damage, err := v.probe(ctx, tails, v.shown)

@@ -13,6 +13,7 @@ type Object struct {
 	Key        string
 	Start, End model.Offset
 	Bytes      int64 // of its batches
+	Size       int64 // in the store
 	// MaxTimestamp is its records' greatest timestamp or, if they have none, the time of the upload.
 	MaxTimestamp model.Timestamp
 }
@@ -22,7 +23,11 @@ type Object struct {
 func (b *Bucket) Objects(ctx context.Context, log *model.RemoteLog) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		err := b.walk(ctx, log, log.Start, func(e *entry) bool {
-			return e.isPage() || yield(Object{e.key, e.start, e.end, e.bytes, e.maxTimestamp}, nil)
+			var size int64
+			for _, block := range e.blocks {
+				size += int64(block.size)
+			}
+			return e.isPage() || yield(Object{e.key, e.start, e.end, e.bytes, size, e.maxTimestamp}, nil)
 		})
 		if err != nil {
 			yield(Object{}, err)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -155,6 +156,11 @@ func clusterAccess() (rows []access) {
 		&kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "x"}}},
 		&kmsg.UpdateFeaturesRequest{}, &kmsg.UnregisterBrokerRequest{BrokerID: 9}, &kmsg.AddRaftVoterRequest{VoterID: 9},
 		&kmsg.RemoveRaftVoterRequest{VoterID: 9})
+	for _, q := range []bucketjob.Question{
+		{List: new(bucketjob.List)}, {Restore: new(bucketjob.Restore)}, {Cancel: true}, {Verify: new(bucketjob.Verify)},
+	} {
+		add(acl.Alter, q.Request())
+	}
 	// Older versions have no place for the error, and are answered with nothing.
 	return append(rows, access{request: &kmsg.DescribeLogDirsRequest{}, needs: []grant{{acl.Describe, acl.Cluster}}, from: 3})
 }
