@@ -40,14 +40,15 @@ func TestScripts(t *testing.T) {
 					ts.Fatalf("unexpected result: %v", err)
 				}
 			},
-			"cluster":    scriptCommand(1, scriptCluster),
-			"node":       scriptCommand(2, scriptNode),
-			"eventually": scriptCommand(2, scriptEventually),
-			"exits":      scriptCommand(2, scriptExits),
-			"pinned":     scriptCommand(2, scriptPinned),
-			"secured":    scriptCommand(1, scriptSecured),
-			"suggested":  scriptCommand(1, scriptSuggested),
-			"transact":   scriptCommand(1, scriptTransact),
+			"application": scriptCommand(1, scriptApplication),
+			"cluster":     scriptCommand(1, scriptCluster),
+			"node":        scriptCommand(2, scriptNode),
+			"eventually":  scriptCommand(2, scriptEventually),
+			"exits":       scriptCommand(2, scriptExits),
+			"pinned":      scriptCommand(2, scriptPinned),
+			"secured":     scriptCommand(1, scriptSecured),
+			"suggested":   scriptCommand(1, scriptSuggested),
+			"transact":    scriptCommand(1, scriptTransact),
 		},
 	})
 }

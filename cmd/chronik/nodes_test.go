@@ -25,6 +25,8 @@ type testCluster struct {
 	server   string
 	settings []string
 	nodes    map[int]*testNode
+	// application is set by the command of that name.
+	application *application
 }
 
 type testNode struct {

@@ -1,7 +1,8 @@
 // Package cluster implements "chronik cluster": the commands that concern all nodes together.
 //
-// It shows the state and health that package survey finds, alters broker settings, elects leaders and raises
-// metadata.version. Its balance and quorum commands run the same code as those of chronik-server.
+// It shows the state and health that package survey finds, alters broker settings, elects leaders, raises
+// metadata.version, and restores the cluster from its object store. Its balance and quorum commands run the same code as
+// those of chronik-server.
 package cluster
 
 import (
@@ -19,9 +20,9 @@ import (
 
 // Command returns "chronik cluster".
 func Command(env *cli.Env) *cobra.Command {
-	c := &cobra.Command{Use: "cluster", Short: "Inspect, configure, rebalance and upgrade the cluster"}
+	c := &cobra.Command{Use: "cluster", Short: "Inspect, configure, rebalance, upgrade and restore the cluster"}
 	c.AddCommand(infoCommand(env), healthCommand(env), configCommand(env), balanceCommand(env), electCommand(env), quorumCommand(env),
-		upgradeCommand(env))
+		upgradeCommand(env), restoreCommand(env), verifyCommand(env))
 	return c
 }
 

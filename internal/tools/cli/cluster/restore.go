@@ -1,0 +1,182 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const restoreDescription = `Bring a lost cluster back from its object store, into this one: topics with their ids,
+offsets and settings, groups' offsets, transactions, ACLs, quotas and users, all as of one
+restore point. For a backup in a directory, see chronik restore.
+
+This cluster must have no records, and all its nodes must be up. They read the URL with their
+own endpoint and credentials. It needs ALTER on the cluster.
+
+The command returns when all partitions are led and in sync. The restore goes on after Ctrl+C.
+After that, or after any failure, run the same command again.
+
+Old records stay in the other cluster's folder. Only with --take-over, now or later, does this
+cluster delete anything there; the other one must be gone for good by then.`
+
+// timeLayout shows restore points with milliseconds, so that --at can select any of them.
+const timeLayout = "2006-01-02T15:04:05.000Z07:00"
+
+func restoreCommand(env *cli.Env) *cobra.Command {
+	var r bucketjob.Restore
+	var at string
+	var list, cancel bool
+	c := &cobra.Command{
+		Use: "restore --from URL", Short: "Restore a lost cluster from its object store", Long: restoreDescription,
+		Example: `  chronik cluster restore --from $URL --list
+  chronik cluster restore --from $URL --dry-run
+  chronik cluster restore --from $URL
+  chronik cluster restore --from $URL --take-over --yes`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if r.From == "" && !cancel {
+				return cli.Usagef("--from needs the remote.storage.url of the lost cluster")
+			}
+			if cmd.Flags().Changed("at") {
+				if r.At, err = position.ParseTime(at, time.Now()); err != nil {
+					return cli.Usagef("--at: %v", err)
+				}
+			}
+			switch ctx := cmd.Context(); {
+			case cancel:
+				return cancelRestore(ctx, env)
+			case list:
+				return listPoints(ctx, env, bucketjob.List{From: r.From, Folder: r.Folder})
+			default:
+				return restore(ctx, env, r)
+			}
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&r.From, "from", "", "the lost cluster's remote.storage.url, which may be this cluster's too")
+	f.StringVar(&r.Folder, "folder", "", "`name` of the lost cluster's folder, if the URL has several")
+	f.StringVar(&at, "at", "", "restore the last point up to this `time`, such as 2026-12-18T10:00 or -1h (default: the newest)")
+	f.BoolVar(&r.TakeOver, "take-over", false, "apply retention and deletions in the lost cluster's folder too")
+	f.BoolVar(&r.WithoutUsers, "without-users", false, "leave the users out, if their remote.restore.secret.key is lost")
+	f.BoolVar(&r.DryRun, "dry-run", false, "only show what would come back, and what would not")
+	f.BoolVar(&list, "list", false, "only list the restore points")
+	f.BoolVar(&cancel, "cancel", false, "end a restore that has not created anything yet")
+	for _, other := range []string{"at", "take-over", "without-users", "dry-run"} {
+		c.MarkFlagsMutuallyExclusive("list", "cancel", other)
+	}
+	return c
+}
+
+// runJob calls do with the node that has the lowest id, so that a repeated command finds its job again. It shows the
+// progress of each step.
+func runJob[R any](ctx context.Context, env *cli.Env, do func(client.BucketJobs) (R, error)) (none R, _ error) {
+	c, err := env.Connect(ctx)
+	if err != nil {
+		return none, err
+	}
+	brokers, err := c.ListBrokers(ctx)
+	if err != nil {
+		return none, err
+	}
+	if len(brokers) == 0 {
+		return none, errors.New("no node serves clients")
+	}
+	step, shown := "", env.Progress("waiting for the node", 0)
+	defer func() { shown.Done() }()
+	return do(client.BucketJobs{Node: c.Broker(slices.Min(brokers.NodeIDs())), Progress: func(p bucketjob.Progress) {
+		if p.Step != step {
+			shown.Done()
+			step, shown = p.Step, env.Progress(p.Step, p.Total)
+		}
+		shown.Set(p.Done, p.Total)
+	}})
+}
+
+func listPoints(ctx context.Context, env *cli.Env, l bucketjob.List) error {
+	points, err := runJob(ctx, env, func(jobs client.BucketJobs) ([]bucketjob.Point, error) { return jobs.RestorePoints(ctx, l) })
+	if err != nil {
+		return err
+	}
+	return env.Print(append([]bucketjob.Point{}, points...), func(p *cli.Page) {
+		rows := p.Table("folder", "time", "age")
+		for _, point := range points {
+			rows.Row(point.Folder, point.Time.Format(timeLayout), age(point.Time))
+		}
+	})
+}
+
+func age(t time.Time) time.Duration { return max(time.Since(t), 0).Round(time.Second) }
+
+func cancelRestore(ctx context.Context, env *cli.Env) error {
+	_, err := runJob(ctx, env, func(jobs client.BucketJobs) (struct{}, error) { return struct{}{}, jobs.CancelRestore(ctx) })
+	if err != nil {
+		return err
+	}
+	return env.Print(map[string]bool{"cancelled": true}, func(p *cli.Page) { p.Line("The restore is cancelled.") })
+}
+
+func restore(ctx context.Context, env *cli.Env, r bucketjob.Restore) error {
+	run := func(r bucketjob.Restore) (*bucketjob.Restored, error) {
+		return runJob(ctx, env, func(jobs client.BucketJobs) (*bucketjob.Restored, error) { return jobs.Restore(ctx, r) })
+	}
+	if r.TakeOver && !r.DryRun {
+		trial := r
+		trial.DryRun = true
+		plan, err := run(trial)
+		if err != nil {
+			return err
+		}
+		if err := env.Confirm(fmt.Sprintf("Take over folder %s? If cluster %s still runs, or another one that was restored from it, "+
+			"it will lose records. The folder's restore points will be deleted.", plan.Point.Folder, plan.ClusterID)); err != nil {
+			return err
+		}
+		r.Folder = plan.Point.Folder
+	}
+	done, err := run(r)
+	if ctx.Err() != nil && !r.DryRun {
+		return fmt.Errorf("%w. The restore goes on: run this command again to follow it, or with --cancel to end it", ctx.Err())
+	}
+	if err != nil {
+		return err
+	}
+	return env.Print(done, func(p *cli.Page) { restoredPage(p, done) })
+}
+
+func restoredPage(p *cli.Page, r *bucketjob.Restored) {
+	p.Field("Cluster", r.ClusterID)
+	p.Field("Folder", r.Point.Folder)
+	p.Field("Restore point", fmt.Sprintf("%s, %s ago", r.Point.Time.Format(timeLayout), age(r.Point.Time)))
+	if !r.Already {
+		p.Field("Besides topics", fmt.Sprintf("settings: %d, ACLs: %d, quotas: %d, users: %d", r.Settings, r.ACLs, r.Quotas, r.Users))
+		rows := p.Table("topic", "partitions", "replicas", "records", "offsets", "lost")
+		for _, t := range r.Topics {
+			records := cli.Warn(string(t.Records))
+			if t.Records == bucketjob.AllRecords {
+				records = cli.Good(string(t.Records))
+			}
+			rows.Row(t.Name, t.Partitions, t.ReplicationFactor, records, t.Offsets, t.LostOffsets)
+		}
+	}
+	for _, note := range r.Notes {
+		p.Line("%s", note)
+	}
+	switch {
+	case r.DryRun:
+		p.Line("This was a dry run: nothing has changed.")
+	case r.Already && r.TakenOver:
+		p.Line("The cluster is restored from this point, and has taken the folder over.")
+	case r.Already:
+		p.Line("The cluster is restored from this point already.")
+	default:
+		p.Line("%s", cli.Good("The cluster is restored: all partitions are led and in sync."))
+	}
+}

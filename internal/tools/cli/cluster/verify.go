@@ -1,0 +1,82 @@
+package cluster
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const verifyDescription = `Check the object store against the metadata: that every manifest and object is there,
+in full size and without a gap in the offsets, and that the newest restore point is whole. With a
+topic, check only that. One node does the reading, with about one request for each object.
+
+Each finding comes with a remedy, and makes the exit code 1. It needs ALTER on the cluster.`
+
+func verifyCommand(env *cli.Env) *cobra.Command {
+	var v bucketjob.Verify
+	c := &cobra.Command{
+		Use: "verify [TOPIC]", Short: "Check the object store against the metadata", Long: verifyDescription,
+		Example: "  chronik cluster verify\n  chronik cluster verify orders --read-all",
+		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: env.CompleteTopics,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				if v.Topic = args[0]; v.Topic == "" {
+					return cli.Usagef("the topic's name is empty")
+				}
+			}
+			found, err := runJob(cmd.Context(), env, func(jobs client.BucketJobs) (*bucketjob.Verified, error) {
+				return jobs.Verify(cmd.Context(), v)
+			})
+			if err != nil {
+				return err
+			}
+			if err := env.Print(found, func(p *cli.Page) { verifiedPage(p, found) }); err != nil || found.Problems == 0 {
+				return err
+			}
+			return cli.Exit(1)
+		},
+	}
+	c.Flags().BoolVar(&v.ReadAll, "read-all", false, "download every byte, and check it against its checksum")
+	return c
+}
+
+func verifiedPage(p *cli.Page, v *bucketjob.Verified) {
+	rows := p.Table("topic", "partitions", "objects", "size", "problems")
+	for _, t := range v.Topics {
+		name := t.Name
+		if t.Deleted {
+			name += " (deleted)"
+		}
+		rows.Row(name, t.Partitions, t.Objects, printable.Bytes(t.Bytes), t.Problems)
+	}
+	if v.Point != nil {
+		p.Field("Restore point", fmt.Sprintf("%s, %s ago", v.Point.Time.Format(timeLayout), age(v.Point.Time)))
+	} else {
+		p.Field("Restore point", "none checked")
+	}
+	for i, f := range v.Findings {
+		where := "restore point"
+		if f.Topic != "" {
+			where = fmt.Sprintf("%s-%d", f.Topic, f.Partition)
+		}
+		p.Line("%s: %s", cli.Bad(where), f.Problem)
+		if i+1 == len(v.Findings) || v.Findings[i+1].Remedy != f.Remedy {
+			p.Line("  Remedy: %s", f.Remedy)
+		}
+	}
+	switch {
+	case v.Problems > len(v.Findings):
+		p.Line("%s", cli.Bad(fmt.Sprintf("Problems: %d, of which %d are shown.", v.Problems, len(v.Findings))))
+	case v.Problems > 0:
+		p.Line("%s", cli.Bad(fmt.Sprintf("Problems: %d.", v.Problems)))
+	case v.ReadAll:
+		p.Line("%s", cli.Good("All objects are there, and match their checksums."))
+	default:
+		p.Line("%s", cli.Good("All objects are there. --read-all also checks their contents."))
+	}
+}
