@@ -75,7 +75,9 @@ type leadership struct {
 	due atomic.Int64 // policy.Log.Due
 	// uploaded is the generation for which this node has last begun to write objects.
 	uploaded atomic.Int64
-	busy     atomic.Bool // a plan is under way
+	// unreadable is the generation whose manifest the store has lost or damaged, or 0.
+	unreadable atomic.Int64
+	busy       atomic.Bool // a plan is under way
 
 	// timer is used only by the goroutine that looks at partitions.
 	timer *time.Timer
@@ -294,6 +296,7 @@ func (c *Copier) state(l *leadership) (policy.Settings, policy.Log, error) {
 	log, err := l.partition.CopyState(l.epoch, s.ObjectBytes)
 	if err == nil {
 		log.Due, log.Uploaded, log.Phase = model.Offset(l.due.Load()), l.uploaded.Load() > log.Remote.Generation, l.phase
+		log.Unreadable = log.Remote.Exists() && l.unreadable.Load() == log.Remote.Generation
 	}
 	return s, log, err
 }

@@ -166,6 +166,18 @@ func TestDelayedCopyingTakesOnlySegmentsBeyondTheLag(t *testing.T) {
 	}
 }
 
+func TestALogThatIsWholeOnDiskReplacesALostManifest(t *testing.T) {
+	f := startOne(t)
+	f.produce(1)
+	f.await("a copy", func() bool { return f.remote().Exists() })
+	require.NoError(t, f.store.Delete(f.ctx(), []string{f.remote().Manifest}))
+	f.produce(11)
+	f.await("a new copy", func() bool { return f.remote().End >= 10 })
+	if offsets := f.remoteOffsets(f.remote()); offsets[0] != 0 {
+		t.Fatalf("the store has the offsets %v", offsets)
+	}
+}
+
 // A node that was given another store must not commit what the others cannot read.
 func TestANodeWithAnotherStoreCopiesNothing(t *testing.T) {
 	f := startOne(t)

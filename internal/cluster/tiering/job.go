@@ -12,10 +12,13 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 const (
 	backoffMin, backoffMax = 20 * time.Millisecond, 5 * time.Second
+	// badReadsMax is after how many reads a manifest counts as lost. Wrong bytes may come from the network.
+	badReadsMax = 5
 	// copiersMax limits remote.log.manager.copier.thread.pool.size. A turn takes its share of turnUnits, so that the setting
 	// can change at any time.
 	copiersMax = 256
@@ -31,13 +34,14 @@ type job struct {
 	plan policy.Plan
 	base *model.RemoteLog // from which the plan was made
 
-	edit    *tier.Edit
-	dropped bool         // the objects below the start are gone from edit
-	at      model.Offset // all below it is in edit
-	gap     bool         // compaction has left no batch between at and plan.To
-	objects int
-	bytes   int64
-	removed partition.Removed // before the plan was made, or the rewrite began
+	badReads int // of the manifest
+	edit     *tier.Edit
+	dropped  bool         // the objects below the start are gone from edit
+	at       model.Offset // all below it is in edit
+	gap      bool         // compaction has left no batch between at and plan.To
+	objects  int
+	bytes    int64
+	removed  partition.Removed // before the plan was made, or the rewrite began
 
 	next *model.RemoteLog // ready to be committed
 }
@@ -195,6 +199,11 @@ func (c *Copier) beginEdit(ctx context.Context, j *job) error {
 		Bucket: folder, Topic: p.TopicID(), Partition: p.Name().Partition, Generation: generation, LeaderEpoch: j.epoch,
 		Index: c.image.Load().Index,
 	})
+	if _, damaged := errors.AsType[*tier.DamagedError](err); damaged || errors.Is(err, objstore.ErrNotFound) {
+		if j.badReads++; j.badReads == badReadsMax {
+			j.unreadable.Store(j.base.Generation)
+		}
+	}
 	return err
 }
 

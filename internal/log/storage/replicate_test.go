@@ -170,7 +170,10 @@ func TestTheRemovalOfATombstoneIsRecorded(t *testing.T) {
 	removed(b, 0, 0)
 	b.fillAndClean(0, CleanOptions{Copying: true, Copied: 1}, 2*time.Hour)
 	removed(b, 0, 0)
-	b.fillAndClean(0, CleanOptions{Copying: true, Copied: 1000}, 2*time.Hour)
+	b.log.KeepTombstones(1, testNow.Time().Add(3*time.Hour))
+	b.fillAndClean(0, CleanOptions{}, 2*time.Hour)
+	removed(b, 0, 0)
+	b.fillAndClean(0, CleanOptions{Copying: true, Copied: 1000}, 4*time.Hour)
 	removed(b, 2, 1)
 	if end, _ := b.crashed().log.RemovedTombstones(); end < 2 {
 		t.Errorf("after a power loss tombstones are missing below %d", end)

@@ -26,6 +26,8 @@ type Log struct {
 	RemovedTo model.Offset
 	// Diverged is set if the log has lost records that were copied.
 	Diverged bool
+	// Unreadable is set if the store has lost or damaged the manifest.
+	Unreadable bool
 	// Due is the second result of LocalStart.
 	Due model.Offset
 	// Uploaded is set if this leader may have written objects for the next generation.
@@ -95,7 +97,8 @@ func Decide(s *Settings, l *Log, now model.Timestamp) Plan {
 		p.Action = CommitStart
 	case remote.Exists() && l.Stable < remote.End, lacksTombstones && l.Stable < l.RemovedTo:
 		// A new leader does not know yet how much is committed.
-	case lacksTombstones, cleaned && (complete || !p.Compacted || (remote.Bytes-s.ObjectBytes)/2 > l.CopiedBytes):
+	case lacksTombstones, l.Unreadable && whole && s.Copy,
+		cleaned && (complete || !p.Compacted || (remote.Bytes-s.ObjectBytes)/2 > l.CopiedBytes):
 		p.Action, p.From, p.To = Rewrite, l.Start, remote.End
 		if s.Copy {
 			p.To = l.Stable

@@ -53,6 +53,8 @@ func TestDecide(t *testing.T) {
 	f("all is deleted", func(_ s, l *Log, _ r) { l.Start = 100 }, Plan{Action: Drop})
 	f("switched off", func(s s, _ *Log, _ r) { s.Copy, s.Discard = false, true }, Plan{Action: Drop})
 	f("an upload was abandoned", func(_ s, l *Log, _ r) { l.Uploaded = true }, Plan{Action: Amend})
+	f("the manifest is lost", func(_ s, l *Log, _ r) { l.Unreadable = true }, rewrite)
+	f("with remote records", func(_ s, l *Log, _ r) { l.Unreadable, l.LocalStart = true, 50 }, later)
 	f("only the log has its start", func(_ s, l *Log, r r) { *r, l.LocalStart = model.RemoteLog{}, 5 }, Plan{Action: CommitStart})
 
 	f("newly compacted", func(s s, _ *Log, _ r) { s.Compact = true }, Plan{Action: Amend})
