@@ -90,7 +90,7 @@ func (r *release) licencesOf(modules []component) ([]file, error) {
 	return []file{plain("copyright", own), plain("third-party-licences", others)}, err
 }
 
-var licenceFile = regexp.MustCompile(`^(?i:licen[cs]e|copying|notice|patents)(\.txt|\.md|-\w+)?$`)
+var licenceFile = regexp.MustCompile(`^(?i:licen[cs]e|copying|notice|patents)(\.txt|\.md|\.Golang|-\w+)?$`)
 
 func licenceIn(dir string) ([]byte, error) {
 	entries, err := os.ReadDir(dir)

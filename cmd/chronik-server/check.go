@@ -13,7 +13,8 @@ func newCheckCommand() *cobra.Command {
 		Use:   "check",
 		Short: "Check a node's settings and certificates without starting it",
 		Long: `check takes the flags, variables and file that a node takes, and fails if a new node would refuse
-them. It opens no port and does not touch the data, so it can run beside the node before a restart.`,
+them. It opens no port and does not touch the data, so it can run beside the node before a restart.
+In an object store (remote.storage.url) it writes, reads and deletes one small object.`,
 		Example: "  chronik-server config check --config server.properties",
 		Args:    noArguments,
 	}
@@ -26,6 +27,9 @@ them. It opens no port and does not touch the data, so it can run beside the nod
 		log := newLogger(cmd.ErrOrStderr(), cfg.Log)
 		logConfigNotes(log, cfg)
 		if err := cfg.Check(log); err != nil {
+			return err
+		}
+		if _, err := cfg.Remote.Open(cmd.Context(), log); err != nil {
 			return err
 		}
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), "The settings are valid.")

@@ -74,6 +74,8 @@ resources:
 # Fields that replace the chart's, such as runAsUser and fsGroup. OpenShift needs none.
 podSecurityContext: {}
 podAnnotations: {}
+# Additional labels of the pods, such as azure.workload.identity/use: "true".
+podLabels: {}
 nodeSelector: {}
 tolerations: []
 # Empty: the pods prefer separate Kubernetes nodes.

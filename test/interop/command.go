@@ -53,7 +53,7 @@ func parseOptions(args []string) options {
 	set.StringVar(&o.dashboards, "dashboards", "",
 		"directory with Grafana's files in jmx/, strimzi/ or reporter/, whose expressions -suite dashboards runs")
 	set.BoolVar(&o.keep, "keep", false, "keep the broker's data directory and log")
-	set.BoolVar(&o.long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer")
+	set.BoolVar(&o.long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer, tiering")
 	set.BoolVar(&o.ci, "ci", false, "leave out the suites that run nightly, and upgrade only from the newest release")
 	set.IntVar(&o.kafka, "kafka", 0, "run the same suites against so many nodes of Apache Kafka, one or three, to see that they are fair")
 	_ = set.Parse(args) // or it exits

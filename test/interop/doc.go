@@ -15,6 +15,8 @@
 //   - consumers and shares do so for the group protocols of KIP-848 and KIP-932, and run Kafka's group tools.
 //   - security logs all clients in to nodes that enforce ACLs and quotas; securing follows
 //     docs/secure/start.md under load.
+//   - tiering starts MinIO, Garage and Azurite, checks the contract of a store on each, and tiers a topic into it.
+//     It needs micromamba.
 //   - upgrade builds earlier releases from the git history, and upgrades them under load.
 //   - dashboards has Prometheus scrape a cluster, and checks docs/reference/metrics.md and monitoring/.
 //   - bring starts chronik with Kafka's files and variables, and runs operator procedures and failures.
@@ -22,5 +24,5 @@
 // -long makes suites run longer, and -kafka runs transactions, streams, connect, consumers, shares and
 // security against Apache Kafka. Checks of Kafka's behavior must pass on Kafka: one that fails there is wrong.
 //
-// Brokers run as processes. Of their code this package calls only the authorizer and the assignors.
+// Brokers run as processes. Of their code this package calls only the authorizer, the assignors and the object stores.
 package interop

@@ -54,6 +54,7 @@ func suites() []suite {
 		{name: "consumers", install: installMembers, run: runConsumers, stage: ownNodes},
 		{name: "shares", install: installMembers, run: runShares, stage: ownNodes, nightly: true},
 		{name: "security", install: installSecurity, run: runSecurity, stage: ownNodes},
+		{name: "tiering", install: installTiering, run: runTiering, stage: ownNodes},
 		{name: "differential", install: installKafka, run: runDifferential, stage: ownNodes},
 		{name: "access", install: installKafka, run: runAccess, stage: ownNodes, nightly: true},
 		{name: "authorizer", install: installKafka, run: runAuthorizer, stage: ownNodes, nightly: true},

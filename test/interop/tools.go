@@ -3,7 +3,6 @@ package interop
 import (
 	"context"
 	"errors"
-	"os"
 	"os/exec"
 	"path/filepath"
 
@@ -25,6 +24,7 @@ type tools struct {
 	kcat        string
 	prometheus  string // the directory with prometheus and promtool
 	dashboards  string // the directory of -dashboards, or empty
+	stores      storePrograms
 	built       built
 	releases    []release // those that clusters are upgraded from
 	previous    []string  // the chronik-server of each; empty: this is no git checkout
@@ -49,28 +49,8 @@ func installPython(ctx context.Context, t *tools) (err error) {
 	return err
 }
 
-func installKafkaJS(ctx context.Context, t *tools) error {
-	if err := t.Need(ctx, "node", "nodejs"); err != nil {
-		return err
-	}
-	if err := t.Need(ctx, "npm", "npm"); err != nil {
-		return err
-	}
-	lock := filepath.Join(t.Sources, "kafkajs", "package-lock.json")
-	dir, err := t.Installed("kafkajs", lock, func(dir string) error {
-		for _, name := range []string{"package.json", "package-lock.json"} {
-			data, err := os.ReadFile(filepath.Join(t.Sources, "kafkajs", name))
-			if err != nil {
-				return err
-			}
-			if err := os.WriteFile(filepath.Join(dir, name), data, 0o644); err != nil {
-				return err
-			}
-		}
-		return command.Succeed(ctx, line{Dir: dir, Limit: command.InstallMax,
-			Args: []string{"npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"}})
-	})
-	t.nodeModules = filepath.Join(dir, "node_modules")
+func installKafkaJS(ctx context.Context, t *tools) (err error) {
+	t.nodeModules, err = t.Npm(ctx, "kafkajs")
 	return err
 }
 

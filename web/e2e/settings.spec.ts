@@ -19,7 +19,6 @@ test("a topic's setting is previewed, changed and reset", async ({ page, cluster
   const [topic, dialog] = [unique("orders"), page.getByRole("dialog")];
   await cluster.createTopic(topic);
   await page.goto(cluster.url(`/topics/${topic}/settings`));
-  await expect(rowOf(page, "local.retention.ms")).toContainText("No effect");
 
   await edit(page, "retention.ms", hostile.script);
   await expect(dialog.getByRole("alert")).toContainText(`"${hostile.script}" is not a whole number`);
@@ -81,6 +80,7 @@ test("nodes that differ, secrets, restarts, and a node that hangs", async ({ pag
   await screenshots(page, "settings-differ");
 
   await expect(rowOf(page, "delegation.token.secret.key")).toContainText("secretGiven at start");
+  await expect(rowOf(page, "num.io.threads")).toContainText("No effect");
   await button(page, "How to change log.retention.hours").click();
   await expect(page.getByRole("dialog")).toContainText("CHRONIK_LOG_RETENTION_HOURS=");
   await screenshots(page, "setting-restart");

@@ -46,10 +46,7 @@ func (b *Broker) openTiering(ctx context.Context) error {
 	}
 	if store == nil {
 		var err error
-		if store, err = open.Open(*c); err != nil {
-			return fmt.Errorf("remote.storage.url %s: %w", c.URL, err)
-		}
-		if err := b.checkStore(ctx, store, c.URL); err != nil {
+		if store, err = b.config.Remote.Open(ctx, b.logger); err != nil {
 			return err
 		}
 	}
@@ -60,18 +57,6 @@ func (b *Broker) openTiering(ctx context.Context) error {
 	})
 	t.folder = tiering.NewFolder(t.store, b.quorum.Image, b.router)
 	b.tiered = t
-	return nil
-}
-
-// checkStore stops the start if the store refuses this node. One that does not answer must not keep a node down.
-func (b *Broker) checkStore(ctx context.Context, store objstore.Store, url string) error {
-	err := open.Check(ctx, store)
-	if refused, ok := errors.AsType[*objstore.RefusedError](err); ok {
-		return fmt.Errorf("remote.storage.url %s: %w", url, refused)
-	}
-	if err != nil && ctx.Err() == nil {
-		b.logger.Warn("The object store cannot be reached; the node starts, and copies once it can", "url", url, "error", err)
-	}
 	return nil
 }
 

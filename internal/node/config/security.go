@@ -102,6 +102,7 @@ func (s *security) checkLenient() error {
 // decide adds the security configuration to the listeners, the cluster port, the admin listener and the console of c.
 func (s *security) decide(c *Config, from sources) (err error) {
 	s.addSecretFile("the configuration has a secret", from.secretFile)
+	s.addSecretFile(remoteCredentials, s.given.text(remoteCredentials))
 	for i := range c.Listeners {
 		l := &c.Listeners[i]
 		if err := s.of(l.Name).protect(l); err != nil {

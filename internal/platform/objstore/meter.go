@@ -36,7 +36,8 @@ type Counts struct {
 type Stats struct {
 	Ops [OpsEnd]Counts
 	// FailingSince is when the first of the current failures began, or zero while the store works. Any success ends
-	// them, except that only a write ends failures to write: a full or read-only store still answers reads.
+	// them, except that only a write ends failures to write: a full or read-only store still answers reads. They are also
+	// forgotten when no call has failed for ten minutes, since a node may have no reason to make another.
 	FailingSince time.Time
 	LastError    error // nil while the store works
 }
@@ -46,6 +47,8 @@ const (
 	callTimeMax       = 30 * time.Second
 	bytesPerSecondMin = 256 << 10
 	transferTimeMax   = 5 * time.Minute
+	// failureMemory is longer than any call, so that failures are not forgotten while calls hang.
+	failureMemory = 10 * time.Minute
 	// PageKeys is how many keys one request to S3 lists or deletes.
 	PageKeys = 1000
 )
@@ -57,6 +60,7 @@ type Meter struct {
 		sync.Mutex
 		stats      Stats
 		putFailing bool
+		failed     time.Time // the last time
 	}
 }
 
@@ -67,7 +71,18 @@ func Metered(store Store) *Meter { return &Meter{store: store} }
 func (m *Meter) Stats() Stats {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.forgetLocked()
 	return m.mu.stats
+}
+
+func (m *Meter) forgetLocked() {
+	if time.Since(m.mu.failed) > failureMemory {
+		m.recoverLocked()
+	}
+}
+
+func (m *Meter) recoverLocked() {
+	m.mu.stats.FailingSince, m.mu.stats.LastError, m.mu.putFailing = time.Time{}, nil, false
 }
 
 func (m *Meter) Put(ctx context.Context, key string, data []byte) error {
@@ -121,7 +136,8 @@ func (m *Meter) List(caller context.Context, prefix string) iter.Seq2[Entry, err
 		began, waited, entries := time.Now(), time.Duration(0), 0
 		for entry, err := range m.store.List(ctx, prefix) {
 			timer.Stop()
-			if waited += time.Since(began); err != nil {
+			waited += time.Since(began)
+			if err != nil {
 				if ctx.Err() != nil && caller.Err() == nil {
 					err = overdue(OpList, callTimeMax)
 				}
@@ -129,12 +145,14 @@ func (m *Meter) List(caller context.Context, prefix string) iter.Seq2[Entry, err
 				yield(Entry{}, err)
 				return
 			}
-			if entries++; entries%PageKeys == 0 {
+			entries++
+			if entries%PageKeys == 0 {
 				m.count(caller, OpList, 0, waited, nil)
 				waited = 0
 			}
 			more := yield(entry, nil)
-			if began = time.Now(); !more {
+			began = time.Now()
+			if !more {
 				break
 			}
 			timer.Reset(callTimeMax)
@@ -172,11 +190,12 @@ func (m *Meter) count(caller context.Context, op Op, bytes int, took time.Durati
 			s.Ops[op].Bytes += int64(bytes)
 		}
 		if op == OpPut || !m.mu.putFailing {
-			s.FailingSince, s.LastError, m.mu.putFailing = time.Time{}, nil, false
+			m.recoverLocked()
 		}
 	case !errors.Is(caller.Err(), context.Canceled):
 		s.Ops[op].Errors++
-		s.LastError, m.mu.putFailing = err, m.mu.putFailing || op == OpPut
+		m.forgetLocked()
+		s.LastError, m.mu.putFailing, m.mu.failed = err, m.mu.putFailing || op == OpPut, time.Now()
 		if s.FailingSince.IsZero() {
 			s.FailingSince = time.Now().Add(-took)
 		}

@@ -16,7 +16,7 @@ spec:
   template:
     metadata:
       # It lacks the nodes' labels, which Services select. A service mesh's sidecar would never end.
-      labels: {sidecar.istio.io/inject: "false"}
+      labels: {{ merge (dict "sidecar.istio.io/inject" "false") (.Values.podLabels | default dict) | toJson }}
       annotations:
         linkerd.io/inject: disabled
         chronik/settings: | {{- include "chronik.settings" . | trim | nindent 10 }}

@@ -23,7 +23,7 @@ spec:
     matchLabels: {{ include "chronik.labels" . }}
   template:
     metadata:
-      labels: {{ include "chronik.labels" . }}
+      labels: {{ merge (include "chronik.labels" . | fromYaml) (.Values.podLabels | default dict) | toJson }}
       annotations:
         chronik/settings: | {{- include "chronik.settings" . | trim | nindent 10 }}
         kubectl.kubernetes.io/default-container: kafka

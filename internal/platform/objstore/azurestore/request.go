@@ -68,7 +68,8 @@ func (s *Store) send(ctx context.Context, r request) error {
 
 func (s *Store) attempt(ctx context.Context, a account, r request) (retry bool, err error) {
 	u := *a.endpoint
-	if u.Path += "/" + s.container; r.key != "" {
+	u.Path += "/" + s.container
+	if r.key != "" {
 		u.Path += "/" + s.prefix + r.key
 	}
 	u.RawPath = strings.ReplaceAll(u.EscapedPath(), "+", "%2B")

@@ -206,8 +206,8 @@ func (s *Store) readDir(ctx context.Context, prefix string) ([]vfs.Info, error) 
 	}
 	infos, err := s.fs.ReadDir(s.path(prefix))
 	if err != nil && prefix == "" {
-		if err := s.checkRoot(); err != nil {
-			return nil, s.explain("list", s.root, err)
+		if notDir, ok := errors.AsType[*objstore.RefusedError](s.checkRoot()); ok {
+			return nil, notDir
 		}
 	}
 	if err := s.explain("list", prefix, err); err != nil && !errors.Is(err, objstore.ErrNotFound) {

@@ -1,0 +1,189 @@
+package interop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+)
+
+// tieredTopic takes one partition through its life in an object store, with Kafka's tools.
+type tieredTopic struct {
+	*ownCluster
+	box   *toolbox
+	store objstore.Store
+	// committed has the records of the committed transactions, as the console consumer prints them.
+	committed []string
+}
+
+const tieredName = "tiered"
+
+func (t *tieredTopic) run() {
+	for _, step := range []struct {
+		name string
+		do   func(*check)
+	}{
+		{"kafka-configs turns tiering on under load", t.turnsOn},
+		{"get-offsets: the special times, and a time in the store", t.getsOffsets},
+		{"a read_committed consumer reads from the beginning", t.consumes},
+		{"a share consumer reads from the beginning", t.shares},
+		{"delete-records moves the start within the store", t.deletesRecords},
+		{"kafka-configs turns tiering off under load, and the objects go", t.turnsOff},
+	} {
+		if !t.check(step.name, step.do) {
+			return
+		}
+	}
+}
+
+func (t *tieredTopic) tool(c *check, format string, args ...any) toolResult {
+	return t.box.tool(c, strings.ReplaceAll(fmt.Sprintf(format, args...), "@", tieredName), "--bootstrap-server", t.Bootstrap())
+}
+
+func (t *tieredTopic) configure(c *check, settings string) toolResult {
+	return t.tool(c, "configs --alter --topic @ --add-config %s", settings)
+}
+
+var listedOffset = regexp.MustCompile(`(?m)^` + tieredName + `:0:(\d+)$`)
+
+// offset returns -1 if there is none.
+func (t *tieredTopic) offset(c *check, time string) int {
+	if found := listedOffset.FindStringSubmatch(t.tool(c, "get-offsets --topic @ --time %s", time).succeeds()); found != nil {
+		return c.Number(found[1])
+	}
+	return -1
+}
+
+func (t *tieredTopic) awaitOffset(c *check, when string, holds func(int) bool) {
+	c.within(2*propagationMax, 200*time.Millisecond, func() error {
+		offset := t.offset(c, when)
+		return errorUnless(holds(offset), "the offset %s is %d", when, offset)
+	})
+}
+
+// underLoad runs do while a producer writes transactions of 100 KB, and aborts every third.
+func (t *tieredTopic) underLoad(c *check, do func()) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(t.Addrs()...), kgo.TransactionalID("load"), kgo.DefaultProduceTopic(tieredName),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0))
+	c.NoError(err)
+	defer client.Close()
+	load, stop := context.WithCancel(c.Ctx)
+	var loadErr error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for n := 0; loadErr == nil && cluster.Sleep(load, 40*time.Millisecond) == nil; n++ {
+			loadErr = t.transact(c.Ctx, client, n%3 != 1)
+		}
+	}()
+	finish := func() { stop(); <-done }
+	defer finish() // also if do fails the check
+	do()
+	finish()
+	c.NoError(loadErr)
+}
+
+func (t *tieredTopic) transact(ctx context.Context, client *kgo.Client, commit bool) error {
+	ctx, cancel := context.WithTimeout(ctx, propagationMax)
+	defer cancel()
+	records := make([]*kgo.Record, 10)
+	for i := range records {
+		records[i] = &kgo.Record{Key: make([]byte, 10_000), Value: fmt.Append(nil, commit, "-", len(t.committed)+i)}
+	}
+	err := errors.Join(client.BeginTransaction(), client.ProduceSync(ctx, records...).FirstErr(),
+		client.EndTransaction(ctx, kgo.TransactionEndTry(commit)))
+	for _, r := range records {
+		if commit {
+			t.committed = append(t.committed, fmt.Sprintf("Offset:%d\t%s", r.Offset, r.Value))
+		}
+	}
+	return err
+}
+
+func (t *tieredTopic) turnsOn(c *check) {
+	t.tool(c, "topics --create --topic @ --replication-factor 3 --config segment.bytes=1048576").succeeds()
+	t.awaitFullISR(c, tieredName)
+	t.underLoad(c, func() {
+		t.awaitOffset(c, "latest", func(offset int) bool { return offset > 50 })
+		t.configure(c, "remote.storage.enable=true,local.retention.bytes=1").succeeds()
+		t.awaitOffset(c, "earliest-local", func(offset int) bool { return offset > 200 })
+	})
+}
+
+func (t *tieredTopic) getsOffsets(c *check) {
+	end := t.offset(c, "latest")
+	t.awaitOffset(c, "earliest-pending-upload", func(offset int) bool { return offset >= end })
+	end = t.offset(c, "latest") // with the last marker
+	t.awaitOffset(c, "latest-tiered", func(offset int) bool { return offset == end-1 })
+	c.Equal("the earliest offset", t.offset(c, "earliest"), 0)
+	c.Equal("the offset at time 1", t.offset(c, "1"), 0)
+}
+
+// reads checks the committed records from the log's start on.
+func (t *tieredTopic) reads(c *check, want []string) {
+	out := t.tool(c, "console-consumer --topic @ --partition 0 --offset earliest --isolation-level read_committed --max-messages %d "+
+		"--timeout-ms 30000 --formatter-property print.offset=true", len(want)).succeeds()
+	got := slices.DeleteFunc(strings.Split(out, "\n"), func(line string) bool { return !strings.HasPrefix(line, "Offset:") })
+	c.Equal("the records", text(got), text(want))
+}
+
+func (t *tieredTopic) consumes(c *check) { t.reads(c, t.committed) }
+
+func (t *tieredTopic) shares(c *check) {
+	t.tool(c, "configs --alter --group @ --add-config share.auto.offset.reset=earliest,share.isolation.level=read_committed").succeeds()
+	out := t.tool(c, "console-share-consumer --group @ --topic @ --max-messages 100 --timeout-ms 60000 "+
+		"--formatter-property print.offset=true").succeeds()
+	c.Equal("the first records are read", strings.Contains(out, text(t.committed[:100])), true)
+}
+
+// from returns the committed records from an offset on.
+func (t *tieredTopic) from(start int) []string {
+	return slices.DeleteFunc(slices.Clone(t.committed), func(record string) bool {
+		offset, _ := strconv.Atoi(strings.TrimPrefix(strings.Fields(record)[0], "Offset:"))
+		return offset < start
+	})
+}
+
+func (t *tieredTopic) deletesRecords(c *check) {
+	const start = 115 // inside a transaction
+	request := c.writeFile(filepath.Join(t.Dir, "delete.json"),
+		fmt.Sprintf(`{"version":1,"partitions":[{"topic":%q,"partition":0,"offset":%d}]}`, tieredName, start))
+	t.tool(c, "delete-records --offset-json-file %s", request).succeeds(fmt.Sprintf(`low_watermark: %d$`, start))
+	c.Equal("the earliest offset", t.offset(c, "earliest"), start)
+	t.reads(c, t.from(start))
+}
+
+func (t *tieredTopic) turnsOff(c *check) {
+	// Only this topic has large objects among the logs.
+	large := func() (count int) {
+		for e, err := range t.store.List(c.Ctx, "") {
+			c.NoError(err)
+			if strings.Contains(e.Key, "/logs/") && e.Size > 100_000 {
+				count++
+			}
+		}
+		return count
+	}
+	c.Equal("the store has objects", large() > 0, true)
+	local := t.offset(c, "earliest-local")
+	t.underLoad(c, func() {
+		t.configure(c, "remote.storage.enable=false").fails("remote.log.delete.on.disable")
+		t.configure(c, "remote.storage.enable=false,remote.log.delete.on.disable=true").succeeds()
+		t.awaitOffset(c, "latest-tiered", func(offset int) bool { return offset == -1 })
+		t.awaitOffset(c, "earliest", func(offset int) bool { return offset >= local })
+		end := t.offset(c, "latest")
+		t.awaitOffset(c, "latest", func(offset int) bool { return offset > end+30 })
+	})
+	t.reads(c, t.from(t.offset(c, "earliest")))
+	c.within(2*propagationMax, 200*time.Millisecond, func() error { return errorUnless(large() == 0, "objects of the topic are left") })
+}
