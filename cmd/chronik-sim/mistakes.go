@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,12 +63,15 @@ type search struct {
 	unplanted []sim.Result
 }
 
-// newSearch selects the seeds that can find a mistake: those with transactions, with a group, or with neither.
+// newSearch selects the seeds that can find a mistake: those with transactions, with a group or with neither, and
+// with an object store if it needs one.
 func newSearch(ctx context.Context, o options) search {
 	m, _ := mistakes.ByName(o.plant)
 	o.groups = o.groups || m.Groups
 	h := search{seeds: newSequence(ctx, o)}
-	h.seeds.only = func(seed uint64) bool { return o.groups || sim.Transactional(seed) == m.Transactional }
+	h.seeds.only = func(seed uint64) bool {
+		return o.groups || sim.Transactional(seed) == m.Transactional && (sim.Tiered(seed) || !m.Tiered && !o.tiered)
+	}
 	return h
 }
 
@@ -153,7 +157,8 @@ func findAll(ctx context.Context, build *mistakes.Build, program string, o optio
 		return false, err
 	}
 	all := searchAll{build: build, program: program, o: o, log: log, line: newProgress(log)}
-	for _, m := range mistakes.Table() {
+	table := slices.DeleteFunc(mistakes.Table(), func(m mistakes.Mistake) bool { return o.tiered && !m.Tiered })
+	for _, m := range table {
 		look := all.simulate
 		if m.Test != "" {
 			look = all.test
@@ -172,7 +177,7 @@ func findAll(ctx context.Context, build *mistakes.Build, program string, o optio
 	var b strings.Builder
 	printUnplanted(&b, all.unplanted, o)
 	fmt.Fprintf(&b, "\n%d planted mistakes, %d not found, %s seeds in %s\n",
-		len(mistakes.Table()), all.missing, grouped(all.seeds), time.Since(began).Round(time.Second))
+		len(table), all.missing, grouped(all.seeds), time.Since(began).Round(time.Second))
 	_, err = io.WriteString(out, b.String())
 	return all.missing == 0 && len(all.unplanted) == 0 && ctx.Err() == nil, err
 }

@@ -18,6 +18,7 @@ type options struct {
 	workers     int
 	calm, stop  bool
 	groups      bool
+	tiered      bool
 
 	replays bool
 	replay  uint64
@@ -63,6 +64,7 @@ func parse(args []string, log io.Writer) (options, error) {
 	flags.IntVar(&o.workers, "workers", runtime.NumCPU(), "run seeds in `W` processes")
 	flags.BoolVar(&o.calm, "calm", false, "run without faults")
 	flags.BoolVar(&o.groups, "groups", false, "give each run a group with members: a consumer, Streams or share group")
+	flags.BoolVar(&o.tiered, "tiered", false, "skip the seeds without an object store; with -plants, also the mistakes that need none")
 	flags.BoolVar(&o.stop, "stop", false, "stop at the first violation")
 	flags.Uint64Var(&o.replay, "replay", 0, "print the trace of `SEED` with a column for each node, then its result and hash")
 	name := flags.String("plant", "", "plant the mistake `NAME` and run seeds until it is found; \"list\" lists the names")
@@ -105,6 +107,8 @@ func (o *options) check(rest []string, given map[string]bool) error {
 		return errors.New("-minutes: more than 0")
 	case o.plants && (given["plant"] || o.replays || o.groups):
 		return errors.New("-plants goes through all mistakes: not with -plant or -replay, nor with -groups")
+	case o.tiered && o.groups:
+		return errors.New("-tiered: runs with a group have no object store")
 	case o.replays && (given["seeds"] || given["from"] || given["minutes"] || o.stop):
 		return errors.New("-replay runs one seed: not with -seeds, -from, -minutes or -stop")
 	case o.plant == "":

@@ -61,6 +61,12 @@ func statRows(s sim.Stats) []row {
 		{"  redelivered", s.Redeliveries},
 		{"  accepted or rejected", s.ShareAcks},
 		{"  dead letters", s.DeadLetters},
+		{"calls to the object store failed", s.FailedCalls},
+		{"remote logs committed", s.Manifests},
+		{"local starts raised", s.Evictions},
+		{"leaders started over", s.Skips},
+		{"restore points", s.RestorePoints},
+		{"objects swept", s.Swept},
 		{"events", s.Events},
 	}
 }

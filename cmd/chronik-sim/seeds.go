@@ -48,6 +48,9 @@ type sequence struct {
 
 func newSequence(ctx context.Context, o options) *sequence {
 	s := &sequence{ctx: ctx, o: o, next: o.from}
+	if o.tiered {
+		s.only = sim.Tiered
+	}
 	if o.during > 0 {
 		s.ends = time.Now().Add(o.during)
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -22,10 +23,18 @@ func (c *cluster) changeMinInsync() {
 
 func (c *cluster) setTopicConfig(i int, name, value string) {
 	c.w.note(-1, "partition %d: "+name+" becomes "+value, int64(i))
-	resource := meta.Resource{Type: meta.TopicResource, Name: c.topics[i]}
-	c.submitBriefly(controller.AlterConfigs{Resources: []controller.AlterResource{{
-		Resource: resource, Ops: []controller.ConfigOp{{Name: name, Value: &value}},
-	}}}, func(image *meta.Image) bool { return image.Configs.Of(resource)[name] == value })
+	c.setTopicConfigs(i, map[string]string{name: value})
+}
+
+func (c *cluster) setTopicConfigs(i int, values map[string]string) {
+	change := controller.AlterResource{Resource: meta.Resource{Type: meta.TopicResource, Name: c.topics[i]}}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		change.Ops = append(change.Ops, controller.ConfigOp{Name: name, Value: new(values[name])})
+	}
+	c.submitBriefly(controller.AlterConfigs{Resources: []controller.AlterResource{change}}, func(image *meta.Image) bool {
+		now := image.Configs.Of(change.Resource)
+		return !slices.ContainsFunc(change.Ops, func(op controller.ConfigOp) bool { return now[op.Name] != *op.Value })
+	})
 }
 
 // reassign moves a partition to random replicas, perhaps one more or fewer, or cancels its reassignment.
@@ -151,12 +160,16 @@ func (c *cluster) deleteRecords() {
 		return
 	}
 	h := p.replicas[i]
-	if _, leads := h.machine.Leads(); !leads || h.machine.HighWatermark() <= h.log.start {
+	l, mark := &c.checkers.partitions[i].committed, h.machine.HighWatermark()
+	_, leads := h.machine.Leads()
+	if c.store != nil && leads && l.find(mark) > 0 { // the other runs are those of a release without starts in the metadata
+		p.advanceLogStart(i, l.batches[c.w.rng.IntN(l.find(mark))].NextOffset())
+	}
+	if c.store != nil || !leads || mark <= h.log.start {
 		return
 	}
 	to := h.log.start + model.Offset(c.w.rng.Int64N(int64(h.machine.HighWatermark()-h.log.start)))
 	h.log.advanceStart(to)
-	l := &c.checkers.partitions[i].committed
 	l.start = max(l.start, h.log.start)
 }
 

@@ -27,13 +27,15 @@ const (
 	onMarker                      // a leader has appended a marker
 	onAssigned                    // a coordinator has written records for a group member's request
 	onAcknowledged                // a leader has taken a share consumer's acknowledgement
+	onUploaded                    // a leader has written a manifest, which is not committed yet
+	onCut                         // a leader has reported its offsets for a restore point
 	triggerCount
 )
 
 func (m trigger) String() string {
 	return [...]string{
 		"propose", "elected", "answer", "agreed", "normal", "commit", "register", "vote", "join", "append", "read",
-		"loaded", "decided", "marker", "assigned", "acknowledged",
+		"loaded", "decided", "marker", "assigned", "acknowledged", "uploaded", "cut",
 	}[m]
 }
 

@@ -33,6 +33,14 @@ func (l *committedLog) end() model.Offset {
 	return l.batches[len(l.batches)-1].NextOffset()
 }
 
+// newest returns the greatest timestamp.
+func (l *committedLog) newest() (t model.Timestamp) {
+	for _, b := range l.batches {
+		t = max(t, b.MaxTimestamp())
+	}
+	return t
+}
+
 // find returns the index of the batch that contains an offset.
 func (l *committedLog) find(o model.Offset) int {
 	return sort.Search(len(l.batches), func(i int) bool { return l.batches[i].NextOffset() > o })
@@ -63,6 +71,7 @@ type checkers struct {
 
 	ThrottleSparesISR throttleSparesISR
 	Transactions      transactionChecker
+	Tiers             tierChecker
 	// Owners and Deliveries are nil where the run has no group.
 	Owners     *ownershipChecker
 	Deliveries *deliveryChecker
@@ -97,7 +106,7 @@ func newCheckers(c *cluster, partitions int) *checkers {
 			Order:         perPartitionOrder{last: map[model.ProducerID]record.Batch{}},
 		})
 	}
-	k.Transactions = newTransactionChecker()
+	k.Transactions, k.Tiers = newTransactionChecker(), newTierChecker(partitions)
 	k.LeaseExclusive.fenced = map[registration]bool{}
 	k.ElectionSafety.leaders = map[uint64]int{}
 	k.ImagesAgree.hashes = map[uint64]uint64{}

@@ -22,6 +22,7 @@ import (
 type cluster struct {
 	w        *world
 	net      *network
+	store    *store // nil if the run has none
 	nodes    []*node
 	checkers *checkers
 	stats    Stats
@@ -87,6 +88,9 @@ func newCluster(w *world, pl *plan) *cluster {
 	c.proposed = make([][]proposal, len(c.topics))
 	c.net = newNetwork(c, pl.nodes)
 	c.net.delay.min, c.net.delay.max = 100*time.Microsecond, pl.delayMax
+	if pl.tiered != nil {
+		c.store = &store{c: c, objects: map[string]*object{}}
+	}
 	c.checkers = newCheckers(c, len(c.topics))
 	voters := make([]model.NodeID, pl.voters)
 	for i := range voters {
@@ -139,6 +143,9 @@ func (c *cluster) observe(node int, image *meta.Image) {
 	}
 	old := c.newest
 	c.newest = image
+	if image.Bucket.Newest != old.Bucket.Newest {
+		c.checkers.Tiers.checkPoint(c.checkers, &image.Bucket)
+	}
 	delta := meta.Diff(old, image)
 	for _, id := range delta.Brokers {
 		before, now := old.Brokers.ByID(id), image.Brokers.ByID(id)
@@ -166,6 +173,9 @@ func (c *cluster) observePartition(old, image *meta.Image, topic *meta.Topic) {
 	}
 	before := &was.Partitions[0]
 	c.checkers.partitions[i].Moves.check(c.checkers, i, before, is)
+	if c.store != nil {
+		c.checkers.Tiers.checkChange(c.checkers, i, old, image)
+	}
 	if isUnclean(before, is) {
 		c.w.note(-1, fmt.Sprintf("partition %d: an unclean election, %v in sync before", i, before.ISR))
 		c.checkers.UncleanElections.check(c.checkers, i, old, image, topic)
@@ -267,9 +277,19 @@ func (c *cluster) createTopics() {
 		if c.relaxed[i] {
 			configs["flush.messages"] = new("1000000")
 		}
+		if c.store != nil && i < c.plan.partitions {
+			for name, value := range c.plan.tiered.topicSettings(i) {
+				configs[name] = &value
+			}
+		} else if c.store != nil {
+			configs["cleanup.policy"] = new("compact")
+		}
 		command.Topics = append(command.Topics, controller.CreateTopic{
 			Name: name, Partitions: 1, ReplicationFactor: int16(c.plan.factor), Configs: configs,
 		})
 	}
 	c.submitUntil(command, func(i *meta.Image) bool { return i.Topics.Len() == len(c.topics) })
+	if c.store != nil {
+		c.submitUntil(controller.UpdateBucket{Next: meta.Bucket{Generation: 1, ID: bucketID}}, func(i *meta.Image) bool { return i.Bucket.ID != "" })
+	}
 }

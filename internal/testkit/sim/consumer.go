@@ -44,6 +44,7 @@ func (r *consumer) poll() {
 				return
 			}
 			k := r.c.checkers
+			r.offset = max(r.offset, p.replicas[r.partition].log.start)
 			for _, b := range batches {
 				if !k.partitions[r.partition].Reads.check(k, p.node.index, r.partition, b) {
 					return

@@ -21,6 +21,9 @@ type partitionLog struct {
 
 	// producers is the producer state. It is not durable, but rebuilt from the batches.
 	producers *storage.Producers
+	// removed has the batches below start if keepsProducers is set. They stand for a producer snapshot.
+	removed        []record.Batch
+	keepsProducers bool
 }
 
 func newPartitionLog() *partitionLog {
@@ -47,6 +50,16 @@ func (l *partitionLog) RemovedTombstones() (model.Offset, int64) { return 0, 0 }
 // EpochEnd implements replica.Log.
 func (l *partitionLog) EpochEnd(e model.LeaderEpoch) (model.LeaderEpoch, model.Offset) {
 	return l.epochs.EndOf(e, l.start, l.EndOffset())
+}
+
+// EpochAt implements replica.StartLog.
+func (l *partitionLog) EpochAt(o model.Offset) (epoch model.LeaderEpoch, known bool) {
+	for e, start := range l.epochs.All() {
+		if start <= o {
+			epoch, known = e, true
+		}
+	}
+	return epoch, known
 }
 
 // appendLeader appends a copy of a client's batch with its offset and epoch set. The epoch's start is already recorded.
@@ -81,19 +94,26 @@ func (l *partitionLog) from(o model.Offset, count int) []record.Batch {
 	return l.batches[i:min(i+count, len(l.batches))]
 }
 
+// between returns the batches that begin in [from, to).
+func (l *partitionLog) between(from, to model.Offset) []record.Batch {
+	return l.batches[l.at(from):l.at(max(from, to))]
+}
+
 // truncate cuts the log and its leader epochs back to end.
 func (l *partitionLog) truncate(end model.Offset) {
 	l.batches = slices.Clone(l.batches[:l.at(end)])
 	l.epochs.TruncateEnd(end)
 	if len(l.batches) == 0 {
 		l.start = min(l.start, end)
+		l.removed = slices.DeleteFunc(slices.Clone(l.removed), func(b record.Batch) bool { return b.BaseOffset() >= end })
 	}
 	l.synced = min(l.synced, l.EndOffset())
 	l.rebuild()
 }
 
-// startOver drops everything and begins at start.
-func (l *partitionLog) startOver(start model.Offset) {
+// startOver drops everything and begins at start, with the producers of the batches below it.
+func (l *partitionLog) startOver(start model.Offset, removed []record.Batch) {
+	l.removed = slices.Clip(removed)
 	l.batches, l.epochs, l.start, l.synced = nil, storage.Epochs{}, start, start
 	l.rebuild()
 }
@@ -107,18 +127,20 @@ func (l *partitionLog) advanceStart(start model.Offset) {
 	if i > 0 && l.batches[i-1].NextOffset() > start {
 		i-- // keep the batch that contains start
 	}
+	if l.keepsProducers {
+		l.removed = append(l.removed, l.batches[:i]...)
+	}
 	l.start = start
 	l.batches = slices.Clone(l.batches[i:])
 	if len(l.batches) > 0 {
 		l.start = l.batches[0].BaseOffset()
 	}
-	l.synced = max(l.synced, l.start)
 	l.epochs.TruncateStart(l.start)
 }
 
 func (l *partitionLog) rebuild() {
 	l.producers = storage.NewProducers()
-	for _, b := range l.batches {
+	for _, b := range slices.Concat(l.removed, l.batches) {
 		l.producers.Add(b)
 	}
 }

@@ -78,7 +78,11 @@ func (p *process) performEffect(i int, h *hostedReplica, e *replica.Effect) {
 	case replica.Append:
 		p.appendIncoming(i, h)
 	case replica.Send:
-		p.send(i, e.Node, e.Message, nil)
+		var producers []record.Batch
+		if e.Message.StartOver && e.Message.TakesProducers {
+			producers = h.log.removed
+		}
+		p.send(i, e.Node, e.Message, producers)
 	case replica.Committed:
 		p.committed(i, h)
 	case replica.Propose:
@@ -92,7 +96,7 @@ func (p *process) performEffect(i int, h *hostedReplica, e *replica.Effect) {
 
 func (p *process) truncate(i int, h *hostedReplica, e *replica.Effect) {
 	now := p.clock
-	to, over := e.Offset, e.Kind == replica.StartOver
+	to, over, producers := e.Offset, e.Kind == replica.StartOver, h.incoming
 	lost := len(h.log.batches) - h.log.at(to)
 	p.w.note(p.node.index, "partition %d: truncates to %d, %d batches", int64(i), int64(to), int64(lost))
 	if lost > 0 {
@@ -100,7 +104,7 @@ func (p *process) truncate(i int, h *hostedReplica, e *replica.Effect) {
 	}
 	p.node.disk.submit(operation{process: p, change: func() {
 		if over {
-			h.log.startOver(to)
+			h.log.startOver(to, producers)
 		} else {
 			h.log.truncate(to)
 		}
@@ -253,6 +257,9 @@ func (p *process) receive(i int, from model.NodeID, m replica.Message, batches [
 		for _, b := range batches {
 			m.NewestEpoch = max(m.NewestEpoch, b.LeaderEpoch())
 		}
+	}
+	if m.Kind == replica.Position {
+		m.TakesProducers = p.c.store != nil // the other runs are those of an older release
 	}
 	if m.Kind == replica.Agreed {
 		p.c.ambush(onAgreed, p.node, i)

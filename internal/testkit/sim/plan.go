@@ -46,6 +46,8 @@ type plan struct {
 	// group is nil if the run has no group with members.
 	group    *groupPlan
 	requests requestPlan
+	// tiered is nil if the run has no object store.
+	tiered *tierPlan
 
 	ambushes     uint32 // a bit for each trigger
 	ambushChance float64
@@ -120,7 +122,7 @@ func (p *plan) String() string {
 	for i, f := range p.faults {
 		names[i] = f.name
 	}
-	return p.transactional.String() + p.group.String() + fmt.Sprintf(
+	return p.transactional.String() + p.group.String() + p.tiered.String() + fmt.Sprintf(
 		"%d nodes, %d voters, %d partitions of %d replicas, min.insync %d, relaxed %t, sees death %t, prefers %t, raises %t, "+
 			"faults [%s] every %s, ambushes %s, loss %g, double %g, breaks %g, stale %g, delays to %s, syncs to %s",
 		p.nodes, p.voters, p.partitions, p.factor, p.minInsync, p.relaxed, p.detectsDeadLeader, p.autoLeaderRebalance, p.upgradesMetadata,
@@ -136,6 +138,8 @@ func (p *plan) has(m trigger) bool {
 		return p.transactional != nil
 	case onAssigned, onAcknowledged:
 		return p.group != nil
+	case onUploaded, onCut:
+		return p.tiered != nil
 	default:
 		return true
 	}

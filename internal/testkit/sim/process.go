@@ -60,6 +60,8 @@ type process struct {
 
 	gate          *throttle.Gate[throttleKey]
 	throttleAlarm alarm
+
+	sweptAt *meta.Image // when the last sweep was due
 }
 
 // hostedReplica is a replica's state machine with its log and the requests that wait on it.
@@ -84,6 +86,7 @@ type hostedReplica struct {
 	proposalsFrom time.Duration
 	// shares is the share partition of the last epoch in which it led, in runs with a share group.
 	shares *sharePartition
+	copier copier
 }
 
 // waiter waits until everything below end is committed.
@@ -127,6 +130,9 @@ func (p *process) begin() {
 	p.ticker.began = p.w.now - p.w.between(0, quorum.TickInterval)
 	p.every(p.w.between(0, p.c.timing.heartbeat), p.c.timing.heartbeat, p.heartbeat)
 	p.every(0, 300*time.Millisecond, p.maybeRegister)
+	if p.c.store != nil {
+		p.beginTiering()
+	}
 	p.sync() // recovery syncs what it found
 	d.submit(operation{process: p, change: func() {}, done: func() { p.recovered = true }})
 	p.processReady()
@@ -393,6 +399,9 @@ func (p *process) applyPartitions(image *meta.Image) {
 			h = p.open(i)
 		}
 		p.c.checkers.EpochsForward.check(p.c.checkers, p.node.index, i, view.LeaderEpoch)
+		if p.c.store != nil {
+			p.followStart(i, topic, &view)
+		}
 		before, led := h.machine.Leads()
 		h.machine.Apply(view, p.clock())
 		epoch, leads := h.machine.Leads()
@@ -436,6 +445,7 @@ func (p *process) open(i int) *hostedReplica {
 	d := p.node.disk
 	if d.logs[i] == nil {
 		d.logs[i] = newPartitionLog()
+		d.logs[i].keepsProducers = p.c.store != nil
 	}
 	l := d.logs[i]
 	h := &hostedReplica{log: l, reading: make([]bool, len(p.c.nodes)), committedIn: model.NoLeaderEpoch}

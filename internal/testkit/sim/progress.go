@@ -61,6 +61,9 @@ func (c *cluster) checkProgress() {
 	if c.txnLog >= 0 && !operatorNeeded {
 		k.Transactions.checkEnd(k)
 	}
+	if c.store != nil && !operatorNeeded && !c.w.halted {
+		k.Tiers.checkEnd(k)
+	}
 	if c.plan.group != nil && !operatorNeeded {
 		k.Owners.checkEnd(k)
 		k.Deliveries.checkEnd(k)

@@ -36,12 +36,18 @@ func (l *partitionLog) aborted(b record.Batch) bool {
 	if !b.Attributes().Transactional() || b.Attributes().Control() {
 		return false
 	}
-	for _, next := range l.batches[l.at(b.NextOffset()):] {
+	marker := markerOf(l.batches[l.at(b.NextOffset()):], b)
+	return marker != nil && !isCommitMarker(marker)
+}
+
+// markerOf returns the first marker of b's producer among some batches, or nil.
+func markerOf(batches []record.Batch, b record.Batch) record.Batch {
+	for _, next := range batches {
 		if next.Attributes().Control() && next.ProducerID() == b.ProducerID() {
-			return !isCommitMarker(next)
+			return next
 		}
 	}
-	return false
+	return nil
 }
 
 // isCommitMarker reports whether a control batch commits its transaction.
@@ -74,6 +80,9 @@ func (r *committedConsumer) poll() {
 			batches, ok := p.fetchStable(r.partition, r.offset)
 			if !ok || w.chance(0.1) {
 				r.from = c.leaderKnownTo(w.rng.IntN(len(c.nodes)), r.partition)
+			}
+			if ok {
+				r.offset = max(r.offset, p.replicas[r.partition].log.start)
 			}
 			r.behind = len(batches) > 0
 			for _, b := range batches {

@@ -43,6 +43,9 @@ func Run(o Options) Result {
 	case Transactional(o.Seed):
 		pl.addTransactions(mathrand.New(mathrand.NewPCG(o.Seed, 3)))
 	}
+	if !o.Groups && Tiered(o.Seed) {
+		pl.addTiering(mathrand.New(mathrand.NewPCG(o.Seed, 5)))
+	}
 	c := newCluster(w, pl)
 	w.trace.begin(pl.nodes)
 	w.note(-1, fmt.Sprintf("seed %d: %s", o.Seed, pl))
@@ -91,6 +94,9 @@ func (c *cluster) run() {
 	}
 	w.runUntil(c.plan.faultsEnd)
 	c.heal()
+	if c.store != nil {
+		w.after(recoveryMax-garbageMax, func() { c.checkers.Tiers.findGarbage(c.checkers) })
+	}
 	w.runUntil(c.plan.faultsEnd + recoveryMax)
 	c.checkProgress()
 }

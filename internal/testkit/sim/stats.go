@@ -49,6 +49,14 @@ type Stats struct {
 	Redeliveries   int
 	ShareAcks      int // accepts and rejects confirmed to share consumers
 	DeadLetters    int
+
+	// In runs with an object store.
+	FailedCalls   int
+	Manifests     int // committed
+	Evictions     int // local starts raised
+	Skips         int // leaders that started over after the remote log
+	RestorePoints int
+	Swept         int // objects
 }
 
 // Add adds each counter of o to s.

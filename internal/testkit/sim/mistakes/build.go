@@ -123,7 +123,8 @@ func (b *Build) findSeed(ctx context.Context, program string, m Mistake) (output
 	failure := regexp.MustCompile(`seed (\d+): ` + regexp.QuoteMeta(m.Kind) + `: .*\n`)
 	run := func(mistake, from string, seeds int) []string {
 		cmd := exec.CommandContext(ctx, program, "-test.run", "^"+m.Test+"$", "-test.timeout", "0",
-			"-model.kind", m.Kind, "-model.from", from, "-model.seeds", strconv.Itoa(seeds), "-model.shrink=false")
+			"-model.kind", m.Kind, "-model.from", from, "-model.seeds", strconv.Itoa(seeds), "-model.shrink=false",
+			"-model.tiered="+strconv.FormatBool(m.Tiered))
 		cmd.Dir, cmd.Env = filepath.Join(b.root, m.Package), Environment(mistake)
 		text, _ := cmd.CombinedOutput() // the output decides, not the exit code
 		return failure.FindStringSubmatch(string(text))

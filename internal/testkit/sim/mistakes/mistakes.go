@@ -20,6 +20,8 @@ type Mistake struct {
 	Transactional bool
 	// Groups says that only runs with a group can find it.
 	Groups bool
+	// Tiered says that only runs with an object store can find it.
+	Tiered bool
 }
 
 // Edit replaces text inside one function body.
@@ -37,7 +39,7 @@ func simulated(name, what string, edits ...Edit) Mistake {
 // Table returns all mistakes.
 func Table() []Mistake {
 	return slices.Concat(commits(), isrChanges(), reassignments(), followers(), elections(), clients(), metadata(),
-		logs(), journals(), waits(), groups(), transactions(), members(), shareGroups(), nodes())
+		logs(), journals(), waits(), groups(), transactions(), members(), shareGroups(), nodes(), tiering())
 }
 
 // ByName returns the mistake with the given name.

@@ -19,11 +19,11 @@ func nodes() []Mistake {
 			Edit{replicaDir + "/position.go", `reply.End < removedTo && !p.continues`, `reply.End < removedTo && false`},
 		),
 		modelled("stale-retention", "lets each replica apply retention with its own, possibly stale, settings", "start-ahead",
-			Edit{partitionDir + "/retention.go", `if len(due) == 0 || !s.settingsAreCurrent(ctx) {`, `
+			Edit{partitionDir + "/retention.go", `if due = keepExpired(due, now, objects); len(due) == 0`, `due = keepExpired(due, now, objects)
 	for _, d := range due {
 		_ = d.Partition.advanceOwnStart(d.Before, d.epoch)
 	}
-	if len(due) == 0 || !s.settingsAreCurrent(ctx) {`},
+	if len(due) == 0`},
 			Edit{partitionDir + "/retention.go", `:= state.Start, state.Leading`, `:= state.Start, true`},
 		),
 		modelled("start-not-committed", "acknowledges DeleteRecords when only the leader has the new log start offset", "start-back",
