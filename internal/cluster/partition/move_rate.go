@@ -17,22 +17,20 @@ const moveRate = "replica.alter.log.dirs.io.max.bytes.per.second"
 const unlimited = math.MaxInt64
 
 // RateLimiter limits how fast logs are copied, to another directory or to the object store. The rate may change at any time.
-type RateLimiter = rateLimiter
-
-// NewRateLimiter returns a limiter without a limit.
-func NewRateLimiter() *RateLimiter {
-	return &RateLimiter{bytesPerSecond: unlimited, changed: make(chan struct{})}
-}
-
-type rateLimiter struct {
+type RateLimiter struct {
 	mu             sync.Mutex
 	bytesPerSecond int64
 	next           time.Time     // when more may be copied
 	changed        chan struct{} // closed when the rate changes
 }
 
+// NewRateLimiter returns a limiter without a limit.
+func NewRateLimiter() *RateLimiter {
+	return &RateLimiter{bytesPerSecond: unlimited, changed: make(chan struct{})}
+}
+
 // Wait counts bytes that were copied, and returns when more may be copied.
-func (p *rateLimiter) Wait(ctx context.Context, bytes int) error {
+func (p *RateLimiter) Wait(ctx context.Context, bytes int) error {
 	p.mu.Lock()
 	if p.bytesPerSecond == unlimited {
 		p.mu.Unlock()
@@ -63,7 +61,7 @@ func (p *rateLimiter) Wait(ctx context.Context, bytes int) error {
 }
 
 // Set changes the rate, and ends all waits.
-func (p *rateLimiter) Set(bytesPerSecond int64) {
+func (p *RateLimiter) Set(bytesPerSecond int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.bytesPerSecond == bytesPerSecond {

@@ -116,7 +116,7 @@ type Set struct {
 	takingOver map[*Partition]*directory
 	// preferred has the log directories that were requested for partitions which are not on this node yet.
 	preferred   map[model.TopicPartition]*directory
-	moveLimiter rateLimiter
+	moveLimiter *RateLimiter
 
 	uncleanable uncleanable // has a lock of its own
 	gate        Gate        // likewise
@@ -154,8 +154,7 @@ func NewSet(o Options) *Set {
 	s.moves, s.takingOver = make(map[*Partition]*move), make(map[*Partition]*directory)
 	s.preferred = make(map[model.TopicPartition]*directory)
 	s.startOvers = newWorkQueue[*Partition]()
-	s.moveLimiter.changed = make(chan struct{})
-	s.moveLimiter.bytesPerSecond = unlimited
+	s.moveLimiter = NewRateLimiter()
 	return s
 }
 

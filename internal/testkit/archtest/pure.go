@@ -16,7 +16,7 @@ func purePackages() []string {
 		"internal/security/acl", "internal/security/credential", "internal/security/quota",
 		"internal/log/pacing",
 		"internal/metadata/balance", "internal/metadata/controller", "internal/metadata/meta",
-		"internal/cluster/replica", "internal/cluster/restorepoint/rules", "internal/cluster/throttle",
+		"internal/cluster/replica", "internal/cluster/restorepoint/rules", "internal/cluster/throttle", "internal/cluster/tiering/policy",
 		"internal/coordinator/group", "internal/coordinator/group/assignor", "internal/coordinator/group/tasks",
 		"internal/coordinator/group/topology", "internal/coordinator/share/inflight", "internal/coordinator/transaction",
 		"internal/client/cut", "test/faults/checker", "test/faults/plan",
