@@ -166,7 +166,8 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 		if err != nil {
 			return j.partition.ReportDamage(err)
 		}
-		if j.gap = end == j.at; !j.gap {
+		j.gap = end == j.at
+		if !j.gap {
 			j.at, j.objects, j.bytes = end, j.objects+1, j.bytes+bytes
 		}
 		if j.plan.Action == policy.Rewrite {
@@ -200,7 +201,8 @@ func (c *Copier) beginEdit(ctx context.Context, j *job) error {
 		Index: c.image.Load().Index,
 	})
 	if _, damaged := errors.AsType[*tier.DamagedError](err); damaged || errors.Is(err, objstore.ErrNotFound) {
-		if j.badReads++; j.badReads == badReadsMax {
+		j.badReads++
+		if j.badReads == badReadsMax {
 			j.unreadable.Store(j.base.Generation)
 		}
 	}

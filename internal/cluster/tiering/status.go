@@ -139,7 +139,8 @@ func (c *Copier) notePlan(l *leadership, log *policy.Log, plan *policy.Plan) {
 func (c *Copier) noteUpload(l *leadership, err error) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.failedUploads++; err == nil {
+	c.mu.failedUploads++
+	if err == nil {
 		c.mu.failedUploads = 0
 		c.clearFailureLocked(l)
 	}
@@ -162,7 +163,8 @@ func (c *Copier) noteFailure(l *leadership, err error) int64 {
 	if stats.Failing == 0 && !c.mu.reported {
 		stats.FailingSince = time.Now()
 	}
-	if l.failures++; l.failures == 1 {
+	l.failures++
+	if l.failures == 1 {
 		stats.Failing++
 	}
 	l.err, stats.LastError, stats.Errors = err, err, stats.Errors+1

@@ -171,7 +171,8 @@ func joinEpochs(epochs []model.EpochStart, start, end model.Offset) []model.Epoc
 // clipEpochs returns the epochs of the records in [start, end).
 func clipEpochs(epochs []model.EpochStart, start, end model.Offset) (clipped []model.EpochStart) {
 	for i, e := range epochs {
-		if e.Start = max(e.Start, start); e.Start < end && (i+1 == len(epochs) || epochs[i+1].Start > start) {
+		e.Start = max(e.Start, start)
+		if e.Start < end && (i+1 == len(epochs) || epochs[i+1].Start > start) {
 			clipped = append(clipped, e)
 		}
 	}

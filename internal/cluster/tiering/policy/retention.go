@@ -75,7 +75,8 @@ func RetentionStart(limit Limit, t *Tiers, objects iter.Seq[model.RemoteObject],
 	}
 	if after := remote.Bytes; goes(remote.Oldest, after-remote.Oldest.Bytes) && objects != nil {
 		for o := range objects {
-			if after -= o.Bytes; !goes(o, after) {
+			after -= o.Bytes
+			if !goes(o, after) {
 				break
 			}
 		}
