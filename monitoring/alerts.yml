@@ -242,3 +242,52 @@ groups:
         annotations:
           summary: 'Groups, offsets and transactional ids are near their memory limit on {{ $labels.instance }}.'
           description: 'Delete unused groups, shorten their retention, or raise coordinator.max.bytes.per.user.'
+
+      - alert: ChronikStoreFails
+        expr: chronik_remote_failing_seconds > 300
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot use the object store: old records cannot be read, and its disk fills.'
+          description: 'Run "chronik doctor" for the error, and for what waits.'
+
+      # It waits for longer than the rolling restart that adds a store.
+      - alert: ChronikStoreMissing
+        expr: >
+          (group by (job, namespace, instance) (chronik_build_info) unless on (job, instance) chronik_remote_failing_seconds)
+          and on (job, namespace) chronik_remote_failing_seconds
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has no object store, and other nodes have one.'
+          description: 'Restart it with their remote.storage.url.'
+
+      - alert: ChronikStoreCopyLags
+        expr: chronik_remote_copy_overdue_seconds > 900
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} is more than 15 minutes behind with copying to the object store.'
+          description: 'Run "chronik doctor".'
+
+      - alert: ChronikStoreDamaged
+        expr: >
+          increase(chronik_remote_damaged_reads_total[15m]) > 0 or
+          chronik_remote_damaged_reads_total > 0 and on (job, instance) time() - process_start_time_seconds < 900
+        labels: {severity: critical}
+        annotations:
+          summary: 'The object store has returned wrong bytes to {{ $labels.instance }}.'
+          description: 'Run "chronik cluster verify".'
+
+      - alert: ChronikStoreSweepFails
+        expr: chronik_remote_sweep_failing_seconds > 7200
+        labels: {severity: warning}
+        annotations:
+          summary: 'Deleted records stay in the object store, because the sweep fails.'
+          description: 'Run "chronik doctor" for the error.'
+
+      - alert: ChronikRestorePointOld
+        expr: max by (job, namespace) (chronik_restore_point_lag_seconds - chronik_restore_point_lag_max_seconds) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A restore from the object store would lose more than remote.storage.lag.max.ms.'
+          description: 'Run "chronik doctor".'

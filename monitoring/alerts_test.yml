@@ -387,3 +387,89 @@ tests:
             exp_annotations:
               summary: 'Groups, offsets and transactional ids are near their memory limit on a.'
               description: 'Delete unused groups, shorten their retention, or raise coordinator.max.bytes.per.user.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_remote_failing_seconds{job="j", instance="a"}', values: 0x9 0+60x50}
+    alert_rule_test:
+      - {alertname: ChronikStoreFails, eval_time: 15m}
+      - alertname: ChronikStoreFails
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a}
+            exp_annotations:
+              summary: 'a cannot use the object store: old records cannot be read, and its disk fills.'
+              description: 'Run "chronik doctor" for the error, and for what waits.'
+
+  # The cluster k has no store at all.
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_build_info{job="j", instance="a"}', values: 1x60}
+      - {series: 'chronik_build_info{job="j", instance="b"}', values: 1x60}
+      - {series: 'chronik_build_info{job="k", instance="c"}', values: 1x60}
+      - {series: 'chronik_remote_failing_seconds{job="j", instance="b"}', values: _x10 0x50}
+    alert_rule_test:
+      - {alertname: ChronikStoreMissing, eval_time: 39m}
+      - alertname: ChronikStoreMissing
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations:
+              summary: 'a has no object store, and other nodes have one.'
+              description: 'Restart it with their remote.storage.url.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_remote_copy_overdue_seconds{job="j", instance="a"}', values: 0x9 0+60x50}
+    alert_rule_test:
+      - {alertname: ChronikStoreCopyLags, eval_time: 25m}
+      - alertname: ChronikStoreCopyLags
+        eval_time: 26m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations:
+              summary: 'a is more than 15 minutes behind with copying to the object store.'
+              description: 'Run "chronik doctor".'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_remote_damaged_reads_total{job="j", instance="a"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikStoreDamaged, eval_time: 9m}
+      - alertname: ChronikStoreDamaged
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a}
+            exp_annotations:
+              summary: 'The object store has returned wrong bytes to a.'
+              description: 'Run "chronik cluster verify".'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_remote_sweep_failing_seconds{job="j", instance="a"}', values: 0x9 0+60x130}
+    alert_rule_test:
+      - {alertname: ChronikStoreSweepFails, eval_time: 130m}
+      - alertname: ChronikStoreSweepFails
+        eval_time: 131m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations:
+              summary: 'Deleted records stay in the object store, because the sweep fails.'
+              description: 'Run "chronik doctor" for the error.'
+
+  # Another node becomes the leader meanwhile.
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_restore_point_lag_seconds{job="j", instance="a"}', values: 30x9 90 150 stale}
+      - {series: 'chronik_restore_point_lag_max_seconds{job="j", instance="a"}', values: 60x11 stale}
+      - {series: 'chronik_restore_point_lag_seconds{job="j", instance="b"}', values: _x12 210+60x40}
+      - {series: 'chronik_restore_point_lag_max_seconds{job="j", instance="b"}', values: _x12 60x40}
+    alert_rule_test:
+      - {alertname: ChronikRestorePointOld, eval_time: 14m}
+      - alertname: ChronikRestorePointOld
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j}
+            exp_annotations:
+              summary: 'A restore from the object store would lose more than remote.storage.lag.max.ms.'
+              description: 'Run "chronik doctor".'

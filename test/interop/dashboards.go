@@ -46,7 +46,10 @@ func runDashboards(s *suiteRun) {
 		return
 	}
 	defer os.RemoveAll(filepath.Dir(cert.file))
-	s.onOwnNodes(func(id int) []string { return append(cert.flags(), "--admin-addr", admins[id-1]) }, func(o *ownCluster) {
+	flags := func(id int) []string { // with a store, since alerts need its metrics
+		return append(cert.flags(), "--admin-addr", admins[id-1], "-o", "remote.storage.url=file://"+filepath.Dir(cert.file))
+	}
+	s.onOwnNodes(flags, func(o *ownCluster) {
 		o.withPrograms(func(programs *cluster.Cluster) {
 			w := &monitoredCluster{ownCluster: o, cert: cert}
 			o.check("Prometheus and the load start", func(c *check) {

@@ -35,6 +35,8 @@ type Topic struct {
 	Name     string `json:"name"`
 	ID       string `json:"id"`
 	Internal bool   `json:"internal,omitempty"`
+	// Tiered is set if the topic's records are copied to the object store, or some are there.
+	Tiered bool `json:"tiered,omitempty"`
 	// MinISR is min.insync.replicas; 0 without DESCRIBE_CONFIGS on the topic.
 	MinISR     int         `json:"min_isr"`
 	Partitions []Partition `json:"partitions"`

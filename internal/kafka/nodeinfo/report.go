@@ -10,7 +10,7 @@ type Report struct {
 	// Watching is the time since which the node has followed the cluster without a break; 0 while it is fenced.
 	Watching int64 `json:"watching"`
 	// Limited is set for a client without DESCRIBE on the cluster. It gets no Machine, Traffic,
-	// Changes, Stalls or Quorum, and no sizes, followers or moves.
+	// Changes, Stalls, Store or Quorum, and no sizes, followers or moves.
 	Limited bool `json:"limited,omitempty"`
 
 	Layout  *Layout  `json:"layout,omitempty"`
@@ -19,6 +19,7 @@ type Report struct {
 	Traffic *Traffic `json:"traffic,omitempty"`
 	Changes []Change `json:"changes,omitempty"` // the newest first
 	Stalls  []Stall  `json:"stalls,omitempty"`
+	Store   *Store   `json:"store,omitempty"`
 }
 
 // Stall is a replica that is up and out of sync, and has made no progress for replica.lag.time.max.ms. The partition's
@@ -37,8 +38,11 @@ type Log struct {
 	Epoch     int32  `json:"epoch"`
 	Start     int64  `json:"start"`
 	// End is the high watermark.
-	End   int64  `json:"end"`
+	End int64 `json:"end"`
+	// Bytes is the size on the leader's disk, which is what a new replica copies.
 	Bytes *int64 `json:"bytes"`
+	// Remote is nil if the partition is not tiered.
+	Remote *Remote `json:"remote,omitempty"`
 	// Lag is how many records each follower is behind, if the leader knows.
 	Lag map[int32]int64 `json:"lag,omitempty"`
 }

@@ -28,6 +28,7 @@ type Question struct {
 	Machine bool `json:"machine,omitempty"`
 	Traffic bool `json:"traffic,omitempty"`
 	Stalls  bool `json:"stalls,omitempty"`
+	Store   bool `json:"store,omitempty"`
 	// Changes is how many of the newest changes are wanted.
 	Changes int `json:"changes,omitempty"`
 	// Topic limits Layout, Logs and Stalls to one topic. Moving limits Logs to partitions that are being reassigned.
@@ -50,6 +51,15 @@ func (q Question) Ask(ctx context.Context, node kmsg.Requestor) (*kmsg.DescribeC
 		return q.Request().RequestWith(ctx, node)
 	}
 	return resp, err
+}
+
+// Report returns a node's answer to the question, or nil if it does not answer, is Kafka, or is a release without reports.
+func (q Question) Report(ctx context.Context, node kmsg.Requestor) *Report {
+	resp, err := q.Ask(ctx, node)
+	if err != nil {
+		return nil
+	}
+	return Answered(resp)
 }
 
 // Asked returns the question in a request. ok is false if there is none, or it is malformed.

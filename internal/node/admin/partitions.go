@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/node/metrics"
 )
 
@@ -30,6 +31,7 @@ type partitionRow struct {
 	HighWatermark *model.Offset     `json:"high_watermark,omitempty"`
 	LogEnd        *model.Offset     `json:"log_end,omitempty"`
 	Size          *int64            `json:"size,omitempty"`
+	Remote        *nodeinfo.Remote  `json:"remote,omitempty"`
 	Followers     []followerRow     `json:"followers,omitempty"`
 }
 
@@ -93,7 +95,7 @@ func rowOf(p *metrics.Partition) partitionRow {
 	offsets := [...]model.Offset{p.LogStart, p.HighWatermark, p.LogEnd}
 	row.LogStart, row.HighWatermark, row.LogEnd = &offsets[0], &offsets[1], &offsets[2]
 	size := p.Size
-	row.Size = &size
+	row.Size, row.Remote = &size, p.Remote
 	row.Followers = slices.Grow(row.Followers, len(p.Followers))
 	for i := range p.Followers {
 		f := &p.Followers[i]

@@ -21,6 +21,9 @@ type ReportSources struct {
 	Timeline *timeline.Timeline
 	Machine  func() *nodeinfo.Machine
 	Quorum   func() *nodeinfo.Quorum
+	// Store and Remote return nil where there is nothing to report.
+	Store  func() *nodeinfo.Store
+	Remote func(*partition.Partition) *nodeinfo.Remote
 }
 
 // report answers chronik's tagged field of DescribeCluster. What the client may not see is left out without recording a
@@ -47,6 +50,9 @@ func (c call) report(q nodeinfo.Question) *nodeinfo.Report {
 	}
 	if q.Stalls {
 		r.Stalls = c.reportStalls(q)
+	}
+	if q.Store {
+		r.Store = c.reportStore()
 	}
 	if q.Changes > 0 {
 		r.Changes = c.reportChanges(q.Changes)
@@ -101,7 +107,10 @@ func (c call) reportLayout(q nodeinfo.Question, limited bool) *nodeinfo.Layout {
 
 func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 	out := nodeinfo.Topic{Name: t.Name, ID: t.ID.String(), Internal: t.Internal, Partitions: make([]nodeinfo.Partition, len(t.Partitions))}
-	setting, _ := c.h.topicLayers(c.image, t).TopicSetting("min.insync.replicas")
+	layers := c.h.topicLayers(c.image, t)
+	setting, _ := layers.TopicSetting("remote.storage.enable")
+	out.Tiered = setting.Value == "true"
+	setting, _ = layers.TopicSetting("min.insync.replicas")
 	least, _ := strconv.Atoi(setting.Value) // 0 is unknown
 	if c.hasRight(acl.DescribeConfigs, acl.Topic, t.Name) {
 		out.MinISR = least
@@ -110,6 +119,7 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 		p, to := &t.Partitions[i], &out.Partitions[i]
 		to.Leader, to.Replicas, to.Marks = int32(p.Leader), fromNodeIDs(p.Replicas), c.h.Report.Timeline.Partition(t.ID, model.Partition(i))
 		to.ISR = slices.DeleteFunc(fromNodeIDs(p.ISR), func(id int32) bool { return slices.Contains(p.Lost, model.NodeID(id)) })
+		out.Tiered = out.Tiered || t.RemoteOf(model.Partition(i)).Exists()
 		live := len(to.ISR)
 		for _, id := range offlineReplicas(c.image, p) {
 			if slices.Contains(to.ISR, int32(id)) {
@@ -134,14 +144,14 @@ func (c call) reportLogs(q nodeinfo.Question, limited bool) (logs []nodeinfo.Log
 				continue
 			}
 			if p := c.h.Partitions.Get(model.TopicPartition{Topic: t.Name, Partition: model.Partition(i)}); p != nil {
-				logs = append(logs, reportLog(p, limited))
+				logs = append(logs, c.reportLog(p, limited))
 			}
 		}
 	}
 	return logs
 }
 
-func reportLog(p *partition.Partition, limited bool) nodeinfo.Log {
+func (c call) reportLog(p *partition.Partition, limited bool) nodeinfo.Log {
 	name, o := p.Name(), p.Offsets()
 	log := nodeinfo.Log{
 		Topic: name.Topic, Partition: int32(name.Partition), Epoch: int32(p.State().LeaderEpoch), Start: int64(o.Start),
@@ -150,13 +160,27 @@ func reportLog(p *partition.Partition, limited bool) nodeinfo.Log {
 	if limited {
 		return log
 	}
-	log.Bytes, log.Lag = new(p.SizeBytes()), make(map[int32]int64)
+	log.Bytes, log.Remote, log.Lag = new(p.SizeBytes()), c.h.Report.Remote(p), make(map[int32]int64)
 	for _, f := range p.Followers(nil) {
 		if f.Known {
-			log.Lag[int32(f.Node)] = int64(max(0, o.End-max(f.End, o.Start)))
+			log.Lag[int32(f.Node)] = int64(max(0, o.End-max(f.End, o.LocalStart)))
 		}
 	}
 	return log
+}
+
+// reportStore withholds the errors, which may name any partition, unless the client may describe all topics.
+func (c call) reportStore() *nodeinfo.Store {
+	s := c.h.Report.Store()
+	if s == nil {
+		return nil
+	}
+	for _, f := range [...]*nodeinfo.Failure{s.Failure, s.PointFailure, s.SweepFailure} {
+		if f != nil && c.aclsEnforced && len(c.reportedTopics(nodeinfo.Question{})) < c.image.Topics.Len() {
+			f.Error = "the node's log has the error; showing it here needs DESCRIBE on all topics"
+		}
+	}
+	return s
 }
 
 // reportStalls lists the stalled followers of the partitions that this node leads.

@@ -58,7 +58,7 @@ func (b *Broker) buildAdmin() error {
 		Node: b.config.NodeID, Incarnation: b.incarnation, Version: release.Version,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Server: b.server.Stats, Requests: b.handler.Stats,
 		Commits: b.disk.CommitStats, Partitions: b.describePartitions, Groups: b.groups.Stats, Shares: b.shares.queues.Stats,
-		Audit: b.audit, Budget: b.budget, Certificates: b.certificates.inUse, CommitStall: b.commitStall,
+		Audit: b.audit, Budget: b.budget, Certificates: b.certificates.inUse, CommitStall: b.commitStall, Store: b.storeMetrics(),
 		Disk:      metrics.Disk{Usage: func() (vfs.Usage, error) { return b.fs.Usage(b.dir.Path) }, Err: b.diskErr},
 		LogDirs:   b.logDirUsages(),
 		Elections: b.observability.elections, Replication: &b.observability.replication, Transactions: b.observability.transactions,
@@ -104,7 +104,7 @@ func (b *Broker) describePartitions(yield func(*metrics.Partition) bool) {
 			Topic: p.Name().Topic, Partition: p.Name().Partition,
 			Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Replicas: state.Replicas, ISR: state.ISR, MinInsync: state.MinInsync,
 			LogStart: o.Start, HighWatermark: o.HighWatermark, LogEnd: o.End, Size: p.SizeBytes(),
-			Directory: p.Directory(), Uncleanable: b.partitions.Uncleanable(p) != nil,
+			Directory: p.Directory(), Uncleanable: b.partitions.Uncleanable(p) != nil, Remote: b.reportRemote(p),
 			Followers: d.Followers[:0],
 		}
 		if open = p.OpenTransactions(open[:0]); len(open) > 0 {

@@ -17,7 +17,7 @@ import (
 func (b *Broker) self() api.ReportSources {
 	started := time.Now()
 	return api.ReportSources{
-		Started: started, Timeline: b.timeline, Quorum: b.reportQuorum,
+		Started: started, Timeline: b.timeline, Quorum: b.reportQuorum, Store: b.storeReporter(), Remote: b.reportRemote,
 		Machine: func() *nodeinfo.Machine { return b.reportMachine(started) },
 	}
 }

@@ -46,6 +46,7 @@ func renderDoc(head []byte) []byte {
 		{"Replicas", replicaFamilies()},
 		{"Partitions", partitionFamilies()},
 		{"Logs", slices.Concat(logFamilies(), journalFamilies(), cleanerFamilies())},
+		{"Tiered storage", remoteFamilies()},
 		{"Transactions", transactionFamilies()},
 		{"Groups", groupFamilies()},
 		{"Queues of share groups", shareFamilies()},

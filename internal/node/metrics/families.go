@@ -6,8 +6,8 @@ import "slices"
 func families() []family {
 	return slices.Concat(
 		topicFamilies(), requestFamilies(), connectionFamilies(), securityFamilies(),
-		replicaFamilies(), partitionFamilies(), logFamilies(), journalFamilies(), cleanerFamilies(), transactionFamilies(),
-		groupFamilies(), lagFamilies(), shareFamilies(), controllerFamilies(), raftFamilies(),
+		replicaFamilies(), partitionFamilies(), logFamilies(), journalFamilies(), cleanerFamilies(), remoteFamilies(),
+		transactionFamilies(), groupFamilies(), lagFamilies(), shareFamilies(), controllerFamilies(), raftFamilies(),
 		raftTrafficFamilies(), exporterFamilies(), processFamilies(),
 	)
 }

@@ -27,7 +27,7 @@ func partitionFamilies() []family {
 			func(r *replica) float64 { return float64(r.HighWatermark) }),
 		openFamily("kafka_log_log_logendoffset", log+"LogEndOffset", "Log end offset: the offset of the next record.",
 			func(r *replica) float64 { return float64(r.LogEnd) }),
-		openFamily("kafka_log_log_size", log+"Size", "Bytes of the log's segments.",
+		openFamily("kafka_log_log_size", log+"Size", "Bytes of the log's segments on this node's disk.",
 			func(r *replica) float64 { return float64(r.Size) }),
 		followerFamily("chronik_partition_follower_lag_records",
 			"Records that a follower of this node has not acknowledged as fsynced.",

@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/share"
 	chronik "github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
@@ -23,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/platform/histogram"
 	"github.com/chronik/chronik/internal/platform/host"
+	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -71,7 +73,9 @@ func localReplicas(now time.Time) []Partition {
 	all := []chronik.NodeID{1, 2, 3}
 	return []Partition{
 		{Topic: "orders", Partition: 0, Leader: 1, LeaderEpoch: 4, Replicas: all, ISR: []chronik.NodeID{1, 3}, MinInsync: 2,
-			LogStart: 10, HighWatermark: 90, LogEnd: 100, Size: 5000, Followers: []Follower{
+			LogStart: 10, HighWatermark: 90, LogEnd: 100, Size: 5000,
+			Remote: &nodeinfo.Remote{Bytes: 9000, Backlog: nodeinfo.Backlog{WaitingBytes: 70, WaitingSince: now.Add(-time.Hour).UnixMilli()}},
+			Followers: []Follower{
 				{Node: 2, LogEnd: 40, LastCaughtUp: now.Add(-time.Minute), Stalled: now.Add(-time.Minute)},
 				{Node: 3, LogEnd: 100, CaughtUp: true, LastCaughtUp: now},
 			}},
@@ -166,6 +170,12 @@ func sources(t testing.TB) Sources {
 			Usage: func() (vfs.Usage, error) {
 				return vfs.Usage{TotalBytes: 2000, FreeBytes: 700}, nil
 			}}},
+		Store: func() *Store {
+			return &Store{
+				Store: &nodeinfo.Store{LagMax: 60_000, LostMillis: 1500},
+				Ops:   [objstore.OpsEnd]objstore.Counts{objstore.OpPut: {Requests: 4, Errors: 1, Bytes: 9000}},
+			}
+		},
 		Elections: elections, Replication: r, Transactions: NewTransactions(),
 	}
 }

@@ -45,6 +45,8 @@ type Sources struct {
 	Audit        *audit.Log                // may be nil
 	Budget       *coordinator.Budget       // may be nil
 	Certificates func() []host.Certificate // may be nil
+	// Store is nil on a node without an object store.
+	Store func() *Store
 	// CommitStall returns for how long a disk has been in a commit without finishing one. It may be nil.
 	CommitStall func() time.Duration
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // Partition is what this node knows of a replica that it holds.
@@ -27,6 +28,9 @@ type Partition struct {
 	Size          int64  // bytes of all segments
 	Directory     string // log directory
 	Uncleanable   bool   // it could not be compacted
+
+	// Remote is set if the partition is tiered, and this node leads it. It may be kept.
+	Remote *nodeinfo.Remote
 
 	// Transactions is the number of open transactions, if this node leads the partition. OldestSince is when the oldest
 	// began, or zero.

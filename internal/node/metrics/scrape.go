@@ -51,6 +51,9 @@ type scrape struct {
 
 	committed, aborted histogram.Snapshot // transactions
 
+	store  *Store // nil: there is none
+	tiered []tieredTopic
+
 	replicas    replicas
 	replication *Replication
 }
@@ -118,6 +121,9 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	s.replicas.followers = make([]Follower, 0, m.mu.followers)
 	s.replicas.collect(from.Partitions, from.Node)
 	m.mu.replicas, m.mu.followers = len(s.replicas.each), len(s.replicas.followers)
+	if from.Store != nil {
+		s.store, s.tiered = from.Store(), tieredTopics(s.replicas.each)
+	}
 	return s
 }
 

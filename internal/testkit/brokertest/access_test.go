@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -27,8 +28,13 @@ type aclBroker struct {
 
 func startACLBroker(t *testing.T) *aclBroker {
 	t.Helper()
+	return startTieredACLBroker(t, nil)
+}
+
+func startTieredACLBroker(t *testing.T, store objstore.Store) *aclBroker {
+	t.Helper()
 	inner := "127.0.0.1:" + FreePort(t)
-	b := &aclBroker{Broker: Start(t, t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://"+inner,
+	b := &aclBroker{Broker: StartTiered(t, t.TempDir(), store, "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://"+inner,
 		"sasl.enabled.mechanisms=PLAIN",
 		plainUsers+` user_root="secret";`,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:root",

@@ -1,0 +1,79 @@
+package nodeinfo
+
+// Remote is the part of a tiered partition that is in the object store, as its leader knows it.
+type Remote struct {
+	// LocalStart is where the leader's disk begins. Records below it are only in the store.
+	LocalStart int64 `json:"local_start"`
+	// End is the offset after the last record in the store; 0 if it has none.
+	End int64 `json:"end"`
+	// Bytes is what the store has. Records from LocalStart to End count here and in Log.Bytes.
+	Bytes int64 `json:"bytes"`
+	Backlog
+	// Reason says why records wait: filling, delayed, disabled, copying or failing.
+	Reason string `json:"reason,omitempty"`
+}
+
+// Backlog is what waits to be copied to the store.
+type Backlog struct {
+	WaitingBytes int64 `json:"waiting_bytes"`
+	// WaitingSince is when the oldest of it began to wait, and DueSince when it should have been copied. The settings
+	// let records wait for hours, so only the latter shows a problem. Each is 0 if there is no such record.
+	WaitingSince int64 `json:"waiting_since,omitempty"`
+	DueSince     int64 `json:"due_since,omitempty"`
+}
+
+// Add adds another backlog.
+func (b *Backlog) Add(o Backlog) {
+	b.WaitingBytes += o.WaitingBytes
+	b.WaitingSince, b.DueSince = earliest(b.WaitingSince, o.WaitingSince), earliest(b.DueSince, o.DueSince)
+}
+
+func earliest(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// Store is a node's view of the object store. A node reports it if it has a store, or if its cluster has used one.
+type Store struct {
+	// URL is empty if the node has no store.
+	URL string `json:"url"`
+	// Folder is the cluster's folder below URL; empty until a node has written to the store.
+	Folder string `json:"folder"`
+	// Failure is set while the node cannot use the store.
+	Failure *Failure `json:"failure,omitempty"`
+	// FileSystem and OnDataDisk describe the directory of a file:// store.
+	FileSystem string `json:"file_system,omitempty"`
+	OnDataDisk bool   `json:"on_data_disk,omitempty"`
+
+	// Bytes and Backlog are those of the partitions that the node leads.
+	Bytes int64 `json:"bytes"`
+	Backlog
+
+	// NewestPoint and OldestPoint are the times of the restore points that are kept; 0 if there is none.
+	NewestPoint int64 `json:"newest_point,omitempty"`
+	OldestPoint int64 `json:"oldest_point,omitempty"`
+	// LagMax is remote.storage.lag.max.ms. It is negative if no restore points are written.
+	LagMax int64 `json:"lag_max_ms"`
+	// PlainSecrets is set if restore points have users' keys, and do not encrypt them.
+	PlainSecrets bool `json:"plain_secrets,omitempty"`
+	// LostMillis is for how long the newest restore point may have lacked something. LostRecords counts the offsets that it
+	// lacks of the partitions that the node leads.
+	LostMillis  int64 `json:"lost_ms"`
+	LostRecords int64 `json:"lost_records"`
+	// PointFailure is set while restore points fail. Only the active controller sets SweepFailure.
+	PointFailure *Failure `json:"point_failure,omitempty"`
+	SweepFailure *Failure `json:"sweep_failure,omitempty"`
+
+	// DeletionMillis is the longest that deleted records stay in the store, while it works.
+	DeletionMillis int64 `json:"deletion_ms"`
+	// Borrowed are the URLs of the clusters that this one was restored from and has not taken over. It deletes nothing there.
+	Borrowed []string `json:"borrowed,omitempty"`
+}
+
+// Failure is an operation that keeps failing, with its latest error.
+type Failure struct {
+	Since int64  `json:"since"`
+	Error string `json:"error"`
+}

@@ -1,0 +1,149 @@
+package broker
+
+import (
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/node/metrics"
+	"github.com/chronik/chronik/internal/platform/host"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// Nothing in this file calls the object store: reports and scrapes must work while it hangs.
+
+// reportRemote returns the remote part of a partition, or nil unless it is tiered and this node leads it.
+func (b *Broker) reportRemote(p *partition.Partition) *nodeinfo.Remote {
+	state := p.State()
+	if !state.Leading {
+		return nil
+	}
+	var r *nodeinfo.Remote
+	if t := b.tiered; t != nil {
+		if w, ok := t.copier.Backlog(p); ok {
+			r = &nodeinfo.Remote{
+				Backlog: nodeinfo.Backlog{WaitingBytes: w.Bytes, WaitingSince: millisOf(w.Since), DueSince: millisOf(w.Overdue)},
+				Reason:  string(w.Reason),
+			}
+		}
+	}
+	if r == nil {
+		if !state.Remote.Exists() {
+			return nil
+		}
+		r = new(nodeinfo.Remote)
+	}
+	r.LocalStart, r.End, r.Bytes = int64(p.Offsets().LocalStart), int64(state.Remote.End), state.Remote.Bytes
+	return r
+}
+
+// storeReporter returns the function that reports the node's view of the store, with the sums of its partitions.
+func (b *Broker) storeReporter() func() *nodeinfo.Store {
+	fileSystem, onDataDisk := b.placeOfStore()
+	return func() *nodeinfo.Store {
+		s := b.storeState()
+		if s == nil {
+			return nil
+		}
+		s.FileSystem, s.OnDataDisk = fileSystem, onDataDisk
+		for p := range b.partitions.All() {
+			if r := b.reportRemote(p); r != nil {
+				s.Bytes += r.Bytes
+				s.Add(r.Backlog)
+			}
+		}
+		image := b.quorum.Image()
+		s.PlainSecrets = s.URL != "" && s.LagMax >= 0 && b.config.Remote.SecretKey == "" && len(image.Users.Names()) > 0
+		return s
+	}
+}
+
+// placeOfStore describes the directory of a file:// store. It is called once, since a network file system may hang later.
+func (b *Broker) placeOfStore() (fileSystem string, onDataDisk bool) {
+	c := b.config.Remote.Store
+	if c == nil {
+		return "", false
+	}
+	at, err := objstore.ParseURL(c.URL)
+	if err != nil || at.Scheme != objstore.File {
+		return "", false
+	}
+	system := host.This()
+	store := system.Directory(b.fs, at.Path)
+	for _, dir := range b.dirs.All() {
+		// File systems such as ZFS have no device, and are told apart by their size.
+		d := system.Directory(b.fs, dir.Absolute())
+		onDataDisk = onDataDisk || store.TotalBytes > 0 && d.FileSystem == store.FileSystem && d.Device.Name == store.Device.Name &&
+			(d.Device.Name != "" || d.TotalBytes == store.TotalBytes)
+	}
+	return store.FileSystem, onDataDisk
+}
+
+// storeState returns what does not depend on partitions, or nil if the node has no store and its cluster has never used one.
+func (b *Broker) storeState() *nodeinfo.Store {
+	t, image := b.tiered, b.quorum.Image()
+	if t == nil && image.Bucket.ID == "" {
+		return nil
+	}
+	values, bucket := b.remoteValues(image), &image.Bucket
+	s := &nodeinfo.Store{Folder: bucket.ID, LagMax: -1, DeletionMillis: deletionMillis(&values)}
+	if bucket.Newest.Key != "" {
+		s.NewestPoint, s.OldestPoint = int64(bucket.Newest.Time), int64(bucket.Oldest.Time)
+	}
+	for _, source := range bucket.Sources {
+		if !source.Owned && !slices.Contains(s.Borrowed, source.URL) {
+			s.Borrowed = append(s.Borrowed, source.URL)
+		}
+	}
+	if t == nil {
+		return s
+	}
+	s.URL = b.config.Remote.Store.URL
+	// The copier also fails if the store works but lacks the cluster's folder.
+	if m := t.store.Stats(); m.LastError != nil {
+		s.Failure = failureOf(m.FailingSince, m.LastError.Error())
+	} else if c := t.copier.Stats(); c.LastError != nil {
+		s.Failure = failureOf(c.FailingSince, c.LastError.Error())
+	}
+	points := b.points.Status()
+	if points.Enabled {
+		s.LagMax, s.LostMillis, s.LostRecords = values.LagMax.Milliseconds(), points.Lost.Milliseconds(), points.LostRecords
+		s.PointFailure = failureOf(points.FailingSince, points.Failure)
+	}
+	if points.Active {
+		s.SweepFailure = failureOf(points.Sweep.FailingSince, points.Sweep.Failure)
+	}
+	return s
+}
+
+// deletionMillis bounds how long deleted records stay in the store; docs/internals/restore-points.md derives it.
+func deletionMillis(v *settings.RemoteValues) int64 {
+	interval, sweep, kept := v.CopyInterval.Milliseconds(), v.SweepInterval.Milliseconds(), v.RestoreRetention.Milliseconds()
+	if v.LagMax < 0 {
+		return interval + 2*sweep
+	}
+	return 2*interval + v.LagMax.Milliseconds() + kept + kept/32 + sweep
+}
+
+// storeMetrics returns metrics.Sources.Store.
+func (b *Broker) storeMetrics() func() *metrics.Store {
+	t := b.tiered
+	if t == nil {
+		return nil
+	}
+	return func() *metrics.Store {
+		return &metrics.Store{Store: b.storeState(), Ops: t.store.Stats().Ops, Reads: t.bucket.Stats(), Sweep: b.points.Status().Sweep}
+	}
+}
+
+func failureOf(since time.Time, text string) *nodeinfo.Failure {
+	if text == "" {
+		return nil
+	}
+	return &nodeinfo.Failure{Since: millisOf(since), Error: text}
+}
+
+// millisOf returns milliseconds since 1970, and 0 for the zero time.
+func millisOf(t time.Time) int64 { return max(0, t.UnixMilli()) }

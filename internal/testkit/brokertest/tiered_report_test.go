@@ -1,0 +1,103 @@
+package brokertest
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client/rebalance"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/metadata/balance"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/security/acl"
+)
+
+// Goal: a drain plans with, and copies, only what is on the leader's disk, and the new replica serves the rest from the store.
+func TestADrainMovesOnlyTheLocalPart(t *testing.T) {
+	t.Parallel()
+	const topic, records, recordBytes, localMax = "tiered", 40, 200_000, 1_700_000
+	ready := adminAddresses{logger(t).Handler(), make(chan string, clusterSize)}
+	c := StartTieredCluster(t, slog.New(ready), memstore.New(), "remote.log.copy.interval.ms=20", "log.retention.check.interval.ms=20")
+	ctx := Context(t)
+	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: topic, Configs: []kmsg.CreateTopicsRequestTopicConfig{
+		{Name: "remote.storage.enable", Value: new("true")},
+		{Name: "segment.bytes", Value: new("1048576")},
+		{Name: "local.retention.bytes", Value: new("500000")},
+	}}, []int32{1})
+	producer := c.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for range records {
+		must(t, producer.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: make([]byte, recordBytes)}).FirstErr())
+	}
+	eventually(t, func() error {
+		r := nodeinfo.Question{Logs: true, Topic: topic}.Report(ctx, producer.Broker(1))
+		if r == nil || len(r.Logs) != 1 || r.Logs[0].Remote == nil {
+			return fmt.Errorf("node 1 reports %+v", r)
+		}
+		if log := r.Logs[0]; *log.Bytes > localMax || log.Remote.End != records || log.Remote.Bytes < records*recordBytes {
+			return fmt.Errorf("%d bytes are local, and %+v", *log.Bytes, log.Remote)
+		}
+		return nil
+	})
+	eventually(t, func() error { // the plan may be made from any node's metadata
+		for _, n := range c.Nodes {
+			if known := n.Image().Topics.ByName(topic); known == nil || !known.HasRemoteOnly(0) {
+				return fmt.Errorf("the node at %s lags", n.Addr)
+			}
+		}
+		return nil
+	})
+
+	var planned int64
+	out, err := c.balance(ctx, rebalance.Options{
+		Empty: []model.NodeID{1}, OnlyEmpty: true, Successors: []model.NodeID{2},
+		Planned: func(p *balance.Plan) error { planned = p.Bytes(); return nil },
+	})
+	if err != nil || planned == 0 || planned > localMax {
+		t.Fatalf("%d bytes were planned: %v\n%s", planned, err, out)
+	}
+	var received float64
+	for range clusterSize {
+		received += metric(t, <-ready.admin, "kafka_server_brokertopicmetrics_replicationbytesin_total")
+	}
+	if received == 0 || received > 2*localMax { // a batch may be sent again
+		t.Errorf("%.0f bytes were replicated", received)
+	}
+	consumer := c.Client(kgo.ConsumeTopics(topic))
+	for read := 0; read < records; {
+		fetches := consumer.PollFetches(ctx)
+		must(t, fetches.Err())
+		read += fetches.NumRecords()
+	}
+}
+
+// Goal: the store's state needs DESCRIBE on the cluster, and its errors, which may name partitions, on all topics too.
+func TestReportOfAFailingStoreKeepsToTheRights(t *testing.T) {
+	t.Parallel()
+	store := memstore.New()
+	store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return memstore.Fail })
+	b, ctx := startTieredACLBroker(t, store), Context(t)
+	asker, q := b.Client(), nodeinfo.Question{Store: true}
+	f := func(client *kgo.Client, want string) {
+		t.Helper()
+		eventually(t, func() error {
+			r := q.Report(ctx, client)
+			if r == nil || r.Store == nil || r.Store.Failure == nil || !strings.Contains(r.Store.Failure.Error, want) {
+				return fmt.Errorf("no failure with %q in %+v", want, r)
+			}
+			return nil
+		})
+	}
+	f(b.root, memstore.ErrInjected.Error())
+	b.grantOnly("x", grant{acl.Describe, acl.Topic})
+	if r := q.Report(ctx, asker); r == nil || r.Store != nil {
+		t.Errorf("without DESCRIBE on the cluster: %+v", r)
+	}
+	b.grantOnly("x", grant{acl.Describe, acl.Cluster})
+	f(asker, "needs DESCRIBE on all topics")
+}
