@@ -41,7 +41,7 @@ func LostQuorum(ctx context.Context, node kmsg.Requestor) *NoQuorumError {
 	ctx, cancel := context.WithTimeout(ctx, diagnosisTimeout)
 	defer cancel()
 	for began := time.Now(); ; <-time.After(electionPoll) {
-		report := reportOf(ctx, node)
+		report := nodeinfo.Question{}.Report(ctx, node)
 		if report == nil || report.Led && !refusesMetadata(ctx, node) {
 			return nil
 		}
@@ -60,14 +60,6 @@ func LostQuorum(ctx context.Context, node kmsg.Requestor) *NoQuorumError {
 		}
 		return lost
 	}
-}
-
-func reportOf(ctx context.Context, node kmsg.Requestor) *nodeinfo.Report {
-	answer, err := nodeinfo.Question{}.Ask(ctx, node)
-	if err != nil {
-		return nil
-	}
-	return nodeinfo.Answered(answer)
 }
 
 // refusesMetadata reports whether a node closes the connection at a Metadata request. That is how a lost quorum shows on a

@@ -1,7 +1,7 @@
 // Package survey fetches a cluster's nodes, voters and partitions, and evaluates its health.
 //
-// Only Take and AddCordons send requests. A State is plain data in a fixed order, so that decisions based on it can be tested without
-// a cluster.
+// Only Take, AddCordons and AskStore send requests. A State is plain data in a fixed order, so that decisions based on it can be
+// tested without a cluster.
 package survey
 
 import (

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,9 +20,13 @@ const (
 
 	spaceLowPercent, spaceGonePercent = 15, 5
 
+	makeRoom  = "Enlarge the disk, or lower the retention of the largest topics."
 	otherDisk = "Put the data on a local disk with ext4 or XFS. Test that first:"
 	testDir   = "chronik doctor --dir DIR"
 )
+
+// localFileSystems are on a disk of the machine, and honour fsync.
+func localFileSystems() []string { return []string{"ext3", "ext4", "xfs", "btrfs", "f2fs", "bcachefs"} }
 
 // checkFsync reports file systems, mount options and timings that indicate that fsync is ignored. Only a power cut can
 // expose a device that ignores it.
@@ -41,9 +46,10 @@ func checkFsync(p *host.Page, out *findings) {
 		if d.NoFlush != "" {
 			out.add(unflushed)
 		}
-		switch kind, _, _ := strings.Cut(d.FileSystem, "."); kind {
-		case "ext3", "ext4", "xfs", "btrfs", "f2fs", "bcachefs":
+		if slices.Contains(localFileSystems(), d.FileSystem) {
 			continue
+		}
+		switch kind, _, _ := strings.Cut(d.FileSystem, "."); kind {
 		case "tmpfs", "ramfs", "devtmpfs":
 			finding.Status, finding.Meaning = Critical, "That is memory. Everything is lost when the machine stops."
 		case "overlay":
@@ -91,7 +97,7 @@ func checkSpace(p *host.Page, out *findings) {
 			Status: Critical, What: fmt.Sprintf("%s has %s of %s free",
 				d.Path, printable.Bytes(d.FreeBytes), printable.Bytes(d.TotalBytes)),
 			Meaning:  "Producers are refused once only log.dir.reserve.bytes are left.",
-			Remedy:   "Enlarge the disk, or lower the retention of the largest topics.",
+			Remedy:   makeRoom,
 			Commands: run("chronik topic alter TOPIC -c retention.bytes=BYTES"),
 		}
 		switch {

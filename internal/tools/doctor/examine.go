@@ -37,6 +37,8 @@ func checks() []check {
 		{name: "cluster.clients", cluster: checkClients},
 		{name: TransactionsName, cluster: checkTransactions},
 		{name: GroupsName, cluster: checkGroups},
+		{name: storeName, cluster: checkStore},
+		{name: "cluster.restore", cluster: checkRestore},
 		{name: "settings.acls", cluster: checkACLs},
 		{name: "settings.topics", cluster: checkTopicSettings},
 		{name: "settings.nodes", cluster: checkNodeSettings},
@@ -88,6 +90,7 @@ func Examine(f *Facts, skip []string) Report {
 		default:
 			c.cluster(f, out)
 		}
+		out.adviseTiering(f)
 		out.withholdCommands(f)
 	})
 }

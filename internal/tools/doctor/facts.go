@@ -49,6 +49,8 @@ type Node struct {
 	Probe     Probe
 	// Stalls are the stalled followers of the partitions that it leads.
 	Stalls []nodeinfo.Stall
+	// Report has the node's view of the object store. It is nil from Kafka and from releases before 0.4.
+	Report *nodeinfo.Report
 
 	// MetadataVersion is the finalized level, and MetadataVersionMax the highest that the node supports; 0 if not reported.
 	MetadataVersion, MetadataVersionMax int16
@@ -82,6 +84,7 @@ type Settings map[string]string
 // Topic is a topic with the settings that TopicSettings lists.
 type Topic struct {
 	Name        string
+	Internal    bool
 	Partitions  []Partition
 	Settings    Settings
 	SettingsErr error

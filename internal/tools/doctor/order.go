@@ -21,7 +21,8 @@ type cause struct {
 // the critical partitions that it has taken offline.
 func causes() []cause {
 	return []cause{
-		{votersName, Critical}, {"host.space", Critical}, {"host.files", Critical}, {nodesName, Warning}, {reachName, Critical},
+		{votersName, Critical}, {storeName, Critical}, {"host.space", Critical}, {"host.files", Critical},
+		{nodesName, Warning}, {reachName, Critical},
 	}
 }
 

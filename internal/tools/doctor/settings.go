@@ -15,11 +15,12 @@ const (
 
 // TopicSettings returns the names of the topic settings that the checks need.
 func TopicSettings() []string {
-	return []string{minInsyncName, uncleanName, "flush.ms", "flush.messages"}
+	return append(tieringSettings(), minInsyncName, uncleanName, "flush.ms", "flush.messages")
 }
 
 func checkTopicSettings(f *Facts, out *findings) {
 	unreadTopics(f, out)
+	checkLocalRetention(f, out)
 	chronik := f.isChronik()
 	for _, risk := range []struct {
 		what, meaning, remedy, command string

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,7 +23,10 @@ const healthDescription = `Query every node, and report whether the cluster serv
                      partition is below min.insync.replicas
 
 Exit code 2 is a usage error. --watch prints every change until Ctrl+C, and then exits
-with the code of the last status. chronik doctor looks for causes.`
+with the code of the last status. chronik doctor looks for causes.
+
+Problems with the object store are shown as warnings, and do not change the status: they
+must not hold up the rolling restart that fixes them.`
 
 var exitCodes = map[survey.Status]int{survey.Healthy: 0, survey.Unknown: 1, survey.Degraded: 3, survey.Unavailable: 4}
 
@@ -59,14 +63,14 @@ func (h *healthFlags) run(ctx context.Context, env *cli.Env) error {
 	}
 	progress := env.Progress("Waiting for the cluster", 0)
 	defer progress.Done()
-	var shown survey.Health
+	var shown health
 	for began := time.Now(); ; {
 		now := checkHealth(ctx, env)
 		if ctx.Err() != nil {
 			break
 		}
 		last := (!h.watch || h.wait > 0) && (now.Status == survey.Healthy || time.Since(began) >= h.wait)
-		if (last || h.watch) && !reflect.DeepEqual(now, shown) {
+		if (last || h.watch) && !now.sameAs(shown) {
 			progress.Done()
 			if err := h.print(env, now); err != nil {
 				return err
@@ -87,21 +91,39 @@ func (h *healthFlags) run(ctx context.Context, env *cli.Env) error {
 	return cli.Exit(exitCodes[shown.Status])
 }
 
-// checkHealth surveys the cluster once. If that fails, the status is Unknown.
-func checkHealth(ctx context.Context, env *cli.Env) survey.Health {
-	_, s, err := Survey(ctx, env)
-	if err != nil {
-		return survey.UnknownHealth(err)
-	}
-	return s.Health()
+// health is the output of "chronik cluster health".
+type health struct {
+	Time time.Time `json:"time"`
+	survey.Health
+	Store *survey.Store `json:"store,omitempty"`
 }
 
-func (h *healthFlags) print(env *cli.Env, health survey.Health) error {
+// sameAs ignores the store's figures, which change all the time.
+func (h health) sameAs(o health) bool {
+	problems := func(s *survey.Store) (all []string) {
+		if s != nil {
+			for _, p := range s.Problems {
+				all = append(all, fmt.Sprint(p.Node, p.Kind))
+			}
+		}
+		return all
+	}
+	return reflect.DeepEqual(h.Health, o.Health) && slices.Equal(problems(h.Store), problems(o.Store))
+}
+
+// checkHealth surveys the cluster once. If that fails, the status is Unknown.
+func checkHealth(ctx context.Context, env *cli.Env) health {
+	c, s, err := Survey(ctx, env)
+	if err != nil {
+		return health{Health: survey.UnknownHealth(err)}
+	}
+	return health{Health: s.Health(), Store: s.AskStore(ctx, c, env.Timeout())}
+}
+
+func (h *healthFlags) print(env *cli.Env, health health) error {
 	now := time.Now().Truncate(time.Second)
-	return env.Print(struct {
-		Time time.Time `json:"time"`
-		survey.Health
-	}{now.UTC(), health}, func(p *cli.Page) {
+	health.Time = now.UTC()
+	return env.Print(health, func(p *cli.Page) {
 		var at, counts string
 		if h.watch {
 			at = now.Format(time.TimeOnly + " ")
@@ -116,6 +138,10 @@ func (h *healthFlags) print(env *cli.Env, health survey.Health) error {
 		for _, reason := range health.Reasons {
 			p.Line("  %s", reason)
 		}
+		if !h.watch {
+			storeFields(p, health.Store)
+		}
+		storeProblems(p, health.Store)
 	})
 }
 

@@ -20,12 +20,13 @@ type info struct {
 	Reassigning  int              `json:"reassigning"`
 	Features     map[string]int16 `json:"features"`
 	Nodes        []survey.Node    `json:"nodes"`
+	Store        *survey.Store    `json:"store,omitempty"`
 }
 
 func infoCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "info",
-		Short:   "Show the cluster's id, versions and nodes",
+		Short:   "Show the cluster's id, versions, object store and nodes",
 		Example: "  chronik cluster info",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -36,7 +37,7 @@ func infoCommand(env *cli.Env) *cobra.Command {
 			s.AddCordons(cmd.Context(), c, env.Timeout())
 			i := info{
 				ID: s.ID, Health: s.Health().Status, QuorumLeader: s.Leader, Partitions: len(s.Partitions), Features: s.Features,
-				Nodes:       s.Nodes,
+				Nodes: s.Nodes, Store: s.AskStore(cmd.Context(), c, env.Timeout()),
 				Topics:      len(s.Names(func(p *survey.Partition) bool { return p.Name.Partition == 0 })),
 				Reassigning: len(s.Names(func(p *survey.Partition) bool { return p.Moving })),
 			}
@@ -54,7 +55,9 @@ func (i info) page(p *cli.Page) {
 	for _, name := range slices.Sorted(maps.Keys(i.Features)) {
 		p.Field(name, i.Features[name])
 	}
+	storeFields(p, i.Store)
 	NodeTable(p, i.Nodes)
+	storeProblems(p, i.Store)
 }
 
 // NodeTable adds a table of nodes to a page.

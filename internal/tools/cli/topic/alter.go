@@ -34,7 +34,10 @@ Partitions can be added, but never removed. New records of a key may then go to 
 partition than its old ones, so the command asks first.`,
 		Example: `  chronik topic alter orders -c retention.ms=86400000
   chronik topic alter orders --unset retention.ms
-  chronik topic alter orders -p 12 --yes`,
+  chronik topic alter orders -p 12 --yes
+
+  # copy to the object store, and keep 10 GiB of each partition on the disks
+  chronik topic alter orders -c remote.storage.enable=true -c local.retention.bytes=10GiB`,
 		Args: cobra.MinimumNArgs(1), ValidArgsFunction: env.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			settings, err := cli.ParseSettings(set)

@@ -71,7 +71,7 @@ func analyzeCommand(env *cli.Env) *cobra.Command {
 		Use: "analyze TOPIC", Short: "Count a topic's records, sizes and keys, and show skew between partitions",
 		Long: `Read a topic and print statistics. Bytes are those of keys, values and headers, uncompressed.
 With more than 16,384 distinct keys, their number is an estimate (about 1% off), and the
-counts of frequent keys are lower bounds.
+counts of frequent keys are lower bounds. Of a tiered topic it also reads what is only in the object store.
 ` + offsetHelp,
 		Example: "  chronik topic analyze orders\n  chronik topic analyze orders -o @-1h --format json",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeOneTopic(env),
@@ -80,6 +80,7 @@ counts of frequent keys are lower bounds.
 			if err != nil {
 				return err
 			}
+			noteRemoteRead(cmd.Context(), env, args[0], ranges)
 			a := newAnalyzer(args[0], ranges)
 			progress := env.Progress("analyzing", scan.Offsets(ranges))
 			err = reader.Read(cmd.Context(), ranges, scan.Visitor{Record: a.observe, Step: func(s scan.Step) error {

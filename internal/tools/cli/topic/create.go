@@ -25,7 +25,10 @@ func createCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create TOPIC...", Short: "Create topics",
 		Example: `  chronik topic create orders -p 6
-  chronik topic create prices -c cleanup.policy=compact --if-not-exists`,
+  chronik topic create prices -c cleanup.policy=compact --if-not-exists
+
+  # a year of records, of which a day stays on the disks; the nodes need remote.storage.url
+  chronik topic create events -c remote.storage.enable=true -c local.retention.ms=1d -c retention.ms=365d`,
 		Args: cobra.MinimumNArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), env, distinct(args)) },
 	}

@@ -27,6 +27,7 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 		Long: `Delete topics, after asking for confirmation. If one of them does not exist, none is deleted.
 
 chronik keeps a deleted topic for delete.topic.grace.ms (soft delete): see chronik topic undelete.
+The records of a tiered topic stay in the object store beyond that, and the command says for how long.
 Internal topics hold the state of all groups and transactions, and are deleted only with --internal.`,
 		Example: "  chronik topic delete orders --yes",
 		Args:    cobra.MinimumNArgs(1), ValidArgsFunction: env.CompleteTopics,
@@ -61,6 +62,7 @@ func deleteTopics(ctx context.Context, env *cli.Env, names []string, ifExists, i
 			question = fmt.Sprintf("Without %s, %s. %s", name, loss, question)
 		}
 	}
+	noteKeptInStore(ctx, env, c, "after delete.topic.grace.ms", names...)
 	if err := env.Confirm(question); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -36,7 +38,9 @@ type describedPartition struct {
 	ISR         []int32 `json:"isr"`
 	StartOffset int64   `json:"start_offset"`
 	EndOffset   int64   `json:"end_offset"`
-	Bytes       int64   `json:"bytes"` // on the leader
+	Bytes       int64   `json:"bytes"` // on the leader's disk
+	// Remote is nil if the partition is not tiered, or that is not known.
+	Remote *nodeinfo.Remote `json:"remote,omitempty"`
 }
 
 type describedSetting struct {
@@ -49,6 +53,10 @@ func describeCommand(env *cli.Env) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "describe TOPIC", Short: "Show a topic's partitions, offsets, sizes and settings",
+		Long: `Show a topic's partitions, offsets, sizes and settings. Bytes are those on the leader's disk.
+
+A tiered topic has a second table. Records below the local start are only in the object store,
+and those from the remote end on wait to be copied. Those between count as local and as remote bytes.`,
 		Example: "  chronik topic describe orders\n  chronik topic describe orders --all --format yaml",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeOneTopic(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -93,6 +101,7 @@ func describePartitions(ctx context.Context, c *client.Cluster, t kadm.TopicDeta
 			asking.Go(func() (err error) { *found, err = c.DescribeBrokerLogDirs(ctx, p.Leader, set); return err })
 		}
 	}
+	remote := remoteParts(ctx, c, t)
 	err := asking.Wait()
 	offset := func(listed kadm.ListedOffsets, p int32) int64 {
 		if o, ok := listed.Lookup(t.Topic, p); ok && o.Err == nil {
@@ -105,6 +114,7 @@ func describePartitions(ctx context.Context, c *client.Cluster, t kadm.TopicDeta
 		d := describedPartition{
 			Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: append([]int32{}, p.ISR...),
 			StartOffset: offset(starts, p.Partition), EndOffset: offset(ends, p.Partition), Bytes: -1,
+			Remote: remote[p.Partition],
 		}
 		if replica, ok := dirs[p.Leader].LookupPartition(t.Topic, p.Partition); ok {
 			d.Bytes = replica.Size
@@ -115,12 +125,6 @@ func describePartitions(ctx context.Context, c *client.Cluster, t kadm.TopicDeta
 }
 
 func (d description) page(p *cli.Page) {
-	known := func(n int64) any {
-		if n < 0 {
-			return nil
-		}
-		return n
-	}
 	p.Field("Topic", d.Topic)
 	p.Field("ID", d.ID)
 	rows := p.Table("partition", "leader", "epoch", "replicas", "isr", "start", "end", "bytes")
@@ -132,10 +136,42 @@ func (d description) page(p *cli.Page) {
 		rows.Row(one.Partition, leader, one.LeaderEpoch, one.Replicas, one.ISR, known(one.StartOffset), known(one.EndOffset),
 			known(one.Bytes))
 	}
+	d.tiers(p)
 	if len(d.Settings) > 0 {
 		rows = p.Table("setting", "value", "source")
 		for _, s := range d.Settings {
 			rows.Row(s.Name, s.Value, s.Source)
 		}
 	}
+}
+
+// tiers adds a table of what is where, if the topic is tiered.
+func (d description) tiers(p *cli.Page) {
+	if !slices.ContainsFunc(d.Partitions, func(one describedPartition) bool { return one.Remote != nil }) {
+		return
+	}
+	rows := p.Table("partition", "local-start", "remote-end", "local-bytes", "remote-bytes", "waiting-bytes", "waiting-since", "reason")
+	for _, one := range d.Partitions {
+		r := one.Remote
+		if r == nil {
+			rows.Row(one.Partition, nil, nil, known(one.Bytes), nil, nil, nil, nil)
+			continue
+		}
+		var end, since any
+		if r.End > 0 {
+			end = r.End
+		}
+		if r.WaitingSince > 0 {
+			since = time.UnixMilli(r.WaitingSince).Format(time.RFC3339)
+		}
+		rows.Row(one.Partition, r.LocalStart, end, known(one.Bytes), r.Bytes, r.WaitingBytes, since, r.Reason)
+	}
+}
+
+// known returns a table cell that is empty for a negative number.
+func known(n int64) any {
+	if n < 0 {
+		return nil
+	}
+	return n
 }

@@ -35,7 +35,10 @@ not read all of that, and then asks.
 --before takes a position in each partition:
   42 an offset  +10 after the start  -10 before the end  @2026-12-18T10:00 local time  @-7d
 With a time, deletion stops at the first record that is not older. It always stops at an open
-transaction. A topic whose cleanup.policy is only compact cannot be trimmed.`,
+transaction. A topic whose cleanup.policy is only compact cannot be trimmed.
+
+No client can read the records afterwards. Those of a tiered topic stay in the object store for
+a while, and the command says for how long.`,
 		Example: `  chronik topic trim orders --before @-7d --dry-run
   chronik topic trim orders -p 0 --before 100 --yes
   chronik topic trim orders --all --yes`,
@@ -91,6 +94,8 @@ func (o trimFlags) run(ctx context.Context, env *cli.Env, name string, before po
 	}
 	if plan.Offsets == 0 {
 		env.Notef("There is nothing to delete.")
+	} else {
+		noteKeptInStore(ctx, env, c, "of the trim", name)
 	}
 	if plan.Offsets == 0 || o.dryRun {
 		return nil

@@ -23,6 +23,7 @@ soft-deleted topics. This needs a chronik cluster, and the CREATE and DELETE ACL
 
 A deleted topic is kept for delete.topic.grace.ms (one hour), unless a disk needs the space. A
 transaction that wrote to it, and was still open at the deletion, is aborted in all its topics.
+A tiered topic comes back with its records in the object store.
 
 An internal topic replaces the one that the cluster has created in its place, which is soft-deleted in turn.`,
 		Example: "  chronik topic undelete\n  chronik topic undelete orders",

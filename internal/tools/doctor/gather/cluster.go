@@ -209,7 +209,7 @@ func (v *collector) restricted(ctx context.Context) bool {
 func topicsOf(metadata *kmsg.MetadataResponse) []doctor.Topic {
 	var all []doctor.Topic
 	for _, t := range metadata.Topics {
-		topic := doctor.Topic{Name: textOf(t.Topic)}
+		topic := doctor.Topic{Name: textOf(t.Topic), Internal: t.IsInternal}
 		for _, p := range t.Partitions {
 			topic.Partitions = append(topic.Partitions, doctor.Partition{
 				Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
@@ -234,11 +234,7 @@ func readReassignments(ctx context.Context, node kmsg.Requestor, topics []doctor
 	if len(incomplete) == 0 {
 		return
 	}
-	answer, err := nodeinfo.Question{Layout: true}.Ask(ctx, node)
-	if err != nil {
-		return
-	}
-	report := nodeinfo.Answered(answer)
+	report := nodeinfo.Question{Layout: true}.Report(ctx, node)
 	if report == nil || report.Layout == nil {
 		return
 	}

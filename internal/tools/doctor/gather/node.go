@@ -63,7 +63,10 @@ func (v *collector) node(ctx context.Context, n *doctor.Node) {
 		}
 	}
 	// Kafka before 2.8 lacks the request. The replicas are reported as out of sync either way.
-	n.Stalls, _ = nodeinfo.Stalls(ctx, d)
+	n.Report = nodeinfo.Question{Stalls: true, Store: true}.Report(ctx, d)
+	if n.Report != nil {
+		n.Stalls = n.Report.Stalls
+	}
 	n.Asked = time.Now()
 	n.HostErr = v.admin.readHost(ctx, n, textOf(v.metadata.ClusterID), &n.Host)
 	n.Answered = time.Now()

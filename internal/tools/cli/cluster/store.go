@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+// storeFields adds the object store and its restore points to a page, if there is a store.
+func storeFields(p *cli.Page, s *survey.Store) {
+	if s == nil {
+		return
+	}
+	p.Field("object store", s.URL)
+	p.Field("in the store", fmt.Sprintf("%s; %s wait to be copied", printable.Bytes(s.Bytes), printable.Bytes(s.WaitingBytes)))
+	p.Field("restore point", restorePoint(s))
+}
+
+func restorePoint(s *survey.Store) string {
+	switch {
+	case !s.Points:
+		return "off"
+	case s.NewestPoint == 0:
+		return "none yet"
+	}
+	text := time.UnixMilli(s.NewestPoint).Format(time.RFC3339)
+	if s.LostMillis == 0 {
+		return text + "; it is up to date"
+	}
+	lost := (time.Duration(s.LostMillis)*time.Millisecond + time.Second).Truncate(time.Second)
+	return fmt.Sprintf("%s; it lacks %d offsets, from the last %s", text, s.LostRecords, lost)
+}
+
+// storeProblems adds a line for each problem with the object store.
+func storeProblems(p *cli.Page, s *survey.Store) {
+	if s == nil {
+		return
+	}
+	for _, problem := range s.Problems {
+		p.Line("%s: node %d %s", cli.Warn("warning"), problem.Node, problem.Detail())
+	}
+}
