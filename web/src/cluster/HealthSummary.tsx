@@ -37,7 +37,7 @@ export function Findings({ findings, overview }: { findings: Finding[]; overview
   if (findings.length === 0) return null;
   return (
     <ul class="cluster-list">
-      {findings.map(({ state, node, what, since, advice }) => (
+      {findings.map(({ state, node, what, since, advice, error }) => (
         <li key={state ?? what}>
           <a href={state ? href(["partitions"], { state }) : href(node === null ? ["nodes"] : ["nodes", node])}>
             <strong>{state ? sentence(state, overview.states[state].count) : what}</strong>
@@ -46,6 +46,11 @@ export function Findings({ findings, overview }: { findings: Finding[]; overview
           {since && (state && overview.states[state].count > 1 ? ", the first " : ", ")}
           <SinceWhen since={since} age />
           <div>{advice.split("`").map((part, i) => (i % 2 ? <code key={part}>{part}</code> : part))}</div>
+          {error && (
+            <div class="hint">
+              <Text value={error} />
+            </div>
+          )}
         </li>
       ))}
     </ul>

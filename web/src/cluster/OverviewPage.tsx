@@ -9,6 +9,7 @@ import { HealthSummary } from "./HealthSummary";
 import { Moves } from "./Moves";
 import { NodeTable } from "./NodeTable";
 import { NeedsDescribe } from "./phrases";
+import { StoreCard } from "./StoreCard";
 import { states } from "./states";
 import { TrafficCards } from "./TrafficCards";
 import { useTraffic } from "./traffic";
@@ -36,6 +37,7 @@ export function OverviewPage() {
             ) : (
               <>
                 <TrafficCards traffic={traffic} />
+                {overview.store && <StoreCard store={overview.store} />}
                 <Columns>
                   <Moves overview={overview} />
                   <Elections overview={overview} />

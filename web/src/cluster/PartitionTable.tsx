@@ -21,7 +21,8 @@ export function PartitionTable({ topic }: { topic?: string }) {
   const [query] = useQuery();
   const [state, node] = [query.get("state"), query.get("node")];
   const part = parts.find(({ name }) => name === query.get("as")) ?? parts[0];
-  const columns = partitionColumns((p) => logs.get(nameOf(p)), state).filter((column) => !topic || column.title !== "Topic");
+  const tiered = figures.data?.logs.some((log) => log.remote) ?? false;
+  const columns = partitionColumns((p) => logs.get(nameOf(p)), state, tiered).filter((column) => !topic || column.title !== "Topic");
   const actions = usePartitionActions(placed.data?.nodes ?? [], (p) => logs.get(nameOf(p))?.bytes);
   return (
     <Loaded of={placed}>

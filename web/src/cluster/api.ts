@@ -42,8 +42,32 @@ export type Partition = {
 
 export type Partitions = { nodes: number[]; partitions: Partition[] };
 
-/** `lag` is each follower's lag in records. */
-export type Log = { topic: string; partition: number; start: number; end: number; bytes: number | null; lag?: Record<number, number> };
+/** The part of a tiered partition that is in the object store. Records below `local_start` are only there. */
+export type Remote = { local_start: number; end: number; bytes: number; waiting_bytes: number };
+
+/** `bytes` are those on the leader's disk, and `lag` is each follower's lag in records. */
+export type Log = {
+  topic: string;
+  partition: number;
+  start: number;
+  end: number;
+  bytes: number | null;
+  remote?: Remote;
+  lag?: Record<number, number>;
+};
+
+/** The times of restore points are 0 if there is none. */
+export type Store = {
+  url: string;
+  bytes: number;
+  waiting_bytes: number;
+  waiting_since?: number;
+  restore_points: boolean;
+  newest_restore_point: number;
+  oldest_restore_point: number;
+  restore_lag_ms: number;
+  restore_lag_records: number;
+};
 
 export type Logs = Gaps & { logs: Log[]; limited: boolean };
 
@@ -53,7 +77,15 @@ export type Change = { node: number; time: number; what: string; facts: Fact[]; 
 
 export type Changes = Gaps & { changes: Change[] };
 
-export type Finding = { status: Status; node: number | null; state?: State; what?: string; since: Since | null; advice: string };
+export type Finding = {
+  status: Status;
+  node: number | null;
+  state?: State;
+  what?: string;
+  since: Since | null;
+  advice: string;
+  error?: string;
+};
 
 export type Tally = { count: number; since: Since | null; last: number | null; topics: string[]; more_topics: boolean };
 
@@ -73,6 +105,7 @@ export type Overview = {
   moves: Move[];
   events: { kind: "controller" | "dropout"; node: number; time: number }[];
   changes: Change[];
+  store?: Store;
 };
 
 export type Counts = { records_in: number; bytes_in: number; bytes_out: number };

@@ -45,14 +45,14 @@ function slowest(p: Partition, log?: Log): { node: string; records: number } | u
   return worst?.records === 0 && known.length < p.replicas.length - 1 ? undefined : worst;
 }
 
-export function partitionColumns(logOf: (p: Partition) => Log | undefined, asked: string | null): Column<Partition>[] {
-  const figure = (title: string, field: "start" | "end" | "bytes", format: typeof count): Column<Partition> => ({
-    title,
-    numeric: true,
-    minor: true,
-    cell: (p) => format(logOf(p)?.[field]),
-    sort: (p) => logOf(p)?.[field] ?? null,
-  });
+export function partitionColumns(logOf: (p: Partition) => Log | undefined, asked: string | null, tiered: boolean): Column<Partition>[] {
+  const figure = (title: string, value: (log: Log) => number | null | undefined, format: typeof count): Column<Partition> => {
+    const of = (p: Partition) => {
+      const log = logOf(p);
+      return (log && value(log)) ?? null;
+    };
+    return { title, numeric: true, minor: true, cell: (p) => format(of(p)), sort: of };
+  };
   const order = [...Object.keys(states), undefined];
   return [
     {
@@ -89,9 +89,11 @@ export function partitionColumns(logOf: (p: Partition) => Log | undefined, asked
       sort: (p) => p.in_sync.length,
       cell: (p) => `${p.in_sync.length} of ${p.replicas.length}`,
     },
-    figure("Start offset", "start", count),
-    figure("End offset", "end", count),
-    figure("Size", "bytes", bytes),
+    figure("Start offset", (log) => log.start, count),
+    ...(tiered ? [figure("Local start", (log) => log.remote?.local_start, count)] : []),
+    figure("End offset", (log) => log.end, count),
+    figure(tiered ? "Local size" : "Size", (log) => log.bytes, bytes),
+    ...(tiered ? [figure("Remote size", (log) => log.remote?.bytes, bytes)] : []),
     {
       title: "Follower lag",
       numeric: true,

@@ -12,7 +12,11 @@ import { NoTopics } from "./NoTopics";
 
 const tabOf = (topic: Topic, tab: string) => href(["topics", topic.name, tab]);
 
-const columns: Column<Topic & Figures>[] = [
+type Row = Topic & Figures;
+
+const remoteSize: Column<Row> = { title: "Remote size", numeric: true, minor: true, sort: (t) => t.remote, cell: (t) => bytes(t.remote) };
+
+const columns = (tiered: boolean): Column<Row>[] => [
   {
     title: "Topic",
     sort: (t) => t.name,
@@ -35,7 +39,8 @@ const columns: Column<Topic & Figures>[] = [
   },
   { title: "Replicas", numeric: true, minor: true, sort: (t) => t.replicas, cell: (t) => t.replicas },
   { title: "Records", numeric: true, sort: (t) => t.records, cell: recordsText },
-  { title: "Size", numeric: true, minor: true, sort: (t) => t.bytes, cell: (t) => bytes(t.bytes) },
+  { title: tiered ? "Local size" : "Size", numeric: true, minor: true, sort: (t) => t.bytes, cell: (t) => bytes(t.bytes) },
+  ...(tiered ? [remoteSize] : []),
   { title: "Retention", minor: true, sort: (t) => retentionMs(t.retention), cell: (t) => retentionText(t.retention) },
 ];
 
@@ -71,6 +76,7 @@ function CurrentTopics() {
   const figures = useFigures(topics.data !== undefined);
   const internal = query.has("internal");
   const rows = (topics.data ?? []).filter((t) => internal || !t.internal).map((t) => ({ ...t, ...figures.of(t) }));
+  const tiered = rows.some((t) => t.tiered);
   const tools = topics.data?.some((t) => t.internal) && (
     <label>
       <input type="checkbox" checked={internal} onChange={() => patch({ internal: internal ? null : "true" })} />
@@ -86,7 +92,7 @@ function CurrentTopics() {
             label="Topics"
             rows={rows}
             rowKey={(t) => t.id}
-            columns={columns}
+            columns={columns(tiered)}
             filter={(t) => t.name}
             tools={tools}
             empty={<NoTopics />}
@@ -94,6 +100,7 @@ function CurrentTopics() {
           {rows.length > 0 && (
             <p class="hint">
               Records are counted by offsets, so compacted and transactional topics have fewer. Size is that of one replica.{" "}
+              {tiered && "Records that are both on the disks and in the object store count in both sizes. "}
               {figures.gaps(rows)}
             </p>
           )}

@@ -6,7 +6,7 @@ import { href } from "../app/router";
 import { Badge, Card, Notice, Page, Tabs } from "../ui";
 import { type DeletedTopic, refreshMs, type Topic } from "./api";
 import { DeletedTable } from "./DeletedTable";
-import { recordsText, retentionText, useFigures } from "./figures";
+import { noFigures, recordsText, retentionText, useFigures } from "./figures";
 import { Health } from "./Health";
 import { TopicActions } from "./TopicActions";
 
@@ -61,12 +61,18 @@ export function TopicPage({ topic, tab, actions, children }: Props) {
 
 function Summary({ topic }: { topic?: Topic }) {
   const { of, gaps } = useFigures(topic !== undefined, topic?.name);
-  const figures = topic ? of(topic) : { records: null, bytes: null };
+  const figures = topic ? of(topic) : noFigures;
   const items = [
     ["Partitions", count(topic?.partitions)],
     ["Replicas", count(topic?.replicas)],
     ["Records", recordsText(figures)],
-    ["Size", bytes(figures.bytes)],
+    ...(topic?.tiered
+      ? [
+          ["Local size", bytes(figures.bytes)],
+          ["Remote size", bytes(figures.remote)],
+          ["Waiting to be copied", bytes(figures.waiting)],
+        ]
+      : [["Size", bytes(figures.bytes)]]),
     ["Retention", retentionText(figures.retention)],
   ];
   return (

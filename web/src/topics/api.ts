@@ -3,6 +3,7 @@ export type Target = { name: string; id: string };
 
 export type Topic = Target & {
   internal: boolean;
+  tiered?: boolean;
   partitions: number;
   replicas: number;
   /** Counts of partitions. They are unknown while there is no controller. */
@@ -12,7 +13,7 @@ export type Topic = Target & {
 /** A negative limit means unlimited. */
 export type Retention = { topic: string; deletes: boolean; compacts: boolean; ms: number | null; bytes: number | null };
 
-export type DeletionPreview = { disabled: boolean; grace_ms: number | null; reason: string };
+export type DeletionPreview = { disabled: boolean; grace_ms: number | null; reason: string; tiered?: boolean };
 
 export type DeletedTopic = Target & { partitions: number; deleted: number; kept_until: number; obstacle: string };
 

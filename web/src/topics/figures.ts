@@ -4,7 +4,16 @@ import { bytes, count, duration } from "../app/format";
 import type { Logs } from "../cluster/api";
 import { type Retention, refreshMs, type Topic } from "./api";
 
-export type Figures = { records: number | null; bytes: number | null; retention?: Retention };
+/** `bytes` are those on the leaders' disks. `remote` and `waiting` are null unless the topic is tiered. */
+export type Figures = {
+  records: number | null;
+  bytes: number | null;
+  remote: number | null;
+  waiting: number | null;
+  retention?: Retention;
+};
+
+export const noFigures: Figures = { records: null, bytes: null, remote: null, waiting: null };
 
 /** Fetches the figures that take longer to load than the topics themselves, for one topic or for all. */
 export function useFigures(wanted: boolean, topic?: string) {
@@ -18,7 +27,10 @@ export function useFigures(wanted: boolean, topic?: string) {
     const found = logsOf.get(name) ?? [];
     // A sum that lacks a partition would be mistaken for the total.
     const whole = found.length === partitions;
+    const tiered = whole && found.some((log) => log.remote);
     return {
+      remote: tiered ? found.reduce((sum, log) => sum + (log.remote?.bytes ?? 0), 0) : null,
+      waiting: tiered ? found.reduce((sum, log) => sum + (log.remote?.waiting_bytes ?? 0), 0) : null,
       records: whole ? found.reduce((sum, log) => sum + Math.max(0, log.end - log.start), 0) : null,
       bytes: whole && !logs.data?.limited ? found.reduce((sum, log) => sum + (log.bytes ?? 0), 0) : null,
       retention: retentionOf.get(name),

@@ -20,6 +20,8 @@ type finding struct {
 	What   string          `json:"what,omitempty"`
 	Since  *nodeinfo.Since `json:"since"`
 	Advice string          `json:"advice"`
+	// Error is the text of another program.
+	Error string `json:"error,omitempty"`
 }
 
 // checkHealth returns the cluster's status, which is that of the worst finding, and the findings, with causes before
@@ -37,8 +39,9 @@ func checkHealth(o *overview, described *nodeinfo.Report) (survey.Status, []find
 		}
 		all = append(all, f)
 	}
+	all = append(all, checkStore(o.Store)...)
 	for _, n := range o.Nodes {
-		all = append(all, checkNode(n)...)
+		all = append(all, checkNode(n, o.Store != nil)...)
 	}
 	catchUp := "Replicas catch up by themselves. If their lag does not shrink, run `chronik doctor`."
 	if slices.ContainsFunc(o.Nodes, func(n *node) bool { return n.State != survey.Up && n.OutOfSync > 0 }) {
@@ -66,7 +69,25 @@ func checkHealth(o *overview, described *nodeinfo.Report) (survey.Status, []find
 	return status, all
 }
 
-func checkNode(n *node) (all []finding) {
+// checkStore returns the problems with the object store. A backlog is only an early warning.
+func checkStore(s *survey.Store) (all []finding) {
+	if s == nil {
+		return nil
+	}
+	for _, p := range s.Problems {
+		f := finding{
+			Status: survey.Degraded, Node: &p.Node, What: fmt.Sprintf("Node %d %s", p.Node, p.What),
+			Since: known(nodeinfo.Since{Time: p.Since}), Advice: p.Meaning + " " + p.Remedy, Error: p.Error,
+		}
+		if p.Kind == survey.StoreSlow {
+			f.Status = survey.Healthy
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+func checkNode(n *node, hasStore bool) (all []finding) {
 	add := func(status survey.Status, since *nodeinfo.Since, what, advice string) {
 		all = append(all, finding{Status: status, Node: &n.ID, What: fmt.Sprintf("Node %d %s", n.ID, what), Since: since, Advice: advice})
 	}
@@ -81,7 +102,10 @@ func checkNode(n *node) (all []finding) {
 	if n.Machine == nil {
 		return all
 	}
-	const makeRoom = "Enlarge the disk, or lower retention.bytes of the largest topics."
+	makeRoom := "Enlarge the disk, or lower retention.bytes of the largest topics."
+	if hasStore {
+		makeRoom = "Enlarge the disk, or give the largest topics remote.storage.enable=true and a lower local.retention.bytes."
+	}
 	switch {
 	case slices.ContainsFunc(n.Machine.Disks, func(d nodeinfo.Disk) bool { return d.Full }):
 		add(survey.Unavailable, nil, "has a full disk", "Producers are refused. "+makeRoom)

@@ -29,6 +29,8 @@ type overview struct {
 	Moves   []move            `json:"moves"`
 	Events  []event           `json:"events"`
 	Changes []nodeinfo.Change `json:"changes"`
+	// Store is nil if the cluster has no object store.
+	Store *survey.Store `json:"store,omitempty"`
 }
 
 // tally counts the partitions in a state, and names their first topics.
@@ -54,7 +56,7 @@ type event struct {
 }
 
 func getOverview(ctx context.Context, c endpoint.Call) (*overview, error) {
-	v, err := fetchView(ctx, c, nodeinfo.Question{Machine: true, Logs: true, Moving: true, Changes: shownMax})
+	v, err := fetchView(ctx, c, nodeinfo.Question{Machine: true, Logs: true, Moving: true, Store: true, Changes: shownMax})
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +67,7 @@ func (v *view) overview() *overview {
 	l := v.described.Layout
 	o := &overview{
 		ClusterID: l.ClusterID, Limited: v.described.Limited, HiddenTopics: l.Hidden, Nodes: v.nodes(), Partitions: len(v.partitions),
-		States: v.tallies(), Moves: v.moves(), Events: v.events(), Changes: v.changes(shownMax),
+		States: v.tallies(), Moves: v.moves(), Events: v.events(), Changes: v.changes(shownMax), Store: survey.StoreOf(v.reports),
 	}
 	for _, t := range l.Topics {
 		if !t.Internal { // the list of topics hides them too
@@ -122,7 +124,10 @@ func (v *view) moves() []move {
 
 // copied returns the progress of a reassignment, or nil until the leader has heard from each adding replica.
 func copied(p *partition, log *nodeinfo.Log) *float64 {
-	share := 1.0
+	share, start := 1.0, log.Start
+	if log.Remote != nil { // a new replica copies only what the leader's disk has
+		start = log.Remote.LocalStart
+	}
 	for _, id := range p.Adding {
 		if slices.Contains(p.InSync, id) || slices.Contains(p.Removing, id) {
 			continue
@@ -131,7 +136,7 @@ func copied(p *partition, log *nodeinfo.Log) *float64 {
 		if !heard {
 			return nil
 		}
-		share = min(share, max(0, 1-float64(lag)/float64(max(1, log.End-log.Start))))
+		share = min(share, max(0, 1-float64(lag)/float64(max(1, log.End-start))))
 	}
 	return &share
 }

@@ -106,4 +106,8 @@ func TestProgressIsThatOfTheSlowestNewReplica(t *testing.T) {
 	if share := *copied(p, log); share != 0.25 {
 		t.Errorf("%v is copied", share)
 	}
+	log.Start, log.Remote = 0, &nodeinfo.Remote{LocalStart: 100}
+	if share := *copied(p, log); share != 0.25 {
+		t.Errorf("%v of the local part is copied", share)
+	}
 }

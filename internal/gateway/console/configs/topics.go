@@ -54,6 +54,7 @@ func (e *effect) checkTopic(t topic, s step) error {
 		return err
 	}
 	e.checkRetention(before, after)
+	e.checkTiering(before, after)
 	e.checkWrites(before, after)
 	e.checkMinISR(before.MinInsyncReplicas, after.MinInsyncReplicas, t.partitions)
 	return nil
@@ -84,7 +85,10 @@ func (o owner) topics(ctx context.Context, c endpoint.Call, name string) (all []
 		return nil, err
 	}
 	var ask kmsg.DescribeConfigsRequest
-	names := []string{name, "cleanup.policy", "retention.ms", "retention.bytes", "flush.ms", "flush.messages", "message.timestamp.type"}
+	names := []string{
+		name, "cleanup.policy", "retention.ms", "retention.bytes", "flush.ms", "flush.messages", "message.timestamp.type",
+		"remote.storage.enable", "remote.log.delete.on.disable", "local.retention.ms", "local.retention.bytes",
+	}
 	partitions := map[string][]kmsg.MetadataResponseTopicPartition{}
 	for _, t := range metadata.Topics {
 		if t.Topic != nil {

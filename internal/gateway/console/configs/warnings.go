@@ -39,6 +39,18 @@ func (e *effect) checkRetention(before, after settings.TopicValues) {
 	}
 }
 
+func (e *effect) checkTiering(before, after settings.TopicValues) {
+	was, is := before.Remote, after.Remote
+	switch {
+	case was.Enable && !is.Enable && is.DeleteOnDisable:
+		e.warn("Records that are only in the object store are deleted for good, read or not.")
+	case was.Enable && (!is.Enable || is.CopyDisable && !was.CopyDisable):
+		e.warn("New records are not copied to the object store. They stay on the disks, and a restore lacks them.")
+	case is.Enable && !was.Enable:
+		e.note("All records are copied to the object store. They leave the disks as local.retention.ms and local.retention.bytes say.")
+	}
+}
+
 func (e *effect) checkWrites(before, after settings.TopicValues) {
 	switch {
 	case after.MaxMessageBytes < before.MaxMessageBytes, after.MaxDecompressedBytes < before.MaxDecompressedBytes:

@@ -47,6 +47,11 @@ func TestWarnings(t *testing.T) {
 	f(plain, "unclean.leader.election.enable=false", "unclean.leader.election.enable=true", "lost for good")
 	f(plain, "unclean.leader.election.enable=true", "unclean.leader.election.enable=false", "")
 	f(plain, "delete.topic.grace.ms=10", "delete.topic.grace.ms=9", "deleted already")
+	const tiered, deletes = "remote.storage.enable", "remote.log.delete.on.disable"
+	f(plain, tiered+"=false", tiered+"=true", "")
+	f(topic{others: map[string]string{deletes: "true"}}, tiered+"=true", tiered+"=false", "only in the object store")
+	f(plain, "log."+tiered+"=true", "log."+tiered+"=false", "not copied")
+	f(plain, deletes+"=false", deletes+"=true", "")
 
 	inSync := func(n, of int) topic {
 		return topic{partitions: []kmsg.MetadataResponseTopicPartition{{ISR: make([]int32, n), Replicas: make([]int32, of)}}}

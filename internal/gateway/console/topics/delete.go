@@ -32,6 +32,8 @@ type deletionPreview struct {
 	GraceMillis *int64 `json:"grace_ms"`
 	// Reason says why GraceMillis is 0 or unknown.
 	Reason string `json:"reason"`
+	// Tiered is set if records stay in the object store after the grace.
+	Tiered bool `json:"tiered,omitempty"`
 }
 
 type deletion struct {
@@ -57,7 +59,7 @@ func previewDeletion(ctx context.Context, c endpoint.Call) (p deletionPreview, _
 		return p, err
 	}
 	enabled := nodeSetting(ctx, c.Cluster.Seed(), c.Node, "delete.topic.enable")
-	p.Disabled = strings.EqualFold(enabled, "false")
+	p.Disabled, p.Tiered = strings.EqualFold(enabled, "false"), report.Layout.Topics[0].Tiered
 	switch {
 	case !keeps:
 		p.GraceMillis, p.Reason = new(int64), fmt.Sprintf("Deleted topics are kept only from metadata.version %d on.", softDeleteSince)

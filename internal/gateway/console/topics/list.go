@@ -16,6 +16,7 @@ type topic struct {
 	Name       string `json:"name"`
 	ID         string `json:"id"`
 	Internal   bool   `json:"internal"`
+	Tiered     bool   `json:"tiered,omitempty"`
 	Partitions int    `json:"partitions"`
 	// Replicas is the lowest replica count of any partition, not counting replicas that a reassignment adds.
 	Replicas int `json:"replicas"`
@@ -84,7 +85,7 @@ func topicsOf(report *nodeinfo.Report) []topic {
 	}
 	all := make([]topic, len(report.Layout.Topics))
 	for i, t := range report.Layout.Topics {
-		all[i] = topic{Name: t.Name, ID: t.ID, Internal: t.Internal, Partitions: len(t.Partitions)}
+		all[i] = topic{Name: t.Name, ID: t.ID, Internal: t.Internal, Tiered: t.Tiered, Partitions: len(t.Partitions)}
 		for number, p := range t.Partitions {
 			if replicas := len(p.Replicas) - len(p.Adding); number == 0 || replicas < all[i].Replicas {
 				all[i].Replicas = replicas
