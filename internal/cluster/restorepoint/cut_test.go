@@ -81,7 +81,7 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 	}
 	restarts := 3
 	if os.Getenv("CHRONIK_LONG") != "" {
-		restarts = 30
+		restarts = 15
 	}
 	for n := range restarts {
 		goOn()

@@ -3,6 +3,7 @@ package restorepoint_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
@@ -175,7 +177,8 @@ func createTopic(t *testing.T, client *kgo.Client, name string, partitions int32
 		configs[name] = &value
 	}
 	eventually(t, func() string { // until the controller has heard from all nodes
-		if _, err := kadm.NewClient(client).CreateTopic(t.Context(), partitions, replicas, configs, name); err != nil {
+		_, err := kadm.NewClient(client).CreateTopic(t.Context(), partitions, replicas, configs, name)
+		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return err.Error()
 		}
 		return ""

@@ -80,8 +80,12 @@ func (r *rounds) newRound(image *meta.Image, d duty) *round {
 	next := &round{rounds: r, duty: d, image: image, name: point.NewName(image.Bucket.ID, image.Bucket.Generation, now)}
 	l := r.ledger
 	maps.DeleteFunc(l.Partitions, func(id model.TopicID, _ []point.Partition) bool { return image.Topics.ByID(id) == nil })
+	defaults, _ := image.TopicLayers(new(meta.Topic), r.Relay.Node, r.Static).TopicValues() // leaders report invalid ones
 	for topic := range image.Topics.All() {
-		values, _ := image.TopicLayers(topic, r.Relay.Node, r.Static).TopicValues() // its leaders report invalid ones
+		values := defaults
+		if layers := image.TopicLayers(topic, r.Relay.Node, r.Static); len(layers.Topic) > 0 {
+			values, _ = layers.TopicValues()
+		}
 		coverage, known := coverageOf(&values, topic), l.partitionsOf(topic)
 		for n := range model.Partition(len(topic.Partitions)) {
 			e := &entry{topic: topic, number: n, known: &known[n], coverage: coverage, cut: model.NoOffset, released: model.NoOffset}

@@ -157,7 +157,7 @@ func (r *rounds) report(ctx context.Context, d duty, began time.Time, err error)
 	r.callAll(ctx, report, tasks) // a node that misses it gets the next
 }
 
-// addCuts adds a task with the newest point's cut for each partition whose leader is in tasks.
+// addCuts adds a task for each partition whose leader is in tasks, with the offset up to which the newest point has it.
 func (l *ledger) addCuts(tasks map[model.NodeID][]task, image *meta.Image) {
 	for topic := range image.Topics.All() {
 		known := l.Partitions[topic.ID]
@@ -168,7 +168,7 @@ func (l *ledger) addCuts(tasks map[model.NodeID][]task, image *meta.Image) {
 			case known[n].Coverage == point.Covered:
 				t.to = known[n].Cut
 			default:
-				t.to = model.NoOffset
+				t.to = known[n].From
 			}
 			leader := topic.Partitions[n].Leader
 			if led, ok := tasks[leader]; ok {

@@ -17,8 +17,8 @@ type Status struct {
 	// Newest and Oldest are the ends of the kept points. Newest grows old in an idle cluster.
 	Newest, Oldest meta.RestorePoint
 
-	// LostRecords is the number of offsets that a restore would lack now, in the covered partitions that this node
-	// leads. The cluster's figure is the sum over its nodes.
+	// LostRecords is the number of offsets that a restore would lack now, in the partitions that this node leads and
+	// copies without delay. The cluster's figure is the sum over its nodes.
 	LostRecords int64
 	// Lost is for how long the newest point may have lacked something; 0 if it is known to lack nothing. The cluster's
 	// figure is the largest of its nodes.
@@ -83,9 +83,8 @@ func (s *Service) lostRecords(image *meta.Image) (lost int64) {
 		if !known {
 			cut = state.EpochStart
 		}
-		if o := p.Offsets(); cut != model.NoOffset {
-			lost += max(int64(o.HighWatermark-max(cut, o.Start)), 0)
-		}
+		o := p.Offsets()
+		lost += max(int64(o.HighWatermark-max(cut, o.Start)), 0)
 	}
 	return lost
 }

@@ -195,7 +195,7 @@ func TestNewestIsFoundIfListingOrPointerIsOutOfDate(t *testing.T) {
 		t.Helper()
 		clusters, err := Clusters(t.Context(), store)
 		must(t, err)
-		if len(clusters) != 1 || clusters[0].ClusterID != "cluster" {
+		if len(clusters) != 1 || clusters[0].Folder != "f" {
 			t.Fatalf("clusters: %+v", clusters)
 		}
 		if got, err := clusters[0].At(at); got != want || errors.Is(err, ErrNone) != (want == Name{}) {
@@ -212,6 +212,8 @@ func TestNewestIsFoundIfListingOrPointerIsOutOfDate(t *testing.T) {
 	f(999, Name{})
 	store.SetHook(nil)
 	write(8, 500) // a former controller's
+	f(model.NoTimestamp, second)
+	must(t, store.Delete(t.Context(), []string{write(10, 1900).Key})) // likewise, and swept
 	f(model.NoTimestamp, second)
 }
 

@@ -116,7 +116,8 @@ func readNewest(ctx context.Context, store objstore.Store, folder string) (name 
 	if clusterID = r.VarintText(); !ok || name.Folder != folder || r.Finish() != nil {
 		return Name{}, "", ErrCorrupt
 	}
-	return name, clusterID, nil
+	// A write that arrived late may name a point that has been swept since.
+	return name, clusterID, store.Get(ctx, name.Key, 0, make([]byte, headerBytes))
 }
 
 // At returns the newest point that is not later than a time; with model.NoTimestamp, the newest of all.

@@ -1,0 +1,138 @@
+package restorepoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// sweepFixture is a restored cluster with one partition, whose first object is in the folder of its source.
+type sweepFixture struct {
+	*memstore.Store
+	sweep sweep
+	// needed has the keys that must stay, and own and source the garbage in each folder.
+	needed, own, source []string
+}
+
+func newSweepFixture(t *testing.T, owned bool) *sweepFixture {
+	f, topic := &sweepFixture{Store: memstore.New()}, model.NewUUID()
+	bucket := tier.New(tier.Options{Store: f, Logger: slog.New(slog.DiscardHandler)})
+	var log model.RemoteLog
+	for _, folder := range []string{"source", "own", "own"} {
+		edit, err := bucket.Edit(t.Context(), &log, tier.Name{Bucket: folder, Topic: topic, Generation: log.Generation + 1, Index: 5})
+		require.NoError(t, err)
+		_, _, err = edit.Append(t.Context(), func(from, _ model.Offset, _ int, _ []byte) ([]byte, []segment.Aborted, model.Offset, error) {
+			b := record.NewBuilder(record.BuildOptions{})
+			b.Append(1, nil, nil)
+			batch := b.Build()
+			batch.SetBaseOffset(from)
+			return batch, nil, from + 1, nil
+		}, log.End, log.End+1)
+		require.NoError(t, err)
+		log, err = edit.Finish(t.Context(), 1)
+		require.NoError(t, err)
+	}
+	for key, err := range bucket.Keys(t.Context(), &log) {
+		require.NoError(t, err)
+		f.needed = append(f.needed, key)
+	}
+	uncommitted := fmt.Sprintf("own/logs/%s/0/4-0-6-x.data", topic)
+	f.needed = append(f.needed, uncommitted, point.NewName("own", 8, 1).Key, point.NewName("own", 8, 1).NewTailKey())
+	for _, key := range append(f.needed[len(f.needed)-3:], point.NewestKey("source"), point.NewName("source", 99, 1).Key) {
+		require.NoError(t, f.Put(t.Context(), key, nil))
+	}
+	for _, key := range f.Keys() {
+		switch {
+		case slices.Contains(f.needed, key):
+		case strings.HasPrefix(key, "own/"):
+			f.own = append(f.own, key)
+		default:
+			f.source = append(f.source, key)
+		}
+	}
+	one := []model.NodeID{1}
+	horizon, err := new(meta.Image).After([]meta.Record{
+		&meta.VersionRecord{Version: meta.Version4}, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1}}, &meta.TopicRecord{ID: topic, Name: "t"},
+		&meta.PartitionRecord{Topic: topic, Partition: meta.Partition{Replicas: one, ISR: one, Leader: 1}}, &meta.RemoteLogRecord{Topic: topic, Log: log},
+		&meta.BucketRecord{Bucket: meta.Bucket{ID: "own", Generation: 7, Sources: []meta.BucketSource{{ID: "source", Owned: owned}}}},
+	}, 10)
+	require.NoError(t, err)
+	f.sweep = sweep{
+		store: func(string) objstore.Store { return f }, bucket: bucket, horizon: horizon, needed: make(map[groupDigest]bool), deleted: func(_, _ int64) {},
+	}
+	return f
+}
+
+func (f *sweepFixture) want(t *testing.T, keys ...[]string) {
+	t.Helper()
+	if want := slices.Sorted(slices.Values(slices.Concat(keys...))); !slices.Equal(f.Keys(), want) {
+		t.Errorf("the store has\n%s\nwant\n%s", strings.Join(f.Keys(), "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestSweepDeletesInASourceOnlyAfterTheTakeOver(t *testing.T) {
+	f := newSweepFixture(t, false)
+	require.NoError(t, f.sweep.run(t.Context()))
+	f.want(t, f.needed, f.source)
+	f = newSweepFixture(t, true)
+	require.NoError(t, f.sweep.run(t.Context()))
+	f.want(t, f.needed)
+}
+
+func TestSweepInDoubtDeletesNothing(t *testing.T) {
+	for _, fault := range []memstore.Fault{memstore.Fail, memstore.WrongBytes} {
+		f := newSweepFixture(t, false)
+		f.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+			if call.Op == objstore.OpGet {
+				return fault
+			}
+			return memstore.None
+		})
+		if err := f.sweep.run(t.Context()); err == nil || len(f.sweep.needed) > 0 {
+			t.Errorf("with fault %d the sweep is complete", fault)
+		}
+		f.want(t, f.needed, f.own, f.source)
+	}
+	f := newSweepFixture(t, true)
+	f.sweep.fence = func(context.Context) error { return errBucketChanged }
+	if err := f.sweep.run(t.Context()); !errors.Is(err, errBucketChanged) {
+		t.Errorf("without its fence: %v", err)
+	}
+	f.want(t, f.needed, f.own, f.source)
+}
+
+func TestSweepOfAPartitionWithMoreKeysThanItHolds(t *testing.T) {
+	f := newSweepFixture(t, false)
+	folder := f.own[0][:strings.LastIndex(f.own[0], "/")]
+	for n := range groupKeysMax + 100 {
+		require.NoError(t, f.Put(t.Context(), fmt.Sprintf("%s/%d-0-5-%x.data", folder, 1+n%3, n), nil))
+	}
+	var reads int
+	f.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+		if call.Op == objstore.OpGet {
+			reads++
+		}
+		return memstore.None
+	})
+	for _, want := range []int{2, 1, 0} { // two groups, then one, then nothing new
+		reads, f.sweep.earlier, f.sweep.needed = 0, f.sweep.needed, make(map[groupDigest]bool)
+		if require.NoError(t, f.sweep.run(t.Context())); reads > want {
+			t.Errorf("the manifest was read %d times, want %d", reads, want)
+		}
+		f.want(t, f.needed, f.source)
+	}
+}
