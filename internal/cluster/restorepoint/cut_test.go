@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -38,8 +40,8 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 	var written []*memstore.Store
 	var calls atomic.Int64
 	store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
-		if n := calls.Add(1); n%97 == 0 {
-			return []memstore.Fault{memstore.Fail, memstore.LoseAnswer, memstore.WrongBytes, memstore.Stale}[n/97%4]
+		if n := calls.Add(1); n%41 == 0 {
+			return []memstore.Fault{memstore.Fail, memstore.LoseAnswer, memstore.WrongBytes, memstore.Stale}[n/41%4]
 		}
 		if folder, _, _ := strings.Cut(call.Key, "/"); call.Op == objstore.OpPut && call.Key == point.NewestKey(folder) {
 			mu.Lock()
@@ -49,6 +51,7 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 		return memstore.None
 	})
 	logger, _ := newLog(t)
+	logger = slog.New(slowCuts{logger.Handler(), new(atomic.Int64)})
 	cluster := brokertest.StartTieredCluster(t, logger, store, settings("remote.storage.object.bytes=4096", "remote.restore.retention.ms=0",
 		"remote.sweep.interval.ms=100", "log.retention.check.interval.ms=100", "log.cleaner.backoff.ms=100")...)
 	client := cluster.Client(producing()...)
@@ -73,7 +76,7 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 			if points < 0 {
 				points = len(written)
 			}
-			if len(written) < points+8 || committed.Load() < transactions+10 {
+			if len(written) < points+5 || committed.Load() < transactions+5 {
 				return fmt.Sprintf("only %d more points and %d more transactions", len(written)-points, committed.Load()-transactions)
 			}
 			return ""
@@ -100,6 +103,24 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 		checkCompacted(t, p, records)
 	}
 	t.Logf("%d points, %d transactions", len(written), committed.Load())
+}
+
+// slowCuts is a log that delays the controller in the middle of cuts, as a slow network would, and now and then for longer
+// than a hold lasts. Otherwise hardly any transaction would get far enough between two steps to do harm.
+type slowCuts struct {
+	slog.Handler
+	cuts *atomic.Int64
+}
+
+func (h slowCuts) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return slowCuts{h.Handler.WithAttrs(attrs), h.cuts}
+}
+
+func (h slowCuts) Handle(ctx context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, "coordinators are held") {
+		<-time.After(time.Millisecond * []time.Duration{0, 30, 0, 60, 0, 30, 0, 350}[h.cuts.Add(1)%8])
+	}
+	return h.Handler.Handle(ctx, r)
 }
 
 // transact runs transactions that write their name to all partitions. After an error it goes on as a new producer.

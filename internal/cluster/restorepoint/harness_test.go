@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -69,7 +68,7 @@ func newLog(t *testing.T) (*slog.Logger, *logLines) {
 	lines := new(logLines)
 	t.Cleanup(func() {
 		for line := range strings.Lines(lines.String()) {
-			if (t.Failed() || os.Getenv("CHRONIK_LONG") != "") && (strings.Contains(line, "estore point") || strings.Contains(line, "sweep")) {
+			if t.Failed() && (strings.Contains(line, "estore point") || strings.Contains(line, "sweep")) {
 				t.Log(line)
 			}
 		}

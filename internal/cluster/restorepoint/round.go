@@ -147,8 +147,10 @@ func (r *round) cut(ctx context.Context) (*meta.Image, error) {
 			e.cut = m.offset
 		}
 	}
+	began := time.Now()
 	err := r.askForMarks(ctx, stepHold, held, note)
 	if err == nil {
+		r.Logger.Debug("coordinators are held for a restore point", "after", time.Since(began))
 		err = r.askForMarks(ctx, stepRead, func(e *entry) bool { return !held(e) && e.cut != model.NoOffset }, note)
 	}
 	released := r.askForMarks(ctx, stepRelease, held, func(e *entry, m mark) { e.released = m.offset })
