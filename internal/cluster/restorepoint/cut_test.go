@@ -51,7 +51,12 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 		return memstore.None
 	})
 	logger, _ := newLog(t)
-	logger = slog.New(slowCuts{logger.Handler(), new(atomic.Int64)})
+	// Some cuts are slow, and a few take longer than a hold lasts. Otherwise hardly any transaction would get far enough between
+	// two steps to do harm.
+	var cuts atomic.Int64
+	logger = slog.New(logHook{logger.Handler(), "coordinators are held", func() {
+		<-time.After(time.Millisecond * []time.Duration{0, 30, 0, 60, 0, 30, 0, 350}[cuts.Add(1)%8])
+	}})
 	cluster := brokertest.StartTieredCluster(t, logger, store, settings("remote.storage.object.bytes=4096", "remote.restore.retention.ms=0",
 		"remote.sweep.interval.ms=100", "log.retention.check.interval.ms=100", "log.cleaner.backoff.ms=100")...)
 	client := cluster.Client(producing()...)
@@ -103,24 +108,6 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 		checkCompacted(t, p, records)
 	}
 	t.Logf("%d points, %d transactions", len(written), committed.Load())
-}
-
-// slowCuts is a log that delays the controller in the middle of cuts, as a slow network would, and now and then for longer
-// than a hold lasts. Otherwise hardly any transaction would get far enough between two steps to do harm.
-type slowCuts struct {
-	slog.Handler
-	cuts *atomic.Int64
-}
-
-func (h slowCuts) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return slowCuts{h.Handler.WithAttrs(attrs), h.cuts}
-}
-
-func (h slowCuts) Handle(ctx context.Context, r slog.Record) error {
-	if strings.HasPrefix(r.Message, "coordinators are held") {
-		<-time.After(time.Millisecond * []time.Duration{0, 30, 0, 60, 0, 30, 0, 350}[h.cuts.Add(1)%8])
-	}
-	return h.Handler.Handle(ctx, r)
 }
 
 // transact runs transactions that write their name to all partitions. After an error it goes on as a new producer.

@@ -76,6 +76,24 @@ func newLog(t *testing.T) (*slog.Logger, *logLines) {
 	return slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelDebug})), lines
 }
 
+// logHook is a log that runs a function whenever a message begins with a text, and so holds up whoever logs it.
+type logHook struct {
+	slog.Handler
+	text string
+	run  func()
+}
+
+func (h logHook) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return logHook{h.Handler.WithAttrs(attrs), h.text, h.run}
+}
+
+func (h logHook) Handle(ctx context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, h.text) {
+		h.run()
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
 // newest returns the newest point of the store's one cluster, or nil.
 func newest(t *testing.T, store objstore.Store) *point.Point {
 	t.Helper()

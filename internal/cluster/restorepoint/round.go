@@ -3,7 +3,6 @@ package restorepoint
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"time"
@@ -157,6 +156,7 @@ func (r *round) cut(ctx context.Context) (*meta.Image, error) {
 	if err := cmp.Or(err, released); err != nil {
 		return nil, err
 	}
+	r.Logger.Debug("coordinators are released after a cut", "after", time.Since(began))
 	after, err := r.confirmedImage(ctx)
 	if err != nil {
 		return nil, err
@@ -235,13 +235,13 @@ type reply struct {
 
 // failure says why an entry has no answer.
 func (r *reply) failure(e *entry) error {
-	if r.node == model.NoNode {
+	switch {
+	case r.node == model.NoNode:
 		return fmt.Errorf("%s has no leader", e.name())
+	case r.err != nil:
+		return fmt.Errorf("node %d, which leads %s: %w", r.node, e.name(), r.err)
 	}
-	if r.err == nil && r.problem == "" {
-		return fmt.Errorf("node %d has not answered for %s", r.node, e.name())
-	}
-	return fmt.Errorf("node %d, which leads %s: %w", r.node, e.name(), cmp.Or(r.err, errors.New(r.problem)))
+	return fmt.Errorf("node %d: %s", r.node, cmp.Or(r.problem, "its answer is not complete"))
 }
 
 // ask sends a step to the leaders of some partitions, and waits for all of them.

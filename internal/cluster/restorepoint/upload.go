@@ -22,7 +22,11 @@ const (
 	uploadTimeout = 2 * time.Minute
 )
 
-var errCleaned = errors.New("compaction has removed records that the restore point needs")
+// The two ways in which compaction spoils a tail. A later cut ends the first, and the copier the second.
+var (
+	errCleanedPastCut = errors.New("compaction may have removed records because of later ones than the cut")
+	errTombstonesGone = errors.New("compaction has removed tombstones that the store has not got, so the log has to be copied anew first")
+)
 
 // uploader writes the tail objects of one node and round. All pieces of a partition go into objects of one kind, which are
 // written in order. So whatever fails, the objects that were written continue each tail without a hole.
@@ -111,10 +115,11 @@ func (u *uploader) read(ctx context.Context, t *task) (piece point.Piece, epoch 
 		if piece, epoch, whole, err = pieceOf(t, result.Batches); err != nil || whole {
 			return err
 		}
-		// Compaction does harm in two ways: it removes a record because of one above the cut, or a tombstone whose victims
-		// the store already has. A later cut ends the first, and the copier, which then writes the log anew, the second.
-		if p.SealedEnd() > t.to || p.RemovedTombstones().End > t.from {
-			return errCleaned
+		switch {
+		case p.SealedEnd() > t.to:
+			return errCleanedPastCut
+		case p.RemovedTombstones().End > t.from:
+			return errTombstonesGone
 		}
 		epoch = max(p.LocalEpochAt(piece.End-1), epoch, 0) // the last batch may be gone
 		return nil
