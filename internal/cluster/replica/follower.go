@@ -19,7 +19,7 @@ type followerState struct {
 	startOver  bool
 	// saving is set while the normal epoch is being written.
 	saving bool
-	// asked is when the position was sent last.
+	// asked is the time from which positionTimeout counts.
 	asked time.Time
 	// leaderHighWatermark is the highest high watermark that the leader has sent.
 	leaderHighWatermark model.Offset
@@ -65,6 +65,10 @@ func (r *Replica) sendPosition(now time.Time) {
 
 func (r *Replica) receiveFromLeader(from model.NodeID, m Message, now time.Time) {
 	f := &r.follow
+	if from == f.leader && m.Epoch == f.epoch && m.Stream.before(f.stream) && m.Kind != Data && r.role == asking {
+		// The leader answers, but late. Asking again at the same pace would outdate each of its answers in turn.
+		f.asked = now.Add(positionTimeout)
+	}
 	if from != f.leader || m.Epoch != f.epoch || m.Stream != f.stream {
 		return
 	}

@@ -142,6 +142,17 @@ func TestAPositionThatIsNotAnsweredIsSentAgain(t *testing.T) {
 	}
 }
 
+func TestALateAnswerGivesTheNextOneMoreTime(t *testing.T) {
+	s := newEmptyFollower(t, 2)
+	late := Message{Kind: Agreed, Stream: s.r.follow.stream, Epoch: 2}
+	s.now = s.wantTickIn(positionTimeout)
+	s.r.Tick(s.now)
+	s.wantEffects("position [0,0) last -1 to 1")
+	s.r.Receive(other, late, s.now)
+	s.wantEffects("")
+	s.wantTickIn(2 * positionTimeout)
+}
+
 // Versions of the metadata may be skipped: from following one leader to leading.
 func TestEpochsMayBeSkipped(t *testing.T) {
 	s := newScenario(t, newTestLog(0), 0)
