@@ -19,7 +19,7 @@
 // effects wait for a commit there is one more, which performs them. Events run on their callers' goroutines. Lock
 // order: Runtime.mu → shard.mu → effectQueue.mu or Budget.mu. shard.mu is held across an append, I/O included: that serializes a
 // shard's events, and puts records into the log in the order in which they were decided. It is not held while waiting
-// for a commit.
+// for a commit, or at Options.Gate.
 //
 // It must not know of groups, connections or metadata, nor how transactions are decided.
 //

@@ -88,8 +88,8 @@ func (s *shard[M]) serve() {
 // runDue runs the queued events and at most one tick. It returns the next deadline, and whether the shard is still
 // active.
 func (s *shard[M]) runDue() (next time.Time, active bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lockToWrite()
+	defer s.unlockAfterWrite()
 	for s.mu.state == Active {
 		event := s.dequeue()
 		if event == nil {

@@ -30,8 +30,8 @@ func (r *Runtime[M]) EndTransaction(ctx context.Context, p model.Partition, m pa
 }
 
 func (s *shard[M]) endTransaction(m partition.Marker) (log Log, end model.Offset, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lockToWrite()
+	defer s.unlockAfterWrite()
 	if err := s.mu.state.requestError(); err != nil {
 		return nil, 0, err
 	}

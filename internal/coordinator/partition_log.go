@@ -23,7 +23,6 @@ const downloadWaitMax = 5 * time.Second
 type partitionLog struct {
 	partition *partition.Partition
 	epoch     model.LeaderEpoch
-	gate      *partition.Gate
 	buffer    []byte // reused by Read
 }
 
@@ -33,13 +32,11 @@ func OpenLog(set *partition.Set, name model.TopicPartition, epoch model.LeaderEp
 	if found == nil {
 		return nil, fmt.Errorf("%s: %w", name, ErrNotLeader)
 	}
-	return &partitionLog{partition: found, epoch: epoch, gate: set.Gate(), buffer: make([]byte, loadBytes)}, nil
+	return &partitionLog{partition: found, epoch: epoch, buffer: make([]byte, loadBytes)}, nil
 }
 
 // Append implements Log.
 func (l *partitionLog) Append(batch record.Batch, now model.Timestamp) (model.Offset, error) {
-	l.gate.Enter()
-	defer l.gate.Leave()
 	pending, err := l.partition.Append(batch, partition.Append{
 		Origin: storage.FromCoordinator, Acks: partition.AcksAll, Epoch: l.epoch, Now: now,
 	})
@@ -55,8 +52,6 @@ func (l *partitionLog) AppendMarker(m partition.Marker, now model.Timestamp) (en
 		return 0, false, fmt.Errorf("marker for epoch %d in %d: %w", m.Epoch, l.epoch, ErrNotLeader)
 	}
 	m.Epoch = l.epoch
-	l.gate.Enter()
-	defer l.gate.Leave()
 	pending, err := l.partition.AppendMarker(m, now)
 	if err != nil {
 		return 0, false, translateError(err)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -21,6 +22,8 @@ type Options[M Machine] struct {
 	// Perform carries out an effect that a shard's machine asked for; epoch is the shard's leader epoch. It must not
 	// block. It may be nil if the machine has no effects.
 	Perform func(p model.Partition, epoch model.LeaderEpoch, effect any)
+	// Gate holds events back while a restore point is cut. It may be nil.
+	Gate *partition.Gate
 	// Limits bound the reading of the log's batches.
 	Limits record.Limits
 	// Budget bounds the machines' memory. It may be nil.
@@ -84,7 +87,7 @@ func (r *Runtime[M]) takePending() []*shard[M] {
 // It does not block.
 func (r *Runtime[M]) Elected(p model.Partition, epoch model.LeaderEpoch) {
 	s := &shard[M]{
-		partition: p, epoch: epoch, logger: r.options.Logger, limits: r.options.Limits,
+		partition: p, epoch: epoch, logger: r.options.Logger, limits: r.options.Limits, gate: r.options.Gate,
 		newMachine: func() M { return r.options.New(p, epoch) },
 		newLedger:  func() *Ledger { return newLedger(r.options.Budget, r.options.Weight) },
 		open:       func() (Log, error) { return r.options.Open(p, epoch) },

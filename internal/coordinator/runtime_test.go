@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/partition"
 	. "github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/coordinatortest"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -92,6 +93,7 @@ func refused(err error) any { return err }
 
 // world is a runtime over an in-memory log.
 type world struct {
+	gate partition.Gate
 	*Runtime[*counter]
 	log *coordinatortest.Log
 
@@ -125,6 +127,7 @@ func start(t *testing.T) *world {
 		New:     func(model.Partition, model.LeaderEpoch) *counter { return newCounter() },
 		Open:    func(model.Partition, model.LeaderEpoch) (Log, error) { return log, nil },
 		Perform: w.perform,
+		Gate:    &w.gate,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
@@ -199,6 +202,21 @@ func TestShardAnswersOnlyWhileElected(t *testing.T) {
 		w.log.Set(faults{})
 		synctest.Wait()
 		want(t, w.get(ctx, "a"), 5) // loaded from the log
+	})
+}
+
+func TestEventsWaitAtAClosedGateWithoutTheShardsLock(t *testing.T) {
+	withLoadedShard(t, func(t *testing.T, w *world) {
+		w.gate.Close(time.Hour)
+		answers := make(chan any, 2)
+		for _, key := range []string{"a", "b"} {
+			go func() { answers <- w.add(t.Context(), key, 1) }()
+		}
+		synctest.Wait()
+		w.Inspect(func(c *counter) { want(t, len(c.sums), 0) })
+		w.gate.Open()
+		want(t, <-answers, 1)
+		want(t, <-answers, 1)
 	})
 }
 

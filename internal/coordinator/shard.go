@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -29,6 +30,7 @@ type shard[M Machine] struct {
 	newLedger  func() *Ledger
 	open       func() (Log, error)
 	limits     record.Limits
+	gate       *partition.Gate
 
 	perform func(effect any)
 
@@ -69,6 +71,17 @@ type shard[M Machine] struct {
 		sync.Mutex
 		events []func(M, time.Time) Outcome
 	}
+}
+
+// lockToWrite takes mu for an event that may append. It waits at the gate first, so that mu is free meanwhile.
+func (s *shard[M]) lockToWrite() {
+	s.gate.Enter()
+	s.mu.Lock()
+}
+
+func (s *shard[M]) unlockAfterWrite() {
+	s.mu.Unlock()
+	s.gate.Leave()
 }
 
 // becomeLocked makes a transition of State's diagram.
@@ -146,8 +159,8 @@ func clientError(err error) error {
 
 // run runs the event of a request and carries out its outcome. It returns the arguments for await.
 func (s *shard[M]) run(ctx context.Context, w *Waiter, event func(M, time.Time) Outcome) (life context.Context, log Log, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lockToWrite()
+	defer s.unlockAfterWrite()
 	if err := s.mu.state.requestError(); err != nil {
 		return nil, nil, err
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Gate holds back the appends of a node's coordinators while a restore point is cut (ADR 35). They wait outside every
-// partition's locks, so roles still change meanwhile. The zero Gate is open.
+// Gate holds back the appends of a node's coordinators while a restore point is cut (ADR 35). They wait before they take any
+// lock, so roles still change meanwhile. The zero Gate is open, and a nil one lets everybody enter.
 type Gate struct {
 	mu     sync.Mutex // a leaf
 	inside int        // appends in progress
@@ -21,10 +21,18 @@ type hold struct {
 }
 
 // Gate returns the gate that the node's coordinators pass for each append.
-func (s *Set) Gate() *Gate { return &s.gate }
+func (s *Set) Gate() *Gate {
+	if s == nil {
+		return nil
+	}
+	return &s.gate
+}
 
 // Enter waits until the gate is open. Leave has to follow.
 func (g *Gate) Enter() {
+	if g == nil {
+		return
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for g.hold != nil {
@@ -38,6 +46,9 @@ func (g *Gate) Enter() {
 
 // Leave ends what Enter began.
 func (g *Gate) Leave() {
+	if g == nil {
+		return
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.inside--; g.inside == 0 && g.hold != nil {

@@ -21,5 +21,11 @@ func (p *Partition) BytesFrom(offset model.Offset) (int64, error) {
 	return onLog(p, func(l *storage.Log) (int64, error) { return l.BytesBetween(offset, math.MaxInt64) })
 }
 
+// LacksTombstonesFrom reports whether the cleaner may have removed tombstones or transaction markers from an offset on. A
+// log that is not compacted has lost none, although it may have gaps.
+func (p *Partition) LacksTombstonesFrom(offset model.Offset) bool {
+	return (p.Values().Compact || p.State().Remote.Compacted) && !p.hasRemoteOnly() && p.RemovedTombstones().End > offset
+}
+
 // SealedEnd returns where the active segment begins. The cleaner has looked at no record from there on.
 func (p *Partition) SealedEnd() model.Offset { return p.log().SegmentBase(math.MaxInt64) }

@@ -107,7 +107,7 @@ func survey(p *partition.Partition, t *task) (mark, error) {
 	if t.to == model.NoOffset && t.from < m.offset {
 		var backlog int64
 		backlog, err = p.BytesFrom(t.from)
-		m.behind = backlog > backlogBytesMax || p.RemovedTombstones().End > t.from
+		m.behind = backlog > backlogBytesMax || p.LacksTombstonesFrom(t.from)
 	}
 	return m, err
 }

@@ -118,7 +118,7 @@ func (u *uploader) read(ctx context.Context, t *task) (piece point.Piece, epoch 
 		switch {
 		case p.SealedEnd() > t.to:
 			return errCleanedPastCut
-		case p.RemovedTombstones().End > t.from:
+		case p.LacksTombstonesFrom(t.from):
 			return errTombstonesGone
 		}
 		epoch = max(p.LocalEpochAt(piece.End-1), epoch, 0) // the last batch may be gone

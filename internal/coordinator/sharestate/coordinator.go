@@ -44,6 +44,7 @@ func New(o Options) *Coordinator {
 	c := &Coordinator{relay: o.Relay, createTopic: o.CreateTopic, logger: o.Logger.With("component", "sharestate")}
 	c.missing.added = make(chan struct{}, 1)
 	c.runtime = coordinator.New(coordinator.Options[*States]{
+		Gate:   o.Relay.Partitions.Gate(),
 		Logger: c.logger, Open: o.Open, Budget: o.Budget, Weight: weightOf,
 		New: func(model.Partition, model.LeaderEpoch) *States { return NewStates() },
 	})

@@ -70,6 +70,7 @@ func newCoordinator(o Options, open func(model.Partition, model.LeaderEpoch) (co
 		logger: o.Logger.With("component", "groups"),
 	}
 	c.runtime = coordinator.New(coordinator.Options[*machine]{
+		Gate:   o.Partitions.Gate(),
 		Logger: c.logger, Open: open, Budget: o.Budget, Weight: group.WeightOf,
 		New: func(model.Partition, model.LeaderEpoch) *machine {
 			return &machine{Groups: group.NewGroups(o.Config), c: c, image: new(meta.Image)}

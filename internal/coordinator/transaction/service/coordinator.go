@@ -66,6 +66,7 @@ func New(o Options) *Coordinator {
 	c := &Coordinator{options: o, relay: o.Relay, logger: o.Logger.With("component", "transactions"), ids: newProducerIDs(o.AllocateIDs)}
 	c.deliveries.ctx, c.deliveries.end = context.WithCancel(context.Background())
 	c.runtime = coordinator.New(coordinator.Options[*machine]{
+		Gate:   o.Relay.Partitions.Gate(),
 		Logger: c.logger, Budget: o.Budget,
 		New: func(_ model.Partition, epoch model.LeaderEpoch) *machine {
 			s := transaction.NewTransactions(o.Config, epoch)

@@ -1,0 +1,53 @@
+package restorepoint_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+)
+
+func TestEveryNodeKnowsWhatWouldBeLost(t *testing.T) {
+	t.Parallel()
+	store := memstore.New()
+	logger, _ := newLog(t)
+	cluster := brokertest.StartTieredCluster(t, logger, store, settings(never)...)
+	client := cluster.Client(producing()...)
+	await := func(records int64, failure string) {
+		t.Helper()
+		eventually(t, func() string {
+			var lost int64
+			for node := 1; node <= 3; node++ {
+				r := nodeinfo.Question{Store: true}.Report(t.Context(), client.Broker(node))
+				if r == nil || r.Store == nil {
+					return "no report"
+				}
+				s := r.Store
+				failing := s.PointFailure != nil
+				if failing != (failure != "") || failing != (s.LostMillis > 0) || failing && !strings.Contains(s.PointFailure.Error, failure) {
+					return fmt.Sprintf("node %d reports %+v, %+v", node, s, s.PointFailure)
+				}
+				lost += s.LostRecords
+			}
+			if lost != records {
+				return fmt.Sprintf("%d records would be lost", lost)
+			}
+			return ""
+		})
+	}
+	createTopic(t, client, "t", 2, 3)
+	createTopic(t, client, "untiered", 1, 3, "remote.storage.enable=false")
+	produce(t, client, "t", 2, "first")
+	await(0, "")
+	store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return memstore.Fail })
+	for _, topic := range []string{"t", "t", "untiered"} {
+		produce(t, client, topic, 1, "more")
+	}
+	await(2, memstore.ErrInjected.Error())
+	store.SetHook(nil)
+	await(0, "")
+}
