@@ -25,6 +25,13 @@ type options struct {
 	gib        float64
 	share      float64
 	dropCaches bool
+
+	// The comparison of tiered storage.
+	tiering    bool
+	columns    []string
+	turns      int
+	partitions int
+	table      string
 }
 
 // Run goes through the scenarios, and returns the exit code.
@@ -33,7 +40,11 @@ func Run(ctx context.Context, args []string) int {
 	if errors.Is(err, flag.ErrHelp) {
 		return 0
 	}
-	if err == nil {
+	switch {
+	case err != nil:
+	case o.tiering:
+		err = compareTiering(ctx, o, os.Stdout)
+	default:
 		err = run(ctx, o, os.Stdout)
 	}
 	if err != nil {
@@ -54,13 +65,17 @@ Examples:
   # the same of Apache Kafka, which is installed where it is missing
   go run ./test stress -target kafka -only partitions
 
+  # tiered storage beside Kafka's, with 10 GiB (45 GiB of disk); and one cell of it, small
+  go run ./test stress -tiering -table .cache/tiering.md
+  go run ./test stress -tiering -only read -columns directory -gib 0.5
+
 Exit code: 0 all guarantees held, whatever the figures are; 1 one did not, or a
 scenario could not be carried out.
 `
 
 func parseOptions(args []string) (options, error) {
 	var o options
-	var only string
+	var only, chosen string
 	var seconds float64
 	set := flag.NewFlagSet("stress", flag.ContinueOnError)
 	set.StringVar(&o.server, "server", "bin/chronik-server", "the chronik-server to put under stress")
@@ -72,12 +87,21 @@ func parseOptions(args []string) (options, error) {
 	set.Float64Var(&o.gib, "gib", 10, "how much the cold consumer reads, in GiB; three times that on the disk")
 	set.Float64Var(&o.share, "share", 1, "of the partitions, producers, connections and consumers: 0.1 is a tenth of each")
 	set.BoolVar(&o.dropCaches, "drop-caches", true, "empty the machine's page cache before the cold consumer, where that is allowed")
+	set.BoolVar(&o.tiering, "tiering", false, "compare tiered storage instead: Kafka and chronik on a directory, and chronik on MinIO")
+	set.StringVar(&chosen, "columns", "", "with -tiering: kafka, directory, minio and far (MinIO + 50 ms), by comma (empty: all)")
+	set.IntVar(&o.turns, "turns", 3, "with -tiering: how often producers are measured with tiering on and off")
+	set.IntVar(&o.partitions, "partitions", 6, "with -tiering: of the topic")
+	set.StringVar(&o.table, "table", "", "with -tiering: a file for the table, in Markdown")
 	set.Usage = func() {
 		out := set.Output()
 		fmt.Fprintln(out, "stress puts three nodes under stress, one scenario after the other:")
 		fmt.Fprintln(out)
 		for _, s := range scenarios() {
 			fmt.Fprintf(out, "  %-12s %s\n", s.name, s.what)
+		}
+		fmt.Fprint(out, "\nWith -tiering the scenarios are:\n\n")
+		for _, p := range parts() {
+			fmt.Fprintf(out, "  %-12s %s\n", p.name, p.what)
 		}
 		fmt.Fprintln(out, "\nFlags:")
 		set.PrintDefaults()
@@ -90,6 +114,9 @@ func parseOptions(args []string) (options, error) {
 	if only != "" {
 		o.only = strings.Split(only, ",")
 	}
+	if chosen != "" {
+		o.columns = strings.Split(chosen, ",")
+	}
 	return o, o.check()
 }
 
@@ -97,6 +124,17 @@ func (o *options) check() error {
 	var names []string
 	for _, s := range scenarios() {
 		names = append(names, s.name)
+	}
+	if o.tiering {
+		names = nil
+		for _, p := range parts() {
+			names = append(names, p.name)
+		}
+	}
+	for _, name := range o.columns {
+		if !slices.ContainsFunc(columns(), func(c column) bool { return c.name == name }) {
+			return fmt.Errorf("-columns %s: it is one of kafka, directory, minio, far", name)
+		}
 	}
 	for _, name := range o.only {
 		if !slices.Contains(names, name) {
@@ -110,6 +148,8 @@ func (o *options) check() error {
 		return fmt.Errorf("-seconds %g: it is 1 or more", o.length.Seconds())
 	case o.gib <= 0:
 		return fmt.Errorf("-gib %g: there is something to read", o.gib)
+	case o.turns < 1 || o.partitions < 1:
+		return fmt.Errorf("-turns %d, -partitions %d: each is 1 or more", o.turns, o.partitions)
 	case o.share <= 0:
 		return fmt.Errorf("-share %g: it is more than 0", o.share)
 	default:

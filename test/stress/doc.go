@@ -2,6 +2,9 @@
 // consumers that read from disk or stall, large records, more data in flight than memory holds, and TLS. Each scenario has
 // its own cluster, and prints its figures.
 //
+// With -tiering it compares tiered storage instead (tiering*.go): Kafka and chronik on a directory, and chronik on MinIO,
+// near and far. The figures go into one table.
+//
 // Only guarantees decide the exit code: every acknowledged record is read back, no node dies, and no node logs an error.
 // Goals for the figures are printed but decide nothing, because machines differ.
 //

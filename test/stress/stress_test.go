@@ -80,7 +80,23 @@ func TestOptionsSayWhatIsWrong(t *testing.T) {
 	f("-target redpanda", "-target", "redpanda")
 	f("-seconds 0", "-seconds", "0")
 	f("-gib 0", "-gib", "0")
+	f("", "-tiering", "-only", "read", "-columns", "kafka,far")
+	f("-only cold: it is one of produce, read", "-tiering", "-only", "cold")
+	f("-columns s3", "-tiering", "-columns", "s3")
+	f("-turns 0", "-tiering", "-turns", "0")
 	f("-share -1", "-share", "-1")
+}
+
+func TestTheTableHasMediansRangesAndEmptyCells(t *testing.T) {
+	var f figures
+	for _, value := range []float64{3, 1.5, 200} {
+		f.add("rate", "≥ 2", "A", value)
+	}
+	f.add("requests", "", "B", 7)
+	const want = "| | A | B | goal |\n|---|---:|---:|---|\n| rate | 3 (1.50 to 200) | | ≥ 2 |\n| requests | | 7 |  |\n"
+	if got := f.markdown(); got != want {
+		t.Errorf("got\n%s", got)
+	}
 }
 
 // A client with the returned roots can connect to a server with the written keystore.

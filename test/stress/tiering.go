@@ -1,0 +1,173 @@
+package stress
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/open"
+	"github.com/chronik/chronik/internal/tools/bench/machine"
+	"github.com/chronik/chronik/internal/tools/nodes/install"
+	"github.com/chronik/chronik/internal/tools/nodes/kafka"
+	"github.com/chronik/chronik/internal/tools/nodes/minio"
+	"github.com/chronik/chronik/test/stress/delay"
+)
+
+// farStore is what the proxy adds to each request.
+const farStore = 50 * time.Millisecond
+
+// column is a broker with a store.
+type column struct {
+	name, title string
+	target      string
+	minio       bool
+	delay       time.Duration
+	parts       []string // that are measured; nil: all
+}
+
+func columns() []column {
+	return []column{
+		{name: "kafka", title: "Kafka, directory", target: "kafka", parts: []string{"produce", "read", "replace"}},
+		{name: "directory", title: "chronik, directory", target: "chronik"},
+		{name: "minio", title: "chronik, MinIO", target: "chronik", minio: true, parts: []string{"produce", "read", "replace"}},
+		{name: "far", title: "chronik, MinIO + 50 ms", target: "chronik", minio: true, delay: farStore, parts: []string{"read"}},
+	}
+}
+
+// part is one measurement of the comparison. It starts as many clusters as it needs, one after the other.
+type part struct {
+	name, what string
+	run        func(*trial) error
+}
+
+func parts() []part {
+	return []part{
+		{"produce", "producers with tiering on and off", (*trial).produce},
+		{"read", "the first record at random places, and all records from the beginning", (*trial).read},
+		{"replace", "an empty replica gets in sync, with a tenth of the records local and with all", (*trial).replace},
+		{"objects", "memory with 100,000 objects, and with the same records in a few", (*trial).objects},
+		{"quiet", "requests to the store for 10,000 quiet partitions", (*trial).quiet},
+	}
+}
+
+// trial is a part in one column.
+type trial struct {
+	options
+	column
+	ctx     context.Context
+	out     io.Writer
+	part    part
+	figures *figures
+}
+
+// compareTiering measures the selected parts in all selected columns, and prints the table. A failure leaves its cells
+// empty, and does not stop the others.
+func compareTiering(ctx context.Context, o options, out io.Writer) error {
+	fmt.Fprintf(out, "load average %s\n", machine.Load())
+	selected := func(names []string, name string) bool { return names == nil || slices.Contains(names, name) }
+	var table figures
+	var failed []string
+	for _, p := range parts() {
+		for _, c := range columns() {
+			if !selected(o.only, p.name) || !selected(o.columns, c.name) || !selected(c.parts, p.name) {
+				continue
+			}
+			o.target = c.target
+			err := p.run(&trial{options: o, column: c, ctx: ctx, out: out, part: p, figures: &table})
+			if ctx.Err() != nil {
+				return errors.New("interrupted")
+			}
+			if err != nil {
+				fmt.Fprintf(out, "  FAILED: %s\n", err)
+				failed = append(failed, p.name+" of "+c.name)
+			}
+		}
+	}
+	fmt.Fprintf(out, "\nload average %s\n\n%s", machine.Load(), table.markdown())
+	var err error
+	if o.table != "" {
+		err = os.WriteFile(o.table, []byte(table.markdown()), 0o644)
+	}
+	if failed != nil {
+		err = errors.Join(err, fmt.Errorf("failed: %s", strings.Join(failed, ", ")))
+	}
+	return err
+}
+
+// record adds a value to a row of the trial's column.
+func (t *trial) record(row, goal string, value float64) { t.figures.add(row, goal, t.title, value) }
+
+func (t *trial) isChronik() bool { return t.column.target == "chronik" }
+
+// cluster runs do on three new nodes, which have a new store if tiered is set.
+func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tieredEnv) error) (err error) {
+	s := scenario{
+		name: t.part.name, what: t.title + ", tiering off", prepare: checkBench,
+		settings: map[string]string{"log.retention.check.interval.ms": "1000"},
+	}
+	maps.Copy(s.settings, settings)
+	e := &tieredEnv{tiered: tiered}
+	if tiered {
+		s.what = t.title + ", tiering on"
+		dir, err := os.MkdirTemp("", "store-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(dir)
+		stop, err := t.startStore(dir, s.settings, e)
+		defer stop()
+		if err != nil {
+			return err
+		}
+	}
+	s.run = func(running *env) error { return e.with(running, do) }
+	return runScenario(t.ctx, t.options, s, t.out)
+}
+
+// startStore makes the column's store in dir, and adds the nodes' settings for it. stop is never nil.
+func (t *trial) startStore(dir string, settings map[string]string, e *tieredEnv) (stop func(), err error) {
+	stop = func() {}
+	place, err := install.NewPlace(t.cache)
+	if err != nil {
+		return stop, err
+	}
+	if !t.isChronik() {
+		tiered, err := kafka.TieredSettings(t.ctx, place, dir)
+		maps.Copy(settings, tiered)
+		return stop, err
+	}
+	config := objstore.Config{URL: (&url.URL{Scheme: objstore.File, Path: dir}).String()}
+	if t.minio {
+		program, err := minio.Install(t.ctx, place)
+		if err != nil {
+			return stop, err
+		}
+		server, err := minio.Start(t.ctx, program, dir, "")
+		if err != nil {
+			return stop, err
+		}
+		kill := func() { _ = server.Kill() } // had it ended, the measurement would have failed
+		config, stop = server.Config, kill
+		if t.delay > 0 {
+			proxy, err := delay.Start(strings.TrimPrefix(config.Endpoint, "http://"), t.delay)
+			if err != nil {
+				return stop, err
+			}
+			config.Endpoint, stop = "http://"+proxy.Addr(), func() { proxy.Close(); kill() }
+		}
+	}
+	for _, setting := range minio.Settings(config) {
+		name, value, _ := strings.Cut(setting, "=")
+		settings[name] = value
+	}
+	e.store, err = open.Open(config)
+	return stop, err
+}

@@ -1,0 +1,315 @@
+package stress
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+)
+
+const (
+	// steadyRate is the records a second at which the producers' latency is measured.
+	steadyRate = 20_000
+	// evictedLeast is the share that has to be only remote before reading. The rest is in the active segments.
+	evictedLeast = 0.9
+	objectsMany  = 100_000
+	quietMany    = 10_000
+	// quietInterval is how often a quiet partition gets a record.
+	quietInterval = 10 * time.Second
+	// readRow is the row by which chronik is compared with Kafka.
+	readRow = "reading from the beginning, MB/s"
+)
+
+// produce alternates between clusters without and with a store. Segments are small, so that Kafka copies during the load.
+func (t *trial) produce() error {
+	for range t.turns {
+		var rate, p99 [2]float64
+		for i, state := range []string{"off", "on"} {
+			err := t.cluster(state == "on", nil, func(s *tieredEnv) (err error) {
+				rate[i], p99[i], err = t.produceOn(s)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			t.record("producers at full speed, tiering "+state+", MB/s", "", rate[i])
+			t.record("producers at 20 MB/s, tiering "+state+", p99 in ms", "", p99[i])
+		}
+		t.record("throughput with tiering, % of that without", "≥ 90", 100*rate[1]/rate[0])
+		t.record("p99 with tiering, times that without", "≤ 1.25", p99[1]/p99[0])
+	}
+	return nil
+}
+
+func (t *trial) produceOn(s *tieredEnv) (rate, p99 float64, err error) {
+	bytes := t.gib / 2 * gibi
+	if err := cmp.Or(s.checkDiskSpace(4*bytes), s.createTopic(bytes/16, t.partitions, nil)); err != nil {
+		return 0, 0, err
+	}
+	plan := s.flood(0).plan
+	plan.WarmUp, plan.Duration, plan.Rate = min(warmUp, t.length), t.length, steadyRate
+	steady, err := s.report("at a fixed rate", traffic{topic: tieredTopic, plan: plan})
+	if err != nil {
+		return 0, 0, err
+	}
+	full, _, err := s.write(s.flood(bytes))
+	if err != nil {
+		return 0, 0, err
+	}
+	if s.tiered { // copying that lags would hide its cost
+		copied, err := s.copiedShare()
+		if err != nil {
+			return 0, 0, err
+		}
+		t.record("in the store when the producers end, %", "", 100*copied)
+	}
+	return float64(full.side(0).Bytes) / 1e6 / full.Seconds, steady.side(0).Latency.P99, s.conclude("at full speed", &full)
+}
+
+func (t *trial) read() error {
+	return t.cluster(true, nil, func(s *tieredEnv) error {
+		if err := cmp.Or(s.checkDiskSpace(4*t.gib*gibi), s.createTopic(t.gib*gibi/16, t.partitions, nil)); err != nil {
+			return err
+		}
+		var written measured
+		var bytes, remote float64
+		began := time.Now()
+		writes, reads, err := s.requests(func() (err error) {
+			if written, bytes, err = s.write(s.flood(t.gib * gibi)); err == nil {
+				remote, err = s.evict(1, evictedLeast)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		s.dropPageCache()
+		first, requests, err := s.probe(began, written.usage.Took)
+		if err != nil {
+			return err
+		}
+		t.record("written, GiB", "", bytes/gibi)
+		t.record("of that only in the store, %", "", 100*remote)
+		t.record("first record at a random offset or time, ms", "", first)
+		if err := t.readFromStart(s, written.Ledger.Acknowledged(), remote); err != nil {
+			return err
+		}
+		if t.isChronik() {
+			t.record("first record, most requests", "≤ 3", requests)
+			t.record("PUT and LIST for each GiB written", "", writes/(bytes/gibi))
+			t.record("GET for each GiB written", "", reads/(bytes/gibi))
+		}
+		return s.conclude("written", &written)
+	})
+}
+
+// readFromStart measures a consumer in a process of its own, and then the store alone.
+func (t *trial) readFromStart(s *tieredEnv, records int64, remote float64) error {
+	s.dropPageCache()
+	if err := s.meter.Begin(); err != nil {
+		return err
+	}
+	var megabytes, rate float64
+	_, reads, err := s.requests(func() error {
+		return s.step("read from the beginning", func() error {
+			r, err := s.readAll(s.ctx, tieredTopic)
+			if err != nil {
+				return err
+			}
+			if r.Sides[0].Records != records {
+				s.violation("%d records were acknowledged, and the reader has read %d", records, r.Sides[0].Records)
+			}
+			megabytes = float64(r.Sides[0].Bytes) / 1e6
+			rate = megabytes / r.Seconds
+			return nil
+		})
+	})
+	usage, usageErr := s.meter.Usage()
+	if err := cmp.Or(err, usageErr); err != nil {
+		return err
+	}
+	t.record(readRow, "", rate)
+	t.record("the nodes' CPU for that, s for each GB", "", usage.CPU.Seconds()/megabytes*1000)
+	if !t.isChronik() {
+		return nil
+	}
+	if peer, ok := t.figures.median(readRow, columns()[0].title); ok && !t.minio {
+		t.record("reading, times Kafka's", "≥ 1.5", rate/peer)
+	}
+	own, err := s.storeRate()
+	if err != nil {
+		return err
+	}
+	t.record("the store alone, without nodes and consumer, MB/s", "", own)
+	t.record("reading, % of the store alone", "≥ 70", 100*rate/own)
+	t.record("GET for each GiB read", "", reads/(remote*megabytes*1e6/gibi))
+	return nil
+}
+
+// replace gives the third node a replica of every partition, which is what a node with a new disk has to fetch.
+func (t *trial) replace() error {
+	var secondsPerGiB [2]float64
+	for i, state := range []string{"all local", "a tenth local"} {
+		err := t.cluster(i == 1, nil, func(s *tieredEnv) error {
+			if err := cmp.Or(s.checkDiskSpace(3.2*t.gib*gibi), s.createTopic(t.gib*gibi/128, t.partitions, []int32{1, 2})); err != nil {
+				return err
+			}
+			written, bytes, err := s.write(s.flood(t.gib * gibi))
+			if err == nil && s.tiered {
+				var remote float64
+				remote, err = s.evict(bytes/10/float64(t.partitions), 0.8)
+				t.record("local when the replica is added, %", "", 100*(1-remote))
+			}
+			if err != nil {
+				return err
+			}
+			s.dropPageCache()
+			took, err := s.addReplicas(t.partitions)
+			if err != nil {
+				return err
+			}
+			secondsPerGiB[i] = took.Seconds() / (bytes / gibi)
+			t.record("an empty replica is in sync, "+state+", s", "", took.Seconds())
+			return s.conclude("written", &written)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	t.record("in sync, times faster with tiering", "≥ 5", secondsPerGiB[0]/secondsPerGiB[1])
+	return nil
+}
+
+func (s *tieredEnv) addReplicas(partitions int) (time.Duration, error) {
+	var request kadm.AlterPartitionAssignmentsReq
+	for p := range int32(partitions) {
+		request.Assign(tieredTopic, p, []int32{1, 2, 3})
+	}
+	began := time.Now()
+	err := s.step("add replicas", func() error {
+		answers, err := s.admin.AlterPartitionAssignments(s.ctx, request)
+		if err := cmp.Or(err, answers.Error()); err != nil {
+			return err
+		}
+		return cluster.Await(s.ctx, settleMax, 20*time.Millisecond, func(ctx context.Context) error {
+			all, err := s.view.Topic(ctx, 1, tieredTopic)
+			for i, p := range all {
+				if len(p.ISR) < cluster.Size {
+					return fmt.Errorf("partition %d has the ISR %v", i, p.ISR)
+				}
+			}
+			return err
+		})
+	})
+	return time.Since(began), err
+}
+
+// objects writes the same records as one object each and as objects of the usual size. It measures the nodes' peak
+// memory while they are read, with a cache that is smaller than they are.
+func (t *trial) objects() error {
+	bytes := float64(t.scaled(objectsMany) * tieredRecordBytes)
+	for _, run := range []struct{ name, objectBytes string }{{"few objects", "16777216"}, {"many objects", "1"}} {
+		settings := map[string]string{"remote.storage.object.bytes": run.objectBytes, "remote.log.cache.bytes": "16777216"}
+		err := t.cluster(true, settings, func(s *tieredEnv) error {
+			if err := s.createTopic(bytes/16, 1, nil); err != nil {
+				return err
+			}
+			load, began := s.flood(bytes), time.Now()
+			load.plan.BatchBytes, load.plan.Rate = tieredRecordBytes*3/2, bytes/tieredRecordBytes/10 // a record in each batch
+			written, _, err := s.write(load)
+			if err != nil {
+				return err
+			}
+			if _, err := s.evict(1, evictedLeast); err != nil {
+				return err
+			}
+			if err := s.meter.Begin(); err != nil {
+				return err
+			}
+			_, requests, err := s.probe(began, written.usage.Took)
+			if err := cmp.Or(err, s.conclude("written", &written)); err != nil {
+				return err
+			}
+			usage, err := s.meter.Usage()
+			objects, listErr := s.dataObjects()
+			if err := cmp.Or(err, listErr); err != nil {
+				return err
+			}
+			t.record(run.name+": how many", "", float64(len(objects)))
+			t.record(run.name+": peak memory of a node that reads all, MiB", "the same", usage.ResidentBytesMax/mebi)
+			t.record(run.name+": first record, most requests", "≤ 3", requests)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// quiet counts the requests for partitions that get a small record now and then: those of the restore points, those
+// without any record, and those of the copy that each partition gets once in remote.log.copy.interval.ms.
+func (t *trial) quiet() error {
+	n, window := t.scaled(quietMany), 6*t.length
+	if err := allowFiles(n); err != nil {
+		return err
+	}
+	return t.cluster(true, nil, func(s *tieredEnv) error {
+		if err := s.createTopic(gibi*float64(n), n, nil); err != nil {
+			return err
+		}
+		plan := s.flood(0).plan
+		plan.Clients, plan.Shape.Size, plan.Rate = 1, recordBytes, float64(n)/quietInterval.Seconds()
+		write := func(length time.Duration) (measured, error) {
+			plan.Duration = length
+			m, _, err := s.write(traffic{topic: tieredTopic, plan: plan})
+			return m, err
+		}
+		count := func(what string, per float64, do func() error) error {
+			writes, reads, err := s.requests(do)
+			if err == nil {
+				t.record(fmt.Sprintf("%d quiet partitions, %s: PUT and LIST", n, what), "", writes/per)
+				t.record(fmt.Sprintf("%d quiet partitions, %s: GET", n, what), "", reads/per)
+			}
+			return err
+		}
+		if _, err := write(quietInterval * 3 / 2); err != nil { // each partition's first records are copied at once
+			return err
+		}
+		if err := s.await("first copies", s.copiedShare, 0); err != nil {
+			return err
+		}
+		var written measured
+		err := count("a record each in 10 s, each minute", window.Minutes(), func() (err error) {
+			written, err = write(window)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if err := count("one copy of all, due every 6 h", 1, s.copyAll); err != nil {
+			return err
+		}
+		pause := func() error { return s.step("idle", func() error { return cluster.Sleep(s.ctx, window/2) }) }
+		if err := cmp.Or(pause(), count("no records, each minute", window.Minutes()/2, pause)); err != nil {
+			return err
+		}
+		return s.conclude("written", &written)
+	})
+}
+
+// copyAll makes the copy interval pass, and waits until all records are in the store.
+func (s *tieredEnv) copyAll() error {
+	answers, err := s.admin.AlterBrokerConfigs(s.ctx, []kadm.AlterConfig{{Name: "remote.log.copy.interval.ms", Value: new("1000")}})
+	for _, a := range answers {
+		err = cmp.Or(err, a.Err)
+	}
+	if err != nil {
+		return err
+	}
+	return s.await("copy all", s.copiedShare, 1)
+}
