@@ -11,8 +11,10 @@ func TestTieredStorage(t *testing.T) {
 		"kafka_server_brokertopicmetrics_remotecopyerrors_total": {"": 1},
 		"chronik_remote_local_bytes":                             {"": 5000, "topic=orders": 5000},
 		"chronik_remote_copy_overdue_seconds":                    {"": 0},
-		"chronik_remote_requests_total":                          {"operation=put": 4, "operation=get": 0, "operation=delete": 0, "operation=list": 0},
-		"chronik_restore_point_lag_seconds":                      {"": 1.5},
+		"chronik_remote_requests_total": {
+			"operation=put": 4, "operation=get": 0, "operation=delete": 0, "operation=list": 0,
+		},
+		"chronik_restore_point_lag_seconds": {"": 1.5},
 	})
 	if lag := got.values("chronik_remote_copy_lag_seconds")["topic=orders"]; lag < 3600 {
 		t.Errorf("what has waited for an hour lags by %v s", lag)
