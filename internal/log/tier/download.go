@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 // getRoot downloads and checks the root of a remote log.
@@ -46,8 +47,12 @@ type run struct {
 	key      string
 	position int64
 	size     int
+	skip     int // bytes at the beginning that belong to the block before
 	blocks   []blockInfo
 }
+
+// A run of alignedBytesMin or more begins at a multiple of vfs.BlockBytes, so that a directory can be read without a copy.
+const alignedBytesMin = 256 << 10
 
 // runAt returns the object's block with an offset below e.end, and as many of the following as fit into bytesMax and
 // begin below end.
@@ -62,6 +67,10 @@ func (e *entry) runAt(offset, end model.Offset, bytesMax int) run {
 		}
 		r.size, r.blocks = r.size+int(k.size), e.blocks[first:first+i+1]
 	}
+	if r.size >= alignedBytesMin {
+		r.skip = int(r.position % vfs.BlockBytes)
+		r.position, r.size = r.position-int64(r.skip), r.size+r.skip
+	}
 	return r
 }
 
@@ -72,7 +81,7 @@ func (b *Bucket) getRun(ctx context.Context, r run) (blocks []block, buf []byte,
 		return nil, nil, fmt.Errorf("read offset %d: %w", r.blocks[0].start, err)
 	}
 	blocks = make([]block, len(r.blocks))
-	rest := buf
+	rest := buf[r.skip:]
 	for i, info := range r.blocks {
 		if blocks[i], err = decodeBlock(rest[:info.size], info); err != nil {
 			b.buffers.put(buf)

@@ -15,19 +15,27 @@ const (
 	windowItemsMax = 64
 	// runBytesMax bounds one request that reads ahead.
 	runBytesMax = 8 << 20
+	// rateInterval is for how long a reader's window should last.
+	rateInterval = 250 * time.Millisecond
+	// scanBlocks is how many blocks a reader has to read before those behind it are evicted at once.
+	scanBlocks = 32
 	// aheadPause is how long nothing is read ahead in a log after a download has failed.
 	aheadPause = time.Second
 )
 
 // stream is a reader, recognized by reading on where it has stopped. Its window doubles whenever it has to wait, and
 // shrinks whenever the cache has no room. So a slow reader takes little memory, a fast one gets what covers the store's
-// latency, and a random read gets nothing but its block.
+// latency, and a random read gets nothing but its block. The window also grows with the reader's rate, which makes for
+// fewer and larger requests.
 type stream struct {
-	next     model.Offset
-	bytes    int // read so far, up to windowBytesMax
-	window   int // how many bytes to have ahead
-	planning bool
-	used     time.Time
+	last, next model.Offset // where its last read began and ended
+	bytes      int          // read so far, up to windowBytesMax
+	window     int          // how many bytes to have ahead
+	planning   bool
+	used       time.Time
+
+	interval      time.Time // when the present rateInterval began
+	intervalBytes int       // read since then
 }
 
 func (l *cachedLog) streamAt(offset model.Offset) *stream {
@@ -42,22 +50,50 @@ func (b *Bucket) noteReadLocked(log *model.RemoteLog, at position, result *ReadR
 	l := b.cache.logLocked(at.lineage)
 	s := l.streamAt(at.offset)
 	if s == nil {
-		if s = new(stream); len(l.streams) == streamsMax {
+		if s = (&stream{last: at.offset, interval: now}); len(l.streams) == streamsMax {
 			oldest := slices.MinFunc(l.streams, func(a, b *stream) int { return a.used.Compare(b.used) })
 			l.streams = slices.DeleteFunc(l.streams, func(s *stream) bool { return s == oldest })
 		}
 		l.streams = append(l.streams, s)
 	}
-	s.next, s.bytes, s.used = result.NextOffset, min(s.bytes+len(result.Batches), windowBytesMax), now
+	if s.bytes >= scanBlocks*b.blockBytes {
+		b.cache.evictBehindLocked(l, s, now)
+	}
+	if elapsed := now.Sub(s.interval); elapsed >= rateInterval {
+		b.widen(s, int(float64(s.intervalBytes)*rateInterval.Seconds()/elapsed.Seconds()))
+		s.interval, s.intervalBytes = now, 0
+	}
+	s.last, s.next, s.used = at.offset, result.NextOffset, now
+	s.bytes, s.intervalBytes = min(s.bytes+len(result.Batches), windowBytesMax), min(s.intervalBytes+len(result.Batches), 4*windowBytesMax)
 	b.maybePlanLocked(log, l, s, now)
+}
+
+// evictBehindLocked evicts the items that a stream's last read has finished, unless another stream follows it. A long scan
+// then reuses a few buffers, and does not displace the rest of the cache.
+func (c *cache) evictBehindLocked(l *cachedLog, s *stream, now time.Time) {
+	if slices.ContainsFunc(l.streams, func(o *stream) bool { return o != s && o.next <= s.next && now.Sub(o.used) < aheadLease }) {
+		return
+	}
+	for i, _ := l.search(s.last); i < len(l.items) && l.items[i].end <= s.next; {
+		if it := l.items[i]; it.state == ready && it.pins == 0 && !it.leased.After(now) {
+			c.removeLocked(it)
+		} else {
+			i++
+		}
+	}
+}
+
+// widen raises a stream's window, as far as its limits and what it has read so far allow.
+func (b *Bucket) widen(s *stream, to int) {
+	s.window = max(s.window, min(to, 4*s.bytes, int(min(windowBytesMax, b.cache.capacity/2))))
 }
 
 // noteStallLocked widens the window of a stream that has to wait.
 func (b *Bucket) noteStallLocked(log *model.RemoteLog, at position, now time.Time) {
 	l := b.cache.logLocked(at.lineage)
 	if s := l.streamAt(at.offset); s != nil {
-		limit := int(min(windowBytesMax, b.cache.capacity/2))
-		s.window, s.used = min(max(2*s.window, 2*b.blockBytes), 4*s.bytes, limit), now
+		s.used = now
+		b.widen(s, 2*max(s.window, b.blockBytes))
 		b.maybePlanLocked(log, l, s, now)
 	}
 }

@@ -206,6 +206,52 @@ func TestLittleIsReadAheadOfSlowReadersAndNothingOfSingleOnes(t *testing.T) {
 	f(true, 1)
 }
 
+// A long scan keeps little more than its window, unless another reader follows it.
+func TestAScanLeavesBlocksOnlyForAFollower(t *testing.T) {
+	for _, followed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, Options{ObjectBytes: smallObject})
+			log := f.write(0, 5000, 1000)
+			if followed {
+				f.consume(log, 0, 1, 0)
+			}
+			f.consume(log, 2, log.End, smallBlock)
+			if kept := f.Stats().CacheBytes; followed && kept < log.Bytes || !followed && kept > log.Bytes/4 {
+				t.Errorf("followed %t: %d of %d bytes are kept", followed, kept, log.Bytes)
+			}
+		})
+	}
+}
+
+func TestAFastReaderThatNeverWaitsGetsLargeRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, Options{ObjectBytes: smallObject})
+		log := f.write(0, 16_000, 1000)
+		seen := f.watch(0)
+		for offset := model.Offset(0); offset < log.End; offset += 16 {
+			f.consume(log, offset, offset+16, smallBlock)
+			time.Sleep(5 * time.Millisecond)
+		}
+		if n := seen.gets.Load(); n > log.Objects*3/2 {
+			t.Errorf("%d requests for %d objects", n, log.Objects)
+		}
+	})
+}
+
+func TestBlocksOfTheRealSizeAreReadFromAlignedPositions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, Options{})
+		log := f.write(0, 40, 100_000)
+		f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+			if call.Offset%4096 != 0 {
+				t.Errorf("%+v", call)
+			}
+			return memstore.None
+		})
+		f.consume(log, 15, log.End, 1<<20)
+	})
+}
+
 func TestFailuresAreToldAndRetriedWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, Options{ObjectBytes: smallObject})
