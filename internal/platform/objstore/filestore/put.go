@@ -76,6 +76,10 @@ func (s *Store) writeBlocks(ctx context.Context, f vfs.File, offset int64, data 
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	if len(alignedBlocks(data)) == len(data) {
+		_, err := f.WriteAt(data, offset)
+		return err
+	}
 	buffer := s.buffers.Get().(*[]byte)
 	defer s.buffers.Put(buffer)
 	blocks := (*buffer)[:wholeBlocks(len(data))]
