@@ -51,7 +51,8 @@ func (g *Gate) Leave() {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.inside--; g.inside == 0 && g.hold != nil {
+	g.inside--
+	if g.inside == 0 && g.hold != nil {
 		close(g.hold.quiet)
 	}
 }

@@ -13,7 +13,8 @@ func TestGateWaitsForAppendsAndHoldsLaterOnesBack(t *testing.T) {
 		var closed, entered atomic.Bool
 		want := func(isClosed, hasEntered bool) {
 			t.Helper()
-			if synctest.Wait(); closed.Load() != isClosed || entered.Load() != hasEntered {
+			synctest.Wait()
+			if closed.Load() != isClosed || entered.Load() != hasEntered {
 				t.Fatalf("Close has returned: %t; Enter has: %t", closed.Load(), entered.Load())
 			}
 		}

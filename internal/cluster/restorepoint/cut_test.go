@@ -55,7 +55,7 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 	// two steps to do harm.
 	var cuts atomic.Int64
 	logger = slog.New(logHook{logger.Handler(), "coordinators are held", func() {
-		<-time.After(time.Millisecond * []time.Duration{0, 30, 0, 60, 0, 30, 0, 350}[cuts.Add(1)%8])
+		<-time.After(time.Millisecond * time.Duration([]int{0, 30, 0, 60, 0, 30, 0, 350}[cuts.Add(1)%8]))
 	}})
 	cluster := brokertest.StartTieredCluster(t, logger, store, settings("remote.storage.object.bytes=4096", "remote.restore.retention.ms=0",
 		"remote.sweep.interval.ms=100", "log.retention.check.interval.ms=100", "log.cleaner.backoff.ms=100")...)
@@ -248,7 +248,8 @@ func checkCompacted(t *testing.T, p *point.Point, records map[model.TopicPartiti
 	}
 	got, want := make(map[string]string), make(map[string]string)
 	put := func(table map[string]string, key string, value []byte) {
-		if table[key] = string(value); value == nil {
+		table[key] = string(value)
+		if value == nil {
 			delete(table, key)
 		}
 	}

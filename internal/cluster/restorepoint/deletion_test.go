@@ -22,7 +22,8 @@ func holder(t *testing.T, store *memstore.Store, text string) string {
 	now := store.Clone()
 	for _, key := range now.Keys() {
 		data, err := now.GetAll(t.Context(), key, 1<<30)
-		if require.NoError(t, err); strings.Contains(key, text) || bytes.Contains(data, []byte(text)) {
+		require.NoError(t, err)
+		if strings.Contains(key, text) || bytes.Contains(data, []byte(text)) {
 			return key
 		}
 	}
@@ -85,7 +86,8 @@ func TestDeletedRecordsLeaveTheStore(t *testing.T) {
 			for _, text := range append(strays, "kept record") {
 				awaitHeld(t, store, text, true)
 			}
-			if b.Stop(); lag != "-1" {
+			b.Stop()
+			if lag != "-1" {
 				records := contents(t, store, newest(t, store))
 				if got := values(records[model.TopicPartition{Topic: "trimmed"}]); got != "kept record" || len(records[model.TopicPartition{Topic: "open"}]) != 6 {
 					t.Errorf("the newest point has %v", records)

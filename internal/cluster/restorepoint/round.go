@@ -178,7 +178,8 @@ func (r *round) askForMarks(ctx context.Context, s step, which func(*entry) bool
 			if i < len(reply.marks) {
 				m = reply.marks[i]
 			}
-			if take(e, m); err == nil && m.offset == model.NoOffset && e.coverage == point.Covered {
+			take(e, m)
+			if err == nil && m.offset == model.NoOffset && e.coverage == point.Covered {
 				err = reply.failure(e)
 			}
 		}

@@ -72,7 +72,7 @@ func TestQuietPartitionsShareObjectsAndAnIdleNodeWritesNothing(t *testing.T) {
 	t.Parallel()
 	partitions := int32(30)
 	if os.Getenv("CHRONIK_LONG") != "" {
-		partitions = 1000
+		partitions = 10_000
 	}
 	store := memstore.New()
 	var idleListings, points, tails atomic.Int64
@@ -108,8 +108,9 @@ func TestQuietPartitionsShareObjectsAndAnIdleNodeWritesNothing(t *testing.T) {
 		}
 		return ""
 	})
+	t.Logf("%d tail objects for %d points", tails.Load(), points.Load())
 	if tails.Load() > points.Load() {
-		t.Errorf("%d tail objects for %d points", tails.Load(), points.Load())
+		t.Error("a round has written more than one")
 	}
 }
 

@@ -139,7 +139,8 @@ func (s *sweep) sweepGroup(ctx context.Context, log *model.RemoteLog, group []ob
 			s.unread = cmp.Or(s.unread, fmt.Errorf("read a manifest: %w", err))
 			return ctx.Err()
 		}
-		if delete(unnamed, key); len(unnamed) == 0 {
+		delete(unnamed, key)
+		if len(unnamed) == 0 {
 			break
 		}
 	}
@@ -166,7 +167,8 @@ func digestGroup(log *model.RemoteLog, group []objstore.Entry) groupDigest {
 
 // delete deletes objects as soon as there are enough for a request.
 func (s *sweep) delete(ctx context.Context, entries ...objstore.Entry) error {
-	if s.doomed = append(s.doomed, entries...); len(s.doomed) < objstore.PageKeys {
+	s.doomed = append(s.doomed, entries...)
+	if len(s.doomed) < objstore.PageKeys {
 		return nil
 	}
 	return s.flush(ctx)

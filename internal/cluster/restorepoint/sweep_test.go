@@ -130,7 +130,8 @@ func TestSweepOfAPartitionWithMoreKeysThanItHolds(t *testing.T) {
 	})
 	for _, want := range []int{2, 1, 0} { // two groups, then one, then nothing new
 		reads, f.sweep.earlier, f.sweep.needed = 0, f.sweep.needed, make(map[groupDigest]bool)
-		if require.NoError(t, f.sweep.run(t.Context())); reads > want {
+		require.NoError(t, f.sweep.run(t.Context()))
+		if reads > want {
 			t.Errorf("the manifest was read %d times, want %d", reads, want)
 		}
 		f.want(t, f.needed, f.source)

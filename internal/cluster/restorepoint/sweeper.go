@@ -64,7 +64,8 @@ func (s *sweeper) sweepOnce(ctx context.Context, d duty) (done bool, err error) 
 	case d.LagMax > 0:
 		return false, nil // the first point is still to come
 	default:
-		if s.earlier = image; earlier == nil {
+		s.earlier = image
+		if earlier == nil {
 			return true, nil
 		}
 		run.horizon, run.fence = earlier, s.fence
@@ -103,7 +104,8 @@ func (s *sweeper) note(began time.Time, err error) {
 			return
 		}
 		sweep.Failed++
-		if sweep.Failure = err.Error(); !failed {
+		sweep.Failure = err.Error()
+		if !failed {
 			sweep.FailingSince = began
 		}
 	})

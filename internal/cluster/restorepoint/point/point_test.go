@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -95,7 +97,8 @@ func TestTailsComeBackFromTheirStartToTheCut(t *testing.T) {
 	}
 	p.Partitions[topicID][1].BeginAt(5)
 	p.Partitions[topicID][3] = Partition{Coverage: Untiered, Cut: 77}
-	if p.Tails = p.TailsOf(nil); len(p.Tails) != 2*downloadsMax+2 || len(p.Partitions[topicID][0].Runs) != 3 {
+	p.Tails = p.TailsOf(nil)
+	if len(p.Tails) != 2*downloadsMax+2 || len(p.Partitions[topicID][0].Runs) != 3 {
 		t.Fatalf("%d objects, and the runs %v", len(p.Tails), p.Partitions[topicID][0].Runs)
 	}
 	_, err := p.Write(t.Context(), store, "")
@@ -217,6 +220,30 @@ func TestNewestIsFoundIfListingOrPointerIsOutOfDate(t *testing.T) {
 	f(model.NoTimestamp, second)
 }
 
+// The files were written by the first release with restore points, and must be readable for ever.
+func TestFirstFormatIsRead(t *testing.T) {
+	store, root := memstore.New(), os.DirFS("testdata/format1")
+	must(t, fs.WalkDir(root, ".", func(key string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		data, err := fs.ReadFile(root, key)
+		must(t, err)
+		return store.Put(t.Context(), key, data)
+	}))
+	cluster, err := List(t.Context(), store, "f")
+	must(t, err)
+	p, err := Read(t.Context(), store, cluster.Points[0].Key)
+	must(t, err)
+	image, err := p.WithSecrets("secret")
+	must(t, err)
+	got, err := readTails(t, store, p, nil)
+	must(t, err)
+	if cluster.ClusterID != "cluster" || !slices.Equal(image.Users.Names(), []string{"alice"}) || !bytes.Equal(got[0], batches(0, 4)) {
+		t.Errorf("got %+v with the users %v", cluster, image.Users.Names())
+	}
+}
+
 func TestParseKeyTakesOneSpelling(t *testing.T) {
 	name := NewName("f", 12, 1700000000000)
 	if got, ok := ParseKey(name.Key); !ok || got != name {
@@ -256,7 +283,8 @@ func TestPointOfManyQuietPartitionsIsSmall(t *testing.T) {
 	}
 	data, err := p.Encode("")
 	must(t, err)
-	if t.Logf("%d bytes", len(data)); len(data) > 1<<20 {
+	t.Logf("%d bytes", len(data))
+	if len(data) > 1<<20 {
 		t.Error("the point is too large")
 	}
 }

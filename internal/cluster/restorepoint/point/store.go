@@ -113,7 +113,8 @@ func readNewest(ctx context.Context, store objstore.Store, folder string) (name 
 	}
 	r := codec.NewReader(body)
 	name, ok := ParseKey(r.VarintText())
-	if clusterID = r.VarintText(); !ok || name.Folder != folder || r.Finish() != nil {
+	clusterID = r.VarintText()
+	if !ok || name.Folder != folder || r.Finish() != nil {
 		return Name{}, "", ErrCorrupt
 	}
 	// A write that arrived late may name a point that has been swept since.
