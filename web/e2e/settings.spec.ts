@@ -80,7 +80,9 @@ test("nodes that differ, secrets, restarts, and a node that hangs", async ({ pag
   await screenshots(page, "settings-differ");
 
   await expect(rowOf(page, "delegation.token.secret.key")).toContainText("secretGiven at start");
+  await page.getByRole("searchbox").fill("num.io.threads");
   await expect(rowOf(page, "num.io.threads")).toContainText("No effect");
+  await page.getByRole("searchbox").clear();
   await button(page, "How to change log.retention.hours").click();
   await expect(page.getByRole("dialog")).toContainText("CHRONIK_LOG_RETENTION_HOURS=");
   await screenshots(page, "setting-restart");
