@@ -101,7 +101,8 @@ func (c *contract) listings() {
 	c.lists("l/", keys[:6]...)
 	c.lists("l/a/", keys[3:5]...)
 	c.lists("none/")
-	for range c.store.List(c.ctx, "") {
+	for _, err := range c.store.List(c.ctx, "") {
+		c.is("list one", err, nil)
 		break // a backend that goes on makes the runtime panic
 	}
 	for prefix, want := range map[string]string{"": "l l2", "l/": "a a-1", "l/a/b/": "", "none/": ""} {
