@@ -11,3 +11,12 @@ func AlignedBuffer(n int) []byte {
 	skip := int(-uintptr(unsafe.Pointer(&b[0])) % BlockBytes)
 	return b[skip : skip : skip+n]
 }
+
+// AlignedBlocks returns the whole blocks at the beginning of b if its memory is aligned, as that of large buffers is. They
+// need no copy.
+func AlignedBlocks(b []byte) []byte {
+	if uintptr(unsafe.Pointer(unsafe.SliceData(b)))%BlockBytes != 0 {
+		return nil
+	}
+	return b[:len(b)/BlockBytes*BlockBytes]
+}

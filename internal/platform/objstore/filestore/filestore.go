@@ -17,7 +17,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unsafe"
 
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -127,7 +126,7 @@ func (s *Store) readBlocks(ctx context.Context, f vfs.File, offset int64, into [
 	f.NoReadAhead()
 	for len(into) > 0 && ctx.Err() == nil {
 		skip := int(offset % vfs.BlockBytes)
-		if direct := alignedBlocks(into[:min(len(into), bufferBytes)]); skip == 0 && len(direct) > 0 {
+		if direct := vfs.AlignedBlocks(into[:min(len(into), bufferBytes)]); skip == 0 && len(direct) > 0 {
 			if n, err := f.ReadAt(direct, offset); n < len(direct) {
 				return errors.Join(io.ErrUnexpectedEOF, err)
 			}
@@ -145,15 +144,6 @@ func (s *Store) readBlocks(ctx context.Context, f vfs.File, offset int64, into [
 		into, offset = into[n:], offset+int64(n)
 	}
 	return ctx.Err()
-}
-
-// alignedBlocks returns the whole blocks at the beginning of b if its memory is aligned, as that of large buffers is. They
-// need no copy.
-func alignedBlocks(b []byte) []byte {
-	if uintptr(unsafe.Pointer(unsafe.SliceData(b)))%vfs.BlockBytes != 0 {
-		return nil
-	}
-	return b[:len(b)/vfs.BlockBytes*vfs.BlockBytes]
 }
 
 func wholeBlocks(n int) int { return (n + vfs.BlockBytes - 1) / vfs.BlockBytes * vfs.BlockBytes }

@@ -76,7 +76,7 @@ func (s *Store) writeBlocks(ctx context.Context, f vfs.File, offset int64, data 
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if len(alignedBlocks(data)) == len(data) {
+	if len(vfs.AlignedBlocks(data)) == len(data) {
 		_, err := f.WriteAt(data, offset)
 		return err
 	}
