@@ -177,7 +177,8 @@ func (c *cache) touchLocked(it *item, p priority) {
 }
 
 func (c *cache) unpinLocked(it *item) {
-	if it.pins--; it.pins == 0 && it.state < loading {
+	it.pins--
+	if it.pins == 0 && it.state < loading {
 		same := func(other *item) bool { return other == it }
 		c.waiting, c.queued = slices.DeleteFunc(c.waiting, same), slices.DeleteFunc(c.queued, same)
 		c.removeLocked(it)
@@ -248,7 +249,8 @@ func (c *cache) removeLocked(it *item) {
 func (c *cache) evictLocked(items *list.List, may func(*item) bool, enough func() bool) bool {
 	for e := items.Front(); e != nil && !enough(); {
 		it := e.Value.(*item)
-		if e = e.Next(); it.state == ready && it.pins == 0 && may(it) {
+		e = e.Next()
+		if it.state == ready && it.pins == 0 && may(it) {
 			c.removeLocked(it)
 		}
 	}

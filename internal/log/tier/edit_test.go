@@ -28,7 +28,8 @@ func TestKeysSayWhoWroteThem(t *testing.T) {
 		}
 		keys = append(keys, key)
 	}
-	if slices.Sort(keys); !slices.Equal(keys, f.store.Keys()) {
+	slices.Sort(keys)
+	if !slices.Equal(keys, f.store.Keys()) {
 		t.Errorf("%d keys, and the store has %d", len(keys), len(f.store.Keys()))
 	}
 	for _, change := range [][2]string{{"own/", "/"}, {"own/", "a/b/"}, {"/logs/", "/tails/"}, {"/7/", "/-7/"}, {"/1-", "/"}, {".root", ".root.tmp"}} {
@@ -100,7 +101,8 @@ func TestAnEditSurvivesFailures(t *testing.T) {
 		*log, err = e.Finish(t.Context(), testNow)
 	}
 	f.fail(memstore.None)
-	if f.consume(log, 1001, 4000, 1<<20); log.Start != 1001 {
+	f.consume(log, 1001, 4000, 1<<20)
+	if log.Start != 1001 {
 		t.Errorf("%+v", log)
 	}
 }
@@ -150,7 +152,8 @@ func TestMemoryDoesNotGrowWithTheObjects(t *testing.T) {
 	heap() // the second collection empties the pools
 	before := heap()
 	for o, err := range f.Objects(t.Context(), log) {
-		if require.NoError(t, err); o.Start%100 == 0 {
+		require.NoError(t, err)
+		if o.Start%100 == 0 {
 			f.consume(log, o.Start, o.End, 0)
 		}
 		if o.End == objects {

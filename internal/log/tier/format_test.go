@@ -47,7 +47,8 @@ func TestTheFirstFormatsAreReadAndWritten(t *testing.T) {
 	k, err := decodeBlock(data, root.entries[0].blocks[0])
 	require.NoError(t, err)
 	c := collector{next: 12, to: noLimit, minOneBatch: true, committed: true}
-	if c.add([]block{k}); c.next != 16 || !slices.Equal(c.aborted, []segment.Aborted{{ProducerID: 7, FirstOffset: 15}}) {
+	c.add([]block{k})
+	if c.next != 16 || !slices.Equal(c.aborted, []segment.Aborted{{ProducerID: 7, FirstOffset: 15}}) {
 		t.Errorf("read to %d, aborted %v", c.next, c.aborted)
 	}
 	if all := root.sum(); all.span != (span{10, 1000, testNow + 2}) || all.bytes != 50_230 || all.objects != 129 {

@@ -141,7 +141,8 @@ type decoder struct {
 func (d *decoder) require(ok bool) { d.invalid = d.invalid || !ok }
 
 func (d *decoder) take(n int) []byte {
-	if d.require(n <= len(d.rest)); d.invalid {
+	d.require(n <= len(d.rest))
+	if d.invalid {
 		return make([]byte, min(n, 8))
 	}
 	field := d.rest[:n]
@@ -163,7 +164,8 @@ func (d *decoder) entry(start model.Offset) entry {
 		return e
 	}
 	n := int64(d.uint32())
-	if d.require(kind == entryOfObject && n > 0 && n*blockInfoSize <= int64(len(d.rest))); d.invalid {
+	d.require(kind == entryOfObject && n > 0 && n*blockInfoSize <= int64(len(d.rest)))
+	if d.invalid {
 		return e
 	}
 	e.objects, e.blocks = 1, make([]blockInfo, n)

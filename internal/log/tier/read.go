@@ -129,7 +129,8 @@ func (b *Bucket) finishRead(log *model.RemoteLog, at position, items []*item, re
 	for _, it := range items {
 		if len(result.Batches) > 0 && it.start < result.NextOffset {
 			c.touchLocked(it, forFetch)
-			if it.read, it.leased = true, now; it.end > result.NextOffset {
+			it.read, it.leased = true, now
+			if it.end > result.NextOffset {
 				it.leased = now.Add(readLease)
 			}
 		}
@@ -182,7 +183,8 @@ func (b *Bucket) fulfil(log *model.RemoteLog, at position, d *demand) {
 	it, err := b.blocksAt(c.ctx, log, at.offset, forFetch)
 	c.wakeAfter(d, func() {
 		c.stats.Waiting--
-		if d.err = err; err == nil {
+		d.err = err
+		if err == nil {
 			it.leased = time.Now().Add(unreadLease)
 			c.unpinLocked(it)
 			delete(c.demands, at)

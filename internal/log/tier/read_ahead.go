@@ -50,7 +50,8 @@ func (b *Bucket) noteReadLocked(log *model.RemoteLog, at position, result *ReadR
 	l := b.cache.logLocked(at.lineage)
 	s := l.streamAt(at.offset)
 	if s == nil {
-		if s = (&stream{last: at.offset, interval: now}); len(l.streams) == streamsMax {
+		s = &stream{last: at.offset, interval: now}
+		if len(l.streams) == streamsMax {
 			oldest := slices.MinFunc(l.streams, func(a, b *stream) int { return a.used.Compare(b.used) })
 			l.streams = slices.DeleteFunc(l.streams, func(s *stream) bool { return s == oldest })
 		}
@@ -120,7 +121,8 @@ func (b *Bucket) nextAheadLocked(log *model.RemoteLog, l *cachedLog, s *stream, 
 		if i > 0 {
 			bytes += it.bytes
 		}
-		if next = it.end; bytes >= s.window || i == windowItemsMax {
+		next = it.end
+		if bytes >= s.window || i == windowItemsMax {
 			return 0, false
 		}
 	}
@@ -144,7 +146,8 @@ func (b *Bucket) plan(log *model.RemoteLog, s *stream) {
 			s.window /= 2
 			break
 		}
-		if reached = next; next >= object.end {
+		reached = next
+		if next >= object.end {
 			var err error
 			c.mu.Unlock()
 			object, err = b.locate(c.ctx, log, next)

@@ -177,7 +177,8 @@ func TestReadingAheadEndsIfAManifestDisplacesItsBlocks(t *testing.T) {
 			f.consume(log, end-20, end, 0)
 			time.Sleep(idleTime)
 			before := seen.gets.Load()
-			if time.Sleep(idleTime); seen.gets.Load() > before {
+			time.Sleep(idleTime)
+			if seen.gets.Load() > before {
 				t.Fatal("it goes on downloading without a reader")
 			}
 		}
@@ -296,7 +297,8 @@ func TestWrongBytesAreNeitherServedNorCached(t *testing.T) {
 			flipped[7] ^= 1 // of a batch, the base offset, which its own checksum does not cover
 			for j, bad := range [][]byte{flipped, good[:len(good)-1], {}, get(needed(other)[i]), nil} {
 				b := running(t, Options{Store: f.store})
-				if require.NoError(t, f.store.Put(t.Context(), key, bad)); bad == nil {
+				require.NoError(t, f.store.Put(t.Context(), key, bad))
+				if bad == nil {
 					require.NoError(t, f.store.Delete(t.Context(), []string{key}))
 				}
 				_, readErr := readWaiting(b, log, one(offset))
@@ -336,7 +338,8 @@ func TestTheFetchQuotaCanChangeAndSparesQueries(t *testing.T) {
 		_, err := f.FindTimestamp(t.Context(), log, 2500, 0, log.End)
 		require.NoError(t, err)
 		f.SetLimits(0, 0)
-		if reader.Wait(); time.Since(began) > 0 {
+		reader.Wait()
+		if time.Since(began) > 0 {
 			t.Errorf("waited for %s", time.Since(began))
 		}
 	})

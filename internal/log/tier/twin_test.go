@@ -222,7 +222,8 @@ func checkAccounts(t interface{ Fatalf(string, ...any) }, c *cache) {
 	}
 	for _, l := range c.logs {
 		for i, it := range l.items {
-			if count(it); it.start >= it.end || i > 0 && it.start < l.items[i-1].end {
+			count(it)
+			if it.start >= it.end || i > 0 && it.start < l.items[i-1].end {
 				t.Fatalf("item %d has offsets [%d, %d)", i, it.start, it.end)
 			}
 		}
