@@ -28,7 +28,8 @@ func TestTheDrillIsRun(t *testing.T) {
 		if !strings.HasPrefix(line, "chronik cluster ") {
 			continue
 		}
-		if found++; !strings.Contains(script, line) {
+		found++
+		if !strings.Contains(script, line) {
 			t.Errorf("add this line to drill.txtar: %s", line)
 		}
 	}
@@ -118,7 +119,8 @@ func (a *application) check(ts *testscript.TestScript) {
 func (a *application) awaitPoint(ts *testscript.TestScript, o client.Options, url string) {
 	await(ts, func() error {
 		a.check(ts)
-		if a.safe = a.copied.Load(); a.safe < 200 {
+		a.safe = a.copied.Load()
+		if a.safe < 200 {
 			return fmt.Errorf("%d records are copied", a.safe)
 		}
 		return nil
@@ -162,7 +164,8 @@ func finishApplication(ts *testscript.TestScript, o client.Options, safe int64) 
 		a.check(ts)
 		ts.Check(fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
-			if values[r.Topic][r.Partition] = append(values[r.Topic][r.Partition], string(r.Value)); string(r.Value) == last {
+			values[r.Topic][r.Partition] = append(values[r.Topic][r.Partition], string(r.Value))
+			if string(r.Value) == last {
 				open--
 			}
 		})

@@ -56,7 +56,7 @@ func (b BucketJobs) run(ctx context.Context, q bucketjob.Question) (bucketjob.An
 	for {
 		resp, err := q.Request().RequestWith(ctx, b.Node)
 		if err != nil {
-			return bucketjob.Answer{}, fmt.Errorf("ask the node that runs the job: %w", err)
+			return bucketjob.Answer{}, fmt.Errorf("the node that runs the job has not answered; if it was restarted, run the command again (%w)", err)
 		}
 		a, answered := bucketjob.Answered(resp)
 		switch {

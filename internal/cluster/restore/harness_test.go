@@ -155,7 +155,8 @@ func (c *cluster) awaitPoint() (at time.Time) {
 		newest := c.Image().Bucket.Newest
 		if newest.Time > since {
 			p, err := point.Read(c.ctx(), c.store, newest.Key)
-			if at = newest.Time.Time(); err == nil && isSettled(p) {
+			at = newest.Time.Time()
+			if err == nil && isSettled(p) {
 				return nil
 			}
 		}

@@ -167,7 +167,8 @@ func (s *Service) countInSync(image *meta.Image) (a answer, _ error) {
 			if err := s.Relay.Partitions.Offline(name); err != nil {
 				return a, fmt.Errorf("%s: %w", name, err)
 			}
-			if a.Total++; s.isReady(name, &t.Partitions[i]) {
+			a.Total++
+			if s.isReady(name, &t.Partitions[i]) {
 				a.Done++
 			}
 		}

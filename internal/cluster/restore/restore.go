@@ -40,7 +40,8 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 		return nil, err
 	}
 	result.DryRun, result.TakenOver = r.DryRun, result.TakenOver || r.TakeOver
-	if result.Notes = append([]string{}, result.Notes...); !result.TakenOver {
+	result.Notes = append([]string{}, result.Notes...)
+	if !result.TakenOver {
 		result.Notes = append(result.Notes, "Old records stay in the other cluster's folder. If that cluster still runs, it will delete "+
 			"them. If it is gone for good, repeat this command with --take-over, so that retention applies there.")
 	}
@@ -86,7 +87,8 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 	if err != nil {
 		return nil, nil, err
 	}
-	if p.image = p.point.Image; !r.WithoutUsers {
+	p.image = p.point.Image
+	if !r.WithoutUsers {
 		if p.image, err = p.point.WithSecrets(s.Secret); err != nil {
 			return nil, nil, fmt.Errorf("%w; or restore --without-users", err)
 		}

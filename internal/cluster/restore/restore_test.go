@@ -21,8 +21,10 @@ import (
 	"github.com/chronik/chronik/internal/kafka/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -205,7 +207,15 @@ func TestCoordinatorsGoOnAndOldProducersDoNot(t *testing.T) {
 			TransactionalID: new("open"), TransactionTimeoutMillis: 1000, ProducerID: zombie, ProducerEpoch: epoch + later,
 		}
 		if resp, err := again.RequestWith(c.ctx(), c.kafka); err != nil || resp.ErrorCode != kerr.ProducerFenced.Code {
-			t.Errorf("the old producer gets %+v, %v", resp, err)
+			t.Errorf("the old producer starts again with %+v, %v", resp, err)
+		}
+		add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: "open", ProducerID: zombie, ProducerEpoch: epoch + later, Group: "g"}
+		if resp, err := add.RequestWith(c.ctx(), c.kafka); err != nil || resp.ErrorCode != kerr.ProducerFenced.Code {
+			t.Errorf("the old producer begins a transaction with %+v, %v", resp, err)
+		}
+		end := &kmsg.EndTxnRequest{TransactionalID: "open", ProducerID: zombie, ProducerEpoch: epoch + later}
+		if resp, err := end.RequestWith(c.ctx(), c.kafka); err != nil || resp.ErrorCode != kerr.ProducerFenced.Code {
+			t.Errorf("the old producer ends its transaction with %+v, %v", resp, err)
 		}
 	}
 	successor := c.transact("open", "t", "new")
@@ -530,8 +540,12 @@ func TestManyPartitions(t *testing.T) {
 	}
 	const topics, partitions = 100, 100
 	store := memstore.New()
-	settings := []string{"remote.storage.lag.max.ms=5000", "remote.storage.object.bytes=16777216"}
-	old := startNode(t, store, settings...)
+	start := func(store objstore.Store) *cluster { // in memory, since closing so many logs takes long on a busy disk
+		o := broker.Options{Logger: logger(t), Store: store, FS: vfs.NewMem()}
+		settings := withDefaults([]string{"remote.storage.lag.max.ms=5000", "remote.storage.object.bytes=16777216"})
+		return through(t, brokertest.StartWith(t, t.TempDir(), o, settings...), store)
+	}
+	old := start(store)
 	for i := range topics {
 		old.create(fmt.Sprint("t", i), partitions)
 	}
@@ -549,12 +563,12 @@ func TestManyPartitions(t *testing.T) {
 	old.Stop()
 
 	var reads atomic.Int64
-	c := startNode(t, store.View(func(_ context.Context, call memstore.Call) memstore.Fault {
+	c := start(store.View(func(_ context.Context, call memstore.Call) memstore.Fault {
 		if call.Op != objstore.OpPut {
 			reads.Add(1)
 		}
 		return memstore.None
-	}), settings...)
+	}))
 	began := time.Now()
 	r, err := c.jobs.Restore(t.Context(), bucketjob.Restore{From: url})
 	require.NoError(t, err)

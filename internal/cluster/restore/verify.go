@@ -157,7 +157,8 @@ func remoteIn(image *meta.Image, id model.TopicID, n model.Partition) *model.Rem
 }
 
 func (v *verification) addLocked(f bucketjob.Finding) {
-	if v.result.Problems++; len(v.result.Findings) < findingsMax {
+	v.result.Problems++
+	if len(v.result.Findings) < findingsMax {
 		v.result.Findings = append(v.result.Findings, f)
 	}
 }

@@ -67,7 +67,8 @@ func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *progr
 		group.Go(func() error {
 			defer func() { <-c.probes }()
 			err := c.storeOf(o.Key).Get(ctx, o.Key, max(o.Size-1, 0), make([]byte, 1))
-			if damage[i] = damageOf(err); damage[i] != "" {
+			damage[i] = damageOf(err)
+			if damage[i] != "" {
 				err = nil
 			}
 			if !c.readAll {

@@ -11,6 +11,9 @@ import (
 	"github.com/chronik/chronik/internal/node/change"
 )
 
+// bucketJobsNote is for the rule of UpdateFeatures.
+const bucketJobsNote = "also for chronik's tagged field, which restores the cluster and verifies its bucket"
+
 // BucketJobs restores the cluster and verifies its bucket. Errors of type *wire.Error are for the client.
 type BucketJobs interface {
 	// Start starts the job that a question asks for, and returns its id.

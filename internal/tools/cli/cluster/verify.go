@@ -25,7 +25,8 @@ func verifyCommand(env *cli.Env) *cobra.Command {
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: env.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				if v.Topic = args[0]; v.Topic == "" {
+				v.Topic = args[0]
+				if v.Topic == "" {
 					return cli.Usagef("the topic's name is empty")
 				}
 			}
