@@ -2,6 +2,7 @@ package restorepoint_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -95,6 +96,26 @@ func TestDeletedRecordsLeaveTheStore(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTopicThatIsDeletedBeforeTheFirstPointLeavesTheStore(t *testing.T) {
+	t.Parallel()
+	store := memstore.New()
+	store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+		if strings.Contains(call.Key, "/points/") {
+			return memstore.Fail
+		}
+		return memstore.None
+	})
+	b := brokertest.StartTiered(t, t.TempDir(), store, settings("remote.restore.retention.ms=0", "remote.sweep.interval.ms=30", "delete.topic.grace.ms=0")...)
+	client := b.Client(producing()...)
+	createTopic(t, client, "t", 1, 1)
+	produce(t, client, "t", 1, "v")
+	awaitHeld(t, store, ".root", true)
+	_, err := kadm.NewClient(client).DeleteTopic(t.Context(), "t")
+	require.NoError(t, err)
+	store.SetHook(nil)
+	awaitHeld(t, store, "/logs/", false)
 }
 
 func TestLastPointExpiresOnceNoMoreAreWritten(t *testing.T) {

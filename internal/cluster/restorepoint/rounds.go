@@ -48,8 +48,8 @@ func (r *rounds) loop(ctx context.Context) {
 // attempt writes a point if one is due, lets old ones expire, and tells the nodes.
 func (r *rounds) attempt(ctx context.Context, d duty, began time.Time) error {
 	image := r.Relay.Image()
-	// A cluster that has never had a topic may be about to be restored, and its points would only be in the way.
-	if image.Bucket.Newest.Key == "" && (d.LagMax < 0 || image.Topics.Len() == 0) {
+	// A cluster without topics that has written nothing may be about to be restored, and its points would only be in the way.
+	if image.Bucket.ID == "" && image.Topics.Len() == 0 || d.LagMax < 0 && image.Bucket.Newest.Key == "" {
 		return nil
 	}
 	err := r.write(ctx, d)
