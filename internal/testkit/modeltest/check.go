@@ -52,6 +52,9 @@ func (w *world) check(arguments) bool {
 		w.checkRecords(v)
 		v.partition.checked = v.end
 	}
+	for _, p := range w.partitions() {
+		w.checkCopy(p)
+	}
 	w.calm = true
 	return true
 }
@@ -62,6 +65,7 @@ const markersAfterUndeleteMax = 3 * time.Second
 
 // stabilize heals the cluster and completes everything in flight. It returns the topics.
 func (w *world) stabilize() []kmsg.MetadataResponseTopic {
+	w.repairStore(nil)
 	w.heal()
 	w.checkBackup()
 	if w.lateMoves {
@@ -101,7 +105,7 @@ func (w *world) allCommitted(p *partition) error {
 		if err != nil {
 			return err
 		}
-		ends, err := w.epochEnds(v, l.epoch, l.epoch+1) // the current epoch ends with the log
+		ends, err := w.epochEnds(v, l.epoch) // the current epoch ends with the log
 		if err == nil && mark.Offset < ends[0].end {
 			return fmt.Errorf("%s has the high watermark %d, and ends at %d", v, mark.Offset, ends[0].end)
 		}
@@ -129,7 +133,7 @@ func (w *world) examine(p *partition) (v *view) {
 				return errTimePassed
 			}
 			w.checkTimes(v, found)
-			return w.checkEpochs(v)
+			return errors.Join(w.checkEpochs(v), w.checkLocalStart(v))
 		})
 	})
 	return v
@@ -226,10 +230,10 @@ type epochEnd struct {
 	end   int64
 }
 
-// epochEnds asks a leader where the epochs of [from, to) end.
-func (w *world) epochEnds(v *view, from, to int32) ([]epochEnd, error) {
+// epochEnds asks a leader where some epochs end.
+func (w *world) epochEnds(v *view, epochs ...int32) ([]epochEnd, error) {
 	asked := kmsg.OffsetForLeaderEpochRequestTopic{Topic: v.partition.topic.name}
-	for epoch := from; epoch < to; epoch++ {
+	for _, epoch := range epochs {
 		asked.Partitions = append(asked.Partitions,
 			kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: v.partition.number, CurrentLeaderEpoch: v.epoch, LeaderEpoch: epoch})
 	}
@@ -248,16 +252,34 @@ func (w *world) epochEnds(v *view, from, to int32) ([]epochEnd, error) {
 	return ends, nil
 }
 
+// earlierEpochs returns the epochs before the leader's. A restore skips a million, so after one it returns only the last
+// ones, and those around the records'.
+func (v *view) earlierEpochs() (epochs []int32) {
+	first := int32(0)
+	if v.partition.topic.restored {
+		first = v.epoch - 20
+		for _, s := range v.records {
+			epochs = append(epochs, s.epoch-1, s.epoch, s.epoch+1)
+		}
+	}
+	for epoch := first; epoch < v.epoch; epoch++ {
+		epochs = append(epochs, epoch)
+	}
+	slices.Sort(epochs)
+	return slices.DeleteFunc(slices.Compact(epochs), func(epoch int32) bool { return epoch < 0 || epoch >= v.epoch })
+}
+
 // checkEpochs asks where each earlier leader epoch ends. Above the log start, the responses must match the records and
 // the responses of all other replicas.
 func (w *world) checkEpochs(v *view) error {
 	p := v.partition
-	ends, err := w.epochEnds(v, 0, v.epoch)
+	epochs := v.earlierEpochs()
+	ends, err := w.epochEnds(v, epochs...)
 	if err != nil {
 		return err
 	}
 	for i, now := range ends {
-		epoch := int32(i)
+		epoch := epochs[i]
 		for _, s := range v.records {
 			if (s.epoch <= epoch) != (s.offset < now.end) {
 				w.report(kindEpoch, "%s says that epoch %d ends at %d, and offset %d is of epoch %d", v, epoch, now.end, s.offset, s.epoch)
@@ -266,7 +288,7 @@ func (w *world) checkEpochs(v *view) error {
 		before, known := p.epochEnds[epoch]
 		if !known {
 			p.epochEnds[epoch] = now
-		} else if before != now && max(before.end, now.end) > v.start {
+		} else if before != now && max(before.end, now.end) > v.start && !p.skipped(min(before.end, now.end), max(before.end, now.end)) {
 			w.report(kindEpoch, "%s answers %+v for epoch %d, and a leader before it %+v (start %d)", v, now, epoch, before, v.start)
 		}
 	}

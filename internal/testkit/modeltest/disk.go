@@ -63,10 +63,10 @@ func (p *process) injectFailure(op vfs.Op) error {
 	p.failed.Store(plan)
 	switch op.Kind {
 	case vfs.OpWrite:
-		p.watch.count(journalWriteFails)
+		p.watch.world.count(journalWriteFails)
 		return &vfs.ShortError{Bytes: int(plan.seed%4) * 512, Err: syscall.EIO}
 	case vfs.OpSyncData:
-		p.watch.count(journalSyncFails)
+		p.watch.world.count(journalSyncFails)
 	default:
 	}
 	return syscall.EIO

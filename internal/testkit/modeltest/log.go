@@ -24,7 +24,9 @@ type partition struct {
 	checked int64
 	// deleteBelow is the greatest offset of a DeleteRecords that may have taken effect.
 	deleteBelow int64
-	epochEnds   map[int32]epochEnd // the first answer for each leader epoch that has ended
+	// gaps has the ranges of offsets, ends exclusive, whose records were not copied when a restore point was taken.
+	gaps      [][2]int64
+	epochEnds map[int32]epochEnd // the first answer for each leader epoch that has ended
 }
 
 func newPartition(t *topic, number int32) *partition {
@@ -101,6 +103,11 @@ func (w *world) locate(b *batch, base int64, source string) {
 	p.end = max(p.end, base+int64(len(b.entries)))
 }
 
+// skipped reports whether a restore has left the offsets [from, to) without records, so that they belong to no epoch.
+func (p *partition) skipped(from, to int64) bool {
+	return slices.ContainsFunc(p.gaps, func(gap [2]int64) bool { return gap[0] <= from && to <= gap[1] })
+}
+
 // compacted reports whether the log may ever have been compacted.
 func (p *partition) compacted() bool {
 	return slices.ContainsFunc(p.topic.settings, (*settings).compacts)
@@ -111,6 +118,9 @@ func (p *partition) compacted() bool {
 func (p *partition) compactable(e *entry, stable int64) bool {
 	if !p.compacted() {
 		return false
+	}
+	if slices.ContainsFunc(p.gaps, func(gap [2]int64) bool { return e.offset < gap[0] }) {
+		return true // for the sake of a record in the gap
 	}
 	for _, other := range p.entries() {
 		switch {
@@ -132,7 +142,7 @@ const offsetBytesMax = 130
 // deletable reports whether DeleteRecords or retention may have removed a record of a log that ends
 // at end.
 func (p *partition) deletable(e *entry, end int64) bool {
-	if e.offset < p.deleteBelow || e.batch.deleteAsked {
+	if e.offset < p.deleteBelow || e.batch.deleteAsked || p.topic.discardable(e) {
 		return true
 	}
 	behind := end - e.offset // a leader also counts what it has not committed
@@ -147,6 +157,17 @@ func (p *partition) deletable(e *entry, end int64) bool {
 		return s.deletes() && !last.Before(e.batch.sent) &&
 			(age >= 0 && last.UnixMilli()-e.timestamp > age || size >= 0 && behind*offsetBytesMax >= size)
 	})
+}
+
+// discardable reports whether a record may have been only in the object store when the topic's tiering was switched off.
+func (t *topic) discardable(e *entry) bool {
+	since := func(is func(*settings) bool) bool {
+		return slices.ContainsFunc(t.settings, func(s *settings) bool { return is(s) && !s.lastInForce().Before(e.batch.sent) })
+	}
+	evicts := func(s *settings) bool {
+		return (s.args["tier"] == tierOn || s.args["tier"] == tierDelayed) && (s.args["local-ms"] >= 0 || s.args["local-bytes"] >= 0)
+	}
+	return t.tiered && since(func(s *settings) bool { return s.args["tier"] == tierOff }) && (t.restored || since(evicts))
 }
 
 // cleanable reports whether some replica may have compacted a record away, committed or not.

@@ -24,6 +24,7 @@ var (
 	survey  = flag.Bool("model.survey", false, "go on after failures, and count them by kind instead of shrinking the first")
 	shrinks = flag.Bool("model.shrink", true, "shrink the first failure")
 	only    = flag.String("model.kind", "", "ignore failures of other kinds than these, as kind,kind")
+	tiered  = flag.Bool("model.tiered", false, "skip the seeds without an object store")
 	replay  = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
 )
 
@@ -32,7 +33,7 @@ func defaultSeeds() uint64 {
 	if os.Getenv("CHRONIK_LONG") == "1" {
 		return 200
 	}
-	return 30
+	return 24
 }
 
 // replays is how often a scenario is run before it counts as passing: scheduling differs each time.
@@ -59,7 +60,7 @@ func TestSeeds(t *testing.T) {
 		float64(found.clean+len(found.failed))/time.Since(began).Minutes())
 	t.Logf("operations that had an effect: %v", found.effective)
 	for _, s := range Situations() {
-		t.Logf("journal: %-28s %d", s, found.situations[s])
+		t.Logf("%-28s %d", s, found.situations[s])
 	}
 	failed := slices.Sorted(maps.Keys(found.failed))
 	switch {
@@ -80,13 +81,16 @@ func TestSeeds(t *testing.T) {
 			t.Logf("shrunk; save it, and run make model REPLAY=file\n%s", shrink(Generate(failed[0]), first.Kind))
 		}
 	case found.clean >= 100:
-		for _, o := range operations() {
+		for _, o := range slices.Concat(operations(), storeOperations()) {
 			if found.effective[o.name] == 0 {
 				t.Errorf("%s has never had an effect", o.name)
 			}
 		}
 		if found.situations[replayRestores] == 0 || found.situations[journalRecycled] == 0 {
 			t.Error("the seeds do not exercise the journal")
+		}
+		if found.situations[readFromStore] == 0 || found.situations[restoreWithTail] == 0 {
+			t.Error("the seeds do not exercise the object store")
 		}
 	}
 }
@@ -107,6 +111,9 @@ func runSeeds(t *testing.T, count uint64) *tally {
 					return
 				}
 				seed := *from + n - 1
+				if *tiered && !Tiered(seed) {
+					continue
+				}
 				for _, f := range found.add(seed, w.run(Generate(seed))) {
 					t.Logf("seed %d: %.2000s", seed, f)
 					enough.Store(!*survey)
@@ -202,7 +209,7 @@ func load(t *testing.T, path string) Scenario {
 }
 
 // The scenarios in testdata are regression tests. Seeds cannot be, since they change with the table of operations. Together they
-// bring about every situation of the journal, of which seeds meet some only rarely.
+// bring about every situation, of which seeds meet some only rarely.
 func TestScenarios(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.scenario")
 	require.NoError(t, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -60,7 +61,7 @@ func configure(id int, cluster arguments) (*config.Config, error) {
 	}
 	dirs := logDirs(cluster["log-dirs"])
 	args := []string{"--data-dir", dirs[0], "--log-dirs", strings.Join(dirs, ",")}
-	for name, value := range map[string]any{
+	values := map[string]any{
 		"node.id": id, "bootstrap": true, "peers": strings.Join(peers, ","), "raft.addr": addressOf(id, clusterPort),
 		"listeners": fmt.Sprint("PLAINTEXT://", addressOf(id, clientPort)), "admin.addr": "none", "console.enable": false,
 		"auto.create.topics.enable": false, "auto.leader.rebalance.enable": false, "log.dir.reserve.bytes": 0,
@@ -73,7 +74,19 @@ func configure(id int, cluster arguments) (*config.Config, error) {
 		"replica.lag.time.max.ms":                 cluster["lag-ms"],
 		"producer.id.expiration.ms":               cluster["producer-expiration-ms"],
 		"log.flush.offset.checkpoint.interval.ms": cluster["checkpoint-ms"],
-	} {
+	}
+	if cluster["tiered"] == 1 {
+		maps.Copy(values, map[string]any{
+			"remote.storage.url": storeURL, "remote.sweep.interval.ms": sweepInterval.Milliseconds(),
+			"remote.storage.object.bytes": cluster["object-bytes"],
+			"remote.log.cache.bytes":      cluster["cache-bytes"],
+			"remote.log.copy.interval.ms": cluster["copy-ms"],
+			"remote.storage.lag.max.ms":   cluster["bucket-lag-ms"],
+			"remote.restore.retention.ms": cluster["points-ms"],
+			"delete.topic.grace.ms":       cluster["grace-ms"],
+		})
+	}
+	for name, value := range values {
 		args = append(args, "--override", fmt.Sprint(name, "=", value))
 	}
 	set := pflag.NewFlagSet("chronik-server", pflag.ContinueOnError)
@@ -84,12 +97,16 @@ func configure(id int, cluster arguments) (*config.Config, error) {
 	return config.Load(flags, config.Surroundings{})
 }
 
+func (w *world) newDisk() *vfs.Mem {
+	if w.cluster["windows"] == 1 {
+		return vfs.NewWindowsMem()
+	}
+	return vfs.NewMem()
+}
+
 // launch starts a process on a node that is down. It does not wait until the broker is ready.
 func (w *world) launch(n *node) {
-	disk := vfs.NewMem()
-	if w.cluster["windows"] == 1 {
-		disk = vfs.NewWindowsMem()
-	}
+	disk := w.newDisk()
 	if old := n.process; old != nil {
 		old.mu.Lock()
 		disk = old.disk
@@ -103,7 +120,7 @@ func (w *world) launch(n *node) {
 	var err error
 	p.broker, err = broker.New(broker.Options{
 		Config: n.config, Logger: slog.New(&nodeLog{world: w, node: n.id, process: p}),
-		FS: fs, Listen: p.host.listen, Dial: p.host.dial,
+		FS: fs, Listen: p.host.listen, Dial: p.host.dial, Store: w.storeOf(n.id, p),
 	})
 	if err != nil {
 		w.fail(kindNode, "node %d cannot be made: %v", n.id, err)
@@ -175,7 +192,7 @@ func closed(c <-chan struct{}) bool {
 }
 
 // nodeLog is a process's slog.Handler. It writes to the trace, and reports each error as a failure, unless the disk
-// has failed.
+// has failed or the object store has returned wrong bytes.
 type nodeLog struct {
 	world   *world
 	node    int
@@ -194,7 +211,8 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 		return true
 	})
 	l.world.tracef("        node %d %s %s", l.node, r.Level, text)
-	if r.Level >= slog.LevelError && !l.process.crashed.Load() && l.process.failed.Load() == nil {
+	garbled := l.world.store != nil && l.world.store.garbles.Load() && strings.Contains(text, "is damaged")
+	if r.Level >= slog.LevelError && !garbled && !l.process.crashed.Load() && l.process.failed.Load() == nil {
 		l.world.report(kindNode, "node %d has logged an error: %s", l.node, text)
 	}
 	return nil

@@ -22,6 +22,7 @@ type offsetCommit struct {
 	group        *group
 	partition    *partition
 	offset       int64 // unknown: the offset was deleted
+	after        int64 // the partition's committed end when it was sent
 	acknowledged bool
 	txn          *transaction // nil: none
 }
@@ -47,7 +48,7 @@ func newGroup(name string, p protocol) *group {
 func (w *world) group(a arguments) *group { return w.groups[a["group"]%len(w.groups)] }
 
 func (w *world) newCommit(g *group, p *partition, t *transaction) *offsetCommit {
-	c := &offsetCommit{group: g, partition: p, offset: int64(w.nextNumber()), txn: t}
+	c := &offsetCommit{group: g, partition: p, offset: int64(w.nextNumber()), after: p.end, txn: t}
 	g.commits[p], w.commits[c.offset] = append(g.commits[p], c), c
 	return c
 }

@@ -1,6 +1,10 @@
 package modeltest
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+)
 
 // operation is a kind of step in a scenario: a client request, an administrative change or a fault.
 type operation struct {
@@ -35,10 +39,13 @@ func clusterLine() *operation {
 		oneOf("nodes", 3, 3, 3, 3, 3, 4, 4, 5), oneOf("faulty-max", 1, 1, 1, 2, 5), oneOf("latency-us", 500, 0, 5000),
 		oneOf("lag-ms", 3000, 10_000), oneOf("producer-expiration-ms", 3_600_000, 3_600_000, 6000),
 		oneOf("checkpoint-ms", 60_000, 1000), oneOf("internal-segment-ms", 3_600_000, 500),
-		oneOf("volume-kib", 0, 0, 32, 256), oneOf("log-dirs", 1, 1, 2), oneOf("windows", 0)) // Generate sets the last
+		oneOf("volume-kib", 0, 0, 32, 256), oneOf("log-dirs", 1, 1, 2),
+		oneOf("windows", 0), oneOf("tiered", 0), // Generate sets these two
+		oneOf("object-bytes", 1<<20, 1, 300), oneOf("cache-bytes", 1<<20, 1<<20, 1), oneOf("copy-ms", 700, 700, 2500, 3_600_000),
+		oneOf("bucket-lag-ms", 1000, 1000, 1000, 200, -1), oneOf("points-ms", 0, 2000), oneOf("grace-ms", 3_600_000, 3000))
 }
 
-// operations returns the table of all operations. Numbers of nodes, partitions and records wrap around, so that every
+// operations returns the operations of all scenarios. Numbers of nodes, partitions and records wrap around, so that every
 // value is valid.
 func operations() []*operation {
 	var (
@@ -56,6 +63,8 @@ func operations() []*operation {
 			shared("policy", policyDelete, policyCompact, policyBoth, policyBoth), oneOf("retention-ms", -1, -1, 4000, 9000),
 			oneOf("retention-bytes", -1, -1, -1, -1, -1, 1000), shared("delete-retention-ms", 500, 500, 3000),
 			shared("segment-ms", 100, 1, 1000, 3_600_000), shared("min-isr", 0, 0, 1, 2),
+			oneOf("tier", tierOn, tierOn, tierOn, tierOn, tierOn, tierOn, tierOff, tierReadOnly, tierDelayed),
+			shared("local-ms", 0, 0, 1000, -2), oneOf("local-bytes", -2, -2, 300),
 		}
 		with = func(some []parameter, more ...parameter) []parameter { return slices.Concat(more, some) }
 	)
@@ -103,5 +112,20 @@ func operations() []*operation {
 		row("cut", 25, 2, (*world).cut, node, oneOf("other", 1, 2, 3, 4), oneOf("ways", 3, 1, 2)),
 		row("slow", 25, 1, (*world).slow, node, oneOf("ms", 3, 20, 150)),
 		row("repair", 60, 2, (*world).repairOldest),
+	}
+}
+
+// storeOperations returns the operations that only scenarios with an object store have.
+func storeOperations() []*operation {
+	return []*operation{
+		row("fail-store", 75, 3, (*world).failStore,
+			storeFaults(memstore.Fail, memstore.Hang, memstore.LoseAnswer, memstore.Late, memstore.WrongBytes, memstore.Stale, memstore.None),
+			oneOf("calls", allCalls, allCalls, putCalls, getCalls, deleteCalls|listCalls), oneOf("every", 1, 2, 3, 7),
+			oneOf("node", 0, 0, 0, 1, 2), oneOf("delay-ms", 0, 0, 30, 1500)),
+		row("repair-store", 50, 1, (*world).repairStore),
+		row("outlast-store", 0, 0, (*world).outlastStore, shared("partition", 0, 0, 1, 2), storeFaults(memstore.Fail, memstore.Hang)),
+		row("await-sweep", 0, 0, (*world).awaitSweep),
+		row("restore", 0, 0, (*world).restore, oneOf("calm", 0, 0, 1), oneOf("take-over", 0, 1), oneOf("back-ms", 0, 0, 0, 500, 2000),
+			shared("producer", 0, 1, 2, 3), oneOf("hops", 0, 0, 0, 0, 1, 3, 5, 7, 9, 11, 13, 15)),
 	}
 }

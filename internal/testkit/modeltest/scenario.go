@@ -52,7 +52,7 @@ func (s Scenario) String() string {
 // Parse reads what String has written. It skips empty lines and those that begin with #. An
 // argument that is left out has the first of its values.
 func Parse(text string) (Scenario, error) {
-	known := append(operations(), clusterLine())
+	known := append(slices.Concat(operations(), storeOperations()), clusterLine())
 	var steps []step
 	for i, line := range strings.Split(text, "\n") {
 		words := strings.Fields(line)
@@ -94,13 +94,20 @@ func parseStep(known []*operation, words []string) (step, error) {
 	return s, nil
 }
 
+// Tiered reports whether a seed's cluster has an object store.
+func Tiered(seed uint64) bool { return seed%3 == 0 }
+
 // Generate returns a seed's scenario. Each seed uses only a subset of the operations and of each parameter's values
 // (swarm testing). A short scenario then repeats and combines those few, which a uniform choice would rarely do.
 func Generate(seed uint64) Scenario {
 	g := generator{rand: rand.New(rand.NewPCG(seed, 0)), values: map[string][]int{}}
 	var pool []*operation
 	named := map[string]*operation{}
-	for _, o := range operations() {
+	all := operations()
+	if Tiered(seed) {
+		all = append(all, storeOperations()...)
+	}
+	for _, o := range all {
 		named[o.name] = o
 		if g.rand.IntN(100) < o.share {
 			pool = append(pool, slices.Repeat([]*operation{o}, o.weight)...)
@@ -109,6 +116,9 @@ func Generate(seed uint64) Scenario {
 	s := Scenario{cluster: g.step(clusterLine())}
 	if seed%4 == 0 { // not by chance, so that every short run has some
 		s.cluster.args["windows"] = 1
+	}
+	if Tiered(seed) {
+		s.cluster.args["tiered"] = 1
 	}
 	add := func(names ...string) { s.steps = append(s.steps, g.step(named[names[g.rand.IntN(len(names))]])) }
 	some := func(count int) {
@@ -137,6 +147,9 @@ func Generate(seed uint64) Scenario {
 		}
 		if g.rand.IntN(3) == 0 { // the check meets logs that have just been recovered
 			add("crash", "crash-all")
+		}
+		if Tiered(seed) && g.rand.IntN(3) > 0 {
+			add("restore", "restore", "await-sweep", "await-sweep", "outlast-store")
 		}
 	}
 	return s

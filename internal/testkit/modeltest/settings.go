@@ -1,6 +1,8 @@
 package modeltest
 
 import (
+	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -16,6 +18,14 @@ const (
 	policyBoth
 )
 
+// What a topic's settings ask of tiered storage, if its cluster has an object store.
+const (
+	tierOn = iota
+	tierOff
+	tierReadOnly // remote.log.copy.disable
+	tierDelayed  // records are copied only when they are to leave the disks
+)
+
 const (
 	// staleMax is how long a leader may use settings that have been replaced: its lease, plus a margin.
 	staleMax = 2500 * time.Millisecond
@@ -28,6 +38,7 @@ type settings struct {
 	args    arguments
 	until   time.Time // when they were certainly out of force; zero: they may still be in force
 	unknown bool      // the request had no answer, and may still take effect
+	sent    bool      // in a request that may have changed the topic's settings
 }
 
 func (s *settings) deletes() bool  { return s.args["policy"] != policyCompact }
@@ -41,7 +52,9 @@ func (s *settings) lastInForce() time.Time {
 	return s.until
 }
 
-func (s *settings) values() map[string]string {
+// values returns the last of the topic's settings.
+func (t *topic) values() map[string]string {
+	s := t.settings[len(t.settings)-1]
 	values := map[string]string{
 		"cleanup.policy":      []string{"delete", "compact", "compact,delete"}[s.args["policy"]],
 		"retention.ms":        strconv.Itoa(s.args["retention-ms"]),
@@ -51,6 +64,21 @@ func (s *settings) values() map[string]string {
 	}
 	if s.args["min-isr"] > 0 {
 		values["min.insync.replicas"] = strconv.Itoa(s.args["min-isr"])
+	}
+	if !t.tiered {
+		return values
+	}
+	values["remote.storage.enable"] = strconv.FormatBool(s.args["tier"] != tierOff)
+	switch s.args["tier"] {
+	case tierOff:
+		values["remote.log.delete.on.disable"] = "true"
+	case tierReadOnly:
+		values["remote.log.copy.disable"] = "true"
+	case tierDelayed:
+		values["remote.copy.lag.ms"] = "-1"
+		fallthrough
+	default:
+		values["local.retention.ms"], values["local.retention.bytes"] = strconv.Itoa(s.args["local-ms"]), strconv.Itoa(s.args["local-bytes"])
 	}
 	return values
 }
@@ -65,20 +93,21 @@ func (w *world) configure(a arguments) bool {
 	if t == nil {
 		return false
 	}
-	s := &settings{args: a}
-	t.settings = append(t.settings, s)
+	t.settings = append(t.settings, &settings{args: a})
 	return w.try(func() error {
 		err := w.putSettings(t)
+		s := t.settings[len(t.settings)-1]
 		s.unknown = s.unknown || err != nil
 		return err
 	})
 }
 
-// putSettings sends the last of a topic's settings, which replace all others.
+// putSettings sends the last of a topic's settings, which replace all others. If they are refused because records that are
+// only in the object store cannot be compacted, it sends them without compaction.
 func (w *world) putSettings(t *topic) error {
 	last := len(t.settings) - 1
 	resource := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name}
-	for name, value := range t.settings[last].values() {
+	for name, value := range t.values() {
 		resource.Configs = append(resource.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	}
 	resp, err := ask[*kmsg.AlterConfigsResponse](w, w.anyNode(), 2,
@@ -87,6 +116,15 @@ func (w *world) putSettings(t *topic) error {
 		err = kerr.ErrorForCode(resp.Resources[0].ErrorCode)
 	}
 	w.tracef("    settings of %s: %v", t.name, err)
+	if s := t.settings[last]; t.tiered && s.compacts() && errors.Is(err, kerr.InvalidConfig) {
+		if !s.sent && last > 0 {
+			t.settings = t.settings[:last]
+		}
+		t.settings = append(t.settings, &settings{args: maps.Clone(s.args)})
+		t.settings[len(t.settings)-1].args["policy"] = policyDelete
+		return w.putSettings(t)
+	}
+	t.settings[last].sent = true
 	if err != nil {
 		return err
 	}

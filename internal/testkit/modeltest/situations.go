@@ -13,7 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Situation is something that happens to a node's journal. No operation asks for one, so runs count them, to show that the
+// Situation is something that happens to a node's journal or to the object store. No operation asks for one, so runs count them, to show that the
 // scenarios still bring them about.
 type Situation string
 
@@ -32,6 +32,12 @@ const (
 	replayAfterSoftDeletion Situation = "replay after soft deletion"
 	replayAfterRecreation   Situation = "replay after re-creation"
 	replayAfterMove         Situation = "replay after a move"
+
+	readFromStore        Situation = "records read from the store"
+	storeCallFails       Situation = "call to the store failed"
+	storeSwept           Situation = "objects swept"
+	restoreWithTail      Situation = "tail restored"
+	restoreInTransaction Situation = "restore within a transaction"
 )
 
 // Situations lists all situations.
@@ -39,7 +45,15 @@ func Situations() []Situation {
 	return []Situation{
 		journalRecycled, journalWriteFails, journalSyncFails, replayRestores, replayTwoGenerations, replayAfterTruncation,
 		replayAfterCompaction, replayAfterDeletion, replayAfterSoftDeletion, replayAfterRecreation, replayAfterMove,
+		readFromStore, storeCallFails, storeSwept, restoreWithTail, restoreInTransaction,
 	}
+}
+
+// count counts a situation. Any goroutine may call it.
+func (w *world) count(s Situation) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.result.Situations[s]++
 }
 
 // diskWatch finds situations in the disk operations of one process.
@@ -56,12 +70,6 @@ type diskWatch struct {
 type logChange struct {
 	dir       string // of the log
 	situation Situation
-}
-
-func (d *diskWatch) count(s Situation) {
-	d.world.mu.Lock()
-	defer d.world.mu.Unlock()
-	d.world.result.Situations[s]++
 }
 
 // see is called before each operation.
@@ -96,11 +104,11 @@ func (d *diskWatch) seeJournalLocked(op vfs.Op) {
 	switch {
 	case op.Kind == vfs.OpOpenReadWrite:
 		if info, err := d.disk.Stat(op.Name); err == nil && info.Size > 0 {
-			d.count(journalRecycled)
+			d.world.count(journalRecycled)
 		}
 	case op.Kind == vfs.OpRead && op.Offset > 0 && !slices.Contains(d.scanned, op.Name):
 		if slices.ContainsFunc(d.scanned, func(other string) bool { return filepath.Dir(other) == filepath.Dir(op.Name) }) {
-			d.count(replayTwoGenerations)
+			d.world.count(replayTwoGenerations)
 		}
 		d.scanned = append(d.scanned, op.Name)
 	}
@@ -110,14 +118,14 @@ func (d *diskWatch) seeJournalLocked(op vfs.Op) {
 func (d *diskWatch) seeStart(left *vfs.Mem) {
 	for _, dir := range logDirs(d.world.cluster["log-dirs"]) {
 		if lacksJournaledBytes(left, dir) {
-			d.count(replayRestores)
+			d.world.count(replayRestores)
 		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for change := range d.changes {
 		if journalNames(left, change.dir) {
-			d.count(change.situation)
+			d.world.count(change.situation)
 		}
 	}
 }

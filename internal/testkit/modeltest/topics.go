@@ -23,6 +23,8 @@ type topic struct {
 	settings   []*settings // all that may ever have been in force, in the order of their requests
 	deleted    bool
 	wasDeleted bool // and may have been undeleted since
+	tiered     bool // its cluster has an object store
+	restored   bool // from the object store
 }
 
 func topicName(number int) string { return fmt.Sprint("t", number) }
@@ -75,13 +77,13 @@ func (w *world) create(a arguments) bool {
 	if w.topics[number] != nil {
 		return false
 	}
-	t := &topic{name: topicName(number), settings: []*settings{{args: a}}}
+	t := &topic{name: topicName(number), settings: []*settings{{args: a}}, tiered: w.store != nil}
 	asked := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: -1, ReplicationFactor: -1}
 	for i := range a["partitions"] {
 		asked.ReplicaAssignment = append(asked.ReplicaAssignment,
 			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: w.replicas(a["node"]+i, a["replicas"])})
 	}
-	for name, value := range t.settings[0].values() {
+	for name, value := range t.values() {
 		asked.Configs = append(asked.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	acknowledged, now := w.changeTopic(t.name, func() (err error) {
@@ -94,7 +96,7 @@ func (w *world) create(a arguments) bool {
 		return false
 	}
 	t.grow(a["partitions"])
-	w.topics[number] = t
+	w.topics[number], w.created = t, append(w.created, t)
 	return true
 }
 

@@ -40,6 +40,7 @@ type transaction struct {
 	begun     bool     // the coordinator is known to have it
 	ending    int      // commit or abort, once EndTxn was sent
 	lostTopic bool     // one of its topics was deleted, so that it may be refused
+	cutOff    bool     // a restore has lost one of its batches
 }
 
 // kindOr returns the failure kind for a missing part of t: kindTorn if one of its topics was deleted. t may be nil.

@@ -19,9 +19,10 @@ const (
 
 // Special timestamps of ListOffsets.
 const (
-	latest       = -1
-	earliest     = -2
-	maxTimestamp = -3
+	latest        = -1
+	earliest      = -2
+	maxTimestamp  = -3
+	earliestLocal = -4
 )
 
 // view is everything that a leader serves of a partition.
@@ -83,7 +84,7 @@ func (w *world) takeView(l leader, p *partition) (*view, error) {
 }
 
 func (w *world) listOffset(v *view, timestamp int64, isolation int8) (none kmsg.ListOffsetsResponseTopicPartition, _ error) {
-	resp, err := ask[*kmsg.ListOffsetsResponse](w, v.node, 7, &kmsg.ListOffsetsRequest{
+	resp, err := ask[*kmsg.ListOffsetsResponse](w, v.node, 8, &kmsg.ListOffsetsRequest{
 		ReplicaID: -1, IsolationLevel: isolation, Topics: []kmsg.ListOffsetsRequestTopic{{
 			Topic: v.partition.topic.name,
 			Partitions: []kmsg.ListOffsetsRequestTopicPartition{{
@@ -101,6 +102,9 @@ func (w *world) listOffset(v *view, timestamp int64, isolation int8) (none kmsg.
 func (w *world) fetch(v *view, offset int64, isolation int8) (*kmsg.FetchResponseTopicPartition, error) {
 	asked := kmsg.NewFetchRequestTopicPartition()
 	asked.Partition, asked.CurrentLeaderEpoch, asked.FetchOffset, asked.PartitionMaxBytes = v.partition.number, v.epoch, offset, 1<<16
+	if w.store != nil { // also from the middle of an object, as after a seek
+		asked.PartitionMaxBytes = []int32{1 << 16, 1, 250}[w.nextNumber()%3]
+	}
 	req := kmsg.NewPtrFetchRequest()
 	req.IsolationLevel = isolation
 	req.Topics = []kmsg.FetchRequestTopic{{TopicID: v.partition.topic.id, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 )
 
 // Kind says which guarantee a Failure violates.
@@ -34,6 +36,9 @@ const (
 	kindBackup       Kind = "backup"        // a backup has a gap, a part of a transaction, or what was not committed
 	kindTorn         Kind = "torn"          // a committed transaction has lost a part by the deletion of a topic
 	kindTopic        Kind = "topic"         // a topic is there that should not be, or the reverse
+	kindBucket       Kind = "bucket"        // the object store lacks what is needed, or has what was not committed
+	kindLeak         Kind = "leak"          // garbage or a deleted record stays in the object store
+	kindRestore      Kind = "restore"       // a restore loses more than the lag allows, or takes the wrong point
 )
 
 // Failure is a violated guarantee.
@@ -50,7 +55,7 @@ type Result struct {
 	Failures []*Failure
 	// Effective counts by name the operations that have had an effect.
 	Effective map[string]int
-	// Situations counts what has happened to the nodes' journals.
+	// Situations counts what has happened to the nodes' journals and to the object store.
 	Situations map[Situation]int
 }
 
@@ -79,6 +84,7 @@ type world struct {
 	counter uint64
 
 	network      *network
+	store        *store // nil: the scenario is not tiered
 	nodes        []*node
 	faulty       []*node // oldest fault first
 	calm         bool    // there has been no fault and no move since the last check
@@ -91,6 +97,7 @@ type world struct {
 
 	topics        [topicsMax]*topic // by the number in their names; nil: none
 	deleted       [topicsMax]*topic // the last soft-deleted topic of each name
+	created       []*topic          // all that have existed
 	records       map[string]*entry // all that were sent, by id
 	producers     []*producer
 	groups        []*group
@@ -138,6 +145,9 @@ func (w *world) begin() {
 	w.client = &requester{host: w.network.attach(0)}
 	w.records, w.commits = map[string]*entry{}, map[int64]*offsetCommit{}
 	w.producers, w.groups, w.share = newProducers(), newGroups(), newShareGroup()
+	if w.cluster["tiered"] == 1 {
+		w.store = &store{Store: memstore.New(), foreign: map[string]bool{}}
+	}
 	for id := 1; id <= w.cluster["nodes"]; id++ {
 		c, err := configure(id, w.cluster)
 		if err != nil {

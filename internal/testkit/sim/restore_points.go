@@ -84,7 +84,8 @@ func (p *process) reportCommittedEnd(h *hostedReplica, answer func(model.Offset)
 func (r *round) ask(from, to int, how report, field func(*rules.Mark) *model.Offset, then func()) {
 	waits := 1
 	answered := func() {
-		if waits--; waits == 0 {
+		waits--
+		if waits == 0 {
 			then()
 		}
 	}

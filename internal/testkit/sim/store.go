@@ -68,7 +68,8 @@ func (s *store) call(p *process, apply func(), done func(ok bool)) {
 		takes = storeTimeout
 	}
 	w.schedule(takes, p, func() {
-		if p.crashPoint(); !p.dead {
+		p.crashPoint()
+		if !p.dead {
 			done(ok)
 		}
 	})

@@ -208,7 +208,8 @@ func (u *upload) begin() {
 			return
 		}
 		u.p.c.store.get(u.p, u.from.Manifest, func(manifest *object) {
-			if u.h.copier.busy = manifest != nil; manifest != nil {
+			u.h.copier.busy = manifest != nil
+			if manifest != nil {
 				u.write(manifest.parts)
 			}
 		})
@@ -259,7 +260,8 @@ func (u *upload) write(parts []*object) {
 	}
 	manifest := &object{key: u.newKey("root"), origin: u.name, parts: slices.Concat(parts, u.added)}
 	u.p.c.store.put(u.p, slices.Concat(objects, []*object{manifest}), func(ok bool) {
-		if u.h.copier.busy = false; ok {
+		u.h.copier.busy = false
+		if ok {
 			u.p.c.ambush(onUploaded, u.p.node, u.partition)
 			u.commit(manifest.summary(u.plan.Time))
 		}

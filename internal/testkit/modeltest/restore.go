@@ -1,0 +1,263 @@
+package modeltest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// nodeRequestor sends the requests of a job to one node.
+type nodeRequestor struct {
+	world *world
+	node  *node
+}
+
+// Request implements kmsg.Requestor.
+func (r nodeRequestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	resp, err := ask[kmsg.Response](r.world, r.node, 1, req)
+	if resp != nil {
+		return resp, nil // it has the error's message
+	}
+	return nil, err
+}
+
+func (w *world) bucketJobs() client.BucketJobs {
+	return client.BucketJobs{Node: nodeRequestor{w, w.anyNode()}}
+}
+
+// restore destroys all disks, restores a new cluster from the store, takes the model back to the cut, and checks it. With
+// calm=1 the last writes are as old as the lag allows, so none may be lost. Otherwise faults may be under way.
+func (w *world) restore(a arguments) bool {
+	if w.store == nil || w.cluster["bucket-lag-ms"] < 0 {
+		return false
+	}
+	w.checkBackup()
+	calm := a["calm"] == 1 && w.writeCalmly()
+	if !calm && a["hops"] > 0 {
+		w.transactDuringCut(a)
+	}
+	bucket := w.image().Bucket
+	if bucket.Newest.Key == "" {
+		return false
+	}
+	asked := bucketjob.Restore{From: storeURL, TakeOver: a["take-over"] == 1}
+	if len(bucket.Sources) > 0 {
+		asked.Folder = bucket.ID
+	}
+	if at := time.Now().Add(-min(a.duration("back-ms"), w.cluster.duration("points-ms"))); a["back-ms"] > 0 && !calm &&
+		at.UnixMilli() >= int64(bucket.Oldest.Time) {
+		asked.At = at
+	}
+	w.destroyDisks()
+	w.store.leave(bucket.ID, asked.TakeOver)
+	p := w.runRestore(asked)
+	if !asked.At.IsZero() && int64(p.Time) > asked.At.UnixMilli() {
+		w.report(kindRestore, "the restore to %d has taken %s", asked.At.UnixMilli(), p.Key)
+	}
+	if calm {
+		w.checkNothingLost(p)
+	}
+	w.goBack(p, calm)
+	return w.check(nil)
+}
+
+// writeCalmly waits until restore points are taken again, writes to all partitions, and waits for as long as the store
+// may lag. It reports whether there was anything to write to.
+func (w *world) writeCalmly() bool {
+	w.stabilize()
+	began := model.TimestampOf(time.Now())
+	if !w.commitOffset(arguments{}) {
+		return false
+	}
+	w.must("take a restore point", func() error {
+		if newest := w.image().Bucket.Newest; newest.Time < began {
+			return fmt.Errorf("the newest is %+v", newest)
+		}
+		return nil
+	})
+	w.trickle(arguments{"batches": 1})
+	w.stabilize()
+	time.Sleep(w.cluster.duration("bucket-lag-ms"))
+	return true
+}
+
+// transactDuringCut begins a transaction with two partitions and an offset some hops of the network before the next cut is
+// due, and returns before the cut after that. Cuts at random times would hardly ever meet one.
+func (w *world) transactDuringCut(a arguments) {
+	w.heal()
+	transact := func() {
+		w.writeInTransaction(arguments{"producer": a["producer"]})
+		w.commitInTransaction(arguments{"producer": a["producer"]})
+		w.writeInTransaction(arguments{"producer": a["producer"], "partition": 1, "end": commit})
+	}
+	transact() // the first one also has to create the coordinators' topics
+	interval := w.cluster.duration("bucket-lag-ms") / 2
+	time.Sleep(2 * interval)
+	due := time.Now().Add(2*interval - time.Since(w.image().Bucket.Newest.Time.Time())%interval)
+	time.Sleep(time.Until(due) - time.Duration(a["hops"])*w.network.latency)
+	transact()
+	time.Sleep(time.Until(due) + interval - time.Millisecond)
+}
+
+// destroyDisks ends all processes, and starts a new cluster.
+func (w *world) destroyDisks() {
+	for _, n := range w.nodes {
+		n.process.crash(false, 0)
+	}
+	w.quiesce()
+	for _, n := range w.nodes {
+		n.process.mu.Lock()
+		n.process.disk = w.newDisk()
+		n.process.mu.Unlock()
+	}
+}
+
+// runRestore returns the point that was restored. The first attempt meets the store's faults, if it has any.
+func (w *world) runRestore(asked bucketjob.Restore) *point.Point {
+	var restored *bucketjob.Restored
+	attempt := func() (err error) {
+		ctx, cancel := context.WithTimeout(context.Background(), retryTimeout)
+		defer cancel()
+		restored, err = w.bucketJobs().Restore(ctx, asked)
+		w.tracef("    restore %+v: %+v, %v", asked, restored, err)
+		return err
+	}
+	before := w.store.Clone() // a cluster that has taken over deletes the point
+	w.heal()
+	w.awaitInSync()
+	if attempt() != nil {
+		w.repairStore(nil)
+		w.must("restore the cluster", attempt)
+	}
+	p, err := point.Read(context.Background(), before, restored.Point.Key)
+	if err != nil {
+		p = w.readPoint(restored.Point.Key) // it has arrived late
+	}
+	return p
+}
+
+// checkNothingLost checks that a point has all committed records of the partitions that are copied without delay.
+func (w *world) checkNothingLost(from *point.Point) {
+	for _, p := range w.partitions() {
+		all := from.Partitions[p.topic.id]
+		if int(p.number) >= len(all) {
+			w.fail(kindRestore, "%s lacks %s", from.Key, p)
+		}
+		tiered := p.topic.settings[len(p.topic.settings)-1].args["tier"] == tierOn
+		if got := all[p.number]; tiered && (got.Coverage != point.Covered || int64(got.Cut) < p.end) {
+			w.fail(kindRestore, "%s has %s as %+v, and all below %d was committed longer ago than the lag", from.Key, p, got, p.end)
+		}
+	}
+}
+
+// goBack makes the model forget what a point does not have. Unless it was taken in a calm, the model does not know which
+// transactions and offset commits it has. It learns that from the next check, which requires that they are whole.
+func (w *world) goBack(to *point.Point, calm bool) {
+	for _, p := range w.producers {
+		p.abandon()
+		p.id = unknown
+	}
+	for _, g := range append([]*group{w.share.group}, w.groups...) {
+		g.member.epoch = 0
+	}
+	if !calm {
+		w.doubtCommits()
+	}
+	w.topics, w.deleted = [topicsMax]*topic{}, [topicsMax]*topic{}
+	for _, t := range w.created {
+		restored := to.Image.Topics.ByID(t.id)
+		t.deleted = restored == nil
+		if t.deleted {
+			continue
+		}
+		w.topics[slices.Index(topicNames(), t.name)], t.partitions, t.restored = t, t.partitions[:len(restored.Partitions)], true
+		for _, s := range t.settings {
+			s.until, s.unknown = time.Time{}, true // the point may have any of them
+		}
+		for _, p := range t.partitions {
+			w.cutOff(p, int64(restored.StartOf(model.Partition(p.number))), &to.Partitions[t.id][p.number])
+		}
+		w.share.topicDeleted(t)
+	}
+	for _, e := range w.records {
+		if t := e.batch.txn; t != nil && t.cutOff && e.offset != unknown {
+			w.count(restoreInTransaction)
+			break
+		}
+	}
+	w.share.configured, w.calm = false, false
+}
+
+// doubtCommits makes all committed transactions and offsets uncertain.
+func (w *world) doubtCommits() {
+	doubt := func(t *transaction) {
+		if t != nil && t.outcome == committed {
+			t.outcome = undecided
+		}
+	}
+	for _, e := range w.records {
+		doubt(e.batch.txn)
+	}
+	for _, g := range w.groups {
+		for _, commits := range g.commits {
+			for _, c := range commits {
+				doubt(c.txn)
+				c.acknowledged = c.acknowledged && c.txn != nil
+			}
+		}
+	}
+}
+
+// cutOff takes a partition back to what a point has of it. A transaction that has lost a record must not commit, and no
+// offset may be restored that was committed after a lost record.
+func (w *world) cutOff(p *partition, start int64, has *point.Partition) {
+	end, covered := int64(has.Cut), has.Coverage == point.Covered
+	switch has.Coverage {
+	case point.Covered:
+		if has.Cut > has.From {
+			w.count(restoreWithTail)
+		}
+	case point.Untiered:
+		start = end
+	case point.Delayed, point.FirstCopy:
+		end = int64(has.From)
+		p.gaps = append(p.gaps, [2]int64{end, int64(has.Cut)})
+	}
+	p.batches = slices.DeleteFunc(p.batches, func(b *batch) bool {
+		b.acknowledged, b.deleteAsked = false, false
+		if b.entries[0].offset < end {
+			return false
+		}
+		for _, e := range b.entries {
+			delete(p.at, e.offset)
+			e.offset = unknown
+		}
+		b.refused = true
+		if covered && b.txn != nil {
+			b.txn.outcome, b.txn.cutOff = aborted, true
+		}
+		return true
+	})
+	for _, g := range w.groups {
+		for _, c := range g.commits[p] {
+			if covered && c.after > end {
+				c.txn = &transaction{outcome: aborted}
+			}
+			c.after = min(c.after, end)
+		}
+	}
+	p.start, p.deleteBelow, p.end, p.checked = start, start, end, min(p.checked, end)
+	p.lastLeader, p.epoch = nil, 0
+	clear(p.epochEnds)
+}

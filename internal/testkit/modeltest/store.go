@@ -1,0 +1,159 @@
+package modeltest
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+)
+
+// storeURL is the nodes' remote.storage.url. Nothing opens it: they are given the store.
+const storeURL = "s3://model/test"
+
+// answerTimeout is how long a backend waits for an answer to begin. It ends the hang of a GetAll, whose deadline allows for a
+// large object.
+const answerTimeout = 20 * time.Second
+
+// store is the object store of a tiered scenario. It outlives the clusters that a restore replaces.
+type store struct {
+	*memstore.Store
+	// repaired is when its faults last ended.
+	repaired time.Time
+	// garbles is set once it may return wrong bytes.
+	garbles atomic.Bool
+
+	mu     sync.Mutex
+	faults []*storeFault
+	// foreign has the folders of earlier clusters, and whether the present one has taken each over.
+	foreign map[string]bool
+}
+
+// storeFault makes every so many calls of some kinds go wrong.
+type storeFault struct {
+	node  int // 0: all
+	calls int // a bit for each objstore.Op
+	how   memstore.Fault
+	delay time.Duration
+	every int
+	seen  int
+}
+
+// Sets of calls.
+const (
+	putCalls    = 1 << objstore.OpPut
+	getCalls    = 1 << objstore.OpGet
+	deleteCalls = 1 << objstore.OpDelete
+	listCalls   = 1 << objstore.OpList
+	allCalls    = putCalls | getCalls | deleteCalls | listCalls
+)
+
+// storeOf returns the store as a process sees it, or nil if the scenario has none.
+func (w *world) storeOf(node int, p *process) objstore.Store {
+	if w.store == nil {
+		return nil
+	}
+	return w.store.View(func(ctx context.Context, call memstore.Call) memstore.Fault {
+		if p.crashed.Load() {
+			return memstore.Fail
+		}
+		w.seeCall(node, call)
+		f := w.store.faultOf(node, call.Op)
+		if f == nil {
+			w.tracef("        node %d: %s %s", node, call.Op, call.Key)
+			return memstore.None
+		}
+		w.tracef("        node %d: %s %s, with fault %d after %s", node, call.Op, call.Key, f.how, f.delay)
+		w.count(storeCallFails)
+		how, delay := f.how, f.delay
+		if how == memstore.Hang && call.Op == objstore.OpGet && call.Bytes == 0 {
+			how, delay = memstore.Fail, answerTimeout
+		}
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+		}
+		return how
+	})
+}
+
+// seeCall checks that a cluster changes nothing in the folder of another one, which may still be running.
+func (w *world) seeCall(node int, call memstore.Call) {
+	if call.Op == objstore.OpDelete {
+		w.count(storeSwept)
+	}
+	folder, _, _ := strings.Cut(call.Key, "/")
+	if (call.Op == objstore.OpPut || call.Op == objstore.OpDelete) && !w.store.owns(folder) {
+		w.report(kindBucket, "node %d changes another cluster's folder: %s %s", node, call.Op, call.Key)
+	}
+}
+
+func (s *store) owns(folder string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	owned, foreign := s.foreign[folder]
+	return owned || !foreign
+}
+
+// leave makes a folder foreign. A cluster that takes it over also gets the folders that its cluster had taken over.
+func (s *store) leave(folder string, takenOver bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for other, owned := range s.foreign {
+		s.foreign[other] = owned && takenOver
+	}
+	s.foreign[folder] = takenOver
+}
+
+func (s *store) faultOf(node int, op objstore.Op) *storeFault {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range slices.Backward(s.faults) {
+		if f.node != 0 && f.node != node || f.calls&(1<<op) == 0 {
+			continue
+		}
+		f.seen++
+		if f.seen%f.every == 0 {
+			return f
+		}
+	}
+	return nil
+}
+
+// failStore adds a fault of the store, for one node or all. It lasts until the store is repaired.
+func (w *world) failStore(a arguments) bool {
+	if w.store == nil {
+		return false
+	}
+	f := &storeFault{calls: a["calls"], how: memstore.Fault(a["how"]), delay: a.duration("delay-ms"), every: max(a["every"], 1)}
+	if f.how == memstore.WrongBytes {
+		w.store.garbles.Store(true)
+	}
+	if a["node"] != 0 {
+		f.node = w.node(a["node"]).id
+	}
+	w.store.mu.Lock()
+	defer w.store.mu.Unlock()
+	w.store.faults = append(w.store.faults, f)
+	return true
+}
+
+// repairStore ends the store's faults, and applies the calls that were late. Those that hang go on until their deadline.
+func (w *world) repairStore(arguments) bool {
+	if w.store == nil {
+		return false
+	}
+	w.store.mu.Lock()
+	faulty := len(w.store.faults) > 0
+	w.store.faults = nil
+	w.store.mu.Unlock()
+	if faulty {
+		w.store.repaired = time.Now()
+	}
+	w.store.Settle()
+	return faulty
+}
