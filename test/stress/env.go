@@ -62,8 +62,12 @@ func (s *env) end() error {
 	for _, n := range s.cluster.Nodes {
 		lines, failure := errorsLogged(n.LogPath)
 		err = errors.Join(err, failure)
+		report := s.violation
+		if s.tiering && s.target != "chronik" { // the peer is measured, not tested
+			report = s.say
+		}
 		if len(lines) > 0 {
-			s.violation("node %d has logged %d errors, the first: %s", n.ID, len(lines), lines[0])
+			report("node %d has logged %d errors, the first: %s", n.ID, len(lines), lines[0])
 		}
 	}
 	return err
