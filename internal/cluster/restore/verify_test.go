@@ -108,6 +108,7 @@ func TestVerifyIsNotConfusedByASweep(t *testing.T) {
 	c.create("t", 1)
 	c.write("t", "a")
 	c.awaitObjects("t", 1)
+	c.awaitPoint() // a cluster without topics would not write its first
 	object := c.objectsOf("t")[0]
 	var reached atomic.Bool
 	swept := make(chan struct{})
