@@ -20,7 +20,7 @@ type CommitRemoteLogs struct {
 }
 
 // RemoteLogChange is one partition's next remote log. Its LocalStart is ignored. Without a manifest it drops the remote
-// log, and the records that were only there are deleted.
+// log. If that would delete records which are only there, the topic's settings have to call for it.
 type RemoteLogChange struct {
 	Topic       model.TopicID
 	Partition   model.Partition
@@ -49,17 +49,19 @@ func (c CommitRemoteLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any, 
 			continue
 		}
 		decided[key] = true
-		records = append(records, change.records(image.Topics.ByID(change.Topic))...)
+		records = append(records, change.records(image, image.Topics.ByID(change.Topic))...)
 	}
 	return records, RemoteLogsChanged{}, nil
 }
 
-func (c *RemoteLogChange) records(t *meta.Topic) []meta.Record {
+func (c *RemoteLogChange) records(image *meta.Image, t *meta.Topic) []meta.Record {
 	current, next := t.RemoteOf(c.Partition), c.Log
 	next.LocalStart = current.LocalStart
 	switch {
 	case next.Generation != current.Generation+1:
 		return nil
+	case !next.Exists() && t.HasRemoteOnly(c.Partition) && !discards(topicLayers(image, t)):
+		return nil // tiering is on again, and what was evicted since then must stay
 	case !next.Exists():
 		return dropRemoteLog(t, c.Partition)
 	case !meta.RemoteLogFits(&next, t.StartOf(c.Partition)):
@@ -80,12 +82,12 @@ func dropRemoteLog(t *meta.Topic, p model.Partition) (records []meta.Record) {
 // remoteLogAfterUncleanElection returns the records that keep the store and the new leader's log from disagreeing, since
 // that log may lack records that were copied. The store wins: all that it has is read from there, and the leader continues
 // after it. Only a compacted log, which has to be whole on disk, is copied anew instead.
-func remoteLogAfterUncleanElection(t *meta.Topic, p model.Partition) []meta.Record {
+func remoteLogAfterUncleanElection(image *meta.Image, t *meta.Topic, p model.Partition) []meta.Record {
 	next := *t.RemoteOf(p)
 	switch {
 	case !next.Exists():
 		return nil
-	case next.Compacted && !t.HasRemoteOnly(p):
+	case (next.Compacted || compacts(topicLayers(image, t))) && !t.HasRemoteOnly(p):
 		return dropRemoteLog(t, p)
 	}
 	next.Generation, next.LocalStart = next.Generation+1, next.End
@@ -180,6 +182,10 @@ func topicLayers(image *meta.Image, t *meta.Topic) settings.Layers {
 func isOn(layers settings.Layers, name string) bool {
 	e, _ := layers.TopicSetting(name)
 	return e.Value == "true"
+}
+
+func discards(layers settings.Layers) bool {
+	return !isOn(layers, "remote.storage.enable") && isOn(layers, "remote.log.delete.on.disable")
 }
 
 func compacts(layers settings.Layers) bool {

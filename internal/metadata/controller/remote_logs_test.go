@@ -38,6 +38,13 @@ func (c tiered) evict(start model.Offset) {
 	must[RemoteLogsChanged](c.cluster, AdvanceLocalStarts{Changes: []LocalStartChange{change, change}})
 }
 
+func (c tiered) configure(ops ...ConfigOp) {
+	c.t.Helper()
+	if err := c.alter(meta.Resource{Type: meta.TopicResource, Name: "t"}, ops...); err != nil {
+		c.t.Fatalf("%v", err)
+	}
+}
+
 func (c tiered) want(t *testing.T, manifest string, generation int64, start, localStart model.Offset) {
 	t.Helper()
 	r := c.topic().RemoteOf(0)
@@ -69,6 +76,12 @@ func TestARemoteLogIsOneChainThatLosesNothing(t *testing.T) {
 	c.evict(999)
 	c.want(t, "m2", 2, 0, 200)
 
+	c.commit(0, model.RemoteLog{Generation: 3}) // decided while tiering was off, and late
+	c.want(t, "m2", 2, 0, 200)
+	c.configure(set("remote.storage.enable", "true"), set("remote.log.delete.on.disable", "true"))
+	c.commit(0, model.RemoteLog{Generation: 3})
+	c.want(t, "m2", 2, 0, 200)
+	c.configure(set("remote.storage.enable", "false"))
 	c.commit(0, model.RemoteLog{Generation: 3})
 	c.want(t, "", 3, 200, 0)
 	c.evict(300)
@@ -94,8 +107,11 @@ func TestARemoteLogSurvivesASnapshotAndAnUndelete(t *testing.T) {
 }
 
 func TestTheStoreWinsAnUncleanElectionUnlessTheLogIsCompacted(t *testing.T) {
-	for _, compacted := range []bool{false, true} {
-		c := newTiered(t, compacted)
+	for _, compacted := range []string{"", "copy", "topic"} { // the copy may not know yet that the topic is compacted
+		c := newTiered(t, compacted == "copy")
+		if compacted == "topic" {
+			c.configure(set("cleanup.policy", "compact"))
+		}
 		c.evict(10)
 		replicas := c.topic().Partitions[0].Replicas
 		for _, node := range replicas[:2] {
@@ -105,7 +121,7 @@ func TestTheStoreWinsAnUncleanElectionUnlessTheLogIsCompacted(t *testing.T) {
 			Topic: c.id, LeaderEpoch: c.topic().Partitions[0].LeaderEpoch, Leader: replicas[2],
 			BrokerEpoch: c.image.Brokers.ByID(replicas[2]).Epoch, Unclean: true, Demanded: true,
 		}}})
-		if compacted {
+		if compacted != "" {
 			c.want(t, "", 2, 0, 0)
 		} else {
 			c.want(t, "m1", 2, 0, 100)
@@ -116,18 +132,12 @@ func TestTheStoreWinsAnUncleanElectionUnlessTheLogIsCompacted(t *testing.T) {
 func TestSettingsCannotStrandRemoteRecords(t *testing.T) {
 	c := newTiered(t, false)
 	topic := meta.Resource{Type: meta.TopicResource, Name: "t"}
-	accepted := func(ops ...ConfigOp) {
-		t.Helper()
-		if err := c.alter(topic, ops...); err != nil {
-			t.Fatal(err)
-		}
-	}
-	accepted(set("remote.storage.enable", "true"), set("cleanup.policy", "compact"))
+	c.configure(set("remote.storage.enable", "true"), set("cleanup.policy", "compact"))
 	c.evict(60)
 	c.want(t, "m1", 1, 0, 0)
-	accepted(set("cleanup.policy", "delete"))
+	c.configure(set("cleanup.policy", "delete"))
 	c.evict(60)
 	fails(t, c.alter(topic, set("cleanup.policy", "compact,delete")), kerr.InvalidConfig, "only in the object store")
 	fails(t, c.alter(topic, set("remote.storage.enable", "false")), kerr.InvalidConfig, "remote.log.delete.on.disable=true")
-	accepted(set("remote.storage.enable", "false"), set("remote.log.delete.on.disable", "true"))
+	c.configure(set("remote.storage.enable", "false"), set("remote.log.delete.on.disable", "true"))
 }
