@@ -79,7 +79,8 @@ func (s *Set) compactionCandidates(now time.Time) (all []compactionCandidate, co
 		if s.uncleanable.inBackoff(p, n.config, now) {
 			continue
 		}
-		if p.hasRemoteOnly() {
+		// A follower's log may also begin above the log start because it has heard of a deletion before its metadata has.
+		if state := p.State(); p.HasRemoteOnly() && (state.Leading || state.Remote.LocalStart > state.Start) {
 			s.markUncleanable(n, now, errRemoteOnly)
 			continue
 		}

@@ -27,6 +27,9 @@ func (s *Set) EvictCopied(ctx context.Context) (evicted int) {
 	candidates := make(map[*Partition]model.Offset) // with their local starts
 	var changes []controller.LocalStartChange
 	for p := range s.All() {
+		if ctx.Err() != nil {
+			return 0
+		}
 		remote, log, values := p.State().Remote, p.log(), p.Values()
 		// With remote.log.delete.on.disable the remote log may be about to go, and all that is evicted with it.
 		if !remote.Exists() || remote.Compacted || values.Compact || !values.Remote.Enable && values.Remote.DeleteOnDisable ||
@@ -47,7 +50,9 @@ func (s *Set) EvictCopied(ctx context.Context) (evicted int) {
 		s.logger.Debug("copied records are not evicted yet", "error", err)
 	}
 	for p, before := range candidates {
-		p.RemoveBelowStart()
+		if ctx.Err() == nil {
+			p.RemoveBelowStart()
+		}
 		if p.State().Remote.LocalStart > before {
 			evicted++
 		}

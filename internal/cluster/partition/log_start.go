@@ -140,9 +140,10 @@ func (p *Partition) advanceOwnStart(start model.Offset, epoch model.LeaderEpoch)
 // followStart moves the start of the log to where the metadata has it; see replica.PlanStart. The caller holds role
 // exclusively.
 func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
-	if state := p.state.Load(); state.Remote != to.remote { // first, so that a reader finds there what the log gives up
+	// The state comes first, so that a reader finds there whether what the log gives up is remote or deleted.
+	if state := p.state.Load(); state.Remote != to.remote || state.Start != to.start {
 		next := *state
-		next.Remote = to.remote
+		next.Start, next.Remote = to.start, to.remote
 		p.state.Store(&next)
 	}
 	log := p.log()

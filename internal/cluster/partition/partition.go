@@ -112,13 +112,6 @@ func onLog[T any](p *Partition, read func(*storage.Log) (T, error)) (T, error) {
 	}
 }
 
-// setLogConfig applies the topic's settings to the log. A moved copy inherits them when it takes over.
-func (p *Partition) setLogConfig(values settings.TopicValues) {
-	p.role.RLock()
-	defer p.role.RUnlock()
-	p.log().SetConfig(logConfig(values))
-}
-
 // Name is the topic and partition.
 func (p *Partition) Name() model.TopicPartition { return p.name }
 
@@ -163,6 +156,9 @@ func (p *Partition) applyRole(to *placement) error {
 	p.role.Lock()
 	defer p.role.Unlock()
 	prev := p.state.Load()
+	// First the log, so that the cleaner has stopped when the copier sees a topic as not compacted. A moved copy inherits
+	// the log's settings when it takes over.
+	p.log().SetConfig(logConfig(*to.values))
 	p.values.Store(to.values)
 	startedOver, err := p.followStart(to)
 	if err != nil {

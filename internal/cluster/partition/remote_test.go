@@ -3,7 +3,9 @@ package partition
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -104,5 +106,39 @@ func TestADivergedFollowerStartsOverWhenItIsElected(t *testing.T) {
 	n.set.options.Bucket = nil
 	if _, err := p.Read(anyReplicaFrom(0)); !errors.Is(err, ErrRemoteFailed) {
 		t.Errorf("without a store: %v", err)
+	}
+}
+
+func TestTheCleanerRefusesALogWithRecordsThatAreOnlyRemote(t *testing.T) {
+	n, _ := withBucket(t)
+	p := n.create(self)
+	n.commit("a", "b")
+	n.apply(n.uploadBatches(2, stamped(0, 0, "a", "b")), topicSetting("cleanup.policy", "compact"))
+	n.set.compactRound(t.Context(), time.Now())
+	if err := n.set.Uncleanable(p); err == nil || !strings.Contains(err.Error(), errRemoteOnly.Error()) {
+		t.Fatal(err)
+	}
+}
+
+func TestTheCleanerAcceptsAFollowerThatHearsOfTheLogStartFirst(t *testing.T) {
+	n, peers := withBucket(t)
+	p := n.create(2, self)
+	n.apply(topicSetting("cleanup.policy", "compact,delete"))
+	replicate(t, p, peers, 2, 3, stamped(2, 0, "c"))
+	n.set.compactRound(t.Context(), time.Now())
+	require.NoError(t, n.set.Uncleanable(p))
+}
+
+// Between the steps of a change of role, deleted records must not seem to be only in the store.
+func TestDeletedRecordsNeverCountAsRemote(t *testing.T) {
+	n, _ := withBucket(t)
+	p := n.create(self)
+	n.commit("a", "b")
+	copied := n.uploadBatches(2, stamped(0, 0, "a", "b"))
+	copied.Log.LocalStart = 0
+	n.apply(copied)
+	_, err := p.followStart(&placement{start: 1, remote: p.State().Remote})
+	if o := p.Offsets(); err != nil || o.Start != 1 || o.LocalStart != 1 {
+		t.Fatalf("%+v, %v", o, err)
 	}
 }

@@ -92,7 +92,7 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 	}
 	start, err := log.RetentionStart(now, p.Offsets().HighWatermark)
 	// Checked afterwards: if the log has given up records that are only remote, its result would delete them.
-	if p.hasRemoteOnly() {
+	if p.HasRemoteOnly() {
 		start, err = p.tieredRetentionStart(now, objects)
 	}
 	p.logRetentionFailure(err)
@@ -100,12 +100,6 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 		return model.NoOffset
 	}
 	return start
-}
-
-// hasRemoteOnly reports whether some records are read from the object store.
-func (p *Partition) hasRemoteOnly() bool {
-	o := p.Offsets()
-	return o.LocalStart > o.Start
 }
 
 func (p *Partition) tieredRetentionStart(now model.Timestamp, objects RemoteObjects) (model.Offset, error) {

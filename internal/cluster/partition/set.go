@@ -470,7 +470,6 @@ func (s *Set) reconfigure(delta meta.Delta, image *meta.Image) {
 			s.logger.Error("Settings of a topic cannot be used; the old ones stay in force", "topic", topic.Name, "error", err)
 			continue
 		}
-		p.setLogConfig(values)
 		next := &topic.Partitions[p.name.Partition]
 		view := replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas)
 		to := placement{next: next, start: topic.StartOf(p.name.Partition), remote: topic.RemoteOf(p.name.Partition), view: view, values: &values}

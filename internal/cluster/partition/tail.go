@@ -24,7 +24,7 @@ func (p *Partition) BytesFrom(offset model.Offset) (int64, error) {
 // LacksTombstonesFrom reports whether the cleaner may have removed tombstones or transaction markers from an offset on. A
 // log that is not compacted has lost none, although it may have gaps.
 func (p *Partition) LacksTombstonesFrom(offset model.Offset) bool {
-	return (p.Values().Compact || p.State().Remote.Compacted) && !p.hasRemoteOnly() && p.RemovedTombstones().End > offset
+	return (p.Values().Compact || p.State().Remote.Compacted) && !p.HasRemoteOnly() && p.RemovedTombstones().End > offset
 }
 
 // SealedEnd returns where the active segment begins. The cleaner has looked at no record from there on.

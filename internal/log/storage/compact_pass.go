@@ -33,7 +33,7 @@ type cleanPass struct {
 
 // ErrCleanStopped ends a pass of the cleaner if the log was changed meanwhile. The next pass
 // starts from the new state.
-var ErrCleanStopped = errors.New("the log was truncated, closed or deleted meanwhile")
+var ErrCleanStopped = errors.New("the log was truncated, closed, deleted or reconfigured meanwhile")
 
 func (p *cleanPass) run() error {
 	if err := p.buildOffsetMap(); err != nil {

@@ -119,7 +119,7 @@ func (p *cleanPass) swap(group []*logSegment, cleaned *logSegment) error {
 	l := p.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if _, ok := l.findGroup(group); !ok || l.closed {
+	if _, ok := l.findGroup(group); !ok || l.closed || !l.config().Compact {
 		w := cleanWriter{log: l, s: cleaned}
 		return errors.Join(ErrCleanStopped, w.discard())
 	}

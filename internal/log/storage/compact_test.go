@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -357,5 +358,22 @@ func TestOverdueRecordsAreKnownAfterARestart(t *testing.T) {
 				t.Errorf("records of time %d: %+v, and %d are left", own, found, left)
 			}
 		}
+	}
+}
+
+// Once the log is no longer compacted, others may rely on its records to stay.
+func TestAPassEndsWhenTheLogIsNoLongerCompacted(t *testing.T) {
+	b := newFixture(t, vfs.NewMem(), compacted())
+	for i := range 30 {
+		b.mustAppend(keyed(nil, false, "k", fmt.Sprint(i)), Append{Now: testNow})
+	}
+	pass, err := b.log.beginPass(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset(), MapBytes: 1 << 16})
+	require.NoError(t, err)
+	before, err := b.log.BytesBetween(0, b.log.EndOffset())
+	require.NoError(t, err)
+	b.log.SetConfig(smallSegments())
+	err = pass.run()
+	if after, _ := b.log.BytesBetween(0, b.log.EndOffset()); !errors.Is(err, ErrCleanStopped) || after != before {
+		t.Fatalf("%d of %d bytes are left: %v", after, before, err)
 	}
 }

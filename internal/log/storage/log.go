@@ -88,9 +88,13 @@ type published struct {
 func (l *Log) config() *Config { return l.settings.Load() }
 
 // SetConfig changes the settings for what comes after. If they no longer relax syncing, records
-// that were written without a sync are synced.
+// that were written without a sync are synced. If they end compaction, the cleaner removes nothing once it has returned.
 func (l *Log) SetConfig(c Config) {
 	c = c.withDefaults()
+	if before := l.config(); before != nil && before.Compact && !c.Compact {
+		l.maintenance.Lock() // waits for a swap
+		defer l.maintenance.Unlock()
+	}
 	if before := l.settings.Swap(&c); before != nil && before.Relaxed() && !c.Relaxed() {
 		l.requestSync()
 	}
