@@ -85,6 +85,11 @@ type leadership struct {
 	progress // Copier.mu guards it
 }
 
+// lost reports whether the store has lost or damaged the manifest of a remote log.
+func (l *leadership) lost(remote *model.RemoteLog) bool {
+	return remote.Exists() && l.unreadable.Load() == remote.Generation
+}
+
 // New returns a copier. It starts nothing.
 func New(o Options) *Copier {
 	c := &Copier{
@@ -179,7 +184,7 @@ func (c *Copier) Run(ctx context.Context) error {
 // look starts the plan that a partition's state calls for, unless one is under way.
 func (c *Copier) look(ctx context.Context, p *partition.Partition, running *sync.WaitGroup) {
 	l := c.track(p)
-	if l == nil || l.busy.Load() {
+	if l == nil || l.busy.Load() || ctx.Err() != nil {
 		return
 	}
 	p.Watch(c.watch)
@@ -296,7 +301,7 @@ func (c *Copier) state(l *leadership) (policy.Settings, policy.Log, error) {
 	log, err := l.partition.CopyState(l.epoch, s.ObjectBytes)
 	if err == nil {
 		log.Due, log.Uploaded, log.Phase = model.Offset(l.due.Load()), l.uploaded.Load() > log.Remote.Generation, l.phase
-		log.Unreadable = log.Remote.Exists() && l.unreadable.Load() == log.Remote.Generation
+		log.Unreadable = l.lost(log.Remote)
 	}
 	return s, log, err
 }

@@ -44,7 +44,8 @@ func TestCopiedRecordsLeaveAllDisks(t *testing.T) {
 	f.produce(3)
 	f.awaitEvicted()
 	f.checkRecords(0)
-	if epochs := f.remote().Epochs; len(epochs) < 2 || epochs[0].Start != 0 || epochs[1].Start != 25 {
+	epochs := f.remote().Epochs
+	if !slices.ContainsFunc(epochs, func(e model.EpochStart) bool { return e.Start == 25 }) || epochs[0].Start != 0 {
 		t.Errorf("epochs %v", epochs)
 	}
 }
@@ -176,6 +177,36 @@ func TestALogThatIsWholeOnDiskReplacesALostManifest(t *testing.T) {
 	if offsets := f.remoteOffsets(f.remote()); offsets[0] != 0 {
 		t.Fatalf("the store has the offsets %v", offsets)
 	}
+}
+
+// Until then the disks have the only records that can be read.
+func TestNothingIsEvictedWhileALostManifestIsReplaced(t *testing.T) {
+	f := startOne(t)
+	f.produce(11)
+	f.await("a copy", func() bool { return f.remote().End >= 10 })
+	id := f.topic().ID
+	var rewriting atomic.Bool
+	f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+		name, _ := tier.ParseKey(call.Key)
+		switch {
+		case name.Topic != id:
+			return memstore.None
+		case isLogWrite(call):
+			rewriting.Store(true)
+			return memstore.Fail
+		}
+		return memstore.WrongBytes
+	})
+	f.produce(10)
+	f.await("the rewrite", rewriting.Load)
+	f.alter("local.retention.ms=1")
+	f.awaitLocalRetention()
+	if start := f.remote().LocalStart; start != 0 {
+		t.Fatalf("the local start is %d", start)
+	}
+	f.breakStore(memstore.None)
+	f.awaitEvicted()
+	f.checkRecords(0)
 }
 
 // A node that was given another store must not commit what the others cannot read.

@@ -172,6 +172,16 @@ func (f *fixture) awaitEvicted() {
 	f.await("the eviction of all records", func() bool { return int(f.remote().LocalStart) == f.produced })
 }
 
+// awaitLocalRetention waits until the present local retention has been applied, by having another topic evicted.
+func (f *fixture) awaitLocalRetention() {
+	f.t.Helper()
+	const other = "other"
+	_, err := f.admin.CreateTopic(f.ctx(), 1, 1, map[string]*string{"remote.storage.enable": new("true"), "local.retention.ms": new("1")}, other)
+	require.NoError(f.t, err)
+	require.NoError(f.t, f.client.ProduceSync(f.ctx(), &kgo.Record{Topic: other}).FirstErr())
+	f.await("the eviction of another topic", func() bool { return f.node.Image().Topics.ByName(other).HasRemoteOnly(0) })
+}
+
 // segments returns the base offsets of the segments on a node's disk.
 func (f *fixture) segments(node *brokertest.Broker) (bases []int) {
 	names, _ := filepath.Glob(filepath.Join(node.Dir, topic+"-0", "*.log"))

@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -128,7 +129,11 @@ func (c *Copier) takeTurn(ctx context.Context, j *job) error {
 		return err
 	}
 	err := c.upload(ctx, j)
-	if errors.Is(err, storage.ErrOffsetOutOfRange) || errors.Is(err, errObsolete) || ended(err) {
+	if errors.Is(err, storage.ErrOffsetOutOfRange) {
+		return cmp.Or(c.checkPlan(j), fmt.Errorf("this node lacks the records from offset %d on; give the partition another leader, "+
+			"or delete the records below %d: %w", j.at, j.partition.Offsets().LocalStart, err))
+	}
+	if errors.Is(err, errObsolete) || ended(err) {
 		return errObsolete
 	}
 	// While all uploads fail, a turn is kept for a pause. Otherwise thousands of partitions would read their logs in vain.

@@ -51,6 +51,9 @@ func (c *Copier) localRetentionLoop(ctx context.Context) {
 func (c *Copier) advanceLocalStarts(ctx context.Context, led []*leadership, regular bool) {
 	var changes []controller.LocalStartChange
 	for _, l := range led {
+		if ctx.Err() != nil {
+			return
+		}
 		p, s := l.partition, c.settingsOf(l)
 		tiers, err := p.Tiers()
 		if err != nil {
@@ -63,7 +66,7 @@ func (c *Copier) advanceLocalStarts(ctx context.Context, led []*leadership, regu
 		if regular {
 			l.due.Store(int64(due))
 		}
-		if start > tiers.Remote.LocalStart {
+		if start > tiers.Remote.LocalStart && !l.lost(tiers.Remote) {
 			changes = append(changes, controller.LocalStartChange{Topic: p.TopicID(), Partition: p.Name().Partition, LocalStart: start})
 		}
 	}
@@ -85,7 +88,7 @@ func (c *Copier) totalRetentionLoop(ctx context.Context) {
 		}
 		var tiered []*partition.Partition
 		for _, l := range c.leaderships() {
-			if o := l.partition.Offsets(); o.LocalStart > o.Start {
+			if l.partition.HasRemoteOnly() {
 				tiered = append(tiered, l.partition)
 			}
 		}

@@ -136,3 +136,19 @@ func TestAFullDiskEvictsBeforeItPurges(t *testing.T) {
 	}
 	f.checkRecords(0)
 }
+
+// A replica may have kept a later start from then than the leader that began the copy.
+func TestAHoleAfterTheRemoteLogIsReported(t *testing.T) {
+	f := startOne(t)
+	f.produce(1)
+	f.await("a copy", func() bool { return f.remote().End == 1 })
+	f.breakStore(memstore.Fail)
+	f.produce(11)
+	f.node.Stop()
+	require.NoError(t, os.WriteFile(filepath.Join(f.node.Dir, "log-start-offset-checkpoint"), []byte("0\n1\n"+topic+" 0 3\n"), 0o600))
+	f.breakStore(memstore.None)
+	f.start(f.node.Dir, nil)
+	f.await("the warning", func() bool { return f.log.count("delete the records below 3") > 0 })
+	f.deleteRecords(3)
+	f.await("a new copy", func() bool { return f.remote().Start == 3 && f.remote().End >= 10 })
+}

@@ -2,11 +2,13 @@ package tiering_test
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -37,6 +39,30 @@ func TestTieringIsSwitchedOnAndOff(t *testing.T) {
 	f.awaitEvicted()
 	f.checkRemote(15)
 	f.checkRecords(15)
+}
+
+// Neither the producer nor the changes wait for the copier. No record from the log start on is lost.
+func TestTieringIsSwitchedDuringWrites(t *testing.T) {
+	f := startOne(t, "local.retention.ms=1", "remote.log.delete.on.disable=true")
+	ctx := f.ctx()
+	for i := range 12 {
+		for range 3 {
+			f.client.Produce(ctx, &kgo.Record{Value: valueAt(f.produced)}, func(_ *kgo.Record, err error) {
+				if err != nil {
+					t.Error(err)
+				}
+			})
+			f.produced++
+		}
+		if i%4 == 2 {
+			f.await("an eviction", func() bool { return f.topic().HasRemoteOnly(0) })
+		}
+		f.alter("remote.storage.enable=" + strconv.FormatBool(i%2 == 1))
+	}
+	require.NoError(t, f.client.Flush(ctx))
+	f.produce(1)
+	f.awaitEvicted()
+	f.checkRecords(int(f.logStart()))
 }
 
 func TestANodeWithoutAStoreRefusesTiering(t *testing.T) {

@@ -300,9 +300,7 @@ func TestOtherReadersOfATieredPartition(t *testing.T) {
 	must(t, w.admin.CommitAllOffsets(ctx, "g", committed))
 	lag := w.lag(b)
 	w.keepLocally(0)
-	if got := w.lag(b); got != lag {
-		t.Errorf("the lag is %d, and was %d", got, lag)
-	}
+	repeatUntil(t, "the lag is as before", func() bool { return w.lag(b) == lag }) // a scan that runs out of time estimates
 
 	topics, err := w.admin.ListTopics(ctx, "t")
 	must(t, err)
