@@ -1,9 +1,10 @@
-// Package log is the folder for what a node keeps on disk (docs/internals/format.md).
+// Package log is the folder for what a node keeps on disk (docs/internals/format.md) and in an object store.
 //
 //   - pacing decides how fast records may be read from a disk that producers write to.
 //   - segment reads one segment and its indexes over an io.ReaderAt, wherever they are stored.
 //   - journal has the files of the redo log that the partitions of a log directory share.
 //   - storage is one partition's log: append, fsync, recovery, truncation, retention and compaction.
+//   - tier writes logs as objects and manifests, and reads them through a cache (docs/internals/objects.md).
 //   - datadir locks and identifies the data directory and the log directories.
 //
 // # Group commit

@@ -62,8 +62,8 @@ func (e *FullError) Error() string {
 		e.Dir, e.Free>>20, e.Reserve>>20, fullAdvice)
 }
 
-const fullAdvice = "delete topics or records, shorten retention.ms or retention.bytes, or make the disk larger; " +
-	"producers are accepted again once there is free space"
+const fullAdvice = "delete topics or records, shorten retention.ms or retention.bytes (of tiered topics local.retention.*), " +
+	"or make the disk larger; producers are accepted again once there is free space"
 
 // Unwrap makes it ErrNoSpace.
 func (e *FullError) Unwrap() error { return ErrNoSpace }

@@ -11,8 +11,8 @@ import (
 // HasRemoteLogs reports whether partitions can have records in an object store (ADR 34).
 func (v Version) HasRemoteLogs() bool { return v >= Version4 }
 
-// noRemoteLog is the remote log of a partition that was never copied.
-var noRemoteLog = new(model.RemoteLog)
+// noRemoteLog is the remote log of a partition that was never copied. It is shared, so that RemoteOf allocates nothing.
+var noRemoteLog = &model.RemoteLog{}
 
 // RemoteOf returns a partition's remote log. It is never nil, and must not be changed.
 func (t *Topic) RemoteOf(p model.Partition) *model.RemoteLog {
