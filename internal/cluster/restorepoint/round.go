@@ -73,9 +73,9 @@ func coverageOf(values *settings.TopicValues, topic *meta.Topic) point.Coverage 
 }
 
 // newRound brings the ledger in line with an image.
-func (r *rounds) newRound(image *meta.Image, d duty) *round {
+func (r *rounds) newRound(image *meta.Image, d duty, began model.Timestamp) *round {
 	// A point's time is later than that of the one before, whatever the clocks of two controllers say.
-	now := max(model.TimestampOf(time.Now()), image.Bucket.Newest.Time+1)
+	now := max(began, image.Bucket.Newest.Time+1)
 	next := &round{rounds: r, duty: d, image: image, name: point.NewName(image.Bucket.ID, image.Bucket.Generation, now)}
 	l := r.ledger
 	maps.DeleteFunc(l.Partitions, func(id model.TopicID, _ []point.Partition) bool { return image.Topics.ByID(id) == nil })
@@ -106,6 +106,9 @@ func (r *round) run(ctx context.Context) (*point.Point, error) {
 		return nil, err
 	}
 	after, err := r.cut(ctx)
+	if err == nil {
+		err = r.checkOnlyWriter(ctx)
+	}
 	if err == nil {
 		err = r.upload(ctx)
 	}

@@ -71,19 +71,25 @@ func (r *rounds) write(ctx context.Context, d duty) error {
 		return err
 	}
 	if bucket := r.Relay.Image().Bucket; !r.ledger.follows(&bucket) {
-		var err error
-		if r.ledger, err = r.loadLedger(ctx, &bucket); err != nil {
+		err := r.checkOnlyWriter(ctx)
+		if err == nil {
+			r.ledger, err = r.loadLedger(ctx, &bucket)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	image := r.Relay.Image() // as late as possible: the cut is void if a leader changes from here on
+	began := model.TimestampOf(time.Now()) // the image has all that was acknowledged by then
+	image, err := r.confirmedImage(ctx)    // as late as possible: the cut is void if a leader changes from here on
 	switch {
+	case err != nil:
+		return err
 	case d.LagMax < 0 || image.Bucket.Restoring():
 		return nil
 	case !r.ledger.follows(&image.Bucket):
 		return errBucketChanged
 	}
-	p, err := r.newRound(image, d).run(ctx)
+	p, err := r.newRound(image, d, began).run(ctx)
 	if p == nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func List(ctx context.Context, store objstore.Store, folder string) (Cluster, er
 			c.Points = append(c.Points, name)
 		}
 	}
-	newest, clusterID, err := readNewest(ctx, store, folder)
+	newest, clusterID, err := ReadNewest(ctx, store, folder)
 	switch {
 	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, ErrCorrupt) && len(c.Points) > 0:
 		return c, nil // the listing has to do
@@ -102,7 +102,8 @@ func List(ctx context.Context, store objstore.Store, folder string) (Cluster, er
 	return c, nil
 }
 
-func readNewest(ctx context.Context, store objstore.Store, folder string) (name Name, clusterID string, err error) {
+// ReadNewest returns the point that a folder's object at NewestKey names, and the id of its cluster.
+func ReadNewest(ctx context.Context, store objstore.Store, folder string) (name Name, clusterID string, err error) {
 	data, err := store.GetAll(ctx, NewestKey(folder), newestBytesMax)
 	if err != nil {
 		return Name{}, "", err
