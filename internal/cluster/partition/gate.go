@@ -20,9 +20,9 @@ type hold struct {
 	ended, quiet chan struct{}
 }
 
-// Gate returns the gate that the node's coordinators pass for each append.
+// Gate returns the gate that the node's coordinators pass for each append; nil if it has no object store.
 func (s *Set) Gate() *Gate {
-	if s == nil {
+	if s == nil || s.options.Bucket == nil {
 		return nil
 	}
 	return &s.gate
