@@ -138,7 +138,7 @@ func checkLocation(url *string, folder string) error {
 		return fmt.Errorf("--from: %w", err)
 	}
 	*url = location.String()
-	if folder != "" && (objstore.CheckKey(folder) != nil || folderOf(folder) != folder) {
+	if folder != "" && !isFolder(folder) {
 		return fmt.Errorf("%.100q is not the name of a folder; --list shows them", folder)
 	}
 	return nil

@@ -3,6 +3,7 @@ package restore
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
@@ -30,7 +31,7 @@ func planLog(p *point.Point, t *meta.Topic, n model.Partition) logPlan {
 	part, remote := &p.Partitions[t.ID][n], *t.RemoteOf(n)
 	l := logPlan{start: t.StartOf(n), localStart: part.From, cut: part.Cut, end: part.Uploaded()}
 	switch {
-	case part.Coverage == point.Untiered, part.Coverage != point.Covered && !remote.Exists():
+	case part.Coverage != point.Covered && !remote.Exists():
 		return logPlan{start: l.cut, localStart: l.cut, cut: l.cut, end: l.cut}
 	case !remote.Exists():
 		return l
@@ -156,11 +157,13 @@ func (p *plan) describeTopic(t topicPlan) bucketjob.Topic {
 		Name: t.name, ID: t.source.ID.String(), Partitions: len(t.partitions), ReplicationFactor: len(t.partitions[0].Replicas),
 		Records: bucketjob.AllRecords,
 	}
+	// A topic keeps its remote logs if only the default of tiering has changed.
+	copied := slices.ContainsFunc(t.source.Remotes, func(r *model.RemoteLog) bool { return r != nil && r.Exists() })
 	for i, part := range p.point.Partitions[t.source.ID] {
 		l := planLog(p.point, t.source, model.Partition(i))
 		d.Offsets += int64(l.end - l.start)
 		d.LostOffsets += int64(l.cut-t.source.StartOf(model.Partition(i))) - int64(l.end-l.start)
-		if part.Coverage == point.Untiered {
+		if part.Coverage == point.Untiered && !copied {
 			d.Records = bucketjob.NoRecords
 		} else if part.Coverage != point.Covered {
 			d.Records = bucketjob.CopiedRecords

@@ -84,6 +84,9 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 	} else if p.point, err = choosePoint(ctx, store, r, cluster.Bucket.ID); err == nil {
 		p.sources, err = sourcesOf(ctx, store, r.From, p.point)
 	}
+	if err == nil {
+		err = checkContent(p.point)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -94,6 +97,9 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 		}
 	}
 	inTheWay, err := s.checkEmpty(ctx, p.point)
+	if err == nil {
+		err = checkNotOwn(p.sources, cluster.Bucket.ID)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

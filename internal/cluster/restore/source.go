@@ -65,28 +65,38 @@ func choosePoint(ctx context.Context, store objstore.Store, r bucketjob.Restore,
 	}
 	none := fmt.Errorf("%s has no restore point of another cluster: give the lost cluster's remote.storage.url exactly, "+
 		"and any folder with --folder", strings.TrimSuffix(r.From+"/"+r.Folder, "/"))
-	var candidates []candidate
-	var last *point.Point // only one is kept, since they can be large
+	var candidates, younger []candidate // younger: all their points are later than r.At
+	var last *point.Point               // only one is kept, since they can be large
 	for _, c := range clusters {
 		if c.Folder == own {
 			continue
 		}
-		name, err := c.At(timeLimit(r))
-		if err != nil {
-			none = err
-			continue
+		name, tooYoung := c.At(timeLimit(r))
+		if tooYoung != nil {
+			none, name = tooYoung, c.Points[len(c.Points)-1]
 		}
 		if last, err = point.Read(ctx, store, name.Key); err != nil {
 			return nil, fmt.Errorf("%w; choose another with --at or --folder", err)
 		}
-		candidates = append(candidates, candidateOf(last))
+		if tooYoung != nil {
+			younger = append(younger, candidateOf(last))
+		} else {
+			candidates = append(candidates, candidateOf(last))
+		}
 	}
 	if len(candidates) == 0 {
 		return nil, none
 	}
 	chosen, err := choose(candidates)
-	if err != nil || chosen.Key == last.Key {
-		return last, err
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(younger, func(c candidate) bool { return c.topics > 0 && c.sourceIndex(&chosen) < 0 }); i >= 0 {
+		return nil, fmt.Errorf("the cluster of folder %s has no restore point as early as that; if you mean cluster %.100s, add --folder=%s",
+			younger[i].Folder, chosen.clusterID, chosen.Folder)
+	}
+	if chosen.Key == last.Key {
+		return last, nil
 	}
 	return point.Read(ctx, store, chosen.Key)
 }
@@ -109,11 +119,23 @@ func candidateOf(p *point.Point) candidate {
 	return c
 }
 
-// continues reports whether c was restored from another cluster, which has written nothing since.
+// sourceIndex returns the place of another cluster among c's sources, or -1.
+func (c *candidate) sourceIndex(other *candidate) int {
+	return slices.IndexFunc(c.bucket.Sources, func(s meta.BucketSource) bool { return s.ID == other.Folder })
+}
+
+// continues reports whether c descends from another cluster, and has taken it over or lacks nothing of it. A cluster that
+// was restored to an earlier point may only have served to get at deleted records.
 func (c *candidate) continues(other *candidate) bool {
-	return slices.ContainsFunc(c.bucket.Sources, func(s meta.BucketSource) bool {
-		return s.ID == other.Folder && (s.Owned || other.Time < c.bucket.Restore.Began)
-	})
+	switch i := c.sourceIndex(other); {
+	case i < 0:
+		return false
+	case c.bucket.Sources[i].Owned:
+		return true
+	case i == 0:
+		return other.Time <= c.bucket.Restore.Point.Time
+	}
+	return other.Time < c.bucket.Restore.Began // whoever restored c has preferred the other's successor
 }
 
 // choose picks the one cluster that an operator can mean. It passes over those that a restored cluster continues, and
@@ -217,12 +239,20 @@ func (s *Service) takeOver(ctx context.Context, store objstore.Store) error {
 			return err
 		}
 		next = s.Relay.Image().Bucket // restore points may have changed it meanwhile
-		next.Generation, next.Sources = next.Generation+1, slices.Clone(next.Sources)
-		for i, source := range next.Sources {
-			next.Sources[i].Owned = i == 0 || slices.ContainsFunc(inherited, func(o meta.BucketSource) bool { return o.ID == source.ID })
-		}
+		next.Generation, next.Sources = next.Generation+1, takenOver(next.Sources, inherited)
 		if _, err := s.Submit(ctx, controller.UpdateBucket{Next: next}); err != nil {
 			return err
 		}
 	}
+}
+
+// takenOver returns the sources after a take-over of the first. Those below another URL are not inherited: the first may be
+// a copy of a bucket whose cluster still runs, and reads them.
+func takenOver(sources, inherited []meta.BucketSource) []meta.BucketSource {
+	next := slices.Clone(sources)
+	for i, source := range next {
+		next[i].Owned = i == 0 ||
+			source.URL == next[0].URL && slices.ContainsFunc(inherited, func(o meta.BucketSource) bool { return o.ID == source.ID })
+	}
+	return next
 }
