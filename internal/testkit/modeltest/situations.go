@@ -13,8 +13,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Situation is something that happens to a node's journal or to the object store. No operation asks for one, so runs count them, to show that the
-// scenarios still bring them about.
+// Situation is something that happens to a node's journal or to the object store. No operation asks for one, so runs count
+// them, to show that the scenarios still bring them about.
 type Situation string
 
 const (

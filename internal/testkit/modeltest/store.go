@@ -142,6 +142,16 @@ func (w *world) failStore(a arguments) bool {
 	return true
 }
 
+// readFaultyStore waits until records have left the disks, and reads them while the store's answers go wrong.
+func (w *world) readFaultyStore(a arguments) bool {
+	if w.store == nil {
+		return false
+	}
+	time.Sleep(time.Second)
+	w.failStore(arguments{"calls": getCalls, "how": a["how"], "every": a["every"], "delay-ms": a["delay-ms"]})
+	return w.read(a)
+}
+
 // repairStore ends the store's faults, and applies the calls that were late. Those that hang go on until their deadline.
 func (w *world) repairStore(arguments) bool {
 	if w.store == nil {

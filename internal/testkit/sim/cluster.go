@@ -290,6 +290,7 @@ func (c *cluster) createTopics() {
 	}
 	c.submitUntil(command, func(i *meta.Image) bool { return i.Topics.Len() == len(c.topics) })
 	if c.store != nil {
-		c.submitUntil(controller.UpdateBucket{Next: meta.Bucket{Generation: 1, ID: bucketID}}, func(i *meta.Image) bool { return i.Bucket.ID != "" })
+		named := controller.UpdateBucket{Next: meta.Bucket{Generation: 1, ID: bucketID}}
+		c.submitUntil(named, func(i *meta.Image) bool { return i.Bucket.ID != "" })
 	}
 }

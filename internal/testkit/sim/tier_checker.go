@@ -148,16 +148,16 @@ func (t *tierChecker) checkManifest(k *checkers, i int, remote *model.RemoteLog)
 				k.fail("RemoteMatchesLog", "partition %d has %s in the store, and the epochs %v", i, describe(b), remote.Epochs)
 			}
 		}
-		if !t.compared[o] && slices.ContainsFunc(o.batches, func(b record.Batch) bool { return !decidedIn(l.batches[l.find(b.BaseOffset()):], b) }) {
+		if !t.compared[o] && slices.ContainsFunc(o.batches, l.isUndecided) {
 			k.fail("RemoteMatchesLog", "partition %d has an object of [%d,%d) with an open transaction", i, o.start, o.End)
 		}
 		t.compared[o] = true
 	}
 }
 
-// decidedIn reports whether a batch is of no transaction, or has a marker among the batches that follow it.
-func decidedIn(following []record.Batch, b record.Batch) bool {
-	return !b.Attributes().Transactional() || markerOf(following, b) != nil
+// isUndecided reports whether a batch is of a transaction whose marker is not committed.
+func (l *committedLog) isUndecided(b record.Batch) bool {
+	return b.Attributes().Transactional() && markerOf(l.batches[l.find(b.BaseOffset()):], b) == nil
 }
 
 // checkPoint is called when the metadata names a new restore point.
