@@ -223,14 +223,14 @@ func (w *world) doubtCommits() {
 // offset may be restored that was committed after a lost record.
 func (w *world) cutOff(p *partition, start int64, has *point.Partition) {
 	end, covered := int64(has.Cut), has.Coverage == point.Covered
-	switch has.Coverage {
-	case point.Covered:
+	switch {
+	case covered:
 		if has.Cut > has.From {
 			w.count(restoreWithTail)
 		}
-	case point.Untiered:
+	case has.Coverage == point.Untiered, int64(has.From) <= start:
 		start = end
-	case point.Delayed, point.FirstCopy:
+	default:
 		end = int64(has.From)
 		p.gaps = append(p.gaps, [2]int64{end, int64(has.Cut)})
 	}
