@@ -32,6 +32,7 @@ type options struct {
 	turns      int
 	partitions int
 	table      string
+	storeDir   string
 }
 
 // Run goes through the scenarios, and returns the exit code.
@@ -91,6 +92,7 @@ func parseOptions(args []string) (options, error) {
 	set.StringVar(&chosen, "columns", "", "with -tiering: kafka, directory, minio and far (MinIO + 50 ms), by comma (empty: all)")
 	set.IntVar(&o.turns, "turns", 3, "with -tiering: how often producers are measured with tiering on and off")
 	set.IntVar(&o.partitions, "partitions", 6, "with -tiering: of the topic")
+	set.StringVar(&o.storeDir, "store-dir", "", "with -tiering: the folder for the store's files (empty: beside the nodes' logs, on their disk)")
 	set.StringVar(&o.table, "table", "", "with -tiering: a file for the table, in Markdown")
 	set.Usage = func() {
 		out := set.Output()

@@ -117,7 +117,7 @@ func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tiered
 	e := &tieredEnv{tiered: tiered}
 	if tiered {
 		s.what = t.title + ", tiering on"
-		dir, err := os.MkdirTemp("", "store-")
+		dir, err := os.MkdirTemp(t.storeDir, "store-")
 		if err != nil {
 			return err
 		}
