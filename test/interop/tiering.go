@@ -65,7 +65,11 @@ func (s *suiteRun) tiersInto(name, dir string, box *toolbox, start, refuses func
 	flags := asFlags(append(minio.Settings(server.config), "remote.storage.object.bytes=500000", "log.retention.check.interval.ms=100",
 		"remote.log.copy.interval.ms=500", "remote.storage.lag.max.ms=1000", "remote.restore.retention.ms=0", "remote.sweep.interval.ms=500",
 		"offsets.topic.num.partitions=1"))
-	s.onOwnNodes(func(int) []string { return flags }, func(o *ownCluster) { (&tieredTopic{ownCluster: o, box: box, store: store}).run() })
+	topic := tieredTopic{box: box, store: store, url: server.config.URL, flags: func(int) []string { return flags }}
+	s.onOwnNodes(topic.flags, func(o *ownCluster) {
+		topic.ownCluster = o
+		topic.run()
+	})
 }
 
 func asFlags(settings []string) (flags []string) {

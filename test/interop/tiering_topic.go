@@ -2,6 +2,7 @@ package interop
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
@@ -22,6 +24,8 @@ type tieredTopic struct {
 	*ownCluster
 	box   *toolbox
 	store objstore.Store
+	url   string
+	flags func(id int) []string // of the nodes
 	// committed has the records of the committed transactions, as the console consumer prints them.
 	committed []string
 }
@@ -37,6 +41,7 @@ func (t *tieredTopic) run() {
 		{"get-offsets: the special times, and a time in the store", t.getsOffsets},
 		{"a read_committed consumer reads from the beginning", t.consumes},
 		{"a share consumer reads from the beginning", t.shares},
+		{"a second cluster restores it, and the Java consumer reads the same there", t.restores},
 		{"delete-records moves the start within the store", t.deletesRecords},
 		{"kafka-configs turns tiering off under load, and the objects go", t.turnsOff},
 	} {
@@ -144,6 +149,30 @@ func (t *tieredTopic) shares(c *check) {
 	out := t.tool(c, "console-share-consumer --group @ --topic @ --max-messages 100 --timeout-ms 60000 "+
 		"--formatter-property print.offset=true").succeeds()
 	c.Equal("the first records are read", strings.Contains(out, text(t.committed[:100])), true)
+}
+
+// restores brings the cluster back beside itself, from the store alone.
+func (t *tieredTopic) restores(c *check) {
+	const keepPoints = "configs --alter --entity-type brokers --entity-default --%s-config remote.restore.retention.ms%s"
+	chronik := func(on *cluster.Cluster, args ...string) string {
+		program := filepath.Join(filepath.Dir(c.broker.options.server), "chronik")
+		return c.Exec(line{Args: slices.Concat([]string{program, "--brokers", on.Bootstrap(), "cluster"}, args)})
+	}
+	began := time.Now().Truncate(time.Millisecond)
+	t.tool(c, keepPoints, "add", "=3600000").succeeds() // this change is followed by a restore point
+	empty, err := openCluster(c.Ctx, c.broker.options, t.flags)
+	c.NoError(err)
+	defer empty.Close(c.broker.options.keep)
+	c.NoError(awaitBrokers(c.Ctx, empty))
+	c.within(2*propagationMax, 200*time.Millisecond, func() error {
+		var points []bucketjob.Point
+		c.NoError(json.Unmarshal([]byte(chronik(empty, "restore", "--from", t.url, "--list", "--format", "json")), &points))
+		return errorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }), "no new restore point")
+	})
+	chronik(empty, "restore", "--from", t.url)
+	chronik(empty, "verify", "--read-all")
+	(&tieredTopic{ownCluster: &ownCluster{Cluster: empty}, box: t.box}).reads(c, t.committed)
+	t.tool(c, keepPoints, "delete", "").succeeds()
 }
 
 // from returns the committed records from an offset on.
