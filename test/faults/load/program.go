@@ -18,9 +18,9 @@ import (
 	"github.com/chronik/chronik/test/faults/history"
 )
 
-// ErrAborted means that a client library crashed on one of its own assertions. Its operations in flight are missing from the
-// history, so the run has no result.
-var ErrAborted = errors.New("an assertion of the client's own library has ended its process")
+// ErrAborted means that a client library crashed on one of its own assertions (SIGABRT), or was ended because a call
+// ignored its timeout (SIGALRM). Its operations in flight are missing from the history, so the run has no result.
+var ErrAborted = errors.New("an assertion or a deadlock of the client's own library has ended its process")
 
 // program is a process with clients in another language. It prints its operations as lines of a history. A line on its input
 // stops its producers, and the end of its input stops the other clients.
@@ -75,7 +75,7 @@ func aborted(ended error) bool {
 		return false
 	}
 	status, ok := exit.Sys().(syscall.WaitStatus)
-	return ok && status.Signaled() && status.Signal() == syscall.SIGABRT
+	return ok && status.Signaled() && (status.Signal() == syscall.SIGABRT || status.Signal() == syscall.SIGALRM)
 }
 
 // record copies a program's operations into the history, and calls finished when its producers have finished.

@@ -4,11 +4,13 @@ Says what they did and were told, as Load.java does. With the first line of stan
 and with its end the copier. Arguments: bootstrap servers, partitions, group of those who copy.
 """
 
+import faulthandler
 import functools
 import json
 import os
 import queue
 import random
+import signal
 import sys
 import threading
 import time
@@ -23,8 +25,24 @@ TIMEOUT_MS = 12_000  # the transaction timeout
 LOST_MAX_S = 0.02  # the longest delay before a client is dropped in the middle of a commit
 RECORDS_MAX = 8
 PAUSE_S = 0.02
+DEADLOCK_S = 60  # no call takes this long, whatever the brokers do: each has a timeout of ANSWER_S, or of the session
 
 output = threading.Lock()
+called: dict[threading.Thread, float] = {}  # when each client's thread last began a call
+
+
+def note_call():
+    called[threading.current_thread()] = time.monotonic()
+
+
+def end_on_deadlock():
+    """Has SIGALRM end the process, with the threads' stacks in its log, once a call has not returned for DEADLOCK_S.
+    librdkafka can deadlock when a broker leaves the metadata (its issue 5476). A call may then keep Python's global lock,
+    and only a signal can end it."""
+    while True:
+        oldest = min((at for thread, at in called.copy().items() if thread.is_alive()), default=time.monotonic())
+        signal.alarm(max(1, round(oldest + DEADLOCK_S - time.monotonic())))
+        time.sleep(2)
 
 
 class Stuck(Exception):
@@ -91,6 +109,7 @@ class Identity:
     def again(call, *args):
         """Retries the errors that librdkafka leaves to applications, but gives up one time in five."""
         while True:
+            note_call()
             try:
                 return call(*args, ANSWER_S)
             except KafkaException as e:
@@ -99,6 +118,7 @@ class Identity:
 
     def transaction(self, body):
         """One transaction, which has ended when this returns, whatever went wrong. Returns whether it was committed."""
+        note_call()
         began, asked, note = time.monotonic_ns(), False, {}
         self.transactions, self.writes = self.transactions + 1, []
         dice = random.randrange(40)
@@ -183,6 +203,7 @@ def copy(bootstrap, group, copying):
 
 
 def copy_some(consumer, identity):
+    note_call()
     records = [r for r in consumer.consume(50, 0.2) if r.error() is None]
     if not records:
         return
@@ -209,6 +230,8 @@ def main():
     copying.set()
     transactor = threading.Thread(target=transact, args=(bootstrap, partitions, writing))
     copier = threading.Thread(target=copy, args=(bootstrap, group, copying))
+    faulthandler.register(signal.SIGALRM, chain=True)
+    threading.Thread(target=end_on_deadlock, daemon=True).start()
     transactor.start()
     copier.start()
     sys.stdin.readline()
