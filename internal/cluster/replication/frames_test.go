@@ -3,7 +3,7 @@ package replication
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -25,7 +25,7 @@ func TestHighWatermarksShareFramesWithBatches(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		const partitions = 8
 		c.create(partitions, 1, 2)
-		synctest.Wait()
+		sleep(time.Second) // a position that was queued while the stream connected is sent again after half a second
 		frames := c.countFrames(true)
 		for i := range model.Partition(partitions) {
 			c.nodes[1].produce(i, "a")
