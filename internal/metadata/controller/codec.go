@@ -86,6 +86,16 @@ var commandTypes = commandTable{
 	"ContinueRestore":    {model.Protocol4, decode[ContinueRestore]},
 	"CommitRemoteLogs":   {model.Protocol4, decode[CommitRemoteLogs]},
 	"UpdateBucket":       {model.Protocol4, decode[UpdateBucket]},
+
+	"AlterMirror":         {model.Protocol4, decode[AlterMirror]},
+	"AlterMirroredLogs":   {model.Protocol4, decode[AlterMirroredLogs]},
+	"CreateMirror":        {model.Protocol4, decode[CreateMirror]},
+	"DeleteMirror":        {model.Protocol4, decode[DeleteMirror]},
+	"MirrorTopics":        {model.Protocol4, decode[MirrorTopics]},
+	"NoteMirror":          {model.Protocol4, decode[NoteMirror]},
+	"RaiseProducerIDs":    {model.Protocol4, decode[RaiseProducerIDs]},
+	"SetMirrorCheckpoint": {model.Protocol4, decode[SetMirrorCheckpoint]},
+	"SetMirrorPhase":      {model.Protocol4, decode[SetMirrorPhase]},
 }
 
 // resultTypes lists all results of commands.
@@ -117,6 +127,8 @@ var resultTypes = resultTable{
 	"LogStartsAdvanced": decode[LogStartsAdvanced],
 	"RemoteLogsChanged": decode[RemoteLogsChanged],
 	"RestoreAdvanced":   decode[RestoreAdvanced],
+	"MirrorChanged":     decode[MirrorChanged],
+	"TopicsMirrored":    decode[TopicsMirrored],
 }
 
 // extendedCommand is a command that gained fields in later protocol versions.

@@ -58,8 +58,11 @@ func (c CreatePartitions) Decide(image *meta.Image, _ Env) ([]meta.Record, any, 
 	return records, result, nil
 }
 
-// CheckGrowable returns an error if partitions can never be added to a topic.
+// CheckGrowable returns an error if partitions cannot be added to a topic.
 func CheckGrowable(t *meta.Topic) *wire.Error {
+	if t.ReadOnly() {
+		return wire.Errorf(kerr.PolicyViolation, "%s belongs to mirror %q: add the partitions at the source", t.Name, t.Mirror.Name)
+	}
 	if !t.Internal {
 		return nil
 	}
@@ -75,6 +78,10 @@ func grow(image *meta.Image, placer *placer, t *GrowTopic, room int32) ([]meta.R
 	if err := CheckGrowable(topic); err != nil {
 		return nil, err
 	}
+	return addPartitions(image, placer, topic, t, room)
+}
+
+func addPartitions(image *meta.Image, placer *placer, topic *meta.Topic, t *GrowTopic, room int32) ([]meta.Record, *wire.Error) {
 	have := len(topic.Partitions)
 	switch {
 	case int(t.Count) == have:

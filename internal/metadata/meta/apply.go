@@ -81,6 +81,8 @@ type editor struct {
 	ownTopics  map[model.TopicID]bool
 	ownConfigs map[Resource]bool
 	ownBrokers bool
+	ownMirrors bool
+	ownNotes   string // the mirror whose notes were copied last
 }
 
 func newEditor(i *Image, index uint64) *editor {
@@ -130,6 +132,11 @@ func (e *editor) topicWith(id model.TopicID, p model.Partition) (*Topic, error) 
 func (t *Topic) clone() Topic {
 	own := *t
 	own.Partitions, own.Starts, own.Remotes = slices.Clone(t.Partitions), slices.Clone(t.Starts), slices.Clone(t.Remotes)
+	if t.Mirror != nil {
+		mirror := *t.Mirror
+		mirror.logs = slices.Clone(mirror.logs)
+		own.Mirror = &mirror
+	}
 	return own
 }
 
@@ -181,7 +188,7 @@ func (r *VersionRecord) apply(e *editor) error {
 		return fmt.Errorf("version %s cannot hold the soft-deleted topics that exist", r.Version)
 	}
 	if e.next.Version.HasLogStarts() && !r.Version.HasLogStarts() && e.needsVersion4() {
-		return fmt.Errorf("version %s cannot hold the log start offsets or remote logs that there are", r.Version)
+		return fmt.Errorf("version %s cannot hold the log start offsets, remote logs or mirrors that there are", r.Version)
 	}
 	e.next.Version = r.Version
 	return nil

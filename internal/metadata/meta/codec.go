@@ -56,6 +56,12 @@ const (
 	RemoteLogType
 	LocalStartType
 	BucketType
+	MirrorType
+	MirrorNoteType
+	MirrorCheckpointType
+	ProducerRangeType
+	TopicMirrorType
+	MirroredLogType
 )
 
 // layoutOf returns the layout in which records of a type are written under a metadata version.
@@ -115,6 +121,12 @@ var recordTypes = [...]func() Record{
 	RemoteLogType:        func() Record { return new(RemoteLogRecord) },
 	LocalStartType:       func() Record { return new(LocalStartRecord) },
 	BucketType:           func() Record { return new(BucketRecord) },
+	MirrorType:           func() Record { return new(MirrorRecord) },
+	MirrorNoteType:       func() Record { return new(MirrorNoteRecord) },
+	MirrorCheckpointType: func() Record { return new(MirrorCheckpointRecord) },
+	ProducerRangeType:    func() Record { return new(ProducerRangeRecord) },
+	TopicMirrorType:      func() Record { return new(TopicMirrorRecord) },
+	MirroredLogType:      func() Record { return new(MirroredLogRecord) },
 }
 
 // newRecord returns an empty record of a type, or nil if the type is unknown.

@@ -28,6 +28,8 @@ type Delta struct {
 	Brokers []model.NodeID
 	// Cluster is set if the cluster id or the metadata version differs.
 	Cluster bool
+	// Mirrors is set if the mirrors may differ. Changes of their topics are in Changed.
+	Mirrors bool
 }
 
 // TopicChange names the partitions of a topic that are new or differ.
@@ -38,7 +40,8 @@ type TopicChange struct {
 
 // Empty reports whether the delta has no changes.
 func (d *Delta) Empty() bool {
-	return len(d.Created)+len(d.Deleted)+len(d.Changed)+len(d.SoftDeleted)+len(d.Purged)+len(d.Configs)+len(d.Brokers) == 0 && !d.Cluster
+	return len(d.Created)+len(d.Deleted)+len(d.Changed)+len(d.SoftDeleted)+len(d.Purged)+len(d.Configs)+len(d.Brokers) == 0 &&
+		!d.Cluster && !d.Mirrors
 }
 
 // Diff compares two images; nil stands for the empty image. If next was derived from old, the cost is proportional to
@@ -50,7 +53,7 @@ func Diff(old, next *Image) Delta {
 	if next == nil {
 		next = new(Image)
 	}
-	d := Delta{Cluster: old.ClusterID != next.ClusterID || old.Version != next.Version}
+	d := Delta{Cluster: old.ClusterID != next.ClusterID || old.Version != next.Version, Mirrors: old.Mirrors != next.Mirrors}
 	d.diffTopics(old, next)
 	d.diffSoftDeleted(old, next)
 	old.Configs.byResource.compare(next.Configs.byResource, func(r Resource, was, is map[string]string, _, _ bool) {
@@ -104,7 +107,7 @@ func changedPartitions(was, is *Topic) []model.Partition {
 	for i := range is.Partitions {
 		number := model.Partition(i)
 		if i >= len(was.Partitions) || !was.Partitions[i].Equal(&is.Partitions[i]) || was.StartOf(number) != is.StartOf(number) ||
-			!sameRemoteLog(was.RemoteOf(number), is.RemoteOf(number)) {
+			!sameRemoteLog(was.RemoteOf(number), is.RemoteOf(number)) || !sameMirroring(was, is, number) {
 			changed = append(changed, number)
 		}
 	}

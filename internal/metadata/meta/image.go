@@ -29,6 +29,7 @@ type Image struct {
 	Tokens      Tokens
 	Quotas      quota.Table
 	Bucket      Bucket
+	Mirrors     *Mirrors
 	// NextProducerID is the first producer id that has not been handed out.
 	NextProducerID model.ProducerID
 	// FlushChanged is the index of the last change to the broker defaults of flush.messages and flush.ms, or 0.
@@ -63,6 +64,8 @@ type Topic struct {
 	Starts []model.Offset
 	// Remotes holds the partitions' remote logs. It may be shorter than Partitions, and have nils; use RemoteOf.
 	Remotes []*model.RemoteLog
+	// Mirror is nil if the topic was never mirrored.
+	Mirror *TopicMirror
 }
 
 // ReplicasMax is the maximum number of replicas of a partition. Package replica keeps a set of replicas in one 64-bit word.
@@ -85,7 +88,7 @@ type Partition struct {
 	Lost []model.NodeID
 	// Leader is a member of ISR, or model.NoNode.
 	Leader model.NodeID
-	// LeaderEpoch grows by one at every change of Leader, also to NoNode.
+	// LeaderEpoch grows by one at every change of Leader, also to NoNode. A mirror may raise it further.
 	LeaderEpoch model.LeaderEpoch
 	// PartitionEpoch grows by one at every change of this struct.
 	PartitionEpoch model.PartitionEpoch

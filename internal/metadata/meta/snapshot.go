@@ -20,7 +20,7 @@ import (
 //
 // Equal images have equal snapshots. The order is: version and cluster, brokers by id, soft-deleted topics by age,
 // topics by name with their partitions, settings by resource and name, ACLs, credentials by user, quotas by entity,
-// and tokens by id. A snapshot has no checksum; the file that stores it has one.
+// tokens by id, and mirrors by name. A snapshot has no checksum; the file that stores it has one.
 
 const snapshotFormat = 1
 
@@ -54,7 +54,7 @@ func DecodeSnapshot(b []byte) (*Image, error) {
 func (i *Image) Records() func(yield func(Record) bool) {
 	return func(yield func(Record) bool) {
 		_ = i.yieldCluster(yield) && i.yieldBrokers(yield) && i.yieldSoftDeleted(yield) &&
-			i.yieldTopics(yield) && i.yieldConfigs(yield) && i.yieldSecurity(yield)
+			i.yieldTopics(yield) && i.yieldConfigs(yield) && i.yieldSecurity(yield) && i.yieldMirrors(yield)
 	}
 }
 
@@ -109,7 +109,8 @@ func (t *Topic) yieldRecords(yield func(Record) bool) bool {
 			return false
 		}
 	}
-	return t.yieldRemotes(yield) && (len(t.Undeleted) == 0 || yield(&UndeleteTopicRecord{ID: t.ID, Epochs: t.Undeleted}))
+	return t.yieldRemotes(yield) && t.yieldMirror(yield) &&
+		(len(t.Undeleted) == 0 || yield(&UndeleteTopicRecord{ID: t.ID, Epochs: t.Undeleted}))
 }
 
 func (i *Image) yieldConfigs(yield func(Record) bool) bool {

@@ -1,0 +1,169 @@
+package controller
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// MirrorTopics creates a mirror's topics or adds partitions to them, each independently.
+type MirrorTopics struct {
+	Mirror string
+	Topics []MirrorTopic
+}
+
+// MirrorTopic is a topic as the source has it.
+type MirrorTopic struct {
+	Name string
+	// ID is the source's. If that has no topic ids it is zero, and the topic gets a new one.
+	ID         model.TopicID
+	Partitions int32
+	// ReplicationFactor (-1 for the default) and Configs count only if the topic is created.
+	ReplicationFactor int16
+	Configs           map[string]*string
+	// SourceEpoch is the greatest leader epoch among the source's partitions. Ours begin above it.
+	SourceEpoch model.LeaderEpoch
+	// Adopt lets the mirror take an existing, writable topic with this name and id. It becomes held.
+	Adopt bool
+}
+
+// TopicsMirrored has the error, or nil, for each item of a command, in its order.
+type TopicsMirrored struct{ Errors []*wire.Error }
+
+// Name implements Command.
+func (MirrorTopics) Name() string { return "MirrorTopics" }
+
+// Decide implements Command.
+func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
+	if _, err := findMirror(image, c.Mirror); err != nil {
+		return nil, nil, err
+	}
+	d := topicCreation{
+		image: image, env: env, placer: newPlacer(image), taken: map[string]string{}, room: newPartitionsMax,
+		repeats: repeated(c.Topics, func(t MirrorTopic) string { return t.Name }),
+	}
+	sameID := repeated(c.Topics, func(t MirrorTopic) model.TopicID { return t.ID })
+	result := TopicsMirrored{Errors: make([]*wire.Error, len(c.Topics))}
+	var records []meta.Record
+	for i := range c.Topics {
+		var of []meta.Record
+		switch t := &c.Topics[i]; {
+		case d.repeats[t.Name] || !t.ID.IsZero() && sameID[t.ID]:
+			result.Errors[i] = wire.Errorf(kerr.InvalidRequest, "the name or the id of topic %q occurs twice", t.Name)
+		case isInternal(t.Name, image.Version):
+			result.Errors[i] = wire.Errorf(kerr.InvalidTopicException, "%s is internal, and is not mirrored", t.Name)
+		case image.Topics.ByName(t.Name) == nil:
+			of, result.Errors[i] = d.createMirrored(c.Mirror, t)
+		default:
+			of, result.Errors[i] = d.extendMirrored(c.Mirror, t)
+		}
+		records = append(records, of...)
+	}
+	return records, result, nil
+}
+
+func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Record, *wire.Error) {
+	if d.image.Holds(t.ID) {
+		return nil, wire.Errorf(kerr.TopicAlreadyExists, "a deleted topic still has the id of %q: undelete it, or purge it", t.Name)
+	}
+	newID := d.env.NewID
+	defer func() { d.env.NewID = newID }()
+	if !t.ID.IsZero() {
+		d.env.NewID = func() model.UUID { return t.ID }
+	}
+	created, records := d.create(&CreateTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Configs: t.Configs})
+	if created.Err != nil {
+		return nil, created.Err
+	}
+	records = append(records, &meta.TopicMirrorRecord{
+		Topic: created.ID, Mirror: mirror, Phase: model.MirrorFollowing, SourceID: t.ID, Since: model.TimestampOf(d.env.Now),
+	})
+	return appendFloors(records, created.ID, 0, int(created.Partitions), t.SourceEpoch), nil
+}
+
+// extendMirrored adopts an existing topic if that is asked for, and adds the partitions that it lacks.
+func (d *topicCreation) extendMirrored(mirror string, t *MirrorTopic) ([]meta.Record, *wire.Error) {
+	topic := d.image.Topics.ByName(t.Name)
+	var records []meta.Record
+	switch {
+	case topic.MirroredBy(mirror) && topic.ReadOnly():
+	case t.Adopt && !topic.ReadOnly() && topic.ID == t.ID:
+		records = append(records, &meta.TopicMirrorRecord{
+			Topic: topic.ID, Mirror: mirror, Phase: model.MirrorHeld, SourceID: t.ID, Since: model.TimestampOf(d.env.Now),
+		})
+		for p := range topic.Partitions {
+			log := model.MirroredLog{Cut: topic.MirroredOf(model.Partition(p)).Cut, Floor: topic.Partitions[p].LeaderEpoch + 1}
+			stayAhead(&log, log.Floor, t.SourceEpoch)
+			records = append(records, &meta.MirroredLogRecord{Topic: topic.ID, Index: model.Partition(p), Log: log})
+		}
+	default:
+		return nil, wire.Errorf(kerr.TopicAlreadyExists, "this cluster has another topic %q: delete it, or exclude it from the mirror", t.Name)
+	}
+	have := len(topic.Partitions)
+	if int(t.Partitions) <= have {
+		return records, nil
+	}
+	added, err := addPartitions(d.image, d.placer, topic, &GrowTopic{Name: t.Name, Count: t.Partitions}, int32(d.room))
+	if err != nil {
+		return nil, err
+	}
+	d.room -= len(added)
+	return appendFloors(append(records, added...), topic.ID, have, int(t.Partitions), t.SourceEpoch), nil
+}
+
+// appendFloors raises the leader epochs of the new partitions [first, end) above the source's.
+func appendFloors(records []meta.Record, topic model.TopicID, first, end int, source model.LeaderEpoch) []meta.Record {
+	var log model.MirroredLog
+	stayAhead(&log, 0, source)
+	for p := first; p < end; p++ {
+		records = append(records, &meta.MirroredLogRecord{Topic: topic, Index: model.Partition(p), Log: log})
+	}
+	return records
+}
+
+// SetMirrorPhase changes the phase of topics of a mirror, of all or none. Those that have the phase already stay as they
+// are. Only a held topic can be promoted, and a promoted one can only be held.
+type SetMirrorPhase struct {
+	Mirror string
+	Phase  model.MirrorPhase
+	Topics []PhasedTopic
+}
+
+// PhasedTopic names a topic. At a promotion, Ends has the MirroredLog.End of each partition, or is nil to keep them.
+type PhasedTopic struct {
+	ID   model.TopicID
+	Ends []model.Offset
+}
+
+// Name implements Command.
+func (SetMirrorPhase) Name() string { return "SetMirrorPhase" }
+
+// Decide implements Command.
+func (c SetMirrorPhase) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
+	var records []meta.Record
+	for _, item := range c.Topics {
+		t := image.Topics.ByID(item.ID)
+		switch {
+		case t == nil || !t.MirroredBy(c.Mirror):
+			return nil, nil, wire.Errorf(kerr.UnknownTopicID, "mirror %q has no topic with the id %s", c.Mirror, item.ID)
+		case t.Mirror.Phase == c.Phase:
+			continue
+		case c.Phase < model.MirrorFollowing || c.Phase > model.MirrorPromoted,
+			c.Phase != model.MirrorHeld && t.Mirror.Phase != model.MirrorHeld:
+			return nil, nil, wire.Errorf(kerr.InvalidRequest, "topic %q is %s, and cannot become %s", t.Name, t.Mirror.Phase, c.Phase)
+		case item.Ends != nil && len(item.Ends) != len(t.Partitions):
+			return nil, nil, wire.Errorf(kerr.InvalidPartitions, "topic %q has %d partitions by now; try again", t.Name, len(t.Partitions))
+		}
+		record := t.Mirror.Record(t.ID)
+		record.Phase, record.Since = c.Phase, model.TimestampOf(env.Now)
+		records = append(records, record)
+		for p, end := range item.Ends {
+			log := *t.MirroredOf(model.Partition(p))
+			log.End, log.Halt, log.SkipGap = end, "", false
+			records = append(records, &meta.MirroredLogRecord{Topic: t.ID, Index: model.Partition(p), Log: log})
+		}
+	}
+	return records, MirrorChanged{}, nil
+}

@@ -1,0 +1,230 @@
+package controller
+
+import (
+	"encoding/binary"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// The limits of mirrors, which keep the metadata small.
+const (
+	mirrorsMax = 64
+	// MirrorNotesBytesMax bounds the keys and values of one mirror's notes, and CheckpointBytesMax a checkpoint's Detail.
+	MirrorNotesBytesMax = 8 << 20
+	CheckpointBytesMax  = 4 << 20
+)
+
+// A cluster that mirrors moves its producer ids up by a random distance, so that no source can reach them, not even one
+// that has done the same.
+const (
+	producerJumpMin = 1 << 40
+	producerJumpMax = 1 << 52
+)
+
+var mirrorName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`)
+
+// MirrorChanged is the result of the commands that change a mirror as a whole.
+type MirrorChanged struct{}
+
+// findMirror returns a mirror, or an error for the client.
+func findMirror(image *meta.Image, name string) (*meta.Mirror, error) {
+	if m := image.Mirrors.ByName(name); m != nil {
+		return m, nil
+	}
+	return nil, wire.Errorf(kerr.ResourceNotFound, "there is no mirror %q; chronik mirror list shows those that there are", name)
+}
+
+// CreateMirror creates a mirror without topics.
+type CreateMirror struct {
+	Mirror   string
+	Spec     model.MirrorSpec
+	SourceID string
+	Login    []byte
+}
+
+// Name implements Command.
+func (CreateMirror) Name() string { return "CreateMirror" }
+
+// Decide implements Command.
+func (c CreateMirror) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
+	switch {
+	case !image.Version.HasMirrors():
+		return nil, nil, wire.Errorf(kerr.UnsupportedVersion,
+			"mirrors need metadata.version %d: upgrade all nodes, and then raise it", meta.Version4)
+	case image.Bucket.Restoring():
+		return nil, nil, errRestoring()
+	case !mirrorName.MatchString(c.Mirror):
+		return nil, nil, wire.Errorf(kerr.InvalidRequest,
+			"%.80q cannot name a mirror: use up to 64 letters, digits, '.', '_' and '-', and begin with a letter or a digit", c.Mirror)
+	case image.Mirrors.ByName(c.Mirror) != nil:
+		return nil, nil, wire.Errorf(kerr.DuplicateResource, "there is a mirror %q already; change it with chronik mirror update", c.Mirror)
+	case image.Mirrors.Len() >= mirrorsMax:
+		return nil, nil, wire.Errorf(kerr.PolicyViolation, "a cluster has at most %d mirrors; delete one", mirrorsMax)
+	case c.SourceID != "" && c.SourceID == image.ClusterID:
+		return nil, nil, wire.Errorf(kerr.InvalidRequest, "the source has this cluster's own id, %s: give the address of the other cluster", c.SourceID)
+	}
+	records, err := jumpProducerIDs(image, env, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	created := &meta.MirrorRecord{Name: c.Mirror, Spec: c.Spec, SourceID: c.SourceID, Login: c.Login, Created: model.TimestampOf(env.Now)}
+	return append(records, created), MirrorChanged{}, nil
+}
+
+// RaiseProducerIDs moves the cluster's producer ids far above one that a source has used.
+type RaiseProducerIDs struct{ Above model.ProducerID }
+
+// Name implements Command.
+func (RaiseProducerIDs) Name() string { return "RaiseProducerIDs" }
+
+// Decide implements Command.
+func (c RaiseProducerIDs) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
+	if image.Mirrors == nil || c.Above < image.Mirrors.Producers().First {
+		return nil, MirrorChanged{}, nil
+	}
+	records, err := jumpProducerIDs(image, env, c.Above)
+	if err != nil {
+		return nil, nil, err
+	}
+	return records, MirrorChanged{}, nil
+}
+
+func jumpProducerIDs(image *meta.Image, env Env, above model.ProducerID) ([]meta.Record, error) {
+	used := max(image.NextProducerID, above)
+	if used > math.MaxInt64-2*producerJumpMax {
+		return nil, wire.Errorf(kerr.UnknownServerError, "all producer ids have been handed out")
+	}
+	random := env.NewID()
+	own := image.Mirrors.Producers()
+	if own.First == 0 {
+		own.Earlier = image.NextProducerID
+	}
+	own.First = used + producerJumpMin + model.ProducerID(binary.BigEndian.Uint64(random[8:])%(producerJumpMax-producerJumpMin))
+	return []meta.Record{&meta.ProducerRangeRecord{ProducerRange: own}, &meta.ProducerIDsRecord{Next: own.First, Node: model.NoNode}}, nil
+}
+
+// AlterMirror replaces a mirror's spec, and its login if SetLogin is set.
+type AlterMirror struct {
+	Mirror   string
+	Spec     model.MirrorSpec
+	SetLogin bool
+	Login    []byte
+}
+
+// Name implements Command.
+func (AlterMirror) Name() string { return "AlterMirror" }
+
+// Decide implements Command.
+func (c AlterMirror) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+	m, err := findMirror(image, c.Mirror)
+	if err != nil {
+		return nil, nil, err
+	}
+	record := m.Record()
+	record.Spec = c.Spec
+	if c.SetLogin {
+		record.Login = c.Login
+	}
+	return []meta.Record{record}, MirrorChanged{}, nil
+}
+
+// NoteMirror sets notes of a mirror. An empty value removes a note.
+type NoteMirror struct {
+	Mirror string
+	Notes  map[string]string
+}
+
+// Name implements Command.
+func (NoteMirror) Name() string { return "NoteMirror" }
+
+// Decide implements Command.
+func (c NoteMirror) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+	m, err := findMirror(image, c.Mirror)
+	if err != nil {
+		return nil, nil, err
+	}
+	size := 0
+	for key, value := range m.Notes {
+		if _, replaced := c.Notes[key]; !replaced {
+			size += len(key) + len(value)
+		}
+	}
+	var records []meta.Record
+	for _, key := range slices.Sorted(maps.Keys(c.Notes)) {
+		value := c.Notes[key]
+		if value != "" {
+			size += len(key) + len(value)
+		}
+		if value != m.Notes[key] {
+			records = append(records, &meta.MirrorNoteRecord{Mirror: m.Name, Key: key, Value: value})
+		}
+	}
+	if size > MirrorNotesBytesMax {
+		return nil, nil, wire.Errorf(kerr.PolicyViolation,
+			"mirror %q would have to remember more than %d bytes about groups, ACLs and quotas; split it into several", m.Name, MirrorNotesBytesMax)
+	}
+	return records, MirrorChanged{}, nil
+}
+
+// SetMirrorCheckpoint replaces a mirror's checkpoint, or removes it if Checkpoint is nil. A checkpoint never replaces a
+// newer one, and none is set while a topic is held: a failover that is repeated has to find the same.
+type SetMirrorCheckpoint struct {
+	Mirror     string
+	Checkpoint *model.MirrorCheckpoint
+}
+
+// Name implements Command.
+func (SetMirrorCheckpoint) Name() string { return "SetMirrorCheckpoint" }
+
+// Decide implements Command.
+func (c SetMirrorCheckpoint) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+	m, err := findMirror(image, c.Mirror)
+	if err != nil {
+		return nil, nil, err
+	}
+	if next := c.Checkpoint; next != nil {
+		if len(next.Detail) > CheckpointBytesMax || m.Checkpoint != nil && next.Time < m.Checkpoint.Time {
+			return nil, nil, wire.Errorf(kerr.InvalidRequest, "the checkpoint is outdated, or has more than %d bytes", CheckpointBytesMax)
+		}
+		for id, t := range next.Topics {
+			topic := image.Topics.ByID(id)
+			if len(t.Starts) != len(t.Ends) || topic != nil && (!topic.MirroredBy(m.Name) || topic.Mirror.Phase != model.MirrorFollowing) {
+				return nil, nil, wire.Errorf(kerr.InvalidRequest, "the checkpoint is malformed, or has a topic that is no longer copied")
+			}
+		}
+	}
+	return []meta.Record{&meta.MirrorCheckpointRecord{Mirror: m.Name, Checkpoint: c.Checkpoint}}, MirrorChanged{}, nil
+}
+
+// DeleteMirror deletes a mirror whose topics are all promoted or deleted.
+type DeleteMirror struct{ Mirror string }
+
+// Name implements Command.
+func (DeleteMirror) Name() string { return "DeleteMirror" }
+
+// Decide implements Command.
+func (c DeleteMirror) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+	m, err := findMirror(image, c.Mirror)
+	if err != nil {
+		return nil, nil, err
+	}
+	var records []meta.Record
+	for _, t := range image.Topics.OfMirror(m.Name) {
+		if t.ReadOnly() {
+			return nil, nil, wire.Errorf(kerr.PolicyViolation, "topic %q still belongs to mirror %q: promote the mirror, fail it over, "+
+				"or pause it and delete its topics", t.Name, m.Name)
+		}
+		record := t.Mirror.Record(t.ID)
+		record.Mirror = ""
+		records = append(records, record)
+	}
+	return append(records, &meta.MirrorRecord{Name: m.Name, Remove: true}), MirrorChanged{}, nil
+}

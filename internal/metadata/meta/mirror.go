@@ -1,0 +1,161 @@
+package meta
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// HasMirrors reports whether the cluster can mirror another one (ADR 36).
+func (v Version) HasMirrors() bool { return v >= Version4 }
+
+// Mirrors is the set of mirrors. A nil *Mirrors is that of a cluster that never had one.
+type Mirrors struct {
+	byName    map[string]*Mirror
+	producers ProducerRange
+}
+
+// ProducerRange says which producer ids are this cluster's own, as opposed to those in mirrored records.
+type ProducerRange struct {
+	// First is the lowest id that may still be handed out. Earlier is above all that were handed out before the first mirror.
+	First, Earlier model.ProducerID
+}
+
+// Mirror copies topics and groups from another cluster.
+type Mirror struct {
+	Name string
+	Spec model.MirrorSpec
+	// SourceID is the source's cluster id, or "" if it tells none.
+	SourceID string
+	// Login has the client properties for the source, sealed.
+	Login   []byte
+	Created model.Timestamp
+	// Notes has what the mirror must remember across changes of the controller, such as the groups that have moved.
+	Notes      map[string]string
+	Checkpoint *model.MirrorCheckpoint
+}
+
+// ByName returns the mirror with a name, or nil.
+func (m *Mirrors) ByName(name string) *Mirror {
+	if m == nil {
+		return nil
+	}
+	return m.byName[name]
+}
+
+// Len is the number of mirrors.
+func (m *Mirrors) Len() int {
+	if m == nil {
+		return 0
+	}
+	return len(m.byName)
+}
+
+// All returns the mirrors, sorted by name.
+func (m *Mirrors) All() []*Mirror {
+	if m == nil {
+		return nil
+	}
+	return slices.SortedFunc(maps.Values(m.byName), func(a, b *Mirror) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// Producers returns the range of the cluster's own producer ids; zero if it never had a mirror.
+func (m *Mirrors) Producers() ProducerRange {
+	if m == nil {
+		return ProducerRange{}
+	}
+	return m.producers
+}
+
+// TopicMirror is the state of a topic that is or was mirrored. It stays after the promotion, since clients may still
+// name the source's leader epochs.
+type TopicMirror struct {
+	// Name is that of the mirror, or "" once that is deleted.
+	Name  string
+	Phase model.MirrorPhase
+	// SourceID is the topic's id at the source, or zero if the source has no topic ids.
+	SourceID model.TopicID
+	// Since is when the phase began.
+	Since model.Timestamp
+	// logs may be shorter than the topic's partitions, and have nils.
+	logs []*model.MirroredLog
+}
+
+// noMirroredLog is shared, so that MirroredOf allocates nothing.
+var noMirroredLog = &model.MirroredLog{}
+
+// MirroredOf returns how a partition's log relates to its source's. It is never nil, and must not be changed.
+func (t *Topic) MirroredOf(p model.Partition) *model.MirroredLog {
+	if t.Mirror == nil || int(p) >= len(t.Mirror.logs) || t.Mirror.logs[p] == nil {
+		return noMirroredLog
+	}
+	return t.Mirror.logs[p]
+}
+
+// ReadOnly reports whether only a mirror may write to the topic.
+func (t *Topic) ReadOnly() bool { return t.Mirror != nil && t.Mirror.Phase != model.MirrorPromoted }
+
+// MirroredBy reports whether the topic belongs to a mirror, in any phase.
+func (t *Topic) MirroredBy(name string) bool { return t.Mirror != nil && t.Mirror.Name == name }
+
+// OfMirror returns the topics that belong to a mirror, sorted by name.
+func (t Topics) OfMirror(name string) []*Topic {
+	var topics []*Topic
+	for topic := range t.All() {
+		if topic.MirroredBy(name) {
+			topics = append(topics, topic)
+		}
+	}
+	slices.SortFunc(topics, func(a, b *Topic) int { return strings.Compare(a.Name, b.Name) })
+	return topics
+}
+
+// sameMirroring reports whether two states of a topic agree in all that a mirror stores for a partition.
+func sameMirroring(was, is *Topic, p model.Partition) bool {
+	a, b := was.Mirror, is.Mirror
+	if a == nil || b == nil || a == b {
+		return a == b
+	}
+	return a.Name == b.Name && a.Phase == b.Phase && a.SourceID == b.SourceID && a.Since == b.Since &&
+		was.MirroredOf(p).Equal(is.MirroredOf(p))
+}
+
+func (i *Image) yieldMirrors(yield func(Record) bool) bool {
+	if i.Mirrors == nil {
+		return true
+	}
+	if !yield(&ProducerRangeRecord{i.Mirrors.producers}) {
+		return false
+	}
+	for _, m := range i.Mirrors.All() {
+		if !yield(m.Record()) {
+			return false
+		}
+		for _, key := range slices.Sorted(maps.Keys(m.Notes)) {
+			if !yield(&MirrorNoteRecord{Mirror: m.Name, Key: key, Value: m.Notes[key]}) {
+				return false
+			}
+		}
+		if m.Checkpoint != nil && !yield(&MirrorCheckpointRecord{Mirror: m.Name, Checkpoint: m.Checkpoint}) {
+			return false
+		}
+	}
+	return true
+}
+
+func (t *Topic) yieldMirror(yield func(Record) bool) bool {
+	if t.Mirror == nil {
+		return true
+	}
+	if !yield(t.Mirror.Record(t.ID)) {
+		return false
+	}
+	for n, log := range t.Mirror.logs {
+		if log != nil && !yield(&MirroredLogRecord{Topic: t.ID, Index: model.Partition(n), Log: *log}) {
+			return false
+		}
+	}
+	return true
+}
