@@ -40,6 +40,8 @@ const (
 	KindTicket                                // since Protocol4: forward.Ticket → the browser's netip.Addr
 	KindRestore                               // since Protocol4: package restore
 	KindRestorePoint                          // since Protocol4: package restorepoint
+	KindMirrorLeaders                         // since Protocol4: package mirror/fetch
+	KindMirrorGroups                          // since Protocol4: package mirror/site
 )
 
 // commandResponse is the response to a forwarded command.
