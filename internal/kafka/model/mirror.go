@@ -1,29 +1,34 @@
 package model
 
-import "slices"
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+)
 
 // MirrorSpec is what an operator has asked of a mirror (ADR 36). The metadata stores it as JSON.
 type MirrorSpec struct {
 	// Source has the source's bootstrap servers.
 	Source []string `json:"source"`
 	// The patterns are anchored regular expressions. Without any, Topics and Groups match all.
-	Topics         []string `json:"topics,omitempty"`
-	ExcludedTopics []string `json:"excluded_topics,omitempty"`
-	Groups         []string `json:"groups,omitempty"`
-	ExcludedGroups []string `json:"excluded_groups,omitempty"`
+	Topics         []string `json:"topics,omitzero"`
+	ExcludedTopics []string `json:"excluded_topics,omitzero"`
+	Groups         []string `json:"groups,omitzero"`
+	ExcludedGroups []string `json:"excluded_groups,omitzero"`
 	// ReplicationFactor is that of new topics; 0 takes the source's, up to the number of nodes.
-	ReplicationFactor int16 `json:"replication_factor,omitempty"`
+	ReplicationFactor int16 `json:"replication_factor,omitzero"`
 	// Settings are topic settings that override the source's.
-	Settings map[string]string `json:"settings,omitempty"`
-	NoACLs   bool              `json:"no_acls,omitempty"`
-	NoQuotas bool              `json:"no_quotas,omitempty"`
+	Settings map[string]string `json:"settings,omitzero"`
+	NoACLs   bool              `json:"no_acls,omitzero"`
+	NoQuotas bool              `json:"no_quotas,omitzero"`
 	// SkipGaps lets a partition go on after records that the source has deleted before they were copied.
-	SkipGaps bool `json:"skip_gaps,omitempty"`
+	SkipGaps bool `json:"skip_gaps,omitzero"`
 	// Rate limits the whole cluster's fetching, in bytes per second; 0 is unlimited.
-	Rate int64 `json:"rate,omitempty"`
+	Rate int64 `json:"rate,omitzero"`
 	// IntervalMs is how often group offsets are copied and a checkpoint is taken; 0 is a second.
-	IntervalMs int64 `json:"interval_ms,omitempty"`
-	Paused     bool  `json:"paused,omitempty"`
+	IntervalMs int64 `json:"interval_ms,omitzero"`
+	Paused     bool  `json:"paused,omitzero"`
 }
 
 // MirrorPhase says who writes to a topic that is or was mirrored.
@@ -94,9 +99,47 @@ func (l *MirroredLog) SourceEpochAt(offset Offset) LeaderEpoch {
 type MirrorCheckpoint struct {
 	// Time is when the source had this state.
 	Time   Timestamp
-	Topics map[TopicID]CheckpointTopic
+	Topics CheckpointTopics
 	// Detail has the transactions and the group offsets, in the encoding of package failover.
 	Detail []byte
+}
+
+// CheckpointTopics has the topics of a checkpoint. In JSON it is a list, since an id cannot be a key there.
+type CheckpointTopics map[TopicID]CheckpointTopic
+
+type checkpointEntry struct {
+	ID TopicID
+	CheckpointTopic
+}
+
+// IDs returns the topics' ids, sorted.
+func (c CheckpointTopics) IDs() []TopicID {
+	return slices.SortedFunc(maps.Keys(c), func(x, y TopicID) int { return bytes.Compare(x[:], y[:]) })
+}
+
+// MarshalJSON implements json.Marshaler.
+func (c CheckpointTopics) MarshalJSON() ([]byte, error) {
+	if c == nil {
+		return []byte("null"), nil
+	}
+	entries := make([]checkpointEntry, 0, len(c))
+	for _, id := range c.IDs() {
+		entries = append(entries, checkpointEntry{id, c[id]})
+	}
+	return json.Marshal(entries)
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (c *CheckpointTopics) UnmarshalJSON(b []byte) error {
+	var entries []checkpointEntry
+	if err := json.Unmarshal(b, &entries); err != nil || entries == nil {
+		return err
+	}
+	*c = make(CheckpointTopics, len(entries))
+	for _, e := range entries {
+		(*c)[e.ID] = e.CheckpointTopic
+	}
+	return nil
 }
 
 // CheckpointTopic has the source's log start and the checkpoint's end for each partition. Both lists have the same length,

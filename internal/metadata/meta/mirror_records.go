@@ -1,12 +1,10 @@
 package meta
 
 import (
-	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -135,7 +133,7 @@ func (r *MirrorCheckpointRecord) encode(b []byte, _ uint64) []byte {
 	}
 	b = appendText(binary.AppendVarint(b, int64(c.Time)), string(c.Detail))
 	b = binary.AppendUvarint(b, uint64(len(c.Topics)))
-	for _, id := range slices.SortedFunc(maps.Keys(c.Topics), func(x, y model.TopicID) int { return bytes.Compare(x[:], y[:]) }) {
+	for _, id := range c.Topics.IDs() {
 		t := c.Topics[id]
 		b = binary.AppendUvarint(append(b, id[:]...), uint64(len(t.Ends)))
 		for p, end := range t.Ends {
