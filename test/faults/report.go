@@ -26,6 +26,8 @@ type report struct {
 	acked, unknown, read, final int
 	injected, effective         map[plan.Kind]int
 	journal                     journalUse
+	// findings has the lines about the runs that violated a guarantee.
+	findings []string
 }
 
 // add prints a run.
@@ -81,14 +83,16 @@ func (r *report) conclude(res *result) string {
 		return "ok"
 	}
 	told := map[checker.Kind]int{}
+	var lines []string
 	for _, a := range res.checked.Anomalies {
 		told[a.Kind]++
 		if told[a.Kind] <= anomaliesShownMax {
-			fmt.Fprintln(r.out, "  ", a)
+			lines = append(lines, fmt.Sprint(a))
 		}
 	}
-	for _, p := range res.problems {
-		fmt.Fprintln(r.out, "  ", p)
+	lines = append(lines, res.problems...)
+	for _, line := range lines {
+		fmt.Fprintln(r.out, "  ", line)
 	}
 	var found []string
 	for _, kind := range slices.Sorted(maps.Keys(res.checked.Found)) {
@@ -103,6 +107,9 @@ func (r *report) conclude(res *result) string {
 		return "LOST, as expected without an fsync before the acknowledgement: " + what
 	}
 	r.broken++
+	for _, line := range lines {
+		r.findings = append(r.findings, fmt.Sprintf("seed %d: %.400s", res.plan.Seed, line))
+	}
 	return "BROKEN: " + what
 }
 
@@ -122,6 +129,9 @@ func (r *report) summary() {
 	}
 	if r.target.SyncsFirst() {
 		fmt.Fprintf(r.out, "  journal: %s\n", &r.journal)
+	}
+	for _, line := range r.findings { // again, for whoever sees only the end of the output
+		fmt.Fprintln(r.out, "  ", line)
 	}
 	fmt.Fprintf(r.out, "%d runs violated a guarantee", r.broken)
 	if r.expected > 0 {
