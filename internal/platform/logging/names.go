@@ -29,6 +29,7 @@ var loggerOfPackage = map[string]string{
 	"internal/coordinator/transaction": "coordinator.transaction",
 	"internal/log/datadir":             "datadir",
 	"internal/cluster/membership":      "membership",
+	"internal/node/mirror":             "mirror",
 	"internal/cluster/partition":       "partition",
 	"internal/cluster/peer":            "peer",
 	"internal/metadata/quorum":         "quorum",

@@ -13,7 +13,7 @@ import (
 func layers() [][]string {
 	return slices.Concat(
 		folder("platform", "bounded errno histogram logging loopback plaintext pattern printable release sendfile tuning units vfs", "host objstore properties"),
-		folder("kafka", "codec isr model", "history record settings wire", "bucketjob insight nodeinfo"),
+		folder("kafka", "codec isr model", "history record settings wire", "insight nodeinfo", "bucketjob mirrorjob"),
 		folder("security", "acl certificate credential quota", "sasl"),
 		folder("log", "journal pacing segment", "storage tier", "datadir"),
 		folder("metadata", "balance meta", "controller", "quorum"),
@@ -22,7 +22,7 @@ func layers() [][]string {
 		folder("coordinator", "coordinatortest", "sharestate", "group share transaction"),
 		folder("client"),
 		folder("gateway", "console"),
-		folder("node", "audit change server timeline", "api", "config metrics", "admin", "broker"),
+		folder("node", "audit change server timeline", "mirror", "api", "config metrics", "admin", "broker"),
 		folder("tools", "doctor kubernetes nodes setup", "bench cli localcluster"),
 		folder("testkit", "require", "archtest brokertest modeltest sim", "explore"),
 		[][]string{{"cmd", "packaging", "test"}},
@@ -66,8 +66,9 @@ func restrictions() []Restriction {
 			Why: "only config reads flags, environment and files"},
 		{
 			Imports: []string{"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm"},
-			Except:  []string{"internal/client", "internal/gateway", "internal/tools", "internal/testkit/brokertest", "packaging/check", "test"},
-			Why:     "a broker is not a client",
+			Except: []string{"internal/client", "internal/gateway", "internal/node/mirror", "internal/tools", "internal/testkit/brokertest",
+				"packaging/check", "test"},
+			Why: "a broker is a client only of a mirror's source",
 		},
 		{
 			Imports: []string{"net/http"},
