@@ -18,6 +18,7 @@ import (
 type offset struct {
 	offset      model.Offset
 	leaderEpoch model.LeaderEpoch
+	mirrored    bool // a mirror has copied it, and no client has committed it here
 	metadata    string
 	committed   model.Timestamp
 	// expires is the expiry time that the commit has asked for (OffsetCommit up to v4). Otherwise it is never, and

@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
 )
 
 // The records of __consumer_offsets are Kafka's. A key begins with its record type and a value with its format, both
@@ -19,7 +20,7 @@ import (
 //	key 1 (0 in old logs)  group string │ topic string │ partition int32
 //	   value 1   offset int64 │ metadata string │ committed int64 │ expires int64
 //	   value 3   offset int64 │ leaderEpoch int32 │ metadata string │ committed int64
-//	   value 4   as 3 with compact strings │ tag 0: topic id uuid
+//	   value 4   as 3 with compact strings │ tag 0: topic id uuid │ tag 10036, empty: copied by a mirror (not in Kafka)
 //	key 2                  group string
 //	   value 3   protocolType string │ generation int32 │ protocol string? │ leader string?
 //	             │ stateSince int64 │ count int32 │ { memberId string │ instanceId string?
@@ -35,6 +36,7 @@ const (
 	offsetWithTopic = 4
 	groupValue      = 3
 	groupValueMax   = 4
+	mirroredTag     = 10_036
 )
 
 // never is Kafka's -1 in place of a time.
@@ -109,6 +111,9 @@ func offsetRecord(groupID, topic string, p model.Partition, o offset) coordinato
 	}
 	v.Offset, v.LeaderEpoch, v.Metadata = int64(o.offset), int32(o.leaderEpoch), o.metadata
 	v.CommitTimestamp, v.ExpireTimestamp, v.TopicID = int64(o.committed), int64(o.expires), o.topicID
+	if o.mirrored {
+		v.UnknownTags.Set(mirroredTag, nil)
+	}
 	const fixedBytesMax = 44
 	return coordinator.Record{Key: offsetKeyOf(groupID, topic, p), Value: v.AppendTo(make([]byte, 0, fixedBytesMax+len(o.metadata)))}
 }
@@ -181,6 +186,7 @@ func readOffset(r coordinator.Record) (offsetID, *offset, error) {
 		offset: model.Offset(v.Offset), leaderEpoch: model.NoLeaderEpoch, metadata: v.Metadata,
 		committed: model.Timestamp(v.CommitTimestamp), expires: never, topicID: v.TopicID, recordOffset: r.Offset,
 	}
+	_, o.mirrored = wire.Tagged(&v.UnknownTags, mirroredTag)
 	if v.Version == offsetExpires {
 		o.expires = model.Timestamp(v.ExpireTimestamp)
 	}
