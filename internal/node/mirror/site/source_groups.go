@@ -1,0 +1,136 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// Group is a group of the source.
+type Group struct {
+	ID    string
+	Share bool
+}
+
+// ListGroups asks the source for the groups that the mirror's login may describe, sorted. With an error the result has
+// those of the brokers that have answered.
+func (m *Mirror) ListGroups(ctx context.Context) (groups []Group, err error) {
+	for _, shard := range m.Source.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
+		if shard.Err != nil {
+			err = shard.Err
+			continue
+		}
+		resp := shard.Resp.(*kmsg.ListGroupsResponse)
+		err = cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))
+		for _, g := range resp.Groups {
+			groups = append(groups, Group{ID: g.Group, Share: g.ProtocolType == "share"})
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("ask the source for its groups: %w", m.orUnsupported(ctx, kmsg.ListGroups.Int16(), err))
+	}
+	slices.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.Compact(groups), err
+}
+
+// Committed is a group's offset in a partition.
+type Committed struct {
+	Offset   model.Offset
+	Metadata string
+}
+
+// GroupOffsets has the offsets of groups, by their ids.
+type GroupOffsets map[string]map[model.TopicPartition]Committed
+
+// Set sets one offset.
+func (o GroupOffsets) Set(group string, p model.TopicPartition, c Committed) {
+	if o[group] == nil {
+		o[group] = make(map[model.TopicPartition]Committed)
+	}
+	o[group][p] = c
+}
+
+// groupsPerRequest bounds the size of the source's answers.
+const groupsPerRequest = 500
+
+// FetchOffsets asks the source for all offsets of groups other than share groups. failed has the groups whose offsets are
+// incomplete. A partition with an offset in an open transaction is left out, with kerr.UnstableOffsetCommit.
+func (m *Mirror) FetchOffsets(ctx context.Context, groups []string) (found GroupOffsets, failed map[string]error) {
+	found, failed = make(GroupOffsets, len(groups)), make(map[string]error)
+	for ids := range slices.Chunk(groups, groupsPerRequest) {
+		r := kmsg.NewPtrOffsetFetchRequest()
+		r.RequireStable = true
+		for _, id := range ids {
+			g := kmsg.NewOffsetFetchRequestGroup()
+			g.Group, failed[id] = id, kerr.CoordinatorNotAvailable
+			r.Groups = append(r.Groups, g)
+		}
+		for _, shard := range m.Source.RequestSharded(ctx, r) {
+			if shard.Err != nil {
+				for _, g := range shard.Req.(*kmsg.OffsetFetchRequest).Groups {
+					failed[g.Group] = shard.Err
+				}
+				continue
+			}
+			for _, g := range shard.Resp.(*kmsg.OffsetFetchResponse).Groups {
+				if failed[g.Group] = found.add(g); failed[g.Group] == nil {
+					delete(failed, g.Group)
+				}
+			}
+		}
+	}
+	return found, failed
+}
+
+func (o GroupOffsets) add(g kmsg.OffsetFetchResponseGroup) error {
+	if g.ErrorCode == kerr.GroupIDNotFound.Code {
+		return nil
+	}
+	err := kerr.ErrorForCode(g.ErrorCode)
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			switch {
+			case p.ErrorCode != 0:
+				err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+			case p.Offset < 0:
+			case t.Topic == "": // kgo has not found the name for the topic's id
+				err = cmp.Or(err, error(kerr.UnknownTopicID))
+			default:
+				o.Set(g.Group, model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p.Partition)},
+					Committed{Offset: model.Offset(p.Offset), Metadata: *cmp.Or(p.Metadata, new(""))})
+			}
+		}
+	}
+	return err
+}
+
+// FetchShareStarts is FetchOffsets for the start offsets of share groups.
+func (m *Mirror) FetchShareStarts(ctx context.Context, groups []string) (found GroupOffsets, failed map[string]error) {
+	found, failed = make(GroupOffsets, len(groups)), make(map[string]error)
+	for _, id := range groups {
+		r := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
+		resp, err := Ask[*kmsg.DescribeShareGroupOffsetsResponse](ctx, m, r)
+		if err == nil && len(resp.Groups) > 0 {
+			g := kmsg.OffsetFetchResponseGroup{Group: id, ErrorCode: resp.Groups[0].ErrorCode}
+			for _, t := range resp.Groups[0].Topics {
+				topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+				for _, p := range t.Partitions {
+					topic.Partitions = append(topic.Partitions,
+						kmsg.OffsetFetchResponseGroupTopicPartition{Partition: p.Partition, Offset: p.StartOffset, ErrorCode: p.ErrorCode})
+				}
+				g.Topics = append(g.Topics, topic)
+			}
+			err = found.add(g)
+		}
+		if err != nil {
+			failed[id] = err
+		}
+	}
+	return found, failed
+}
