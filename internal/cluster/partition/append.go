@@ -52,11 +52,7 @@ type Pending struct {
 // them.
 func (p *Partition) Append(batches []byte, a Append) (Pending, error) {
 	pending, followers, err := p.append(batches, a)
-	if a.Push != nil {
-		a.Push.add(p.set, followers, len(batches))
-		return pending, err
-	}
-	p.set.pushTo(followers)
+	a.Push.addOrSend(p.set, followers, len(batches))
 	return pending, err
 }
 
@@ -67,6 +63,13 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	state := p.state.Load()
 	if err := state.checkLeader(a.Epoch); err != nil {
 		return Pending{}, nil, err
+	}
+	var shared storage.SharedIDs
+	if state.Mirror != nil {
+		if err := CheckWritable(p.name.Topic, state.Mirror); err != nil {
+			return Pending{}, nil, err
+		}
+		shared = p.sharedIDs(state)
 	}
 	if err := p.checkAccepting(state, a.Acks); err != nil {
 		return Pending{}, nil, err
@@ -80,6 +83,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		RecentLeaderChange: int64(a.Now) < p.recentLeaderUntil.Load(),
 		EarlierRefused:     a.EarlierRefused,
 		Marker:             a.ending,
+		Shared:             shared,
 	})
 	if storage.IsUnverified(err) {
 		return Pending{}, nil, err
@@ -87,7 +91,14 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	if err != nil {
 		return Pending{}, nil, fmt.Errorf("append %s: %w", p.name, err)
 	}
-	pending = Pending{Appended: appended, partition: p, acks: a.Acks}
+	return p.replicate(state, batches, appended, a.Acks)
+}
+
+// replicate tells the replica of an append, and returns the nodes to push to. The caller holds role.
+func (p *Partition) replicate(
+	state *State, batches []byte, appended storage.Appended, acks Acks,
+) (pending Pending, followers []model.NodeID, err error) {
+	pending = Pending{Appended: appended, partition: p, acks: acks}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !appended.Duplicate && p.mu.failed == nil {
@@ -99,7 +110,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		p.applyInMemoryLocked(CallerSends, now)
 		followers = state.Replicas
 	}
-	pending.waiter, err = p.awaitLocked(appended.EndOffset, a.Acks)
+	pending.waiter, err = p.awaitLocked(appended.EndOffset, acks)
 	return pending, followers, err
 }
 

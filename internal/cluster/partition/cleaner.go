@@ -75,7 +75,7 @@ func (s *Set) compactionCandidates(now time.Time) (all []compactionCandidate, co
 			continue
 		}
 		compacted, held[p] = true, true
-		n := compactionCandidate{partition: p, config: logConfig(*values), stable: p.Offsets().LastStable}
+		n := compactionCandidate{partition: p, config: logConfig(*values), stable: p.belowCheckpoint(p.Offsets().LastStable)}
 		if s.uncleanable.inBackoff(p, n.config, now) {
 			continue
 		}
@@ -116,7 +116,8 @@ func needsCompaction(values *settings.TopicValues, c storage.Cleanable) (needed,
 // compact compacts a log once, and reports whether that changed it.
 func (s *Set) compact(n compactionCandidate, now time.Time) bool {
 	p, began := n.partition, time.Now()
-	o := storage.CleanOptions{Now: now, EndOffset: min(n.stable, p.Offsets().LastStable), MapBytes: s.options.Maintenance.CompactionMapBytes}
+	end := p.belowCheckpoint(min(n.stable, p.Offsets().LastStable))
+	o := storage.CleanOptions{Now: now, EndOffset: end, MapBytes: s.options.Maintenance.CompactionMapBytes}
 	p.mu.Lock()
 	o.Copied, o.Copying = p.mu.replica.Copied(began)
 	p.mu.Unlock()

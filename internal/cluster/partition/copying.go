@@ -24,9 +24,9 @@ func (p *Partition) CopyState(epoch model.LeaderEpoch, objectBytes int64) (polic
 		if !state.Leading || state.LeaderEpoch != epoch {
 			return l, ErrNotLeader
 		}
-		remote := state.Remote
+		remote, stable := state.Remote, p.belowCheckpoint(o.LastStable)
 		l = policy.Log{
-			Remote: remote, Start: state.Start, LocalStart: o.LocalStart, Sealed: log.SegmentBase(o.LastStable), Stable: o.LastStable,
+			Remote: remote, Start: state.Start, LocalStart: o.LocalStart, Sealed: log.SegmentBase(stable), Stable: stable,
 			Diverged: log.EndOffset() < remote.End || replica.Diverges(log, remote, remote.End),
 		}
 		l.RemovedTo, _ = log.RemovedTombstones()
@@ -44,7 +44,7 @@ func (p *Partition) CopyState(epoch model.LeaderEpoch, objectBytes int64) (polic
 func (p *Partition) Tiers() (policy.Tiers, error) {
 	return onLog(p, func(log *storage.Log) (policy.Tiers, error) {
 		o := p.Offsets()
-		t := policy.Tiers{Remote: p.State().Remote, Start: o.Start, LocalStart: o.LocalStart, Committed: o.HighWatermark}
+		t := policy.Tiers{Remote: p.State().Remote, Start: o.Start, LocalStart: o.LocalStart, Committed: p.belowCheckpoint(o.HighWatermark)}
 		spans, err := log.Spans()
 		if err != nil {
 			return t, err

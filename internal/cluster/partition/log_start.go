@@ -154,7 +154,11 @@ func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
 			p.set.logger.Warn("The leader's log does not continue the records in the object store; it starts over after them",
 				"partition", p.name, "from", log.EndOffset(), "to", plan.Start)
 		}
-		return true, log.TruncateFullyAndStartAt(plan.Start)
+		err := log.TruncateFullyAndStartAt(plan.Start)
+		if err == nil && p.State().LeaderEpoch == to.view.LeaderEpoch { // a mirror passes a gap within its epoch
+			err = log.StartEpoch(to.view.LeaderEpoch)
+		}
+		return true, err
 	case plan.Start > log.StartOffset():
 		return false, log.FollowStart(plan.Start)
 	}

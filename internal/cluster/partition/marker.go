@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"errors"
+
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -24,7 +26,8 @@ type Marker struct {
 
 // AppendMarker ends a transaction. A marker that is late, since it was here before or a later
 // transaction is open, is not written: Duplicate is set, and Wait returns once what has ended the
-// transaction is committed.
+// transaction is committed. In a log that follows a mirror's source, a coordinator's marker counts as late: the transaction
+// is the source's to end.
 func (p *Partition) AppendMarker(m Marker, now model.Timestamp) (Pending, error) {
 	kind := record.ControlAbort
 	if m.Commit {
@@ -33,10 +36,14 @@ func (p *Partition) AppendMarker(m Marker, now model.Timestamp) (Pending, error)
 	b := record.ControlBatch(record.Marker{
 		Type: kind, Timestamp: now, ProducerID: m.Producer, ProducerEpoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch,
 	})
-	return p.Append(b, Append{
+	pending, err := p.Append(b, Append{
 		Origin: storage.FromCoordinator, Acks: AcksAll, Epoch: m.Epoch, Now: now, Push: m.Push,
 		ending: storage.MarkerInfo{Txn: m.Txn, Raised: m.Raised, Seen: m.Seen},
 	})
+	if m.Seen == 0 && errors.Is(err, ErrMirrored) {
+		return Pending{Appended: storage.Appended{BaseOffset: model.NoOffset, Duplicate: true}, partition: p}, nil
+	}
+	return pending, err
 }
 
 // OpenTransactions appends to to the open transactions, oldest first, if this node is the leader. They hold back

@@ -82,6 +82,9 @@ type State struct {
 	Start model.Offset
 	// Remote is the part of the log that is in the object store. It is never nil.
 	Remote *model.RemoteLog
+	// Mirror is nil unless the topic is or was mirrored. Mirrored relates the log to its source's, and is never nil.
+	Mirror   *meta.TopicMirror
+	Mirrored *model.MirroredLog
 	// Leading is set if this node is the leader.
 	Leading bool
 	// MinInsync is min.insync.replicas, but at most the number of replicas: a setting for topics
@@ -94,7 +97,10 @@ type State struct {
 
 func newPartition(s *Set, name model.TopicPartition, topic model.TopicID) *Partition {
 	p := &Partition{name: name, topic: topic, set: s}
-	p.state.Store(&State{Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch}, Remote: new(model.RemoteLog)})
+	p.state.Store(&State{
+		Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch},
+		Remote:    new(model.RemoteLog), Mirrored: new(model.MirroredLog),
+	})
 	return p
 }
 
@@ -160,6 +166,9 @@ func (p *Partition) applyRole(to *placement) error {
 	// the log's settings when it takes over.
 	p.log().SetConfig(logConfig(*to.values))
 	p.values.Store(to.values)
+	if err := p.followCut(to); err != nil {
+		return err
+	}
 	startedOver, err := p.followStart(to)
 	if err != nil {
 		return err
@@ -173,12 +182,15 @@ func (p *Partition) applyRole(to *placement) error {
 	if startedOver {
 		p.mu.durableEnd = p.log().DurableEnd()
 		p.mu.replica.StartedOver()
+		if prev.Leading && to.next.LeaderEpoch == prev.LeaderEpoch { // a mirror has passed a gap
+			p.mu.committed.reached(p.mu.durableEnd)
+		}
 	}
 	p.mu.replica.Apply(to.view, now)
 	_, leads := p.mu.replica.Leads()
 	p.state.Store(&State{
 		Partition: *to.next, Start: to.start, Remote: to.remote, Leading: leads, MinInsync: to.view.MinInsync,
-		EpochStart: p.mu.replica.ElectedEnd(),
+		EpochStart: p.mu.replica.ElectedEnd(), Mirror: to.mirror, Mirrored: to.mirrored,
 	})
 	if leads && to.next.LeaderEpoch > max(prev.LeaderEpoch, 0) {
 		p.noteLeaderChange()

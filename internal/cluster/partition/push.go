@@ -31,6 +31,15 @@ func (p *Push) add(set *Set, followers []model.NodeID, bytes int) {
 	}
 }
 
+// addOrSend is add, or sends at once if p is nil.
+func (p *Push) addOrSend(set *Set, followers []model.NodeID, bytes int) {
+	if p == nil {
+		set.pushTo(followers)
+		return
+	}
+	p.add(set, followers, bytes)
+}
+
 // Send sends what has been appended since the last call. It does not wait.
 func (p *Push) Send() {
 	if len(p.followers) > 0 {

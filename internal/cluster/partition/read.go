@@ -91,6 +91,8 @@ func (p *Partition) Read(r Read) (ReadResult, error) {
 		return p.Read(r) // a start moved past it meanwhile
 	case errors.Is(err, storage.ErrOffsetOutOfRange) && r.From >= p.Offsets().Start && !p.state.Load().Leading:
 		return result, ErrOffsetNotAvailable // this follower has just started over
+	case errors.Is(err, storage.ErrOffsetOutOfRange) && r.From >= p.Offsets().Start && p.state.Load().ReadOnly():
+		return result, nil // the log is being cut, which the consumer learns in the next epoch
 	case errors.Is(err, storage.ErrOffsetOutOfRange):
 		return result, p.outOfRange(r.From)
 	case errors.Is(err, ErrOffline):
@@ -149,7 +151,10 @@ func (p *Partition) prepareRead(r Read) (result ReadResult, bound model.Offset, 
 	}
 	result = ReadResult{Offsets: p.Offsets()}
 	if r.LastEpoch != model.NoLeaderEpoch {
-		end := p.epochEnd(r.LastEpoch)
+		end, err := p.consumerEpochEnd(r.LastEpoch)
+		if err != nil {
+			return result, r.From, err
+		}
 		if end.Epoch < r.LastEpoch || end.EndOffset < r.From {
 			result.Diverging = &end
 			return result, r.From, nil
@@ -158,6 +163,8 @@ func (p *Partition) prepareRead(r Read) (result ReadResult, bound model.Offset, 
 	switch {
 	case r.AnyReplica && r.From > result.End && !p.state.Load().Leading:
 		return result, r.From, ErrOffsetNotAvailable // the leader may have it
+	case r.From > result.End && p.state.Load().ReadOnly():
+		return result, r.From, nil // the consumer comes from the source, and waits for the mirror
 	case r.From < result.Start || r.From > result.End:
 		return result, r.From, p.outOfRange(r.From)
 	}

@@ -90,7 +90,7 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 	if !decides {
 		return model.NoOffset
 	}
-	start, err := log.RetentionStart(now, p.Offsets().HighWatermark)
+	start, err := log.RetentionStart(now, p.belowCheckpoint(p.Offsets().HighWatermark))
 	// Checked afterwards: if the log has given up records that are only remote, its result would delete them.
 	if p.HasRemoteOnly() {
 		start, err = p.tieredRetentionStart(now, objects)

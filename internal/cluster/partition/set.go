@@ -87,6 +87,8 @@ type Set struct {
 	startOvers *workQueue[*Partition]
 	// startsInMetadata is set once the metadata version has log start offsets.
 	startsInMetadata atomic.Bool
+	// mirrors is that of the newest image.
+	mirrors atomic.Pointer[meta.Mirrors]
 	// debug is set if each append and acknowledgement is logged.
 	debug  bool
 	rescan chan struct{} // capacity 1: settings or partitions changed; wakes compactLoop
@@ -208,6 +210,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		delta.Changed = allExistingPartitions(delta, image) // every replica's view has the brokers that are up
 	}
 	s.startsInMetadata.Store(s.options.Metadata != nil && image.Version.HasLogStarts())
+	s.mirrors.Store(image.Mirrors)
 	s.softDelete(delta.SoftDeleted)
 	s.remove(s.removedPartitions(delta))
 	s.purgeSoftDeleted(image)
@@ -275,34 +278,43 @@ func (s *Set) appendPlacements(all []placement, image *meta.Image, topic *meta.T
 		brokerEpoch = self.Epoch
 	}
 	for _, number := range partitions {
-		next := &topic.Partitions[number]
-		if !slices.Contains(next.Replicas, s.node) {
+		if !slices.Contains(topic.Partitions[number].Replicas, s.node) {
 			continue
 		}
-		placed := placement{
-			name: model.TopicPartition{Topic: topic.Name, Partition: number}, topic: topic.ID,
-			next: next, start: topic.StartOf(number), remote: topic.RemoteOf(number),
-			values: &values, brokerEpoch: brokerEpoch, undeleted: topic.UndeletedIn(number),
-		}
+		placed := placementOf(image, topic, number, &values)
+		placed.brokerEpoch = brokerEpoch
 		if err != nil {
 			s.setOffline(placed.name, err)
 			continue
 		}
-		placed.view = replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas)
 		all = append(all, placed)
 	}
 	return all
 }
 
+// placementOf returns what an image says about a partition.
+func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, values *settings.TopicValues) placement {
+	next := &topic.Partitions[number]
+	to := placement{
+		name: model.TopicPartition{Topic: topic.Name, Partition: number}, topic: topic.ID,
+		next: next, start: topic.StartOf(number), remote: topic.RemoteOf(number), mirror: topic.Mirror, mirrored: topic.MirroredOf(number),
+		view: replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas), values: values, undeleted: topic.UndeletedIn(number),
+	}
+	to.view.Cut = to.mirrored.Cut
+	return to
+}
+
 // placement is a partition of this node with the state that the metadata image gives it.
 type placement struct {
-	name   model.TopicPartition
-	topic  model.TopicID
-	next   *meta.Partition  // the image's
-	start  model.Offset     // the image's
-	remote *model.RemoteLog // the image's
-	view   replica.View
-	values *settings.TopicValues // all of a topic's have the same
+	name     model.TopicPartition
+	topic    model.TopicID
+	next     *meta.Partition  // the image's
+	start    model.Offset     // the image's
+	remote   *model.RemoteLog // the image's
+	mirror   *meta.TopicMirror
+	mirrored *model.MirroredLog
+	view     replica.View
+	values   *settings.TopicValues // all of a topic's have the same
 	// brokerEpoch is of this run's registration.
 	brokerEpoch model.BrokerEpoch
 	// undeleted is the leader epoch in which the partition was last undeleted, or 0.
@@ -470,9 +482,7 @@ func (s *Set) reconfigure(delta meta.Delta, image *meta.Image) {
 			s.logger.Error("Settings of a topic cannot be used; the old ones stay in force", "topic", topic.Name, "error", err)
 			continue
 		}
-		next := &topic.Partitions[p.name.Partition]
-		view := replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas)
-		to := placement{next: next, start: topic.StartOf(p.name.Partition), remote: topic.RemoteOf(p.name.Partition), view: view, values: &values}
+		to := placementOf(image, topic, p.name.Partition, &values)
 		if err := p.applyRole(&to); err != nil {
 			s.logger.Error("Settings of a topic cannot be used; the old ones stay in force", "topic", topic.Name, "error", err)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// RefusedError means that a batch is too large for its topic. A retry cannot succeed.
+// RefusedError means that a batch is too large for its topic, or that the topic is a mirror's. A retry cannot succeed.
 type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return e.Reason }
@@ -63,7 +63,8 @@ func (r *Relay) appendLocally(ctx context.Context, to Target, batch []byte) erro
 	switch {
 	case err == nil:
 		return pending.Wait(ctx)
-	case errors.Is(err, record.ErrTooLarge), errors.Is(err, storage.ErrMessageTooLarge), errors.Is(err, storage.ErrRecordListTooLarge):
+	case errors.Is(err, record.ErrTooLarge), errors.Is(err, storage.ErrMessageTooLarge), errors.Is(err, storage.ErrRecordListTooLarge),
+		errors.Is(err, partition.ErrMirrored):
 		return &RefusedError{Reason: err.Error()}
 	}
 	return err

@@ -16,7 +16,8 @@ func (r *Replica) Check() error {
 		return fmt.Errorf("leads epoch %d, whose leader is %d", r.view.LeaderEpoch, r.view.Leader)
 	case r.role == truncating && r.view.Leader == r.node:
 		return fmt.Errorf("is cutting its log while it leads epoch %d", r.view.LeaderEpoch)
-	case r.role == truncating && r.follow.truncateTo < r.hw && !r.follow.startOver && r.self >= 0 && r.view.Members[r.self].InSync:
+	case r.role == truncating && r.follow.truncateTo < r.hw && !r.follow.startOver && r.self >= 0 && r.view.Members[r.self].InSync &&
+		r.view.Cut.Epoch <= r.normal:
 		return fmt.Errorf("cuts to %d, below the high watermark %d", r.follow.truncateTo, r.hw)
 	case r.role == leader && len(r.lead.progress) != len(r.view.Members):
 		return fmt.Errorf("follows the progress of %d members of %d", len(r.lead.progress), len(r.view.Members))

@@ -48,7 +48,7 @@ type Options struct {
 //
 // Invariants (check):
 //   - HighWatermark ≤ log end; within a process it decreases only if the log is truncated below it. That happens only
-//     to a replica outside the ISR, after an unclean election.
+//     to a replica outside the ISR, after an unclean election, and by View.Cut.
 //   - NormalEpoch ≤ view.LeaderEpoch; it never decreases.
 //   - durable ≤ log end.
 type Replica struct {

@@ -20,6 +20,8 @@ type View struct {
 	MinInsync int
 	// Replaced is set once the replicas that a reassignment removes are to leave the ISR (meta.Partition.Replaced).
 	Replaced bool
+	// Cut voids records of a mirrored log; see PlanCut. ViewOf leaves it to the caller.
+	Cut model.LogCut
 }
 
 // Member is one replica as the metadata knows it.

@@ -61,6 +61,34 @@ func SplitUpgrading(b []byte, l Limits) (first Batch, rest []byte, err error) {
 	return builder.Build(), rest, nil
 }
 
+// UpgradeFetched returns the whole batches of a fetch in format 2, without the partial one that may end it. Each message of an
+// older format becomes one batch, as by SplitUpgrading, so the result does not depend on where fetches begin and end. Without
+// such messages it is a prefix of b.
+func UpgradeFetched(b []byte, l Limits) ([]byte, error) {
+	var out []byte // nil until a message is converted
+	rest := b
+	for len(rest) > 0 {
+		batch, after, err := SplitUpgrading(rest, l)
+		if errors.Is(err, ErrTruncated) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		if out == nil && &batch[0] != &rest[0] {
+			out = append(make([]byte, 0, 2*len(b)), b[:len(b)-len(rest)]...)
+		}
+		if out != nil {
+			out = append(out, batch...)
+		}
+		rest = after
+	}
+	if out == nil {
+		return b[:len(b)-len(rest)], nil
+	}
+	return out, nil
+}
+
 // splitMessage checks the first message of b, and returns it in format 1.
 func splitMessage(b []byte) (m kmsg.MessageV1, rest []byte, err error) {
 	if len(b) <= posMagic {

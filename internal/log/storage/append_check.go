@@ -121,6 +121,9 @@ func (l *Log) checkProducers(batches []byte, a *Append) (*originalBatch, error) 
 	if err != nil {
 		return nil, err
 	}
+	if a.Shared.End > 0 {
+		table.forgetShared(b, a.Shared)
+	}
 	if len(rest) == 0 { // nearly always
 		if b.ProducerID() == model.NoProducerID {
 			return nil, nil

@@ -17,21 +17,33 @@ var errStartInBatch = errors.New("the log's start is inside the batch")
 // DeleteRecords may have put the start inside a batch. An empty log takes that batch whole: its first
 // segment then begins with the batch, and its start stays.
 func (l *Log) AppendFollower(batches []byte) (model.Offset, error) {
+	return l.appendNumbered(batches, true)
+}
+
+func checkCRCs(batches []byte) error {
 	for rest := batches; len(rest) > 0; {
 		b, after, err := record.Split(rest)
 		if err == nil {
 			err = b.CheckCRC()
 		}
 		if err != nil {
-			return model.NoOffset, fmt.Errorf("append to %s: %w", l.tp, err)
+			return err
 		}
 		rest = after
 	}
+	return nil
+}
+
+// appendNumbered appends batches that have their offsets and epochs: as a follower, or as the leader of a mirrored log.
+func (l *Log) appendNumbered(batches []byte, follower bool) (model.Offset, error) {
+	if err := checkCRCs(batches); err != nil {
+		return model.NoOffset, fmt.Errorf("append to %s: %w", l.tp, err)
+	}
 	l.write.Lock()
-	end, err := l.appendFollower(batches)
+	end, err := l.appendChecked(batches, follower)
 	l.write.Unlock()
 	if errors.Is(err, errStartInBatch) {
-		return l.appendAroundStart(batches)
+		return l.appendAroundStart(batches, follower)
 	}
 	return end, err
 }
@@ -41,27 +53,27 @@ func (l *Log) AppendFollower(batches []byte) (model.Offset, error) {
 //
 // Crash points: either an empty log without epochs remains, which the leader tells to start over again; or the batch
 // with a start offset that is too low, which the metadata and the leader raise again.
-func (l *Log) appendAroundStart(batches []byte) (model.Offset, error) {
+func (l *Log) appendAroundStart(batches []byte, follower bool) (model.Offset, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	l.write.Lock()
 	defer l.write.Unlock()
-	if end, err := l.appendFollower(batches); !errors.Is(err, errStartInBatch) {
+	if end, err := l.appendChecked(batches, follower); !errors.Is(err, errStartInBatch) {
 		return end, err // the log has changed meanwhile
 	}
 	start := l.start
 	if err := l.startOver(record.Batch(batches).BaseOffset(), l.write.producers); err != nil {
 		return model.NoOffset, err
 	}
-	end, err := l.appendFollower(batches)
+	end, err := l.appendChecked(batches, follower)
 	if err == nil {
 		l.raiseStartLazily(start)
 	}
 	return end, err
 }
 
-// appendFollower appends batches whose CRCs are checked. The caller holds write.
-func (l *Log) appendFollower(batches []byte) (model.Offset, error) {
+// appendChecked appends batches whose CRCs are checked. The caller holds write.
+func (l *Log) appendChecked(batches []byte, follower bool) (model.Offset, error) {
 	if err := l.checkUsable(); err != nil {
 		return model.NoOffset, err
 	}
@@ -69,10 +81,10 @@ func (l *Log) appendFollower(batches []byte) (model.Offset, error) {
 	if err != nil {
 		return model.NoOffset, fmt.Errorf("append to %s: %w", l.tp, err)
 	}
-	l.isFollower.Store(true)
+	l.isFollower.Store(follower)
 	now := nowOr(0)
 	if compactedTo > 0 {
-		if err := l.noteCompactedCopy(compactedTo); err != nil {
+		if err := l.noteCompactedCopy(compactedTo, follower); err != nil {
 			return model.NoOffset, err
 		}
 	}

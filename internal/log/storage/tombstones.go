@@ -64,9 +64,12 @@ func compactedEnd(previous model.Offset, b record.Batch) model.Offset {
 	return 0
 }
 
-// noteCompactedCopy is called before a follower appends batches from which compaction has removed something below an
+// noteCompactedCopy is called before batches are appended from which compaction has removed something below an
 // offset. The first call writes the file, which tells recovery that gaps are not corruption.
-func (l *Log) noteCompactedCopy(to model.Offset) error {
+func (l *Log) noteCompactedCopy(to model.Offset, follower bool) error {
+	if !follower {
+		to = 1 // a mirror's leader has removed nothing that its followers need, so none has to start over
+	}
 	l.removal.raise(to)
 	if l.removal.saved.Load() > 0 {
 		return nil

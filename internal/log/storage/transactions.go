@@ -91,6 +91,8 @@ type OpenTxn struct {
 	First    model.Offset // of its records here; may be below the log's start
 	// Since is when this node got the transaction's first record, or opened the log.
 	Since model.Timestamp
+	// CoordinatorEpoch is that of the producer's last marker, or -1.
+	CoordinatorEpoch int32
 }
 
 // OpenTransactions appends the open transactions to to, the oldest first. Without any it costs
@@ -103,7 +105,8 @@ func (l *Log) OpenTransactions(to []OpenTxn) []OpenTxn {
 	defer l.write.Unlock()
 	t := l.write.producers
 	for _, o := range t.open {
-		to = append(to, OpenTxn{Producer: o.producer, Epoch: t.byID[o.producer].epoch, First: o.first, Since: o.since})
+		p := t.byID[o.producer]
+		to = append(to, OpenTxn{Producer: p.id, Epoch: p.epoch, First: o.first, Since: o.since, CoordinatorEpoch: p.coordinatorEpoch})
 	}
 	return to
 }

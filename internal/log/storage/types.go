@@ -78,6 +78,8 @@ type Append struct {
 	// this leader has refused one. See ErrEarlierBatchMissing.
 	RecentLeaderChange, EarlierRefused bool
 	Marker                             MarkerInfo // of an end-transaction marker
+	// Shared is set in a log that was mirrored.
+	Shared SharedIDs
 }
 
 // Appended says where the batches of an append are.

@@ -14,7 +14,8 @@ import (
 // DeleteRecords (key 21), v0–v2 (KIP-107).
 //
 // Behaviour: advances the log start offset to an offset, or to the high watermark for -1. It is refused with
-// POLICY_VIOLATION if the topic's cleanup.policy does not contain delete, as in Kafka. From metadata.version 32 on, the
+// POLICY_VIOLATION if the topic's cleanup.policy does not contain delete, as in Kafka, and while the topic is mirrored.
+// From metadata.version 32 on, the
 // response comes when the metadata quorum has committed the new start offset, which is then final. A new leader that
 // does not know its high watermark yet answers OFFSET_NOT_AVAILABLE. A timeout below two seconds counts as two seconds.
 
@@ -63,6 +64,9 @@ func (c call) deletable(name model.TopicPartition) (*partition.Partition, error)
 	}
 	if err := c.h.checkWritable(topic); err != nil {
 		return nil, err
+	}
+	if err := partition.CheckWritable(topic.Name, topic.Mirror); err != nil {
+		return nil, wire.Errorf(kerr.PolicyViolation, "%s", err)
 	}
 	values, err := c.h.topicLayers(c.image, topic).TopicValues()
 	if err != nil {

@@ -24,6 +24,8 @@ func sentinelCodes() []sentinelCode {
 		{partition.ErrFencedLeaderEpoch, kerr.FencedLeaderEpoch},
 		{partition.ErrUnknownLeaderEpoch, kerr.UnknownLeaderEpoch},
 		{partition.ErrNotEnoughReplicas, kerr.NotEnoughReplicas},
+		{partition.ErrMirrored, kerr.PolicyViolation},
+		{partition.ErrHeld, kerr.NotEnoughReplicas}, // which all clients retry
 		{partition.ErrOffsetNotAvailable, kerr.OffsetNotAvailable},
 		{partition.ErrOffline, kerr.KafkaStorageError},
 		{partition.ErrRemoteFailed, kerr.KafkaStorageError}, // also for a bad batch or a deadline that it wraps

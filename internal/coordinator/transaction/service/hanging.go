@@ -37,10 +37,11 @@ func (c *Coordinator) watchHanging(ctx context.Context) {
 }
 
 // openTransactions yields the open transactions of each partition that this node leads and that has any.
+// Those of a read-only topic are its source's.
 func (c *Coordinator) openTransactions(yield func(model.TopicPartition, []storage.OpenTxn) bool) {
 	var open []storage.OpenTxn
 	for p := range c.relay.Partitions.All() {
-		if open = p.OpenTransactions(open[:0]); len(open) > 0 && !yield(p.Name(), open) {
+		if open = p.OpenTransactions(open[:0]); len(open) > 0 && !p.State().ReadOnly() && !yield(p.Name(), open) {
 			return
 		}
 	}

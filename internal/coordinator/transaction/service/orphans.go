@@ -47,7 +47,7 @@ func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done b
 			continue
 		}
 		topic := image.Topics.ByID(p.TopicID())
-		if topic == nil {
+		if topic == nil || topic.ReadOnly() { // a mirrored transaction is its source's to end
 			continue
 		}
 		for _, t := range open {

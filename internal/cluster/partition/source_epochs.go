@@ -1,0 +1,67 @@
+package partition
+
+import (
+	"math"
+	"slices"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/controller"
+)
+
+// A consumer that moves here from a mirror's source asks where the source's epoch of its last record ends (KIP-320). Our own
+// history would put that at the log's start, and the consumer would read everything again.
+
+// openEnd is the end of an epoch that the source may still extend. No consumer is beyond it, so none goes back.
+const openEnd = model.Offset(math.MaxInt64)
+
+// ConsumerEpochEnd is EpochEnd for consumers, who may name an epoch of the topic's source.
+func (p *Partition) ConsumerEpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, error) {
+	if err := p.check(known); err != nil {
+		return storage.EpochEnd{}, err
+	}
+	return p.consumerEpochEnd(asked)
+}
+
+func (p *Partition) consumerEpochEnd(asked model.LeaderEpoch) (storage.EpochEnd, error) {
+	state, own := p.State(), p.epochEnd(asked)
+	if state.Mirror == nil {
+		return own, nil
+	}
+	kept, _ := p.log().EndOf(asked)
+	remote := state.Remote.Epochs
+	theirs, ok := sourceEpochEnd(state.Mirrored, asked, kept == model.NoLeaderEpoch && (len(remote) == 0 || asked < remote[0].Epoch))
+	if theirs.EndOffset == openEnd {
+		switch state.Mirror.Phase {
+		case model.MirrorHeld: // the end is about to be decided
+			return storage.EpochEnd{}, ErrOffsetNotAvailable
+		case model.MirrorPromoted:
+			theirs.EndOffset = state.Mirrored.End
+		case model.MirrorFollowing:
+		}
+	}
+	if ok && theirs.EndOffset >= own.EndOffset {
+		return theirs, nil
+	}
+	return own, nil
+}
+
+// sourceEpochEnd returns where an epoch ends in the source's history; false if the epoch cannot be the source's. beforeOurs
+// says that it is older than all of our own history.
+//
+// Our epochs stay controller.EpochLead above the source's. So one that far above all copied ones is taken for ours.
+func sourceEpochEnd(log *model.MirroredLog, asked model.LeaderEpoch, beforeOurs bool) (storage.EpochEnd, bool) {
+	epochs := log.Epochs
+	near := len(epochs) > 0 && asked-controller.EpochLead < epochs[len(epochs)-1].Epoch
+	if asked < 0 || !near && (!beforeOurs || asked >= log.Floor) {
+		return storage.EpochEnd{}, false
+	}
+	switch next := slices.IndexFunc(epochs, func(e model.EpochStart) bool { return e.Epoch > asked }); {
+	case next < 0:
+		return storage.EpochEnd{Epoch: asked, EndOffset: openEnd}, true
+	case next == 0:
+		return storage.EpochEnd{Epoch: asked, EndOffset: epochs[0].Start}, beforeOurs
+	default:
+		return storage.EpochEnd{Epoch: epochs[next-1].Epoch, EndOffset: epochs[next].Start}, true
+	}
+}
