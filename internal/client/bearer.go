@@ -22,6 +22,8 @@ const (
 	clientSecret = "sasl.oauthbearer.client.credentials.client.secret"
 	tokenScope   = "sasl.oauthbearer.scope"
 	encodeHeader = "sasl.oauthbearer.header.urlencode"
+	// tokenText is chronik's own. Inline writes it in place of a token file.
+	tokenText = "sasl.oauthbearer.token"
 )
 
 const (
@@ -56,10 +58,10 @@ func (s settings) bearer(options settings) (sasl.Mechanism, error) {
 func (s settings) tokenSource(options settings) (func(context.Context) (string, error), error) {
 	at, err := url.Parse(s.get(tokenURL)) // its error would show a password in the address
 	if err == nil && at.Scheme == "file" {
-		return func(context.Context) (string, error) {
-			text, err := readFile(cmp.Or(at.Path, at.Opaque))
-			return strings.TrimSpace(string(text)), err
-		}, nil
+		return func(context.Context) (string, error) { return readToken(at) }, nil
+	}
+	if token := s.get(tokenText); token != "" {
+		return func(context.Context) (string, error) { return token, nil }, nil
 	}
 	if err != nil || at.Scheme != "https" && at.Scheme != "http" || at.Host == "" {
 		return nil, fmt.Errorf("OAUTHBEARER needs %s: an https, http or file URL", tokenURL)
@@ -81,6 +83,11 @@ func (s settings) tokenSource(options settings) (func(context.Context) (string, 
 	}
 	g.web = oauthclient.New(secured, grantTimeout, fileBytesMax)
 	return g.token, nil
+}
+
+func readToken(file *url.URL) (string, error) {
+	text, err := readFile(cmp.Or(file.Path, file.Opaque))
+	return strings.TrimSpace(string(text)), err
 }
 
 // grant gets tokens with the client credentials grant (RFC 6749, 4.4), and caches them for all connections.

@@ -130,13 +130,7 @@ func (s settings) tlsConfig() (_ *tls.Config, dropped []error, _ error) {
 	if s.get(truststoreFile) != "" && s.get(truststoreText) != "" {
 		return nil, nil, fmt.Errorf("%s and %s both name the trusted CAs; leave one of them out", truststoreFile, truststoreText)
 	}
-	trust := certificate.Source{Setting: truststoreText, Text: s.get(truststoreText)}
-	if file := s.get(truststoreFile); file != "" {
-		trust = certificate.Source{Setting: truststoreFile, File: file, StorePassword: s.get(truststorePassword)}
-	} else if file := s.get(kcatCAFile); file != "" && !trust.Given() && !meansSystemCAs(file) {
-		trust = certificate.Source{Setting: kcatCAFile, File: file}
-	}
-	if trust.Given() {
+	if trust := s.truststore(); trust.Given() {
 		trusted, err := trust.Trust()
 		if err != nil {
 			return nil, nil, err
@@ -144,6 +138,17 @@ func (s settings) tlsConfig() (_ *tls.Config, dropped []error, _ error) {
 		c.RootCAs, dropped = trusted.Pool(), trusted.Dropped
 	}
 	return c, dropped, s.configureHostnameCheck(c)
+}
+
+// truststore returns the source of the trusted CAs, which is empty if they are the system's.
+func (s settings) truststore() certificate.Source {
+	if file := s.get(truststoreFile); file != "" {
+		return certificate.Source{Setting: truststoreFile, File: file, StorePassword: s.get(truststorePassword)}
+	}
+	if file := s.get(kcatCAFile); file != "" && s.get(truststoreText) == "" && !meansSystemCAs(file) {
+		return certificate.Source{Setting: kcatCAFile, File: file}
+	}
+	return certificate.Source{Setting: truststoreText, Text: s.get(truststoreText)}
 }
 
 // identity returns the source of the client's certificate and key, which is empty if there is none.

@@ -19,13 +19,9 @@ const (
 
 // login returns the SASL mechanism that sasl.mechanism and sasl.jaas.config describe.
 func (s settings) login() (sasl.Mechanism, error) {
-	options := s.kcatLogin()
-	if line := s.get(jaasLine); line != "" {
-		module, err := jaas.Parse(line)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", jaasLine, err)
-		}
-		options = module.Options
+	options, err := s.loginOptions()
+	if err != nil {
+		return nil, err
 	}
 	// A delegation token is a SCRAM user: its id is the name, and its HMAC the password.
 	user := scram.Auth{User: options["username"], Pass: options["password"], IsToken: strings.EqualFold(options["tokenauth"], "true")}
@@ -49,4 +45,17 @@ func (s settings) login() (sasl.Mechanism, error) {
 			login.Name(), jaasLine, class, kcatUser, kcatPassword)
 	}
 	return login, nil
+}
+
+// loginOptions returns the options of sasl.jaas.config, or their equivalents in kcat's settings.
+func (s settings) loginOptions() (settings, error) {
+	line := s.get(jaasLine)
+	if line == "" {
+		return s.kcatLogin(), nil
+	}
+	module, err := jaas.Parse(line)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", jaasLine, err)
+	}
+	return module.Options, nil
 }

@@ -5,6 +5,7 @@
 //   - settings has the tables of all topic, broker, group and process settings.
 //   - nodeinfo, insight and history are what chronik reports beyond Kafka's APIs, in tagged fields.
 //   - bucketjob carries restores and verifications of the object store in such a field.
+//   - mirrorjob carries the administration of mirrors in such a field.
 //
 // By default a producer's batch is not re-encoded. The disk and the consumer see it as it was sent, with only the base
 // offset and the leader epoch filled in, which its checksum leaves out. A topic's compression.type can have it

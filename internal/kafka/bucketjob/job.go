@@ -5,7 +5,7 @@
 package bucketjob
 
 import (
-	"encoding/json"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,31 +84,21 @@ type Progress struct {
 func (q Question) Request() *kmsg.UpdateFeaturesRequest {
 	r := kmsg.NewPtrUpdateFeaturesRequest()
 	r.TimeoutMillis = int32(PollWait.Milliseconds())
-	put(&r.UnknownTags, q)
+	wire.PutJSON(&r.UnknownTags, tag, q)
 	return r
 }
 
 // Asked returns the question in a request. ok is false if there is none. A malformed question is the zero value.
 func Asked(r *kmsg.UpdateFeaturesRequest) (q Question, ok bool) {
-	text, ok := wire.Tagged(&r.UnknownTags, tag)
-	if len(text) > questionBytesMax || json.Unmarshal(text, &q) != nil {
-		q = Question{}
-	}
+	q, ok, _ = wire.TaggedJSON[Question](&r.UnknownTags, tag, questionBytesMax)
 	return q, ok && len(r.FeatureUpdates) == 0
 }
 
 // Put puts the answer into a response.
-func (a Answer) Put(resp *kmsg.UpdateFeaturesResponse) { put(&resp.UnknownTags, a) }
+func (a Answer) Put(resp *kmsg.UpdateFeaturesResponse) { wire.PutJSON(&resp.UnknownTags, tag, a) }
 
 // Answered returns the answer in a response. ok is false if there is none, or it is malformed.
 func Answered(resp *kmsg.UpdateFeaturesResponse) (a Answer, ok bool) {
-	text, _ := wire.Tagged(&resp.UnknownTags, tag)
-	ok = json.Unmarshal(text, &a) == nil
+	a, _, ok = wire.TaggedJSON[Answer](&resp.UnknownTags, tag, math.MaxInt)
 	return a, ok
-}
-
-func put(tags *kmsg.Tags, value any) {
-	if text, err := json.Marshal(value); err == nil {
-		tags.Set(tag, text)
-	}
 }

@@ -95,6 +95,9 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "The format of the node's log; auto is text on a terminal and JSON elsewhere."},
 	{Name: "log.level", Type: String, Default: "info", rule: oneOf("debug", "info", "warn", "error"),
 		Doc: "The minimum level of the node's log."},
+	{Name: "mirror.secret.key", Type: Password, Null: true, Sensitive: true,
+		Doc: "A secret that encrypts the logins of mirrors in the metadata. Without it, a mirror's source can have no password, token or " +
+			"client key. Use the same value on all nodes."},
 	{Name: "peers", Type: List, Default: "",
 		Doc: "The other nodes of the cluster, as id@host:port,id@host:port, with the ports of their raft.addr. " +
 			"It makes this node part of a cluster, as the command raft-cluster does."},

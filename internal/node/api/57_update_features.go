@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
@@ -15,7 +16,8 @@ import (
 // or only says whether that is possible, and why not. All features in the request are
 // updated, or none. transaction.version, group.version, share.version and streams.version
 // follow from metadata.version: the level that each has is accepted, and another one refused
-// with what to do. A tagged field of chronik's restores the cluster or verifies its bucket instead.
+// with what to do. Tagged fields of chronik's restore the cluster, verify its bucket, or
+// administer mirrors instead.
 // Versions: v1 upgrade types and validation only; v2 without a result for each feature.
 // Divergence: there are no other features. The levels of metadata.version have Kafka's
 // numbers, but stand for versions of chronik's own records. It is not lowered if the records
@@ -24,6 +26,9 @@ import (
 func (h *Handler) updateFeatures(ctx context.Context, c call, r *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
 	if q, ok := bucketjob.Asked(r); ok {
 		return c.bucketJob(ctx, q), nil
+	}
+	if q, ok := mirrorjob.Asked(r); ok {
+		return c.mirrorJob(ctx, q), nil
 	}
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
 	defer cancel()

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/security/acl"
@@ -45,6 +46,9 @@ func (c call) checkRequestRights(kreq kmsg.Request) error {
 	case *kmsg.UpdateFeaturesRequest:
 		if q, ok := bucketjob.Asked(r); ok && q.Job != "" { // only the client that has started the job knows its id
 			return nil
+		}
+		if _, both := bucketjob.Asked(r); !both && mirrorjob.OnlyDescribes(r) {
+			return c.require(acl.Describe, acl.Cluster, acl.ClusterName)
 		}
 	case *kmsg.AddPartitionsToTxnRequest:
 		if r.Version >= addPartitionsBatchedSince { // in Kafka only brokers send these

@@ -11,8 +11,9 @@ import (
 	"github.com/chronik/chronik/internal/node/change"
 )
 
-// bucketJobsNote is for the rule of UpdateFeatures.
-const bucketJobsNote = "also for chronik's tagged field, which restores the cluster and verifies its bucket"
+// jobsNote is for the rule of UpdateFeatures.
+const jobsNote = "also for chronik's tagged fields, which restore the cluster, verify its bucket and administer mirrors; " +
+	"DESCRIBE for the status of mirrors"
 
 // BucketJobs restores the cluster and verifies its bucket. Errors of type *wire.Error are for the client.
 type BucketJobs interface {

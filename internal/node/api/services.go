@@ -53,6 +53,7 @@ type Services struct {
 	ShareStates  ShareStates
 	Shares       *share.Manager
 	BucketJobs   BucketJobs
+	MirrorJobs   MirrorJobs
 	// InternalTopics are the coordinators' topics. CreateInternalTopic creates one of them.
 	InternalTopics      []coordinator.Topic
 	CreateInternalTopic func(context.Context, *coordinator.Topic) error

@@ -109,7 +109,7 @@ func apiTable() []entry {
 		{50, "DescribeUserScramCredentials", 0, 0, 0, inOrder((*Handler).describeUserSCRAMCredentials), needs(onCluster(acl.Describe))},
 		{51, "AlterUserScramCredentials", 0, 0, 0, inOrder((*Handler).alterUserSCRAMCredentials), needs(onCluster(acl.Alter))},
 		{55, "DescribeQuorum", 0, 2, 0, inOrder((*Handler).describeQuorum), needs(onCluster(acl.Describe))},
-		{57, "UpdateFeatures", 0, 2, 0, inOrder((*Handler).updateFeatures), needs(onCluster(acl.Alter)).noting(bucketJobsNote)},
+		{57, "UpdateFeatures", 0, 2, 0, inOrder((*Handler).updateFeatures), needs(onCluster(acl.Alter)).noting(jobsNote)},
 		{60, "DescribeCluster", 0, 2, 0, inOrder((*Handler).describeCluster), anybody().
 			noting("for chronik's tagged field, DESCRIBE on the CLUSTER and on what it names")},
 		{61, "DescribeProducers", 0, 0, 0, inOrder((*Handler).describeProducers), each(onTopic(acl.Read))},

@@ -56,6 +56,7 @@ const (
 	Feature     ResourceType = "feature"
 	User        ResourceType = "user"
 	QuotaEntity ResourceType = "entity"
+	Mirror      ResourceType = "mirror"
 )
 
 // Resource is the thing that was changed.

@@ -48,7 +48,7 @@ func (r Resource) allowed(op acl.Operation, allows Rights) bool {
 			}
 		}
 		return true
-	case Cluster, Broker, Node, Feature, User, QuotaEntity:
+	case Cluster, Broker, Node, Feature, User, QuotaEntity, Mirror:
 		return allows(op, acl.Cluster, acl.ClusterName)
 	}
 	return false

@@ -47,6 +47,8 @@ type Config struct {
 	Tokens     credential.TokenConfig
 	Quotas     quota.Config
 	Audit      audit.Config
+	// MirrorSecretKey encrypts the logins of mirrors; "" if there is none.
+	MirrorSecretKey string
 	// Limits bounds what clients can make the server hold.
 	Limits  server.Limits
 	Sockets Sockets

@@ -10,7 +10,7 @@ import (
 
 // HasSecrets reports whether the node will have keys, passwords or tokens in its memory.
 func (c *Config) HasSecrets() bool {
-	return c.Remote.hasSecrets() ||
+	return c.Remote.hasSecrets() || c.MirrorSecretKey != "" ||
 		c.Tokens.Enabled() || c.Admin.TLS != nil || c.Admin.TokenFile != "" || c.Cluster != nil && c.Cluster.TLS != nil ||
 		slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.TLS != nil || l.SASL != nil })
 }

@@ -1,0 +1,122 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sasl/aws"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/platform/bounded"
+	"github.com/chronik/chronik/internal/security/sasl/jaas"
+)
+
+const (
+	protocol     = "security.protocol"
+	mechanism    = "sasl.mechanism"
+	iamMechanism = "AWS_MSK_IAM"
+	// The keys have the same names in a login as in AWS's credentials file.
+	accessKey    = "aws_access_key_id"
+	secretKey    = "aws_secret_access_key"
+	sessionToken = "aws_session_token"
+
+	credentialsBytesMax = 1 << 20
+)
+
+// usesIAM also accepts a file for IAM by OAUTHBEARER, since MSK offers both mechanisms at the same port.
+func usesIAM(values map[string]string) bool {
+	return strings.EqualFold(strings.TrimSpace(values[mechanism]), iamMechanism) ||
+		strings.Contains(values["sasl.login.callback.handler.class"], "IAMOAuthBearerLoginCallbackHandler")
+}
+
+// withoutIAM returns the settings of the connection alone. A signature can be replayed, so it needs TLS.
+func withoutIAM(values map[string]string) (map[string]string, error) {
+	if !strings.EqualFold(strings.TrimSpace(values[protocol]), "SASL_SSL") {
+		return nil, fmt.Errorf("%s needs %s=SASL_SSL", iamMechanism, protocol)
+	}
+	rest := maps.Clone(values)
+	rest[protocol] = "SSL"
+	for _, name := range []string{mechanism, accessKey, secretKey, sessionToken} {
+		delete(rest, name)
+	}
+	return rest, nil
+}
+
+func inlineIAM(values map[string]string, getenv func(string) string) (mirrorjob.Login, error) {
+	rest, err := withoutIAM(values)
+	if err != nil {
+		return nil, err
+	}
+	login, err := client.Inline(rest)
+	if err != nil {
+		return nil, err
+	}
+	var module jaas.Module
+	if line := strings.TrimSpace(values["sasl.jaas.config"]); line != "" {
+		if module, err = jaas.Parse(line); err != nil {
+			return nil, fmt.Errorf("sasl.jaas.config: %w", err)
+		}
+	}
+	if module.Options["awsRoleArn"] != "" {
+		return nil, errors.New("a mirror assumes no role: leave awsRoleArn out, and use the keys of a user that may read the source")
+	}
+	keys, err := findKeys(module.Options["awsProfileName"], getenv)
+	if err != nil {
+		return nil, err
+	}
+	login[protocol], login[mechanism] = "SASL_SSL", iamMechanism
+	login[accessKey], login[secretKey], login[sessionToken] = keys[accessKey], keys[secretKey], keys[sessionToken]
+	return login, nil
+}
+
+// findKeys looks where AWS's tools do, but only in the environment and the credentials file. A named profile comes first.
+func findKeys(profile string, getenv func(string) string) (map[string]string, error) {
+	keys := map[string]string{}
+	for _, name := range []string{accessKey, secretKey, sessionToken} {
+		keys[name] = getenv(strings.ToUpper(name))
+	}
+	if profile == "" && keys[accessKey] != "" && keys[secretKey] != "" {
+		return keys, nil
+	}
+	profile = cmp.Or(profile, getenv("AWS_PROFILE"), "default")
+	path := cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(cmp.Or(getenv("HOME"), getenv("USERPROFILE")), ".aws", "credentials"))
+	text, err := bounded.ReadFile(path, credentialsBytesMax)
+	if keys = section(string(text), profile); err == nil && keys[accessKey] != "" && keys[secretKey] != "" {
+		return keys, nil
+	}
+	return nil, fmt.Errorf("%s needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write them into the profile %q of %s (%w)",
+		iamMechanism, profile, path, cmp.Or(err, errors.New("it has none")))
+}
+
+// section returns the values in one section of an INI file.
+func section(text, wanted string) map[string]string {
+	values, inside := map[string]string{}, false
+	for line := range strings.Lines(text) {
+		if header, ok := strings.CutPrefix(strings.TrimSpace(line), "["); ok {
+			name, _, _ := strings.Cut(header, "]")
+			inside = strings.TrimSpace(name) == wanted
+		} else if name, value, ok := strings.Cut(line, "="); ok && inside {
+			values[strings.ToLower(strings.TrimSpace(name))] = strings.TrimSpace(value)
+		}
+	}
+	return values
+}
+
+func iamOptions(login mirrorjob.Login) (client.Options, error) {
+	rest, err := withoutIAM(login)
+	if err != nil {
+		return client.Options{}, err
+	}
+	if login[accessKey] == "" || login[secretKey] == "" {
+		return client.Options{}, fmt.Errorf("%s needs %s and %s", iamMechanism, accessKey, secretKey)
+	}
+	o, err := client.InlinedOptions(rest)
+	keys := aws.Auth{AccessKey: login[accessKey], SecretKey: login[secretKey], SessionToken: login[sessionToken], UserAgent: ClientID}
+	o.SASL = keys.AsManagedStreamingIAMMechanism()
+	return o, err
+}

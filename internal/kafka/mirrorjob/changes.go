@@ -1,0 +1,107 @@
+package mirrorjob
+
+import (
+	"maps"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// Create creates a mirror. It succeeds if the mirror exists with the same spec.
+type Create struct {
+	Spec model.MirrorSpec `json:"spec"`
+	// Adopt has topics that exist here, and that follow the source from now on.
+	Adopt []Adopted `json:"adopt,omitempty"`
+}
+
+// Adopted is a topic whose log begins like the source's.
+type Adopted struct {
+	Topic string `json:"topic"`
+	// Ends has, for each partition, the offset below which both logs are equal. The records from there on are cut.
+	Ends []model.Offset `json:"ends"`
+	// Epochs has, for each partition, the source's leader epochs of the records that stay. It may be empty.
+	Epochs [][]model.EpochStart `json:"epochs,omitempty"`
+}
+
+// CreateResult says what a new mirror has begun with.
+type CreateResult struct {
+	SourceID   string `json:"source_cluster_id"`
+	Topics     int    `json:"topics"`
+	Partitions int    `json:"partitions"`
+	// LeftOut has the matching topics that are not mirrored.
+	LeftOut []LeftOut `json:"left_out,omitempty"`
+}
+
+// Update changes a mirror. A field that is nil stays as it is.
+type Update struct {
+	Source            []string  `json:"source,omitempty"`
+	Topics            *[]string `json:"topics,omitempty"`
+	ExcludedTopics    *[]string `json:"excluded_topics,omitempty"`
+	Groups            *[]string `json:"groups,omitempty"`
+	ExcludedGroups    *[]string `json:"excluded_groups,omitempty"`
+	ReplicationFactor *int16    `json:"replication_factor,omitempty"`
+	// Set adds overrides of topic settings, and Unset removes some.
+	Set        map[string]string `json:"set,omitempty"`
+	Unset      []string          `json:"unset,omitempty"`
+	NoACLs     *bool             `json:"no_acls,omitempty"`
+	NoQuotas   *bool             `json:"no_quotas,omitempty"`
+	SkipGaps   *bool             `json:"skip_gaps,omitempty"`
+	Rate       *int64            `json:"rate,omitempty"`
+	IntervalMs *int64            `json:"interval_ms,omitempty"`
+	Paused     *bool             `json:"paused,omitempty"`
+	// NewLogin replaces the login with the question's.
+	NewLogin bool `json:"new_login,omitempty"`
+}
+
+// ReplacesLogin reports whether the question's login replaces the stored one. New servers always do that, so that nobody
+// can have a stored secret sent to a server of their choice.
+func (u Update) ReplacesLogin() bool { return u.NewLogin || len(u.Source) > 0 }
+
+// Apply returns the spec with the changes.
+func (u Update) Apply(s model.MirrorSpec) model.MirrorSpec {
+	if len(u.Source) > 0 {
+		s.Source = u.Source
+	}
+	replace(&s.Topics, u.Topics)
+	replace(&s.ExcludedTopics, u.ExcludedTopics)
+	replace(&s.Groups, u.Groups)
+	replace(&s.ExcludedGroups, u.ExcludedGroups)
+	replace(&s.ReplicationFactor, u.ReplicationFactor)
+	replace(&s.NoACLs, u.NoACLs)
+	replace(&s.NoQuotas, u.NoQuotas)
+	replace(&s.SkipGaps, u.SkipGaps)
+	replace(&s.Rate, u.Rate)
+	replace(&s.IntervalMs, u.IntervalMs)
+	replace(&s.Paused, u.Paused)
+	if len(u.Set)+len(u.Unset) > 0 {
+		settings := map[string]string{}
+		maps.Copy(settings, s.Settings)
+		maps.Copy(settings, u.Set)
+		for _, name := range u.Unset {
+			delete(settings, name)
+		}
+		s.Settings = settings
+	}
+	return s
+}
+
+func replace[T any](field, with *T) {
+	if with != nil {
+		*field = *with
+	}
+}
+
+// Resume ends a pause, and lets halted partitions try again.
+type Resume struct {
+	// SkipGaps lets each halted partition pass one gap.
+	SkipGaps bool `json:"skip_gaps,omitempty"`
+}
+
+// Delete deletes a mirror. Its topics stay.
+type Delete struct{}
+
+// Hold stops writes to promoted topics of a mirror, so that they can change sides again.
+type Hold struct {
+	Topics []string `json:"topics"`
+	// Release makes the topics writable again instead.
+	Release bool `json:"release,omitempty"`
+}

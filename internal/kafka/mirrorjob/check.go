@@ -1,0 +1,63 @@
+package mirrorjob
+
+import "github.com/chronik/chronik/internal/kafka/model"
+
+// Check asks what a mirror with a spec would need. It changes nothing on either side.
+type Check struct {
+	Spec model.MirrorSpec `json:"spec"`
+}
+
+// CheckResult says what a move needs.
+type CheckResult struct {
+	SourceID string `json:"source_cluster_id"`
+	// Release is guessed from the versions of the source's APIs.
+	Release string         `json:"release"`
+	Brokers int            `json:"brokers"`
+	Topics  []CheckedTopic `json:"topics"`
+	Groups  int            `json:"groups"`
+	// Bytes is the size of one copy of the topics. NeededBytes is what all replicas take here, and FreeBytes what the
+	// disks have; -1 if that is not known.
+	Bytes       int64 `json:"bytes"`
+	NeededBytes int64 `json:"needed_bytes"`
+	FreeBytes   int64 `json:"free_bytes"`
+	// ReadRate is the measured rate of one node, and WriteRate that of the source's producers, in bytes per second.
+	ReadRate  int64 `json:"read_rate"`
+	WriteRate int64 `json:"write_rate"`
+	// Seconds is how long the first copy takes at these rates; -1 if that is not known, or it would not end.
+	Seconds  int64     `json:"seconds"`
+	Findings []Finding `json:"findings"`
+}
+
+// CheckedTopic is a topic that would be mirrored.
+type CheckedTopic struct {
+	Name              string `json:"name"`
+	Partitions        int    `json:"partitions"`
+	ReplicationFactor int    `json:"replication_factor"`
+	Offsets           int64  `json:"offsets"`
+	Bytes             int64  `json:"bytes"`
+	// Estimated is set if Bytes comes from a sample of the records.
+	Estimated bool `json:"estimated"`
+	// Written counts the offsets that were added during the check.
+	Written int64 `json:"written"`
+}
+
+// Severity says how a finding bears on the move.
+type Severity string
+
+// The severities.
+const (
+	Problem Severity = "problem" // something would not be mirrored, or would fail
+	Warning Severity = "warning" // something has to be done by hand, or could not be checked
+	Note    Severity = "note"
+)
+
+// Finding is one result of a check.
+type Finding struct {
+	Severity Severity `json:"severity"`
+	// Kind is one of cluster, size, rights, format, settings, writers and left-out.
+	Kind string `json:"kind"`
+	Text string `json:"text"`
+	// Names has the topics, groups, users or producers that the finding is about.
+	Names  []string `json:"names,omitempty"`
+	Remedy string   `json:"remedy,omitempty"`
+}

@@ -1,0 +1,100 @@
+// Package mirrorjob defines what a client can ask a cluster about its mirrors. Each question starts a job on the active
+// controller, which the client polls. Questions and answers are JSON, in a tagged field of an UpdateFeatures request
+// without updates, which changes nothing in Kafka and in older nodes.
+//
+// Another node answers NOT_CONTROLLER, and a node that does not know a job RESOURCE_NOT_FOUND. The client then asks its
+// question again, so every job must be safe to repeat.
+package mirrorjob
+
+import (
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/wire"
+)
+
+const (
+	tag = 10_036
+	// QuestionBytesMax has room for a truststore, and for the ends of 100,000 adopted partitions.
+	QuestionBytesMax = 8 << 20
+	// describeBytesMax bounds what is decoded for a client that may lack all rights.
+	describeBytesMax = 4 << 10
+)
+
+// PollWait is how long a node delays the answer for a job that has not ended.
+const PollWait = 500 * time.Millisecond
+
+// Question starts a job or polls one.
+type Question struct {
+	// Job is the id of a job to poll. It is random, and the other fields are then ignored.
+	Job string `json:"job,omitempty"`
+	// Mirror is the mirror's name. Check has none, and Status may have none.
+	Mirror string `json:"mirror,omitempty"`
+	// Login goes with Check, Create and Update. No other field may hold a secret, since all others are audited.
+	Login Login `json:"login,omitempty"`
+
+	// Exactly one of these is set.
+	Check  *Check  `json:"check,omitempty"`
+	Create *Create `json:"create,omitempty"`
+	Update *Update `json:"update,omitempty"`
+	Resume *Resume `json:"resume,omitempty"`
+	Delete *Delete `json:"delete,omitempty"`
+	Hold   *Hold   `json:"hold,omitempty"`
+	Status *Status `json:"status,omitempty"`
+}
+
+// Answer is the state of a job. A job that has failed is answered with the response's error instead.
+type Answer struct {
+	Job      string   `json:"job"`
+	Progress Progress `json:"progress"`
+	// Done is set once the job has succeeded. The field for its kind, if there is one, then has the result.
+	Done   bool          `json:"done,omitempty"`
+	Check  *CheckResult  `json:"check,omitempty"`
+	Create *CreateResult `json:"create,omitempty"`
+	Status *StatusResult `json:"status,omitempty"`
+}
+
+// Progress is how far a job is in its current step. A Total of 0 is unknown.
+type Progress struct {
+	Step  string `json:"step"`
+	Done  int64  `json:"done"`
+	Total int64  `json:"total"`
+}
+
+// Login has the client settings for the source, as source.Resolve returns them. Without any, there is no TLS and no SASL.
+type Login map[string]string
+
+// String leaves the settings out.
+func (Login) String() string { return "(login)" }
+
+// Request returns a request that asks the question.
+func (q Question) Request() *kmsg.UpdateFeaturesRequest {
+	r := kmsg.NewPtrUpdateFeaturesRequest()
+	r.TimeoutMillis = int32(PollWait.Milliseconds())
+	wire.PutJSON(&r.UnknownTags, tag, q)
+	return r
+}
+
+// Asked returns the question in a request. ok is false if there is none. A malformed question is the zero value.
+func Asked(r *kmsg.UpdateFeaturesRequest) (q Question, ok bool) {
+	q, ok, _ = wire.TaggedJSON[Question](&r.UnknownTags, tag, QuestionBytesMax)
+	return q, ok && len(r.FeatureUpdates) == 0
+}
+
+// OnlyDescribes reports whether a request asks for the status or polls a job, and nothing else.
+func OnlyDescribes(r *kmsg.UpdateFeaturesRequest) bool {
+	q, _, _ := wire.TaggedJSON[Question](&r.UnknownTags, tag, describeBytesMax)
+	verb, _ := q.Verb()
+	return len(r.FeatureUpdates) == 0 && (q.Job != "" || verb == "status")
+}
+
+// Put puts the answer into a response.
+func (a Answer) Put(resp *kmsg.UpdateFeaturesResponse) { wire.PutJSON(&resp.UnknownTags, tag, a) }
+
+// Answered returns the answer in a response. ok is false if there is none, or it is malformed.
+func Answered(resp *kmsg.UpdateFeaturesResponse) (a Answer, ok bool) {
+	a, _, ok = wire.TaggedJSON[Answer](&resp.UnknownTags, tag, math.MaxInt)
+	return a, ok
+}

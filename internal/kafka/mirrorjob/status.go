@@ -1,0 +1,113 @@
+package mirrorjob
+
+import (
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// Status asks for the state of one mirror, or of all if the question names none.
+type Status struct {
+	// Brief asks only for what the metadata has: no node and no source is asked, and offsets are NoOffset.
+	Brief bool `json:"brief,omitempty"`
+}
+
+// StatusResult has mirrors in the order of their names.
+type StatusResult struct {
+	Mirrors []MirrorStatus `json:"mirrors"`
+}
+
+// MirrorStatus is the state of a mirror.
+type MirrorStatus struct {
+	Name     string           `json:"name"`
+	Spec     model.MirrorSpec `json:"spec"`
+	SourceID string           `json:"source_cluster_id"`
+	Created  time.Time        `json:"created"`
+	// Topics is in the order of their names.
+	Topics []TopicStatus `json:"topics"`
+	// Synced is when topics and groups were last compared with the source's; zero if this controller has not done so yet.
+	Synced time.Time `json:"synced,omitzero"`
+	// Checkpoint is when the source had the state that a failover goes back to; zero if there is none.
+	Checkpoint           time.Time `json:"checkpoint,omitzero"`
+	CheckpointAgeSeconds float64   `json:"checkpoint_age_seconds,omitempty"`
+	// Groups counts those whose offsets are copied. MovedGroups have moved here for good.
+	Groups        int       `json:"groups"`
+	MovedGroups   []string  `json:"moved_groups,omitempty"`
+	LeftOutGroups []LeftOut `json:"left_out_groups,omitempty"`
+	// LeftOut is what else does not come along.
+	LeftOut []LeftOut `json:"left_out,omitempty"`
+	// Errors has what fails at present, apart from single partitions.
+	Errors []string `json:"errors,omitempty"`
+}
+
+// LeftOut is something of the source that is not copied.
+type LeftOut struct {
+	// Kind is a noun, such as topic, group, setting, acl, quota or user.
+	Kind   string `json:"kind"`
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+// TopicStatus is the state of a topic that is or was mirrored.
+type TopicStatus struct {
+	Name string `json:"name"`
+	// Phase is the text of a model.MirrorPhase. All partitions have the same.
+	Phase      string            `json:"phase"`
+	Since      time.Time         `json:"since,omitzero"`
+	Partitions []PartitionStatus `json:"partitions"`
+}
+
+// PartitionStatus is the state of a partition. An offset that is not known is NoOffset.
+type PartitionStatus struct {
+	Partition     model.Partition `json:"partition"`
+	Start         model.Offset    `json:"start"`
+	HighWatermark model.Offset    `json:"high_watermark"`
+	SourceEnd     model.Offset    `json:"source_end"`
+	// LagRecords is -1 if it is not known.
+	LagRecords int64   `json:"lag_records"`
+	LagSeconds float64 `json:"lag_seconds"`
+	// Halt and Notice are those of model.MirroredLog. Error is a failure that is retried.
+	Halt   string `json:"halt,omitempty"`
+	Notice string `json:"notice,omitempty"`
+	Error  string `json:"error,omitempty"`
+	// End is where the source's records end in a promoted partition, and Epochs has their leader epochs at the source.
+	End    model.Offset       `json:"end"`
+	Epochs []model.EpochStart `json:"source_epochs,omitempty"`
+	// WrittenAtSource counts the offsets that the source has written since the promotion. They are not copied.
+	WrittenAtSource int64 `json:"written_at_source,omitempty"`
+}
+
+// Summary adds up partitions.
+type Summary struct {
+	Partitions int
+	// Following counts the partitions that are copied, and Unknown those of them whose lag is not known.
+	Following, Unknown, Halted, Failing int
+	LagRecords, WrittenAtSource         int64
+	// LagSeconds is the greatest.
+	LagSeconds float64
+}
+
+// Summarize adds up the partitions of topics.
+func Summarize(topics ...TopicStatus) (s Summary) {
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			s.Partitions++
+			s.WrittenAtSource += p.WrittenAtSource
+			if t.Phase != model.MirrorFollowing.String() {
+				continue
+			}
+			s.Following++
+			s.LagRecords += max(p.LagRecords, 0)
+			s.LagSeconds = max(s.LagSeconds, p.LagSeconds)
+			if p.LagRecords < 0 {
+				s.Unknown++
+			}
+			if p.Halt != "" {
+				s.Halted++
+			} else if p.Error != "" {
+				s.Failing++
+			}
+		}
+	}
+	return s
+}

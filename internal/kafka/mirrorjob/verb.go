@@ -1,0 +1,18 @@
+package mirrorjob
+
+import "encoding/json"
+
+// Verb returns the JSON name of the job that a question asks for, and the job's arguments by their JSON names. They hold
+// no secret. The verb is "" unless there is exactly one job.
+func (q Question) Verb() (verb string, arguments map[string]json.RawMessage) {
+	q.Job, q.Mirror, q.Login = "", "", nil
+	var jobs map[string]map[string]json.RawMessage
+	text, err := json.Marshal(q)
+	if err != nil || json.Unmarshal(text, &jobs) != nil || len(jobs) != 1 {
+		return "", nil
+	}
+	for verb, arguments = range jobs {
+		break
+	}
+	return verb, arguments
+}
