@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/doctor"
 	"github.com/chronik/chronik/internal/tools/cli/group"
 	"github.com/chronik/chronik/internal/tools/cli/logfile"
+	"github.com/chronik/chronik/internal/tools/cli/mirror"
 	"github.com/chronik/chronik/internal/tools/cli/node"
 	"github.com/chronik/chronik/internal/tools/cli/profile"
 	"github.com/chronik/chronik/internal/tools/cli/topic"
@@ -42,6 +43,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	env.AddFlags(root)
 	root.AddCommand(topic.Command(env), group.Command(env))
 	root.AddCommand(backup.Commands(env)...)
+	root.AddCommand(mirror.Command(env))
 	root.AddCommand(cluster.Command(env), node.Command(env), logfile.Command(env))
 	root.AddCommand(access.Commands(env)...)
 	root.AddCommand(txn.Command(env), profile.Command(env), cheat.Command(env))

@@ -1,0 +1,93 @@
+package mirror
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const checkDescription = `Say what a mirror with these flags would need: the sizes against this cluster's disks, the time
+of the first copy, missing rights, old message formats, settings and features that differ, who
+is writing, and what will not come along.
+
+It changes nothing. This cluster's controller asks the source, and reads its records for a few
+seconds to measure the rate. The exit code is 1 if it finds a problem.`
+
+func checkCommand(env *cli.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "check", Short: "Say what a move from another cluster needs", Long: checkDescription,
+		Example: "  chronik mirror check --source $KAFKA\n  chronik mirror check --source-config cloud.properties --topics 'invoices.*'",
+		Args:    cobra.NoArgs,
+	}
+	flags := addSpecFlags(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		spec, login, err := flags.parseNew()
+		if err != nil {
+			return err
+		}
+		r, err := run(cmd, env, func(c mirrorclient.Client) (*mirrorjob.CheckResult, error) {
+			return c.Check(cmd.Context(), mirrorjob.Check{Spec: spec}, login)
+		})
+		if err != nil {
+			return err
+		}
+		if err := env.Print(r, func(p *cli.Page) { checkPage(p, r) }); err != nil || countOf(r, mirrorjob.Problem) == 0 {
+			return err
+		}
+		return cli.Exit(1)
+	}
+	return c
+}
+
+func countOf(r *mirrorjob.CheckResult, severity mirrorjob.Severity) (n int) {
+	for _, f := range r.Findings {
+		if f.Severity == severity {
+			n++
+		}
+	}
+	return n
+}
+
+func checkPage(p *cli.Page, r *mirrorjob.CheckResult) {
+	size := func(n int64) string {
+		if n < 0 {
+			return "unknown"
+		}
+		return printable.Bytes(n)
+	}
+	p.Field("Source", fmt.Sprintf("%s, cluster %s, brokers: %d", r.Release, r.SourceID, r.Brokers))
+	p.Field("To copy", fmt.Sprintf("%s; topics: %d, groups: %d", size(r.Bytes), len(r.Topics), r.Groups))
+	p.Field("Disks here", fmt.Sprintf("%s needed with replicas, %s free", size(r.NeededBytes), size(r.FreeBytes)))
+	if r.Seconds < 0 {
+		p.Field("First copy", "unknown")
+	} else {
+		p.Field("First copy", "about "+seconds(float64(max(r.Seconds, 1))))
+	}
+	p.Field("Rates", fmt.Sprintf("one node reads %s/s, producers write %s/s", size(r.ReadRate), size(r.WriteRate)))
+	rows := p.Table("topic", "partitions", "replicas", "offsets", "size", "written")
+	for _, t := range r.Topics {
+		bytes := size(t.Bytes)
+		if t.Estimated {
+			bytes = "~" + bytes
+		}
+		rows.Row(t.Name, t.Partitions, t.ReplicationFactor, t.Offsets, bytes, t.Written)
+	}
+	labels := map[mirrorjob.Severity]any{mirrorjob.Problem: cli.Bad("Problem:"), mirrorjob.Warning: cli.Warn("Warning:"), mirrorjob.Note: "Note:"}
+	for _, f := range r.Findings {
+		p.Line("%s %s", labels[f.Severity], strings.TrimSuffix(f.Text+": "+some(f.Names), ": "))
+		if f.Remedy != "" {
+			p.Line("  Remedy: %s", f.Remedy)
+		}
+	}
+	summary := cli.Good
+	if countOf(r, mirrorjob.Problem) > 0 {
+		summary = cli.Bad
+	}
+	p.Line("%s", summary(fmt.Sprintf("Problems: %d, warnings: %d. Nothing was changed.", countOf(r, mirrorjob.Problem), countOf(r, mirrorjob.Warning))))
+}

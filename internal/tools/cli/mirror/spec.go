@@ -1,0 +1,150 @@
+package mirror
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/source"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+// The range of --interval.
+const intervalMin, intervalMax = 10 * time.Millisecond, time.Hour
+
+// specFlags are the flags that describe a mirror, for check, create and update.
+type specFlags struct {
+	set      *pflag.FlagSet
+	spec     model.MirrorSpec
+	file     string
+	settings []string
+	interval time.Duration
+}
+
+func addSpecFlags(c *cobra.Command) *specFlags {
+	f := &specFlags{set: c.Flags()}
+	s := &f.spec
+	f.set.StringSliceVar(&s.Source, "source", nil, "`host:port,...` of the source's brokers, as this cluster's nodes reach them")
+	f.set.StringVar(&f.file, "source-config", "", "`file` of Kafka client properties, for the source's brokers, TLS and SASL")
+	f.set.StringSliceVar(&s.Topics, "topics", nil, "copy the topics that match these regular `expressions` (default: all)")
+	f.set.StringSliceVar(&s.ExcludedTopics, "exclude-topics", nil, "leave out the topics that match these regular `expressions`")
+	f.set.StringSliceVar(&s.Groups, "groups", nil, "copy the offsets of the groups that match these regular `expressions` (default: all)")
+	f.set.StringSliceVar(&s.ExcludedGroups, "exclude-groups", nil, "leave out the groups that match these regular `expressions`")
+	f.set.Int16Var(&s.ReplicationFactor, "replication-factor", 0, "`number` of replicas of new topics (default: the source's, if nodes allow)")
+	f.set.StringArrayVar(&f.settings, "set", nil, "`name=value` of a topic setting that overrides the source's; may be repeated")
+	f.set.Int64Var(&s.Rate, "rate", 0, "limit the whole cluster's copying, in `bytes` per second (0: no limit)")
+	f.set.BoolVar(&s.NoACLs, "no-acls", false, "do not copy ACLs")
+	f.set.BoolVar(&s.NoQuotas, "no-quotas", false, "do not copy quotas")
+	return f
+}
+
+// addRunning adds the flags that do not bear on a check.
+func (f *specFlags) addRunning() *specFlags {
+	f.set.BoolVar(&f.spec.SkipGaps, "skip-gaps", false, "go on after records that the source has deleted before they were copied")
+	f.set.DurationVar(&f.interval, "interval", time.Second, "how often groups' offsets are copied and a checkpoint is taken")
+	return f
+}
+
+// parse checks the flags, and reads the source's client file.
+func (f *specFlags) parse() (s model.MirrorSpec, login mirrorjob.Login, err error) {
+	s = f.spec
+	s.Source = client.SplitServers(strings.Join(s.Source, ","))
+	switch {
+	case s.Rate < 0, s.ReplicationFactor < 0:
+		return s, nil, cli.Usagef("--rate and --replication-factor cannot be negative")
+	case f.set.Changed("interval") && (f.interval < intervalMin || f.interval > intervalMax):
+		return s, nil, cli.Usagef("--interval must be from %s to %s", intervalMin, intervalMax)
+	case f.set.Changed("source") && len(s.Source) == 0:
+		return s, nil, cli.Usagef("--source is empty")
+	case f.set.Changed("source-config") && f.file == "":
+		return s, nil, cli.Usagef("--source-config is empty")
+	case f.set.Changed("interval"):
+		s.IntervalMs = f.interval.Milliseconds()
+	}
+	settings, err := cli.ParseSettings(f.settings)
+	if err != nil {
+		return s, nil, err
+	}
+	s.Settings = make(map[string]string, len(settings))
+	for name, value := range settings {
+		s.Settings[name] = *value
+	}
+	login, servers, err := source.Resolve(f.file)
+	if err != nil {
+		return s, nil, fmt.Errorf("--source-config: %w", err)
+	}
+	if len(s.Source) == 0 {
+		s.Source = servers
+	}
+	return s, login, nil
+}
+
+// parseNew is parse for a mirror that does not exist yet.
+func (f *specFlags) parseNew() (model.MirrorSpec, mirrorjob.Login, error) {
+	s, login, err := f.parse()
+	switch {
+	case err != nil:
+	case len(s.Source) == 0:
+		err = cli.Usagef("name the source: with --source, or with bootstrap.servers in --source-config")
+	case f.set.Changed("topics") && len(s.Topics) == 0, f.set.Changed("groups") && len(s.Groups) == 0:
+		err = cli.Usagef("--topics or --groups is empty; leave it out to copy all, or write --exclude-groups '.*' for no groups")
+	}
+	return s, login, err
+}
+
+// parseUpdate is parse for the flags that are given.
+func (f *specFlags) parseUpdate() (mirrorjob.Update, mirrorjob.Login, error) {
+	s, login, err := f.parse()
+	list := func(flag string, patterns []string) *[]string { return given(f, flag, append([]string{}, patterns...)) }
+	return mirrorjob.Update{
+		Source: s.Source, NewLogin: f.file != "", Set: s.Settings,
+		Topics: list("topics", s.Topics), ExcludedTopics: list("exclude-topics", s.ExcludedTopics),
+		Groups: list("groups", s.Groups), ExcludedGroups: list("exclude-groups", s.ExcludedGroups),
+		ReplicationFactor: given(f, "replication-factor", s.ReplicationFactor),
+		NoACLs:            given(f, "no-acls", s.NoACLs),
+		NoQuotas:          given(f, "no-quotas", s.NoQuotas),
+		SkipGaps:          given(f, "skip-gaps", s.SkipGaps),
+		Rate:              given(f, "rate", s.Rate),
+		IntervalMs:        given(f, "interval", s.IntervalMs),
+	}, login, err
+}
+
+// given returns nil unless a flag is on the command line.
+func given[T any](f *specFlags, flag string, value T) *T {
+	if !f.set.Changed(flag) {
+		return nil
+	}
+	return &value
+}
+
+// optionsOf returns the flags that stand for a spec, apart from its source.
+func optionsOf(s model.MirrorSpec) string {
+	var words []string
+	add := func(wanted bool, word string) {
+		if wanted {
+			words = append(words, word)
+		}
+	}
+	add(len(s.Topics) > 0, "--topics "+strings.Join(s.Topics, ","))
+	add(len(s.ExcludedTopics) > 0, "--exclude-topics "+strings.Join(s.ExcludedTopics, ","))
+	add(len(s.Groups) > 0, "--groups "+strings.Join(s.Groups, ","))
+	add(len(s.ExcludedGroups) > 0, "--exclude-groups "+strings.Join(s.ExcludedGroups, ","))
+	add(s.ReplicationFactor > 0, fmt.Sprint("--replication-factor ", s.ReplicationFactor))
+	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
+		add(true, "--set "+name+"="+s.Settings[name])
+	}
+	add(s.Rate > 0, fmt.Sprint("--rate ", s.Rate))
+	add(s.IntervalMs > 0, fmt.Sprint("--interval ", time.Duration(s.IntervalMs)*time.Millisecond))
+	add(s.NoACLs, "--no-acls")
+	add(s.NoQuotas, "--no-quotas")
+	add(s.SkipGaps, "--skip-gaps")
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,226 @@
+package mirror
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+func listCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List mirrors with their state and lag", Example: "  chronik mirror list", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			all, err := run(cmd, env, func(c mirrorclient.Client) ([]mirrorjob.MirrorStatus, error) {
+				return c.List(cmd.Context(), mirrorjob.Status{})
+			})
+			if err != nil {
+				return err
+			}
+			type listed struct {
+				Name       string   `json:"name"`
+				Source     []string `json:"source"`
+				State      string   `json:"state"`
+				Topics     int      `json:"topics"`
+				Partitions int      `json:"partitions"`
+				LagRecords int64    `json:"lag_records"`
+				LagSeconds float64  `json:"lag_seconds"`
+			}
+			list := []listed{}
+			for _, m := range all {
+				s := mirrorjob.Summarize(m.Topics...)
+				list = append(list, listed{m.Name, m.Spec.Source, stateOf(m).String(), len(m.Topics), s.Partitions, s.LagRecords, s.LagSeconds})
+			}
+			return env.Print(list, func(p *cli.Page) {
+				rows := p.Table("mirror", "source", "state", "topics", "partitions", "lag", "behind")
+				for _, m := range all {
+					s := mirrorjob.Summarize(m.Topics...)
+					records, behind := lagOf(s)
+					rows.Row(m.Name, m.Spec.Source, stateOf(m), len(m.Topics), s.Partitions, records, behind)
+				}
+			})
+		},
+	}
+}
+
+const statusDescription = `Show how far each topic is behind the source, in records (LAG) and in time (BEHIND), which
+partitions are halted and why, and what does not come along.
+
+--wait returns once everything that the source has now is copied. It fails if the mirror is
+paused, or a partition is halted.`
+
+func statusCommand(env *cli.Env) *cobra.Command {
+	var wait, partitions bool
+	c := &cobra.Command{
+		Use: "status [NAME]", Short: "Show a mirror's lag, and what keeps it from following", Long: statusDescription,
+		Example: "  chronik mirror status old --wait\n  chronik mirror status old --partitions",
+		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: completeMirrors(env),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := env.Connect(cmd.Context())
+			if err != nil {
+				return err
+			}
+			ask := func() ([]mirrorjob.MirrorStatus, error) {
+				if len(args) == 0 {
+					return mirrorclient.Client{Cluster: c}.List(cmd.Context(), mirrorjob.Status{})
+				}
+				m, err := mirrorclient.Client{Cluster: c}.Status(cmd.Context(), args[0])
+				if err != nil {
+					return nil, err
+				}
+				return []mirrorjob.MirrorStatus{*m}, nil
+			}
+			all, err := await(cmd.Context(), env, wait, ask)
+			if all == nil && err != nil {
+				return err
+			}
+			return cmp.Or(env.Print(mirrorjob.StatusResult{Mirrors: append([]mirrorjob.MirrorStatus{}, all...)}, func(p *cli.Page) {
+				if len(all) == 0 {
+					p.Line("There is no mirror; chronik mirror create starts one.")
+				}
+				for i, m := range all {
+					if i > 0 {
+						p.Line("")
+					}
+					statusPage(p, m, partitions)
+				}
+			}), err)
+		},
+	}
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the mirror has caught up")
+	c.Flags().BoolVar(&partitions, "partitions", false, "show each partition's offsets")
+	return c
+}
+
+// stateOf sums up a mirror in one word, the worst that applies.
+func stateOf(m mirrorjob.MirrorStatus) cli.Cell {
+	in := func(phase model.MirrorPhase) bool {
+		return slices.ContainsFunc(m.Topics, func(t mirrorjob.TopicStatus) bool { return t.Phase == phase.String() })
+	}
+	switch s := mirrorjob.Summarize(m.Topics...); {
+	case s.WrittenAtSource > 0:
+		return cli.Bad("diverged")
+	case s.Halted > 0:
+		return cli.Bad("halted")
+	case in(model.MirrorHeld):
+		return cli.Warn("held")
+	case s.Following == 0 && in(model.MirrorPromoted):
+		return cli.Good("promoted")
+	case m.Spec.Paused:
+		return cli.Warn("paused")
+	case s.Failing > 0 || len(m.Errors) > 0:
+		return cli.Bad("failing")
+	}
+	return cli.Good("following")
+}
+
+// lagOf returns the cells for the lag in records and in time.
+func lagOf(s mirrorjob.Summary) (records, behind string) {
+	switch {
+	case s.Following == 0:
+		return "", ""
+	case s.Unknown == s.Following:
+		return "?", seconds(s.LagSeconds)
+	case s.Unknown > 0:
+		return fmt.Sprint(s.LagRecords, "+?"), seconds(s.LagSeconds)
+	}
+	return fmt.Sprint(s.LagRecords), seconds(s.LagSeconds)
+}
+
+func seconds(s float64) string {
+	d := time.Duration(s * float64(time.Second))
+	if d >= time.Minute {
+		return d.Round(time.Second).String()
+	}
+	return d.Round(100 * time.Millisecond).String()
+}
+
+func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
+	p.Field("Mirror", m.Name)
+	p.Field("State", stateOf(m))
+	p.Field("Source", fmt.Sprintf("%s (cluster %s)", strings.Join(m.Spec.Source, ","), cmp.Or(m.SourceID, "without an id")))
+	if options := optionsOf(m.Spec); options != "" {
+		p.Field("Options", options)
+	}
+	p.Field("Groups", fmt.Sprintf("%d copied, %d moved, %d left out", m.Groups, len(m.MovedGroups), len(m.LeftOutGroups)))
+	if len(m.MovedGroups) > 0 {
+		p.Field("Moved", some(m.MovedGroups))
+	}
+	if !m.Checkpoint.IsZero() {
+		p.Field("Checkpoint", seconds(m.CheckpointAgeSeconds)+" old")
+	} else if mirrorjob.Summarize(m.Topics...).Following > 0 {
+		p.Field("Checkpoint", cli.Warn("none yet"))
+	}
+	if partitions {
+		partitionTable(p, m.Topics)
+	} else {
+		rows := p.Table("topic", "phase", "partitions", "halted", "lag", "behind")
+		for _, t := range m.Topics {
+			s := mirrorjob.Summarize(t)
+			records, behind := lagOf(s)
+			rows.Row(t.Name, t.Phase, s.Partitions, s.Halted, records, behind)
+		}
+	}
+	for _, failure := range m.Errors {
+		p.Line("%s %s", cli.Bad("Error:"), failure)
+	}
+	partitionLines(p, m.Topics, cli.Bad("Halted:"), func(s mirrorjob.PartitionStatus) string { return s.Halt })
+	partitionLines(p, m.Topics, cli.Bad("Failing:"), func(s mirrorjob.PartitionStatus) string { return s.Error })
+	partitionLines(p, m.Topics, cli.Bad("Diverged:"), func(s mirrorjob.PartitionStatus) string {
+		if s.WrittenAtSource == 0 {
+			return ""
+		}
+		return fmt.Sprintf("offsets written at the source since the promotion: %d. They are not copied: repoint or stop the writer",
+			s.WrittenAtSource)
+	})
+	partitionLines(p, m.Topics, cli.Warn("Notice:"), func(s mirrorjob.PartitionStatus) string { return s.Notice })
+	leftOutLines(p, slices.Concat(m.LeftOutGroups, m.LeftOut))
+}
+
+func partitionTable(p *cli.Page, topics []mirrorjob.TopicStatus) {
+	offset := func(o model.Offset) any {
+		if o < 0 {
+			return nil
+		}
+		return o
+	}
+	rows := p.Table("topic", "partition", "phase", "start", "end", "source-end", "lag", "behind")
+	for _, t := range topics {
+		for i, s := range t.Partitions {
+			records, behind := lagOf(mirrorjob.Summarize(mirrorjob.TopicStatus{Phase: t.Phase, Partitions: t.Partitions[i : i+1]}))
+			rows.Row(t.Name, s.Partition, t.Phase, offset(s.Start), offset(s.HighWatermark), offset(s.SourceEnd), records, behind)
+		}
+	}
+}
+
+// partitionLines adds a line for each text that partitions have, with their names.
+func partitionLines(p *cli.Page, topics []mirrorjob.TopicStatus, label cli.Cell, textOf func(mirrorjob.PartitionStatus) string) {
+	var texts []string
+	names := map[string][]string{}
+	for _, t := range topics {
+		for _, s := range t.Partitions {
+			text := textOf(s)
+			if text == "" {
+				continue
+			}
+			if names[text] == nil {
+				texts = append(texts, text)
+			}
+			names[text] = append(names[text], fmt.Sprintf("%s-%d", t.Name, s.Partition))
+		}
+	}
+	for _, text := range texts[:min(len(texts), namesShown)] {
+		p.Line("%s %s: %s", label, some(names[text]), text)
+	}
+	if len(texts) > namesShown {
+		p.Line("%s %d more, which --format json shows", label, len(texts)-namesShown)
+	}
+}
