@@ -10,14 +10,13 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
-	"github.com/chronik/chronik/internal/node/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 const (
 	// changesAtOnce is how many changes one command has at most.
 	changesAtOnce = 2000
-	// SavedDir is the folder of the data directory that has the records that were cut, in a folder for each partition.
+	// SavedDir is the folder of the data directory that has the records that were cut, by topic id, partition and leader epoch.
 	SavedDir = "mirror.truncated"
 )
 
@@ -52,7 +51,7 @@ func (s *Service) alter(ctx context.Context, all []alteration) {
 			case a.Halt != nil:
 				s.Logger.Error("A mirrored partition has halted", "mirror", a.t.mirror, "partition", a.t.p.Name(), "reason", *a.Halt)
 			case a.Notice != nil:
-				s.Logger.Warn("A mirrored partition has followed a loss at its source", "mirror", a.t.mirror, "partition", a.t.p.Name(),
+				s.Logger.Warn("A mirrored partition has lost records", "mirror", a.t.mirror, "partition", a.t.p.Name(),
 					"notice", *a.Notice)
 			}
 		}
@@ -69,21 +68,22 @@ func (s *Service) submit(ctx context.Context, command controller.Command) (any, 
 	return result, nil
 }
 
-// cutting saves a task's records from its common offset to end, and returns the change that cuts them, or a halt if that is not safe.
-func (s *Service) cutting(t *task, end model.Offset) (alteration, error) {
-	lost := fmt.Sprintf("the source has lost its records from offset %d to %d in an election", t.common, end)
-	if err := t.p.CheckCut(t.common); err != nil {
-		return halting(t, lost+", and the "+err.Error()+rules.Remedy), nil
-	}
-	// The epoch keeps a later cut at the same offset from replacing the file.
-	dir := filepath.Join(s.Dir, SavedDir, t.p.TopicID().String(), fmt.Sprintf("%d.%d", t.p.Name().Partition, t.epoch))
-	path := filepath.Join(dir, fmt.Sprintf("%020d.log", t.common))
-	if err := s.save(t.p, t.common, end, path); err != nil {
-		return alteration{}, fmt.Errorf("%s; save them in %s: %w", lost, path, err)
-	}
+// cutting saves a task's records from its common offset to end, and returns the change that cuts them, and the file if there are any.
+func (s *Service) cutting(t *task, end model.Offset, cause string) (_ alteration, file string, _ error) {
 	a := alteration{t: t, MirroredLogChange: t.change()}
-	a.Cut, a.Notice = new(t.common), new(fmt.Sprintf("%s; they were cut here too, and node %d has them in %s", lost, s.Relay.Node, path))
-	return a, nil
+	a.Cut = new(t.common)
+	if end <= t.common {
+		return a, "", nil
+	}
+	// The leader epoch keeps a later cut at the same offset from replacing the file.
+	dir := filepath.Join(s.Dir, SavedDir, t.p.TopicID().String(), fmt.Sprintf("%d.%d", t.p.Name().Partition, t.epoch))
+	file = filepath.Join(dir, fmt.Sprintf("%020d.log", t.common))
+	if err := s.save(t.p, t.common, end, file); err != nil {
+		return alteration{}, "", fmt.Errorf("%s; save the records from offset %d in %s: %w", cause, t.common, file, err)
+	}
+	a.Notice = new(fmt.Sprintf("%s; the records from offset %d to %d were cut, and node %d has them in %s",
+		cause, t.common, end, s.Relay.Node, file))
+	return a, file, nil
 }
 
 // save durably writes the batches of a range as a segment file. It replaces what an earlier attempt has left.

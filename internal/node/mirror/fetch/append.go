@@ -87,6 +87,10 @@ func (n *lane) readPartition(h *harvest, a answer, own rules.OwnProducers) error
 		return fmt.Errorf("read the source's records from offset %d: %w", t.next, err)
 	}
 	if t.stage == probing {
+		if t.p.Values().Compact && t.common > 0 && !t.probed {
+			t.replacedBelow.Store(a.HighWatermark)
+		}
+		t.probed = true
 		p, goOn, err := n.compare(h, a, batches)
 		if p.t != nil {
 			h.probes = append(h.probes, p)
@@ -98,6 +102,9 @@ func (n *lane) readPartition(h *harvest, a answer, own rules.OwnProducers) error
 	scanned, err := rules.Scan(batches, t.next, t.p.State().Mirrored, own)
 	if err != nil {
 		return fmt.Errorf("read the source's records: %w", err)
+	}
+	if scanned.Thinned {
+		t.replacedBelow.Store(a.HighWatermark)
 	}
 	if len(scanned.Batches) > 0 {
 		h.pieces, t.next = append(h.pieces, piece{t, scanned}), scanned.Next
@@ -111,7 +118,8 @@ func (n *lane) appendAll(ctx context.Context, pieces []piece) {
 	collision := model.NoProducerID
 	for i := range pieces {
 		p := &pieces[i]
-		if collision = max(collision, p.Collision); len(p.Epochs) > 0 {
+		collision = max(collision, p.Collision)
+		if len(p.Epochs) > 0 {
 			changes = append(changes, alteration{t: p.t, MirroredLogChange: p.t.change()})
 			changes[len(changes)-1].Epochs = p.Epochs
 		}
@@ -162,7 +170,8 @@ func (n *lane) forget(tasks []*task) {
 
 // awaitCommits waits while too much is uncommitted.
 func (n *lane) awaitCommits(ctx context.Context) {
-	if n.dropCommitted(); n.uncommittedBytes <= uncommittedBytesMax {
+	n.dropCommitted()
+	if n.uncommittedBytes <= uncommittedBytesMax {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitWaitMax)
@@ -187,7 +196,8 @@ func (n *lane) publish(h *harvest, now time.Time) {
 	}
 	for _, p := range h.pieces {
 		if g := &p.t.progress; p.t.problem == nil {
-			if g.bytes += int64(len(p.Batches)); !g.measured && p.Time > 0 {
+			g.bytes += int64(len(p.Batches))
+			if !g.measured && p.Time > 0 {
 				g.caughtUp = time.UnixMilli(int64(p.Time))
 			}
 		}

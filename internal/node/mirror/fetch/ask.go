@@ -55,17 +55,40 @@ func (s *Service) Finish(ctx context.Context, commit map[ID][]model.ProducerID) 
 	for id, producers := range commit {
 		items = append(items, item{ID: id, commit: producers})
 	}
-	return s.askUntilDone(ctx, opFinish, items)
+	outcomes, err := s.askUntilDone(ctx, opFinish, items)
+	if err != nil {
+		return nil, err
+	}
+	ends := make(map[ID]model.Offset, len(items))
+	for id, o := range outcomes {
+		ends[id] = o.End
+	}
+	return ends, nil
+}
+
+// Cut truncates held partitions at offsets, after their leaders have saved what lies beyond in files. It follows changes of
+// leader, and may be repeated. With an error it returns the cuts that were made.
+func (s *Service) Cut(ctx context.Context, cuts map[ID]model.Offset) (map[ID]Truncation, error) {
+	outcomes, err := s.askUntilDone(ctx, opCut, cutItems(cuts))
+	made := make(map[ID]Truncation, len(outcomes))
+	for id, o := range outcomes {
+		made[id] = Truncation{From: cuts[id], To: max(o.End, cuts[id]), Node: o.node, File: o.file}
+	}
+	return made, err
+}
+
+func cutItems(cuts map[ID]model.Offset) []item {
+	items := make([]item, 0, len(cuts))
+	for id, offset := range cuts {
+		items = append(items, item{ID: id, goal: Goal{End: offset}})
+	}
+	return items
 }
 
 // CheckCuts asks the leaders, once, whether their logs can be cut at the offsets. It returns the reasons of those that cannot,
 // or whose leader has not answered.
 func (s *Service) CheckCuts(ctx context.Context, cuts map[ID]model.Offset) map[ID]string {
-	items := make([]item, 0, len(cuts))
-	for id, offset := range cuts {
-		items = append(items, item{ID: id, goal: Goal{End: offset}})
-	}
-	reasons := make(map[ID]string)
+	items, reasons := cutItems(cuts), make(map[ID]string)
 	for i, o := range s.askLeaders(ctx, s.Relay.Image(), opCheckCut, items) {
 		if o.verdict != done {
 			reasons[items[i].ID] = o.Error
@@ -74,35 +97,30 @@ func (s *Service) CheckCuts(ctx context.Context, cuts map[ID]model.Offset) map[I
 	return reasons
 }
 
-// askUntilDone repeats a request for the items that are not done, and returns the ends of all.
-func (s *Service) askUntilDone(ctx context.Context, op operation, items []item) (ends map[ID]model.Offset, err error) {
-	ends = make(map[ID]model.Offset, len(items))
+// askUntilDone repeats a request for the items that are not done, and returns the outcomes of those that are.
+func (s *Service) askUntilDone(ctx context.Context, op operation, items []item) (outcomes map[ID]outcome, err error) {
+	outcomes = make(map[ID]outcome, len(items))
 	s.Relay.Retry(ctx, func(image *meta.Image) bool {
 		var open []item
+		hopeless := false
 		err = nil
 		for i, o := range s.askLeaders(ctx, image, op, items) {
 			if o.verdict == done {
-				ends[items[i].ID] = o.End
+				outcomes[items[i].ID] = o
 				continue
 			}
-			if err == nil || o.verdict == refused {
+			if err == nil || o.verdict == refused && !hopeless {
 				err = fmt.Errorf("%s: %s", nameIn(image, items[i].ID), o.Error)
 			}
-			if o.verdict == refused {
-				return true
-			}
-			open = append(open, items[i])
+			open, hopeless = append(open, items[i]), hopeless || o.verdict == refused
 		}
 		items = open
-		return err == nil
+		return err == nil || hopeless
 	})
-	switch {
-	case err == nil:
-		return ends, nil
-	case ctx.Err() != nil:
-		return nil, fmt.Errorf("%w: %w", err, ctx.Err())
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("%w: %w", err, ctx.Err())
 	}
-	return nil, err
+	return outcomes, err
 }
 
 func nameIn(image *meta.Image, id ID) string {
@@ -119,7 +137,7 @@ func (s *Service) askLeaders(ctx context.Context, image *meta.Image, op operatio
 	for i, it := range items {
 		switch leader := relay.TargetIn(image, it.Topic, it.Partition).Leader; {
 		case image.Topics.ByID(it.Topic) == nil:
-			outcomes[i] = outcome{unled("its topic does not exist here"), refused}
+			outcomes[i] = refusal("its topic does not exist here")
 		case leader == model.NoNode:
 			outcomes[i].State = unled("it has no leader")
 		default:
@@ -139,6 +157,7 @@ func (s *Service) askLeaders(ctx context.Context, image *meta.Image, op operatio
 					outcomes[i].State = unled(fmt.Sprintf("its leader, node %d, has not answered: %v", node, err))
 				} else {
 					outcomes[i] = answer[n]
+					outcomes[i].node = node
 				}
 			}
 		})

@@ -43,7 +43,8 @@ func (n *lane) narrow(tasks []*task) error {
 		}
 	}
 	for _, t := range tasks {
-		if t.stage, t.next = probing, t.common; t.common > t.p.Offsets().LocalStart {
+		t.stage, t.next = probing, t.common
+		if t.common > t.p.Offsets().LocalStart {
 			t.next--
 		}
 	}
@@ -156,9 +157,15 @@ func (n *lane) conclude(ctx context.Context, probes []probe) error {
 			n.session.renew()
 			continue
 		case rules.Cut:
-			a, t.problem = n.cutting(t, f.End)
+			const cause = "the source has lost records in an election"
+			if err := t.p.CheckCut(t.common); err != nil {
+				a = halting(t, cause+", and the "+err.Error()+rules.Remedy)
+			} else {
+				a, _, t.problem = n.cutting(t, f.End, cause)
+			}
 		case rules.Skip:
-			if a.Start = f.SourceStart; text != "" {
+			a.Start = f.SourceStart
+			if text != "" {
 				a.Notice = &text
 			}
 		case rules.Halt:
@@ -170,7 +177,8 @@ func (n *lane) conclude(ctx context.Context, probes []probe) error {
 	}
 	n.alter(ctx, changes)
 	for _, a := range changes {
-		if a.t.problem = a.err; a.err == nil {
+		a.t.problem = a.err
+		if a.err == nil {
 			a.t.problem, a.t.failures = errNewEpoch, 0 // not shown: the next attempt begins with the changed log
 		}
 	}

@@ -119,7 +119,8 @@ func (c *conn) login(ctx context.Context, mechanism sasl.Mechanism, address stri
 		if ms := r.SessionLifetimeMillis; ms > 0 {
 			c.expires = time.Now().Add(time.Duration(min(ms, 1<<36)) * time.Millisecond / 10 * 9)
 		}
-		if message = nil; !finished {
+		message = nil
+		if !finished {
 			finished, message, err = session.Challenge(r.SASLAuthBytes)
 		}
 	}

@@ -169,7 +169,8 @@ func (n *lane) receive(ctx context.Context) error {
 	default:
 		return fmt.Errorf("fetch: %w", kerr.ErrorForCode(code))
 	}
-	if n.session.answered(r.SessionID); r.ThrottleMillis > 0 && len(r.Topics) == 0 && n.probes() {
+	n.session.answered(r.SessionID)
+	if r.ThrottleMillis > 0 && len(r.Topics) == 0 && n.probes() {
 		n.session.renew() // Kafka withholds all partitions from a throttled response
 	}
 	h := n.read(r)
@@ -194,7 +195,8 @@ func (n *lane) probes() bool {
 // mayFetchAhead reports whether prepare would change nothing, so that the source can work on the next fetch during the appends.
 func (n *lane) mayFetchAhead(h *harvest) bool {
 	from, _ := n.pace.allowance()
-	if n.dropCommitted(); n.uncommittedBytes+h.bytes > uncommittedBytesMax || later(from, n.throttled).After(time.Now()) || n.expired() ||
+	n.dropCommitted()
+	if n.uncommittedBytes+h.bytes > uncommittedBytesMax || later(from, n.throttled).After(time.Now()) || n.expired() ||
 		slices.ContainsFunc(n.tasks, func(t *task) bool { return t.stage != copying || !t.fetchable() }) {
 		return false
 	}

@@ -79,7 +79,8 @@ func (l *link) run(ctx context.Context) {
 			continue
 		}
 		l.followStarts(ctx)
-		if retry.Stop(); !next.IsZero() {
+		retry.Stop()
+		if !next.IsZero() {
 			retry.Reset(time.Until(next))
 		}
 		select {
@@ -168,7 +169,8 @@ func (l *link) followStarts(ctx context.Context) {
 	needed := changes[:0]
 	for _, a := range changes {
 		kept, _, _ := m.Checkpoint.Bounds(a.Topic, a.Partition)
-		if a.Start = rules.FollowStart(a.Start, a.t.p.Offsets().HighWatermark, kept); a.Start > a.t.p.State().Start {
+		a.Start = rules.FollowStart(a.Start, a.t.p.Offsets().HighWatermark, kept)
+		if a.Start > a.t.p.State().Start {
 			needed = append(needed, a)
 		}
 	}

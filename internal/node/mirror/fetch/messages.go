@@ -17,6 +17,7 @@ const (
 	opAwait
 	opFinish
 	opCheckCut
+	opCut
 )
 
 // request asks a node about partitions that it leads in the image with an index. The answer has an outcome for each item.
@@ -28,7 +29,7 @@ type request struct {
 
 type item struct {
 	ID
-	goal   Goal               // for opAwait; opCheckCut uses End
+	goal   Goal               // for opAwait; opCheckCut and opCut use End
 	commit []model.ProducerID // for opFinish
 }
 
@@ -44,13 +45,16 @@ const (
 type outcome struct {
 	State
 	verdict verdict
+	// node is the leader, and file is where opCut has saved records. End is the end before the cut then.
+	node model.NodeID
+	file string
 }
 
 // The encodings have varints, and texts with their lengths. A later release may append fields.
 //
 //	request  int16 0 | operation | index | count | for each item: uuid topic | partition | end | epoch | count | producers
 //	answer   int16 0 | count | for each outcome: verdict | led | phase | start | last stable | high watermark | end | source's end
-//	         | source's last stable | settled | source's epoch | lag, ms | bytes | error
+//	         | source's last stable | settled | source's epoch | lag, ms | bytes | lowest cut | error | file
 
 func (r *request) encode() []byte {
 	w := codec.Value().Varints(int64(r.op), int64(r.index), int64(len(r.items)))
@@ -85,7 +89,7 @@ func encodeAnswer(all []outcome) []byte {
 		o := &all[i]
 		w = w.Varints(int64(o.verdict), flag(o.Led), int64(o.Phase), int64(o.Start), int64(o.LastStable), int64(o.HighWatermark), int64(o.End),
 			int64(o.SourceEnd), int64(o.SourceStable), flag(o.Settled), int64(o.SourceEpoch), o.Lag.Milliseconds(), o.Bytes)
-		w = w.VarintText(o.Error)
+		w = w.Varints(int64(o.CutMin)).VarintText(o.Error).VarintText(o.file)
 	}
 	return w
 }
@@ -111,8 +115,9 @@ func decodeAnswer(body []byte, items int) ([]outcome, error) {
 			Led: f.Varint() != 0, Phase: model.MirrorPhase(f.Varint()),
 			Start: offset(), LastStable: offset(), HighWatermark: offset(), End: offset(),
 			SourceEnd: offset(), SourceStable: offset(), Settled: f.Varint() != 0, SourceEpoch: model.LeaderEpoch(f.Varint()),
-			Lag: time.Duration(f.Varint()) * time.Millisecond, Bytes: f.Varint(), Error: f.VarintText(),
+			Lag: time.Duration(f.Varint()) * time.Millisecond, Bytes: f.Varint(), CutMin: offset(), Error: f.VarintText(),
 		}
+		all[i].file = f.VarintText()
 	}
 	if err := f.Err(); err != nil {
 		return nil, fmt.Errorf("read its answer: %w", err)

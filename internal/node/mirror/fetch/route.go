@@ -35,7 +35,8 @@ func (l *link) route(ctx context.Context, tasks []*task) {
 	addresses, changes := l.locate(ctx, tasks)
 	l.alter(ctx, changes)
 	for _, a := range changes {
-		if a.t.problem = a.err; a.err == nil && a.Halt != nil {
+		a.t.problem = a.err
+		if a.err == nil && a.Halt != nil {
 			a.t.problem = errHalted
 		}
 	}
@@ -99,7 +100,8 @@ func (l *link) locate(ctx context.Context, tasks []*task) (addresses map[*task]s
 	if err != nil {
 		_, other := errors.AsType[*otherClusterError](err)
 		for _, t := range tasks {
-			if t.problem = err; other {
+			t.problem = err
+			if other {
 				changes = append(changes, halting(t, err.Error()+"; give the right address with chronik mirror update, and resume"))
 			}
 		}
@@ -155,7 +157,8 @@ func (l *link) askMetadata(ctx context.Context, topics []string) (*kmsg.Metadata
 	if err == nil {
 		return r, nil
 	}
-	if l.hangUp(); !slices.Contains(l.options.Servers, address) {
+	l.hangUp()
+	if !slices.Contains(l.options.Servers, address) {
 		err = errors.New(err.Error())
 	}
 	return nil, atBroker(address, err)
@@ -213,7 +216,8 @@ func (v *sourceView) find(t *task) (address, halt string, _ error) {
 		return "", fmt.Sprintf("the source's topic was deleted and created anew, with the id %s", t.sourceID), nil
 	}
 	if p == nil {
-		if t.missing = cmp.Or(t.missing, time.Now()); time.Since(t.missing) >= missingMax {
+		t.missing = cmp.Or(t.missing, time.Now())
+		if time.Since(t.missing) >= missingMax {
 			t.missing, halt = time.Time{}, "the source has deleted the topic"
 		}
 		return "", halt, errors.New("the source does not have it")

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -29,16 +31,20 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 	}
 	switch r.op {
 	case opReport:
-		return s.each(r.items, func(p *partition.Partition, _ *item) outcome { return outcome{s.stateOf(p, time.Now()), done} }), nil
+		return s.each(r.items, func(p *partition.Partition, _ *item) outcome {
+			return outcome{State: s.stateOf(p, time.Now()), verdict: done}
+		}), nil
 	case opAwait:
 		watch := partition.NewWatch()
 		return s.each(r.items, func(p *partition.Partition, it *item) outcome { return s.await(ctx, p, it.goal, watch) }), nil
 	case opFinish:
 		return s.finish(ctx, r.items), nil
+	case opCut:
+		return s.cut(ctx, r.items), nil
 	case opCheckCut:
 		return s.each(r.items, func(p *partition.Partition, it *item) outcome {
 			if err := cmp.Or(p.CheckLeader(model.NoLeaderEpoch), p.CheckCut(it.goal.End)); err != nil {
-				return outcome{unled(err.Error()), refused}
+				return refusal(err.Error())
 			}
 			return outcome{verdict: done}
 		}), nil
@@ -68,6 +74,7 @@ func (s *Service) stateOf(p *partition.Partition, now time.Time) State {
 	}
 	state := unled("")
 	state.Led, state.Start, state.LastStable, state.HighWatermark, state.End = true, o.Start, o.LastStable, o.HighWatermark, o.End
+	state.CutMin = max(o.Start, role.Remote.End)
 	if role.Mirror != nil {
 		state.Phase = role.Mirror.Phase
 	}
@@ -136,8 +143,8 @@ func (s *Service) finish(ctx context.Context, items []item) []outcome {
 		}
 	}
 	return s.each(items, func(p *partition.Partition, _ *item) outcome {
-		if m := p.State().Mirror; m == nil || m.Phase != model.MirrorHeld {
-			return outcome{unled("its topic is not held"), refused}
+		if !held(p) {
+			return refusal(notHeld)
 		}
 		e, found := endings[p]
 		if !found {
@@ -154,10 +161,57 @@ func (s *Service) finish(ctx context.Context, items []item) []outcome {
 		case e.err != nil:
 			state.Error = fmt.Sprintf("end its transactions: %v", e.err)
 		case state.Led && state.HighWatermark == state.End:
-			return outcome{state, done}
+			return outcome{State: state, verdict: done}
 		}
 		return outcome{State: state}
 	})
+}
+
+const notHeld = "its topic is not held"
+
+func held(p *partition.Partition) bool {
+	m := p.State().Mirror
+	return m != nil && m.Phase == model.MirrorHeld
+}
+
+func refusal(why string) outcome { return outcome{State: unled(why), verdict: refused} }
+
+// cut saves the partitions' records beyond the items' ends, and then has them all cut by one command.
+func (s *Service) cut(ctx context.Context, items []item) []outcome {
+	var changes []alteration
+	outcomes := s.each(items, func(p *partition.Partition, it *item) outcome {
+		if !held(p) {
+			return refusal(notHeld)
+		}
+		t := newTask(p.State().Mirror.Name, p)
+		t.epoch, t.common = p.State().LeaderEpoch, it.goal.End
+		o := outcome{State: s.stateOf(p, time.Now())}
+		if !o.Led {
+			return o
+		}
+		if err := p.CheckCut(t.common); err != nil && t.common < o.End {
+			return refusal(err.Error())
+		}
+		a, file, err := s.cutting(t, o.End, "the mirror has gone back to an earlier state")
+		if err != nil {
+			return refusal(err.Error())
+		}
+		changes, o.verdict, o.file = append(changes, a), done, file
+		return o
+	})
+	s.alter(ctx, changes)
+	for i := range outcomes {
+		if o := &outcomes[i]; o.verdict == done {
+			if err := changes[0].err; err != nil {
+				o.verdict, o.Error = again, err.Error()
+			}
+			if errors.Is(changes[0].err, kerr.OffsetOutOfRange) {
+				o.verdict = refused
+			}
+			changes = changes[1:]
+		}
+	}
+	return outcomes
 }
 
 // Local returns the states of the following partitions that this node leads, in no particular order.

@@ -19,6 +19,9 @@ type State struct {
 	// Phase is the one that the leader has applied.
 	Phase                                 model.MirrorPhase
 	Start, LastStable, HighWatermark, End model.Offset
+	// CutMin is the lowest offset to which the log can go back without lacking a record that the source had then. The source's
+	// compaction counts only if Settled is set, and the node's own is left to CheckCuts.
+	CutMin model.Offset
 	// SourceEnd and SourceStable are the source's high watermark and last stable offset, as of its last answer.
 	SourceEnd, SourceStable model.Offset
 	// Settled is set while the log is known to be a prefix of the source's, as that was in its leader epoch SourceEpoch.
@@ -36,7 +39,7 @@ type State struct {
 func unled(why string) State {
 	const none = model.NoOffset
 	return State{
-		Start: none, LastStable: none, HighWatermark: none, End: none, SourceEnd: none, SourceStable: none,
+		Start: none, LastStable: none, HighWatermark: none, End: none, CutMin: none, SourceEnd: none, SourceStable: none,
 		SourceEpoch: model.NoLeaderEpoch, Error: why,
 	}
 }
@@ -50,6 +53,15 @@ type LocalState struct {
 	Mirror string
 	Name   model.TopicPartition
 	Halted bool
+}
+
+// Truncation says what a leader has cut off.
+type Truncation struct {
+	// From and To are equal if there was nothing, also because an earlier call has cut it.
+	From, To model.Offset
+	// File has the batches, on Node; "" if there were none.
+	Node model.NodeID
+	File string
 }
 
 // Goal is a state of a source's partition.

@@ -23,6 +23,11 @@ type task struct {
 	// ended is set once this node no longer leads the partition, or that no longer follows. The owner drops the task.
 	ended atomic.Bool
 
+	// replacedBelow bounds the records for whose sake the source has compacted away some that the copy lacks.
+	// What an earlier leader has seen is not known, so in a compacted topic the first probe sets it to the source's end.
+	replacedBelow atomic.Int64
+	probed        bool
+
 	failures int
 	retryAt  time.Time
 	// missing is since when the source says that the partition does not exist; zero if it does not.
@@ -103,6 +108,7 @@ func (s *Service) addProgress(state *State, p *partition.Partition, epoch model.
 		return
 	}
 	g := &t.progress
+	state.CutMin = max(state.CutMin, model.Offset(t.replacedBelow.Load()))
 	state.SourceEnd, state.SourceStable, state.SourceEpoch = g.sourceEnd, g.sourceStable, g.sourceEpoch
 	state.Settled, state.Bytes, state.Error = g.settled && g.epoch == epoch, g.bytes, g.problem
 	if !state.Settled || state.End < g.sourceEnd || now.Sub(g.heard) > 4*longPoll {

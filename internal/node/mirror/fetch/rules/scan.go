@@ -24,6 +24,8 @@ type Scanned struct {
 	Batches []byte
 	Next    model.Offset
 	Time    model.Timestamp
+	// Thinned is set if offsets have no record: the source has compacted them.
+	Thinned bool
 	// Epochs and Collision have to be in the metadata first: the source's epochs that it lacks, and the highest producer id
 	// that collides, or model.NoProducerID.
 	Epochs    []model.EpochStart
@@ -41,7 +43,8 @@ func Scan(batches []byte, next model.Offset, log *model.MirroredLog, own OwnProd
 		if err != nil {
 			return Scanned{}, fmt.Errorf("after offset %d: %w", s.Next, err)
 		}
-		if rest = after; s.Next == next && b.LastOffset() < next {
+		rest = after
+		if s.Next == next && b.LastOffset() < next {
 			s.Batches = rest
 			continue
 		}
@@ -52,6 +55,7 @@ func Scan(batches []byte, next model.Offset, log *model.MirroredLog, own OwnProd
 		if id := b.ProducerID(); id > s.Collision && own.Collides(id) {
 			s.Collision = id
 		}
+		s.Thinned = s.Thinned || b.NextOffset()-s.Next > model.Offset(b.Count())
 		s.Next, s.Time = b.NextOffset(), b.MaxTimestamp()
 	}
 	return s, nil
