@@ -1,0 +1,120 @@
+package copyback
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/client"
+)
+
+// groupsAtOnce is how many groups are copied at the same time.
+const groupsAtOnce = 16
+
+// Group says what has become of a group's offsets.
+type Group struct {
+	Group   string `json:"group"`
+	Offsets int    `json:"offsets"` // how many were committed at Kafka
+	// Problem says why the group may not go on at Kafka from where it is in chronik.
+	Problem string `json:"problem,omitempty"`
+}
+
+// CommitGroups commits the selected groups' offsets at Kafka, after Finish. Groups that have none in the topics are left
+// out. An offset that a consumer has moved forward at Kafka since an earlier run stays.
+func (c *Copier) CommitGroups(ctx context.Context, selected func(group string) bool) ([]Group, error) {
+	var listed kadm.ListedGroups
+	err := retry(ctx, func() (err error) {
+		listed, err = c.from.ListGroups(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the groups: %w", err)
+	}
+	all := listed.Sorted()
+	results := make([]*Group, len(all))
+	running, ctx := errgroup.WithContext(ctx)
+	running.SetLimit(groupsAtOnce)
+	for i, g := range all {
+		if !selected(g.Group) {
+			continue
+		}
+		running.Go(func() error {
+			err := retry(ctx, func() (err error) {
+				results[i], err = c.commitGroup(ctx, g)
+				return err
+			})
+			if refusal, ok := errors.AsType[*kerr.Error](err); ok && !refusal.Retriable {
+				results[i], err = &Group{Group: g.Group, Problem: err.Error()}, nil
+			}
+			return err
+		})
+	}
+	if err := running.Wait(); err != nil {
+		return nil, fmt.Errorf("copy the groups' offsets: %w", err)
+	}
+	groups := []Group{}
+	for _, g := range results {
+		if g != nil {
+			groups = append(groups, *g)
+		}
+	}
+	return groups, nil
+}
+
+func (c *Copier) commitGroup(ctx context.Context, g kadm.ListedGroup) (*Group, error) {
+	if g.ProtocolType == "share" {
+		return &Group{Group: g.Group, Problem: "a share group's state is not copied"}, nil
+	}
+	ours, err := fetchOffsets(kadm.RequireStable(ctx), c.from, g.Group)
+	if err != nil {
+		return nil, err
+	}
+	ours.KeepFunc(func(o kadm.OffsetResponse) bool {
+		return o.At >= 0 && c.partitions[partitionKey{o.Topic, o.Partition}] != nil
+	})
+	if len(ours) == 0 {
+		return nil, nil
+	}
+	theirs, err := fetchOffsets(ctx, c.to, g.Group)
+	if err != nil {
+		return nil, err
+	}
+	result, offsets := &Group{Group: g.Group}, kadm.Offsets{}
+	ours.Each(func(o kadm.OffsetResponse) {
+		p := c.partitions[partitionKey{o.Topic, o.Partition}]
+		o.At, o.LeaderEpoch = p.offsets.translate(o.At, p.final), -1 // Kafka knows none of chronik's epochs
+		if there, ok := theirs.Lookup(o.Topic, o.Partition); !ok || !c.done || there.At < o.At {
+			offsets.Add(o.Offset)
+			result.Offsets++
+		}
+	})
+	if g.State != "Empty" && g.State != "Dead" {
+		result.Problem = "it still has members at chronik; stop them, and run the command again before they start at Kafka"
+	}
+	if len(offsets) == 0 {
+		return result, nil
+	}
+	committed, err := c.to.CommitOffsets(ctx, g.Group, offsets)
+	if err == nil {
+		err = committed.Error()
+	}
+	if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress) {
+		return &Group{Group: g.Group, Problem: "it has members at Kafka, and keeps its offsets there"}, nil
+	}
+	return result, err
+}
+
+func fetchOffsets(ctx context.Context, c *client.Cluster, group string) (kadm.OffsetResponses, error) {
+	offsets, err := c.FetchOffsets(ctx, group)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, nil
+	}
+	if err == nil {
+		err = offsets.Error()
+	}
+	return offsets, err
+}
