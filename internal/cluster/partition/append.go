@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -66,7 +67,8 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	}
 	var shared storage.SharedIDs
 	if state.Mirror != nil {
-		if err := CheckWritable(p.name.Topic, state.Mirror); err != nil {
+		ending := state.Mirror.Phase == model.MirrorClosed && a.Origin == storage.FromCoordinator && record.Batch(batches).Attributes().Control()
+		if err := CheckWritable(p.name.Topic, state.Mirror); err != nil && !ending {
 			return Pending{}, nil, err
 		}
 		shared = p.sharedIDs(state)

@@ -30,7 +30,7 @@ func CheckWritable(topic string, m *meta.TopicMirror) error {
 	switch {
 	case m == nil || m.Phase == model.MirrorPromoted:
 		return nil
-	case m.Phase == model.MirrorHeld:
+	case m.Phase == model.MirrorHeld || m.Phase == model.MirrorClosed:
 		return fmt.Errorf("%w: the mirror %s is handing %s over; if that lasts, see chronik mirror status %s", ErrHeld, m.Name, topic, m.Name)
 	}
 	return fmt.Errorf("%w: the mirror %s copies %s from another cluster; write there, or run chronik mirror promote %s",

@@ -35,7 +35,7 @@ func (p *Partition) consumerEpochEnd(asked model.LeaderEpoch) (storage.EpochEnd,
 		switch state.Mirror.Phase {
 		case model.MirrorHeld: // the end is about to be decided
 			return storage.EpochEnd{}, ErrOffsetNotAvailable
-		case model.MirrorPromoted:
+		case model.MirrorPromoted, model.MirrorClosed:
 			theirs.EndOffset = state.Mirrored.End
 		case model.MirrorFollowing:
 		}

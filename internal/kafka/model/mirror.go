@@ -42,6 +42,8 @@ const (
 	MirrorHeld
 	// MirrorPromoted: clients write.
 	MirrorPromoted
+	// MirrorClosed: the promoted topic is copied back to Kafka. Clients cannot write, but their transactions still end.
+	MirrorClosed
 )
 
 func (p MirrorPhase) String() string {
@@ -52,6 +54,8 @@ func (p MirrorPhase) String() string {
 		return "held"
 	case MirrorPromoted:
 		return "promoted"
+	case MirrorClosed:
+		return "closed"
 	}
 	return "none"
 }

@@ -222,7 +222,7 @@ func (r *TopicMirrorRecord) apply(e *editor) error {
 	if err != nil {
 		return err
 	}
-	if r.Phase < model.MirrorFollowing || r.Phase > model.MirrorPromoted {
+	if r.Phase < model.MirrorFollowing || r.Phase > model.MirrorClosed {
 		return fmt.Errorf("topic %q: there is no phase %d", t.Name, r.Phase)
 	}
 	if t.Mirror == nil {
