@@ -44,7 +44,6 @@ type Copier struct {
 	journal    *kgo.Client
 	journalEnd int64
 	histories  map[partitionKey]*history
-	done       bool // an earlier run has copied all records
 
 	plan       *Plan
 	partitions map[partitionKey]*partition
@@ -69,6 +68,7 @@ type partition struct {
 	fills         bool
 	batchBytesMax int
 	producer      producer // of the next batch
+	finished      bool     // an earlier run has copied all, so clients may be at Kafka already
 	forgotten     bool     // Kafka has refused producer, whose state it has dropped
 	read          int64    // chronik's offset up to which records are copied or queued
 	queue         []*batch
@@ -150,8 +150,11 @@ func retry(ctx context.Context, do func() error) error {
 	}
 }
 
-// listOffsets calls one of kadm's List…Offsets until it has answered for all partitions.
-func listOffsets(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics ...string) (all kadm.ListedOffsets, _ error) {
+// Lister is one of kadm's List…Offsets.
+type Lister func(context.Context, ...string) (kadm.ListedOffsets, error)
+
+// ListOffsets calls a Lister until it has answered for all partitions.
+func ListOffsets(ctx context.Context, list Lister, topics ...string) (all kadm.ListedOffsets, _ error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
@@ -181,7 +184,7 @@ func (c *Copier) refreshEnds(ctx context.Context, partitions []*partition) error
 		names = append(names, p.topic)
 	}
 	slices.Sort(names)
-	ends, err := listOffsets(ctx, c.to.ListEndOffsets, slices.Compact(names)...)
+	ends, err := ListOffsets(ctx, c.to.ListEndOffsets, slices.Compact(names)...)
 	if err != nil {
 		return err
 	}

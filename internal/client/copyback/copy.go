@@ -46,9 +46,6 @@ type Result struct {
 
 // CatchUp copies while clients still write to chronik. It returns when little is left, or the rest no longer shrinks.
 func (c *Copier) CatchUp(ctx context.Context) error {
-	if c.done {
-		return nil
-	}
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
@@ -67,10 +64,8 @@ func (c *Copier) CatchUp(ctx context.Context) error {
 
 // Finish copies the rest, after CatchUp. The topics must take no more writes, and have no open transactions.
 func (c *Copier) Finish(ctx context.Context) ([]Result, error) {
-	if !c.done {
-		if err := c.drain(ctx); err != nil {
-			return nil, err
-		}
+	if err := c.drain(ctx); err != nil {
+		return nil, err
 	}
 	results := []Result{}
 	for _, t := range c.plan.Topics {
@@ -91,7 +86,7 @@ func (c *Copier) drain(ctx context.Context) error {
 	if err := c.pass(ctx); err != nil {
 		return err
 	}
-	ends, err := listOffsets(ctx, c.from.ListEndOffsets, c.topicNames()...)
+	ends, err := ListOffsets(ctx, c.from.ListEndOffsets, c.topicNames()...)
 	if err != nil {
 		return err
 	}
@@ -113,15 +108,17 @@ func (c *Copier) drain(ctx context.Context) error {
 		if p.doubt != nil { // chronik has deleted its records meanwhile
 			entries, p.doubt = append(entries, entry{Topic: p.topic, Partition: p.index, Step: &step{After: p.doubt.After}}), nil
 		}
-		p.final = p.end
-		entries = append(entries, entry{Topic: p.topic, Partition: p.index, End: &p.final})
+		if p.finished = p.final != nil && p.final.From == p.read; !p.finished {
+			p.final = &run{From: p.read, To: p.end}
+			entries = append(entries, entry{Topic: p.topic, Partition: p.index, End: p.final})
+		}
 	}
-	return c.record(ctx, append(entries, entry{Done: true})...)
+	return c.record(ctx, entries...)
 }
 
 // pass copies all up to the last stable offsets that chronik has now.
 func (c *Copier) pass(ctx context.Context) error {
-	ends, err := listOffsets(ctx, c.from.ListCommittedOffsets, c.topicNames()...)
+	ends, err := ListOffsets(ctx, c.from.ListCommittedOffsets, c.topicNames()...)
 	if err != nil {
 		return err
 	}

@@ -14,19 +14,17 @@ import (
 	"github.com/chronik/chronik/internal/client/scan"
 )
 
-// entry is a record of the journal. It has Begin, Step or End, or is about all partitions and has Fillers or Done.
+// entry is a record of the journal. It has Begin, Step or End, or is about all partitions and has Fillers.
 type entry struct {
 	Topic     string `json:"topic,omitempty"`
 	Partition int32  `json:"partition"`
 	Begin     *begin `json:"begin,omitempty"`
 	// Step replaces the partition's previous one if both have the same After, and else confirms it.
 	Step *step `json:"step,omitempty"`
-	// End is where Kafka's log ends after the last step.
-	End *int64 `json:"end,omitempty"`
+	// End has the ends of both logs once all is copied. It confirms the last step.
+	End *run `json:"end,omitempty"`
 	// Fillers says how many transactional ids are in use.
 	Fillers int `json:"fillers,omitempty"`
-	// Done says that all records are copied. Clients may write to Kafka from then on.
-	Done bool `json:"done,omitempty"`
 }
 
 // begin is a partition's first entry.
@@ -65,7 +63,7 @@ type history struct {
 	topicID string
 	offsets offsetMap
 	doubt   *step // the last step, until it is known to be in Kafka
-	final   int64 // where Kafka's log ended when all was copied
+	final   *run  // the last End
 }
 
 func (h *history) confirm() {
@@ -84,7 +82,7 @@ func (c *Copier) load(ctx context.Context) error {
 	if err != nil || errors.Is(topics[c.Journal].Err, kerr.UnknownTopicOrPartition) {
 		return err
 	}
-	ends, err := listOffsets(ctx, c.from.ListEndOffsets, c.Journal)
+	ends, err := ListOffsets(ctx, c.from.ListEndOffsets, c.Journal)
 	if err != nil {
 		return err
 	}
@@ -113,10 +111,8 @@ func (c *Copier) replay(e entry) {
 	switch h := c.histories[key]; {
 	case e.Fillers > 0:
 		c.fillersBefore = min(e.Fillers, fillersMax)
-	case e.Done:
-		c.done = true
 	case e.End != nil && h != nil:
-		if h.final = *e.End; h.doubt != nil {
+		if h.final = e.End; h.doubt != nil {
 			h.confirm()
 		}
 	case e.Begin != nil:

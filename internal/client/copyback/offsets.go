@@ -9,7 +9,7 @@ import (
 type run struct {
 	From  int64 `json:"chronik"`
 	To    int64 `json:"kafka"`
-	Count int64 `json:"count"`
+	Count int64 `json:"count,omitempty"`
 }
 
 // offsetMap says where a partition's records are in Kafka.

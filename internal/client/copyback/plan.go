@@ -27,8 +27,6 @@ type Topic struct {
 // Plan says what a copy will do, as far as the records that exist now tell.
 type Plan struct {
 	Topics []TopicPlan `json:"topics"`
-	// Done says that an earlier run has copied all records. Only groups' offsets are left to copy.
-	Done bool `json:"done"`
 }
 
 // TopicPlan is the plan for one topic.
@@ -54,16 +52,13 @@ type census struct{ offsets, records, markers, bytes int64 }
 
 // Plan reads all that is left to copy, and changes nothing.
 func (c *Copier) Plan(ctx context.Context, topics []Topic) (*Plan, error) {
-	c.plan = &Plan{Topics: []TopicPlan{}, Done: c.done}
+	c.plan = &Plan{Topics: []TopicPlan{}}
 	there, err := c.to.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list Kafka's topics: %w", err)
 	}
 	var existing []*partition
 	for _, t := range topics {
-		if c.done && !c.Began(t.Name) {
-			continue
-		}
 		n := int32(len(t.Common))
 		plan := TopicPlan{Topic: t.Name, Partitions: n, NewPartitions: max(n-int32(len(there[t.Name].Partitions)), 0), id: t.ID}
 		for i, common := range t.Common {
@@ -80,9 +75,6 @@ func (c *Copier) Plan(ctx context.Context, topics []Topic) (*Plan, error) {
 	}
 	if err := c.refreshEnds(ctx, existing); err != nil {
 		return nil, err
-	}
-	if c.done {
-		return c.plan, nil
 	}
 	if err := c.findDoubtful(ctx, existing); err != nil {
 		return nil, err
@@ -114,7 +106,7 @@ func (p *partition) position() (from, to int64) {
 
 // count reads what is left to copy.
 func (c *Copier) count(ctx context.Context) (map[partitionKey]*census, error) {
-	ends, err := listOffsets(ctx, c.from.ListCommittedOffsets, c.topicNames()...)
+	ends, err := ListOffsets(ctx, c.from.ListCommittedOffsets, c.topicNames()...)
 	if err != nil {
 		return nil, err
 	}

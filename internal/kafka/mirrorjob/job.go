@@ -43,6 +43,8 @@ type Question struct {
 	Delete *Delete `json:"delete,omitempty"`
 	Hold   *Hold   `json:"hold,omitempty"`
 	Status *Status `json:"status,omitempty"`
+
+	Reverse *Reverse `json:"reverse,omitempty"`
 }
 
 // Answer is the state of a job. A job that has failed is answered with the response's error instead.
