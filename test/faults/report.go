@@ -68,6 +68,9 @@ func (r *report) add(res *result) {
 	if res.store != nil {
 		fmt.Fprintf(r.out, "   tiered storage: the final read got %d offsets from the store\n", res.remoteOnly)
 	}
+	if res.mirrored > 0 {
+		fmt.Fprintf(r.out, "   mirrors: three topics were copied out, and %d records in\n", res.mirrored)
+	}
 	fmt.Fprintf(r.out, "seed %d: %d sent, %d acknowledged, %d unknown, %d read, %d in the log, %d commits, %d changes of "+
 		"leaders, no acknowledgement for up to %.1f s, recovered after %.1f s: %s\n",
 		res.plan.Seed, v.Sent, v.Acked, v.Unknown, v.Read, v.Final, v.Commits, res.leaders,

@@ -52,6 +52,8 @@ type result struct {
 	store    *store // nil unless the run is tiered
 	// remoteOnly counts the offsets that the final read has got from the store.
 	remoteOnly int64
+	// mirrored counts the records that the cluster has mirrored.
+	mirrored int64
 }
 
 // ok reports whether all guarantees held.
@@ -81,6 +83,8 @@ func (e *environment) runWithRetries(ctx context.Context, p plan.Plan) (*result,
 
 // run carries out a plan. An error means that the run gave no result.
 func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	res = &result{plan: p, dir: e.dir(p.Seed)}
 	for id := 1; id <= plan.Nodes; id++ {
 		mount.Detach(cluster.DiskDir(res.dir, id)) // left over from a run that was killed
@@ -176,6 +180,10 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	if err != nil {
 		return err
 	}
+	checkMirrors, err := e.mirror(ctx, c, res)
+	if err != nil {
+		return errors.Join(err, clients.Stop(ctx))
+	}
 	began := time.Now()
 	w := watchLeaders(ctx, a)
 	s := newInjector(e.target, c, a)
@@ -206,6 +214,9 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	}
 	if s.store != nil {
 		s.countRemoteOnly(ctx, res)
+	}
+	if err := checkMirrors(o); err != nil {
+		res.problem("the mirrors: %v", err)
 	}
 	s.readLast(ctx, o, res)
 	if e.target.StopsClean() {

@@ -24,6 +24,8 @@ type Cluster struct {
 
 	netMu sync.Mutex
 	net   *nets.Network
+
+	standby *Standby // nil until it is started
 }
 
 // Options say what to run, and where.
@@ -43,7 +45,7 @@ const stopMax = 30 * time.Second
 
 // New makes the networks and the disks, and starts nothing.
 func New(o Options) (*Cluster, error) {
-	network, err := nets.New(o.Nodes)
+	network, err := nets.New(o.Nodes + 1) // one for the standby
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +145,7 @@ func (c *Cluster) Dropped() (int64, error) {
 // Close kills the nodes, and removes their disks and the network.
 func (c *Cluster) Close() error {
 	var endings []*Ending
-	var err error
+	err := c.standby.stop()
 	for _, n := range c.Nodes {
 		e, failed := n.Signal(syscall.SIGKILL)
 		err = errors.Join(err, failed)

@@ -48,6 +48,21 @@ func ReadReplica(ctx context.Context, o Options, node int, ends Ends) error {
 	return nil
 }
 
+// ReadMirror is ReadReplica for the only node of a cluster that mirrors the topic. It reads up to the source's ends.
+func ReadMirror(ctx context.Context, o Options, address string, node int) error {
+	source, err := o.client()
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	ends, err := endsOf(ctx, source, o)
+	if err != nil {
+		return err
+	}
+	o.Bootstrap = []string{address}
+	return ReadReplica(ctx, o, node, ends)
+}
+
 // fetchFrom sends one fetch to one node.
 func (o Options) fetchFrom(ctx context.Context, broker *kgo.Broker, partition int32, offset int64) (fetched, error) {
 	r := kmsg.NewPtrFetchRequest()

@@ -55,7 +55,9 @@ type Plan struct {
 	Length time.Duration
 	// Tiered is set, for odd seeds, if the cluster is to have an object store.
 	Tiered bool
-	Faults []Fault // ordered by Begin
+	// Mirrored is set, for two seeds in five, if the cluster is to be the source of one mirror and the target of another.
+	Mirrored bool
+	Faults   []Fault // ordered by Begin
 }
 
 // String formats the plan with one line per fault.
@@ -81,7 +83,7 @@ const (
 // New returns the plan for a seed. All given kinds of faults but StoreDown occur equally often.
 func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 	rng := rand.New(rand.NewPCG(seed, 0))
-	p := Plan{Seed: seed, Length: length, Tiered: seed%2 == 1}
+	p := Plan{Seed: seed, Length: length, Tiered: seed%2 == 1, Mirrored: seed%5 == 4 || seed%5 == 0}
 	if p.Tiered && slices.Contains(kinds, StoreDown) {
 		p.Faults = storeOutages(length, rand.New(rand.NewPCG(seed, 1)))
 	}

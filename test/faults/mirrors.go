@@ -1,0 +1,137 @@
+//go:build linux
+
+package faults
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/test/faults/cluster"
+	"github.com/chronik/chronik/test/faults/history"
+	"github.com/chronik/chronik/test/faults/load"
+)
+
+const (
+	// inboundTopic is written at the standby, and mirrored by the cluster.
+	inboundTopic = "inbound"
+	inboundEvery = 10 * time.Millisecond
+)
+
+// mirrors has the cluster as the source of the mirror "out", and as the target of the mirror "in". The standby is at the
+// other end of both.
+type mirrors struct {
+	standby  *cluster.Standby
+	brokers  string // of the cluster
+	cli, dir string
+	producer *kgo.Client
+	stop     func() (written int64, err error)
+}
+
+// mirror starts the mirrors if the run has any, and returns their final check.
+func (e *environment) mirror(ctx context.Context, c *cluster.Cluster, res *result) (check func(load.Options) error, err error) {
+	target, ours := e.target.(cluster.Chronik)
+	if !ours || !res.plan.Mirrored {
+		return func(load.Options) error { return nil }, nil
+	}
+	m, err := startMirrors(ctx, e, c, target.Server, res.dir)
+	return func(o load.Options) (err error) {
+		if res.mirrored, err = m.stop(); err != nil {
+			return err
+		}
+		return m.check(ctx, o, res.mirrored)
+	}, err
+}
+
+// startMirrors starts the standby, both mirrors, and a producer that writes each record's offset as its value.
+func startMirrors(ctx context.Context, e *environment, c *cluster.Cluster, server, dir string) (m *mirrors, err error) {
+	starting, cancel := context.WithTimeout(ctx, startMax)
+	defer cancel()
+	m = &mirrors{brokers: strings.Join(c.Bootstrap(), ","), cli: e.cli, dir: dir}
+	if m.standby, err = c.StartStandby(starting, server, dir); err != nil {
+		return nil, err
+	}
+	if m.producer, err = kgo.NewClient(kgo.SeedBrokers(m.standby.Address), kgo.DefaultProduceTopic(inboundTopic)); err != nil {
+		return nil, err
+	}
+	_, err = kadm.NewClient(m.producer).CreateTopic(starting, 1, 1, nil, inboundTopic)
+	err = errors.Join(err,
+		m.run(starting, m.standby.Address, "create", "out", "--source", m.brokers, "--replication-factor", "1",
+			"--topics", strings.Join([]string{topic, history.Source, history.Target}, ",")),
+		m.run(starting, m.brokers, "create", "in", "--source", m.standby.Address, "--replication-factor", "3", "--topics", inboundTopic))
+	if err != nil {
+		m.producer.Close()
+		return nil, err
+	}
+	writing, end := context.WithCancel(ctx)
+	var written int64
+	failed := make(chan error, 1)
+	go func() {
+		var err error
+		for ; err == nil && sleepUntil(writing, time.Now().Add(inboundEvery)); written++ {
+			err = m.producer.ProduceSync(ctx, kgo.StringRecord(strconv.FormatInt(written, 10))).FirstErr()
+		}
+		m.producer.Close()
+		failed <- err
+	}()
+	m.stop = func() (int64, error) {
+		end()
+		err := <-failed
+		return written, err
+	}
+	return m, nil
+}
+
+// run runs a command of chronik mirror.
+func (m *mirrors) run(ctx context.Context, brokers string, args ...string) error {
+	command := exec.CommandContext(ctx, m.cli, append(append([]string{"mirror"}, args...), "--brokers", brokers)...)
+	command.Env = []string{"HOME=" + m.dir} // keeps the user's own profiles out
+	if out, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("chronik mirror %s: %w: %s", strings.Join(args, " "), err, out)
+	}
+	return nil
+}
+
+// check has both mirrors catch up and prove that they are equal. The standby's copies go into the history as a replica's.
+// Then the cluster's mirror is promoted, and has to have every record.
+func (m *mirrors) check(ctx context.Context, o load.Options, written int64) error {
+	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
+	defer cancel()
+	err := errors.Join(
+		m.run(ctx, m.standby.Address, "status", "out", "--wait"), m.run(ctx, m.standby.Address, "verify", "out"),
+		m.run(ctx, m.brokers, "status", "in", "--wait"), m.run(ctx, m.brokers, "verify", "in"), m.run(ctx, m.brokers, "promote", "in"))
+	if err != nil {
+		return err
+	}
+	for _, of := range []load.Options{o, o.Transactional(history.Source), o.Transactional(history.Target)} {
+		err = errors.Join(err, load.ReadMirror(ctx, of, m.standby.Address, m.standby.ID))
+	}
+	return errors.Join(err, readInbound(ctx, o.Bootstrap, written))
+}
+
+func readInbound(ctx context.Context, brokers []string, written int64) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(inboundTopic))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	for next := int64(0); next < written; {
+		for _, r := range client.PollFetches(ctx).Records() {
+			if r.Offset != next || string(r.Value) != strconv.FormatInt(next, 10) {
+				return fmt.Errorf("%s has %q at offset %d, where %d belongs", inboundTopic, r.Value, r.Offset, next)
+			}
+			next++
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("%s has %d of %d records: %w", inboundTopic, next, written, ctx.Err())
+		}
+	}
+	return nil
+}
