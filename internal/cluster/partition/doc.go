@@ -6,6 +6,8 @@
 // work: retention, compaction, saving normal epochs, moves between log directories, and producer snapshots for
 // followers that start over.
 //
+// Only its mirror writes to a mirrored log (mirrored.go), and that log's leader may have to truncate it.
+//
 // A log may move to another log directory while it is in use (moves.go). Partition.log returns
 // the log that is in use.
 //

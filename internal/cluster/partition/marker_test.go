@@ -33,7 +33,7 @@ func TestALateMarkerWaitsForTheFirst(t *testing.T) {
 		Verified: storage.Verified{Token: unverified.Token}}); err != nil {
 		t.Fatal(err)
 	}
-	if open := p.OpenTransactions(nil); len(open) != 1 || open[0] != (storage.OpenTxn{Producer: 7, Since: now}) {
+	if open := p.OpenTransactions(nil); len(open) != 1 || open[0] != (storage.OpenTxn{Producer: 7, Since: now, CoordinatorEpoch: -1}) {
 		t.Errorf("open: %+v", open)
 	}
 	marker := Marker{Producer: 7, ProducerEpoch: 1, Commit: true, Raised: true, Epoch: p.State().LeaderEpoch}

@@ -106,7 +106,7 @@ func (s *Service) place(p *point.Point, cluster *meta.Image) (topics []topicPlan
 // describe says what a plan brings back. cluster is the image before the restore.
 func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 	r := &bucketjob.Restored{Point: describePoint(p.point.Name), ClusterID: p.image.ClusterID, Topics: []bucketjob.Topic{}}
-	var untiered, partial, fewer, deleted, kept []string
+	var untiered, partial, fewer, mirrored, deleted, kept []string
 	for _, t := range p.topics {
 		described := p.describeTopic(t)
 		switch described.Records {
@@ -118,6 +118,9 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 		}
 		if described.ReplicationFactor < len(t.source.Partitions[0].Target()) {
 			fewer = append(fewer, t.name)
+		}
+		if t.source.ReadOnly() {
+			mirrored = append(mirrored, t.name)
 		}
 		if t.name != t.source.Name {
 			r.Notes = append(r.Notes, fmt.Sprintf("The old audit log comes back as topic %s.", t.name))
@@ -144,6 +147,8 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 	r.Notes = appendNote(r.Notes, "These topics were not tiered, and come back empty, at their end offsets", untiered)
 	r.Notes = appendNote(r.Notes, "These topics have only what had been copied, and may have parts of transactions", partial)
 	r.Notes = appendNote(r.Notes, "These topics have fewer replicas than before, for lack of nodes that are not cordoned", fewer)
+	r.Notes = appendNote(r.Notes, "These topics were mirrored, and come back writable, without their mirror; they may have parts of transactions",
+		mirrored)
 	r.Notes = appendNote(r.Notes, "These topics had been deleted, and come back only with --at before that", deleted)
 	r.Notes = appendNote(r.Notes, "These users exist here, and keep their present passwords", kept)
 	if p.image.Tokens.Len() > 0 {

@@ -50,6 +50,10 @@ func (p *plan) settingsAndAccess() (units [][]meta.Record) {
 func (p *plan) topicRecords(t topicPlan) []meta.Record {
 	id := t.source.ID
 	records := []meta.Record{&meta.TopicRecord{ID: id, Name: t.name, Internal: t.source.Internal}}
+	mirror := t.source.Mirror
+	if mirror != nil { // the mirror does not come back, but consumers may still come from its source
+		records = append(records, &meta.TopicMirrorRecord{Topic: id, Phase: model.MirrorPromoted, SourceID: mirror.SourceID, Since: mirror.Since})
+	}
 	undeleted := &meta.UndeleteTopicRecord{ID: id}
 	for i, placed := range t.partitions {
 		n := model.Partition(i)
@@ -60,6 +64,13 @@ func (p *plan) topicRecords(t topicPlan) []meta.Record {
 		}
 		if l.remote != nil {
 			records = append(records, &meta.RemoteLogRecord{Topic: id, Index: n, Log: *l.remote})
+		}
+		if was := t.source.MirroredOf(n); mirror != nil {
+			log := model.MirroredLog{Epochs: was.Epochs, Floor: was.Floor, End: l.cut}
+			if was.End > 0 || !t.source.ReadOnly() {
+				log.End = min(was.End, l.cut)
+			}
+			records = append(records, &meta.MirroredLogRecord{Topic: id, Index: n, Log: log})
 		}
 		undeleted.Epochs = append(undeleted.Epochs, placed.LeaderEpoch)
 	}

@@ -89,3 +89,31 @@ func TestOldMessagesBecomeBatches(t *testing.T) {
 		f(oldMessage(1, a, 12, oldSet(1, codec, 0, 1, 2, 3, 4)), "", ErrTooLarge)
 	}
 }
+
+func TestUpgradingAFetchDoesNotDependOnWhereItEnds(t *testing.T) {
+	newer := NewBuilder(BuildOptions{BaseOffset: 20})
+	newer.Append(1, nil, []byte("v"))
+	last := newer.Build()
+	log := slices.Concat(oldMessage(0, 0, 3, []byte("v")), oldMessage(1, int8(CodecGzip), 12, oldSet(1, CodecGzip, 0, 2, 5)), last)
+	whole, err := UpgradeFetched(log, Limits{})
+	if err != nil || !bytes.HasSuffix(whole, last) {
+		t.Fatal(err)
+	}
+	ends := map[int]bool{}
+	for n := range len(log) {
+		part, err := UpgradeFetched(log[:n], Limits{})
+		if ends[len(part)] = true; err != nil || !bytes.HasPrefix(whole, part) {
+			t.Fatalf("%d bytes: %v", n, err)
+		}
+	}
+	if len(ends) != 3 {
+		t.Errorf("the results end at %v", ends)
+	}
+	if same, err := UpgradeFetched(whole, Limits{}); err != nil || &same[0] != &whole[0] || len(same) != len(whole) {
+		t.Errorf("batches of format 2 are copied: %v", err)
+	}
+	log[25]++
+	if _, err := UpgradeFetched(log, Limits{}); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("a damaged message: %v", err)
+	}
+}

@@ -108,7 +108,8 @@ func missingRecords(image *meta.Image, env Env, given []meta.Record) []meta.Reco
 	for _, record := range given {
 		missing := false
 		switch r := record.(type) {
-		case *meta.TopicRecord, *meta.PartitionRecord, *meta.LogStartRecord, *meta.RemoteLogRecord, *meta.UndeleteTopicRecord:
+		case *meta.TopicRecord, *meta.PartitionRecord, *meta.LogStartRecord, *meta.RemoteLogRecord, *meta.UndeleteTopicRecord,
+			*meta.TopicMirrorRecord, *meta.MirroredLogRecord:
 			missing = true
 		case *meta.ConfigRecord:
 			_, set := image.Configs.Of(r.Resource)[r.Name]

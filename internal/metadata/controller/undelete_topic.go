@@ -49,6 +49,11 @@ func (c UndeleteTopic) Decide(image *meta.Image, env Env) ([]meta.Record, any, e
 		records = append(records, deletion(image, env, recreated.ID))
 	}
 	records = append(records, back)
+	if t.Mirror != nil && image.Mirrors.ByName(t.Mirror.Name) == nil { // without its mirror, nobody could ever promote it
+		writable := t.Mirror.Record(t.ID)
+		writable.Mirror, writable.Phase = "", model.MirrorPromoted
+		records = append(records, writable)
+	}
 	for i := range t.Partitions {
 		p, leader := &t.Partitions[i], model.NoNode
 		if len(p.ISR) == 1 && mayLead(image, p, p.ISR[0]) {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
@@ -16,6 +17,7 @@ import (
 //
 // Behaviour: adds partitions to the transaction of a transactional id; the first one begins the transaction. All of
 // them are added or none. If the previous transaction is still ending, the response waits for that, for at most 250 ms.
+// A topic that follows a mirror's source is refused with POLICY_VIOLATION.
 // Versions: v2 PRODUCER_FENCED; v3 flexible; v4 several transactions, and verification only
 // (KIP-890); v5 TRANSACTION_ABORTABLE.
 // Divergence: Kafka answers CONCURRENT_TRANSACTIONS at once, and clients wait for longer.
@@ -119,13 +121,19 @@ func (h *Handler) addTransaction(
 	return out, nil
 }
 
-// checkAdded refuses partitions that do not exist, and those that only coordinators write to.
+// checkAdded refuses partitions that do not exist, and those that only coordinators or a mirror write to.
 func (c call) checkAdded(name model.TopicPartition, version int16) error {
 	if err := c.checkPartitionExists(name); err != nil {
 		return err
 	}
-	if topic, err := c.topic(name.Topic); err == nil && c.h.checkWritable(topic) != nil && version < addPartitionsBatchedSince {
-		return wire.Errorf(kerr.TopicAuthorizationFailed, "%s is internal: only the broker writes to it", name.Topic)
+	if topic, err := c.topic(name.Topic); err == nil && version < addPartitionsBatchedSince {
+		if c.h.checkWritable(topic) != nil {
+			return wire.Errorf(kerr.TopicAuthorizationFailed, "%s is internal: only the broker writes to it", name.Topic)
+		}
+		// A held topic is accepted: not every client retries this request, but all retry Produce.
+		if err := partition.CheckWritable(topic.Name, topic.Mirror); errors.Is(err, partition.ErrMirrored) {
+			return err
+		}
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (b *Broker) describePartitions(yield func(*metrics.Partition) bool) {
 		}
 		if open = p.OpenTransactions(open[:0]); len(open) > 0 {
 			d.Transactions, d.OldestSince = len(open), open[0].Since.Time()
-			d.Late = time.Since(d.OldestSince) > b.config.Transactions.LateAfter()
+			d.Late = !state.ReadOnly() && time.Since(d.OldestSince) > b.config.Transactions.LateAfter()
 		}
 		known = p.Followers(known[:0])
 		for _, f := range known {

@@ -18,7 +18,7 @@ import (
 
 // The body of a point is one zstd frame. Numbers and lengths in it are varints:
 //
-//	image       length | metadata snapshot without users and tokens
+//	image       length | metadata snapshot without users, tokens and mirrors
 //	secrets     length | see secrets.go
 //	history     count  | for each: key
 //	tails       count  | for each: sequence | key | bytes | written | small
@@ -50,7 +50,7 @@ func (p *Point) Encode(secret string) ([]byte, error) {
 
 func (p *Point) encodeBody(secrets []byte) []byte {
 	public := *p.Image
-	public.Users, public.Tokens = meta.Users{}, meta.Tokens{}
+	public.Users, public.Tokens, public.Mirrors = meta.Users{}, meta.Tokens{}, nil
 	w := codec.Writer(nil).VarintText(string(meta.EncodeSnapshot(&public))).VarintText(string(secrets))
 	w = w.Varints(int64(len(p.History)))
 	for _, h := range p.History {

@@ -115,7 +115,8 @@ func (c *Coordinator) Resigned(p model.Partition) { c.runtime.Resigned(p) }
 
 // NewProducerID returns an id for an idempotent producer without transactions.
 func (c *Coordinator) NewProducerID(ctx context.Context) (model.ProducerID, error) {
-	return c.ids.next(ctx, c.relay.Image().Bucket.Restore.FirstProducerID)
+	image := c.relay.Image()
+	return c.ids.next(ctx, max(image.Bucket.Restore.FirstProducerID, image.Mirrors.Producers().First))
 }
 
 // Init serves InitProducerId for a transactional id.

@@ -23,7 +23,7 @@ func newProducerIDs(allocate func(context.Context) (controller.ProducerIDs, erro
 	return &producerIDs{allocate: allocate, turn: make(chan struct{}, 1)}
 }
 
-// next returns an id that no producer has had. It gives up a block below least, which a restore has raised.
+// next returns an id that no producer has had. It gives up a block below least, which a restore or a mirror has raised.
 func (p *producerIDs) next(ctx context.Context, least model.ProducerID) (model.ProducerID, error) {
 	select {
 	case p.turn <- struct{}{}:
