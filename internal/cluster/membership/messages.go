@@ -42,6 +42,7 @@ const (
 	KindRestorePoint                          // since Protocol4: package restorepoint
 	KindMirrorLeaders                         // since Protocol4: package mirror/fetch
 	KindMirrorGroups                          // since Protocol4: package mirror/site
+	KindMirrorVerify                          // since Protocol4: package mirror/verify
 )
 
 // commandResponse is the response to a forwarded command.

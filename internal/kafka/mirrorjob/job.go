@@ -43,6 +43,7 @@ type Question struct {
 	Delete *Delete `json:"delete,omitempty"`
 	Hold   *Hold   `json:"hold,omitempty"`
 	Status *Status `json:"status,omitempty"`
+	Verify *Verify `json:"verify,omitempty"`
 
 	Reverse *Reverse `json:"reverse,omitempty"`
 }
@@ -56,6 +57,7 @@ type Answer struct {
 	Check  *CheckResult  `json:"check,omitempty"`
 	Create *CreateResult `json:"create,omitempty"`
 	Status *StatusResult `json:"status,omitempty"`
+	Verify *VerifyResult `json:"verify,omitempty"`
 }
 
 // Progress is how far a job is in its current step. A Total of 0 is unknown.

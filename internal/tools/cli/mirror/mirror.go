@@ -24,7 +24,7 @@ this cluster, and all other commands ALTER.`
 // Command returns "chronik mirror".
 func Command(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "mirror", Short: "Copy another cluster with the same offsets, and take over from it", Long: description}
-	c.AddCommand(checkCommand(env), createCommand(env), listCommand(env), statusCommand(env))
+	c.AddCommand(checkCommand(env), createCommand(env), listCommand(env), statusCommand(env), verifyCommand(env))
 	c.AddCommand(updateCommand(env), pauseCommand(env), resumeCommand(env), deleteCommand(env))
 	c.AddCommand(reverseCommand(env))
 	return c

@@ -1,0 +1,101 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+const (
+	// lastFetchByName is the last version of Fetch that needs no topic id, which not every source has.
+	lastFetchByName = 12
+	// fetchWaitMillis lets a source download records from its object store.
+	fetchWaitMillis = 1000
+)
+
+// source reads a mirror's source during one round.
+type source struct {
+	*kgo.Client
+	leaders map[model.TopicPartition]int32
+	bytes   atomic.Int64
+}
+
+// openSource connects, and looks up the leaders of the tasks' partitions.
+func (s *Service) openSource(ctx context.Context, mirror *meta.Mirror, tasks []task) (*source, error) {
+	o, err := s.Connect(mirror)
+	if err != nil {
+		return nil, err
+	}
+	o.Timeout = roundTimeout / 3
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), lastFetchByName)
+	client, err := kgo.NewClient(append(o.Kafka(), kgo.MaxVersions(versions), kgo.DisableClientMetrics())...)
+	if err != nil {
+		return nil, err
+	}
+	r := kmsg.NewPtrMetadataRequest()
+	r.AllowAutoTopicCreation = false
+	for i := range tasks {
+		if i == 0 || tasks[i].Topic != tasks[i-1].Topic {
+			r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: new(tasks[i].Topic)})
+		}
+	}
+	resp, err := r.RequestWith(ctx, client)
+	if err != nil {
+		client.Close()
+		return nil, fmt.Errorf("ask the source for its leaders: %w", err)
+	}
+	found := &source{Client: client, leaders: make(map[model.TopicPartition]int32)}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if t.Topic != nil && p.Leader >= 0 {
+				found.leaders[model.TopicPartition{Topic: *t.Topic, Partition: model.Partition(p.Partition)}] = p.Leader
+			}
+		}
+	}
+	return found, nil
+}
+
+// fetch returns the source's batches from an offset on, in format 2.
+func (s *source) fetch(ctx context.Context, t *task, from model.Offset) ([]byte, error) {
+	leader, ok := s.leaders[model.TopicPartition{Topic: t.Topic, Partition: t.Partition}]
+	if !ok {
+		return nil, kerr.LeaderNotAvailable
+	}
+	r, asked := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = int32(t.Partition), int64(from), readBytes
+	r.MinBytes, r.MaxBytes, r.MaxWaitMillis = 1, readBytes, fetchWaitMillis
+	r.Topics = []kmsg.FetchRequestTopic{{Topic: t.Topic, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
+	resp, err := r.RequestWith(ctx, s.Broker(int(leader)))
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return nil, errors.New("it has left the partition out, as it does when a quota is used up")
+	}
+	p := resp.Topics[0].Partitions[0]
+	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+		return nil, err
+	}
+	t.Bytes += int64(len(p.RecordBatches))
+	s.bytes.Add(int64(len(p.RecordBatches)))
+	batches, err := record.UpgradeFetched(p.RecordBatches, record.Limits{})
+	// Only compaction leaves no batch below the high watermark.
+	if err == nil && len(batches) == 0 && (!t.Compacted || len(p.RecordBatches) > 0 || model.Offset(p.HighWatermark) < t.End) {
+		err = fmt.Errorf("it has returned no batch, and its log ends at %d", p.HighWatermark)
+	}
+	return batches, err
+}

@@ -1,0 +1,83 @@
+package mirror
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const verifyDescription = `Prove that the mirrored logs equal the source's, over the offsets that both have. After a
+promotion that is up to where the source's records end.
+
+Each partition's leader reads both logs completely, at most at the mirror's --rate. It checks
+every batch's checksum, and compares the bytes. Where a side has compacted a batch, it compares
+the records; those that only one side still has are counted.
+
+It changes nothing. The exit code is 1 if a partition differs or could not be compared.`
+
+func verifyCommand(env *cli.Env) *cobra.Command {
+	var v mirrorjob.Verify
+	c := &cobra.Command{
+		Use: "verify NAME", Short: "Prove that a mirror's logs equal the source's", Long: verifyDescription,
+		Example: "  chronik mirror verify old",
+		Args:    named, ValidArgsFunction: completeMirrors(env),
+	}
+	c.Flags().StringSliceVar(&v.Topics, "topics", nil, "compare only the topics with these `names`")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		r, err := run(cmd, env, func(c mirrorclient.Client) (*mirrorjob.VerifyResult, error) {
+			return c.Verify(cmd.Context(), args[0], v)
+		})
+		if err != nil {
+			return err
+		}
+		failed := slices.ContainsFunc(r.Partitions, func(p mirrorjob.VerifiedPartition) bool { return !p.Equal() })
+		if err := env.Print(r, func(p *cli.Page) { verifyPage(p, r) }); err != nil || !failed {
+			return err
+		}
+		return cli.Exit(1)
+	}
+	return c
+}
+
+func verifyPage(page *cli.Page, r *mirrorjob.VerifyResult) {
+	var differ, unknown, compacted int64
+	rows := page.Table("topic", "partitions", "equal offsets", "read", "result")
+	for rest := r.Partitions; len(rest) > 0; {
+		var offsets, read int64
+		n, result := 0, any(cli.Good("equal"))
+		for ; n < len(rest) && rest[n].Topic == rest[0].Topic; n++ {
+			p := rest[n]
+			offsets, read, compacted = offsets+int64(p.To-p.From), read+p.Bytes, compacted+p.OnlyHere+p.OnlyAtSource
+			if !p.Equal() {
+				result = cli.Bad("see below")
+			}
+		}
+		rows.Row(rest[0].Topic, n, offsets, printable.Bytes(read), result)
+		rest = rest[n:]
+	}
+	for _, p := range r.Partitions {
+		switch {
+		case p.Difference != "":
+			differ++
+			page.Line("%s %s-%d at offset %d: %s", cli.Bad("Differs:"), p.Topic, p.Partition, p.To, p.Difference)
+		case p.Error != "":
+			unknown++
+			page.Line("%s %s-%d from offset %d on: %s", cli.Warn("Not compared:"), p.Topic, p.Partition, p.To, p.Error)
+		}
+	}
+	if compacted > 0 {
+		page.Line("Records of compacted topics that only one side still has: %d.", compacted)
+	}
+	summary := cli.Good
+	if differ+unknown > 0 {
+		summary = cli.Bad
+	}
+	equal := int64(len(r.Partitions)) - differ - unknown
+	page.Line("%s", summary(fmt.Sprintf("Partitions equal: %d, different: %d, not compared: %d.", equal, differ, unknown)))
+}
