@@ -81,7 +81,7 @@ func (o Options) probe(ctx context.Context, server string) error {
 	if err != nil {
 		return explainFirstRequest(err, o.TLS != nil)
 	}
-	return o.probeLogin(ctx, conn, served)
+	return o.probeLogin(ctx, conn, server, served)
 }
 
 // explainDial explains why a TCP connection failed.

@@ -18,7 +18,7 @@ type loginError struct{ error }
 func loginErrorf(format string, args ...any) error { return loginError{fmt.Errorf(format, args...)} }
 
 // probeLogin checks that the broker offers the client's SASL mechanism, or needs none, and then tries to authenticate.
-func (o Options) probeLogin(ctx context.Context, conn net.Conn, served *kmsg.ApiVersionsResponse) error {
+func (o Options) probeLogin(ctx context.Context, conn net.Conn, server string, served *kmsg.ApiVersionsResponse) error {
 	request := &kmsg.SASLHandshakeRequest{Version: 1}
 	if o.SASL != nil {
 		request.Mechanism = o.SASL.Name()
@@ -50,13 +50,13 @@ func (o Options) probeLogin(ctx context.Context, conn net.Conn, served *kmsg.Api
 		return loginErrorf("it takes no login by %s: write %s=%s in --command-config",
 			request.Mechanism, mechanism, strings.Join(offered, " or "))
 	}
-	return o.logIn(ctx, conn)
+	return o.logIn(ctx, conn, server)
 }
 
 // logIn runs the SASL exchange after a successful handshake.
-func (o Options) logIn(ctx context.Context, conn net.Conn) error {
+func (o Options) logIn(ctx context.Context, conn net.Conn, server string) error {
 	until, _ := ctx.Deadline()
-	session, message, err := o.SASL.Authenticate(ctx, conn.RemoteAddr().String())
+	session, message, err := o.SASL.Authenticate(ctx, server)
 	for done := false; err == nil && !done; {
 		var answer *kmsg.SASLAuthenticateResponse
 		answer, err = ask[*kmsg.SASLAuthenticateResponse](conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message}, until)

@@ -92,7 +92,9 @@ func (s settings) tokenFile() *url.URL {
 
 // inlineTLS writes the certificates and the key as PEM. c is what s.tlsConfig has returned.
 func (s settings) inlineTLS(c *tls.Config, into settings) error {
-	add := func(name, kind string, der []byte) { into[name] += string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})) }
+	add := func(name, kind string, der []byte) {
+		into[name] += string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+	}
 	if c.InsecureSkipVerify {
 		into[hostnameAlgorithm] = ""
 	}
