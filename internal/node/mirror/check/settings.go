@@ -1,0 +1,104 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/mirror/site"
+)
+
+const tiering = "remote.storage.enable"
+
+// visibleTopicSettings are those whose values clients notice.
+var visibleTopicSettings = []string{
+	"cleanup.policy", "compression.type", "delete.retention.ms", "max.compaction.lag.ms", "max.message.bytes", "message.timestamp.type",
+	"min.compaction.lag.ms", "min.insync.replicas", "retention.bytes", "retention.ms", "unclean.leader.election.enable",
+}
+
+// visibleBrokerSettings are those whose values clients notice, and that no topic has.
+var visibleBrokerSettings = []string{
+	"auto.create.topics.enable", "delete.topic.enable", "group.max.session.timeout.ms", "group.min.session.timeout.ms", "num.partitions",
+	"offset.metadata.max.bytes", "offsets.retention.minutes", "transaction.max.timeout.ms", "transactional.id.expiration.ms",
+}
+
+// layers returns the sources of settings on this node.
+func (c *checker) layers() settings.Layers {
+	return c.Image().TopicLayers(&meta.Topic{}, c.Node, c.Static)
+}
+
+// compareTopics compares each topic's settings with those that it would have here.
+func (c *checker) compareTopics(ctx context.Context) {
+	if err := settings.ValidateTopic(c.spec.Settings); err != nil {
+		c.add(mirrorjob.Problem, ofSettings, "--set: "+err.Error(), "")
+	}
+	found, failures := c.Settings(ctx, c.topicNames())
+	for _, t := range c.topics {
+		c.failed(failures[t.Name], need{"topics' settings", "DESCRIBE_CONFIGS on the topics", mirrorjob.Problem, "they do not come along"}, t.Name)
+		here := c.layers()
+		here.Topic, here.ReplicationFactor = map[string]string{}, t.ReplicationFactor
+		for _, s := range found[t.Name] {
+			if s.Source == kmsg.ConfigSourceDynamicTopicConfig {
+				here.Topic[s.Name] = s.Value
+			}
+		}
+		maps.Copy(here.Topic, c.spec.Settings)
+		tiered, _ := here.TopicSetting(tiering)
+		t.tieredHere = tiered.Value == "true"
+		for _, s := range found[t.Name] {
+			t.tieredThere = t.tieredThere || s.Name == tiering && s.Value == "true"
+			_, overridden := c.spec.Settings[s.Name]
+			if ours, _ := here.TopicSetting(s.Name); slices.Contains(visibleTopicSettings, s.Name) && !overridden && ours.Value != s.Value {
+				c.add(mirrorjob.Warning, ofSettings, fmt.Sprintf("%s is %.80s at the source, and would be %s here", s.Name, s.Value, ours.Value),
+					fmt.Sprintf("to keep it, write --set %s=%.80s", s.Name, s.Value), t.Name)
+			}
+		}
+		if t.tieredThere {
+			c.add(mirrorjob.Warning, ofSize, "Topics are tiered at the source. Their old records are read slowly, and their sizes are estimates", "", t.Name)
+		}
+	}
+}
+
+// compareBrokers compares the settings of one of the source's brokers with this node's.
+func (c *checker) compareBrokers(ctx context.Context) {
+	r := kmsg.NewPtrDescribeConfigsRequest()
+	r.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(c.broker))}}
+	resp, err := site.Ask[*kmsg.DescribeConfigsResponse](ctx, c.Mirror, r)
+	var all []kmsg.DescribeConfigsResponseResourceConfig
+	if err == nil && len(resp.Resources) > 0 {
+		all, err = resp.Resources[0].Configs, kerr.ErrorForCode(resp.Resources[0].ErrorCode)
+	}
+	c.failed(err, need{"brokers' settings", "DESCRIBE_CONFIGS on the cluster", mirrorjob.Note, "they are not compared"})
+	here := c.layers()
+	for _, s := range all {
+		if s.Value == nil || *s.Value == "" {
+			continue
+		}
+		switch ours, known := here.BrokerSetting(s.Name); {
+		case known && slices.Contains(visibleBrokerSettings, s.Name) && ours.Value != *s.Value:
+			c.add(mirrorjob.Warning, ofSettings, "Brokers' settings do not come along, and some differ", "set those here that clients rely on",
+				fmt.Sprintf("%s (%.80s there, %s here)", s.Name, *s.Value, ours.Value))
+		case s.Source == kmsg.ConfigSourceDefaultConfig:
+		case s.Name == "sasl.enabled.mechanisms" && strings.Contains(*s.Value, "GSSAPI"):
+			c.add(mirrorjob.Warning, leftOut, "The source offers Kerberos, and chronik does not", "give its clients SCRAM, OAUTHBEARER or certificates")
+		case isPlugin(s.Name, *s.Value):
+			c.add(mirrorjob.Warning, leftOut, "The source's brokers run plug-ins, and chronik runs no Java classes", "see whether clients rely on them",
+				fmt.Sprintf("%s=%.200s", s.Name, *s.Value))
+		}
+	}
+}
+
+// isPlugin reports whether a broker's setting names a class that is not part of Kafka.
+func isPlugin(name, value string) bool {
+	return (strings.HasSuffix(name, ".class") || strings.HasSuffix(name, ".class.name")) &&
+		!strings.HasPrefix(value, "org.apache.kafka.") && !strings.HasPrefix(value, "kafka.")
+}
