@@ -164,6 +164,15 @@ func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
 	return offset
 }
 
+// notifyTieredMirrors wakes the copier, which a new checkpoint may let go on.
+func (s *Set) notifyTieredMirrors() {
+	for p := range s.All() {
+		if state := p.State(); state.Leading && state.ReadOnly() && p.Values().Remote.Enable {
+			p.notify()
+		}
+	}
+}
+
 // sharedIDs returns the producer ids whose state in a promoted log may be that of the source's producers.
 func (p *Partition) sharedIDs(state *State) storage.SharedIDs {
 	return storage.SharedIDs{Below: p.set.mirrors.Load().Producers().Earlier, End: state.Mirrored.End}

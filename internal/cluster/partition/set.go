@@ -232,6 +232,9 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	_ = group.Wait() // the functions return no error
 	s.reportRecovery(time.Since(began))
 	s.reconfigure(delta, image)
+	if delta.Mirrors && s.options.Bucket != nil {
+		s.notifyTieredMirrors()
+	}
 	signal(s.rescan)
 }
 

@@ -116,3 +116,20 @@ func TestPurgeTakesExpiredTopicsAndThoseNeededForSpace(t *testing.T) {
 		t.Error("a purge is due, and no topic is soft-deleted")
 	}
 }
+
+func TestAnUndeletedTopicFollowsItsMirrorOnlyIfThatIsStillThere(t *testing.T) {
+	c := softDeletingCluster(t)
+	id := model.TopicID{1}
+	must[MirrorChanged](c, CreateMirror{Mirror: "m"})
+	must[TopicsMirrored](c, MirrorTopics{Mirror: "m", Topics: []MirrorTopic{{Name: "t", ID: id, Partitions: 1, ReplicationFactor: 3}}})
+	for _, mirrored := range []bool{true, false} {
+		must[DeleteTopicsResult](c, DeleteTopics{Topics: []DeleteTopic{{Name: "t"}}})
+		if !mirrored {
+			must[MirrorChanged](c, DeleteMirror{Mirror: "m"})
+		}
+		must[CreateTopicsResult](c, UndeleteTopic{Topic: "t", ID: id})
+		if topic := c.image.Topics.ByID(id); topic.ReadOnly() != mirrored || topic.MirroredOf(0).Floor == 0 {
+			t.Errorf("got %+v", topic.Mirror)
+		}
+	}
+}
