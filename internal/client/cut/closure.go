@@ -12,13 +12,29 @@ type closure struct {
 	taken map[*sequence]int           // how many parts of each sequence are included: always a prefix
 	ends  map[*partition]model.Offset // the cut's end offsets, where they lie above the first sample
 	read  map[*partition]int          // how many of a partition's parts lie below a committed group offset
-	queue []*part                     // included parts whose dependencies have not been followed yet
+	// physical is set for PhysicalCut; marked then counts a partition's commit markers below its end.
+	physical bool
+	marked   map[*partition]int
+	queue    []*part // included parts whose dependencies have not been followed yet
 }
 
 // Cut returns the smallest consistent cut. All batches below the last sample must have been added. If there is no cut
 // yet, it returns what the cut waits for: the caller takes more samples, adds their batches, and asks again.
-func (f *Finder) Cut() (Cut, *Pending) {
-	c := closure{Finder: f, taken: map[*sequence]int{}, ends: map[*partition]model.Offset{}, read: map[*partition]int{}}
+func (f *Finder) Cut() (Cut, *Pending) { return f.close(false) }
+
+// PhysicalCut is like Cut, for logs that can only be truncated. Every end lies between two batches, and no transaction
+// that the cut omits has a commit marker below it. So the logs have exactly the cut's records once they are truncated,
+// the open transactions of Bound.Commit are committed, and all others are aborted. That does not apply to the partitions
+// of __consumer_offsets, for which Cut.Offsets stands.
+//
+// It needs the batches of kind Plain too. Producers that share a partition may wait for each other.
+func (f *Finder) PhysicalCut() (Cut, *Pending) { return f.close(true) }
+
+func (f *Finder) close(physical bool) (Cut, *Pending) {
+	c := closure{
+		Finder: f, taken: map[*sequence]int{}, ends: map[*partition]model.Offset{}, read: map[*partition]int{},
+		physical: physical, marked: map[*partition]int{},
+	}
 	for _, p := range f.order {
 		for _, one := range p.parts {
 			if one.firstRound == 1 && f.undecidedAfter(one) < 1 { // it may have been committed before the first sample
@@ -65,7 +81,12 @@ func (c *closure) has(p *part) bool { return !p.aborted && p.index < c.taken[p.s
 
 // follow includes everything that a committed part depends on.
 func (c *closure) follow(p *part) {
-	c.extend(p.sequence.partition, p.last+1)
+	if c.physical {
+		// Only markers that precede the part's records are then passed, whose transactions were decided before this one.
+		c.extend(p.sequence.partition, p.lastRecord+1)
+	} else {
+		c.extend(p.sequence.partition, p.last+1)
+	}
 	if p.index+1 == c.taken[p.sequence] { // otherwise a later part of the sequence requires the same, and more
 		for _, s := range p.sequence.producer.sequences {
 			for s != p.sequence && c.taken[s] < len(s.parts) && !c.isLater(s.parts[c.taken[s]], p) {
@@ -92,7 +113,16 @@ func (f *Finder) isLater(p, committed *part) bool {
 	return p.epoch > committed.epoch || f.undecidedAfter(p) >= committed.markerRound
 }
 
-func (c *closure) extend(p *partition, end model.Offset) { c.ends[p] = max(c.ends[p], end) }
+// extend raises a partition's end. The markers of the first sample need no care: their parts are included from the start.
+func (c *closure) extend(p *partition, end model.Offset) {
+	if c.physical {
+		end = p.batchEnd(end)
+		for ; c.marked[p] < len(p.committed) && p.committed[c.marked[p]].last < end; c.marked[p]++ {
+			c.take(p.committed[c.marked[p]])
+		}
+	}
+	c.ends[p] = max(c.ends[p], end)
+}
 
 // result turns the included parts into a Cut.
 func (c *closure) result() Cut {
@@ -112,6 +142,9 @@ func (c *closure) result() Cut {
 			switch {
 			case c.has(one):
 				cut.HasRecentTransactions = true
+				if one.last >= bound.End {
+					bound.Commit = append(bound.Commit, one.sequence.producer.id)
+				}
 				for _, offset := range one.commits {
 					commit(offset)
 				}

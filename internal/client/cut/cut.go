@@ -22,6 +22,8 @@ type Bound struct {
 	End model.Offset // exclusive
 	// Withheld counts the offsets below the first sample that are left out because their transactions were open then.
 	Withheld int64
+	// Commit has the producers with an included transaction whose marker is not below End. Only a physical cut has any.
+	Commit []model.ProducerID
 
 	omitted map[model.ProducerID][]span // in order
 }

@@ -12,4 +12,6 @@
 //   - It has all records and group offsets of a transaction, or none. It has nothing that is aborted or open.
 //   - With a transaction it has the earlier ones of the same producer id, those that committed earlier offsets for the
 //     same group and partition, and all committed records below the offsets that it commits.
+//
+// [Finder.PhysicalCut] finds a cut with the same invariants that a mirror can reach by truncating its logs.
 package cut

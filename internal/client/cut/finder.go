@@ -2,6 +2,7 @@ package cut
 
 import (
 	"errors"
+	"sort"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -11,22 +12,24 @@ const (
 	partBytes   = 256
 	commitBytes = 256
 	roundBytes  = 16
+	spanBytes   = 16
 )
 
 // ErrTooLarge means that a Finder has reached its memory limit.
 var ErrTooLarge = errors.New("too many transactions follow the oldest open one")
 
-// Kind is what a batch of a transactional producer holds.
+// Kind is what a batch holds.
 type Kind int8
 
 // The kinds of batches.
 const (
-	Records Kind = iota
+	Records Kind = iota // of a transaction
 	CommitMarker
 	AbortMarker
+	Plain // records outside a transaction
 )
 
-// Batch is a batch of a transactional producer, with the offsets [First, Last].
+// Batch is a batch with the offsets [First, Last].
 type Batch struct {
 	Kind        Kind
 	Producer    model.ProducerID
@@ -72,7 +75,18 @@ type partition struct {
 	lastEnd   model.Offset // in the last sample
 	unread    []sample     // the samples that the added batches have not passed yet
 	parts     []*part      // by first offset
+	committed []*part      // by marker, without those that commit group offsets
+	batches   []span       // those of several offsets above the first sample
 	sequences map[model.ProducerID]*sequence
+}
+
+// batchEnd rounds an offset up to a boundary between batches.
+func (p *partition) batchEnd(offset model.Offset) model.Offset {
+	i := sort.Search(len(p.batches), func(i int) bool { return p.batches[i].last >= offset })
+	if i < len(p.batches) && p.batches[i].first < offset {
+		return p.batches[i].last + 1
+	}
+	return offset
 }
 
 type sample struct {
@@ -99,6 +113,7 @@ type part struct {
 	index       int // in the sequence
 	epoch       model.ProducerEpoch
 	first, last model.Offset // last is the marker's, if there is one
+	lastRecord  model.Offset
 	firstRound  int
 	markerRound int // 0: it is open
 	aborted     bool
@@ -149,17 +164,22 @@ func (f *Finder) producer(id model.ProducerID) *producer {
 	return f.producers[id]
 }
 
-// AddBatch adds a partition's next transactional batch, which must lie below the last sample. Feeding starts at a last
+// AddBatch adds a partition's next batch, which must lie below the last sample. Feeding starts at a last
 // stable offset from before the first sample.
 func (f *Finder) AddBatch(in model.TopicPartition, b Batch) error {
 	p := f.partitions[in]
 	round, current := f.roundOf(p, b.First), p.openPart(b.Producer)
+	if round > 1 && b.First < b.Last {
+		p.batches = append(p.batches, span{b.First, b.Last})
+		f.bytesLeft -= spanBytes
+	}
 	switch {
+	case b.Kind == Plain:
 	case b.Kind == Records:
 		if current == nil {
 			current = f.begin(p, b, round)
 		}
-		current.epoch, current.last = b.Epoch, b.Last
+		current.epoch, current.last, current.lastRecord = b.Epoch, b.Last, b.Last
 		if round == 1 {
 			current.early += int64(b.Last - b.First + 1)
 		}
@@ -169,6 +189,9 @@ func (f *Finder) AddBatch(in model.TopicPartition, b Batch) error {
 		current.sequence.parts = current.sequence.parts[:current.index]
 	default:
 		current.last, current.markerRound = b.Last, round
+		if len(current.commits) == 0 {
+			p.committed = append(p.committed, current)
+		}
 		for _, c := range current.commits {
 			if previous := f.committer[c.Key]; previous != nil && previous != current {
 				current.follows = append(current.follows, previous)

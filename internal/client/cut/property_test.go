@@ -19,6 +19,7 @@ type world struct {
 	logs          map[model.TopicPartition][]entry
 	producers     []*writer
 	all           []*transaction
+	physical      bool
 	producerSpeed int // how many steps the producers take for one of the observer's, in tenths
 }
 
@@ -27,6 +28,7 @@ type entry struct {
 	Batch
 	txn    *transaction // nil: a plain record
 	commit *Commit
+	inner  bool // it continues the batch of the entry before it
 }
 
 type transaction struct {
@@ -82,7 +84,7 @@ func (w *world) append(in model.TopicPartition, e entry) {
 func (w *world) stable(in model.TopicPartition) model.Offset {
 	open, stable := map[model.ProducerID]model.Offset{}, w.end(in)
 	for _, e := range w.logs[in] {
-		if _, ok := open[e.Producer]; e.Kind != Records {
+		if _, ok := open[e.Producer]; e.Kind == CommitMarker || e.Kind == AbortMarker {
 			delete(open, e.Producer)
 		} else if !ok && e.txn != nil {
 			open[e.Producer] = e.First
@@ -95,10 +97,13 @@ func (w *world) stable(in model.TopicPartition) model.Offset {
 }
 
 func (w *world) step() {
-	p, plain := w.producers[w.random.IntN(len(w.producers))], Batch{Producer: model.NoProducerID}
+	p, plain := w.producers[w.random.IntN(len(w.producers))], Batch{Kind: Plain, Producer: model.NoProducerID}
 	switch dice := w.random.IntN(20); {
 	case dice == 0:
-		w.append(w.anyTopic(len(w.names)-2), entry{Batch: plain})
+		in := w.anyTopic(len(w.names) - 2)
+		for i := range 1 + w.random.IntN(3) {
+			w.append(in, entry{Batch: plain, inner: i > 0})
+		}
 	case dice == 1:
 		commit := &Commit{Key: p.key, Value: GroupOffset{Offset: w.stable(p.key.TopicPartition)}}
 		w.append(w.offsetsPartitionOf(p.key), entry{Batch: plain, commit: commit})
@@ -134,7 +139,8 @@ func (w *world) write(p *writer) {
 	p.writes--
 	e, in := entry{Batch: Batch{Producer: p.id, Epoch: p.epoch}, txn: p.txn}, w.anyTopic(len(w.names)-2)
 	if p.writes == 0 && w.random.IntN(3) > 0 {
-		value := GroupOffset{w.stable(p.key.TopicPartition), fmt.Sprint(len(w.all))}
+		// A consumer may stop inside a batch.
+		value := GroupOffset{max(0, w.stable(p.key.TopicPartition)-model.Offset(w.random.IntN(2))), fmt.Sprint(len(w.all))}
 		e.commit, in = &Commit{Key: p.key, Value: value}, w.offsetsPartitionOf(p.key)
 		p.txn.input = e.commit
 	}
@@ -198,7 +204,10 @@ func (w *world) search(t *testing.T, from map[model.TopicPartition]model.Offset,
 		}
 		for _, in := range w.names {
 			for _, e := range w.logs[in][from[in]:to[in]] {
-				if e.txn != nil {
+				for e.Last+1 < to[in] && w.logs[in][e.Last+1].inner {
+					e.Last++
+				}
+				if !e.inner {
 					require.NoError(t, f.AddBatch(in, e.Batch))
 				}
 				if e.commit != nil {
@@ -206,7 +215,7 @@ func (w *world) search(t *testing.T, from map[model.TopicPartition]model.Offset,
 				}
 			}
 		}
-		if found, pending := f.Cut(); pending == nil {
+		if found, pending := f.close(w.physical); pending == nil {
 			return found, first
 		}
 		from = to
@@ -215,11 +224,15 @@ func (w *world) search(t *testing.T, from map[model.TopicPartition]model.Offset,
 	return Cut{}, nil
 }
 
-func TestCutsAreConsistent(t *testing.T) {
+func TestCutsAreConsistent(t *testing.T) { checkSeeds(t, false) }
+
+func TestPhysicalCutsAreConsistent(t *testing.T) { checkSeeds(t, true) }
+
+func checkSeeds(t *testing.T, physical bool) {
 	interleaved := 0
 	for seed := range uint64(3000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if checkSeed(t, seed) {
+			if checkSeed(t, seed, physical) {
 				interleaved++
 			}
 		})
@@ -233,8 +246,9 @@ func TestCutsAreConsistent(t *testing.T) {
 }
 
 // checkSeed reports whether the cut leaves out a committed transaction below its end.
-func checkSeed(t *testing.T, seed uint64) (interleaved bool) {
+func checkSeed(t *testing.T, seed uint64, physical bool) (interleaved bool) {
 	w := newWorld(seed)
+	w.physical = physical
 	for range w.random.IntN(200) {
 		w.step()
 	}
@@ -254,11 +268,14 @@ func checkSeed(t *testing.T, seed uint64) (interleaved bool) {
 		}
 		return found.Partitions[in].Has(e.Producer, e.First)
 	}
+	if physical {
+		w.checkTruncation(t, found, has)
+	}
 	saved := map[*transaction]bool{}
 	for _, in := range w.names {
 		for _, e := range w.logs[in] {
 			switch was, seen := saved[e.txn]; {
-			case e.Kind != Records:
+			case e.Kind == CommitMarker || e.Kind == AbortMarker:
 			case e.txn == nil:
 				if e.First < first[in] && !has(in, e) {
 					t.Fatalf("plain record %d of %s is missing", e.First, in)
@@ -298,13 +315,34 @@ func (w *world) checkCauses(t *testing.T, saved map[*transaction]bool, has func(
 		}
 		in := x.input.Key.TopicPartition
 		for _, e := range w.logs[in][:x.input.Value.Offset] {
-			if e.Kind == Records && (e.txn == nil || e.txn.committed) && !has(in, e) {
+			if (e.Kind == Plain || e.Kind == Records && e.txn.committed) && !has(in, e) {
 				t.Fatalf("record %d of %s is missing, which producer %d has read", e.First, in, x.producer)
 			}
 		}
 		for _, e := range w.logs[w.offsetsPartitionOf(x.input.Key)][:x.input.At] {
 			if e.Kind == CommitMarker && e.txn.input != nil && e.txn.input.Key == x.input.Key && !saved[e.txn] {
 				t.Fatalf("the transaction that has committed the previous offset for %v is missing", x.input.Key)
+			}
+		}
+	}
+}
+
+// checkTruncation checks that a reader of committed records sees exactly the cut, after a mirror has truncated its logs and
+// ended their open transactions.
+func (w *world) checkTruncation(t *testing.T, found Cut, has func(model.TopicPartition, entry) bool) {
+	for _, in := range w.names[:len(w.names)-2] {
+		bound, commits := found.Partitions[in], map[model.ProducerID]bool{}
+		if bound.End < w.end(in) && w.logs[in][bound.End].inner {
+			t.Fatalf("%s ends inside a batch, at %d", in, bound.End)
+		}
+		for _, id := range bound.Commit {
+			commits[id] = true
+		}
+		for _, e := range slices.Backward(w.logs[in][:bound.End]) {
+			if e.Kind == CommitMarker || e.Kind == AbortMarker {
+				commits[e.Producer] = e.Kind == CommitMarker
+			} else if visible := e.Kind == Plain || commits[e.Producer]; visible != has(in, e) {
+				t.Fatalf("record %d of %s: visible is %t, unlike in the cut", e.First, in, visible)
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/cutsearch"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -128,9 +129,9 @@ func TestAnOfflinePartitionIsNamed(t *testing.T) {
 	s.must(create.RequestWith(s.ctx, s.admin))
 	c.Stop(3)
 	for node := c.Nodes[0].Client().SeedBrokers()[0]; ; { // Save does the same until --timeout
-		l, err := new(saver).fetchLayout(s.ctx, node)
+		l, err := new(cutsearch.Searcher).FetchLayout(s.ctx, node)
 		if err == nil {
-			err = l.checkLeaders()
+			err = l.CheckLeaders()
 		}
 		if err != nil && strings.Contains(err.Error(), "partition 0 of topic single is offline: node 3 is down") {
 			return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/client/cutsearch"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -48,29 +49,6 @@ func (c *partitionCopy) startOver(at model.Offset) error {
 	return c.file.Rewind(c.mark)
 }
 
-func rangeOf(name model.TopicPartition, from, to model.Offset) scan.Range {
-	return scan.Range{Topic: name.Topic, Partition: int32(name.Partition), From: int64(from), To: int64(to)}
-}
-
-// continuity checks a log's batches for gaps, which mean that compaction or deletion has removed offsets.
-type continuity struct {
-	next model.Offset
-	gap  bool
-}
-
-func (c *continuity) add(b record.Batch) {
-	c.gap = c.gap || b.BaseOffset() > c.next || b.Count() != b.LastOffsetDelta()+1
-	c.next = b.NextOffset()
-}
-
-// reaches reports whether the batches so far cover every offset below end.
-func (c *continuity) reaches(end model.Offset) bool { return !c.gap && c.next >= end }
-
-func removedError(name model.TopicPartition) error {
-	return transientf("compaction or deletion removes the newest records of %s before they are read; "+
-		"raise --rate, or the topic's min.compaction.lag.ms or retention", name)
-}
-
 // catchUp copies all partitions up to their last stable offsets, and repeats that as long as each pass halves the remainder.
 func (s *saver) catchUp(ctx context.Context) error {
 	s.reader.Uncommitted = false
@@ -99,15 +77,15 @@ func (s *saver) catchUp(ctx context.Context) error {
 
 // awaitStable returns the log start and last stable offsets. It retries for up to --timeout during leader elections, or
 // while a node's metadata lags.
-func (s *saver) awaitStable(ctx context.Context) (starts, stable offsets, err error) {
+func (s *saver) awaitStable(ctx context.Context) (starts, stable cutsearch.Offsets, err error) {
 	for began := time.Now(); ; {
 		if err = s.refresh(ctx); err == nil {
-			starts, stable, err = s.stableOffsets(ctx)
+			starts, stable, err = s.search.StableOffsets(ctx)
 		}
 		if err == nil || time.Since(began) >= s.env.Timeout() {
 			return starts, stable, err
 		}
-		if !errors.As(err, new(transientError)) && !errors.Is(err, errTopicGone) {
+		if !errors.As(err, new(cutsearch.TransientError)) && !errors.Is(err, errTopicGone) {
 			return nil, nil, err
 		}
 		if err := sleep(ctx, retryPause); err != nil {
@@ -117,7 +95,7 @@ func (s *saver) awaitStable(ctx context.Context) (starts, stable offsets, err er
 }
 
 // copyAll copies the partitions one after the other, so that only one file is open at a time.
-func (s *saver) copyAll(ctx context.Context, ends offsets, total int64) error {
+func (s *saver) copyAll(ctx context.Context, ends cutsearch.Offsets, total int64) error {
 	progress := s.env.Progress("saving", total)
 	defer progress.Done()
 	for _, c := range s.copies {
@@ -133,12 +111,12 @@ func (s *saver) copyStable(ctx context.Context, c *partitionCopy, end model.Offs
 	if c.mark.Records() == 0 {
 		c.began = time.Now()
 	}
-	seen := continuity{next: c.copied}
-	failure := s.reader.Read(ctx, []scan.Range{rangeOf(c.name, c.copied, end)}, scan.Visitor{
+	seen := cutsearch.Continuity{Next: c.copied}
+	failure := s.reader.Read(ctx, []scan.Range{cutsearch.RangeOf(c.name, c.copied, end)}, scan.Visitor{
 		Record: c.append,
 		Batch: func(_ scan.Range, b record.Batch) error {
-			s.transactional = s.transactional || b.Attributes().Transactional()
-			seen.add(b)
+			s.search.Transactional = s.search.Transactional || b.Attributes().Transactional()
+			seen.Add(b)
 			return nil
 		},
 		Step: func(step scan.Step) error {
@@ -147,7 +125,7 @@ func (s *saver) copyStable(ctx context.Context, c *partitionCopy, end model.Offs
 				return nil
 			}
 			// The records saved so far have been deleted in the cluster too. Keeping them would leave a hole in the partition.
-			step.From, seen = int64(c.start), continuity{next: model.Offset(step.To)}
+			step.From, seen = int64(c.start), cutsearch.Continuity{Next: model.Offset(step.To)}
 			s.env.Notef("%s were deleted during the backup, and are not saved.", step.Describe())
 			return c.startOver(model.Offset(step.To))
 		},
@@ -158,7 +136,7 @@ func (s *saver) copyStable(ctx context.Context, c *partitionCopy, end model.Offs
 	}
 	c.mark, c.copied = mark, end
 	// The log cleaner counts delete.retention.ms from the start of its pass, which may be before our first read.
-	if c.topic.compacted && !seen.reaches(end) && time.Since(c.began) >= c.topic.deleteRetention/2 {
+	if c.topic.compacted && !seen.Reaches(end) && time.Since(c.began) >= c.topic.deleteRetention/2 {
 		return s.checkTombstones(ctx, c)
 	}
 	return nil
@@ -170,7 +148,7 @@ func (s *saver) checkTombstones(ctx context.Context, c *partitionCopy) error {
 	progress := s.env.Progress("checking", c.mark.Records())
 	defer progress.Done()
 	var left int64
-	err := s.reader.Read(ctx, []scan.Range{rangeOf(c.name, c.start, c.copied)}, scan.Visitor{
+	err := s.reader.Read(ctx, []scan.Range{cutsearch.RangeOf(c.name, c.start, c.copied)}, scan.Visitor{
 		Record: func(*kgo.FetchPartition, *kgo.Record) error {
 			left++
 			progress.Add(1)
@@ -183,17 +161,17 @@ func (s *saver) checkTombstones(ctx context.Context, c *partitionCopy) error {
 	if err := c.startOver(model.NoOffset); err != nil {
 		return err
 	}
-	return transientf("tombstones of %s may expire before they are read; raise --rate, or the topic's delete.retention.ms", c.name)
+	return cutsearch.Transientf("tombstones of %s may expire before they are read; raise --rate, or the topic's delete.retention.ms", c.name)
 }
 
 // copyRest copies from where catchUp stopped up to the cut. If an offset in between is missing, it rewinds the files and
 // fails: the record that replaced it, or the commit that allowed its deletion, may lie above the cut.
-func (s *saver) copyRest(ctx context.Context, end backupEnd) error {
+func (s *saver) copyRest(ctx context.Context, end cutsearch.Result) error {
 	compacted := slices.DeleteFunc(slices.Clone(s.copies), func(c *partitionCopy) bool { return !c.topic.compacted })
 	others := slices.DeleteFunc(slices.Clone(s.copies), func(c *partitionCopy) bool { return c.topic.compacted })
 	var total int64
 	for _, c := range s.copies {
-		total += int64(end.cut.Partitions[c.name].End - c.copied)
+		total += int64(end.Cut.Partitions[c.name].End - c.copied)
 	}
 	progress := s.env.Progress("saving", total)
 	defer progress.Done()
@@ -203,12 +181,12 @@ func (s *saver) copyRest(ctx context.Context, end backupEnd) error {
 		}
 	}
 	// The topic may have been deleted and created again under the same name while we read.
-	now, failure := s.fetchLayout(ctx, s.cluster)
+	now, failure := s.search.FetchLayout(ctx, s.cluster)
 	if failure == nil {
 		failure = s.checkSaved(now)
 	}
 	if failure != nil {
-		return cmp.Or[error](s.rewind(), transientError{failure})
+		return cmp.Or[error](s.rewind(), cutsearch.TransientError{Err: failure})
 	}
 	return nil
 }
@@ -223,14 +201,14 @@ func (s *saver) rewind() error {
 }
 
 // copyToCut appends the records of one partition that lie between its mark and the cut.
-func (s *saver) copyToCut(ctx context.Context, c *partitionCopy, end backupEnd, progress *cli.Progress) error {
-	stable, bound, seen := end.stable[c.name], end.cut.Partitions[c.name], continuity{next: c.copied}
+func (s *saver) copyToCut(ctx context.Context, c *partitionCopy, end cutsearch.Result, progress *cli.Progress) error {
+	stable, bound, seen := end.Stable[c.name], end.Cut.Partitions[c.name], cutsearch.Continuity{Next: c.copied}
 	if stable < c.copied {
-		return transientf("the last stable offset of %s has gone back", c.name)
+		return cutsearch.Transientf("the last stable offset of %s has gone back", c.name)
 	}
 	visitor := scan.Visitor{
 		Batch: func(_ scan.Range, b record.Batch) error {
-			seen.add(b)
+			seen.Add(b)
 			return nil
 		},
 		Record: func(p *kgo.FetchPartition, r *kgo.Record) error {
@@ -241,20 +219,20 @@ func (s *saver) copyToCut(ctx context.Context, c *partitionCopy, end backupEnd, 
 		},
 		Step: func(step scan.Step) error {
 			progress.Add(step.To - step.From)
-			seen.gap = seen.gap || step.Deleted // a batch arrives whole even if the log now starts inside it
+			seen.Gap = seen.Gap || step.Deleted // a batch arrives whole even if the log now starts inside it
 			return nil
 		},
 	}
 	// From the last stable offset on, the cut knows each transaction's outcome, so we read uncommitted and no open
 	// transaction blocks us.
 	s.reader.Uncommitted = false
-	failure := s.reader.Read(ctx, []scan.Range{rangeOf(c.name, c.copied, stable)}, visitor)
+	failure := s.reader.Read(ctx, []scan.Range{cutsearch.RangeOf(c.name, c.copied, stable)}, visitor)
 	if failure == nil {
 		s.reader.Uncommitted = true
-		failure = s.reader.Read(ctx, []scan.Range{rangeOf(c.name, stable, bound.End)}, visitor)
+		failure = s.reader.Read(ctx, []scan.Range{cutsearch.RangeOf(c.name, stable, bound.End)}, visitor)
 	}
-	if failure == nil && !seen.reaches(bound.End) {
-		failure = removedError(c.name)
+	if failure == nil && !seen.Reaches(bound.End) {
+		failure = cutsearch.Removed(c.name)
 	}
 	_, err := c.file.Pause()
 	return cmp.Or(err, failure)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/cut"
+	"github.com/chronik/chronik/internal/client/cutsearch"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -26,7 +27,7 @@ import (
 const (
 	// defaultWait is longer than the default transaction.timeout.ms of Kafka's clients.
 	defaultWait = 90 * time.Second
-	// pauseMax caps the exponential backoff between attempts, and between bursts of samples.
+	// pauseMax caps the exponential backoff between attempts.
 	pauseMax = 250 * time.Millisecond
 )
 
@@ -50,12 +51,7 @@ type saver struct {
 	manifest archive.Manifest
 	topics   map[string]*savedTopic
 	copies   []*partitionCopy
-	layout   layout
-	deadline time.Time // for finding a cut; zero during the first pass
-	// transactional is set once a saved partition is seen to have a transactional batch.
-	transactional bool
-	// offsetsDenied is set if the user may not read __consumer_offsets.
-	offsetsDenied bool
+	search   cutsearch.Searcher
 	// toldPending is set once the user has been told what the backup is waiting for.
 	toldPending bool
 }
@@ -70,13 +66,6 @@ type savedTopic struct {
 
 var errTopicGone = errors.New("it was deleted during the backup, or this user may no longer see it")
 
-// transientError fails one attempt at a consistent cut. The next attempt may succeed.
-type transientError struct{ error }
-
-func (e transientError) Unwrap() error { return e.error }
-
-func transientf(format string, args ...any) error { return transientError{fmt.Errorf(format, args...)} }
-
 // Save writes a backup to dir and returns its manifest. env receives notes and progress, and supplies the request
 // timeout.
 //
@@ -87,6 +76,10 @@ func Save(ctx context.Context, env *cli.Env, cluster *client.Cluster, dir archiv
 		Options: o, env: env, cluster: cluster, dir: dir, topics: map[string]*savedTopic{},
 		reader:   &scan.Reader{Cluster: cluster, BytesPerSecond: int64(o.MiBPerSecond) << 20, RetryTimeout: env.Timeout()},
 		manifest: archive.Manifest{Time: time.Now().UTC().Truncate(time.Second)},
+	}
+	s.search = cutsearch.Searcher{Cluster: cluster, Reader: s.reader, Topics: o.Topics, Waiting: s.tellPending}
+	if !o.NoGroups {
+		s.search.Groups = func(string) bool { return true }
 	}
 	if err := s.checkTopics(ctx); err != nil {
 		return archive.Manifest{}, err
@@ -99,7 +92,7 @@ func Save(ctx context.Context, env *cli.Env, cluster *client.Cluster, dir archiv
 		return archive.Manifest{}, err
 	}
 	if err = s.writeAccess(access); err == nil {
-		err = s.save(ctx)
+		err = withRemedy(s.save(ctx))
 	}
 	if err != nil {
 		return archive.Manifest{}, fmt.Errorf("the backup in %s is unfinished: %w", dir, cmp.Or(context.Cause(ctx), err))
@@ -160,14 +153,14 @@ func (s *saver) addTopic(ctx context.Context, t kadm.TopicDetail) error {
 
 // refresh fetches the current leaders, and adds new topics and partitions, because transactions may write to them.
 func (s *saver) refresh(ctx context.Context) (err error) {
-	if s.layout, err = s.fetchLayout(ctx, s.cluster); err != nil {
+	if s.search.Layout, err = s.search.FetchLayout(ctx, s.cluster); err != nil {
 		return err
 	}
-	s.manifest.ClusterID = s.layout.clusterID
-	if err := s.checkSaved(s.layout); err != nil {
+	s.manifest.ClusterID = s.search.Layout.ClusterID
+	if err := s.checkSaved(s.search.Layout); err != nil {
 		return err
 	}
-	for _, t := range s.layout.topics.Sorted() {
+	for _, t := range s.search.Layout.Topics.Sorted() {
 		if t.IsInternal {
 			continue
 		}
@@ -187,13 +180,13 @@ func (s *saver) refresh(ctx context.Context) (err error) {
 			saved.Partitions = append(saved.Partitions, archive.Partition{Commits: []archive.Commit{}})
 		}
 	}
-	return s.layout.checkLeaders()
+	return s.search.Layout.CheckLeaders()
 }
 
 // checkSaved fails if a saved topic is missing from l, or has been replaced by another of the same name.
-func (s *saver) checkSaved(l layout) error {
+func (s *saver) checkSaved(l cutsearch.Layout) error {
 	for _, saved := range s.manifest.Topics {
-		if t, ok := l.topics[saved.Name]; !ok || model.TopicID(t.ID) != s.topics[saved.Name].id {
+		if t, ok := l.Topics[saved.Name]; !ok || model.TopicID(t.ID) != s.topics[saved.Name].id {
 			return fmt.Errorf("topic %s: %w", saved.Name, errTopicGone)
 		}
 	}
@@ -225,10 +218,10 @@ func (s *saver) save(ctx context.Context) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, pauseMax) {
 		err := s.catchUp(ctx)
 		if waiting == nil {
-			s.deadline, waiting = time.Now().Add(s.Wait), s.env.Progress("waiting for a consistent cut", 0)
+			s.search.Deadline, waiting = time.Now().Add(s.Wait), s.env.Progress("waiting for a consistent cut", 0)
 			defer waiting.Done()
 		}
-		var end backupEnd
+		var end cutsearch.Result
 		if err == nil {
 			end, err = s.findEnd(ctx)
 		}
@@ -239,9 +232,9 @@ func (s *saver) save(ctx context.Context) error {
 		case err == nil:
 			waiting.Done()
 			return s.finish(end)
-		case !errors.As(err, new(transientError)):
+		case !errors.As(err, new(cutsearch.TransientError)):
 			return err
-		case !time.Now().Before(s.deadline):
+		case !time.Now().Before(s.search.Deadline):
 			return fmt.Errorf("no consistent cut within --wait %s: %w", s.Wait, err)
 		}
 		if err := sleep(ctx, pause); err != nil {
@@ -251,10 +244,10 @@ func (s *saver) save(ctx context.Context) error {
 }
 
 // finish fsyncs the files, and writes the manifest with the group offsets.
-func (s *saver) finish(end backupEnd) error {
+func (s *saver) finish(end cutsearch.Result) error {
 	byGroup := func(a, b cut.GroupPartition) int { return strings.Compare(a.Group, b.Group) }
-	for _, key := range slices.SortedFunc(maps.Keys(end.groups.offsets), byGroup) {
-		p, o := s.partition(key.TopicPartition), end.groups.offsets[key]
+	for _, key := range slices.SortedFunc(maps.Keys(end.Groups.Offsets), byGroup) {
+		p, o := s.partition(key.TopicPartition), end.Groups.Offsets[key]
 		p.Commits = append(p.Commits, archive.Commit{Group: key.Group, Offset: int64(o.Offset), Metadata: []byte(o.Metadata)})
 	}
 	progress := s.env.Progress("syncing", int64(len(s.copies)))
@@ -265,12 +258,12 @@ func (s *saver) finish(end backupEnd) error {
 		if err != nil {
 			return err
 		}
-		p, bound := s.partition(c.name), end.cut.Partitions[c.name]
+		p, bound := s.partition(c.name), end.Cut.Partitions[c.name]
 		p.StartOffset, p.EndOffset, p.Content = int64(c.start), int64(bound.End), content
 		withheld += bound.Withheld
 		progress.Add(1)
 	}
-	for _, group := range end.groups.shared {
+	for _, group := range end.Groups.Shared {
 		s.env.Notef("Share group %q is not saved.", group)
 	}
 	if withheld > 0 {

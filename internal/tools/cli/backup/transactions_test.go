@@ -264,9 +264,9 @@ func TestAUserWithFewRights(t *testing.T) {
 		fetched = key == kmsg.OffsetFetch
 	}
 	refused("give this user Read on that topic")
-	grant(kadm.NewACLs().Topics(offsetsTopic), kadm.OpDescribe)
+	grant(kadm.NewACLs().Topics("__consumer_offsets"), kadm.OpDescribe)
 	refused("give this user Read on that topic")
-	grant(kadm.NewACLs().Topics(offsetsTopic), kadm.OpRead)
+	grant(kadm.NewACLs().Topics("__consumer_offsets"), kadm.OpRead)
 	if b := s.mustSave(); app.check(t, b) != app.committed.Load() || len(b.raw) != 1 {
 		t.Errorf("offsets %v after %d transactions", b.raw, app.committed.Load())
 	}
