@@ -27,6 +27,7 @@ import (
 	"github.com/chronik/chronik/internal/node/api"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/config"
+	"github.com/chronik/chronik/internal/node/mirror"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/node/timeline"
 	"github.com/chronik/chronik/internal/platform/host"
@@ -44,7 +45,8 @@ type Broker struct {
 	listen listenFunc                                                  // nil means TCP
 	dial   func(ctx context.Context, address string) (net.Conn, error) // nil means TCP
 
-	givenStore objstore.Store // Options.Store
+	dialSource func(ctx context.Context, address string) (net.Conn, error) // Options.DialSource
+	givenStore objstore.Store                                              // Options.Store
 
 	// Built by Run, in this order.
 	dirs           *datadir.Directories
@@ -67,7 +69,8 @@ type Broker struct {
 	transactions   *txnservice.Coordinator
 	internal       []coordinator.Topic
 	points         *restorepoint.Service // nil without an object store
-	audit          *audit.Log            // nil: none
+	mirrors        *mirror.Service
+	audit          *audit.Log // nil: none
 	handler        *api.Handler
 	authenticators []*sasl.Authenticator
 	server         *server.Server
@@ -106,6 +109,8 @@ type Options struct {
 	// TCP.
 	Listen func(ctx context.Context, address string) (net.Listener, error)
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	// DialSource connects to the brokers of mirrors' sources; nil means TCP.
+	DialSource func(ctx context.Context, address string) (net.Conn, error)
 	// Store, if not nil, is used in place of the object store at remote.storage.url.
 	Store objstore.Store
 }
@@ -121,7 +126,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
 		full: make(chan struct{}, 1), purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
-		waiting: make(chan struct{}, 1), givenStore: o.Store,
+		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource,
 	}
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
 	b.fs = vfs.NewRetrying(o.FS, b.retryFileOperation)
@@ -264,6 +269,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 		return err
 	}
 	b.startTiering(running) // if configured: copier, restore points
+	running.start("mirrors", b.mirrors.Run)
 	running.start("purge", b.purgeSoftDeleted)
 	running.start("queues", b.shares.queues.Run)
 	b.startSecurity(running) // if configured: audit, sasl, tokens
@@ -312,6 +318,7 @@ func (b *Broker) build(ctx context.Context) error {
 	b.groups = groupservice.New(b.groupOptions())
 	b.transactions = txnservice.New(b.transactionOptions())
 	b.internal = b.internalTopics()
+	b.mirrors = b.newMirrors()
 	b.buildTiering()
 	if b.audit, err = b.newAudit(); err != nil {
 		return err
@@ -433,6 +440,7 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 	b.restores.Apply(image)
 	b.partitions.Apply(delta, image)
 	b.applyTiering(delta, image)
+	b.mirrors.Apply(delta, image)
 	b.appliedImage.Store(image)
 	b.cluster.applied(delta, image)
 	b.member.Applied(image)

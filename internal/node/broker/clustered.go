@@ -109,7 +109,10 @@ func (b *clustered) quorumOptions(o *quorum.Options) {
 		b.apply(delta, image)
 	}
 	o.Follow = func(delta meta.Delta, image *meta.Image) { b.controller.Apply(delta, image) }
-	o.Lead = func(term uint64) { b.controller.Lead(term) }
+	o.Lead = func(term uint64) {
+		b.controller.Lead(term)
+		b.mirrors.Lead(term)
+	}
 	o.Env = func() controller.Env {
 		env := b.controllerEnv()
 		env.Heard = b.controller.Supports

@@ -49,6 +49,7 @@ func (b *Broker) quorumOptions() quorum.Options {
 		FS: b.fs, Dir: b.dir.Path, Disk: b.disk,
 		Logger: b.logger, CleanShutdown: b.dir.Clean, Publish: b.apply, Env: b.controllerEnv,
 	}
+	o.Lead = func(term uint64) { b.mirrors.Lead(term) }
 	b.cluster.quorumOptions(&o)
 	return o
 }
@@ -150,6 +151,7 @@ func (b *Broker) apiServices() api.Services {
 		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
 		Partitions: b.partitions, Groups: b.groups,
 		Transactions: b.transactions, ShareStates: b.shares.states, Shares: b.shares.queues, BucketJobs: b.restores,
+		MirrorJobs:     b.mirrors,
 		InternalTopics: b.internal, CreateInternalTopic: b.createInternalTopic,
 		Authorizer: b.authorizer(), Tokens: c.Tokens, Quotas: c.Quotas,
 		Audit: b.audit, AuditsToTopic: c.Audit.Destination == audit.Topic,

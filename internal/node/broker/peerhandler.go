@@ -76,6 +76,12 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.restores.Handle(ctx, body)
 	case membership.KindRestorePoint:
 		return h.b.points.Handle(ctx, body)
+	case membership.KindMirrorLeaders:
+		return h.b.mirrors.Leaders.Handle(ctx, body)
+	case membership.KindMirrorGroups:
+		return h.b.mirrors.Groups.Handle(ctx, body)
+	case membership.KindMirrorVerify:
+		return h.b.mirrors.Verifier.Handle(ctx, body)
 	case membership.KindFound:
 		return h.b.bootstrap.HandleFound(ctx, body)
 	case membership.KindTicket:

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/mirror/fetch"
 )
 
 const (
@@ -33,8 +34,9 @@ type Cluster struct {
 	// AwaitImage returns the newest image once it satisfies until, or ctx ends.
 	AwaitImage func(ctx context.Context, until func(*meta.Image) bool) (*meta.Image, error)
 	// Submit executes a command, and returns once Image has its effect. It fails if this node is no longer the controller.
-	Submit func(context.Context, controller.Command) (any, error)
-	Groups *Groups
+	Submit  func(context.Context, controller.Command) (any, error)
+	Leaders *fetch.Service
+	Groups  *Groups
 	// Static has this node's settings.
 	Static map[string]string
 	// Connect returns the options for a mirror's source.
@@ -45,8 +47,10 @@ type Cluster struct {
 // Mirror is one mirror with a client of its source. Its methods may be called concurrently.
 type Mirror struct {
 	*Cluster
-	Name   string
+	Name string
+	// Source and Client are clients of the source. Each connects at its first request.
 	Source *kgo.Client
+	Client *client.Cluster
 	// Filter is that of the spec with which the Mirror was opened.
 	Filter *Filter
 	Logger *slog.Logger
@@ -71,15 +75,23 @@ func (c *Cluster) OpenWith(mirror *meta.Mirror, o client.Options) (*Mirror, erro
 		return nil, err
 	}
 	o.Timeout = requestTimeout
-	source, err := kgo.NewClient(append(o.Kafka(), kgo.MetadataMinAge(metadataAge), kgo.DisableClientMetrics())...)
-	if err != nil {
+	o.Tuning = append(o.Tuning, kgo.DisableClientMetrics())
+	m := &Mirror{Cluster: c, Name: mirror.Name, Filter: filter, Logger: c.Logger.With("mirror", mirror.Name), opened: mirror}
+	if m.Client, err = client.New(o); err != nil {
 		return nil, wire.Errorf(kerr.InvalidRequest, "--source: %s", err)
 	}
-	return &Mirror{Cluster: c, Name: mirror.Name, Source: source, Filter: filter, Logger: c.Logger.With("mirror", mirror.Name), opened: mirror}, nil
+	if m.Source, err = kgo.NewClient(append(o.Kafka(), kgo.MetadataMinAge(metadataAge))...); err != nil {
+		m.Client.Close()
+		return nil, err
+	}
+	return m, nil
 }
 
 // Close closes the connections to the source.
-func (m *Mirror) Close() { m.Source.Close() }
+func (m *Mirror) Close() {
+	m.Source.Close()
+	m.Client.Close()
+}
 
 // Meta returns the mirror's present metadata or, if there is none, that with which it was opened.
 func (m *Mirror) Meta() *meta.Mirror {
@@ -161,6 +173,9 @@ func (m *Mirror) AlterLogs(ctx context.Context, changes []controller.MirroredLog
 	}
 	return nil
 }
+
+// ErrResigned is the cause that ends the context of loops and jobs when the node is no longer the controller, or stops.
+var ErrResigned = errors.New("this node is not the active controller")
 
 // ErrOtherCluster means that the source's address leads to another cluster than at the mirror's creation.
 var ErrOtherCluster = errors.New("another cluster answers at the source's address")

@@ -195,6 +195,15 @@ func Ask[R kmsg.Response](ctx context.Context, m *Mirror, r kmsg.Request) (none 
 	return none, m.orUnsupported(ctx, r.Key(), err)
 }
 
+// Optional returns a client of the source whose requests fail as those of Ask do.
+func (m *Mirror) Optional() kmsg.Requestor { return optional{m} }
+
+type optional struct{ m *Mirror }
+
+func (o optional) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+	return Ask[kmsg.Response](ctx, o.m, r)
+}
+
 // orUnsupported returns kerr.UnsupportedVersion in place of err if the source lacks an API. kgo does not export its error
 // for that.
 func (m *Mirror) orUnsupported(ctx context.Context, key int16, err error) error {

@@ -1,0 +1,40 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+
+	"github.com/chronik/chronik/internal/node/mirror/site"
+)
+
+// loops returns what runs on the controller for each mirror that is not paused.
+func loops(st *state) []func(context.Context, *site.Mirror) error {
+	return []func(context.Context, *site.Mirror) error{
+		st.follower.Run,
+	}
+}
+
+// work does a job.
+func (s *Service) work(ctx context.Context, j *job) (err error) {
+	// A new controller may not have published all that its predecessor has committed.
+	if _, err := s.options.Relay.Newest(ctx); err != nil && j.Status == nil {
+		return errNotController()
+	}
+	switch a := &j.answer; {
+	case j.Status != nil:
+		a.Status, err = s.status(ctx, j)
+	case j.Create != nil:
+		a.Create, err = s.create(ctx, j)
+	case j.Update != nil:
+		_, err = alone(ctx, s, j, &j, s.update)
+	case j.Resume != nil:
+		_, err = alone(ctx, s, j, j.Resume, resume)
+	case j.Delete != nil:
+		_, err = alone(ctx, s, j, j.Delete, remove)
+	case j.Verify != nil:
+		a.Verify, err = on(ctx, s, j, j.Verify, s.Verifier.Run)
+	default:
+		err = errors.New("this release does not know the command")
+	}
+	return err
+}

@@ -1,0 +1,38 @@
+package brokertest
+
+import (
+	"testing"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// mirrorIntervalMs is the interval of mirrors in tests, which wait for it.
+const mirrorIntervalMs = 20
+
+// Mirrors returns a client for the mirrors of the cluster at an address. It is closed with the test.
+func Mirrors(t testing.TB, addrs ...string) mirrorclient.Client {
+	t.Helper()
+	cluster, err := client.New(client.Options{Servers: addrs})
+	must(t, err)
+	t.Cleanup(cluster.Close)
+	return mirrorclient.Client{Cluster: cluster}
+}
+
+// Mirror creates a mirror of another cluster, which has its topics when this returns. The spec's source and interval may
+// be left out.
+func (b *Broker) Mirror(name string, source *Broker, spec model.MirrorSpec) mirrorclient.Client {
+	b.t.Helper()
+	if spec.Source == nil {
+		spec.Source = []string{source.Addr}
+	}
+	if spec.IntervalMs == 0 {
+		spec.IntervalMs = mirrorIntervalMs
+	}
+	mirrors := Mirrors(b.t, b.Addr)
+	_, err := mirrors.Create(Context(b.t), name, mirrorjob.Create{Spec: spec}, nil)
+	must(b.t, err)
+	return mirrors
+}

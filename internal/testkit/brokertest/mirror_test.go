@@ -1,0 +1,180 @@
+package brokertest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// followed is a source with the topic "orders" of two partitions, and a target.
+type followed struct {
+	t              *testing.T
+	ctx            context.Context
+	source, target *Broker
+	from, to       *kadm.Client
+	mirrors        mirrorclient.Client
+}
+
+func newFollowed(t *testing.T, settings ...string) *followed {
+	settings = append(settings, "offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=1")
+	return followedOf(t, Start(t, t.TempDir(), settings...), Start(t, t.TempDir(), settings...))
+}
+
+func followedOf(t *testing.T, source, target *Broker) *followed {
+	f := &followed{t: t, ctx: Context(t), source: source, target: target, from: kadm.NewClient(source.Client()), to: kadm.NewClient(target.Client())}
+	f.createTopic("orders", 2, map[string]*string{"retention.ms": new("86400000")})
+	return f
+}
+
+func (f *followed) createTopic(name string, partitions int32, settings map[string]*string) {
+	f.t.Helper()
+	_, err := f.from.CreateTopic(f.ctx, partitions, 1, settings, name)
+	require.NoError(f.t, err)
+}
+
+func (f *followed) mirror(spec model.MirrorSpec) { f.mirrors = f.target.Mirror("m", f.source, spec) }
+
+// write writes records to the first partition of a topic.
+func (f *followed) write(b *Broker, topic string, n int) error {
+	var records []*kgo.Record
+	for i := range n {
+		records = append(records, &kgo.Record{Topic: topic, Value: fmt.Append(nil, "the record with the number ", i)})
+	}
+	return b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(f.ctx, records...).FirstErr()
+}
+
+func (f *followed) commit(admin *kadm.Client, group string, partition int32, offset int64) {
+	f.t.Helper()
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: "orders", Partition: partition, At: offset, LeaderEpoch: 0})
+	require.NoError(f.t, admin.CommitAllOffsets(f.ctx, group, offsets))
+}
+
+// committed returns a group's offset at the target, or -1.
+func (f *followed) committed(group string, partition int32) int64 {
+	offsets, _ := f.to.FetchOffsets(f.ctx, group)
+	if o, ok := offsets.Lookup("orders", partition); ok {
+		return o.At
+	}
+	return -1
+}
+
+func (f *followed) until(what string, done func() bool) {
+	f.t.Helper()
+	for !done() {
+		select {
+		case <-f.ctx.Done():
+			f.t.Fatalf("waited in vain until %s", what)
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+}
+
+func (f *followed) status() *mirrorjob.MirrorStatus {
+	f.t.Helper()
+	status, err := f.mirrors.Status(f.ctx, "m")
+	require.NoError(f.t, err)
+	return status
+}
+
+func (f *followed) topic(name string) *meta.Topic { return f.target.Image().Topics.ByName(name) }
+
+func settingOfTopic(b *Broker, topic, name string) string {
+	return b.Image().Configs.Of(meta.Resource{Type: meta.TopicResource, Name: topic})[name]
+}
+
+func hasLeftOut(all []mirrorjob.LeftOut, name string) bool {
+	return slices.ContainsFunc(all, func(l mirrorjob.LeftOut) bool { return l.Name == name })
+}
+
+func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
+	t.Parallel()
+	f := followedOf(t, Start(t, t.TempDir(), "log.cleanup.policy=compact"), Start(t, t.TempDir()))
+	f.createTopic("taken", 1, nil)
+	f.createTopic("private", 1, nil)
+	_, err := f.to.CreateTopic(f.ctx, 1, 1, nil, "taken")
+	require.NoError(t, err)
+	f.mirror(model.MirrorSpec{ExcludedTopics: []string{"priv.*"}, Settings: map[string]string{"segment.ms": "3600000"}})
+
+	mustBe(t, f.topic("orders").ID, f.source.Image().Topics.ByName("orders").ID)
+	for name, want := range map[string]string{"retention.ms": "86400000", "cleanup.policy": "compact", "segment.ms": "3600000", "retention.bytes": ""} {
+		mustBe(t, settingOfTopic(f.target, "orders", name), want)
+	}
+	if f.topic("private") != nil || f.topic("taken").Mirror != nil || !hasLeftOut(f.status().LeftOut, "taken") {
+		t.Errorf("an excluded or a local topic is mirrored, or is not listed: %+v", f.status())
+	}
+
+	f.createTopic("later", 1, nil)
+	_, err = f.from.UpdatePartitions(f.ctx, 3, "orders")
+	require.NoError(t, err)
+	_, err = f.from.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{
+		{Op: kadm.DeleteConfig, Name: "retention.ms"}, {Name: "min.insync.replicas", Value: new("2")},
+	}, "orders")
+	require.NoError(t, err)
+	f.until("the changes are copied", func() bool {
+		return f.topic("later") != nil && len(f.topic("orders").Partitions) == 3 && settingOfTopic(f.target, "orders", "retention.ms") == "" &&
+			hasLeftOut(f.status().LeftOut, "orders: min.insync.replicas")
+	})
+
+	id := f.topic("later").ID
+	_, err = f.from.DeleteTopic(f.ctx, "later")
+	require.NoError(t, err)
+	f.until("the deleted topic is halted", func() bool { return f.topic("later").MirroredOf(0).Halt != "" })
+	f.createTopic("later", 2, nil)
+	f.createTopic("last", 1, nil)
+	f.until("a later topic is copied", func() bool { return f.topic("last") != nil })
+	if kept := f.topic("later"); kept.ID != id || len(kept.Partitions) != 1 || kept.MirroredOf(0).Halt == "" {
+		t.Errorf("the copy of a topic that was created anew has changed: %+v", kept)
+	}
+}
+
+func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
+	t.Parallel()
+	f := newFollowed(t)
+	require.NoError(t, f.write(f.source, "orders", 5))
+	f.commit(f.from, "g", 0, 3)
+	f.commit(f.from, "g", 1, 0)
+	f.commit(f.from, "ahead", 0, 99)
+	f.mirror(model.MirrorSpec{})
+	f.until("the offsets are copied", func() bool { return f.committed("g", 0) == 3 && f.committed("g", 1) == 0 && f.committed("ahead", 0) == 5 })
+	offsets, err := f.to.FetchOffsets(f.ctx, "g")
+	require.NoError(t, err)
+	mustBe(t, offsets["orders"][0].LeaderEpoch, -1)
+
+	// The commit is seen although the node has restarted before it could look.
+	require.NoError(t, f.mirrors.Pause(f.ctx, "m"))
+	f.until("the clock has moved", func() bool { return model.TimestampOf(time.Now()) > f.target.Image().Mirrors.ByName("m").Created })
+	f.commit(f.to, "g", 0, 4)
+	f.commit(f.from, "g", 0, 1)
+	f.commit(f.from, "ahead", 0, 2)
+	f.target.Stop()
+	f.target = Start(t, f.target.Dir)
+	f.to, f.mirrors = kadm.NewClient(f.target.Client()), Mirrors(t, f.target.Addr)
+	require.NoError(t, f.mirrors.Resume(f.ctx, "m", mirrorjob.Resume{}))
+	f.until("the move is recorded", func() bool { return slices.Equal(f.status().MovedGroups, []string{"g"}) && f.committed("ahead", 0) == 2 })
+	mustBe(t, f.committed("g", 0), 4)
+
+	_, err = f.to.DeleteGroup(f.ctx, "g")
+	require.NoError(t, err)
+	f.commit(f.from, "ahead", 0, 3)
+	f.until("another round has passed", func() bool { return f.committed("ahead", 0) == 3 })
+	mustBe(t, f.committed("g", 0), -1)
+}
+
+func mustBe[T comparable](t *testing.T, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Fatalf("got %v, want %v", got, want)
+	}
+}
