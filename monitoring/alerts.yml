@@ -291,3 +291,47 @@ groups:
         annotations:
           summary: 'A restore from the object store would lose more than remote.storage.lag.max.ms.'
           description: 'Run "chronik doctor".'
+
+      - alert: ChronikMirrorHalted
+        expr: sum by (job, namespace, mirror) (chronik_mirror_halted_partitions) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} has stopped copying some partitions, which would diverge from the source.'
+          description: 'Run "chronik mirror status {{ $labels.mirror }}".'
+
+      - alert: ChronikMirrorLags
+        expr: >
+          max by (job, namespace, mirror) (chronik_mirror_lag_seconds) > 60
+          unless on (job, namespace, mirror) chronik_mirror_paused == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} is more than a minute behind its source.'
+          description: 'That is normal during the first copy. Run "chronik mirror status {{ $labels.mirror }}".'
+
+      - alert: ChronikMirrorFails
+        expr: >
+          sum by (job, namespace, mirror) (chronik_mirror_failing_partitions or chronik_mirror_errors) > 0
+          unless on (job, namespace, mirror) chronik_mirror_paused == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} cannot copy some records, groups or settings.'
+          description: 'Run "chronik mirror status {{ $labels.mirror }}".'
+
+      - alert: ChronikMirrorCheckpointOld
+        expr: >
+          max by (job, namespace, mirror) (chronik_mirror_checkpoint_age_seconds) > 300
+          unless on (job, namespace, mirror) chronik_mirror_paused == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A failover of mirror {{ $labels.mirror }} would go back more than five minutes.'
+          description: 'Run "chronik mirror status {{ $labels.mirror }}".'
+
+      - alert: ChronikMirrorSourceWritten
+        expr: max by (job, namespace, mirror) (chronik_mirror_written_at_source_records) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Somebody has written to the source of mirror {{ $labels.mirror }} since its promotion. Those records are not copied.'
+          description: 'Run "chronik mirror status {{ $labels.mirror }}", and move the producer.'

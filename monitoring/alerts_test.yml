@@ -473,3 +473,74 @@ tests:
             exp_annotations:
               summary: 'A restore from the object store would lose more than remote.storage.lag.max.ms.'
               description: 'Run "chronik doctor".'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_mirror_halted_partitions{job="j", instance="a", mirror="m", topic="t"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikMirrorHalted, eval_time: 9m}
+      - alertname: ChronikMirrorHalted
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, mirror: m}
+            exp_annotations:
+              summary: 'Mirror m has stopped copying some partitions, which would diverge from the source.'
+              description: 'Run "chronik mirror status m".'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_mirror_lag_seconds{job="j", instance="a", mirror="m", topic="t"}', values: 1x9 90x50}
+      - {series: 'chronik_mirror_paused{job="j", instance="b", mirror="m"}', values: 0x29 1x30}
+    alert_rule_test:
+      - {alertname: ChronikMirrorLags, eval_time: 19m}
+      - {alertname: ChronikMirrorLags, eval_time: 30m}
+      - alertname: ChronikMirrorLags
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, mirror: m}
+            exp_annotations:
+              summary: 'Mirror m is more than a minute behind its source.'
+              description: 'That is normal during the first copy. Run "chronik mirror status m".'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_mirror_errors{job="j", instance="a", mirror="m"}', values: 0x9 1x50}
+      - {series: 'chronik_mirror_paused{job="j", instance="b", mirror="m"}', values: 0x29 1x30}
+    alert_rule_test:
+      - {alertname: ChronikMirrorFails, eval_time: 14m}
+      - {alertname: ChronikMirrorFails, eval_time: 30m}
+      - alertname: ChronikMirrorFails
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, mirror: m}
+            exp_annotations:
+              summary: 'Mirror m cannot copy some records, groups or settings.'
+              description: 'Run "chronik mirror status m".'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_mirror_checkpoint_age_seconds{job="j", instance="a", mirror="m"}', values: 1x9 400x50}
+      - {series: 'chronik_mirror_paused{job="j", instance="b", mirror="m"}', values: 0x29 1x30}
+    alert_rule_test:
+      - {alertname: ChronikMirrorCheckpointOld, eval_time: 19m}
+      - {alertname: ChronikMirrorCheckpointOld, eval_time: 30m}
+      - alertname: ChronikMirrorCheckpointOld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, mirror: m}
+            exp_annotations:
+              summary: 'A failover of mirror m would go back more than five minutes.'
+              description: 'Run "chronik mirror status m".'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_mirror_written_at_source_records{job="j", instance="a", mirror="m"}', values: 0x9 3x50}
+    alert_rule_test:
+      - {alertname: ChronikMirrorSourceWritten, eval_time: 9m}
+      - alertname: ChronikMirrorSourceWritten
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, mirror: m}
+            exp_annotations:
+              summary: 'Somebody has written to the source of mirror m since its promotion. Those records are not copied.'
+              description: 'Run "chronik mirror status m", and move the producer.'

@@ -8,6 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/gateway/console/configs"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/gateway/console/groups"
+	"github.com/chronik/chronik/internal/gateway/console/mirrors"
 	"github.com/chronik/chronik/internal/gateway/console/records"
 	"github.com/chronik/chronik/internal/gateway/console/topics"
 	"github.com/chronik/chronik/internal/gateway/console/transactions"
@@ -20,6 +21,7 @@ func routes() []endpoint.Route {
 		configs.Routes(),
 		cluster.Routes(),
 		groups.Routes(),
+		mirrors.Routes(),
 		records.Routes(),
 		topics.Routes(),
 		transactions.Routes(),

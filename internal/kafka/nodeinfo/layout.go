@@ -37,6 +37,8 @@ type Topic struct {
 	Internal bool   `json:"internal,omitempty"`
 	// Tiered is set if the topic's records are copied to the object store, or some are there.
 	Tiered bool `json:"tiered,omitempty"`
+	// Mirror is nil unless the topic belongs to a mirror.
+	Mirror *Mirror `json:"mirror,omitempty"`
 	// MinISR is min.insync.replicas; 0 without DESCRIBE_CONFIGS on the topic.
 	MinISR     int         `json:"min_isr"`
 	Partitions []Partition `json:"partitions"`
@@ -81,4 +83,11 @@ type Quorum struct {
 type Event struct {
 	Node int32 `json:"node"`
 	Time int64 `json:"time"`
+}
+
+// Mirror is the mirror that a topic belongs to. Phase is the text of a model.MirrorPhase.
+type Mirror struct {
+	Name     string `json:"name"`
+	Phase    string `json:"phase"`
+	ReadOnly bool   `json:"read_only"`
 }

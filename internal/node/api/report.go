@@ -110,6 +110,9 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 	layers := c.h.topicLayers(c.image, t)
 	setting, _ := layers.TopicSetting("remote.storage.enable")
 	out.Tiered = setting.Value == "true"
+	if m := t.Mirror; m != nil && m.Name != "" {
+		out.Mirror = &nodeinfo.Mirror{Name: m.Name, Phase: m.Phase.String(), ReadOnly: t.ReadOnly()}
+	}
 	setting, _ = layers.TopicSetting("min.insync.replicas")
 	least, _ := strconv.Atoi(setting.Value) // 0 is unknown
 	if c.hasRight(acl.DescribeConfigs, acl.Topic, t.Name) {

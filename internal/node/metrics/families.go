@@ -7,8 +7,8 @@ func families() []family {
 	return slices.Concat(
 		topicFamilies(), requestFamilies(), connectionFamilies(), securityFamilies(),
 		replicaFamilies(), partitionFamilies(), logFamilies(), journalFamilies(), cleanerFamilies(), remoteFamilies(),
-		transactionFamilies(), groupFamilies(), lagFamilies(), shareFamilies(), controllerFamilies(), raftFamilies(),
-		raftTrafficFamilies(), exporterFamilies(), processFamilies(),
+		mirrorFamilies(), transactionFamilies(), groupFamilies(), lagFamilies(), shareFamilies(), controllerFamilies(),
+		raftFamilies(), raftTrafficFamilies(), exporterFamilies(), processFamilies(),
 	)
 }
 

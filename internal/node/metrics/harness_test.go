@@ -176,6 +176,15 @@ func sources(t testing.TB) Sources {
 				Ops:   [objstore.OpsEnd]objstore.Counts{objstore.OpPut: {Requests: 4, Errors: 1, Bytes: 9000}},
 			}
 		},
+		Mirrors: func() Mirrors {
+			return Mirrors{
+				Led: []MirroredPartition{
+					{Mirror: "old", Topic: "orders", Behind: 5, Lag: time.Second},
+					{Mirror: "old", Topic: "orders", Behind: 7, Lag: 3 * time.Second, Halted: true, Failing: true},
+				},
+				Watched: []WatchedMirror{{Name: "old", CheckpointAge: 2 * time.Second}, {Name: "promoted", CheckpointAge: -1, WrittenAtSource: 4}},
+			}
+		},
 		Elections: elections, Replication: r, Transactions: NewTransactions(),
 	}
 }

@@ -47,6 +47,8 @@ type Sources struct {
 	Certificates func() []host.Certificate // may be nil
 	// Store is nil on a node without an object store.
 	Store func() *Store
+	// Mirrors may be nil.
+	Mirrors func() Mirrors
 	// CommitStall returns for how long a disk has been in a commit without finishing one. It may be nil.
 	CommitStall func() time.Duration
 }

@@ -54,6 +54,9 @@ type scrape struct {
 	store  *Store // nil: there is none
 	tiered []tieredTopic
 
+	mirrored []*mirroredTopic
+	watched  []WatchedMirror
+
 	replicas    replicas
 	replication *Replication
 }
@@ -112,6 +115,10 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	}
 	if from.Certificates != nil {
 		s.certificates = from.Certificates()
+	}
+	if from.Mirrors != nil {
+		mirrors := from.Mirrors()
+		s.mirrored, s.watched = mirroredTopics(mirrors.Led), mirrors.Watched
 	}
 	if from.CommitStall != nil {
 		s.commitStall = from.CommitStall()

@@ -29,7 +29,7 @@ const openNoticeable, openLong = 2 * time.Second, time.Minute
 // monitoring need not have rights on them.
 func unknownWorkload(f *Facts, out *findings, what string, err error, rights string) {
 	denied := errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.TopicAuthorizationFailed) ||
-		errors.Is(err, kerr.TransactionalIDAuthorizationFailed)
+		errors.Is(err, kerr.TransactionalIDAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
 	switch {
 	case f.quorumLost():
 		out.withoutQuorum()

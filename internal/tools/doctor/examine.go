@@ -39,6 +39,7 @@ func checks() []check {
 		{name: GroupsName, cluster: checkGroups},
 		{name: storeName, cluster: checkStore},
 		{name: "cluster.restore", cluster: checkRestore},
+		{name: MirrorsName, cluster: checkMirrors},
 		{name: "settings.acls", cluster: checkACLs},
 		{name: "settings.topics", cluster: checkTopicSettings},
 		{name: "settings.nodes", cluster: checkNodeSettings},

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/client/consumers"
 	"github.com/chronik/chronik/internal/client/rights"
 	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/host"
 )
@@ -36,6 +37,8 @@ type Facts struct {
 	// Transactions are the open transactions of the nodes' Probe.Held.
 	Transactions    []transactors.Hold
 	TransactionsErr error
+	Mirrors         []mirrorjob.MirrorStatus
+	MirrorsErr      error
 }
 
 // Node is a broker. If it was not reached, SettingsErr and HostErr are set too.

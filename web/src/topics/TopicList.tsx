@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { useResource } from "../app/api";
 import { bytes, count } from "../app/format";
 import { href, useQuery } from "../app/router";
+import { MirrorMark } from "../mirrors/cells";
 import { Badge, Button, type Column, Loaded, Page, Table, Tabs, Text } from "../ui";
 import { type DeletedTopic, refreshMs, type Topic } from "./api";
 import { CreateDialog } from "./CreateDialog";
@@ -26,6 +27,7 @@ const columns = (tiered: boolean): Column<Row>[] => [
           <Text value={t.name} />
         </a>{" "}
         {t.internal && <Badge>Internal</Badge>}
+        <MirrorMark of={t} />
       </>
     ),
   },

@@ -3,6 +3,7 @@ import { useRef } from "preact/hooks";
 import { useResource } from "../app/api";
 import { bytes, count } from "../app/format";
 import { href } from "../app/router";
+import { MirrorMark } from "../mirrors/cells";
 import { Badge, Card, Notice, Page, Tabs } from "../ui";
 import { type DeletedTopic, refreshMs, type Topic } from "./api";
 import { DeletedTable } from "./DeletedTable";
@@ -33,6 +34,7 @@ export function TopicPage({ topic, tab, actions, children }: Props) {
     <>
       {!error && <Health topic={data} />}
       {data.internal && <Badge>Internal</Badge>}
+      <MirrorMark of={data} />
     </>
   );
   const items = Object.entries(tabs).map(([name, label]) => ({

@@ -4,6 +4,7 @@ export type Target = { name: string; id: string };
 export type Topic = Target & {
   internal: boolean;
   tiered?: boolean;
+  mirror?: { name: string; phase: string; read_only: boolean };
   partitions: number;
   replicas: number;
   /** Counts of partitions. They are unknown while there is no controller. */

@@ -13,11 +13,12 @@ import (
 const nameBytesMax = 249
 
 type topic struct {
-	Name       string `json:"name"`
-	ID         string `json:"id"`
-	Internal   bool   `json:"internal"`
-	Tiered     bool   `json:"tiered,omitempty"`
-	Partitions int    `json:"partitions"`
+	Name       string           `json:"name"`
+	ID         string           `json:"id"`
+	Internal   bool             `json:"internal"`
+	Tiered     bool             `json:"tiered,omitempty"`
+	Partitions int              `json:"partitions"`
+	Mirror     *nodeinfo.Mirror `json:"mirror,omitempty"`
 	// Replicas is the lowest replica count of any partition, not counting replicas that a reassignment adds.
 	Replicas int `json:"replicas"`
 	// Health is nil without an active controller, because nobody records failures then.
@@ -85,7 +86,7 @@ func topicsOf(report *nodeinfo.Report) []topic {
 	}
 	all := make([]topic, len(report.Layout.Topics))
 	for i, t := range report.Layout.Topics {
-		all[i] = topic{Name: t.Name, ID: t.ID, Internal: t.Internal, Tiered: t.Tiered, Partitions: len(t.Partitions)}
+		all[i] = topic{Name: t.Name, ID: t.ID, Internal: t.Internal, Tiered: t.Tiered, Mirror: t.Mirror, Partitions: len(t.Partitions)}
 		for number, p := range t.Partitions {
 			if replicas := len(p.Replicas) - len(p.Adding); number == 0 || replicas < all[i].Replicas {
 				all[i].Replicas = replicas

@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,6 +29,7 @@ type description struct {
 	Internal   bool                 `json:"internal"`
 	Partitions []describedPartition `json:"partitions"`
 	Settings   []describedSetting   `json:"settings"`
+	Mirror     *nodeinfo.Mirror     `json:"mirror,omitempty"`
 }
 
 // describedPartition is one partition of a description. Unknown values are -1.
@@ -74,7 +77,10 @@ and those from the remote end on wait to be copied. Those between count as local
 					d.Settings = append(d.Settings, describedSetting{s.Key, s.MaybeValue(), s.Source.String()})
 				}
 			}
+			var asking sync.WaitGroup
+			asking.Go(func() { d.Mirror = mirrorOf(cmd.Context(), c, t.Topic) })
 			d.Partitions, err = describePartitions(cmd.Context(), c, t)
+			asking.Wait()
 			if err = errors.Join(unread, err); err != nil {
 				env.Notef("Some of it is not known: %v", err)
 			}
@@ -83,6 +89,16 @@ and those from the remote end on wait to be copied. Those between count as local
 	}
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "also show settings that have their defaults")
 	return cmd
+}
+
+// mirrorOf returns nil if no mirror has the topic, or that is not known.
+func mirrorOf(ctx context.Context, c *client.Cluster, topic string) *nodeinfo.Mirror {
+	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
+	defer cancel()
+	if r := (nodeinfo.Question{Layout: true, Topic: topic}).Report(ctx, c); r != nil && r.Layout != nil && len(r.Layout.Topics) == 1 {
+		return r.Layout.Topics[0].Mirror
+	}
+	return nil
 }
 
 // describePartitions returns all partitions, even with an error, which then says why some offsets or sizes are missing.
@@ -127,6 +143,11 @@ func describePartitions(ctx context.Context, c *client.Cluster, t kadm.TopicDeta
 func (d description) page(p *cli.Page) {
 	p.Field("Topic", d.Topic)
 	p.Field("ID", d.ID)
+	if m := d.Mirror; m != nil && m.ReadOnly {
+		p.Field("Mirror", fmt.Sprintf("%s (%s, read-only); see chronik mirror status %[1]s", m.Name, m.Phase))
+	} else if m != nil {
+		p.Field("Mirror", fmt.Sprintf("%s (%s)", m.Name, m.Phase))
+	}
 	rows := p.Table("partition", "leader", "epoch", "replicas", "isr", "start", "end", "bytes")
 	for _, one := range d.Partitions {
 		var leader any = one.Leader

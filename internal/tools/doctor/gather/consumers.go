@@ -3,19 +3,26 @@ package gather
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/mirrorclient"
 	"github.com/chronik/chronik/internal/client/transactors"
 	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/tools/doctor"
 )
 
-// Consumers adds the groups and the open transactions to the facts, unless their checks are skipped. It follows the
+// mirrorsWaitMin lets the controller give up on a leader that hangs.
+const mirrorsWaitMin = 6 * time.Second
+
+// Consumers adds the groups, the open transactions and the mirrors to the facts, unless their checks are skipped. It follows the
 // metadata as a client does, so it does nothing unless all nodes answer.
 func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []string) {
 	if !f.Answers() {
@@ -31,7 +38,7 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 	}
 	c, err := client.New(o)
 	if err != nil {
-		f.GroupsErr, f.TransactionsErr = err, err
+		f.GroupsErr, f.TransactionsErr, f.MirrorsErr = err, err, err
 		return
 	}
 	defer c.Close()
@@ -42,6 +49,14 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 		groups, failures := consumers.Client{Cluster: c, Timeout: o.Timeout}.List(ctx, nodes, consumers.ListOptions{Lag: true})
 		f.Groups = slices.DeleteFunc(groups, func(g *consumers.Summary) bool { return g.LagCauses == insight.LagCauses{} })
 		f.GroupsErr = cmp.Or(failures...)
+	}
+	if !doctor.Skips(skip, doctor.MirrorsName) && slices.ContainsFunc(f.Nodes, func(n doctor.Node) bool { return n.Report != nil }) {
+		ctx, cancel := context.WithTimeout(ctx, max(o.Timeout, mirrorsWaitMin))
+		defer cancel()
+		f.Mirrors, f.MirrorsErr = mirrorclient.Client{Cluster: c}.List(ctx, mirrorjob.Status{})
+		if errors.Is(f.MirrorsErr, mirrorclient.ErrUnsupported) {
+			f.MirrorsErr = nil
+		}
 	}
 }
 

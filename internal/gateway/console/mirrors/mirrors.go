@@ -1,0 +1,131 @@
+// Package mirrors serves the console's pages for mirrors. It changes nothing, and starts no goroutines.
+package mirrors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+)
+
+// problemsMax bounds the partitions' problems that are shown for a mirror.
+const problemsMax = 100
+
+// Routes returns the package's API routes.
+func Routes() []endpoint.Route {
+	return []endpoint.Route{endpoint.Get("mirrors", list), endpoint.Get("mirror", describe)}
+}
+
+// figures adds up partitions. The lag is nil if none is following, or that of one is not known.
+type figures struct {
+	Partitions      int      `json:"partitions"`
+	Following       int      `json:"following"`
+	Halted          int      `json:"halted"`
+	Failing         int      `json:"failing"`
+	WrittenAtSource int64    `json:"written_at_source"`
+	LagRecords      *int64   `json:"lag_records"`
+	LagMs           *float64 `json:"lag_ms"`
+}
+
+func figuresOf(topics ...mirrorjob.TopicStatus) figures {
+	s := mirrorjob.Summarize(topics...)
+	f := figures{Partitions: s.Partitions, Following: s.Following, Halted: s.Halted, Failing: s.Failing, WrittenAtSource: s.WrittenAtSource}
+	if s.Following > 0 && s.Unknown == 0 {
+		f.LagRecords, f.LagMs = &s.LagRecords, new(1000*s.LagSeconds)
+	}
+	return f
+}
+
+type mirror struct {
+	figures
+	Name   string   `json:"name"`
+	Source []string `json:"source"`
+	Paused bool     `json:"paused"`
+	// Phases has the distinct phases of its topics.
+	Phases          []string `json:"phases"`
+	Groups          int      `json:"groups"`
+	CheckpointAgeMs *float64 `json:"checkpoint_age_ms"`
+	Errors          []string `json:"errors"`
+}
+
+func mirrorOf(s *mirrorjob.MirrorStatus) mirror {
+	m := mirror{
+		figures: figuresOf(s.Topics...), Name: s.Name, Source: s.Spec.Source, Paused: s.Spec.Paused, Phases: []string{}, Groups: s.Groups,
+		Errors: append([]string{}, s.Errors...),
+	}
+	for _, t := range s.Topics {
+		if !slices.Contains(m.Phases, t.Phase) {
+			m.Phases = append(m.Phases, t.Phase)
+		}
+	}
+	if !s.Checkpoint.IsZero() && m.Following > 0 {
+		m.CheckpointAgeMs = new(1000 * s.CheckpointAgeSeconds)
+	}
+	return m
+}
+
+func list(ctx context.Context, c endpoint.Call) ([]mirror, error) {
+	all, err := mirrorclient.Client{Cluster: c.Cluster}.List(ctx, mirrorjob.Status{})
+	mirrors := []mirror{}
+	for i := range all {
+		mirrors = append(mirrors, mirrorOf(&all[i]))
+	}
+	return mirrors, err
+}
+
+type description struct {
+	mirror
+	Topics   []topic             `json:"topics"`
+	Problems []problem           `json:"problems"`
+	LeftOut  []mirrorjob.LeftOut `json:"left_out"`
+}
+
+type topic struct {
+	figures
+	Name  string `json:"name"`
+	Phase string `json:"phase"`
+}
+
+// problem is a text about a partition. Kind is halted, failing or notice.
+type problem struct {
+	Partition string `json:"partition"`
+	Kind      string `json:"kind"`
+	Text      string `json:"text"`
+}
+
+func describe(ctx context.Context, c endpoint.Call) (none description, _ error) {
+	name := c.Query.Get("name")
+	if name == "" {
+		return none, endpoint.Invalid("The mirror's name is missing.")
+	}
+	s, err := mirrorclient.Client{Cluster: c.Cluster}.Status(ctx, name)
+	if errors.Is(err, mirrorclient.ErrNoMirror) {
+		return none, endpoint.NotFound("There is no such mirror.")
+	}
+	if err != nil {
+		return none, err
+	}
+	d := description{mirrorOf(s), []topic{}, []problem{}, append(append([]mirrorjob.LeftOut{}, s.LeftOut...), s.LeftOutGroups...)}
+	var halted, failing, notices []problem
+	for _, t := range s.Topics {
+		d.Topics = append(d.Topics, topic{figuresOf(t), t.Name, t.Phase})
+		for _, p := range t.Partitions {
+			partition := fmt.Sprintf("%s-%d", t.Name, p.Partition)
+			if p.Halt != "" {
+				halted = append(halted, problem{partition, "halted", p.Halt})
+			} else if p.Error != "" {
+				failing = append(failing, problem{partition, "failing", p.Error})
+			}
+			if p.Notice != "" {
+				notices = append(notices, problem{partition, "notice", p.Notice})
+			}
+		}
+	}
+	all := slices.Concat(halted, failing, notices)
+	d.Problems = append(d.Problems, all[:min(len(all), problemsMax)]...)
+	return d, nil
+}

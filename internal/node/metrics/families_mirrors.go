@@ -1,0 +1,96 @@
+package metrics
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Mirrors is what a node knows of the cluster's mirrors. Getting it asks no other node.
+type Mirrors struct {
+	// Led has the following partitions that this node leads.
+	Led []MirroredPartition
+	// Watched is empty except on the active controller.
+	Watched []WatchedMirror
+}
+
+// MirroredPartition is the state of a partition that follows its source.
+type MirroredPartition struct {
+	Mirror, Topic   string
+	Behind, Bytes   int64
+	Lag             time.Duration
+	Halted, Failing bool
+}
+
+// WatchedMirror is what the active controller has found out about a mirror.
+type WatchedMirror struct {
+	Name string
+	// CheckpointAge is negative if no topic is following.
+	CheckpointAge   time.Duration
+	WrittenAtSource int64
+	Errors          int
+	Paused          bool
+}
+
+// mirroredTopic sums up the partitions of a topic that this node leads.
+type mirroredTopic struct {
+	mirror, name                               string
+	partitions, halted, failing, behind, bytes float64
+	lag                                        time.Duration
+}
+
+func mirroredTopics(led []MirroredPartition) []*mirroredTopic {
+	sums := map[string]*mirroredTopic{}
+	for _, p := range led {
+		if sums[p.Topic] == nil {
+			sums[p.Topic] = &mirroredTopic{mirror: p.Mirror, name: p.Topic}
+		}
+		t := sums[p.Topic]
+		t.partitions, t.halted, t.failing = t.partitions+1, t.halted+number(p.Halted), t.failing+number(p.Failing && !p.Halted)
+		t.behind, t.bytes, t.lag = t.behind+float64(p.Behind), t.bytes+float64(p.Bytes), max(t.lag, p.Lag)
+	}
+	return slices.SortedFunc(maps.Values(sums), func(a, b *mirroredTopic) int { return cmp.Compare(a.name, b.name) })
+}
+
+// mirrorFamilies have no series in a cluster without mirrors.
+func mirrorFamilies() []family {
+	byTopic := func(name string, kind familyKind, help string, value func(*mirroredTopic) float64) family {
+		return family{name: name, kind: kind, labels: []string{"mirror", "topic"}, help: help, collect: func(s *scrape, out *output) {
+			for _, t := range s.mirrored {
+				out.add(value(t), t.mirror, t.name)
+			}
+		}}
+	}
+	byMirror := func(name, help string, value func(WatchedMirror) float64) family {
+		return family{name: name, kind: gauge, labels: []string{"mirror"}, help: help + " Only the active controller has it.",
+			collect: func(s *scrape, out *output) {
+				for _, m := range s.watched {
+					if v := value(m); v >= 0 {
+						out.add(v, m.Name)
+					}
+				}
+			}}
+	}
+	return []family{
+		byTopic("chronik_mirror_partitions", gauge, "Partitions that this node leads and that follow a mirror's source.",
+			func(t *mirroredTopic) float64 { return t.partitions }),
+		byTopic("chronik_mirror_lag_records", gauge, "Offsets that the source has and these partitions lack, as of its last answer.",
+			func(t *mirroredTopic) float64 { return t.behind }),
+		byTopic("chronik_mirror_lag_seconds", gauge, "How long ago they last had all that the source had; the largest.",
+			func(t *mirroredTopic) float64 { return t.lag.Seconds() }),
+		byTopic("chronik_mirror_halted_partitions", gauge, "Those that have stopped, since going on would diverge from the source.",
+			func(t *mirroredTopic) float64 { return t.halted }),
+		byTopic("chronik_mirror_failing_partitions", gauge, "Those whose last fetch has failed, and is retried.",
+			func(t *mirroredTopic) float64 { return t.failing }),
+		byTopic("chronik_mirror_bytes_total", counter, "Bytes copied to them since this node became their leader.",
+			func(t *mirroredTopic) float64 { return t.bytes }),
+		byMirror("chronik_mirror_paused", "1 if the mirror is paused.", func(m WatchedMirror) float64 { return number(m.Paused) }),
+		byMirror("chronik_mirror_errors", "How many of the mirror's tasks fail, such as copying groups' offsets.",
+			func(m WatchedMirror) float64 { return float64(m.Errors) }),
+		byMirror("chronik_mirror_checkpoint_age_seconds", "How far a failover would go back.",
+			func(m WatchedMirror) float64 { return m.CheckpointAge.Seconds() }),
+		byMirror("chronik_mirror_written_at_source_records", "Offsets that the source has written since the promotion. They are not copied.",
+			func(m WatchedMirror) float64 { return float64(m.WrittenAtSource) }),
+	}
+}

@@ -1,0 +1,29 @@
+export const refreshMs = 2000;
+
+/** Sums of partitions. The lag is null if none is following, or that of one is not known. */
+export type Figures = {
+  partitions: number;
+  following: number;
+  halted: number;
+  failing: number;
+  written_at_source: number;
+  lag_records: number | null;
+  lag_ms: number | null;
+};
+
+export type Mirror = Figures & {
+  name: string;
+  source: string[];
+  paused: boolean;
+  phases: string[];
+  groups: number;
+  checkpoint_age_ms: number | null;
+  errors: string[];
+};
+
+export type Description = Mirror & {
+  topics: (Figures & { name: string; phase: string })[];
+  /** The gravest hundred. */
+  problems: { partition: string; kind: "halted" | "failing" | "notice"; text: string }[];
+  left_out: { kind: string; name: string; reason: string }[];
+};
