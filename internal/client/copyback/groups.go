@@ -86,9 +86,10 @@ func (c *Copier) commitGroup(ctx context.Context, g kadm.ListedGroup) (*Group, e
 	result, offsets := &Group{Group: g.Group}, kadm.Offsets{}
 	ours.Each(func(o kadm.OffsetResponse) {
 		p := c.partitions[partitionKey{o.Topic, o.Partition}]
-		o.At, o.LeaderEpoch = p.offsets.translate(o.At, p.final.To), -1 // Kafka knows none of chronik's epochs
-		if there, ok := theirs.Lookup(o.Topic, o.Partition); !ok || !p.finished || there.At < o.At {
-			offsets.Add(o.Offset)
+		at := p.offsets.translate(o.At, p.final.To)
+		if there, ok := theirs.Lookup(o.Topic, o.Partition); !ok || !p.finished || there.At < at {
+			// Kafka knows none of chronik's leader epochs.
+			offsets.Add(kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: at, LeaderEpoch: -1, Metadata: o.Metadata})
 			result.Offsets++
 		}
 	})
