@@ -31,7 +31,7 @@ var ErrNoMirror error = kerr.ResourceNotFound
 
 // Client runs jobs on the active controller.
 type Client struct {
-	// Cluster routes a request to the controller, as *client.Cluster and *kgo.Client do.
+	// Cluster reaches any node. Only a *client.Cluster can go on from there to the active controller.
 	Cluster kmsg.Requestor
 	// Progress, if not nil, is called about twice a second.
 	Progress func(mirrorjob.Progress)
@@ -39,9 +39,9 @@ type Client struct {
 
 // Run starts a job, and polls it until it is done. If the controller changes, it asks the question again.
 func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer, error) {
-	next, heard, restarts := q, time.Now(), 0
-	for {
-		resp, err := next.Request().RequestWith(ctx, c.Cluster)
+	to, next, heard, restarts := c.Cluster, q, time.Now(), 0
+	for failures := 0; ; {
+		resp, err := next.Request().RequestWith(ctx, to)
 		if err == nil && resp.ErrorCode == 0 {
 			a, answered := mirrorjob.Answered(resp)
 			switch {
@@ -59,9 +59,8 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer
 		case err != nil:
 			err = fmt.Errorf("the controller has not answered: %w", err)
 		case resp.ErrorCode == kerr.ResourceNotFound.Code && next.Job != "" && restarts < restartsMax:
-			next = q
+			next, err = q, client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 			restarts++
-			continue
 		case resp.ErrorCode == kerr.NotController.Code:
 			err = client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 		default:
@@ -73,9 +72,21 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer
 		select {
 		case <-ctx.Done():
 			return mirrorjob.Answer{}, errors.Join(context.Cause(ctx), err)
-		case <-time.After(retryBackoff):
+		case <-time.After(time.Duration(min(failures, 1)) * retryBackoff):
+		}
+		to = c.controller(ctx)
+		failures++
+	}
+}
+
+// controller returns the active controller, or any node if that is not known. Metadata names another node on purpose.
+func (c Client) controller(ctx context.Context) kmsg.Requestor {
+	if cluster, ok := c.Cluster.(*client.Cluster); ok {
+		if quorum, err := cluster.Quorum(ctx); err == nil && quorum.LeaderID >= 0 {
+			return cluster.Broker(quorum.LeaderID)
 		}
 	}
+	return c.Cluster
 }
 
 // Result runs a job, and returns the field of the answer that pick selects.
