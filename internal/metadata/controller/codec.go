@@ -89,6 +89,7 @@ var commandTypes = commandTable{
 
 	"AlterMirror":         {model.Protocol4, decode[AlterMirror]},
 	"AlterMirroredLogs":   {model.Protocol4, decode[AlterMirroredLogs]},
+	"CloseTopics":         {model.Protocol4, decode[CloseTopics]},
 	"CreateMirror":        {model.Protocol4, decode[CreateMirror]},
 	"DeleteMirror":        {model.Protocol4, decode[DeleteMirror]},
 	"MirrorTopics":        {model.Protocol4, decode[MirrorTopics]},
