@@ -19,6 +19,8 @@ import (
 const (
 	// retryTimeout is how long one operation may keep failing. It covers a broker's restart.
 	retryTimeout = 2 * time.Minute
+	// fenceLinger is how long Kafka's brokers may still apply a fence that has been lifted.
+	fenceLinger = 10 * time.Second
 	// endTxnVersionMax and the next stay with the transactions before KIP-890, which may have a partition and no record.
 	endTxnVersionMax        = 3
 	addPartitionsVersionMax = 3
@@ -46,6 +48,7 @@ type Copier struct {
 	histories  map[partitionKey]*history
 
 	plan       *Plan
+	began      time.Time // of the first write
 	partitions map[partitionKey]*partition
 	leaders    kadm.TopicDetails // Kafka's metadata
 	producer   producer
@@ -131,6 +134,14 @@ func (c *Copier) topicNames() (names []string) {
 type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }
+
+// unlessFenced hides the code of a refusal that may come from a fence, so that the request is repeated.
+func (c *Copier) unlessFenced(err error) error {
+	if time.Since(c.began) < fenceLinger && (errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.TopicAuthorizationFailed)) {
+		return errors.New(err.Error())
+	}
+	return err
+}
 
 // retry repeats an operation until it succeeds, a broker refuses it for good, or retryTimeout has passed.
 func retry(ctx context.Context, do func() error) error {

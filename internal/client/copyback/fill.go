@@ -126,7 +126,7 @@ func (c *Copier) mark(ctx context.Context, f *filler, partitions []*partition) e
 		for _, t := range answer.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode != 0 && p.ErrorCode != kerr.OperationNotAttempted.Code {
-					return kerr.ErrorForCode(p.ErrorCode)
+					return c.unlessFenced(kerr.ErrorForCode(p.ErrorCode))
 				}
 			}
 		}

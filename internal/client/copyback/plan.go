@@ -180,7 +180,7 @@ func (c *Copier) readSettings(ctx context.Context) error {
 		t, size := &c.plan.Topics[i], batchBytesMax
 		for _, s := range settings[t.Topic] {
 			t.NewTimestamps = t.NewTimestamps || s.Key == "message.timestamp.type" && s.MaybeValue() == "LogAppendTime"
-			if limit, err := strconv.Atoi(s.MaybeValue()); err == nil && s.Key == "max.message.bytes" {
+			if limit, err := strconv.Atoi(s.MaybeValue()); err == nil && s.Key == "max.message.bytes" && limit > record.HeaderSize { // else a fence
 				size = min(size, limit*3/4) // compression can also enlarge
 			}
 		}

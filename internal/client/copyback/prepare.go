@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,6 +55,7 @@ func (c *Copier) prepare(ctx context.Context) error {
 			p.producer = p.doubt.producer
 		}
 	}
+	c.began = time.Now()
 	return c.readSettings(ctx)
 }
 

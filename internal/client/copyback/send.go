@@ -150,7 +150,7 @@ func (c *Copier) produceAt(ctx context.Context, leader int32, partitions []*part
 		case errors.Is(err, kerr.UnknownProducerID) || errors.Is(err, kerr.OutOfOrderSequenceNumber):
 			p.forgotten, failure = true, fmt.Errorf("write %s to Kafka: it has forgotten the producer", p)
 		default:
-			failure = fmt.Errorf("write %s from offset %d on to Kafka: %w%s", p, p.doubt.Runs[0].From, err, remedy(err))
+			failure = fmt.Errorf("write %s from offset %d on to Kafka: %w%s", p, p.doubt.Runs[0].From, c.unlessFenced(err), remedy(err))
 		}
 	}
 	return failure

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/client/mirrorclient"
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // Options says what to reverse.
@@ -145,8 +146,9 @@ func (r *Reversal) oldMirrors(ctx context.Context) ([]mirrorjob.MirrorStatus, bo
 		}
 	}
 	mirrors, err := r.jobs(r.old).List(ctx, mirrorjob.Status{Brief: true})
-	// Kafka with ZooKeeper refuses a request without updates.
-	if errors.Is(err, mirrorclient.ErrUnsupported) || errors.Is(err, kerr.InvalidRequest) {
+	// Kafka takes the question for an update of features: it wants ALTER, and with ZooKeeper it refuses an empty one.
+	if errors.Is(err, mirrorclient.ErrUnsupported) || errors.Is(err, kerr.InvalidRequest) ||
+		errors.Is(err, kerr.ClusterAuthorizationFailed) && (nodeinfo.Question{}).Report(ctx, r.old) == nil {
 		return nil, false, nil
 	}
 	return mirrors, true, err

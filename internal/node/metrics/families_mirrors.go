@@ -88,7 +88,7 @@ func mirrorFamilies() []family {
 		byMirror("chronik_mirror_paused", "1 if the mirror is paused.", func(m WatchedMirror) float64 { return number(m.Paused) }),
 		byMirror("chronik_mirror_errors", "How many of the mirror's tasks fail, such as copying groups' offsets.",
 			func(m WatchedMirror) float64 { return float64(m.Errors) }),
-		byMirror("chronik_mirror_checkpoint_age_seconds", "How far a failover would go back.",
+		byMirror("chronik_mirror_checkpoint_age_seconds", "How far a failover would go back; without a checkpoint, the mirror's age.",
 			func(m WatchedMirror) float64 { return m.CheckpointAge.Seconds() }),
 		byMirror("chronik_mirror_written_at_source_records", "Offsets that the source has written since the promotion. They are not copied.",
 			func(m WatchedMirror) float64 { return float64(m.WrittenAtSource) }),

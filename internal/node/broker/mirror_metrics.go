@@ -1,0 +1,32 @@
+package broker
+
+import (
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/node/metrics"
+)
+
+func (b *Broker) mirrorMetrics() (all metrics.Mirrors) {
+	if image := b.quorum.Image(); image == nil || image.Mirrors.Len() == 0 {
+		return all
+	}
+	for _, p := range b.mirrors.Leaders.Local() {
+		all.Led = append(all.Led, metrics.MirroredPartition{
+			Mirror: p.Mirror, Topic: p.Name.Topic, Behind: p.Behind(), Bytes: p.Bytes, Lag: p.Lag, Halted: p.Halted, Failing: p.Error != "",
+		})
+	}
+	for _, m := range b.mirrors.Watched() {
+		sum := mirrorjob.Summarize(m.Topics...)
+		age := time.Duration(m.CheckpointAgeSeconds * float64(time.Second))
+		if sum.Following == 0 {
+			age = -1
+		} else if m.Checkpoint.IsZero() {
+			age = time.Since(m.Created)
+		}
+		all.Watched = append(all.Watched, metrics.WatchedMirror{
+			Name: m.Name, CheckpointAge: age, WrittenAtSource: sum.WrittenAtSource, Errors: len(m.Errors), Paused: m.Spec.Paused,
+		})
+	}
+	return all
+}
