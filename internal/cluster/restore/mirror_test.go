@@ -1,0 +1,37 @@
+package restore_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+func TestAMirroredTopicIsTieredAndComesBackWritable(t *testing.T) {
+	t.Parallel()
+	store := memstore.New()
+	source, old := through(t, brokertest.Start(t, t.TempDir()), nil), startNode(t, store)
+	source.create("t", 1)
+	source.write("t", long(4)...)
+	old.Mirror("m", source.Broker, model.MirrorSpec{Settings: map[string]string{"remote.storage.enable": "true"}})
+	old.awaitObjects("t", 1)
+	source.write("t", "a")
+	last := kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(4)}})
+	require.NoError(t, old.Client(last).PollFetches(old.ctx()).Err())
+	old.awaitPoint()
+	old.Stop()
+
+	c := startNode(t, store)
+	if restored := c.restore(bucketjob.Restore{}); !hasNote(restored, "were mirrored", ": t.") {
+		t.Errorf("the notes are %q", restored.Notes)
+	}
+	c.want("t", "0=0 1=1 2=2 3=3 4=a next=5")
+	if image := c.Image(); image.Mirrors.Len() > 0 || image.Topics.ByName("t").MirroredOf(0).End != 5 {
+		t.Errorf("the topic is %+v", image.Topics.ByName("t").Mirror)
+	}
+}
