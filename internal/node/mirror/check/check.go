@@ -91,7 +91,8 @@ func Run(ctx context.Context, m *site.Mirror, q mirrorjob.Check, disks Disks, pr
 		{"asking for sizes", c.readSizes}, {"looking for writers", c.findWriters}, {"asking this cluster's nodes", c.compareDisks},
 	} {
 		progress(mirrorjob.Progress{Step: step.name})
-		if step.run(ctx); ctx.Err() != nil {
+		step.run(ctx)
+		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 	}

@@ -40,7 +40,8 @@ func updateCommand(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if u.Unset = *unset; reflect.DeepEqual(u, mirrorjob.Update{Set: map[string]string{}}) {
+		u.Unset = *unset
+		if reflect.DeepEqual(u, mirrorjob.Update{Set: map[string]string{}}) {
 			return cli.Usagef("say with a flag what to change")
 		}
 		return change(cmd, env, mirrorjob.Question{Mirror: args[0], Update: &u, Login: login}, "updated")
