@@ -129,11 +129,6 @@ func (c Client) Delete(ctx context.Context, name string, d mirrorjob.Delete) err
 	return c.change(ctx, mirrorjob.Question{Mirror: name, Delete: &d})
 }
 
-// Hold stops writes to promoted topics, or allows them again.
-func (c Client) Hold(ctx context.Context, name string, h mirrorjob.Hold) error {
-	return c.change(ctx, mirrorjob.Question{Mirror: name, Hold: &h})
-}
-
 func (c Client) change(ctx context.Context, q mirrorjob.Question) error {
 	_, err := c.Run(ctx, q)
 	return err

@@ -9,17 +9,6 @@ import (
 // Create creates a mirror. It succeeds if the mirror exists with the same spec.
 type Create struct {
 	Spec model.MirrorSpec `json:"spec"`
-	// Adopt has topics that exist here, and that follow the source from now on.
-	Adopt []Adopted `json:"adopt,omitempty"`
-}
-
-// Adopted is a topic whose log begins like the source's.
-type Adopted struct {
-	Topic string `json:"topic"`
-	// Ends has, for each partition, the offset below which both logs are equal. The records from there on are cut.
-	Ends []model.Offset `json:"ends"`
-	// Epochs has, for each partition, the source's leader epochs of the records that stay. It may be empty.
-	Epochs [][]model.EpochStart `json:"epochs,omitempty"`
 }
 
 // CreateResult says what a new mirror has begun with.
@@ -98,10 +87,3 @@ type Resume struct {
 
 // Delete deletes a mirror. Its topics stay.
 type Delete struct{}
-
-// Hold stops writes to promoted topics of a mirror, so that they can change sides again.
-type Hold struct {
-	Topics []string `json:"topics"`
-	// Release makes the topics writable again instead.
-	Release bool `json:"release,omitempty"`
-}

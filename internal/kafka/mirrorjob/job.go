@@ -41,7 +41,6 @@ type Question struct {
 	Update *Update `json:"update,omitempty"`
 	Resume *Resume `json:"resume,omitempty"`
 	Delete *Delete `json:"delete,omitempty"`
-	Hold   *Hold   `json:"hold,omitempty"`
 	Status *Status `json:"status,omitempty"`
 	Verify *Verify `json:"verify,omitempty"`
 

@@ -10,6 +10,8 @@ import (
 type Status struct {
 	// Brief asks only for what the metadata has: no node and no source is asked, and offsets are NoOffset.
 	Brief bool `json:"brief,omitempty"`
+	// Fresh asks the source for its ends. Otherwise they are those of the last fetches.
+	Fresh bool `json:"fresh,omitempty"`
 }
 
 // StatusResult has mirrors in the order of their names.

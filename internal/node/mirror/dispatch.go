@@ -23,6 +23,8 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 	switch a := &j.answer; {
 	case j.Status != nil:
 		a.Status, err = s.status(ctx, j)
+	case j.Check != nil:
+		a.Check, err = s.check(ctx, j)
 	case j.Create != nil:
 		a.Create, err = s.create(ctx, j)
 	case j.Update != nil:

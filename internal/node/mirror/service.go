@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/source"
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/mirror/fetch"
@@ -35,6 +36,8 @@ type Options struct {
 	// Static has the node's settings, and SecretKey is mirror.secret.key.
 	Static    map[string]string
 	SecretKey string
+	// FreeBytes returns the disk space that a node has for new replicas.
+	FreeBytes func(context.Context, model.NodeID) (int64, error)
 	// FS and Dir are the data directory.
 	FS  vfs.FS
 	Dir string

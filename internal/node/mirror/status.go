@@ -29,7 +29,11 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 		if !j.Status.Brief {
 			states = s.Leaders.Report(ctx, m.Name)
 		}
-		result.Mirrors = append(result.Mirrors, statusOf(s.Image(), m, s.stateOf(j.term, m.Name).follower.Findings(), states))
+		status := statusOf(s.Image(), m, s.stateOf(j.term, m.Name).follower.Findings(), states)
+		if j.Status.Fresh && !m.Spec.Paused {
+			s.refreshEnds(ctx, m, &status)
+		}
+		result.Mirrors = append(result.Mirrors, status)
 	}
 	return result, nil
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -158,6 +159,13 @@ func clusterAccess() (rows []access) {
 		&kmsg.RemoveRaftVoterRequest{VoterID: 9})
 	for _, q := range []bucketjob.Question{
 		{List: new(bucketjob.List)}, {Restore: new(bucketjob.Restore)}, {Cancel: true}, {Verify: new(bucketjob.Verify)},
+	} {
+		add(acl.Alter, q.Request())
+	}
+	add(acl.Describe, mirrorjob.Question{Status: new(mirrorjob.Status)}.Request())
+	for _, q := range []mirrorjob.Question{
+		{Check: new(mirrorjob.Check)}, {Create: new(mirrorjob.Create)}, {Update: new(mirrorjob.Update)}, {Resume: new(mirrorjob.Resume)},
+		{Delete: new(mirrorjob.Delete), Status: new(mirrorjob.Status)},
 	} {
 		add(acl.Alter, q.Request())
 	}

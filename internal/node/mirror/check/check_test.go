@@ -73,9 +73,12 @@ func create(t *testing.T, c *kgo.Client, settings map[string]*string, topics ...
 
 func TestSizesSettingsAndWriters(t *testing.T) {
 	t.Parallel()
-	source := brokertest.Start(t, t.TempDir(), "num.partitions=7", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
+	source := brokertest.Start(t, t.TempDir(), "num.partitions=7", "unclean.leader.election.enable=true",
+		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
 	target, writer := brokertest.Start(t, t.TempDir()), source.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
-	create(t, writer, nil, "orders", "nightly", "both", "test-1", "pending")
+	create(t, writer, nil, "orders", "nightly", "both", "test-1")
+	create(t, writer, map[string]*string{"min.insync.replicas": new("2"), "unclean.leader.election.enable": new("false")}, "safe")
+	create(t, writer, map[string]*string{"unclean.leader.election.enable": new("true")}, "pending")
 	create(t, target.Client(), nil, "both")
 	fill(t, writer, "orders", 20)
 	fill(t, writer, "nightly", 1)
@@ -102,6 +105,8 @@ func TestSizesSettingsAndWriters(t *testing.T) {
 	expect(t, r, mirrorjob.Warning, "Patterns match no topic", "order")
 	expect(t, r, mirrorjob.Problem, "faster than --rate")
 	expect(t, r, mirrorjob.Warning, "Brokers' settings", "num.partitions (7 there, 1 here)")
+	expect(t, r, mirrorjob.Warning, "unclean.leader.election.enable is true", "both", "nightly", "orders")
+	expect(t, r, mirrorjob.Warning, "min.insync.replicas does not come along", "safe")
 	expect(t, r, mirrorjob.Warning, "Transactions were open", "pending-0")
 	expect(t, r, mirrorjob.Note, "being written to", "orders")
 	expect(t, r, mirrorjob.Note, "quiet now", "nightly", "pending")

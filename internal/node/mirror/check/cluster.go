@@ -108,11 +108,7 @@ func (c *checker) addTopic(d kadm.TopicDetail) {
 	nodes := image.Brokers.Len()
 	t.Name, t.Partitions, t.ReplicationFactor = d.Topic, len(t.partitions), cmp.Or(int(c.spec.ReplicationFactor), max(min(replicas, nodes), 1))
 	c.topics = append(c.topics, t)
-	switch {
-	case t.ReplicationFactor > nodes:
-		c.add(mirrorjob.Problem, ofCluster, fmt.Sprintf("The replication factor is %d, and the number of nodes here is %d", t.ReplicationFactor, nodes),
-			"lower --replication-factor, or add nodes")
-	case t.ReplicationFactor < replicas:
+	if t.ReplicationFactor < replicas {
 		c.add(mirrorjob.Warning, ofSettings, fmt.Sprintf("Topics with %d replicas get %d here", replicas, t.ReplicationFactor), "", d.Topic)
 	}
 	switch here := image.Topics.ByName(d.Topic); {

@@ -14,15 +14,15 @@ import (
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/mirror/follow"
 	"github.com/chronik/chronik/internal/node/mirror/site"
 )
 
 const tiering = "remote.storage.enable"
 
-// visibleTopicSettings are those whose values clients notice.
+// visibleTopicSettings are those whose values clients notice, and that are copied only if a topic sets them itself.
 var visibleTopicSettings = []string{
-	"cleanup.policy", "compression.type", "delete.retention.ms", "max.compaction.lag.ms", "max.message.bytes", "message.timestamp.type",
-	"min.compaction.lag.ms", "min.insync.replicas", "retention.bytes", "retention.ms", "unclean.leader.election.enable",
+	"message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "min.insync.replicas", "unclean.leader.election.enable",
 }
 
 // visibleBrokerSettings are those whose values clients notice, and that no topic has.
@@ -38,26 +38,24 @@ func (c *checker) layers() settings.Layers {
 
 // compareTopics compares each topic's settings with those that it would have here.
 func (c *checker) compareTopics(ctx context.Context) {
-	if err := settings.ValidateTopic(c.spec.Settings); err != nil {
-		c.add(mirrorjob.Problem, ofSettings, "--set: "+err.Error(), "")
-	}
 	found, failures := c.Settings(ctx, c.topicNames())
 	for _, t := range c.topics {
 		c.failed(failures[t.Name], need{"topics' settings", "DESCRIBE_CONFIGS on the topics", mirrorjob.Problem, "they do not come along"}, t.Name)
 		here := c.layers()
-		here.Topic, here.ReplicationFactor = map[string]string{}, t.ReplicationFactor
-		for _, s := range found[t.Name] {
-			if s.Source == kmsg.ConfigSourceDynamicTopicConfig {
-				here.Topic[s.Name] = s.Value
-			}
+		here.ReplicationFactor = t.ReplicationFactor
+		var left map[string]string
+		here.Topic, left = follow.Preview(found[t.Name], here, c.spec.Settings)
+		for _, name := range slices.Sorted(maps.Keys(left)) {
+			c.add(mirrorjob.Warning, leftOut, fmt.Sprintf("The setting %.100s does not come along (%.200s)", name, left[name]), "", t.Name)
 		}
-		maps.Copy(here.Topic, c.spec.Settings)
 		tiered, _ := here.TopicSetting(tiering)
 		t.tieredHere = tiered.Value == "true"
 		for _, s := range found[t.Name] {
 			t.tieredThere = t.tieredThere || s.Name == tiering && s.Value == "true"
-			_, overridden := c.spec.Settings[s.Name]
-			if ours, _ := here.TopicSetting(s.Name); slices.Contains(visibleTopicSettings, s.Name) && !overridden && ours.Value != s.Value {
+			if _, overridden := c.spec.Settings[s.Name]; overridden || left[s.Name] != "" || !slices.Contains(visibleTopicSettings, s.Name) {
+				continue
+			}
+			if ours, _ := here.TopicSetting(s.Name); ours.Normalize(ours.Value) != ours.Normalize(s.Value) {
 				c.add(mirrorjob.Warning, ofSettings, fmt.Sprintf("%s is %.80s at the source, and would be %s here", s.Name, s.Value, ours.Value),
 					fmt.Sprintf("to keep it, write --set %s=%.80s", s.Name, s.Value), t.Name)
 			}

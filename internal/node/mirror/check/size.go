@@ -88,6 +88,9 @@ func (c *checker) compareDisks(ctx context.Context) {
 			r.FreeBytes, most = r.FreeBytes+free, max(most, free)
 		}
 	}
+	if c.Static["log.dirs"] != "" {
+		c.add(mirrorjob.Note, ofSize, "The free space is that of the nodes' data directories; other disks in log.dirs are not counted", "")
+	}
 	const remedy = "add disks or nodes, copy fewer topics, or tier them with --set remote.storage.enable=true"
 	for _, t := range c.topics {
 		if t.tieredHere {

@@ -68,17 +68,8 @@ func statusCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			ask := func() ([]mirrorjob.MirrorStatus, error) {
-				if len(args) == 0 {
-					return mirrorclient.Client{Cluster: c}.List(cmd.Context(), mirrorjob.Status{})
-				}
-				m, err := mirrorclient.Client{Cluster: c}.Status(cmd.Context(), args[0])
-				if err != nil {
-					return nil, err
-				}
-				return []mirrorjob.MirrorStatus{*m}, nil
-			}
-			all, err := await(cmd.Context(), env, wait, ask)
+			q := mirrorjob.Question{Mirror: strings.Join(args, ""), Status: &mirrorjob.Status{Fresh: wait}}
+			all, err := await(cmd.Context(), env, mirrorclient.Client{Cluster: c}, q)
 			if all == nil && err != nil {
 				return err
 			}

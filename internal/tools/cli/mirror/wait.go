@@ -4,16 +4,17 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/chronik/chronik/internal/client/mirrorclient"
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/cluster"
 )
 
-// await asks for the status once, or until the mirrors have caught up. If they cannot, it returns the status with the error.
-func await(ctx context.Context, env *cli.Env, wait bool, ask func() ([]mirrorjob.MirrorStatus, error)) (
-	all []mirrorjob.MirrorStatus, err error,
-) {
+// await asks for the status once or, if the question is for fresh ends, until the mirrors have caught up. If they
+// cannot, it returns the status with the error.
+func await(ctx context.Context, env *cli.Env, c mirrorclient.Client, q mirrorjob.Question) (all []mirrorjob.MirrorStatus, err error) {
+	wait := q.Status.Fresh
 	label := "asking the nodes"
 	if wait {
 		label = "copying offsets"
@@ -23,8 +24,13 @@ func await(ctx context.Context, env *cli.Env, wait bool, ask func() ([]mirrorjob
 	g, told := goals{}, ""
 	var most int64
 	err = cluster.Await(ctx, func() (done bool, err error) {
-		if all, err = ask(); err != nil || !wait {
+		result, err := mirrorclient.Result(ctx, c, q, func(a mirrorjob.Answer) *mirrorjob.StatusResult { return a.Status })
+		if err != nil {
 			return true, err
+		}
+		all = result.Mirrors
+		if !wait {
+			return true, nil
 		}
 		left, done, err := g.left(all)
 		most = max(most, left)

@@ -1,0 +1,88 @@
+package brokertest
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// The secret is in the source's password, in a wrong one, and in mirror.secret.key.
+func TestAMirrorsSecretIsInNoFileLogEventOrAnswer(t *testing.T) {
+	t.Parallel()
+	source := Start(t, t.TempDir(), "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN", saslUsers("sasl_plaintext"),
+		"connection.failed.authentication.delay.ms=0")
+	ctx, writer := Context(t), source.Client(kgo.SASL(saslPlain("bob")))
+	_, err := kadm.NewClient(writer).CreateTopic(ctx, 1, 1, nil, "orders")
+	must(t, err)
+	var log logLines
+	dir, told := t.TempDir(), ""
+	startTarget := func() (*Broker, mirrorclient.Client) {
+		b := start(t, dir, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+			"audit.log.destination=file", "mirror.secret.key=key-"+saslSecret)
+		return b, mirrorclient.Client{Cluster: b.Client()}
+	}
+	target, mirrors := startTarget()
+	ask := func(q mirrorjob.Question, password, failure string) {
+		t.Helper()
+		q.Login = mirrorjob.Login{"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
+			"sasl.jaas.config": `M required username="alice" password="` + password + `";`}
+		a, err := mirrors.Run(ctx, q)
+		if !strings.Contains(fmt.Sprint(err), failure) {
+			t.Fatalf("got %v, want %s", err, failure)
+		}
+		text, _ := json.Marshal(a)
+		told += fmt.Sprint(string(text), err)
+	}
+	spec := model.MirrorSpec{Source: []string{source.Addr}}
+	ask(mirrorjob.Question{Check: &mirrorjob.Check{Spec: spec}}, saslSecret, "<nil>")
+	ask(mirrorjob.Question{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, "not-"+saslSecret, "refuses the login")
+	ask(mirrorjob.Question{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, `"`+saslSecret, "sasl.jaas.config")
+	ask(mirrorjob.Question{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, saslSecret, "<nil>")
+	ask(mirrorjob.Question{Mirror: "old", Update: &mirrorjob.Update{NewLogin: true}}, saslSecret, "<nil>")
+
+	target.Stop()
+	target, mirrors = startTarget()
+	must(t, writer.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	must(t, target.Client(kgo.ConsumeTopics("orders")).PollFetches(ctx).Err())
+	ask(mirrorjob.Question{Status: &mirrorjob.Status{Fresh: true}}, saslSecret, "<nil>")
+	configs, err := kadm.NewClient(target.Client()).DescribeBrokerConfigs(ctx, int32(target.Image().Brokers.Sorted()[0].ID))
+	must(t, err)
+	described, _ := json.Marshal(configs)
+	target.Stop()
+
+	places := map[string][]byte{"an answer": []byte(told), "the settings": described, "the log": []byte(log.String())}
+	must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			places[entry.Name()+" in "+filepath.Dir(path)], err = os.ReadFile(path)
+		}
+		return err
+	}))
+	for name, content := range places {
+		for shift := range 3 { // JSON has bytes in base64
+			encoded := base64.StdEncoding.EncodeToString([]byte(`password=\"` + saslSecret)[shift:])
+			if bytes.Contains(content, []byte(saslSecret)) || bytes.Contains(content, []byte(encoded[:20])) {
+				t.Errorf("%s has the secret", name)
+			}
+		}
+	}
+	events := string(places["audit.log in "+dir])
+	for command, want := range map[string]int{"check": 1, "create": 3, "update": 1, "status": 0} {
+		if got := strings.Count(events, `"command":"`+command+`"`); got != want {
+			t.Errorf("%s is audited %d times, want %d:\n%s", command, got, want, events)
+		}
+	}
+}
