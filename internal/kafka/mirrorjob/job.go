@@ -36,6 +36,8 @@ type Question struct {
 	Login Login `json:"login,omitempty"`
 
 	// Exactly one of these is set.
+	Failover *Failover `json:"failover,omitempty"`
+
 	Check  *Check  `json:"check,omitempty"`
 	Create *Create `json:"create,omitempty"`
 	Update *Update `json:"update,omitempty"`
@@ -57,6 +59,8 @@ type Answer struct {
 	Create *CreateResult `json:"create,omitempty"`
 	Status *StatusResult `json:"status,omitempty"`
 	Verify *VerifyResult `json:"verify,omitempty"`
+
+	Failover *FailoverResult `json:"failover,omitempty"`
 }
 
 // Progress is how far a job is in its current step. A Total of 0 is unknown.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/chronik/chronik/internal/node/mirror/failover"
 	"github.com/chronik/chronik/internal/node/mirror/site"
 )
 
@@ -11,6 +12,7 @@ import (
 func loops(st *state) []func(context.Context, *site.Mirror) error {
 	return []func(context.Context, *site.Mirror) error{
 		st.follower.Run,
+		failover.Checkpoints,
 	}
 }
 
@@ -27,6 +29,8 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 		a.Check, err = s.check(ctx, j)
 	case j.Create != nil:
 		a.Create, err = s.create(ctx, j)
+	case j.Failover != nil:
+		a.Failover, err = alone(ctx, s, j, j.Failover, failover.Run)
 	case j.Update != nil:
 		_, err = alone(ctx, s, j, &j, s.update)
 	case j.Resume != nil:

@@ -7,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/mirror/failover"
 	"github.com/chronik/chronik/internal/node/mirror/fetch"
 	"github.com/chronik/chronik/internal/node/mirror/follow"
 	"github.com/chronik/chronik/internal/node/mirror/site"
@@ -47,6 +48,9 @@ func statusOf(image *meta.Image, m *meta.Mirror, found follow.Findings, states m
 	}
 	if !m.Spec.Paused {
 		status.Errors = found.Errors
+	}
+	if problem := failover.Problem(m); problem != "" {
+		status.Errors = append([]string{problem}, status.Errors...)
 	}
 	if c := m.Checkpoint; c != nil {
 		status.Checkpoint, status.CheckpointAgeSeconds = timeOf(c.Time), time.Since(timeOf(c.Time)).Seconds()

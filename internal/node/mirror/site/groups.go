@@ -56,6 +56,7 @@ type commitRequest struct {
 	Phase  model.MirrorPhase
 	Share  bool
 	Groups GroupOffsets
+	Read   bool // the answer is the Commits that the node has stored
 }
 
 // verdict says why a group was not written. The zero value means that it was.
@@ -145,6 +146,9 @@ func (g *Groups) Handle(ctx context.Context, body []byte) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
+	if r.Read {
+		return g.handleRead(ctx, r)
+	}
 	verdicts, err := g.write(ctx, r)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,156 @@
+package failover_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+const mirrorName = "dr"
+
+func small(more ...string) []string {
+	return append([]string{
+		"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=2",
+	}, more...)
+}
+
+// side is a client of one of the two clusters.
+type side struct {
+	*client.Cluster
+	t     *testing.T
+	ctx   context.Context
+	kafka *kgo.Client
+}
+
+func sideOf(t *testing.T, addr string, opts ...kgo.Opt) *side {
+	c := brokertest.Client(t, addr, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))...)
+	return &side{Cluster: client.Wrap(c), t: t, ctx: brokertest.Context(t), kafka: c}
+}
+
+// await repeats a check until it passes.
+func (s *side) await(check func() error) {
+	s.t.Helper()
+	for err := check(); err != nil; err = check() {
+		select {
+		case <-s.ctx.Done():
+			s.t.Fatal(err)
+		case <-time.After(2 * time.Millisecond):
+		}
+	}
+}
+
+func unless(ok bool, problem string) error {
+	if ok {
+		return nil
+	}
+	return errors.New(problem)
+}
+
+func (s *side) create(topic string, partitions int32) {
+	s.t.Helper()
+	_, err := s.CreateTopic(s.ctx, partitions, 1, nil, topic)
+	require.NoError(s.t, err)
+}
+
+func (s *side) write(topic string, partition int32, values ...string) {
+	s.t.Helper()
+	for _, v := range values {
+		require.NoError(s.t, s.kafka.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Partition: partition, Value: []byte(v)}).FirstErr())
+	}
+}
+
+func (s *side) commit(group, topic string, offset int64) {
+	s.t.Helper()
+	s.await(func() error {
+		return s.CommitAllOffsets(s.ctx, group, kadm.Offsets{topic: {0: {Topic: topic, At: offset, LeaderEpoch: -1, Metadata: "\xff" + group}}})
+	})
+}
+
+// committed returns a group's offset, or -1.
+func (s *side) committed(group, topic string, partition int32) (o kadm.Offset) {
+	s.t.Helper()
+	s.await(func() error {
+		all, err := s.FetchOffsets(s.ctx, group)
+		found, ok := all.Lookup(topic, partition)
+		if o = found.Offset; !ok {
+			o.At = -1
+		}
+		return errors.Join(err, all.Error())
+	})
+	return o
+}
+
+// read returns the committed records of a topic by partition. It fails while a transaction is open.
+func (s *side) read(topic string) (found map[int32][]kgo.Record) {
+	s.t.Helper()
+	s.await(func() error {
+		ranges, withheld, err := scan.Selection{Topics: []string{topic}, To: new(position.End())}.Ranges(s.ctx, s.Client)
+		found = map[int32][]kgo.Record{}
+		return errors.Join(err, unless(withheld == 0, "a transaction is open"), (&scan.Reader{Cluster: s.Cluster}).Read(s.ctx, ranges, scan.Visitor{
+			Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
+				found[r.Partition] = append(found[r.Partition], kgo.Record{Offset: r.Offset, Value: []byte(string(r.Value))})
+				return nil
+			},
+		}))
+	})
+	return found
+}
+
+func valuesOf(records []kgo.Record) (values []string) {
+	for _, r := range records {
+		values = append(values, string(r.Value))
+	}
+	return values
+}
+
+func (s *side) awaitEnd(topic string, partition int32, end int64) {
+	s.t.Helper()
+	s.await(func() error {
+		ends, err := s.ListEndOffsets(s.ctx, topic)
+		return errors.Join(err, unless(ends[topic][partition].Offset >= end, topic+" is not copied"))
+	})
+}
+
+func (s *side) mirror(source string) {
+	s.t.Helper()
+	create := mirrorjob.Create{Spec: model.MirrorSpec{Source: []string{source}, IntervalMs: 100, NoACLs: true}}
+	_, err := mirrorclient.Client{Cluster: s.Cluster}.Create(s.ctx, mirrorName, create, nil)
+	require.NoError(s.t, err)
+}
+
+func (s *side) failover(ctx context.Context, f mirrorjob.Failover) (*mirrorjob.FailoverResult, error) {
+	return mirrorclient.Result(ctx, mirrorclient.Client{Cluster: s.Cluster}, mirrorjob.Question{Mirror: mirrorName, Failover: &f},
+		func(a mirrorjob.Answer) *mirrorjob.FailoverResult { return a.Failover })
+}
+
+func (s *side) mustFailover(f mirrorjob.Failover) *mirrorjob.FailoverResult {
+	s.t.Helper()
+	r, err := s.failover(s.ctx, f)
+	require.NoError(s.t, err)
+	return r
+}
+
+// awaitCheckpoint waits until the checkpoint has partition 0 of a topic up to an offset.
+func (s *side) awaitCheckpoint(node *brokertest.Broker, topic string, at model.Offset) {
+	s.t.Helper()
+	s.await(func() error {
+		image, end := node.Image(), model.NoOffset
+		if t, m := image.Topics.ByName(topic), image.Mirrors.ByName(mirrorName); t != nil && m != nil {
+			_, end, _ = m.Checkpoint.Bounds(t.ID, 0)
+		}
+		return unless(end >= at, "no checkpoint has reached "+topic)
+	})
+}

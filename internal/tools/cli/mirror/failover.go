@@ -1,0 +1,113 @@
+package mirror
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const failoverDescription = `Make all of a mirror's topics writable when its source is gone. While the source runs, use
+promote, which loses nothing.
+
+The topics and the groups' offsets go back to the mirror's checkpoint: a state that the source
+has had, with whole transactions. Records that were copied after it are cut off, and saved in
+the data directories of the nodes. If the command is interrupted, run it again.`
+
+func failoverCommand(env *cli.Env) *cobra.Command {
+	var f mirrorjob.Failover
+	c := &cobra.Command{
+		Use: "failover NAME", Short: "Take over from a source that is gone, at a consistent state", Long: failoverDescription,
+		Example: "  chronik mirror failover old --dry-run", Args: named, ValidArgsFunction: completeMirrors(env),
+	}
+	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "show what would be cut off, and change nothing")
+	c.Flags().BoolVar(&f.KeepAll, "keep-all", false, "keep every copied record; transactions may be split, and offsets may not match")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		ask := func(f mirrorjob.Failover) (*mirrorjob.FailoverResult, error) {
+			return run(cmd, env, func(c mirrorclient.Client) (*mirrorjob.FailoverResult, error) {
+				q := mirrorjob.Question{Mirror: args[0], Failover: &f}
+				return mirrorclient.Result(cmd.Context(), c, q, func(a mirrorjob.Answer) *mirrorjob.FailoverResult { return a.Failover })
+			})
+		}
+		r, err := ask(mirrorjob.Failover{DryRun: true, KeepAll: f.KeepAll})
+		if err != nil {
+			return err
+		}
+		if r.SourceAnswers {
+			env.Notef("The source still answers. Stop its clients first, or both clusters take writes; %s loses nothing.",
+				env.Suggest("chronik mirror promote "+args[0]))
+		}
+		if !f.DryRun && !r.Finished {
+			if err := env.Confirm(failoverQuestion(args[0], r)); err != nil {
+				return err
+			}
+			if r, err = ask(f); err != nil {
+				return err
+			}
+		}
+		return env.Print(r, func(p *cli.Page) { failoverPage(p, args[0], r, f.DryRun && !r.Finished) })
+	}
+	return c
+}
+
+func cutOff(r *mirrorjob.FailoverResult) (offsets int64) {
+	for _, p := range r.Partitions {
+		offsets += p.CutOff
+	}
+	return offsets
+}
+
+func failoverQuestion(name string, r *mirrorjob.FailoverResult) string {
+	if r.Checkpoint.IsZero() {
+		return fmt.Sprintf("Fail mirror %s over with all copied records? Transactions may be split.", name)
+	}
+	return fmt.Sprintf("Fail mirror %s over to the source's state of %s? That cuts off %d offsets.",
+		name, r.Checkpoint.Local().Format(time.DateTime), cutOff(r))
+}
+
+func failoverPage(p *cli.Page, name string, r *mirrorjob.FailoverResult, planned bool) {
+	if r.Checkpoint.IsZero() {
+		p.Field("Checkpoint", cli.Warn("not used: transactions may be split"))
+	} else {
+		p.Field("Checkpoint", r.Checkpoint.Local().Format(time.RFC3339))
+		p.Field("Groups", r.Groups)
+	}
+	p.Field("Topics", r.Topics)
+	p.Field("Partitions", len(r.Partitions))
+	p.Field("Cut off", fmt.Sprint(cutOff(r), " offsets"))
+	if cutOff(r) > 0 {
+		rows := p.Table("topic", "partition", "end", "cut-off")
+		for _, one := range r.Partitions {
+			if one.CutOff > 0 {
+				rows.Row(one.Topic, one.Partition, one.End, one.CutOff)
+			}
+		}
+	}
+	var inconsistent []mirrorjob.LeftOut
+	for _, one := range r.Partitions {
+		partition := fmt.Sprintf("%s-%d", one.Topic, one.Partition)
+		if one.Saved != "" {
+			p.Line("%s: %s", partition, one.Saved)
+		}
+		if one.Inconsistent != "" {
+			inconsistent = append(inconsistent, mirrorjob.LeftOut{Kind: "partition", Name: partition, Reason: "it keeps all records: " + one.Inconsistent})
+		}
+	}
+	leftOutLines(p, append(inconsistent, r.LeftOutGroups...))
+	if len(r.BehindGroups) > 0 {
+		p.Line("%s %s may process a few records again, since the mirror's login may not read __consumer_offsets.",
+			cli.Warn("Groups:"), some(r.BehindGroups))
+	}
+	switch {
+	case planned:
+		p.Line("Nothing was changed.")
+	case r.Finished:
+		p.Line("Mirror %s has failed over before.", name)
+	default:
+		p.Line("Mirror %s has failed over. Its topics take writes: restart the clients with this cluster's address.", name)
+	}
+}
