@@ -36,6 +36,7 @@ type Question struct {
 	Login Login `json:"login,omitempty"`
 
 	// Exactly one of these is set.
+	Promote  *Promote  `json:"promote,omitempty"`
 	Failover *Failover `json:"failover,omitempty"`
 
 	Check  *Check  `json:"check,omitempty"`
@@ -60,6 +61,7 @@ type Answer struct {
 	Status *StatusResult `json:"status,omitempty"`
 	Verify *VerifyResult `json:"verify,omitempty"`
 
+	Promote  *PromoteResult  `json:"promote,omitempty"`
 	Failover *FailoverResult `json:"failover,omitempty"`
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/chronik/chronik/internal/node/mirror/failover"
+	"github.com/chronik/chronik/internal/node/mirror/follow"
+	"github.com/chronik/chronik/internal/node/mirror/promote"
 	"github.com/chronik/chronik/internal/node/mirror/site"
 )
 
@@ -39,6 +41,8 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 		_, err = alone(ctx, s, j, j.Delete, remove)
 	case j.Verify != nil:
 		a.Verify, err = on(ctx, s, j, j.Verify, s.Verifier.Run)
+	case j.Promote != nil:
+		a.Promote, err = alone(ctx, s, j, j.Promote, promote.Job{Follower: func() *follow.Follower { return s.stateOf(j.term, j.Mirror).follower }}.Run)
 	default:
 		err = errors.New("this release does not know the command")
 	}

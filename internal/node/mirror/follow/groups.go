@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -45,6 +46,8 @@ func FetchGroups(ctx context.Context, m *site.Mirror, groups []site.Group, keep 
 	for id, err := range found.Failed {
 		if site.Refused(err) {
 			found.Refused[id] = err
+			delete(found.Failed, id)
+		} else if unstable, ok := errors.AsType[*site.UnstableError](err); ok && !slices.ContainsFunc(unstable.Topics, keep) {
 			delete(found.Failed, id)
 		}
 	}

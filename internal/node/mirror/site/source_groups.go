@@ -16,6 +16,7 @@ import (
 type Group struct {
 	ID    string
 	Share bool
+	State string // "" before Kafka 2.6
 }
 
 // ListGroups asks the source for the groups that the mirror's login may describe, sorted. With an error the result has
@@ -29,14 +30,14 @@ func (m *Mirror) ListGroups(ctx context.Context) (groups []Group, err error) {
 		resp := shard.Resp.(*kmsg.ListGroupsResponse)
 		err = cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))
 		for _, g := range resp.Groups {
-			groups = append(groups, Group{ID: g.Group, Share: g.ProtocolType == "share"})
+			groups = append(groups, Group{ID: g.Group, Share: g.ProtocolType == "share", State: g.GroupState})
 		}
 	}
 	if err != nil {
 		err = fmt.Errorf("ask the source for its groups: %w", m.orUnsupported(ctx, kmsg.ListGroups.Int16(), err))
 	}
 	slices.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
-	return slices.Compact(groups), err
+	return slices.CompactFunc(groups, func(a, b Group) bool { return a.ID == b.ID }), err
 }
 
 // Committed is a group's offset in a partition.
@@ -60,7 +61,7 @@ func (o GroupOffsets) Set(group string, p model.TopicPartition, c Committed) {
 const groupsPerRequest = 500
 
 // FetchOffsets asks the source for all offsets of groups other than share groups. failed has the groups whose offsets are
-// incomplete. A partition with an offset in an open transaction is left out, with kerr.UnstableOffsetCommit.
+// incomplete. A partition with an offset in an open transaction is left out, with an UnstableError.
 func (m *Mirror) FetchOffsets(ctx context.Context, groups []string) (found GroupOffsets, failed map[string]error) {
 	found, failed = make(GroupOffsets, len(groups)), make(map[string]error)
 	for ids := range slices.Chunk(groups, groupsPerRequest) {
@@ -88,14 +89,22 @@ func (m *Mirror) FetchOffsets(ctx context.Context, groups []string) (found Group
 	return found, failed
 }
 
+// UnstableError has the topics in which a group has offsets in an open transaction. It matches kerr.UnstableOffsetCommit.
+type UnstableError struct{ Topics []string }
+
+func (e *UnstableError) Error() string { return "it has an open transaction" }
+func (e *UnstableError) Unwrap() error { return kerr.UnstableOffsetCommit }
+
 func (o GroupOffsets) add(g kmsg.OffsetFetchResponseGroup) error {
 	if g.ErrorCode == kerr.GroupIDNotFound.Code {
 		return nil
 	}
-	err := kerr.ErrorForCode(g.ErrorCode)
+	err, unstable := kerr.ErrorForCode(g.ErrorCode), new(UnstableError)
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
 			switch {
+			case p.ErrorCode == kerr.UnstableOffsetCommit.Code:
+				unstable.Topics = append(unstable.Topics, t.Topic)
 			case p.ErrorCode != 0:
 				err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
 			case p.Offset < 0:
@@ -106,6 +115,9 @@ func (o GroupOffsets) add(g kmsg.OffsetFetchResponseGroup) error {
 					Committed{Offset: model.Offset(p.Offset), Metadata: *cmp.Or(p.Metadata, new(""))})
 			}
 		}
+	}
+	if err == nil && unstable.Topics != nil {
+		return unstable
 	}
 	return err
 }

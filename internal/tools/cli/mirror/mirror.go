@@ -26,7 +26,7 @@ func Command(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "mirror", Short: "Copy another cluster with the same offsets, and take over from it", Long: description}
 	c.AddCommand(checkCommand(env), createCommand(env), listCommand(env), statusCommand(env), verifyCommand(env))
 	c.AddCommand(updateCommand(env), pauseCommand(env), resumeCommand(env), deleteCommand(env))
-	c.AddCommand(failoverCommand(env), reverseCommand(env))
+	c.AddCommand(promoteCommand(env), failoverCommand(env), reverseCommand(env))
 	return c
 }
 
