@@ -39,7 +39,7 @@ type Client struct {
 
 // Run starts a job, and polls it until it is done. If the controller changes, it asks the question again.
 func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer, error) {
-	to, next, heard, restarts := c.Cluster, q, time.Now(), 0
+	to, next, heard, restarts := c.controller(ctx), q, time.Now(), 0
 	for failures := 0; ; {
 		resp, err := next.Request().RequestWith(ctx, to)
 		if err == nil && resp.ErrorCode == 0 {
