@@ -316,17 +316,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Mirror {{ $labels.mirror }} cannot copy some records, groups or settings.'
-          description: 'Run "chronik mirror status {{ $labels.mirror }}".'
-
-      - alert: ChronikMirrorCheckpointOld
-        expr: >
-          max by (job, namespace, mirror) (chronik_mirror_checkpoint_age_seconds) > 300
-          unless on (job, namespace, mirror) chronik_mirror_paused == 1
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: 'A failover of mirror {{ $labels.mirror }} would go back more than five minutes.'
+          summary: 'Mirror {{ $labels.mirror }} cannot copy some records, groups or settings, or take a checkpoint.'
           description: 'Run "chronik mirror status {{ $labels.mirror }}".'
 
       - alert: ChronikMirrorSourceWritten

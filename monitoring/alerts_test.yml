@@ -514,22 +514,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: j, mirror: m}
             exp_annotations:
-              summary: 'Mirror m cannot copy some records, groups or settings.'
-              description: 'Run "chronik mirror status m".'
-
-  - interval: 1m
-    input_series:
-      - {series: 'chronik_mirror_checkpoint_age_seconds{job="j", instance="a", mirror="m"}', values: 1x9 400x50}
-      - {series: 'chronik_mirror_paused{job="j", instance="b", mirror="m"}', values: 0x29 1x30}
-    alert_rule_test:
-      - {alertname: ChronikMirrorCheckpointOld, eval_time: 19m}
-      - {alertname: ChronikMirrorCheckpointOld, eval_time: 30m}
-      - alertname: ChronikMirrorCheckpointOld
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: j, mirror: m}
-            exp_annotations:
-              summary: 'A failover of mirror m would go back more than five minutes.'
+              summary: 'Mirror m cannot copy some records, groups or settings, or take a checkpoint.'
               description: 'Run "chronik mirror status m".'
 
   - interval: 1m

@@ -19,10 +19,8 @@ func (b *Broker) mirrorMetrics() (all metrics.Mirrors) {
 	for _, m := range b.mirrors.Watched() {
 		sum := mirrorjob.Summarize(m.Topics...)
 		age := time.Duration(m.CheckpointAgeSeconds * float64(time.Second))
-		if sum.Following == 0 {
+		if sum.Following == 0 || m.Checkpoint.IsZero() {
 			age = -1
-		} else if m.Checkpoint.IsZero() {
-			age = time.Since(m.Created)
 		}
 		all.Watched = append(all.Watched, metrics.WatchedMirror{
 			Name: m.Name, CheckpointAge: age, WrittenAtSource: sum.WrittenAtSource, Errors: len(m.Errors), Paused: m.Spec.Paused,

@@ -26,7 +26,7 @@ type MirroredPartition struct {
 // WatchedMirror is what the active controller has found out about a mirror.
 type WatchedMirror struct {
 	Name string
-	// CheckpointAge is negative if no topic is following.
+	// CheckpointAge is negative if there is no checkpoint, or no topic is following.
 	CheckpointAge   time.Duration
 	WrittenAtSource int64
 	Errors          int
@@ -86,9 +86,9 @@ func mirrorFamilies() []family {
 		byTopic("chronik_mirror_bytes_total", counter, "Bytes copied to them since this node became their leader.",
 			func(t *mirroredTopic) float64 { return t.bytes }),
 		byMirror("chronik_mirror_paused", "1 if the mirror is paused.", func(m WatchedMirror) float64 { return number(m.Paused) }),
-		byMirror("chronik_mirror_errors", "How many of the mirror's tasks fail, such as copying groups' offsets.",
+		byMirror("chronik_mirror_errors", "How many of the mirror's tasks fail, such as copying groups' offsets or taking a checkpoint.",
 			func(m WatchedMirror) float64 { return float64(m.Errors) }),
-		byMirror("chronik_mirror_checkpoint_age_seconds", "How far a failover would go back; without a checkpoint, the mirror's age.",
+		byMirror("chronik_mirror_checkpoint_age_seconds", "Age of the state that a failover goes back to. It also grows while the source is idle.",
 			func(m WatchedMirror) float64 { return m.CheckpointAge.Seconds() }),
 		byMirror("chronik_mirror_written_at_source_records", "Offsets that the source has written since the promotion. They are not copied.",
 			func(m WatchedMirror) float64 { return float64(m.WrittenAtSource) }),

@@ -11,11 +11,8 @@ import (
 // MirrorsName is the check that needs Facts.Mirrors.
 const MirrorsName = "cluster.mirrors"
 
-// The limits are those of the alert rules.
-const (
-	mirrorLagSecondsMax     = 60
-	checkpointAgeSecondsMax = 300
-)
+// mirrorLagSecondsMax is the limit of the alert rule.
+const mirrorLagSecondsMax = 60
 
 // checkMirrors reports mirrors that do not copy, and sources that take writes after a promotion.
 func checkMirrors(f *Facts, out *findings) {
@@ -52,13 +49,10 @@ func checkMirrors(f *Facts, out *findings) {
 			add(Note, " is paused", "The source may delete records before they are copied.", "Resume it with chronik mirror resume.")
 		case m.Spec.Paused:
 		case s.Failing > 0 || len(m.Errors) > 0:
-			add(Warning, " cannot copy some records, groups or settings", "It keeps trying.", "The status has the errors.")
+			add(Warning, " cannot copy some records, groups or settings, or take a checkpoint", "It keeps trying.", "The status has the errors.")
 		case s.LagSeconds > mirrorLagSecondsMax:
 			add(Warning, fmt.Sprintf(" is %d offsets and %.0f s behind", s.LagRecords, s.LagSeconds), "A failover would lose these records.",
 				"That is normal during the first copy. Otherwise look at the mirror's rate, and at the network.")
-		case s.Following > 0 && m.CheckpointAgeSeconds > checkpointAgeSecondsMax:
-			add(Warning, fmt.Sprintf(" has a checkpoint that is %.0f s old", m.CheckpointAgeSeconds), "A failover would go back that far.",
-				"Look for a long transaction at the source.")
 		}
 	}
 }

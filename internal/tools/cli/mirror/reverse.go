@@ -77,10 +77,15 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 }
 
 // resolve completes the options from the flags and the files that they name.
-func (o *reverseFlags) resolve(env *cli.Env) error {
+func (o *reverseFlags) resolve(ctx context.Context, env *cli.Env) error {
 	login, servers, err := source.Resolve(o.sourceConfig)
 	if len(o.source) > 0 {
 		servers = o.source
+	}
+	if err == nil && len(servers) == 0 {
+		if servers, err = storedSource(ctx, env, o.Mirror); err != nil {
+			return err
+		}
 	}
 	if err == nil {
 		o.Old, err = source.Options(servers, login)
@@ -88,7 +93,7 @@ func (o *reverseFlags) resolve(env *cli.Env) error {
 	if err != nil {
 		return fmt.Errorf("--source-config: %w", err)
 	}
-	o.Old.Origin, o.Old.Timeout, o.Save = "--source", env.Timeout(), cmp.Or(o.Save, o.Mirror+"-cut")
+	o.Old.Origin, o.Old.Timeout, o.Save = "the old side at", env.Timeout(), cmp.Or(o.Save, o.Mirror+"-cut")
 	if o.Login, servers, err = source.Resolve(o.addressConfig); err != nil {
 		return fmt.Errorf("--address-config: %w", err)
 	}
@@ -99,8 +104,20 @@ func (o *reverseFlags) resolve(env *cli.Env) error {
 	return err
 }
 
+func storedSource(ctx context.Context, env *cli.Env, mirror string) ([]string, error) {
+	c, err := env.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	status, err := mirrorclient.Client{Cluster: c}.Status(ctx, mirror)
+	if err != nil {
+		return nil, err
+	}
+	return status.Spec.Source, nil
+}
+
 func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
-	if err := o.resolve(env); err != nil {
+	if err := o.resolve(ctx, env); err != nil {
 		return err
 	}
 	step, shown := "", env.Progress("connecting", 0)
