@@ -7,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/node/mirror/failover"
 	"github.com/chronik/chronik/internal/node/mirror/follow"
 	"github.com/chronik/chronik/internal/node/mirror/promote"
+	"github.com/chronik/chronik/internal/node/mirror/reverse"
 	"github.com/chronik/chronik/internal/node/mirror/site"
 )
 
@@ -39,6 +40,8 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 		_, err = alone(ctx, s, j, j.Resume, resume)
 	case j.Delete != nil:
 		_, err = alone(ctx, s, j, j.Delete, remove)
+	case j.Reverse != nil:
+		_, err = alone(ctx, s, j, j.Reverse, reverse.Run)
 	case j.Verify != nil:
 		a.Verify, err = on(ctx, s, j, j.Verify, s.Verifier.Run)
 	case j.Promote != nil:
