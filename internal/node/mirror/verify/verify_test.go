@@ -1,0 +1,104 @@
+package verify_test
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+var plain = []kgo.Opt{
+	kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	kgo.MetadataMinAge(10 * time.Millisecond),
+}
+
+func write(t *testing.T, to *kgo.Client, partition int32, values ...string) {
+	t.Helper()
+	for _, v := range values {
+		require.NoError(t, to.ProduceSync(brokertest.Context(t), &kgo.Record{Topic: "t", Partition: partition, Value: []byte(v)}).FirstErr())
+	}
+}
+
+// startSource has the topic t, with three batches in each partition.
+func startSource(t *testing.T, partitions int32) *brokertest.Broker {
+	source := brokertest.Start(t, t.TempDir())
+	client := source.Client(plain...)
+	_, err := kadm.NewClient(client).CreateTopic(brokertest.Context(t), partitions, 1, nil, "t")
+	require.NoError(t, err)
+	for p := range partitions {
+		write(t, client, p, "first", "second", "third")
+	}
+	return source
+}
+
+// await verifies until the partitions' results are as wanted, since the mirror may lag.
+func await(t *testing.T, jobs mirrorclient.Client, want ...string) {
+	t.Helper()
+	var got []string
+	for ctx := brokertest.Context(t); !slices.Equal(got, want); {
+		result, err := jobs.Verify(ctx, "m", mirrorjob.Verify{})
+		if err != nil {
+			t.Fatalf("got %q, want %q: %v", got, want, err)
+		}
+		got = nil
+		for _, p := range result.Partitions {
+			got = append(got, fmt.Sprintf("%d-%d%s%s", p.From, p.To, p.Difference, p.Error))
+		}
+	}
+}
+
+func TestAllLeadersVerifyUpToThePromotion(t *testing.T) {
+	t.Parallel()
+	source := startSource(t, 3)
+	target, ctx := brokertest.StartCluster(t, slog.New(slog.NewTextHandler(t.Output(), nil)), []int{1, 2, 3}), brokertest.Context(t)
+	var before kadm.Offsets
+	before.AddOffset("t", 1, 2, -1)
+	_, err := kadm.NewClient(source.Client()).DeleteRecords(ctx, before)
+	require.NoError(t, err)
+	jobs := target.Nodes[1].Mirror("m", source, model.MirrorSpec{ReplicationFactor: 3})
+	await(t, jobs, "0-3", "2-3", "0-3")
+	if _, err := jobs.Verify(ctx, "m", mirrorjob.Verify{Topics: []string{"other"}}); err == nil {
+		t.Error("a topic that is not mirrored is verified")
+	}
+
+	_, err = jobs.Run(ctx, mirrorjob.Question{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 1}})
+	require.NoError(t, err)
+	write(t, target.Client(plain...), 0, "here")
+	write(t, source.Client(plain...), 0, "there")
+	await(t, jobs, "0-3", "2-3", "0-3")
+}
+
+func TestAChangedRecordWithAValidChecksumIsFound(t *testing.T) {
+	t.Parallel()
+	source, dir := startSource(t, 1), t.TempDir()
+	target := brokertest.Start(t, dir)
+	await(t, target.Mirror("m", source, model.MirrorSpec{}), "0-3")
+	target.Stop()
+
+	path := filepath.Join(dir, "t-0", "00000000000000000000.log")
+	log, err := os.ReadFile(path)
+	require.NoError(t, err)
+	log = bytes.Replace(log, []byte("second"), []byte("SECOND"), 1)
+	_, rest, err := record.Split(log)
+	require.NoError(t, err)
+	second, _, err := record.Split(rest)
+	require.NoError(t, err)
+	second.SetCreateTime(second.MaxTimestamp()) // computes the CRC
+	require.NoError(t, os.WriteFile(path, log, 0o600))
+
+	await(t, brokertest.Mirrors(t, brokertest.Start(t, dir).Addr), "0-1the values differ")
+}
