@@ -90,10 +90,16 @@ func (c *Copier) drain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, t := range c.plan.Topics {
+		if len(ends[t.Topic]) != int(t.Partitions) {
+			return fmt.Errorf("topic %s has got new partitions", t.Topic)
+		}
+	}
 	targets := map[*partition]int64{}
 	for _, p := range c.partitions {
-		if targets[p] = p.read; ends[p.topic][p.index].Offset > p.read {
-			return fmt.Errorf("%s has grown, or has an open transaction; run the command again", p)
+		targets[p] = p.read
+		if ends[p.topic][p.index].Offset > p.read {
+			return fmt.Errorf("%s has grown, or has an open transaction", p)
 		}
 	}
 	if err := c.fill(ctx, targets); err != nil {
@@ -108,7 +114,8 @@ func (c *Copier) drain(ctx context.Context) error {
 		if p.doubt != nil { // chronik has deleted its records meanwhile
 			entries, p.doubt = append(entries, entry{Topic: p.topic, Partition: p.index, Step: &step{After: p.doubt.After}}), nil
 		}
-		if p.finished = p.final != nil && p.final.From == p.read; !p.finished {
+		p.finished = p.final != nil && p.final.From == p.read
+		if !p.finished {
 			p.final = &run{From: p.read, To: p.end}
 			entries = append(entries, entry{Topic: p.topic, Partition: p.index, End: p.final})
 		}
@@ -171,7 +178,8 @@ func (c *Copier) read(ctx context.Context, ranges []scan.Range) error {
 	reader := scan.Reader{Cluster: c.from, RetryTimeout: retryTimeout}
 	err := reader.Read(ctx, ranges, scan.Visitor{
 		Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
-			if queued += c.partitions[partitionKey{r.Topic, r.Partition}].enqueue(r); queued > queuedBytesMax {
+			queued += c.partitions[partitionKey{r.Topic, r.Partition}].enqueue(r)
+			if queued > queuedBytesMax {
 				return full
 			}
 			return nil

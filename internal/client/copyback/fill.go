@@ -60,7 +60,8 @@ func (c *Copier) fill(ctx context.Context, targets map[*partition]int64) error {
 	for failures := 0; len(short) > 0; {
 		failure := c.fillOnce(ctx, short, targets)
 		if failure != nil {
-			if failures++; failures > fillersMax || errors.Is(failure, kerr.TopicAuthorizationFailed) || ctx.Err() != nil {
+			failures++
+			if failures > fillersMax || errors.Is(failure, kerr.TopicAuthorizationFailed) || ctx.Err() != nil {
 				return fmt.Errorf("write transaction markers to %s at Kafka: %w", short[0], failure)
 			}
 			if err := c.settleFillers(ctx); err != nil {

@@ -112,7 +112,8 @@ func (c *Copier) replay(e entry) {
 	case e.Fillers > 0:
 		c.fillersBefore = min(e.Fillers, fillersMax)
 	case e.End != nil && h != nil:
-		if h.final = e.End; h.doubt != nil {
+		h.final = e.End
+		if h.doubt != nil {
 			h.confirm()
 		}
 	case e.Begin != nil:
@@ -121,7 +122,8 @@ func (c *Copier) replay(e entry) {
 		if h.doubt != nil && h.doubt.After != e.Step.After {
 			h.confirm()
 		}
-		if h.doubt = e.Step; len(e.Step.Runs) == 0 {
+		h.doubt = e.Step
+		if len(e.Step.Runs) == 0 {
 			h.doubt = nil
 		}
 	}

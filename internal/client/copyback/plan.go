@@ -67,7 +67,8 @@ func (c *Copier) Plan(ctx context.Context, topics []Topic) (*Plan, error) {
 			if p.topicID != t.ID {
 				return nil, fmt.Errorf("topic %s was created anew after an earlier run had begun to copy it; leave it out with --exclude-topics", t.Name)
 			}
-			if c.partitions[key] = p; key.index < n-plan.NewPartitions {
+			c.partitions[key] = p
+			if key.index < n-plan.NewPartitions {
 				existing = append(existing, p)
 			}
 		}

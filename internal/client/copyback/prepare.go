@@ -51,7 +51,8 @@ func (c *Copier) prepare(ctx context.Context) error {
 	}
 	for _, p := range all {
 		p.read, _ = p.offsets.next()
-		if p.producer = c.producer; p.doubt != nil {
+		p.producer = c.producer
+		if p.doubt != nil {
 			p.producer = p.doubt.producer
 		}
 	}

@@ -109,7 +109,8 @@ func (r *Reversal) commonPoints(ctx context.Context, topics []*mirrorjob.TopicSt
 			s := &search{topic: t.Name, partition: int32(i), copied: model.MirroredLog{End: max(p.End, 0), Epochs: p.Epochs}}
 			s.oldStart, s.oldEnd = bounds[1][t.Name][s.partition].Offset, bounds[2][t.Name][s.partition].Offset
 			s.floor, s.common = max(bounds[0][t.Name][s.partition].Offset, s.oldStart), min(int64(s.copied.End), s.oldEnd)
-			if s.top, searches[t.Name] = s.common, append(searches[t.Name], s); s.top > s.floor {
+			s.top, searches[t.Name] = s.common, append(searches[t.Name], s)
+			if s.top > s.floor {
 				open = append(open, s)
 			}
 		}
@@ -149,7 +150,8 @@ func (r *Reversal) compare(ctx context.Context, searches []*search, window int64
 		}
 	}
 	for i, s := range searches {
-		if s.compare(ranges[i].From); !s.found {
+		s.compare(ranges[i].From)
+		if !s.found {
 			open = append(open, s)
 		}
 	}

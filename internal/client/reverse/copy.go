@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/chronik/chronik/internal/client/copyback"
 	"github.com/chronik/chronik/internal/client/mirrorclient"
@@ -86,10 +87,28 @@ func (r *Reversal) copyBack(ctx context.Context) (*Result, error) {
 	if err == nil {
 		result.Groups, err = r.copier.CommitGroups(ctx, selected)
 	}
+	if err == nil {
+		err = r.checkNoNewTopic(ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; the topics take no writes now: run the command again to go on, or with --reopen to stay here", err)
 	}
 	return result, nil
+}
+
+// checkNoNewTopic fails if a topic has been created since the plan, which it would otherwise leave behind unnoticed.
+func (r *Reversal) checkNoNewTopic(ctx context.Context) error {
+	matches, err := newSelection(r.status.Spec.Topics, slices.Concat(r.status.Spec.ExcludedTopics, r.o.ExcludedTopics))
+	if err != nil {
+		return err
+	}
+	now, err := r.promoted.ListTopics(ctx)
+	for _, name := range now.Names() {
+		if !r.ours.Topics.Has(name) && matches(name) && !strings.HasPrefix(name, copyback.JournalPrefix) {
+			return fmt.Errorf("topic %s has been created meanwhile", name)
+		}
+	}
+	return err
 }
 
 // Reopen makes the topics writable again that a copy has closed, and returns their names. It does not need Kafka.

@@ -74,6 +74,14 @@ func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorSta
 			plan.Kept, plan.adoptions = append(plan.Kept, t.Topic), append(plan.adoptions, ours)
 		}
 	}
+	groups, _ := r.old.ListGroups(ctx) // for a warning only
+	for _, g := range groups.Sorted() {
+		if g.State != "Empty" && g.State != "Dead" {
+			r.Plan.LeftOut = append(r.Plan.LeftOut, mirrorjob.LeftOut{
+				Kind: "group", Name: g.Group, Reason: "it has members on the old side; unless they stop first, its offsets are not copied",
+			})
+		}
+	}
 	_, plan.Cuts, err = r.findCuts(ctx)
 	return err
 }
@@ -84,7 +92,8 @@ func (r *Reversal) findCuts(ctx context.Context) (map[string][]model.Offset, []C
 	points, cuts := map[string][]model.Offset{}, []Cut{}
 	for _, t := range r.Plan.Follow.adoptions {
 		for _, s := range searches[t.Name] {
-			if points[t.Name] = append(points[t.Name], model.Offset(s.common)); s.common < s.oldEnd {
+			points[t.Name] = append(points[t.Name], model.Offset(s.common))
+			if s.common < s.oldEnd {
 				cuts = append(cuts, Cut{Topic: t.Name, Partition: s.partition, From: s.common, To: s.oldEnd})
 			}
 		}

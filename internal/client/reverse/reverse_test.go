@@ -22,14 +22,14 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// sites are two clusters. West has mirrored east's topic "orders" with three records, and is promoted.
+// sites are two clusters. West mirrors east's topic "orders", which has three records.
 type sites struct {
 	*testing.T
 	ctx        context.Context
 	east, west *brokertest.Broker
 }
 
-func promoted(t *testing.T, fence bool) *sites {
+func mirrored(t *testing.T) *sites {
 	t.Parallel()
 	settings := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
 	s := &sites{t, brokertest.Context(t), brokertest.Start(t, t.TempDir(), settings...), brokertest.Start(t, t.TempDir(), settings...)}
@@ -37,6 +37,11 @@ func promoted(t *testing.T, fence bool) *sites {
 	s.write(s.east.Client(), "orders", "a", "b", "c")
 	s.commit(s.east, 1)
 	s.west.Mirror("m", s.east, model.MirrorSpec{})
+	return s
+}
+
+func promoted(t *testing.T, fence bool) *sites {
+	s := mirrored(t)
 	s.promote(s.west, fence)
 	return s
 }
@@ -209,4 +214,29 @@ func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
 	require.NoError(t, err)
 	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 6f 7g")
 	s.expectOffset(s.east, 8)
+}
+
+func TestAFailoversMarkersAreNotTakenForTheSources(t *testing.T) {
+	s := mirrored(t)
+	producer := s.east.Client(kgo.TransactionalID("t"))
+	require.NoError(t, producer.BeginTransaction())
+	s.write(producer, "orders", "open")
+	jobs := brokertest.Mirrors(t, s.west.Addr)
+	s.until("the open transaction is copied", func() bool {
+		status, err := jobs.Status(s.ctx, "m")
+		return err == nil && status.Topics[0].Partitions[0].HighWatermark == 4
+	})
+	_, err := jobs.Run(s.ctx, mirrorjob.Question{Mirror: "m", Failover: &mirrorjob.Failover{KeepAll: true}})
+	require.NoError(t, err)
+	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
+	s.expect(s.east, "orders", "0a 1b 2c 3open")
+	s.write(s.west.Client(), "orders", "d")
+
+	_, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
+	require.NoError(t, err)
+	if len(result.Cuts) != 1 || result.Cuts[0].From != 4 {
+		t.Errorf("cuts: %+v", result.Cuts)
+	}
+	s.promote(s.east, false)
+	s.expect(s.east, "orders", "0a 1b 2c 5d")
 }

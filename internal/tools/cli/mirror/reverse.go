@@ -51,7 +51,8 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 		Example: "  chronik mirror reverse old --dry-run\n  chronik mirror reverse old --source-config old.properties --yes",
 		Args:    named, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.Mirror = args[0]; !o.reopen {
+			o.Mirror = args[0]
+			if !o.reopen {
 				return o.run(cmd.Context(), env)
 			}
 			names, err := run(cmd, env, func(c mirrorclient.Client) ([]string, error) { return reverse.Reopen(cmd.Context(), c, o.Mirror) })
@@ -131,7 +132,8 @@ func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
 		shown.Set(done, total)
 	}
 	r, err := reverse.Prepare(ctx, o.Options)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return err
 	}
 	defer r.Close()
@@ -148,7 +150,8 @@ func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
 		return err
 	}
 	result, err := r.Run(ctx)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return err
 	}
 	if err := env.Print(reversed{r.Plan, result}, func(p *cli.Page) { resultPage(p, r.Plan, result) }); err != nil {
