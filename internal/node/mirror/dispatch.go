@@ -45,7 +45,8 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 	case j.Verify != nil:
 		a.Verify, err = on(ctx, s, j, j.Verify, s.Verifier.Run)
 	case j.Promote != nil:
-		a.Promote, err = alone(ctx, s, j, j.Promote, promote.Job{Follower: func() *follow.Follower { return s.stateOf(j.term, j.Mirror).follower }}.Run)
+		follower := func() *follow.Follower { return s.stateOf(j.term, j.Mirror).follower }
+		a.Promote, err = alone(ctx, s, j, j.Promote, promote.Job{Follower: follower}.Run)
 	default:
 		err = errors.New("this release does not know the command")
 	}

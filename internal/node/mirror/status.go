@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
@@ -9,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/mirror/failover"
 	"github.com/chronik/chronik/internal/node/mirror/fetch"
-	"github.com/chronik/chronik/internal/node/mirror/follow"
+	"github.com/chronik/chronik/internal/node/mirror/promote"
 	"github.com/chronik/chronik/internal/node/mirror/site"
 )
 
@@ -30,7 +31,7 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 		if !j.Status.Brief {
 			states = s.Leaders.Report(ctx, m.Name)
 		}
-		status := statusOf(s.Image(), m, s.stateOf(j.term, m.Name).follower.Findings(), states)
+		status := s.stateOf(j.term, m.Name).status(s.Image(), m, states)
 		if j.Status.Fresh && !m.Spec.Paused {
 			s.refreshEnds(ctx, m, &status)
 		}
@@ -41,7 +42,8 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 
 func timeOf(t model.Timestamp) time.Time { return time.UnixMilli(int64(t)).UTC() }
 
-func statusOf(image *meta.Image, m *meta.Mirror, found follow.Findings, states map[fetch.ID]fetch.State) mirrorjob.MirrorStatus {
+func (st *state) status(image *meta.Image, m *meta.Mirror, states map[fetch.ID]fetch.State) mirrorjob.MirrorStatus {
+	found := st.follower.Findings()
 	status := mirrorjob.MirrorStatus{
 		Name: m.Name, Spec: m.Spec, SourceID: m.SourceID, Created: timeOf(m.Created), Topics: []mirrorjob.TopicStatus{},
 		Synced: found.Synced, Groups: found.Groups, MovedGroups: site.Moved(m), LeftOutGroups: found.LeftOutGroups, LeftOut: found.LeftOut,
@@ -51,6 +53,11 @@ func statusOf(image *meta.Image, m *meta.Mirror, found follow.Findings, states m
 	}
 	if problem := failover.Problem(m); problem != "" {
 		status.Errors = append([]string{problem}, status.Errors...)
+	}
+	if held := promote.Interrupted(image, m); len(held) > 0 && len(st.turn) == 0 {
+		status.Errors = append(status.Errors, fmt.Sprintf(
+			"a promotion was interrupted, and %d topics such as %s are neither copied nor writable: run chronik mirror promote %s again",
+			len(held), held[0], m.Name))
 	}
 	if c := m.Checkpoint; c != nil {
 		status.Checkpoint, status.CheckpointAgeSeconds = timeOf(c.Time), time.Since(timeOf(c.Time)).Seconds()

@@ -12,7 +12,7 @@ func (s *Service) Watched() (all []mirrorjob.MirrorStatus) {
 	}
 	image := s.Image()
 	for _, m := range image.Mirrors.All() {
-		all = append(all, statusOf(image, m, s.stateOf(t, m.Name).follower.Findings(), nil))
+		all = append(all, s.stateOf(t, m.Name).status(image, m, nil))
 	}
 	return all
 }

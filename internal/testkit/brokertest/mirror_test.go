@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/mirrorclient"
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
@@ -147,7 +149,9 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 	f.commit(f.from, "g", 1, 0)
 	f.commit(f.from, "ahead", 0, 99)
 	f.mirror(model.MirrorSpec{})
-	f.until("the offsets are copied", func() bool { return f.committed("g", 0) == 3 && f.committed("g", 1) == 0 && f.committed("ahead", 0) == 5 })
+	f.until("the offsets are copied", func() bool {
+		return f.committed("g", 0) == 3 && f.committed("g", 1) == 0 && f.committed("ahead", 0) == 5
+	})
 	offsets, err := f.to.FetchOffsets(f.ctx, "g")
 	require.NoError(t, err)
 	mustBe(t, offsets["orders"][0].LeaderEpoch, -1)
@@ -162,7 +166,9 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 	f.target = Start(t, f.target.Dir)
 	f.to, f.mirrors = kadm.NewClient(f.target.Client()), Mirrors(t, f.target.Addr)
 	require.NoError(t, f.mirrors.Resume(f.ctx, "m", mirrorjob.Resume{}))
-	f.until("the move is recorded", func() bool { return slices.Equal(f.status().MovedGroups, []string{"g"}) && f.committed("ahead", 0) == 2 })
+	f.until("the move is recorded", func() bool {
+		return slices.Equal(f.status().MovedGroups, []string{"g"}) && f.committed("ahead", 0) == 2
+	})
 	mustBe(t, f.committed("g", 0), 4)
 
 	_, err = f.to.DeleteGroup(f.ctx, "g")
@@ -170,6 +176,63 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 	f.commit(f.from, "ahead", 0, 3)
 	f.until("another round has passed", func() bool { return f.committed("ahead", 0) == 3 })
 	mustBe(t, f.committed("g", 0), -1)
+}
+
+func TestAMirrorLeavesAnActiveGroupAlone(t *testing.T) {
+	t.Parallel()
+	f := newFollowed(t, "group.initial.rebalance.delay.ms=0")
+	require.NoError(t, f.write(f.source, "orders", 5))
+	f.mirror(model.MirrorSpec{})
+	member := f.target.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	require.NoError(t, member.PollRecords(f.ctx, 1).Err())
+	f.commit(f.from, "g", 0, 3)
+	f.until("the group is listed", func() bool { return hasLeftOut(f.status().LeftOutGroups, "g") })
+	mustBe(t, f.committed("g", 0), -1)
+}
+
+func TestAMirrorCopiesTheStartsOfShareGroups(t *testing.T) {
+	t.Parallel()
+	f := newFollowed(t, "share.coordinator.state.topic.num.partitions=1")
+	require.NoError(t, f.write(f.source, "orders", 5))
+	f.mirror(model.MirrorSpec{})
+	source, target := f.source.Client(), f.target.Client()
+	for _, start := range []int64{0, 3} {
+		f.until("the source has the start", func() bool {
+			r := kmsg.AlterShareGroupOffsetsRequest{GroupID: "s", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+				{Topic: "orders", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: start}}},
+			}}
+			resp, err := r.RequestWith(f.ctx, source)
+			return err == nil && resp.ErrorCode == 0
+		})
+		f.until("the start is copied", func() bool {
+			r := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "s"}}}
+			resp, err := r.RequestWith(f.ctx, target)
+			return err == nil && len(resp.Groups[0].Topics) == 1 && resp.Groups[0].Topics[0].Partitions[0].StartOffset == start
+		})
+	}
+}
+
+func TestAPromotedTopicThatIsDeletedStaysDeleted(t *testing.T) {
+	t.Parallel()
+	f := newFollowed(t)
+	f.createTopic("other", 1, nil)
+	f.mirror(model.MirrorSpec{})
+	_, err := f.promote(mirrorjob.Promote{Topics: []string{"orders"}})
+	require.NoError(t, err)
+	_, err = f.to.DeleteTopic(f.ctx, "orders")
+	require.NoError(t, err)
+	f.until("the topic is listed", func() bool {
+		return slices.ContainsFunc(f.status().LeftOut, func(l mirrorjob.LeftOut) bool { return strings.Contains(l.Reason, "promoted") })
+	})
+
+	_, err = f.promote(mirrorjob.Promote{})
+	require.NoError(t, err)
+	_, err = f.to.DeleteTopic(f.ctx, "other")
+	require.NoError(t, err)
+	f.createTopic("later", 1, nil)
+	_, err = f.promote(mirrorjob.Promote{})
+	require.NoError(t, err)
+	mustBe(t, len(f.status().Topics), 0)
 }
 
 func mustBe[T comparable](t *testing.T, got, want T) {

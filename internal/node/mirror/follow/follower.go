@@ -112,7 +112,7 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 
 // finished reports whether all of the mirror's topics have left it. Nothing is copied from then on.
 func finished(m *site.Mirror) bool {
-	return len(m.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0 && len(m.Image().Topics.OfMirror(m.Name)) > 0
+	return len(m.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0 && site.AnyPromoted(m.Meta())
 }
 
 func (f *Follower) round(ctx context.Context, m *site.Mirror) {

@@ -94,7 +94,7 @@ func (f *Follower) halts(m *site.Mirror, d *site.Description) (changes []control
 
 // missingTopics returns the topics that are missing here, or lack partitions.
 func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.MirrorTopic, left leftOut) {
-	image, spec := m.Image(), m.Meta().Spec
+	image, mirror := m.Image(), m.Meta()
 	for _, name := range slices.Sorted(maps.Keys(d.Topics)) {
 		theirs, ours := d.Topics[name], image.Topics.ByName(name)
 		switch {
@@ -108,11 +108,15 @@ func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.Mir
 			left = append(left, mirrorjob.LeftOut{Kind: "topic", Name: name,
 				Reason: "this cluster has another topic with this name: delete it, or exclude it from the mirror"})
 			continue
+		case site.WasPromoted(mirror, name):
+			left = append(left, mirrorjob.LeftOut{Kind: "topic", Name: name,
+				Reason: "it was promoted, and then deleted here; only a new mirror copies it again"})
+			continue
 		case theirs.Err != nil:
 			left = append(left, mirrorjob.LeftOut{Kind: "topic", Name: name, Reason: "the source cannot describe it: " + theirs.Err.Error()})
 			continue
 		}
-		factor := cmp.Or(int(spec.ReplicationFactor), min(theirs.Replicas, image.Brokers.Len()), -1)
+		factor := cmp.Or(int(mirror.Spec.ReplicationFactor), min(theirs.Replicas, image.Brokers.Len()), -1)
 		wanted = append(wanted, controller.MirrorTopic{
 			Name: name, ID: theirs.ID, Partitions: int32(theirs.Partitions), ReplicationFactor: int16(factor), SourceEpoch: theirs.Epoch,
 		})

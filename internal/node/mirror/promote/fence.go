@@ -38,6 +38,7 @@ func (p *promotion) fence(ctx context.Context, topics []*meta.Topic) error {
 	if p.paused.IsZero() {
 		p.paused = time.Now()
 	}
+	ctx = p.unlimited // a request that the timeout abandons could take effect after the fence is lifted
 	raised, failure := fence.Raise(ctx, p.Optional(), append(fences, planned...))
 	// What an earlier attempt may have put up stays noted, even if the source refuses it now.
 	if err := p.NoteFences(ctx, raised[len(fences):]); err != nil {

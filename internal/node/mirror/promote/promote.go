@@ -36,10 +36,12 @@ type Job struct{ Follower func() *follow.Follower }
 // promotion is the state of one job.
 type promotion struct {
 	*site.Mirror
-	question mirrorjob.Promote
-	follower *follow.Follower
-	progress func(mirrorjob.Progress)
-	idle     time.Duration
+	// unlimited is the job's context without the timeout.
+	unlimited context.Context
+	question  mirrorjob.Promote
+	follower  *follow.Follower
+	progress  func(mirrorjob.Progress)
+	idle      time.Duration
 	// obstacle is the last reason why the source was not idle.
 	obstacle error
 	paused   time.Time // since when writers wait
@@ -48,7 +50,7 @@ type promotion struct {
 
 // Run promotes topics, or moves groups.
 func (j Job) Run(ctx context.Context, m *site.Mirror, q mirrorjob.Promote, progress func(mirrorjob.Progress)) (*mirrorjob.PromoteResult, error) {
-	p := &promotion{Mirror: m, question: q, follower: j.Follower(), progress: progress}
+	p := &promotion{Mirror: m, unlimited: ctx, question: q, follower: j.Follower(), progress: progress}
 	p.result.Topics, p.result.Groups = []mirrorjob.PromotedTopic{}, []string{}
 	timeout, err := p.check()
 	if err != nil {
@@ -152,7 +154,7 @@ func (p *promotion) promote(ctx context.Context) error {
 	if err := p.release(ctx); err != nil {
 		return err
 	}
-	if len(p.selected(model.MirrorFollowing)) == 0 && len(p.Image().Topics.OfMirror(p.Name)) > 0 {
+	if len(p.selected(model.MirrorFollowing)) == 0 && site.AnyPromoted(p.Meta()) {
 		return p.fence(ctx, p.selected(model.MirrorPromoted)) // for writers that turn up afterwards
 	}
 	if err := p.checkCopying(p.selected(model.MirrorFollowing)); err != nil {

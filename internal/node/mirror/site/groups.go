@@ -214,27 +214,33 @@ func (g *Groups) writeGroup(ctx context.Context, image *meta.Image, r commitRequ
 // writeShareStarts moves start offsets. A share group's state does not say who wrote it, so while the mirror follows they
 // only move forward: members that came and went between two writes keep their progress.
 func (g *Groups) writeShareStarts(ctx context.Context, image *meta.Image, id string, copies []group.MirroredOffset) error {
-	if len(copies) == 0 {
-		return nil
+	// Members cannot join while the group is locked, so it is locked only for a change.
+	if starts, err := g.changedStarts(ctx, image, id, copies); err != nil || len(starts) == 0 {
+		return err
 	}
 	return g.coordinator.WhileShareGroupEmpty(ctx, id, true, func(ctx context.Context) error {
-		states, err := g.shares.Describe(ctx, id)
-		if err != nil {
+		starts, err := g.changedStarts(ctx, image, id, copies)
+		if err != nil || len(starts) == 0 {
 			return err
 		}
-		var starts []sharestate.State
-		for _, c := range copies {
-			t := image.Topics.ByName(c.Topic)
-			key := sharestate.Key{Topic: t.ID, Partition: c.Partition}
-			i, ok := slices.BinarySearchFunc(states, key, sharestate.Result.Compare)
-			if !ok || states[i].Start < c.Offset || states[i].Start > c.Offset && t.Mirror.Phase == model.MirrorHeld {
-				starts = append(starts, sharestate.State{Key: key, Start: c.Offset})
-			}
-		}
-		if len(starts) == 0 {
-			return nil
-		}
-		slices.SortFunc(starts, func(a, b sharestate.State) int { return a.Key.Compare(b.Key) })
 		return g.shares.Alter(ctx, id, starts)
 	})
+}
+
+func (g *Groups) changedStarts(ctx context.Context, image *meta.Image, id string, copies []group.MirroredOffset) ([]sharestate.State, error) {
+	states, err := g.shares.Describe(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	var starts []sharestate.State
+	for _, c := range copies {
+		t := image.Topics.ByName(c.Topic)
+		key := sharestate.Key{Topic: t.ID, Partition: c.Partition}
+		i, ok := slices.BinarySearchFunc(states, key, sharestate.Result.Compare)
+		if !ok || states[i].Start < c.Offset || states[i].Start > c.Offset && t.Mirror.Phase == model.MirrorHeld {
+			starts = append(starts, sharestate.State{Key: key, Start: c.Offset})
+		}
+	}
+	slices.SortFunc(starts, func(a, b sharestate.State) int { return a.Key.Compare(b.Key) })
+	return starts, nil
 }

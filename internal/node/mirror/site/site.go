@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -144,17 +145,46 @@ func (m *Mirror) Note(ctx context.Context, notes map[string]string) error {
 	return err
 }
 
+// promotedNote begins the key of the note that says that a topic with a name was promoted.
+const promotedNote = "promoted/"
+
+// WasPromoted reports whether a topic that no longer exists here had been promoted. It must not be mirrored anew.
+func WasPromoted(mirror *meta.Mirror, topic string) bool {
+	return mirror.Notes[promotedNote+topic] != ""
+}
+
+// AnyPromoted reports whether one of the mirror's topics was promoted, even if it has been deleted since.
+func AnyPromoted(mirror *meta.Mirror) bool {
+	for key := range mirror.Notes {
+		if strings.HasPrefix(key, promotedNote) {
+			return true
+		}
+	}
+	return false
+}
+
 // SetPhase changes the phase of topics, of all or none. ends, if not nil, has the ends of their logs for a promotion.
 func (m *Mirror) SetPhase(ctx context.Context, phase model.MirrorPhase, topics []*meta.Topic, ends Offsets) error {
 	command := controller.SetMirrorPhase{Mirror: m.Name, Phase: phase, Topics: make([]controller.PhasedTopic, len(topics))}
+	promoted, others := make(map[string]string), make(map[string]string)
 	for i, t := range topics {
+		if phase == model.MirrorPromoted {
+			promoted[promotedNote+t.Name] = "1"
+		} else {
+			others[promotedNote+t.Name] = ""
+		}
 		command.Topics[i].ID = t.ID
 		for p := 0; ends != nil && p < len(t.Partitions); p++ {
 			command.Topics[i].Ends = append(command.Topics[i].Ends, ends[model.TopicPartition{Topic: t.Name, Partition: model.Partition(p)}])
 		}
 	}
-	_, err := m.Submit(ctx, command)
-	return err
+	if err := m.Note(ctx, promoted); err != nil {
+		return err
+	}
+	if _, err := m.Submit(ctx, command); err != nil {
+		return err
+	}
+	return m.Note(ctx, others)
 }
 
 // AlterLogs changes mirrored partitions, whoever leads them, and returns the first refusal.
