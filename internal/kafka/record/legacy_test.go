@@ -102,7 +102,8 @@ func TestUpgradingAFetchDoesNotDependOnWhereItEnds(t *testing.T) {
 	ends := map[int]bool{}
 	for n := range len(log) {
 		part, err := UpgradeFetched(log[:n], Limits{})
-		if ends[len(part)] = true; err != nil || !bytes.HasPrefix(whole, part) {
+		ends[len(part)] = true
+		if err != nil || !bytes.HasPrefix(whole, part) {
 			t.Fatalf("%d bytes: %v", n, err)
 		}
 	}

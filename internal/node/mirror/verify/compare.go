@@ -120,7 +120,7 @@ func differenceOf(a, b *records) string {
 	switch {
 	case x.Control() != y.Control():
 		return "only one side has a transaction marker there"
-	case x.Control() && !(same(a.Key, b.Key) && same(a.Value, b.Value)):
+	case x.Control() && (!same(a.Key, b.Key) || !same(a.Value, b.Value)):
 		return "the transaction markers differ"
 	case !same(a.Key, b.Key):
 		return "the keys differ"
@@ -154,7 +154,8 @@ func openRecords(b record.Batch, from, end model.Offset) *records {
 	if b == nil || b.BaseOffset() >= end {
 		return r
 	}
-	if r.reader, r.err = b.Records(record.Limits{}); r.err != nil {
+	r.reader, r.err = b.Records(record.Limits{})
+	if r.err != nil {
 		return r
 	}
 	for r.next(); r.Offset < from; {
@@ -165,7 +166,8 @@ func openRecords(b record.Batch, from, end model.Offset) *records {
 
 func (r *records) next() {
 	var more bool
-	if r.Record, more, r.err = r.reader.Next(); !more || r.err != nil || r.Offset > r.end {
+	r.Record, more, r.err = r.reader.Next()
+	if !more || r.err != nil || r.Offset > r.end {
 		r.Offset = r.end
 	}
 }

@@ -140,7 +140,8 @@ func (j *job) bound(ctx context.Context) {
 	for i, t := range asked {
 		start, hasStart := starts[names[i]]
 		end, hasEnd := ends[names[i]]
-		if j.bounded[t] = hasStart && hasEnd; j.bounded[t] {
+		j.bounded[t] = hasStart && hasEnd
+		if j.bounded[t] {
 			t.skipTo(start)
 			t.End = min(t.End, end)
 		} else {
@@ -195,7 +196,8 @@ func (j *job) round(ctx context.Context) (pause time.Duration) {
 				pause = 0
 			}
 			read += after.Bytes - t.Bytes
-			if *t = after; t.Failure != "" {
+			*t = after
+			if t.Failure != "" {
 				j.noteFailure(t)
 			}
 		}
