@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -204,9 +202,6 @@ func (s *Service) cut(ctx context.Context, items []item) []outcome {
 		if o := &outcomes[i]; o.verdict == done {
 			if err := changes[0].err; err != nil {
 				o.verdict, o.Error = again, err.Error()
-			}
-			if errors.Is(changes[0].err, kerr.OffsetOutOfRange) {
-				o.verdict = refused
 			}
 			changes = changes[1:]
 		}
