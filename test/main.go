@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/test/figures/metadata"
 	"github.com/chronik/chronik/test/guard"
 	"github.com/chronik/chronik/test/interop"
+	"github.com/chronik/chronik/test/mirroring"
 	"github.com/chronik/chronik/test/operator"
 	"github.com/chronik/chronik/test/profile"
 	"github.com/chronik/chronik/test/stress"
@@ -40,6 +41,7 @@ func programs() []program {
 		{"stress", "puts three nodes under extreme loads, and verifies their records", stress.Run},
 		{"failover", "measures how long clients wait when a node dies, is paused or restarts", failover.Run},
 		{"catchup", "measures how fast a returning follower catches up, and the latency meanwhile", catchup.Run},
+		{"mirroring", "measures a mirror beside MirrorMaker 2, from the same Kafka", mirroring.Run},
 		{"figures", "measures start, idle memory and CPU, connections and commits", figures.Run},
 		{"figures-many", "measures three nodes with 10,000 partitions, three replicas each", many.Run},
 		{"metadata", "measures the metadata of 1,000,000 partitions, in its own process", metadata.Run},

@@ -1,0 +1,163 @@
+package mirroring
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/kafka"
+	"github.com/chronik/chronik/internal/tools/nodes/process"
+)
+
+const mirrorName = "measured"
+
+// copier is a way to copy topics.
+type copier interface {
+	fmt.Stringer
+	// nodes prepares a target.
+	nodes(ctx context.Context) (*cluster.Cluster, error)
+	// begin starts to copy into a running target. A process that it needs becomes one of the target's nodes.
+	begin(ctx context.Context, t *target, from string, topics []string) error
+}
+
+// target is a cluster that is copied into.
+type target struct {
+	*cluster.Cluster
+	addrs  []string
+	client *kgo.Client
+	admin  *kadm.Client
+}
+
+// copying runs do while a copier copies topics into a new target.
+func (s *source) copying(ctx context.Context, c copier, from string, topics []string, do func(*target) error) (err error) {
+	nodes, err := c.nodes(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err = errors.Join(err, nodes.UnexpectedExits()); err != nil {
+			err = fmt.Errorf("%s, with its logs in %s: %w", c, nodes.Dir, err)
+		}
+		err = errors.Join(err, nodes.Close(err != nil))
+	}()
+	if err := nodes.Start(ctx, nodes.IDs()...); err != nil {
+		return err
+	}
+	t := &target{Cluster: nodes, addrs: nodes.Addrs()}
+	err = cluster.Await(ctx, stepMax, quickly, func(ctx context.Context) error {
+		up, err := cluster.Brokers(ctx, t.addrs[0])
+		if err == nil && up < s.nodes {
+			err = fmt.Errorf("%d of %d nodes are up", up, s.nodes)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if t.client, err = kgo.NewClient(kgo.SeedBrokers(t.addrs...), kgo.MetadataMinAge(4*quickly)); err != nil {
+		return err
+	}
+	defer t.client.Close()
+	t.admin = kadm.NewClient(t.client)
+	if err := c.begin(ctx, t, from, topics); err != nil {
+		return err
+	}
+	return do(t)
+}
+
+// cpuSeconds returns what the target's processes have used so far.
+func (t *target) cpuSeconds() (seconds float64, _ error) {
+	for _, n := range t.Running() {
+		ticks, err := process.Ticks(n.PID())
+		if err != nil {
+			return 0, err
+		}
+		seconds += ticks / process.TicksPerSecond
+	}
+	return seconds, nil
+}
+
+// mirror is chronik's own copier.
+type mirror struct{ s *source }
+
+func (mirror) String() string { return "chronik" }
+
+func (m mirror) nodes(context.Context) (*cluster.Cluster, error) {
+	server, err := filepath.Abs(m.s.server)
+	switch {
+	case err != nil:
+		return nil, err
+	case m.s.nodes == 1:
+		return cluster.OneChronik(server)
+	}
+	return cluster.Chronik(server)
+}
+
+func (m mirror) begin(ctx context.Context, t *target, from string, topics []string) error {
+	spec := model.MirrorSpec{Source: []string{from}, Topics: topics, ReplicationFactor: int16(m.s.nodes)}
+	_, err := mirrorclient.Client{Cluster: t.client}.Create(ctx, mirrorName, mirrorjob.Create{Spec: spec}, nil)
+	return err
+}
+
+// mirrorMaker is MirrorMaker 2 in its dedicated mode. It copies only records, and has larger batches and fetches than by default.
+type mirrorMaker struct{ s *source }
+
+func (mirrorMaker) String() string { return "MirrorMaker 2" }
+
+func (m mirrorMaker) nodes(ctx context.Context) (*cluster.Cluster, error) {
+	if m.s.nodes == 1 {
+		return cluster.OneKafka(ctx, m.s.tools, "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1")
+	}
+	return cluster.Kafka(ctx, m.s.tools, "offsets.topic.num.partitions=1")
+}
+
+const mirrorMakerProperties = `clusters=from,to
+from.bootstrap.servers=%s
+to.bootstrap.servers=%s
+from->to.enabled=true
+from->to.topics=%s
+to->from.enabled=false
+replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy
+tasks.max=4
+emit.heartbeats.enabled=false
+emit.checkpoints.enabled=false
+sync.topic.acls.enabled=false
+offset-syncs.topic.location=target
+replication.factor=%d
+offset-syncs.topic.replication.factor=1
+checkpoints.topic.replication.factor=1
+offset.storage.replication.factor=1
+status.storage.replication.factor=1
+config.storage.replication.factor=1
+offset.storage.partitions=1
+status.storage.partitions=1
+plugin.discovery=service_load
+from.consumer.max.partition.fetch.bytes=4194304
+from.consumer.max.poll.records=5000
+from.consumer.receive.buffer.bytes=-1
+from->to.producer.override.batch.size=262144
+from->to.producer.override.send.buffer.bytes=-1
+`
+
+func (m mirrorMaker) begin(ctx context.Context, t *target, from string, topics []string) error {
+	tools, err := kafka.InstallMirrorMaker(ctx, m.s.place)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(t.Dir, "mirror.properties")
+	properties := fmt.Appendf(nil, mirrorMakerProperties, from, strings.Join(t.addrs, ","), strings.Join(topics, ","), m.s.nodes)
+	if err := os.WriteFile(file, properties, 0o600); err != nil {
+		return err
+	}
+	return t.AddProgram("", nil, tools.MirrorMaker(file)...).Start()
+}

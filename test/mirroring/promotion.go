@@ -1,0 +1,81 @@
+package mirroring
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+)
+
+const wideTopic = "wide"
+
+// measurePromotion promotes with a fence while a client writes to all partitions, and moves the client when that is done.
+func (s *source) measurePromotion(ctx context.Context, f *figures) error {
+	fmt.Printf("chronik promotes %d partitions\n", s.wide)
+	before, err := s.producer(ctx, wideTopic, s.wide)
+	if err != nil {
+		return err
+	}
+	defer before.Close()
+	if err := s.writeToAll(ctx, before); err != nil {
+		return err
+	}
+	return s.copying(ctx, mirror{s}, s.node.Bootstrap(), []string{wideTopic}, func(t *target) error {
+		after, err := newProducer(t.addrs, wideTopic)
+		if err != nil {
+			return err
+		}
+		defer after.Close()
+		if err := awaitRecords(ctx, t.admin, wideTopic, s.wide, int64(s.wide)); err != nil {
+			return err
+		}
+		writing, stop := context.WithCancel(ctx)
+		defer stop()
+		lastWrite := make(chan time.Time, 1)
+		go func() {
+			last := time.Now()
+			for s.writeToAll(writing, before) == nil {
+				last = time.Now()
+			}
+			lastWrite <- last
+		}()
+		question := mirrorjob.Question{Mirror: mirrorName, Promote: &mirrorjob.Promote{Fence: true}}
+		if _, err := (mirrorclient.Client{Cluster: t.client}).Run(ctx, question); err != nil {
+			return fmt.Errorf("promote: %w", err)
+		}
+		if err := s.writeToAll(ctx, after); err != nil {
+			return fmt.Errorf("write after the promotion: %w", err)
+		}
+		resumed := time.Now()
+		stop()
+		f.pause = resumed.Sub(<-lastWrite)
+		return s.verifyPromoted(ctx, t)
+	})
+}
+
+// writeToAll writes one record to each partition.
+func (s *source) writeToAll(ctx context.Context, c *kgo.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, stepMax)
+	defer cancel()
+	records := make([]*kgo.Record, s.wide)
+	for p := range records {
+		records[p] = &kgo.Record{Partition: int32(p), Value: wideValue()}
+	}
+	return c.ProduceSync(ctx, records...).FirstErr()
+}
+
+func wideValue() []byte { return []byte("a record for each partition") }
+
+// verifyPromoted checks that each partition has the source's records, and one more.
+func (s *source) verifyPromoted(ctx context.Context, t *target) error {
+	want, err := readBack(ctx, s.node.Bootstrap(), wideTopic, s.wide)
+	for p := range want {
+		want.add(int32(p), wideValue())
+	}
+	return errors.Join(err, s.verify(ctx, t, wideTopic, s.wide, want))
+}
