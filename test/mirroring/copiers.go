@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/mirrorclient"
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -34,7 +35,7 @@ type copier interface {
 type target struct {
 	*cluster.Cluster
 	addrs  []string
-	client *kgo.Client
+	client *client.Cluster
 	admin  *kadm.Client
 }
 
@@ -64,11 +65,11 @@ func (s *source) copying(ctx context.Context, c copier, from string, topics []st
 	if err != nil {
 		return err
 	}
-	if t.client, err = kgo.NewClient(kgo.SeedBrokers(t.addrs...), kgo.MetadataMinAge(4*quickly)); err != nil {
+	if t.client, err = client.New(client.Options{Servers: t.addrs, Tuning: []kgo.Opt{kgo.MetadataMinAge(4 * quickly)}}); err != nil {
 		return err
 	}
 	defer t.client.Close()
-	t.admin = kadm.NewClient(t.client)
+	t.admin = t.client.Client
 	if err := c.begin(ctx, t, from, topics); err != nil {
 		return err
 	}
