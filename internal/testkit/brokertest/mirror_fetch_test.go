@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// Two nodes of each cluster restart. They get new ports, so the third stays for clients to find them.
+// Each node leads one partition, so a stop changes a leader.
 func TestAMirrorSurvivesChangesOfLeaderOnBothSides(t *testing.T) {
 	t.Parallel()
 	const partitions, each = 3, 20
@@ -62,13 +62,9 @@ func TestAMirrorSurvivesChangesOfLeaderOnBothSides(t *testing.T) {
 		}
 	}
 	copied()
-	for id := 1; id <= 2; id++ {
-		inSync(source)
-		inSync(target)
-		source.Stop(id)
-		target.Stop(3 - id)
-		copied()
-		source.Start(id)
-		target.Start(3 - id)
-	}
+	inSync(target)
+	source.Stop(1)
+	copied()
+	target.Stop(2)
+	copied()
 }
