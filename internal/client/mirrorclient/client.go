@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -56,6 +57,8 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer
 			continue
 		}
 		switch {
+		case err != nil && failures == 0 && c.lacksAPI(ctx):
+			return mirrorjob.Answer{}, ErrUnsupported
 		case err != nil:
 			err = fmt.Errorf("the controller has not answered: %w", err)
 		case resp.ErrorCode == kerr.ResourceNotFound.Code && next.Job != "" && restarts < restartsMax:
@@ -77,6 +80,15 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer
 		to = c.controller(ctx)
 		failures++
 	}
+}
+
+// lacksAPI reports whether the cluster is a Kafka too old for the request. kgo does not export its error for that.
+func (c Client) lacksAPI(ctx context.Context) bool {
+	r := kmsg.NewPtrApiVersionsRequest()
+	r.ClientSoftwareName, r.ClientSoftwareVersion = "chronik", "unknown"
+	resp, err := r.RequestWith(ctx, c.Cluster)
+	return err == nil && resp.ErrorCode == 0 &&
+		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.UpdateFeatures.Int16() })
 }
 
 // controller returns the active controller, or any node if that is not known. Metadata names another node on purpose.

@@ -17,7 +17,7 @@ import (
 
 const (
 	tag = 10_036
-	// QuestionBytesMax has room for a truststore, and for the ends of 100,000 adopted partitions.
+	// QuestionBytesMax has room for a truststore, and for the offsets of 100,000 partitions.
 	QuestionBytesMax = 8 << 20
 	// describeBytesMax bounds what is decoded for a client that may lack all rights.
 	describeBytesMax = 4 << 10

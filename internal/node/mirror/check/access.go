@@ -42,14 +42,12 @@ func (c *checker) checkGroups(ctx context.Context) {
 // checkAccess looks at ACLs, quotas, users and tokens.
 func (c *checker) checkAccess(ctx context.Context) {
 	c.checkACLs(ctx)
-	if !c.spec.NoQuotas && c.serves(kmsg.DescribeClientQuotas) == nil {
+	if !c.spec.NoQuotas {
 		resp, err := site.Ask[*kmsg.DescribeClientQuotasResponse](ctx, c.Mirror, kmsg.NewPtrDescribeClientQuotasRequest())
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		c.failed(err, need{"quotas", "DESCRIBE_CONFIGS on the cluster", mirrorjob.Warning, "they do not come along"})
-	} else if !c.spec.NoQuotas {
-		c.failed(kerr.UnsupportedVersion, need{what: "quotas", severity: mirrorjob.Warning, otherwise: "they do not come along"})
 	}
 	c.checkUsers(ctx)
 	if c.serves(kmsg.DescribeDelegationToken) == nil {
@@ -69,7 +67,7 @@ func (c *checker) checkACLs(ctx context.Context) {
 		c.acls, err = resp.Resources, kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if errors.Is(err, kerr.SecurityDisabled) {
-		c.add(mirrorjob.Note, leftOut, "The source has no ACLs, so chronik mirror promote --fence cannot keep its writers out", "")
+		c.add(mirrorjob.Note, leftOut, "The source has no ACLs. Rights that it keeps elsewhere, as in IAM, do not come along", "")
 		return
 	}
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
@@ -92,8 +90,8 @@ func (c *checker) checkFence(ctx context.Context) {
 	r.IncludeClusterAuthorizedOperations = true
 	resp, err := site.Ask[*kmsg.DescribeClusterResponse](ctx, c.Mirror, r)
 	if err == nil && resp.ErrorCode == 0 && resp.ClusterAuthorizedOperations >= 0 && resp.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationAlter) == 0 {
-		c.add(mirrorjob.Note, ofRights, "The login may not create ACLs, which chronik mirror promote --fence does",
-			"grant it ALTER on the cluster at the source")
+		c.add(mirrorjob.Note, ofRights, "The login may not create ACLs, so chronik mirror promote --fence could only lower max.message.bytes",
+			"grant it ALTER on the cluster and ALTER_CONFIGS on the topics at the source")
 	}
 }
 
