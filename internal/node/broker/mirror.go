@@ -13,6 +13,7 @@ func (b *Broker) newMirrors() *mirror.Service {
 	return mirror.New(mirror.Options{
 		Relay: b.relay, FreeBytes: b.freeBytesOf, Submit: b.router.Submit, SubmitHere: b.quorum.Submit,
 		Groups: site.NewGroups(b.relay, b.groups, b.shares.states, createOffsetsTopic),
-		Static: b.config.Static, SecretKey: b.config.MirrorSecretKey, FS: b.fs, Dir: b.dir.Path, Dial: b.dialSource, Logger: b.logger,
+		Static: b.config.Static, SecretKey: string(b.config.MirrorSecretKey),
+		FS: b.fs, Dir: b.dir.Path, Dial: b.dialSource, Logger: b.logger,
 	})
 }

@@ -48,7 +48,7 @@ type Config struct {
 	Quotas     quota.Config
 	Audit      audit.Config
 	// MirrorSecretKey encrypts the logins of mirrors; "" if there is none.
-	MirrorSecretKey string
+	MirrorSecretKey Secret
 	// Limits bounds what clients can make the server hold.
 	Limits  server.Limits
 	Sockets Sockets

@@ -75,7 +75,7 @@ func Load(flags *Flags, s Surroundings) (*Config, error) {
 	}
 	c := build(g, readMemory(s))
 	c.ClusterID, c.InImage, c.NotifySocket = from.clusterID, s.inImage(), s.NotifySocket()
-	c.MirrorSecretKey = g.text("mirror.secret.key")
+	c.MirrorSecretKey = Secret(g.text("mirror.secret.key"))
 	c.Listeners, c.Cluster = listening.listeners, clustering.cluster
 	var moved []string
 	if c.Admin, moved, err = decideAdmin(g, listening.bound, clustering.cluster); err != nil {

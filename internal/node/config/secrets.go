@@ -8,6 +8,11 @@ import (
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
+// Secret is a text that is not printed.
+type Secret string
+
+func (Secret) String() string { return "(secret)" }
+
 // HasSecrets reports whether the node will have keys, passwords or tokens in its memory.
 func (c *Config) HasSecrets() bool {
 	return c.Remote.hasSecrets() || c.MirrorSecretKey != "" ||

@@ -57,7 +57,7 @@ func (c *checker) compareTopics(ctx context.Context) {
 			}
 			if ours, _ := here.TopicSetting(s.Name); ours.Normalize(ours.Value) != ours.Normalize(s.Value) {
 				c.add(mirrorjob.Warning, ofSettings, fmt.Sprintf("%s is %.80s at the source, and would be %s here", s.Name, s.Value, ours.Value),
-					fmt.Sprintf("to keep it, write --set %s=%.80s", s.Name, s.Value), t.Name)
+					"this cluster's default applies; if clients rely on the source's value, give it with --set", t.Name)
 			}
 		}
 		if t.tieredThere {
