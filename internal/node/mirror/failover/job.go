@@ -134,6 +134,10 @@ func (j *journal) replan(ctx context.Context, m *site.Mirror, topics []*meta.Top
 
 // finish takes the steps that are left.
 func (j *journal) finish(ctx context.Context, m *site.Mirror, topics []*meta.Topic, progress func(mirrorjob.Progress)) (err error) {
+	step := func(name string) {
+		m.Logger.InfoContext(ctx, "A mirror is failing over", "step", name)
+		progress(mirrorjob.Progress{Step: name})
+	}
 	if !j.Cut {
 		if topics, err = j.begin(ctx, m); err != nil {
 			return err
@@ -148,12 +152,12 @@ func (j *journal) finish(ctx context.Context, m *site.Mirror, topics []*meta.Top
 		ids[t.Name] = t.ID
 	}
 	if !j.Cut {
-		progress(mirrorjob.Progress{Step: "cutting the logs"})
+		step("cutting the logs")
 		if err := j.cut(ctx, m, ids); err != nil {
 			return err
 		}
 	}
-	progress(mirrorjob.Progress{Step: "ending transactions"})
+	step("ending transactions")
 	commit, ends := map[fetch.ID][]model.ProducerID{}, site.Offsets{}
 	for _, p := range j.Result.Partitions {
 		id := fetch.ID{Topic: ids[p.Topic], Partition: p.Partition}
@@ -165,14 +169,14 @@ func (j *journal) finish(ctx context.Context, m *site.Mirror, topics []*meta.Top
 	if _, err := m.Leaders.Finish(ctx, commit); err != nil {
 		return err
 	}
-	progress(mirrorjob.Progress{Step: "committing the groups' offsets"})
+	step("committing the groups' offsets")
 	if j.Result.LeftOutGroups, err = rewindGroups(ctx, m, to, j.Result.Partitions); err != nil {
 		return err
 	}
 	if err := j.store(ctx, m); err != nil {
 		return err
 	}
-	progress(mirrorjob.Progress{Step: "promoting the topics"})
+	step("promoting the topics")
 	if err := m.SetPhase(ctx, model.MirrorPromoted, topics, ends); err != nil {
 		return err
 	}

@@ -3,7 +3,9 @@ package failover_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +17,8 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/node/mirror/fetch"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -29,7 +32,7 @@ type sites struct {
 	targetDir                  string
 }
 
-func startSites(t *testing.T) *sites {
+func startSites(t *testing.T, log slog.Handler) *sites {
 	inner, login := "127.0.0.1:"+brokertest.FreePort(t), kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())
 	s := &sites{targetDir: t.TempDir(), sourceNode: brokertest.Start(t, t.TempDir(), small(
 		"listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://"+inner, "sasl.enabled.mechanisms=PLAIN", "super.users=User:root",
@@ -42,12 +45,12 @@ func startSites(t *testing.T) *sites {
 		ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ANONYMOUS").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
 	require.NoError(t, err)
 	s.source.create("t", 1)
-	s.startTarget(t)
+	s.startTarget(t, log)
 	return s
 }
 
-func (s *sites) startTarget(t *testing.T) {
-	s.targetNode = brokertest.Start(t, s.targetDir, small()...)
+func (s *sites) startTarget(t *testing.T, log slog.Handler) {
+	s.targetNode = brokertest.StartWith(t, s.targetDir, broker.Options{Logger: slog.New(log)}, small()...)
 	s.target = sideOf(t, s.targetNode.Addr)
 }
 
@@ -87,42 +90,67 @@ func (s *sites) diverge(t *testing.T) {
 	s.sourceNode.Stop()
 }
 
-// The node stops as soon after a step as the test notices it.
-func TestAFailoverGoesBackToTheCheckpointAfterAnyInterruption(t *testing.T) {
-	journals := func(n int) func(*meta.Image) bool {
-		seen := map[string]bool{"": true}
-		return func(i *meta.Image) bool {
-			seen[i.Mirrors.ByName(mirrorName).Notes["failover"]] = true
-			return len(seen) > n
+// stall is a log handler that makes a failover wait before a step, until its job is cancelled.
+type stall struct {
+	slog.Handler
+	step    string
+	reached chan struct{}
+}
+
+func (s stall) Enabled(_ context.Context, level slog.Level) bool { return level == slog.LevelInfo }
+func (s stall) WithAttrs([]slog.Attr) slog.Handler               { return s }
+
+func (s stall) Handle(ctx context.Context, r slog.Record) error {
+	for a := range r.Attrs {
+		if a.Key == "step" && a.Value.String() == s.step {
+			close(s.reached)
+			<-ctx.Done()
 		}
 	}
-	for step, reached := range map[string]func(*meta.Image) bool{
-		"held":     func(i *meta.Image) bool { return i.Topics.ByName("t").Mirror.Phase == model.MirrorHeld },
-		"cut":      func(i *meta.Image) bool { return i.Topics.ByName("t").MirroredOf(0).Cut.Epoch > 0 },
-		"noted":    journals(2),
-		"promoted": func(*meta.Image) bool { return false },
-	} {
+	return nil
+}
+
+func TestAFailoverContinuesAfterARestartAtEachStep(t *testing.T) {
+	t.Parallel()
+	for _, step := range []string{"cutting the logs", "ending transactions", "committing the groups' offsets", "promoting the topics"} {
 		t.Run(step, func(t *testing.T) {
 			t.Parallel()
-			s := startSites(t)
+			stalled := stall{slog.DiscardHandler, step, make(chan struct{})}
+			s := startSites(t, stalled)
 			s.diverge(t)
 			ctx, cancel := context.WithCancel(s.target.ctx)
-			first := make(chan error, 1)
+			defer cancel()
+			ended := make(chan error, 1)
 			go func() {
 				_, err := s.target.failover(ctx, mirrorjob.Failover{})
-				first <- err
+				ended <- err
 			}()
-			s.target.await(func() error {
-				image := s.targetNode.Image()
-				return unless(reached(image) || !image.Topics.ByName("t").ReadOnly(), "the step is not reached")
-			})
+			select {
+			case <-stalled.reached:
+			case err := <-ended:
+				t.Fatalf("the failover has not reached the step: %v", err)
+			}
 			s.targetNode.Stop()
 			cancel()
-			t.Log(<-first)
-			s.startTarget(t)
+			<-ended
+			s.startTarget(t, slog.DiscardHandler)
 			s.checkRewound(t, s.target.mustFailover(mirrorjob.Failover{}))
 		})
 	}
+}
+
+func TestAFailoverCutsNothingThatItCannotSave(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, slog.DiscardHandler)
+	s.diverge(t)
+	obstacle := filepath.Join(s.targetDir, fetch.SavedDir, s.targetNode.Image().Topics.ByName("t").ID.String())
+	require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(obstacle), 0o700), os.WriteFile(obstacle, nil, 0o600)))
+	if _, err := s.target.failover(s.target.ctx, mirrorjob.Failover{}); err == nil || !strings.Contains(err.Error(), "repeat the command") {
+		t.Fatal(err)
+	}
+	s.target.awaitEnd("t", 0, 4)
+	require.NoError(t, os.Remove(obstacle))
+	s.checkRewound(t, s.target.mustFailover(mirrorjob.Failover{}))
 }
 
 func (s *sites) checkRewound(t *testing.T, r *mirrorjob.FailoverResult) {
@@ -154,7 +182,7 @@ func (s *sites) checkRewound(t *testing.T, r *mirrorjob.FailoverResult) {
 
 func TestWithoutACheckpointAFailoverHasToKeepAll(t *testing.T) {
 	t.Parallel()
-	s := startSites(t)
+	s := startSites(t, slog.DiscardHandler)
 	s.openTransaction(t)
 	s.source.write("t", 0, "a")
 	s.target.mirror(s.sourceNode.Addr)

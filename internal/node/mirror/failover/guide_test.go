@@ -1,0 +1,93 @@
+package failover_test
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/tools/cli"
+	"github.com/chronik/chronik/internal/tools/cli/mirror"
+)
+
+// guide runs the commands of the manual's page.
+type guide struct {
+	t         *testing.T
+	text      string
+	variables map[string]string
+	ran       int
+}
+
+var command = regexp.MustCompile(`(?m)^chronik .*$`)
+
+// run runs the commands under a heading, and returns their output.
+func (g *guide) run(heading string) string {
+	g.t.Helper()
+	_, section, _ := strings.Cut(g.text, "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var out bytes.Buffer
+	for _, line := range command.FindAllString(section, -1) {
+		out.WriteString("$ " + line + "\n")
+		args := strings.Fields(line)[1:]
+		for i := range args {
+			args[i] = os.Expand(args[i], func(name string) string { return g.variables[name] })
+		}
+		env, root := &cli.Env{Out: &out, Err: &out}, &cobra.Command{Use: "chronik"}
+		env.AddFlags(root)
+		root.AddCommand(mirror.Command(env))
+		if code := env.Run(brokertest.Context(g.t), root, args); code != 0 {
+			g.t.Fatalf("exit code %d:\n%s", code, &out)
+		}
+		g.ran++
+	}
+	g.t.Log(&out)
+	return out.String()
+}
+
+func TestTheGuide(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("../../../../docs/operate/disaster-recovery.md")
+	require.NoError(t, err)
+	eastDir, eastSettings := t.TempDir(), small("listeners=PLAINTEXT://127.0.0.1:"+brokertest.FreePort(t))
+	eastNode, westNode := brokertest.Start(t, eastDir, eastSettings...), brokertest.Start(t, t.TempDir(), small()...)
+	east, west := sideOf(t, eastNode.Addr), sideOf(t, westNode.Addr)
+	g := guide{t: t, text: string(text), variables: map[string]string{"EAST": eastNode.Addr, "WEST": westNode.Addr, "HOME": t.TempDir()}}
+	has := func(s *side, offset int64, want ...string) {
+		t.Helper()
+		s.awaitEnd("t", 0, int64(len(want)))
+		s.await(func() error { return unless(s.committed("g", "t", 0).At == offset, "the group's offset is not copied") })
+		if got := valuesOf(s.read("t")[0]); !slices.Equal(got, want) {
+			t.Fatalf("t has %q", got)
+		}
+	}
+
+	east.create("t", 1)
+	east.write("t", 0, "a")
+	east.commit("g", "t", 1)
+	g.run("Create the mirror")
+	west.awaitCheckpoint(westNode, "t", 1)
+	g.run("Watch it")
+	eastNode.Stop()
+	g.run("Fail over")
+	west.write("t", 0, "b")
+	west.commit("g", "t", 2)
+
+	eastNode = brokertest.Start(t, eastDir, eastSettings...)
+	east = sideOf(t, eastNode.Addr)
+	east.write("t", 0, "lost")
+	g.run("Reverse the mirror")
+	has(east, 2, "a", "b")
+	g.run("Fail back")
+	east.write("t", 0, "c")
+	east.commit("g", "t", 3)
+	has(west, 3, "a", "b", "c")
+	if all := len(command.FindAllString(g.text, -1)); g.ran != all {
+		t.Errorf("%d of %d commands have run", g.ran, all)
+	}
+}
