@@ -37,7 +37,10 @@ type side struct {
 
 func sideOf(t *testing.T, addr string, opts ...kgo.Opt) *side {
 	c := brokertest.Client(t, addr, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))...)
-	return &side{Cluster: client.Wrap(c), t: t, ctx: brokertest.Context(t), kafka: c}
+	admin, err := client.New(client.Options{Servers: []string{addr}, Timeout: time.Minute, Tuning: opts})
+	require.NoError(t, err)
+	t.Cleanup(admin.Close)
+	return &side{Cluster: admin, t: t, ctx: brokertest.Context(t), kafka: c}
 }
 
 // await repeats a check until it passes.
@@ -85,7 +88,8 @@ func (s *side) committed(group, topic string, partition int32) (o kadm.Offset) {
 	s.await(func() error {
 		all, err := s.FetchOffsets(s.ctx, group)
 		found, ok := all.Lookup(topic, partition)
-		if o = found.Offset; !ok {
+		o = found.Offset
+		if !ok {
 			o.At = -1
 		}
 		return errors.Join(err, all.Error())

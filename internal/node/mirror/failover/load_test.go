@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
@@ -52,15 +54,30 @@ func process(ctx context.Context, session *kgo.GroupTransactSession, to string) 
 	}
 }
 
-// A pipeline of two stages, one with the protocol from before KIP-890, runs until its cluster stops.
-func TestAFailoverUnderLoadKeepsExactlyOnce(t *testing.T) {
+func TestAFailoverUnderLoadKeepsExactlyOnce(t *testing.T) { failOverUnderLoad(t, true) }
+
+func TestWithoutTheOffsetsTopicAFailoverUnderLoadSkipsNoRecord(t *testing.T) {
+	if os.Getenv("CHRONIK_LONG") != "1" {
+		t.Skip("a checkpoint may take 10 s; set CHRONIK_LONG=1")
+	}
+	failOverUnderLoad(t, false)
+}
+
+// failOverUnderLoad runs a pipeline of two stages, one with the protocol from before KIP-890, until its cluster stops.
+func failOverUnderLoad(t *testing.T, readsOffsets bool) {
 	t.Parallel()
-	node := brokertest.Start(t, t.TempDir(), small()...)
+	node := brokertest.Start(t, t.TempDir(), small(
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")...)
 	cluster := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, small()...)
 	source, target := sideOf(t, node.Addr, kgo.TransactionalID("feeder")), sideOf(t, cluster.Nodes[0].Addr)
 	stages := []struct{ from, to string }{{"in", "middle"}, {"middle", "out"}}
 	for _, topic := range []string{"in", "middle", "out"} {
 		source.create(topic, partitions)
+	}
+	if !readsOffsets {
+		_, err := source.CreateACLs(source.ctx, kadm.NewACLs().Topics("__consumer_offsets").ResourcePatternType(kadm.ACLPatternLiteral).
+			Allow("User:ANONYMOUS").Operations(kadm.OpDescribe))
+		require.NoError(t, err)
 	}
 	target.mirror(node.Addr)
 
@@ -93,7 +110,11 @@ func TestAFailoverUnderLoadKeepsExactlyOnce(t *testing.T) {
 	stop()
 	source.kafka.Close()
 
-	t.Logf("%+v", target.mustFailover(mirrorjob.Failover{}))
+	behind := target.mustFailover(mirrorjob.Failover{}).BehindGroups
+	t.Log("groups that are behind:", behind)
+	if readsOffsets && len(behind) > 0 {
+		t.Error("all offsets should be exact")
+	}
 	in := target.read("in")
 	for p := range int32(partitions) {
 		if got := valuesOf(in[p]); !slices.Equal(got, valuesOf(in[0])) || slices.Contains(got, "aborted") || len(got) == 0 {
@@ -105,6 +126,9 @@ func TestAFailoverUnderLoadKeepsExactlyOnce(t *testing.T) {
 		for p := range int32(partitions) {
 			offset := target.committed(stage.to, stage.from, p).At
 			read := slices.DeleteFunc(input[p], func(r kgo.Record) bool { return r.Offset >= offset })
+			if slices.Contains(behind, stage.to) {
+				output[p] = output[p][:min(len(output[p]), len(read))]
+			}
 			if !slices.Equal(valuesOf(read), valuesOf(output[p])) {
 				t.Errorf("%s-%d has %q below the offset %d, and %s has %q", stage.from, p, valuesOf(read), offset, stage.to, valuesOf(output[p]))
 			}
