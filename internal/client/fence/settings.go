@@ -68,7 +68,8 @@ func replace(ctx context.Context, cluster kmsg.Requestor, topics []string, value
 	topics = slices.DeleteFunc(topics, func(topic string) bool { return unknown[topic] != nil })
 	var r kmsg.AlterConfigsRequest
 	for _, topic := range topics {
-		if own[topic][Setting] = values[topic]; values[topic] == "" {
+		own[topic][Setting] = values[topic]
+		if values[topic] == "" {
 			delete(own[topic], Setting)
 		}
 		resource := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}

@@ -147,11 +147,8 @@ func (s *Service) checkSource(ctx context.Context, mirror *meta.Mirror, login mi
 		return err
 	}
 	defer m.Close()
-	d, err := m.Describe(ctx)
-	if err != nil {
-		return err
-	}
-	return m.CheckIdentity(d)
+	_, err = m.DescribeOwn(ctx)
+	return err
 }
 
 // resume ends a pause, and lets halted partitions try again.

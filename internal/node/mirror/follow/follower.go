@@ -149,19 +149,10 @@ func (f *Follower) Sync(ctx context.Context, m *site.Mirror) error {
 }
 
 func (f *Follower) copyConfiguration(ctx context.Context, m *site.Mirror) error {
-	if _, err := describe(ctx, m); err != nil { // nothing is taken from another cluster
+	if _, err := m.DescribeOwn(ctx); err != nil { // nothing is taken from another cluster
 		return err
 	}
 	return cmp.Or(f.do(ctx, m, settingsStep, copySettings), f.do(ctx, m, aclsStep, copyACLs), f.do(ctx, m, quotasStep, copyQuotas))
-}
-
-// describe returns the metadata of the mirror's own source.
-func describe(ctx context.Context, m *site.Mirror) (*site.Description, error) {
-	d, err := m.Describe(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return d, m.CheckIdentity(d)
 }
 
 // do runs a step in its turn, and keeps its findings. It logs when a step begins to fail, and when it works again.
@@ -188,7 +179,8 @@ func (f *Follower) do(ctx context.Context, m *site.Mirror, s step, run func(cont
 	defer f.mu.Unlock()
 	failed := f.errors[s] != ""
 	if err != nil {
-		if f.errors[s] = err.Error(); !failed {
+		f.errors[s] = err.Error()
+		if !failed {
 			m.Logger.Warn("A mirror cannot follow its source, and keeps trying", "what", s.String(), "error", err)
 		}
 		return err
@@ -216,7 +208,7 @@ func (f *Follower) watch(ctx context.Context, m *site.Mirror) {
 	f.mu.Unlock()
 	var ends site.Offsets
 	if len(promoted) > 0 {
-		if d, err := describe(ctx, m); err == nil {
+		if d, err := m.DescribeOwn(ctx); err == nil {
 			known := slices.DeleteFunc(site.Partitions(promoted), func(p model.TopicPartition) bool {
 				return int(p.Partition) >= d.Topics[p.Topic].Partitions
 			})

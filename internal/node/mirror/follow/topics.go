@@ -32,7 +32,7 @@ const (
 // once all have.
 func (f *Follower) topics(always bool) func(context.Context, *site.Mirror) (leftOut, error) {
 	return func(ctx context.Context, m *site.Mirror) (leftOut, error) {
-		d, err := describe(ctx, m)
+		d, err := m.DescribeOwn(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -69,7 +69,8 @@ func (f *Follower) halts(m *site.Mirror, d *site.Description) (changes []control
 		halt, identified := "", !theirs.ID.IsZero() && !t.Mirror.SourceID.IsZero()
 		switch {
 		case !exists:
-			if missing[t.ID] = f.missing[t.ID] + 1; missing[t.ID] < missingMax {
+			missing[t.ID] = f.missing[t.ID] + 1
+			if missing[t.ID] < missingMax {
 				continue
 			}
 			halt = haltDeleted

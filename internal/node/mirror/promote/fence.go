@@ -16,14 +16,16 @@ import (
 // fence makes the source refuse writes to topics, if the question asks for that. A fence that is noted already is put up
 // again as it is, since the source no longer has the values that it replaces.
 func (p *promotion) fence(ctx context.Context, topics []*meta.Topic) error {
-	if !p.question.Fence {
+	if !p.question.Fence || len(topics) == 0 {
 		return nil
 	}
 	p.progress(mirrorjob.Progress{Step: "fencing the source's writers"})
-	if err := checkSource(ctx, p.Mirror); err != nil {
+	source, err := p.DescribeOwn(ctx)
+	if err != nil {
 		return passing(err)
 	}
 	unplanned := namesOf(topics)
+	maps.DeleteFunc(unplanned, func(name string, _ bool) bool { return source.Topics[name].Name == "" })
 	fences := fencesOf(p.Mirror, unplanned)
 	for _, f := range fences {
 		delete(unplanned, f.Topic)
@@ -47,15 +49,6 @@ func (p *promotion) fence(ctx context.Context, topics []*meta.Topic) error {
 	return passing(failure)
 }
 
-// checkSource fails unless the mirror's own source answers, so that no other cluster is changed.
-func checkSource(ctx context.Context, m *site.Mirror) error {
-	d, err := m.Describe(ctx)
-	if err != nil {
-		return err
-	}
-	return m.CheckIdentity(d)
-}
-
 // fencesOf returns the noted fences of some topics, or of all if topics is nil.
 func fencesOf(m *site.Mirror, topics map[string]bool) []mirrorjob.Fence {
 	return slices.DeleteFunc(site.Fences(m.Meta()), func(f mirrorjob.Fence) bool { return topics != nil && !topics[f.Topic] })
@@ -70,7 +63,7 @@ func lift(ctx context.Context, m *site.Mirror, topics map[string]bool) error {
 	if len(fences) == 0 {
 		return nil
 	}
-	if err := checkSource(ctx, m); err != nil {
+	if _, err := m.DescribeOwn(ctx); err != nil {
 		return err
 	}
 	if err := fence.Lift(ctx, m.Optional(), fences); err != nil {

@@ -41,7 +41,7 @@ func (p *promotion) moveGroups(ctx context.Context) error {
 }
 
 func (p *promotion) move(ctx context.Context, ids []string) error {
-	if err := checkSource(ctx, p.Mirror); err != nil {
+	if _, err := p.DescribeOwn(ctx); err != nil {
 		return passing(err)
 	}
 	topics := p.Topics(model.MirrorFollowing)

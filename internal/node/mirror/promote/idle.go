@@ -144,7 +144,7 @@ func (p *promotion) awaitIdle(ctx context.Context, observe func() (*snapshot, er
 
 // compareTopics says if the source has topics or partitions by now that the promotion would leave behind.
 func (p *promotion) compareTopics(ctx context.Context, before *site.Description, topics []*meta.Topic) error {
-	now, err := p.Describe(ctx)
+	now, err := p.DescribeOwn(ctx)
 	if err != nil {
 		return err
 	}
@@ -158,5 +158,5 @@ func (p *promotion) compareTopics(ctx context.Context, before *site.Description,
 			return fmt.Errorf("topics are still being created at the source, such as %s", name)
 		}
 	}
-	return p.CheckIdentity(now)
+	return nil
 }

@@ -154,8 +154,13 @@ func (p *promotion) promote(ctx context.Context) error {
 	if err := p.release(ctx); err != nil {
 		return err
 	}
+	// Writers may have turned up at the source after an earlier promotion.
+	if err := p.retry(ctx, func() error { return p.fence(ctx, p.selected(model.MirrorPromoted)) }); err != nil {
+		return err
+	}
+	p.paused = time.Time{}
 	if len(p.selected(model.MirrorFollowing)) == 0 && site.AnyPromoted(p.Meta()) {
-		return p.fence(ctx, p.selected(model.MirrorPromoted)) // for writers that turn up afterwards
+		return nil
 	}
 	if err := p.checkCopying(p.selected(model.MirrorFollowing)); err != nil {
 		return err
@@ -285,7 +290,8 @@ func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snap
 	for _, t := range topics {
 		for n := range model.Partition(len(t.Partitions)) {
 			name := model.TopicPartition{Topic: t.Name, Partition: n}
-			if ends[name] = finished[fetch.ID{Topic: t.ID, Partition: n}]; ends[name] != last.ends[name].Offset {
+			ends[name] = finished[fetch.ID{Topic: t.ID, Partition: n}]
+			if ends[name] != last.ends[name].Offset {
 				return passing(fmt.Errorf("%s ends at offset %d here, and at %d at the source", name, ends[name], last.ends[name].Offset))
 			}
 		}

@@ -218,6 +218,15 @@ func (m *Mirror) CheckIdentity(d *Description) error {
 	return nil
 }
 
+// DescribeOwn is Describe, but fails unless the mirror's own source answers.
+func (m *Mirror) DescribeOwn(ctx context.Context) (*Description, error) {
+	d, err := m.Describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return d, m.CheckIdentity(d)
+}
+
 // Sleep waits for a duration, and returns ctx's error if that ends first.
 func Sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)

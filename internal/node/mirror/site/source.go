@@ -160,7 +160,8 @@ func (m *Mirror) Settings(ctx context.Context, topics []string) (map[string][]Se
 			continue
 		}
 		for _, one := range resp.Resources {
-			if failed[one.ResourceName] = kerr.ErrorForCode(one.ErrorCode); one.ErrorCode == 0 {
+			failed[one.ResourceName] = kerr.ErrorForCode(one.ErrorCode)
+			if one.ErrorCode == 0 {
 				delete(failed, one.ResourceName)
 				found[one.ResourceName] = settingsOf(one.Configs)
 			}

@@ -80,7 +80,8 @@ func (m *Mirror) FetchOffsets(ctx context.Context, groups []string) (found Group
 				continue
 			}
 			for _, g := range shard.Resp.(*kmsg.OffsetFetchResponse).Groups {
-				if failed[g.Group] = found.add(g); failed[g.Group] == nil {
+				failed[g.Group] = found.add(g)
+				if failed[g.Group] == nil {
 					delete(failed, g.Group)
 				}
 			}
