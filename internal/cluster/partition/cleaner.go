@@ -75,7 +75,7 @@ func (s *Set) compactionCandidates(now time.Time) (all []compactionCandidate, co
 			continue
 		}
 		compacted, held[p] = true, true
-		n := compactionCandidate{partition: p, config: logConfig(*values), stable: p.belowCheckpoint(p.Offsets().LastStable)}
+		n := compactionCandidate{partition: p, config: logConfig(*values), stable: p.Offsets().LastStable}
 		if s.uncleanable.inBackoff(p, n.config, now) {
 			continue
 		}
@@ -84,7 +84,7 @@ func (s *Set) compactionCandidates(now time.Time) (all []compactionCandidate, co
 			s.markUncleanable(n, now, errRemoteOnly)
 			continue
 		}
-		c, err := p.log().Cleanable(model.TimestampOf(now), n.stable)
+		c, err := p.log().Cleanable(model.TimestampOf(now), p.belowCheckpoint(n.stable))
 		if err != nil {
 			s.markUncleanable(n, now, err)
 			continue
@@ -116,7 +116,11 @@ func needsCompaction(values *settings.TopicValues, c storage.Cleanable) (needed,
 // compact compacts a log once, and reports whether that changed it.
 func (s *Set) compact(n compactionCandidate, now time.Time) bool {
 	p, began := n.partition, time.Now()
-	end := p.belowCheckpoint(min(n.stable, p.Offsets().LastStable))
+	end, err := p.finalEnd(min(n.stable, p.Offsets().LastStable))
+	if err != nil {
+		s.markUncleanable(n, now, err)
+		return false
+	}
 	o := storage.CleanOptions{Now: now, EndOffset: end, MapBytes: s.options.Maintenance.CompactionMapBytes}
 	p.mu.Lock()
 	o.Copied, o.Copying = p.mu.replica.Copied(began)

@@ -24,7 +24,11 @@ func (p *Partition) CopyState(epoch model.LeaderEpoch, objectBytes int64) (polic
 		if !state.Leading || state.LeaderEpoch != epoch {
 			return l, ErrNotLeader
 		}
-		remote, stable := state.Remote, p.belowCheckpoint(o.LastStable)
+		stable, err := p.finalEnd(o.LastStable)
+		if err != nil {
+			return l, err
+		}
+		remote := state.Remote
 		l = policy.Log{
 			Remote: remote, Start: state.Start, LocalStart: o.LocalStart, Sealed: log.SegmentBase(stable), Stable: stable,
 			Diverged: log.EndOffset() < remote.End || replica.Diverges(log, remote, remote.End),

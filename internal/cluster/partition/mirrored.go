@@ -128,8 +128,15 @@ func (p *Partition) CheckCut(offset model.Offset) error {
 	case offset < cleaned:
 		return fmt.Errorf("%w: %s is compacted up to %d, so records below %d may be gone for the sake of later ones",
 			ErrUnsafeCut, p.name, cleaned, offset)
+	case offset >= o.End || max(cleaned, remote.End) <= o.Start:
+		return nil
 	}
-	return nil
+	stable, err := p.log().StableAt(offset)
+	if err == nil && max(stable, o.Start) < max(cleaned, remote.End) {
+		return fmt.Errorf("%w: the transaction of %s from %d on is open at %d, and is compacted or in the object store as it has ended later",
+			ErrUnsafeCut, p.name, stable, offset)
+	}
+	return err
 }
 
 // followCut truncates the records that the metadata voids, if this node is to lead; see replica.PlanCut. The caller holds role
@@ -151,8 +158,7 @@ func (p *Partition) followCut(to *placement) error {
 	return nil
 }
 
-// belowCheckpoint lowers an offset to where a failover would cut the log. The cleaner, the copier and retention stay below
-// that, since what they do cannot be undone.
+// belowCheckpoint lowers an offset to where a failover would cut the log. Retention stays below that.
 func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
 	if state := p.State(); state.ReadOnly() {
 		if m := p.set.mirrors.Load().ByName(state.Mirror.Name); m != nil {
@@ -162,6 +168,17 @@ func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
 		}
 	}
 	return offset
+}
+
+// finalEnd lowers the last stable offset to what a failover would leave of it, since that may abort the transactions that are
+// open at the checkpoint. The cleaner and the copier stay below it: they rely on how a transaction has ended.
+func (p *Partition) finalEnd(stable model.Offset) (model.Offset, error) {
+	end := p.belowCheckpoint(openEnd)
+	if end == openEnd {
+		return stable, nil
+	}
+	end, err := p.log().StableAt(end)
+	return min(stable, end), err
 }
 
 // notifyTieredMirrors wakes the copier, which a new checkpoint may let go on.

@@ -177,3 +177,35 @@ func TestWhatCannotBeUndoneStaysBelowTheCheckpoint(t *testing.T) {
 	f(6, 6)
 	wantError(t, "a cut after the promotion", p.CheckCut(3), ErrUnsafeCut)
 }
+
+// The record at 2 would replace that at 1, but a failover cuts its commit marker off, and aborts it.
+func TestATransactionThatIsOpenAtTheCheckpointIsNeitherCompactedNorCopied(t *testing.T) {
+	n, p := newMirrored(t, "cleanup.policy=compact", "segment.bytes=1048576")
+	commit := record.ControlBatch(record.Marker{Type: record.ControlCommit, BaseOffset: 4, ProducerID: 1})
+	for _, b := range [][]byte{
+		sourceBatch(0, 1, nil), sourceBatch(1, 1, nil), sourceBatch(2, 1, &record.Producer{ID: 1}),
+		sourceBatch(3, 1, &record.Producer{ID: 1, BaseSequence: 1}), commit, sourceBatch(5, 1, nil),
+	} {
+		n.mirror(p, b)
+	}
+	f := func(checkpoint, final model.Offset, kept bool) {
+		t.Helper()
+		n.apply(&meta.MirrorCheckpointRecord{Mirror: "m", Checkpoint: &model.MirrorCheckpoint{
+			Topics: map[model.TopicID]model.CheckpointTopic{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{checkpoint}}},
+		}})
+		if l, err := p.CopyState(1000, 1); err != nil || l.Stable != final {
+			t.Errorf("the copier gets %+v, %v", l, err)
+		}
+		n.set.compactRound(t.Context(), time.Now())
+		read, err := p.Read(Read{From: 1, MinOneBatch: true, Epoch: 1000, LastEpoch: model.NoLeaderEpoch})
+		require.NoError(t, err)
+		if b := record.Batch(read.Batches); (b.BaseOffset() == 1 && b.Count() == 1) != kept {
+			t.Errorf("the batch at %d has %d records", b.BaseOffset(), b.Count())
+		}
+		require.NoError(t, p.CheckCut(checkpoint))
+	}
+	f(3, 2, true)
+	f(4, 2, true)
+	f(5, 5, false)
+	wantError(t, "a cut inside the transaction", p.CheckCut(4), ErrUnsafeCut)
+}

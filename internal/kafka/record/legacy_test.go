@@ -100,7 +100,7 @@ func TestUpgradingAFetchDoesNotDependOnWhereItEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	ends := map[int]bool{}
-	for n := range len(log) {
+	for n := range log {
 		part, err := UpgradeFetched(log[:n], Limits{})
 		ends[len(part)] = true
 		if err != nil || !bytes.HasPrefix(whole, part) {

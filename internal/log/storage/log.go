@@ -78,9 +78,10 @@ type published struct {
 	// removed or replaced. A read during which it changes starts again, since it may have got a
 	// mixture of old and new bytes.
 	generation  uint64
-	cleanedTo   model.Offset // how far the cleaner has come (compact.go)
-	truncations uint64       // counts truncations, which abort a pass of the cleaner
-	unstable    unstableTxns // what holds back the last stable offset
+	cleanedTo   model.Offset  // how far the cleaner has come (compact.go)
+	truncations uint64        // counts truncations, which abort a pass of the cleaner
+	past        pastProducers // guarded by maintenance instead
+	unstable    unstableTxns  // what holds back the last stable offset
 	closed      bool
 }
 
