@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -39,7 +40,10 @@ func (p prometheus) rulesHaveSeries(c *check) {
 	for _, rule := range data.Groups[0].Rules {
 		c.Matches(rule.Query, selector.String())
 		for _, series := range selector.FindAllString(rule.Query, -1) {
-			p.finds(c, series, namings()...)
+			// This cluster has no mirror. brokertest's TestMirrorAlertsHaveSeries checks those.
+			if !strings.HasPrefix(series, "chronik_mirror_") {
+				p.finds(c, series, namings()...)
+			}
 		}
 		_, err := p.query(c.Ctx, rule.Query)
 		c.NoError(err)
