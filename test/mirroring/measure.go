@@ -120,5 +120,6 @@ func (s *source) measureLag(ctx context.Context, t *target, producer *kgo.Client
 		return 0, err
 	}
 	slices.Sort(lags)
+	fmt.Printf("  the median lag is %v\n", lags[len(lags)/2].Round(10*time.Microsecond))
 	return lags[len(lags)*99/100], s.verify(ctx, t, topic, partitions, nil)
 }
