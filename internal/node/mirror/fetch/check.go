@@ -80,14 +80,17 @@ func (n *lane) askEpochEnds(tasks []*task) (again []*task, _ error) {
 	for _, topic := range r.Topics {
 		for _, p := range topic.Partitions {
 			name := model.TopicPartition{Topic: topic.Topic, Partition: model.Partition(p.Partition)}
-			t, more := asked[name], false
-			switch delete(asked, name); {
+			t := asked[name]
+			delete(asked, name)
+			switch {
 			case t == nil, p.ErrorCode == kerr.ClusterAuthorizationFailed.Code: // before 2.3, Kafka answers only brokers
 			case p.ErrorCode != 0:
 				t.problem = sourceError(p.ErrorCode)
 			default:
 				end := rules.EpochEnd{Epoch: model.LeaderEpoch(p.LeaderEpoch), End: model.Offset(p.EndOffset)}
-				if t.common, more = rules.Narrow(t.p.State().Mirrored, t.common, end); more {
+				common, more := rules.Narrow(t.p.State().Mirrored, t.common, end)
+				t.common = common
+				if more {
 					again = append(again, t)
 				}
 			}
