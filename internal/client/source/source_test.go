@@ -40,9 +40,9 @@ func connect(t *testing.T, server string, text func(dir string) string) error {
 	require.NoError(t, os.RemoveAll(dir))
 	sealed, err := source.Seal("key", login)
 	require.NoError(t, err)
-	for _, clear := range []string{secret, "PRIVATE KEY", "eyJhbGci"} {
-		if bytes.Contains(sealed, []byte(clear)) {
-			t.Errorf("the sealed login has %q", clear)
+	for _, text := range []string{secret, "PRIVATE KEY", "eyJhbGci"} {
+		if bytes.Contains(sealed, []byte(text)) {
+			t.Errorf("the sealed login has %q", text)
 		}
 	}
 	login, err = source.Open("key", sealed)

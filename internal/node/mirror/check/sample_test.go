@@ -11,7 +11,7 @@ func TestSamplesOfOldFormats(t *testing.T) {
 		messages = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(messages, offset), 22)
 		messages = append(append(messages, 0, 0, 0, 0, 1), make([]byte, 17)...) // the CRC, the format, and the rest
 	}
-	for cut := range len(messages) { // a Fetch may end anywhere
+	for cut := range messages { // a Fetch may end anywhere
 		p := partition{start: 10}
 		p.take(messages[:cut])
 		if want := []int64{0, 1, 5}[cut/34]; p.offsets != want || p.old != (want > 0) || p.size != int64(cut/34*34) {
