@@ -48,6 +48,7 @@ type Log struct {
 	// their indexes, producer snapshots, and the leader epoch checkpoint. Appends do not take it, so it may be held
 	// during a sync.
 	maintenance sync.Mutex
+	past        pastProducers // guarded by maintenance
 
 	// cleaning is held during a pass of the cleaner, so that there is one at a time. Order:
 	// cleaning, maintenance, write, syncing, mu.
@@ -78,10 +79,9 @@ type published struct {
 	// removed or replaced. A read during which it changes starts again, since it may have got a
 	// mixture of old and new bytes.
 	generation  uint64
-	cleanedTo   model.Offset  // how far the cleaner has come (compact.go)
-	truncations uint64        // counts truncations, which abort a pass of the cleaner
-	past        pastProducers // guarded by maintenance instead
-	unstable    unstableTxns  // what holds back the last stable offset
+	cleanedTo   model.Offset // how far the cleaner has come (compact.go)
+	truncations uint64       // counts truncations, which abort a pass of the cleaner
+	unstable    unstableTxns // what holds back the last stable offset
 	closed      bool
 }
 
