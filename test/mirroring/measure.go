@@ -88,14 +88,21 @@ func (s *source) measureLag(ctx context.Context, t *target, producer *kgo.Client
 	running, cancel := context.WithTimeout(ctx, 3*warmUp+stepMax)
 	defer cancel()
 	group, running := errgroup.WithContext(running)
+	var acks []time.Duration // the client calls back one at a time
 	group.Go(func() error {
 		var failed firstError
+		acknowledged := func(r *kgo.Record, err error) {
+			failed.note(r, err)
+			if due := time.Duration(binary.BigEndian.Uint64(r.Value)); due >= warmUp {
+				acks = append(acks, time.Since(began)-due)
+			}
+		}
 		for i := 0; i < total && running.Err() == nil; i++ {
 			due := time.Duration(i) * time.Second / liveRate
 			time.Sleep(due.Truncate(time.Millisecond) - time.Since(began))
 			value := make([]byte, s.recordBytes)
 			binary.BigEndian.PutUint64(value, uint64(due.Truncate(time.Millisecond)))
-			producer.Produce(running, &kgo.Record{Partition: int32(i / 10 % partitions), Value: value}, failed.note)
+			producer.Produce(running, &kgo.Record{Partition: int32(i / 10 % partitions), Value: value}, acknowledged)
 		}
 		return errors.Join(producer.Flush(running), failed.get())
 	})
@@ -120,6 +127,12 @@ func (s *source) measureLag(ctx context.Context, t *target, producer *kgo.Client
 		return 0, err
 	}
 	slices.Sort(lags)
-	fmt.Printf("  the median lag is %v\n", lags[len(lags)/2].Round(10*time.Microsecond))
-	return lags[len(lags)*99/100], s.verify(ctx, t, topic, partitions, nil)
+	slices.Sort(acks)
+	fmt.Printf("  median and p99: %v and %v, of which the source's acknowledgement takes %v and %v\n",
+		percentile(lags, 50), percentile(lags, 99), percentile(acks, 50), percentile(acks, 99))
+	return percentile(lags, 99), s.verify(ctx, t, topic, partitions, nil)
+}
+
+func percentile(sorted []time.Duration, p int) time.Duration {
+	return sorted[len(sorted)*p/100].Round(10 * time.Microsecond)
 }
