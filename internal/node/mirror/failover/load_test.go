@@ -97,9 +97,10 @@ func failOverUnderLoad(t *testing.T, readsOffsets bool) {
 		}
 		session, err := kgo.NewGroupTransactSession(opts...)
 		require.NoError(t, err)
+		running.Go(func() { t.Log(process(ctx, session, stage.to)) })
 		running.Go(func() {
-			defer session.Close()
-			t.Log(process(ctx, session, stage.to))
+			<-ctx.Done()
+			session.Close() // records that are in flight ignore the context
 		})
 	}
 	target.awaitCheckpoint(cluster.Nodes[0], "out", 60)
