@@ -153,7 +153,7 @@ func (s *Groups) appendRestored(records []coordinator.Record, now time.Time, id 
 		if wanted {
 			records = append(records, offsetRecord(id, t.Name, p.Partition, offset{
 				offset: was.Offset, leaderEpoch: was.LeaderEpoch, metadata: was.Metadata, committed: model.TimestampOf(now),
-				expires: never, topicID: t.ID,
+				expires: never, topicID: t.ID, mirrored: t.ReadOnly(), // or a mirror would take the group for one that has moved
 			}))
 		}
 		records = append(records, c.Tombstone(id, p))
