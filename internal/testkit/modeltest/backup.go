@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"path/filepath"
 	"slices"
 	"time"
@@ -45,11 +44,7 @@ func (w *world) backup(arguments) bool {
 			s.ends[p] = p.end
 		}
 	}
-	host := w.network.attach(operatorMachine)
-	cluster, err := client.New(client.Options{
-		Servers: []string{addressOf(n.id, clientPort).String()}, Timeout: clientTimeout,
-		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return host.dial(ctx, address) },
-	})
+	cluster, err := client.New(w.operatorOptions(n))
 	if err != nil {
 		w.fail(kindBackup, "no client for a backup: %v", err)
 	}

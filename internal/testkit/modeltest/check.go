@@ -15,28 +15,11 @@ import (
 // check ends a round. It heals the cluster, waits until it is stable, and compares each replica of each partition with
 // the model by making it the leader.
 func (w *world) check(arguments) bool {
-	all := placements(w.stabilize())
-	turns := 0
-	for i, p := range all {
-		first := slices.Index(p.Replicas, p.Leader)
-		all[i].Replicas = slices.Concat(p.Replicas[first:], p.Replicas[:first])
-		turns = max(turns, len(p.Replicas))
-	}
 	var views []*view
 	producers := map[*partition]map[model.ProducerID]producerState{}
-	for turn := range turns {
-		if turn > 0 {
-			all = slices.DeleteFunc(all, func(p placement) bool { return len(p.Replicas) <= turn })
-			for i, p := range all {
-				all[i].Replicas = slices.Concat(p.Replicas[1:], p.Replicas[:1])
-			}
-			w.lead(all)
-		}
-		for _, p := range w.partitions() {
-			if !slices.ContainsFunc(all, func(at placement) bool { return at.topic == p.topic.name && at.Partition == p.number }) {
-				continue
-			}
-			if turn == 0 {
+	w.leadInTurn(placements(w.stabilize()), func(led []*partition) {
+		for _, p := range led {
+			if producers[p] == nil {
 				producers[p] = map[model.ProducerID]producerState{}
 			}
 			v := w.examine(p)
@@ -47,7 +30,7 @@ func (w *world) check(arguments) bool {
 		}
 		w.checkMembers()
 		w.checkOffsets()
-	}
+	})
 	for _, v := range views { // again: later replicas may have shown records that earlier ones lack
 		w.checkRecords(v)
 		v.partition.checked = v.end
@@ -56,7 +39,41 @@ func (w *world) check(arguments) bool {
 		w.checkCopy(p)
 	}
 	w.calm = true
+	if w.following() {
+		w.checkMirror()
+	}
 	return true
+}
+
+// leadInTurn makes each replica of some placements the leader, beginning with the present one. In each turn it calls visit
+// with the model's partitions whose leader has not had a turn yet.
+func (w *world) leadInTurn(all []placement, visit func([]*partition)) {
+	turns := 0
+	for i, p := range all {
+		first := slices.Index(p.Replicas, p.Leader)
+		all[i].Replicas = slices.Concat(p.Replicas[first:], p.Replicas[:first])
+		turns = max(turns, len(p.Replicas))
+	}
+	for turn := range turns {
+		if turn > 0 {
+			all = slices.DeleteFunc(all, func(p placement) bool { return len(p.Replicas) <= turn })
+			for i, p := range all {
+				all[i].Replicas = slices.Concat(p.Replicas[1:], p.Replicas[:1])
+			}
+			w.lead(all)
+		}
+		visit(slices.DeleteFunc(w.partitions(), func(p *partition) bool {
+			return !slices.ContainsFunc(all, func(at placement) bool { return at.topic == p.topic.name && at.Partition == p.number })
+		}))
+	}
+}
+
+// outwaitMoves waits until no reassignment without an answer can take effect any more. The cluster must be healed.
+func (w *world) outwaitMoves() {
+	if w.lateMoves {
+		time.Sleep(lateMax)
+		w.lateMoves = false
+	}
 }
 
 // markersAfterUndeleteMax is how long an undeleted topic may wait for the markers of transactions that ended while it
@@ -68,10 +85,7 @@ func (w *world) stabilize() []kmsg.MetadataResponseTopic {
 	w.repairStore(nil)
 	w.heal()
 	w.checkBackup()
-	if w.lateMoves {
-		time.Sleep(lateMax)
-		w.lateMoves = false
-	}
+	w.outwaitMoves()
 	w.uncordon()
 	w.resolveSettings()
 	w.awaitInSync()
@@ -176,7 +190,11 @@ func (w *world) checkStable(v *view) {
 		if b.txn == nil || b.txn.outcome != open || b.attempts == 0 {
 			continue
 		}
-		if first := b.entries[0].offset; first != unknown {
+		first := b.entries[0].offset
+		if v.mirrored && first < v.start {
+			return // the source may have deleted it before it was copied
+		}
+		if first != unknown {
 			want = min(want, max(first, v.start))
 		} else {
 			unseen = true // it may be below the start
@@ -252,11 +270,11 @@ func (w *world) epochEnds(v *view, epochs ...int32) ([]epochEnd, error) {
 	return ends, nil
 }
 
-// earlierEpochs returns the epochs before the leader's. A restore skips a million, so after one it returns only the last
-// ones, and those around the records'.
+// earlierEpochs returns the epochs before the leader's. A restore or a mirror skips many, so after one it returns only the
+// last ones, and those around the records'.
 func (v *view) earlierEpochs() (epochs []int32) {
 	first := int32(0)
-	if v.partition.topic.restored {
+	if v.partition.topic.restored || v.partition.floor > 0 {
 		first = v.epoch - 20
 		for _, s := range v.records {
 			epochs = append(epochs, s.epoch-1, s.epoch, s.epoch+1)
@@ -266,7 +284,7 @@ func (v *view) earlierEpochs() (epochs []int32) {
 		epochs = append(epochs, epoch)
 	}
 	slices.Sort(epochs)
-	return slices.DeleteFunc(slices.Compact(epochs), func(epoch int32) bool { return epoch < 0 || epoch >= v.epoch })
+	return slices.DeleteFunc(slices.Compact(epochs), func(epoch int32) bool { return epoch < v.partition.floor || epoch >= v.epoch })
 }
 
 // checkEpochs asks where each earlier leader epoch ends. Above the log start, the responses must match the records and

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client"
 )
 
 const (
@@ -30,8 +32,8 @@ var (
 // requester sends one request at a time and never retries, because the model has to know of each attempt.
 type requester struct {
 	host  *host
-	conns [nodesMax + 1]net.Conn
-	to    [nodesMax + 1]*process // at the other end of conns
+	conns [machines]net.Conn
+	to    [machines]*process // at the other end of conns
 }
 
 // ask sends a request to a node. The error is errNotSent, errNoAnswer, or the response's top-level error code.
@@ -100,6 +102,22 @@ func exchange(conn net.Conn, req kmsg.Request) ([]byte, error) {
 		return frame[5:], nil // the correlation id, and no tags
 	}
 	return frame[4:], nil
+}
+
+// operatorOptions returns the options of a real client on the operator's machine.
+func (w *world) operatorOptions(bootstrap ...*node) client.Options {
+	host := w.network.attach(operatorMachine)
+	return client.Options{
+		Servers: clientAddresses(bootstrap), Timeout: clientTimeout,
+		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return host.dial(ctx, address) },
+	}
+}
+
+func clientAddresses(nodes []*node) (all []string) {
+	for _, n := range nodes {
+		all = append(all, addressOf(n.id, clientPort).String())
+	}
+	return all
 }
 
 // anyNode returns one of the serving nodes in turn, preferring those without faults; nil if none serves.

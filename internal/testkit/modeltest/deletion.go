@@ -78,10 +78,15 @@ func (w *world) learnStart(l leader, p *partition, start, end int64) {
 	if start < p.start && l.epoch == p.epoch {
 		w.report(kindStartBack, "%s at node %d starts at %d, and has started at %d", p, l.id, start, p.start)
 	}
+	w.checkStart(l, p, start, end)
+	p.start, p.end = max(p.start, start), max(p.end, start)
+}
+
+// checkStart checks that all committed records below a leader's log start offset may be deleted.
+func (w *world) checkStart(l leader, p *partition, start, end int64) {
 	for offset := p.start; offset < start; offset++ {
 		if e := p.at[offset]; e != nil && e.committed() && !p.deletable(e, end) && !p.compactable(e, end) {
 			w.report(kindStartAhead, "%s at node %d starts at %d, and nothing has deleted %s", p, l.id, start, e)
 		}
 	}
-	p.start, p.end = max(p.start, start), max(p.end, start)
 }

@@ -27,6 +27,11 @@ type partition struct {
 	// gaps has the ranges of offsets, ends exclusive, whose records were not copied when a restore point was taken.
 	gaps      [][2]int64
 	epochEnds map[int32]epochEnd // the first answer for each leader epoch that has ended
+
+	// floor is the leader epoch below which a promoted log answers with its source's history.
+	floor int32
+	// truncated is set if the standby may have records that this log has not.
+	truncated bool
 }
 
 func newPartition(t *topic, number int32) *partition {
@@ -44,6 +49,8 @@ type entry struct {
 	batch     *batch
 	offset    int64 // or unknown: it may be in the log or not
 	epoch     int32 // of the leader that has appended it, or unknown
+	replaced  bool  // compaction may have removed it for the sake of a record that was lost later
+	copied    bool  // the mirror has served it
 }
 
 func (e *entry) String() string {
@@ -103,6 +110,15 @@ func (w *world) locate(b *batch, base int64, source string) {
 	p.end = max(p.end, base+int64(len(b.entries)))
 }
 
+// lose records that a batch is no longer in the log, and must not come back.
+func (p *partition) lose(b *batch) {
+	for _, e := range b.entries {
+		delete(p.at, e.offset)
+		e.offset = unknown
+	}
+	b.refused = true
+}
+
 // skipped reports whether a restore has left the offsets [from, to) without records, so that they belong to no epoch.
 func (p *partition) skipped(from, to int64) bool {
 	return slices.ContainsFunc(p.gaps, func(gap [2]int64) bool { return gap[0] <= from && to <= gap[1] })
@@ -119,8 +135,8 @@ func (p *partition) compactable(e *entry, stable int64) bool {
 	if !p.compacted() {
 		return false
 	}
-	if slices.ContainsFunc(p.gaps, func(gap [2]int64) bool { return e.offset < gap[0] }) {
-		return true // for the sake of a record in the gap
+	if e.replaced || slices.ContainsFunc(p.gaps, func(gap [2]int64) bool { return e.offset < gap[0] }) {
+		return true // for the sake of a record that is lost
 	}
 	for _, other := range p.entries() {
 		switch {

@@ -18,14 +18,15 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("model.seeds", defaultSeeds(), "how many seeds TestSeeds runs")
-	from    = flag.Uint64("model.from", 1, "the first seed")
-	minutes = flag.Float64("model.minutes", 0, "begin no seed after so many minutes; 0: no limit")
-	survey  = flag.Bool("model.survey", false, "go on after failures, and count them by kind instead of shrinking the first")
-	shrinks = flag.Bool("model.shrink", true, "shrink the first failure")
-	only    = flag.String("model.kind", "", "ignore failures of other kinds than these, as kind,kind")
-	tiered  = flag.Bool("model.tiered", false, "skip the seeds without an object store")
-	replay  = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
+	seeds    = flag.Uint64("model.seeds", defaultSeeds(), "how many seeds TestSeeds runs")
+	from     = flag.Uint64("model.from", 1, "the first seed")
+	minutes  = flag.Float64("model.minutes", 0, "begin no seed after so many minutes; 0: no limit")
+	survey   = flag.Bool("model.survey", false, "go on after failures, and count them by kind instead of shrinking the first")
+	shrinks  = flag.Bool("model.shrink", true, "shrink the first failure")
+	only     = flag.String("model.kind", "", "ignore failures of other kinds than these, as kind,kind")
+	tiered   = flag.Bool("model.tiered", false, "skip the seeds without an object store")
+	mirrored = flag.Bool("model.mirrored", false, "skip the seeds without a second cluster")
+	replay   = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
 )
 
 // defaultSeeds is small except in make nightly. Only 100 seeds or more are expected to exercise every operation.
@@ -80,8 +81,8 @@ func TestSeeds(t *testing.T) {
 		if *shrinks {
 			t.Logf("shrunk; save it, and run make model REPLAY=file\n%s", shrink(Generate(failed[0]), first.Kind))
 		}
-	case found.clean >= 100:
-		for _, o := range slices.Concat(operations(), storeOperations()) {
+	case found.clean >= 100 && !*tiered && !*mirrored:
+		for _, o := range slices.Concat(operations(), storeOperations(), mirrorOperations()) {
 			if found.effective[o.name] == 0 {
 				t.Errorf("%s has never had an effect", o.name)
 			}
@@ -111,7 +112,7 @@ func runSeeds(t *testing.T, count uint64) *tally {
 					return
 				}
 				seed := *from + n - 1
-				if *tiered && !Tiered(seed) {
+				if *tiered && !Tiered(seed) || *mirrored && !Mirrored(seed) {
 					continue
 				}
 				for _, f := range found.add(seed, w.run(Generate(seed))) {

@@ -12,11 +12,13 @@ import (
 	"time"
 )
 
-// Machine 0 runs the model's clients, machines 1 to nodesMax run a node each, and the last one runs backups.
+// Machine 0 runs the model's clients, and operatorMachine the operator's commands. A node runs on the machine of its id.
 const (
 	nodesMax        = 5
 	operatorMachine = nodesMax + 1
-	machines        = nodesMax + 2
+	// secondSite is added to the ids of a second cluster. Every number of nodes divides it, so that ids wrap around alike.
+	secondSite = 60
+	machines   = secondSite + nodesMax + 1
 )
 
 // network connects processes in memory, as TCP does: bytes arrive in order, and wait while their
@@ -61,6 +63,19 @@ func (n *network) setCut(from, to int, cut bool) {
 	if n.cut[from][to] != cut {
 		n.cut[from][to] = cut
 		n.rerouteLocked()
+	}
+}
+
+// resetBetweenSites closes the connections between the two clusters, and drops their data in flight.
+func (n *network) resetBetweenSites() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	first := func(c *conn) bool { return c.host.machine >= 1 && c.host.machine <= nodesMax }
+	for c := range n.conns {
+		if c.host.machine > secondSite && first(c.peer) || first(c) && c.peer.host.machine > secondSite {
+			c.inbox = nil
+			c.closeLocked()
+		}
 	}
 }
 

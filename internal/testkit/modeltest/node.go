@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -54,7 +55,8 @@ type plannedCrash struct {
 // virtual time: even idle nodes cost CPU time for each heartbeat.
 func configure(id int, cluster arguments) (*config.Config, error) {
 	var peers []string
-	for other := 1; other <= cluster["nodes"]; other++ {
+	base := id / secondSite * secondSite
+	for other := base + 1; other <= base+cluster["nodes"]; other++ {
 		if other != id {
 			peers = append(peers, fmt.Sprintf("%d@%s", other, addressOf(other, clusterPort)))
 		}
@@ -85,6 +87,9 @@ func configure(id int, cluster arguments) (*config.Config, error) {
 			"remote.restore.retention.ms": cluster["points-ms"],
 			"delete.topic.grace.ms":       cluster["grace-ms"],
 		})
+	}
+	if cluster["mirrored"] == 1 {
+		values["delete.topic.grace.ms"] = mirroredGrace.Milliseconds()
 	}
 	for name, value := range values {
 		args = append(args, "--override", fmt.Sprint(name, "=", value))
@@ -120,7 +125,7 @@ func (w *world) launch(n *node) {
 	var err error
 	p.broker, err = broker.New(broker.Options{
 		Config: n.config, Logger: slog.New(&nodeLog{world: w, node: n.id, process: p}),
-		FS: fs, Listen: p.host.listen, Dial: p.host.dial, Store: w.storeOf(n.id, p),
+		FS: fs, Listen: p.host.listen, Dial: p.host.dial, DialSource: p.host.dial, Store: w.storeOf(n.id, p),
 	})
 	if err != nil {
 		w.fail(kindNode, "node %d cannot be made: %v", n.id, err)
@@ -192,7 +197,8 @@ func closed(c <-chan struct{}) bool {
 }
 
 // nodeLog is a process's slog.Handler. It writes to the trace, and reports each error as a failure, unless the disk
-// has failed or the object store has returned wrong bytes.
+// has failed, the object store has returned wrong bytes, or it is about
+// a halt of a mirror, whose cause the model checks, or an unclean election, which the model has asked for.
 type nodeLog struct {
 	world   *world
 	node    int
@@ -212,7 +218,10 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 	})
 	l.world.tracef("        node %d %s %s", l.node, r.Level, text)
 	garbled := l.world.store != nil && l.world.store.garbles.Load() && strings.Contains(text, "is damaged")
-	if r.Level >= slog.LevelError && !garbled && !l.process.crashed.Load() && l.process.failed.Load() == nil {
+	provoked := slices.ContainsFunc([]string{
+		"A mirrored partition has halted", "A topic is no longer mirrored", "Unclean election", "Elected leader uncleanly",
+	}, func(prefix string) bool { return strings.HasPrefix(r.Message, prefix) })
+	if r.Level >= slog.LevelError && !garbled && !provoked && !l.process.crashed.Load() && l.process.failed.Load() == nil {
 		l.world.report(kindNode, "node %d has logged an error: %s", l.node, text)
 	}
 	return nil

@@ -14,6 +14,8 @@ type group struct {
 	name     string
 	protocol protocol // nil: it has no members
 	member   member
+	moved    bool                           // it commits to the mirror
+	cutBack  bool                           // a failover may have lowered its offsets
 	commits  map[*partition][]*offsetCommit // in the order in which they were sent
 }
 
@@ -68,6 +70,9 @@ func (w *world) commitOffset(a arguments) bool {
 		return false
 	}
 	c := w.newCommit(g, p, nil)
+	if g.moved {
+		return w.commitMoved(c)
+	}
 	c.acknowledged = w.try(func() error {
 		if err := w.heartbeat(g); err != nil {
 			return err
@@ -81,10 +86,11 @@ func (w *world) sendCommit(g *group, m member, p *partition, offset int64) error
 	if g.protocol == nil {
 		m = member{epoch: -1}
 	}
+	position, metadata := w.encodeCommit(offset)
 	resp, err := ask[*kmsg.OffsetCommitResponse](w, w.coordinator(groupKey, g.name), 10, &kmsg.OffsetCommitRequest{
 		Group: g.name, MemberID: m.id, Generation: m.epoch, Topics: []kmsg.OffsetCommitRequestTopic{{
 			TopicID:    p.topic.id,
-			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p.number, Offset: offset, LeaderEpoch: -1}},
+			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p.number, Offset: position, LeaderEpoch: -1, Metadata: metadata}},
 		}},
 	})
 	if err == nil {
@@ -96,7 +102,7 @@ func (w *world) sendCommit(g *group, m member, p *partition, offset int64) error
 
 func (w *world) commitInTransaction(a arguments) bool {
 	producer, g, p := w.transactional(a), w.group(a), w.partition(a)
-	if p == nil {
+	if p == nil || g.moved {
 		return false
 	}
 	t := w.openTransaction(producer, p.topic)
@@ -104,14 +110,17 @@ func (w *world) commitInTransaction(a arguments) bool {
 		return false
 	}
 	c := w.newCommit(g, p, t)
+	position, metadata := w.encodeCommit(c.offset)
 	c.acknowledged = w.inTransaction(producer, fmt.Sprintf("offset %d of %s for %s", c.offset, g.name, p), func() error {
 		n := w.coordinator(groupKey, g.name)
 		resp, err := ask[*kmsg.TxnOffsetCommitResponse](w, n, producer.version(4, 5), &kmsg.TxnOffsetCommitRequest{
 			TransactionalID: producer.transactionalID, ProducerID: producer.id, ProducerEpoch: producer.epoch,
 			Group: g.name, Generation: -1,
 			Topics: []kmsg.TxnOffsetCommitRequestTopic{{
-				Topic:      p.topic.name,
-				Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: p.number, Offset: c.offset, LeaderEpoch: -1}},
+				Topic: p.topic.name,
+				Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{
+					Partition: p.number, Offset: position, LeaderEpoch: -1, Metadata: metadata,
+				}},
 			}},
 		})
 		if err != nil {
@@ -140,27 +149,33 @@ func (w *world) fetchOffset(g *group, p *partition, stable bool) (int64, error) 
 		return 0, err
 	}
 	answer := resp.Topics[0].Partitions[0]
-	return answer.Offset, kerr.ErrorForCode(answer.ErrorCode)
+	return w.decodeCommit(answer.Offset, answer.Metadata), kerr.ErrorForCode(answer.ErrorCode)
 }
 
-// checkOffsets compares the committed offsets of all groups with the model.
+// checkOffsets compares the committed offsets of the cluster's groups with the model.
 func (w *world) checkOffsets() {
 	for _, g := range w.groups {
-		for _, p := range w.partitions() {
-			if len(g.commits[p]) == 0 {
-				continue
-			}
-			pending := slices.ContainsFunc(g.commits[p], func(c *offsetCommit) bool { return c.txn != nil && c.txn.outcome == open })
-			var offset int64
-			w.must("fetch the offsets of "+g.name, func() (err error) {
-				offset, err = w.fetchOffset(g, p, !pending)
-				if errors.Is(err, kerr.UnstableOffsetCommit) {
-					w.fail(kindOffsets, "group %s waits for a transaction in %s, and none is open: %v", g.name, p, g.commits[p])
-				}
-				return err
-			})
-			w.learnOffset(g, p, offset)
+		if !g.moved {
+			w.checkGroup(g)
 		}
+	}
+}
+
+func (w *world) checkGroup(g *group) {
+	for _, p := range w.partitions() {
+		if len(g.commits[p]) == 0 {
+			continue
+		}
+		pending := slices.ContainsFunc(g.commits[p], func(c *offsetCommit) bool { return c.txn != nil && c.txn.outcome == open })
+		var offset int64
+		w.must("fetch the offsets of "+g.name, func() (err error) {
+			offset, err = w.fetchOffset(g, p, !pending)
+			if errors.Is(err, kerr.UnstableOffsetCommit) {
+				w.fail(kindOffsets, "group %s waits for a transaction in %s, and none is open: %v", g.name, p, g.commits[p])
+			}
+			return err
+		})
+		w.learnOffset(g, p, offset)
 	}
 }
 

@@ -40,7 +40,7 @@ func clusterLine() *operation {
 		oneOf("lag-ms", 3000, 10_000), oneOf("producer-expiration-ms", 3_600_000, 3_600_000, 6000),
 		oneOf("checkpoint-ms", 60_000, 1000), oneOf("internal-segment-ms", 3_600_000, 500),
 		oneOf("volume-kib", 0, 0, 32, 256), oneOf("log-dirs", 1, 1, 2),
-		oneOf("windows", 0), oneOf("tiered", 0), // Generate sets these two
+		oneOf("windows", 0), oneOf("tiered", 0), oneOf("mirrored", 0), // Generate sets these three
 		oneOf("object-bytes", 1<<20, 1, 300), oneOf("cache-bytes", 1<<20, 1<<20, 1), oneOf("copy-ms", 700, 700, 2500, 3_600_000),
 		oneOf("bucket-lag-ms", 1000, 1000, 1000, 200, -1), oneOf("points-ms", 0, 2000), oneOf("grace-ms", 3_600_000, 3000))
 }
@@ -131,4 +131,34 @@ func storeOperations() []*operation {
 		row("restore", 0, 0, (*world).restore, oneOf("calm", 0, 0, 1), oneOf("take-over", 0, 1), oneOf("back-ms", 0, 0, 0, 500, 2000),
 			shared("producer", 0, 1, 2, 3), oneOf("hops", 0, 0, 0, 0, 1, 3, 5, 7, 9, 11, 13, 15)),
 	}
+}
+
+// mirrorOperations returns the operations that only scenarios with two clusters have. Those that begin with standby- are
+// the faults and moves of operations, in the cluster that clients do not use.
+func mirrorOperations() []*operation {
+	partition := shared("partition", 0, 0, 1, 2)
+	all := []*operation{
+		row("mirror", 0, 0, (*world).createMirror, oneOf("interval-ms", 1000, 300), oneOf("replicas", 0, 0, 2, 3)),
+		row("cut-link", 70, 3, (*world).cutLink, oneOf("node", 0, 0, 0, 1, 2), oneOf("reset", 0, 1)),
+		row("repair-link", 60, 2, (*world).repairLink),
+		row("pause", 20, 1, (*world).pause),
+		row("resume", 20, 1, (*world).resumeMirror),
+		row("visit-standby", 60, 3, (*world).visitStandby, partition),
+		row("move-group", 35, 2, (*world).moveGroup, shared("group", 0, 1, 2, 3)),
+		row("elect-uncleanly", 30, 1, (*world).electUncleanly,
+			partition, oneOf("lost", 1, 3), oneOf("written", 0, 1, 3, 5), oneOf("cut-link", 0, 1)),
+		row("promote", 0, 0, (*world).promote, oneOf("heal", 0, 1), oneOf("end", commit, abort, leaveOpen)),
+		row("failover", 0, 0, (*world).failover,
+			oneOf("calm", 0, 0, 0, 1), oneOf("crash", 0, 1), shared("producer", 0, 1, 2, 3), oneOf("busy-ms", 0, 0, 400, 1100, 2300)),
+		row("reverse", 0, 0, (*world).reverse),
+	}
+	for _, o := range operations() {
+		if slices.Contains([]string{"crash", "crash-later", "crash-all", "stop", "isolate", "slow", "repair", "elect", "reassign"}, o.name) {
+			all = append(all, row("standby-"+o.name, o.share, o.weight, func(w *world, a arguments) (effective bool) {
+				w.onStandby(func() { effective = o.run(w, a) })
+				return effective
+			}, o.parameters...))
+		}
+	}
+	return all
 }

@@ -77,6 +77,19 @@ func (w *world) initialize(p *producer) error {
 		p.beginEpoch(p.id, p.epoch+1)
 		return nil
 	}
+	resp, err := w.initProducerID(p)
+	if err != nil {
+		return err
+	}
+	if resp.ProducerID == p.id && resp.ProducerEpoch <= p.epoch {
+		w.fail(kindProducer, "%q has had epoch %d, and is given %d", p.transactionalID, p.epoch, resp.ProducerEpoch)
+	}
+	w.checkProducerID(p, resp.ProducerID)
+	p.beginEpoch(resp.ProducerID, resp.ProducerEpoch)
+	return nil
+}
+
+func (w *world) initProducerID(p *producer) (*kmsg.InitProducerIDResponse, error) {
 	req, n := kmsg.NewPtrInitProducerIDRequest(), w.anyNode()
 	if p.transactionalID != "" {
 		req.TransactionalID, req.TransactionTimeoutMillis = &p.transactionalID, int32(p.timeout.Milliseconds())
@@ -84,14 +97,7 @@ func (w *world) initialize(p *producer) error {
 	}
 	resp, err := ask[*kmsg.InitProducerIDResponse](w, n, 5, req)
 	w.tracef("    producer %q: InitProducerId: %+v, %v", p.transactionalID, resp, err)
-	if err != nil {
-		return err
-	}
-	if resp.ProducerID == p.id && resp.ProducerEpoch <= p.epoch {
-		w.fail(kindProducer, "%q has had epoch %d, and is given %d", p.transactionalID, p.epoch, resp.ProducerEpoch)
-	}
-	p.beginEpoch(resp.ProducerID, resp.ProducerEpoch)
-	return nil
+	return resp, err
 }
 
 // next returns the header of the producer's next batch for a partition.
@@ -102,7 +108,7 @@ func (p *producer) next(to *partition) *record.Producer {
 // remembered reports whether every replica must still have the producer state of a batch, for at least one more
 // request.
 func (w *world) remembered(b *batch) bool {
-	return time.Since(b.sent)+timestampJitter+clientTimeout < w.cluster.duration("producer-expiration-ms")
+	return !b.forgotten && time.Since(b.sent)+timestampJitter+clientTimeout < w.cluster.duration("producer-expiration-ms")
 }
 
 // lastAcknowledged returns a producer's last acknowledged batch in the partition, or nil, and whether the log may have

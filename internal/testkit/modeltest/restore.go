@@ -239,11 +239,7 @@ func (w *world) cutOff(p *partition, start int64, has *point.Partition) {
 		if b.entries[0].offset < end {
 			return false
 		}
-		for _, e := range b.entries {
-			delete(p.at, e.offset)
-			e.offset = unknown
-		}
-		b.refused = true
+		p.lose(b)
 		if covered && b.txn != nil {
 			b.txn.outcome, b.txn.cutOff = aborted, true
 		}

@@ -52,7 +52,7 @@ func (s Scenario) String() string {
 // Parse reads what String has written. It skips empty lines and those that begin with #. An
 // argument that is left out has the first of its values.
 func Parse(text string) (Scenario, error) {
-	known := append(slices.Concat(operations(), storeOperations()), clusterLine())
+	known := append(slices.Concat(operations(), storeOperations(), mirrorOperations()), clusterLine())
 	var steps []step
 	for i, line := range strings.Split(text, "\n") {
 		words := strings.Fields(line)
@@ -65,6 +65,10 @@ func Parse(text string) (Scenario, error) {
 		}
 		if (s.operation.run == nil) != (len(steps) == 0) {
 			return Scenario{}, fmt.Errorf("line %d: the first line, and no other, has to begin with cluster", i+1)
+		}
+		needsMirror := slices.ContainsFunc(mirrorOperations(), func(o *operation) bool { return o.name == words[0] })
+		if needsMirror && steps[0].args["mirrored"] != 1 {
+			return Scenario{}, fmt.Errorf("line %d: %s needs mirrored=1 in the first line", i+1, words[0])
 		}
 		steps = append(steps, s)
 	}
@@ -97,6 +101,9 @@ func parseStep(known []*operation, words []string) (step, error) {
 // Tiered reports whether a seed's cluster has an object store.
 func Tiered(seed uint64) bool { return seed%3 == 0 }
 
+// Mirrored reports whether a seed has a second cluster. None of these is tiered.
+func Mirrored(seed uint64) bool { return seed%6 == 5 || seed%12 == 4 }
+
 // Generate returns a seed's scenario. Each seed uses only a subset of the operations and of each parameter's values
 // (swarm testing). A short scenario then repeats and combines those few, which a uniform choice would rarely do.
 func Generate(seed uint64) Scenario {
@@ -106,6 +113,13 @@ func Generate(seed uint64) Scenario {
 	all := operations()
 	if Tiered(seed) {
 		all = append(all, storeOperations()...)
+	}
+	if Mirrored(seed) {
+		all = slices.DeleteFunc(append(all, mirrorOperations()...), func(o *operation) bool {
+			return o.name == "backup" || o.name == "consume-shared"
+		})
+		// A mirror that lags beyond delete.retention.ms misses tombstones and markers.
+		g.values = map[string][]int{"cluster nodes": {3}, "min-isr": {0, 1}, "delete-retention-ms": {3_600_000}}
 	}
 	for _, o := range all {
 		named[o.name] = o
@@ -120,6 +134,9 @@ func Generate(seed uint64) Scenario {
 	if Tiered(seed) {
 		s.cluster.args["tiered"] = 1
 	}
+	if Mirrored(seed) {
+		s.cluster.args["mirrored"] = 1
+	}
 	add := func(names ...string) { s.steps = append(s.steps, g.step(named[names[g.rand.IntN(len(names))]])) }
 	some := func(count int) {
 		deleted := false
@@ -130,6 +147,10 @@ func Generate(seed uint64) Scenario {
 			}
 			s.steps, deleted = append(s.steps, g.step(o)), deleted || o.name == "delete-topic"
 		}
+	}
+	if Mirrored(seed) {
+		g.mirrorRounds(add, some)
+		return s
 	}
 	for round := range 1 + g.rand.IntN(4) {
 		if round > 0 {
@@ -158,6 +179,37 @@ func Generate(seed uint64) Scenario {
 type generator struct {
 	rand   *rand.Rand
 	values map[string][]int // that this seed uses, by operation and parameter
+}
+
+// mirrorRounds adds the life of a mirror: it is created, follows, takes over, and is reversed, up to three times. add adds
+// one of some operations, and some adds any.
+func (g *generator) mirrorRounds(add func(...string), some func(int)) {
+	add("create")
+	some(g.rand.IntN(8))
+	add("mirror")
+	for round := range 1 + g.rand.IntN(3) {
+		if round > 0 {
+			add("reverse")
+		}
+		add("create")
+		some(3 + g.rand.IntN(12))
+		if g.rand.IntN(2) == 0 { // the source changes while the mirror cannot see it
+			add("write", "write-txn", "commit")
+			add("check", "wait")
+			add("cut-link", "pause", "standby-crash-all")
+			add("write", "write-txn", "write-idempotent")
+			add("delete-records", "trickle", "end-txn", "commit", "delete-topic")
+			some(g.rand.IntN(5))
+		}
+		if g.rand.IntN(2) == 0 {
+			add("check")
+			some(g.rand.IntN(8))
+		}
+		add("write", "write-idempotent", "commit", "offsets-txn")
+		add("promote", "failover")
+		some(g.rand.IntN(8))
+	}
+	add("reverse", "wait")
 }
 
 func (g *generator) step(o *operation) step {

@@ -129,7 +129,7 @@ func (w *world) putSettings(t *topic) error {
 		return err
 	}
 	for _, s := range t.settings[:last] {
-		if s.until.IsZero() && !s.unknown {
+		if s.until.IsZero() && !s.unknown && w.mirror == nil { // a mirror may learn of the change much later
 			s.until = time.Now().Add(staleMax)
 		}
 	}

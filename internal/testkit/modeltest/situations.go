@@ -13,7 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Situation is something that happens to a node's journal or to the object store. No operation asks for one, so runs count
+// Situation is something that happens to a node's journal, the object store or a mirror. No operation asks for one, so runs count
 // them, to show that the scenarios still bring them about.
 type Situation string
 
@@ -38,6 +38,11 @@ const (
 	storeSwept           Situation = "objects swept"
 	restoreWithTail      Situation = "tail restored"
 	restoreInTransaction Situation = "restore within a transaction"
+
+	mirrorHalts             Situation = "mirror halted"
+	mirrorTruncates         Situation = "mirror truncated"
+	promotedAtOnce          Situation = "promoted at the first attempt"
+	failoverCutsTransaction Situation = "failover cut a transaction"
 )
 
 // Situations lists all situations.
@@ -46,6 +51,7 @@ func Situations() []Situation {
 		journalRecycled, journalWriteFails, journalSyncFails, replayRestores, replayTwoGenerations, replayAfterTruncation,
 		replayAfterCompaction, replayAfterDeletion, replayAfterSoftDeletion, replayAfterRecreation, replayAfterMove,
 		readFromStore, storeCallFails, storeSwept, restoreWithTail, restoreInTransaction,
+		mirrorHalts, mirrorTruncates, promotedAtOnce, failoverCutsTransaction,
 	}
 }
 

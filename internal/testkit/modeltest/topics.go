@@ -25,6 +25,7 @@ type topic struct {
 	wasDeleted bool // and may have been undeleted since
 	tiered     bool // its cluster has an object store
 	restored   bool // from the object store
+	copied     bool // the mirror had it at its last check
 }
 
 func topicName(number int) string { return fmt.Sprint("t", number) }
@@ -141,15 +142,7 @@ func (w *world) deleteTopic(a arguments) bool {
 		return false
 	}
 	w.forgetBackup()
-	_, now := w.changeTopic(t.name, func() error {
-		resp, err := ask[*kmsg.DeleteTopicsResponse](w, w.anyNode(), 6,
-			&kmsg.DeleteTopicsRequest{TimeoutMillis: 2 * requestTimeoutMillis, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: t.id}}})
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
-	})
-	if now != nil {
+	if _, now := w.changeTopic(t.name, func() error { return w.deleteByID(t.id) }); now != nil {
 		return false
 	}
 	t.deleted, t.wasDeleted = true, true
@@ -165,6 +158,15 @@ func (w *world) deleteTopic(a arguments) bool {
 		w.undelete(a)
 	}
 	return true
+}
+
+func (w *world) deleteByID(id [16]byte) error {
+	resp, err := ask[*kmsg.DeleteTopicsResponse](w, w.anyNode(), 6,
+		&kmsg.DeleteTopicsRequest{TimeoutMillis: 2 * requestTimeoutMillis, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}})
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 }
 
 func (w *world) undelete(a arguments) bool {

@@ -31,6 +31,7 @@ type view struct {
 	partition          *partition
 	start, stable, end int64
 	records            []served // by offset
+	mirrored           bool     // the leader is a mirror's, with leader epochs and a start of its own
 }
 
 func (v *view) String() string { return fmt.Sprintf("%s at node %d", v.partition, v.id) }
@@ -57,6 +58,23 @@ func (w *world) read(a arguments) bool {
 // takeView reads a partition from its start to its end, and updates the model.
 func (w *world) takeView(l leader, p *partition) (*view, error) {
 	v := &view{leader: l, partition: p}
+	if err := w.listBounds(v); err != nil {
+		return nil, err
+	}
+	w.tracef("    %s, epoch %d: start %d, stable %d, end %d", v, l.epoch, v.start, v.stable, v.end)
+	if v.end < p.end && l.epoch == p.epoch {
+		w.fail(kindLost, "%s ends at %d, and all below %d was committed", v, v.end, p.end)
+	}
+	w.learnStart(l, p, v.start, v.end)
+	if err := w.fetchAll(v); err != nil {
+		return nil, err
+	}
+	p.end = max(p.end, v.end)
+	return v, nil
+}
+
+// listBounds sets a view's start, last stable offset and end.
+func (w *world) listBounds(v *view) error {
 	for _, bound := range []struct {
 		offset    *int64
 		timestamp int64
@@ -64,23 +82,19 @@ func (w *world) takeView(l leader, p *partition) (*view, error) {
 	}{{&v.start, earliest, readUncommitted}, {&v.stable, latest, readCommitted}, {&v.end, latest, readUncommitted}} {
 		answer, err := w.listOffset(v, bound.timestamp, bound.isolation)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		*bound.offset = answer.Offset
 	}
-	w.tracef("    %s, epoch %d: start %d, stable %d, end %d", v, l.epoch, v.start, v.stable, v.end)
-	if v.end < p.end && l.epoch == p.epoch {
-		w.fail(kindLost, "%s ends at %d, and all below %d was committed", v, v.end, p.end)
-	}
-	w.learnStart(l, p, v.start, v.end)
+	return nil
+}
+
+// fetchAll adds the records between its bounds to a view.
+func (w *world) fetchAll(v *view) error {
 	if err := w.fetchRange(v, v.start, v.stable, readCommitted); err != nil {
-		return nil, err
+		return err
 	}
-	if err := w.fetchRange(v, max(v.start, v.stable), v.end, readUncommitted); err != nil {
-		return nil, err
-	}
-	p.end = max(p.end, v.end)
-	return v, nil
+	return w.fetchRange(v, max(v.start, v.stable), v.end, readUncommitted)
 }
 
 func (w *world) listOffset(v *view, timestamp int64, isolation int8) (none kmsg.ListOffsetsResponseTopicPartition, _ error) {
@@ -206,10 +220,12 @@ func (w *world) learnRecord(v *view, s served) {
 	if e == nil {
 		return
 	}
-	if e.epoch != unknown && e.epoch != s.epoch {
-		w.fail(kindDiverged, "%s has %s with leader epoch %d, and it had %d", v, e, s.epoch, e.epoch)
+	if !v.mirrored {
+		if e.epoch != unknown && e.epoch != s.epoch {
+			w.fail(kindDiverged, "%s has %s with leader epoch %d, and it had %d", v, e, s.epoch, e.epoch)
+		}
+		e.epoch = s.epoch
 	}
-	e.epoch = s.epoch
 	if s.visible {
 		w.learnVisible(v.String(), e)
 	}

@@ -39,6 +39,11 @@ const (
 	kindBucket       Kind = "bucket"        // the object store lacks what is needed, or has what was not committed
 	kindLeak         Kind = "leak"          // garbage or a deleted record stays in the object store
 	kindRestore      Kind = "restore"       // a restore loses more than the lag allows, or takes the wrong point
+	kindMirror       Kind = "mirror"        // a mirror differs from its source and has not halted, or halts without a cause
+	kindReadOnly     Kind = "read-only"     // a mirrored topic takes a write
+	kindRewound      Kind = "rewound"       // a client that moves meets a lower leader epoch, or loses its position
+	kindProducerID   Kind = "producer-id"   // two producers get the same id
+	kindSwitch       Kind = "switch"        // a promotion or a failover is incomplete when it answers, or loses too much
 )
 
 // Failure is a violated guarantee.
@@ -76,6 +81,16 @@ const (
 	retryTimeout = 4 * time.Second
 )
 
+// site is a cluster's nodes and their faults.
+type site struct {
+	nodes        []*node
+	faulty       []*node // oldest fault first
+	calm         bool    // there has been no fault and no move since the last check
+	lateMoves    bool    // a reassignment without an answer may still take effect
+	cordoned     *node   // nil if none may be cordoned
+	lateUncordon bool    // a request to end a cordon has had no answer, and may end a later one
+}
+
 // world is a cluster, its clients, and the model of what it has to serve.
 type world struct {
 	t       *testing.T
@@ -83,17 +98,13 @@ type world struct {
 	began   time.Time
 	counter uint64
 
-	network      *network
-	store        *store // nil: the scenario is not tiered
-	nodes        []*node
-	faulty       []*node // oldest fault first
-	calm         bool    // there has been no fault and no move since the last check
-	lateMoves    bool    // a reassignment without an answer may still take effect
-	cordoned     *node   // nil if none may be cordoned
-	lateUncordon bool    // a request to end a cordon has had no answer, and may end a later one
-	undeleted    bool    // a topic was undeleted since the last check
-	processes    sync.WaitGroup
-	client       *requester
+	*site     // the cluster that clients use
+	network   *network
+	store     *store  // nil: the scenario is not tiered
+	mirror    *mirror // nil: the scenario has one cluster
+	undeleted bool    // a topic was undeleted since the last check
+	processes sync.WaitGroup
+	client    *requester
 
 	topics        [topicsMax]*topic // by the number in their names; nil: none
 	deleted       [topicsMax]*topic // the last soft-deleted topic of each name
@@ -148,7 +159,16 @@ func (w *world) begin() {
 	if w.cluster["tiered"] == 1 {
 		w.store = &store{Store: memstore.New(), foreign: map[string]bool{}}
 	}
-	for id := 1; id <= w.cluster["nodes"]; id++ {
+	w.startSite(0)
+	if w.cluster["mirrored"] == 1 {
+		w.beginMirrored()
+	}
+}
+
+// startSite starts a cluster whose node ids follow base, and makes it the one that clients use.
+func (w *world) startSite(base int) {
+	w.site = &site{}
+	for id := base + 1; id <= base+w.cluster["nodes"]; id++ {
 		c, err := configure(id, w.cluster)
 		if err != nil {
 			w.fail(kindNode, "node %d cannot be configured: %v", id, err)
@@ -166,6 +186,11 @@ func (w *world) begin() {
 func (w *world) end() {
 	for _, n := range w.nodes {
 		n.process.crash(false, 0)
+	}
+	if w.mirror != nil {
+		for _, n := range w.mirror.standby.nodes {
+			n.process.crash(false, 0)
+		}
 	}
 	w.client.host.detach(false)
 	w.processes.Wait()

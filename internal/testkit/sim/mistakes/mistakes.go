@@ -22,6 +22,8 @@ type Mistake struct {
 	Groups bool
 	// Tiered says that only runs with an object store can find it.
 	Tiered bool
+	// Mirrored says that only the model test's runs with two clusters can find it.
+	Mirrored bool
 }
 
 // Edit replaces text inside one function body.
@@ -39,7 +41,7 @@ func simulated(name, what string, edits ...Edit) Mistake {
 // Table returns all mistakes.
 func Table() []Mistake {
 	return slices.Concat(commits(), isrChanges(), reassignments(), followers(), elections(), clients(), metadata(),
-		logs(), journals(), waits(), groups(), transactions(), members(), shareGroups(), nodes(), tiering())
+		logs(), journals(), waits(), groups(), transactions(), members(), shareGroups(), nodes(), tiering(), mirroring())
 }
 
 // ByName returns the mistake with the given name.

@@ -1,0 +1,168 @@
+package modeltest
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// mirror is a second cluster, and the state of the mirror between the two. The model always describes the cluster that
+// clients use. A promotion or a failover exchanges the two, so that all other operations and checks go on with the copy.
+type mirror struct {
+	standby *site // the cluster that clients do not use
+	state   mirrorState
+	paused  bool // it may be
+	linkCut bool // between all nodes
+	owners  map[int64]producerOwner
+}
+
+type mirrorState int
+
+const (
+	notCreated mirrorState = iota
+	following              // the standby copies
+	switched               // the standby is the former source
+)
+
+// producerOwner says which cluster has given a producer id to whom.
+type producerOwner struct {
+	site     *site
+	producer *producer
+}
+
+// beginMirrored starts the second cluster. Groups have no members, since sessions do not move between clusters.
+func (w *world) beginMirrored() {
+	w.mirror = &mirror{standby: w.site, owners: map[int64]producerOwner{}}
+	w.startSite(secondSite)
+	w.exchangeSites()
+	w.groups = []*group{newGroup("first", nil), newGroup("second", nil)}
+}
+
+func (w *world) following() bool { return w.mirror != nil && w.mirror.state == following }
+
+func (w *world) exchangeSites() { w.site, w.mirror.standby = w.mirror.standby, w.site }
+
+// onStandby runs f with the standby in the place of the cluster that clients use.
+func (w *world) onStandby(f func()) {
+	w.exchangeSites()
+	defer w.exchangeSites()
+	f()
+}
+
+// healStandby repairs the standby's nodes, and waits until its replicas are in sync.
+func (w *world) healStandby() {
+	w.onStandby(func() {
+		w.heal()
+		w.outwaitMoves()
+		w.awaitInSync()
+	})
+}
+
+// cutLink cuts the routes between the standby and one node of the other cluster, or all of them with node=0.
+func (w *world) cutLink(a arguments) bool {
+	if a["node"] == 0 {
+		w.setLink(w.nodes, true)
+		w.mirror.linkCut = true
+	} else {
+		w.setLink([]*node{w.node(a["node"])}, true)
+	}
+	if a["reset"] == 1 {
+		w.network.resetBetweenSites()
+	}
+	return true
+}
+
+func (w *world) repairLink(arguments) bool {
+	w.setLink(w.nodes, false)
+	w.mirror.linkCut = false
+	return true
+}
+
+func (w *world) setLink(nodes []*node, cut bool) {
+	for _, n := range nodes {
+		for _, other := range w.mirror.standby.nodes {
+			w.network.setCut(n.id, other.id, cut)
+			w.network.setCut(other.id, n.id, cut)
+		}
+	}
+}
+
+// checkProducerID checks that neither cluster has given a producer's id to another one.
+func (w *world) checkProducerID(p *producer, id int64) {
+	if w.mirror == nil {
+		return
+	}
+	owner := producerOwner{w.site, p}
+	if before, given := w.mirror.owners[id]; given && before != owner {
+		w.fail(kindProducerID, "producer %q gets the id %d, which %q has had", p.transactionalID, id, before.producer.transactionalID)
+	}
+	w.mirror.owners[id] = owner
+}
+
+// atAnyLeader runs a request against the leader of a partition in either cluster, and leaves the model's leader as it is.
+func (w *world) atAnyLeader(p *partition, request func(leader) error) error {
+	return w.atLeader(newPartition(p.topic, p.number), request)
+}
+
+// visitStandby sends clients to the standby. A mirror has to refuse their writes and to keep a consumer's position, also if
+// it lags. A former source takes the write, which a reversal has to remove.
+func (w *world) visitStandby(a arguments) (visited bool) {
+	p := w.partition(a)
+	if p == nil || w.mirror.state == notCreated {
+		return false
+	}
+	w.read(a)
+	w.onStandby(func() {
+		visited = w.atAnyLeader(p, func(l leader) error {
+			if w.following() {
+				w.checkReadOnly(l, p)
+				return w.checkPositions(l, p)
+			}
+			p.truncated = true
+			return w.writeInVain(l, p)
+		}) == nil
+	})
+	return visited
+}
+
+// writeInVain sends a record that the cluster which clients use must never serve.
+func (w *world) writeInVain(l leader, p *partition) error {
+	b := w.newBatch(p, arguments{"key": lostKey}, nil, nil)
+	b.refused = true
+	return w.produce(l, b, 1)
+}
+
+func (w *world) checkReadOnly(l leader, p *partition) {
+	if w.writeInVain(l, p) == nil {
+		w.fail(kindReadOnly, "%s at node %d takes a write", p, l.id)
+	}
+	if w.deleteBefore(l, newPartition(p.topic, p.number), highWatermark, requestTimeoutMillis) == nil {
+		w.fail(kindReadOnly, "%s at node %d takes DeleteRecords", p, l.id)
+	}
+}
+
+// checkPositions checks that a consumer which has read any of the source's records can go on behind it at a copy's leader.
+func (w *world) checkPositions(l leader, p *partition) error {
+	v := &view{leader: l, partition: p}
+	if err := w.listBounds(v); err != nil {
+		return err
+	}
+	read := slices.DeleteFunc(p.entries(), func(e *entry) bool { return e.epoch == unknown || e.offset < max(v.start, p.start) })
+	for _, e := range read {
+		ends, err := w.epochEnds(v, e.epoch)
+		if err != nil {
+			return err
+		}
+		if ends[0].end <= e.offset && !p.cleanable(e) { // an epoch may end early in a gap, where nothing is read again
+			w.report(kindRewound, "%s answers %+v for epoch %d, in which a consumer has read %s", v, ends[0], e.epoch, e)
+		}
+		if e.offset < v.end {
+			continue
+		}
+		if _, err := w.fetch(v, e.offset+1, readUncommitted); errors.Is(err, kerr.OffsetOutOfRange) {
+			w.report(kindRewound, "%s ends at %d, and resets a consumer that has read %s", v, v.end, e)
+		}
+	}
+	return nil
+}
