@@ -17,6 +17,7 @@ type tools struct {
 
 	kafka       *kafka.Tools
 	olderKafka  map[string]*kafka.Tools // by release
+	zooKeeper   map[string]*kafka.Tools // brokers with ZooKeeper, by release
 	mirrorMaker *kafka.Tools
 	streams     *kafka.Tools
 	python      string // the virtual environment's interpreter
@@ -93,6 +94,6 @@ func (t *tools) buildGo(ctx context.Context, dir string) (string, error) {
 
 // built holds the paths of the compiled client programs.
 type built struct {
-	transactor, streams, connector, toolbox, members string // directories of Java's classes
-	golang, securedGolang, membersGolang             string
+	transactor, streams, connector, toolbox, members, mover string // directories of Java's classes
+	golang, securedGolang, membersGolang, moverGolang       string
 }

@@ -39,6 +39,12 @@ func InstallVersion(ctx context.Context, p *install.Place, version string) (*Too
 		"-DexcludeArtifactIds=slf4j-reload4j,reload4j")
 }
 
+// InstallWithZooKeeper gets the broker of a release before 4.0, and a release of ZooKeeper. Both log through slf4j-simple.
+func InstallWithZooKeeper(ctx context.Context, p *install.Place, version, zooKeeper string) (*Tools, error) {
+	return installJars(ctx, p, "zookeeper", "kafka-"+version+"-zookeeper-"+zooKeeper, version, "-Dkafka.version="+version,
+		"-Dzookeeper.version="+zooKeeper, "-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j,logback-classic,logback-core")
+}
+
 // InstallMirrorMaker gets MirrorMaker 2, and nothing else.
 func InstallMirrorMaker(ctx context.Context, p *install.Place) (*Tools, error) {
 	return installJars(ctx, p, "mirror", "mirror", "")

@@ -1,0 +1,241 @@
+package interop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	mirrorName = "kafka"
+	// leftOutTopic is excluded from the mirror.
+	leftOutTopic = "left-out"
+	// idleGroup has offsets and no members.
+	idleGroup = "idle"
+)
+
+// mirrored is the state of the suites that mirror one release of Kafka.
+type mirrored struct {
+	twoSites
+	flags      []string // of mirror check and mirror create
+	topics     []string // all that are mirrored
+	transactor *kgo.Client
+	// restarted get chronik's address with a restart; running keep an address that changes sides.
+	restarted, running movers
+}
+
+// runMirror mirrors one node of a release to three of chronik, and moves its clients.
+func runMirror(r sourceRelease) func(*suiteRun) {
+	return func(s *suiteRun) {
+		m := &mirrored{twoSites: twoSites{suiteRun: s}}
+		m.follow([]siteStep{
+			{"Kafka and three nodes start", func(c *check) { m.start(c, r, 1) }},
+			{"Kafka has compacted, transactional, trimmed and empty topics", m.fillsTopics},
+			{"Kafka has offsets, ACLs, quotas and a login", m.fillsRest},
+			{"Java, librdkafka and franz-go use Kafka", m.startsClients},
+			{"mirror check changes nothing", m.checks},
+			{"mirror create copies batches, topic ids and settings", m.creates},
+			{"offsets, ACLs and quotas follow", m.restFollows},
+			{"writes are refused", m.refusesWrites},
+			{"records, topics, partitions, settings and deletions follow", m.changesFollow},
+			{"mirror verify agrees", func(c *check) { m.mirror(c, "verify "+mirrorName) }},
+			{"clients move without a restart", m.movesRunningClients},
+			{"mirror promote --fence takes the last records, and stops Kafka's writers", m.promotes},
+			{"restarted clients go on without gap or duplicate", m.restartsClients},
+			{"the password is in no file and no answer", m.keepsPassword},
+		})
+	}
+}
+
+func (m *mirrored) fillsRest(c *check) {
+	k := m.kafka
+	var offsets kadm.Offsets
+	offsets.AddOffset("plain", 0, 0, -1)
+	offsets.Add(kadm.Offset{Topic: "plain", Partition: 1, At: 7, LeaderEpoch: 0, Metadata: "a note"})
+	offsets.AddOffset("empty", 0, 0, -1)
+	offsets.AddOffset("trimmed", 1, 40, -1)
+	c.await(func() error { return k.admin.CommitAllOffsets(c.Ctx, idleGroup, offsets) })
+	for _, acls := range []*kadm.ACLBuilder{
+		kadm.NewACLs().Topics("plain").Allow("User:*").AllowHosts("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral),
+		kadm.NewACLs().Topics("plain").Deny("User:eve").DenyHosts("*").Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral),
+		kadm.NewACLs().Groups("shop-").Allow("User:shop").AllowHosts("*").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternPrefixed),
+	} {
+		created, err := k.admin.CreateACLs(c.Ctx, acls)
+		c.NoError(err)
+		c.NoError(created[0].Err)
+	}
+	m.flags = []string{"--exclude-topics", leftOutTopic, "--source", k.Bootstrap()}
+	if !k.hasUsers {
+		return
+	}
+	altered, err := k.admin.AlterClientQuotas(c.Ctx, []kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: kadm.StringPtr("shop")}},
+		Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 20}}}})
+	c.NoError(err)
+	c.NoError(altered[0].Err)
+	m.flags = []string{"--exclude-topics", leftOutTopic, "--source", k.Nodes[0].SecureAddr, "--source-config", k.addMirrorUser(c, m.programs.Dir)}
+}
+
+func (m *mirrored) checks(c *check) {
+	report := m.mirror(c, "check", m.flags...)
+	if m.kafka.zooKeeper != "" {
+		c.Matches(report, `format-0`, `format-1`)
+	}
+	topics, err := m.chronik.admin.ListTopics(c.Ctx)
+	c.NoError(err)
+	c.Equal("topics", topics.Names(), []string{})
+}
+
+func (m *mirrored) creates(c *check) {
+	m.mirror(c, "create "+mirrorName+" --replication-factor 3", m.flags...)
+	m.awaitCopies(c, m.topics...)
+	wanted, err := m.kafka.admin.ListTopics(c.Ctx)
+	c.NoError(err)
+	copied, err := m.chronik.admin.ListTopics(c.Ctx)
+	c.NoError(err)
+	c.Equal(leftOutTopic+" is mirrored", copied.Has(leftOutTopic), false)
+	for topic, t := range copied {
+		if id := wanted[topic].ID; id != (kadm.TopicID{}) {
+			c.Equal("id of "+topic, t.ID, id)
+		}
+	}
+	m.awaitSetting(c, "plain", "retention.ms", "123456789")
+	m.awaitSetting(c, "compacted", "cleanup.policy", "compact")
+	m.awaitSetting(c, "stamped", "message.timestamp.type", "LogAppendTime")
+}
+
+// awaitCopies waits until the topics are the same at both sites.
+func (m *twoSites) awaitCopies(c *check, topics ...string) {
+	for _, topic := range topics {
+		c.await(func() error { return m.sameLogs(c.Ctx, topic) })
+	}
+}
+
+func (m *mirrored) awaitSetting(c *check, topic, name, value string) {
+	c.await(func() error {
+		described, err := m.chronik.admin.DescribeTopicConfigs(c.Ctx, topic)
+		if err != nil {
+			return err
+		}
+		has := slices.ContainsFunc(described[0].Configs, func(s kadm.Config) bool { return s.Key == name && s.MaybeValue() == value })
+		return errorUnless(has, "%s lacks %s=%s", topic, name, value)
+	})
+}
+
+func (m *mirrored) restFollows(c *check) {
+	for _, describe := range []func(context.Context, *site) ([]string, error){idleOffsets, allACLs, m.allQuotas} {
+		c.await(func() error {
+			want, err := describe(c.Ctx, m.kafka.site)
+			got, other := describe(c.Ctx, m.chronik)
+			slices.Sort(want)
+			slices.Sort(got)
+			return errors.Join(err, other, errorUnless(slices.Equal(got, want), "got %q, want %q", got, want))
+		})
+	}
+}
+
+func idleOffsets(ctx context.Context, s *site) (lines []string, err error) {
+	offsets, err := s.admin.FetchOffsets(ctx, idleGroup)
+	offsets.Each(func(o kadm.OffsetResponse) {
+		lines = append(lines, fmt.Sprintln(o.Topic, o.Partition, o.At, o.Metadata))
+	})
+	return lines, errors.Join(err, offsets.Error())
+}
+
+func allACLs(ctx context.Context, s *site) (lines []string, err error) {
+	results, err := s.admin.DescribeACLs(ctx, kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).
+		Allow().AllowHosts().Deny().DenyHosts().Operations())
+	for _, result := range results {
+		err = errors.Join(err, result.Err)
+		for _, acl := range result.Described {
+			lines = append(lines, fmt.Sprint(acl))
+		}
+	}
+	return lines, err
+}
+
+func (m *mirrored) allQuotas(ctx context.Context, s *site) (lines []string, err error) {
+	if !m.kafka.hasUsers {
+		return nil, nil
+	}
+	quotas, err := s.admin.DescribeClientQuotas(ctx, false, nil)
+	for _, q := range quotas {
+		lines = append(lines, fmt.Sprint(q.Entity, q.Values))
+	}
+	return lines, err
+}
+
+// tryWrite returns the answer to a new producer's record. A fence without an ACL would let a smaller one pass.
+func (m *twoSites) tryWrite(c *check, s *site, topic string) error {
+	ctx, cancel := context.WithTimeout(c.Ctx, settleMax)
+	defer cancel()
+	return m.newClient(c, s).ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("stray"), Value: []byte("a stray record")}).FirstErr()
+}
+
+// isRefusal returns an error unless err is a broker's answer that ends retries.
+func isRefusal(err error) error {
+	var answer *kerr.Error
+	return errorUnless(errors.As(err, &answer) && !answer.Retriable, "got %v, want a final refusal", err)
+}
+
+func (m *mirrored) refusesWrites(c *check) { c.NoError(isRefusal(m.tryWrite(c, m.chronik, "plain"))) }
+
+func (m *mirrored) changesFollow(c *check) {
+	k := m.kafka
+	c.NoError(m.transactor.EndTransaction(c.Ctx, kgo.TryCommit))
+	m.create(c, "later", 1)
+	added, err := k.admin.CreatePartitions(c.Ctx, 1, "plain")
+	c.NoError(errors.Join(err, added.Error()))
+	c.await(func() error {
+		ends, err := k.ends(c.Ctx, "plain")
+		return errors.Join(err, errorUnless(len(ends) == 4, "%d partitions", len(ends)))
+	})
+	writer := m.newClient(c, k.site)
+	for _, to := range []write{{"later", 0, 1, 10}, {"plain", 3, 1, 10}, {"plain", 0, 21, 30}, {"trimmed", 1, 41, 50}} {
+		writeNumbers(c, writer, to, time.Time{})
+	}
+	m.trim(c, "trimmed", 0, 22)
+	k.setTopic(c, "plain", "retention.ms", "987654321")
+	// Kafka writes markers after it has acknowledged the commit.
+	c.await(func() error {
+		logs, err := k.logs(c.Ctx, "transactions")
+		return errors.Join(err, errorUnless(err != nil || len(logs[0].committed)+len(logs[1].committed) == 60, "the commit is not complete"))
+	})
+	m.awaitCopies(c, m.topics...)
+	m.awaitSetting(c, "plain", "retention.ms", "987654321")
+}
+
+// promotes does not wait for the mirror between the clients' last commits and records, and the promotion.
+func (m *mirrored) promotes(c *check) {
+	m.restarted.read(c, 101, 200)
+	m.restarted.run(c, "leave", "send 201 300", "flush")
+	c.Lacks(m.mirror(c, "promote "+mirrorName+" --fence"), `Not fenced`)
+	m.awaitCopies(c, slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool { return slices.Contains(m.running.topics(), t) })...)
+	// With ACLs of its own, without, and promoted earlier. Kafka applies a fence after it has answered.
+	for _, topic := range []string{"plain", "empty", m.running[0].topic} {
+		c.await(func() error { return isRefusal(m.tryWrite(c, m.kafka.site, topic)) })
+	}
+	for _, topic := range []string{"plain", "empty", "compacted", "transactions"} {
+		c.NoError(m.tryWrite(c, m.chronik, topic))
+	}
+}
+
+func (m *mirrored) keepsPassword(c *check) {
+	c.Lacks(m.mirror(c, "status "+mirrorName)+m.mirror(c, "list --format json"), mirrorPassword)
+	c.NoError(filepath.WalkDir(m.chronik.Dir, func(path string, entry fs.DirEntry, _ error) error {
+		if entry == nil || !entry.Type().IsRegular() {
+			return nil
+		}
+		data, _ := os.ReadFile(path) // a running node may have removed it
+		return errorUnless(!strings.Contains(string(data), mirrorPassword), "%s has the password", path)
+	}))
+}

@@ -1,0 +1,175 @@
+package interop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+)
+
+func installMovers(ctx context.Context, t *tools) (err error) {
+	if t.built.moverGolang != "" {
+		return nil
+	}
+	if err := errors.Join(installKafka(ctx, t), installPython(ctx, t)); err != nil {
+		return err
+	}
+	if t.built.mover, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "movers", "java"), "mover-classes"); err != nil {
+		return err
+	}
+	t.built.moverGolang, err = t.buildGo(ctx, "movers")
+	return err
+}
+
+// mover is a program of test/clients/movers: an idempotent producer, and a member of a group. Its topic has one partition,
+// and the name of the group. It takes these commands:
+//
+//	send FIRST LAST  sends numbers, and does not wait
+//	flush            waits until all are acknowledged
+//	read LAST        reads up to that number, commits, and answers with all that it has read
+//	leave            leaves the group
+type mover struct {
+	*clientProcess
+	topic   string
+	program []string
+}
+
+// movers are one for each client library.
+type movers []*mover
+
+// newMovers creates the topics, and starts the clients with a bootstrap address.
+func (m *mirrored) newMovers(c *check, prefix, address string) (all movers) {
+	t := c.tools
+	for name, program := range map[string][]string{
+		"java":       append(t.kafka.Java("128m", t.built.mover), "Mover"),
+		"librdkafka": {t.python, "-u", filepath.Join(t.Sources, "movers", "python", "confluent_mover.py")},
+		"franz-go":   {t.built.moverGolang},
+	} {
+		all = append(all, &mover{topic: prefix + "-" + name, program: program})
+		m.create(c, prefix+"-"+name, 1)
+	}
+	m.startMovers(c, all, address)
+	return all
+}
+
+func (m *mirrored) startMovers(c *check, all movers, address string) {
+	for _, one := range all {
+		process, err := startClientProcess(c.Ctx, one.topic, line{Args: append(one.program, address, one.topic)},
+			filepath.Join(m.programs.Dir, one.topic+".log"))
+		c.NoError(err)
+		one.clientProcess, m.cleanUps = process, append(m.cleanUps, process.kill)
+	}
+}
+
+func (all movers) topics() (names []string) {
+	for _, one := range all {
+		names = append(names, one.topic)
+	}
+	return names
+}
+
+// each runs do for all movers at the same time.
+func (all movers) each(c *check, do func(*mover) error) {
+	var running errgroup.Group
+	for _, one := range all {
+		running.Go(func() error { return do(one) })
+	}
+	c.NoError(running.Wait())
+}
+
+// run has all movers carry out the commands.
+func (all movers) run(c *check, commands ...string) {
+	all.each(c, func(one *mover) error {
+		for _, command := range commands {
+			if _, err := one.ask("%s", command); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// read checks that each mover reads the numbers from first to last. A member that has to join again repeats what it has not
+// committed; it never skips a number, or goes back before first.
+func (all movers) read(c *check, first, last int) {
+	all.each(c, func(one *mover) error {
+		answer, err := one.ask("read %d", last)
+		next := first
+		for word := range strings.FieldsSeq(answer) {
+			n, _ := strconv.Atoi(word) // 0 is never expected
+			if n != next && n != first {
+				return fmt.Errorf("%s has read %s in place of %d: %s", one.topic, word, next, answer)
+			}
+			next = n + 1
+		}
+		return err
+	})
+}
+
+// wroteOnce checks that each mover's topic has the numbers up to last, and nothing else.
+func (all movers) wroteOnce(c *check, s *site, last int) {
+	for _, topic := range all.topics() {
+		c.await(func() error {
+			logs, err := s.logs(c.Ctx, topic)
+			if err != nil {
+				return err
+			}
+			var values []string
+			for _, record := range logs[0].records {
+				values = append(values, strings.Trim(strings.Fields(record)[2], `"`))
+			}
+			return firstDifference("record of "+topic, values, numbers(1, last))
+		})
+	}
+}
+
+// startsClients has all clients write 200 numbers to Kafka, and read and commit the first 100.
+func (m *mirrored) startsClients(c *check) {
+	m.restarted = m.newMovers(c, "restarted", m.kafka.Bootstrap())
+	m.running = m.newMovers(c, "running", m.kafka.entrance.addr())
+	all := slices.Concat(m.restarted, m.running)
+	all.run(c, "send 1 100", "flush")
+	all.read(c, 1, 100)
+	all.run(c, "send 101 200", "flush")
+}
+
+// movesRunningClients lets Kafka's address change sides while acknowledgements are outstanding. The producers send those
+// records again, to chronik, which has them already.
+func (m *mirrored) movesRunningClients(c *check) {
+	m.kafka.entrance.mute()
+	m.running.run(c, "send 201 210")
+	// A producer that has lost its connection cannot write without answers, so this only waits a while.
+	_ = cluster.Await(c.Ctx, 5*time.Second, 20*time.Millisecond, func(context.Context) error {
+		for _, topic := range m.running.topics() {
+			if ends, err := m.kafka.ends(c.Ctx, topic); err != nil || ends[0] == 200 {
+				return errors.Join(errors.New("nothing has arrived"), err)
+			}
+		}
+		return nil
+	})
+	m.kafka.entrance.pointTo("")
+	m.running.run(c, "send 211 250")
+	m.mirror(c, "promote "+mirrorName, "--topics", strings.Join(m.running.topics(), ","))
+	m.kafka.entrance.pointTo(m.chronik.Nodes[0].Addr)
+	m.running.run(c, "send 251 300", "flush")
+	m.running.read(c, 101, 300)
+	m.running.wroteOnce(c, m.chronik, 300)
+}
+
+func (m *mirrored) restartsClients(c *check) {
+	for _, one := range m.restarted {
+		one.kill()
+	}
+	m.startMovers(c, m.restarted, m.chronik.Bootstrap())
+	m.restarted.run(c, "send 301 400", "flush")
+	m.restarted.read(c, 201, 400)
+	m.restarted.wroteOnce(c, m.chronik, 400)
+}
