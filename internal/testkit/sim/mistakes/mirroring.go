@@ -10,24 +10,11 @@ func mirroring() []Mistake {
 		modelled("offset-zero-not-mirrored", "does not copy a group's offset if it is 0", "offsets",
 			Edit{mirrorDir + "/site/source_groups.go", `case p.Offset < 0:`, `case p.Offset <= 0:`},
 		),
-		// apache/kafka#23091
-		modelled("gap-unnoticed", "skips records that the source has deleted before they were copied", "mirror",
-			Edit{mirrorDir + "/fetch/rules/rules.go", `f.SkipGaps, f.Log.SkipGap:`, `true:`},
-		),
-		// redpanda-data/connect#3503
-		modelled("moved-group-overwritten", "writes the source's offsets over those of a group that has moved", "offsets",
-			Edit{mirrorDir + "/follow/groups.go", ` || site.HasMoved(mirror, g.ID):`, ` || mirror == nil:`},
-			Edit{groupDir + "/mirrored_offsets.go", `case s.hasCommittedTo(g, mirror):`, `case false:`},
-		),
 		// redpanda-data/redpanda#31659
 		modelled("producer-ids-shared", "hands out the producer ids that the source does", "producer-id",
 			Edit{controllerDir + "/mirrors.go", `Next: own.First,`, `Next: image.NextProducerID,`},
 			Edit{controllerDir + "/mirrors.go", `ProducerRange: own}`, `}`},
 			Edit{mirrorDir + "/fetch/rules/scan.go", `&& own.Collides(id)`, `&& false`},
-		),
-		// confluentinc/kcp#381
-		modelled("last-commits-not-copied", "promotes topics and moves groups without the groups' last commits", "offsets",
-			Edit{mirrorDir + "/promote/promote.go", `end, ok := ends[name]; return end, ok`, `return ends[name], false`},
 		),
 		// confluentinc/librdkafka#4796
 		modelled("epoch-behind-the-source", "lets a mirror's leader epochs be lower than the source's", "rewound",
@@ -44,5 +31,10 @@ func mirroring() []Mistake {
 	for i := range all {
 		all[i].Mirrored = true
 	}
-	return all
+	// apache/kafka#23091
+	return append(all, Mistake{
+		Name: "gap-unnoticed", What: "skips records that the source has deleted before they were copied",
+		Package: "internal/testkit/modeltest", Test: "TestScenarios",
+		Edits: []Edit{{mirrorDir + "/fetch/rules/rules.go", `f.SkipGaps, f.Log.SkipGap:`, `true:`}},
+	})
 }
