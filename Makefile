@@ -75,7 +75,7 @@ LONG ?=
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 
 .DEFAULT_GOAL := help
-.PHONY: help build release packages test race structure lint format web web-check console screenshots console-figures interop acceptance failover catchup figures figures-many operator compare compare-tiering stress profile pgo bench guard faults fuzz crash sim model plants explore nightly apis metrics settings clean
+.PHONY: help build release packages test race structure lint format web web-check console screenshots console-figures interop acceptance failover catchup figures figures-many operator compare compare-tiering compare-mirror stress profile pgo bench guard faults fuzz crash sim model plants explore nightly apis metrics settings clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -167,12 +167,16 @@ figures-many: build ## measure three nodes with 10,000 partitions × 3, and meta
 compare: build ## measure Apache Kafka and chronik in turn, three nodes each, on a machine with nothing else to do: ARGS="--turns 3 --only one,partitions"
 	@mkdir -p .cache
 	bin/chronik-bench compare --report .cache/benchmark.html --table .cache/benchmark.md $(ARGS)
-	$(if $(ARGS),,$(MAKE) compare-tiering)
+	$(if $(ARGS),,$(MAKE) compare-tiering compare-mirror)
 
 # As root, which may drop the page cache, and with 4.5 times GIB of disk. Installs MinIO.
 compare-tiering: build ## the part of compare that measures tiered storage, on a directory and on MinIO: GIB=10 ARGS="-only read -columns kafka,directory"
 	@mkdir -p .cache
 	go run ./test stress -tiering -gib $(GIB) -table .cache/tiering.md $(ARGS)
+
+compare-mirror: build ## the part of compare that measures a mirror beside MirrorMaker 2: ARGS="-only chronik -nodes 1 -gib 1"
+	@mkdir -p .cache
+	go run ./test mirroring -table .cache/mirroring.md $(ARGS)
 
 # Counting system calls needs strace and permission to trace; without them it reports what /proc has.
 profile: build ## load three nodes, and print what a batch costs them and where: SHAPE=callers|large|small|one|consume|transactions|partitions|partitions-full LENGTH=10 OUT=dir ARGS="-rate 2000"

@@ -4,7 +4,7 @@
 //   - wire has request framing and error codes; record has record batches; codec encodes coordinators' records.
 //   - settings has the tables of all topic, broker, group and process settings.
 //   - nodeinfo, insight and history are what chronik reports beyond Kafka's APIs, in tagged fields.
-//   - bucketjob carries restores and verifications of the object store in such a field.
+//   - bucketjob carries restores and verifications of the object store in such a field, and mirrorjob the commands for mirrors.
 //   - mirrorjob carries the administration of mirrors in such a field.
 //
 // By default a producer's batch is not re-encoded. The disk and the consumer see it as it was sent, with only the base

@@ -66,7 +66,8 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 
 func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Record, *wire.Error) {
 	if d.image.Holds(t.ID) {
-		return nil, wire.Errorf(kerr.TopicAlreadyExists, "a deleted topic still has the id of %q: undelete it, or purge it", t.Name)
+		return nil, wire.Errorf(kerr.TopicAlreadyExists,
+			"a deleted topic still has the id of %q: undelete it, or wait until delete.topic.grace.ms is over", t.Name)
 	}
 	newID := d.env.NewID
 	defer func() { d.env.NewID = newID }()
