@@ -36,7 +36,7 @@ func (w *world) moveGroup(a arguments) bool {
 	if !w.following() || g.moved {
 		return false
 	}
-	w.endTransactions(commit)
+	w.commitTransactions()
 	w.catchUp()
 	if !w.commitOffset(a) {
 		return false

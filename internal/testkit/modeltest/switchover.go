@@ -9,11 +9,11 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// endTransactions heals the cluster, and ends all open transactions.
-func (w *world) endTransactions(end int) {
+// commitTransactions heals the cluster, and commits all open transactions.
+func (w *world) commitTransactions() {
 	w.stabilize()
 	for i, p := range w.producers[idempotentProducers:] {
-		if p.txn != nil && !w.endTransaction(arguments{"producer": i, "end": end}) {
+		if p.txn != nil && !w.endTransaction(arguments{"producer": i, "end": commit}) {
 			p.abandon()
 		}
 	}
@@ -36,7 +36,7 @@ func (w *world) promote(a arguments) bool {
 		}
 	}
 	if w.runPromote() != nil {
-		w.endTransactions(commit)
+		w.commitTransactions()
 		w.healStandby()
 		w.repairLink(nil)
 		w.must("promote the mirror", func() error {
@@ -136,7 +136,7 @@ func (w *world) failover(a arguments) bool {
 	}
 	calm := a["calm"] == 1
 	if calm {
-		w.endTransactions(commit)
+		w.commitTransactions()
 		w.catchUp()
 		time.Sleep(checkpointAgeMax)
 	}
@@ -256,7 +256,7 @@ func (w *world) reverse(arguments) bool {
 	}
 	w.healStandby()
 	w.repairLink(nil)
-	w.endTransactions(commit)
+	w.commitTransactions()
 	w.onStandby(w.abortLeftTransactions)
 	for _, t := range w.created {
 		if old := w.standbyTopic(t); old != nil && (t.deleted || len(old.Partitions) > len(t.partitions)) {
