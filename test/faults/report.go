@@ -68,6 +68,9 @@ func (r *report) add(res *result) {
 	if res.store != nil {
 		fmt.Fprintf(r.out, "   tiered storage: the final read got %d offsets from the store\n", res.remoteOnly)
 	}
+	if res.retried != nil {
+		fmt.Fprintf(r.out, "   the first attempt to recover: %.400q\n", res.retried)
+	}
 	if res.mirrored > 0 {
 		fmt.Fprintf(r.out, "   mirrors: three topics were copied out, and %d records in\n", res.mirrored)
 	}

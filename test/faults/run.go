@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,7 @@ type result struct {
 	// problems are violations that the history does not show, such as a cluster that does not recover or a node that exits.
 	problems []string
 	recovery time.Duration // from the last fault until everything was in sync
+	retried  error         // why the first attempt at that has failed, if it has
 	leaders  int           // changes of leaders
 	errors   map[string]int
 	journal  journalUse
@@ -296,6 +298,7 @@ func (s *injector) awaitHealthy(ctx context.Context, settle func(context.Context
 	rng := rand.New(rand.NewPCG(res.plan.Seed, 1))
 	err := s.restore(whole, settle, rng, excused)
 	for err != nil && whole.Err() == nil { // a request that timed out during a fault may arrive late and undo the attempt
+		res.retried = cmp.Or(res.retried, err)
 		err = s.restore(whole, settle, rng, excused)
 	}
 	if err != nil {
