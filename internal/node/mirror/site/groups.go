@@ -84,7 +84,7 @@ func (g *Groups) send(ctx context.Context, r commitRequest) map[string]verdict {
 		for leader, parts := range r.split(image, topic, todo) {
 			sending.Go(func() {
 				for _, part := range parts {
-					if answer, err := g.ask(ctx, leader, part); err == nil {
+					if answer, err := ask(ctx, g, leader, part, g.write); err == nil {
 						mu.Lock()
 						maps.Copy(verdicts, answer)
 						mu.Unlock()
@@ -120,22 +120,25 @@ func (r commitRequest) split(image *meta.Image, offsets *meta.Topic, ids []strin
 	return parts
 }
 
-func (g *Groups) ask(ctx context.Context, to relay.Target, r commitRequest) (verdicts map[string]verdict, err error) {
+// ask sends a request to a coordinator's node. If that is this one, it calls local instead.
+func ask[A any](
+	ctx context.Context, g *Groups, to relay.Target, r commitRequest, local func(context.Context, commitRequest) (A, error),
+) (result A, err error) {
 	switch to.Leader {
 	case model.NoNode:
-		return nil, kerr.CoordinatorNotAvailable
+		return result, kerr.CoordinatorNotAvailable
 	case g.relay.Node:
-		return g.write(ctx, r)
+		return local(ctx, r)
 	}
 	var body bytes.Buffer
 	if err := gob.NewEncoder(&body).Encode(r); err != nil {
-		return nil, err
+		return result, err
 	}
 	answer, err := g.relay.Ask(ctx, to, membership.KindMirrorGroups, body.Bytes())
 	if err == nil {
-		err = gob.NewDecoder(bytes.NewReader(answer)).Decode(&verdicts)
+		err = gob.NewDecoder(bytes.NewReader(answer)).Decode(&result)
 	}
-	return verdicts, err
+	return result, err
 }
 
 // Handle serves KindMirrorGroups.

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -37,7 +36,7 @@ func (m *Mirror) Stored(ctx context.Context, phase model.MirrorPhase) (all Commi
 				continue
 			}
 			var some Commits
-			if some, err = g.askStored(ctx, to, commitRequest{Index: image.Index, Mirror: m.Name, Phase: phase, Read: true}); err != nil {
+			if some, err = ask(ctx, g, to, commitRequest{Index: image.Index, Mirror: m.Name, Phase: phase, Read: true}, g.read); err != nil {
 				return false
 			}
 			maps.Copy(all.Offsets, some.Offsets)
@@ -61,24 +60,6 @@ func coordinators(image *meta.Image) (targets []relay.Target) {
 		}
 	}
 	return targets
-}
-
-func (g *Groups) askStored(ctx context.Context, to relay.Target, r commitRequest) (c Commits, err error) {
-	switch to.Leader {
-	case model.NoNode:
-		return c, kerr.CoordinatorNotAvailable
-	case g.relay.Node:
-		return g.read(ctx, r)
-	}
-	var body bytes.Buffer
-	if err := gob.NewEncoder(&body).Encode(r); err != nil {
-		return c, err
-	}
-	answer, err := g.relay.Ask(ctx, to, membership.KindMirrorGroups, body.Bytes())
-	if err == nil {
-		err = gob.NewDecoder(bytes.NewReader(answer)).Decode(&c)
-	}
-	return c, err
 }
 
 func (g *Groups) handleRead(ctx context.Context, r commitRequest) ([]byte, error) {
