@@ -60,6 +60,8 @@ type Machine struct {
 	Journal *Journal `json:"journal,omitempty"`
 	// Renewals lists the certificates that expire soon, or are not valid.
 	Renewals []Renewal `json:"renewals,omitempty"`
+	// Alarms lists the faults of its storage.
+	Alarms []Alarm `json:"alarms,omitempty"`
 }
 
 // Renewal is a certificate that has to be replaced.

@@ -188,6 +188,13 @@ func (d *Directory) MarkDamaged(partition string) error {
 	return nil
 }
 
+// MarkIncomplete durably records that every replica of the node may lack its newest records. They count as lost until they
+// have caught up. It is called for the data directory, before the node registers or before it is unfenced.
+func (d *Directory) MarkIncomplete() error { return d.MarkDamaged(allReplicas) }
+
+// allReplicas stands for MarkIncomplete in damagedFile. Release 0.4 finds no such directory, and renews the id.
+const allReplicas = "*"
+
 // RenewID gives the directory a new id, which tells the controller that it has lost data.
 func (d *Directory) RenewID() error {
 	return d.write(func(i *identity) { i.id = model.NewUUID() })
