@@ -35,3 +35,7 @@ const (
 func AlarmKinds() []AlarmKind {
 	return []AlarmKind{DamagedReplica, CommittedRecordsKept, RecordsSetAside, DamagedCopyKept, SlowDisk}
 }
+
+// Fault reports whether an alarm makes the cluster unhealthy. The others only tell of files that are kept. A kind from a
+// newer release counts as a fault.
+func (k AlarmKind) Fault() bool { return k != RecordsSetAside && k != DamagedCopyKept }
