@@ -97,7 +97,8 @@ func (e *examination) checkAlarms(node int32, alarms []nodeinfo.Alarm) {
 		total[a.Kind]++
 	}
 	for _, a := range alarms {
-		if seen[a.Kind]++; seen[a.Kind] > namedMax {
+		seen[a.Kind]++
+		if seen[a.Kind] > namedMax {
 			continue
 		}
 		what := alarmWords(a.Kind)

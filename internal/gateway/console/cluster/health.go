@@ -76,7 +76,8 @@ func (v *view) askController(ctx context.Context, c endpoint.Call, s *survey.Sta
 		asking, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
 		var q *client.Quorum
-		if q, s.QuorumErr = client.QuorumAt(asking, c.Cluster.Seed()); s.QuorumErr == nil {
+		q, s.QuorumErr = client.QuorumAt(asking, c.Cluster.Seed())
+		if s.QuorumErr == nil {
 			s.AddQuorum(q)
 		}
 	}

@@ -65,7 +65,8 @@ func (v *collector) node(ctx context.Context, n *doctor.Node) {
 	}
 	// Kafka before 2.8 lacks the request. The replicas are reported as out of sync either way.
 	var answer *kmsg.DescribeClusterResponse
-	if answer, n.ReportErr = survey.Question().Ask(ctx, d); n.ReportErr == nil {
+	answer, n.ReportErr = survey.Question().Ask(ctx, d)
+	if n.ReportErr == nil {
 		n.Report = nodeinfo.Answered(answer)
 	}
 	n.Asked = time.Now()
