@@ -274,6 +274,9 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.cluster.join(ctx, running); err != nil {
 		return fmt.Errorf("register with the cluster: %w", err)
 	}
+	if err := b.reportIncomplete(ctx); err != nil {
+		return err
+	}
 	if err := b.dir.NoteBoot(); err != nil {
 		return err
 	}
@@ -327,7 +330,7 @@ func (b *Broker) build(ctx context.Context) error {
 		return err
 	}
 	b.partitions = partition.NewSet(b.partitionOptions())
-	if err := b.loadPartitions(); err != nil {
+	if err := b.partitions.Load(); err != nil {
 		return err
 	}
 	b.relay = b.newRelay()
@@ -358,17 +361,6 @@ func (b *Broker) build(ctx context.Context) error {
 		return err
 	}
 	return b.server.Bind(ctx) // takes the bound listeners over
-}
-
-// loadPartitions loads the durable state of all partitions. If some of it is damaged, the directory has lost data
-// and gets a new id. The cluster then does not count its replicas until they have caught up with their leaders.
-func (b *Broker) loadPartitions() error {
-	err := b.partitions.Load()
-	if !errors.Is(err, partition.ErrNormalEpochs) {
-		return err
-	}
-	b.logger.Warn("The data directory is damaged; its replicas count again when they have caught up with their leaders", "error", err)
-	return b.dir.RenewID()
 }
 
 // registration returns this incarnation's registration. It is unfenced, as suits a standalone node.

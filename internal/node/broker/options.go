@@ -34,7 +34,7 @@ func (b *Broker) partitionOptions() partition.Options {
 		},
 		LogsMax:     b.files.logs(),
 		LagMax:      b.config.Replication.LagMax,
-		RoleChanged: b.roleChanged, Metadata: b.router,
+		RoleChanged: b.roleChanged, Metadata: b.router, DiskLost: b.dirs.DiskLost(), Incomplete: b.markIncomplete,
 		Shrunk: b.observability.replication.Shrunk, Expanded: b.observability.replication.Expanded,
 	}
 	if b.tiered != nil {
