@@ -21,15 +21,27 @@ func (s *Transactions) Describe(w *waiter, id string) outcome {
 	if t == nil {
 		return refuse(w, kerr.TransactionalIDNotFound)
 	}
+	return answer(w, t.description())
+}
+
+// DescribeOngoing returns the same entry, or nil unless the id has an open transaction.
+func (s *Transactions) DescribeOngoing(id string) *kmsg.DescribeTransactionsResponseTransactionState {
+	if t := s.ids[id]; t != nil && t.state == Ongoing {
+		return new(t.description())
+	}
+	return nil
+}
+
+func (t *txn) description() kmsg.DescribeTransactionsResponseTransactionState {
 	d := kmsg.NewDescribeTransactionsResponseTransactionState()
-	d.TransactionalID, d.State, d.TimeoutMillis = id, t.state.String(), int32(t.timeout.Milliseconds())
+	d.TransactionalID, d.State, d.TimeoutMillis = t.id, t.state.String(), int32(t.timeout.Milliseconds())
 	d.ProducerID, d.ProducerEpoch, d.StartTimestamp = int64(t.producer.ID), int16(t.producer.Epoch), t.startMillis()
 	for topic, numbers := range byTopic(t.partitions) {
 		one := kmsg.NewDescribeTransactionsResponseTransactionStateTopic()
 		one.Topic, one.Partitions = topic, numbers
 		d.Topics = append(d.Topics, one)
 	}
-	return answer(w, d)
+	return d
 }
 
 // Filter selects transactional ids for List. A nil field selects all.

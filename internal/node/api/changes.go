@@ -45,7 +45,7 @@ func (h *Handler) trackChanges(ctx context.Context, req *server.Request, kreq km
 	if recorders[kreq.Key()] == nil || h.isRoutine(req, kreq) {
 		return ctx, nil
 	}
-	c := &changeTracker{h: h, req: req, before: h.Image(), offsets: h.offsetsBefore(ctx, kreq), transaction: h.openTransaction(ctx, kreq)}
+	c := &changeTracker{h: h, req: req, before: h.Image(), offsets: h.offsetsBefore(ctx, kreq), transaction: h.openTransaction(kreq)}
 	return context.WithValue(ctx, trackerKey{}, c), c
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
-	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/change"
@@ -128,15 +127,15 @@ func (c *changeTracker) markersWritten(r *kmsg.WriteTxnMarkersRequest, resp *kms
 }
 
 // openTransaction returns the transaction that an InitProducerId would abort, or nil. Tools abort with that request.
-func (h *Handler) openTransaction(ctx context.Context, kreq kmsg.Request) *kmsg.DescribeTransactionsResponseTransactionState {
+//
+// It must not wait for a commit. Requests would go on in any order afterwards, and one that its client has given up would
+// fence its own retry.
+func (h *Handler) openTransaction(kreq kmsg.Request) *kmsg.DescribeTransactionsResponseTransactionState {
 	r, ok := kreq.(*kmsg.InitProducerIDRequest)
 	if !ok || !h.Image().Version.HasTransactions() {
 		return nil
 	}
-	if open, err := h.Transactions.Describe(ctx, *r.TransactionalID); err == nil && open.State == transaction.Ongoing.String() {
-		return &open
-	}
-	return nil
+	return h.Transactions.Ongoing(*r.TransactionalID)
 }
 
 func (c *changeTracker) producerFenced(r *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) {

@@ -26,6 +26,8 @@ type Transactions interface {
 	AddAtCoordinator(context.Context, transaction.Add) (storage.TxnID, error)
 	WriteMarker(context.Context, model.TopicPartition, partition.Marker) error
 	Describe(ctx context.Context, id string) (kmsg.DescribeTransactionsResponseTransactionState, error)
+	// Ongoing describes an open transaction without waiting for its commit; nil if there is none.
+	Ongoing(id string) *kmsg.DescribeTransactionsResponseTransactionState
 	List(context.Context, *transaction.Filter) ([]kmsg.ListTransactionsResponseTransactionState, error)
 }
 

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -187,6 +188,13 @@ func (c *Coordinator) Describe(ctx context.Context, id string) (description, err
 	return ask[description](ctx, c, id, func(s *machine, _ time.Time, w *waiter) outcome {
 		return s.Describe(w, id)
 	})
+}
+
+// Ongoing describes the open transaction of an id that this node coordinates, committed or not; nil if there is none. It
+// does not wait.
+func (c *Coordinator) Ongoing(id string) (found *description) {
+	c.runtime.Inspect(func(s *machine) { found = cmp.Or(found, s.DescribeOngoing(id)) })
+	return found
 }
 
 // List returns this node's transactional ids that match a filter. It fails if one of its partitions is still
