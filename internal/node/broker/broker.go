@@ -52,6 +52,7 @@ type Broker struct {
 
 	dialSource func(ctx context.Context, address string) (net.Conn, error) // Options.DialSource
 	givenStore objstore.Store                                              // Options.Store
+	snapshots  quorum.SnapshotLimits                                       // Options.Snapshots
 
 	// Built by Run, in this order.
 	adoption       *founding.Node // nil unless the data directory was Kafka's
@@ -125,6 +126,8 @@ type Options struct {
 	DialSource func(ctx context.Context, address string) (net.Conn, error)
 	// Store, if not nil, is used in place of the object store at remote.storage.url.
 	Store objstore.Store
+	// Snapshots says how often the metadata is snapshotted; zero means quorum.DefaultSnapshotLimits.
+	Snapshots quorum.SnapshotLimits
 }
 
 // New returns a broker. It starts nothing and touches no file.
@@ -138,7 +141,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
 		full: make(chan struct{}, 1), purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
-		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource,
+		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
 	}
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
 	b.fs = vfs.NewRetrying(o.FS, b.retryFileOperation)

@@ -48,7 +48,7 @@ func (b *Broker) quorumOptions() quorum.Options {
 	o := quorum.Options{
 		Node: b.config.NodeID, ClusterID: bootstrap.InitialClusterID(b.dir, b.config.ClusterID, b.logger),
 		FS: b.fs, Dir: b.dir.Path, Disk: b.disk,
-		Logger: b.logger, CleanShutdown: b.dir.Clean, Publish: b.apply, Env: b.controllerEnv,
+		Logger: b.logger, CleanShutdown: b.dir.Clean, Publish: b.apply, Env: b.controllerEnv, Snapshots: b.snapshots,
 	}
 	o.Lead = func(term uint64) { b.mirrors.Lead(term) }
 	b.cluster.quorumOptions(&o)
