@@ -38,8 +38,6 @@ import (
 //
 //	adoption.stage=adopted
 //	adoption.directories=2
-//
-// MetaCopyFile describes two more lines.
 const (
 	MetaFile     = "meta.properties"
 	software     = "chronik"

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/platform/host"
 )
 
@@ -19,15 +18,9 @@ type check struct {
 }
 
 const (
-	reachName        = "probe.address"
-	votersName       = "cluster.voters"
-	nodesName        = "cluster.nodes"
-	leadersName      = "cluster.leaders"
-	replicationName  = "cluster.replication"
-	storageName      = "cluster.storage"
-	certificatesName = "cluster.certificates"
-	restoreName      = "cluster.restore"
-	spaceName        = "host.space"
+	reachName  = "probe.address"
+	votersName = "cluster.voters"
+	nodesName  = "cluster.nodes"
 )
 
 func checks() []check {
@@ -36,17 +29,16 @@ func checks() []check {
 		{name: "probe.partitions", cluster: checkProbes},
 		{name: nodesName, cluster: checkNodes},
 		{name: votersName, cluster: checkVoters},
-		{name: leadersName, cluster: checkLeaders},
-		{name: replicationName, cluster: checkReplication},
-		{name: storageName, cluster: checkStorage},
+		{name: "cluster.leaders", cluster: checkLeaders},
+		{name: "cluster.replication", cluster: checkReplication},
 		{name: "cluster.elections", cluster: checkElections},
 		{name: "cluster.version", cluster: checkVersion},
-		{name: certificatesName, cluster: checkCertificates},
+		{name: "cluster.certificates", cluster: checkCertificates},
 		{name: "cluster.clients", cluster: checkClients},
 		{name: TransactionsName, cluster: checkTransactions},
 		{name: GroupsName, cluster: checkGroups},
 		{name: storeName, cluster: checkStore},
-		{name: restoreName, cluster: checkRestore},
+		{name: "cluster.restore", cluster: checkRestore},
 		{name: MirrorsName, cluster: checkMirrors},
 		{name: SchemasName, cluster: checkSchemas},
 		{name: "settings.acls", cluster: checkACLs},
@@ -56,7 +48,7 @@ func checks() []check {
 		{name: "host.fsync", machine: checkFsync, seen: seenFileSystems},
 		{name: "host.latency", machine: checkLatency, seen: seenLatency},
 		{name: WritesName, cluster: checkWrites, seen: seenJournals},
-		{name: spaceName, machine: checkSpace, seen: seenSpace},
+		{name: "host.space", machine: checkSpace, seen: seenSpace},
 		{name: "host.files", machine: checkFiles, seen: seenFiles},
 		{name: "host.memory", machine: checkMemory, seen: seenMemory},
 		{name: "host.clock", cluster: checkClocks},
@@ -91,11 +83,7 @@ func Examine(f *Facts, skip []string) Report {
 			pages = append(pages, &n.Host)
 		}
 	}
-	if f.Err == nil {
-		f.verdict = health.Examine(f.state())
-	}
 	return report(checks(), skip, pages, func(c check, out *findings) {
-		out.addShared(f, c.name)
 		switch {
 		case f.Err != nil && c.name != reachName:
 			out.unchecked("the cluster was not reached", "See "+reachName+".")

@@ -10,7 +10,6 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/consumers"
-	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/rights"
 	"github.com/chronik/chronik/internal/client/transactors"
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
@@ -44,9 +43,6 @@ type Facts struct {
 	// Schemas is zero unless the cluster has the schema registry's topic.
 	Schemas    rest.Usage
 	SchemasErr error
-
-	// verdict is set by Examine.
-	verdict health.Verdict
 }
 
 // Node is a broker. If it was not reached, SettingsErr and HostErr are set too.
@@ -58,9 +54,10 @@ type Node struct {
 	ReachErr  error
 	WrongNode string
 	Probe     Probe
-	// Report is its answer to survey.Question. It is nil from Kafka and from releases before 0.4.
-	Report    *nodeinfo.Report
-	ReportErr error
+	// Stalls are the stalled followers of the partitions that it leads.
+	Stalls []nodeinfo.Stall
+	// Report has the node's view of the object store. It is nil from Kafka and from releases before 0.4.
+	Report *nodeinfo.Report
 
 	// MetadataVersion is the finalized level, and MetadataVersionMax the highest that the node supports; 0 if not reported.
 	MetadataVersion, MetadataVersionMax int16
@@ -100,13 +97,12 @@ type Topic struct {
 	SettingsErr error
 }
 
-// Partition is a partition with its replicas.
+// Partition is a partition as the Metadata response describes it.
 type Partition struct {
 	Index, Leader int32 // Leader is negative if there is none
 	Replicas, ISR []int32
-	// Lost, Adding and Refuses are as in survey.Partition.
-	Lost, Adding []int32
-	Refuses      bool
+	// Adding are the replicas that a reassignment adds.
+	Adding []int32
 }
 
 // Quorum is the metadata quorum.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -17,9 +16,8 @@ const shownMax = 5
 
 type overview struct {
 	ClusterID    string        `json:"cluster_id"`
-	Status       health.Status `json:"status"`
+	Status       survey.Status `json:"status"`
 	Findings     []finding     `json:"findings"`
-	Unchecked    []string      `json:"unchecked"`
 	Limited      bool          `json:"limited"`
 	HiddenTopics int           `json:"hidden_topics"`
 	Controller   *int32        `json:"controller"`
@@ -58,20 +56,13 @@ type event struct {
 }
 
 func getOverview(ctx context.Context, c endpoint.Call) (*overview, error) {
-	q := survey.Question()
-	q.Logs, q.Moving, q.Changes = true, true, shownMax
-	v, err := fetchView(ctx, c, q)
+	v, err := fetchView(ctx, c, nodeinfo.Question{Machine: true, Logs: true, Moving: true, Store: true, Changes: shownMax})
 	if err != nil {
 		return nil, err
 	}
-	o := v.overview()
-	s := v.state(o.Nodes)
-	v.askController(ctx, c, s)
-	v.judge(o, s)
-	return o, nil
+	return v.overview(), nil
 }
 
-// overview returns the overview without the verdict.
 func (v *view) overview() *overview {
 	l := v.described.Layout
 	o := &overview{
@@ -86,6 +77,7 @@ func (v *view) overview() *overview {
 	if l.Quorum != nil && l.Quorum.Leader >= 0 {
 		o.Controller = &l.Quorum.Leader
 	}
+	o.Status, o.Findings = checkHealth(o, v.described)
 	return o
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -14,7 +13,7 @@ import (
 // info is the output of "chronik cluster info".
 type info struct {
 	ID           string           `json:"cluster_id"`
-	Health       health.Status    `json:"health"`
+	Health       survey.Status    `json:"health"`
 	QuorumLeader int32            `json:"quorum_leader"`
 	Topics       int              `json:"topics"`
 	Partitions   int              `json:"partitions"`
@@ -35,11 +34,10 @@ func infoCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			s.Inspect(cmd.Context(), c, env.Timeout())
 			s.AddCordons(cmd.Context(), c, env.Timeout())
 			i := info{
-				ID: s.ID, Health: health.Examine(s).Status, QuorumLeader: s.Leader, Partitions: len(s.Partitions), Features: s.Features,
-				Nodes: s.Nodes, Store: s.Store(),
+				ID: s.ID, Health: s.Health().Status, QuorumLeader: s.Leader, Partitions: len(s.Partitions), Features: s.Features,
+				Nodes: s.Nodes, Store: s.AskStore(cmd.Context(), c, env.Timeout()),
 				Topics:      len(s.Names(func(p *survey.Partition) bool { return p.Name.Partition == 0 })),
 				Reassigning: len(s.Names(func(p *survey.Partition) bool { return p.Moving })),
 			}
