@@ -1,5 +1,6 @@
 # Alerts for chronik. They work with every value of /metrics?names=.
 # The nodes of a cluster are those with the same labels job and namespace.
+# Each finding that makes "chronik cluster health" fail has a rule here.
 # critical: clients are refused, or records are at risk. warning: it can wait until working hours.
 # A node that has ended exports nothing, so the rules about that look back. A counter may have counted before its first
 # scrape, so the rules with increase() also take its value in a node's first 15 minutes.
@@ -41,7 +42,31 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'There is no active controller.'
-          description: 'Restart a majority of the voters.'
+          description: 'Start the voters that are down, or repair the network between them.'
+
+      - alert: ChronikVoterUnheard
+        expr: >
+          chronik_raft_voter_silent_seconds > 10
+          and on (job, instance) kafka_controller_kafkacontroller_activecontrollercount == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The leader of the metadata quorum does not hear from voter {{ $labels.voter }}.'
+          description: 'Start that node, or repair the network.'
+
+      # An even number of voters, while another node could vote: one has been demoted, or a change was left half done.
+      - alert: ChronikVoterMissing
+        expr: >
+          group by (job, namespace) (
+            kafka_server_raft_metrics_number_of_voters % 2 == 0
+            and on (job, instance) kafka_server_raft_metrics_number_of_observers > 0
+            and on (job, instance) kafka_controller_kafkacontroller_activecontrollercount == 1
+            and on (job, instance) chronik_build_info)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A voter of the metadata quorum is missing.'
+          description: 'Run "chronik cluster health" for the command that adds one.'
 
       - alert: ChronikNodeFenced
         expr: max by (job, namespace) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
@@ -57,7 +82,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Partitions are offline: they have no leader.'
-          description: 'Restart the nodes in their ISR.'
+          description: 'Run "chronik cluster health", and start the nodes that it names.'
 
       - alert: ChronikUnderMinInsync
         expr: kafka_server_replicamanager_underminisrpartitioncount > 0
@@ -65,7 +90,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} refuses producers with acks=all.'
-          description: 'An ISR is below min.insync.replicas. Restart or fix the followers.'
+          description: 'An ISR is below min.insync.replicas. Run "chronik cluster health", and stop no other node.'
 
       - alert: ChronikUnderReplicated
         expr: kafka_server_replicamanager_underreplicatedpartitions > 0
@@ -74,6 +99,15 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} leads under-replicated partitions.'
           description: 'Run "chronik cluster health".'
+
+      # Such a replica stays in the ISR, so ChronikUnderReplicated does not see it.
+      - alert: ChronikReplicaLost
+        expr: max by (job, namespace) (chronik_cluster_lost_replicas) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Replicas may have lost records, and have not caught up.'
+          description: 'Run "chronik cluster health". Stop no other node until they have.'
 
       - alert: ChronikReplicaStalled
         expr: chronik_replication_stalled_replicas > 0
@@ -99,28 +133,51 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} cannot open the log of a partition.'
-          description: 'Its page /debug/partitions says why.'
+          description: 'Run "chronik cluster health". Leave the directory of the partition in place.'
+
+      - alert: ChronikReplicaDamaged
+        expr: chronik_storage_alarms{kind="damaged_replica"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has a damaged replica that has not been replaced.'
+          description: 'Run "chronik cluster health" for the remedy. Leave its files in place.'
+
+      - alert: ChronikLeaderLacksRecords
+        expr: chronik_storage_alarms{kind="committed_records_kept"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has committed records that their leader lacks.'
+          description: 'Run "chronik cluster health" for the remedy. Leave the files of this node in place.'
+
+      - alert: ChronikDiskSlowNodeYields
+        expr: chronik_storage_alarms{kind="slow_disk"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} gives up its leaders, because its disk is slow or hangs.'
+          description: 'Check the disk. The leaders come back by themselves once it has recovered.'
 
       - alert: ChronikDiskFailed
         expr: max_over_time(kafka_log_logmanager_offlinelogdirectorycount[1h]) > 0
         labels: {severity: critical}
         annotations:
           summary: 'A write or fsync has failed on {{ $labels.instance }}.'
-          description: 'Check the disk, then restart or replace the node.'
+          description: 'Check the disk, and start the node again with its data. Replace it only if the disk is gone for good.'
 
       - alert: ChronikDiskHangs
         expr: chronik_group_commit_stalled_seconds > 30
         labels: {severity: critical}
         annotations:
           summary: 'An fsync does not return on {{ $labels.instance }}.'
-          description: 'Check the disk. Stop the node, so that others take over.'
+          description: 'Check the disk. Other nodes take over the partitions that they have in sync.'
 
       - alert: ChronikDiskFull
         expr: chronik_log_dir_full > 0
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} refuses producers for lack of space in {{ $labels.dir }}.'
-          description: 'Add space, or lower retention.bytes or retention.ms.'
+          description: 'Add space. Lowering retention.bytes or retention.ms helps too, but deletes records.'
 
       - alert: ChronikDiskLow
         expr: >
@@ -130,7 +187,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Less than 10% of {{ $labels.dir }} is free on {{ $labels.instance }}.'
-          description: 'Add space, or lower retention.bytes or retention.ms.'
+          description: 'Add space. Lowering retention.bytes or retention.ms helps too, but deletes records.'
 
       - alert: ChronikDiskSlow
         expr: rate(chronik_group_commit_duration_seconds_sum[5m]) / rate(chronik_group_commit_duration_seconds_count[5m]) > 0.1

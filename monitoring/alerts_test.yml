@@ -66,7 +66,7 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, job: j}
-            exp_annotations: {summary: 'There is no active controller.', description: 'Restart a majority of the voters.'}
+            exp_annotations: {summary: 'There is no active controller.', description: 'Start the voters that are down, or repair the network between them.'}
 
   - interval: 1m
     input_series:
@@ -89,7 +89,7 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, job: j}
-            exp_annotations: {summary: 'Partitions are offline: they have no leader.', description: 'Restart the nodes in their ISR.'}
+            exp_annotations: {summary: 'Partitions are offline: they have no leader.', description: 'Run "chronik cluster health", and start the nodes that it names.'}
 
   - interval: 1m
     input_series:
@@ -100,7 +100,7 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, job: j, instance: a}
-            exp_annotations: {summary: 'a refuses producers with acks=all.', description: 'An ISR is below min.insync.replicas. Restart or fix the followers.'}
+            exp_annotations: {summary: 'a refuses producers with acks=all.', description: 'An ISR is below min.insync.replicas. Run "chronik cluster health", and stop no other node.'}
 
   - interval: 1m
     input_series:
@@ -146,7 +146,7 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: warning, job: j, instance: a}
-            exp_annotations: {summary: 'a cannot open the log of a partition.', description: 'Its page /debug/partitions says why.'}
+            exp_annotations: {summary: 'a cannot open the log of a partition.', description: 'Run "chronik cluster health". Leave the directory of the partition in place.'}
 
   - interval: 1m
     input_series:
@@ -157,7 +157,7 @@ tests:
         eval_time: 60m
         exp_alerts:
           - exp_labels: {severity: critical, job: j, instance: a}
-            exp_annotations: {summary: 'A write or fsync has failed on a.', description: 'Check the disk, then restart or replace the node.'}
+            exp_annotations: {summary: 'A write or fsync has failed on a.', description: 'Check the disk, and start the node again with its data. Replace it only if the disk is gone for good.'}
 
   - interval: 1m
     input_series:
@@ -168,7 +168,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, job: j, instance: a, dir: /d}
-            exp_annotations: {summary: 'a refuses producers for lack of space in /d.', description: 'Add space, or lower retention.bytes or retention.ms.'}
+            exp_annotations: {summary: 'a refuses producers for lack of space in /d.', description: 'Add space. Lowering retention.bytes or retention.ms helps too, but deletes records.'}
 
   - interval: 1m
     input_series:
@@ -180,7 +180,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, job: j, instance: a, dir: /d}
-            exp_annotations: {summary: 'Less than 10% of /d is free on a.', description: 'Add space, or lower retention.bytes or retention.ms.'}
+            exp_annotations: {summary: 'Less than 10% of /d is free on a.', description: 'Add space. Lowering retention.bytes or retention.ms helps too, but deletes records.'}
 
   - interval: 1m
     input_series:
@@ -313,7 +313,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, job: j, instance: a}
-            exp_annotations: {summary: 'An fsync does not return on a.', description: 'Check the disk. Stop the node, so that others take over.'}
+            exp_annotations: {summary: 'An fsync does not return on a.', description: 'Check the disk. Other nodes take over the partitions that they have in sync.'}
 
   # The metadata has a disk of its own.
   - interval: 1m
@@ -327,7 +327,7 @@ tests:
           - exp_labels: {severity: warning, job: j, instance: a, dir: the data directory}
             exp_annotations:
               summary: 'Less than 10% of the data directory is free on a.'
-              description: 'Add space, or lower retention.bytes or retention.ms.'
+              description: 'Add space. Lowering retention.bytes or retention.ms helps too, but deletes records.'
 
   - interval: 1m
     input_series:
@@ -529,3 +529,88 @@ tests:
             exp_annotations:
               summary: 'Somebody has written to the source of mirror m since its promotion. Those records are not copied.'
               description: 'Run "chronik mirror status m", and move the producer.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_raft_voter_silent_seconds{job="j", instance="a", voter="3"}', values: 0x9 60x50}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="j", instance="a"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: ChronikVoterUnheard, eval_time: 14m}
+      - alertname: ChronikVoterUnheard
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a, voter: '3'}
+            exp_annotations:
+              summary: 'The leader of the metadata quorum does not hear from voter 3.'
+              description: 'Start that node, or repair the network.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_raft_metrics_number_of_voters{job="j", instance="a"}', values: 3x9 2x50}
+      - {series: 'kafka_server_raft_metrics_number_of_observers{job="j", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="j", instance="a"}', values: 1x60}
+      - {series: 'chronik_build_info{job="j", instance="a"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: ChronikVoterMissing, eval_time: 24m}
+      - alertname: ChronikVoterMissing
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j}
+            exp_annotations:
+              summary: 'A voter of the metadata quorum is missing.'
+              description: 'Run "chronik cluster health" for the command that adds one.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_cluster_lost_replicas{job="j", instance="a"}', values: 0x9 2x50}
+    alert_rule_test:
+      - {alertname: ChronikReplicaLost, eval_time: 14m}
+      - alertname: ChronikReplicaLost
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j}
+            exp_annotations:
+              summary: 'Replicas may have lost records, and have not caught up.'
+              description: 'Run "chronik cluster health". Stop no other node until they have.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_storage_alarms{job="j", instance="a", kind="damaged_replica"}', values: 0x9 1x50}
+      - {series: 'chronik_storage_alarms{job="j", instance="a", kind="damaged_copy_kept"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: ChronikReplicaDamaged, eval_time: 10m}
+      - alertname: ChronikReplicaDamaged
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a, kind: damaged_replica}
+            exp_annotations:
+              summary: 'a has a damaged replica that has not been replaced.'
+              description: 'Run "chronik cluster health" for the remedy. Leave its files in place.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_storage_alarms{job="j", instance="a", kind="committed_records_kept"}', values: 0x9 1x50}
+      - {series: 'chronik_storage_alarms{job="j", instance="a", kind="damaged_copy_kept"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: ChronikLeaderLacksRecords, eval_time: 9m}
+      - alertname: ChronikLeaderLacksRecords
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a, kind: committed_records_kept}
+            exp_annotations:
+              summary: 'a has committed records that their leader lacks.'
+              description: 'Run "chronik cluster health" for the remedy. Leave the files of this node in place.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_storage_alarms{job="j", instance="a", kind="slow_disk"}', values: 0x9 1x50}
+      - {series: 'chronik_storage_alarms{job="j", instance="a", kind="damaged_copy_kept"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: ChronikDiskSlowNodeYields, eval_time: 10m}
+      - alertname: ChronikDiskSlowNodeYields
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a, kind: slow_disk}
+            exp_annotations:
+              summary: 'a gives up its leaders, because its disk is slow or hangs.'
+              description: 'Check the disk. The leaders come back by themselves once it has recovered.'

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
@@ -134,7 +134,7 @@ func TestOpenNamesALostQuorum(t *testing.T) {
 	})
 	_, err := client.Open(brokertest.Context(t), client.Options{Servers: []string{isolated}})
 	if lost, ok := errors.AsType[*client.NoQuorumError](err); !ok || lost.Node != 7 ||
-		survey.UnknownHealth(err).Status != survey.Unavailable {
+		health.Unreached(err).Status != health.Unavailable {
 		t.Errorf("got %v", err)
 	}
 }

@@ -18,11 +18,11 @@ func clusterChecks(s *suiteRun) {
 	s.check("features: describe, and upgrade to what it is", func(c *check) {
 		out := c.kafka("features", "describe")
 		c.Matches(out, `^Feature: metadata\.version\s+SupportedMinVersion: \d\.\d-IV\d\s+SupportedMaxVersion: `+
-			`4\.4-IV1\s+FinalizedVersionLevel: 4\.4-IV1\s+Epoch: [1-9]\d*`,
+			`4\.4-IV2\s+FinalizedVersionLevel: 4\.4-IV2\s+Epoch: [1-9]\d*`,
 			`^Feature: transaction\.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 2\s+FinalizedVersionLevel: 2\s`)
-		c.Matches(c.kafka("features", "upgrade", "--feature", "metadata.version=32"), `^metadata\.version was upgraded to 32\.$`)
-		c.Matches(c.kafkaFails("features", "upgrade", "--feature", "metadata.version=33"),
-			`^Could not upgrade metadata\.version to 33\. .*Invalid update version 33 for feature metadata\.version\.`)
+		c.Matches(c.kafka("features", "upgrade", "--feature", "metadata.version=33"), `^metadata\.version was upgraded to 33\.$`)
+		c.Matches(c.kafkaFails("features", "upgrade", "--feature", "metadata.version=34"),
+			`^Could not upgrade metadata\.version to 34\. .*Invalid update version 34 for feature metadata\.version\.`)
 	})
 	s.check("metadata-quorum describe --status", func(c *check) {
 		out := c.kafka("metadata-quorum", "describe", "--status")

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,9 +21,11 @@ import (
 )
 
 // levelNow is the newest level of metadata.version, and nameNow what Kafka's tools call it.
-// nameFirst is that of the oldest. With levelTransactions came the new groups and ACLs too.
+// nameFirst is that of the oldest. With levelTransactions came the new groups and ACLs too,
+// and with levelBuckets mirrors, schemas and the journal.
 const (
-	levelNow, nameNow                   = "32", "4.4-IV1"
+	levelNow, nameNow                   = "33", "4.4-IV2"
+	levelBuckets, nameBuckets           = "32", "4.4-IV1"
 	levelTransactions, nameTransactions = "31", "4.4-IV0"
 	nameFirst                           = "4.2-IV1"
 )
@@ -37,6 +40,8 @@ type upgrade struct {
 	old    string       // the build of that release
 	now    string       // this build
 	runs   map[int]bool // the nodes that run it
+	flags  []string     // of both builds
+	bucket string       // its URL; empty if the release has no tiered storage
 	load   *steady.Load
 	loaded string // the topic that it produces to
 	step   int
@@ -62,8 +67,19 @@ func upgradeFrom(s *suiteRun, from release, server string) {
 	before.options.server = server
 	old := *s
 	old.broker = &before
-	old.onOwnNodes(func(int) []string { return fastCleaner() }, func(own *ownCluster) {
-		u := &upgrade{ownCluster: own, from: from, old: server, now: s.broker.options.server, runs: make(map[int]bool)}
+	u := &upgrade{from: from, old: server, now: s.broker.options.server, runs: make(map[int]bool), flags: fastCleaner()}
+	if from.hasBuckets() {
+		dir, err := os.MkdirTemp("", "chronik-bucket-")
+		if err != nil {
+			s.check("make a bucket", func(c *check) { c.NoError(err) })
+			return
+		}
+		defer os.RemoveAll(dir)
+		u.bucket = "file://" + dir
+		u.flags = append(u.flags, bucketFlags(u.bucket)...)
+	}
+	old.onOwnNodes(func(int) []string { return u.flags }, func(own *ownCluster) {
+		u.ownCluster = own
 		own.check("release "+from.release+": produce all the time, with acks=all", u.begins)
 		if u.load == nil {
 			return
@@ -76,13 +92,18 @@ func upgradeFrom(s *suiteRun, from release, server string) {
 			}
 			defer u.data.close()
 		}
+		if from.hasBuckets() {
+			own.check("this build restores a cluster from the old release's bucket", u.data.restoresBucket)
+		}
 		own.check("a new node among old ones, of which one is the active controller", u.underAnOldController)
 		if from.goesBack {
 			own.check("a new node takes an old controller's snapshot", u.snapshotOfOld)
 			own.check("a new node is the active controller of old ones", u.overOldNodes)
 			own.check("an old node takes a new controller's snapshot", u.snapshotOfNew)
 			own.check("all nodes are new, at the version before", u.allNew)
-			own.check("schemas are refused until the version is raised", u.refusesSchemas)
+			if !from.hasBuckets() {
+				own.check("schemas are refused until the version is raised", u.refusesSchemas)
+			}
 			own.check("roll back, node by node", u.rollsBack)
 			u.withOldGroup(u.completes)
 		} else {
@@ -96,12 +117,14 @@ func upgradeFrom(s *suiteRun, from release, server string) {
 
 // completes upgrades the nodes that are old, and raises the version.
 func (u *upgrade) completes() {
-	if u.data != nil {
+	if u.from.getsStuck {
 		u.check("old replicas are stuck behind a start inside a batch", u.data.getsStuck)
 	}
 	u.check("all nodes are new, and nobody has raised the version", u.allNew)
-	if u.data != nil {
+	if u.from.getsStuck {
 		u.check("the stuck replicas have recovered", u.data.recovers)
+	}
+	if u.data != nil {
 		u.check("a topic that the old release has deleted comes back", func(c *check) { u.data.undeletes(c, undeletedEarly) })
 		u.check("the old chronik's backup is restored by the new", u.data.restores)
 	} else {
@@ -116,6 +139,9 @@ func (u *upgrade) completes() {
 	u.check("features upgrade: metadata.version", u.raises)
 	if u.data != nil {
 		u.check("another deleted topic comes back after it", func(c *check) { u.data.undeletes(c, undeletedLate) })
+	}
+	if u.from.hasBuckets() {
+		u.check("the mirror that the old release has begun is promoted", u.data.promotes)
 	}
 	if u.from.goesBack {
 		u.check("users and quotas are kept, and ACLs enforced", u.keepsSecurity)
@@ -145,11 +171,11 @@ func fastCleaner() []string { return []string{"-o", "log.cleaner.backoff.ms=200"
 func (u *upgrade) selectBuild(n *cluster.Node, now bool) {
 	if now {
 		n.Use(u.now)
-		n.Configure(append(fastCleaner(), "-o", "authorizer.class.name="+standardAuthorizer, "-o",
+		n.Configure(append(slices.Clone(u.flags), "-o", "authorizer.class.name="+standardAuthorizer, "-o",
 			"allow.everyone.if.no.acl.found=true")...)
 	} else {
 		n.Use(u.old)
-		n.Configure(fastCleaner()...)
+		n.Configure(u.flags...)
 	}
 }
 
@@ -291,7 +317,7 @@ func (u *upgrade) overOldNodes(c *check) {
 	active := u.controller(c)
 	c.Equal("it runs this build", u.runs[active], true)
 	u.exercise(c)
-	u.refusesToRaise(c, active, kerr.InvalidUpdateVersion, "start a build of release 0.4 or later there.")
+	u.refusesToRaise(c, active, kerr.InvalidUpdateVersion, "start a build of release 0.5 or later there.")
 }
 
 // described returns the output of kafka-features describe from a new node.
@@ -317,7 +343,7 @@ func (u *upgrade) isAt(c *check, level string) {
 	for feature, most := range map[string]string{"transaction.version": "2", "group.version": "1", "share.version": "2",
 		"streams.version": "1"} {
 		at := "0"
-		if level == nameTransactions || level == nameNow {
+		if level >= nameTransactions {
 			at = most
 		}
 		c.Matches(out, line(feature, "0", most, at))
@@ -333,10 +359,10 @@ func (u *upgrade) allNew(c *check) {
 	}
 	u.isAt(c, u.from.levelName)
 	u.exercise(c)
-	u.usesJournals(c, false)
+	u.usesJournals(c, u.from.hasBuckets())
 }
 
-// usesJournals checks whether the nodes have written a journal, which an earlier release would not replay after a crash.
+// usesJournals checks whether the nodes have written a journal, which a release before 0.4 would not replay after a crash.
 func (u *upgrade) usesJournals(c *check, want bool) {
 	for _, n := range u.Nodes {
 		c.Equal(fmt.Sprintf("node %d has a journal", n.ID), install.Exists(filepath.Join(n.DataDir, ".journal")), want)

@@ -34,6 +34,9 @@ type upgradeData struct {
 	*upgrade
 	plain, transactor, pending *kgo.Client
 	admin                      *kadm.Client
+	// other is the cluster at the other end of the mirrors, or nil if the release has none.
+	other   *cluster.Cluster
+	atOther *kgo.Client
 
 	round int
 	keys  map[string]string // what compactedTopic has
@@ -58,6 +61,11 @@ func (u *upgrade) beginsData(c *check) {
 		d.chronik(c, d.old, "topic", "delete", topic, "--yes")
 	}
 	c.kafka("configs", "--alter", "--group", queueTopic, "--add-config", "share.auto.offset.reset=earliest")
+	if d.from.hasBuckets() {
+		d.beginsBucket(c)
+		d.beginsMirrors(c)
+		d.beginsSchemas(c)
+	}
 	d.nextRound(c)
 	d.nextRound(c)
 	c.eventually(func() error {
@@ -73,6 +81,7 @@ func (d *upgradeData) close() {
 	for _, client := range []*kgo.Client{d.plain, d.transactor, d.pending} {
 		client.Close()
 	}
+	d.closeMirrors()
 }
 
 func (d *upgradeData) client(c *check, more ...kgo.Opt) *kgo.Client {
@@ -87,6 +96,9 @@ func (d *upgradeData) chronik(c *check, server string, args ...string) {
 	c.Exec(line{Args: slices.Concat([]string{filepath.Join(filepath.Dir(server), "chronik"), "--brokers", d.Bootstrap()}, args)})
 }
 
+// operators returns the build whose chronik command is used in this round. Old and new take turns.
+func (d *upgradeData) operators() string { return []string{d.now, d.old}[d.round%2] }
+
 func (d *upgradeData) create(c *check, topic string, replicas int16, settings ...string) {
 	configs := map[string]*string{}
 	for _, setting := range settings {
@@ -100,6 +112,11 @@ func (d *upgradeData) create(c *check, topic string, replicas int16, settings ..
 
 // write sends records as one batch.
 func (d *upgradeData) write(c *check, by *kgo.Client, records ...*kgo.Record) {
+	c.NoError(d.send(c, by, records...))
+}
+
+// send is write for a batch that may be refused.
+func (d *upgradeData) send(c *check, by *kgo.Client, records ...*kgo.Record) error {
 	ctx, cancel := context.WithTimeout(c.Ctx, answerLimit)
 	defer cancel()
 	var first kgo.FirstErrPromise
@@ -107,7 +124,7 @@ func (d *upgradeData) write(c *check, by *kgo.Client, records ...*kgo.Record) {
 		by.Produce(ctx, r, first.Promise())
 	}
 	c.NoError(by.Flush(ctx))
-	c.NoError(first.Err())
+	return first.Err()
 }
 
 // writeBatch writes a topic's nth batch, from 0, whose values count the topic's records from 0.
@@ -200,6 +217,11 @@ func (d *upgradeData) nextRound(c *check) {
 	c.NoError(d.pending.BeginTransaction())
 	d.writeBatch(c, d.pending, pendingTopic, d.round-1)
 	d.shares(c)
+	if d.from.hasBuckets() {
+		d.extendsBucket(c)
+		d.extendsMirrors(c)
+		d.extendsSchemas(c)
+	}
 }
 
 // changesKeys overwrites a common key, writes a key for this round, and deletes an earlier round's key. An aborted

@@ -19,6 +19,8 @@ type release struct {
 	tag, commit string
 	// goesBack: the upgrade is taken back once, before it is completed.
 	goesBack bool
+	// getsStuck: it cannot fill a new replica of a log whose start is inside a batch.
+	getsStuck bool
 	// level is the newest of metadata.version that it knows, and levelName what Kafka's tools
 	// call it.
 	level, levelName string
@@ -45,10 +47,16 @@ func earlierReleases() []release {
 			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 30 (4.3-IV0): start release later than this one or later",
 		},
 		{
-			release: "0.3", goesBack: true, tag: "v0.3.0", commit: "8b33c1eeb8f67534fa0b70cad904278e4e9dbb1c",
+			release: "0.3", goesBack: true, getsStuck: true, tag: "v0.3.0", commit: "8b33c1eeb8f67534fa0b70cad904278e4e9dbb1c",
 			level: levelTransactions, levelName: nameTransactions,
 			raiseCode: kerr.InvalidUpdateVersion, raiseText: "The controller knows metadata.version 29 (4.2-IV1) to 31 (4.4-IV0).",
 			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 31 (4.4-IV0): start release later than this one or later",
+		},
+		{
+			release: "0.4", goesBack: true, tag: "v0.4.0", commit: "7fb8b7be1b191730d30bac82440efc7705fb2c05",
+			level: levelBuckets, levelName: nameBuckets,
+			raiseCode: kerr.InvalidUpdateVersion, raiseText: "The controller knows metadata.version 29 (4.2-IV1) to 32 (4.4-IV1).",
+			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 32 (4.4-IV1): start release later than this one or later",
 		},
 	}
 }
@@ -56,6 +64,9 @@ func earlierReleases() []release {
 // hasTransactions reports whether the release has transactions, and with them the new group types, ACLs, soft-deleted
 // topics and the chronik command.
 func (e release) hasTransactions() bool { return e.level >= levelTransactions }
+
+// hasBuckets reports whether the release has tiered storage, and with it mirrors, schemas and the journal.
+func (e release) hasBuckets() bool { return e.level >= levelBuckets }
 
 // installPrevious builds the earlier releases from the git history, if there is one.
 func installPrevious(ctx context.Context, t *tools) error {

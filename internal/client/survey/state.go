@@ -1,7 +1,7 @@
-// Package survey fetches a cluster's nodes, voters and partitions, and evaluates its health.
+// Package survey fetches a cluster's nodes, voters, partitions, object store and mirrors. Package health judges them.
 //
-// Only Take, AddCordons and AskStore send requests. A State is plain data in a fixed order, so that decisions based on it can be
-// tested without a cluster.
+// Only the functions that take a context send requests. A State is plain data in a fixed order, so that decisions based on
+// it can be tested without a cluster.
 package survey
 
 import (
@@ -10,7 +10,9 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // The states of a node.
@@ -32,8 +34,19 @@ type State struct {
 	// Leader is the leader of the metadata quorum, or -1 if there is none or QuorumErr is set.
 	Leader    int32
 	QuorumErr error
+	// Lost is set if the node that was asked has been without a quorum for longer than an election.
+	Lost *client.NoQuorumError
 	// Features has the finalized feature levels.
 	Features map[string]int16
+	// Chronik is set unless the cluster is Kafka, or a release before 0.4.
+	Chronik bool
+	// Hidden counts the topics that the client may not describe, if it may describe the cluster.
+	Hidden     int
+	Mirrors    []mirrorjob.MirrorStatus
+	MirrorsErr error
+	// TrustFencing says that an Unreachable node still serves its partitions while a controller could fence it. That is for
+	// those whose way to the nodes is not that of the clients, or who report a node's address by themselves.
+	TrustFencing bool
 }
 
 // Node is a broker, a member of the quorum, or both.
@@ -51,6 +64,10 @@ type Node struct {
 	Cordoned bool `json:"cordoned"`
 	// VersionMax is the highest metadata.version that it supports; 0 if it has not said.
 	VersionMax int16 `json:"metadata_version_max"`
+	// Unheard is set for a voter from which the quorum's leader has not heard for SilenceMax.
+	Unheard bool `json:"-"`
+	// Report is its answer to Question, or nil.
+	Report *nodeinfo.Report `json:"-"`
 }
 
 // Votes reports whether the node is a voter of the metadata quorum.
@@ -64,6 +81,8 @@ type Partition struct {
 	Name          model.TopicPartition
 	Leader        int32 // -1: none
 	Replicas, ISR []int32
+	// Lost are the members of the ISR that may lack records. ISR leaves them out.
+	Lost []int32
 	// Moving is set during a reassignment, and Adding lists the replicas that it adds.
 	Moving bool
 	Adding []int32
@@ -71,6 +90,8 @@ type Partition struct {
 	Stalled []int32
 	// MinISR is min.insync.replicas; 0 if it is not known.
 	MinISR int
+	// Refuses is set if a node has said that the partition refuses acks=all. It does so even if it withholds MinISR.
+	Refuses bool
 }
 
 // Node finds a node. One that the cluster does not know has an empty State.

@@ -1,13 +1,10 @@
 package survey
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
@@ -60,33 +57,6 @@ const (
 	PointOld     StoreProblemKind = "restore-point-old"
 	SweepFails   StoreProblemKind = "sweep-fails"
 )
-
-// Detail returns What with the time and the error.
-func (p StoreProblem) Detail() string {
-	text := p.What
-	if p.Since > 0 {
-		text += ", since " + time.UnixMilli(p.Since).Format(time.RFC3339)
-	}
-	if p.Error != "" {
-		text += ": " + p.Error
-	}
-	return text
-}
-
-// AskStore asks the nodes that are up about the object store. It returns nil if the cluster has none, or the client lacks
-// DESCRIBE on the cluster.
-func (s *State) AskStore(ctx context.Context, c *client.Cluster, timeout time.Duration) *Store {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	up := s.IDs(Node.Serves)
-	reports := make([]*nodeinfo.Report, len(up))
-	var asking sync.WaitGroup
-	for i, id := range up {
-		asking.Go(func() { reports[i] = nodeinfo.Question{Store: true}.Report(ctx, c.Broker(id)) })
-	}
-	asking.Wait()
-	return StoreOf(reports)
-}
 
 // StoreOf sums up the answers to Question.Store, and skips those that are nil. It returns nil if no node has a store, and
 // no partition needs one.

@@ -15,12 +15,12 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/release"
 )
 
-// silenceMax is how many milliseconds a controller-only node may go without fetching and still count as up.
-const silenceMax = 10_000
+// SilenceMax is for how long a member of the quorum may go without fetching. That is many missed heartbeats, in chronik and
+// in Kafka.
+const SilenceMax = 10 * time.Second
 
 // Take fetches the cluster's state. timeout bounds each step. Its goroutines end before it returns.
 func Take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State, error) {
@@ -54,15 +54,18 @@ func take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State
 			return nil, fmt.Errorf("ask node %d for the metadata: %w", up[0], err)
 		}
 	}
-	s.addPartitions(metadata.Topics)
-	s.addStalls(ctx, c, timeout)
+	short, err := s.askShortfalls(ctx, c.Broker(up[0]), timeout)
+	if err != nil {
+		return nil, fmt.Errorf("ask node %d for lost replicas: %w", up[0], err)
+	}
+	s.addPartitions(metadata.Topics, short)
 	s.addFenced(ctx, c.Broker(up[0]))
 	asking, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var q *client.Quorum
 	q, s.QuorumErr = client.QuorumAt(asking, c.Broker(up[0]))
 	if s.QuorumErr == nil {
-		s.addQuorum(q)
+		s.AddQuorum(q)
 	}
 	// This request goes to the node that the metadata names as the controller, which might be one that is down.
 	if s.HasQuorum() && allAnswer {
@@ -131,11 +134,30 @@ func (s *State) probeNodes(ctx context.Context, c *client.Cluster, timeout time.
 	}
 }
 
-func (s *State) addPartitions(topics []kmsg.MetadataResponseTopic) {
+// askShortfalls returns nil for Kafka, which lacks the request before 2.8, and has no metadata.version then either.
+func (s *State) askShortfalls(ctx context.Context, node kmsg.Requestor, timeout time.Duration) (*Shortfalls, error) {
+	if s.Features[MetadataVersion] == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	short, err := AskShortfalls(ctx, node)
+	if short != nil {
+		s.Chronik, s.Hidden = true, short.Hidden
+	}
+	return short, err
+}
+
+func (s *State) addPartitions(topics []kmsg.MetadataResponseTopic, short *Shortfalls) {
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			name := model.TopicPartition{Topic: text(t.Topic), Partition: model.Partition(p.Partition)}
-			s.Partitions = append(s.Partitions, Partition{Name: name, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR})
+			p := Partition{Name: name, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
+			if own := short.Of(name.Topic, int32(name.Partition)); own != nil {
+				p.Leader, p.Replicas, p.ISR, p.Lost = own.Leader, own.Replicas, own.ISR, own.Lost
+				p.Adding, p.Refuses = own.Adding, own.UnderMinISR
+			}
+			s.Partitions = append(s.Partitions, p)
 			for _, id := range p.Replicas {
 				n := s.add(id)
 				n.Replicas++
@@ -153,27 +175,6 @@ func (s *State) addPartitions(topics []kmsg.MetadataResponseTopic) {
 	})
 }
 
-// addStalls asks the leaders of under-replicated partitions for stalled replicas, so a healthy cluster is not asked at
-// all. If a leader does not answer, its replicas are only known to be out of sync.
-func (s *State) addStalls(ctx context.Context, c *client.Cluster, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	short, asked := make(map[model.TopicPartition]*Partition), make(map[int32]bool)
-	for i := range s.Partitions {
-		if p := &s.Partitions[i]; len(p.ISR) < len(p.Replicas) {
-			short[p.Name], asked[p.Leader] = p, true
-		}
-	}
-	for _, leader := range s.IDs(func(n Node) bool { return n.Serves() && asked[n.ID] }) {
-		stalls, _ := nodeinfo.Stalls(ctx, c.Broker(leader))
-		for _, stall := range stalls {
-			if p := short[model.TopicPartition{Topic: stall.Topic, Partition: model.Partition(stall.Partition)}]; p != nil {
-				p.Stalled = append(p.Stalled, stall.Node)
-			}
-		}
-	}
-}
-
 // addFenced adds the fenced brokers. Kafka before 4.0 does not report them; there they are known only through their replicas.
 func (s *State) addFenced(ctx context.Context, node kmsg.Requestor) {
 	ask := kmsg.NewPtrDescribeClusterRequest()
@@ -186,8 +187,9 @@ func (s *State) addFenced(ctx context.Context, node kmsg.Requestor) {
 	}
 }
 
-// addQuorum sets the nodes' roles, and marks controller-only nodes as up if they have fetched recently.
-func (s *State) addQuorum(q *client.Quorum) {
+// AddQuorum sets the nodes' roles, and which voters are unheard. It marks controller-only nodes as up if they have fetched
+// recently.
+func (s *State) AddQuorum(q *client.Quorum) {
 	s.Leader = q.LeaderID
 	for _, m := range client.Members(q) {
 		s.add(m.Node).Role = m.Role
@@ -197,9 +199,11 @@ func (s *State) addQuorum(q *client.Quorum) {
 		now = max(now, v.LastFetchTimestamp)
 	}
 	for _, v := range slices.Concat(q.CurrentVoters, q.Observers) {
-		if n := s.add(v.ReplicaID); n.Address == "" && n.Replicas == 0 && v.LogEndOffset >= 0 && now-v.LastFetchTimestamp < silenceMax {
+		n, heard := s.add(v.ReplicaID), now-v.LastFetchTimestamp < SilenceMax.Milliseconds()
+		if n.Address == "" && n.Replicas == 0 && v.LogEndOffset >= 0 && heard {
 			n.State = Up
 		}
+		n.Unheard = n.Role == client.RoleVoter && !heard
 	}
 }
 

@@ -11,6 +11,8 @@
 // then on package membership keeps the node in the cluster. AutoJoin, if enabled, replaces voters that have lost their
 // data (autojoin.go).
 //
+// A node that has its cluster's id, but damaged or outdated metadata, gets a copy from the leader (repair.go).
+//
 // # Founding by agreement
 //
 // The invariant (ADR 22): while one disk remains of a cluster that has served, no other cluster of the same voters

@@ -70,7 +70,10 @@ func (d *duplicateIDs) forget(node model.NodeID) {
 }
 
 // ConnectionLost reports that a node's connection has ended, so its process may be dead.
-func (n *Node) ConnectionLost(node model.NodeID) { n.duplicates.forget(node) }
+func (n *Node) ConnectionLost(node model.NodeID) {
+	n.duplicates.forget(node)
+	n.copies.Drop(node)
+}
 
 func (n *Node) ping(node model.NodeID) liveness {
 	for range pingAttempts {

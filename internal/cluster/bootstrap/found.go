@@ -33,7 +33,7 @@ func (n *Node) state() voterState {
 	voters := n.voters()
 	s := voterState{New: len(voters) == 0, Registration: n.o.Registration()}
 	switch {
-	case n.o.Adopted:
+	case n.o.Adopted, len(voters) == 0 && n.o.Dir.ClusterID() != "":
 		s.New = false // so that no empty cluster is founded in its place
 	case s.New && n.o.Agreement:
 		s.Voters = n.InitialVoters()
@@ -50,6 +50,8 @@ func (n *Node) found(ctx context.Context) {
 	for {
 		applied, voters := n.quorum.Applied(), n.voters()
 		switch {
+		case n.quorum.Withdrawn() != nil:
+			return
 		case len(voters) == 0 && n.o.Agreement && !n.o.Adopted:
 			states = n.tryToFound(ctx, states)
 		case len(voters) == 0, n.quorum.Leader() != model.NoNode, applied.Index != quorum.BeginningIndex || applied.ClusterID == "":

@@ -12,7 +12,10 @@ import (
 
 // Hello returns what this node says about itself in a handshake. A node that waits to join names no voters.
 func (n *Node) Hello() peer.Hello {
-	return peer.Hello{ClusterID: n.clusterID(), Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: n.voters()}
+	return peer.Hello{
+		ClusterID: n.clusterID(), Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: n.voters(),
+		Logged: n.logged(), Address: n.o.Registration().ClusterAddress,
+	}
 }
 
 // CheckPeer decides whether another node may talk to this one. It is peer.Options.CheckPeer.
@@ -25,7 +28,11 @@ func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
 	if n.o.AutoJoin {
 		v.demote = n.demoteLater
 	}
-	return v.check(h)
+	r := v.check(h)
+	if r == nil && n.quorum.Withdrawn() != nil {
+		n.learnAddress(h)
+	}
+	return r
 }
 
 // localView is what this node knows about its cluster from its own disk. It decides which nodes may connect, from
@@ -46,7 +53,8 @@ type localView struct {
 // majority since its start. Until then this node may be the one that is wrong.
 //
 // A node with our cluster id is, or was, a member. It is accepted: it may know newer members
-// than we do, and a removed member does no harm (quorum.Machine.ChangeMembers).
+// than we do, and a removed member does no harm (quorum.Machine.ChangeMembers). The exception is a node whose log is
+// older than one that it has had, until it has withdrawn from the quorum (rejectOutdated).
 //
 // A node without a cluster id is new, or has lost its data. A new node joins, or founds a cluster with the voters
 // that both nodes were given. A voter that has lost its data is rejected: it has forgotten its vote and the
@@ -74,7 +82,7 @@ func (v localView) check(h peer.Hello) *peer.Rejection {
 	case v.cluster == "" && len(v.voters) > 0 && len(h.Voters) > 0 && !slices.Equal(h.Voters, v.voters):
 		return reject("the nodes %v begin a cluster, and node %d was given %v: correct --node-id or --peers", v.voters, h.Node, h.Voters)
 	}
-	return nil
+	return rejectOutdated(h, before)
 }
 
 // rejectEmptyVoter rejects a voter that has lost its data. If the real voter still answers, the connecting node is

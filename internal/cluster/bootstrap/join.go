@@ -38,8 +38,8 @@ func (n *Node) join(ctx context.Context) {
 		}
 		wait = joinBackoff
 		// A node whose directory was emptied may know a leader that sends it nothing. It asks until a snapshot has
-		// arrived.
-		if n.quorum.Leader() != model.NoNode && len(n.voters()) > 0 {
+		// arrived. One that has withdrawn gets a copy first.
+		if n.quorum.Leader() != model.NoNode && len(n.voters()) > 0 || n.quorum.Withdrawn() != nil {
 			continue
 		}
 		for node := range n.Others() {

@@ -82,13 +82,19 @@ type Node struct {
 	network *peer.Network
 	joins   bool // the node had no metadata at its start, and does not bootstrap
 
-	// learned are the addresses from the last join response; the map is immutable. A joining node needs them: it
+	// learned are the addresses from the last join response, or from learnAddress; the map is immutable. A joining node needs them: it
 	// has to answer the leader before it gets the metadata with the leader's address.
 	learned    atomic.Pointer[map[model.NodeID]string]
 	blockers   atomic.Pointer[blockers] // of the last attempt to found a cluster by agreement
 	rejections rejections
 	duplicates duplicateIDs
 	emptied    chan *meta.Broker // capacity 1: a voter for AutoJoin to demote
+
+	ranBefore     bool   // an earlier run on this directory has applied its registration
+	loggedAtStart uint64 // Hello.Logged before the quorum ran
+	registered    atomic.Bool
+	copies        membership.Copies
+	cannotCopy    atomic.Pointer[[]model.NodeID] // the nodes that were too old to give a copy, when last asked
 }
 
 // Register founds or joins a cluster if necessary, and returns once member has registered the node. The network
@@ -102,7 +108,11 @@ func (n *Node) Register(ctx context.Context, member *membership.Member) error {
 	defer cancel()
 	go n.join(ctx)
 	go n.found(ctx)
-	return member.Register(ctx, n.o.Registration())
+	if err := member.Register(ctx, n.o.Registration()); err != nil {
+		return err
+	}
+	n.registered.Store(true)
+	return n.checkCaughtUp()
 }
 
 // MaybeCampaign starts an election if there is no leader and this node is the voter with the lowest id. It is

@@ -13,7 +13,6 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/platform/errno"
@@ -32,6 +31,9 @@ const (
 // IsStandalone reports whether a data directory belongs to a cluster whose only voter is node. It writes nothing.
 func IsStandalone(fsys vfs.FS, dir string, node model.NodeID) (bool, error) {
 	stored, err := quorum.InspectLog(fsys, dir)
+	if _, damaged := errors.AsType[*quorum.CorruptError](err); damaged {
+		return false, nil // if the node was not standalone, its peer has a copy
+	}
 	return err == nil && slices.Equal(stored.Voters, []model.NodeID{node}), err
 }
 
@@ -45,6 +47,9 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	n.learned.Store(new(map[model.NodeID]string))
 	n.blockers.Store(&blockers{disagreeing: model.NoNode, inCluster: model.NoNode})
 	empty, err := o.Dir.Empty()
+	if err == nil {
+		n.ranBefore, err = o.Dir.HasRegistered()
+	}
 	switch cluster := o.Dir.ClusterID(); {
 	case err != nil:
 		return nil, fmt.Errorf("look into %s: %w", o.Dir.Path, err)
@@ -53,9 +58,6 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	case cluster == "":
 		n.joins = !o.Bootstrap
 		return n, n.prepareDirectory(ctx, empty)
-	case empty:
-		return nil, fmt.Errorf("data directory %s belongs to cluster %s, but its %s is missing: restore that, or empty the directory "+
-			"and have the node join anew", o.Dir.Path, cluster, datadir.MetadataLog)
 	}
 	return n, nil
 }
@@ -159,7 +161,7 @@ func (n *Node) tryHandshake(ctx context.Context, network *peer.Network, node mod
 func (n *Node) Attach(q *quorum.Quorum, network *peer.Network) error {
 	n.quorum, n.network = q, network
 	o, voters := &n.o, n.voters()
-	n.joins = len(voters) == 0
+	n.joins, n.loggedAtStart = len(voters) == 0 && q.Withdrawn() == nil, n.logged()
 	standalone := slices.Equal(voters, []model.NodeID{o.Node}) && q.Applied().Brokers.Len() <= 1
 	switch {
 	case !n.joins && n.clusterID() == "" && !slices.Equal(voters, n.InitialVoters()):

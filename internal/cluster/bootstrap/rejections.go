@@ -10,8 +10,12 @@ import (
 )
 
 // Rejected stops this node if another node's rejection shows that it is misconfigured. It is called only until
-// this node has registered: a member of a running cluster carries on without the other node.
+// this node has registered: a member of a running cluster carries on without the other node. A node that is
+// rejected as outdated withdraws from the quorum.
 func (n *Node) Rejected(node model.NodeID, r *peer.Rejection) {
+	if isOutdated(r) {
+		_ = n.quorum.Outdated(n.o.Stopping, r.Reason) // fails only if the node stops
+	}
 	if r.Final && n.rejections.isFatal(node, r.Address, n.Addresses(node), n.o.Peers) {
 		n.o.Fail(n.rejectedBy(node, r))
 	}

@@ -10,7 +10,9 @@ import (
 // LogWaiting logs what the start is waiting for. It is called repeatedly until the node has registered.
 func (n *Node) LogWaiting() {
 	leader, voters := n.quorum.Leader(), n.quorum.Members().Voters
-	switch {
+	switch why := n.quorum.Withdrawn(); {
+	case why != nil:
+		n.logWithdrawn(why)
 	case len(voters) == 0 && n.o.Agreement && !n.o.Adopted:
 		n.logBlockers()
 	case len(voters) == 0:

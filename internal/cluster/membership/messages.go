@@ -45,6 +45,7 @@ const (
 	KindMirrorVerify                          // since Protocol4: package mirror/verify
 	KindRegistry                              // since Protocol4: package node/registry
 	KindAdoption                              // since Protocol4: package adopt/founding
+	KindCopy                                  // since Protocol5: see Copies
 )
 
 // commandResponse is the response to a forwarded command.

@@ -25,11 +25,13 @@ type Maintenance struct {
 }
 
 // Run maintains the logs until ctx ends. It has a goroutine each for retention, for compaction
-// (so that a long one does not let the disk run full), for saving normal epochs, for followers that
-// start over, and for each directory that logs move to.
+// (so that a long one does not let the disk run full), for saving normal epochs, for their checkpoint, for
+// reporting losses, for followers that start over, and for each directory that logs move to.
 func (s *Set) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { s.normalEpochs.run(ctx); return nil })
+	group.Go(func() error { s.normalEpochs.run(ctx, s.checkpoint.wake); return nil })
+	group.Go(func() error { s.checkpointLoop(ctx); return nil })
+	group.Go(func() error { s.reportLoop(ctx); return nil })
 	group.Go(func() error { s.retentionLoop(ctx); return nil })
 	group.Go(func() error { s.startOverLoop(ctx); return nil })
 	for _, d := range s.directories {

@@ -4,20 +4,41 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// reportDamage reports a corrupt log to the node (Options.Damaged) if the partition has other replicas, and returns
-// whether it did. The node then drops this replica instead of truncating it: a single replica cannot know that the
-// records it has lost were uncommitted.
-func (s *Set) reportDamage(name model.TopicPartition, replicas int, err error) bool {
-	if !isDamage(err) || replicas < 2 || s.options.Damaged == nil {
-		return false
+// noteLoss logs a loss, and has it reported; see replace.go. It takes only a leaf lock.
+func (s *Set) noteLoss(name model.TopicPartition, l loss) {
+	if s.losses.note(name, l) {
+		s.logger.Error("A replica lacks records; it is copied again if another replica has them", "partition", name, "error", l.cause)
 	}
-	s.options.Damaged(name, err)
-	return true
+}
+
+// reportDamage has the replica replaced, since err has shown that a part of its log is unreadable. Until another replica can take over,
+// it stays in service, and raises an alarm.
+func (p *Partition) reportDamage(err error) {
+	if p.set.Get(p.name) == p {
+		p.noteLoss(partlyUnreadable, err)
+	}
+}
+
+func (p *Partition) noteLoss(kind lossKind, cause error) {
+	p.set.noteLoss(p.name, loss{kind: kind, topic: p.topic, cause: cause, epoch: p.State().LeaderEpoch})
+}
+
+// reportLoss carries out a replica.ReportLoss.
+func (p *Partition) reportLoss(e *replica.Effect) {
+	if e.Node == p.set.node {
+		p.noteLoss(partlyUnreadable, fmt.Errorf("the log begins at offset %d, and nobody has deleted the records before", e.Offset))
+		return
+	}
+	cause := fmt.Errorf("the leader, node %d, lacks records below offset %d, which are committed", e.Node, e.Offset)
+	if p.set.losses.note(p.name, loss{kind: ofLeader, topic: p.topic, cause: cause, epoch: e.Epoch}) {
+		p.set.logger.Error("Refused to drop committed records; another leader is elected", "partition", p.name, "error", cause)
+	}
 }
 
 // isDamage reports whether an error means that data on disk is corrupt.
@@ -33,7 +54,10 @@ func (p *Partition) goOfflineLocked(err error) {
 		return
 	}
 	p.failLocked(ErrOffline)
-	if !p.set.reportDamage(p.name, p.state.Load().ReplicaCount(), err) {
+	if isDamage(err) {
+		p.noteLoss(unusable, err)
+	}
+	if !isDamage(err) || p.state.Load().ReplicaCount() < 2 { // otherwise Apply closes it, once it is marked as lost
 		go p.set.takeOffline(p, err) // it takes the set's lock, which must not be taken under mu
 	}
 }
@@ -53,22 +77,21 @@ func (s *Set) takeOffline(p *Partition, why error) {
 }
 
 // verifyRead verifies the CRCs of batches before a consumer gets them, if the partition has other replicas that can
-// serve the consumer once this one is dropped. The batches end before bound. damage is the corruption that the read
+// serve the consumer once this one is replaced. The batches end before bound. damage is the corruption that the read
 // has already found, or nil.
 func (p *Partition) verifyRead(batches []byte, bound model.Offset, damage error) error {
-	replicas := p.state.Load().ReplicaCount()
-	if replicas < 2 {
-		return damage
-	}
-	found := damage
-	if found == nil {
+	replicated, found := p.state.Load().ReplicaCount() > 1, damage
+	if found == nil && replicated {
 		found = checkBatches(batches, bound)
 	}
-	if found == nil || !p.set.reportDamage(p.name, replicas, found) {
-		return damage // no better replica exists; the consumer checks the CRCs itself
+	if found == nil {
+		return nil
 	}
-	p.fail(ErrOffline)
-	return ErrOffline
+	p.reportDamage(found)
+	if replicated {
+		return ErrOffline // the consumer tries again, and finds the next leader
+	}
+	return found
 }
 
 // checkBatches verifies the checksums of batches from the disk, which end before bound, and that

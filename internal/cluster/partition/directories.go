@@ -38,6 +38,11 @@ func (d *directory) dir(name model.TopicPartition) string {
 	return filepath.Join(d.Path, name.String())
 }
 
+// absolute is dir as operators are told.
+func (d *directory) absolute(name model.TopicPartition) string {
+	return filepath.Join(d.Name, name.String())
+}
+
 // scanDirectories finds the partitions in the directories, at the start.
 func (s *Set) scanDirectories() error {
 	found := make(map[model.TopicPartition][]*directory)
@@ -55,6 +60,9 @@ func (s *Set) scanDirectories() error {
 			}
 			if deleted, ok := d.Disk.FindSoftDeleted(e.Name); ok {
 				s.addSoftDeleted(d, deleted)
+			}
+			if aside, ok := d.Disk.FindAside(e.Name); ok && e.IsDir {
+				s.asides.add(aside)
 			}
 			if name, ok := storage.ParsePartitionDir(e.Name); ok && e.IsDir && e.Name != storage.MetadataLogDir {
 				found[name] = append(found[name], d)
@@ -84,6 +92,9 @@ func (s *Set) scanDirectories() error {
 // checkUnique returns an error if the same partition of the same topic is in several directories. Only an operator can
 // tell which one has the acknowledged records.
 func (s *Set) checkUnique(name model.TopicPartition, at []*directory) error {
+	if len(at) < 2 {
+		return nil
+	}
 	topics := make(map[model.TopicID]*directory)
 	for _, d := range at {
 		topic, err := storage.ReadTopicID(s.options.FS, d.dir(name))
@@ -105,7 +116,7 @@ func (s *Set) locate(to *placement) (*directory, error) {
 	for _, d := range s.locationsOf(to.name) {
 		topic, err := storage.ReadTopicID(s.options.FS, d.dir(to.name))
 		switch {
-		case errors.Is(err, fs.ErrNotExist):
+		case errors.Is(err, fs.ErrNotExist), isDamage(err) && !d.Disk.HasSegments(to.name):
 			return d, s.makeNew(to, d)
 		case err != nil:
 			return nil, err
@@ -158,7 +169,7 @@ func (s *Set) makeNew(to *placement, d *directory) error {
 
 // forget durably removes the normal epoch and the checkpoint entries of a partition that has no directory.
 func (s *Set) forget(to *placement, d *directory) error {
-	return errors.Join(s.normalEpochs.forget(partitionID{to.topic, to.name.Partition}), d.Disk.Forget(to.name))
+	return errors.Join(s.normalEpochs.forget(to.id(), s.forgetCheckpoint), d.Disk.Forget(to.name))
 }
 
 // addLocationLocked records that a partition is in a directory.

@@ -17,7 +17,7 @@ func needsDisk(e replica.Effect) bool {
 	switch e.Kind {
 	case replica.StartEpoch, replica.Truncate, replica.StartOver, replica.Append, replica.AdvanceStart:
 		return true
-	case replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply:
+	case replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply, replica.ReportLoss:
 	}
 	return false
 }
@@ -87,6 +87,8 @@ func (p *Partition) applyOneInMemoryLocked(e *replica.Effect, sender Sender) {
 		p.set.options.Controller.Propose(p.topic, p.name.Partition, *e.Change)
 	case replica.Reply:
 		p.set.options.Controller.Answer(p.topic, p.name.Partition, e.Answer)
+	case replica.ReportLoss:
+		p.reportLoss(e)
 	case replica.StartEpoch, replica.Truncate, replica.StartOver, replica.Append, replica.AdvanceStart:
 		panic("partition: an effect for the disk")
 	}
@@ -113,13 +115,16 @@ func (p *Partition) applyOneToDiskLocked(e replica.Effect, payload []byte) error
 		p.mu.replica.Appended(now)
 	case replica.AdvanceStart:
 		p.notifyLocked()
-	case replica.StartEpoch, replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply:
+	case replica.StartEpoch, replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply, replica.ReportLoss:
 	}
 	return nil
 }
 
 // applyToLog applies an effect to the log, and waits for the disk.
 func (p *Partition) applyToLog(e replica.Effect, payload []byte) error {
+	if err := p.keepCut(e); err != nil {
+		return err
+	}
 	switch e.Kind {
 	case replica.StartEpoch:
 		// The epoch starts before its first record is written: a follower that asks where it
@@ -143,7 +148,7 @@ func (p *Partition) applyToLog(e replica.Effect, payload []byte) error {
 		return p.appendFollower(payload)
 	case replica.AdvanceStart:
 		return p.log().FollowStart(e.Offset)
-	case replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply:
+	case replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply, replica.ReportLoss:
 	}
 	return nil
 }

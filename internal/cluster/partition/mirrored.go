@@ -175,7 +175,7 @@ func (p *Partition) followCut(to *placement) error {
 // belowCheckpoint lowers an offset to where a failover would cut the log. Retention stays below that.
 func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
 	if state := p.State(); state.ReadOnly() {
-		if m := p.set.mirrors.Load().ByName(state.Mirror.Name); m != nil {
+		if m := p.set.image.Load().Mirrors.ByName(state.Mirror.Name); m != nil {
 			if _, end, ok := m.Checkpoint.Bounds(p.topic, p.name.Partition); ok {
 				return min(offset, end)
 			}
@@ -206,5 +206,5 @@ func (s *Set) notifyTieredMirrors() {
 
 // sharedIDs returns the producer ids whose state in a promoted log may be that of the source's producers.
 func (p *Partition) sharedIDs(state *State) storage.SharedIDs {
-	return storage.SharedIDs{Below: p.set.mirrors.Load().Producers().Earlier, End: state.Mirrored.End}
+	return storage.SharedIDs{Below: p.set.image.Load().Mirrors.Producers().Earlier, End: state.Mirrored.End}
 }

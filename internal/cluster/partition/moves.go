@@ -224,7 +224,8 @@ func (s *Set) runMove(ctx context.Context, m *move) {
 			"bytes", p.log().Size(), "took", time.Since(began).Round(time.Millisecond))
 	case cancelled, errors.Is(err, storage.ErrClosed), errors.Is(err, storage.ErrFenced), errors.Is(err, ErrClosed):
 		s.logger.Info("A partition's move to another log directory has ended early", "partition", p.name, "to", m.to.Name, "reason", err)
-	case s.reportDamage(p.name, p.state.Load().ReplicaCount(), err):
+	case isDamage(err):
+		p.reportDamage(err)
 	default:
 		s.logger.Error("Moving a partition to another log directory failed; it stays where it is",
 			"partition", p.name, "to", m.to.Name, "error", err)

@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,9 +35,8 @@ const normalFile = "normal-epoch-checkpoint"
 
 const normalBytesMax = 256 << 20
 
-// ErrNormalEpochs reports that the file cannot be read. Without it the directory's logs cannot be ranked in an
-// election, so the directory counts as having lost data.
-var ErrNormalEpochs = errors.New(normalFile + " is damaged")
+// errPointsDamaged reports that normalFile or checkpointFile cannot be understood.
+var errPointsDamaged = errors.New("it is damaged")
 
 // id identifies a partition by its topic's id.
 type partitionID struct {
@@ -49,15 +46,13 @@ type partitionID struct {
 
 // normalEpochs stores the normal epochs, and writes their file in the background.
 type normalEpochs struct {
-	fs      vfs.FS
 	disk    *storage.Disk
-	dir     string
 	waiting *workQueue[normalWaiter]
 
 	write sync.Mutex // held while the file is written; before mu
 	mu    struct {
 		sync.Mutex
-		epochs map[partitionID]model.LeaderEpoch // including those that are being saved
+		epochs map[partitionID]replicaPoint // including those that are being saved
 	}
 }
 
@@ -67,39 +62,54 @@ type normalWaiter struct {
 }
 
 func newNormalEpochs(o Options) *normalEpochs {
-	n := &normalEpochs{fs: o.FS, disk: o.Disk, dir: o.Dir, waiting: newWorkQueue[normalWaiter]()}
-	n.mu.epochs = make(map[partitionID]model.LeaderEpoch)
+	n := &normalEpochs{disk: o.Disk, waiting: newWorkQueue[normalWaiter]()}
+	n.mu.epochs = make(map[partitionID]replicaPoint)
 	return n
 }
 
 func (p *Partition) id() partitionID { return partitionID{p.topic, p.name.Partition} }
 
-// load reads the file. It is called first.
-func (n *normalEpochs) load() error {
-	path := filepath.Join(n.dir, normalFile)
-	data, err := vfs.ReadFile(n.fs, path, normalBytesMax)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+// readPoints reads normalFile, or with offsets checkpointFile.
+func readPoints(fsys vfs.FS, path string, offsets bool) (map[partitionID]replicaPoint, error) {
+	data, err := vfs.ReadFile(fsys, path, normalBytesMax)
 	if err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
+		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
-	epochs, err := parseNormalEpochs(data)
+	points, err := parsePoints(data, offsets)
 	if err != nil {
-		return fmt.Errorf("%s: %w: %w", path, ErrNormalEpochs, err)
+		return nil, fmt.Errorf("%s: %w: %w", path, errPointsDamaged, err)
 	}
+	return points, nil
+}
+
+// set gives the epochs that were read. It is called first.
+func (n *normalEpochs) set(points map[partitionID]replicaPoint) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.mu.epochs = epochs
-	return nil
+	for key, point := range points {
+		n.mu.epochs[key] = replicaPoint{normal: point.normal}
+	}
+}
+
+// points returns a copy of the epochs. They are all durable while the caller holds write.
+func (n *normalEpochs) points() map[partitionID]replicaPoint {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return maps.Clone(n.mu.epochs)
+}
+
+// rewrite writes the file as it should be.
+func (n *normalEpochs) rewrite() error {
+	_, err := n.saveWaiting(nil)
+	return err
 }
 
 // of returns the durable normal epoch of a partition.
 func (n *normalEpochs) of(key partitionID) model.LeaderEpoch {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if epoch, ok := n.mu.epochs[key]; ok {
-		return epoch
+	if point, ok := n.mu.epochs[key]; ok {
+		return point.normal
 	}
 	return model.NoLeaderEpoch
 }
@@ -117,10 +127,13 @@ func (n *normalEpochs) drop(key partitionID) {
 }
 
 // forget durably removes the epoch of a partition that has no directory, and so has lost the records that the epoch
-// vouches for.
-func (n *normalEpochs) forget(key partitionID) error {
+// vouches for. first removes it from the checkpoint, which must never be ahead of this file.
+func (n *normalEpochs) forget(key partitionID, first func(partitionID) error) error {
 	n.write.Lock()
 	defer n.write.Unlock()
+	if err := first(key); err != nil {
+		return err
+	}
 	n.mu.Lock()
 	_, known := n.mu.epochs[key]
 	if !known {
@@ -128,7 +141,7 @@ func (n *normalEpochs) forget(key partitionID) error {
 		return nil
 	}
 	delete(n.mu.epochs, key)
-	data := formatNormalEpochs(n.mu.epochs)
+	data := formatPoints(n.mu.epochs, false)
 	n.mu.Unlock()
 	return n.disk.WriteFile(normalFile, data)
 }
@@ -138,13 +151,14 @@ func (n *normalEpochs) forget(key partitionID) error {
 // would be written as often. With 10,000 entries that takes some 8 ms of CPU time.
 const pausePerEntry = 3 * time.Microsecond
 
-// run saves until ctx ends.
-func (n *normalEpochs) run(ctx context.Context) {
+// run saves until ctx ends, and signals saved each time.
+func (n *normalEpochs) run(ctx context.Context, saved chan struct{}) {
 	for waiting := range n.waiting.batches(ctx) {
 		entries, err := n.saveWaiting(waiting)
 		if err != nil {
 			return // the disk is fenced, which stops the node
 		}
+		signal(saved)
 		select {
 		case <-time.After(time.Duration(entries) * pausePerEntry):
 		case <-ctx.Done():
@@ -158,9 +172,9 @@ func (n *normalEpochs) saveWaiting(waiting []normalWaiter) (entries int, err err
 	n.mu.Lock()
 	for _, w := range waiting {
 		key := w.partition.id()
-		n.mu.epochs[key] = max(n.mu.epochs[key], w.epoch)
+		n.mu.epochs[key] = replicaPoint{normal: max(n.mu.epochs[key].normal, w.epoch)}
 	}
-	data := formatNormalEpochs(n.mu.epochs)
+	data := formatPoints(n.mu.epochs, false)
 	entries = len(n.mu.epochs)
 	n.mu.Unlock()
 	err = n.disk.WriteFile(normalFile, data)
@@ -174,7 +188,7 @@ func (n *normalEpochs) saveWaiting(waiting []normalWaiter) (entries int, err err
 	return entries, nil
 }
 
-func formatNormalEpochs(epochs map[partitionID]model.LeaderEpoch) []byte {
+func formatPoints(epochs map[partitionID]replicaPoint, offsets bool) []byte {
 	keys := slices.SortedFunc(maps.Keys(epochs), func(a, b partitionID) int {
 		return cmp.Or(bytes.Compare(a.topic[:], b.topic[:]), cmp.Compare(a.partition, b.partition))
 	})
@@ -188,12 +202,16 @@ func formatNormalEpochs(epochs map[partitionID]model.LeaderEpoch) []byte {
 		}
 		b = append(append(b, text...), ' ')
 		b = append(strconv.AppendInt(b, int64(key.partition), 10), ' ')
-		b = append(strconv.AppendInt(b, int64(epochs[key]), 10), '\n')
+		b = strconv.AppendInt(b, int64(epochs[key].normal), 10)
+		if offsets {
+			b = strconv.AppendInt(append(b, ' '), int64(epochs[key].committed), 10)
+		}
+		b = append(b, '\n')
 	}
 	return fmt.Appendf(b, "%08x\n", crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-func parseNormalEpochs(data []byte) (map[partitionID]model.LeaderEpoch, error) {
+func parsePoints(data []byte, offsets bool) (map[partitionID]replicaPoint, error) {
 	body, sum, ok := cutLastLine(data)
 	if !ok || sum != fmt.Sprintf("%08x", crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli))) {
 		return nil, errors.New("its checksum does not match")
@@ -209,18 +227,23 @@ func parseNormalEpochs(data []byte) (map[partitionID]model.LeaderEpoch, error) {
 	if _, err := fmt.Sscanf(lines[1], "%d", &count); err != nil || count != len(lines)-2 {
 		return nil, fmt.Errorf("it has %d entries and says %q", len(lines)-2, lines[1])
 	}
-	epochs := make(map[partitionID]model.LeaderEpoch, count)
+	epochs := make(map[partitionID]replicaPoint, count)
 	for _, line := range lines[2:] {
 		var id string
 		var partition, epoch int32
-		if _, err := fmt.Sscanf(line, "%s %d %d", &id, &partition, &epoch); err != nil {
+		var committed int64
+		fields := []any{&id, &partition, &epoch}
+		if offsets {
+			fields = append(fields, &committed)
+		}
+		if _, err := fmt.Sscanln(line, fields...); err != nil {
 			return nil, fmt.Errorf("entry %q: %w", line, err)
 		}
 		topic, err := model.ParseUUID(id)
 		if err != nil || partition < 0 || epoch < 0 {
 			return nil, fmt.Errorf("entry %q", line)
 		}
-		epochs[partitionID{topic, model.Partition(partition)}] = model.LeaderEpoch(epoch)
+		epochs[partitionID{topic, model.Partition(partition)}] = replicaPoint{model.LeaderEpoch(epoch), model.Offset(committed)}
 	}
 	return epochs, nil
 }

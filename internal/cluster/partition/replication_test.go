@@ -173,7 +173,7 @@ func TestNormalEpochsAreFoundAgain(t *testing.T) {
 		t.Errorf("normal in epoch %d after a crash", epoch)
 	}
 	// A directory that is gone takes with it what its epoch stood for.
-	require.NoError(t, again.set.normalEpochs.forget(p.id()))
+	require.NoError(t, again.set.normalEpochs.forget(p.id(), again.set.forgetCheckpoint))
 	third := newNode(t, crashed.Crash())
 	require.NoError(t, third.set.Load())
 	if epoch := third.set.normalEpochs.of(p.id()); epoch != model.NoLeaderEpoch {
@@ -182,15 +182,15 @@ func TestNormalEpochsAreFoundAgain(t *testing.T) {
 }
 
 func FuzzParseNormals(f *testing.F) {
-	f.Add(formatNormalEpochs(nil))
-	f.Add(formatNormalEpochs(map[partitionID]model.LeaderEpoch{{topicID, 3}: 7, {topicID, 1}: 0}))
+	f.Add(formatPoints(nil, true))
+	f.Add(formatPoints(map[partitionID]replicaPoint{{topicID, 3}: {7, 12}, {topicID, 1}: {}}, true))
 	f.Add([]byte("0\n1\nx 1 1\n00000000\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		epochs, err := parseNormalEpochs(data)
+		epochs, err := parsePoints(data, true)
 		if err != nil {
 			return
 		}
-		again, err := parseNormalEpochs(formatNormalEpochs(epochs))
+		again, err := parsePoints(formatPoints(epochs, true), true)
 		if err != nil || len(again) != len(epochs) {
 			t.Fatalf("written and read again: %v, %v", again, err)
 		}

@@ -30,6 +30,8 @@ func (s *Set) retentionLoop(ctx context.Context) {
 		case <-retention.C:
 			s.ApplyRetention(ctx, model.TimestampOf(time.Now()), s.All(), nil)
 			s.removeBelowStarts(ctx)
+			s.removeExpiredAsides(time.Now())
+			signal(s.checkpoint.wake)
 		case <-expiration.C:
 			for p := range s.All() {
 				p.log().ExpireProducers(model.TimestampOf(time.Now()))

@@ -59,7 +59,12 @@ type Options struct {
 	// Shrunk and Expanded, if not nil, are called when the ISR of a partition that this
 	// node leads has lost or gained members.
 	Shrunk, Expanded func()
-	// Damaged, if not nil, is called for a corrupt log of a partition that has other replicas. It must not block.
+	// Incomplete has to record durably that any replica may lack its newest records. Load calls it if the normal epochs are
+	// damaged, and fails if it is nil.
+	Incomplete func(why error) error
+	// DiskLost is set if an operator has declared a log directory lost. Partitions without a directory then begin anew.
+	DiskLost bool
+	// Damaged, if not nil, is called for a log that other replicas can replace, if the controller is too old to have that done.
 	Damaged func(model.TopicPartition, error)
 	// RoleChanged, if not nil, is called after a partition has become leader, ceased to be
 	// leader, or was deleted. It is called on the goroutine that applies metadata, and must not
@@ -81,14 +86,17 @@ type Set struct {
 	node         model.NodeID
 	logger       *slog.Logger
 	normalEpochs *normalEpochs
+	checkpoint   replicaCheckpoint
+	losses       losses
+	asides       asides
 	waiters      waiterPool
 	recent       recentBuffer
 	// startOvers has the partitions whose followers wait for producers.
 	startOvers *workQueue[*Partition]
 	// startsInMetadata is set once the metadata version has log start offsets.
 	startsInMetadata atomic.Bool
-	// mirrors is that of the newest image.
-	mirrors atomic.Pointer[meta.Mirrors]
+	// image is the newest that Apply has begun with.
+	image atomic.Pointer[meta.Image]
 	// debug is set if each append and acknowledgement is logged.
 	debug  bool
 	rescan chan struct{} // capacity 1: settings or partitions changed; wakes compactLoop
@@ -158,18 +166,20 @@ func NewSet(o Options) *Set {
 	s.moves, s.takingOver = make(map[*Partition]*move), make(map[*Partition]*directory)
 	s.preferred = make(map[model.TopicPartition]*directory)
 	s.startOvers = newWorkQueue[*Partition]()
+	s.image.Store(new(meta.Image))
+	s.checkpoint.wake = make(chan struct{}, 1)
+	s.losses.wake, s.losses.all = make(chan struct{}, 1), make(map[model.TopicPartition]loss)
 	s.moveLimiter = NewRateLimiter()
 	return s
 }
 
 // Load finds the partitions in the directories, and reads their normal epochs. It is called once,
-// before Apply. After ErrNormalEpochs the data directory has lost data, and Apply goes on
-// without.
+// before Apply.
 func (s *Set) Load() error {
 	if err := s.scanDirectories(); err != nil {
 		return err
 	}
-	return s.normalEpochs.load()
+	return s.loadNormalEpochs()
 }
 
 // Get returns an open partition, or nil.
@@ -212,7 +222,8 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		delta.Changed = allExistingPartitions(delta, image) // every replica's view has the brokers that are up
 	}
 	s.startsInMetadata.Store(s.options.Metadata != nil && image.Version.HasLogStarts())
-	s.mirrors.Store(image.Mirrors)
+	s.image.Store(image)
+	s.forgetLosses(image)
 	s.softDelete(delta.SoftDeleted)
 	s.remove(s.removedPartitions(delta))
 	s.purgeSoftDeleted(image)
@@ -223,7 +234,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		}
 	}
 	s.setMoveRate(image)
-	placements := s.withinLimit(s.undelete(s.placements(delta, image)))
+	placements := s.withinLimit(s.handleLosses(s.undelete(s.placements(delta, image))))
 	s.makeDirs(placements)
 	began := time.Now()
 	var group errgroup.Group
@@ -306,6 +317,10 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 		view: replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas), values: values, undeleted: topic.UndeletedIn(number),
 	}
 	to.view.Cut = to.mirrored.Cut
+	to.view.Decisions = replica.Decisions{
+		HasStart: image.Version.HasLogStarts(), Start: max(to.start, to.remote.LocalStart),
+		HasUnclean: image.Version.RecordsUncleanElections(), Unclean: topic.UncleanIn(number),
+	}
 	return to
 }
 
@@ -328,14 +343,19 @@ type placement struct {
 	made *directory
 }
 
+func (to *placement) id() partitionID { return partitionID{to.topic, to.name.Partition} }
+
 // applyPlacement opens a partition's log if necessary, and applies its role.
 func (s *Set) applyPlacement(to *placement) {
 	p := s.Get(to.name)
 	opened := p == nil
 	if opened {
 		fresh, err := s.openLog(to)
-		if err != nil && s.reportDamage(to.name, to.next.ReplicaCount(), err) {
-			return
+		if isDamage(err) && s.noteUnusable(to, err) {
+			fresh, err = s.openLog(to)
+		}
+		if errors.Is(err, errEndsEarly) {
+			s.noteLoss(to.name, loss{kind: incomplete, topic: to.topic, cause: err})
 		}
 		if err != nil {
 			s.setOffline(to.name, err)
@@ -411,6 +431,10 @@ func (s *Set) openLog(to *placement) (*Partition, error) {
 	if err != nil {
 		return nil, err
 	}
+	committed := s.committedBefore(to.id())
+	if err := s.checkEnd(to, log.EndOffset(), committed); err != nil {
+		return nil, errors.Join(err, log.Close())
+	}
 	if recovered.BytesCut > 0 || recovered.SegmentsCut > 0 {
 		s.logger.Warn("Recovered a log and truncated its torn end", "partition", to.name,
 			"bytes_cut", recovered.BytesCut, "segments_cut", recovered.SegmentsCut, "end", log.EndOffset())
@@ -429,7 +453,7 @@ func (s *Set) openLog(to *placement) (*Partition, error) {
 	p.mu.durableEnd = log.DurableEnd()
 	p.mu.replica = replica.New(replica.Options{
 		Node: s.node, BrokerEpoch: to.brokerEpoch, Log: replicaLog{p}, DurableEnd: log.DurableEnd(),
-		NormalEpoch: s.normalEpochs.of(p.id()), LagMax: s.options.LagMax,
+		NormalEpoch: s.normalEpochs.of(p.id()), Committed: committed, LagMax: s.options.LagMax,
 	})
 	return p, nil
 }
@@ -520,6 +544,9 @@ func (s *Set) Close() error {
 		})
 	}
 	err := group.Wait()
+	if err == nil && s.options.Disk.Err() == nil {
+		err = s.writeCheckpoint()
+	}
 	s.logger.Debug("closed the logs", "took", time.Since(start))
 	return err
 }

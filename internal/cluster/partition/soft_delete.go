@@ -214,8 +214,9 @@ func (s *Set) undelete(placements []placement) []placement {
 // would rely on it. A replica without a normal epoch has never acknowledged anything. remains is what is left of the
 // log, or zero.
 func (s *Set) handleMissingLog(to *placement, remains softDeletedLog) error {
-	counts := slices.Contains(to.next.ISR, s.node) && !slices.Contains(to.next.Lost, s.node)
-	if counts && s.justUndeleted(to) && s.normalEpochs.of(partitionID{to.topic, to.name.Partition}) != model.NoLeaderEpoch {
+	counts := to.next.Trusts(s.node)
+	if counts && s.justUndeleted(to) && s.normalEpochs.of(to.id()) != model.NoLeaderEpoch {
+		s.noteLoss(to.name, loss{kind: incomplete, topic: to.topic, cause: errReplicaMissing})
 		return errReplicaMissing
 	}
 	if remains.at == nil {
@@ -227,7 +228,7 @@ func (s *Set) handleMissingLog(to *placement, remains softDeletedLog) error {
 
 // justUndeleted reports whether a replica has not been in use since its topic was undeleted.
 func (s *Set) justUndeleted(to *placement) bool {
-	return to.undeleted > 0 && s.normalEpochs.of(partitionID{to.topic, to.name.Partition}) < to.undeleted
+	return to.undeleted > 0 && s.normalEpochs.of(to.id()) < to.undeleted
 }
 
 // setOtherTopicsAside sets aside the directories that other topics have left under a partition's name.

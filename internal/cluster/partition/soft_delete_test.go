@@ -66,7 +66,7 @@ func TestUndeleteSurvivesACrashAtEveryStep(t *testing.T) {
 
 	for i, disk := range append(crashes, mem.Crash()) {
 		after := newNode(t, disk)
-		require.NoError(t, after.set.normalEpochs.load())
+		require.NoError(t, after.set.loadNormalEpochs())
 		first := []*meta.Image{undeleted, n.image}[i%2]
 		after.set.Apply(meta.Diff(nil, first), first)
 		after.set.Apply(meta.Diff(first, n.image), n.image)

@@ -31,6 +31,10 @@ type Hello struct {
 	Voters      []model.NodeID // sorted; nil: not known
 	// Sightings are where the sender has last been connected to other nodes. The Network fills them in.
 	Sightings []Sighting
+	// Logged is the index of the last entry in the sender's metadata log, or 0 if it makes no claim. Address is where
+	// its cluster port is advertised, or "". Both are sent since Protocol5.
+	Logged  uint64
+	Address string
 	// Protocol is the version that the handshake has negotiated. It is not encoded in the Hello.
 	Protocol model.Protocol
 }
@@ -40,6 +44,7 @@ const (
 	helloBytesMax = 16 << 10
 	clusterIDMax  = 256
 	votersMax     = 1024
+	addressMax    = 512
 	reasonMax     = 1024
 )
 
@@ -50,6 +55,8 @@ func (h *Hello) check() error {
 	switch {
 	case len(h.ClusterID) > clusterIDMax:
 		return fmt.Errorf("a cluster id of %d bytes; at most %d can be sent", len(h.ClusterID), clusterIDMax)
+	case len(h.Address) > addressMax:
+		return fmt.Errorf("an address of %d bytes; at most %d can be sent", len(h.Address), addressMax)
 	case len(h.Voters) > votersMax:
 		return fmt.Errorf("%d voters; at most %d can be sent", len(h.Voters), votersMax)
 	}
@@ -61,8 +68,10 @@ func (h *Hello) check() error {
 //	u8 purpose | i32 node | i32 to | 16 directory | 16 incarnation
 //	u16 n | n cluster id | u16 n | n × i32 voters
 //	u16 n | n × (i32 node | 16 IP address)
+//	u64 logged | u16 n | n address
 //
-// The last line is left out if there are no sightings. Later versions may add fields behind it, which a reader skips.
+// The last two lines are left out, from the end, if they say nothing. Later versions may add fields behind them, which a
+// reader skips.
 func (h *Hello) append(b []byte) []byte {
 	b = append(b, byte(h.Purpose))
 	b = binary.BigEndian.AppendUint32(b, uint32(h.Node))
@@ -75,12 +84,18 @@ func (h *Hello) append(b []byte) []byte {
 	for _, v := range h.Voters {
 		b = binary.BigEndian.AppendUint32(b, uint32(v))
 	}
-	if len(h.Sightings) > 0 {
+	extended := h.Logged > 0 || h.Address != ""
+	if len(h.Sightings) > 0 || extended {
 		b = binary.BigEndian.AppendUint16(b, uint16(len(h.Sightings)))
 	}
 	for _, s := range h.Sightings {
 		ip := s.IP.As16()
 		b = append(binary.BigEndian.AppendUint32(b, uint32(s.Node)), ip[:]...)
+	}
+	if extended {
+		b = binary.BigEndian.AppendUint64(b, h.Logged)
+		b = binary.BigEndian.AppendUint16(b, uint16(len(h.Address)))
+		b = append(b, h.Address...)
 	}
 	return b
 }
@@ -112,7 +127,13 @@ func decodeHello(b []byte) (Hello, error) {
 			h.Sightings = append(h.Sightings, Sighting{Node: model.NodeID(r.Int32()), IP: netip.AddrFrom16(r.Uuid()).Unmap()})
 		}
 	}
+	if len(r.Src) > 0 {
+		h.Logged = uint64(r.Int64())
+		h.Address = string(r.Span(int(r.Uint16())))
+	}
 	switch {
+	case len(h.Address) > addressMax:
+		return Hello{}, fmt.Errorf("%w: an address of %d bytes", errHello, len(h.Address))
 	case !r.Ok():
 		return Hello{}, fmt.Errorf("%w: %d bytes are not enough", errHello, len(b))
 	case h.Node < 0:

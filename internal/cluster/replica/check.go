@@ -16,9 +16,8 @@ func (r *Replica) Check() error {
 		return fmt.Errorf("leads epoch %d, whose leader is %d", r.view.LeaderEpoch, r.view.Leader)
 	case r.role == truncating && r.view.Leader == r.node:
 		return fmt.Errorf("is cutting its log while it leads epoch %d", r.view.LeaderEpoch)
-	case r.role == truncating && r.follow.truncateTo < r.hw && !r.follow.startOver && r.self >= 0 && r.view.Members[r.self].InSync &&
-		r.view.Cut.Epoch <= r.normal:
-		return fmt.Errorf("cuts to %d, below the high watermark %d", r.follow.truncateTo, r.hw)
+	case r.role == refusing: // it takes a disk that has lost what it had synced
+		return fmt.Errorf("is told to cut its log below the high watermark %d", r.hw)
 	case r.role == leader && len(r.lead.progress) != len(r.view.Members):
 		return fmt.Errorf("follows the progress of %d members of %d", len(r.lead.progress), len(r.view.Members))
 	}
@@ -32,7 +31,7 @@ func (r *Replica) Check() error {
 
 // String describes the replica's state, for traces and debug pages.
 func (r *Replica) String() string {
-	names := [...]string{idle: "idle", asking: "asking", truncating: "cutting", replicating: "following", leader: "leading"}
+	names := [...]string{idle: "idle", asking: "asking", truncating: "cutting", replicating: "following", leader: "leading", refusing: "refusing"}
 	s := fmt.Sprintf("%s epoch %d [%d,%d) durable %d hw %d normal %d", names[r.role], r.view.LeaderEpoch,
 		r.log.StartOffset(), r.log.EndOffset(), r.durable, r.hw, r.normal)
 	if r.role != leader {

@@ -37,7 +37,7 @@ func (r *Replica) AppendState(b []byte, now time.Time) []byte {
 	w := stateWriter{b: b, now: now, lagMax: r.lagMax}
 	w.num(int64(r.node), int64(r.brokerEpoch), int64(r.lagMax))
 	w.view(&r.view)
-	w.num(int64(r.role), int64(r.self), int64(r.durable), int64(r.hw), int64(r.normal))
+	w.num(int64(r.role), int64(r.self), int64(r.durable), int64(r.hw), int64(r.normal), int64(r.committedBefore))
 	removedTo, _ := r.log.RemovedTombstones()
 	w.leading(&r.lead, removedTo > 0)
 	w.following(&r.follow, r.role)
@@ -93,8 +93,8 @@ func (w *stateWriter) stream(s Stream) { w.num(int64(s.BrokerEpoch), int64(s.Num
 
 func (w *stateWriter) view(v *View) {
 	w.num(int64(v.Leader), int64(v.LeaderEpoch), int64(v.PartitionEpoch), int64(v.MinInsync), int64(len(v.Members)))
-	w.num(int64(v.Cut.Offset), int64(v.Cut.Epoch))
-	w.flags(v.Replaced)
+	w.num(int64(v.Cut.Offset), int64(v.Cut.Epoch), int64(v.Decisions.Start), int64(v.Decisions.Unclean))
+	w.flags(v.Replaced, v.Decisions.HasStart, v.Decisions.HasUnclean)
 	for i := range v.Members {
 		m := &v.Members[i]
 		w.num(int64(m.Node), int64(m.BrokerEpoch))
@@ -151,6 +151,6 @@ func (w *stateWriter) following(f *followerState, now role) {
 	case truncating:
 		w.num(int64(f.nextRole), int64(f.truncateTo))
 		w.flags(f.startOver)
-	case idle, replicating, leader:
+	case idle, replicating, leader, refusing:
 	}
 }

@@ -24,4 +24,5 @@ func hasVoidRecords(log Log, cut model.LogCut) bool {
 func (r *Replica) CutDone() {
 	end := r.log.EndOffset()
 	r.durable, r.hw = min(r.durable, end), min(r.hw, end)
+	r.committedBefore = min(r.committedBefore, end)
 }

@@ -29,11 +29,14 @@ const (
 	AdvanceStart
 	// Reply gives Answer to the controller.
 	Reply
+	// ReportLoss reports that Node, the leader of Epoch, lacks committed records below Offset. It may be this replica.
+	ReportLoss
 )
 
 // Effect is one action for the caller. Kind decides which fields are used.
 type Effect struct {
 	Kind    EffectKind
+	Keep    Keep // of Truncate and StartOver
 	Offset  model.Offset
 	Epoch   model.LeaderEpoch
 	Node    model.NodeID

@@ -45,7 +45,7 @@ func (r *Replica) Reconnect(now time.Time) {
 		if r.follow.nextRole == replicating {
 			r.follow.nextRole = asking
 		}
-	case idle, leader:
+	case idle, leader, refusing:
 	}
 }
 
@@ -106,13 +106,18 @@ func (r *Replica) receiveAgreed(m Message) {
 }
 
 func (r *Replica) truncate(to model.Offset, startOver bool, then role) {
+	keep, refuse := r.guardCut(to, startOver)
+	if refuse {
+		r.refuse()
+		return
+	}
 	r.role = truncating
 	r.follow.nextRole, r.follow.truncateTo, r.follow.startOver = then, to, startOver
 	kind := Truncate
 	if startOver {
 		kind = StartOver
 	}
-	r.emit(Effect{Kind: kind, Offset: to})
+	r.emit(Effect{Kind: kind, Offset: to, Keep: keep})
 }
 
 // Truncated reports that a Truncate or StartOver is durable.
@@ -122,7 +127,7 @@ func (r *Replica) Truncated(now time.Time) {
 	}
 	end := r.log.EndOffset()
 	r.durable = min(r.durable, end)
-	r.hw = min(r.hw, end)
+	r.hw, r.committedBefore = min(r.hw, end), min(r.committedBefore, end)
 	if r.follow.startOver {
 		r.durable, r.hw = end, end
 	}
@@ -132,7 +137,7 @@ func (r *Replica) Truncated(now time.Time) {
 		r.sendPosition(now)
 	case replicating:
 		r.becomeReplicating()
-	case idle, truncating, leader:
+	case idle, truncating, leader, refusing:
 	}
 	r.maybeReply()
 }
@@ -161,8 +166,8 @@ func (r *Replica) receiveData(m Message, now time.Time) {
 	case batches:
 		r.emit(Effect{Kind: Append})
 	}
-	if m.Start > r.log.StartOffset() {
-		r.emit(Effect{Kind: AdvanceStart, Offset: m.Start})
+	if start := r.allowedStart(m.Start); start > r.log.StartOffset() {
+		r.emit(Effect{Kind: AdvanceStart, Offset: start})
 	}
 	r.follow.leaderHighWatermark = max(r.follow.leaderHighWatermark, m.HighWatermark)
 	r.followHighWatermark()

@@ -42,7 +42,7 @@ func (r *Replica) NextTick(now time.Time) (at time.Time, ok bool) {
 	switch r.role {
 	case asking:
 		return r.follow.asked.Add(positionTimeout), true
-	case idle, truncating, replicating:
+	case idle, truncating, replicating, refusing:
 		return time.Time{}, false
 	case leader:
 	}

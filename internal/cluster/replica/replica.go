@@ -33,6 +33,8 @@ type Options struct {
 	NormalEpoch model.LeaderEpoch
 	// HighWatermark is the last known high watermark, or 0.
 	HighWatermark model.Offset
+	// Committed is how far an earlier process knew the log to be committed, or 0. It only guards against truncation.
+	Committed model.Offset
 	// LagMax is replica.lag.time.max.ms.
 	LagMax time.Duration
 }
@@ -66,6 +68,8 @@ type Replica struct {
 	// hw is the offset below which everything is committed, as far as this
 	// replica knows.
 	hw model.Offset
+	// committedBefore is Options.Committed, lowered by truncations.
+	committedBefore model.Offset
 	// normal is the last leader epoch in which this replica held, durably, all
 	// that the epoch's leader held when it was elected, and nothing else.
 	normal model.LeaderEpoch
@@ -90,6 +94,7 @@ const (
 	truncating
 	replicating // agreed with the leader
 	leader
+	refusing // the leader lacks committed records: see guardCut
 )
 
 // New returns a replica without a role; the first View gives it one.
@@ -97,7 +102,7 @@ func New(o Options) *Replica {
 	return &Replica{
 		node: o.Node, brokerEpoch: o.BrokerEpoch, log: o.Log, lagMax: o.LagMax,
 		view: View{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch}, self: -1,
-		durable: o.DurableEnd, normal: o.NormalEpoch,
+		durable: o.DurableEnd, normal: o.NormalEpoch, committedBefore: min(o.Committed, o.Log.EndOffset()),
 		hw: min(max(o.HighWatermark, o.Log.StartOffset()), o.Log.EndOffset()),
 	}
 }
@@ -128,6 +133,8 @@ func (r *Replica) Apply(v View, now time.Time) {
 		r.becomeFollower(now)
 	case r.role == leader:
 		r.viewChanged(old, now)
+	case r.role == refusing:
+		r.reconsider(now)
 	case r.role == idle && old.index(r.node) < 0 && v.Leader != model.NoNode && v.Leader != r.node:
 		r.becomeFollower(now) // it has become a replica within the epoch
 	}
@@ -153,7 +160,7 @@ func (r *Replica) Synced(end model.Offset, now time.Time) {
 		r.checkISR(now)
 	case replicating:
 		r.acknowledge()
-	case idle, asking, truncating:
+	case idle, asking, truncating, refusing:
 	}
 }
 
@@ -169,7 +176,7 @@ func (r *Replica) NormalSaved(epoch model.LeaderEpoch, now time.Time) {
 			r.follow.saving = false
 			r.acknowledge()
 		}
-	case idle, asking, truncating:
+	case idle, asking, truncating, refusing:
 	}
 }
 

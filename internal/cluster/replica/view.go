@@ -22,6 +22,8 @@ type View struct {
 	Replaced bool
 	// Cut voids records of a mirrored log; see PlanCut. ViewOf leaves it to the caller.
 	Cut model.LogCut
+	// Decisions is left to the caller too. Without it a follower takes its log start from the leader.
+	Decisions Decisions
 }
 
 // Member is one replica as the metadata knows it.

@@ -13,11 +13,13 @@ const (
 	Protocol3 Protocol = 3
 	// Protocol4 lets followers learn the leader's epochs and producers, and acknowledge a log start offset.
 	Protocol4 Protocol = 4
+	// Protocol5 lets a node report lost replicas, a slow disk, and that it has lost metadata.
+	Protocol5 Protocol = 5
 )
 
 // OldestProtocol is the first version that this build still speaks, and NewestProtocol
 // the last.
 const (
 	OldestProtocol = Protocol1
-	NewestProtocol = Protocol4
+	NewestProtocol = Protocol5
 )

@@ -48,8 +48,9 @@ type Topic struct {
 type Partition struct {
 	Leader   int32   `json:"leader"`
 	Replicas []int32 `json:"replicas"`
-	// ISR leaves out members that may have lost data.
+	// ISR leaves out members that may have lost data. Lost lists those, since release 0.5.
 	ISR      []int32 `json:"isr"`
+	Lost     []int32 `json:"lost,omitempty"`
 	Adding   []int32 `json:"adding,omitempty"`
 	Removing []int32 `json:"removing,omitempty"`
 	// UnderMinISR is set if the partition has a leader and refuses acks=all. It is reported even if MinISR is withheld.

@@ -12,6 +12,8 @@ type Report struct {
 	// Limited is set for a client without DESCRIBE on the cluster. It gets no Machine, Traffic,
 	// Changes, Stalls, Store, Connections or Quorum, and no sizes, followers or moves.
 	Limited bool `json:"limited,omitempty"`
+	// NoMirrors is set if the cluster has no mirror, which spares a client the question. Release 0.4 never sets it.
+	NoMirrors bool `json:"no_mirrors,omitempty"`
 
 	Layout  *Layout  `json:"layout,omitempty"`
 	Logs    []Log    `json:"logs,omitempty"`
@@ -60,6 +62,8 @@ type Machine struct {
 	Journal *Journal `json:"journal,omitempty"`
 	// Renewals lists the certificates that expire soon, or are not valid.
 	Renewals []Renewal `json:"renewals,omitempty"`
+	// Alarms lists the faults of its storage. It is nil, and not just empty, from a release that does not look for them.
+	Alarms []Alarm `json:"alarms"`
 }
 
 // Renewal is a certificate that has to be replaced.

@@ -36,6 +36,8 @@ type Question struct {
 	// Topic limits Layout, Logs and Stalls to one topic. Moving limits Logs to partitions that are being reassigned.
 	Topic  string `json:"topic,omitempty"`
 	Moving bool   `json:"moving,omitempty"`
+	// Short limits Layout to the topics in which a replica is out of sync or lost. Release 0.4 ignores it.
+	Short bool `json:"short,omitempty"`
 }
 
 // Request returns a request that asks the question.
@@ -87,17 +89,4 @@ func put(tags *kmsg.Tags, value any) {
 	if text, err := json.Marshal(value); err == nil {
 		tags.Set(tag, text)
 	}
-}
-
-// Stalls asks a node for the stalled followers of the partitions that it leads. The result is empty from Kafka, from
-// releases before 0.4, and for a client without DESCRIBE on the cluster.
-func Stalls(ctx context.Context, node kmsg.Requestor) ([]Stall, error) {
-	resp, err := Question{Stalls: true}.Ask(ctx, node)
-	if err != nil {
-		return nil, err
-	}
-	if r := Answered(resp); r != nil {
-		return r.Stalls, nil
-	}
-	return nil, nil
 }

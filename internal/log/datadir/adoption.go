@@ -44,7 +44,7 @@ type Owner struct {
 // ReadOwner reads a directory's MetaFile, which may be Kafka's.
 func ReadOwner(fsys vfs.FS, dir string) (Owner, error) {
 	path := filepath.Join(dir, MetaFile)
-	text, err := vfs.ReadFile(fsys, path, metaBytesMax)
+	text, err := readMeta(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Owner{Stage: Unformatted}, nil
 	}

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -130,7 +129,7 @@ func (d *Directories) openLogDirectory(fsys vfs.FS, path string) error {
 
 // lockedAs returns the path of the already locked directory that has the same id as the one at path, or "".
 func (d *Directories) lockedAs(fsys vfs.FS, path string) string {
-	text, err := vfs.ReadFile(fsys, filepath.Join(path, MetaFile), metaBytesMax)
+	text, err := readMeta(fsys, path)
 	if err != nil {
 		return ""
 	}
@@ -273,6 +272,7 @@ func (d *Directories) begin(clustered bool, clusterID string) error {
 		if err := each.removeCleanMarker(); err != nil {
 			return err
 		}
+		each.mendIdentity(d.logger)
 		each.Clean = each.Clean || each.fresh && each != d.Data
 		clean = clean && each.Clean
 	}
@@ -359,46 +359,6 @@ func (d *Directories) Joined(cluster string) error {
 		}
 	}
 	return nil
-}
-
-// SetDamagedAside sets aside the replicas that an earlier run has marked as damaged, and returns their names. It gives
-// the data directory a new id, so that all of the node's replicas count as Lost until they have caught up; there is
-// no way to mark only some.
-//
-// The list is removed last, so a crash after any step repeats the whole.
-func (d *Directories) SetDamagedAside() ([]string, error) {
-	path := filepath.Join(d.Data.Path, damagedFile)
-	text, err := vfs.ReadFile(d.Data.fs, path, damagedBytesMax)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	if err := d.Data.RenewID(); err != nil {
-		return nil, err
-	}
-	names := strings.Fields(string(text))
-	for _, l := range d.Logs {
-		if err := l.setDamagedAside(names); err != nil {
-			return nil, err
-		}
-	}
-	if err := d.Data.fs.Remove(path); err != nil {
-		return nil, fmt.Errorf("remove %s: %w", path, err)
-	}
-	return names, d.Data.fs.SyncDir(d.Data.Path)
-}
-
-// setDamagedAside renames those of the named partition directories that are in d to *-damaged.
-func (d *Directory) setDamagedAside(names []string) error {
-	for _, name := range names {
-		dir := filepath.Join(d.Path, filepath.Base(name))
-		if err := d.fs.Rename(dir, fmt.Sprintf("%s.%s-damaged", dir, model.NewUUID())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("set the damaged %s aside: %w", dir, err)
-		}
-	}
-	return d.fs.SyncDir(d.Path)
 }
 
 // MarkClean writes the clean-shutdown markers, once everything else is durable. Unless recovered is set, it marks

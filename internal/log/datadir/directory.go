@@ -26,9 +26,6 @@ const (
 	CleanFile = ".kafka_cleanshutdown"
 	// bootFile has the machine's boot id as of the node's last registration.
 	bootFile = ".boot-id"
-	// damagedFile lists the directory names of damaged replicas, one per line.
-	damagedFile     = ".damaged"
-	damagedBytesMax = 16 << 20
 )
 
 // Directory is a data directory or a log directory, which this process has locked.
@@ -95,7 +92,7 @@ func ignoreNotExist(err error) error {
 
 // HasClusterID reports whether a data directory has a cluster id. Until then nothing can be stored in it.
 func HasClusterID(fsys vfs.FS, path string) (bool, error) {
-	text, err := vfs.ReadFile(fsys, filepath.Join(path, MetaFile), metaBytesMax)
+	text, err := readMeta(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -113,7 +110,7 @@ func HasClusterID(fsys vfs.FS, path string) (bool, error) {
 // the directory is fresh.
 func (d *Directory) readIdentity(node model.NodeID, setting string) error {
 	path := filepath.Join(d.Path, MetaFile)
-	text, err := vfs.ReadFile(d.fs, path, metaBytesMax)
+	text, err := readMeta(d.fs, d.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		d.fresh = true
 		d.mu.identity = identity{node: node, id: model.NewUUID(), logs: make(map[model.DirectoryID]string)}
@@ -145,7 +142,7 @@ func (d *Directory) write(change func(*identity)) error {
 	d.mu.identity = next
 	d.mu.Unlock()
 	path := filepath.Join(d.Path, MetaFile)
-	if err := vfs.WriteFileAtomically(d.fs, path, next.format()); err != nil {
+	if err := writeMeta(d.fs, d.Path, &next); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return nil
@@ -170,22 +167,6 @@ func (d *Directory) Absolute() string {
 		return path
 	}
 	return filepath.Clean(d.Path)
-}
-
-// MarkDamaged marks a partition's replica as damaged, so that the next start sets it aside. It may be called
-// concurrently.
-func (d *Directory) MarkDamaged(partition string) error {
-	d.damagedMu.Lock()
-	defer d.damagedMu.Unlock()
-	path := filepath.Join(d.Path, damagedFile)
-	text, err := vfs.ReadFile(d.fs, path, damagedBytesMax)
-	if err := ignoreNotExist(err); err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
-	}
-	if err := vfs.WriteFileAtomically(d.fs, path, append(text, partition+"\n"...)); err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
 }
 
 // RenewID gives the directory a new id, which tells the controller that it has lost data.

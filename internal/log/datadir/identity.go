@@ -38,6 +38,8 @@ import (
 //
 //	adoption.stage=adopted
 //	adoption.directories=2
+//
+// MetaCopyFile describes two more lines.
 const (
 	MetaFile     = "meta.properties"
 	software     = "chronik"

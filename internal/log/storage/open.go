@@ -16,7 +16,10 @@ import (
 
 // Open opens or creates a log, and recovers it if it was not closed properly: see recovery.
 // Nobody else may use its directory.
-func Open(o Options) (*Log, Recovered, error) {
+func Open(o Options) (*Log, Recovered, error) { return open(o, false) }
+
+// open is Open, or with accepting set the first step of AcceptSegments.
+func open(o Options, accepting bool) (*Log, Recovered, error) {
 	l := &Log{
 		fs: o.FS, disk: o.Disk, dir: o.Dir, name: filepath.Base(o.Dir), tp: o.TopicPartition, logger: o.Logger,
 		durable: o.Durable, reported: o.Reported,
@@ -37,7 +40,7 @@ func Open(o Options) (*Log, Recovered, error) {
 	}
 	buf := checkBuffers.Get().(*[segment.ScanBufferBytes]byte)
 	defer checkBuffers.Put(buf)
-	r := recovery{log: l, progress: o.Progress, started: time.Now(), buf: buf[:]}
+	r := recovery{log: l, progress: o.Progress, started: time.Now(), buf: buf[:], accepting: accepting}
 	if err := r.run(o.CleanShutdown, o.Start); err != nil {
 		l.abandon()
 		return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
@@ -72,6 +75,9 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) error {
 	saved, err := l.disk.loadedPoints(l.tp)
 	if err != nil {
 		return err
+	}
+	if r.accepting {
+		saved.recovery, saved.cleaned = 0, 0
 	}
 	start := saved.start
 	found, err := listAndCleanDir(l.fs, l.dir)

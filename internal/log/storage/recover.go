@@ -26,6 +26,7 @@ type recovery struct {
 	log           *Log
 	point         model.Offset // the recovery point as read
 	cleanShutdown bool         // the last shutdown was clean
+	accepting     bool         // see AcceptSegments
 	progress      func(RecoveryProgress)
 	found         Recovered
 	started       time.Time

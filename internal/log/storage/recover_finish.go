@@ -17,7 +17,7 @@ func (r *recovery) truncateTail(s *logSegment, scan *segment.Scanner, stopped er
 		return false, r.damaged(s, scan, err)
 	}
 	torn = end > scan.Position
-	if torn && scan.NextOffset < r.checkedPoint() {
+	if torn && (r.accepting || scan.NextOffset < r.checkedPoint()) {
 		return true, r.damaged(s, scan, stopped)
 	}
 	if torn {

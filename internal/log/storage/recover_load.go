@@ -21,7 +21,7 @@ func (r *recovery) load() error {
 	l.end = l.segments[0].base
 	for i := r.firstSegment(); i < len(l.segments); i++ {
 		s := l.segments[i]
-		if i > 0 && s.base > l.end && s.base > max(r.checkedPoint(), l.start) {
+		if i > 0 && !r.accepting && s.base > l.end && s.base > max(r.checkedPoint(), l.start) {
 			// The segment before ends too early: what is here was written later.
 			// (Below the start, RemoveBelowStart may have removed any of the segments.)
 			return r.finish(i)
@@ -139,7 +139,7 @@ func (r *recovery) gapRules(i int, position int64) segment.GapRules {
 	g := segment.GapRules{
 		Check: true, Adjacent: position == 0, Synced: r.checkedPoint(), End: segments[i].base + segment.RelativeOffsetMax + 1,
 	}
-	g.AllowAtEnd = r.log.config().Compact || r.log.removal.saved.Load() > 0
+	g.AllowAtEnd = r.accepting || r.log.config().Compact || r.log.removal.saved.Load() > 0
 	if i+1 < len(segments) {
 		g.End, g.AllowAtEnd = segments[i+1].base, true
 	}

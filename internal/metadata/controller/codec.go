@@ -98,6 +98,8 @@ var commandTypes = commandTable{
 	"RaiseProducerIDs":    {model.Protocol4, decode[RaiseProducerIDs]},
 	"SetMirrorCheckpoint": {model.Protocol4, decode[SetMirrorCheckpoint]},
 	"SetMirrorPhase":      {model.Protocol4, decode[SetMirrorPhase]},
+
+	"MarkReplicasLost": {model.Protocol5, decode[MarkReplicasLost]},
 }
 
 // resultTypes lists all results of commands.
@@ -132,6 +134,8 @@ var resultTypes = resultTable{
 	"RestoreAdvanced":   decode[RestoreAdvanced],
 	"MirrorChanged":     decode[MirrorChanged],
 	"TopicsMirrored":    decode[TopicsMirrored],
+
+	"ReplicasMarkedLost": decode[ReplicasMarkedLost],
 }
 
 // extendedCommand is a command that gained fields in later protocol versions.

@@ -50,6 +50,9 @@ func (c ElectLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 			records = append(records, remoteLogAfterUncleanElection(image, image.Topics.ByID(e.Topic), e.Partition)...)
 		}
 		records = append(records, record)
+		if e.Unclean && image.Version.RecordsUncleanElections() {
+			records = append(records, &meta.UncleanElectionRecord{Topic: e.Topic, Index: e.Partition, Epoch: p.LeaderEpoch + 1})
+		}
 	}
 	return records, LeadersElected{}, nil
 }

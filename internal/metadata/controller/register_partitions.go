@@ -13,11 +13,7 @@ import (
 func (c RegisterBroker) partitionChanges(image *meta.Image, old *meta.Broker) []meta.Record {
 	emptied := old == nil || old.Directory != c.Directory
 	var records []meta.Record
-	topics := image.Topics.Sorted()
-	for _, softDeleted := range image.SoftDeleted.Sorted() { // their lost replicas matter if they are undeleted
-		topics = append(topics, &softDeleted.Topic)
-	}
-	for _, t := range topics {
+	for _, t := range liveAndSoftDeleted(image) {
 		live := image.SoftDeleted.ByID(t.ID) == nil
 		lost := emptied || c.Unclean && mayBeUnsynced(image, old, t)
 		for i := range t.Partitions {
@@ -38,7 +34,7 @@ func (c RegisterBroker) partitionChange(p *meta.Partition, lost, emptied bool) (
 	// replica were marked lost, the rest could never be read again.
 	onlyReplica := p.ReplicaCount() == 1 && !emptied
 	if lost && !onlyReplica && slices.Contains(p.ISR, c.Node) && !slices.Contains(p.Lost, c.Node) {
-		after = filter(p.ISR, func(n model.NodeID) bool { return n == c.Node || slices.Contains(p.Lost, n) })
+		after = withLost(p, c.Node)
 		change.SetLost, change.Lost = true, after
 	}
 	change.Leader, change.Elect = leaderAfter(p, after, c.Node, c.Fenced)

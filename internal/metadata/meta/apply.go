@@ -132,6 +132,7 @@ func (e *editor) topicWith(id model.TopicID, p model.Partition) (*Topic, error) 
 func (t *Topic) clone() Topic {
 	own := *t
 	own.Partitions, own.Starts, own.Remotes = slices.Clone(t.Partitions), slices.Clone(t.Starts), slices.Clone(t.Remotes)
+	own.Unclean = slices.Clone(t.Unclean)
 	if t.Mirror != nil {
 		mirror := *t.Mirror
 		mirror.logs = slices.Clone(mirror.logs)
@@ -189,6 +190,10 @@ func (r *VersionRecord) apply(e *editor) error {
 	}
 	if e.next.Version.HasLogStarts() && !r.Version.HasLogStarts() && e.needsVersion4() {
 		return fmt.Errorf("version %s cannot hold the log start offsets, remote logs, mirrors or subscriptions that there are", r.Version)
+	}
+	if e.next.Version.RecordsUncleanElections() && !r.Version.RecordsUncleanElections() &&
+		e.anyTopic(func(t *Topic) bool { return len(t.Unclean) > 0 }) {
+		return fmt.Errorf("version %s cannot hold the unclean elections that there were", r.Version)
 	}
 	e.next.Version = r.Version
 	return nil

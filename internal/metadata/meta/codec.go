@@ -62,6 +62,7 @@ const (
 	ProducerRangeType
 	TopicMirrorType
 	MirroredLogType
+	UncleanElectionType
 )
 
 // layoutOf returns the layout in which records of a type are written under a metadata version.
@@ -122,6 +123,7 @@ var recordTypes = [...]func() Record{
 	LocalStartType:       func() Record { return new(LocalStartRecord) },
 	BucketType:           func() Record { return new(BucketRecord) },
 	MirrorType:           func() Record { return new(MirrorRecord) },
+	UncleanElectionType:  func() Record { return new(UncleanElectionRecord) },
 	MirrorNoteType:       func() Record { return new(MirrorNoteRecord) },
 	MirrorCheckpointType: func() Record { return new(MirrorCheckpointRecord) },
 	ProducerRangeType:    func() Record { return new(ProducerRangeRecord) },

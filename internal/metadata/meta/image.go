@@ -62,6 +62,8 @@ type Topic struct {
 	Undeleted []model.LeaderEpoch
 	// Starts holds the partitions' log start offsets. It may be shorter than Partitions; use StartOf.
 	Starts []model.Offset
+	// Unclean holds the epochs of the partitions' last unclean elections. It may be shorter than Partitions; use UncleanIn.
+	Unclean []model.LeaderEpoch
 	// Remotes holds the partitions' remote logs. It may be shorter than Partitions, and have nils; use RemoteOf.
 	Remotes []*model.RemoteLog
 	// Mirror is nil if the topic was never mirrored.
@@ -95,6 +97,11 @@ type Partition struct {
 	// PreferFirst is set during a preferred leader election: the first replica is elected if it has every record that
 	// may be committed, even if another replica has more. Invariant: false while there is a leader.
 	PreferFirst bool
+}
+
+// Trusts reports whether a node is in the ISR and not lost, so that elections rely on its log.
+func (p *Partition) Trusts(node model.NodeID) bool {
+	return slices.Contains(p.ISR, node) && !slices.Contains(p.Lost, node)
 }
 
 // Reassigning reports whether a reassignment is in progress.

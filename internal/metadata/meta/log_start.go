@@ -60,9 +60,14 @@ func (r *LogStartRecord) apply(e *editor) error {
 // needsVersion4 reports whether there is a bucket or a subscription, there has been a mirror, or
 // a live or soft-deleted topic has a log start offset or a remote log.
 func (e *editor) needsVersion4() bool {
-	found := e.next.Bucket.Generation > 0 || e.next.Mirrors != nil || e.next.Configs.subscriptions != nil
+	return e.next.Bucket.Generation > 0 || e.next.Mirrors != nil || e.next.Configs.subscriptions != nil ||
+		e.anyTopic(func(t *Topic) bool { return len(t.Starts)+len(t.Remotes) > 0 })
+}
+
+// anyTopic reports whether a live or soft-deleted topic matches.
+func (e *editor) anyTopic(matches func(*Topic) bool) (found bool) {
 	none := func(t *Topic) bool {
-		found = found || len(t.Starts)+len(t.Remotes) > 0
+		found = found || matches(t)
 		return !found
 	}
 	e.byID.all(func(_ idKey, t *Topic) bool { return none(t) })

@@ -109,7 +109,7 @@ func (t *Topic) yieldRecords(yield func(Record) bool) bool {
 			return false
 		}
 	}
-	return t.yieldRemotes(yield) && t.yieldMirror(yield) &&
+	return t.yieldRemotes(yield) && t.yieldMirror(yield) && t.yieldUnclean(yield) &&
 		(len(t.Undeleted) == 0 || yield(&UndeleteTopicRecord{ID: t.ID, Epochs: t.Undeleted}))
 }
 

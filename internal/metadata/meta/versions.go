@@ -22,12 +22,14 @@ const (
 	Version3 Version = 3
 	// Version4 covers what release 0.4 adds to the metadata and to the files of a log.
 	Version4 Version = 4
+	// Version5 covers what release 0.5 adds to the metadata and to the files of a node.
+	Version5 Version = 5
 )
 
 // Oldest and Newest are the first and last versions that this build reads and writes. New clusters start at Newest.
 const (
 	Oldest = Version1
-	Newest = Version4
+	Newest = Version5
 )
 
 // Supported is the range of versions that this build knows.
@@ -55,6 +57,7 @@ var releases = []release{
 	// Kafka 4.3 know.
 	{version: Version3, level: 31, name: "4.4-IV0", since: "0.3", format: true},
 	{version: Version4, level: 32, name: "4.4-IV1", since: "0.4", format: true},
+	{version: Version5, level: 33, name: "4.4-IV2", since: "0.5", format: true},
 }
 
 // HasTransactions reports whether producers may use transactions, which requires that every node knows their markers.

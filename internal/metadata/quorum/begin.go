@@ -40,7 +40,14 @@ func (m *Machine) Begin(voters []model.NodeID, image *meta.Image) error {
 // Begin calls Machine.Begin. It returns before the result is durable; Members shows when it is.
 func (q *Quorum) Begin(ctx context.Context, voters []model.NodeID, image *meta.Image) error {
 	done := make(chan error, 1)
-	if err := q.enqueue(ctx, func(m *Machine) { done <- m.Begin(voters, image) }); err != nil {
+	begin := func(m *Machine) {
+		if q.Withdrawn() != nil {
+			done <- ErrBegun
+			return
+		}
+		done <- m.Begin(voters, image)
+	}
+	if err := q.enqueue(ctx, begin); err != nil {
 		return err
 	}
 	select {

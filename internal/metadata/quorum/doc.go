@@ -42,4 +42,12 @@
 // (Machine.stateAtStart).
 //
 // A failed write or fsync is fatal: Run returns the error, and nothing is retried.
+//
+// # Damage
+//
+// Raft is safe only if a node remembers its votes and acknowledgements. A node whose files are damaged (verify.go), or
+// older than what it has acknowledged, withdraws: it handles no message until it has replaced them with a copy from the
+// leader (withdraw.go; Quorum.Copy says why that is safe). It stays a voter or learner throughout. While it waits, one
+// more goroutine calls Repair.Fetch. Files that become unreadable after they were applied are replaced by a snapshot
+// from memory.
 package quorum

@@ -29,7 +29,10 @@ const logSegmentBytes = 4 << 20
 
 // entryLog stores raft's log in a partition log. An entry is a batch with one record: the index is the offset, the
 // term the leader epoch, the type the key (one byte), and the data the value (null if empty).
-type entryLog struct{ log *storage.Log }
+type entryLog struct {
+	log *storage.Log
+	dir string
+}
 
 func openLog(fs vfs.FS, disk *storage.Disk, dataDir string, logger *slog.Logger, clean bool) (entryLog, error) {
 	l, found, err := storage.Open(storage.Options{
@@ -39,7 +42,7 @@ func openLog(fs vfs.FS, disk *storage.Disk, dataDir string, logger *slog.Logger,
 	if found.BytesCut > 0 {
 		logger.Warn("Recovered the metadata log and cut off its torn end", "bytes_cut", found.BytesCut)
 	}
-	return entryLog{l}, err
+	return entryLog{l, logDir(dataDir)}, err
 }
 
 // start and end return the log's range of indexes, [start, end).
@@ -103,7 +106,8 @@ func (l entryLog) term(index uint64) (uint64, error) {
 			return uint64(epoch), nil
 		}
 	}
-	return 0, fmt.Errorf("the metadata log, which is [%d, %d), does not tell the term of entry %d", l.start(), l.end(), index)
+	return 0, &CorruptError{Path: l.dir,
+		Reason: fmt.Sprintf("the log, which is [%d, %d), does not tell the term of entry %d", l.start(), l.end(), index)}
 }
 
 // read returns entries from [lo, hi): about bytesMax bytes of them, and at least one.
@@ -113,11 +117,11 @@ func (l entryLog) read(lo, hi uint64, bytesMax int) ([]*raftpb.Entry, error) {
 		return nil, fmt.Errorf("read the metadata log at %d: %w", lo, err)
 	}
 	entries, err := entriesOf(result.Batches)
-	if err == nil && (len(entries) == 0 || entries[0].GetIndex() != lo) {
-		err = fmt.Errorf("entry %d is not there", lo)
+	if err == nil {
+		err = l.checkPositions(entries, lo)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the metadata log at %d: %w", lo, err)
+		return nil, &CorruptError{Path: l.dir, Reason: fmt.Sprintf("reading from entry %d: %s", lo, err)}
 	}
 	return entries, nil
 }

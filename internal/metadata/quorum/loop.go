@@ -21,8 +21,8 @@ type savedSnapshot struct {
 	err error
 }
 
-// loop drives the machine until ctx ends.
-func (q *Quorum) loop(ctx context.Context, g *errgroup.Group) (err error) {
+// participate drives the machine until ctx ends.
+func (q *Quorum) participate(ctx context.Context, g *errgroup.Group) (err error) {
 	defer q.clock.stop()
 	defer func() {
 		// Raft panics if reading its storage fails.
@@ -39,6 +39,9 @@ func (q *Quorum) loop(ctx context.Context, g *errgroup.Group) (err error) {
 		q.offer(nil)
 	}
 	for first := true; ctx.Err() == nil; first = false {
+		if q.outdated != nil {
+			return q.outdated
+		}
 		if err := q.processReadies(ctx, g); err != nil {
 			if ctx.Err() != nil {
 				return nil // the fsync was abandoned, it did not fail
@@ -46,7 +49,7 @@ func (q *Quorum) loop(ctx context.Context, g *errgroup.Group) (err error) {
 			return err
 		}
 		if first {
-			close(q.recovered)
+			q.noteRecovered()
 		}
 		// The membership changes in the log are applied by now.
 		if first && q.machine.Alone() {
@@ -66,6 +69,15 @@ func (q *Quorum) loop(ctx context.Context, g *errgroup.Group) (err error) {
 		}
 	}
 	return nil
+}
+
+// noteRecovered closes q.recovered, unless it is closed.
+func (q *Quorum) noteRecovered() {
+	select {
+	case <-q.recovered:
+	default:
+		close(q.recovered)
+	}
 }
 
 // wait waits for the next event and passes it to the machine. With one voter, the only events are requests, saved
@@ -209,14 +221,21 @@ func (q *Quorum) decide() bool {
 		}
 		return true
 	}
+	if requests[0].barrier {
+		q.waiting = requests[1:]
+		if err := q.machine.proposeBarrier(requests[0]); err != nil {
+			requests[0].done <- Reply{Err: err}
+		}
+		return true
+	}
 	q.decideCommands(requests)
 	return true
 }
 
-// decideCommands decides the requests up to the next membership change.
+// decideCommands decides the requests up to the next membership change or barrier.
 func (q *Quorum) decideCommands(requests []*request) {
 	var proposals []Proposal
-	for len(requests) > 0 && requests[0].change == nil {
+	for len(requests) > 0 && requests[0].change == nil && !requests[0].barrier {
 		if r := requests[0]; r.ctx.Err() == nil { // otherwise the caller has gone
 			proposals = append(proposals, Proposal{Token: r, Command: r.command, Term: r.term})
 		}
@@ -286,6 +305,7 @@ func (q *Quorum) finishSnapshot(s savedSnapshot) error {
 	if err := q.store.Compact(s.Snapshot, q.machine.Keep(q.snapshot)); err != nil {
 		return fmt.Errorf("compact the metadata log to %d: %w", index, err)
 	}
+	q.store.err = nil // the snapshot has replaced what was unreadable
 	q.logger.Info("Metadata snapshot written", "index", index, "term", s.GetMetadata().GetTerm(), "bytes", len(s.GetData()))
 	return nil
 }

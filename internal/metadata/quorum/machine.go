@@ -73,6 +73,9 @@ type Machine struct {
 	// snapshotLacks is set if a member needs a snapshot, and the latest one does not include that member.
 	snapshotLacks bool
 	snapshotConf  *raftpb.ConfState // of the latest snapshot that was started
+	// unreadable is set if the snapshot or an applied entry could not be read since the latest snapshot was started,
+	// and mending if that snapshot was started for this reason.
+	unreadable, mending bool
 }
 
 // Reply is the outcome of a command, membership change or confirmation. It may be delivered once the image as of the
@@ -158,6 +161,9 @@ func (m *Machine) Step(message *Message) error {
 		if err := m.checkJoining(message); err != nil {
 			return err
 		}
+	}
+	if err := m.checkRemembers(message); err != nil {
+		return err
 	}
 	err := m.node.Step(message)
 	if err == nil {

@@ -18,6 +18,7 @@ type storeOptions struct {
 	disk   *storage.Disk
 	dir    string // the data directory
 	clean  bool
+	member bool           // as in Repair
 	voters []model.NodeID // as in Bootstrap
 	logger *slog.Logger
 }
@@ -25,6 +26,11 @@ type storeOptions struct {
 // openStore opens the store in a data directory, or bootstraps a new one. It also returns the newest snapshot's image.
 func openStore(o storeOptions) (s *store, image *meta.Image, err error) {
 	dir := logDir(o.dir)
+	if o.member {
+		if err := checkPresent(o.fs, dir); err != nil {
+			return nil, nil, err
+		}
+	}
 	if err := o.fs.MkdirAll(dir); err != nil {
 		return nil, nil, fmt.Errorf("make %s: %w", dir, err)
 	}
@@ -57,7 +63,12 @@ func openStore(o storeOptions) (s *store, image *meta.Image, err error) {
 		return nil, nil, err
 	}
 	if image, err = meta.DecodeSnapshot(snap.data); err != nil {
-		return nil, nil, &CorruptError{Path: filepath.Join(dir, snapshotName(snap.index, snap.term)), Reason: err.Error()}
+		return nil, nil, &CorruptError{Path: filepath.Join(dir, snapshotName(snap.index, snap.term)), Reason: err.Error(), whole: true}
+	}
+	if o.member {
+		if err := s.verify(snap); err != nil {
+			return nil, nil, err
+		}
 	}
 	if err := s.reconcile(snap); err != nil {
 		return nil, nil, err

@@ -75,6 +75,10 @@ type Options struct {
 	LeaderChanged func()
 	// Env returns the environment for deciding commands. The quorum fills in Index and Voters.
 	Env func() controller.Env
+	// Snapshots says how often a snapshot is taken; zero means DefaultSnapshotLimits.
+	Snapshots SnapshotLimits
+	// Repair, if not nil, lets the node replace damaged or outdated metadata. Without it, New or Run fail.
+	Repair *Repair
 }
 
 // requestsQueuedMax limits the commands that are queued behind the entry in flight. Further ones block in Submit.
@@ -85,7 +89,7 @@ const requestsQueuedMax = 256
 type Quorum struct {
 	o         Options
 	logger    *slog.Logger
-	store     *store
+	store     *store   // nil while the node has withdrawn
 	machine   *Machine // owned by the loop once Run is called
 	requests  chan *request
 	steps     chan func(*Machine)
@@ -97,11 +101,14 @@ type Quorum struct {
 	applied   atomic.Pointer[meta.Image]
 	recovered chan struct{} // closed once applied has what was on disk at startup
 	members   atomic.Pointer[Members]
+	logged    atomic.Uint64
+	withdrawn atomic.Pointer[error]
 	stopped   chan struct{}
 	failure   error // why the loop ended; read only after stopped is closed
 
 	// Owned by the loop:
 	waiting          []*request         // taken from requests
+	outdated         error              // the proof that the log is outdated, once there is one
 	saving           bool               // a snapshot is being written
 	leading          uint64             // the term last announced to Lead, or 0
 	saved            chan savedSnapshot // capacity 1
@@ -131,6 +138,9 @@ func New(o Options) (*Quorum, error) {
 	if o.Env == nil {
 		o.Env = func() controller.Env { return controller.Env{Partitions: 1, ReplicationFactor: 1} }
 	}
+	if o.Snapshots == (SnapshotLimits{}) {
+		o.Snapshots = DefaultSnapshotLimits()
+	}
 	voters := o.Voters
 	switch {
 	case o.Join:
@@ -138,29 +148,53 @@ func New(o Options) (*Quorum, error) {
 	case len(voters) == 0:
 		voters = []model.NodeID{o.Node}
 	}
-	st, image, err := openStore(storeOptions{
-		fs: o.FS, disk: o.Disk, dir: o.Dir, clean: o.CleanShutdown, voters: voters, logger: o.Logger,
-	})
+	q := &Quorum{
+		o: o, logger: o.Logger,
+		requests: make(chan *request, requestsQueuedMax), steps: make(chan func(*Machine), stepsQueuedMax),
+		publisher: newPublisher(o.Publish, func(uint64) {}), follower: newPublisher(o.Follow, o.Lead), contacts: newContacts(),
+		recovered: make(chan struct{}), stopped: make(chan struct{}), saved: make(chan savedSnapshot, 1), snapshot: o.Snapshots,
+	}
+	err := q.open(voters, o.CleanShutdown)
+	if isDamage(err) && q.member() {
+		if err = q.standBy(err); err == nil {
+			q.noteMachine()
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open the cluster's metadata: %w", err)
 	}
-	m, err := NewMachine(MachineOptions{Node: o.Node, Storage: st, Image: image, Logger: o.Logger})
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open the cluster's metadata: %w", err), st.log.log.Close())
-	}
-	q := &Quorum{
-		o: o, logger: o.Logger, store: st, machine: m,
-		requests: make(chan *request, requestsQueuedMax), steps: make(chan func(*Machine), stepsQueuedMax),
-		publisher: newPublisher(o.Publish, func(uint64) {}), follower: newPublisher(o.Follow, o.Lead), contacts: newContacts(),
-		recovered: make(chan struct{}), stopped: make(chan struct{}), saved: make(chan savedSnapshot, 1), snapshot: DefaultSnapshotLimits(),
-	}
-	q.applied.Store(m.Image())
-	q.noteStatus()
 	return q, nil
 }
 
+// member reports whether the node had its cluster's metadata before this run, and can get it again from the others.
+func (q *Quorum) member() bool { return q.o.Repair != nil && q.o.Repair.Member }
+
+// open opens the store, and makes the machine.
+func (q *Quorum) open(voters []model.NodeID, clean bool) error {
+	o := &q.o
+	st, image, err := openStore(storeOptions{
+		fs: o.FS, disk: o.Disk, dir: o.Dir, clean: clean, member: q.member(), voters: voters, logger: o.Logger,
+	})
+	if err != nil {
+		return err
+	}
+	m, err := NewMachine(MachineOptions{Node: o.Node, Storage: st, Image: image, Logger: o.Logger})
+	if err != nil {
+		return errors.Join(err, st.log.log.Close())
+	}
+	q.store, q.machine = st, m
+	q.noteMachine()
+	return nil
+}
+
+// noteMachine shows the state of a new machine to other goroutines.
+func (q *Quorum) noteMachine() {
+	q.applied.Store(q.machine.Image())
+	q.noteStatus()
+}
+
 // Run takes part in the quorum until ctx ends, and then returns nil. An error is fatal: a disk failure, or unreadable
-// metadata.
+// metadata that cannot be replaced.
 func (q *Quorum) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return q.publisher.run(ctx) })
@@ -174,7 +208,12 @@ func (q *Quorum) Run(ctx context.Context) error {
 }
 
 // Close closes the log. No other call may be in progress.
-func (q *Quorum) Close() error { return q.store.log.log.Close() }
+func (q *Quorum) Close() error {
+	if q.store == nil {
+		return nil
+	}
+	return q.store.log.log.Close()
+}
 
 // Submit has a command decided, and returns its result once the records are committed, applied and published on this
 // node. It returns a *NotLeaderError if another node leads, and waits while no leader is known. If ctx ends first, the
@@ -265,6 +304,7 @@ type request struct {
 	command controller.Command
 	term    uint64  // the only one in which command may be decided; 0: any
 	change  *Change // set instead of command
+	barrier bool    // likewise: see Copy
 	// followed is set if the reply waits for Options.Follow instead of Publish.
 	followed bool
 	done     chan Reply // capacity 1
@@ -338,9 +378,14 @@ func (q *Quorum) Await(ctx context.Context, until func(*meta.Image) bool) (*meta
 // Step handles a message from another node. It blocks while the queue is full.
 func (q *Quorum) Step(ctx context.Context, message *Message) error {
 	return q.enqueue(ctx, func(m *Machine) {
+		if q.Withdrawn() != nil {
+			return
+		}
 		q.contacts.heard(message.GetFrom())
 		q.counter.received(message)
-		if err := m.Step(message); err != nil {
+		if err := m.Step(message); errors.Is(err, errForgotten) {
+			q.outdated = err
+		} else if err != nil {
 			q.logger.Debug("raft message dropped", "type", message.GetType().String(), "from", NodeOf(message.GetFrom()), "err", err)
 		}
 	})

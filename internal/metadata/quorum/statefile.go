@@ -33,11 +33,12 @@ const (
 type CorruptError struct {
 	Path   string
 	Reason string
+	// whole is set if the checksum matches. A later release may have written the file, and a copy would be no better.
+	whole bool
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("%s is corrupt: %s; restore the data directory; with several voters, the node can be removed from them and begin "+
-		"anew with an empty one", e.Path, e.Reason)
+	return fmt.Sprintf("%s is corrupt: %s", e.Path, e.Reason)
 }
 
 func castagnoli(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }

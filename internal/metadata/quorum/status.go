@@ -41,7 +41,8 @@ type Replica struct {
 func (q *Quorum) noteStatus() {
 	m := q.machine
 	basic := m.node.BasicStatus()
-	last := q.store.lastIndex()
+	last := m.lastIndex()
+	q.logged.Store(last)
 	ends := map[uint64]model.Offset{m.id: model.Offset(last + 1)}
 	if m.Leads() {
 		m.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {

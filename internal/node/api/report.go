@@ -45,8 +45,9 @@ func (c call) report(q nodeinfo.Question) *nodeinfo.Report {
 	if r.Limited {
 		return r
 	}
+	r.NoMirrors = c.image.Mirrors.Len() == 0
 	if q.Machine {
-		r.Machine = c.h.Report.Machine()
+		r.Machine = c.reportMachine()
 	}
 	if q.Traffic {
 		r.Traffic = c.reportTraffic()
@@ -70,7 +71,9 @@ func (c call) report(q nodeinfo.Question) *nodeinfo.Report {
 func (c call) reportBytes(q nodeinfo.Question) (n int64) {
 	if q.Layout || q.Logs && !q.Moving {
 		for _, t := range c.reportedTopics(q) {
-			n += 2 * topicMetadataBytes(t) // as structures, and as JSON
+			if !q.Short || q.Logs || isShort(t) {
+				n += 2 * topicMetadataBytes(t) // as structures, and as JSON
+			}
 		}
 	}
 	if q.Traffic {
@@ -102,16 +105,43 @@ func (c call) reportLayout(q nodeinfo.Question, limited bool) *nodeinfo.Layout {
 		}
 		l.Nodes = append(l.Nodes, n)
 	}
-	for _, t := range c.reportedTopics(q) {
-		l.Topics = append(l.Topics, c.reportTopic(t, limited))
+	visible := c.reportedTopics(q)
+	for _, t := range visible {
+		if !q.Short || isShort(t) {
+			l.Topics = append(l.Topics, c.reportTopic(t, limited))
+		}
 	}
 	if !limited {
 		l.Quorum = c.h.Report.Quorum()
 		if q.Topic == "" {
-			l.Hidden = c.image.Topics.Len() - len(l.Topics)
+			l.Hidden = c.image.Topics.Len() - len(visible)
 		}
 	}
 	return l
+}
+
+// isShort reports whether a replica of the topic is out of sync or lost.
+func isShort(t *meta.Topic) bool {
+	for i := range t.Partitions {
+		if p := &t.Partitions[i]; len(p.ISR)-len(p.Lost) < len(p.Replicas) {
+			return true
+		}
+	}
+	return false
+}
+
+// reportMachine keeps only the kind of an alarm about a topic that the client may not describe.
+func (c call) reportMachine() *nodeinfo.Machine {
+	m := c.h.Report.Machine()
+	m.Alarms = append([]nodeinfo.Alarm{}, m.Alarms...)
+	for i, a := range m.Alarms {
+		if a.Topic != "" && !c.hasRight(acl.Describe, acl.Topic, a.Topic) {
+			m.Alarms[i] = nodeinfo.Alarm{
+				Kind: a.Kind, Reason: "It is about a topic that this user may not describe.", Remedy: "Ask again with DESCRIBE on all topics.",
+			}
+		}
+	}
+	return m
 }
 
 func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
@@ -131,6 +161,7 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 		p, to := &t.Partitions[i], &out.Partitions[i]
 		to.Leader, to.Replicas, to.Marks = int32(p.Leader), fromNodeIDs(p.Replicas), c.h.Report.Timeline.Partition(t.ID, model.Partition(i))
 		to.ISR = slices.DeleteFunc(fromNodeIDs(p.ISR), func(id int32) bool { return slices.Contains(p.Lost, model.NodeID(id)) })
+		to.Lost = fromNodeIDs(p.Lost)
 		out.Tiered = out.Tiered || t.RemoteOf(model.Partition(i)).Exists()
 		live := len(to.ISR)
 		for _, id := range offlineReplicas(c.image, p) {

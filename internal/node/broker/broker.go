@@ -52,6 +52,7 @@ type Broker struct {
 
 	dialSource func(ctx context.Context, address string) (net.Conn, error) // Options.DialSource
 	givenStore objstore.Store                                              // Options.Store
+	snapshots  quorum.SnapshotLimits                                       // Options.Snapshots
 
 	// Built by Run, in this order.
 	adoption       *founding.Node // nil unless the data directory was Kafka's
@@ -125,6 +126,8 @@ type Options struct {
 	DialSource func(ctx context.Context, address string) (net.Conn, error)
 	// Store, if not nil, is used in place of the object store at remote.storage.url.
 	Store objstore.Store
+	// Snapshots says how often the metadata is snapshotted; zero means quorum.DefaultSnapshotLimits.
+	Snapshots quorum.SnapshotLimits
 }
 
 // New returns a broker. It starts nothing and touches no file.
@@ -138,7 +141,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
 		full: make(chan struct{}, 1), purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
-		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource,
+		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
 	}
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
 	b.fs = vfs.NewRetrying(o.FS, b.retryFileOperation)
@@ -274,6 +277,9 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.cluster.join(ctx, running); err != nil {
 		return fmt.Errorf("register with the cluster: %w", err)
 	}
+	if err := b.reportIncomplete(ctx); err != nil {
+		return err
+	}
 	if err := b.dir.NoteBoot(); err != nil {
 		return err
 	}
@@ -327,7 +333,7 @@ func (b *Broker) build(ctx context.Context) error {
 		return err
 	}
 	b.partitions = partition.NewSet(b.partitionOptions())
-	if err := b.loadPartitions(); err != nil {
+	if err := b.partitions.Load(); err != nil {
 		return err
 	}
 	b.relay = b.newRelay()
@@ -358,17 +364,6 @@ func (b *Broker) build(ctx context.Context) error {
 		return err
 	}
 	return b.server.Bind(ctx) // takes the bound listeners over
-}
-
-// loadPartitions loads the durable state of all partitions. If some of it is damaged, the directory has lost data
-// and gets a new id. The cluster then does not count its replicas until they have caught up with their leaders.
-func (b *Broker) loadPartitions() error {
-	err := b.partitions.Load()
-	if !errors.Is(err, partition.ErrNormalEpochs) {
-		return err
-	}
-	b.logger.Warn("The data directory is damaged; its replicas count again when they have caught up with their leaders", "error", err)
-	return b.dir.RenewID()
 }
 
 // registration returns this incarnation's registration. It is unfenced, as suits a standalone node.

@@ -48,16 +48,15 @@ type cluster interface {
 // never hands leadership over.
 type standalone struct{ *Broker }
 
-func (standalone) partitionOptions(*partition.Options)  {}
-func (standalone) relayNetwork() relay.Network          { return nil }
-func (standalone) serve(context.Context, *stages) error { return nil }
-func (standalone) applied(meta.Delta, *meta.Image)      {}
-func (standalone) controllerSilent() bool               { return false }
-func (standalone) handOver()                            {}
-func (standalone) close()                               {}
-func (standalone) Suspected(model.NodeID) bool          { return false }
-func (standalone) CheckPresence(model.NodeID)           {}
-func (standalone) OutOfTouch() bool                     { return false }
+func (standalone) partitionOptions(*partition.Options) {}
+func (standalone) relayNetwork() relay.Network         { return nil }
+func (standalone) applied(meta.Delta, *meta.Image)     {}
+func (standalone) controllerSilent() bool              { return false }
+func (standalone) handOver()                           {}
+func (standalone) close()                              {}
+func (standalone) Suspected(model.NodeID) bool         { return false }
+func (standalone) CheckPresence(model.NodeID)          {}
+func (standalone) OutOfTouch() bool                    { return false }
 
 func (b standalone) quorumOptions(o *quorum.Options) { o.Join = b.adoption != nil }
 
@@ -85,6 +84,8 @@ func (b standalone) join(ctx context.Context, _ *stages) error {
 	}
 	return b.member.Register(ctx, b.registration())
 }
+
+func (b standalone) serve(ctx context.Context, _ *stages) error { return b.leadLostPartitions(ctx) }
 
 // newRelay is called once the partitions are built.
 func (b *Broker) newRelay() *relay.Relay {

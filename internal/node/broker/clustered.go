@@ -100,6 +100,7 @@ func (b *clustered) bootstrapOptions(security *peer.TLS) bootstrap.Options {
 // quorumOptions implements cluster.
 func (b *clustered) quorumOptions(o *quorum.Options) {
 	o.Voters, o.Join, o.Transport = b.bootstrap.InitialVoters(), b.bootstrap.Joins(), b.raft
+	o.Repair = b.bootstrap.Repair()
 	o.LeaderChanged = func() { b.member.LeaderChanged() }
 	o.Publish = func(delta meta.Delta, image *meta.Image) {
 		if err := b.dirs.Joined(image.ClusterID); err != nil {
@@ -162,8 +163,8 @@ func (b *clustered) partitionOptions(o *partition.Options) {
 // relayNetwork implements cluster.
 func (b *clustered) relayNetwork() relay.Network { return b.network }
 
-// stopForDamagedReplica stops the node because a replica is damaged that other nodes have too. They take over, and
-// the next start replicates it again.
+// stopForDamagedReplica stops the node because a replica is damaged that other nodes have too, under a controller of release
+// 0.4 or earlier. They take over, and the next start replicates it again.
 func (b *clustered) stopForDamagedReplica(name model.TopicPartition, why error) {
 	if err := b.dir.MarkDamaged(name.String()); err != nil {
 		b.fail(errors.Join(err, why))

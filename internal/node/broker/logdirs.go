@@ -40,11 +40,11 @@ func (b *Broker) newDisks() {
 	b.disk = b.disks[0]
 }
 
-// replayJournals completes the segments after a crash. If a journal is damaged the node has lost data, and its directory gets a
-// new id, as in loadPartitions.
+// replayJournals completes the segments after a crash. If a journal is damaged or missing, any replica may lack its
+// newest records.
 func (b *Broker) replayJournals() error {
 	var g errgroup.Group
-	lost := sync.OnceValue(b.dir.RenewID)
+	lost := sync.OnceValue(b.dir.MarkIncomplete)
 	for _, disk := range b.disks {
 		g.Go(func() error { return disk.ReplayJournal(lost) })
 	}

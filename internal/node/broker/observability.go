@@ -55,7 +55,8 @@ func (b *Broker) buildAdmin() error {
 		return nil
 	}
 	m, err := metrics.New(metrics.Sources{
-		Node: b.config.NodeID, Incarnation: b.incarnation, Version: release.Version,
+		Alarms: b.alarms,
+		Node:   b.config.NodeID, Incarnation: b.incarnation, Version: release.Version,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Server: b.server.Stats, Requests: b.handler.Stats,
 		Commits: b.disk.CommitStats, Partitions: b.describePartitions, Groups: b.groups.Stats, Shares: b.shares.queues.Stats,
 		Audit: b.audit, Budget: b.budget, Certificates: b.certificates.inUse, CommitStall: b.commitStall, Store: b.storeMetrics(),

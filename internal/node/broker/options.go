@@ -34,7 +34,7 @@ func (b *Broker) partitionOptions() partition.Options {
 		},
 		LogsMax:     b.files.logs(),
 		LagMax:      b.config.Replication.LagMax,
-		RoleChanged: b.roleChanged, Metadata: b.router,
+		RoleChanged: b.roleChanged, Metadata: b.router, DiskLost: b.dirs.DiskLost(), Incomplete: b.markIncomplete,
 		Shrunk: b.observability.replication.Shrunk, Expanded: b.observability.replication.Expanded,
 	}
 	if b.tiered != nil {
@@ -48,7 +48,7 @@ func (b *Broker) quorumOptions() quorum.Options {
 	o := quorum.Options{
 		Node: b.config.NodeID, ClusterID: bootstrap.InitialClusterID(b.dir, b.config.ClusterID, b.logger),
 		FS: b.fs, Dir: b.dir.Path, Disk: b.disk,
-		Logger: b.logger, CleanShutdown: b.dir.Clean, Publish: b.apply, Env: b.controllerEnv,
+		Logger: b.logger, CleanShutdown: b.dir.Clean, Publish: b.apply, Env: b.controllerEnv, Snapshots: b.snapshots,
 	}
 	o.Lead = func(term uint64) { b.mirrors.Lead(term) }
 	b.cluster.quorumOptions(&o)

@@ -58,6 +58,8 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.router.HandleJoin(ctx, body)
 	case membership.KindMembers:
 		return h.b.router.HandleChangeMembers(ctx, body)
+	case membership.KindCopy:
+		return h.b.bootstrap.HandleCopy(ctx, from, body)
 	case membership.KindLoadReport:
 		return h.b.handleLoadReport()
 	case membership.KindAddToTransaction:

@@ -13,6 +13,7 @@ type cluster struct {
 
 	topics, partitions           int
 	offline                      int // partitions without a leader
+	lost                         int // members of an ISR that may lack records
 	notPreferred                 int // partitions whose leader is not their first replica
 	single                       int // partitions with one replica, if there are several nodes
 	activeBrokers, fencedBrokers int
@@ -39,6 +40,7 @@ func clusterOf(image *meta.Image, node model.NodeID, incarnation model.Incarnati
 		c.partitions += len(topic.Partitions)
 		for i := range topic.Partitions {
 			p := &topic.Partitions[i]
+			c.lost += len(p.Lost)
 			if p.Leader == model.NoNode {
 				c.offline++
 			}

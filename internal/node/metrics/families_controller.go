@@ -30,6 +30,11 @@ func controllerFamilies() []family {
 				"They are lost with their node; \"chronik cluster balance\" adds replicas.",
 			collect: oneKnown(func(s *scrape) (float64, bool) { return float64(s.cluster.single), s.cluster.known }),
 		},
+		{
+			name: "chronik_cluster_lost_replicas", kind: gauge,
+			help:    "Members of an ISR that may lack acknowledged records, and have not caught up. Kafka's metrics count them as in sync.",
+			collect: oneKnown(func(s *scrape) (float64, bool) { return float64(s.cluster.lost), s.cluster.known }),
+		},
 		kafkaController("lastappliedrecordoffset", "LastAppliedRecordOffset", "Offset of the last metadata that this node has applied.",
 			func(c *cluster) float64 { return float64(c.applied) }),
 		{

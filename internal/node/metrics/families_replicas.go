@@ -1,5 +1,7 @@
 package metrics
 
+import "github.com/chronik/chronik/internal/kafka/nodeinfo"
+
 // replicaFamilies count the replicas that this node holds.
 func replicaFamilies() []family {
 	return []family{
@@ -21,6 +23,10 @@ func replicaFamilies() []family {
 		scalar("chronik_replication_stalled_replicas", gauge,
 			"Followers of this node that are up and out of sync, and have made no progress for replica.lag.time.max.ms.",
 			func(s *scrape) float64 { return float64(s.replicas.stalled) }),
+		{
+			name: "chronik_storage_alarms", kind: gauge, labels: []string{"kind"}, collect: collectAlarms,
+			help: "Alarms of this node's storage. \"chronik cluster health\" shows each with its remedy.",
+		},
 		replicaManager("isrshrinks_total", "IsrShrinksPerSec", counter, "ISR shrinks of the partitions that this node leads.",
 			func(s *scrape) int { return int(s.replication.shrunk.Load()) }),
 		replicaManager("isrexpands_total", "IsrExpandsPerSec", counter, "ISR expansions of the partitions that this node leads.",
@@ -28,6 +34,17 @@ func replicaFamilies() []family {
 		replicaManager("failedisrupdates_total", "FailedIsrUpdatesPerSec", counter,
 			"ISR changes that this node proposed and the controller refused.",
 			func(s *scrape) int { return int(s.replication.refused.Load()) }),
+	}
+}
+
+// collectAlarms writes a series for every kind, so that a rule can tell "none" from "not scraped".
+func collectAlarms(s *scrape, out *output) {
+	counts := make(map[nodeinfo.AlarmKind]int)
+	for _, a := range s.alarms {
+		counts[a.Kind]++
+	}
+	for _, kind := range nodeinfo.AlarmKinds() {
+		out.add(float64(counts[kind]), string(kind))
 	}
 }
 

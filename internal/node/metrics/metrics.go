@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/share"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
@@ -60,6 +61,8 @@ type Sources struct {
 	Clients func(now time.Time) telemetry.Stats
 	// CommitStall returns for how long a disk has been in a commit without finishing one. It may be nil.
 	CommitStall func() time.Duration
+	// Alarms returns the faults of the node's storage. It may be nil.
+	Alarms func() []nodeinfo.Alarm
 }
 
 // Disk is the data directory.

@@ -8,6 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/share"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/api"
@@ -44,6 +45,7 @@ type scrape struct {
 	certificates []host.Certificate
 	commitStall  time.Duration
 	unapplied    int
+	alarms       []nodeinfo.Alarm
 
 	elections, recentElections, recentCommits histogram.Snapshot
 
@@ -138,6 +140,9 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	}
 	if from.CommitStall != nil {
 		s.commitStall = from.CommitStall()
+	}
+	if from.Alarms != nil {
+		s.alarms = from.Alarms()
 	}
 	s.http = from.HTTP.Stats()
 	s.audit, s.budget, s.replication = from.Audit.Stats(), from.Budget.Stats(), from.Replication

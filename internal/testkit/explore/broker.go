@@ -174,6 +174,7 @@ func (s *step) performEffect(e *replica.Effect) {
 	case replica.Reply:
 		answer := e.Answer
 		s.answer = &answer
+	case replica.ReportLoss: // disks here keep what they have synced, so Replica.Check fails
 	case replica.AdvanceStart:
 		s.violation = violated("LogMatching", "broker %d moves its log's start, and nothing was deleted", s.node)
 	}

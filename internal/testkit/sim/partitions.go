@@ -91,6 +91,7 @@ func (p *process) performEffect(i int, h *hostedReplica, e *replica.Effect) {
 		h.log.advanceStart(e.Offset)
 	case replica.Reply:
 		p.sendAnswer(i, h, e.Answer)
+	case replica.ReportLoss: // disks here keep what they have synced, so Replica.Check fails
 	}
 }
 

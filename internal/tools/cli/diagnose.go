@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/tools/doctor"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // warnOfLostQuorum is called on connecting. A node without a quorum may still answer, with stale metadata, and the
@@ -47,5 +47,5 @@ func (e *Env) Suggest(command string) string {
 			words = append(words, flag[:]...)
 		}
 	}
-	return doctor.ShellLine(words...) + " " + rest
+	return printable.ShellLine(words...) + " " + rest
 }

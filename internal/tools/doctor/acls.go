@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // checkACLs reports ACLs that can never match, those that deny first.
@@ -52,7 +53,7 @@ func deletionOf(b rights.Binding) string {
 		resource[0] = "--user-principal"
 	default:
 	}
-	return ShellLine(append([]string{
+	return printable.ShellLine(append([]string{
 		"chronik", "acl", "delete", "--" + flag(b.Permission), "--principal", b.Principal, "--host", b.Host,
 		"--operation", flag(b.Operation), "--pattern", flag(b.Pattern),
 	}, resource...)...)

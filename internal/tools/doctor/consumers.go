@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/consumers"
 	"github.com/chronik/chronik/internal/client/transactors"
 	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // The checks whose facts cost a request for every few hundred groups or partitions, and are gathered only on demand.
@@ -109,7 +110,7 @@ func (t *heldPartitions) finding(waiting map[transactors.Place][]*consumers.Summ
 	slices.SortFunc(groups, func(a, b *consumers.Summary) int { return cmp.Compare(a.Group, b.Group) })
 	finding := Finding{
 		Status: Note, Meaning: blocksReaders,
-		Commands: []string{ShellLine(append([]string{"chronik", "txn", "abort"}, t.AbortArguments()...)...)},
+		Commands: []string{printable.ShellLine(append([]string{"chronik", "txn", "abort"}, t.AbortArguments()...)...)},
 	}
 	if t.Hangs {
 		finding.Status, finding.Remedy = Critical, "No coordinator will end it. Abort it."

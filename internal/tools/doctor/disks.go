@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
@@ -18,9 +19,8 @@ const (
 	// syncsEnough is the number of fsyncs from which a single one no longer decides a percentile.
 	syncsEnough = 200
 
-	spaceLowPercent, spaceGonePercent = 15, 5
+	spaceLowPercent = 15
 
-	makeRoom  = "Enlarge the disk, or lower the retention of the largest topics."
 	otherDisk = "Put the data on a local disk with ext4 or XFS. Test that first:"
 	testDir   = "chronik doctor --dir DIR"
 )
@@ -105,7 +105,7 @@ func checkSpace(p *host.Page, out *findings) {
 			Status: Critical, What: fmt.Sprintf("%s has %s of %s free",
 				d.Path, printable.Bytes(d.FreeBytes), printable.Bytes(d.TotalBytes)),
 			Meaning:  "Producers are refused once only log.dir.reserve.bytes are left.",
-			Remedy:   makeRoom,
+			Remedy:   health.MakeRoom,
 			Commands: run("chronik topic alter TOPIC -c retention.bytes=BYTES"),
 		}
 		switch {
@@ -120,7 +120,7 @@ func checkSpace(p *host.Page, out *findings) {
 			continue
 		case d.FreeBytes >= d.TotalBytes/100*spaceLowPercent:
 			continue
-		case d.FreeBytes >= d.TotalBytes/100*spaceGonePercent:
+		case d.FreeBytes >= d.TotalBytes/100*health.SpaceGonePercent:
 			finding.Status = Warning
 		}
 		out.add(finding)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/platform/host"
 )
 
@@ -18,9 +19,15 @@ type check struct {
 }
 
 const (
-	reachName  = "probe.address"
-	votersName = "cluster.voters"
-	nodesName  = "cluster.nodes"
+	reachName        = "probe.address"
+	votersName       = "cluster.voters"
+	nodesName        = "cluster.nodes"
+	leadersName      = "cluster.leaders"
+	replicationName  = "cluster.replication"
+	storageName      = "cluster.storage"
+	certificatesName = "cluster.certificates"
+	restoreName      = "cluster.restore"
+	spaceName        = "host.space"
 )
 
 func checks() []check {
@@ -29,16 +36,17 @@ func checks() []check {
 		{name: "probe.partitions", cluster: checkProbes},
 		{name: nodesName, cluster: checkNodes},
 		{name: votersName, cluster: checkVoters},
-		{name: "cluster.leaders", cluster: checkLeaders},
-		{name: "cluster.replication", cluster: checkReplication},
+		{name: leadersName, cluster: checkLeaders},
+		{name: replicationName, cluster: checkReplication},
+		{name: storageName, cluster: checkStorage},
 		{name: "cluster.elections", cluster: checkElections},
 		{name: "cluster.version", cluster: checkVersion},
-		{name: "cluster.certificates", cluster: checkCertificates},
+		{name: certificatesName, cluster: checkCertificates},
 		{name: "cluster.clients", cluster: checkClients},
 		{name: TransactionsName, cluster: checkTransactions},
 		{name: GroupsName, cluster: checkGroups},
 		{name: storeName, cluster: checkStore},
-		{name: "cluster.restore", cluster: checkRestore},
+		{name: restoreName, cluster: checkRestore},
 		{name: MirrorsName, cluster: checkMirrors},
 		{name: SchemasName, cluster: checkSchemas},
 		{name: "settings.acls", cluster: checkACLs},
@@ -48,7 +56,7 @@ func checks() []check {
 		{name: "host.fsync", machine: checkFsync, seen: seenFileSystems},
 		{name: "host.latency", machine: checkLatency, seen: seenLatency},
 		{name: WritesName, cluster: checkWrites, seen: seenJournals},
-		{name: "host.space", machine: checkSpace, seen: seenSpace},
+		{name: spaceName, machine: checkSpace, seen: seenSpace},
 		{name: "host.files", machine: checkFiles, seen: seenFiles},
 		{name: "host.memory", machine: checkMemory, seen: seenMemory},
 		{name: "host.clock", cluster: checkClocks},
@@ -83,7 +91,11 @@ func Examine(f *Facts, skip []string) Report {
 			pages = append(pages, &n.Host)
 		}
 	}
+	if f.Err == nil {
+		f.verdict = health.Examine(f.state())
+	}
 	return report(checks(), skip, pages, func(c check, out *findings) {
+		out.addShared(f, c.name)
 		switch {
 		case f.Err != nil && c.name != reachName:
 			out.unchecked("the cluster was not reached", "See "+reachName+".")

@@ -22,6 +22,7 @@ func healthy() *Facts {
 		f.Quorum.Voters = append(f.Quorum.Voters, Voter{ID: id})
 		f.Nodes = append(f.Nodes, Node{
 			ID: id, Address: fmt.Sprint("localhost:", id), MetadataVersion: 31, MetadataVersionMax: 31, Asked: now, Answered: now,
+			Report:   &nodeinfo.Report{Node: id, Machine: &nodeinfo.Machine{Alarms: []nodeinfo.Alarm{}}},
 			Settings: Settings{"balancer.check.interval.seconds": "300", "log.retention.ms": "", "node.id": fmt.Sprint(id)},
 			Host: host.Page{
 				Time: now, Version: "1", Syncs: host.Syncs{Count: 1000, Median: time.Millisecond}, Commits: &host.Commits{},
@@ -57,7 +58,8 @@ func expect(t *testing.T, name string) func(Status, string, func(testFacts)) {
 			t.Errorf("want %s with %q, got %s", status, text, said)
 		}
 		for _, f := range c.Findings {
-			if f.Meaning == "" || f.Remedy == "" || len(f.Commands) == 0 && f.Status != Unchecked && name != "cluster.clients" {
+			commandless := name == "cluster.clients" || name == storageName || strings.Contains(f.What, "lost records") || f.What == "has a full disk"
+			if f.Meaning == "" || f.Remedy == "" || len(f.Commands) == 0 && f.Status != Unchecked && !commandless {
 				t.Errorf("%+v lacks a meaning, a fix or a command", f)
 			}
 		}
@@ -98,8 +100,9 @@ func TestMembers(t *testing.T) {
 	expect(t, nodesName)(Note, "cordoned", func(c testFacts) { c.n.Settings["cordoned.log.dirs"] = "*" })
 	f := expect(t, "cluster.voters")
 	f(Critical, "no leader", func(c testFacts) { c.Quorum.Leader = -1 })
-	f(Warning, "remove-controller 2", func(c testFacts) { c.Quorum.Voters[1].Silence = time.Minute })
+	f(Warning, "[2] a voter that the quorum's leader does not hear", func(c testFacts) { c.Quorum.Voters[1].Silence = time.Minute })
 	f(Warning, "add-controller 3", func(c testFacts) { c.Quorum.Voters = c.Quorum.Voters[:1] })
+	f(Warning, "a voter is missing", func(c testFacts) { c.Quorum.Voters = c.Quorum.Voters[:2] })
 	f(Note, "has 4 voters", func(c testFacts) { c.Quorum.Voters = append(c.Quorum.Voters, Voter{ID: 4}) })
 	f = expect(t, "cluster.elections")
 	events := func(n int, at time.Time) []host.Event { return slices.Repeat([]host.Event{{Node: 3, Time: at}}, n) }
@@ -118,18 +121,33 @@ func TestMembers(t *testing.T) {
 func TestPartitions(t *testing.T) {
 	f := expect(t, "cluster.leaders")
 	f(Critical, "t-0", func(c testFacts) { c.p.Leader = -1 })
+	f(Critical, "elect --unclean t:0", func(c testFacts) { c.p.Leader, c.p.ISR, c.p.Lost = -1, []int32{3}, []int32{1, 2} })
 	f(Note, "1 of 1", func(c testFacts) { c.p.Leader = 2 })
 	f(OK, "", func(c testFacts) { c.p.Leader, c.p.ISR = 2, c.p.ISR[1:] })
 	f = expect(t, "cluster.replication")
 	f(Critical, "fewer in-sync replicas", func(c testFacts) { c.p.ISR = c.p.ISR[:1] })
 	f(Warning, "out of sync", func(c testFacts) { c.p.ISR = c.p.ISR[:2] })
-	f(Warning, "out of sync", func(c testFacts) { c.p.Replicas, c.p.ISR, c.p.Adding = []int32{1, 2}, []int32{1}, []int32{2} })
+	f(OK, "", func(c testFacts) { c.p.Replicas, c.p.ISR, c.p.Adding = []int32{1, 2}, []int32{1}, []int32{2} })
+	f(Warning, "[3] may have lost records", func(c testFacts) { c.p.ISR, c.p.Lost = c.p.ISR[:2], []int32{3} })
 	f(Critical, "fewer in-sync replicas", func(c testFacts) { c.p.ISR, c.p.Adding = []int32{1}, []int32{3} })
 	f(Critical, "[3] stalled in partition t-0", func(c testFacts) {
-		c.p.ISR, c.n.Stalls = c.p.ISR[:2], []nodeinfo.Stall{{Topic: "t", Node: 3}}
+		c.p.ISR, c.n.Report.Stalls = c.p.ISR[:2], []nodeinfo.Stall{{Topic: "t", Node: 3}}
 	})
 	f(Warning, "replication factor is 1", func(c testFacts) { c.p.ISR, c.p.Replicas = c.p.ISR[:1], c.p.ISR[:1] })
 	f(Unchecked, "topic t", func(c testFacts) { c.t.SettingsErr = errors.New("no") })
+}
+
+func TestStorage(t *testing.T) {
+	f := expect(t, storageName)
+	f(Critical, "[1] has a damaged replica in partition t-0", func(c testFacts) {
+		c.n.Report.Machine.Alarms = []nodeinfo.Alarm{{Kind: nodeinfo.DamagedReplica, Topic: "t", Reason: "Why.", Remedy: "How."}}
+	})
+	f(Note, "release 0.4", func(c testFacts) { c.n.Report.Machine.Alarms = nil })
+	f(Unchecked, "DESCRIBE", func(c testFacts) { c.n.Report = &nodeinfo.Report{Limited: true} })
+	expect(t, nodesName)(Warning, "[1] does not answer", func(c testFacts) { c.n.Report, c.n.ReportErr = nil, errors.New("late") })
+	expect(t, spaceName)(Critical, "has a full disk", func(c testFacts) {
+		c.n.Report.Machine.Disks, c.n.HostErr = []nodeinfo.Disk{{Full: true}}, errors.New("no")
+	})
 }
 
 func TestCertificatesAndClients(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/rights"
 	"github.com/chronik/chronik/internal/client/transactors"
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
@@ -43,6 +44,9 @@ type Facts struct {
 	// Schemas is zero unless the cluster has the schema registry's topic.
 	Schemas    rest.Usage
 	SchemasErr error
+
+	// verdict is set by Examine.
+	verdict health.Verdict
 }
 
 // Node is a broker. If it was not reached, SettingsErr and HostErr are set too.
@@ -54,10 +58,9 @@ type Node struct {
 	ReachErr  error
 	WrongNode string
 	Probe     Probe
-	// Stalls are the stalled followers of the partitions that it leads.
-	Stalls []nodeinfo.Stall
-	// Report has the node's view of the object store. It is nil from Kafka and from releases before 0.4.
-	Report *nodeinfo.Report
+	// Report is its answer to survey.Question. It is nil from Kafka and from releases before 0.4.
+	Report    *nodeinfo.Report
+	ReportErr error
 
 	// MetadataVersion is the finalized level, and MetadataVersionMax the highest that the node supports; 0 if not reported.
 	MetadataVersion, MetadataVersionMax int16
@@ -97,12 +100,13 @@ type Topic struct {
 	SettingsErr error
 }
 
-// Partition is a partition as the Metadata response describes it.
+// Partition is a partition with its replicas.
 type Partition struct {
 	Index, Leader int32 // Leader is negative if there is none
 	Replicas, ISR []int32
-	// Adding are the replicas that a reassignment adds.
-	Adding []int32
+	// Lost, Adding and Refuses are as in survey.Partition.
+	Lost, Adding []int32
+	Refuses      bool
 }
 
 // Quorum is the metadata quorum.

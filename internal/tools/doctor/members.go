@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/platform/host"
 )
@@ -15,13 +16,9 @@ const (
 	recent = time.Hour
 	// dropoutsMany is more restarts than an upgrade and its rollback cause.
 	dropoutsMany = 3
-	// silenceLong is many missed heartbeats, in chronik and in Kafka.
-	silenceLong = 10 * time.Second
 )
 
-// startNode starts a node and shows why it stopped. Both run on its machine.
-func startNode() []string { return []string{"systemctl start chronik", "journalctl -u chronik"} }
-
+// checkNodes reports cordoned nodes.
 func checkNodes(f *Facts, out *findings) {
 	for _, n := range f.Nodes {
 		if n.Settings[settings.CordonedLogDirs] == settings.AllLogDirs {
@@ -30,75 +27,19 @@ func checkNodes(f *Facts, out *findings) {
 				Remedy: "End that when its maintenance is over.", Commands: run("chronik node uncordon %d", n.ID),
 			}, n.ID)
 		}
-		if !n.Down {
-			continue
-		}
-		finding := Finding{
-			Status: Warning, What: "down, or cut off from the controller",
-			Meaning: "Its replicas fall behind, and the cluster tolerates one failure less.",
-			Remedy:  "Start it on its machine. Replace it only if it is gone for good.", Commands: startNode(),
-		}
-		if f.Answers() && !f.hasOffline(n.ID) {
-			finding.Commands = append(finding.Commands, run("chronik node replace %d NEW", n.ID)...)
-		}
-		out.add(finding, n.ID)
 	}
 }
 
-func lostQuorum(f *Facts) Finding {
-	finding := Finding{
-		Status: Critical, What: "the metadata quorum has no leader",
-		Meaning: "No leader can be replaced, and no topic or setting can be changed.",
-		Remedy:  "Start a majority of the voters on their machines, and see that they reach each other.", Commands: startNode(),
-	}
-	if lost := f.Quorum.Lost; lost != nil {
-		finding.What = fmt.Sprintf("the metadata quorum is lost: node %d reaches no majority of the voters", lost.Node)
-		if len(lost.Voters) > 0 {
-			finding.What = fmt.Sprintf("the metadata quorum is lost: node %d reaches no majority of %s",
-				lost.Node, some("voter", lost.Voters))
-		}
-		finding.Meaning = "Producers and consumers are not served, and nothing can be changed."
-	}
-	var silent []int32
-	for _, n := range f.Nodes {
-		if !n.reached() {
-			silent = append(silent, n.ID)
-		}
-	}
-	if len(silent) > 0 {
-		finding.What += "; no answer from " + some("node", silent)
-	}
-	return finding
-}
-
+// checkVoters reports a number of voters that is a risk, unless a fault of the quorum has been found.
 func checkVoters(f *Facts, out *findings) {
-	q := f.Quorum
-	if f.quorumLost() {
-		out.add(lostQuorum(f))
-		return
-	}
-	if q.Err != nil {
-		out.unchecked("the quorum was not described: "+q.Err.Error(),
+	switch err := f.Quorum.Err; {
+	case f.quorumLost():
+	case err != nil:
+		out.unchecked("the quorum was not described: "+err.Error(),
 			"A majority of the voters has to run, and the user needs DESCRIBE on the cluster.")
-		return
+	case !slices.ContainsFunc(f.verdict.Findings, func(found health.Finding) bool { return found.Kind == health.VoterMissing }):
+		checkVoterCount(f, out)
 	}
-	for _, v := range q.Voters {
-		if v.Silence < 0 || v.Silence > silenceLong {
-			// Removing a voter that is down gains nothing, and cluster.nodes says how to replace it.
-			remedy, commands := "Start it on its machine.", startNode()
-			if !f.isDown(v.ID) {
-				remedy = "Start it, or repair the network. Remove it from the voters only if it is gone for good."
-				commands = run("chronik cluster quorum remove-controller %d", v.ID)
-			}
-			out.add(Finding{
-				Status: Warning, What: "the quorum's leader does not hear from this voter",
-				Meaning: fmt.Sprintf("The metadata cannot change once fewer than %d of the %d voters are up.",
-					len(q.Voters)/2+1, len(q.Voters)),
-				Remedy: remedy, Commands: commands,
-			}, v.ID)
-		}
-	}
-	checkVoterCount(f, out)
 }
 
 // checkVoterCount reports fewer than three voters, or an even number.

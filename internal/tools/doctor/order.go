@@ -21,7 +21,7 @@ type cause struct {
 // the critical partitions that it has taken offline.
 func causes() []cause {
 	return []cause{
-		{votersName, Critical}, {storeName, Critical}, {"host.space", Critical}, {"host.files", Critical},
+		{votersName, Critical}, {storeName, Critical}, {spaceName, Critical}, {"host.files", Critical}, {storageName, Critical},
 		{nodesName, Warning}, {reachName, Critical},
 	}
 }

@@ -28,10 +28,6 @@ func (f *Facts) whole() bool {
 	})
 }
 
-func (f *Facts) isDown(id int32) bool {
-	return slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.ID == id && n.Down })
-}
-
 // hasOffline reports whether a node has a replica of a partition without a leader. Such a replica cannot be moved.
 func (f *Facts) hasOffline(id int32) bool {
 	found, _ := partitionsWhere(f, func(_ *Topic, p Partition) bool { return p.Leader < 0 && slices.Contains(p.Replicas, id) })
@@ -53,11 +49,12 @@ func (f *Facts) obstacle(command string) string {
 		return ""
 	}
 	needsAllNodes := slices.ContainsFunc([]string{
-		"cluster balance", "cluster elect", "cluster upgrade", "cluster quorum add-controller", "node drain", "node join",
+		"cluster balance", "cluster elect", "cluster upgrade", "node drain", "node join",
 	}, func(name string) bool { return strings.HasPrefix(strings.Join(words[1:], " "), name) })
 	switch {
 	case f.quorumLost():
 		return "the quorum is back"
+	case slices.Contains(words, "--unclean"): // it is for partitions that are offline
 	case needsAllNodes && !f.whole():
 		return "all nodes are up, in sync, and have disk space"
 	}

@@ -2,8 +2,9 @@ package doctor
 
 import (
 	"fmt"
-	"slices"
 	"strings"
+
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Status is the severity of a finding or a check. Of several, the highest wins.
@@ -104,25 +105,5 @@ func each[T any](format string, things []T) []string {
 	return commands
 }
 
-// run formats one command. People paste it into a shell, so string arguments, which come from the cluster, are quoted.
-func run(format string, args ...any) []string {
-	words := slices.Clone(args)
-	for i, arg := range args {
-		if text, ok := arg.(string); ok {
-			words[i] = ShellLine(text)
-		}
-	}
-	return []string{fmt.Sprintf(format, words...)}
-}
-
-// ShellLine joins words for a shell, and quotes those that need it.
-func ShellLine(words ...string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:=,"
-	quoted := slices.Clone(words)
-	for i, word := range words {
-		if word == "" || strings.Trim(word, plain) != "" {
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(quoted, " ")
-}
+// run returns one command, with its string arguments quoted.
+func run(format string, args ...any) []string { return []string{printable.Command(format, args...)} }

@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
@@ -38,31 +39,9 @@ func eachStore(f *Facts, out *findings, look func(*Node, *nodeinfo.Store)) {
 	}
 }
 
-// addStoreProblems adds the problems of the given kinds.
-func addStoreProblems(s *survey.Store, out *findings, kinds ...survey.StoreProblemKind) {
-	if s == nil {
-		return
-	}
-	for _, p := range s.Problems {
-		if !slices.Contains(kinds, p.Kind) {
-			continue
-		}
-		f := Finding{Status: Warning, What: p.Detail(), Meaning: p.Meaning, Remedy: p.Remedy, Commands: run("journalctl -u chronik")}
-		if p.Kind == survey.StoreMissing || p.Kind == survey.StoreDiffers {
-			f.Commands = run("chronik-server -o %s", storeURLName+"=URL")
-		}
-		// Consumers fail only if the store has records.
-		if (p.Kind == survey.StoreMissing || p.Kind == survey.StoreFails) && s.Bytes > 0 {
-			f.Status = Critical
-		}
-		out.add(f, p.Node)
-	}
-}
-
-// checkStore reports nodes that cannot use the object store, and directories that are unfit to be one.
+// checkStore reports tiered topics without an object store, and directories that are unfit to be one.
 func checkStore(f *Facts, out *findings) {
 	store := f.store()
-	addStoreProblems(store, out, survey.StoreMissing, survey.StoreDiffers, survey.StoreFails, survey.StoreSlow, survey.SweepFails)
 	if store == nil && slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.Report != nil && !n.Report.Limited }) {
 		if names := f.userTopics(func(v *settings.TopicValues) bool { return v.Remote.Enable }); len(names) > 0 {
 			out.add(Finding{
@@ -103,7 +82,6 @@ func (f *Facts) spansHosts() bool {
 // checkRestore reports what a restore from the object store would lack, and what the restore points give away.
 func checkRestore(f *Facts, out *findings) {
 	store := f.store()
-	addStoreProblems(store, out, survey.PointOld)
 	eachStore(f, out, func(n *Node, s *nodeinfo.Store) {
 		if s.PlainSecrets {
 			out.add(Finding{
@@ -179,13 +157,13 @@ func (all findings) adviseTiering(f *Facts) {
 	}
 	for i := range all {
 		finding := &all[i]
-		if finding.Remedy != makeRoom {
+		if finding.Remedy != health.MakeRoom {
 			continue
 		}
 		if slices.ContainsFunc(store.Problems, func(p survey.StoreProblem) bool {
 			return slices.Contains(finding.Nodes, p.Node) && p.Kind != survey.PointOld && p.Kind != survey.SweepFails
 		}) {
-			finding.Remedy = "Records leave the disk only once they are in the object store: see " + storeName + ". " + makeRoom
+			finding.Remedy = "Records leave the disk only once they are in the object store: see " + storeName + ". " + health.MakeRoom
 			continue
 		}
 		finding.Meaning += " Before that, the node removes what the object store has too, unless it is compacted."

@@ -32,7 +32,7 @@ func TestStore(t *testing.T) {
 	f(Critical, ": denied 2.00 KiB wait", func(c testFacts, s *nodeinfo.Store) {
 		s.WaitingBytes, s.Failure = 2048, &nodeinfo.Failure{Since: ago(c, time.Hour), Error: "denied"}
 	})
-	f(Warning, "is behind with copying", func(c testFacts, s *nodeinfo.Store) { s.DueSince = ago(c, time.Hour) })
+	f(Warning, "behind with copying", func(c testFacts, s *nodeinfo.Store) { s.DueSince = ago(c, time.Hour) })
 	f(Critical, "[1] has no remote.storage.url", func(c testFacts, _ *nodeinfo.Store) { c.n.Report.Store = nil })
 	f(Critical, "[1 2 3] has no remote.storage.url", func(c testFacts, _ *nodeinfo.Store) {
 		for _, n := range c.Nodes {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -16,8 +17,9 @@ const shownMax = 5
 
 type overview struct {
 	ClusterID    string        `json:"cluster_id"`
-	Status       survey.Status `json:"status"`
+	Status       health.Status `json:"status"`
 	Findings     []finding     `json:"findings"`
+	Unchecked    []string      `json:"unchecked"`
 	Limited      bool          `json:"limited"`
 	HiddenTopics int           `json:"hidden_topics"`
 	Controller   *int32        `json:"controller"`
@@ -56,13 +58,20 @@ type event struct {
 }
 
 func getOverview(ctx context.Context, c endpoint.Call) (*overview, error) {
-	v, err := fetchView(ctx, c, nodeinfo.Question{Machine: true, Logs: true, Moving: true, Store: true, Changes: shownMax})
+	q := survey.Question()
+	q.Logs, q.Moving, q.Changes = true, true, shownMax
+	v, err := fetchView(ctx, c, q)
 	if err != nil {
 		return nil, err
 	}
-	return v.overview(), nil
+	o := v.overview()
+	s := v.state(o.Nodes)
+	v.askController(ctx, c, s)
+	v.judge(o, s)
+	return o, nil
 }
 
+// overview returns the overview without the verdict.
 func (v *view) overview() *overview {
 	l := v.described.Layout
 	o := &overview{
@@ -77,7 +86,6 @@ func (v *view) overview() *overview {
 	if l.Quorum != nil && l.Quorum.Leader >= 0 {
 		o.Controller = &l.Quorum.Leader
 	}
-	o.Status, o.Findings = checkHealth(o, v.described)
 	return o
 }
 

@@ -20,11 +20,18 @@ func healthy() (*responses, *nodeinfo.Layout, *nodeinfo.Partition) {
 	return &responses{reports: []*nodeinfo.Report{{Node: 1, Led: true, Layout: l}}}, l, &l.Topics[0].Partitions[0]
 }
 
+func overviewOf(r *responses) *overview {
+	v := newView(r, r.own())
+	o := v.overview()
+	v.judge(o, v.state(o.Nodes))
+	return o
+}
+
 func TestHealthStatus(t *testing.T) {
 	r, l, p := healthy()
 	f := func(want string) {
 		t.Helper()
-		o := newView(r, r.own()).overview()
+		o := overviewOf(r)
 		got := []string{string(o.Status)}
 		for _, f := range o.Findings {
 			got = append(got, f.What+string(f.State))
@@ -43,27 +50,32 @@ func TestHealthStatus(t *testing.T) {
 	f("healthy")
 	stalls := []nodeinfo.Stall{{Topic: "a", Node: 3, Since: 6}}
 	p.ISR, p.Adding, r.own().Stalls = []int32{2, 1}, []int32{3}, stalls
-	f("degraded; stalled since 6")
+	f("degraded; Node 3 is stalled in partition a-0 since 6")
 	r.own().Stalls = stalls // it has joined since
 	f("healthy")
 	l.Nodes[2].Fenced, l.Nodes[2].Since.Time = true, 5
-	f("degraded; Node 3 is down since 5; out-of-sync since 5")
+	f("degraded; Node 3 is down, or cut off from the controller since 5; out-of-sync since 5")
 	p.ISR, p.OutOfSync.Time, p.Shrunk = []int32{2}, 3, 4
-	f("unavailable; under-min-isr since 4; out-of-sync since 3")
+	f("unavailable; under-min-isr since 4")
 	p.ISR, p.UnderMinISR, l.Topics[0].MinISR = []int32{2}, true, 0
-	f("unavailable; under-min-isr; out-of-sync")
+	f("unavailable; under-min-isr")
 	p.Leader, p.Offline.Time = -1, 7
 	f("unavailable; offline since 7")
 	r.Silent = []int32{2, 3} // but the controller hears them
 	f("degraded; Node 2 does not answer; Node 3 does not answer")
 	r.Silent, r.own().Led = []int32{2, 3}, false
-	f("unavailable; The cluster has no controller since 9; Node 2 does not answer; Node 3 does not answer; offline; out-of-sync")
+	f("unavailable; The metadata quorum has no leader; no answer from nodes 2, 3 since 9; " +
+		"Node 2 does not answer; Node 3 does not answer; offline")
 	l.Quorum.Voters = append(l.Quorum.Voters, 4)
-	f("degraded; Node 4 is down")
+	f("degraded; Node 4 is down, or cut off from the controller")
+	p.ISR, p.Lost = []int32{2, 1}, []int32{3}
+	f("degraded; Node 3 may have lost records of partition a-0; out-of-sync")
+	l.Quorum = nil // for a user without DESCRIBE on the cluster
+	f("unknown")
 	r.own().Machine = &nodeinfo.Machine{Disks: []nodeinfo.Disk{{TotalBytes: 1000, FreeBytes: 40}}}
 	f("healthy; Node 1 has a disk that is nearly full")
 	r.own().Machine = &nodeinfo.Machine{Disks: []nodeinfo.Disk{{}, {Full: true}}, Unopened: 2}
-	f("unavailable; Node 1 has a full disk; Node 1 cannot open 2 of its replicas")
+	f("degraded; Node 1 has a full disk; Node 1 cannot open 2 of its replicas")
 }
 
 func TestOverviewStaysSmall(t *testing.T) {
@@ -75,7 +87,7 @@ func TestOverviewStaysSmall(t *testing.T) {
 			Name: fmt.Sprint("topic-", len(l.Topics)), MinISR: 2, Partitions: l.Topics[0].Partitions,
 		})
 	}
-	o := newView(r, r.own()).overview()
+	o := overviewOf(r)
 	text, err := json.Marshal(o)
 	if err != nil || len(text) > 8<<10 || o.States[outOfSync].Count != partitions || o.States[moving].Count != partitions {
 		t.Errorf("%d bytes, out of sync: %+v; %v", len(text), o.States[outOfSync], err)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
@@ -83,7 +82,7 @@ func newView(r *responses, described *nodeinfo.Report) *view {
 // describe returns partition i of a topic, with its states and since when they hold.
 func (v *view) describe(t *nodeinfo.Topic, i int) partition {
 	p := &t.Partitions[i]
-	s := survey.Partition{Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Adding: p.Adding, MinISR: t.MinISR}
+	s := surveyed(t, i)
 	out := partition{
 		Topic: t.Name, Partition: int32(i), Replicas: nonNil(p.Replicas), InSync: nonNil(s.InSync(v.down)),
 		Adding: p.Adding, Removing: p.Removing, States: []condition{},
@@ -106,7 +105,7 @@ func (v *view) describe(t *nodeinfo.Topic, i int) partition {
 		lastLoss = 0
 	}
 	add(!led, offline, known(cmp.Or(p.Offline, v.downSince[p.Leader])))
-	add(led && p.UnderMinISR || s.UnderMinISR(v.down), underMinISR, known(nodeinfo.Since{Time: lastLoss, OrEarlier: true}))
+	add(s.UnderMinISR(v.down), underMinISR, known(nodeinfo.Since{Time: lastLoss, OrEarlier: true}))
 	var stalledSince *nodeinfo.Since
 	for _, stall := range v.stalls[model.TopicPartition{Topic: t.Name, Partition: model.Partition(i)}] {
 		// The layout may be newer than the leader's report.

@@ -1,6 +1,6 @@
 // Package cluster implements "chronik cluster": the commands that concern all nodes together.
 //
-// It shows the state and health that package survey finds, alters broker settings, elects leaders, raises
+// It shows the state that package survey finds, and its health. It alters broker settings, elects leaders, raises
 // metadata.version, and restores the cluster from its object store. Its balance and quorum commands run the same code as
 // those of chronik-server.
 package cluster

@@ -2,37 +2,39 @@ package cluster
 
 import (
 	"context"
-	"fmt"
-	"reflect"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const healthDescription = `Query every node, and report whether the cluster serves all its partitions.
+const healthDescription = `Query every node, and report whether the cluster serves all its partitions, and has no fault.
 
   exit  status
-  0     healthy      all nodes answer, and all replicas are in sync
-  1     unknown      the cluster could not be queried
-  3     degraded     a node is down or a partition is under-replicated, but all are served
-  4     unavailable  the metadata quorum or a partition has no leader, or a
-                     partition is below min.insync.replicas
+  0     healthy      all nodes answer, all replicas are in sync, and no fault was found
+  1     unknown      the cluster, its quorum or its mirrors could not be queried
+  3     degraded     all partitions are served, but a node is down, a voter is missing, a
+                     replica is out of sync, lost or damaged, a disk is slow, the object
+                     store fails, or a mirror has halted or fails
+  4     unavailable  the metadata quorum or a partition has no leader, a partition is below
+                     min.insync.replicas, or its leader's disk is full
+
+Each fault comes with its remedy. What could not be checked, for lack of rights or on an older
+node, is listed as "not checked". chronik doctor shows the same findings, and also looks for risks.
 
 Exit code 2 is a usage error. --watch prints every change until Ctrl+C, and then exits
-with the code of the last status. chronik doctor looks for causes.
+with the code of the last status.
 
-Problems with the object store are shown as warnings, and do not change the status: they
-must not hold up the rolling restart that fixes them.`
+--skip is for a rolling restart that a failing object store or mirror must not hold up.`
 
-var exitCodes = map[survey.Status]int{survey.Healthy: 0, survey.Unknown: 1, survey.Degraded: 3, survey.Unavailable: 4}
+var exitCodes = map[health.Status]int{health.Healthy: 0, health.Unknown: 1, health.Degraded: 3, health.Unavailable: 4}
 
 type healthFlags struct {
 	watch          bool
 	wait, interval time.Duration
+	skip           []string
 }
 
 func healthCommand(env *cli.Env) *cobra.Command {
@@ -44,13 +46,18 @@ func healthCommand(env *cli.Env) *cobra.Command {
 		Example: `  chronik cluster health
 
   # between two nodes of a rolling restart
-  chronik cluster health --wait 5m`,
+  chronik cluster health --wait 5m
+
+  # the same, while the object store is down
+  chronik cluster health --wait 5m --skip store`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return h.run(cmd.Context(), env) },
 	}
 	c.Flags().BoolVarP(&h.watch, "watch", "w", false, "keep running, and print every change")
 	c.Flags().DurationVar(&h.wait, "wait", 0, "wait for up to this `time` for the cluster to be healthy")
 	c.Flags().DurationVar(&h.interval, "interval", time.Second, "`time` between two checks of --watch and --wait")
+	c.Flags().StringSliceVar(&h.skip, "skip", nil, "leave out these `areas`: store, mirrors")
+	cli.CompleteFlag(c, "skip", cli.Words(string(health.Store), string(health.Mirrors)))
 	return c
 }
 
@@ -58,18 +65,25 @@ func (h *healthFlags) run(ctx context.Context, env *cli.Env) error {
 	if h.interval <= 0 || h.wait < 0 {
 		return cli.Usagef("--interval and --wait must be more than 0")
 	}
+	var skip []health.Area
+	for _, name := range h.skip {
+		if area := health.Area(name); area != health.Store && area != health.Mirrors {
+			return cli.Usagef("--skip: %q is neither store nor mirrors", name)
+		}
+		skip = append(skip, health.Area(name))
+	}
 	if _, err := env.Options(); err != nil { // waiting would not fix this
 		return err
 	}
 	progress := env.Progress("Waiting for the cluster", 0)
 	defer progress.Done()
-	var shown health
+	var shown healthReport
 	for began := time.Now(); ; {
-		now := checkHealth(ctx, env)
+		now := checkHealth(ctx, env, skip)
 		if ctx.Err() != nil {
 			break
 		}
-		last := (!h.watch || h.wait > 0) && (now.Status == survey.Healthy || time.Since(began) >= h.wait)
+		last := (!h.watch || h.wait > 0) && (now.Status == health.Healthy || time.Since(began) >= h.wait)
 		if (last || h.watch) && !now.sameAs(shown) {
 			progress.Done()
 			if err := h.print(env, now); err != nil {
@@ -91,65 +105,27 @@ func (h *healthFlags) run(ctx context.Context, env *cli.Env) error {
 	return cli.Exit(exitCodes[shown.Status])
 }
 
-// health is the output of "chronik cluster health".
-type health struct {
-	Time time.Time `json:"time"`
-	survey.Health
-	Store *survey.Store `json:"store,omitempty"`
-}
-
-// sameAs ignores the store's figures, which change all the time.
-func (h health) sameAs(o health) bool {
-	problems := func(s *survey.Store) (all []string) {
-		if s != nil {
-			for _, p := range s.Problems {
-				all = append(all, fmt.Sprint(p.Node, p.Kind))
-			}
-		}
-		return all
-	}
-	return reflect.DeepEqual(h.Health, o.Health) && slices.Equal(problems(h.Store), problems(o.Store))
-}
-
-// checkHealth surveys the cluster once. If that fails, the status is Unknown.
-func checkHealth(ctx context.Context, env *cli.Env) health {
-	c, s, err := Survey(ctx, env)
-	if err != nil {
-		return health{Health: survey.UnknownHealth(err)}
-	}
-	return health{Health: s.Health(), Store: s.AskStore(ctx, c, env.Timeout())}
-}
-
-func (h *healthFlags) print(env *cli.Env, health health) error {
+func (h *healthFlags) print(env *cli.Env, r healthReport) error {
 	now := time.Now().Truncate(time.Second)
-	health.Time = now.UTC()
-	return env.Print(health, func(p *cli.Page) {
-		var at, counts string
+	r.Time = now.UTC()
+	return env.Print(r, func(p *cli.Page) {
+		var at string
 		if h.watch {
 			at = now.Format(time.TimeOnly + " ")
 		}
-		if health.Nodes > 0 {
-			counts = fmt.Sprintf(": %d of %d nodes up, %d of %d partitions in sync",
-				health.Nodes-len(health.NodesDown), health.Nodes, health.Partitions-len(health.UnderReplicated), health.Partitions)
-		} else if health.Status == survey.Unavailable { // see survey.UnknownHealth
-			counts = ": the metadata quorum is lost"
-		}
-		p.Line("%s%s%s", at, statusCell(health.Status), counts)
-		for _, reason := range health.Reasons {
-			p.Line("  %s", reason)
-		}
+		p.Line("%s%s%s", at, statusCell(r.Status), r.counts())
+		r.describe(p, !h.watch)
 		if !h.watch {
-			storeFields(p, health.Store)
+			storeFields(p, r.Store)
 		}
-		storeProblems(p, health.Store)
 	})
 }
 
-func statusCell(s survey.Status) cli.Cell {
+func statusCell(s health.Status) cli.Cell {
 	switch s {
-	case survey.Healthy:
+	case health.Healthy:
 		return cli.Good(string(s))
-	case survey.Degraded:
+	case health.Degraded:
 		return cli.Warn(string(s))
 	default:
 		return cli.Bad(string(s))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -13,7 +14,7 @@ import (
 // info is the output of "chronik cluster info".
 type info struct {
 	ID           string           `json:"cluster_id"`
-	Health       survey.Status    `json:"health"`
+	Health       health.Status    `json:"health"`
 	QuorumLeader int32            `json:"quorum_leader"`
 	Topics       int              `json:"topics"`
 	Partitions   int              `json:"partitions"`
@@ -34,10 +35,11 @@ func infoCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			s.Inspect(cmd.Context(), c, env.Timeout())
 			s.AddCordons(cmd.Context(), c, env.Timeout())
 			i := info{
-				ID: s.ID, Health: s.Health().Status, QuorumLeader: s.Leader, Partitions: len(s.Partitions), Features: s.Features,
-				Nodes: s.Nodes, Store: s.AskStore(cmd.Context(), c, env.Timeout()),
+				ID: s.ID, Health: health.Examine(s).Status, QuorumLeader: s.Leader, Partitions: len(s.Partitions), Features: s.Features,
+				Nodes: s.Nodes, Store: s.Store(),
 				Topics:      len(s.Names(func(p *survey.Partition) bool { return p.Name.Partition == 0 })),
 				Reassigning: len(s.Names(func(p *survey.Partition) bool { return p.Moving })),
 			}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -40,6 +41,7 @@ func storeProblems(p *cli.Page, s *survey.Store) {
 		return
 	}
 	for _, problem := range s.Problems {
-		p.Line("%s: node %d %s", cli.Warn("warning"), problem.Node, problem.Detail())
+		f := health.Finding{Node: &problem.Node, What: problem.What, Since: problem.Since, Detail: problem.Error}
+		p.Line("%s: %s%s", cli.Warn("warning"), f.Headline(), f.Circumstances())
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/chronik/chronik/internal/client/transactors"
 	"github.com/chronik/chronik/internal/kafka/insight"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
-	"github.com/chronik/chronik/internal/tools/doctor"
 )
 
 func describeCommand(env *cli.Env) *cobra.Command {
@@ -107,7 +107,7 @@ func (s session) explain(p *cli.Page, e consumers.Explanation) {
 	var commands []string
 	first, places := make(map[string]transactors.Hold), make(map[string][]transactors.Place)
 	for _, h := range e.BlockedBy {
-		command := s.env.Suggest("chronik txn abort " + doctor.ShellLine(h.AbortArguments()...))
+		command := s.env.Suggest("chronik txn abort " + printable.ShellLine(h.AbortArguments()...))
 		if places[command] == nil {
 			commands, first[command] = append(commands, command), h
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/doctor"
 )
@@ -57,7 +58,7 @@ func Cluster(ctx context.Context, o client.Options, admin Admin) *doctor.Facts {
 	for i := range f.Nodes {
 		all.Go(func() { v.node(ctx, &f.Nodes[i]) })
 	}
-	readReassignments(ctx, v.seed, f.Topics)
+	readShortfalls(ctx, v.seed, f.Topics)
 	readTopicSettings(ctx, v.seed, f.Topics)
 	f.Quorum = quorumOf(client.QuorumAt(ctx, v.seed))
 	f.ACLs, f.ACLsErr = rights.FindACLs(ctx, v.seed, []rights.Binding{rights.AnyACL()})
@@ -73,7 +74,7 @@ func Cluster(ctx context.Context, o client.Options, admin Admin) *doctor.Facts {
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
 		// Nobody is left to fence a node that does not answer.
-		n.Down, n.ReachErr, n.Stalls, n.Probe = n.Down || n.ReachErr != nil, nil, nil, doctor.Probe{}
+		n.Down, n.ReachErr, n.Probe = n.Down || n.ReachErr != nil, nil, doctor.Probe{}
 	}
 	return f
 }
@@ -222,26 +223,18 @@ func topicsOf(metadata *kmsg.MetadataResponse) []doctor.Topic {
 	return all
 }
 
-// readReassignments fills in Partition.Adding, if any partition lacks a replica. It asks for chronik's own report, since
-// ListPartitionReassignments waits for a controller. Without an answer, new replicas count as missing ones.
-func readReassignments(ctx context.Context, node kmsg.Requestor, topics []doctor.Topic) {
-	incomplete := make(map[string][]doctor.Partition)
+// readShortfalls corrects the partitions by chronik's own account. That has the lost replicas, and also those that a
+// reassignment adds, for which ListPartitionReassignments would wait for a controller. Without an answer, as from Kafka, new
+// replicas count as missing ones.
+func readShortfalls(ctx context.Context, node kmsg.Requestor, topics []doctor.Topic) {
+	short, _ := survey.AskShortfalls(ctx, node) // a node that fails to answer this fails its own report too
 	for _, t := range topics {
-		if slices.ContainsFunc(t.Partitions, func(p doctor.Partition) bool { return len(p.ISR) < len(p.Replicas) }) {
-			incomplete[t.Name] = t.Partitions
-		}
-	}
-	if len(incomplete) == 0 {
-		return
-	}
-	report := nodeinfo.Question{Layout: true}.Report(ctx, node)
-	if report == nil || report.Layout == nil {
-		return
-	}
-	for _, t := range report.Layout.Topics {
-		partitions := incomplete[t.Name]
-		for i := range min(len(partitions), len(t.Partitions)) {
-			partitions[i].Adding = t.Partitions[i].Adding
+		for i, p := range t.Partitions {
+			if own := short.Of(t.Name, p.Index); own != nil {
+				t.Partitions[i] = doctor.Partition{
+					Index: p.Index, Leader: own.Leader, Replicas: own.Replicas, ISR: own.ISR, Lost: own.Lost, Adding: own.Adding, Refuses: own.UnderMinISR,
+				}
+			}
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/client/transactors"
 	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/host"
@@ -63,9 +64,10 @@ func (v *collector) node(ctx context.Context, n *doctor.Node) {
 		}
 	}
 	// Kafka before 2.8 lacks the request. The replicas are reported as out of sync either way.
-	n.Report = nodeinfo.Question{Stalls: true, Store: true}.Report(ctx, d)
-	if n.Report != nil {
-		n.Stalls = n.Report.Stalls
+	var answer *kmsg.DescribeClusterResponse
+	answer, n.ReportErr = survey.Question().Ask(ctx, d)
+	if n.ReportErr == nil {
+		n.Report = nodeinfo.Answered(answer)
 	}
 	n.Asked = time.Now()
 	n.HostErr = v.admin.readHost(ctx, n, textOf(v.metadata.ClusterID), &n.Host)

@@ -1,0 +1,91 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
+)
+
+// mirrorLagSecondsMax is the limit of the alert rule.
+const mirrorLagSecondsMax = 60
+
+func (e *examination) checkMirrors() {
+	for i := range e.Mirrors {
+		e.checkMirror(&e.Mirrors[i])
+	}
+}
+
+// checkMirror reports a mirror that does not copy, and a source that takes writes after a promotion.
+func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
+	add := func(f Finding) {
+		f.What, f.Commands = "mirror "+m.Name+f.What, append(f.Commands, printable.Command("chronik mirror status %s", m.Name))
+		e.add(f)
+	}
+	if topics, first := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.Halt != "" }); len(topics) > 0 {
+		add(Finding{
+			Kind: MirrorHalted, What: " has halted in " + some("topic", topics), Detail: first.Halt,
+			Meaning: "Going on would diverge from the source. What has been copied is kept.",
+			Remedy:  "The status has the cause and its remedy for each partition.",
+		})
+	}
+	if topics, _ := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.WrittenAtSource > 0 }); len(topics) > 0 {
+		add(Finding{
+			Kind: SourceWritten, What: " is promoted, and its source has taken writes to " + some("topic", topics),
+			Meaning: "Those records are not copied.", Remedy: "Move their producers to this cluster.",
+		})
+	}
+	if topics, _ := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.Notice != "" }); len(topics) > 0 {
+		add(Finding{
+			Kind: MirrorSkipped, What: " has cut or skipped records of " + some("topic", topics),
+			Meaning: "Consumers may have read what is gone, or have missed records.", Remedy: "The status has the offsets.",
+		})
+	}
+	var held []string
+	for _, t := range m.Topics {
+		if t.Phase == model.MirrorHeld.String() {
+			held = append(held, t.Name)
+		}
+	}
+	if len(held) > 0 {
+		add(Finding{
+			Kind: MirrorHolds, What: " holds " + some("topic", held), Meaning: "Nothing is copied, and nobody can write.",
+			Remedy: "Unless a promotion, failover or reversal is running, repeat the one that was interrupted.",
+		})
+	}
+	switch s := mirrorjob.Summarize(m.Topics...); {
+	case m.Spec.Paused && s.Following > 0:
+		add(Finding{
+			Kind: MirrorPaused, What: " is paused", Meaning: "The source may delete records before they are copied.",
+			Remedy: "Resume it.", Commands: []string{printable.Command("chronik mirror resume %s", m.Name)},
+		})
+	case m.Spec.Paused:
+	case s.Failing > 0 || len(m.Errors) > 0:
+		_, first := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.Error != "" && p.Halt == "" })
+		add(Finding{
+			Kind: MirrorFails, What: " cannot copy some records, groups, schemas or settings, or take a checkpoint",
+			Detail: cmp.Or(first.Error, cmp.Or(m.Errors...)), Meaning: "It keeps trying.", Remedy: "The status has all errors.",
+		})
+	case s.LagSeconds > mirrorLagSecondsMax:
+		add(Finding{
+			Kind: MirrorLags, What: fmt.Sprintf(" is %d offsets and %.0f s behind", s.LagRecords, s.LagSeconds),
+			Meaning: "A failover would lose these records.",
+			Remedy:  "That is normal during the first copy. Otherwise look at the mirror's rate, and at the network.",
+		})
+	}
+}
+
+// mirroredWhere returns a mirror's topics that have a partition which meets a condition, and the first such partition.
+func mirroredWhere(m *mirrorjob.MirrorStatus, is func(mirrorjob.PartitionStatus) bool) (topics []string, first mirrorjob.PartitionStatus) {
+	for _, t := range m.Topics {
+		if i := slices.IndexFunc(t.Partitions, is); i >= 0 {
+			if topics = append(topics, t.Name); len(topics) == 1 {
+				first = t.Partitions[i]
+			}
+		}
+	}
+	return topics, first
+}

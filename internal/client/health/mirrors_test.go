@@ -1,0 +1,29 @@
+package health
+
+import (
+	"testing"
+
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+)
+
+func TestMirrors(t *testing.T) {
+	type partition = mirrorjob.PartitionStatus
+	with := func(phase string, paused bool, p partition) func(cluster) {
+		return func(c cluster) {
+			c.Mirrors = []mirrorjob.MirrorStatus{
+				{Name: "old; rm", Topics: []mirrorjob.TopicStatus{{Name: "orders", Phase: phase, Partitions: []partition{p}}}},
+			}
+			c.Mirrors[0].Spec.Paused = paused
+		}
+	}
+	expect(t, Healthy, with("following", false, partition{LagSeconds: 1}), "!mirror")
+	expect(t, Degraded, with("following", false, partition{Halt: "deleted"}), "halted in topic orders: deleted", "status 'old; rm'")
+	expect(t, Degraded, with("following", true, partition{Halt: "deleted"}), "halted")
+	expect(t, Degraded, with("following", false, partition{Error: "refused"}), "cannot copy", ": refused")
+	expect(t, Healthy, with("following", false, partition{LagRecords: 7, LagSeconds: 90}), "warning", "7 offsets and 90 s behind")
+	expect(t, Healthy, with("following", true, partition{LagSeconds: 90}), "note", "paused", "!behind")
+	expect(t, Healthy, with("following", false, partition{Notice: "skipped"}), "cut or skipped")
+	expect(t, Healthy, with("held", false, partition{}), "holds topic orders")
+	expect(t, Degraded, with("promoted", false, partition{WrittenAtSource: 1}), "has taken writes")
+	expect(t, Healthy, with("closed", true, partition{}), "!mirror")
+}

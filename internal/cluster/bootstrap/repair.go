@@ -1,0 +1,135 @@
+package bootstrap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/cluster/membership"
+	"github.com/chronik/chronik/internal/cluster/peer"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/metadata/quorum"
+)
+
+const (
+	// fetchBackoff is the pause between rounds of asking the other nodes for a copy of the metadata.
+	fetchBackoff = 200 * time.Millisecond
+	// outdatedText ends the rejection of a node with outdated metadata. Other releases match it: do not change it.
+	outdatedText = "its data directory is an old copy, or has lost metadata"
+)
+
+// Repair is quorum.Options.Repair.
+func (n *Node) Repair() *quorum.Repair {
+	return &quorum.Repair{Member: n.o.Dir.ClusterID() != "", Fetch: n.fetchCopy, Distrust: n.distrustReplicas}
+}
+
+// distrustReplicas has the node's replicas counted as lost: the disk that has lost metadata may have lost records too.
+// That does not follow once this run has registered, since it has found the metadata in order before.
+func (n *Node) distrustReplicas() error {
+	if n.registered.Load() {
+		return nil
+	}
+	return n.o.Dir.MarkIncomplete()
+}
+
+// logged returns Hello.Logged. A node that has never applied a registration of its own makes no claim, because
+// UnsyncedSince proves nothing about it (see mustHaveLogged).
+func (n *Node) logged() uint64 {
+	if !n.ranBefore {
+		return 0
+	}
+	return n.quorum.Logged()
+}
+
+// mustHaveLogged returns an index that a node had on disk before it started as the given incarnation, or 0.
+//
+// A run is unfenced only after it has applied its registration, and UnsyncedSince is then the index of that. Until a
+// node's first unfencing it is the index of its first registration, which the node has once it has applied any.
+func mustHaveLogged(registered *meta.Broker, starting model.Incarnation) uint64 {
+	if registered == nil || registered.Incarnation == starting && registered.UnsyncedSince == registered.Epoch {
+		return 0
+	}
+	return uint64(registered.UnsyncedSince)
+}
+
+// rejectOutdated rejects a node whose log ends before an entry that it has had, or returns nil. Any committed image
+// proves that, however old it is. So an old copy of a node and a node that lags never form a majority.
+func rejectOutdated(h peer.Hello, registered *meta.Broker) *peer.Rejection {
+	had := mustHaveLogged(registered, h.Incarnation)
+	if h.Logged == 0 || h.Logged >= had {
+		return nil
+	}
+	return &peer.Rejection{Reason: fmt.Sprintf("node %d has had entry %d of the metadata log, and its log ends at %d: %s",
+		h.Node, had, h.Logged, outdatedText)}
+}
+
+func isOutdated(r *peer.Rejection) bool { return strings.HasSuffix(r.Reason, outdatedText) }
+
+// checkCaughtUp makes the comparison of rejectOutdated for this node, once it has registered. Nodes of release 0.4 do
+// not make it, and neither can one that lags. The log has caught up by now, but the replicas have not.
+func (n *Node) checkCaughtUp() error {
+	had := mustHaveLogged(n.quorum.Image().Brokers.ByID(n.o.Node), n.o.Incarnation)
+	if n.loggedAtStart == 0 || n.loggedAtStart >= had {
+		return nil
+	}
+	n.logger.Warn("This node has started on an old copy of its data directory; its replicas count again when they have caught up",
+		"metadata_index", n.loggedAtStart, "had", had)
+	return n.o.Dir.MarkIncomplete()
+}
+
+// learnAddress notes where a node of this cluster listens. A node without metadata may have no other way to find the
+// leader, which connects to it: its configured peers may be gone, or it may have none.
+func (n *Node) learnAddress(h peer.Hello) {
+	for h.Address != "" && h.ClusterID == n.clusterID() {
+		before := n.learned.Load()
+		next := map[model.NodeID]string{}
+		maps.Copy(next, *before)
+		next[h.Node] = h.Address
+		if n.learned.CompareAndSwap(before, &next) {
+			return
+		}
+	}
+}
+
+// fetchCopy is quorum.Repair.Fetch. It asks all nodes in turn, since this one does not know the leader.
+func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
+	for {
+		var earlier []model.NodeID
+		for _, node := range slices.Sorted(n.Others()) {
+			file, err := membership.FetchCopy(ctx, n.network, node)
+			if err == nil {
+				return file, nil
+			}
+			if _, old := errors.AsType[*peer.ProtocolError](err); old {
+				earlier = append(earlier, node)
+			}
+			n.logger.Debug("a node has not given a copy of the metadata", "asked", node, "error", err)
+		}
+		n.cannotCopy.Store(&earlier)
+		select {
+		case <-time.After(fetchBackoff):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// HandleCopy serves membership.KindCopy.
+func (n *Node) HandleCopy(ctx context.Context, from model.NodeID, body []byte) ([]byte, error) {
+	return n.copies.Handle(ctx, n.quorum, from, body)
+}
+
+// logWithdrawn logs why a node with damaged or outdated metadata has no copy yet.
+func (n *Node) logWithdrawn(why error) {
+	advice := "start the other voters; if most of them are damaged too or gone for good, stop all nodes and run `chronik-server recover`"
+	if earlier := n.cannotCopy.Load(); earlier != nil && len(*earlier) > 0 {
+		advice = fmt.Sprintf("the nodes %v run a release before 0.5, which gives no copy: upgrade them", *earlier)
+	}
+	n.logger.Warn("Waiting for a copy of the metadata: a majority of the voters is needed, without this node",
+		"reason", why, "nodes", n.withAddresses(slices.Sorted(n.Others())...), "advice", advice)
+}

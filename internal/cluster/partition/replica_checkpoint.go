@@ -1,0 +1,166 @@
+package partition
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// checkpointFile says which replicas this node should have, and how far it knows each to be committed (ADR 39). It has the format
+// of normalFile, with that offset after each normal epoch.
+//
+// It follows normalFile a moment later, and so is the second opinion on it: a normal epoch that is only here shows that normalFile
+// is missing or outdated. Release 0.4 does not update it, so an entry counts only while normalFile has the same epoch.
+const checkpointFile = "replica-checkpoint"
+
+// checkpointDelay gathers changes for one write of checkpointFile.
+const checkpointDelay = 200 * time.Millisecond
+
+// replicaPoint is an entry of normalFile or checkpointFile.
+type replicaPoint struct {
+	normal    model.LeaderEpoch
+	committed model.Offset
+}
+
+// replicaCheckpoint is the content of checkpointFile.
+type replicaCheckpoint struct {
+	wake chan struct{} // capacity 1
+
+	mu      sync.Mutex // held while the file is written; after normalEpochs.write, and before Set.mu and Partition.mu
+	points  map[partitionID]replicaPoint
+	written []byte
+}
+
+// loadNormalEpochs reads both files. If the normal epochs are damaged, it calls Options.Incomplete, and then rebuilds them from
+// the checkpoint.
+func (s *Set) loadNormalEpochs() error {
+	points, err := readPoints(s.options.FS, filepath.Join(s.options.Dir, checkpointFile), true)
+	switch {
+	case errors.Is(err, errPointsDamaged):
+		s.logger.Warn("A checkpoint is damaged, and is written again", "error", err)
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	s.checkpoint.points = points
+	normal, err := readPoints(s.options.FS, filepath.Join(s.options.Dir, normalFile), false)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && len(points) == 0:
+		return nil
+	case err == nil:
+		err = s.checkNotOutdated(normal, points)
+	case !errors.Is(err, errPointsDamaged) && !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	if err == nil {
+		s.normalEpochs.set(normal)
+		return nil
+	}
+	if s.options.Incomplete == nil {
+		return err
+	}
+	if err := s.options.Incomplete(err); err != nil {
+		return err
+	}
+	s.normalEpochs.set(points)
+	return s.normalEpochs.rewrite()
+}
+
+// checkNotOutdated returns an error if the checkpoint knows of a later epoch than normalFile. An entry that normalFile lacks may have
+// been dropped with its partition, so it counts only if the partition's directory exists.
+func (s *Set) checkNotOutdated(normal, points map[partitionID]replicaPoint) error {
+	var held map[partitionID]bool
+	for id, point := range points {
+		known, ok := normal[id]
+		if !ok && held == nil {
+			held = s.heldPartitions()
+		}
+		if ok && known.normal < point.normal || !ok && held[id] {
+			return fmt.Errorf("%s is older than %s", filepath.Join(s.options.Dir, normalFile), checkpointFile)
+		}
+	}
+	return nil
+}
+
+// committedBefore returns how far an earlier process knew a replica to be committed.
+func (s *Set) committedBefore(id partitionID) model.Offset {
+	normal := s.normalEpochs.of(id)
+	s.checkpoint.mu.Lock()
+	defer s.checkpoint.mu.Unlock()
+	if point, ok := s.checkpoint.points[id]; ok && point.normal == normal {
+		return point.committed
+	}
+	return 0
+}
+
+// checkpointLoop writes the file soon after it was asked to, until ctx ends.
+func (s *Set) checkpointLoop(ctx context.Context) {
+	for {
+		select {
+		case <-s.checkpoint.wake:
+		case <-ctx.Done():
+			return
+		}
+		select {
+		case <-time.After(checkpointDelay):
+		case <-ctx.Done():
+			return
+		}
+		if s.writeCheckpoint() != nil {
+			return // the disk is fenced, which stops the node
+		}
+	}
+}
+
+// writeCheckpoint brings the file up to date. It never gets ahead of normalFile.
+func (s *Set) writeCheckpoint() error {
+	s.normalEpochs.write.Lock()
+	points := s.normalEpochs.points()
+	c := &s.checkpoint
+	c.mu.Lock()
+	s.normalEpochs.write.Unlock()
+	defer c.mu.Unlock()
+	for id, point := range points {
+		if before := c.points[id]; before.normal == point.normal {
+			point.committed = before.committed
+		}
+		if p := s.Find(id.topic, id.partition); p != nil {
+			p.mu.Lock()
+			point.committed = p.mu.replica.Committed()
+			p.mu.Unlock()
+		}
+		points[id] = point
+	}
+	return s.writePointsLocked(points)
+}
+
+// forgetCheckpoint durably removes a partition's entry.
+func (s *Set) forgetCheckpoint(id partitionID) error {
+	c := &s.checkpoint
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, ok := c.points[id]; !ok {
+		return nil
+	}
+	points := maps.Clone(c.points)
+	delete(points, id)
+	return s.writePointsLocked(points)
+}
+
+func (s *Set) writePointsLocked(points map[partitionID]replicaPoint) error {
+	c := &s.checkpoint
+	data := formatPoints(points, true)
+	if bytes.Equal(data, c.written) || len(points)+len(c.points) == 0 {
+		return nil
+	}
+	c.points, c.written = points, slices.Clip(data)
+	return s.options.Disk.WriteFile(checkpointFile, data)
+}

@@ -1,0 +1,109 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// Followers guard committed records against a leader whose disk has lost some without its node noticing (ADR 39). With
+// disks that keep what they have synced, nothing in this file has an effect except after an unclean election.
+
+// Keep says what becomes of the records that a Truncate or StartOver removes from the log.
+type Keep uint8
+
+// The values of Keep.
+const (
+	// Discard is for records that were never committed, or that a recorded decision has voided or deleted.
+	Discard Keep = iota
+	// KeepForAWhile is for records that an unclean election gives up.
+	KeepForAWhile
+	// KeepForEver is for committed records that the leader lacks although nobody has decided to give them up.
+	KeepForEver
+)
+
+// Decisions are the recorded decisions that allow a replica to drop committed records, besides View.Cut.
+type Decisions struct {
+	// HasStart is set if the metadata holds log starts. Start is then the offset below which no disk needs to have records.
+	HasStart bool
+	// HasUnclean is set if the metadata records unclean elections. Unclean is the epoch that the last one began, or 0.
+	HasUnclean bool
+	Unclean    model.LeaderEpoch
+	Start      model.Offset
+}
+
+// Committed returns the offset below which this replica has durable records that it knows to be committed. Unlike the high
+// watermark it includes what an earlier process knew (Options.Committed).
+func (r *Replica) Committed() model.Offset { return min(max(r.hw, r.committedBefore), r.durable) }
+
+// trusted reports whether member i is in the ISR and not lost.
+func (r *Replica) trusted(i int) bool {
+	return i >= 0 && r.view.Members[i].InSync && !r.view.Members[i].Lost
+}
+
+// dropsCommitted reports whether obeying the leader would lose a committed record. A follower that starts over copies the log again,
+// so it loses only what the leader lacked at its election.
+func (r *Replica) dropsCommitted(to model.Offset, startOver bool) bool {
+	committed := min(max(r.hw, r.committedBefore), r.log.EndOffset())
+	if startOver {
+		epoch, end := r.log.EpochEnd(r.follow.epoch - 1)
+		if epoch == model.NoLeaderEpoch {
+			return false
+		}
+		to, committed = r.follow.electedEnd, min(committed, end)
+	}
+	return committed > max(to, r.log.StartOffset())
+}
+
+// guardCut decides about a truncation that the leader demands. A decision counts if it was made after the replica was last normal.
+//
+// No decision can have been made against a trusted member: an unclean election leaves only the leader in the ISR. So such a member
+// refuses. Any other has to follow, since the leader may have committed new records at the same offsets.
+func (r *Replica) guardCut(to model.Offset, startOver bool) (keep Keep, refuse bool) {
+	d := &r.view.Decisions
+	switch drops := r.dropsCommitted(to, startOver); {
+	case d.Unclean > max(r.normal, 0) && (drops || !startOver || r.divergesFromElected()):
+		return KeepForAWhile, false // also what it does not know to be committed: a restart forgets much of that
+	case !drops, r.view.Cut.Epoch > max(r.normal, 0):
+		return Discard, false
+	case r.trusted(r.self):
+		return Discard, true
+	case d.HasUnclean:
+		return KeepForEver, false
+	}
+	return KeepForAWhile, false // there may have been an unclean election
+}
+
+// divergesFromElected reports whether the log has records beyond the leader's end at its election.
+func (r *Replica) divergesFromElected() bool {
+	return r.log.EndOffset() > max(r.follow.electedEnd, r.log.StartOffset())
+}
+
+// refuse stops following, and has the leader reported as lost.
+func (r *Replica) refuse() {
+	r.role = refusing
+	r.emit(Effect{Kind: ReportLoss, Node: r.follow.leader, Epoch: r.follow.epoch, Offset: max(r.hw, r.committedBefore)})
+}
+
+// reconsider handles new metadata in the epoch that a follower refuses. Once it has left the ISR, the leader commits without it.
+func (r *Replica) reconsider(now time.Time) {
+	if !r.trusted(r.self) {
+		r.sendPosition(now)
+	}
+}
+
+// allowedStart lowers the leader's log start to what the metadata allows.
+func (r *Replica) allowedStart(leaders model.Offset) model.Offset {
+	if d := &r.view.Decisions; d.HasStart {
+		return min(leaders, d.Start)
+	}
+	return leaders
+}
+
+// checkOwnStart reports this leader's log if it begins later than that of a trusted follower, and than any decision allows.
+func (r *Replica) checkOwnStart(from model.NodeID, position *Message) {
+	start := r.log.StartOffset()
+	if r.allowedStart(start) < start && position.Start < min(start, position.End) && r.trusted(r.view.index(from)) {
+		r.emit(Effect{Kind: ReportLoss, Node: r.node, Epoch: r.view.LeaderEpoch, Offset: start})
+	}
+}

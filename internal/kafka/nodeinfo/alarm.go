@@ -1,0 +1,41 @@
+package nodeinfo
+
+// Alarm is a fault of a node's storage that lasts until it is repaired or an operator acts. Health checks, the console
+// and the metrics all show the same alarms.
+type Alarm struct {
+	Kind AlarmKind `json:"kind"`
+	// Topic and Partition name the replica. Topic is empty if the alarm concerns a whole directory.
+	Topic     string `json:"topic,omitempty"`
+	Partition int32  `json:"partition"`
+	// Path is the file or directory on the node, if there is one.
+	Path string `json:"path,omitempty"`
+	// Reason says what has happened, and Remedy what an operator can do. Each is one or more sentences.
+	Reason string `json:"reason"`
+	Remedy string `json:"remedy"`
+}
+
+// AlarmKind classifies alarms. It is a label of their metric.
+type AlarmKind string
+
+// The kinds of alarms.
+const (
+	// DamagedReplica is a replica that lacks records or has unreadable ones, and has not been replaced.
+	DamagedReplica AlarmKind = "damaged_replica"
+	// CommittedRecordsKept means that a leader lacks committed records which this node has, and nobody decided to drop them.
+	CommittedRecordsKept AlarmKind = "committed_records_kept"
+	// RecordsSetAside is a copy of the records that an unclean election has cut, until it expires.
+	RecordsSetAside AlarmKind = "records_set_aside"
+	// DamagedCopyKept is the directory of a damaged replica or journal that has been replaced, until an operator removes it.
+	DamagedCopyKept AlarmKind = "damaged_copy_kept"
+	// SlowDisk is a disk that is slow or hangs, so that the node leads no partition that another can lead.
+	SlowDisk AlarmKind = "slow_disk"
+)
+
+// AlarmKinds lists all kinds.
+func AlarmKinds() []AlarmKind {
+	return []AlarmKind{DamagedReplica, CommittedRecordsKept, RecordsSetAside, DamagedCopyKept, SlowDisk}
+}
+
+// Fault reports whether an alarm makes the cluster unhealthy. The others only tell of files that are kept. A kind from a
+// newer release counts as a fault.
+func (k AlarmKind) Fault() bool { return k != RecordsSetAside && k != DamagedCopyKept }
