@@ -23,6 +23,10 @@ const (
 
 	kindWrite  = 1
 	kindCancel = 2
+
+	// clockGenerationMin is below all generations of this release, which begin at the clock's nanoseconds so that those of two runs can
+	// be ordered. Release 0.4 counts from 0, and writes neither notes nor CheckpointFile.
+	clockGenerationMin = 1 << 40
 )
 
 var (
@@ -57,10 +61,23 @@ func parseHeader(b []byte) (h header, fileVersion uint32, ok bool) {
 	return h, be.Uint32(b[4:]), string(b[:4]) == magic && be.Uint32(b[crcAt:]) == crc32.Checksum(b[:crcAt], castagnoli)
 }
 
-func appendFrame(b []byte, salt uint64, entries []byte) []byte {
-	b = be.AppendUint32(be.AppendUint64(b, salt), uint32(len(entries)))
-	return append(be.AppendUint32(b, crc32.Checksum(entries, castagnoli)), entries...)
+// appendFrame appends a frame with the entries of note, which may be empty, and entries.
+func appendFrame(b []byte, salt uint64, note, entries []byte) []byte {
+	b = be.AppendUint32(be.AppendUint64(b, salt), uint32(len(note)+len(entries)))
+	b = be.AppendUint32(b, crc32.Update(crc32.Checksum(note, castagnoli), castagnoli, entries))
+	return append(append(b, note...), entries...)
 }
+
+// A note is a cancellation without a log's name, which to release 0.4 means nothing. Its offset is noteTentative, or the size
+// that the file durably had before the frame.
+const (
+	noteTentative model.Offset = -1
+	noteBytes                  = 10
+)
+
+func appendNote(entries []byte, value model.Offset) []byte { return AppendCancel(entries, "", value) }
+
+func (e *entry) isNote() bool { return e.kind == kindCancel && len(e.log) == 0 }
 
 // Write says that bytes were written to a segment's .log file.
 type Write struct {
@@ -68,10 +85,15 @@ type Write struct {
 	Segment  model.Offset // the segment's base offset
 	Position int64
 	Batches  []byte
+	// Tentative is set if an earlier append to the log may not be durable. Otherwise the write shows that the log is durable up to its end.
+	Tentative bool
 }
 
 // AppendWrite adds a write to the entries of a commit.
 func AppendWrite(entries []byte, w Write) []byte {
+	if w.Tentative {
+		entries = appendNote(entries, noteTentative)
+	}
 	entries = appendEntryStart(entries, kindWrite, w.Log, w.Segment)
 	entries = be.AppendUint32(be.AppendUint64(entries, uint64(w.Position)), uint32(len(w.Batches)))
 	return append(entries, w.Batches...)

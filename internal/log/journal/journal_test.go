@@ -25,6 +25,9 @@ func replayed(fs vfs.FS, dir string) (texts []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.CheckComplete(); err != nil {
+		return nil, err
+	}
 	err = c.Writes(func(w Write) error { texts = append(texts, string(w.Batches)); return nil })
 	return texts, err
 }
@@ -99,23 +102,22 @@ func TestACrashAtAnyOperationLeavesWhatWasCommitted(t *testing.T) {
 	}
 }
 
-// twoGenerations returns a journal with two frames in each file, and where the last frame begins.
-func twoGenerations(t *testing.T) (fs *vfs.Mem, ends [2]int64, last int64) {
+// twoGenerations returns a journal with two frames in each file, and where they end.
+func twoGenerations(t *testing.T) (fs *vfs.Mem, ends [2]int64) {
 	t.Helper()
 	fs = vfs.NewMem()
 	w := NewWriter(fs, logDir)
 	for i := range 2 {
 		require.NoError(t, w.Commit(write("a-0", 0, fmt.Sprint("first ", i))))
-		last = w.end
 		require.NoError(t, w.Commit(write("a-0", 0, fmt.Sprint("second ", i))))
 		ends[i] = w.end
 		w.Rotate()
 	}
-	return fs, ends, last
+	return fs, ends
 }
 
-func TestAFlippedBitIsDamageUnlessItIsInTheLastFrame(t *testing.T) {
-	whole, ends, last := twoGenerations(t)
+func TestAFlippedBitIsDamage(t *testing.T) {
+	whole, ends := twoGenerations(t)
 	for slot, end := range ends {
 		for at := range end {
 			fs := whole.Clone()
@@ -126,9 +128,7 @@ func TestAFlippedBitIsDamageUnlessItIsInTheLastFrame(t *testing.T) {
 			require.NoError(t, err)
 			_, err = f.WriteAt([]byte{b[0] ^ 0x10}, at)
 			require.NoError(t, err)
-			if slot == 1 && at >= last {
-				wantReplayed(t, fs, logDir, "first 0", "second 0", "first 1")
-			} else if got, err := replayed(fs, logDir); !errors.Is(err, ErrDamaged) {
+			if got, err := replayed(fs, logDir); !errors.Is(err, ErrDamaged) {
 				t.Fatalf("byte %d of file %d: %q, %v", at, slot, got, err)
 			}
 		}
@@ -154,7 +154,7 @@ func FuzzEntries(f *testing.F) {
 
 func TestTheFormatStays(t *testing.T) {
 	entries := AppendCancel(write("a-0", 3, "hi"), "b-1", 9)
-	got := fmt.Sprintf("%x", appendFrame(header{generation: 2, salt: 0xabcd, previousEnd: 77}.appendTo(nil), 0xabcd, entries))
+	got := fmt.Sprintf("%x", appendFrame(header{generation: 2, salt: 0xabcd, previousEnd: 77}.appendTo(nil), 0xabcd, nil, entries))
 	const want = "434a4e4c" + "00000001" + "0000000000000002" + "000000000000abcd" + "000000000000004d" + "efe7e472" + // header
 		"000000000000abcd" + "00000028" + "f6a17170" + // frame
 		"01" + "03612d30" + "0000000000000003" + "0000000000000007" + "00000002" + "6869" + // write

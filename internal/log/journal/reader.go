@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	iofs "io/fs"
 	"path/filepath"
 	"slices"
 
@@ -23,6 +22,8 @@ const (
 	readBytes = 1 << 20
 	// searchBytes is how far behind an invalid frame a later one is looked for, which is more than the largest frame.
 	searchBytes = 16 << 20
+	// sizeUnit divides the size of any file that a crash leaves, since only whole blocks are written.
+	sizeUnit = 512
 )
 
 // Contents is a journal that an earlier process has left.
@@ -32,6 +33,8 @@ type Contents struct {
 	files []file // those with a generation, oldest first
 	// cancels has each log's cancellations, in order.
 	cancels map[string][]cancellation
+
+	checkpoint checkpoint
 }
 
 // file is a file that holds a generation.
@@ -39,6 +42,8 @@ type file struct {
 	header
 	path string
 	end  int64 // of its valid frames
+	// fresh is set if the file was empty before the generation, so that what was not written is zeros.
+	fresh bool
 }
 
 // cancellation voids the writes to segments below an offset, among the entries before the given one.
@@ -48,17 +53,21 @@ type cancellation struct {
 }
 
 // Read checks the journal of a log directory, which may have none. It changes nothing, and holds one frame in memory at a
-// time. A torn last frame is no error.
+// time. A torn last frame is no error. Files of retired generations, which a crash or a copy may have left, are ignored.
 func Read(fs vfs.FS, logDir string) (*Contents, error) {
 	c := &Contents{fs: fs, dir: filepath.Join(logDir, Dir), cancels: make(map[string][]cancellation)}
+	var err error
+	if c.checkpoint, _, err = readCheckpoint(fs, logDir); err != nil {
+		return nil, err
+	}
 	for slot := range uint64(2) {
 		if err := c.readHeader(filePath(c.dir, slot)); err != nil {
 			return nil, err
 		}
 	}
 	slices.SortFunc(c.files, func(a, b file) int { return cmp.Compare(a.generation, b.generation) })
-	err := c.each(func(n int, e entry) error {
-		if e.kind == kindCancel {
+	err = c.each(func(n int, e entry) error {
+		if e.kind == kindCancel && !e.isNote() {
 			c.cancels[string(e.log)] = append(c.cancels[string(e.log)], cancellation{n, e.offset})
 		}
 		return nil
@@ -73,22 +82,39 @@ func Read(fs vfs.FS, logDir string) (*Contents, error) {
 	return c, nil
 }
 
+// Empty reports whether there is no generation to replay.
+func (c *Contents) Empty() bool { return len(c.files) == 0 }
+
+// CheckComplete returns ErrDamaged if the journal lacks something that CheckpointFile asks for. Release 0.4 does not keep that file,
+// so the caller has to know that it has not run since.
+func (c *Contents) CheckComplete() error {
+	for _, n := range c.checkpoint.needs {
+		if n != (need{}) && !slices.ContainsFunc(c.files, func(f file) bool {
+			return f.generation == n.generation && f.end >= n.end || f.generation >= n.generation+2 // or the checkpoint is an old copy
+		}) {
+			return damaged(filePath(c.dir, n.generation), n.end, "the file is missing, or ends before")
+		}
+	}
+	return nil
+}
+
+// CheckCurrent returns ErrDamaged if the journal has a generation, and CheckpointFile does not ask for any. It is for a directory
+// with the mark of a clean shutdown: either the mark or the journal is an old copy then.
+func (c *Contents) CheckCurrent() error {
+	if !c.Empty() && c.checkpoint.needs == [2]need{} {
+		return damaged(c.files[0].path, 0, "a clean shutdown leaves no journal, so it seems to be an old copy")
+	}
+	return nil
+}
+
 func damaged(path string, position int64, reason string) error {
 	return fmt.Errorf("%w: %s at byte %d: %s", ErrDamaged, path, position, reason)
 }
 
-// readHeader adds a file to c.files, unless it is missing, new or recycled.
-func (c *Contents) readHeader(path string) (err error) {
-	f, err := c.fs.Open(path)
-	if errors.Is(err, iofs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
+// readHeader adds a file to c.files, unless it is missing, new or retired.
+func (c *Contents) readHeader(path string) error {
 	var b [headerBytes]byte
-	if _, err := f.ReadAt(b[:], 0); err != nil && !errors.Is(err, io.EOF) {
+	if _, err := readStart(c.fs, path, b[:]); err != nil {
 		return err
 	}
 	h, fileVersion, ok := parseHeader(b[:])
@@ -100,6 +126,8 @@ func (c *Contents) readHeader(path string) (err error) {
 	case fileVersion != version:
 		return fmt.Errorf("%s has version %d, and this release reads %d: start the release that wrote it, and stop it cleanly",
 			path, fileVersion, version)
+	case clockGenerationMin <= h.generation && h.generation < c.checkpoint.oldest:
+		return nil
 	}
 	c.files = append(c.files, file{header: h, path: path})
 	return nil
@@ -107,11 +135,16 @@ func (c *Contents) readHeader(path string) (err error) {
 
 // Writes calls do, in order, for each write that was not cancelled. Write.Batches is valid during the call only.
 func (c *Contents) Writes(do func(Write) error) error {
+	tentativeAt := -1
 	return c.each(func(n int, e entry) error {
+		if e.isNote() && e.offset == noteTentative {
+			tentativeAt = n + 1
+		}
 		if e.kind != kindWrite || c.isCancelled(n, e) {
 			return nil
 		}
-		return do(Write{Log: string(e.log), Segment: e.offset, Position: e.position, Batches: e.batches})
+		tentative := n == tentativeAt || c.files[0].generation < clockGenerationMin
+		return do(Write{Log: string(e.log), Segment: e.offset, Position: e.position, Batches: e.batches, Tentative: tentative})
 	})
 }
 
@@ -163,6 +196,9 @@ func (f *file) scan(fs vfs.FS, do func(entries []byte) error) (err error) {
 	if err != nil {
 		return err
 	}
+	if size%sizeUnit != 0 {
+		return damaged(f.path, size, "the file was shortened")
+	}
 	r := bufio.NewReaderSize(io.NewSectionReader(in, headerBytes, size-headerBytes), int(min(size, readBytes)))
 	var frame [FrameHeaderBytes]byte
 	var entries []byte
@@ -181,6 +217,12 @@ func (f *file) scan(fs vfs.FS, do func(entries []byte) error) (err error) {
 		if crc32.Checksum(entries, castagnoli) != be.Uint32(frame[12:]) {
 			return f.checkTorn(in, size)
 		}
+		if e, _, err := cutEntry(entries); err == nil && e.isNote() && e.offset != noteTentative {
+			if int64(e.offset) > size {
+				return damaged(f.path, size, fmt.Sprintf("the file ends, and had %d bytes", e.offset))
+			}
+			f.fresh = f.fresh || e.offset == 0
+		}
 		if err := do(entries); err != nil {
 			return err
 		}
@@ -188,14 +230,36 @@ func (f *file) scan(fs vfs.FS, do func(entries []byte) error) (err error) {
 	return nil
 }
 
-// checkTorn returns an error if another frame follows the invalid one at end, which then was durable once.
+// checkTorn returns an error if no crash can have left the invalid frame at end: another one follows, or it was written whole.
 func (f *file) checkTorn(in vfs.File, size int64) error {
-	rest := make([]byte, min(size-f.end-1, searchBytes))
-	if _, err := in.ReadAt(rest, f.end+1); err != nil && !errors.Is(err, io.EOF) {
+	rest := make([]byte, min(size-f.end, searchBytes))
+	if _, err := in.ReadAt(rest, f.end); err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("read %s: %w", f.path, err)
 	}
-	if bytes.Contains(rest, be.AppendUint64(nil, f.salt)) {
+	switch {
+	case bytes.Contains(rest[1:], be.AppendUint64(nil, f.salt)):
 		return damaged(f.path, f.end, "the frame is invalid, and is not the last")
+	case f.fresh && isWhole(rest, f.end):
+		return damaged(f.path, f.end, "the last frame is whole, and has changed")
 	}
 	return nil
+}
+
+// isWhole reports whether all sectors were written of an invalid frame. rest begins with it, at a position, and had only zeros before.
+func isWhole(rest []byte, position int64) bool {
+	end := FrameHeaderBytes + int64(be.Uint32(rest[8:]))
+	if end > FrameHeaderBytes && end <= int64(len(rest)) && !vfs.LacksSector(rest[:end], position) {
+		return true
+	}
+	if vfs.LacksSector(rest[:FrameHeaderBytes], position) {
+		return false
+	}
+	// Its length may have changed. Then the entries end with the last byte that is not zero, or a little later.
+	at := max(len(bytes.TrimRight(rest, "\x00")), FrameHeaderBytes+1)
+	for last := min(at+vfs.LostBytesMin, len(rest)); at <= last; at++ {
+		if crc32.Checksum(rest[FrameHeaderBytes:at], castagnoli) == be.Uint32(rest[12:]) {
+			return true
+		}
+	}
+	return false
 }

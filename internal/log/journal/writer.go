@@ -6,7 +6,9 @@ import (
 	iofs "io/fs"
 	"math/rand/v2"
 	"path/filepath"
+	"time"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -26,17 +28,48 @@ type Writer struct {
 	file   vfs.File // nil until the generation's first commit
 	end    int64    // of the frames in the file
 	filled int64    // the file's size
+	noted  int64    // the size in the last note
 	// buf has the file's last block as far as it is in use. Only whole blocks are written, since that needs neither the page
 	// cache nor a read.
 	buf []byte
+
+	note       [noteBytes]byte
+	checkpoint *checkpointWriter
 }
 
 // NewWriter returns a writer for the journal of a log directory. It touches no file.
 func NewWriter(fs vfs.FS, logDir string) *Writer {
-	return &Writer{fs: fs, dir: filepath.Join(logDir, Dir)}
+	w := &Writer{fs: fs, dir: filepath.Join(logDir, Dir), checkpoint: &checkpointWriter{fs: fs, logDir: logDir}}
+	w.beginAbove(max(uint64(max(time.Now().UnixNano(), 0)), clockGenerationMin))
+	return w
 }
 
-// Commit writes entries as one frame, and syncs it.
+// beginAbove makes the first generation even, and greater than the successor of this one.
+func (w *Writer) beginAbove(generation uint64) {
+	w.header.generation = max(w.header.generation, (generation+3)&^1)
+	w.checkpoint.state.oldest = w.header.generation
+}
+
+// RetireEarlier durably retires the generations of earlier processes, so that none is replayed if its file comes back. It is called
+// before the first commit, once they are replayed or given up. It leaves their files to the caller.
+func (w *Writer) RetireEarlier() error {
+	found, exists, err := readCheckpoint(w.fs, w.checkpoint.logDir)
+	if err != nil {
+		return err
+	}
+	w.beginAbove(max(found.oldest, found.needs[0].generation, found.needs[1].generation))
+	if !exists || found.oldest > 0 && found.needs == [2]need{} && !w.hasFiles() {
+		return nil // a full disk has no room for a new file
+	}
+	return w.checkpoint.change(func(*checkpoint) {})
+}
+
+func (w *Writer) hasFiles() bool {
+	files, _ := w.fs.ReadDir(w.dir) // there may be no journal
+	return len(files) > 0
+}
+
+// Commit writes entries as one frame, and syncs it. The first one of a generation is recorded in CheckpointFile.
 //
 // Crash points: any of the frame's sectors may be missing; then it is torn, and none of its entries counts. The sectors that
 // it shares with the frame before keep their old bytes either way.
@@ -48,11 +81,15 @@ func (w *Writer) Commit(entries []byte) error {
 		}
 	}
 	at := w.end / vfs.BlockBytes * vfs.BlockBytes
-	w.reserve(headerBytes + FrameHeaderBytes + len(entries) + vfs.BlockBytes)
+	w.reserve(headerBytes + FrameHeaderBytes + noteBytes + len(entries) + vfs.BlockBytes)
 	if first {
 		w.buf = w.header.appendTo(w.buf)
 	}
-	w.buf = appendFrame(w.buf, w.header.salt, entries)
+	var note []byte
+	if first || w.noted != w.filled {
+		note, w.noted = appendNote(w.note[:0], model.Offset(w.filled)), w.filled
+	}
+	w.buf = appendFrame(w.buf, w.header.salt, note, entries)
 	used := len(w.buf)
 	w.end = at + int64(used)
 	size := wholeBlocks(used)
@@ -71,7 +108,16 @@ func (w *Writer) Commit(entries []byte) error {
 	}
 	w.filled = max(w.filled, at+int64(size))
 	w.buf = w.buf[:copy(w.buf, w.buf[used/vfs.BlockBytes*vfs.BlockBytes:])]
+	if first {
+		return w.Pin()
+	}
 	return nil
+}
+
+// Pin durably records that a journal without all commits so far is damaged. It has to follow a cancellation before that is relied on:
+// an older copy of the file would have the writes without it.
+func (w *Writer) Pin() error {
+	return w.checkpoint.require(need{w.header.generation, w.end})
 }
 
 func wholeBlocks(bytes int) int {
@@ -104,9 +150,10 @@ func (w *Writer) open() (err error) {
 
 // Rotate ends the current generation and returns it. It has to be retired before Rotate is called again.
 func (w *Writer) Rotate() Generation {
-	old := Generation{fs: w.fs, path: filePath(w.dir, w.header.generation), written: w.file != nil}
+	number := w.header.generation
+	old := Generation{fs: w.fs, path: filePath(w.dir, number), written: w.file != nil, number: number, checkpoint: w.checkpoint}
 	w.Close()
-	*w = Writer{fs: w.fs, dir: w.dir, header: header{generation: w.header.generation + 1, previousEnd: w.end}, buf: w.buf[:0]}
+	*w = Writer{fs: w.fs, dir: w.dir, header: header{generation: number + 1, previousEnd: w.end}, buf: w.buf[:0], checkpoint: w.checkpoint}
 	return old
 }
 
@@ -126,12 +173,18 @@ type Generation struct {
 	fs      vfs.FS
 	path    string
 	written bool
+
+	number     uint64
+	checkpoint *checkpointWriter
 }
 
 // Recycle durably retires the generation by blanking its header. Its file stays, to be overwritten.
 func (g Generation) Recycle() (err error) {
 	if !g.written {
 		return nil
+	}
+	if err := g.checkpoint.retire(g.number); err != nil {
+		return err
 	}
 	f, err := g.fs.OpenReadWrite(g.path)
 	if err != nil {
@@ -154,6 +207,11 @@ func (g Generation) Recycle() (err error) {
 
 // Remove durably retires the generation by removing its file, with all that earlier generations have left in it.
 func (g Generation) Remove() error {
+	if g.written {
+		if err := g.checkpoint.retire(g.number); err != nil {
+			return err
+		}
+	}
 	err := g.fs.Remove(g.path)
 	if errors.Is(err, iofs.ErrNotExist) {
 		return nil

@@ -18,8 +18,7 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("%s is corrupt at byte %d (offset %d): %s; restore the partition from a replica, "+
-		"or move its directory away to discard its records", e.Path, e.Position, e.Offset, e.Reason)
+	return fmt.Sprintf("%s is corrupt at byte %d (offset %d): %s", e.Path, e.Position, e.Offset, e.Reason)
 }
 
 // readFull fills p from a position of the named file. A file that ends too early is io.ErrUnexpectedEOF.

@@ -85,11 +85,17 @@ type OffsetIndex Index
 
 // Lookup returns a position at or before the batch that contains offset.
 func (x OffsetIndex) Lookup(offset model.Offset) (position int64, err error) {
+	e, _, err := x.entryFor(offset)
+	return e.Position, err
+}
+
+// entryFor returns the last entry at or below an offset.
+func (x OffsetIndex) entryFor(offset model.Offset) (_ OffsetEntry, found bool, err error) {
 	e, n, err := Index(x).search(OffsetEntrySize, func(e []byte) bool { return DecodeOffsetEntry(e, x.Base).Offset <= offset })
 	if n == 0 {
-		return 0, err
+		return OffsetEntry{}, false, err
 	}
-	return DecodeOffsetEntry(e, x.Base).Position, nil
+	return DecodeOffsetEntry(e, x.Base), true, nil
 }
 
 // CountBelow returns the number of entries that point below a position.

@@ -2,6 +2,7 @@ package segment
 
 import (
 	"cmp"
+	"errors"
 	"math"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -23,13 +24,29 @@ type TimestampOffset struct {
 	LeaderEpoch model.LeaderEpoch
 }
 
-// Headers is Log.Headers from the last indexed batch at or before an offset.
+// Headers is Log.Headers from the last indexed batch at or before an offset. The index has no checksum, so an entry counts only if
+// it points at a batch that fits it. Otherwise an earlier one is tried.
 func (r *Reader) Headers(offset model.Offset, visit func(header record.Batch, at Span) (more bool)) error {
-	position, err := r.Offsets.Lookup(offset)
-	if err != nil {
-		return err
+	for {
+		e, found, err := r.Offsets.entryFor(offset)
+		if err != nil {
+			return err
+		}
+		if !found {
+			return r.Log.Headers(0, visit)
+		}
+		fits := false
+		if e.Position >= 0 {
+			err = r.Log.Headers(e.Position, func(header record.Batch, at Span) bool {
+				fits = fits || header.Magic() == 2 && r.Offsets.Base <= header.BaseOffset() && header.BaseOffset() <= e.Offset
+				return fits && visit(header, at)
+			})
+		}
+		if _, corrupt := errors.AsType[*CorruptError](err); fits || err != nil && !corrupt {
+			return err
+		}
+		offset = e.Offset - 1
 	}
-	return r.Log.Headers(position, visit)
 }
 
 // FindOffset returns the position of the first batch that contains or follows offset, or Log.Size if there is none.

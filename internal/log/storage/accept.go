@@ -25,3 +25,9 @@ func (d *Disk) AcceptSegments(tp model.TopicPartition) (start, end model.Offset,
 	defer d.CloseReadFiles()
 	return start, end, errors.Join(l.Close(), d.writeAll())
 }
+
+// forgetExpectation has recovery read all segments, and expect nothing of them.
+func (r *recovery) forgetExpectation() {
+	e := &r.expected
+	*e = expectation{savedPoints: savedPoints{start: e.start}, hasFile: true, revision: e.revision}
+}

@@ -52,10 +52,12 @@ func ReadOffsetCheckpoint(fs vfs.FS, dir, name string) (map[model.TopicPartition
 	return parseOffsetCheckpoint(path, data)
 }
 
+func comparePartitions(a, b model.TopicPartition) int {
+	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
 func formatOffsetCheckpoint(offsets map[model.TopicPartition]model.Offset) []byte {
-	keys := slices.SortedFunc(maps.Keys(offsets), func(a, b model.TopicPartition) int {
-		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
+	keys := slices.SortedFunc(maps.Keys(offsets), comparePartitions)
 	const entryBytes = 32
 	b := fmt.Appendf(make([]byte, 0, entryBytes*(len(keys)+1)), "0\n%d\n", len(keys))
 	for _, tp := range keys {

@@ -11,10 +11,14 @@ import (
 // checkpointState is what a checkpoint makes durable: the state of a log at one offset, which recovery would
 // otherwise have to rebuild.
 type checkpointState struct {
-	end       model.Offset
-	segments  []*logSegment // the last one was written to
-	producers []byte        // a snapshot
-	epochs    []byte        // nil if the file is up to date
+	end         model.Offset
+	segments    []*logSegment // the last one was written to
+	producers   []byte        // a snapshot
+	epochs      epochCache
+	epochsDirty bool // their file is out of date
+
+	start, cleaned model.Offset
+	activeSizes    segmentSizes
 }
 
 // checkpoint makes everything durable that recovery would otherwise rebuild, and moves the
@@ -25,8 +29,8 @@ type checkpointState struct {
 // the result, the syncing lock while records are synced, and the maintenance lock for the rest. Sealed segments are
 // synced first, a few at a time, so that a truncation or retention waits for those few only.
 //
-// Crash points: the new recovery point takes effect only when Disk writes it to its file, after this function has
-// returned. Indexes, epochs and snapshots that are durable before do no harm: recovery cuts them back to the old
+// Crash points: the new recovery point takes effect with the manifest, which is written last, and for release 0.4
+// when Disk writes it to its file. Indexes, epochs and snapshots that are durable before do no harm: recovery cuts them back to the old
 // point.
 func (l *Log) checkpoint() error {
 	if err := l.syncSealed(); err != nil {
@@ -61,9 +65,9 @@ func (l *Log) checkpoint() error {
 	return l.endCheckpoint(&s)
 }
 
-// unchangedSinceCheckpoint reports whether there is nothing to do for a checkpoint. The caller holds write.
+// unchangedSinceCheckpoint reports whether there is nothing to do for a checkpoint. The caller holds maintenance and write.
 func (l *Log) unchangedSinceCheckpoint() bool {
-	return l.closed || l.RecoveryPoint() == l.end && !l.write.epochsDirty
+	return l.closed || l.RecoveryPoint() == l.end && !l.write.epochsDirty && !l.manifest.incomplete
 }
 
 // checkpointLocked is checkpoint for callers that exclude appends: they hold maintenance, write and syncing.
@@ -159,9 +163,8 @@ func (l *Log) beginCheckpoint() (checkpointState, error) {
 	l.write.producers.expire(nowOr(0), l.config().ProducerIDExpiration)
 	s := checkpointState{end: l.end, segments: l.segments, producers: encodeSnapshot(l.write.producers)}
 	l.write.checkpointing = s.end
-	if l.write.epochsDirty {
-		s.epochs, l.write.epochsDirty = l.epochs.format(), false
-	}
+	s.epochs, s.epochsDirty, l.write.epochsDirty = l.epochs, l.write.epochsDirty, false
+	s.start, s.cleaned, s.activeSizes = l.start, l.cleanedTo, active.lastingSizes()
 	l.mu.Lock()
 	l.clearUncheckedLocked() // later records belong to the next checkpoint
 	l.mu.Unlock()
@@ -181,8 +184,8 @@ func (l *Log) syncCheckpoint(s *checkpointState) error {
 	if err := vfs.WriteFileAtomically(l.fs, l.snapshotPath(s.end), s.producers); err != nil {
 		return l.disk.fail("write producer snapshot", err)
 	}
-	if s.epochs != nil {
-		if err := vfs.WriteFileAtomically(l.fs, l.path(epochsFile), s.epochs); err != nil {
+	if s.epochsDirty {
+		if err := vfs.WriteFileAtomically(l.fs, l.path(epochsFile), s.epochs.format()); err != nil {
 			return l.disk.fail("write leader epochs", err)
 		}
 	}
@@ -192,7 +195,7 @@ func (l *Log) syncCheckpoint(s *checkpointState) error {
 	if err := l.fs.SyncDir(l.dir); err != nil { // the names of indexes and snapshots
 		return l.disk.fail("sync directory", err)
 	}
-	return nil
+	return l.recordCheckpoint(s)
 }
 
 // endCheckpoint moves the recovery point. The caller holds maintenance and write.

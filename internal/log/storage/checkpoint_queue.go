@@ -120,6 +120,16 @@ func (l *Log) addUncheckedLocked(n int64) bool {
 	return l.uncheckedBytes >= l.disk.uncheckedBytesMax && l.queueCheckpointLocked()
 }
 
+// queueCheckpoint has a checkpoint made after the next interval.
+func (l *Log) queueCheckpoint() {
+	l.mu.Lock()
+	due := l.queueCheckpointLocked()
+	l.mu.Unlock()
+	if due {
+		l.disk.checkpointing.add(l)
+	}
+}
+
 // queueCheckpointLocked marks the log as queued for a checkpoint, and reports whether the caller has to add it to the
 // queue.
 func (l *Log) queueCheckpointLocked() bool {

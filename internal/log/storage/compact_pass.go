@@ -57,6 +57,7 @@ func (p *cleanPass) run() error {
 	if p.truncations != l.truncations {
 		return ErrCleanStopped
 	}
+	l.manifest.incomplete = true
 	l.mu.Lock()
 	l.cleanedTo = min(p.newest.end, l.end)
 	due := l.queueCheckpointLocked() // which writes cleanedTo too

@@ -14,10 +14,10 @@ import (
 
 // A cleaned segment replaces a group of one or more segments, by Kafka's protocol:
 //
-//	1. write X.log.cleaned and its indexes, sync them
+//	1. write X.log.cleaned and its indexes, sync them; let the manifest accept the group or X
 //	2. rename the indexes to X.*.swap, then X.log.cleaned to X.log.swap; sync the directory
 //	3. rename the segments that it replaces to *.deleted, those after X first
-//	4. rename X.*.swap to X.*; sync the directory
+//	4. rename X.*.swap to X.*; sync the directory; list X in the manifest
 //	5. remove *.deleted after file.delete.delay.ms
 //
 // Crash points: in 1, or in 2 before the .log has its name, *.cleaned and any
@@ -29,7 +29,7 @@ import (
 
 // finishSwaps completes an interrupted cleaning, and returns how many files it has renamed or
 // removed.
-func finishSwaps(fs vfs.FS, dir string, sizes map[string]int64) (changed int, err error) {
+func finishSwaps(fs vfs.FS, dir string, sizes map[string]int64, maySwap func(base model.Offset) bool) (changed int, err error) {
 	var bases []model.Offset
 	for name := range sizes {
 		base, suffix, ok := parseName(name)
@@ -37,8 +37,9 @@ func finishSwaps(fs vfs.FS, dir string, sizes map[string]int64) (changed int, er
 			continue
 		}
 		_, isComplete := sizes[baseName(base)+logSuffix+swapSuffix]
+		isComplete = isComplete && maySwap(base)
 		switch {
-		case suffix == logSuffix+swapSuffix:
+		case suffix == logSuffix+swapSuffix && isComplete:
 			bases = append(bases, base)
 		case strings.HasSuffix(suffix, cleanedSuffix), strings.HasSuffix(suffix, swapSuffix) && !isComplete:
 			if err := removeIfExists(fs, filepath.Join(dir, name)); err != nil {
@@ -126,6 +127,9 @@ func (p *cleanPass) swap(group []*logSegment, cleaned *logSegment) error {
 	if err := l.checkUsable(); err != nil {
 		return err
 	}
+	if err := l.recordSwapping(group, p.removedTo); err != nil {
+		return err
+	}
 	if err := l.saveTombstoneRemoval(p.removedTo); err != nil {
 		return err
 	}
@@ -144,6 +148,9 @@ func (p *cleanPass) swap(group []*logSegment, cleaned *logSegment) error {
 		return l.disk.fail("swap cleaned segment", err)
 	}
 	cleaned.indexesSynced = true
+	if err := l.recordSealed(cleaned); err != nil {
+		return err
+	}
 	return l.dropSnapshotsWithin(group)
 }
 

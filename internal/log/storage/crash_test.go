@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -61,7 +63,9 @@ func newWorld(t *rapid.T, crashOneIn int) *world {
 func (w *world) open(mem *vfs.Mem, clean bool) {
 	w.mem = mem
 	fs := vfs.NewFaulty(mem, func(op vfs.Op) error {
-		if w.inMaintenance && !w.checking && op.Kind.Changes() && w.rng.IntN(4) == 0 {
+		// A commit may wait for the journal's checkpoint file, which the hook's own goroutine may be writing.
+		blocksCommits := filepath.Base(op.Name) == journal.CheckpointFile
+		if w.inMaintenance && !w.checking && !blocksCommits && op.Kind.Changes() && w.rng.IntN(4) == 0 {
 			w.appendMeanwhile()
 		}
 		if op.Kind.Changes() && w.crashOneIn > 0 && w.rng.IntN(w.crashOneIn) == 0 {

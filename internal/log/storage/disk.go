@@ -38,6 +38,8 @@ type DiskOptions struct {
 	// OnLowSpace is called repeatedly while free space is so low that soft-deleted logs should be purged. It may be nil,
 	// and must not block.
 	OnLowSpace func()
+	// CleanShutdown is set if the directory had the mark of a clean shutdown.
+	CleanShutdown bool
 	// CountWith, if not nil, is the Disk of another directory, whose CommitStats include this
 	// one's.
 	CountWith *Disk
@@ -72,7 +74,9 @@ type Disk struct {
 	fenced             chan struct{}   // closed with the fence
 	volumes            chan vfs.Volume // those not in use; nil if the file system cannot be synced as a whole; set by Run
 	separateSyncsUntil atomic.Int64    // until then logs are synced one by one, not by volume; Unix nanoseconds
+	cleanShutdown      bool            // DiskOptions.CleanShutdown
 	syncedAtStart      bool            // ReplayJournal has synced the whole file system
+	indexBytesRead     atomic.Int64    // see startIndexBytes
 	handles            handleCache
 	remover            remover
 	points             checkpoints
@@ -102,7 +106,7 @@ type Disk struct {
 // NewDisk makes a Disk; it starts nothing.
 func NewDisk(o DiskOptions) *Disk {
 	d := &Disk{
-		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull,
+		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown,
 		fenced: make(chan struct{}), commits: newCommits(),
 		commit: newQueue(), report: newQueue(), checkpointing: newQueue(),
 		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,

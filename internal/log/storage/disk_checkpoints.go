@@ -27,6 +27,7 @@ type checkpoints struct {
 	recovery map[model.TopicPartition]model.Offset
 	start    map[model.TopicPartition]model.Offset
 	cleaned  map[model.TopicPartition]model.Offset
+	ledger   ledger // the fourth file, which is not Kafka's
 
 	// deleted has the deleted partitions whose points may still be in the files, each with a sequence number. The
 	// files are not rewritten for every deletion, since there may be thousands at once.
@@ -60,6 +61,9 @@ func (d *Disk) loadedPoints(tp model.TopicPartition) (saved savedPoints, err err
 			return savedPoints{}, err
 		}
 		if p.cleaned, err = d.readPoints(CleanerCheckpoint); err != nil {
+			return savedPoints{}, err
+		}
+		if p.ledger, err = d.loadLedger(); err != nil {
 			return savedPoints{}, err
 		}
 		p.loaded = true
@@ -103,6 +107,7 @@ func (d *Disk) unregister(l *Log, deleted bool) {
 	p.recovery[l.tp] = l.RecoveryPoint()
 	l.putStart(p.start)
 	l.putCleaned(p.cleaned)
+	l.putEntry(p.ledger)
 }
 
 // dropLocked removes a partition's points from memory. The files still have them.
@@ -110,6 +115,7 @@ func (p *checkpoints) dropLocked(tp model.TopicPartition) {
 	delete(p.recovery, tp)
 	delete(p.start, tp)
 	delete(p.cleaned, tp)
+	delete(p.ledger, tp)
 	p.deletions++
 	p.deleted[tp] = p.deletions
 }
@@ -153,7 +159,7 @@ func (d *Disk) Forget(tp model.TopicPartition) error {
 	}
 	p := &d.points
 	p.mu.Lock()
-	if saved != (savedPoints{}) {
+	if saved != (savedPoints{}) || p.ledger[tp] != (ledgerEntry{}) {
 		p.dropLocked(tp)
 	}
 	_, inFiles := p.deleted[tp]
@@ -164,7 +170,7 @@ func (d *Disk) Forget(tp model.TopicPartition) error {
 	return d.writeAll()
 }
 
-// writeAll writes the three files. Afterwards they have nothing about partitions that were
+// writeAll writes the four files. Afterwards they have nothing about partitions that were
 // deleted before it began.
 func (d *Disk) writeAll() error {
 	p := &d.points
@@ -258,7 +264,11 @@ func (d *Disk) writeRecoveryPoints() error {
 	}, nil)
 }
 
+// writeStarts makes the logs' starts durable: in the ledger, and in Kafka's file.
 func (d *Disk) writeStarts() error {
+	if err := d.writeLedger(); err != nil {
+		return err
+	}
 	return d.writePoints(LogStartCheckpoint, func(p *checkpoints) map[model.TopicPartition]model.Offset {
 		for _, l := range p.open {
 			l.putStart(p.start)
@@ -291,6 +301,11 @@ func (d *Disk) writeCleaned() error {
 // writePoints writes one of the files. written, if not nil, is called when that is durable, and
 // before the file is written again.
 func (d *Disk) writePoints(name string, collect func(*checkpoints) map[model.TopicPartition]model.Offset, written func()) error {
+	return d.writeCheckpointFile(name, func(p *checkpoints) []byte { return formatOffsetCheckpoint(collect(p)) }, written)
+}
+
+// writeCheckpointFile is writePoints for any content.
+func (d *Disk) writeCheckpointFile(name string, content func(*checkpoints) []byte, written func()) error {
 	p := &d.points
 	p.write.Lock()
 	defer p.write.Unlock()
@@ -299,7 +314,7 @@ func (d *Disk) writePoints(name string, collect func(*checkpoints) map[model.Top
 		p.mu.Unlock()
 		return nil
 	}
-	data := formatOffsetCheckpoint(collect(p))
+	data := content(p)
 	p.mu.Unlock()
 	if err := d.WriteFile(name, data); err != nil {
 		return err

@@ -85,8 +85,8 @@
 //
 // Checkpoint (checkpoint_log.go) makes durable, in this order and as of one offset: indexes of sealed
 // segments, records, indexes of the last segment, the producers' snapshot, leader epochs and
-// the directory. Appends go on behind that offset. Then the recovery points, starts and
-// cleaner offsets of all logs are written at once (disk_checkpoints.go). Crash before that file is
+// the directory; last the manifest, which lists it all. Appends go on behind that offset. Then the recovery points, starts and
+// cleaner offsets of all logs are written at once (disk_checkpoints.go, ledger.go). Crash before the manifest is
 // replaced: the old point counts, and everything above it is checked and rebuilt. Below the
 // point nothing is read again, and a batch that fails there is damage: the log does not open,
 // rather than end early. A segment that ends right at the point counts as above it, since it
@@ -95,7 +95,7 @@
 // The log's start (AdvanceStart, FollowStart) is in the log-start file before anything below it is
 // removed. It stays there until the first segment's own name is durable, and those before it
 // are durably gone (putStart). Crash: removed segments may be back, all or some. They are below
-// the start, and RemoveBelowStart removes them.
+// the start, and Open removes them.
 //
 // TruncateTo, StartOver (truncate.go, start_over.go): first the recovery point is lowered, so that recovery will
 // check. Then the epochs, snapshots and cleaner offset of the truncated range are removed; then segments, the last
@@ -106,7 +106,8 @@
 // are recorded, before its name says so. That name is durable before the segments that it replaces
 // are renamed away. Crash: the old segments, or a swap that recovery finishes.
 //
-// Open (recover.go): the torn end is cut off, indexes and epochs are adapted to the rest, and all
+// Open (recover.go): the files are compared with the manifest and the ledger (recover_expected.go). A log that lacks records does not
+// open, and keeps its files; what can be derived is rebuilt (recover_derived.go). The torn end is cut off, indexes and epochs are adapted to the rest, and all
 // of it is synced before any of it is reported as durable. Crash: the next Open finds the same, or
 // less of the torn end.
 //

@@ -17,6 +17,8 @@ import (
 //	  log-start-offset-checkpoint        starts that lie inside a segment
 //	  cleaner-offset-checkpoint          how far compacted logs have been cleaned
 //	  replication-offset-checkpoint      high watermarks (written by partition)
+//	  durable-offset-checkpoint          how far logs are synced; not Kafka's (ledger.go)
+//	  journal-checkpoint                 what the journal has to have; not Kafka's (package journal)
 //	  .journal/0, .journal/1             small appends whose segments may not be synced yet (package journal)
 //	  <topic>-<partition>/
 //	    00000000000000000000.log         record batches
@@ -26,6 +28,8 @@ import (
 //	    00000000000000000042.snapshot    producers as they were before offset 42
 //	    leader-epoch-checkpoint          where each leader epoch begins
 //	    tombstone-removal-checkpoint     how far compaction may have removed tombstones; not Kafka's
+//	    manifest.tmp                     which files there have to be; not Kafka's (manifest.go)
+//	    00000000000000000042.torn        batches that recovery has cut off (recover_torn.go)
 //	    partition.metadata               topic id
 //	    *.deleted                        dropped, removed after file.delete.delay.ms
 //	    *.cleaned, *.swap                a cleaning under way (see compact_swap.go)
@@ -42,6 +46,7 @@ const (
 	cleanedSuffix  = ".cleaned"
 	swapSuffix     = ".swap"
 	tempSuffix     = ".tmp"
+	tornSuffix     = ".torn"
 
 	deletedDirSuffix     = "-delete"
 	futureDirSuffix      = "-future"
@@ -54,7 +59,11 @@ const (
 	removalFile  = "tombstone-removal-checkpoint"
 	metadataFile = "partition.metadata"
 
+	// ManifestFile is no temporary file. Its suffix makes release 0.4 remove it, which would leave it stale otherwise.
+	ManifestFile = "manifest" + tempSuffix
+
 	// The checkpoint files of a data directory.
+	LedgerCheckpoint        = "durable-offset-checkpoint"
 	RecoveryPointCheckpoint = "recovery-point-offset-checkpoint"
 	LogStartCheckpoint      = "log-start-offset-checkpoint"
 	CleanerCheckpoint       = "cleaner-offset-checkpoint"

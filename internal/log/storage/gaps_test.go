@@ -31,7 +31,7 @@ func flipBase(t tester, fs vfs.FS, path string, position int64, bit int) {
 
 // The checksum leaves the base offset out. Recovery must not take a flipped one for a gap: the
 // log's end would be wrong, and the replica could be elected with records missing.
-func TestAFlippedBaseOffsetIsCutOffLikeATornBatch(t *testing.T) {
+func TestAFlippedBaseOffsetIsDamage(t *testing.T) {
 	const batches, records = 6, 3
 	for _, compact := range []bool{false, true} {
 		m := vfs.NewMem()
@@ -44,19 +44,17 @@ func TestAFlippedBaseOffsetIsCutOffLikeATornBatch(t *testing.T) {
 			b.append(records)
 		}
 		b.sync()
-		want := b.all()
 		for i, position := range positions {
 			for bit := range 64 {
 				clone := m.Clone()
 				flipBase(t, clone, b.log.active().logPath, position, bit)
-				after := newFixture(t, clone, c)
+				_, err := openFixture(t, clone, c, false)
 				if up := (i*records)&(1<<min(bit, 62)) == 0; compact && up && i == batches-1 && bit < 31 {
 					continue // as a cleaner may have left it: nobody can tell
 				}
-				if end := after.log.EndOffset(); end != model.Offset(i*records) {
-					t.Fatalf("compact %v, batch %d, bit %d: the log ends at %d", compact, i, bit, end)
+				if damage, ok := errors.AsType[*CorruptError](err); !ok || damage.Position != position {
+					t.Fatalf("compact %v, batch %d, bit %d: %v", compact, i, bit, err)
 				}
-				same(t, after.all(), want[:i*records])
 			}
 		}
 	}

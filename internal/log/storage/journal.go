@@ -66,6 +66,7 @@ type diskJournal struct {
 type journalCommit struct {
 	entries []byte
 	ends    []logEnd // where each log's appends end
+	cancels bool     // there is a cancellation among the entries
 	commitSize
 }
 
@@ -202,6 +203,9 @@ func (d *Disk) writeJournal(c *journalCommit, grown []logEnd) []logEnd {
 	d.cold.beginCommit()
 	began := d.progress.begin()
 	err := d.journal.writer.Commit(c.entries)
+	if err == nil && c.cancels {
+		err = d.journal.writer.Pin()
+	}
 	took := d.progress.end(began)
 	d.cold.endCommit(c.since)
 	if err != nil {
@@ -230,7 +234,7 @@ func (d *Disk) cancelJournalWrites(below model.Offset, logs ...*Log) error {
 	for _, l := range logs {
 		if j.hasWritesLocked(l) {
 			j.setEntriesLocked(journal.AppendCancel(j.next.entries, l.name, below))
-			l.entries.cancelled, some = below == allSegments, true
+			l.entries.cancelled, j.next.cancels, some = below == allSegments, true, true
 		}
 	}
 	j.mu.Unlock()

@@ -77,9 +77,12 @@ func (d *Disk) checkpointJournal(recycle bool, hurry <-chan struct{}) error {
 		return d.fail("retire a file of the journal", err)
 	}
 	j.mu.Lock()
-	defer j.mu.Unlock()
 	j.oldest = j.generation
-	return nil
+	j.mu.Unlock()
+	if len(logs) == 0 || j.emptying.Load() || d.Full() != nil {
+		return nil
+	}
+	return d.writeLedger() // the journal no longer shows how far the logs reach
 }
 
 // rotateJournal ends the generation with a last commit, and returns it with the logs that have writes in it. The buffers are

@@ -70,7 +70,8 @@ func (l *Log) tryJournalLocked(s *logSegment, batches []byte, end model.Offset) 
 	if l.dirDirty || l.dirSyncing || l.queued && l.nextCommit.appends > 0 || l.syncBytes >= worthwhileSyncBytes {
 		return false
 	}
-	if !l.disk.journal.add(l, journal.Write{Log: l.name, Segment: s.base, Position: s.size.Load(), Batches: batches}, end) {
+	w := journal.Write{Log: l.name, Segment: s.base, Position: s.size.Load(), Batches: batches, Tentative: l.synced < l.bypassEnd}
+	if !l.disk.journal.add(l, w, end) {
 		l.disk.commits.lastOverflow.Store(time.Now().UnixNano())
 		l.disk.commits.journalOverflows.Add(1)
 		return false

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -27,25 +28,29 @@ const (
 //
 // Bytes are written even if the file seems to have them: after a failed sync the page cache may have what the disk has not.
 //
-// Nothing is taken from a damaged journal, since it may have lost a cancellation. Logs may then lack durable records. lost has to
-// record that durably; afterwards the journal is set aside.
+// Nothing is taken from a damaged or incomplete journal, since it may have lost a cancellation. Logs may then lack durable records, as
+// they may if it is missing. lost has to record that durably; afterwards the journal is set aside. An old copy of a journal that was
+// retired is removed unread.
 //
-// Crash points: until the journal is removed, the next start replays it again.
+// Crash points: until the journal is retired, the next start replays it again.
 func (d *Disk) ReplayJournal(lost func() error) error {
 	began := time.Now()
-	contents, err := journal.Read(d.fs, d.dir)
+	contents, err := d.readJournal()
 	if errors.Is(err, journal.ErrDamaged) {
 		return d.setJournalAside(err, lost)
 	}
 	if err != nil {
 		return fmt.Errorf("read the journal of %s: %w", d.dir, err)
 	}
-	r := journalReplay{disk: d, extents: make(map[segmentName]*extent)}
+	r := journalReplay{disk: d, extents: make(map[segmentName]*extent), ends: make(map[string]model.Offset)}
 	if err := r.run(contents); err != nil {
 		return fmt.Errorf("replay the journal of %s, which has acknowledged records and must not be removed; "+
 			"free some space or mend the file, and start again: %w", d.dir, err)
 	}
-	if err := d.discardJournal(); err != nil {
+	if err := d.recordReplayed(r.ends); err != nil {
+		return fmt.Errorf("record what the journal of %s had: %w", d.dir, err)
+	}
+	if err := d.discardJournal(deletedDirSuffix); err != nil {
 		return fmt.Errorf("remove the replayed journal of %s: %w", d.dir, err)
 	}
 	if r.written.Load() > 0 {
@@ -55,11 +60,47 @@ func (d *Disk) ReplayJournal(lost func() error) error {
 	return nil
 }
 
-// discardJournal durably renames the journal, both files at once, so that Run removes it: that takes a while.
+// readJournal reads the journal, and compares it with its checkpoint and the mark of a clean shutdown.
+func (d *Disk) readJournal() (*journal.Contents, error) {
+	contents, err := journal.Read(d.fs, d.dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := contents.CheckComplete(); err != nil && !d.lacksManifests() && (!d.cleanShutdown || !contents.Empty()) {
+		return nil, err
+	}
+	if d.cleanShutdown {
+		return contents, contents.CheckCurrent()
+	}
+	return contents, nil
+}
+
+// lacksManifests reports whether most logs have no manifest. Then release 0.4 has run since this one, and has replayed the journal.
+func (d *Disk) lacksManifests() bool {
+	entries, _ := d.fs.ReadDir(d.dir) // in doubt it has not
+	lacking := 0                      // less those that have one
+	for _, e := range entries {
+		if _, ok := ParsePartitionDir(e.Name); !ok {
+			continue
+		}
+		if _, err := d.fs.Stat(filepath.Join(d.dir, e.Name, ManifestFile)); isNotExist(err) {
+			lacking++
+		} else {
+			lacking--
+		}
+	}
+	return lacking > 0
+}
+
+// discardJournal retires the journal, and durably renames it, both files at once. With deletedDirSuffix Run removes it: that takes
+// a while.
 //
 // It syncs even if there is nothing to rename. A process that was killed may have removed or renamed files without syncing that,
 // and they must not come back when the logs have changed.
-func (d *Disk) discardJournal() error {
+func (d *Disk) discardJournal(suffix string) error {
+	if err := d.journal.writer.RetireEarlier(); err != nil {
+		return err
+	}
 	dir := filepath.Join(d.dir, journal.Dir)
 	files, err := d.fs.ReadDir(dir)
 	switch {
@@ -70,12 +111,6 @@ func (d *Disk) discardJournal() error {
 	case len(files) == 0:
 		return d.fs.SyncDir(dir)
 	}
-	return d.renameJournal(deletedDirSuffix)
-}
-
-// renameJournal durably gives the journal's directory a unique name with a suffix.
-func (d *Disk) renameJournal(suffix string) error {
-	dir := filepath.Join(d.dir, journal.Dir)
 	if err := d.fs.Rename(dir, fmt.Sprintf("%s.%s%s", dir, model.NewUUID(), suffix)); err != nil {
 		return err
 	}
@@ -88,7 +123,7 @@ func (d *Disk) setJournalAside(damage error, lost func() error) error {
 	if err := lost(); err != nil {
 		return err
 	}
-	if err := d.renameJournal("-damaged"); err != nil {
+	if err := d.discardJournal("-damaged"); err != nil {
 		return fmt.Errorf("set the damaged journal aside: %w", err)
 	}
 	return nil
@@ -99,8 +134,9 @@ type journalReplay struct {
 	disk     *Disk
 	volume   vfs.Volume // nil if each file has to be synced
 	extents  map[segmentName]*extent
-	gathered atomic.Int64 // the bytes that the extents have
-	written  atomic.Int64 // the bytes that have gone to segments
+	ends     map[string]model.Offset // how far each log is shown to be durable
+	gathered atomic.Int64            // the bytes that the extents have
+	written  atomic.Int64            // the bytes that have gone to segments
 }
 
 type segmentName struct {
@@ -153,6 +189,9 @@ func (r *journalReplay) add(w journal.Write) error {
 		e.position = w.Position
 	}
 	e.data = append(e.data, w.Batches...)
+	for b, rest, err := record.Split(w.Batches); err == nil && !w.Tentative; b, rest, err = record.Split(rest) {
+		r.ends[w.Log] = b.NextOffset()
+	}
 	if r.gathered.Add(int64(len(w.Batches))) < replayBytesMax {
 		return nil
 	}

@@ -78,14 +78,5 @@ func copySynced(fs vfs.FS, from, to string, size int64) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, source.Close()) }()
-	target, err := fs.Create(to)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, target.Close()) }()
-	buf := make([]byte, min(size+1, copyBufferBytes))
-	if _, err := io.CopyBuffer(io.NewOffsetWriter(target, 0), io.NewSectionReader(source, 0, size), buf); err != nil {
-		return err
-	}
-	return target.SyncData()
+	return writeSynced(fs, to, io.NewSectionReader(source, 0, size))
 }

@@ -20,12 +20,13 @@ type dirListing struct {
 	written   map[model.Offset]time.Time // when each of them was written last
 	linked    map[model.Offset]bool      // the segments of which a file has a second link
 	snapshots []model.Offset             // ascending
+	expired   []string                   // torn batches that have been kept for long enough
 	removed   int                        // leftovers
 }
 
-// listAndCleanDir lists a partition's directory, creates it if there is none, and removes what an
-// interrupted deletion, cleaning or swap has left.
-func listAndCleanDir(fs vfs.FS, dir string) (*dirListing, error) {
+// listAndFinishSwaps lists a partition's directory, creates it if there is none, and finishes or undoes an
+// interrupted cleaning.
+func listAndFinishSwaps(fs vfs.FS, dir string, maySwap func(base model.Offset) bool) (*dirListing, error) {
 	if _, err := fs.Stat(dir); errors.Is(err, iofs.ErrNotExist) {
 		if err := fs.MkdirAll(dir); err != nil {
 			return nil, err
@@ -40,7 +41,7 @@ func listAndCleanDir(fs vfs.FS, dir string) (*dirListing, error) {
 	if err := s.list(fs, dir); err != nil {
 		return nil, err
 	}
-	n, err := finishSwaps(fs, dir, s.sizes)
+	n, err := finishSwaps(fs, dir, s.sizes, maySwap)
 	if err != nil {
 		return nil, fmt.Errorf("finish interrupted cleaning: %w", err)
 	}
@@ -50,7 +51,7 @@ func listAndCleanDir(fs vfs.FS, dir string) (*dirListing, error) {
 			return nil, err
 		}
 	}
-	return s, s.clear(fs, dir)
+	return s, nil
 }
 
 func (s *dirListing) list(fs vfs.FS, dir string) error {
@@ -58,7 +59,7 @@ func (s *dirListing) list(fs vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	s.sizes, s.segments, s.snapshots = make(map[string]int64, len(entries)), nil, nil
+	s.sizes, s.segments, s.snapshots, s.expired = make(map[string]int64, len(entries)), nil, nil, nil
 	s.written, s.linked = make(map[model.Offset]time.Time), make(map[model.Offset]bool)
 	for _, e := range entries {
 		if e.IsDir {
@@ -75,6 +76,8 @@ func (s *dirListing) list(fs vfs.FS, dir string) error {
 			s.written[base] = e.ModTime
 		case ok && suffix == snapshotSuffix:
 			s.snapshots = append(s.snapshots, base)
+		case ok && suffix == tornSuffix && time.Since(e.ModTime) > tornKeptFor:
+			s.expired = append(s.expired, e.Name)
 		}
 	}
 	slices.Sort(s.segments)
@@ -101,7 +104,9 @@ func (s *dirListing) clear(fs vfs.FS, dir string) error {
 func (s *dirListing) leftover(name string) bool {
 	base, suffix, ok := parseName(name)
 	switch {
-	case strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tempSuffix):
+	case name == ManifestFile:
+		return false
+	case strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tempSuffix), slices.Contains(s.expired, name):
 		return true
 	case !ok:
 		return false

@@ -49,6 +49,7 @@ type Log struct {
 	// during a sync.
 	maintenance sync.Mutex
 	past        pastProducers // guarded by maintenance
+	manifest    manifestState // likewise
 
 	// cleaning is held during a pass of the cleaner, so that there is one at a time. Order:
 	// cleaning, maintenance, write, syncing, mu.
@@ -83,6 +84,8 @@ type published struct {
 	truncations uint64       // counts truncations, which abort a pass of the cleaner
 	unstable    unstableTxns // what holds back the last stable offset
 	closed      bool
+	revision    int64 // of the manifest
+	cutting     bool  // between beginCut and endCut
 }
 
 // config returns the settings in force.

@@ -449,6 +449,9 @@ func (m *Move) complete() error {
 	if err := m.copyFile(removalFile, false); err != nil {
 		return err
 	}
+	if err := m.copyFile(ManifestFile, false); err != nil {
+		return err
+	}
 	if err := vfs.WriteFileAtomically(m.to.fs, m.path(movedFile), nil); err != nil { // syncs the directory
 		return m.failed("write "+m.path(movedFile), err)
 	}

@@ -16,7 +16,7 @@ func ParseSegmentName(name string) (base model.Offset, suffix string, ok bool) {
 }
 
 // CheckSmallFile reads a producer snapshot, a checkpoint or a partition.metadata as a start would.
-// Damage is a *CorruptError. A file of any other name passes.
+// Damage is a *CorruptError. A file of any other name passes. So does a manifest, which a crash may tear.
 func CheckSmallFile(fs vfs.FS, path string) (err error) {
 	dir, name := filepath.Split(path)
 	_, suffix, _ := parseName(name)
@@ -26,6 +26,12 @@ func CheckSmallFile(fs vfs.FS, path string) (err error) {
 		return err
 	case name == RecoveryPointCheckpoint, name == LogStartCheckpoint, name == CleanerCheckpoint, name == HighWatermarkCheckpoint:
 		_, err = ReadOffsetCheckpoint(fs, dir, name)
+		return err
+	case name == LedgerCheckpoint:
+		_, err = readLedger(fs, path)
+		return err
+	case name == removalFile:
+		_, err = readTombstoneRemoval(fs, path)
 		return err
 	case name != epochsFile && suffix != snapshotSuffix:
 		return nil

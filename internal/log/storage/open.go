@@ -40,7 +40,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 	}
 	buf := checkBuffers.Get().(*[segment.ScanBufferBytes]byte)
 	defer checkBuffers.Put(buf)
-	r := recovery{log: l, progress: o.Progress, started: time.Now(), buf: buf[:], accepting: accepting}
+	r := recovery{log: l, progress: o.Progress, started: time.Now(), buf: buf[:], accepting: accepting, replayFrom: cleanShutdownPoint}
 	if err := r.run(o.CleanShutdown, o.Start); err != nil {
 		l.abandon()
 		return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
@@ -48,6 +48,16 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 	if err := o.Disk.register(l); err != nil {
 		l.abandon()
 		return nil, r.found, err
+	}
+	if r.mended {
+		l.manifest.incomplete = true
+		if err := l.checkpoint(); err != nil {
+			l.markClosed(false)
+			return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
+		}
+	}
+	if l.manifest.incomplete {
+		l.queueCheckpoint()
 	}
 	l.addUnchecked(r.found.BytesChecked) // otherwise the next crash would have all of it checked again
 	r.found.Took = time.Since(r.started)
@@ -70,53 +80,44 @@ func (l *Log) abandon() {
 }
 
 // run examines the directory and makes a log from it.
-func (r *recovery) run(clean bool, startIfNew model.Offset) error {
-	l := r.log
-	saved, err := l.disk.loadedPoints(l.tp)
-	if err != nil {
+func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
+	l, e := r.log, &r.expected
+	if *e, err = l.disk.expectation(l.tp, l.dir); err != nil {
 		return err
 	}
-	if r.accepting {
-		saved.recovery, saved.cleaned = 0, 0
-	}
-	start := saved.start
-	found, err := listAndCleanDir(l.fs, l.dir)
+	found, err := listAndFinishSwaps(l.fs, l.dir, e.maySwap)
 	if err != nil {
 		return r.failed("clear up "+l.dir, err)
 	}
+	if err := r.checkSegments(found); err != nil { // first, since the indexes of a missing segment tell what it had
+		return err
+	}
+	if err := found.clear(l.fs, l.dir); err != nil {
+		return r.failed("clear up "+l.dir, err)
+	}
 	r.found.LeftoversRemoved = found.removed
+	if r.accepting {
+		r.forgetExpectation()
+	}
 	l.write.snapshots, r.snapshots = found.snapshots, slices.Clone(found.snapshots)
+	r.point = e.recovery
 	if len(found.segments) == 0 {
-		return r.create(max(start, startIfNew))
+		return r.create(max(e.start, startIfNew))
 	}
-	r.point, r.cleanShutdown = saved.recovery, clean
-	for _, base := range found.segments {
-		s := newSegment(l.dir, base)
-		s.size.Store(found.sizes[baseName(base)+logSuffix])
-		s.created, s.unread, s.linked = found.written[base], true, found.linked[base]
-		s.noteFromDisk(s.size.Load())
-		s.aborted.count.Store(found.sizes[baseName(base)+txnSuffix] / segment.TxnEntrySize)
-		l.segments = append(l.segments, s)
-	}
-	l.start = max(start, found.segments[0])
-	if err := r.loadEpochs(); err != nil {
+	r.cleanShutdown = clean && e.isAsClosed(found)
+	if err := r.loadFiles(found); err != nil {
 		return err
-	}
-	if err := r.loadTombstoneRemoval(found); err != nil {
-		return err
-	}
-	for i := range l.segments {
-		if err := r.loadIndexes(i, found); err != nil {
-			return err
-		}
 	}
 	if err := r.load(); err != nil {
 		return err
 	}
-	l.cleanedTo = saved.cleaned
+	l.cleanedTo = e.cleaned
 	// A release before 0.4 may have compacted the log, and does not record what it removes.
 	l.removal.raise(l.cleanedTo)
 	if err := l.forgetCompactionFrom(l.end); err != nil {
+		return err
+	}
+	if err := r.takeManifest(); err != nil {
 		return err
 	}
 	if l.start > l.end { // DeleteRecords up to an end that was lost: no record here counts
@@ -125,10 +126,52 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) error {
 	return nil
 }
 
+// loadFiles makes the segments of a listing, and examines the derived files.
+func (r *recovery) loadFiles(found *dirListing) error {
+	l := r.log
+	for _, base := range found.segments {
+		s := newSegment(l.dir, base)
+		s.size.Store(found.sizes[baseName(base)+logSuffix])
+		s.created, s.unread, s.linked = found.written[base], true, found.linked[base]
+		s.noteFromDisk(s.size.Load())
+		s.aborted.count.Store(found.sizes[baseName(base)+txnSuffix] / segment.TxnEntrySize)
+		l.segments = append(l.segments, s)
+	}
+	l.start = max(r.expected.start, found.segments[0])
+	if err := r.loadEpochs(); err != nil {
+		return err
+	}
+	if err := r.loadTombstoneRemoval(found); err != nil {
+		return err
+	}
+	if err := r.checkSnapshots(); err != nil {
+		return err
+	}
+	faults, err := r.checkIndexes(found)
+	if err != nil {
+		return err
+	}
+	r.cleanShutdown = r.cleanShutdown && len(faults) == 0
+	for i, s := range l.segments {
+		if err := r.loadIndexes(i, found, faults[s]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // create initializes an empty log.
 func (r *recovery) create(start model.Offset) error {
 	l := r.log
 	r.found.Clean = true
+	if !r.expected.hasFile && r.point > 0 {
+		if err := r.checkNoneWasDurable(); err != nil {
+			return err
+		}
+	}
+	if err := r.removeSuperseded(); err != nil {
+		return err
+	}
 	s, err := l.createSegment(start)
 	if err != nil {
 		return r.failed("create segment", err)
@@ -136,10 +179,13 @@ func (r *recovery) create(start model.Offset) error {
 	l.segments = []*logSegment{s}
 	l.start, l.end, l.synced, l.durableEnd, l.recoveryPoint = start, start, start, start, start
 	l.dirDirty = true // durable with the first records
-	return l.dropSnapshots(func(model.Offset) bool { return true })
+	if err := l.dropSnapshots(func(model.Offset) bool { return true }); err != nil {
+		return err
+	}
+	return r.beginManifest(emptyManifest(start, start))
 }
 
-// loadEpochs reads the leader epochs. Without the file, all batches are read to find them.
+// loadEpochs reads the leader epochs. Without a manifest and without their file, all batches are read to find them.
 func (r *recovery) loadEpochs() error {
 	l := r.log
 	path := l.path(epochsFile)
@@ -147,7 +193,9 @@ func (r *recovery) loadEpochs() error {
 	if err == nil {
 		r.epochs, err = parseEpochs(path, data)
 	}
-	switch {
+	switch m := r.expected.manifest; {
+	case m != nil && (err == nil || isNotExist(err) || isCorrupt(err)):
+		r.takeRecordedEpochs(m, err)
 	case err == nil:
 	case errors.Is(err, iofs.ErrNotExist):
 		r.fromStart = true

@@ -1,8 +1,6 @@
 package storage
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -18,7 +16,9 @@ import (
 // epochs and producers are rebuilt from the good batches.
 //
 // A batch that fails below the recovery point was once durable, so it is corruption and is not truncated: Open fails
-// with a CorruptError. The same holds if the log ends before the point.
+// with a CorruptError. The same holds if the log ends before the point; for what is known to have been durable above it
+// (expectation.durable); for a batch that no crash can have left so (segment.Tail); and for segments that are not as the
+// manifest lists them.
 //
 // What remains is synced before it is reported as durable: after a kill (rather than a power
 // loss) it may have been in the page cache only. The replay of the journal may have done that for all logs.
@@ -31,6 +31,13 @@ type recovery struct {
 	found         Recovered
 	started       time.Time
 	lastProgress  time.Time // when progress was last reported
+
+	expected   expectation
+	superseded []model.Offset // bases of segments that have come back
+	replayFrom model.Offset   // no snapshot above it is used, so that a transaction index is written again
+	mended     bool           // the manifest no longer describes the files
+
+	epochsDiffer bool // their file does not have what epochs has
 
 	snapshots []model.Offset // as found
 	epochs    epochCache     // as read
@@ -58,25 +65,24 @@ func (r *recovery) isTrusted(i int) bool {
 	return i+1 < len(segments) && segments[i+1].base < r.checkedPoint()
 }
 
-// loadIndexes examines a segment's index files. Missing ones of a trusted segment are rebuilt, which reads all of it.
-func (r *recovery) loadIndexes(i int, found *dirListing) error {
+// loadIndexes examines a segment's index files. Missing or faulty ones are rebuilt, which reads all of it.
+func (r *recovery) loadIndexes(i int, found *dirListing, faults indexFaults) error {
 	s := r.log.segments[i]
 	offsets, hasOffsets := found.sizes[baseName(s.base)+indexSuffix]
 	times, hasTimes := found.sizes[baseName(s.base)+timeSuffix]
 	s.offsets.reset(int(offsets / segment.OffsetEntrySize))
 	s.times.reset(int(times / segment.TimeEntrySize))
 	fits := offsets%segment.OffsetEntrySize == 0 && times%segment.TimeEntrySize == 0 && hasOffsets && hasTimes
+	young := !hasOffsets && !hasTimes && !r.isTrusted(i)
 	switch {
-	case fits:
-		s.indexesSynced = r.isTrusted(i)
-		return nil
-	case !hasOffsets && !hasTimes && !r.isTrusted(i): // a young segment
-		return nil
+	case faults != indexFaults{}, !fits && r.isTrusted(i):
+		faults.positions = faults.positions || !fits
+		return r.mendIndexes(i, faults)
+	case !fits && !young: // a crash does that
+		return r.dropIndexes(s) // load reads the segment from its beginning
 	}
-	if err := r.dropIndexes(s); err != nil || !r.isTrusted(i) {
-		return err // load reads the segment from its beginning
-	}
-	return r.rebuild(s)
+	s.indexesSynced = r.isTrusted(i)
+	return nil
 }
 
 func (r *recovery) dropIndexes(s *logSegment) error {
@@ -89,41 +95,4 @@ func (r *recovery) dropIndexes(s *logSegment) error {
 		x.reset(0)
 	}
 	return nil
-}
-
-// rebuild makes the indexes of a sealed segment below the recovery point again.
-func (r *recovery) rebuild(s *logSegment) error {
-	l := r.log
-	h, err := l.disk.handles.open(s.logPath)
-	if err != nil {
-		return err
-	}
-	defer h.release()
-	scan := segment.Scanner{File: h, Size: s.size.Load(), CheckCRC: true, NextOffset: s.base, Buffer: r.buf}
-	for {
-		at := scan.Position
-		b, err := scan.Next()
-		if err != nil {
-			return r.damaged(s, &scan, err)
-		}
-		if b == nil {
-			break
-		}
-		if err := s.add(l.fs, b, at, l.config().IndexIntervalBytes); err != nil {
-			return r.failed("write index of "+s.logPath, err)
-		}
-		r.countChecked(scan.Position - at)
-	}
-	if err := s.seal(l.fs); err != nil {
-		return r.failed("write index of "+s.logPath, err)
-	}
-	return nil
-}
-
-// damaged turns a scan's error into a CorruptError, unless it is an I/O error.
-func (r *recovery) damaged(s *logSegment, scan *segment.Scanner, err error) error {
-	if !errors.Is(err, segment.ErrInvalid) {
-		return fmt.Errorf("check %s: %w", s.logPath, err)
-	}
-	return &CorruptError{Path: s.logPath, Position: scan.Position, Offset: scan.NextOffset, Reason: err.Error()}
 }

@@ -14,13 +14,25 @@ import (
 func (r *recovery) truncateTail(s *logSegment, scan *segment.Scanner, stopped error) (torn bool, err error) {
 	end, err := scan.DataEnd()
 	if err != nil {
-		return false, r.damaged(s, scan, err)
+		return false, scanError(s, scan, err)
 	}
 	torn = end > scan.Position
-	if torn && (r.accepting || scan.NextOffset < r.checkedPoint()) {
-		return true, r.damaged(s, scan, stopped)
+	if torn && (r.accepting || scan.NextOffset < max(r.checkedPoint(), r.expected.durable)) {
+		return true, scanError(s, scan, stopped)
 	}
 	if torn {
+		tail, err := scan.ExamineTail()
+		if err == nil && tail.Damaged {
+			err = stopped
+		}
+		if err != nil {
+			return true, scanError(s, scan, err)
+		}
+		if tail.BatchesFollow {
+			if err := r.keepTail(s, scan, scan.Size); err != nil {
+				return true, err
+			}
+		}
 		r.found.BytesCut += end - scan.Position
 		r.log.logger.Warn("torn tail of the log truncated", "tp", r.log.tp.String(), "file", s.logPath,
 			"position", scan.Position, "offset", scan.NextOffset, "bytes", end-scan.Position, "reason", stopped.Error())
@@ -66,10 +78,11 @@ func (r *recovery) finishSegment(i int, trusted bool) error {
 // ends.
 func (r *recovery) finish(drop int) error {
 	l := r.log
-	if !r.cleanShutdown && l.end < r.point || l.end < r.from && r.from > l.start { // startOver may leave a snapshot at the start
-		s := l.segments[min(drop, len(l.segments))-1]
-		return &CorruptError{Path: s.logPath, Position: s.size.Load(), Offset: l.end,
-			Reason: fmt.Sprintf("the log ends at %d, and was durable up to %d", l.end, max(r.point, r.from))}
+	if err := r.checkEnd(l.segments[min(drop, len(l.segments))-1]); err != nil {
+		return err
+	}
+	if err := r.removeSuperseded(); err != nil {
+		return err
 	}
 	if err := r.drop(drop); err != nil {
 		return err
@@ -100,6 +113,26 @@ func (r *recovery) finish(drop int) error {
 	return nil
 }
 
+// checkEnd fails if the log, whose last segment is s, does not end where it has to.
+func (r *recovery) checkEnd(s *logSegment) error {
+	l, durable := r.log, r.expected.durable
+	if !r.cleanShutdown || r.expected.hasFile {
+		durable = max(durable, r.point)
+	}
+	if r.from > l.start { // startOver may leave a snapshot at the start
+		durable = max(durable, r.from)
+	}
+	reason := fmt.Sprintf("the log ends at %d, and was durable up to %d", l.end, durable)
+	switch {
+	case l.end < durable:
+	case r.cleanShutdown && r.expected.hasFile && l.end > max(r.point, s.base): // no CRC covers a base offset
+		reason = fmt.Sprintf("the log ends at %d, and was closed at %d", l.end, r.point)
+	default:
+		return nil
+	}
+	return &CorruptError{Path: s.logPath, Position: s.size.Load(), Offset: l.end, Reason: reason}
+}
+
 // changedFiles reports whether recovery has done more to the files than to rewrite the last segment's indexes and cut off its zeros,
 // which the next recovery would do again.
 func (r *recovery) changedFiles() bool {
@@ -118,6 +151,9 @@ func (r *recovery) drop(i int) error {
 		if s.file != nil {
 			s.file.release()
 		}
+		if err := r.keepSegment(s); err != nil {
+			return err
+		}
 		for _, name := range s.fileNames() {
 			if err := removeIfExists(l.fs, name); err != nil {
 				return r.failed("remove "+name, err)
@@ -130,7 +166,8 @@ func (r *recovery) drop(i int) error {
 	if s.file != nil {
 		return nil
 	}
-	s.indexesSynced = false
+	s.indexesSynced, s.record = false, nil
+	s.unverified.Store(nil)
 	if n := len(l.sealedDirty); n > 0 { // it was left as sealed
 		s.file = l.sealedDirty[n-1]
 		l.sealedDirty = l.sealedDirty[:n-1]
@@ -159,7 +196,7 @@ func (r *recovery) finishEpochs() {
 		}
 	}
 	l.epochs, _ = l.epochs.truncateStart(l.start)
-	l.write.epochsDirty = !slices.Equal(l.epochs, r.epochs)
+	l.write.epochsDirty = r.epochsDiffer || !slices.Equal(l.epochs, r.epochs)
 }
 
 // progressEvery is how often a long recovery reports its progress.

@@ -65,6 +65,7 @@ func (r *recovery) loadProducers() (err error) {
 	l := r.log
 	first := l.segments[0].base
 	r.begin = max(first, r.checkedPoint())
+	r.begin = min(r.begin, r.replayFrom)
 	if r.fromStart {
 		r.begin = first
 	}
@@ -122,6 +123,7 @@ func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 	}
 	r.epoch, l.end = scan.Epoch, max(scan.NextOffset, s.base)
 	s.size.Store(scan.Position)
+	r.dropOverlapping(i)
 	if stopped != nil {
 		torn, err = r.truncateTail(s, &scan, stopped)
 	}
@@ -129,6 +131,15 @@ func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 		err = r.finishSegment(i, trusted)
 	}
 	return torn, err
+}
+
+// dropOverlapping takes out the segments that begin inside segment i, which has been read. They are from before a truncation.
+func (r *recovery) dropOverlapping(i int) {
+	l := r.log
+	for !r.accepting && i+1 < len(l.segments) && r.point <= l.segments[i+1].base && l.segments[i+1].base < l.end && r.expected.manifest != nil {
+		r.superseded = append(r.superseded, l.segments[i+1].base)
+		l.segments = slices.Delete(l.segments, i+1, i+2)
+	}
 }
 
 // gapRules returns the rules for a segment: its batches are below the next segment, and a log

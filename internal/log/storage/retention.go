@@ -115,8 +115,8 @@ func (l *Log) ExpireProducers(now model.Timestamp) {
 // RemoveBelowStart removes the segments that are wholly below the log's start. Appends go on meanwhile.
 //
 // Crash points: before the first file is renamed, what remains is synced, with its name, and the
-// start is in the log-start checkpoint. A later crash may bring any of the files back.
-// Recovery accepts gaps below the start, and the next call removes the files.
+// start is in the log-start checkpoint and the manifest. A later crash may bring any of the
+// files back, and recovery removes them.
 func (l *Log) RemoveBelowStart() (Retained, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -253,6 +253,9 @@ func (l *Log) dropOldest(n int) (Retained, error) {
 	}
 	l.write.Lock()
 	if err := l.raiseStartAndUnlock(first); err != nil {
+		return Retained{}, err
+	}
+	if err := l.recordRemovalBelow(first); err != nil {
 		return Retained{}, err
 	}
 	result := Retained{Segments: n, StartOffset: l.forgetOldest(n)}

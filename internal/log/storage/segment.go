@@ -40,11 +40,16 @@ type logSegment struct {
 	unread      bool              // the first batch was not read yet
 	newest      segment.TimeEntry // the greatest timestamp so far; offset -1 if it is unknown
 	sinceIndex  int               // bytes since the last index entry
+	sealedAt    int               // the number of time entries when sealing last added one
 	file        *handle           // set for the last segment only
 
 	// indexesSynced is set if the segment is sealed and its index files are durable. Log.maintenance
 	// guards it.
 	indexesSynced bool
+	sums          segmentSums    // likewise
+	record        *segmentRecord // likewise; what the manifest has about a sealed segment, or nil
+	// unverified is set while the offset and time index were not compared with their checksums. It has the last time entry.
+	unverified atomic.Pointer[segment.TimeEntry]
 }
 
 // age records when a segment's records were written, for segment.ms and max.compaction.lag.ms.
@@ -101,12 +106,19 @@ func (s *logSegment) open(fs vfs.FS) error {
 // timestamp. As in Kafka's LogSegment.append, a batch's entry has its last offset and its
 // position.
 func (s *logSegment) add(fs vfs.FS, b record.Batch, position int64, interval int) error {
+	if s.index(b, position, interval) {
+		return s.flushIndexes(fs)
+	}
+	return nil
+}
+
+// index is add in memory. It reports whether it is time to flush.
+func (s *logSegment) index(b record.Batch, position int64, interval int) (full bool) {
 	if s.firstTimestamp == model.NoTimestamp {
 		s.firstTimestamp = b.MaxTimestamp()
 	}
 	s.noteNewest(b)
 	s.noteAge(b)
-	var full bool
 	if s.sinceIndex > interval {
 		entry := segment.OffsetEntry{Offset: b.LastOffset(), Position: position}.Encode(s.base)
 		full = s.offsets.append(entry[:])
@@ -114,10 +126,7 @@ func (s *logSegment) add(fs vfs.FS, b record.Batch, position int64, interval int
 		s.sinceIndex = 0
 	}
 	s.sinceIndex += batchSize(b)
-	if full {
-		return s.flushIndexes(fs)
-	}
-	return nil
+	return full
 }
 
 // noteNewest raises the segment's greatest timestamp to that of a batch.
@@ -178,7 +187,11 @@ func (s *logSegment) flushIndexes(fs vfs.FS) error {
 
 // seal adds the final entry to the time index, and flushes the buffered entries of both indexes.
 func (s *logSegment) seal(fs vfs.FS) error {
+	before := s.times.count()
 	s.times.maybeAdd(s.newest)
+	if n := s.times.count(); n > before {
+		s.sealedAt = n
+	}
 	return s.flushIndexes(fs)
 }
 
@@ -192,7 +205,7 @@ func (s *logSegment) largestTimestamp(c *handleCache) (segment.TimeEntry, error)
 	if s.file != nil || s.newest.Timestamp != model.NoTimestamp {
 		return s.newest, nil
 	}
-	e, err := s.times.newest(c)
+	e, err := s.lastTimeEntry(c)
 	if err == nil {
 		s.newest = e
 	}

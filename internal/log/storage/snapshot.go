@@ -212,6 +212,11 @@ func (l *Log) readSnapshot(from, end model.Offset) (*producerTable, model.Offset
 	l.write.Lock()
 	snapshots := slices.Clone(l.write.snapshots)
 	l.write.Unlock()
+	return l.readSnapshotAmong(snapshots, from, end)
+}
+
+// readSnapshotAmong is readSnapshot with a list of the snapshots.
+func (l *Log) readSnapshotAmong(snapshots []model.Offset, from, end model.Offset) (*producerTable, model.Offset, error) {
 	for _, at := range slices.Backward(snapshots) {
 		if at < from || at > end {
 			continue

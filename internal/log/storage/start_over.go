@@ -47,6 +47,9 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	if err := l.leaveJournal(); err != nil { // the new segment may get the name of an old one
 		return err
 	}
+	if err := l.beginCut(emptyManifest(l.start, min(start, l.segments[0].base))); err != nil {
+		return err
+	}
 	if err := l.lowerRecoveryPoint(min(start, l.segments[0].base)); err != nil {
 		return err
 	}
@@ -80,6 +83,12 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	l.mu.Lock()
 	l.dirSyncing = false
 	l.mu.Unlock()
+	m := emptyManifest(start, start)
+	m.segments = []segmentRecord{bareRecord(start, 0)}
+	if err := l.beginCut(m); err != nil {
+		return err
+	}
+	l.endCut()
 	// An older start that was recorded would be read back.
 	if err := l.disk.writeStarts(); err != nil {
 		return err

@@ -41,9 +41,12 @@ func (l *Log) findTimestamp(to model.Offset, find func(view) (*TimestampOffset, 
 // searchSegment returns the first readable record in segment i with a timestamp of at least ts, or nil.
 func (l *Log) searchSegment(v *view, i int, ts model.Timestamp) (*TimestampOffset, error) {
 	if i < len(v.segments)-1 { // the time index of a sealed segment ends with its largest timestamp
-		if e, err := v.segments[i].times.newest(&l.disk.handles); err != nil || e.Timestamp < ts {
+		if e, err := v.segments[i].lastTimeEntry(&l.disk.handles); err != nil || e.Timestamp < ts {
 			return nil, err
 		}
+	}
+	if err := l.verifyIndexes(v.segments[i]); err != nil {
+		return nil, err
 	}
 	f, err := v.open(l.disk, i)
 	if err != nil {
@@ -60,13 +63,16 @@ func (l *Log) newestRecord(v *view, to model.Offset) (*TimestampOffset, error) {
 	// The record is nearly always in the last segment. Then the time indexes rule out the others.
 	for i := segmentFor(v.segments, to-1); i >= segmentFor(v.segments, v.start); i-- {
 		if best != nil {
-			e, err := v.segments[i].times.newest(&l.disk.handles)
+			e, err := v.segments[i].lastTimeEntry(&l.disk.handles)
 			if err != nil {
 				return nil, err
 			}
 			if e.Timestamp < best.Timestamp || e.Timestamp == model.NoTimestamp && best.Timestamp == e.Timestamp {
 				continue
 			}
+		}
+		if err := l.verifyIndexes(v.segments[i]); err != nil {
+			return nil, err
 		}
 		f, err := v.open(l.disk, i)
 		if err != nil {

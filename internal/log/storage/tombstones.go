@@ -121,21 +121,13 @@ func (l *Log) forgetCompactionFrom(end model.Offset) error {
 	return l.writeTombstoneRemoval(end)
 }
 
-// loadTombstoneRemoval reads the file, which only compacted logs have.
-func (r *recovery) loadTombstoneRemoval(found *dirListing) error {
-	l := r.log
-	if _, ok := found.sizes[removalFile]; !ok {
-		return nil
-	}
-	data, err := readFile(l.fs, l.path(removalFile))
+func readTombstoneRemoval(fs vfs.FS, path string) (end model.Offset, err error) {
+	data, err := readFile(fs, path)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	var end int64
 	if _, err := fmt.Sscanf(string(data), removalFormat, &end); err != nil || end < 0 {
-		return &CorruptError{Path: l.path(removalFile), Offset: model.NoOffset, Reason: "it does not hold a version and an offset"}
+		return 0, corruptFile(path, "it does not hold a version and an offset")
 	}
-	l.removal.saved.Store(end)
-	l.removal.end.Store(end)
-	return nil
+	return end, nil
 }

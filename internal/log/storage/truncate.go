@@ -17,7 +17,7 @@ import (
 // prefix of the old one, not shorter than what remains:
 //
 //  1. the log is synced, and its writes in the journal are cancelled; the recovery point, if it lies above, is lowered in
-//     its file: from now on recovery checks from there, and does not take the removed records for lost
+//     its file and in the manifest: from now on recovery checks from there, and does not take the removed records for lost
 //  2. the epochs and producer snapshots of the removed range are deleted; if its records survive a crash, recovery
 //     reads them again
 //  3. the later segments are renamed for deletion, the last first
@@ -48,11 +48,19 @@ func (l *Log) TruncateTo(to model.Offset) error {
 		return err
 	}
 	i := segmentFor(l.segments, to)
+	if l.segments[i].unverified.Load() != nil { // its indexes will get new checksums
+		if _, err := l.checkIndexesLocked(l.segments[:i+1], l.write.snapshots); err != nil {
+			return fmt.Errorf("truncate %s to %d: %w", l.tp, to, err)
+		}
+	}
 	cut, err := l.findCut(i, to)
 	if err != nil {
 		return fmt.Errorf("truncate %s to %d: %w", l.tp, to, err)
 	}
 	if err := l.unshare(l.segments[i]); err != nil {
+		return err
+	}
+	if err := l.recordTruncation(l.segments[i].base, cut); err != nil {
 		return err
 	}
 	if err := l.lowerRecoveryPoint(cut.end); err != nil {
@@ -68,6 +76,7 @@ func (l *Log) TruncateTo(to model.Offset) error {
 	if err := l.truncateSegments(i, cut); err != nil {
 		return l.disk.fail("truncate "+l.tp.String(), err)
 	}
+	l.endCut()
 	if l.start < start { // otherwise the old start would be read back, and be beyond the end
 		if err := l.disk.writeStarts(); err != nil {
 			return err
@@ -169,7 +178,7 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 			return err
 		}
 	}
-	s.indexesSynced = false
+	s.indexesSynced, s.record, s.sums, s.sealedAt = false, nil, segmentSums{}, 0
 	if err := s.file.Truncate(cut.position); err != nil {
 		return err
 	}

@@ -1,0 +1,59 @@
+package segment
+
+import (
+	"bytes"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/vfs"
+)
+
+// Tail describes the bytes from an invalid batch on.
+type Tail struct {
+	// Damaged is set if the batch was written whole, and has changed since. A crash cannot do that: it leaves a file too short, or
+	// with zeros in place of sectors.
+	Damaged bool
+	// BatchesFollow is set if there is a valid batch behind it.
+	BatchesFollow bool
+}
+
+// tailBytesMax is how much of a tail is examined.
+const tailBytesMax = 16 << 20
+
+// ExamineTail is called after Next has returned ErrInvalid. In doubt a batch does not count as damaged.
+func (s *Scanner) ExamineTail() (Tail, error) {
+	data := make([]byte, min(s.Size-s.Position, tailBytesMax))
+	if n, err := s.File.ReadAt(data, s.Position); n < len(data) {
+		return Tail{}, fmt.Errorf("read at byte %d: %w", s.Position, err)
+	}
+	if len(data) < record.HeaderSize {
+		return Tail{}, nil
+	}
+	header, next := record.Batch(data), s.findBatch(data)
+	tail := Tail{BatchesFollow: next < len(data)}
+	size, err := record.SizeOf(header)
+	switch {
+	case err == nil && size <= int64(len(data)) && bytes.HasPrefix(data[size-2:], make([]byte, vfs.LostBytesMin)):
+		// The zeros ahead may begin within it. A whole batch usually ends in one zero.
+	case err == nil && size <= int64(len(data)) && !vfs.LacksSector(data[:size], s.Position):
+		tail.Damaged = tail.BatchesFollow || header.Magic() == 2 && header.BaseOffset() == s.NextOffset || header[:size].CheckCRC() == nil
+	case !vfs.LacksSector(data[:crcFrom], s.Position): // it may be whole, with a wrong size
+		tail.Damaged = crc32.Checksum(data[crcFrom:next], castagnoli) == header.CRC() && size != int64(next)
+	}
+	return tail, nil
+}
+
+// findBatch returns the position of the first valid batch in data behind its first header, or the length of data.
+func (s *Scanner) findBatch(data []byte) int {
+	for at := record.HeaderSize; at+record.HeaderSize <= len(data); at++ {
+		header := record.Batch(data[at:])
+		if header.Magic() != 2 || header.BaseOffset() < s.NextOffset || header.BaseOffset()-s.NextOffset > RelativeOffsetMax {
+			continue
+		}
+		if b, _, err := record.Split(header); err == nil && b.CheckCRC() == nil {
+			return at
+		}
+	}
+	return len(data)
+}

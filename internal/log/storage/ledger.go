@@ -1,0 +1,120 @@
+package storage
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/vfs"
+)
+
+// ledger is what a log directory knows of its logs, in one file with a checksum. It is a witness outside the partitions'
+// directories: it shows that a manifest, or a whole directory, is an old copy. And it knows how far logs are synced that are too
+// small to get checkpoints.
+//
+// It may lag behind the logs, and is never lowered: a truncation voids an entry by manifestHead.Cut.
+type ledger map[model.TopicPartition]ledgerEntry
+
+type ledgerEntry struct {
+	Revision                 int64 // of the log's manifest; 0 if only Replayed is known
+	Start, Recovery, Cleaned model.Offset
+	Synced                   model.Offset
+	// Replayed is how far the journal has shown the log to be durable, and ReplayedAt when that was, as a revision.
+	Replayed   model.Offset
+	ReplayedAt int64
+}
+
+const ledgerMagic = "CLED\x00\x00\x00\x01"
+
+func (g ledger) encode() []byte {
+	b := []byte(ledgerMagic)
+	for _, tp := range slices.SortedFunc(maps.Keys(g), comparePartitions) {
+		name, entry := tp.String(), g[tp]
+		b = appendFixed(append(append(b, name...), '\n'), &entry)
+	}
+	return appendChecksum(b)
+}
+
+func readLedger(fs vfs.FS, path string) (ledger, error) {
+	b, err := readChecked(fs, path, ledgerMagic)
+	if err != nil {
+		return nil, err
+	}
+	g := make(ledger)
+	for text := string(b); len(b) > 0; {
+		name, rest, _ := strings.Cut(text[len(text)-len(b):], "\n")
+		b = b[len(b)-len(rest):]
+		var entry ledgerEntry
+		tp, ok := ParsePartitionDir(name)
+		if !ok || !cutFixed(&b, &entry) {
+			return nil, corruptFile(path, "it has an invalid entry")
+		}
+		g[tp] = entry
+	}
+	return g, nil
+}
+
+// loadLedger reads the file. Without it the manifests and the other checkpoint files count alone.
+func (d *Disk) loadLedger() (ledger, error) {
+	g, err := readLedger(d.fs, filepath.Join(d.dir, LedgerCheckpoint))
+	switch {
+	case isCorrupt(err):
+		d.logger.Warn("checkpoint file is corrupt and will be rewritten", "dir", d.dir, "file", LedgerCheckpoint, "err", err)
+	case !isNotExist(err):
+		return g, err
+	}
+	return make(ledger), nil
+}
+
+// ledgerEntry returns what the ledger has about a log that is not open. The points are loaded.
+func (d *Disk) ledgerEntry(tp model.TopicPartition) ledgerEntry {
+	d.points.mu.Lock()
+	defer d.points.mu.Unlock()
+	return d.points.ledger[tp]
+}
+
+// putEntry puts the log's state into the ledger, unless it is being truncated.
+func (l *Log) putEntry(g ledger) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if !l.cutting {
+		g[l.tp] = ledgerEntry{Revision: l.revision, Start: l.start, Recovery: l.recoveryPoint, Cleaned: l.cleanedTo, Synced: l.synced}
+	}
+}
+
+// recordReplayed puts into the ledger how far the journal has shown logs to be durable, by the names of their directories. No log is
+// open. A full disk has to start without the file.
+func (d *Disk) recordReplayed(ends map[string]model.Offset) error {
+	if len(ends) == 0 {
+		return nil
+	}
+	if _, err := d.loadedPoints(model.TopicPartition{}); err != nil {
+		return err
+	}
+	p := &d.points
+	p.mu.Lock()
+	for name, end := range ends {
+		tp, _ := ParsePartitionDir(name)
+		e := p.ledger[tp]
+		e.Replayed, e.ReplayedAt = end, max(time.Now().UnixNano(), e.Revision, e.ReplayedAt)
+		p.ledger[tp] = e
+	}
+	data := p.ledger.encode()
+	p.mu.Unlock()
+	if err := vfs.WriteFileAtomically(d.fs, filepath.Join(d.dir, LedgerCheckpoint), data); !vfs.IsNoSpace(err) {
+		return err
+	}
+	return nil
+}
+
+func (d *Disk) writeLedger() error {
+	return d.writeCheckpointFile(LedgerCheckpoint, func(p *checkpoints) []byte {
+		for _, l := range p.open {
+			l.putEntry(p.ledger)
+		}
+		return p.ledger.encode()
+	}, nil)
+}

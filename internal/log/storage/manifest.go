@@ -1,0 +1,184 @@
+package storage
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"slices"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/platform/vfs"
+)
+
+// manifest says what a log's directory has to contain: everything below End, as the last checkpoint made it durable. Open compares
+// the files with it (recover_expected.go). docs/internals/format.md has the layout.
+//
+// Invariant: whatever a crash leaves has at least what the file lists. So the file is written after files have grown, and before
+// they shrink or go (manifest_write.go).
+//
+// Release 0.4 would change the log without it. But that release removes files whose names end in .tmp when it opens a log, so a
+// manifest that exists is not stale for that reason.
+type manifest struct {
+	manifestHead
+	segments []segmentRecord // ascending
+	epochs   epochCache
+}
+
+type manifestHead struct {
+	// Revision grows with each write. It follows the clock, so that it also grows from a deleted log to the next of its name.
+	Revision int64
+	// Cut is the revision at which the log was last created or truncated. What the ledger knew before is void.
+	Cut int64
+
+	Start, End        model.Offset // End is the recovery point
+	Cleaned           model.Offset
+	TombstonesRemoved model.Offset
+	Snapshot          fileSum // of the producer snapshot at End
+}
+
+// segmentRecord describes a segment. Unless it is sealed, its files may have grown since.
+type segmentRecord struct {
+	Base                    model.Offset
+	Bytes                   int64
+	State                   segmentState
+	Newest                  segment.TimeEntry // the last entry of a sealed segment's time index
+	Offsets, Times, Aborted fileSum
+}
+
+type segmentState uint8
+
+const (
+	segmentGrowing segmentState = iota
+	segmentSealed
+	// segmentSwapping stands for a group of segments up to the next record, or for the cleaned segment that replaces them.
+	segmentSwapping
+)
+
+// fileSum is the checksum of a file's first bytes. The zero fileSum is that of an empty or missing file.
+type fileSum struct {
+	Bytes int64 // -1: nothing is known about the file
+	CRC   uint32
+}
+
+func unknownSum() fileSum { return fileSum{Bytes: -1} }
+
+func sumOf(data []byte) fileSum { return fileSum{int64(len(data)), crc32.Checksum(data, castagnoli)} }
+
+func (s fileSum) known() bool { return s.Bytes >= 0 }
+
+// bareRecord says only that a segment exists, with at least so many bytes.
+func bareRecord(base model.Offset, bytes int64) segmentRecord {
+	return segmentRecord{Base: base, Bytes: bytes, Offsets: unknownSum(), Times: unknownSum(), Aborted: unknownSum()}
+}
+
+// countBelow returns how many segments begin below an offset.
+func (m *manifest) countBelow(offset model.Offset) int {
+	n, _ := slices.BinarySearchFunc(m.segments, offset, func(s segmentRecord, o model.Offset) int { return int(max(-1, min(s.Base-o, 1))) })
+	return n
+}
+
+// find returns the record of the segment at base, or nil.
+func (m *manifest) find(base model.Offset) *segmentRecord {
+	if i := m.countBelow(base); i < len(m.segments) && m.segments[i].Base == base {
+		return &m.segments[i]
+	}
+	return nil
+}
+
+// endOf returns the offset up to which segment i is described.
+func (m *manifest) endOf(i int) model.Offset {
+	if i+1 < len(m.segments) {
+		return m.segments[i+1].Base
+	}
+	return max(m.End, m.segments[i].Base)
+}
+
+const manifestMagic = "CMAN\x00\x00\x00\x01"
+
+func (m *manifest) encode() []byte {
+	b := appendFixed([]byte(manifestMagic), &m.manifestHead)
+	b = appendFixed(binary.BigEndian.AppendUint32(b, uint32(len(m.segments))), m.segments)
+	return appendChecksum(append(b, m.epochs.format()...))
+}
+
+func readManifest(fs vfs.FS, path string) (*manifest, error) {
+	b, err := readChecked(fs, path, manifestMagic)
+	if err != nil {
+		return nil, err
+	}
+	m, count := new(manifest), uint32(0)
+	if !cutFixed(&b, &m.manifestHead) || !cutFixed(&b, &count) || int64(count) > int64(len(b)) {
+		return nil, corruptFile(path, "it is too short")
+	}
+	m.segments = make([]segmentRecord, count)
+	if !cutFixed(&b, m.segments) {
+		return nil, corruptFile(path, "it is too short")
+	}
+	if m.epochs, err = parseEpochs(path, b); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// appendFixed appends the fields of a struct, or of a slice of structs, in their order.
+func appendFixed(b []byte, fields any) []byte {
+	b, err := binary.Append(b, binary.BigEndian, fields)
+	if err != nil {
+		panic("storage: " + err.Error()) // a field has no fixed size
+	}
+	return b
+}
+
+// cutFixed is the inverse of appendFixed. It advances b, and reports whether that was long enough.
+func cutFixed(b *[]byte, fields any) bool {
+	n, err := binary.Decode(*b, binary.BigEndian, fields)
+	*b = (*b)[n:]
+	return err == nil
+}
+
+func appendChecksum(b []byte) []byte {
+	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+}
+
+// readChecked returns what a file has between its magic and the checksum of appendChecksum.
+func readChecked(fs vfs.FS, path, magic string) ([]byte, error) {
+	b, err := readFile(fs, path)
+	if err != nil {
+		return nil, err
+	}
+	end := len(b) - crc32.Size
+	if end < len(magic) || string(b[:len(magic)]) != magic || binary.BigEndian.Uint32(b[end:]) != crc32.Checksum(b[:end], castagnoli) {
+		return nil, corruptFile(path, "its checksum is wrong")
+	}
+	return b[len(magic):end], nil
+}
+
+func corruptFile(path, reason string) error {
+	return &CorruptError{Path: path, Offset: model.NoOffset, Reason: reason}
+}
+
+// extend returns the checksum of a file's first size bytes. It reads only those that s does not cover.
+func (s fileSum) extend(fs vfs.FS, path string, size int64) (_ fileSum, err error) {
+	if size < s.Bytes {
+		s = fileSum{}
+	}
+	if size == s.Bytes {
+		return s, nil
+	}
+	f, err := fs.Open(path)
+	if err != nil {
+		return s, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	buf := checkBuffers.Get().(*[segment.ScanBufferBytes]byte)
+	defer checkBuffers.Put(buf)
+	for s.Bytes < size {
+		piece := buf[:min(size-s.Bytes, int64(len(buf)))]
+		if n, err := f.ReadAt(piece, s.Bytes); n < len(piece) {
+			return s, err
+		}
+		s = fileSum{s.Bytes + int64(len(piece)), crc32.Update(s.CRC, castagnoli, piece)}
+	}
+	return s, nil
+}

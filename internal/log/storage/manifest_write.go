@@ -1,0 +1,198 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/platform/vfs"
+)
+
+// This file has every change of a log's manifest. All callers hold maintenance, or are recovery.
+
+// manifestState is a log's manifest in memory. Log.maintenance guards it.
+type manifestState struct {
+	manifest
+	// incomplete is set if the next checkpoint has something to add although no record was appended.
+	incomplete bool
+}
+
+// segmentSums has the checksums of a segment's index files, as far as they were computed.
+type segmentSums struct{ offsets, times, aborted fileSum }
+
+// segmentSizes has the sizes of a segment's files at one moment.
+type segmentSizes struct{ log, offsets, times, aborted int64 }
+
+func (s *logSegment) sizes() segmentSizes {
+	return segmentSizes{
+		s.size.Load(), int64(s.offsets.count()) * segment.OffsetEntrySize, int64(s.times.count()) * segment.TimeEntrySize,
+		s.aborted.count.Load() * segment.TxnEntrySize,
+	}
+}
+
+// lastingSizes is sizes for the active segment, without the time entry that sealing has added: recovery removes that.
+func (s *logSegment) lastingSizes() segmentSizes {
+	sizes := s.sizes()
+	if s.sealedAt > 0 && s.sealedAt == s.times.count() {
+		sizes.times -= segment.TimeEntrySize
+	}
+	return sizes
+}
+
+// describe returns the record of a segment whose files are written up to these sizes. It reads back what was added since the last call.
+//
+// An index that was removed or shortened under the running node is recorded with a checksum that it cannot match, and so is rebuilt.
+func (l *Log) describe(s *logSegment, sizes segmentSizes) (segmentRecord, error) {
+	var failures []error
+	extend := func(sum *fileSum, path string, size int64) fileSum {
+		next, err := sum.extend(l.fs, path, size)
+		*sum = next
+		if !isNotExist(err) && !errors.Is(err, io.EOF) {
+			failures = append(failures, err)
+		}
+		return fileSum{size, next.CRC}
+	}
+	return segmentRecord{
+		Base: s.base, Bytes: sizes.log, Offsets: extend(&s.sums.offsets, s.offsets.path, sizes.offsets),
+		Times: extend(&s.sums.times, s.times.path, sizes.times), Aborted: extend(&s.sums.aborted, s.aborted.path, sizes.aborted),
+	}, errors.Join(failures...)
+}
+
+// describeSealed returns the record of a sealed segment, which is made once.
+func (l *Log) describeSealed(s *logSegment) (segmentRecord, error) {
+	if s.record != nil {
+		return *s.record, nil
+	}
+	record, err := l.describe(s, s.sizes())
+	if err != nil {
+		return record, err
+	}
+	record.Newest = s.times.last
+	if record.Newest.Timestamp == model.NoTimestamp { // not known, or there is no entry
+		if record.Newest, err = s.times.newest(&l.disk.handles); err != nil {
+			return record, err
+		}
+	}
+	record.State, s.record = segmentSealed, &record
+	return record, nil
+}
+
+// recordCheckpoint writes the manifest of a checkpoint, all of which is durable.
+func (l *Log) recordCheckpoint(c *checkpointState) error {
+	m := manifest{manifestHead: l.manifest.manifestHead, epochs: c.epochs, segments: make([]segmentRecord, len(c.segments))}
+	m.End, m.Snapshot = c.end, sumOf(c.producers)
+	m.Start, m.Cleaned, m.TombstonesRemoved = c.start, c.cleaned, model.Offset(l.removal.saved.Load())
+	for i, s := range c.segments {
+		var err error
+		if i+1 < len(c.segments) {
+			m.segments[i], err = l.describeSealed(s)
+		} else {
+			m.segments[i], err = l.describe(s, c.activeSizes)
+		}
+		if err != nil {
+			return l.disk.fail("read the indexes of "+s.logPath, err)
+		}
+	}
+	if !l.manifest.incomplete && bytes.Equal(m.encode(), l.manifest.encode()) {
+		return nil
+	}
+	l.manifest.incomplete = false
+	return l.writeManifest(m)
+}
+
+// recordRemovalBelow takes the segments before first out of the manifest. The one at first is durable.
+func (l *Log) recordRemovalBelow(first model.Offset) error {
+	m := l.manifest.manifest
+	m.Start, m.segments = max(m.Start, first), m.segments[m.countBelow(first):]
+	if len(m.segments) == 0 {
+		m.segments = []segmentRecord{bareRecord(first, 0)}
+	}
+	return l.writeManifest(m)
+}
+
+// recordSwapping lets either a group of segments or its cleaned segment be found. The ledger follows, since an older manifest
+// must not be believed from now on.
+func (l *Log) recordSwapping(group []*logSegment, tombstonesRemoved model.Offset) error {
+	record := bareRecord(group[0].base, 0)
+	record.State = segmentSwapping
+	m := l.manifest.replaced(record, group[len(group)-1].base)
+	m.TombstonesRemoved = max(m.TombstonesRemoved, tombstonesRemoved)
+	if err := l.writeManifest(m); err != nil {
+		return err
+	}
+	return l.disk.writeLedger()
+}
+
+// recordSealed replaces the record of a sealed segment whose files are new, and durable.
+func (l *Log) recordSealed(s *logSegment) error {
+	s.record, s.sums = nil, segmentSums{}
+	record, err := l.describeSealed(s)
+	if err != nil {
+		return l.disk.fail("read the indexes of "+s.logPath, err)
+	}
+	return l.writeManifest(l.manifest.replaced(record, s.base))
+}
+
+// replaced returns a copy in which one record stands for those from its base up to and including last.
+func (m *manifest) replaced(record segmentRecord, last model.Offset) manifest {
+	next := *m
+	next.segments = slices.Replace(slices.Clone(m.segments), m.countBelow(record.Base), m.countBelow(last+1), record)
+	return next
+}
+
+// recordTruncation takes what is behind a cut in the segment at base out of the manifest. The caller calls endCut when the log
+// is truncated.
+func (l *Log) recordTruncation(base model.Offset, cut logCut) error {
+	m := l.manifest.manifest
+	if cut.end < m.End {
+		m.End, m.Snapshot = cut.end, unknownSum()
+		m.segments = append(slices.Clone(m.segments[:m.countBelow(base)]), bareRecord(base, cut.position))
+		l.manifest.incomplete = true
+	}
+	m.epochs, _ = m.epochs.truncateEnd(cut.end)
+	m.Start, m.Cleaned, m.TombstonesRemoved = min(l.start, cut.end), min(l.cleanedTo, cut.end), min(m.TombstonesRemoved, cut.end)
+	return l.beginCut(m)
+}
+
+// emptyManifest returns a manifest that expects no file.
+func emptyManifest(start, end model.Offset) manifest {
+	return manifest{manifestHead: manifestHead{Start: start, End: end, Snapshot: unknownSum()}}
+}
+
+// beginCut writes a manifest that voids what the ledger knows of the log. The ledger learns nothing new until endCut.
+func (l *Log) beginCut(m manifest) error {
+	l.mu.Lock()
+	l.cutting = true
+	l.mu.Unlock()
+	m.Cut = l.nextRevision()
+	return l.writeManifest(m)
+}
+
+func (l *Log) endCut() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.cutting = false
+}
+
+func (l *Log) nextRevision() int64 { return max(l.manifest.Revision+1, time.Now().UnixNano()) }
+
+// writeManifest durably replaces the manifest.
+func (l *Log) writeManifest(m manifest) error {
+	m.Revision = max(l.nextRevision(), m.Cut)
+	if err := vfs.WriteFileAtomically(l.fs, l.path(ManifestFile), m.encode()); err != nil {
+		return l.disk.fail("write "+l.path(ManifestFile), err)
+	}
+	l.setManifest(m)
+	return nil
+}
+
+func (l *Log) setManifest(m manifest) {
+	l.manifest.manifest = m
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.revision = m.Revision
+}
