@@ -1,6 +1,6 @@
-// Package logfile implements "chronik log", which dumps and verifies a node's files without a cluster.
+// Package logfile implements "chronik log", which dumps, verifies and repairs a node's files without a cluster.
 //
-// It has the flags and the output. Package inspect reads the files.
+// It has the flags and the output. Package inspect reads the files, and package repair changes them.
 package logfile
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/logfile/inspect"
 )
 
-const description = `log reads the files of chronik or of Apache Kafka on this machine. A PATH is a log segment
+const description = `It reads the files of chronik or of Apache Kafka on this machine. A PATH is a log segment
 (.log), a partition's directory or a data directory. Nothing is written or locked, so
 the node may be running.`
 
@@ -30,8 +30,8 @@ The exit code is 1 after damage or a warning.
 
 // Command returns "chronik log".
 func Command(env *cli.Env) *cobra.Command {
-	c := &cobra.Command{Use: "log", Short: "Dump and verify log segments on disk, without a cluster", Long: description}
-	c.AddCommand(dumpCommand(env), &cobra.Command{
+	c := &cobra.Command{Use: "log", Short: "Dump, verify and repair log segments on disk, without a cluster"}
+	c.AddCommand(dumpCommand(env), repairCommand(env), &cobra.Command{
 		Use: "verify PATH...", Short: "Find corruption in a node's log files", Long: verifyDescription,
 		Example: "  chronik log verify ./data", Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, paths []string) error { return verify(cmd.Context(), env, paths) },

@@ -15,8 +15,8 @@ import (
 const (
 	logSuffix   = ".log"
 	metadataDir = "__cluster_metadata-0"
-	// noLimit is the Limit of a log's last segment.
-	noLimit model.Offset = math.MaxInt64
+	// NoLimit is the Limit of a log's last segment.
+	NoLimit model.Offset = math.MaxInt64
 )
 
 // Target is what a path refers to: a segment, a partition or a data directory.
@@ -41,6 +41,11 @@ type Segment struct {
 	Base, Limit model.Offset
 	Size        int64
 	named       bool // the file name gives Base
+}
+
+// NamedSegment returns the segment of a partition's directory that has the offsets [base, limit).
+func NamedSegment(dir string, base, limit model.Offset) Segment {
+	return Segment{Path: segmentFile(dir, base, logSuffix), Base: base, Limit: limit, named: true}
 }
 
 // Bytes returns the size of all segments.
@@ -93,7 +98,7 @@ func findSegment(path string, info os.FileInfo) (*Target, error) {
 	if !info.Mode().IsRegular() || !strings.Contains(info.Name(), logSuffix) {
 		return nil, fmt.Errorf("%s is no segment: name a .log file, a partition's directory or a data directory", path)
 	}
-	s := Segment{Path: path, Limit: noLimit, Size: info.Size()}
+	s := Segment{Path: path, Limit: NoLimit, Size: info.Size()}
 	if siblings, _, err := list(filepath.Dir(path)); err == nil {
 		if i := slices.IndexFunc(siblings.Segments, func(s Segment) bool { return s.Path == path }); i >= 0 {
 			s = siblings.Segments[i]
@@ -121,7 +126,7 @@ func list(dir string) (l Log, below []string, err error) {
 			if n := len(l.Segments); n > 0 {
 				l.Segments[n-1].Limit = base
 			}
-			l.Segments = append(l.Segments, Segment{Path: path, Base: base, Limit: noLimit, Size: info.Size(), named: true})
+			l.Segments = append(l.Segments, Segment{Path: path, Base: base, Limit: NoLimit, Size: info.Size(), named: true})
 		default:
 			l.files = append(l.files, path)
 		}

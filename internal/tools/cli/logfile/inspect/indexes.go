@@ -136,7 +136,7 @@ func (x *indexes) transactions(b record.Batch, aborts bool) {
 			listed = true
 		}
 	}
-	if aborts && !listed && x.open[b.ProducerID()] && x.segment.Limit != noLimit {
+	if aborts && !listed && x.open[b.ProducerID()] && x.segment.Limit != NoLimit {
 		x.aborted.wrong("the abort at offset %d is not listed, so read_committed consumers get its records", b.BaseOffset())
 	}
 	if b.Attributes().Control() {

@@ -7,11 +7,11 @@ import (
 	"io"
 	"iter"
 	"math"
-	"os"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 const (
@@ -37,9 +37,12 @@ func (p Piece) Problem() string {
 
 // Scanner reads segments, one at a time. The zero value is ready to use.
 type Scanner struct {
+	// FS is nil for the operating system's.
+	FS vfs.FS
+
 	reader  segment.Inspector
 	segment Segment
-	file    *os.File
+	file    vfs.File
 	size    int64
 	misses  int
 }
@@ -48,7 +51,10 @@ type Scanner struct {
 // and comes from the file system or the context.
 func (s *Scanner) Pieces(ctx context.Context, segment Segment) iter.Seq2[Piece, error] {
 	return func(yield func(Piece, error) bool) {
-		file, err := os.Open(segment.Path)
+		if s.FS == nil {
+			s.FS = vfs.OS()
+		}
+		file, err := s.FS.Open(segment.Path)
 		if err != nil {
 			yield(Piece{}, err)
 			return
@@ -76,11 +82,11 @@ func (s *Scanner) Pieces(ctx context.Context, segment Segment) iter.Seq2[Piece, 
 
 // refresh drops the buffered data, and reads the file's size again.
 func (s *Scanner) refresh() error {
-	info, err := s.file.Stat()
+	size, err := s.file.Size()
 	if err != nil {
 		return err
 	}
-	s.size = info.Size()
+	s.size = size
 	s.reader.Reset(s.file, s.size)
 	return nil
 }
@@ -99,7 +105,7 @@ func (s *Scanner) piece(ctx context.Context, position int64) (Piece, error) {
 		return Piece{}, err
 	}
 	// A node writes in order, so a write here has finished if a later batch was found. Otherwise it may be in progress: wait.
-	if !found && s.segment.Limit == noLimit {
+	if !found && s.segment.Limit == NoLimit {
 		select {
 		case <-time.After(writeTime):
 		case <-ctx.Done():

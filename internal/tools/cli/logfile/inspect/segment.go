@@ -35,7 +35,7 @@ func (q *sequence) damage(s Segment, position int64, format string, args ...any)
 // corrupt reports a run of bytes that is not a valid batch: as a torn write at the unsynced end of the log, or else as damage.
 func (q *sequence) corrupt(s Segment, p Piece) {
 	q.next, q.lost = max(q.next, s.Base), true
-	if p.last && s.Limit == noLimit && q.next >= q.synced {
+	if p.last && s.Limit == NoLimit && q.next >= q.synced {
 		q.findings = append(q.findings, Finding{
 			Warning, s.Path, p.Position, fmt.Sprintf("the log has a torn end at offset %d: %s", q.next, p.Problem()), remedyTorn,
 		})

@@ -87,7 +87,7 @@ func (v *verifier) log(ctx context.Context, l Log) {
 		q.remedy = remedyMetadata
 	}
 	if v.stopped() {
-		q.synced = noLimit
+		q.synced = NoLimit
 	}
 	for _, s := range l.Segments {
 		v.lostSegments(l, &q, s.Base)
@@ -126,7 +126,7 @@ func (v *verifier) lostSegments(l Log, q *sequence, below model.Offset) {
 // end reports a log that ends below its recovery point.
 func (v *verifier) end(l Log, name model.TopicPartition, q *sequence) {
 	n := len(l.Segments)
-	if q.next >= v.synced[name] || n > 0 && (q.lost || l.Segments[n-1].Limit != noLimit || !l.Segments[n-1].named) {
+	if q.next >= v.synced[name] || n > 0 && (q.lost || l.Segments[n-1].Limit != NoLimit || !l.Segments[n-1].named) {
 		return
 	}
 	// A running node may have rolled a segment since the listing, or truncated the log since the checkpoint.
@@ -176,12 +176,12 @@ func (v *verifier) segment(ctx context.Context, s Segment, q sequence) sequence 
 		}
 	}
 	// Compaction rebuilds the indexes. So a segment that ends before its index, and before the next segment, was truncated.
-	if x.times.entry != nil && !q.lost && s.Limit != noLimit && q.next < s.Limit {
+	if x.times.entry != nil && !q.lost && s.Limit != NoLimit && q.next < s.Limit {
 		q.damage(s, wholeFile, "the segment is cut short: offsets %d to %d are missing", q.next, s.Limit-1)
 		q.lost = true
 	}
 	// Indexes cannot match a corrupt segment, so their findings count only if the segment has none.
-	if wrong := x.finish(s.Limit == noLimit && !v.stopped()); len(q.findings) == 0 && !q.lost {
+	if wrong := x.finish(s.Limit == NoLimit && !v.stopped()); len(q.findings) == 0 && !q.lost {
 		q.findings = wrong
 	}
 	return q

@@ -154,7 +154,7 @@ func TestAWriteInProgressIsNotDamage(t *testing.T) {
 	whole := intactFiles()[name(0, ".log")]
 	path := filepath.Join(files{"a.log": whole[:len(whole)-9]}.write(t), "a.log")
 	batches := 0
-	for p, err := range new(Scanner).Pieces(t.Context(), Segment{Path: path, Limit: noLimit}) {
+	for p, err := range new(Scanner).Pieces(t.Context(), Segment{Path: path, Limit: NoLimit}) {
 		if err == nil && p.Batch != nil {
 			batches++
 		}
