@@ -148,7 +148,7 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
   await test.step("the quorum is lost", async () => {
     await cluster.kill(controller);
     await page.goto(cluster.url("/", own));
-    await reloadUntil(page, "The cluster has no controller, since");
+    await reloadUntil(page, "The metadata quorum has no leader");
     await expect(link(page, "Nodes up 1 of 3")).toBeVisible();
     await screenshots(page, "cluster-no-quorum");
   });

@@ -8,6 +8,7 @@ import { sentence } from "./states";
 
 const headlines = {
   healthy: { tone: "good", text: "The cluster is healthy." },
+  unknown: { tone: "warn", text: "No fault was found, but not everything could be checked." },
   degraded: { tone: "warn", text: "The cluster works, but needs attention." },
   unavailable: { tone: "bad", text: "The cluster refuses some requests." },
   stale: { tone: "warn", text: "The state of the cluster is unknown." },
@@ -15,7 +16,7 @@ const headlines = {
 
 /** `stale` means that the last refresh has failed, so "healthy" may no longer be true. */
 export function HealthSummary({ overview, stale }: { overview: Overview; stale: boolean }) {
-  const { status, findings, limited, hidden_topics } = overview;
+  const { status, findings, unchecked, limited, hidden_topics } = overview;
   const { tone, text } = headlines[stale ? "stale" : status];
   return (
     <section class={`notice cluster-health tone-${tone}`} aria-label="Health">
@@ -25,6 +26,11 @@ export function HealthSummary({ overview, stale }: { overview: Overview; stale: 
         {stale && <p>This page shows the last answer. Every other node has a console too.</p>}
         {!stale && status === "healthy" && <p>Every node is up, and no partition is out of sync.</p>}
         <Findings findings={findings} overview={overview} />
+        {unchecked.map((gap) => (
+          <p key={gap} class="hint">
+            Not checked: <Text value={gap} />
+          </p>
+        ))}
         {limited && <p>Only the topics that you may describe are counted.</p>}
         {overview.nodes.some((node) => node.state === "up" && !node.machine) && <p>Not all disks could be checked.</p>}
         {hidden_topics > 0 && <p>This leaves out {plural(hidden_topics, "topic")} that you may not describe.</p>}
@@ -37,8 +43,8 @@ export function Findings({ findings, overview }: { findings: Finding[]; overview
   if (findings.length === 0) return null;
   return (
     <ul class="cluster-list">
-      {findings.map(({ state, node, what, since, advice, error }) => (
-        <li key={state ?? what}>
+      {findings.map(({ kind, state, node, what, since, advice, error, commands }) => (
+        <li key={`${kind} ${node} ${what} ${advice}`}>
           <a href={state ? href(["partitions"], { state }) : href(node === null ? ["nodes"] : ["nodes", node])}>
             <strong>{state ? sentence(state, overview.states[state].count) : what}</strong>
           </a>
@@ -46,6 +52,13 @@ export function Findings({ findings, overview }: { findings: Finding[]; overview
           {since && (state && overview.states[state].count > 1 ? ", the first " : ", ")}
           <SinceWhen since={since} age />
           <div>{advice.split("`").map((part, i) => (i % 2 ? <code key={part}>{part}</code> : part))}</div>
+          {commands.map((command) => (
+            <div key={command}>
+              <code>
+                <Text value={command} />
+              </code>
+            </div>
+          ))}
           {error && (
             <div class="hint">
               <Text value={error} />

@@ -1,7 +1,7 @@
 /** `or_earlier` means that the state may be older: it already held when the node first observed it. */
 export type Since = { time: number; or_earlier?: boolean };
 
-export type Status = "healthy" | "degraded" | "unavailable";
+export type Status = "healthy" | "unknown" | "degraded" | "unavailable";
 
 export type State = "offline" | "under-min-isr" | "stalled" | "out-of-sync" | "moving" | "not-preferred" | "elected";
 
@@ -78,6 +78,7 @@ export type Change = { node: number; time: number; what: string; facts: Fact[]; 
 export type Changes = Gaps & { changes: Change[] };
 
 export type Finding = {
+  kind: string;
   status: Status;
   node: number | null;
   state?: State;
@@ -85,6 +86,8 @@ export type Finding = {
   since: Since | null;
   advice: string;
   error?: string;
+  /** Lines for a shell. */
+  commands: string[];
 };
 
 export type Tally = { count: number; since: Since | null; last: number | null; topics: string[]; more_topics: boolean };
@@ -95,6 +98,8 @@ export type Overview = {
   cluster_id: string;
   status: Status;
   findings: Finding[];
+  /** What could not be checked, each with the reason. */
+  unchecked: string[];
   limited: boolean;
   hidden_topics: number;
   controller: number | null;
