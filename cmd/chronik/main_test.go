@@ -46,6 +46,8 @@ func TestScripts(t *testing.T) {
 			"eventually":  scriptCommand(2, scriptEventually),
 			"exits":       scriptCommand(2, scriptExits),
 			"pinned":      scriptCommand(2, scriptPinned),
+			"remedy":      scriptCommand(2, scriptRemedy),
+			"damage":      scriptCommand(2, scriptDamage),
 			"secured":     scriptCommand(1, scriptSecured),
 			"suggested":   scriptCommand(1, scriptSuggested),
 			"transact":    scriptCommand(1, scriptTransact),

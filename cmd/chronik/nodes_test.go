@@ -59,8 +59,8 @@ func scriptCluster(ts *testscript.TestScript, args []string) {
 	ts.Setenv("CHRONIK_BROKERS", strings.Join(brokers, ","))
 }
 
-// scriptNode is "node stop|kill|start|add ID [name=value...]". A node that is added has new ports
-// and an empty directory.
+// scriptNode is "node stop|kill|start|launch|add ID [name=value...]". A node that is added has new ports
+// and an empty directory. One that is launched is not waited for.
 func scriptNode(ts *testscript.TestScript, args []string) {
 	c, id := ts.Value(clusterKey{}).(*testCluster), scriptNumber(ts, args[1])
 	if args[0] == "add" {
@@ -78,8 +78,10 @@ func scriptNode(ts *testscript.TestScript, args []string) {
 	case "start", "add":
 		c.start(ts, n, append(overrides(args[2:]), c.clusterArgs(n)...))
 		n.awaitReady(ts)
+	case "launch":
+		c.start(ts, n, append(overrides(args[2:]), c.clusterArgs(n)...))
 	default:
-		ts.Fatalf("a node can stop, kill, start or add")
+		ts.Fatalf("a node can stop, kill, start, launch or add")
 	}
 }
 

@@ -383,7 +383,7 @@ func (b *Broker) stop(running *stages, clean bool) error {
 	if clean && started(b.ready) {
 		b.cluster.handOver()
 	}
-	marked := clean && (started(b.ready) || b.dirs.Clean())
+	marked := clean && (b.recovered() || b.dirs.Clean())
 	// Long polls of clients would keep the server from draining.
 	b.beginStop()
 	// Server, member, replication, network, quorum, groups, partitions. Once the quorum has stopped, nothing opens
@@ -418,7 +418,7 @@ func (b *Broker) stop(running *stages, clean bool) error {
 	}
 	err := errors.Join(errs...)
 	if err == nil && clean {
-		err = b.dirs.MarkClean(started(b.ready))
+		err = b.dirs.MarkClean(b.recovered())
 	}
 	switch {
 	case err != nil || !clean:

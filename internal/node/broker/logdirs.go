@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -50,6 +51,12 @@ func (b *Broker) replayJournals() error {
 		g.Go(func() error { return disk.ReplayJournal(lost) })
 	}
 	return g.Wait()
+}
+
+// recovered reports whether the node has opened all its logs. One that stayed offline after a crash is still as the crash left it, and
+// nobody knows exactly where it ends.
+func (b *Broker) recovered() bool {
+	return started(b.ready) && len(maps.Collect(b.partitions.EachOffline)) == 0
 }
 
 // enableJournals lets the disks use their journals once the cluster cannot go back to a release that would ignore them.

@@ -23,13 +23,13 @@ func checkFile(path string) []Finding {
 	}
 	name := filepath.Base(path)
 	switch {
-	case name == "normal-epoch-checkpoint":
-		return checkSum(path, func(sum uint32) []byte { return fmt.Appendf(nil, "%08x\n", sum) })
+	case name == "normal-epoch-checkpoint", name == "replica-checkpoint":
+		return checkSum(path, Warning, remedyRestart, func(sum uint32) []byte { return fmt.Appendf(nil, "%08x\n", sum) })
 	case name == "quorum-state", strings.HasSuffix(name, ".checkpoint"):
 		if !isChronikDir(filepath.Join(filepath.Dir(path), "..")) {
 			return nil // Kafka's files of these names have other formats
 		}
-		return checkSum(path, func(sum uint32) []byte { return binary.BigEndian.AppendUint32(nil, sum) })
+		return checkSum(path, Damage, remedyMetadata, func(sum uint32) []byte { return binary.BigEndian.AppendUint32(nil, sum) })
 	case info.Size() == 0:
 		return nil // created, and not yet written
 	}
@@ -40,11 +40,9 @@ func checkFile(path string) []Finding {
 	}
 	const reasonMax = 200 // it may quote the file
 	f := Finding{Warning, path, wholeFile, fmt.Sprintf("the file is not valid: %.*s", reasonMax, corrupt.Reason), remedyRebuild}
-	switch name {
-	case "partition.metadata", "leader-epoch-checkpoint":
-		f.Severity, f.Remedy = Damage, remedyReplica
-	case storage.LogStartCheckpoint:
-		f.Remedy = "Stop the node, delete this file and start the node. Records that DeleteRecords has removed may be readable again."
+	// The manifests and the segments know better than such a file, which is therefore left for the node to replace.
+	if !strings.HasSuffix(name, ".snapshot") {
+		f.Remedy = remedyRestart
 	}
 	return []Finding{f}
 }
@@ -57,7 +55,7 @@ func isChronikDir(dataDir string) bool {
 }
 
 // checkSum checks a file that ends with the CRC-32C of its preceding bytes, in the fixed-length encoding that form produces.
-func checkSum(path string, form func(uint32) []byte) []Finding {
+func checkSum(path string, severity Severity, remedy string, form func(uint32) []byte) []Finding {
 	file, err := os.Open(path)
 	if err != nil {
 		return unreadable(path, err)
@@ -76,5 +74,5 @@ func checkSum(path string, form func(uint32) []byte) []Finding {
 			return unreadable(path, err)
 		}
 	}
-	return []Finding{{Damage, path, wholeFile, "its checksum does not match", remedyMetadata}}
+	return []Finding{{severity, path, wholeFile, "its checksum does not match", remedy}}
 }

@@ -14,6 +14,7 @@ import (
 
 const (
 	logSuffix   = ".log"
+	cleanFile   = ".kafka_cleanshutdown"
 	metadataDir = "__cluster_metadata-0"
 	// NoLimit is the Limit of a log's last segment.
 	NoLimit model.Offset = math.MaxInt64
@@ -24,6 +25,7 @@ type Target struct {
 	Logs []Log
 	// Unlisted has the directories that could not be listed.
 	Unlisted []Finding
+	dir      string   // of a data directory, or ""
 	files    []string // the files directly in a data directory
 }
 
@@ -32,6 +34,7 @@ type Log struct {
 	Segments []Segment
 	dir      string
 	files    []string // all files except the segments' .log files
+	whole    bool     // it is the directory, not one segment
 }
 
 // Segment is a log segment: a file of record batches.
@@ -76,7 +79,7 @@ func Find(path string) (*Target, error) {
 	if len(own.Segments) > 0 || has("partition.metadata") {
 		return &Target{Logs: []Log{own}}, nil
 	}
-	t := &Target{files: own.files}
+	t := &Target{dir: path, files: own.files}
 	for _, dir := range below {
 		if _, ok := storage.ParsePartitionDir(filepath.Base(dir)); !ok {
 			continue // deleted, renamed aside, or not a partition
@@ -110,7 +113,7 @@ func findSegment(path string, info os.FileInfo) (*Target, error) {
 // list reads a directory as a log, and also returns its subdirectories. It skips pipes and devices, which could block a read.
 func list(dir string) (l Log, below []string, err error) {
 	entries, err := os.ReadDir(dir) // sorted by name, and so by offset
-	l.dir = dir
+	l.dir, l.whole = dir, true
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
 		info, err := os.Stat(path)

@@ -4,6 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
+
+	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Severity says how much a finding matters.
@@ -39,10 +43,10 @@ func (f Finding) Place() string {
 const wholeFile = -1
 
 const (
-	remedyReplica = "If another replica is in sync, stop this node, move the partition's directory away and start the node: " +
-		"it replicates the partition again. Otherwise restore a backup."
-	remedyMetadata = "If other nodes hold the quorum, give this one an empty directory (chronik node replace ID). " +
-		"Otherwise restore a backup."
+	remedyForeign  = "These files are no replica of a chronik node. Leave them in place, and take the records from another copy."
+	remedyMetadata = "Leave the files in place, and restart the node. If other nodes hold the quorum, it copies the metadata from them. " +
+		"Otherwise it says what is left to do."
+	remedyRestart = "Restart the node, which writes this file again. The records are not affected."
 	remedyRebuild = "Stop the node, delete this file and start the node. The records are not affected."
 	remedyTorn    = "A crash leaves such a torn write, and the next start truncates it. If the node has not crashed, check its disk."
 	remedyGap     = "Compaction leaves such gaps. If the topic was never compacted, records are lost in this replica."
@@ -58,4 +62,33 @@ func unreadable(path string, err error) []Finding {
 		err = failed.Err
 	}
 	return []Finding{{Warning, path, wholeFile, "it cannot be read, and is not checked: " + err.Error(), remedyAccess}}
+}
+
+// remedyReplica returns the remedy for records that the directory of a partition has lost.
+func remedyReplica(dir string) string {
+	switch {
+	case filepath.Base(dir) == metadataDir:
+		return remedyMetadata
+	case !isReplica(dir):
+		return remedyForeign
+	}
+	return "Move nothing away. If another replica is in sync, the running node copies the partition from it once it meets the damage. " +
+		"Only if this is the last copy, stop the node and bring back the other records with: " + repairCommand(dir)
+}
+
+// remedyAborts returns the remedy for a wrong transaction index. A node cannot always tell that such a file was deleted.
+func remedyAborts(dir string) string {
+	if !isReplica(dir) {
+		return remedyForeign
+	}
+	return "Do not delete this file. Unless a segment is damaged too, stop the node and rebuild it with: " + repairCommand(dir)
+}
+
+func repairCommand(dir string) string { return printable.Command("chronik log repair %s", dir) }
+
+// isReplica reports whether a directory is that of a partition on a chronik node.
+func isReplica(dir string) bool {
+	dir, err := filepath.Abs(dir)
+	_, named := storage.ParsePartitionDir(filepath.Base(dir))
+	return err == nil && named && isChronikDir(filepath.Dir(dir))
 }

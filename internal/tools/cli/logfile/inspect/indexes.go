@@ -80,7 +80,7 @@ func openIndexes(s Segment) *indexes {
 		times:   openIndex(s, ".timeindex", segment.TimeEntrySize),
 		aborted: openIndex(s, ".txnindex", segment.TxnEntrySize),
 	}
-	x.aborted.severity, x.aborted.remedy = Damage, remedyReplica
+	x.aborted.severity, x.aborted.remedy = Damage, remedyAborts(filepath.Dir(s.Path))
 	for _, each := range x.all() {
 		each.next()
 	}

@@ -37,6 +37,7 @@ func Verify(ctx context.Context, targets []*Target, progress func(bytes int64)) 
 		for _, path := range t.files {
 			v.add(checkFile(path)...)
 		}
+		v.add(missingPartitions(t.dir)...)
 		for _, l := range t.Logs {
 			v.log(ctx, l)
 			if ctx.Err() != nil {
@@ -56,6 +57,7 @@ type verifier struct {
 	// synced and cleaned are the recovery point and cleaner checkpoints of dataDir, the parent directory of the current log.
 	dataDir         string
 	synced, cleaned map[model.TopicPartition]model.Offset
+	disk            *storage.Disk // of dataDir; it is only read
 }
 
 func (v *verifier) add(findings ...Finding) {
@@ -69,7 +71,7 @@ func (v *verifier) checkpoint(name string) map[model.TopicPartition]model.Offset
 }
 
 // stopped reports whether the node has shut down cleanly, so that nothing is half written.
-func (v *verifier) stopped() bool { return exists(filepath.Join(v.dataDir, ".kafka_cleanshutdown")) }
+func (v *verifier) stopped() bool { return exists(filepath.Join(v.dataDir, cleanFile)) }
 
 // log checks the segments and other files of one partition.
 func (v *verifier) log(ctx context.Context, l Log) {
@@ -78,14 +80,12 @@ func (v *verifier) log(ctx context.Context, l Log) {
 		dir = l.dir
 	}
 	if above := filepath.Dir(dir); above != v.dataDir {
-		v.dataDir = above
+		v.dataDir, v.disk = above, readOnlyDisk(above)
 		v.synced, v.cleaned = v.checkpoint(storage.RecoveryPointCheckpoint), v.checkpoint(storage.CleanerCheckpoint)
 	}
 	name, _ := storage.ParsePartitionDir(filepath.Base(dir))
-	q := sequence{synced: v.synced[name], remedy: remedyReplica, lost: true}
-	if filepath.Base(dir) == metadataDir {
-		q.remedy = remedyMetadata
-	}
+	q := sequence{synced: v.synced[name], remedy: remedyReplica(dir), lost: true}
+	before := len(v.report.Findings)
 	if v.stopped() {
 		q.synced = NoLimit
 	}
@@ -98,7 +98,13 @@ func (v *verifier) log(ctx context.Context, l Log) {
 		v.progress(s.Size)
 	}
 	v.end(l, name, &q)
-	if _, compacted := v.cleaned[name]; q.gap != nil && !compacted {
+	damaged := slices.ContainsFunc(v.report.Findings[before:], func(f Finding) bool { return f.Severity == Damage })
+	if !damaged && l.whole && filepath.Base(dir) != metadataDir && isReplica(dir) {
+		lacking := v.lacking(dir, name, &q)
+		v.add(lacking...)
+		damaged = len(lacking) > 0
+	}
+	if _, compacted := v.cleaned[name]; q.gap != nil && !compacted && !damaged {
 		v.add(*q.gap)
 	}
 	for _, path := range l.files {

@@ -108,7 +108,9 @@ func TestFindings(t *testing.T) {
 	f(9, `warning .*3.index.*beyond`, func(d files) { d[name(3, ".index")][5]++ })
 	f(9, `warning .*timeindex.*1006`, func(d files) { d[name(3, ".timeindex")][7]++ })
 	f(9, `warning .*snapshot`, func(d files) { d[name(3, ".snapshot")] = []byte("rubbish") })
-	f(9, `damage .*leader-epoch`, func(d files) { d["t-0/leader-epoch-checkpoint"] = []byte("0\n7\n") })
+	f(9, `warning .*leader-epoch`, func(d files) { d["t-0/leader-epoch-checkpoint"] = []byte("0\n7\n") })
+	f(9, `warning .*replica-checkpoint`, func(d files) { d["replica-checkpoint"] = []byte("0\n0\n00000000\n") })
+	f(9, `warning .*durable-offset`, func(d files) { d[storage.LedgerCheckpoint] = []byte("rubbish") })
 	f(9, `damage .*quorum-state`, func(d files) { d[metadataDir+"/quorum-state"] = []byte("rubbish") })
 	f(9, "", func(d files) { d[metadataDir+"/quorum-state"], d["meta.properties"] = []byte("{}"), nil })
 

@@ -85,7 +85,9 @@ type examination struct {
 	damage int64
 }
 
-func segmentName(base model.Offset, suffix string) string { return fmt.Sprintf("%020d%s", base, suffix) }
+func segmentName(base model.Offset, suffix string) string {
+	return fmt.Sprintf("%020d%s", base, suffix)
+}
 
 // examine reads the log, and plans its repair.
 func (r *repair) examine(ctx context.Context) (*plan, error) {

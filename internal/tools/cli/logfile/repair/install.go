@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/tools/cli/logfile/inspect"
 )
 
 // A node must never see a log that is half repaired. So the work is done in <log directory>/.repair/<partition>/:
@@ -23,7 +24,6 @@ import (
 //
 // Each step is durable before the next begins, and can be repeated.
 const (
-	workRoot   = ".repair"
 	newDir     = "new"
 	oldDir     = "old"
 	stepsFile  = "steps"
@@ -40,7 +40,7 @@ type steps struct {
 }
 
 func (r *repair) work(names ...string) string {
-	return filepath.Join(append([]string{r.logDir, workRoot, r.tp.String()}, names...)...)
+	return filepath.Join(append([]string{r.logDir, inspect.RepairDir, r.tp.String()}, names...)...)
 }
 
 func (r *repair) readSteps() (*steps, error) {

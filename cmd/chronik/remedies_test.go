@@ -1,0 +1,128 @@
+package main
+
+import (
+	"go/scanner"
+	"go/token"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+// scriptRemedy is "remedy OWNER COMMAND [NAME=value...]". It takes the command that begins with these words from the last standard
+// output, fills in the words in capitals, and runs it. OWNER is the package whose message that is, for TestRemedies.
+// What runs on a node's machine needs NODE=ID.
+func scriptRemedy(ts *testscript.TestScript, args []string) {
+	said := ts.ReadFile("stdout")
+	found := regexp.MustCompile(`(?m)(` + regexp.QuoteMeta(args[1]) + `.*?)(\.?$|[.,;] )`).FindStringSubmatch(said)
+	if found == nil {
+		ts.Fatalf("%s is not suggested", args[1])
+	}
+	command, node := found[1], ""
+	for _, arg := range args[2:] {
+		name, value, _ := strings.Cut(arg, "=")
+		if name == "NODE" {
+			node = value
+		}
+		command = strings.ReplaceAll(command, name, value)
+	}
+	ts.Logf("running %s", command)
+	setting, sets := strings.CutPrefix(command, "chronik-server -o ")
+	switch {
+	case command == "systemctl start chronik":
+		scriptNode(ts, []string{"start", node})
+	case command == "journalctl -u chronik":
+		ts.Check(ts.Exec("cat", "node"+node+".log"))
+	case sets:
+		scriptNode(ts, []string{"stop", node})
+		scriptNode(ts, []string{"start", node, setting})
+	default:
+		ts.Check(ts.Exec("sh", "-c", command+" --yes"))
+	}
+}
+
+// scriptDamage is "damage FILE TEXT". It flips a bit where the file has that text, or in its middle if TEXT is empty.
+func scriptDamage(ts *testscript.TestScript, args []string) {
+	data := []byte(ts.ReadFile(args[0]))
+	at := strings.Index(string(data), args[1])
+	if args[1] == "" {
+		at = len(data) / 2
+	}
+	if at < 0 || len(data) == 0 {
+		ts.Fatalf("%s lacks %q", args[0], args[1])
+	}
+	data[at] ^= 0x40
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), data, 0o600))
+}
+
+// remedySources has the files below internal whose messages are about health, disks and members, by the name that scripts give them.
+func remedySources() map[string][]string {
+	return map[string][]string{
+		"health": {"client/health/*.go"},
+		"doctor": {"tools/doctor/disks.go", "tools/doctor/members.go", "tools/doctor/partitions.go", "tools/doctor/verdict.go"},
+		"verify": {"tools/cli/logfile/inspect/*.go"},
+		"node": {
+			"cluster/partition/alarms.go", "cluster/partition/set_aside.go", "cluster/partition/replace.go", "cluster/partition/scrub.go",
+			"cluster/bootstrap/repair.go", "log/datadir/*.go", "log/journal/*.go", "log/segment/*.go", "log/storage/*.go",
+			"metadata/quorum/*.go", "node/broker/*.go",
+		},
+	}
+}
+
+// remediesRunElsewhere has the commands whose states a script cannot make, each with the directory of the tests that run it.
+func remediesRunElsewhere() map[string]string {
+	return map[string]string{
+		"chronik-server recover": "../chronik-server", // after the loss of the quorum
+		"chronik-server adopt":   "../chronik-server", // on Kafka's directories
+		"chronik mirror":         ".",                 // it names no command, but the way to copy from a Kafka with ZooKeeper
+	}
+}
+
+// Each command that a message about health, disks or members suggests is taken from such a message by a script, and run.
+func TestRemedies(t *testing.T) {
+	scripts := readAll(t, "testdata/script/*.txtar")
+	for owner, patterns := range remedySources() {
+		for _, pattern := range patterns {
+			files, _ := filepath.Glob("../../internal/" + pattern)
+			for _, file := range files {
+				for _, command := range suggestedIn(t, file) {
+					line := "remedy " + owner + " '" + command
+					if _, elsewhere := remediesRunElsewhere()[command]; !elsewhere && !strings.Contains(scripts, "\n"+line) {
+						t.Errorf("%s suggests %q; a script needs the line %s' in that state", file, command, line)
+					}
+				}
+			}
+		}
+	}
+}
+
+// suggestedIn returns the commands in the strings of a Go file, without their arguments.
+func suggestedIn(t *testing.T, file string) (commands []string) {
+	if strings.HasSuffix(file, "_test.go") {
+		return nil
+	}
+	source, err := os.ReadFile(file)
+	require.NoError(t, err)
+	var s scanner.Scanner
+	s.Init(token.NewFileSet().AddFile(file, -1, len(source)), source, nil, 0)
+	ours := regexp.MustCompile(`\bchronik((?: [a-z][a-z-]*)+)( --unclean)?`)
+	others := regexp.MustCompile(`\bchronik-server [a-z-]+|\b(systemctl|journalctl|findmnt) [a-z-]+`)
+	for _, kind, text := s.Scan(); kind != token.EOF; _, kind, text = s.Scan() {
+		if kind != token.STRING {
+			continue
+		}
+		commands = append(commands, others.FindAllString(text, -1)...)
+		for _, found := range ours.FindAllStringSubmatch(text, -1) {
+			if c, _, err := newRoot(&cli.Env{}).Find(strings.Fields(found[1])); err == nil && c.HasParent() {
+				commands = append(commands, c.CommandPath()+found[2])
+			}
+		}
+	}
+	return commands
+}
