@@ -25,7 +25,7 @@ func layers() [][]string {
 		folder("gateway", "body forward oidc", "login", "console records"),
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi mirror registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "doctor kubernetes nodes setup", "bench cli localcluster"),
-		folder("testkit", "inprocess require", "kafkadir", "archtest brokertest modeltest sim", "explore"),
+		folder("testkit", "inprocess require", "kafkadir", "archtest brokertest modeltest sim sweep", "explore"),
 		[][]string{{"chroniktest", "cmd", "packaging", "test"}},
 	)
 }
@@ -68,7 +68,7 @@ func restrictions() []Restriction {
 		{
 			Imports: []string{"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm"},
 			Except: []string{"internal/client", "internal/gateway", "internal/node/mirror", "internal/tools", "internal/testkit/brokertest",
-				"chroniktest", "packaging/check", "test"},
+				"internal/testkit/sweep", "chroniktest", "packaging/check", "test"},
 			Why: "a broker is a client only of a mirror's source",
 		},
 		{
