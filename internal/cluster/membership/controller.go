@@ -146,6 +146,9 @@ func (f *ActiveController) Heartbeat(ctx context.Context, beat controller.Heartb
 	}
 	now := time.Now()
 	answer := f.mu.supervisor.Heartbeat(arrived, now, beat)
+	if answer.Yield && beat.Node == f.o.Node {
+		f.yieldQuorumLocked()
+	}
 	f.performEffectsLocked(now)
 	return answer, nil
 }
@@ -161,12 +164,12 @@ func (f *ActiveController) Supports(node model.NodeID, epoch model.BrokerEpoch) 
 	return f.mu.supervisor.Supports(node, epoch)
 }
 
-// urgent reports whether a broker's start or shutdown waits for the response.
+// urgent reports whether a broker's start or shutdown waits for the response, or the verdict on its disk.
 func (f *ActiveController) urgent(beat controller.Heartbeat) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	b := f.mu.image.Brokers.ByID(beat.Node)
-	return beat.Leave || b == nil || b.Fenced || beat.First
+	return beat.Leave || b == nil || b.Fenced || beat.First || beat.Disk != nil && beat.Disk.Troubled()
 }
 
 // Answer handles a broker's answer to an election question.

@@ -82,9 +82,12 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 	beat := controller.Heartbeat{
 		Node: m.o.Node, BrokerEpoch: m.mu.epoch,
 		Applied: m.o.Quorum.Image().Index, Leave: m.mu.leaving, First: !m.mu.lease.Held(time.Now()),
-		Supports: meta.Supported,
+		Supports: meta.Supported, Yielding: m.mu.yielding,
 	}
 	m.mu.Unlock()
+	if m.o.Disks != nil {
+		beat.Disk = new(m.o.Disks.Report())
+	}
 	sent := time.Now()
 	answer, err := m.sendHeartbeat(ctx, beat)
 	if err != nil {
@@ -119,6 +122,7 @@ func (m *Member) applyHeartbeatResponse(sent time.Time, answer controller.Heartb
 	older := sent.Before(m.mu.answered) // the response to a later heartbeat arrived first
 	if !older {
 		m.mu.answered = sent
+		m.applyDiskVerdictLocked(answer)
 	}
 	switch {
 	case answer.Removed:

@@ -52,11 +52,11 @@ func (m *Member) Alone() bool {
 
 // OutOfTouch reports whether the controller has been silent for so long that other leaders may
 // have been elected for every partition that this node leads. A node that was told that it is
-// fenced is in touch.
+// fenced is in touch, unless its disk hangs, which keeps it from applying the metadata.
 func (m *Member) OutOfTouch() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !m.mu.lease.Revoked() && m.mu.lease.Lapsed(time.Now()) >= m.grace()
+	return (m.mu.hung || !m.mu.lease.Revoked()) && m.mu.lease.Lapsed(time.Now()) >= m.grace()
 }
 
 // Heard returns when a controller last renewed the lease; zero for never.
@@ -128,6 +128,7 @@ func (m *Member) watchLease(ctx context.Context) {
 		}
 		select {
 		case <-time.After(m.grace() - lapsed):
+		case <-m.revoked:
 		case <-ctx.Done():
 			return
 		}

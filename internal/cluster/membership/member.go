@@ -42,6 +42,8 @@ type Options struct {
 	Network    Network
 	Controller *ActiveController
 	Partitions Partitions
+	// Disks are reported in heartbeats. It may be nil.
+	Disks Disks
 	// Waiting is called repeatedly while a start waits for other nodes. It may be nil.
 	Waiting func()
 	// Lapsed is called when the lease has expired and the grace period is over.
@@ -59,6 +61,7 @@ type Member struct {
 	beatAfter chan time.Duration // capacity 1: the delay before the next heartbeat
 	unfenced  chan struct{}      // closed when the controller has let the broker serve
 	mayStop   chan struct{}      // closed when the controller allows the shutdown
+	revoked   chan struct{}      // capacity 1: the lease has ended early, because the disk hangs
 	checking  atomic.Bool        // checkRegistration is in progress
 	events    eventLogger        // used only by the goroutine that applies metadata
 
@@ -73,6 +76,8 @@ type Member struct {
 		answered time.Time // send time of the newest answered heartbeat, or else the time of registration
 		unfenced bool
 		mayStop  bool
+		yielding bool // HeartbeatAnswer.Yield
+		hung     bool // the broker was fenced because its disk hung, and still is fenced
 	}
 }
 
@@ -80,7 +85,7 @@ type Member struct {
 func New(o Options) *Member {
 	m := &Member{
 		o: o, beatNow: make(chan struct{}, 1), beatAfter: make(chan time.Duration, 1),
-		unfenced: make(chan struct{}), mayStop: make(chan struct{}),
+		unfenced: make(chan struct{}), mayStop: make(chan struct{}), revoked: make(chan struct{}, 1),
 		events: newEventLogger(o.Node, o.Logger, o.Partitions),
 	}
 	m.answers.wake, m.answers.mu.asker = make(chan struct{}, 1), model.NoNode

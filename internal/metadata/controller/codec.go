@@ -100,6 +100,7 @@ var commandTypes = commandTable{
 	"SetMirrorPhase":      {model.Protocol4, decode[SetMirrorPhase]},
 
 	"MarkReplicasLost": {model.Protocol5, decode[MarkReplicasLost]},
+	"YieldLeaders":     {model.Protocol5, decode[YieldLeaders]},
 }
 
 // resultTypes lists all results of commands.

@@ -36,7 +36,7 @@ type GrownTopic struct {
 func (CreatePartitions) Name() string { return "CreatePartitions" }
 
 // Decide implements Command.
-func (c CreatePartitions) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+func (c CreatePartitions) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := CreatePartitionsResult{Topics: make([]GrownTopic, len(c.Topics))}
 	repeats := repeated(c.Topics, func(t GrowTopic) string { return t.Name })
 	placer, room := newPlacer(image), int32(newPartitionsMax)
@@ -55,7 +55,7 @@ func (c CreatePartitions) Decide(image *meta.Image, _ Env) ([]meta.Record, any, 
 	if c.ValidateOnly {
 		records = nil
 	}
-	return records, result, nil
+	return avoidYielding(records, env.Yielding), result, nil
 }
 
 // CheckGrowable returns an error if partitions cannot be added to a topic.

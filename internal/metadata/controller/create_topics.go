@@ -72,7 +72,7 @@ func (c CreateTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		result.Topics[i] = created
 		records = append(records, of...)
 	}
-	return records, result, nil
+	return avoidYielding(records, env.Yielding), result, nil
 }
 
 // repeated returns the keys that occur more than once in a list.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/vfs/diskwatch/health"
 )
 
 // brokerSession is what the Supervisor knows about a registered broker in addition to its registration.
@@ -16,10 +17,13 @@ import (
 //
 // The image says which state holds. A heartbeat with Leave takes a broker from "leads" to meta.Broker.Leaving.
 type brokerSession struct {
-	epoch           model.BrokerEpoch
-	fenced, leaving bool
-	heard           time.Time
-	supports        meta.Range // from the last heartbeat; zero before the first
+	epoch  model.BrokerEpoch
+	fenced bool
+	// leaving is set if elections avoid the broker: it shuts down, or yields.
+	leaving  bool
+	disk     diskSession
+	heard    time.Time
+	supports meta.Range // from the last heartbeat; zero before the first
 	// When each kind of command or probe was issued, if it has not taken effect yet; otherwise zero.
 	fencing, unfencing, leave, probing time.Time
 }
@@ -37,6 +41,10 @@ type Heartbeat struct {
 	// Supports is the range of metadata versions that the broker knows; zero from release 0.1. Before meta.Version2
 	// the registration does not include it.
 	Supports meta.Range `json:",omitzero"`
+	// Disk is the health of the broker's worst disk; nil from release 0.4.
+	Disk *health.Report `json:",omitempty"`
+	// Yielding repeats the Yield of the last answer, which may have come from another controller.
+	Yielding bool `json:",omitzero"`
 }
 
 // HeartbeatAnswer is the response to a Heartbeat.
@@ -49,6 +57,12 @@ type HeartbeatAnswer struct {
 	Fenced bool
 	// MayStop is set once the broker no longer leads any partition that another broker could lead.
 	MayStop bool
+	// Yield is set while the broker's disk keeps it from leading partitions that others can lead.
+	Yield bool `json:",omitzero"`
+	// Hung is set if the broker is fenced because its disk hangs. It may never learn of its successors.
+	Hung bool `json:",omitzero"`
+	// Compare asks the broker to probe its idle disks, because some broker's disk is in trouble.
+	Compare bool `json:",omitzero"`
 }
 
 // Heartbeat handles a broker's heartbeat. The session is renewed from the time the heartbeat arrived, not from now:
@@ -65,9 +79,15 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	case Registered:
 	}
 	b, w := s.image.Brokers.ByID(h.Node), s.brokers[h.Node]
+	s.judgeDisk(now, &h, b, w)
+	answer := HeartbeatAnswer{Known: true, Fenced: b.Fenced, Yield: w.disk.yielding, Compare: s.comparing()}
+	if answer.Hung = s.mustBeFenced(now, &h, w); answer.Hung && !b.Fenced {
+		s.fence(now, h.Node, w)
+	}
 	if !w.fencing.IsZero() {
 		// The broker is being fenced. A renewed lease could outlast the fencing, so it must stop serving now.
-		return HeartbeatAnswer{Known: true, Fenced: true}
+		answer.Fenced = true
+		return answer
 	}
 	if arrived.After(w.heard) {
 		w.heard = arrived
@@ -77,13 +97,15 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 		w.supports = meta.FirstRange
 	}
 	if h.Leave {
-		return HeartbeatAnswer{Known: true, Fenced: b.Fenced, MayStop: s.leave(now, b, w)}
+		answer.MayStop = s.leave(now, b, w)
+		return answer
 	}
-	if b.Fenced && h.Applied >= uint64(b.Epoch) && s.due(now, w.unfencing) {
+	s.moveLeaders(now, &h, w)
+	if b.Fenced && !answer.Hung && h.Applied >= uint64(b.Epoch) && s.due(now, w.unfencing) {
 		w.unfencing = now
 		s.commands = append(s.commands, UnfenceBroker{Node: b.ID, Epoch: b.Epoch})
 	}
-	return HeartbeatAnswer{Known: true, Fenced: b.Fenced}
+	return answer
 }
 
 // Supports returns the metadata versions that a broker's incarnation has reported, or zero if it has sent no heartbeat.
@@ -174,5 +196,5 @@ func (s *Supervisor) brokerChanged(now time.Time, node model.NodeID) {
 	if s.timing.Prefer > 0 && w.fenced && !b.Fenced {
 		s.preferBy(now.Add(s.timing.Prefer)) // it may be the preferred replica of some partitions
 	}
-	w.fenced, w.leaving = b.Fenced, b.Leaving
+	w.fenced, w.leaving = b.Fenced, b.Leaving || w.disk.yielding
 }

@@ -47,10 +47,10 @@ type LeaderPreferred struct {
 func (PreferLeaders) Name() string { return "PreferLeaders" }
 
 // Decide implements Command.
-func (c PreferLeaders) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+func (c PreferLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	names := c.Partitions
 	if c.All {
-		names = notLedByPreferred(image)
+		names = notLedByPreferred(image, env.Yielding)
 	}
 	result := LeadersPreferred{Partitions: make([]LeaderPreferred, len(names))}
 	decided := make(map[partitionKey]bool, len(names))
@@ -59,7 +59,7 @@ func (c PreferLeaders) Decide(image *meta.Image, _ Env) ([]meta.Record, any, err
 		result.Partitions[i].PartitionName = name
 		key, p, err := name.find(image)
 		if err == nil {
-			err = checkPreferredElection(image, p)
+			err = checkPreferredElection(image, p, env.Yielding)
 		}
 		result.Partitions[i].Err = err
 		if err == nil && !decided[key] {
@@ -73,11 +73,11 @@ func (c PreferLeaders) Decide(image *meta.Image, _ Env) ([]meta.Record, any, err
 }
 
 // notLedByPreferred returns the partitions whose preferred replica could lead but does not.
-func notLedByPreferred(image *meta.Image) []PartitionName {
+func notLedByPreferred(image *meta.Image, yielding []model.NodeID) []PartitionName {
 	var names []PartitionName
 	for _, t := range image.Topics.Sorted() {
 		for i := range t.Partitions {
-			if checkPreferredElection(image, &t.Partitions[i]) == nil {
+			if checkPreferredElection(image, &t.Partitions[i], yielding) == nil {
 				names = append(names, PartitionName{t.Name, model.Partition(i)})
 			}
 		}
@@ -86,7 +86,7 @@ func notLedByPreferred(image *meta.Image) []PartitionName {
 }
 
 // checkPreferredElection returns why a partition does not need or cannot have a preferred leader election, or nil.
-func checkPreferredElection(image *meta.Image, p *meta.Partition) *wire.Error {
+func checkPreferredElection(image *meta.Image, p *meta.Partition, yielding []model.NodeID) *wire.Error {
 	first := p.Replicas[0]
 	switch {
 	case p.Leader == first:
@@ -95,6 +95,8 @@ func checkPreferredElection(image *meta.Image, p *meta.Partition) *wire.Error {
 		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "An election is under way.")
 	case !slices.Contains(p.ISR, first) || !mayLead(image, p, first) || image.Brokers.ByID(first).Leaving:
 		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "The preferred leader %d is not in sync, or not available.", first)
+	case slices.Contains(yielding, first):
+		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "The preferred leader %d has a slow disk; it leads again once that has recovered.", first)
 	}
 	return nil
 }

@@ -92,6 +92,8 @@ func (st *scenario) describe(e Effects) []string {
 			words = append(words, fmt.Sprintf("unfence %d", c.Node))
 		case LeaveBroker:
 			words = append(words, fmt.Sprintf("leave %d", c.Node))
+		case YieldLeaders:
+			words = append(words, fmt.Sprintf("yield %d", c.Node))
 		case ElectLeaders:
 			var each []string
 			for _, e := range c.Elections {

@@ -39,6 +39,9 @@ func (s *Server) readyz(w http.ResponseWriter, request *http.Request) {
 	if full := o.full(); full != nil {
 		r.Warnings = append(r.Warnings, full.Error())
 	}
+	if o.SlowDisks != nil {
+		r.addSlowDisks(o.SlowDisks())
+	}
 	code := http.StatusOK
 	if !r.Ready {
 		code = http.StatusServiceUnavailable
@@ -73,6 +76,15 @@ func readinessOf(image *meta.Image, node model.NodeID, incarnation model.Incarna
 	}
 	r.Ready = len(r.Missing) == 0
 	return r
+}
+
+func (r *readiness) addSlowDisks(reasons []string, ready bool) {
+	if ready {
+		r.Warnings = append(r.Warnings, reasons...)
+		return
+	}
+	r.Missing = append(r.Missing, reasons...)
+	r.Ready = len(r.Missing) == 0
 }
 
 // reliesOn reports whether a partition needs its replica on a node to be in sync. It does not need one that a

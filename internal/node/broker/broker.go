@@ -37,6 +37,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/platform/vfs/diskwatch"
 	"github.com/chronik/chronik/internal/security/sasl"
 	"github.com/chronik/chronik/internal/security/sasl/kerberos"
 )
@@ -99,9 +100,10 @@ type Broker struct {
 	incarnation model.Incarnation
 	registered  atomic.Bool // set by the applier's goroutine: see apply
 
-	shortage shortage
-	turnover host.Turnover
-	timeline *timeline.Timeline
+	diskWatch *diskwatch.Watch
+	shortage  shortage
+	turnover  host.Turnover
+	timeline  *timeline.Timeline
 
 	failed chan error // capacity 1: why the node has to stop
 	ready  chan struct{}
@@ -144,7 +146,8 @@ func New(o Options) (*Broker, error) {
 		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
 	}
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
-	b.fs = vfs.NewRetrying(o.FS, b.retryFileOperation)
+	b.diskWatch = diskwatch.New(o.FS, append([]string{o.Config.DataDir}, o.Config.LogDirs...))
+	b.fs = vfs.NewRetrying(b.diskWatch.FS(), b.retryFileOperation)
 	b.stopping, b.beginStop = context.WithCancel(context.Background())
 	context.AfterFunc(b.stopping, b.startShortageTimeout)
 	return b, nil
@@ -261,6 +264,8 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 		running.start("certificates", b.certificates.warnOfExpiry)
 	}
 	running.start("disk", b.runDisks)
+	running.start("disk watch", b.diskWatch.Run)
+	running.start("slow disks", b.reactToSlowDisks)
 	if b.tiered != nil {
 		running.start("remote reads", b.tiered.bucket.Run)
 	}

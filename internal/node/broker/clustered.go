@@ -116,7 +116,7 @@ func (b *clustered) quorumOptions(o *quorum.Options) {
 	}
 	o.Env = func() controller.Env {
 		env := b.controllerEnv()
-		env.Heard = b.controller.Supports
+		env.Heard, env.Yielding = b.controller.Supports, b.controller.Yielding()
 		return env
 	}
 }
@@ -139,7 +139,7 @@ func (b *clustered) newMember() (*membership.Router, *membership.Member) {
 	return router, membership.New(membership.Options{
 		Node: b.config.NodeID, Heartbeat: c.Heartbeat, Session: c.Session, Quorum: b.quorum,
 		Others: b.bootstrap.Others, Waiting: b.reportWaiting, Lapsed: func() { b.partitions.LeaseLost() },
-		Router: router, Network: b.network, Controller: b.controller, Partitions: partitionLookup{b.Broker}, Logger: b.logger,
+		Router: router, Network: b.network, Controller: b.controller, Partitions: partitionLookup{b.Broker}, Disks: b.diskWatch, Logger: b.logger,
 	})
 }
 
@@ -213,7 +213,7 @@ func (b *clustered) serve(ctx context.Context, running *stages) error {
 		running.start("balancer", func(ctx context.Context) error {
 			return balancer.Run(ctx, balancer.Options{
 				Node: b.config.NodeID, Interval: c.Interval, BytesPerSecond: c.BytesPerSecond, Quorum: b.quorum, Network: b.network,
-				Report: b.loadReport, Throttle: b.streams.Pace, Logger: b.logger,
+				Yielding: b.controller.Yielding, Report: b.loadReport, Throttle: b.streams.Pace, Logger: b.logger,
 			})
 		})
 	}

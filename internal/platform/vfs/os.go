@@ -145,10 +145,13 @@ func (f *osFile) Preallocate(offset, length int64) error {
 }
 
 // OSFile returns the operating system's file behind f, for sendfile; false where
-// there is none.
+// there is none. A wrapper that leaves reads alone shows its file with a method Unwrap.
 func OSFile(f File) (*os.File, bool) {
 	if p, ok := f.(*retryingFile); ok {
 		f = p.File
+	}
+	if w, ok := f.(interface{ Unwrap() File }); ok {
+		f = w.Unwrap()
 	}
 	if o, ok := f.(*osFile); ok {
 		return o.f, true

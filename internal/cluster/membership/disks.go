@@ -1,0 +1,58 @@
+package membership
+
+import (
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/platform/vfs/diskwatch/health"
+)
+
+// Disks are the disks of this node. *diskwatch.Watch implements it.
+type Disks interface {
+	// Report returns the health of the worst one.
+	Report() health.Report
+	// Compare keeps the report fresh for a while, although nothing is written.
+	Compare()
+}
+
+// DisksChanged tells the controller at once that the health of the disks has changed.
+func (m *Member) DisksChanged() { m.heartbeatNow() }
+
+// Yielding reports whether the controller moves leadership away from this node because of its disks.
+func (m *Member) Yielding() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.yielding
+}
+
+// applyDiskVerdictLocked takes what the answer to the newest heartbeat says about the disks.
+func (m *Member) applyDiskVerdictLocked(answer controller.HeartbeatAnswer) {
+	if answer.Compare && m.o.Disks != nil {
+		m.o.Disks.Compare()
+	}
+	m.mu.yielding = answer.Yield
+	if answer.Hung && !m.mu.hung {
+		signal(m.revoked)
+	}
+	m.mu.hung = answer.Hung || m.mu.hung && answer.Fenced
+}
+
+// Yielding returns the brokers whose disks keep them from leading; none unless this node is the active controller.
+func (f *ActiveController) Yielding() []model.NodeID {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.mu.supervisor == nil {
+		return nil
+	}
+	return f.mu.supervisor.Yielding()
+}
+
+// yieldQuorumLocked hands the metadata quorum to a voter that is up and does not yield, if there is one.
+func (f *ActiveController) yieldQuorumLocked() {
+	avoided := f.mu.supervisor.Yielding()
+	for b := range f.mu.image.Brokers.All() {
+		if b.Fenced || b.Leaving {
+			avoided = append(avoided, b.ID)
+		}
+	}
+	f.o.Quorum.TransferLeadershipAvoiding(avoided)
+}
