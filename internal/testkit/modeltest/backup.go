@@ -18,13 +18,15 @@ import (
 // backupTimeout is when the operator cancels a backup.
 const backupTimeout = 10 * time.Second
 
-// backupRun is a backup that runs concurrently with later operations. It may fail, but if it succeeds it must be
-// correct.
+// backupRun is a backup that runs concurrently with later operations. If it succeeds it must be correct. It may fail only
+// among faults or moves, and is then repeated.
 type backupRun struct {
 	dir archive.Dir
 	// ends has the committed end offsets at the backup's start, for the partitions without transactions, which could
 	// hold records back.
 	ends map[*partition]int64
+	// calm is set if it has begun without faults. An object store may have some that the model does not count.
+	calm bool
 
 	done     chan struct{}
 	manifest archive.Manifest // once done is closed
@@ -35,10 +37,11 @@ type backupRun struct {
 func (w *world) backup(arguments) bool {
 	w.checkBackup()
 	n := w.anyNode()
-	if n == nil {
+	if n == nil || len(w.partitions()) == 0 {
 		return false
 	}
 	s := &backupRun{dir: archive.Dir(filepath.Join(w.t.TempDir(), "backup")), ends: map[*partition]int64{}, done: make(chan struct{})}
+	s.calm = w.calm && w.store == nil
 	for _, p := range w.partitions() {
 		if !slices.ContainsFunc(p.batches, func(b *batch) bool { return b.txn != nil }) {
 			s.ends[p] = p.end
@@ -58,6 +61,22 @@ func (w *world) backup(arguments) bool {
 		w.tracef("    backup: %+v, %v", s.manifest.Topics, s.err)
 	})
 	return false
+}
+
+// repeatBackup repeats a backup that has failed. The cluster must be stable, so it has to succeed.
+func (w *world) repeatBackup() {
+	if !w.backupFailed {
+		return
+	}
+	w.backup(nil)
+	if s := w.pendingBackup; s != nil {
+		w.checkBackup()
+		if s.err != nil {
+			w.report(kindBackup, "a backup fails again after all faults are repaired: %v", s.err)
+		}
+		w.count(backupRepeated)
+	}
+	w.backupFailed = false
 }
 
 // forgetBackup is called before a topic is deleted. It checks a finished backup while its topic names still mean the
@@ -84,6 +103,10 @@ func (w *world) checkBackup() {
 	w.pendingBackup = nil
 	<-s.done
 	if s.err != nil {
+		if s.calm && w.calm {
+			w.report(kindBackup, "a backup fails without a fault: %v", s.err)
+		}
+		w.backupFailed = true
 		return
 	}
 	w.result.Effective["backup"]++
@@ -110,7 +133,7 @@ func (w *world) checkBackup() {
 	for _, c := range w.commits {
 		got, has := all[c.partition]
 		covers := func(saved archive.Commit) bool { return saved.Group == c.group.name && saved.Offset >= c.offset }
-		if has && transactions[c.txn] && !c.partition.topic.wasDeleted && !slices.ContainsFunc(got.Commits, covers) {
+		if has && transactions[c.txn] && c.offset > c.partition.topic.deletedAt && !slices.ContainsFunc(got.Commits, covers) {
 			w.report(kindBackup, "the backup has a transaction without its offset %s of %s for %s", c, c.group.name, c.partition)
 		}
 	}

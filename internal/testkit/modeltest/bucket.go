@@ -226,7 +226,7 @@ func (w *world) outlastStore(a arguments) bool {
 	}
 	w.stabilize()
 	s := p.topic.settings[len(p.topic.settings)-1]
-	if !s.deletes() || s.args["retention-ms"] < 0 || !p.canCommit() {
+	if !s.deletes() || s.args["retention-ms"] < 0 {
 		return false
 	}
 	w.failStore(arguments{"calls": allCalls, "how": a["how"]})

@@ -39,7 +39,7 @@ func (w *world) check(arguments) bool {
 	for _, p := range w.partitions() {
 		w.checkCopy(p)
 	}
-	w.calm = true
+	w.calm, w.damaged = true, false
 	if w.following() {
 		w.checkMirror()
 	}
@@ -95,6 +95,9 @@ func (w *world) stabilize() []kmsg.MetadataResponseTopic {
 	w.resolveSettings()
 	w.resolveSchemas()
 	w.awaitInSync()
+	if w.damaged && len(w.nodes) > 1 {
+		w.awaitVotes()
+	}
 	for _, p := range w.producers {
 		w.stabilizeProducer(p)
 	}
@@ -106,12 +109,9 @@ func (w *world) stabilize() []kmsg.MetadataResponseTopic {
 	topics := w.awaitInSync()
 	w.checkTopics(topics)
 	for _, p := range w.partitions() {
-		if p.canCommit() {
-			w.must("commit all of "+p.String(), func() error { return w.allCommitted(p) })
-		} else {
-			w.try(func() error { return w.allCommitted(p) })
-		}
+		w.must("commit all of "+p.String(), func() error { return w.allCommitted(p) })
 	}
+	w.repeatBackup()
 	return topics
 }
 

@@ -16,17 +16,24 @@ import (
 // logDirs returns the log directories of a node that has so many. The first is its data directory.
 func logDirs(count int) []string { return []string{"/data", "/more"}[:count] }
 
-// sizedFS reports a volume of another size, but never a full one. The journal's files are a share of the volume, so on a small
-// one a few batches fill them.
+// sizedFS reports a volume of another size, which is full only if the scenario has filled it. The journal's files are a share of
+// the volume, so on a small one a few batches fill them.
 type sizedFS struct {
 	vfs.FS
 	totalBytes uint64 // 0: as it is
+	fullness   *atomic.Int32
 }
 
 func (f sizedFS) Usage(dir string) (vfs.Usage, error) {
 	usage, err := f.FS.Usage(dir)
 	if f.totalBytes > 0 {
 		usage.TotalBytes = f.totalBytes
+	}
+	switch f.fullness.Load() {
+	case onlyReserve:
+		usage.FreeBytes = 32 << 10
+	case exhausted:
+		usage.FreeBytes = 0
 	}
 	return usage, err
 }

@@ -69,6 +69,9 @@ func (w *world) crashAll(a arguments) bool {
 func (w *world) stop(a arguments) bool {
 	n := w.markFaulty(a)
 	running := n.process.Running()
+	if s := n.process.slowness.Load(); s != nil && s.delay > 200*time.Millisecond { // a stop takes dozens of syncs
+		n.process.setSlowness(nil)
+	}
 	n.process.Stop()
 	if !w.within(healthyTimeout, func() bool { return !n.process.Running() }) {
 		w.fail(kindNode, "node %d does not stop within %s", n.id, healthyTimeout)
@@ -115,6 +118,8 @@ func (w *world) repair(n *node) {
 	w.network.SetDelay(n.id, 0)
 	n.process.planned.Store(nil)
 	n.process.failing.Store(nil)
+	n.process.setSlowness(nil)
+	w.makeRoom(n)
 	w.quiesce() // a crash that was planned may be under way
 	w.awaitStopAfterFailure(n)
 	if !n.process.Running() {
@@ -144,6 +149,7 @@ func (w *world) heal() {
 			w.fail(kindNode, "node %d is not ready within %s", n.id, healthyTimeout)
 		}
 	}
+	time.Sleep(time.Until(w.roomyFrom))
 }
 
 func (w *world) wait(a arguments) bool {

@@ -153,7 +153,7 @@ func (p *partition) compactable(e *entry, stable int64) bool {
 	})
 }
 
-// offsetBytesMax is the most that a record or a marker takes in a log, with its batch's header.
+// offsetBytesMax is the most that a record or a marker takes in a log, with its batch's header and without padding.
 const offsetBytesMax = 130
 
 // deletable reports whether DeleteRecords or retention may have removed a record of a log that ends
@@ -162,17 +162,21 @@ func (p *partition) deletable(e *entry, end int64) bool {
 	if e.offset < p.deleteBelow || e.batch.deleteAsked || p.topic.discardable(e) {
 		return true
 	}
-	behind := end - e.offset // a leader also counts what it has not committed
-	for _, other := range p.entries() {
-		if other.offset == unknown {
-			behind++
+	behind := (end - e.offset) * offsetBytesMax // a leader also counts what it has not committed
+	for _, b := range p.batches {
+		last := b.entries[len(b.entries)-1].offset
+		if last == unknown {
+			behind += int64(len(b.entries)) * offsetBytesMax
+		}
+		if last == unknown || last >= e.offset {
+			behind += int64(b.padding)
 		}
 	}
 	return slices.ContainsFunc(p.topic.settings, func(s *settings) bool {
 		age, size := int64(s.args["retention-ms"]), int64(s.args["retention-bytes"])
 		last := s.lastInForce()
 		return s.deletes() && !last.Before(e.batch.sent) &&
-			(age >= 0 && last.UnixMilli()-e.timestamp > age || size >= 0 && behind*offsetBytesMax >= size)
+			(age >= 0 && last.UnixMilli()-e.timestamp > age || size >= 0 && behind >= size)
 	})
 }
 

@@ -28,6 +28,7 @@ var (
 	mirrored = flag.Bool("model.mirrored", false, "skip the seeds without a second cluster")
 	schemas  = flag.Bool("model.schemas", false, "skip the seeds without the schema registry")
 	adopted  = flag.Bool("model.adopted", false, "skip the seeds that do not begin with Kafka's directories")
+	disks    = flag.Bool("model.disks", false, "skip the seeds without faulty disks")
 	replay   = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
 )
 
@@ -83,8 +84,8 @@ func TestSeeds(t *testing.T) {
 		if *shrinks {
 			t.Logf("shrunk; save it, and run make model REPLAY=file\n%s", shrink(Generate(failed[0]), first.Kind))
 		}
-	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted:
-		for _, o := range slices.Concat(operations(), addedOperations(), storeOperations(), schemaOperations(), mirrorOperations()) {
+	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted && !*disks:
+		for _, o := range allOperations() {
 			if found.effective[o.name] == 0 {
 				t.Errorf("%s has never had an effect", o.name)
 			}
@@ -114,7 +115,8 @@ func runSeeds(t *testing.T, count uint64) *tally {
 					return
 				}
 				seed := *from + n - 1
-				if *tiered && !Tiered(seed) || *mirrored && !Mirrored(seed) || *schemas && !HasSchemas(seed) || *adopted && !Adopted(seed) {
+				if *tiered && !Tiered(seed) || *mirrored && !Mirrored(seed) || *schemas && !HasSchemas(seed) || *adopted && !Adopted(seed) ||
+					*disks && !FaultyDisks(seed) {
 					continue
 				}
 				for _, f := range found.add(seed, w.run(Generate(seed))) {

@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -27,10 +29,13 @@ const (
 
 // node is a machine with a disk. It runs one broker process after another.
 type node struct {
-	id      int
-	config  *config.Config
-	process *process            // the last one that was started
-	kafkas  map[string][]string // the files that Kafka has left, by log directory; nil: it was not adopted
+	id       int
+	config   *config.Config
+	process  *process            // the last one that was started
+	kafkas   map[string][]string // the files that Kafka has left, by log directory; nil: it was not adopted, or is damaged
+	earlier  *vfs.Mem            // a copy of the disk before the last start; nil: there was none, or the scenario needs none
+	fullness atomic.Int32
+	harmed   atomic.Bool // its disk has ever been damaged or replaced
 }
 
 // process is one run of a broker, with the faults that are planned for it.
@@ -40,6 +45,7 @@ type process struct {
 	planned atomic.Pointer[plannedCrash] // nil: none
 	// failing is the I/O error that is planned, and failed the one that has happened; nil: none.
 	failing, failed atomic.Pointer[plannedFailure]
+	slowness        atomic.Pointer[slowness] // nil: none
 	watch           *diskWatch
 
 	mu   sync.Mutex
@@ -72,6 +78,7 @@ func configure(id int, cluster arguments) (*config.Config, error) {
 		"replica.lag.time.max.ms":                 cluster["lag-ms"],
 		"producer.id.expiration.ms":               cluster["producer-expiration-ms"],
 		"log.flush.offset.checkpoint.interval.ms": cluster["checkpoint-ms"],
+		"log.dir.reserve.bytes":                   cluster["reserve-kib"] << 10,
 	}
 	if cluster["tiered"] == 1 {
 		maps.Copy(values, map[string]any{
@@ -90,6 +97,16 @@ func configure(id int, cluster arguments) (*config.Config, error) {
 	return inprocess.Configure(id, ids, values)
 }
 
+// snapshotLimits has the metadata snapshotted after so many entries, or as usual if that is 0. Few entries are kept, so that a node
+// that was away needs the leader's snapshot.
+func snapshotLimits(entries int) quorum.SnapshotLimits {
+	limits := quorum.DefaultSnapshotLimits()
+	if entries > 0 {
+		limits.Entries, limits.Keep = entries, 2
+	}
+	return limits
+}
+
 func (w *world) newDisk() *vfs.Mem {
 	if w.cluster["windows"] == 1 {
 		return vfs.NewWindowsMem()
@@ -104,18 +121,22 @@ func (w *world) launch(n *node) {
 	disk := old.disk
 	old.mu.Unlock()
 	old.watch.seeStart(disk)
+	if w.harmsDisks {
+		n.earlier = disk.Clone()
+	}
 	w.launchOn(n, disk)
 }
 
 func (w *world) launchOn(n *node, disk *vfs.Mem) {
 	p := &process{disk: disk}
 	p.watch = &diskWatch{world: w, disk: disk, changes: map[logChange]bool{}}
-	fs := sizedFS{vfs.NewFaulty(disk, p.beforeDiskOperation), uint64(w.cluster["volume-kib"]) << 10}
+	faulty := vfs.NewFaulty(disk, func(op vfs.Op) error { return cmp.Or(p.beforeDiskOperation(op), w.refuseIfFull(n, op)) })
+	fs := sizedFS{faulty, uint64(w.cluster["volume-kib"]) << 10, &n.fullness}
 	var err error
 	p.Process, err = inprocess.NewProcess(w.network, broker.Options{
 		DialSource: func(ctx context.Context, address string) (net.Conn, error) { return p.Host.Dial(ctx, address) },
-		Config:     n.config, Logger: slog.New(&nodeLog{world: w, node: n.id, process: p}),
-		FS: fs, Store: w.storeOf(n.id, p),
+		Config:     n.config, Logger: slog.New(&nodeLog{world: w, node: n, process: p}),
+		FS: fs, Store: w.storeOf(n.id, p), Snapshots: snapshotLimits(w.cluster["snapshot-entries"]),
 	})
 	if err != nil {
 		w.fail(kindNode, "node %d cannot be made: %v", n.id, err)
@@ -141,6 +162,7 @@ func (p *process) beforeDiskOperation(op vfs.Op) error {
 	if !op.Kind.Changes() {
 		return nil
 	}
+	p.awaitDisk(op)
 	if plan := p.planned.Load(); plan != nil {
 		plan.countDown()
 	}
@@ -171,35 +193,43 @@ func (p *process) crash(power bool, seed uint64) {
 		loss := []float64{1, 0.5, 0.5}[seed%3]
 		p.disk = p.disk.CrashClone(rand.New(rand.NewPCG(seed, 0)), vfs.CrashOptions{NameLoss: loss, DataLoss: loss})
 	}
+	p.setSlowness(nil)
 }
 
 // nodeLog is a process's slog.Handler. It writes to the trace, and reports each error as a failure, unless the disk
-// has failed, the object store has returned wrong bytes, or it is about
+// has failed, the object store has returned wrong bytes, or it is about damage that the scenario has done,
 // a halt of a mirror, whose cause the model checks, or an unclean election, which the model has asked for.
 type nodeLog struct {
 	world   *world
-	node    int
+	node    *node
 	process *process
 	attrs   string
 }
 
 func (l *nodeLog) Enabled(_ context.Context, level slog.Level) bool {
-	return (level >= slog.LevelError || l.world.trace != nil) && !l.process.Killed()
+	return (level >= slog.LevelInfo || l.world.trace != nil) && !l.process.Killed()
 }
 
 func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
+	l.world.seeLogged(r.Message)
+	if r.Level < slog.LevelError && l.world.trace == nil {
+		return nil
+	}
 	text := r.Message + l.attrs
 	r.Attrs(func(a slog.Attr) bool {
 		text += " " + a.String()
 		return true
 	})
-	l.world.tracef("        node %d %s %s", l.node, r.Level, text)
+	l.world.tracef("        node %d %s %s", l.node.id, r.Level, text)
 	garbled := l.world.store != nil && l.world.store.garbles.Load() && strings.Contains(text, "is damaged")
-	provoked := slices.ContainsFunc([]string{
-		"A mirrored partition has halted", "A topic is no longer mirrored", "Unclean election", "Elected leader uncleanly",
-	}, func(prefix string) bool { return strings.HasPrefix(r.Message, prefix) })
-	if r.Level >= slog.LevelError && !garbled && !provoked && !l.process.Killed() && l.process.failed.Load() == nil {
-		l.world.report(kindNode, "node %d has logged an error: %s", l.node, text)
+	begins := func(prefixes ...string) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(r.Message, prefix) })
+	}
+	provoked := begins("A mirrored partition has halted", "A topic is no longer mirrored", "Unclean election", "Elected leader uncleanly")
+	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged") ||
+		l.world.harmsDisks && begins("Refused to drop committed records")
+	if r.Level >= slog.LevelError && !garbled && !damaged && !provoked && !l.process.Killed() && l.process.failed.Load() == nil {
+		l.world.report(kindNode, "node %d has logged an error: %s", l.node.id, text)
 	}
 	return nil
 }

@@ -39,7 +39,8 @@ func clusterLine() *operation {
 		oneOf("nodes", 3, 3, 3, 3, 3, 4, 4, 5), oneOf("faulty-max", 1, 1, 1, 2, 5), oneOf("latency-us", 500, 0, 5000),
 		oneOf("lag-ms", 3000, 10_000), oneOf("producer-expiration-ms", 3_600_000, 3_600_000, 6000),
 		oneOf("checkpoint-ms", 60_000, 1000), oneOf("internal-segment-ms", 3_600_000, 500),
-		oneOf("volume-kib", 0, 0, 32, 256), oneOf("log-dirs", 1, 1, 2),
+		oneOf("volume-kib", 0, 0, 32, 256), oneOf("log-dirs", 1, 1, 2), oneOf("reserve-kib", 0, 0, 64),
+		oneOf("snapshot-entries", 0, 5, 30),
 		oneOf("windows", 0), oneOf("tiered", 0), oneOf("mirrored", 0), oneOf("schemas", 0), // Generate sets these four
 		oneOf("object-bytes", 1<<20, 1, 300), oneOf("cache-bytes", 1<<20, 1<<20, 1), oneOf("copy-ms", 700, 700, 2500, 3_600_000),
 		oneOf("bucket-lag-ms", 1000, 1000, 1000, 200, -1), oneOf("points-ms", 0, 2000), oneOf("grace-ms", 3_600_000, 3000))
@@ -58,6 +59,7 @@ func operations() []*operation {
 		group     = shared("group", 0, 1, 2, 3)    // see newGroups
 		batch     = []parameter{
 			partition, oneOf("records", 1, 2, 3, 5), shared("key", 0, 1, 2), oneOf("tombstone", 0, 0, 1), oneOf("compressed", 0, 0, 0, 1),
+			oneOf("kib", 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, largeBatchKiB),
 		}
 		settings = []parameter{
 			shared("policy", policyDelete, policyCompact, policyBoth, policyBoth), oneOf("retention-ms", -1, -1, 4000, 9000),
@@ -88,7 +90,8 @@ func operations() []*operation {
 			partition, oneOf("records", 500, 1, 3), oneOf("acknowledge", accept, accept, release)),
 
 		row("delete-records", 55, 3, (*world).deleteRecords,
-			partition, oneOf("keep", 0, -1, 1, 2, 4), oneOf("timeout-ms", requestTimeoutMillis, requestTimeoutMillis, 0)),
+			partition, oneOf("keep", 0, keepUncommitted, keepUncommitted, askTooMuch, 1, 2, 4), oneOf("uncommitted", 0, 1),
+			oneOf("timeout-ms", requestTimeoutMillis, requestTimeoutMillis, 0)),
 		row("configure", 50, 3, (*world).configure, with(settings, topic)...),
 		row("create", 30, 1, (*world).create, with(settings, topic, oneOf("partitions", 1, 1, 2), replicas, node)...),
 		row("add-partition", 15, 1, (*world).addPartition, topic),
@@ -106,12 +109,36 @@ func operations() []*operation {
 		row("crash-later", 35, 2, (*world).crashLater,
 			node, power, oneOf("all", 0, 0, 1), oneOf("disk-operations", 1, 2, 3, 4, 5, 7, 9, 12, 16, 21, 27, 34, 45, 60)),
 		row("crash-all", 20, 1, (*world).crashAll, node, power),
+		row("crash-between-generations", 15, 1, (*world).crashBetweenGenerations, node, power, partition),
 		row("fail-journal", 20, 1, (*world).failJournal, node, power, oneOf("journal-operations", 1, 2, 3, 4, 5, 6, 9, 14)),
 		row("stop", 25, 1, (*world).stop, node),
 		row("isolate", 45, 2, (*world).isolate, node),
 		row("cut", 25, 2, (*world).cut, node, oneOf("other", 1, 2, 3, 4), oneOf("ways", 3, 1, 2)),
 		row("slow", 25, 1, (*world).slow, node, oneOf("ms", 3, 20, 150)),
 		row("repair", 60, 2, (*world).repairOldest),
+	}
+}
+
+// allOperations returns the operations that a scenario may have.
+func allOperations() []*operation {
+	return slices.Concat(operations(), addedOperations(), diskOperations(), storeOperations(), schemaOperations(), mirrorOperations())
+}
+
+// diskOperations returns the operations that only scenarios with faulty disks have.
+func diskOperations() []*operation {
+	var (
+		node   = oneOf("node", 1, 2, 3, 4, 5)
+		outage = []parameter{node, oneOf("stop", cleanStop, kill, powerLoss), oneOf("all", 0, 1), oneOf("behind", 0, 1)}
+	)
+	return []*operation{
+		row("damage", 70, 3, (*world).damage, append([]parameter{
+			oneOf("part", segments, segments, derivedFiles, partitionDirs, partitionFiles, journalFiles, metadataFiles, otherFiles),
+			oneOf("how", missing, emptied, shortened, flipped, outdated), oneOf("nth", 0, 1, 2, 3, 4, 5, 7, 11),
+		}, outage...)...),
+		row("replace-disk", 35, 2, (*world).replaceDisk, append([]parameter{oneOf("old", 0, 1)}, outage...)...),
+		row("fill-disk", 35, 2, (*world).fillDisk, node, oneOf("to", exhausted, onlyReserve)),
+		row("slow-disk", 45, 2, (*world).slowDisk, node, oneOf("ms", 200, 5, 30, 1500, hung)),
+		row("outlast-disk", 20, 1, (*world).outlastDisk, shared("partition", 0, 0, 1, 2)),
 	}
 }
 

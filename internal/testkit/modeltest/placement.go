@@ -116,7 +116,11 @@ func (w *world) place(a arguments) (placement, bool) {
 	return all[a["partition"]%len(all)], true
 }
 
+// reassign moves a partition, unless a disk is damaged: its replica could be left as the only one.
 func (w *world) reassign(a arguments) bool {
+	if w.damaged {
+		return false
+	}
 	p, found := w.place(a)
 	p.Replicas = w.replicas(a["node"], a["replicas"])
 	if !found || w.assign(p) != nil {

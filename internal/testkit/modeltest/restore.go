@@ -122,6 +122,10 @@ func (w *world) destroyDisks() {
 		n.process.mu.Lock()
 		n.process.disk, n.kafkas = w.newDisk(), nil
 		n.process.mu.Unlock()
+		n.earlier = nil
+		if c := n.config.Cluster; c != nil { // see replaceDisk
+			c.Bootstrap, c.Agreement = true, false
+		}
 	}
 }
 

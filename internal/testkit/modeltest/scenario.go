@@ -50,10 +50,15 @@ func (s Scenario) String() string {
 	return b.String()
 }
 
+// has reports whether the scenario has one of some operations.
+func (s Scenario) has(names ...string) bool {
+	return slices.ContainsFunc(s.steps, func(s step) bool { return slices.Contains(names, s.operation.name) })
+}
+
 // Parse reads what String has written. It skips empty lines and those that begin with #. An
 // argument that is left out has the first of its values.
 func Parse(text string) (Scenario, error) {
-	known := append(slices.Concat(operations(), addedOperations(), storeOperations(), schemaOperations(), mirrorOperations()), clusterLine())
+	known := append(allOperations(), clusterLine())
 	var steps []step
 	for i, line := range strings.Split(text, "\n") {
 		words := strings.Fields(line)
@@ -109,6 +114,9 @@ func Mirrored(seed uint64) bool { return seed%6 == 5 || seed%12 == 4 }
 // HasSchemas reports whether a seed uses the schema registry.
 func HasSchemas(seed uint64) bool { return seed%5 == 1 || seed%5 == 3 }
 
+// FaultyDisks reports whether a seed may have damaged, replaced, full and slow disks. None of these is mirrored.
+func FaultyDisks(seed uint64) bool { return seed%2 == 1 && !Mirrored(seed) || seed%12 == 8 }
+
 // Adopted reports whether a seed's cluster continues one of Kafka. None of these has Windows' rules.
 func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 }
 
@@ -139,6 +147,9 @@ func generateSteps(seed uint64) Scenario {
 	var pool []*operation
 	named := map[string]*operation{}
 	all := operations()
+	if FaultyDisks(seed) {
+		all = append(all, diskOperations()...)
+	}
 	if Tiered(seed) {
 		all = append(all, storeOperations()...)
 	}
@@ -161,6 +172,9 @@ func generateSteps(seed uint64) Scenario {
 	s := Scenario{cluster: g.step(clusterLine())}
 	if seed%4 == 0 { // not by chance, so that every short run has some
 		s.cluster.args["windows"] = 1
+	}
+	if seed%12 == 2 || seed%36 == 3 {
+		s.cluster.args["nodes"] = 1
 	}
 	if Tiered(seed) {
 		s.cluster.args["tiered"] = 1

@@ -14,8 +14,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Situation is something that happens to a node's journal, the object store, the registry or a mirror. No operation asks for one, so runs count
-// them, to show that the scenarios still bring them about.
+// Situation is something that happens to a node's disk, the object store, the registry or a mirror. No operation is sure to cause one, so
+// runs count them, to show that the scenarios still bring them about.
 type Situation string
 
 const (
@@ -33,6 +33,18 @@ const (
 	replayAfterSoftDeletion Situation = "replay after soft deletion"
 	replayAfterRecreation   Situation = "replay after re-creation"
 	replayAfterMove         Situation = "replay after a move"
+	replayAfterLargeBatch   Situation = "replay after a large batch"
+
+	singleNodeRecovers Situation = "single node's replay"
+	backupRepeated     Situation = "backup repeated"
+	snapshotWritten    Situation = "metadata snapshot written"
+	snapshotCopied     Situation = "metadata snapshot copied"
+
+	syncDelayed        Situation = "sync delayed"
+	hungLeaderReplaced Situation = "hung disk's leader replaced"
+	writeFindsNoSpace  Situation = "write found no space"
+	diskReplaced       Situation = "disk replaced"
+	diskOutdated       Situation = "disk outdated"
 
 	readFromStore        Situation = "records read from the store"
 	storeCallFails       Situation = "call to the store failed"
@@ -50,12 +62,23 @@ const (
 
 // Situations lists all situations.
 func Situations() []Situation {
-	return []Situation{
+	all := []Situation{
 		journalRecycled, journalWriteFails, journalSyncFails, replayRestores, replayTwoGenerations, replayAfterTruncation,
 		replayAfterCompaction, replayAfterDeletion, replayAfterSoftDeletion, replayAfterRecreation, replayAfterMove,
 		readFromStore, storeCallFails, storeSwept, restoreWithTail, restoreInTransaction, schemasCompacted,
 		mirrorHalts, mirrorTruncates, promotedAtOnce, failoverCutsTransaction,
+		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, hungLeaderReplaced, writeFindsNoSpace,
+		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied,
 	}
+	for how := range damageNames() {
+		all = append(all, fileDamaged(how))
+	}
+	return all
+}
+
+// fileDamaged returns the situation of a kind of damage.
+func fileDamaged(how int) Situation {
+	return Situation("file " + damageNames()[how])
 }
 
 // count counts a situation. Any goroutine may call it.
@@ -63,6 +86,16 @@ func (w *world) count(s Situation) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.result.Situations[s]++
+}
+
+// seeLogged counts the situations that show only in a node's log.
+func (w *world) seeLogged(message string) {
+	switch message {
+	case "Metadata snapshot written":
+		w.count(snapshotWritten)
+	case "Metadata snapshot taken from the leader":
+		w.count(snapshotCopied)
+	}
 }
 
 // diskWatch finds situations in the disk operations of one process.
@@ -126,11 +159,23 @@ func (d *diskWatch) seeJournalLocked(op vfs.Op) {
 	}
 }
 
+// seeLargeBatch notes that a batch has bypassed the journal.
+func (d *diskWatch) seeLargeBatch(p *partition) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, dir := range logDirs(d.world.cluster["log-dirs"]) {
+		d.changes[logChange{filepath.Join(dir, p.String()), replayAfterLargeBatch}] = true
+	}
+}
+
 // seeStart counts what a start will find on the disk that the process has left.
 func (d *diskWatch) seeStart(left *vfs.Mem) {
 	for _, dir := range logDirs(d.world.cluster["log-dirs"]) {
 		if lacksJournaledBytes(left, dir) {
 			d.world.count(replayRestores)
+			if len(d.world.nodes) == 1 {
+				d.world.count(singleNodeRecovers)
+			}
 		}
 	}
 	d.mu.Lock()

@@ -22,11 +22,13 @@ type topic struct {
 	partitions []*partition
 	settings   []*settings // all that may ever have been in force, in the order of their requests
 	deleted    bool
-	wasDeleted bool // and may have been undeleted since
-	tiered     bool // its cluster has an object store
-	validated  bool // it checks its values against the registry
-	restored   bool // from the object store
-	copied     bool // the mirror had it at its last check
+	wasDeleted bool  // and may have been undeleted since
+	replicated bool  // at its last deletion; see world.replicated
+	deletedAt  int64 // the world's counter at its last deletion; 0: never
+	tiered     bool  // its cluster has an object store
+	validated  bool  // it checks its values against the registry
+	restored   bool  // from the object store
+	copied     bool  // the mirror had it at its last check
 }
 
 func topicName(number int) string { return fmt.Sprint("t", number) }
@@ -143,10 +145,11 @@ func (w *world) deleteTopic(a arguments) bool {
 		return false
 	}
 	w.forgetBackup()
+	t.replicated = w.replicated(t)
 	if _, now := w.changeTopic(t.name, func() error { return w.deleteByID(t.id) }); now != nil {
 		return false
 	}
-	t.deleted, t.wasDeleted = true, true
+	t.deleted, t.wasDeleted, t.deletedAt = true, true, int64(w.counter)
 	w.topics[number], w.deleted[number], w.calm = nil, t, false
 	w.share.topicDeleted(t)
 	for _, p := range w.producers {

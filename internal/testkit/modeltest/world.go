@@ -35,7 +35,7 @@ const (
 	kindOffsets      Kind = "offsets"       // a group's committed offset is wrong
 	kindMember       Kind = "member"        // a group has lost its member, or keeps one that has left
 	kindShare        Kind = "share"         // a share group misses a record, or gets one again that it has accepted
-	kindBackup       Kind = "backup"        // a backup has a gap, a part of a transaction, or what was not committed
+	kindBackup       Kind = "backup"        // a backup fails, or has a gap, a part of a transaction, or what was not committed
 	kindTorn         Kind = "torn"          // a committed transaction has lost a part by the deletion of a topic
 	kindTopic        Kind = "topic"         // a topic is there that should not be, or the reverse
 	kindBucket       Kind = "bucket"        // the object store lacks what is needed, or has what was not committed
@@ -90,11 +90,13 @@ const (
 // site is a cluster's nodes and their faults.
 type site struct {
 	nodes        []*node
-	faulty       []*node // oldest fault first
-	calm         bool    // there has been no fault and no move since the last check
-	lateMoves    bool    // a reassignment without an answer may still take effect
-	cordoned     *node   // nil if none may be cordoned
-	lateUncordon bool    // a request to end a cordon has had no answer, and may end a later one
+	faulty       []*node   // oldest fault first
+	calm         bool      // there has been no fault and no move since the last check
+	lateMoves    bool      // a reassignment without an answer may still take effect
+	cordoned     *node     // nil if none may be cordoned
+	lateUncordon bool      // a request to end a cordon has had no answer, and may end a later one
+	damaged      bool      // a disk was damaged since the last check
+	roomyFrom    time.Time // when no node takes its disk for full any more
 }
 
 // world is a cluster, its clients, and the model of what it has to serve.
@@ -114,6 +116,9 @@ type world struct {
 	processes sync.WaitGroup
 	client    *requester
 
+	stalls     *stalls // nil: the scenario has no slow disk
+	harmsDisks bool    // the scenario may damage or replace a disk
+
 	topics        [topicsMax]*topic // by the number in their names; nil: none
 	deleted       [topicsMax]*topic // the last soft-deleted topic of each name
 	created       []*topic          // all that have existed
@@ -123,6 +128,7 @@ type world struct {
 	commits       map[int64]*offsetCommit // all that were sent, by offset
 	share         *shareGroup
 	pendingBackup *backupRun // the backup that has not been checked; nil: none
+	backupFailed  bool       // and has not been repeated
 
 	trace io.Writer // may be nil
 
@@ -138,8 +144,17 @@ func Run(t *testing.T, s Scenario, trace io.Writer) Result {
 	// may use.
 	runtime.GC()
 	runtime.GC()
+	var stalled *stalls
+	if s.has("slow-disk", "outlast-disk", "crash-between-generations") {
+		stalled = new(stalls)
+		defer stalled.watch(t)()
+	}
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, cluster: s.cluster.args, began: time.Now(), trace: trace, result: &result}
+		w.stalls, w.harmsDisks = stalled, s.has("damage", "replace-disk")
+		if stalled != nil {
+			defer stalled.enter()()
+		}
 		defer w.end()
 		defer func() {
 			if r := recover(); r != nil && r != (abandoned{}) {
@@ -196,6 +211,9 @@ func (w *world) startSite(base int, adoption arguments) {
 		c, err := configure(id, w.cluster)
 		if err != nil {
 			w.fail(kindNode, "node %d cannot be configured: %v", id, err)
+		}
+		if c.Cluster != nil {
+			c.Cluster.AutoJoin = w.harmsDisks
 		}
 		w.nodes = append(w.nodes, &node{id: id, config: c})
 	}

@@ -3,6 +3,7 @@ package modeltest
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,6 +21,7 @@ type batch struct {
 	producer  *record.Producer // nil: it is not idempotent
 	txn       *transaction     // nil: none
 	sent      time.Time        // first
+	padding   int              // how many bytes its last value has beyond the usual
 	schema    int32            // the id in its values; 0: none
 	flawed    bool             // its last value does not pass validation
 
@@ -28,14 +30,17 @@ type batch struct {
 	refused      bool // it must never be in the log
 	forgotten    bool // a promoted mirror may lack its producer's state, or a topic refuse its retry
 	adopted      bool // Kafka has written it
-	deleteAsked  bool // DeleteRecords up to the high watermark may have come after it
+	deleteAsked  bool // a new leader has not answered a DeleteRecords up to its high watermark, which may have come after it
 }
 
 // timestampJitter is how far timestamps lie in the past at most, so that they are not in order.
 const timestampJitter = 50 * time.Millisecond
 
-// newBatch makes a batch of a partition. Its records have keys in a row, and the first may be a
-// tombstone.
+// largeBatchKiB is the size from which a batch bypasses the journal.
+const largeBatchKiB = 128
+
+// newBatch makes a batch of a partition. Its records have keys in a row, the first may be a tombstone, and the last may be
+// longer by some KiB.
 func (w *world) newBatch(p *partition, a arguments, producer *record.Producer, txn *transaction) *batch {
 	b := &batch{partition: p, producer: producer, txn: txn, sent: time.Now()}
 	options := record.BuildOptions{Producer: producer, Transactional: txn != nil}
@@ -51,11 +56,11 @@ func (w *world) newBatch(p *partition, a arguments, producer *record.Producer, t
 			timestamp: b.sent.UnixMilli() - number*17%timestampJitter.Milliseconds(), batch: b, offset: unknown, epoch: unknown,
 		}
 		flaw := 0
-		if i == count-1 {
-			flaw = a["flaw"]
+		if i == count-1 && !e.tombstone {
+			flaw, b.padding = a["flaw"], a["kib"]<<10
 		}
 		if !e.tombstone {
-			e.value, b.schema = w.encode(p.topic, e.id, flaw)
+			e.value, b.schema = w.encode(p.topic, e.id+strings.Repeat("_", b.padding), flaw)
 			b.flawed = flaw != 0
 		}
 		builder.Append(model.Timestamp(e.timestamp), []byte(e.key), e.value, record.Header{Key: "id", Value: []byte(e.id)})
@@ -89,6 +94,9 @@ func (w *world) produce(l leader, b *batch, acks int16) error {
 	}
 	if err == nil && acks == -1 {
 		b.acknowledged = true
+		if len(b.bytes) >= largeBatchKiB<<10 {
+			l.process.watch.seeLargeBatch(p)
+		}
 		if base != unknown { // as for a retry of a batch that is not among its producer's last five
 			w.locate(b, base, fmt.Sprint("the answer of node ", l.id))
 		}

@@ -33,6 +33,12 @@ func nodes() []Mistake {
 			Edit{partitionDir + "/log_start.go",
 				`if d.Before == model.NoOffset || d.Before > p.Offsets().HighWatermark {`, `if false {`},
 		),
+		modelled("delete-passes-mark", "lets DeleteRecords pass the high watermark", "delete-answer",
+			Edit{partitionDir + "/log_start.go", `		d.Before = o.HighWatermark
+`, `		d.Before = o.End
+`},
+			Edit{partitionDir + "/log_start.go", `d.Before > o.HighWatermark {`, `d.Before > o.End {`},
+		),
 		modelled("producers-not-copied", "resets a follower's log without the producer state of the deleted records", "producer",
 			Edit{partitionDir + "/effects.go", `StartOver(e.Offset, payload)`, `StartOver(e.Offset, nil)`},
 		),

@@ -1,0 +1,180 @@
+package modeltest
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/platform/vfs"
+)
+
+// Damage stays within the fault model: it hits one node while all replicas are in sync, and no other node is damaged before
+// the next check. Nothing that was acknowledged may be lost then, and the check needs no operator.
+
+// How a node ends before its disk is damaged.
+const (
+	cleanStop = iota
+	kill
+	powerLoss
+)
+
+// damage makes a file or a directory of a node missing, empty, shorter, wrong in a bit, or as it was at the node's last start. Of a
+// node with the only replica of something, it hits only what can be derived.
+//
+// The node stays down until it is repaired, so that other operations meet its recovery. But a segment's damage may show only
+// when it is read, and the loss of a file's end after a crash not at all. A second fault could then leave the damaged replica as
+// the only one, so a check follows at once.
+func (w *world) damage(a arguments) bool {
+	n, alone := w.prepareDamage(a)
+	part, how := a["part"], a["how"]
+	if alone {
+		part = derivedFiles
+	}
+	likeACrash := a["stop"] != cleanStop && (part == segments || part == metadataFiles || part == journalFiles && how != missing ||
+		part != derivedFiles && how == outdated)
+	disk := w.takeDown(n, a["stop"], a["all"] == 1 && !likeACrash)
+	targets := listTargets(disk, n.earlier, logDirs(w.cluster["log-dirs"]), part, how)
+	if len(targets) > 0 {
+		path := targets[a["nth"]%len(targets)]
+		w.tracef("    node %d: %s is %s", n.id, path, damageNames()[how])
+		if err := spoil(disk, n.earlier, path, how, w.nextNumber()); err != nil {
+			w.fail(kindNode, "node %d: cannot damage %s: %v", n.id, path, err)
+		}
+		w.noteDamage(n, fileDamaged(how))
+	}
+	if likeACrash {
+		w.awaitAbsence(n)
+	}
+	w.restartOthers(n)
+	if len(targets) > 0 && (likeACrash || part == segments) {
+		w.check(nil)
+		w.check(nil) // the first may have found the damage in its last turn
+	}
+	return len(targets) > 0
+}
+
+// replaceDisk gives a node an empty disk, or with old=1 a copy of its own from its last start.
+func (w *world) replaceDisk(a arguments) bool {
+	n, alone := w.prepareDamage(a)
+	if alone {
+		return false
+	}
+	w.takeDown(n, a["stop"], a["all"] == 1)
+	disk, situation := w.newDisk(), diskReplaced
+	if a["old"] == 1 {
+		disk, situation = n.earlier, diskOutdated
+	} else { // as if controller.quorum.voters named it: it has to join, and must not found a cluster
+		n.config.Cluster.Bootstrap, n.config.Cluster.Agreement = false, true
+	}
+	n.process.mu.Lock()
+	n.process.disk = disk
+	n.process.mu.Unlock()
+	w.noteDamage(n, situation)
+	w.restartOthers(n)
+	return true
+}
+
+// prepareDamage gets all replicas in sync, and writes to all partitions. With behind=1 the next node misses those records for now.
+// It returns the node, and whether that may have the only complete replica of a partition.
+func (w *world) prepareDamage(a arguments) (n *node, alone bool) {
+	if w.damaged {
+		w.check(nil)
+	}
+	n = w.node(a["node"])
+	if n.earlier == nil {
+		w.stop(a)
+	}
+	w.heal()
+	w.outwaitMoves()
+	alone = slices.ContainsFunc(w.deleted[:], func(t *topic) bool { return t != nil && !t.replicated }) || len(w.nodes) == 1 ||
+		slices.ContainsFunc(placements(w.awaitInSync()), func(p placement) bool { return slices.Equal(p.Replicas, []int32{int32(n.id)}) })
+	if a["behind"] == 1 {
+		w.slow(arguments{"node": a["node"] + 1, "ms": 150})
+	}
+	w.trickle(arguments{"batches": 1})
+	return n, alone
+}
+
+// takeDown ends a node's process, or all at once, and returns that node's disk.
+func (w *world) takeDown(n *node, stop int, all bool) *vfs.Mem {
+	victims := []*node{n}
+	if all {
+		victims = w.nodes
+	}
+	for _, v := range victims {
+		if stop == cleanStop {
+			v.process.Stop()
+		} else {
+			v.process.crash(stop == powerLoss, w.nextNumber())
+		}
+	}
+	for _, v := range victims {
+		select {
+		case <-v.process.Ended():
+		case <-time.After(healthyTimeout):
+			w.fail(kindNode, "node %d does not stop within %s", v.id, healthyTimeout)
+		}
+	}
+	w.calm = false
+	if !slices.Contains(w.faulty, n) {
+		w.faulty = append(w.faulty, n)
+	}
+	n.process.mu.Lock()
+	defer n.process.mu.Unlock()
+	return n.process.disk
+}
+
+func (w *world) restartOthers(n *node) {
+	for _, other := range w.nodes {
+		if other != n {
+			w.repair(other)
+		}
+	}
+}
+
+func (w *world) noteDamage(n *node, s Situation) {
+	w.damaged, n.kafkas = true, nil
+	n.harmed.Store(true)
+	w.count(s)
+}
+
+// awaitAbsence waits until a node that is down has left all ISRs, so that no election counts on what it had.
+func (w *world) awaitAbsence(n *node) {
+	w.must(fmt.Sprint("go on without node ", n.id), func() error {
+		resp, err := w.metadata(w.anyNode())
+		if err != nil {
+			return err
+		}
+		for _, p := range placements(resp.Topics) {
+			if slices.Contains(p.ISR, int32(n.id)) {
+				return fmt.Errorf("it is still in %s", p)
+			}
+		}
+		return nil
+	})
+}
+
+// awaitVotes waits until every node is a voter, as one with an empty disk has to become again by itself.
+func (w *world) awaitVotes() {
+	w.must("get all votes back", func() error {
+		resp, err := ask[*kmsg.DescribeQuorumResponse](w, w.anyNode(), 1, &kmsg.DescribeQuorumRequest{
+			Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}},
+		})
+		if err != nil {
+			return err
+		}
+		if quorum := resp.Topics[0].Partitions[0]; len(quorum.CurrentVoters) != len(w.nodes) {
+			return fmt.Errorf("the quorum is %+v", quorum)
+		}
+		return nil
+	})
+}
+
+// replicated reports whether each of a topic's partitions certainly has several replicas in sync.
+func (w *world) replicated(t *topic) bool {
+	resp, err := w.metadata(w.nodes[0])
+	return w.calm && err == nil &&
+		!slices.ContainsFunc(placements(resp.Topics), func(p placement) bool { return p.topic == t.name && len(p.ISR) < 2 })
+}

@@ -1,0 +1,100 @@
+package modeltest
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/platform/vfs"
+)
+
+// hung is the delay of a disk that does not answer, in milliseconds.
+const hung = 3_600_000
+
+// slowness delays the syncs of a process.
+type slowness struct {
+	delay        time.Duration
+	onlySegments bool          // of partitions
+	ended        chan struct{} // closed when the disk is repaired
+}
+
+// slowDisk makes each sync of a node take a while, or hang until the node is repaired.
+func (w *world) slowDisk(a arguments) bool {
+	p := w.markFaulty(a).process
+	p.setSlowness(&slowness{delay: a.duration("ms"), ended: make(chan struct{})})
+	return p.Running()
+}
+
+// setSlowness ends the syncs that wait, and delays later ones unless s is nil.
+func (p *process) setSlowness(s *slowness) {
+	if old := p.slowness.Swap(s); old != nil {
+		close(old.ended)
+	}
+}
+
+// awaitDisk returns when a slow disk has got to an operation.
+func (p *process) awaitDisk(op vfs.Op) {
+	s, w := p.slowness.Load(), p.watch.world
+	if s == nil || !slices.Contains([]vfs.OpKind{vfs.OpSync, vfs.OpSyncData, vfs.OpSyncDir, vfs.OpSyncVolume}, op.Kind) ||
+		s.onlySegments && (!strings.HasSuffix(op.Name, ".log") || strings.Contains(op.Name, storage.MetadataLogDir)) {
+		return
+	}
+	select {
+	case <-time.After(s.delay):
+		w.count(syncDelayed)
+	case <-s.ended:
+	case <-w.stalls.next():
+		w.tracef("        %s of %s ends early: a goroutine waits for a mutex", op.Kind, op.Name)
+	}
+}
+
+// handoverMax is how long a hung disk may keep producers waiting: five seconds, and the requests that time out meanwhile.
+const handoverMax = 5*time.Second + retryTimeout
+
+// outlastDisk hangs the disk of a partition's leader. If the partition has two more replicas, producers have to go on.
+func (w *world) outlastDisk(a arguments) bool {
+	p := w.partition(a)
+	if p == nil {
+		return false
+	}
+	all := placements(w.stabilize())
+	at := all[slices.IndexFunc(all, func(at placement) bool { return at.topic == p.topic.name && at.Partition == p.number })]
+	if len(at.Replicas) < 3 {
+		return false
+	}
+	n := w.node(int(at.Leader))
+	w.slowDisk(arguments{"node": n.id, "ms": hung})
+	if !w.within(handoverMax, func() bool { return w.write(arguments{"partition": a["partition"], "acks": -1}) }) {
+		w.fail(kindStuck, "%s takes no records for %s while the disk of node %d hangs", p, handoverMax, n.id)
+	}
+	if p.lastLeader != n {
+		w.count(hungLeaderReplaced)
+	}
+	return true
+}
+
+// crashBetweenGenerations crashes a node whose journal has begun a generation, and has not yet retired the one before. That
+// takes no time unless syncs of segments do.
+func (w *world) crashBetweenGenerations(a arguments) bool {
+	p := w.markFaulty(a).process
+	p.setSlowness(&slowness{delay: 400 * time.Millisecond, onlySegments: true, ended: make(chan struct{})})
+	for range 15 {
+		if !p.Running() || !w.write(arguments{"partition": a["partition"], "acks": -1, "kib": 1}) {
+			break
+		}
+		if slices.ContainsFunc(logDirs(w.cluster["log-dirs"]), func(dir string) bool { return hasTwoGenerations(p.watch.disk, dir) }) {
+			return w.crash(a)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return false
+}
+
+func hasTwoGenerations(fs vfs.FS, logDir string) bool {
+	has := func(slot int) bool { return hasBatchAt(fs, filepath.Join(logDir, journal.Dir, fmt.Sprint(slot)), 0) }
+	return has(0) && has(1)
+}
