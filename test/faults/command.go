@@ -109,14 +109,9 @@ func runAll(ctx context.Context, o options) (broken int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if !e.target.ChangesMembers() {
-		o.kinds = slices.DeleteFunc(o.kinds, plan.Kind.ChangesMembers)
-		if len(o.kinds) == 0 {
-			return 0, fmt.Errorf("-faults: the members of %s do not change while it runs", e.target.Name())
-		}
-	}
-	if !e.target.HasStore() {
-		o.kinds = slices.DeleteFunc(o.kinds, func(k plan.Kind) bool { return k == plan.StoreDown })
+	o.kinds = slices.DeleteFunc(o.kinds, func(k plan.Kind) bool { return !applies(k, e.target) })
+	if len(o.kinds) == 0 {
+		return 0, fmt.Errorf("-faults: none of them applies to %s", e.target.Name())
 	}
 	rep := &report{out: os.Stdout, target: e.target}
 	for n := range uint64(o.runs) {
@@ -134,6 +129,11 @@ func runAll(ctx context.Context, o options) (broken int, err error) {
 	}
 	rep.summary()
 	return rep.broken, nil
+}
+
+// applies reports whether a target has what a fault needs.
+func applies(k plan.Kind, t cluster.Target) bool {
+	return (t.ChangesMembers() || !k.ChangesMembers()) && (t.RepairsDisks() || !k.DestroysData()) && (t.HasStore() || k != plan.StoreDown)
 }
 
 // environment is what all runs share.

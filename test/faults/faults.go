@@ -13,16 +13,11 @@ import (
 	"github.com/chronik/chronik/test/faults/cluster"
 	"github.com/chronik/chronik/test/faults/disk"
 	"github.com/chronik/chronik/test/faults/plan"
-	"github.com/chronik/chronik/test/faults/rot"
 )
 
 const (
-	// killMax is how long the kernel may take to end a process.
-	killMax = 10 * time.Second
-	// stopMax is how long a node may take to shut down cleanly.
+	// stopMax is how long a node may take to shut down.
 	stopMax = 20 * time.Second
-	// outMax is how long it may take until a dead node is out of all ISRs. Kafka notices it after nine seconds.
-	outMax = 25 * time.Second
 	// backMax is how long a rolling restart waits for a node to be back in sync, before it
 	// goes on to the next.
 	backMax = 15 * time.Second
@@ -49,17 +44,20 @@ func (s *injector) victims(b activeFault, n int) []*cluster.Node {
 }
 
 // killAll kills nodes and waits for their exits. It returns how many were running.
-func killAll(nodes []*cluster.Node) (killed int, err error) {
+func killAll(nodes []*cluster.Node) (killed int, err error) { return signalAll(nodes, syscall.SIGKILL) }
+
+// signalAll is killAll with any signal that ends a process.
+func signalAll(nodes []*cluster.Node, signal syscall.Signal) (killed int, err error) {
 	var endings []*cluster.Ending
 	for _, n := range nodes {
-		e, failed := n.Signal(syscall.SIGKILL)
+		e, failed := n.Signal(signal)
 		err = errors.Join(err, failed)
 		if failed == nil {
 			endings = append(endings, e)
 		}
 	}
 	for _, e := range endings {
-		e.Wait(killMax)
+		e.Wait(stopMax)
 		if e.WasRunning() {
 			killed++
 		}
@@ -122,8 +120,10 @@ func (s *injector) cut(ctx context.Context, b activeFault, imp *impact) error {
 	return errors.Join(err, failed)
 }
 
-// fillDisk leaves almost no free space. Afterwards it frees the space and restarts the server, as an operator would.
+// fillDisk leaves almost no free space. Afterwards it frees the space. In half of the cases it kills the server too.
 func (s *injector) fillDisk(ctx context.Context, b activeFault, imp *impact) error {
+	s.disks.RLock()
+	defer s.disks.RUnlock()
 	s.filling.RLock()
 	defer s.filling.RUnlock()
 	s.markDiskFailed(b.node.ID)
@@ -136,9 +136,10 @@ func (s *injector) fillDisk(ctx context.Context, b activeFault, imp *impact) err
 	after, err := b.node.ErrorCounts()
 	refused := after.NoSpace - before.NoSpace
 	imp.effective, imp.what = refused > 0, fmt.Sprintf("%d bytes left, %d times no space", left, refused)
-	if err = errors.Join(err, b.node.Fill(-1)); err != nil {
+	if err = errors.Join(err, b.node.Fill(-1)); err != nil || b.rng.IntN(2) == 0 {
 		return err
 	}
+	imp.what += "; then killed"
 	_, err = killAll([]*cluster.Node{b.node})
 	return errors.Join(err, b.node.Up())
 }
@@ -150,10 +151,16 @@ func (s *injector) markDiskFailed(node int) {
 	s.diskFailed[node] = true
 }
 
+// lockSyncs reserves a node's disk for a fault of its fsyncs.
+func (s *injector) lockSyncs(node int) (unlock func()) {
+	s.disks.RLock()
+	s.syncing[node].Lock()
+	return func() { s.syncing[node].Unlock(); s.disks.RUnlock() }
+}
+
 // refuseSyncs makes fsyncs fail, and ends with a power loss, which discards what the failed fsyncs left in the page cache.
 func (s *injector) refuseSyncs(ctx context.Context, b activeFault, imp *impact) error {
-	s.syncing[b.node.ID].Lock()
-	defer s.syncing[b.node.ID].Unlock()
+	defer s.lockSyncs(b.node.ID)()
 	s.markDiskFailed(b.node.ID)
 	before, err := b.node.ErrorCounts()
 	if err = errors.Join(err, b.node.RefuseSyncs(true)); err != nil {
@@ -199,50 +206,6 @@ func (s *injector) losePower(ctx context.Context, b activeFault, imp *impact) er
 	imp.effective, imp.what = sum != disk.Loss{}, lost(sum)
 	sleepUntil(ctx, b.end)
 	return errors.Join(err, heal(), up(victims))
-}
-
-// damage damages the files of a stopped node once it is in no ISR, so that the others have all acknowledged records.
-func (s *injector) damage(ctx context.Context, b activeFault, imp *impact) error {
-	err := s.damageFiles(ctx, b, imp)
-	if imp.effective {
-		sleepUntil(ctx, b.end)
-	}
-	return errors.Join(err, b.node.Up())
-}
-
-// damageFiles kills a node, and damages its files once no data depends on them. From then on, reassignments keep the other
-// nodes' replicas.
-func (s *injector) damageFiles(ctx context.Context, b activeFault, imp *impact) error {
-	s.moving.Lock()
-	defer s.moving.Unlock()
-	if _, err := killAll([]*cluster.Node{b.node}); err != nil {
-		return err
-	}
-	out, cancel := context.WithTimeout(ctx, outMax)
-	defer cancel()
-	if err := s.restoreReplicas(out, b.rng, b.node.ID); err != nil {
-		imp.what = "the others lack replicas"
-		return ctx.Err()
-	}
-	if err := s.admin.AwaitOutOfISR(out, b.node.ID); err != nil {
-		imp.what = "it stays in sync"
-		return ctx.Err()
-	}
-	do := rot.FlipBits
-	if b.Kind == plan.Truncations {
-		do = rot.Truncate
-	}
-	s.syncing[b.node.ID].Lock()
-	done, err := do(b.node.Dir(), b.Seed)
-	s.syncing[b.node.ID].Unlock()
-	if len(done) > 0 {
-		s.markDiskFailed(b.node.ID)
-		s.mu.Lock()
-		s.damagedNode = b.node.ID
-		s.mu.Unlock()
-		imp.effective, imp.what = true, fmt.Sprint(done)
-	}
-	return err
 }
 
 // rollingRestart stops and starts one node after the other, as an operator does.

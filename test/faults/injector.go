@@ -42,23 +42,27 @@ type injector struct {
 	cluster *cluster.Cluster
 	admin   *admin.Admin
 	store   *store // nil unless the run is tiered
-	// syncing is held, per node, by a fault that makes its fsyncs fail, and by one that needs them to succeed.
+	// disks is shared by the faults that make a disk full, slow or failing, and held exclusively by those that destroy data.
+	// It is taken after voting, and before syncing and filling.
+	disks sync.RWMutex
+	// syncing is held, per node, by a fault that makes its fsyncs fail or wait.
 	syncing [plan.Nodes + 1]sync.Mutex
 	// moving is held during reassignments, and while a node's data is destroyed, because the other replicas must then stay
 	// in place.
 	moving sync.Mutex
 	moved  bool // a reassignment was requested; guarded by moving
+	// damagedNode is the node whose data was destroyed, or 0. It is guarded by moving.
+	damagedNode int
 	// voting is held while a voter is removed, so that two of the three nodes are always voters. It is taken after moving.
 	voting sync.Mutex
 	// filling is shared by the faults that fill a disk, and held exclusively while a topic is soft-deleted, because a full
 	// disk would purge the topic.
 	filling sync.RWMutex
 
-	mu          sync.Mutex
-	impacts     []impact
-	err         error
-	damagedNode int          // the node whose files were damaged, or 0
-	diskFailed  map[int]bool // nodes whose disk has failed, and which may therefore exit
+	mu         sync.Mutex
+	impacts    []impact
+	err        error
+	diskFailed map[int]bool // nodes whose disk has failed, and which may therefore exit
 }
 
 func newInjector(t cluster.Target, c *cluster.Cluster, a *admin.Admin) *injector {
@@ -115,15 +119,20 @@ func (s *injector) inject(ctx context.Context, inject plan.Fault, end time.Time)
 	return b, err
 }
 
+// handler injects a fault, heals it, and describes its impact.
+type handler func(context.Context, activeFault, *impact) error
+
 // handler returns the function that injects a kind of fault.
-func (s *injector) handler(kind plan.Kind) func(context.Context, activeFault, *impact) error {
-	return map[plan.Kind]func(context.Context, activeFault, *impact) error{
+func (s *injector) handler(kind plan.Kind) handler {
+	damage := s.destroy(s.damageFiles)
+	return map[plan.Kind]handler{
 		plan.KillOne: s.kill, plan.KillTwo: s.kill, plan.KillAll: s.kill, plan.Pause: s.pause,
 		plan.Isolate: s.cut, plan.Unplug: s.cut, plan.OneWay: s.cut, plan.FromController: s.cut,
 		plan.DiskFull: s.fillDisk, plan.SyncErrors: s.refuseSyncs, plan.PowerOne: s.losePower, plan.PowerAll: s.losePower,
-		plan.BitFlips: s.damage, plan.Truncations: s.damage, plan.RollingRestart: s.rollingRestart,
-		plan.Move: s.move, plan.ElectPreferred: s.electPreferred, plan.Votes: s.toggleVoter, plan.LostDisk: s.loseDisk,
-		plan.StoreDown: s.failStore,
+		plan.SlowDisk: s.stallDisk, plan.HungDisk: s.stallDisk,
+		plan.BitFlips: damage, plan.Truncations: damage, plan.MissingFiles: damage, plan.MissingDirs: damage,
+		plan.OldDisk: s.destroy(s.restoreOldDisk), plan.LostDisk: s.destroy(s.loseDisk), plan.RollingRestart: s.rollingRestart,
+		plan.Move: s.move, plan.ElectPreferred: s.electPreferred, plan.Votes: s.toggleVoter, plan.StoreDown: s.failStore,
 	}[kind]
 }
 
@@ -156,14 +165,7 @@ func (s *injector) tryLockForDeletion() (release func(), ok bool) {
 	return func() { s.filling.Unlock(); s.moving.Unlock() }, true
 }
 
-// damaged returns the node whose files were damaged, or 0.
-func (s *injector) damaged() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.damagedNode
-}
-
-// checkExits reports nodes that exited unexpectedly, unless their disk had failed.
+// checkExits reports nodes that exited unexpectedly, unless their disk was full or had failed an fsync.
 func (s *injector) checkExits(res *result) {
 	for _, n := range s.cluster.Nodes {
 		ended := n.Ended()

@@ -37,7 +37,7 @@ func (s *injector) move(ctx context.Context, b activeFault, imp *impact) error {
 	topics, err := s.admin.Sizes(within)
 	for err == nil && within.Err() == nil {
 		s.moved = true // even if the request fails
-		to := randomAssignment(b.rng, topics, s.damaged())
+		to := randomAssignment(b.rng, topics, s.damagedNode)
 		if s.admin.Move(within, to) != nil {
 			break
 		}
@@ -67,7 +67,7 @@ func (s *injector) move(ctx context.Context, b activeFault, imp *impact) error {
 const coordinatorsMove = 4
 
 // randomAssignment picks two or three replicas for each partition that moves. Fewer would be below min.insync.replicas. If a
-// node has damaged files it is the one left out, because the others have the last replicas.
+// node has damaged files it is the one left out, because it may not have noticed all damage yet.
 func randomAssignment(rng *rand.Rand, topics admin.Sizes, damaged int) admin.Replicas {
 	to := fullAssignment(rng, topics)
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
@@ -114,9 +114,9 @@ func cancels(moves admin.Replicas) admin.Replicas {
 	return to
 }
 
-// restoreReplicas reassigns all partitions to all nodes, if any were moved, and waits for the new replicas except those on
-// excused nodes. The caller must hold moving, unless no fault is running.
-func (s *injector) restoreReplicas(ctx context.Context, rng *rand.Rand, excused ...int) error {
+// restoreReplicas reassigns all partitions to all nodes, if any were moved, and waits for the new replicas. The
+// caller must hold moving, unless no fault is running.
+func (s *injector) restoreReplicas(ctx context.Context, rng *rand.Rand) error {
 	if !s.moved {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (s *injector) restoreReplicas(ctx context.Context, rng *rand.Rand, excused 
 	if err := s.admin.Move(ctx, fullAssignment(rng, topics)); err != nil {
 		return err
 	}
-	return s.admin.AwaitMoved(ctx, topics, excused...)
+	return s.admin.AwaitMoved(ctx, topics)
 }
 
 // electPreferred repeatedly triggers preferred leader elections.

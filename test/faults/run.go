@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/chronik/chronik/test/faults/admin"
@@ -206,9 +205,6 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	if err = errors.Join(err, clients.Stop(ctx), ctx.Err()); err != nil {
 		return err
 	}
-	if err := s.removeDamaged(ctx); err != nil {
-		res.problem("without node %d, whose files were damaged, the others do not lead: %v", s.damagedNode, err)
-	}
 	ended, cancel := context.WithTimeout(ctx, openMax)
 	defer cancel()
 	if err := a.AwaitNoTransactions(ended); err != nil {
@@ -289,20 +285,16 @@ func (e *environment) clear(seed uint64, keep bool) error {
 	return err
 }
 
-// awaitHealthy waits until all voters and replicas are restored and in sync. It excuses a node with damaged files, which
-// needs an operator. Each attempt calls settle before it restores the replicas.
+// awaitHealthy waits until all voters and replicas are restored and in sync. Each attempt calls settle before it
+// restores the replicas.
 func (s *injector) awaitHealthy(ctx context.Context, settle func(context.Context) error, res *result) error {
 	whole, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
-	var excused []int
-	if s.damagedNode != 0 {
-		excused = append(excused, s.damagedNode)
-	}
 	rng := rand.New(rand.NewPCG(res.plan.Seed, 1))
-	err := s.restore(whole, settle, rng, excused)
+	err := s.restore(whole, settle, rng)
 	for err != nil && whole.Err() == nil { // a request that timed out during a fault may arrive late and undo the attempt
 		res.retried = cmp.Or(res.retried, err)
-		err = s.restore(whole, settle, rng, excused)
+		err = s.restore(whole, settle, rng)
 	}
 	if err != nil {
 		if ctx.Err() != nil {
@@ -317,7 +309,7 @@ func (s *injector) awaitHealthy(ctx context.Context, settle func(context.Context
 const attemptTimeout = recoveryTimeout / 3
 
 // restore restores all voters and replicas, and waits until they are in sync.
-func (s *injector) restore(ctx context.Context, settle func(context.Context) error, rng *rand.Rand, excused []int) error {
+func (s *injector) restore(ctx context.Context, settle func(context.Context) error, rng *rand.Rand) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	if s.target.ChangesMembers() {
@@ -328,24 +320,8 @@ func (s *injector) restore(ctx context.Context, settle func(context.Context) err
 	if err := settle(ctx); err != nil {
 		return err
 	}
-	if err := s.restoreReplicas(ctx, rng, excused...); err != nil {
+	if err := s.restoreReplicas(ctx, rng); err != nil {
 		return err
 	}
-	return s.admin.AwaitHealthy(ctx, excused...)
-}
-
-// removeDamaged kills the node with damaged files and waits until the others lead, so that the final read does not depend on
-// it.
-func (s *injector) removeDamaged(ctx context.Context) error {
-	if s.damagedNode == 0 {
-		return nil
-	}
-	ending, err := s.cluster.Node(s.damagedNode).Signal(syscall.SIGKILL)
-	if err != nil {
-		return err
-	}
-	ending.Wait(killMax)
-	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
-	defer cancel()
-	return s.admin.AwaitHealthy(ctx, s.damagedNode)
+	return s.admin.AwaitHealthy(ctx)
 }

@@ -183,25 +183,18 @@ func (a *Admin) Leader(ctx context.Context, topic string, number int32) (int, er
 	return 0, fmt.Errorf("nobody leads %s-%d", topic, number)
 }
 
-// AwaitOutOfISR waits until a node is in no ISR, and every partition has a leader.
-func (a *Admin) AwaitOutOfISR(ctx context.Context, node int) error {
-	return a.await(ctx, func(p Partition) bool { return !slices.Contains(p.ISR, node) && p.Leader > 0 })
-}
-
-// AwaitHealthy waits until every partition has a leader and three replicas, all in the ISR except those on excused nodes.
-func (a *Admin) AwaitHealthy(ctx context.Context, excused ...int) error {
-	return a.await(ctx, func(p Partition) bool { return len(p.Nodes) == replicationFactor && p.inSync(excused) })
+// AwaitHealthy waits until every partition has a leader and three replicas, all in the ISR.
+func (a *Admin) AwaitHealthy(ctx context.Context) error {
+	return a.await(ctx, func(p Partition) bool { return len(p.Nodes) == replicationFactor && p.inSync() })
 }
 
 // AwaitInSync waits until every partition has a leader and all its current replicas in the ISR, however many those are.
 func (a *Admin) AwaitInSync(ctx context.Context) error {
-	return a.await(ctx, func(p Partition) bool { return p.inSync(nil) })
+	return a.await(ctx, Partition.inSync)
 }
 
-func (p Partition) inSync(excused []int) bool {
-	return p.Leader > 0 && !slices.ContainsFunc(p.Nodes, func(n int) bool {
-		return !slices.Contains(excused, n) && !slices.Contains(p.ISR, n)
-	})
+func (p Partition) inSync() bool {
+	return p.Leader > 0 && !slices.ContainsFunc(p.Nodes, func(n int) bool { return !slices.Contains(p.ISR, n) })
 }
 
 // await waits until holds is true for every partition. Its error lists those for which it is not.

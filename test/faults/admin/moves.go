@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -35,9 +34,8 @@ func (a *Admin) Move(ctx context.Context, to Replicas) error {
 	return nil
 }
 
-// AwaitMoved waits until the topics have no reassignments, except those that wait only for excused nodes. Unlike Partitions,
-// it asks the controller.
-func (a *Admin) AwaitMoved(ctx context.Context, topics Sizes, excused ...int) error {
+// AwaitMoved waits until the topics have no reassignments. Unlike Partitions, it asks the controller.
+func (a *Admin) AwaitMoved(ctx context.Context, topics Sizes) error {
 	set := topics.set()
 	return retry(ctx, func(asked context.Context) error {
 		list, err := a.admin.ListPartitionReassignments(asked, set)
@@ -46,8 +44,7 @@ func (a *Admin) AwaitMoved(ctx context.Context, topics Sizes, excused ...int) er
 		}
 		var moving []string
 		for _, r := range list.Sorted() {
-			adding := slices.DeleteFunc(numbers(r.AddingReplicas), func(n int) bool { return slices.Contains(excused, n) })
-			if len(adding)+len(r.RemovingReplicas) > 0 {
+			if len(r.AddingReplicas)+len(r.RemovingReplicas) > 0 {
 				moving = append(moving, fmt.Sprintf("%s-%d: of %v, %v come and %v go", r.Topic, r.Partition,
 					r.Replicas, r.AddingReplicas, r.RemovingReplicas))
 			}

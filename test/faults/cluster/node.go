@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -34,7 +33,7 @@ type Node struct {
 	starts  int
 	ended   []string // the statuses of unexpected exits
 
-	diskMu sync.Mutex
+	diskMu sync.Mutex // taken before mu
 	disk   *mount.Process
 }
 
@@ -204,29 +203,6 @@ func (n *Node) Ended() []string {
 	return ended
 }
 
-// Empty deletes everything on the disk, as if it were replaced. The node must be down. When it restarts, it joins the
-// cluster instead of bootstrapping.
-func (n *Node) Empty() error {
-	n.diskMu.Lock()
-	defer n.diskMu.Unlock()
-	n.mu.Lock()
-	n.place.Joins = true
-	n.mu.Unlock()
-	names, err := os.ReadDir(n.place.Dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(n.place.Dir, name.Name())))
-	}
-	dir, failed := os.Open(n.place.Dir)
-	if failed != nil {
-		return errors.Join(err, failed)
-	}
-	defer dir.Close()
-	return errors.Join(err, dir.Sync()) // otherwise a power loss would bring the files back
-}
-
 // LosePower discards what was not fsynced. The node must be down.
 func (n *Node) LosePower(seed uint64) (disk.Loss, error) {
 	n.diskMu.Lock()
@@ -252,7 +228,14 @@ func (n *Node) RefuseSyncs(refuse bool) error {
 	return n.disk.RefuseSyncs(refuse)
 }
 
-// ErrorCounts returns how often the disk was full, and how often an fsync failed.
+// Stall makes every fsync on the disk take the time each, one after the other, for a length of time.
+func (n *Node) Stall(each, length time.Duration) error {
+	n.diskMu.Lock()
+	defer n.diskMu.Unlock()
+	return n.disk.Stall(each, length)
+}
+
+// ErrorCounts returns how often the disk was full, and how often an fsync failed or was delayed.
 func (n *Node) ErrorCounts() (disk.ErrorCounts, error) {
 	n.diskMu.Lock()
 	defer n.diskMu.Unlock()

@@ -21,6 +21,7 @@ type idleTarget struct{}
 func (idleTarget) Name() string         { return "endless" }
 func (idleTarget) SyncsFirst() bool     { return true }
 func (idleTarget) CanUndelete() bool    { return false }
+func (idleTarget) RepairsDisks() bool   { return false }
 func (idleTarget) HasStore() bool       { return false }
 func (idleTarget) HasRegistry() bool    { return false }
 func (idleTarget) StopsClean() bool     { return false }

@@ -25,6 +25,8 @@ type Target interface {
 	SyncsFirst() bool
 	// ChangesMembers reports whether voters can be added and removed, and a node can join with an empty disk.
 	ChangesMembers() bool
+	// RepairsDisks reports whether a member of the ISR may lose fsynced data without harm.
+	RepairsDisks() bool
 	// CanUndelete reports whether a deleted topic can be undeleted.
 	CanUndelete() bool
 	// HasStore reports whether it can use a directory as its object store.
@@ -74,6 +76,9 @@ func (Chronik) SyncsFirst() bool { return true }
 // ChangesMembers implements Target.
 func (Chronik) ChangesMembers() bool { return true }
 
+// RepairsDisks implements Target.
+func (Chronik) RepairsDisks() bool { return true }
+
 // CanUndelete implements Target.
 func (Chronik) CanUndelete() bool { return true }
 
@@ -122,6 +127,9 @@ func (Kafka) SyncsFirst() bool { return false }
 
 // ChangesMembers implements Target: these nodes have static voters.
 func (Kafka) ChangesMembers() bool { return false }
+
+// RepairsDisks implements Target: Kafka trusts the files of a broker that has stopped cleanly.
+func (Kafka) RepairsDisks() bool { return false }
 
 // CanUndelete implements Target.
 func (Kafka) CanUndelete() bool { return false }

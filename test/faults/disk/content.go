@@ -208,6 +208,7 @@ func (d *Disk) Sync(id uint64) error {
 	if err != nil {
 		return err
 	}
+	d.faults.stall.wait()
 	return f.sync()
 }
 

@@ -235,6 +235,7 @@ type faults struct {
 	refuse   atomic.Bool  // syncs fail
 	noSpace  atomic.Int64
 	unsynced atomic.Int64
+	stall    stall
 }
 
 // unlimited is as much as the machine has.
@@ -267,15 +268,16 @@ func (d *Disk) Empty() { d.faults.free.Store(unlimited) }
 // later fsync, because the kernel has marked its pages clean.
 func (d *Disk) RefuseSyncs(refuse bool) { d.faults.refuse.Store(refuse) }
 
-// ErrorCounts counts the calls that failed with ENOSPC, and the fsyncs that failed.
+// ErrorCounts counts the calls that failed with ENOSPC, and the fsyncs that failed or were delayed.
 type ErrorCounts struct {
 	NoSpace  int64 `json:"no_space"`
 	Unsynced int64 `json:"unsynced"`
+	Delayed  int64 `json:"delayed"`
 }
 
 // ErrorCounts returns the counts so far.
 func (d *Disk) ErrorCounts() ErrorCounts {
-	return ErrorCounts{NoSpace: d.faults.noSpace.Load(), Unsynced: d.faults.unsynced.Load()}
+	return ErrorCounts{NoSpace: d.faults.noSpace.Load(), Unsynced: d.faults.unsynced.Load(), Delayed: d.faults.stall.count()}
 }
 
 // Free returns how many bytes can still be taken, or false where there is no limit.

@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package disk is a file system that simulates power loss: it tracks what has been fsynced in every file and directory, and
-// discards the rest on request. It can also be full, and fail fsyncs. Package mount exposes it to processes.
+// discards the rest on request. It can also be full, and fail or delay fsyncs. Package mount exposes it to processes.
 //
 // It guarantees only what POSIX does. An fsync of a file makes its content and length durable, but not its name. An fsync of
 // a directory makes its entries durable, but nothing below them. Of the rest, a power loss discards nothing, everything, a

@@ -89,6 +89,7 @@ func (d *Disk) linkedDirsLocked(dir *node) map[*node]bool {
 
 // SyncDir makes durable the names in a directory.
 func (d *Disk) SyncDir(id uint64) error {
+	d.faults.stall.wait()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	dir, err := d.dirLocked(id)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+	"time"
 
 	"github.com/chronik/chronik/test/faults/disk"
 )
@@ -98,7 +99,13 @@ func (p *Process) RefuseSyncs(refuse bool) error {
 	return err
 }
 
-// ErrorCounts returns how often the disk was full, and how often an fsync failed.
+// Stall delays fsyncs for a length of time, as disk.Disk.Stall does.
+func (p *Process) Stall(each, length time.Duration) error {
+	_, err := p.ask(request{Do: stall, Each: each, Length: length})
+	return err
+}
+
+// ErrorCounts returns how often the disk was full, and how often an fsync failed or was delayed.
 func (p *Process) ErrorCounts() (disk.ErrorCounts, error) {
 	a, err := p.ask(request{Do: askErrorCounts})
 	return a.ErrorCounts, err

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -33,14 +34,14 @@ func TestADiskRunsInAProcessOfItsOwn(t *testing.T) {
 	}
 	require.NoError(t, p.MakeRoom())
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), []byte("text"), 0o600))
-	require.NoError(t, p.RefuseSyncs(true))
+	require.NoError(t, errors.Join(p.RefuseSyncs(true), p.Stall(time.Microsecond, time.Hour)))
 	f, err := os.Open(dir)
 	require.NoError(t, err)
 	if f.Sync() == nil {
 		t.Error("a sync succeeds")
 	}
 	require.NoError(t, errors.Join(f.Close(), p.RefuseSyncs(false)))
-	if felt, err := p.ErrorCounts(); err != nil || felt.NoSpace == 0 || felt.Unsynced == 0 {
+	if felt, err := p.ErrorCounts(); err != nil || felt.NoSpace == 0 || felt.Unsynced == 0 || felt.Delayed != 1 {
 		t.Errorf("error counts %+v, %v", felt, err)
 	}
 	if loss, err := p.LosePower(3); err != nil || loss.Names != 1 {

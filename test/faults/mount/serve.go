@@ -8,15 +8,18 @@ import (
 	"fmt"
 	"io"
 	"syscall"
+	"time"
 
 	"github.com/chronik/chronik/test/faults/disk"
 )
 
 // request is a line that a disk's process is sent, and answer the line it sends back.
 type request struct {
-	Do   string `json:"do"`
-	Seed uint64 `json:"seed,omitempty"`
-	Left int64  `json:"left,omitempty"`
+	Do     string        `json:"do"`
+	Seed   uint64        `json:"seed,omitempty"`
+	Left   int64         `json:"left,omitempty"`
+	Each   time.Duration `json:"each,omitempty"`
+	Length time.Duration `json:"length,omitempty"`
 }
 
 type answer struct {
@@ -33,6 +36,7 @@ const (
 	makeRoom         = "make-room"
 	refuseSyncs      = "refuse-syncs"
 	allowSyncs       = "allow-syncs"
+	stall            = "stall"
 	askErrorCounts   = "felt"
 	askJournalCounts = "journal"
 )
@@ -89,6 +93,8 @@ func perform(r request, d *disk.Disk, m *Mount, dir string, a *answer) (*Mount, 
 		d.Empty()
 	case refuseSyncs, allowSyncs:
 		d.RefuseSyncs(r.Do == refuseSyncs)
+	case stall:
+		d.Stall(r.Each, r.Length)
 	case askErrorCounts:
 		a.ErrorCounts = d.ErrorCounts()
 	case askJournalCounts:

@@ -1,6 +1,9 @@
 package plan
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Kind is a fault.
 type Kind string
@@ -28,9 +31,16 @@ const (
 	// PowerOne and PowerAll kill processes and discard what was not fsynced.
 	PowerOne Kind = "power-loss"
 	PowerAll Kind = "power-loss-of-all"
-	// BitFlips and Truncations damage files of a node that is down and out of sync.
-	BitFlips    Kind = "bit-flips"
-	Truncations Kind = "truncations"
+	// SlowDisk serves five fsyncs a second, and HungDisk none.
+	SlowDisk Kind = "slow-disk"
+	HungDisk Kind = "hung-disk"
+	// BitFlips, Truncations, MissingFiles and MissingDirs damage partitions of a node that is in every ISR.
+	BitFlips     Kind = "bit-flips"
+	Truncations  Kind = "truncations"
+	MissingFiles Kind = "missing-files"
+	MissingDirs  Kind = "missing-dirs"
+	// OldDisk starts such a node on an earlier copy of its disk.
+	OldDisk Kind = "old-disk"
 	// RollingRestart cleanly restarts one node after the other.
 	RollingRestart Kind = "rolling-restart"
 	// Move reassigns partitions at random, and finally to all nodes.
@@ -39,8 +49,7 @@ const (
 	ElectPreferred Kind = "elect-first"
 	// Votes removes a voter from the metadata quorum, and adds it again.
 	Votes Kind = "votes"
-	// LostDisk empties the disk of a node that is down and out of sync, and has it join again
-	// under its id.
+	// LostDisk empties the disk of a node that is in every ISR, and has it join again under its id.
 	LostDisk Kind = "lost-disk"
 	// StoreDown makes the object store fail for all nodes. It comes on top of the other faults, in tiered runs.
 	StoreDown Kind = "store-down"
@@ -49,14 +58,17 @@ const (
 // Kinds lists the faults.
 func Kinds() []Kind {
 	return []Kind{KillOne, KillTwo, KillAll, Pause, Isolate, Unplug, OneWay, FromController, DiskFull, SyncErrors,
-		PowerOne, PowerAll, BitFlips, Truncations, RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown}
+		PowerOne, PowerAll, SlowDisk, HungDisk, BitFlips, Truncations, MissingFiles, MissingDirs, OldDisk,
+		RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown}
 }
 
 // ChangesMembers reports whether the fault needs a quorum with dynamic membership.
 func (k Kind) ChangesMembers() bool { return k == Votes || k == LostDisk }
 
-// damagesFiles reports whether the fault damages fsynced data.
-func (k Kind) damagesFiles() bool { return k == BitFlips || k == Truncations }
+// DestroysData reports whether the fault destroys fsynced data.
+func (k Kind) DestroysData() bool {
+	return slices.Contains([]Kind{BitFlips, Truncations, MissingFiles, MissingDirs, OldDisk, LostDisk}, k)
+}
 
 // HasVictim reports whether the fault hits a node. Administrative requests and the store's failure do not.
 func (k Kind) HasVictim() bool { return k != Move && k != ElectPreferred && k != StoreDown }
@@ -66,11 +78,13 @@ func (k Kind) durationRange() (least, most time.Duration) {
 	switch k {
 	case Pause, Isolate, Unplug, OneWay, FromController:
 		return 4 * time.Second, 15 * time.Second
-	case BitFlips, Truncations, SyncErrors, DiskFull, ElectPreferred, Votes, StoreDown:
+	case BitFlips, Truncations, MissingFiles, MissingDirs: // the node is started again at once
+		return 3 * time.Second, 6 * time.Second
+	case SyncErrors, DiskFull, SlowDisk, HungDisk, OldDisk, LostDisk, ElectPreferred, Votes, StoreDown:
 		return 5 * time.Second, 12 * time.Second
 	case Move:
 		return 8 * time.Second, 20 * time.Second
-	case RollingRestart, LostDisk:
+	case RollingRestart:
 		return 15 * time.Second, 25 * time.Second
 	default:
 		return 1 * time.Second, 12 * time.Second

@@ -88,7 +88,6 @@ func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 		p.Faults = storeOutages(length, rand.New(rand.NewPCG(seed, 1)))
 	}
 	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return k == StoreDown })
-	damaged := 1 + rng.IntN(Nodes)
 	deck := []Kind{}
 	for at := quietPeriod; at < length-quietPeriod && len(kinds) > 0; {
 		if len(deck) == 0 {
@@ -96,9 +95,6 @@ func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 		}
 		s := newFault(deck[0], at, rng)
 		deck = deck[1:]
-		if s.Kind.damagesFiles() {
-			s.Victim, s.Role = damaged, Any
-		}
 		s.End = min(s.End, length)
 		p.Faults = append(p.Faults, s)
 		at = s.End + between(pauseMin, pauseMax, rng)

@@ -16,8 +16,8 @@ func TestASeedIsAPlan(t *testing.T) {
 	}
 }
 
-// In every plan, faults lie within the run, and at most one node's files are damaged.
-func TestPlansStayWithinTheGuarantees(t *testing.T) {
+// In every plan, faults lie within the run.
+func TestPlansStayWithinTheRun(t *testing.T) {
 	const length = time.Minute
 	injected, roles := map[Kind]int{}, map[Role]int{}
 	overlaps := 0
@@ -26,7 +26,6 @@ func TestPlansStayWithinTheGuarantees(t *testing.T) {
 		if len(p.Faults) < 3 {
 			t.Errorf("seed %d: %d faults", seed, len(p.Faults))
 		}
-		damaged := map[int]bool{}
 		var last Fault
 		for _, s := range p.Faults {
 			injected[s.Kind]++
@@ -37,12 +36,6 @@ func TestPlansStayWithinTheGuarantees(t *testing.T) {
 			if s.Victim < 1 || s.Victim > Nodes {
 				t.Errorf("seed %d: %s", seed, s)
 			}
-			if s.Kind.damagesFiles() {
-				damaged[s.Victim] = true
-				if s.Role != Any {
-					t.Errorf("seed %d: %s", seed, s)
-				}
-			}
 			if s.Kind == FromController && s.Role == Controller {
 				t.Errorf("seed %d: %s from itself", seed, s)
 			}
@@ -50,9 +43,6 @@ func TestPlansStayWithinTheGuarantees(t *testing.T) {
 				overlaps++
 			}
 			last = s
-		}
-		if len(damaged) > 1 {
-			t.Errorf("seed %d: %d nodes rot", seed, len(damaged))
 		}
 	}
 	if len(injected) != len(Kinds()) || len(roles) != 3 || overlaps < 100 {

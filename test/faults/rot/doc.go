@@ -1,3 +1,3 @@
-// Package rot damages the files of a stopped broker, as a failing disk would: it flips bits or truncates files. It touches
-// only partitions' files, because surviving damaged metadata is not guaranteed.
+// Package rot damages the partitions of a stopped broker, as a failing disk or a careless operator would: it flips bits,
+// truncates files, and removes files and directories. All damage is fsynced, so that a power loss does not undo it.
 package rot

@@ -12,19 +12,27 @@ import (
 	"strings"
 )
 
-// Damage describes one damaged file.
+// Damage describes one damaged file or directory.
 type Damage struct {
 	Path string // below the directory that was damaged
 	At   int64  // the offset of the first damaged byte
 	How  string
 }
 
+// removed is the How of what is gone altogether.
+const removed = "removed"
+
 // String is a phrase.
-func (d Damage) String() string { return fmt.Sprintf("%s: %s at %d", d.Path, d.How, d.At) }
+func (d Damage) String() string {
+	if d.How == removed {
+		return d.Path + ": " + removed
+	}
+	return fmt.Sprintf("%s: %s at %d", d.Path, d.How, d.At)
+}
 
 // FlipBits flips one bit each in some files of partitions below dir, most of them logs.
 func FlipBits(dir string, seed uint64) ([]Damage, error) {
-	return damage(dir, seed, func(f *os.File, size int64, rng *rand.Rand) (Damage, error) {
+	return damage(dir, seed, itself, inPlace(func(f *os.File, size int64, rng *rand.Rand) (Damage, error) {
 		at, bit := rng.Int64N(size), rng.IntN(8)
 		var b [1]byte
 		if _, err := f.ReadAt(b[:], at); err != nil {
@@ -33,21 +41,35 @@ func FlipBits(dir string, seed uint64) ([]Damage, error) {
 		b[0] ^= 1 << bit
 		_, err := f.WriteAt(b[:], at)
 		return Damage{At: at, How: fmt.Sprintf("bit %d flipped", bit)}, err
-	})
+	}))
 }
 
 // Truncate cuts some files of partitions below dir off.
 func Truncate(dir string, seed uint64) ([]Damage, error) {
-	return damage(dir, seed, func(f *os.File, size int64, rng *rand.Rand) (Damage, error) {
+	return damage(dir, seed, itself, inPlace(func(f *os.File, size int64, rng *rand.Rand) (Damage, error) {
 		at := rng.Int64N(size)
 		return Damage{At: at, How: fmt.Sprintf("cut from %d bytes", size)}, f.Truncate(at)
-	})
+	}))
 }
+
+// RemoveFiles removes some files of partitions below dir.
+func RemoveFiles(dir string, seed uint64) ([]Damage, error) { return damage(dir, seed, itself, remove) }
+
+// RemoveDirectories removes some directories of partitions below dir, most of them with records.
+func RemoveDirectories(dir string, seed uint64) ([]Damage, error) {
+	return damage(dir, seed, filepath.Dir, remove)
+}
+
+func itself(file string) string { return file }
+
+// action damages one file or directory.
+type action func(path string, rng *rand.Rand) (Damage, error)
 
 // filesMax is how many files are damaged at most.
 const filesMax = 5
 
-func damage(dir string, seed uint64, do func(*os.File, int64, *rand.Rand) (Damage, error)) ([]Damage, error) {
+// damage picks some files, and damages what target returns for each, once at most.
+func damage(dir string, seed uint64, target func(file string) string, do action) ([]Damage, error) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	logs, others, err := files(dir)
 	if err != nil {
@@ -55,17 +77,17 @@ func damage(dir string, seed uint64, do func(*os.File, int64, *rand.Rand) (Damag
 	}
 	var done []Damage
 	for range 1 + rng.IntN(filesMax) {
-		from := &logs
+		from := logs
 		if len(logs) == 0 || len(others) > 0 && rng.IntN(4) == 0 {
-			from = &others
+			from = others
 		}
-		if len(*from) == 0 {
-			continue
+		if len(from) == 0 {
+			break
 		}
-		i := rng.IntN(len(*from))
-		path := (*from)[i]
-		*from = slices.Delete(*from, i, i+1)
-		d, err := damageFile(filepath.Join(dir, path), rng, do)
+		path := target(from[rng.IntN(len(from))])
+		hit := func(file string) bool { return target(file) == path }
+		logs, others = slices.DeleteFunc(logs, hit), slices.DeleteFunc(others, hit)
+		d, err := do(filepath.Join(dir, path), rng)
 		if err != nil {
 			return done, err
 		}
@@ -75,18 +97,31 @@ func damage(dir string, seed uint64, do func(*os.File, int64, *rand.Rand) (Damag
 	return done, nil
 }
 
-func damageFile(path string, rng *rand.Rand, do func(*os.File, int64, *rand.Rand) (Damage, error)) (Damage, error) {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
+// inPlace returns the action that opens a file, changes it and fsyncs it.
+func inPlace(change func(f *os.File, size int64, rng *rand.Rand) (Damage, error)) action {
+	return func(path string, rng *rand.Rand) (Damage, error) {
+		f, err := os.OpenFile(path, os.O_RDWR, 0)
+		if err != nil {
+			return Damage{}, err
+		}
+		defer f.Close()
+		info, err := f.Stat()
+		if err != nil {
+			return Damage{}, err
+		}
+		d, err := change(f, info.Size(), rng)
+		return d, errors.Join(err, f.Sync())
+	}
+}
+
+// remove removes a file or a directory with all in it.
+func remove(path string, _ *rand.Rand) (Damage, error) {
+	parent, err := os.Open(filepath.Dir(path))
 	if err != nil {
 		return Damage{}, err
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return Damage{}, err
-	}
-	d, err := do(f, info.Size(), rng)
-	return d, errors.Join(err, f.Sync())
+	defer parent.Close()
+	return Damage{How: removed}, errors.Join(os.RemoveAll(path), parent.Sync())
 }
 
 // files lists the non-empty files of partitions by name: the log segments, and all others.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,6 +68,32 @@ func TestFilesOfPartitionsRot(t *testing.T) {
 			}
 		})
 	}
+}
+
+// What is reported as removed is gone, and all else is as it was.
+func TestFilesAndDirectoriesOfPartitionsAreRemoved(t *testing.T) {
+	f := func(do func(string, uint64) ([]Damage, error), want ...string) {
+		t.Helper()
+		touched := map[string]bool{}
+		for seed := range uint64(20) {
+			dir, content := tree(t)
+			left := content()
+			done, err := do(dir, seed)
+			require.NoError(t, err)
+			for _, d := range done {
+				touched[d.Path] = true
+				maps.DeleteFunc(left, func(path string, _ []byte) bool { return path == d.Path || filepath.Dir(path) == d.Path })
+			}
+			if !maps.EqualFunc(left, content(), bytes.Equal) {
+				t.Errorf("seed %d: the files do not match %v", seed, done)
+			}
+		}
+		if got := slices.Sorted(maps.Keys(touched)); !slices.Equal(got, want) {
+			t.Errorf("removed %v, want %v", got, want)
+		}
+	}
+	f(RemoveFiles, "__consumer_offsets-3/0.log", "topic-0/0.index", "topic-0/0.log", "topic-1/0.log")
+	f(RemoveDirectories, "__consumer_offsets-3", "topic-0", "topic-1")
 }
 
 func TestNothingThereCannotRot(t *testing.T) {

@@ -1,0 +1,48 @@
+//go:build linux
+
+package disk
+
+import (
+	"sync"
+	"time"
+)
+
+// stall delays a disk's fsyncs for a while. It ends by itself, because whoever would end it may be waiting for the disk.
+type stall struct {
+	mu      sync.Mutex
+	each    time.Duration
+	end     time.Time
+	busy    time.Time // when the last fsync in the queue is done
+	delayed int64
+}
+
+// Stall makes the disk serve one fsync at a time for the given length of time, each in the time each. If that is the whole
+// length, the disk hangs. At the end all waiting fsyncs complete.
+func (d *Disk) Stall(each, length time.Duration) {
+	s := &d.faults.stall
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.each, s.end = each, time.Now().Add(length)
+}
+
+// wait blocks an fsync until it has had its turn. Like a real one, it cannot be interrupted.
+func (s *stall) wait() { time.Sleep(s.enqueue(time.Now())) }
+
+// enqueue returns how long an fsync that begins now takes.
+func (s *stall) enqueue(now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !now.Before(s.end) {
+		return 0
+	}
+	takes := min(max(s.busy.Sub(now), 0)+s.each, s.end.Sub(now))
+	s.busy = now.Add(takes)
+	s.delayed++
+	return takes
+}
+
+func (s *stall) count() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.delayed
+}

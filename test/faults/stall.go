@@ -1,0 +1,57 @@
+//go:build linux
+
+package faults
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/test/faults/admin"
+	"github.com/chronik/chronik/test/faults/plan"
+)
+
+// slowSync is how long an fsync takes on a slow disk: five a second, as on a cloud volume that has used up its credits.
+const slowSync = 200 * time.Millisecond
+
+// stallDisk makes the victim's disk slow, or hang. It reports when the node has given up its leaders, but does not judge
+// that, because another fault may leave nobody to take them.
+func (s *injector) stallDisk(ctx context.Context, b activeFault, imp *impact) error {
+	defer s.lockSyncs(b.node.ID)()
+	began := time.Now()
+	each, length := slowSync, b.end.Sub(began)
+	if b.Kind == plan.HungDisk {
+		each = length
+	}
+	before, err := b.node.ErrorCounts()
+	if err = errors.Join(err, b.node.Stall(each, length)); err != nil {
+		return err
+	}
+	within, cancel := context.WithDeadline(ctx, b.end)
+	defer cancel()
+	leading := "it leads to the end"
+	if s.awaitLeadingNothing(within, b.node.ID) {
+		leading = fmt.Sprintf("it leads nothing after %.1f s", time.Since(began).Seconds())
+	}
+	sleepUntil(ctx, b.end)
+	after, err := b.node.ErrorCounts()
+	delayed := after.Delayed - before.Delayed
+	imp.effective, imp.what = delayed > 0, fmt.Sprintf("%d syncs delayed; %s", delayed, leading)
+	return err
+}
+
+// awaitLeadingNothing reports whether a node has ceased to lead partitions and the metadata quorum before ctx ended.
+func (s *injector) awaitLeadingNothing(ctx context.Context, node int) bool {
+	for sleepUntil(ctx, time.Now().Add(watchEvery)) {
+		list, err := s.admin.Partitions(ctx)
+		if err != nil || slices.ContainsFunc(list, func(p admin.Partition) bool { return p.Leader == node }) {
+			continue
+		}
+		if controller, err := s.admin.Controller(ctx); err == nil && controller != node {
+			return true
+		}
+	}
+	return false
+}
