@@ -103,6 +103,19 @@ func TestAnUncleanElectionIsTheLastResort(t *testing.T) {
 	}, "how to repair it", "!unclean")
 }
 
+func TestAPartitionWhoseLeaderIsClosedIsOffline(t *testing.T) {
+	damage := func(leader int32, closed bool) func(cluster) {
+		return func(c cluster) {
+			c.p.Leader = leader
+			c.r.Machine.Alarms = []nodeinfo.Alarm{{Kind: nodeinfo.DamagedReplica, Topic: "t", Closed: closed, Reason: "Bad.", Remedy: "Repair."}}
+			c.AddReported()
+		}
+	}
+	expect(t, Unavailable, damage(1, true), "without a leader: t-0", "!unclean")
+	expect(t, Degraded, damage(1, false))
+	expect(t, Degraded, damage(2, true))
+}
+
 func TestAlarms(t *testing.T) {
 	raise := func(kind nodeinfo.AlarmKind, count int) func(cluster) {
 		return func(c cluster) {

@@ -40,12 +40,38 @@ func (s *State) Inspect(ctx context.Context, c *client.Cluster, timeout time.Dur
 		}
 	}
 	asking.Wait()
-	s.AddStalls()
+	s.AddReported()
 	s.AddMirrors(ctx, c, timeout)
 }
 
-// AddStalls notes the stalled replicas of the nodes' reports in their partitions. The metadata may be newer than a report.
-func (s *State) AddStalls() {
+// AddReported notes in the partitions what only the nodes' reports say. The metadata may be newer than a report.
+func (s *State) AddReported() {
+	s.dropClosedLeaders()
+	s.addStalls()
+}
+
+// dropClosedLeaders takes the leader from each partition whose leading replica is damaged and closed. The metadata keeps such a
+// leader if no other replica can replace it.
+func (s *State) dropClosedLeaders() {
+	closed := make(map[model.TopicPartition][]int32)
+	for _, r := range s.reports() {
+		if r.Machine == nil {
+			continue
+		}
+		for _, a := range r.Machine.Alarms {
+			if name := (model.TopicPartition{Topic: a.Topic, Partition: model.Partition(a.Partition)}); a.Closed {
+				closed[name] = append(closed[name], r.Node)
+			}
+		}
+	}
+	for i := range s.Partitions {
+		if p := &s.Partitions[i]; slices.Contains(closed[p.Name], p.Leader) {
+			p.Leader, p.ISR = -1, p.InSync(closed[p.Name])
+		}
+	}
+}
+
+func (s *State) addStalls() {
 	stalled := make(map[model.TopicPartition][]int32)
 	for _, r := range s.reports() {
 		for _, stall := range r.Stalls {

@@ -9,6 +9,8 @@ type Alarm struct {
 	Partition int32  `json:"partition"`
 	// Path is the file or directory on the node, if there is one.
 	Path string `json:"path,omitempty"`
+	// Closed is set if a damaged replica serves none of its records.
+	Closed bool `json:"closed,omitempty"`
 	// Reason says what has happened, and Remedy what an operator can do. Each is one or more sentences.
 	Reason string `json:"reason"`
 	Remedy string `json:"remedy"`

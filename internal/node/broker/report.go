@@ -3,6 +3,7 @@ package broker
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -38,8 +39,11 @@ func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
 	for p := range b.partitions.All() {
 		held[p.Directory()] += p.SizeBytes()
 	}
-	for range b.partitions.EachOffline { //nolint:errcheck // they are only counted
-		m.Unopened++
+	unopened := maps.Collect(b.partitions.EachOffline)
+	m.Unopened = len(unopened)
+	for i, a := range m.Alarms {
+		_, closed := unopened[model.TopicPartition{Topic: a.Topic, Partition: model.Partition(a.Partition)}]
+		m.Alarms[i].Closed = closed && a.Kind == nodeinfo.DamagedReplica
 	}
 	for _, dir := range b.dirs.All() {
 		d := nodeinfo.Disk{Path: dir.Absolute(), LogBytes: held[dir.Absolute()], Full: b.diskOf(dir).Full() != nil}

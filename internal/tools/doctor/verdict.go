@@ -51,7 +51,7 @@ func (f *Facts) state() *survey.State {
 			})
 		}
 	}
-	s.AddStalls()
+	s.AddReported()
 	return s
 }
 

@@ -57,7 +57,7 @@ func (v *view) state(nodes []*node) *survey.State {
 			s.Partitions = append(s.Partitions, surveyed(&l.Topics[i], index))
 		}
 	}
-	s.AddStalls()
+	s.AddReported()
 	return s
 }
 
@@ -103,7 +103,8 @@ func (v *view) judge(o *overview, s *survey.State) {
 			Since: known(nodeinfo.Since{Time: f.Since}), Advice: f.Meaning + " " + f.Remedy, Error: f.Detail, Commands: f.Commands,
 		}
 		switch st, tallied := states[f.Kind]; {
-		case tallied && count[f.Kind] == 1: // otherwise each names its own partitions
+		// Several findings each name their own partitions. The tally is of the metadata, which does not show a closed leader.
+		case tallied && count[f.Kind] == 1 && o.States[st].Count > 0:
 			shown.State, shown.What, shown.Since = st, "", o.States[st].Since
 		case f.Kind == health.ReplicasStalled:
 			shown.Since = o.States[stalled].Since
