@@ -141,16 +141,29 @@ func (r *repair) begin(ctx context.Context) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch {
-	case r.DryRun:
+	if r.DryRun {
 		return &p.report, nil
-	case len(p.report.Segments) > 0:
+	}
+	if err := r.dropDamagedTopicID(); err != nil {
+		return nil, err
+	}
+	if len(p.report.Segments) > 0 {
 		return r.replace(ctx, p)
 	}
 	if _, _, err := r.disk.AcceptSegments(r.tp); err != nil {
 		return nil, err
 	}
 	return r.lastReport(&p.report)
+}
+
+// dropDamagedTopicID removes a partition.metadata that cannot be understood. The node writes a missing one again.
+func (r *repair) dropDamagedTopicID() error {
+	_, err := storage.ReadTopicID(r.FS, r.Dir)
+	damaged, ok := errors.AsType[*storage.CorruptError](err)
+	if !ok {
+		return nil
+	}
+	return errors.Join(r.FS.Remove(damaged.Path), r.FS.SyncDir(r.Dir))
 }
 
 // finishCrash does what the node's start would do before it reads a segment.
