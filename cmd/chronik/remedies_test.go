@@ -42,6 +42,8 @@ func scriptRemedy(ts *testscript.TestScript, args []string) {
 	case sets:
 		scriptNode(ts, []string{"stop", node})
 		scriptNode(ts, []string{"start", node, setting})
+	case strings.HasPrefix(command, "chronik doctor"):
+		_ = ts.Exec("sh", "-c", command) // its exit code depends on the machine
 	default:
 		ts.Check(ts.Exec("sh", "-c", command+" --yes"))
 	}
@@ -78,9 +80,12 @@ func remedySources() map[string][]string {
 // remediesRunElsewhere has the commands whose states a script cannot make, each with the directory of the tests that run it.
 func remediesRunElsewhere() map[string]string {
 	return map[string]string{
-		"chronik-server recover": "../chronik-server", // after the loss of the quorum
-		"chronik-server adopt":   "../chronik-server", // on Kafka's directories
-		"chronik mirror":         ".",                 // it names no command, but the way to copy from a Kafka with ZooKeeper
+		"chronik-server recover": "../chronik-server",           // after the loss of the quorum
+		"chronik-server adopt":   "../chronik-server",           // on Kafka's directories
+		"findmnt --target":       "../../internal/tools/doctor", // on a disk that is mounted without barriers
+		// These two are for nodes of different releases, which no script can build. examples_nodes.txtar runs them on one release.
+		"chronik cluster health":  ".",
+		"chronik cluster upgrade": ".",
 	}
 }
 
@@ -119,7 +124,7 @@ func suggestedIn(t *testing.T, file string) (commands []string) {
 		}
 		commands = append(commands, others.FindAllString(text, -1)...)
 		for _, found := range ours.FindAllStringSubmatch(text, -1) {
-			if c, _, err := newRoot(&cli.Env{}).Find(strings.Fields(found[1])); err == nil && c.HasParent() {
+			if c, _, err := newRoot(&cli.Env{}).Find(strings.Fields(found[1])); err == nil && !c.HasSubCommands() {
 				commands = append(commands, c.CommandPath()+found[2])
 			}
 		}
