@@ -14,7 +14,7 @@ import (
 
 // alarms returns the present faults of this node's storage.
 func (b *Broker) alarms() []nodeinfo.Alarm {
-	return b.partitions.Alarms()
+	return append(b.partitions.Alarms(), b.slowDiskAlarms()...)
 }
 
 // markIncomplete durably records that the replicas may lack their newest records, and logs why.
