@@ -81,7 +81,8 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	b, w := s.image.Brokers.ByID(h.Node), s.brokers[h.Node]
 	s.judgeDisk(now, &h, b, w)
 	answer := HeartbeatAnswer{Known: true, Fenced: b.Fenced, Yield: w.disk.yielding, Compare: s.comparing()}
-	if answer.Hung = s.mustBeFenced(now, &h, w); answer.Hung && !b.Fenced {
+	answer.Hung = s.mustBeFenced(now, &h, w)
+	if answer.Hung && !b.Fenced {
 		s.fence(now, h.Node, w)
 	}
 	if !w.fencing.IsZero() {

@@ -69,7 +69,8 @@ func (b *Broker) reactToSlowDisks(ctx context.Context) error {
 		if state == health.Hung && started(b.ready) && b.cluster.OutOfTouch() {
 			b.server.ResetAll(errDiskHangs)
 		}
-		if again = nil; state != health.Fine {
+		again = nil
+		if state != health.Fine {
 			again = time.After(slowDiskInterval)
 		}
 	}
@@ -79,7 +80,8 @@ func (b *Broker) reactToSlowDisks(ctx context.Context) error {
 func (b *Broker) logSlowDisks(earlier map[string]string) map[string]string {
 	reasons := make(map[string]string)
 	for _, a := range b.slowDiskAlarms() {
-		if reasons[a.Path] = a.Reason; earlier[a.Path] != a.Reason {
+		reasons[a.Path] = a.Reason
+		if earlier[a.Path] != a.Reason {
 			b.logger.Warn("Slow disk", "directory", a.Path, "reason", a.Reason, "remedy", a.Remedy)
 		}
 	}

@@ -15,7 +15,8 @@ type disk struct {
 func (d *disk) observe(s Sample) {
 	was := d.state
 	d.now = d.now.Add(Interval)
-	if d.Observe(d.now, s); d.state != was {
+	d.Observe(d.now, s)
+	if d.state != was {
 		d.changes = append(d.changes, d.state)
 	}
 }
