@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/chronik/chronik/internal/tools/bench/disk"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/stress/meter"
 )
@@ -22,7 +23,8 @@ type env struct {
 	cluster       *cluster.Cluster
 	view          *cluster.View
 	meter         *meter.Meter
-	secured       *tls.Config // the clients' TLS configuration, if the nodes have a TLS listener
+	cgroups       []*disk.Cgroup // of the nodes, if the scenario limits their disks
+	secured       *tls.Config    // the clients' TLS configuration, if the nodes have a TLS listener
 	headerPrinted bool
 	violations    []string // the guarantees that did not hold
 }

@@ -28,7 +28,7 @@ type scenario struct {
 }
 
 func scenarios() []scenario {
-	return []scenario{partitions(), producers(), connections(), cold(), catchUp(), slow(), large(), overload(), encrypted()}
+	return []scenario{partitions(), producers(), connections(), cold(), catchUp(), slow(), slowDisk(), large(), overload(), encrypted()}
 }
 
 // runScenario runs a scenario on its own cluster. It keeps the directory if the scenario fails.
@@ -43,14 +43,17 @@ func runScenario(ctx context.Context, o options, s scenario, out io.Writer) (err
 	if err != nil {
 		return err
 	}
+	e := &env{options: o, ctx: ctx, out: out, progress: os.Stderr, name: s.name, cluster: c}
 	defer func() {
 		keep := err != nil && ctx.Err() == nil
 		if keep {
 			err = fmt.Errorf("%w\n  logs and data are kept in %s", err, c.Dir)
 		}
 		err = errors.Join(err, c.Close(keep))
+		for _, g := range e.cgroups {
+			err = errors.Join(err, g.Remove())
+		}
 	}()
-	e := &env{options: o, ctx: ctx, out: out, progress: os.Stderr, name: s.name, cluster: c}
 	if s.prepare != nil {
 		if err := s.prepare(e); err != nil {
 			return err
