@@ -28,13 +28,14 @@ const (
 	preflightBackoff = 50 * time.Millisecond
 )
 
-// IsStandalone reports whether a data directory belongs to a cluster whose only voter is node. It writes nothing.
+// IsStandalone reports whether a data directory belongs to a cluster whose only voter is node, and not by a recovery.
+// It writes nothing.
 func IsStandalone(fsys vfs.FS, dir string, node model.NodeID) (bool, error) {
 	stored, err := quorum.InspectLog(fsys, dir)
-	if _, damaged := errors.AsType[*quorum.CorruptError](err); damaged {
-		return false, nil // if the node was not standalone, its peer has a copy
+	if _, damaged := errors.AsType[*quorum.CorruptError](err); damaged || err == nil && len(stored.Voters) == 0 {
+		return quorum.HasSpare(fsys, dir), nil // if the node was not standalone, its peer has a copy
 	}
-	return err == nil && slices.Equal(stored.Voters, []model.NodeID{node}), err
+	return err == nil && slices.Equal(stored.Voters, []model.NodeID{node}) && stored.Era == 0, err
 }
 
 // Open inspects the data directory and decides whether the node founds a cluster or joins one. An empty directory
@@ -162,7 +163,7 @@ func (n *Node) Attach(q *quorum.Quorum, network *peer.Network) error {
 	n.quorum, n.network = q, network
 	o, voters := &n.o, n.voters()
 	n.joins, n.loggedAtStart = len(voters) == 0 && q.Withdrawn() == nil, n.logged()
-	standalone := slices.Equal(voters, []model.NodeID{o.Node}) && q.Applied().Brokers.Len() <= 1
+	standalone := slices.Equal(voters, []model.NodeID{o.Node}) && q.Applied().Brokers.Len() <= 1 && quorum.EraOf(q.Applied().Index) == 0
 	switch {
 	case !n.joins && n.clusterID() == "" && !slices.Equal(voters, n.InitialVoters()):
 		return fmt.Errorf("%s and --node-id give the nodes %v, and data directory %s belongs to a cluster of the nodes %v: correct %s, "+

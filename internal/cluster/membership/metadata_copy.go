@@ -73,7 +73,8 @@ func FetchCopy(ctx context.Context, network Network, from model.NodeID) ([]byte,
 		if err != nil {
 			return nil, err
 		}
-		if file = append(file, piece...); len(piece) < copyPieceBytes {
+		file = append(file, piece...)
+		if len(piece) < copyPieceBytes {
 			return file, quorum.CheckCopy(file)
 		}
 	}

@@ -50,4 +50,7 @@
 // leader (withdraw.go; Quorum.Copy says why that is safe). It stays a voter or learner throughout. While it waits, one
 // more goroutine calls Repair.Fetch. Files that become unreadable after they were applied are replaced by a snapshot
 // from memory.
+//
+// The only member has nobody to ask. It keeps a second copy of the image, and rebuilds its files from that (spare.go); one more
+// goroutine writes large copies. Where neither helps, Examine reads what is left, and a Replacement goes on from there.
 package quorum

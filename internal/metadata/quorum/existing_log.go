@@ -18,6 +18,8 @@ type ExistingLog struct {
 	// Promised is set if the node may have voted or acknowledged entries. Otherwise no other node relies on its log:
 	// any entry would have come with a leader's term, which is later than the first.
 	Promised bool
+	// Era is that of the newest snapshot.
+	Era Era
 }
 
 // InspectLog inspects the metadata log in a data directory, without changing it.
@@ -41,6 +43,7 @@ func InspectLog(fs vfs.FS, dataDir string) (ExistingLog, error) {
 	return ExistingLog{
 		Voters:   nodesOf(newest.conf.GetVoters()),
 		Promised: newest.index > bootstrapIndex || state.GetTerm() > bootstrapTerm || state.GetVote() != 0,
+		Era:      EraOf(newest.index),
 	}, nil
 }
 

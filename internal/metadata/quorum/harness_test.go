@@ -49,6 +49,9 @@ type nodeOptions struct {
 	transport Transport
 	limits    *SnapshotLimits
 	logger    *slog.Logger
+	repair    *Repair
+	// spare and served are as in Options.
+	spare, served bool
 }
 
 // startNode opens and runs a quorum; its error is Open's.
@@ -69,6 +72,7 @@ func startNode(t testing.TB, o nodeOptions) (*node, error) {
 	q, err := New(Options{
 		Node: o.id, Voters: o.voters, Join: o.join, ClusterID: o.clusterID, FS: o.fs, Dir: dataDir, Disk: n.disk, Logger: o.logger,
 		Transport: o.transport, Publish: n.publish, Follow: func(_ meta.Delta, i *meta.Image) { n.followed.Store(i) },
+		Repair: o.repair, Spare: o.spare, Served: o.served,
 	})
 	if err != nil {
 		endDisk()

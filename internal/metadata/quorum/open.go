@@ -18,7 +18,7 @@ type storeOptions struct {
 	disk   *storage.Disk
 	dir    string // the data directory
 	clean  bool
-	member bool           // as in Repair
+	member bool           // the node has had its cluster's metadata before
 	voters []model.NodeID // as in Bootstrap
 	logger *slog.Logger
 }
@@ -26,6 +26,9 @@ type storeOptions struct {
 // openStore opens the store in a data directory, or bootstraps a new one. It also returns the newest snapshot's image.
 func openStore(o storeOptions) (s *store, image *meta.Image, err error) {
 	dir := logDir(o.dir)
+	if err := finishSwap(o.fs, o.disk, o.dir); err != nil {
+		return nil, nil, fmt.Errorf("finish replacing %s: %w", dir, err)
+	}
 	if o.member {
 		if err := checkPresent(o.fs, dir); err != nil {
 			return nil, nil, err

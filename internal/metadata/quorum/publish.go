@@ -15,6 +15,7 @@ import (
 // fenced (ADR 18).
 type publisher struct {
 	publish func(meta.Delta, *meta.Image)
+	before  func(*meta.Image) error // if not nil, has to succeed before publish is called
 	lead    func(term uint64)
 	image   atomic.Pointer[meta.Image] // the newest that was published
 	wake    chan struct{}              // capacity 1
@@ -74,6 +75,11 @@ func (p *publisher) run(ctx context.Context) error {
 		}
 		image, replies, leading := p.take()
 		if old := p.image.Load(); image != nil && image != old {
+			if p.before != nil {
+				if err := p.before(image); err != nil {
+					return err
+				}
+			}
 			p.publish(meta.Diff(old, image), image)
 			p.store(image)
 		}

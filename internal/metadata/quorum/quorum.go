@@ -79,6 +79,11 @@ type Options struct {
 	Snapshots SnapshotLimits
 	// Repair, if not nil, lets the node replace damaged or outdated metadata. Without it, New or Run fail.
 	Repair *Repair
+	// Spare makes the node keep a second copy of the metadata while it is the only member, and rebuild damaged metadata from that.
+	// ClusterID must then be that of the data directory, if that has one.
+	Spare bool
+	// Served is set if the node has served with this data directory, so that missing metadata is damage, and no new cluster.
+	Served bool
 }
 
 // requestsQueuedMax limits the commands that are queued behind the entry in flight. Further ones block in Submit.
@@ -95,6 +100,7 @@ type Quorum struct {
 	steps     chan func(*Machine)
 	publisher *publisher // calls Publish
 	follower  *publisher // calls Follow and Lead
+	spare     *spare     // nil without Options.Spare
 	contacts  *contacts
 	counter   counter
 	status    atomic.Pointer[Status]
@@ -154,11 +160,20 @@ func New(o Options) (*Quorum, error) {
 		publisher: newPublisher(o.Publish, func(uint64) {}), follower: newPublisher(o.Follow, o.Lead), contacts: newContacts(),
 		recovered: make(chan struct{}), stopped: make(chan struct{}), saved: make(chan savedSnapshot, 1), snapshot: o.Snapshots,
 	}
-	err := q.open(voters, o.CleanShutdown)
-	if isDamage(err) && q.member() {
-		if err = q.standBy(err); err == nil {
+	if o.Spare {
+		q.spare = newSpare(&q.o)
+		q.publisher.before = func(image *meta.Image) error { return q.spare.keep(image, q.Members(), q.status.Load().Term) }
+	}
+	err := q.openOrRebuild(voters)
+	switch {
+	case !isDamage(err):
+	case o.Repair != nil && o.Repair.Member:
+		err = q.standBy(err)
+		if err == nil {
 			q.noteMachine()
 		}
+	case o.Served:
+		err = fmt.Errorf("%w, and %w", err, ErrNoSpare)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open the cluster's metadata: %w", err)
@@ -166,8 +181,8 @@ func New(o Options) (*Quorum, error) {
 	return q, nil
 }
 
-// member reports whether the node had its cluster's metadata before this run, and can get it again from the others.
-func (q *Quorum) member() bool { return q.o.Repair != nil && q.o.Repair.Member }
+// member reports whether the node had its cluster's metadata before this run.
+func (q *Quorum) member() bool { return q.o.Served || q.o.Repair != nil && q.o.Repair.Member }
 
 // open opens the store, and makes the machine.
 func (q *Quorum) open(voters []model.NodeID, clean bool) error {
@@ -204,7 +219,14 @@ func (q *Quorum) Run(ctx context.Context) error {
 		q.failure = q.loop(ctx, g)
 		return q.failure
 	})
-	return g.Wait()
+	if q.spare == nil {
+		return g.Wait()
+	}
+	g.Go(func() error { return q.spare.run(ctx) })
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return q.spare.flush()
 }
 
 // Close closes the log. No other call may be in progress.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	iofs "io/fs"
 	"path/filepath"
 	"slices"
 
@@ -88,11 +87,14 @@ func (q *Quorum) withdraw(why error) error {
 	deliverReplies(q.machine.abandon())
 	q.noteLead()
 	q.heartbeatWaiters.note(false, &NotLeaderError{Leader: model.NoNode})
-	q.noteStatus()
 	if err := q.Close(); err != nil && !isDamage(err) {
 		return err
 	}
-	return q.standBy(why)
+	if err := q.standBy(why); err != nil {
+		return err
+	}
+	q.noteStatus()
+	return nil
 }
 
 // standBy gives the quorum a machine without members or a log, which refuses whatever it is asked.
@@ -144,7 +146,7 @@ func (q *Quorum) replace(file []byte) error {
 	if err := q.o.Repair.Distrust(); err != nil {
 		return err
 	}
-	aside, err := q.swapLog(snap)
+	aside, err := swapLog(&q.o, snap, damagedSuffix)
 	if err != nil {
 		return err
 	}
@@ -155,35 +157,4 @@ func (q *Quorum) replace(file []byte) error {
 	q.logger.Warn("Replaced this node's metadata with a copy from the other nodes; it takes part in the quorum again",
 		"index", snap.index, "set_aside", aside)
 	return nil
-}
-
-// swapLog sets the log's directory aside, and puts one with only a snapshot in its place. It returns where the old one
-// is, or "" if it was missing. After a crash the directory is the old one, missing, or complete; in the first two cases
-// the node withdraws again.
-func (q *Quorum) swapLog(snap *snapshot) (aside string, err error) {
-	fs, dir := q.o.FS, logDir(q.o.Dir)
-	staged, aside := dir+".new", fmt.Sprintf("%s.%s-damaged", dir, model.NewUUID())
-	for _, step := range []func() error{
-		func() error { return fs.RemoveAll(staged) },
-		func() error { return fs.MkdirAll(staged) },
-		func() error { _ = vfs.MakePrivate(fs, staged); return nil }, // openStore warns if it cannot
-		func() error { return writeState(fs, staged, hardState(snap.term, 0, snap.index)) },
-		func() error { return writeSnapshot(fs, staged, snap) },
-		func() error {
-			err := fs.Rename(dir, aside)
-			if errors.Is(err, iofs.ErrNotExist) {
-				aside, err = "", nil
-			}
-			return err
-		},
-		func() error { return fs.SyncDir(q.o.Dir) },
-		func() error { return q.o.Disk.Forget(logPartition()) },
-		func() error { return fs.Rename(staged, dir) },
-		func() error { return fs.SyncDir(q.o.Dir) },
-	} {
-		if err := step(); err != nil {
-			return "", err
-		}
-	}
-	return aside, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -229,14 +230,17 @@ func isBrokers(e vfs.Info) bool {
 	name := strings.TrimSuffix(e.Name, ".tmp")
 	switch name {
 	case datadir.CleanFile, "bootstrap.checkpoint", "remote-log-index-cache", ".ballast", ".boot-id", ".damaged", journal.Dir,
-		inventory.Dir:
+		inventory.Dir, quorum.SpareDir:
 		return true
 	}
 	if !e.IsDir && !e.Symlink {
 		return strings.HasSuffix(name, "-checkpoint")
 	}
 	_, isPartition := storage.ParsePartitionDir(name)
-	return isPartition || slices.ContainsFunc([]string{"-delete", "-stray", futureSuffix, "-damaged", "-kept"}, func(suffix string) bool {
+	if isPartition || strings.HasPrefix(name, datadir.MetadataLog) { // also the metadata that was set aside
+		return true
+	}
+	return slices.ContainsFunc([]string{"-delete", "-stray", futureSuffix, "-damaged", "-kept"}, func(suffix string) bool {
 		return strings.HasSuffix(name, suffix)
 	})
 }

@@ -327,7 +327,7 @@ func (b *Broker) build(ctx context.Context) error {
 		}
 		b.cluster = others
 	}
-	if b.quorum, err = quorum.New(b.quorumOptions()); err != nil {
+	if err := b.openQuorum(); err != nil {
 		return err
 	}
 	b.router, b.member = b.cluster.newMember()

@@ -1,0 +1,48 @@
+package controller
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// Of the nodes 0 to 4, the first two are left. Each case is a partition.
+func TestRecoveryGivesEachPartitionItsFate(t *testing.T) {
+	type nodes = []model.NodeID
+	f := func(topic string, replicas, inSync nodes, incomplete bool, want Fate, wantISR nodes) {
+		t.Helper()
+		c := newCluster(t, 5)
+		c.grace = time.Hour
+		deleted := c.deleted("deleted", nil)
+		id := c.topic(topic, replicas).ID
+		c.store(&meta.PartitionChangeRecord{Topic: id, ISR: inSync, Elect: true, Leader: inSync[0]})
+		survivors := map[model.NodeID]Survivor{
+			0: {Directory: c.image.Brokers.ByID(0).Directory, Incomplete: incomplete}, 1: {Directory: c.image.Brokers.ByID(1).Directory},
+		}
+		image, fates, err := Recovery{Survivors: survivors, Index: 1 << 40}.Apply(c.image)
+		require.NoError(t, err)
+		require.NoError(t, image.Check())
+		after := image.Topics.ByID(id)
+		p := after.Partitions[0]
+		if len(fates) != 1 || fates[0].Fate != want || !slices.Equal(p.ISR, wantISR) || p.Leader != model.NoNode {
+			t.Errorf("%+v, %+v", fates, p)
+		}
+		if recorded := after.UncleanIn(0) == p.LeaderEpoch; recorded != slices.Contains([]Fate{FateInSync, FateLagging, FateEmptied}, want) {
+			t.Errorf("unclean election recorded: %t", recorded)
+		}
+		if image.Brokers.Len() != 2 || image.NextProducerID <= c.image.NextProducerID || image.SoftDeleted.ByID(deleted.ID) == nil {
+			t.Errorf("%d brokers, next producer %d, or the deleted topic is gone", image.Brokers.Len(), image.NextProducerID)
+		}
+	}
+	f("t", nodes{0, 1}, nodes{0, 1}, false, FateComplete, nodes{0, 1})
+	f("t", nodes{0, 1, 2}, nodes{0, 1, 2}, false, FateComplete, nodes{0, 1, 2}) // so that the election asks both
+	f("t", nodes{0, 2, 3}, nodes{0, 2, 3}, false, FateInSync, nodes{0})
+	f("t", nodes{0, 2, 3}, nodes{2, 3}, false, FateLagging, nodes{0})
+	f("t", nodes{0, 1, 2}, nodes{0, 2}, true, FateDoubtful, nodes{0, 1})
+	f("t", nodes{2, 3}, nodes{2, 3}, false, FateOffline, nodes{0})
+	f("__consumer_offsets", nodes{2, 3}, nodes{2, 3}, false, FateEmptied, nodes{0})
+}
