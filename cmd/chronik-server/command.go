@@ -75,7 +75,7 @@ func newRootCommand(p process) *cobra.Command {
 	root.SetVersionTemplate("chronik-server {{.Version}}\n")
 	registerCompletions(root)
 	root.AddCommand(newInitCommand(), newClusterCommand(p), newDevCommand(), newBalanceCommand(), newQuorumCommand(), newVersionCommand(),
-		newAdoptCommand(), newConfigCommand(), newKubernetesCommand())
+		newAdoptCommand(), newRecoverCommand(), newConfigCommand(), newKubernetesCommand())
 	return root
 }
 

@@ -11,7 +11,8 @@
 // then on package membership keeps the node in the cluster. AutoJoin, if enabled, replaces voters that have lost their
 // data (autojoin.go).
 //
-// A node that has its cluster's id, but damaged or outdated metadata, gets a copy from the leader (repair.go).
+// A node that has its cluster's id, but damaged or outdated metadata, gets a copy from the leader (repair.go). If most voters are
+// lost, PlanRecovery makes a cluster of the nodes that are left (recover.go), and the others are refused from then on (era.go).
 //
 // # Founding by agreement
 //

@@ -8,6 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/metadata/quorum"
 )
 
 // Hello returns what this node says about itself in a handshake. A node that waits to join names no voters.
@@ -15,6 +16,7 @@ func (n *Node) Hello() peer.Hello {
 	return peer.Hello{
 		ClusterID: n.clusterID(), Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: n.voters(),
 		Logged: n.logged(), Address: n.o.Registration().ClusterAddress,
+		Era: uint32(quorum.EraOf(n.quorum.Applied().Index)), // last, so that it is as new as the rest
 	}
 }
 
@@ -24,6 +26,9 @@ func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
 		node: n.o.Node, cluster: n.clusterID(), confirmed: n.quorum.Image().ClusterID != "",
 		voters: n.voters(), brokers: n.quorum.Applied().Brokers,
 		liveness: func(node model.NodeID) liveness { return n.duplicates.liveness(node, n.ping) },
+	}
+	if r := checkEra(n.quorum.Applied(), h, v.confirmed); r != nil {
+		return r
 	}
 	if n.o.AutoJoin {
 		v.demote = n.demoteLater
@@ -53,8 +58,8 @@ type localView struct {
 // majority since its start. Until then this node may be the one that is wrong.
 //
 // A node with our cluster id is, or was, a member. It is accepted: it may know newer members
-// than we do, and a removed member does no harm (quorum.Machine.ChangeMembers). The exception is a node whose log is
-// older than one that it has had, until it has withdrawn from the quorum (rejectOutdated).
+// than we do, and a removed member does no harm (quorum.Machine.ChangeMembers). The exceptions are a node whose log is
+// older than one that it has had, until it has withdrawn from the quorum (rejectOutdated), and one that a recovery has left out (checkEra).
 //
 // A node without a cluster id is new, or has lost its data. A new node joins, or founds a cluster with the voters
 // that both nodes were given. A voter that has lost its data is rejected: it has forgotten its vote and the

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
@@ -74,6 +75,15 @@ func (s Syntax) bootstrap() string {
 	return "bootstrap=true"
 }
 
+// recoverAdvice says how to run the recovery on this node.
+func (s Syntax) recoverAdvice() string {
+	const advice = "stop this node, leave the others running, and repeat this node's command with `recover` "
+	if s.Flags {
+		return advice + "in place of `raft-cluster`"
+	}
+	return advice + "added"
+}
+
 // Node is this node's side of founding and joining a cluster. After Attach its methods may be called concurrently.
 type Node struct {
 	o       Options
@@ -93,6 +103,7 @@ type Node struct {
 	ranBefore     bool   // an earlier run on this directory has applied its registration
 	loggedAtStart uint64 // Hello.Logged before the quorum ran
 	registered    atomic.Bool
+	leftOut       sync.Once
 	copies        membership.Copies
 	cannotCopy    atomic.Pointer[[]model.NodeID] // the nodes that were too old to give a copy, when last asked
 }

@@ -60,7 +60,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		n.joins = !o.Bootstrap
 		return n, n.prepareDirectory(ctx, empty)
 	}
-	return n, nil
+	return n, checkNotLeftOut(&o)
 }
 
 // Joins is quorum.Options.Join: a quorum without metadata waits to be admitted, instead of founding a cluster.

@@ -126,7 +126,7 @@ func (n *Node) HandleCopy(ctx context.Context, from model.NodeID, body []byte) (
 
 // logWithdrawn logs why a node with damaged or outdated metadata has no copy yet.
 func (n *Node) logWithdrawn(why error) {
-	advice := "start the other voters; if most of them are damaged too or gone for good, stop all nodes and run `chronik-server recover`"
+	advice := "start the other voters; if most of the voters are damaged or gone for good, " + n.o.Syntax.recoverAdvice()
 	if earlier := n.cannotCopy.Load(); earlier != nil && len(*earlier) > 0 {
 		advice = fmt.Sprintf("the nodes %v run a release before 0.5, which gives no copy: upgrade them", *earlier)
 	}

@@ -20,7 +20,8 @@ func (n *Node) LogWaiting() {
 			"nodes", n.withAddresses(slices.Sorted(n.Others())...), "advice", n.joinAdvice())
 	case leader == model.NoNode:
 		down := slices.DeleteFunc(n.voters(), func(v model.NodeID) bool { return v == n.o.Node || !n.network.Refused(v) })
-		n.logger.Info("Waiting for other nodes: a majority of the voters is needed", "voters", voters, "silent", n.withAddresses(down...))
+		n.logger.Info("Waiting for other nodes: a majority of the voters is needed", "voters", voters, "silent", n.withAddresses(down...),
+			"advice", "start them; if most of the voters are gone for good, "+n.o.Syntax.recoverAdvice())
 	default:
 		n.logger.Info("Waiting for the controller to accept the registration", "controller", leader)
 	}

@@ -32,9 +32,10 @@ type Hello struct {
 	// Sightings are where the sender has last been connected to other nodes. The Network fills them in.
 	Sightings []Sighting
 	// Logged is the index of the last entry in the sender's metadata log, or 0 if it makes no claim. Address is where
-	// its cluster port is advertised, or "". Both are sent since Protocol5.
+	// its cluster port is advertised, or "". Era is the quorum.Era of its metadata. All are sent since Protocol5.
 	Logged  uint64
 	Address string
+	Era     uint32
 	// Protocol is the version that the handshake has negotiated. It is not encoded in the Hello.
 	Protocol model.Protocol
 }
@@ -68,7 +69,7 @@ func (h *Hello) check() error {
 //	u8 purpose | i32 node | i32 to | 16 directory | 16 incarnation
 //	u16 n | n cluster id | u16 n | n × i32 voters
 //	u16 n | n × (i32 node | 16 IP address)
-//	u64 logged | u16 n | n address
+//	u64 logged | u16 n | n address | u32 era
 //
 // The last two lines are left out, from the end, if they say nothing. Later versions may add fields behind them, which a
 // reader skips.
@@ -84,7 +85,7 @@ func (h *Hello) append(b []byte) []byte {
 	for _, v := range h.Voters {
 		b = binary.BigEndian.AppendUint32(b, uint32(v))
 	}
-	extended := h.Logged > 0 || h.Address != ""
+	extended := h.Logged > 0 || h.Address != "" || h.Era > 0
 	if len(h.Sightings) > 0 || extended {
 		b = binary.BigEndian.AppendUint16(b, uint16(len(h.Sightings)))
 	}
@@ -95,7 +96,7 @@ func (h *Hello) append(b []byte) []byte {
 	if extended {
 		b = binary.BigEndian.AppendUint64(b, h.Logged)
 		b = binary.BigEndian.AppendUint16(b, uint16(len(h.Address)))
-		b = append(b, h.Address...)
+		b = binary.BigEndian.AppendUint32(append(b, h.Address...), h.Era)
 	}
 	return b
 }
@@ -130,6 +131,7 @@ func decodeHello(b []byte) (Hello, error) {
 	if len(r.Src) > 0 {
 		h.Logged = uint64(r.Int64())
 		h.Address = string(r.Span(int(r.Uint16())))
+		h.Era = r.Uint32()
 	}
 	switch {
 	case len(h.Address) > addressMax:

@@ -146,6 +146,8 @@ func TestBytesBetweenNodes(t *testing.T) {
 	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(message)
 	require.NoError(t, err)
 	line("raft", body)
+	h.Logged, h.Address, h.Era = 5, "a:1", 6
+	line("hello-5", h.append(nil))
 	const path = "testdata/bytes.golden"
 	if *update {
 		require.NoError(t, os.WriteFile(path, []byte(b.String()), 0o644))

@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/quorum"
 )
 
 // internalTopics is the table of the topics that coordinators keep their state in.
@@ -48,9 +49,9 @@ func stateConfigs(segmentBytes int64, minISR int) map[string]string {
 func (b *Broker) createInternalTopic(ctx context.Context, t *coordinator.Topic) error {
 	// A small cluster must work with the default settings. Configured nodes count although they may still be
 	// starting: the controller then refuses the topic and the client retries, which is better than a topic that
-	// stays on one node.
+	// stays on one node. After a recovery the configuration names nodes that are gone.
 	configured := 1
-	if c := b.config.Cluster; c != nil {
+	if c := b.config.Cluster; c != nil && quorum.EraOf(b.quorum.Image().Index) == 0 {
 		configured += len(c.Peers)
 	}
 	factor := min(int(t.ReplicationFactor), max(configured, b.quorum.Image().Brokers.Len()))

@@ -116,7 +116,7 @@ func (h peerHandler) Lost(node model.NodeID) {
 
 // Rejected implements peer.Handler.
 func (h peerHandler) Rejected(node model.NodeID, r *peer.Rejection) {
-	if !h.b.registered.Load() {
+	if !h.b.bootstrap.StopIfLeftOut(node, r) && !h.b.registered.Load() {
 		h.b.bootstrap.Rejected(node, r)
 	}
 }

@@ -1,0 +1,66 @@
+package bootstrap
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"github.com/chronik/chronik/internal/cluster/peer"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/vfs"
+)
+
+const (
+	// leftOutText begins the rejection of a node that a recovery has left out. Other releases match it: do not change it.
+	leftOutText = "the cluster was recovered without "
+	// leftOutFile, in the data directory, has that rejection. The node then does not start, even if the cluster is out of reach.
+	leftOutFile     = "left-out"
+	leftOutBytesMax = 64 << 10
+)
+
+// checkEra rejects a node that has the cluster's metadata from before a recovery, unless it is one of the survivors. Those
+// are registered with their data directories, and get the new metadata like any member that is behind.
+//
+// A node of a later era decides by itself, in the same handshake. Release 0.4 names no era, so it always has to be registered.
+func checkEra(image *meta.Image, h peer.Hello, confirmed bool) *peer.Rejection {
+	registered := image.Brokers.ByID(h.Node)
+	if quorum.Era(h.Era) >= quorum.EraOf(image.Index) || h.ClusterID != image.ClusterID ||
+		registered != nil && registered.Directory == h.Directory {
+		return nil
+	}
+	return &peer.Rejection{Final: confirmed, Reason: fmt.Sprintf(leftOutText+"node %d, after most of its voters were lost: "+
+		"keep this data directory, which may have records that the cluster lacks, and start the node with an empty one, "+
+		"without --bootstrap", h.Node)}
+}
+
+// StopIfLeftOut stops this node if another one says that the cluster was recovered without it, and reports whether it has. Unlike
+// other rejections this one counts at any address and at any time: nodes that were left out may have a majority among themselves.
+func (n *Node) StopIfLeftOut(node model.NodeID, r *peer.Rejection) bool {
+	if !r.Final || !isLeftOut(r) {
+		return false
+	}
+	why := n.rejectedBy(node, r)
+	n.leftOut.Do(func() {
+		n.o.Fail(errors.Join(why, vfs.WriteFileAtomically(n.o.FS, filepath.Join(n.o.Dir.Path, leftOutFile), []byte(why.Error()))))
+	})
+	return true
+}
+
+// checkNotLeftOut refuses a data directory that StopIfLeftOut has marked.
+func checkNotLeftOut(o *Options) error {
+	path := filepath.Join(o.Dir.Path, leftOutFile)
+	why, err := vfs.ReadFile(o.FS, path, leftOutBytesMax)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return fmt.Errorf("%s says that %s", path, why)
+}
+
+func isLeftOut(r *peer.Rejection) bool { return strings.HasPrefix(r.Reason, leftOutText) }
