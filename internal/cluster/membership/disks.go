@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"slices"
+
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/platform/vfs/diskwatch/health"
@@ -22,6 +24,32 @@ func (m *Member) Yielding() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.mu.yielding
+}
+
+// addressee returns the node to which a heartbeat goes. That is the quorum's leader, unless the disk hangs: a node that cannot
+// store a new term never learns who leads in it. It then asks one node after the other, and stays with the one that answers.
+func (m *Member) addressee(disk *health.Report) model.NodeID {
+	leader := m.o.Quorum.Leader()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if disk == nil || disk.State != health.Hung {
+		m.mu.guess = leader
+	}
+	return m.mu.guess
+}
+
+// guessAfter turns to the next broker, after a node has not answered a heartbeat.
+func (m *Member) guessAfter(silent model.NodeID) {
+	var nodes []model.NodeID
+	for b := range m.o.Quorum.Image().Brokers.All() {
+		nodes = append(nodes, b.ID)
+	}
+	slices.Sort(nodes)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.guess == silent && len(nodes) > 0 {
+		m.mu.guess = nodes[(slices.Index(nodes, silent)+1)%len(nodes)]
+	}
 }
 
 // applyDiskVerdictLocked takes what the answer to the newest heartbeat says about the disks.

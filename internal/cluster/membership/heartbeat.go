@@ -89,8 +89,10 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 		beat.Disk = new(m.o.Disks.Report())
 	}
 	sent := time.Now()
-	answer, err := m.sendHeartbeat(ctx, beat)
+	to := m.addressee(beat.Disk)
+	answer, err := m.sendHeartbeat(ctx, to, beat)
 	if err != nil {
+		m.guessAfter(to)
 		m.o.Logger.Debug("heartbeat was not answered", "error", err)
 		return m.o.Heartbeat / 4, nil
 	}
@@ -100,8 +102,7 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 	return wait, m.applyHeartbeatResponse(sent, answer)
 }
 
-func (m *Member) sendHeartbeat(ctx context.Context, beat controller.Heartbeat) (controller.HeartbeatAnswer, error) {
-	leader := m.o.Quorum.Leader()
+func (m *Member) sendHeartbeat(ctx context.Context, leader model.NodeID, beat controller.Heartbeat) (controller.HeartbeatAnswer, error) {
 	switch leader {
 	case model.NoNode:
 		return controller.HeartbeatAnswer{}, ErrNotController

@@ -76,8 +76,9 @@ type Member struct {
 		answered time.Time // send time of the newest answered heartbeat, or else the time of registration
 		unfenced bool
 		mayStop  bool
-		yielding bool // HeartbeatAnswer.Yield
-		hung     bool // the broker was fenced because its disk hung, and still is fenced
+		yielding bool         // HeartbeatAnswer.Yield
+		guess    model.NodeID // the addressee of heartbeats while the disk hangs
+		hung     bool         // the broker was fenced because its disk hung, and still is fenced
 	}
 }
 
