@@ -188,18 +188,20 @@ func (p *Partition) applyRole(to *placement) error {
 	}
 	p.mu.replica.Apply(to.view, now)
 	_, leads := p.mu.replica.Leads()
-	p.state.Store(&State{
+	state := &State{
 		Partition: *to.next, Start: to.start, Remote: to.remote, Leading: leads, MinInsync: to.view.MinInsync,
 		EpochStart: p.mu.replica.ElectedEnd(), Mirror: to.mirror, Mirrored: to.mirrored,
-	})
+	}
+	state.ISR = to.activeISR
+	p.state.Store(state)
 	if leads && to.next.LeaderEpoch > max(prev.LeaderEpoch, 0) {
 		p.noteLeaderChange()
 	}
 	if leads && electedUncleanly(&prev.Partition, to.next) {
 		p.logUncleanElectionLocked(prev, to.next.LeaderEpoch)
 	}
-	if leads && !slices.Equal(prev.ISR, to.next.ISR) {
-		p.set.isrChanged(prev, to.next.ISR)
+	if leads && !slices.Equal(prev.ISR, state.ISR) {
+		p.set.isrChanged(prev, state.ISR)
 	}
 	ended := prev.Leading && (!leads || to.next.LeaderEpoch != prev.LeaderEpoch)
 	p.trackCatchUpsLocked(ended, now)

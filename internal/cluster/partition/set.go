@@ -315,6 +315,7 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 		name: model.TopicPartition{Topic: topic.Name, Partition: number}, topic: topic.ID,
 		next: next, start: topic.StartOf(number), remote: topic.RemoteOf(number), mirror: topic.Mirror, mirrored: topic.MirroredOf(number),
 		view: replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas), values: values, undeleted: topic.UndeletedIn(number),
+		activeISR: next.ActiveISR(image.Brokers),
 	}
 	to.view.Cut = to.mirrored.Cut
 	to.view.Decisions = replica.Decisions{
@@ -335,6 +336,8 @@ type placement struct {
 	mirrored *model.MirroredLog
 	view     replica.View
 	values   *settings.TopicValues // all of a topic's have the same
+	// activeISR is the ISR that State shows (meta.Partition.ActiveISR).
+	activeISR []model.NodeID
 	// brokerEpoch is of this run's registration.
 	brokerEpoch model.BrokerEpoch
 	// undeleted is the leader epoch in which the partition was last undeleted, or 0.

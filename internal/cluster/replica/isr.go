@@ -79,12 +79,35 @@ func (r *Replica) checkISR(now time.Time) {
 		}
 		readmits = readmits || r.readmits(i)
 	}
+	if next != current {
+		next |= r.lastFollower(next)
+	}
 	if drops := current &^ next; drops != 0 && !r.safeToShrink(next) {
 		next |= current // followers may still join, but the lagging ones have to stay
 	}
 	if next != current || readmits {
 		r.propose(next, now)
 	}
+}
+
+// lastFollower returns a follower that stays in the ISR although its broker is down, if next has no other and no record waits for a
+// commit. Without it, stopping the nodes of an idle cluster in turn would leave only the last one in the ISR, and the partition
+// would depend on that one disk although all three have every record (ADR 39). The next append drops the follower.
+func (r *Replica) lastFollower(next members) (last members) {
+	if next.count() > 1 || r.hw < r.log.EndOffset() {
+		return 0
+	}
+	best := -1
+	for i := range r.view.Members {
+		m := &r.view.Members[i]
+		if i != r.self && m.Down && !m.Removing && r.trusted(i) && (best < 0 || r.hasCommitted(i) && !r.hasCommitted(best)) {
+			best = i
+		}
+	}
+	if best >= 0 {
+		last.add(best)
+	}
+	return last
 }
 
 func (r *Replica) maybeProposeAgain(now time.Time) {

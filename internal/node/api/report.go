@@ -71,7 +71,7 @@ func (c call) report(q nodeinfo.Question) *nodeinfo.Report {
 func (c call) reportBytes(q nodeinfo.Question) (n int64) {
 	if q.Layout || q.Logs && !q.Moving {
 		for _, t := range c.reportedTopics(q) {
-			if !q.Short || q.Logs || isShort(t) {
+			if !q.Short || q.Logs || isShort(t, c.image.Brokers) {
 				n += 2 * topicMetadataBytes(t) // as structures, and as JSON
 			}
 		}
@@ -107,7 +107,7 @@ func (c call) reportLayout(q nodeinfo.Question, limited bool) *nodeinfo.Layout {
 	}
 	visible := c.reportedTopics(q)
 	for _, t := range visible {
-		if !q.Short || isShort(t) {
+		if !q.Short || isShort(t, c.image.Brokers) {
 			l.Topics = append(l.Topics, c.reportTopic(t, limited))
 		}
 	}
@@ -121,9 +121,9 @@ func (c call) reportLayout(q nodeinfo.Question, limited bool) *nodeinfo.Layout {
 }
 
 // isShort reports whether a replica of the topic is out of sync or lost.
-func isShort(t *meta.Topic) bool {
+func isShort(t *meta.Topic, brokers meta.Brokers) bool {
 	for i := range t.Partitions {
-		if p := &t.Partitions[i]; len(p.ISR)-len(p.Lost) < len(p.Replicas) {
+		if p := &t.Partitions[i]; len(p.ActiveISR(brokers))-len(p.Lost) < len(p.Replicas) {
 			return true
 		}
 	}
@@ -160,7 +160,8 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 	for i := range t.Partitions {
 		p, to := &t.Partitions[i], &out.Partitions[i]
 		to.Leader, to.Replicas, to.Marks = int32(p.Leader), fromNodeIDs(p.Replicas), c.h.Report.Timeline.Partition(t.ID, model.Partition(i))
-		to.ISR = slices.DeleteFunc(fromNodeIDs(p.ISR), func(id int32) bool { return slices.Contains(p.Lost, model.NodeID(id)) })
+		to.ISR = slices.DeleteFunc(fromNodeIDs(p.ActiveISR(c.image.Brokers)),
+			func(id int32) bool { return slices.Contains(p.Lost, model.NodeID(id)) })
 		to.Lost = fromNodeIDs(p.Lost)
 		out.Tiered = out.Tiered || t.RemoteOf(model.Partition(i)).Exists()
 		live := len(to.ISR)

@@ -70,11 +70,14 @@ func exportedState(name, help string, value func(*meta.Partition) float64) famil
 			if !s.cluster.known {
 				return
 			}
+			var shown meta.Partition
 			for topic := range s.cluster.image.Topics.All() {
 				for i := range topic.Partitions {
 					if p := &topic.Partitions[i]; p.Leader == s.node || p.Leader == model.NoNode && s.isActiveController() {
 						var digits [10]byte // strconv.Itoa would allocate
-						out.add(value(p), topic.Name, string(strconv.AppendInt(digits[:0], int64(i), 10)))
+						shown = *p
+						shown.ISR = p.ActiveISR(s.cluster.image.Brokers)
+						out.add(value(&shown), topic.Name, string(strconv.AppendInt(digits[:0], int64(i), 10)))
 					}
 				}
 			}
