@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // truncatedKeptFor is how long the records that an unclean election has cut stay on a replica's disk.
@@ -80,7 +81,7 @@ func (p *Partition) keepCut(e replica.Effect) error {
 // asideAlarm describes a directory with records that were set aside.
 func asideAlarm(a storage.Aside) nodeinfo.Alarm {
 	alarm := nodeinfo.Alarm{Topic: a.Of.Topic, Partition: int32(a.Of.Partition), Path: a.Path}
-	read := fmt.Sprintf("Read them with: chronik log dump %s", a.Path)
+	read := "Read them with: " + printable.Command("chronik log dump --records %s", a.Path)
 	switch a.Kind {
 	case storage.AsideDamaged:
 		alarm.Kind, alarm.Reason = nodeinfo.DamagedCopyKept, "Damaged files were set aside."
