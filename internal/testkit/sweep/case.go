@@ -222,7 +222,3 @@ func (t *trial) checkReplicated() error {
 		func() error { return t.lead(3) }, t.verify, t.awaitInSync,
 	)
 }
-
-func (t *trial) checkSingle(Case) error {
-	return inOrder(t.awaitInSync, t.verify, t.writeRound, t.verify)
-}

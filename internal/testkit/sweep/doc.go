@@ -8,4 +8,5 @@
 //	verify.go    what has to be served
 //	damage.go    the targets, and the kinds of damage
 //	case.go      one case from start to end
+//	single.go    what a single node has to serve, before and after `log repair`
 package sweep

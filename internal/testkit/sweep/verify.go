@@ -13,6 +13,9 @@ import (
 // errLost marks a failure in which something acknowledged is missing, and nothing wrong is served.
 var errLost = errors.New("lost")
 
+// errWrong marks a failure in which a record is served that must not be.
+var errWrong = errors.New("serves a record that was aborted, deleted, or not written there")
+
 // verify reads all topics and the group's offset, and compares them with what was acknowledged.
 func (h *history) verify(c *cluster) error {
 	var lost error
@@ -28,7 +31,7 @@ func (h *history) verify(c *cluster) error {
 	}
 	return errors.Join(lost, c.withClient(func(ctx context.Context, client *kgo.Client) error {
 		offsets, err := kadm.NewClient(client).FetchOffsets(ctx, group)
-		if got, _ := offsets.Lookup(plain, 0); err == nil && got.At != h.groupOffset {
+		if got, _ := offsets.Lookup(plain, 0); err == nil && got.At != h.groupOffset && len(h.named[offsetsTopic]) == 0 {
 			return fmt.Errorf("%w: the group's offset is %d, not %d", errLost, got.At, h.groupOffset)
 		}
 		return err
@@ -42,12 +45,12 @@ func (h *history) compare(topic string, served []entry) error {
 	})
 	for i, e := range served {
 		if !slices.Contains(expected, e) || i > 0 && e.offset <= served[i-1].offset {
-			return fmt.Errorf("serves %+v, which was aborted, deleted, or not written there", e)
+			return fmt.Errorf("%w: %+v", errWrong, e)
 		}
 	}
 	for i, e := range expected {
 		superseded := topic == compacted && slices.ContainsFunc(expected[i+1:], func(later entry) bool { return later.key == e.key })
-		if !superseded && !slices.Contains(served, e) {
+		if !superseded && !slices.Contains(served, e) && !h.givenUp(e) {
 			return fmt.Errorf("%w: %+v", errLost, e)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/tools/cli/logfile/repair"
 )
 
 // Each topic has one partition. The group and the transactional id give the internal topics their records.
@@ -41,6 +43,8 @@ type history struct {
 	groupOffset int64
 	// producerID is that of the transactional id, or -1.
 	producerID int64
+	// named has, by topic, the offsets that `log repair` has said to be lost.
+	named map[string][]repair.Range
 }
 
 func (h history) clone() *history {
@@ -117,6 +121,10 @@ const tombstone = "-"
 
 // produce writes records with values of its choice, and returns them with their offsets.
 func (h *history) produce(ctx context.Context, client *kgo.Client, entries ...entry) ([]entry, error) {
+	// Otherwise the client's connections would wait for the id on a mutex, during which virtual time stands still.
+	if _, _, err := client.ProducerID(ctx); err != nil {
+		return nil, fmt.Errorf("get a producer id: %w", err)
+	}
 	var records []*kgo.Record
 	for i, e := range entries {
 		r := &kgo.Record{Topic: e.topic, Key: []byte(e.key)}
