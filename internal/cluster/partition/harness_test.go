@@ -56,7 +56,7 @@ func (n *node) startDisk() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = n.disk.Run(ctx) })
-	running.Go(func() { n.set.normalEpochs.run(ctx) })
+	running.Go(func() { n.set.normalEpochs.run(ctx, n.set.checkpoint.wake) })
 	n.stop = func() { cancel(); running.Wait() }
 	n.t.Cleanup(n.stop)
 }

@@ -24,7 +24,7 @@ func (n *node) runMoves() {
 	n.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { n.set.normalEpochs.run(ctx) })
+	running.Go(func() { n.set.normalEpochs.run(ctx, n.set.checkpoint.wake) })
 	for _, d := range n.set.directories {
 		running.Go(func() { _ = d.Disk.Run(ctx) })
 		running.Go(func() { n.set.moveLoop(ctx, d) })

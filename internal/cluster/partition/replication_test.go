@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -238,12 +239,10 @@ func TestCommittedIsNoAnswerWithoutALease(t *testing.T) {
 	}
 }
 
-// A consumer is not sent a corrupt batch if other replicas have it intact: this replica goes offline instead.
+// A consumer is not sent a corrupt batch if other replicas have it intact: this replica is reported as damaged instead.
 func TestCorruptBatchesAreNotRead(t *testing.T) {
 	mem := vfs.NewMem()
 	n := newNode(t, mem)
-	given := make(chan model.TopicPartition, 1)
-	n.set.options.Damaged = func(name model.TopicPartition, _ error) { given <- name }
 	n.startDisk()
 	p := n.create(self, 2)
 	n.produce(p, AcksLeader, "a")
@@ -257,7 +256,7 @@ func TestCorruptBatchesAreNotRead(t *testing.T) {
 	if !errors.Is(err, ErrOffline) {
 		t.Errorf("read: %v", err)
 	}
-	if name := <-given; name != p.Name() {
-		t.Errorf("%s was reported as damaged", name)
+	if alarms := n.set.Alarms(); len(alarms) != 1 || alarms[0].Kind != nodeinfo.DamagedReplica || alarms[0].Path != "/data/t-0" {
+		t.Errorf("alarms: %+v", alarms)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // testLog is a log of records that are told apart by epoch and offset.
@@ -119,7 +118,10 @@ func (s *scenario) wantEffects(want string) {
 	if got := strings.Join(words, " · "); got != want {
 		s.t.Fatalf("effects %q, want %q\n%s", got, want, s.r)
 	}
-	require.NoError(s.t, s.r.Check())
+	// A refusal breaks an invariant, which holds as long as disks keep what they have synced.
+	if err := s.r.Check(); (err != nil) != (s.r.role == refusing) {
+		s.t.Fatalf("%v\n%s", err, s.r)
+	}
 }
 
 func effectWord(e Effect) string {
@@ -129,9 +131,11 @@ func effectWord(e Effect) string {
 	case SaveNormal:
 		return fmt.Sprintf("save normal %d", e.Epoch)
 	case Truncate:
-		return fmt.Sprintf("cut to %d", e.Offset)
+		return fmt.Sprintf("cut to %d", e.Offset) + keepWord(e.Keep)
 	case StartOver:
-		return fmt.Sprintf("start over at %d", e.Offset)
+		return fmt.Sprintf("start over at %d", e.Offset) + keepWord(e.Keep)
+	case ReportLoss:
+		return fmt.Sprintf("report %d lacks %d", e.Node, e.Offset)
 	case Append:
 		return "append"
 	case Committed:
@@ -146,6 +150,10 @@ func effectWord(e Effect) string {
 		return messageWord(e.Node, e.Message)
 	}
 	return fmt.Sprintf("effect %d", e.Kind)
+}
+
+func keepWord(k Keep) string {
+	return map[Keep]string{KeepForAWhile: ", keep a while", KeepForEver: ", keep for ever"}[k]
 }
 
 func changeWord(c *Change) string {

@@ -53,11 +53,13 @@ func withChecksum(i *identity, revision uint64) []byte {
 func readMetaVersion(fsys vfs.FS, dir, name string) (v metaVersion) {
 	v.text, v.err = vfs.ReadFile(fsys, filepath.Join(dir, name), metaBytesMax)
 	at := bytes.Index(v.text, []byte(checksumKey+"="))
-	if v.hasChecksum = v.err == nil && at >= 0; !v.hasChecksum {
+	v.hasChecksum = v.err == nil && at >= 0
+	if !v.hasChecksum {
 		return v
 	}
 	_, rest, _ := bytes.Cut(v.text[at:], []byte("\n"))
-	if v.matches = bytes.HasPrefix(v.text[at:], []byte(checksumLine(slices.Concat(v.text[:at], rest)))); v.matches {
+	v.matches = bytes.HasPrefix(v.text[at:], []byte(checksumLine(slices.Concat(v.text[:at], rest))))
+	if v.matches {
 		line, _, _ := bytes.Cut(rest, []byte("\n"))
 		v.revision, _ = strconv.ParseUint(strings.TrimPrefix(string(line), revisionKey+"="), 10, 64) // else 0
 	}

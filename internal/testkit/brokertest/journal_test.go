@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -89,16 +88,9 @@ func TestTheJournalWaitsForItsMetadataVersion(t *testing.T) {
 	}
 }
 
-func directoryID(t *testing.T, dir string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(dir, "meta.properties"))
-	must(t, err)
-	return string(regexp.MustCompile(`(?m)^directory\.id=.+`).Find(text))
-}
-
 // Goal: a node whose journal is damaged does not count with the records that it may have lost, and gets them back. Method: a
 // stopped node's directory is made to look as after a power loss, with a damaged journal and without the records that were in it.
-func TestANodeWithADamagedJournalGetsANewDirectoryIDAndCatchesUp(t *testing.T) {
+func TestANodeWithADamagedJournalCatchesUp(t *testing.T) {
 	t.Parallel()
 	logged := new(logLines)
 	c := StartCluster(t, slog.New(errorHook{logger(t).Handler(), func(r slog.Record) { fmt.Fprint(logged, r.Message) }}), []int{1, 2, 3})
@@ -106,7 +98,7 @@ func TestANodeWithADamagedJournalGetsANewDirectoryIDAndCatchesUp(t *testing.T) {
 	createAssigned(t, client, kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
 	produce(t, c, "t", 30)
 	dir := c.Nodes[0].Dir
-	id, path := directoryID(t, dir), journalFiles(t, dir)[0]
+	path := journalFiles(t, dir)[0]
 	damaged, err := os.ReadFile(path)
 	must(t, err)
 	damaged[100] ^= 1 // in the first of many frames
@@ -122,8 +114,8 @@ func TestANodeWithADamagedJournalGetsANewDirectoryIDAndCatchesUp(t *testing.T) {
 		t.Errorf("logged as errors: %q", lines)
 	}
 	aside, err := filepath.Glob(filepath.Join(dir, journal.Dir+".*-damaged", "*"))
-	if err != nil || len(aside) != 1 || directoryID(t, dir) == id {
-		t.Errorf("set aside: %v, %v; the node had %s, and has %s", aside, err, id, directoryID(t, dir))
+	if err != nil || len(aside) != 1 {
+		t.Errorf("set aside: %v, %v", aside, err)
 	}
 	admin := kadm.NewClient(client)
 	repeatUntil(t, "node 1 leads again", func() bool {

@@ -134,7 +134,7 @@ func followers() []Mistake {
 			Edit{leaderGo, `r.emit(Effect{Kind: StartEpoch, Epoch: epoch})`, ``},
 		),
 		simulated("mark-kept-at-cut", "keeps a follower's high watermark when its log is truncated below it",
-			Edit{followerGo, `r.hw = min(r.hw, end)`, ``},
+			Edit{followerGo, `r.hw, r.committedBefore = min(r.hw, end), `, `r.committedBefore = `},
 		),
 	}
 }

@@ -1,0 +1,82 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// newGuardingFollower returns a follower that was normal in epoch 1, has five records, and knows the first three to be committed.
+func newGuardingFollower(t *testing.T, v View) *scenario {
+	t.Helper()
+	s := newScenario(t, newTestLog(1, 1, 1, 1, 1), 1)
+	s.r = New(Options{Node: self, BrokerEpoch: 100, Log: s.log, DurableEnd: 5, NormalEpoch: 1, Committed: 3, LagMax: lag})
+	s.apply(v)
+	s.wantEffects("position [0,5) last 1 to 1")
+	return s
+}
+
+func TestAFollowerDropsCommittedRecordsOnlyByADecision(t *testing.T) {
+	recorded := Decisions{HasUnclean: true}
+	for name, c := range map[string]struct {
+		member    string
+		decisions Decisions
+		cut       model.LogCut
+		leader    Message
+		want      string
+	}{
+		"not committed":            {member: "i", decisions: recorded, leader: Message{Kind: Agreed, End: 3}, want: "cut to 3"},
+		"committed":                {member: "i", decisions: recorded, leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
+		"before version 33":        {member: "i", leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
+		"diverged":                 {member: "i", leader: Message{Kind: Diverged, LastEpoch: 0}, want: "report 1 lacks 3"},
+		"the leader is empty":      {member: "i", leader: Message{Kind: Agreed, StartOver: true}, want: "report 1 lacks 3"},
+		"outside the ISR":          {member: "-", decisions: recorded, leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep for ever"},
+		"lost":                     {member: "l", decisions: recorded, leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep for ever"},
+		"elections not recorded":   {member: "-", leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep a while"},
+		"a mirror's cut":           {member: "i", cut: model.LogCut{Offset: 2, Epoch: 3}, leader: Message{Kind: Agreed, End: 2}, want: "cut to 2"},
+		"an unclean election":      {member: "-", decisions: Decisions{HasUnclean: true, Unclean: 3}, leader: Message{Kind: Agreed, End: 4}, want: "cut to 4, keep a while"},
+		"an election that it knew": {member: "i", decisions: Decisions{HasUnclean: true, Unclean: 1}, leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := view(other, 3, 1, c.member, "i", "i")
+			v.Decisions, v.Cut = c.decisions, c.cut
+			s := newGuardingFollower(t, v)
+			s.fromLeader(c.leader)
+			s.wantEffects(c.want)
+		})
+	}
+}
+
+// Once it has left the ISR the leader commits other records at its offsets, so it has to follow.
+func TestAFollowerRefusesUntilItLeavesTheISR(t *testing.T) {
+	s := newGuardingFollower(t, view(other, 3, 1, "i", "i", "i"))
+	s.fromLeader(Message{Kind: Agreed, End: 2})
+	s.wantEffects("report 1 lacks 3")
+	s.fromLeader(Message{Kind: Data, End: 2, NewestEpoch: 3})
+	s.apply(view(other, 3, 2, "i", "i", "-"))
+	s.wantEffects("")
+	s.apply(view(other, 3, 3, "-", "i", "-"))
+	s.wantEffects("position [0,5) last 1 to 1")
+}
+
+func TestTheLastFollowerStaysInTheISRUntilARecordWaits(t *testing.T) {
+	s := newScenario(t, newTestLog(), model.NoLeaderEpoch)
+	s.leads("i", "i", "i")
+	s.followsEmpty(other)
+	s.followsEmpty(third)
+	s.apply(view(self, 1, 1, "i", "id", "id"))
+	s.wantEffects("propose 0+1")
+	s.apply(view(self, 1, 2, "i", "id", "d"))
+	s.now = s.now.Add(2 * lag)
+	s.r.Tick(s.now)
+	s.wantEffects("")
+	s.appends(1, 1)
+	s.wantEffects("propose 0")
+}
+
+func TestALostFollowerIsNotKeptAsTheLast(t *testing.T) {
+	s := newScenario(t, newTestLog(), model.NoLeaderEpoch)
+	s.leads("i", "l")
+	s.apply(view(self, 1, 1, "i", "ld"))
+	s.wantEffects("propose 0")
+}
