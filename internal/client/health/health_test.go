@@ -62,6 +62,9 @@ func expect(t *testing.T, want Status, change func(cluster), texts ...string) {
 func TestNodesAndVoters(t *testing.T) {
 	expect(t, Healthy, func(cluster) {}, "[] []")
 	expect(t, Degraded, func(c cluster) { c.Nodes[2].State = survey.Down }, "do not answer: 3", "node replace 3 NEW")
+	expect(t, Degraded, func(c cluster) {
+		c.Nodes[2].State, c.Nodes[2].Unheard, c.p.ISR, c.r.Machine.HungNodes = survey.Down, true, c.p.ISR[:2], []int32{3}
+	}, "node 3 runs, but its disk hangs", "Check the disk of node 3.", "!Start", "!systemctl start")
 	expect(t, Unavailable, func(c cluster) { c.Nodes[0].State = survey.Unreachable }, "without a leader")
 	expect(t, Degraded, func(c cluster) { c.Nodes[0].State, c.TrustFencing = survey.Unreachable, true }, "node 1 does not answer")
 	expect(t, Unavailable, func(c cluster) { c.Nodes[1].State, c.Nodes[2].State = survey.Unreachable, survey.Down },

@@ -44,6 +44,25 @@ func (e *examination) checkQuorum() {
 
 func notUp(n survey.Node) bool { return n.State != survey.Up }
 
+// hangs reports whether the controller has fenced a node because its disk hangs.
+func (e *examination) hangs(node int32) bool {
+	return slices.ContainsFunc(e.Nodes, func(n survey.Node) bool {
+		return n.Report != nil && n.Report.Machine != nil && slices.Contains(n.Report.Machine.HungNodes, node)
+	})
+}
+
+// bringBack says how to bring back nodes that are down, with a space after each sentence.
+func (e *examination) bringBack(nodes []int32) (remedy string, commands []string) {
+	stopped := slices.DeleteFunc(slices.Clone(nodes), e.hangs)
+	if len(stopped) > 0 {
+		remedy, commands = "Start "+some("node", stopped)+". ", []string{startNode}
+	}
+	if hung := slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return !e.hangs(n) }); len(hung) > 0 {
+		remedy += "Check the disk of " + some("node", hung) + ". "
+	}
+	return remedy, commands
+}
+
 func (e *examination) checkNodes() {
 	reason := "nodes that are down or do not answer: " + survey.Some(e.IDs(notUp))
 	changeable := !e.quorumLost() && len(e.IDs(func(n survey.Node) bool { return n.State == survey.Unreachable })) == 0
@@ -60,6 +79,10 @@ func (e *examination) checkNodes() {
 				Kind: NodeDown, Node: &n.ID, What: "is down, or cut off from the controller", Reason: reason,
 				Meaning: "Its replicas fall behind, and the cluster tolerates one failure less.",
 				Remedy:  "Start it on its machine. Replace it only if it is gone for good.", Commands: []string{startNode, readLog},
+			}
+			if e.hangs(n.ID) {
+				f.What, f.Commands = "runs, but its disk hangs", []string{readLog}
+				f.Remedy = "Check the disk that its log names. The node recovers by itself once the disk answers. Replace it if the disk is broken."
 			}
 			// A replica of an offline partition cannot be copied, and may be the only one with its records.
 			offline := func(p survey.Partition) bool { return p.Offline(e.down) && slices.Contains(p.Replicas, n.ID) }
@@ -88,7 +111,9 @@ func (e *examination) checkVoters() {
 			Kind: VoterUnheard, Node: &n.ID, What: "is a voter that the quorum's leader does not hear from", Meaning: meaning,
 			Remedy: "Read its log, and repair the network between the nodes.", Commands: []string{readLog},
 		}
-		if n.State == survey.Down {
+		if e.hangs(n.ID) {
+			f.Remedy = "Check its disk."
+		} else if n.State == survey.Down {
 			f.Remedy, f.Commands = "Start it on its machine.", []string{startNode, readLog}
 		}
 		e.add(f)

@@ -69,7 +69,8 @@ func (e *examination) checkLeaders() {
 		})
 	}
 	slices.Sort(awaited)
-	add(nodeDown, "Start "+some("node", slices.Compact(awaited))+". "+e.withoutAwaited(obstacles), startNode)
+	back, start := e.bringBack(slices.Compact(awaited))
+	add(nodeDown, back+e.withoutAwaited(obstacles), start...)
 	add(replicaDamaged, "A replica is damaged, and no other can replace it. The finding about its node says how to repair it.")
 	add(tooFewIntact, "All their nodes are up, but too few replicas are known to be complete, so waiting will not help. "+
 		"First check that no disk is merely not mounted. An unclean election then takes the best replica that is left, "+
@@ -135,7 +136,8 @@ func (e *examination) checkReplicas() {
 	remedy, start := "A replica whose node runs is catching up, or will be reported as stalled after replica.lag.time.max.ms.", []string{}
 	switch {
 	case len(e.down) > 0:
-		remedy, start = "Start "+some("node", e.down)+". Replicas catch up once their nodes are back.", []string{startNode}
+		remedy, start = e.bringBack(e.down)
+		remedy += "Replicas catch up once their nodes are back."
 	case len(stalled) > 0:
 		remedy = "Fix the stalled replicas. The others catch up by themselves."
 	}

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -72,6 +73,16 @@ func (f *ActiveController) Yielding() []model.NodeID {
 		return nil
 	}
 	return f.mu.supervisor.Yielding()
+}
+
+// Hung returns the brokers that are fenced because their disks hang; none unless this node is the active controller.
+func (f *ActiveController) Hung() []model.NodeID {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.mu.supervisor == nil {
+		return nil
+	}
+	return f.mu.supervisor.Hung(time.Now())
 }
 
 // yieldQuorumLocked hands the metadata quorum to a voter that is up and does not yield, if there is one.

@@ -64,6 +64,8 @@ type Machine struct {
 	Renewals []Renewal `json:"renewals,omitempty"`
 	// Alarms lists the faults of its storage. It is nil, and not just empty, from a release that does not look for them.
 	Alarms []Alarm `json:"alarms"`
+	// HungNodes are fenced because their disks hang, so they cannot say that themselves. Only the active controller lists them.
+	HungNodes []int32 `json:"hung_nodes,omitempty"`
 }
 
 // Renewal is a certificate that has to be replaced.

@@ -54,6 +54,14 @@ func (s *Supervisor) Yielding() []model.NodeID {
 	return nodes
 }
 
+// Hung returns the brokers that run, but are fenced because their disks hang, in order.
+func (s *Supervisor) Hung(now time.Time) []model.NodeID {
+	return slices.DeleteFunc(s.Yielding(), func(node model.NodeID) bool {
+		w := s.brokers[node]
+		return !w.fenced || w.disk.report.State != health.Hung || now.Sub(w.heard) > s.timing.Session
+	})
+}
+
 // judgeDisk takes the report in a heartbeat, and decides whether the broker yields.
 func (s *Supervisor) judgeDisk(now time.Time, h *Heartbeat, b *meta.Broker, w *brokerSession) {
 	d := &w.disk

@@ -136,6 +136,9 @@ func TestAHungBrokerIsFencedWhileItHangs(t *testing.T) {
 	st.expect("ask 1: a/1 · ask 2: a/1")
 	st.reports(0, hungDisk, HeartbeatAnswer{Yield: true, Hung: true, Fenced: true})
 	st.expect("")
+	if hung, silent := st.s.Hung(st.now), st.s.Hung(st.now.Add(2*time.Hour)); !slices.Equal(hung, []model.NodeID{0}) || len(silent) > 0 {
+		t.Errorf("%v hang, and %v after their sessions", hung, silent)
+	}
 	st.reports(0, slowDisk, HeartbeatAnswer{Yield: true, Fenced: true})
 	st.expect("unfence 0")
 }

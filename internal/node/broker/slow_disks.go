@@ -43,6 +43,13 @@ func (b *Broker) slowDiskAlarms() []nodeinfo.Alarm {
 	return alarms
 }
 
+func (b *clustered) hungNodes() (nodes []int32) {
+	for _, node := range b.controller.Hung() {
+		nodes = append(nodes, int32(node))
+	}
+	return nodes
+}
+
 // slowDiskReadiness implements admin.Options.SlowDisks. Nodes whose disks are all slow stay ready, since they still serve.
 func (b *Broker) slowDiskReadiness() (reasons []string, ready bool) {
 	for _, a := range b.slowDiskAlarms() {

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -204,6 +205,23 @@ func (c *sickCluster) controller() (id model.NodeID) {
 	return id
 }
 
+// reported reports whether a node has an alarm for its slow disk, or else whether the controller says that it hangs.
+func (c *sickCluster) reported(id model.NodeID, hung bool) bool {
+	asked := id
+	if hung {
+		asked = c.controller()
+	}
+	answer, err := nodeinfo.Question{Machine: true}.Ask(Context(c.t), c.client.Broker(int(asked)))
+	if err != nil {
+		return false
+	}
+	m := nodeinfo.Answered(answer).Machine
+	if hung {
+		return slices.Equal(m.HungNodes, []int32{int32(id)})
+	}
+	return slices.ContainsFunc(m.Alarms, func(a nodeinfo.Alarm) bool { return a.Kind == nodeinfo.SlowDisk })
+}
+
 // partitions returns a topic's partitions as a node knows them.
 func (n *sickNode) partitions(topic string) []meta.Partition {
 	if t := n.Image().Topics.ByName(topic); t != nil {
@@ -270,6 +288,7 @@ func testSickDisk(t *testing.T, controller bool, fault diskFault) {
 			t.Errorf("the slow node has not kept the partition that only it has: %+v", p)
 		}
 	}
+	repeatUntil(t, "the nodes' reports tell of the fault", func() bool { return c.reported(id, fault.delay == hang) })
 	repeatUntil(t, "the fault is logged", func() bool { return strings.Contains(sick.logged(), `msg="Slow disk"`) })
 	c.write()
 
