@@ -22,11 +22,12 @@ type Maintenance struct {
 	CompactionBackoff time.Duration
 	// CompactionMapBytes limits the memory for keys (log.cleaner.dedupe.buffer.size).
 	CompactionMapBytes int
+	Scrub              Scrub
 }
 
 // Run maintains the logs until ctx ends. It has a goroutine each for retention, for compaction
-// (so that a long one does not let the disk run full), for saving normal epochs, for their checkpoint, for
-// reporting losses, for followers that start over, and for each directory that logs move to.
+// (so that a long one does not let the disk run full), for saving normal epochs, for their checkpoint, for reporting losses, for
+// followers that start over, and two for each directory: for the logs that move there, and for the background check.
 func (s *Set) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { s.normalEpochs.run(ctx, s.checkpoint.wake); return nil })
@@ -36,6 +37,7 @@ func (s *Set) Run(ctx context.Context) error {
 	group.Go(func() error { s.startOverLoop(ctx); return nil })
 	for _, d := range s.directories {
 		group.Go(func() error { s.moveLoop(ctx, d); return nil })
+		group.Go(func() error { s.scrubLoop(ctx, d); return nil })
 	}
 	if s.options.Maintenance.Compaction {
 		group.Go(func() error { s.compactLoop(ctx); return nil })

@@ -31,6 +31,8 @@ type directory struct {
 	// signals a change.
 	queue []*move
 	wake  chan struct{}
+
+	scrubbed scrubStats
 }
 
 // dir returns the path of a partition's directory, whether it exists or not.

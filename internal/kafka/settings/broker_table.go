@@ -274,6 +274,11 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Fallbacks: []string{"log.roll.jitter.hours"},
 		Doc:       "The default of the topic setting segment.jitter.ms."},
 	{Name: "log.roll.ms", Type: Long, Update: ClusterWide, Since: 29, Null: true, rule: atLeast(1), Fallbacks: []string{"log.roll.hours"}},
+	{Name: "log.scrub.bytes.per.second", Type: Long, Default: "8388608", rule: atLeast(0),
+		Doc: "How fast the background check reads each log directory to find damaged records. 0 turns it off."},
+	{Name: "log.scrub.interval.ms", Type: Long, Default: "604800000", rule: atLeast(1),
+		Doc: "The longest rest between two passes of the background check. Up to this limit, it rests 20 times as long as " +
+			"the last pass took, and at least a minute."},
 	{Name: "log.segment.bytes", Type: Int, Update: ClusterWide, Since: 29, Default: "1073741824", rule: atLeast(1 << 20)},
 	{Name: "log.segment.delete.delay.ms", Type: Long, Update: ClusterWide, Since: 29, Default: "60000", rule: atLeast(0)},
 	{Name: "max.connection.creation.rate", Type: Int, Update: ClusterWide, Since: 32, Default: "2147483647", rule: atLeast(1),

@@ -144,6 +144,7 @@ func (b *Broker) logDirUsages() []metrics.LogDir {
 			SoftDeletedBytes: func() int64 { return b.partitions.SoftDeletedBytes(dir.Absolute()) },
 			KafkaFiles:       dir.KeepsKafkaFiles,
 			ColdReads:        b.diskOf(dir).ColdReadStats,
+			Scrubbed:         func() storage.ScrubStats { return b.partitions.ScrubStats(dir.Absolute()) },
 		})
 	}
 	return all

@@ -31,6 +31,7 @@ func (b *Broker) partitionOptions() partition.Options {
 			RetentionInterval: s.RetentionCheckInterval, Compaction: s.CompactionEnabled,
 			CompactionBackoff: s.CompactionBackoff, CompactionMapBytes: int(s.CompactionKeyMemoryMax),
 			ProducerExpirationInterval: s.ProducerCheckInterval,
+			Scrub:                      partition.Scrub{BytesPerSecond: s.ScrubBytesPerSecond, Interval: s.ScrubInterval},
 		},
 		LogsMax:     b.files.logs(),
 		LagMax:      b.config.Replication.LagMax,

@@ -194,6 +194,9 @@ type Storage struct {
 	CompactionKeyMemoryMax int64 // bytes
 	// ReserveBytes is the disk space to keep free in each log directory; -1 derives it from the disk's size.
 	ReserveBytes int64
+	// ScrubBytesPerSecond limits the background check of each log directory; 0 turns it off.
+	ScrubBytesPerSecond int64
+	ScrubInterval       time.Duration // the longest rest between its passes
 }
 
 // Memory is how much memory this process may use.

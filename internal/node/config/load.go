@@ -312,6 +312,8 @@ func storage(g given) Storage {
 		CompactionBackoff:      duration(g, cleanerBackoff),
 		CompactionKeyMemoryMax: integer(g, cleanerMemory),
 		ReserveBytes:           integer(g, "log.dir.reserve.bytes"),
+		ScrubBytesPerSecond:    integer(g, "log.scrub.bytes.per.second"),
+		ScrubInterval:          duration(g, "log.scrub.interval.ms"),
 	}
 }
 

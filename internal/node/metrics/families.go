@@ -6,7 +6,7 @@ import "slices"
 func families() []family {
 	return slices.Concat(
 		topicFamilies(), requestFamilies(), connectionFamilies(), securityFamilies(), httpFamilies(), clientFamilies(),
-		replicaFamilies(), partitionFamilies(), logFamilies(), journalFamilies(), cleanerFamilies(), remoteFamilies(),
+		replicaFamilies(), partitionFamilies(), logFamilies(), journalFamilies(), cleanerFamilies(), scrubFamilies(), remoteFamilies(),
 		mirrorFamilies(), registryFamilies(), transactionFamilies(), groupFamilies(), lagFamilies(), shareFamilies(), controllerFamilies(),
 		raftFamilies(), raftTrafficFamilies(), exporterFamilies(), processFamilies(),
 	)

@@ -81,6 +81,8 @@ type LogDir struct {
 	// SoftDeletedBytes returns the bytes of soft-deleted topics.
 	SoftDeletedBytes func() int64
 	ColdReads        func() storage.ColdReadStats
+	// Scrubbed returns the counts of the background check. It may be nil.
+	Scrubbed func() storage.ScrubStats
 	// KafkaFiles reports whether an adoption still keeps Kafka's files.
 	KafkaFiles func() bool
 }

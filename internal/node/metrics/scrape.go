@@ -89,6 +89,7 @@ type logDirUsage struct {
 	softDeleted float64 // of soft-deleted topics
 	cold        storage.ColdReadStats
 	kafkaFiles  float64 // 1: an adoption keeps them
+	scrubbed    storage.ScrubStats
 }
 
 // gather asks every source once.
@@ -119,7 +120,7 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	for _, dir := range from.LogDirs {
 		if u, err := dir.Usage(); err == nil {
 			s.logDirs = append(s.logDirs, logDirUsage{dir.Path, float64(u.TotalBytes), float64(u.FreeBytes), number(dir.Full() != nil),
-				float64(dir.SoftDeletedBytes()), dir.ColdReads(), number(dir.KafkaFiles())})
+				float64(dir.SoftDeletedBytes()), dir.ColdReads(), number(dir.KafkaFiles()), dir.scrubStats()})
 		}
 	}
 	if from.Certificates != nil {

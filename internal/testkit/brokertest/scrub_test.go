@@ -1,0 +1,40 @@
+package brokertest
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/record"
+)
+
+// No consumer reads until both replicas are whole again, so only the background check can have found the damage.
+func TestTheBackgroundCheckRepairsAFollowerAndALeader(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, logger(t), []int{1, 2, 3}, "log.scrub.interval.ms=50")
+	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
+	produce(t, c, "t", 30)
+	for _, node := range []*Broker{c.Nodes[1], c.Nodes[0]} {
+		f, err := os.OpenFile(filepath.Join(node.Dir, "t-0", "00000000000000000000.log"), os.O_RDWR, 0)
+		must(t, err)
+		var one [1]byte
+		_, err = f.ReadAt(one[:], record.HeaderSize)
+		must(t, err)
+		_, err = f.WriteAt([]byte{one[0] ^ 1}, record.HeaderSize)
+		must(t, err)
+		must(t, f.Close())
+		repeatUntil(t, "the replica is set aside, and in sync again", func() bool {
+			aside, _ := filepath.Glob(filepath.Join(node.Dir, "t-0.*-damaged"))
+			p := node.Image().Topics.ByName("t").Partitions[0]
+			return len(aside) == 1 && len(p.ISR) == clusterSize && len(p.Lost) == 0
+		})
+	}
+	c.Stop(1, 2, 3)
+	for _, node := range c.Nodes {
+		if records := recordsInSegments(t, node.Dir); records != 30 {
+			t.Errorf("%s has %d of 30 records", node.Dir, records)
+		}
+	}
+}
