@@ -129,7 +129,8 @@ func (s *segmentScrub) open(from model.Offset) (err error) {
 	l := s.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if s.stopped = l.checkUsable(); s.stopped != nil {
+	s.stopped = l.checkUsable()
+	if s.stopped != nil {
 		return nil
 	}
 	l.mu.RLock()

@@ -100,7 +100,8 @@ func TestScrubTakesNoChangeOfTheLogForDamage(t *testing.T) {
 		for first := range 8 {
 			b, step := scrubbedFixture(t, vfs.NewMem()), 0
 			err := new(Scrubber).Check(b.log, 0, func(ScrubStep) error {
-				if step++; step > first && step <= first+4 {
+				step++
+				if step > first && step <= first+4 {
 					change(b)
 					b.sync()
 				}
