@@ -16,7 +16,7 @@ func TestTheBackgroundCheckRepairsAFollowerAndALeader(t *testing.T) {
 	c := StartCluster(t, logger(t), []int{1, 2, 3}, "log.scrub.interval.ms=50")
 	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
 	produce(t, c, "t", 30)
-	for _, node := range []*Broker{c.Nodes[1], c.Nodes[0]} {
+	for i, node := range []*Broker{c.Nodes[1], c.Nodes[0]} {
 		f, err := os.OpenFile(filepath.Join(node.Dir, "t-0", "00000000000000000000.log"), os.O_RDWR, 0)
 		must(t, err)
 		var one [1]byte
@@ -28,7 +28,7 @@ func TestTheBackgroundCheckRepairsAFollowerAndALeader(t *testing.T) {
 		repeatUntil(t, "the replica is set aside, and in sync again", func() bool {
 			aside, _ := filepath.Glob(filepath.Join(node.Dir, "t-0.*-damaged"))
 			p := node.Image().Topics.ByName("t").Partitions[0]
-			return len(aside) == 1 && len(p.ISR) == clusterSize && len(p.Lost) == 0
+			return len(aside) == 1 && int(p.LeaderEpoch) > i && len(p.ISR) == clusterSize && len(p.Lost) == 0
 		})
 	}
 	c.Stop(1, 2, 3)
