@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client/survey"
 )
 
 const (
@@ -197,11 +199,28 @@ func (p Partition) inSync() bool {
 	return p.Leader > 0 && !slices.ContainsFunc(p.Nodes, func(n int) bool { return !slices.Contains(p.ISR, n) })
 }
 
+// withoutLost is Partitions without the members of an ISR that may have lost records. Metadata lists them like any other.
+func (a *Admin) withoutLost(ctx context.Context) ([]Partition, error) {
+	list, err := a.Partitions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	short, err := survey.AskShortfalls(ctx, a.client)
+	for i, p := range list {
+		if own := short.Of(p.Topic, p.Number); own != nil {
+			list[i].ISR = slices.DeleteFunc(p.ISR, func(n int) bool { return slices.Contains(own.Lost, int32(n)) })
+		}
+	}
+	return list, err
+}
+
 // await waits until holds is true for every partition. Its error lists those for which it is not.
 func (a *Admin) await(ctx context.Context, holds func(Partition) bool) error {
 	var last error
 	for {
-		list, err := a.Partitions(ctx)
+		list, err := a.withoutLost(ctx)
 		var not []string
 		for _, p := range list {
 			if !holds(p) {
