@@ -173,7 +173,9 @@ func awaitInSync(t *testing.T, store *memstore.Store, topic string, replicas int
 	t.Helper()
 	awaitPoint(t, store, "with all replicas in sync", func(p *point.Point) bool {
 		found := p.Image.Topics.ByName(topic)
-		return found != nil && !slices.ContainsFunc(found.Partitions, func(p meta.Partition) bool { return len(p.ISR) != replicas })
+		return found != nil && !slices.ContainsFunc(found.Partitions, func(placed meta.Partition) bool {
+			return len(placed.ActiveISR(p.Image.Brokers)) != replicas
+		})
 	})
 }
 

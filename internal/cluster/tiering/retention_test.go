@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -88,13 +89,19 @@ func TestAnAbandonedUploadEndsItsGeneration(t *testing.T) {
 	f.await("the next generation", func() bool { return f.remote().Generation == 1 })
 }
 
+// startAtThreeAsAnOldRelease raises the log's start as release 0.3 did: in the checkpoint alone, and without a manifest.
+func startAtThreeAsAnOldRelease(t *testing.T, dir string) {
+	t.Helper()
+	require.NoError(t, os.Remove(filepath.Join(dir, topic+"-0", storage.ManifestFile)))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "log-start-offset-checkpoint"), []byte("0\n1\n"+topic+" 0 3\n"), 0o600))
+}
+
 // Below metadata.version 32 only the log had its start.
 func TestTheStartOfAnOldLogIsCommittedFirst(t *testing.T) {
 	f := startOne(t, "remote.storage.enable=false", "local.retention.ms=1")
 	f.produce(5)
 	f.node.Stop()
-	checkpoint := filepath.Join(f.node.Dir, "log-start-offset-checkpoint")
-	require.NoError(t, os.WriteFile(checkpoint, []byte("0\n1\n"+topic+" 0 3\n"), 0o600))
+	startAtThreeAsAnOldRelease(t, f.node.Dir)
 	f.start(f.node.Dir, nil)
 	f.alter("remote.storage.enable=true")
 	f.awaitEvicted()
@@ -145,7 +152,7 @@ func TestAHoleAfterTheRemoteLogIsReported(t *testing.T) {
 	f.breakStore(memstore.Fail)
 	f.produce(11)
 	f.node.Stop()
-	require.NoError(t, os.WriteFile(filepath.Join(f.node.Dir, "log-start-offset-checkpoint"), []byte("0\n1\n"+topic+" 0 3\n"), 0o600))
+	startAtThreeAsAnOldRelease(t, f.node.Dir)
 	f.breakStore(memstore.None)
 	f.start(f.node.Dir, nil)
 	f.await("the warning", func() bool { return f.log.count("delete the records below 3") > 0 })
