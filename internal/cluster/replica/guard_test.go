@@ -80,3 +80,16 @@ func TestALostFollowerIsNotKeptAsTheLast(t *testing.T) {
 	s.apply(view(self, 1, 1, "i", "ld"))
 	s.wantEffects("propose 0")
 }
+
+// The leader does not know whether the record is committed, but could not commit it alone either.
+func TestANewLeaderKeepsFollowersThatItCannotDoWithout(t *testing.T) {
+	s := newScenario(t, newTestLog(0), 0)
+	v := view(self, 1, 1, "i", "id", "id")
+	v.MinInsync = 2
+	s.apply(v)
+	s.saved(1)
+	s.wantEffects("start epoch 1 · save normal 1")
+	s.appends(1, 1)
+	s.syncs()
+	s.wantEffects("propose 0")
+}

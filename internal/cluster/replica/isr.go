@@ -94,7 +94,7 @@ func (r *Replica) checkISR(now time.Time) {
 // commit. Without it, stopping the nodes of an idle cluster in turn would leave only the last one in the ISR, and the partition
 // would depend on that one disk although all three have every record (ADR 39). The next append drops the follower.
 func (r *Replica) lastFollower(next members) (last members) {
-	if next.count() > 1 || r.hw < r.log.EndOffset() {
+	if next.count() > 1 || r.awaitsSmallerISR() {
 		return 0
 	}
 	best := -1
@@ -108,6 +108,15 @@ func (r *Replica) lastFollower(next members) (last members) {
 		last.add(best)
 	}
 	return last
+}
+
+// awaitsSmallerISR reports whether an uncommitted record waits for followers that are down to leave the ISR: to be committed, or for
+// its producer to be refused. A record from before the election has no producer here. So it waits only if this leader alone could
+// commit it, and goes on serving.
+func (r *Replica) awaitsSmallerISR() bool {
+	end := r.log.EndOffset()
+	servesAlone := r.view.MinInsync <= 1 && !r.view.Members[r.self].Down
+	return r.hw < end && (end > r.lead.electedEnd || servesAlone)
 }
 
 func (r *Replica) maybeProposeAgain(now time.Time) {

@@ -158,7 +158,7 @@ func (r *Replica) Appended(now time.Time) {
 		r.checkISR(now)
 	case replicating:
 		r.followHighWatermark()
-	case idle, asking, truncating:
+	case idle, asking, truncating, refusing:
 	}
 }
 
