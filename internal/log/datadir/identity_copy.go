@@ -82,7 +82,7 @@ func chooseMeta(main, second metaVersion) (text []byte, fault string, err error)
 	case !second.matches:
 		return main.text, "", main.err
 	case main.err != nil:
-		return second.text, main.err.Error(), nil
+		return second.text, main.err.Error(), nil //nolint:nilerr // the copy stands in, and the error is reported as the fault
 	case main.matches && main.revision < second.revision && sameOwner(main.text, second.text):
 		return second.text, "it is older than its copy", nil
 	case main.matches, !main.hasChecksum && writtenByOthers(main.text):

@@ -70,10 +70,9 @@ func appendFrame(b []byte, salt uint64, note, entries []byte) []byte {
 
 // A note is a cancellation without a log's name, which to release 0.4 means nothing. Its offset is noteTentative, or the size
 // that the file durably had before the frame.
-const (
-	noteTentative model.Offset = -1
-	noteBytes                  = 10
-)
+const noteTentative model.Offset = -1
+
+const noteBytes = 10
 
 func appendNote(entries []byte, value model.Offset) []byte { return AppendCancel(entries, "", value) }
 

@@ -133,7 +133,7 @@ func (r *recovery) takeRecordedEpochs(m *manifest, fileErr error) {
 // loadTombstoneRemoval reads the file, which only compacted logs have, and writes it again if the manifest knows better.
 func (r *recovery) loadTombstoneRemoval(found *dirListing) error {
 	l := r.log
-	inFile, err := model.Offset(0), error(iofs.ErrNotExist)
+	inFile, err := model.Offset(0), iofs.ErrNotExist
 	if _, ok := found.sizes[removalFile]; ok {
 		inFile, err = readTombstoneRemoval(l.fs, l.path(removalFile))
 	}

@@ -103,8 +103,8 @@ func TestARelapseDelaysTheRecovery(t *testing.T) {
 		d.work(2*time.Second, fast, 100)
 		d.want(t, Fine)
 	}
-	for _, seconds := range []time.Duration{5, 10, 20, 40, 80, 160, 320, 320} {
-		f(seconds * time.Second)
+	for _, seconds := range []int{5, 10, 20, 40, 80, 160, 320, 320} {
+		f(time.Duration(seconds) * time.Second)
 	}
 	d.now = d.now.Add(relapseWithin)
 	f(5 * time.Second)
