@@ -14,6 +14,8 @@ func isUnix(fsys FS) bool {
 		return isUnix(f.fs)
 	case *faultyFS:
 		return isUnix(f.fs)
+	case interface{ Unwrap() FS }:
+		return isUnix(f.Unwrap())
 	case osFS:
 		return true
 	}

@@ -13,6 +13,9 @@ type watchedFS struct {
 	watch *Watch
 }
 
+// Unwrap lets vfs see whether the files are the operating system's, for their modes and mounts.
+func (f *watchedFS) Unwrap() vfs.FS { return f.FS }
+
 // chore does an operation on a path that may take long on a healthy disk.
 func (f *watchedFS) chore(path string, do func() error) error {
 	if d := f.watch.diskOf(path); d != nil {
