@@ -122,16 +122,14 @@ func TestStopWhileWaitingIsAsCleanAsWhatWasFound(t *testing.T) {
 }
 
 // The metadata log holds the node's vote. A directory that has lost it is not a new one.
-func TestDirectoryWithoutItsMetadataLogIsRefused(t *testing.T) {
+func TestDirectoryWithoutItsMetadataLogWaitsForACopy(t *testing.T) {
 	fs := vfs.NewMem()
 	d, err := datadir.Open(datadir.Options{
 		FS: fs, Data: "data", Logs: []string{"data"}, Node: 1, Clustered: true, Logger: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(d.Joined("ours"), d.Close()))
-	if why := refused(t, fs, waiting...); !strings.Contains(why, "belongs to cluster ours, but its __cluster_metadata-0 is missing") {
-		t.Errorf("refused with: %s", why)
-	}
+	require.NoError(t, start(t, fs, "Waiting for a copy of the metadata", waiting...).stop())
 }
 
 func TestWhatAStartIsRefusedWith(t *testing.T) {

@@ -99,18 +99,21 @@ func TestANodeWithADamagedJournalCatchesUp(t *testing.T) {
 	produce(t, c, "t", 30)
 	dir := c.Nodes[0].Dir
 	path := journalFiles(t, dir)[0]
+	asRunning := filepath.Join(t.TempDir(), "copy")
+	eventually(t, func() error { // a file may be replaced while it is copied
+		return errors.Join(os.RemoveAll(asRunning), os.CopyFS(asRunning, os.DirFS(dir)))
+	})
+	c.Stop(1)
+	must(t, errors.Join(os.RemoveAll(dir), os.Rename(asRunning, dir)))
 	damaged, err := os.ReadFile(path)
 	must(t, err)
 	damaged[100] ^= 1 // in the first of many frames
-	c.Stop(1)
 	must(t, os.WriteFile(path, damaged, 0o600))
-	for _, name := range []string{".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "t-0/00000000000000000030.snapshot"} {
-		must(t, os.Remove(filepath.Join(dir, name)))
-	}
 	must(t, os.Truncate(filepath.Join(dir, "t-0", "00000000000000000000.log"), 0))
 
 	c.Start(1)
-	if lines := logged.take(); len(lines) != 1 || !strings.HasPrefix(lines[0], "The journal is damaged") {
+	// The metadata of the copy may be reported as outdated after that.
+	if lines := logged.take(); len(lines) == 0 || !strings.HasPrefix(lines[0], "The journal is damaged") {
 		t.Errorf("logged as errors: %q", lines)
 	}
 	aside, err := filepath.Glob(filepath.Join(dir, journal.Dir+".*-damaged", "*"))

@@ -221,7 +221,10 @@ func TestGroupsOutliveAnUncleanElectionOfTheirTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	commit(2)
-	d.loseISR(func() { commit(3) })
+	d.loseISR(func() {
+		produce(t, d.c, uncleanTopic, 1)
+		commit(3)
+	})
 	elected, err := d.admin.ElectLeaders(Context(t), kadm.ElectLiveReplica, nil)
 	if err != nil || len(elected) != 2 {
 		t.Fatalf("%+v, %v", elected, err)

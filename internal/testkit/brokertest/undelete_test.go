@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
@@ -100,10 +101,11 @@ func TestUndeleteWithNodesThatWereDown(t *testing.T) {
 	awaitPaths(t, 0, c.Nodes[0].Dir, "..", "*", "*-delete")
 }
 
-// Method: a node loses its copies, and its next start finds the directory damaged.
+// Goal: a partition whose only copy is gone does not come back empty. Method: a node loses its copies, and its next start finds the
+// directory damaged.
 func TestUndeleteAfterANodeHasLostData(t *testing.T) {
 	t.Parallel()
-	c := startThreeNodes(t)
+	c := StartCluster(t, logger(t), []int{1, 2, 3})
 	values := strings.Split("abcdef", "")
 	single, replicated := filledTopic(t, c.Client(), "single", 3, 1, values...), filledTopic(t, c.Client(), "replicated", 3, 3, values...)
 	mustDelete(t, c.Client(), "single", "replicated")
@@ -115,7 +117,15 @@ func TestUndeleteAfterANodeHasLostData(t *testing.T) {
 	}
 	must(t, errors.Join(err, os.Truncate(filepath.Join(c.Nodes[2].Dir, "normal-epoch-checkpoint"), 0)))
 	c.Start(3)
-	expectUndelete(t, c.Client(), "single", single, "may lack acknowledged records")
+	expectUndelete(t, c.Client(), "single", single, "")
+	admin := kadm.NewClient(c.Client(kgo.RequestRetries(0)))
+	eventually(t, func() error {
+		ends, err := admin.ListEndOffsets(Context(t), "single")
+		if !errors.Is(errors.Join(err, ends.Error()), kerr.KafkaStorageError) {
+			return fmt.Errorf("the partition is not offline: %+v, %v", ends, err)
+		}
+		return nil
+	})
 	expectUndelete(t, c.Client(), "replicated", replicated, "")
 	if got := consumeAll(t, c.Nodes[2], "replicated", len(values)); !slices.Equal(got, values) {
 		t.Errorf("it has %v", got)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/raft/v3"
+
 	"github.com/chronik/chronik/internal/metadata/quorum"
 )
 
@@ -22,20 +24,9 @@ func runWith(t *testing.T, do func(*cluster)) *Violation {
 	return c.checkers.violation
 }
 
-// A voter forgets entries that it has acknowledged: the leader tells it of a commit
-// index beyond its log, and raft panics.
 func TestAPanicOfRaftIsAViolation(t *testing.T) {
-	v := runWith(t, func(c *cluster) {
-		for _, n := range c.nodes {
-			if !n.process.machine.Leads() {
-				n.crash(killed, "to forget")
-				d := &n.disk.raft
-				d.entries = nil
-				d.state = &quorum.HardState{Term: d.state.Term, Vote: d.state.Vote, Commit: new(d.last())}
-				n.start()
-				return
-			}
-		}
+	v := runWith(t, func(*cluster) {
+		_, _ = raft.NewRawNode(&raft.Config{}) // it panics, since the node has no id
 	})
 	if v == nil || v.Checker != "RaftPanic" {
 		t.Fatalf("%v", v)
