@@ -113,7 +113,10 @@ func TestANodeWithADamagedJournalCatchesUp(t *testing.T) {
 
 	c.Start(1)
 	// The metadata of the copy may be reported as outdated after that.
-	if lines := logged.take(); len(lines) == 0 || !strings.HasPrefix(lines[0], "The journal is damaged") {
+	lines := slices.DeleteFunc(logged.take(), func(line string) bool {
+		return strings.HasPrefix(line, "This node's metadata is damaged or outdated")
+	})
+	if len(lines) != 1 || !strings.HasPrefix(lines[0], "The journal is damaged") {
 		t.Errorf("logged as errors: %q", lines)
 	}
 	aside, err := filepath.Glob(filepath.Join(dir, journal.Dir+".*-damaged", "*"))

@@ -3,6 +3,7 @@ package brokertest
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -105,7 +106,11 @@ func TestUndeleteWithNodesThatWereDown(t *testing.T) {
 // directory damaged.
 func TestUndeleteAfterANodeHasLostData(t *testing.T) {
 	t.Parallel()
-	c := StartCluster(t, logger(t), []int{1, 2, 3})
+	c := StartCluster(t, slog.New(errorHook{logger(t).Handler(), func(r slog.Record) {
+		if !strings.HasPrefix(r.Message, "A replica lacks records") && r.Message != "Partition is offline" {
+			t.Errorf("logged as an error: %s", r.Message)
+		}
+	}}), []int{1, 2, 3})
 	values := strings.Split("abcdef", "")
 	single, replicated := filledTopic(t, c.Client(), "single", 3, 1, values...), filledTopic(t, c.Client(), "replicated", 3, 3, values...)
 	mustDelete(t, c.Client(), "single", "replicated")
