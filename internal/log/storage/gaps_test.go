@@ -44,17 +44,21 @@ func TestAFlippedBaseOffsetIsDamage(t *testing.T) {
 			b.append(records)
 		}
 		b.sync()
+		want := b.all()
 		for i, position := range positions {
 			for bit := range 64 {
 				clone := m.Clone()
 				flipBase(t, clone, b.log.active().logPath, position, bit)
 				_, err := openFixture(t, clone, c, false)
 				if up := (i*records)&(1<<min(bit, 62)) == 0; compact && up && i == batches-1 && bit < 31 {
+					b.must(err)
 					continue // as a cleaner may have left it: nobody can tell
 				}
 				if damage, ok := errors.AsType[*CorruptError](err); !ok || damage.Position != position {
 					t.Fatalf("compact %v, batch %d, bit %d: %v", compact, i, bit, err)
 				}
+				flipBase(t, clone, b.log.active().logPath, position, bit)
+				same(t, newFixture(t, clone, c).all(), want) // the refusal has cut nothing off
 			}
 		}
 	}
