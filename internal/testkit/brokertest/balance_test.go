@@ -19,18 +19,23 @@ import (
 const unevenTopic, unevenPartitions = "uneven", 12
 
 // startUneven starts three nodes with a topic that is on only two of them, as if the third had just joined.
-func startUneven(t *testing.T, logger *slog.Logger, settings ...string) *Cluster {
+func startUneven(t *testing.T, logger *slog.Logger) *Cluster {
 	t.Helper()
-	c := StartCluster(t, logger, []int{1, 2, 3}, settings...)
-	replicas := slices.Repeat([][]int32{{1, 2}, {2, 1}}, unevenPartitions/2)
-	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: unevenTopic}, replicas...)
+	c := StartCluster(t, logger, []int{1, 2, 3})
+	c.createUneven(t)
 	return c
+}
+
+func (c *Cluster) createUneven(t *testing.T) {
+	t.Helper()
+	replicas := slices.Repeat([][]int32{{1, 2}, {2, 1}}, unevenPartitions/2)
+	createAssigned(t, c.Nodes[0].Client(), kmsg.CreateTopicsRequestTopic{Topic: unevenTopic}, replicas...)
 }
 
 // fill produces to each partition.
 func (c *Cluster) fill(t *testing.T, bytes int) {
 	t.Helper()
-	producer := c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	producer := c.Nodes[0].Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for p := range int32(unevenPartitions) {
 		r := &kgo.Record{Topic: unevenTopic, Partition: p, Value: make([]byte, bytes)}
 		must(t, producer.ProduceSync(Context(t), r).FirstErr())
@@ -182,8 +187,12 @@ func TestAClusterBalancesItself(t *testing.T) {
 	t.Parallel()
 	const valueBytes = 100_000
 	ready := adminAddresses{strictLogger(t).Handler(), make(chan string, clusterSize)}
-	c := startUneven(t, slog.New(ready), "balancer.enable=true", "balancer.check.interval.seconds=1", "auto.leader.rebalance.enable=false")
+	// Node 3 joins last, so that no partition moves while it is still empty.
+	c := StartCluster(t, slog.New(ready), []int{1, 2},
+		"balancer.enable=true", "balancer.check.interval.seconds=1", "auto.leader.rebalance.enable=false")
+	c.createUneven(t)
 	c.fill(t, valueBytes)
+	c.Start(3)
 	stop := produceUntilStopped(t, c.Client(kgo.DefaultProduceTopic(unevenTopic), kgo.RequiredAcks(kgo.AllISRAcks())))
 	even := func() error {
 		replicas, first := c.spread(t)
