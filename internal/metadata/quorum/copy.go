@@ -11,17 +11,17 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// errForgotten rejects a heartbeat that shows this node to have acknowledged entries which it does not have.
-var errForgotten = errors.New("this node has acknowledged entries that its log lacks")
+// ErrForgotten rejects a heartbeat that shows this node to have acknowledged entries which it does not have.
+var ErrForgotten = errors.New("this node has acknowledged entries that its log lacks")
 
-// checkRemembers returns errForgotten if a leader's heartbeat commits entries beyond the log. A leader commits on a
+// checkRemembers returns ErrForgotten if a leader's heartbeat commits entries beyond the log. A leader commits on a
 // follower only what that has acknowledged, and raft would panic.
 func (m *Machine) checkRemembers(message *Message) error {
 	if message.GetType() != raftpb.MsgHeartbeat || message.GetTerm() < m.node.BasicStatus().GetTerm() {
 		return nil
 	}
 	if last := m.lastIndex(); message.GetCommit() > last {
-		return fmt.Errorf("%w: it ends at %d, and node %d knows of %d", errForgotten, last, NodeOf(message.GetFrom()), message.GetCommit())
+		return fmt.Errorf("%w: it ends at %d, and node %d knows of %d", ErrForgotten, last, NodeOf(message.GetFrom()), message.GetCommit())
 	}
 	return nil
 }

@@ -405,7 +405,7 @@ func (q *Quorum) Step(ctx context.Context, message *Message) error {
 		}
 		q.contacts.heard(message.GetFrom())
 		q.counter.received(message)
-		if err := m.Step(message); errors.Is(err, errForgotten) {
+		if err := m.Step(message); errors.Is(err, ErrForgotten) {
 			q.outdated = err
 		} else if err != nil {
 			q.logger.Debug("raft message dropped", "type", message.GetType().String(), "from", NodeOf(message.GetFrom()), "err", err)

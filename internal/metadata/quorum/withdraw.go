@@ -42,7 +42,7 @@ func (q *Quorum) Logged() uint64 { return q.logged.Load() }
 func (q *Quorum) Outdated(ctx context.Context, proof string) error {
 	return q.enqueue(ctx, func(*Machine) {
 		if q.Withdrawn() == nil {
-			q.outdated = fmt.Errorf("%w: %s", errForgotten, proof)
+			q.outdated = fmt.Errorf("%w: %s", ErrForgotten, proof)
 		}
 	})
 }
@@ -59,7 +59,7 @@ func (q *Quorum) loop(ctx context.Context, g *errgroup.Group) error {
 		}
 		err := q.participate(ctx, g)
 		hasOthers := slices.ContainsFunc(q.machine.Members().Voters, func(n model.NodeID) bool { return n != q.o.Node })
-		if q.o.Repair == nil || !errors.Is(err, errForgotten) && !(isDamage(err) && hasOthers) {
+		if q.o.Repair == nil || !errors.Is(err, ErrForgotten) && !(isDamage(err) && hasOthers) {
 			return err
 		}
 		if err := q.withdraw(err); err != nil {
@@ -72,7 +72,7 @@ func (q *Quorum) loop(ctx context.Context, g *errgroup.Group) error {
 // withdraw stops using the machine and the store. The files stay in place: if no majority is left, they may be the best
 // that the cluster has.
 func (q *Quorum) withdraw(why error) error {
-	if errors.Is(why, errForgotten) {
+	if errors.Is(why, ErrForgotten) {
 		if err := q.o.Repair.Distrust(); err != nil {
 			return err
 		}

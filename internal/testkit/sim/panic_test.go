@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/chronik/chronik/internal/metadata/quorum"
 )
@@ -24,9 +24,33 @@ func runWith(t *testing.T, do func(*cluster)) *Violation {
 	return c.checkers.violation
 }
 
+// The leader tells the voter of a commit index beyond its log. A real node then withdraws, and copies the metadata.
+func TestAVoterThatForgetsEntriesIsAViolation(t *testing.T) {
+	v := runWith(t, func(c *cluster) {
+		for _, n := range c.nodes {
+			if !n.process.machine.Leads() {
+				n.crash(killed, "to forget")
+				d := &n.disk.raft
+				d.entries = nil
+				d.state = &quorum.HardState{Term: d.state.Term, Vote: d.state.Vote, Commit: new(d.last())}
+				n.start()
+				return
+			}
+		}
+	})
+	if v == nil || v.Checker != "RaftDurability" {
+		t.Fatalf("%v", v)
+	}
+}
+
+// A follower is told to commit entries that nobody has, in a heartbeat without a term, which the machine leaves to Raft.
 func TestAPanicOfRaftIsAViolation(t *testing.T) {
-	v := runWith(t, func(*cluster) {
-		_, _ = raft.NewRawNode(&raft.Config{}) // it panics, since the node has no id
+	v := runWith(t, func(c *cluster) {
+		for _, n := range c.nodes {
+			if !n.process.machine.Leads() {
+				_ = n.process.machine.Step(&quorum.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: new(n.disk.raft.last() + 100)})
+			}
+		}
 	})
 	if v == nil || v.Checker != "RaftPanic" {
 		t.Fatalf("%v", v)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -248,7 +249,10 @@ func (p *process) sendRaft(messages []*quorum.Message) {
 		}
 		to := int(quorum.NodeOf(m.GetTo()))
 		p.c.net.raftMessage(p.node.index, to, func(dst *process) {
-			_ = dst.machine.Step(m) // Raft tolerates dropped messages
+			// Raft tolerates dropped messages. But disks here keep what they have synced, so no node has a reason to withdraw.
+			if err := dst.machine.Step(m); errors.Is(err, quorum.ErrForgotten) {
+				p.c.checkers.fail("RaftDurability", "node %d: %v", to, err)
+			}
 			dst.processReady()
 		})
 		if quorum.IsSnapshot(m) {
