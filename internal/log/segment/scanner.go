@@ -37,6 +37,8 @@ type Scanner struct {
 
 	from int64 // Buffer[:have] has the file's bytes from this position on
 	have int
+	// header is that of the current batch. The copy outlasts the window, which then need not move back.
+	header [record.HeaderSize]byte
 }
 
 // ErrInvalid reports that the bytes at a Scanner's position are not a valid batch. All other errors of a Scanner are
@@ -57,7 +59,7 @@ func (s *Scanner) Next() (record.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := record.Batch(header)
+	b := record.Batch(s.header[:copy(s.header[:], header)])
 	size, err := record.SizeOf(b)
 	switch {
 	case err != nil:
@@ -73,25 +75,25 @@ func (s *Scanner) Next() (record.Batch, error) {
 	case b.LeaderEpoch() < s.Epoch:
 		return nil, invalid("leader epoch %d after %d", b.LeaderEpoch(), s.Epoch)
 	}
-	base, next := b.BaseOffset(), b.NextOffset() // b is invalid once the window moves
-	if s.CheckCRC {
-		want := b.CRC()
-		if err := s.checkCRC(want, s.Position+crcFrom, s.Position+size); err != nil {
+	whole := size <= controlBytesMax
+	if whole { // in one piece, or it would be read twice
+		if _, err := s.window(s.Position, int(size)); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.checkGap(base, next, s.Position+size); err != nil {
+	if s.CheckCRC {
+		if err := s.checkCRC(b.CRC(), s.Position+crcFrom, s.Position+size); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.checkGap(b.BaseOffset(), b.NextOffset(), s.Position+size); err != nil {
 		return nil, err
 	}
-	n := int64(record.HeaderSize)
-	if size <= controlBytesMax {
-		n = size // usually in the window
+	if whole {
+		if b, err = s.window(s.Position, int(size)); err != nil {
+			return nil, err
+		}
 	}
-	whole, err := s.window(s.Position, int(n))
-	if err != nil {
-		return nil, err
-	}
-	b = record.Batch(whole)
 	s.Position += size
 	s.NextOffset, s.Epoch, s.Gaps.Adjacent = b.NextOffset(), b.LeaderEpoch(), true
 	return b, nil
