@@ -99,8 +99,8 @@ type scrubber struct {
 	savedAt time.Time
 }
 
-// scrubLoop checks a directory's logs until ctx ends. Every start begins or resumes a pass, since disks are often damaged while
-// their node is down.
+// scrubLoop checks a directory's logs until ctx ends. Every start ends an interrupted pass and then makes a whole one: disks are
+// often damaged while their node is down, and alarms do not outlive the process.
 func (s *Set) scrubLoop(ctx context.Context, d *directory) {
 	config := s.options.Maintenance.Scrub
 	if config.BytesPerSecond == 0 {
@@ -110,7 +110,12 @@ func (s *Set) scrubLoop(ctx context.Context, d *directory) {
 	c.load()
 	for rest := min(scrubDelay, config.Interval); scrubWait(ctx, rest) == nil; {
 		began := time.Now()
-		c.pass(ctx)
+		if c.name != scrubBeginning {
+			c.pass(ctx)
+		}
+		if ctx.Err() == nil {
+			c.pass(ctx)
+		}
 		rest = config.rest(time.Since(began))
 	}
 }
@@ -132,6 +137,8 @@ func (c *scrubber) pass(ctx context.Context) {
 		if name := p.name.String(); name != c.name {
 			c.name, c.offset = name, 0
 		}
+		known, _ := c.set.losses.of(p.name)
+		whole := c.offset == 0
 		err := reader.Check(p.log(), c.offset, func(step storage.ScrubStep) error { return c.pace(ctx, step) })
 		switch {
 		case ctx.Err() != nil:
@@ -139,6 +146,8 @@ func (c *scrubber) pass(ctx context.Context) {
 			return
 		case errors.Is(err, storage.ErrFenced):
 			return
+		case err == nil && whole:
+			p.endDamage(known)
 		case err == nil, errors.Is(err, storage.ErrClosed): // deleted, or moved: a move checks what it copies
 		case isDamage(err):
 			c.dir.scrubbed.update(func(s *storage.ScrubStats) { s.Damaged++ })
@@ -154,6 +163,21 @@ func (c *scrubber) pass(ctx context.Context) {
 	}
 	if c.hasFile {
 		c.save()
+	}
+}
+
+// endDamage ends an only replica's alarm about a segment, after a check of the whole log has found nothing, as when retention has
+// removed the segment. before is the loss that was known when the check began. Other replicas are replaced instead.
+func (p *Partition) endDamage(before loss) {
+	damage, ok := errors.AsType[*storage.CorruptError](before.cause)
+	if !ok || before.kind != partlyUnreadable || filepath.Ext(damage.Path) != ".log" || p.state.Load().ReplicaCount() > 1 {
+		return
+	}
+	l := &p.set.losses
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if errors.Is(l.all[p.name].cause, damage) {
+		delete(l.all, p.name)
 	}
 }
 

@@ -95,6 +95,10 @@ func TestScrubTakesNoChangeOfTheLogForDamage(t *testing.T) {
 			_, err := b.log.RemoveBelowStart()
 			b.must(err)
 		},
+		"start over": func(b *fixture) { // the new segment has the name of the first
+			b.must(b.log.TruncateFullyAndStartAt(0))
+			b.mustAppend(values(40, "other"), Append{Now: testNow, LeaderEpoch: 7})
+		},
 		"append": func(b *fixture) { b.mustAppend(values(30, "more"), Append{Now: testNow, LeaderEpoch: 7}) },
 	} {
 		for first := range 8 {
