@@ -195,6 +195,7 @@ var ErrNoTarget = errors.New("the target does not exist in this run")
 func (p *Past) Run(c Case, seed uint64, log io.Writer) error {
 	t := p.newTrial(c.Setting, log)
 	defer t.end()
+	t.emptied = c.Target == wholeDisk && (c.Damage == Missing || c.Damage == Empty)
 	if err := t.writeAndStop(seed); err != nil {
 		return err
 	}

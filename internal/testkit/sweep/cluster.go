@@ -34,6 +34,9 @@ type cluster struct {
 	disks     []*vfs.Mem
 	processes []*inprocess.Process
 	log       io.Writer
+	// emptied is set if a node is going to lose its whole disk. A voter with an empty disk is refused by default, since its volume
+	// may not be mounted. So the nodes then run as with controller.quorum.voters and controller.quorum.auto.join.enable.
+	emptied bool
 
 	mu    sync.Mutex
 	exits []error // of nodes that have stopped by themselves
@@ -61,6 +64,9 @@ func (c *cluster) start(ids ...int) error {
 		})
 		if err != nil {
 			return err
+		}
+		if c.emptied {
+			config.Cluster.Bootstrap, config.Cluster.Agreement, config.Cluster.AutoJoin = false, true, true
 		}
 		logger := slog.New(slog.NewTextHandler(c.log, nil)).With("node", id)
 		p, err := inprocess.NewProcess(c.network, broker.Options{Config: config, Logger: logger, FS: c.disks[id-1]})

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli/logfile/repair"
 )
@@ -22,12 +24,22 @@ const (
 func (t *trial) checkSingle(c Case) error {
 	err := inOrder(t.awaitInSync, t.verify)
 	if err != nil && c.hitsRecords() && !errors.Is(err, errWrong) {
-		err = inOrder(func() error { return t.stop(1) }, t.repairAll, func() error { return t.start(1) }, t.awaitInSync, t.verify)
+		err = inOrder(func() error { return t.stop(1) }, t.repairAll, func() error { return t.start(1) },
+			t.awaitInSync, t.markEnds, t.verify)
 	}
 	if err != nil {
 		return err
 	}
 	return inOrder(t.writeRound, t.verify)
+}
+
+// markEnds adds a record to each topic. A repaired log may end with lost offsets, and the client does not say when it has passed them.
+func (t *trial) markEnds() error {
+	return t.withClient(func(ctx context.Context, client *kgo.Client) error {
+		written, err := t.history.produce(ctx, client, entry{topic: plain}, entry{topic: compacted, key: "end"}, entry{topic: transactional})
+		t.history.committed = append(t.history.committed, written...)
+		return err
+	})
 }
 
 // hitsRecords reports whether the target holds records: a segment, a partition's directory, or the journal after a power loss.

@@ -16,7 +16,7 @@ var errLost = errors.New("lost")
 // errWrong marks a failure in which a record is served that must not be.
 var errWrong = errors.New("serves a record that was aborted, deleted, or not written there")
 
-// verify reads all topics and the group's offset, and compares them with what was acknowledged.
+// verify reads all topics, the group's offset and the transactional id, and compares them with what was acknowledged.
 func (h *history) verify(c *cluster) error {
 	var lost error
 	for _, topic := range []string{plain, compacted, transactional} {
@@ -29,13 +29,25 @@ func (h *history) verify(c *cluster) error {
 		}
 		lost = errors.Join(lost, err)
 	}
-	return errors.Join(lost, c.withClient(func(ctx context.Context, client *kgo.Client) error {
+	return errors.Join(lost, c.withClient(h.verifyProducerID), c.withClient(func(ctx context.Context, client *kgo.Client) error {
 		offsets, err := kadm.NewClient(client).FetchOffsets(ctx, group)
 		if got, _ := offsets.Lookup(plain, 0); err == nil && got.At != h.groupOffset && len(h.named[offsetsTopic]) == 0 {
 			return fmt.Errorf("%w: the group's offset is %d, not %d", errLost, got.At, h.groupOffset)
 		}
 		return err
 	}))
+}
+
+// verifyProducerID checks that the coordinator still knows the transactional id.
+func (h *history) verifyProducerID(ctx context.Context, client *kgo.Client) error {
+	if h.producerID < 0 {
+		return nil
+	}
+	described, err := kadm.NewClient(client).DescribeTransactions(ctx, transactionalID)
+	if got := described[transactionalID]; err == nil && (got.Err != nil || got.ProducerID != h.producerID) {
+		return fmt.Errorf("%w: the transactional id had the producer id %d, and is now %+v", errLost, h.producerID, got)
+	}
+	return err
 }
 
 // compare checks the records that a topic serves. Compaction may have removed those whose key has a later record.
