@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -59,6 +60,8 @@ type Machine struct {
 	closing  []Reply // the same replies afterwards, until the next entry is proposed
 	confirms confirms
 
+	unconfirmed *unconfirmed // nil unless the node has crashed, and still waits for other voters
+
 	ticked         int    // ticks since the last resetTicks
 	tickGeneration uint64 // calls of resetTicks
 
@@ -99,6 +102,8 @@ type MachineOptions struct {
 	Storage Storage     // must follow the contract of Store for reading
 	Image   *meta.Image // meta.DecodeSnapshot of the storage's snapshot
 	Logger  *slog.Logger
+	// Crashed is set if the storage is that of an earlier process which did not stop cleanly.
+	Crashed bool
 }
 
 // NewMachine returns a machine that resumes from its storage.
@@ -121,6 +126,9 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 		id: raftID(o.Node), storage: o.Storage, logger: o.Logger,
 		image: o.Image, applied: applied, appliedTerm: baseTerm, conf: conf, snapshotConf: conf,
 		catchUp: last, caughtUp: last == applied,
+	}
+	if o.Crashed {
+		m.unconfirmed = &unconfirmed{ends: map[uint64]logEnd{}}
 	}
 	if m.state, err = m.stateAtStart(state, last); err != nil {
 		return nil, err
@@ -162,7 +170,7 @@ func (m *Machine) Step(message *Message) error {
 			return err
 		}
 	}
-	if err := m.checkRemembers(message); err != nil {
+	if err := cmp.Or(m.checkRemembers(message), m.checkSameHistory(message), m.checkConfirmed(message)); err != nil {
 		return err
 	}
 	err := m.node.Step(message)

@@ -114,7 +114,7 @@ type Quorum struct {
 
 	// Owned by the loop:
 	waiting          []*request         // taken from requests
-	outdated         error              // the proof that the log is outdated, once there is one
+	outdated         error              // the proof that the log is outdated or has diverged, once there is one
 	saving           bool               // a snapshot is being written
 	leading          uint64             // the term last announced to Lead, or 0
 	saved            chan savedSnapshot // capacity 1
@@ -193,7 +193,7 @@ func (q *Quorum) open(voters []model.NodeID, clean bool) error {
 	if err != nil {
 		return err
 	}
-	m, err := NewMachine(MachineOptions{Node: o.Node, Storage: st, Image: image, Logger: o.Logger})
+	m, err := NewMachine(MachineOptions{Node: o.Node, Storage: st, Image: image, Logger: o.Logger, Crashed: !clean && q.member()})
 	if err != nil {
 		return errors.Join(err, st.log.log.Close())
 	}
@@ -405,7 +405,7 @@ func (q *Quorum) Step(ctx context.Context, message *Message) error {
 		}
 		q.contacts.heard(message.GetFrom())
 		q.counter.received(message)
-		if err := m.Step(message); errors.Is(err, ErrForgotten) {
+		if err := m.Step(message); errors.Is(err, ErrForgotten) || errors.Is(err, errDiverged) {
 			q.outdated = err
 		} else if err != nil {
 			q.logger.Debug("raft message dropped", "type", message.GetType().String(), "from", NodeOf(message.GetFrom()), "err", err)

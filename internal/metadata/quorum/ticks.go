@@ -8,6 +8,7 @@ import (
 // Tick reports that TickInterval has passed.
 func (m *Machine) Tick() {
 	m.ticked++
+	m.tickUnconfirmed()
 	m.node.Tick()
 }
 
