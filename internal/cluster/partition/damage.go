@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -23,6 +24,15 @@ func (p *Partition) reportDamage(err error) {
 	if p.set.Get(p.name) == p {
 		p.noteLoss(partlyUnreadable, err)
 	}
+}
+
+// stopSendingLocked handles damage in the batches that a follower needs next. The leader stays in service until it can be replaced:
+// if the follower is being repaired itself, too few replicas would be left for an election.
+func (p *Partition) stopSendingLocked(follower model.NodeID, damage error) {
+	p.noteLoss(partlyUnreadable, damage)
+	now := time.Now()
+	p.mu.replica.Unreadable(follower, now)
+	p.applyInMemoryLocked(StreamSends, now)
 }
 
 func (p *Partition) noteLoss(kind lossKind, cause error) {

@@ -221,6 +221,9 @@ func (p *Partition) Next(n NextFor) (o Outgoing, ok bool, err error) {
 			return o, false, nil // truncated or deleted meanwhile, which wakes the stream
 		case errors.Is(err, storage.ErrClosed), errors.Is(err, storage.ErrFenced):
 			return o, false, nil // the topic is deleted, or the disk is fenced, which is reported elsewhere
+		case isDamage(err):
+			p.stopSendingLocked(n.Follower, err)
+			return o, false, nil
 		case err != nil:
 			err = fmt.Errorf("read %s at %d for node %d: %w", p.name, o.End, n.Follower, err)
 			p.goOfflineLocked(err)

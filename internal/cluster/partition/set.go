@@ -106,7 +106,7 @@ type Set struct {
 	// catchUpTraffic is when batches last went to a follower out of sync, or arrived there, in Unix nanoseconds.
 	catchUpTraffic atomic.Int64
 
-	straysChecked bool // Apply has looked for strays; only Apply uses it
+	started bool // the first Apply is done; only Apply uses it
 
 	directories []*directory // never changed
 	ignoresCase atomic.Bool  // one of them does
@@ -227,8 +227,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	s.softDelete(delta.SoftDeleted)
 	s.remove(s.removedPartitions(delta))
 	s.purgeSoftDeleted(image)
-	if !s.straysChecked {
-		s.straysChecked = true
+	if !s.started {
 		if err := s.setStraysAside(image); err != nil {
 			s.logger.Warn("Logs of partitions that were moved away may be left", "error", err)
 		}
@@ -243,6 +242,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		group.Go(func() error { s.applyPlacement(&placements[i]); return nil })
 	}
 	_ = group.Wait() // the functions return no error
+	s.started = true
 	s.reportRecovery(time.Since(began))
 	s.reconfigure(delta, image)
 	if delta.Mirrors && s.options.Bucket != nil {
@@ -318,9 +318,10 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 		activeISR: next.ActiveISR(image.Brokers),
 	}
 	to.view.Cut = to.mirrored.Cut
+	elections := topic.UncleanIn(number)
 	to.view.Decisions = replica.Decisions{
 		HasStart: image.Version.HasLogStarts(), Start: max(to.start, to.remote.LocalStart),
-		HasUnclean: image.Version.RecordsUncleanElections(), Unclean: topic.UncleanIn(number),
+		HasUnclean: image.Version.RecordsUncleanElections(), Unclean: elections.Unclean, Doubtful: elections.Doubtful,
 	}
 	return to
 }
@@ -359,6 +360,10 @@ func (s *Set) applyPlacement(to *placement) {
 		}
 		if errors.Is(err, errEndsEarly) {
 			s.noteLoss(to.name, loss{kind: incomplete, topic: to.topic, cause: err})
+		}
+		if _, noted := s.losses.of(to.name); noted && err != nil {
+			s.keepOffline(to.name, err)
+			return
 		}
 		if err != nil {
 			s.setOffline(to.name, err)
@@ -457,6 +462,7 @@ func (s *Set) openLog(to *placement) (*Partition, error) {
 	p.mu.replica = replica.New(replica.Options{
 		Node: s.node, BrokerEpoch: to.brokerEpoch, Log: replicaLog{p}, DurableEnd: log.DurableEnd(),
 		NormalEpoch: s.normalEpochs.of(p.id()), Committed: committed, LagMax: s.options.LagMax,
+		Crashed: !at.CleanShutdown && !s.started,
 	})
 	return p, nil
 }

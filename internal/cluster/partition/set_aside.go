@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 
-// truncatedKeptFor is how long the records that an unclean election has cut stay on a replica's disk.
+// truncatedKeptFor is how long the records that an unclean or doubtful election has cut stay on a replica's disk.
 const truncatedKeptFor = 7 * 24 * time.Hour
 
 // asides lists the directories with records that were set aside.
@@ -47,7 +47,7 @@ func (s *Set) removeExpiredAsides(now time.Time) {
 			continue
 		}
 		err := s.options.FS.RemoveAll(a.Path)
-		s.logger.Info("Removed the records that an unclean election has cut", "dir", a.Path, "error", err)
+		s.logger.Info("Removed the records that an election has cut", "dir", a.Path, "error", err)
 	}
 }
 
@@ -72,7 +72,7 @@ func (p *Partition) keepCut(e replica.Effect) error {
 		p.set.logger.Error("The leader lacks committed records, and nobody has decided to give them up; they are set aside",
 			"partition", p.name, "from", from, "to", p.log().EndOffset(), "dir", a.Path)
 	} else {
-		p.set.logger.Warn("Set aside the records that an unclean election cuts",
+		p.set.logger.Warn("Set aside the records that an election cuts; they may have been acknowledged",
 			"partition", p.name, "from", from, "to", p.log().EndOffset(), "dir", a.Path, "until", a.Expires)
 	}
 	return nil
@@ -92,7 +92,8 @@ func asideAlarm(a storage.Aside) nodeinfo.Alarm {
 		alarm.Remedy = "Produce again what is needed, and then remove the directory. " + read
 	case storage.AsideTruncated:
 		alarm.Kind = nodeinfo.RecordsSetAside
-		alarm.Reason = fmt.Sprintf("An unclean election has cut records. They are kept until %s.", a.Expires.UTC().Format(time.RFC3339))
+		alarm.Reason = fmt.Sprintf("An election has cut records that may have been acknowledged. They are kept until %s.",
+			a.Expires.UTC().Format(time.RFC3339))
 		alarm.Remedy = "Produce again what is needed. " + read
 	}
 	return alarm

@@ -24,7 +24,7 @@ func (noLog) LastEpoch() model.LeaderEpoch             { return model.NoLeaderEp
 
 // full is a replica in which no slice is empty.
 func full(now time.Time, as role) *Replica {
-	r := New(Options{Log: noLog{}, LagMax: time.Minute})
+	r := New(Options{Log: noLog{}, LagMax: time.Minute, Crashed: true})
 	r.role = as
 	r.view.Members = make([]Member, 1)
 	r.early = make([]earlyPosition, 1)

@@ -70,4 +70,6 @@ type Answer struct {
 	// HighWatermark is the end of what the replica knows to be committed.
 	HighWatermark model.Offset
 	LastEpoch     model.LeaderEpoch
+	// Unconfirmed is set if the replica has neither led nor caught up with a leader since a crash.
+	Unconfirmed bool
 }

@@ -12,6 +12,8 @@ type followerState struct {
 	epoch      model.LeaderEpoch
 	stream     Stream
 	electedEnd model.Offset // of the leader
+	// confirmAt is the leader's high watermark when the stream began. All that earlier streams have helped to commit lies below it.
+	confirmAt model.Offset
 	// nextRole is the role to take once the truncation is done.
 	nextRole role
 	// truncateTo and startOver describe the truncation in progress.
@@ -97,7 +99,7 @@ func (r *Replica) receiveDiverged(m Message) {
 }
 
 func (r *Replica) receiveAgreed(m Message) {
-	r.follow.electedEnd = m.ElectedEnd
+	r.follow.electedEnd, r.follow.confirmAt = m.ElectedEnd, m.HighWatermark
 	if m.StartOver || m.End < r.log.EndOffset() {
 		r.truncate(m.End, m.StartOver, replicating)
 		return
@@ -187,6 +189,9 @@ func (r *Replica) followHighWatermark() {
 func (r *Replica) acknowledge() {
 	epoch := r.follow.epoch
 	complete := r.durable >= r.follow.electedEnd
+	if complete && r.durable >= r.follow.confirmAt {
+		r.unconfirmed = false
+	}
 	if complete && r.normal < epoch && !r.follow.saving {
 		r.follow.saving = true
 		r.emit(Effect{Kind: SaveNormal, Epoch: epoch})

@@ -7,7 +7,7 @@ import (
 )
 
 // Followers guard committed records against a leader whose disk has lost some without its node noticing (ADR 39). With
-// disks that keep what they have synced, nothing in this file has an effect except after an unclean election.
+// disks that keep what they have synced, nothing in this file has an effect except after an unclean or doubtful election.
 
 // Keep says what becomes of the records that a Truncate or StartOver removes from the log.
 type Keep uint8
@@ -16,7 +16,7 @@ type Keep uint8
 const (
 	// Discard is for records that were never committed, or that a recorded decision has voided or deleted.
 	Discard Keep = iota
-	// KeepForAWhile is for records that an unclean election gives up.
+	// KeepForAWhile is for records that an unclean election gives up, or that a doubtful one may have missed.
 	KeepForAWhile
 	// KeepForEver is for committed records that the leader lacks although nobody has decided to give them up.
 	KeepForEver
@@ -29,7 +29,9 @@ type Decisions struct {
 	// HasUnclean is set if the metadata records unclean elections. Unclean is the epoch that the last one began, or 0.
 	HasUnclean bool
 	Unclean    model.LeaderEpoch
-	Start      model.Offset
+	// Doubtful is the epoch that the last doubtful election began, or 0. It allows nothing, but the leader may lack committed records.
+	Doubtful model.LeaderEpoch
+	Start    model.Offset
 }
 
 // Committed returns the offset below which this replica has durable records that it knows to be committed. Unlike the high
@@ -61,8 +63,10 @@ func (r *Replica) dropsCommitted(to model.Offset, startOver bool) bool {
 // refuses. Any other has to follow, since the leader may have committed new records at the same offsets.
 func (r *Replica) guardCut(to model.Offset, startOver bool) (keep Keep, refuse bool) {
 	d := &r.view.Decisions
-	switch drops := r.dropsCommitted(to, startOver); {
-	case d.Unclean > max(r.normal, 0) && (drops || !startOver || r.divergesFromElected()):
+	drops := r.dropsCommitted(to, startOver)
+	diverges := drops || !startOver || r.divergesFromElected()
+	switch {
+	case diverges && d.Unclean > max(r.normal, 0), diverges && !drops && d.Doubtful > max(r.normal, 0):
 		return KeepForAWhile, false // also what it does not know to be committed: a restart forgets much of that
 	case !drops, r.view.Cut.Epoch > max(r.normal, 0):
 		return Discard, false
@@ -105,5 +109,21 @@ func (r *Replica) checkOwnStart(from model.NodeID, position *Message) {
 	start := r.log.StartOffset()
 	if r.allowedStart(start) < start && position.Start < min(start, position.End) && r.trusted(r.view.index(from)) {
 		r.emit(Effect{Kind: ReportLoss, Node: r.node, Epoch: r.view.LeaderEpoch, Offset: start})
+	}
+}
+
+// Unreadable tells a leader that its log is damaged where a follower has to go on. Nothing more is sent to that follower.
+//
+// A lost follower leaves the ISR at once, since it cannot catch up. With the ISR {leader, whole, lost}, an election without the
+// leader lacks an answer; with {leader, whole} it does not, so the whole replica can take over and repair both.
+func (r *Replica) Unreadable(follower model.NodeID, now time.Time) {
+	p := r.progressOf(follower)
+	if p == nil {
+		return
+	}
+	p.ready = false
+	if !r.trusted(r.view.index(follower)) {
+		p.caughtUp = now.Add(-r.lagMax)
+		r.checkISR(now)
 	}
 }

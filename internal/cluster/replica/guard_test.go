@@ -17,7 +17,7 @@ func newGuardingFollower(t *testing.T, v View) *scenario {
 }
 
 func TestAFollowerDropsCommittedRecordsOnlyByADecision(t *testing.T) {
-	recorded := Decisions{HasUnclean: true}
+	recorded, doubtful := Decisions{HasUnclean: true}, Decisions{HasUnclean: true, Doubtful: 3}
 	for name, c := range map[string]struct {
 		member    string
 		decisions Decisions
@@ -35,6 +35,8 @@ func TestAFollowerDropsCommittedRecordsOnlyByADecision(t *testing.T) {
 		"elections not recorded":   {member: "-", leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep a while"},
 		"a mirror's cut":           {member: "i", cut: model.LogCut{Offset: 2, Epoch: 3}, leader: Message{Kind: Agreed, End: 2}, want: "cut to 2"},
 		"an unclean election":      {member: "-", decisions: Decisions{HasUnclean: true, Unclean: 3}, leader: Message{Kind: Agreed, End: 4}, want: "cut to 4, keep a while"},
+		"a doubtful election":      {member: "-", decisions: doubtful, leader: Message{Kind: Agreed, End: 4}, want: "cut to 4, keep a while"},
+		"doubtful, and committed":  {member: "i", decisions: doubtful, leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
 		"an election that it knew": {member: "i", decisions: Decisions{HasUnclean: true, Unclean: 1}, leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -92,4 +94,33 @@ func TestANewLeaderKeepsFollowersThatItCannotDoWithout(t *testing.T) {
 	s.appends(1, 1)
 	s.syncs()
 	s.wantEffects("propose 0")
+}
+
+func TestAnswersAreUnconfirmedUntilTheReplicaHasCaughtUp(t *testing.T) {
+	for committed, want := range map[model.Offset]bool{2: false, 3: true} {
+		s := newScenario(t, newTestLog(1, 1), 1)
+		s.r = New(Options{Node: self, BrokerEpoch: 100, Log: s.log, DurableEnd: 2, NormalEpoch: 1, Crashed: true, LagMax: lag})
+		s.apply(view(other, 1, 1, "i", "i", "i"))
+		s.fromLeader(Message{Kind: Agreed, End: 2, HighWatermark: committed})
+		s.apply(view(model.NoNode, 2, 2, "i", "i", "i"))
+		s.r.Take()
+		s.r.Ask(2)
+		if got := s.r.Take()[0].Answer.Unconfirmed; got != want {
+			t.Errorf("with 2 of %d committed records: unconfirmed is %t", committed, got)
+		}
+	}
+}
+
+func TestALostFollowerThatCannotBeServedLeavesTheISR(t *testing.T) {
+	s := newScenario(t, newTestLog(), model.NoLeaderEpoch)
+	s.leads("i", "i", "l")
+	s.followsEmpty(other)
+	s.follows(third)
+	s.acks(third, 0, false)
+	s.appends(1, 1)
+	s.r.Unreadable(third, s.now)
+	s.wantEffects("propose 0+1")
+	if _, ok := s.sends(third); ok {
+		t.Error("the damaged batch is read again")
+	}
 }

@@ -65,7 +65,7 @@ func (p *progress) counted() model.Offset {
 }
 
 func (r *Replica) becomeLeader(now time.Time) {
-	r.role = leader
+	r.role, r.unconfirmed = leader, false
 	r.lead = leaderState{
 		electedEnd: r.log.EndOffset(),
 		end:        r.log.EndOffset(),

@@ -35,6 +35,8 @@ type Options struct {
 	HighWatermark model.Offset
 	// Committed is how far an earlier process knew the log to be committed, or 0. It only guards against truncation.
 	Committed model.Offset
+	// Crashed is set if the log is that of an earlier process which did not stop cleanly.
+	Crashed bool
 	// LagMax is replica.lag.time.max.ms.
 	LagMax time.Duration
 }
@@ -73,6 +75,9 @@ type Replica struct {
 	// normal is the last leader epoch in which this replica held, durably, all
 	// that the epoch's leader held when it was elected, and nothing else.
 	normal model.LeaderEpoch
+	// unconfirmed is set from a crash until the replica leads, or has all that a leader has committed. Until then nothing shows that
+	// the disk has kept what the earlier process acknowledged.
+	unconfirmed bool
 
 	lead   leaderState
 	follow followerState
@@ -103,7 +108,7 @@ func New(o Options) *Replica {
 		node: o.Node, brokerEpoch: o.BrokerEpoch, log: o.Log, lagMax: o.LagMax,
 		view: View{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch}, self: -1,
 		durable: o.DurableEnd, normal: o.NormalEpoch, committedBefore: min(o.Committed, o.Log.EndOffset()),
-		hw: min(max(o.HighWatermark, o.Log.StartOffset()), o.Log.EndOffset()),
+		hw: min(max(o.HighWatermark, o.Log.StartOffset()), o.Log.EndOffset()), unconfirmed: o.Crashed,
 	}
 }
 
@@ -220,6 +225,7 @@ func (r *Replica) maybeReply() {
 	r.hasQuestion = false
 	r.emit(Effect{Kind: Reply, Answer: Answer{
 		LeaderEpoch: r.question, NormalEpoch: r.normal, End: r.log.EndOffset(), HighWatermark: r.hw, LastEpoch: r.log.LastEpoch(),
+		Unconfirmed: r.unconfirmed,
 	}})
 }
 

@@ -25,7 +25,7 @@ const (
 	DamagedReplica AlarmKind = "damaged_replica"
 	// CommittedRecordsKept means that a leader lacks committed records which this node has, and nobody decided to drop them.
 	CommittedRecordsKept AlarmKind = "committed_records_kept"
-	// RecordsSetAside is a copy of the records that an unclean election has cut, until it expires.
+	// RecordsSetAside is a copy of the records that an unclean or doubtful election has cut, until it expires.
 	RecordsSetAside AlarmKind = "records_set_aside"
 	// DamagedCopyKept is the directory of a damaged replica or journal that has been replaced, until an operator removes it.
 	DamagedCopyKept AlarmKind = "damaged_copy_kept"

@@ -24,6 +24,8 @@ type Election struct {
 	// Otherwise it is valid only while unclean.leader.election.enable is true, which is UncleanByDefault if the image
 	// does not set it.
 	Unclean, Demanded, UncleanByDefault bool `json:",omitzero"`
+	// Doubtful marks a clean election that depends on an unconfirmed answer; see unconfirmed.go.
+	Doubtful bool `json:",omitzero"`
 }
 
 // LeadersElected is the result of ElectLeaders. The image shows the leaders.
@@ -50,8 +52,10 @@ func (c ElectLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 			records = append(records, remoteLogAfterUncleanElection(image, image.Topics.ByID(e.Topic), e.Partition)...)
 		}
 		records = append(records, record)
-		if e.Unclean && image.Version.RecordsUncleanElections() {
-			records = append(records, &meta.UncleanElectionRecord{Topic: e.Topic, Index: e.Partition, Epoch: p.LeaderEpoch + 1})
+		if (e.Unclean || e.Doubtful) && image.Version.RecordsUncleanElections() {
+			records = append(records, &meta.UncleanElectionRecord{
+				Topic: e.Topic, Index: e.Partition, Epoch: p.LeaderEpoch + 1, Doubtful: !e.Unclean,
+			})
 		}
 	}
 	return records, LeadersElected{}, nil
@@ -74,11 +78,20 @@ func (e *Election) isValid(image *meta.Image, p *meta.Partition, controller mode
 
 // since implements extendedCommand.
 func (c ElectLeaders) since() model.Protocol {
+	if slices.ContainsFunc(c.Elections, func(e Election) bool { return e.Doubtful }) {
+		return model.Protocol5
+	}
 	if slices.ContainsFunc(c.Elections, func(e Election) bool { return e.Unclean || e.Demanded || e.UncleanByDefault }) {
 		return model.Protocol2
 	}
 	return model.Protocol1
 }
 
-// before implements extendedCommand. An unclean election cannot be expressed without its fields.
-func (c ElectLeaders) before(model.Protocol) Command { return c }
+// before implements extendedCommand. An earlier release records no doubt. An unclean election cannot be expressed without its fields.
+func (c ElectLeaders) before(model.Protocol) Command {
+	c.Elections = slices.Clone(c.Elections)
+	for i := range c.Elections {
+		c.Elections[i].Doubtful = false
+	}
+	return c
+}

@@ -47,6 +47,8 @@ type AnswerItem struct {
 	HighWatermark model.Offset `json:",omitzero"`
 	// LastEpoch is the leader epoch of the last record. Elections ignore it; see compareLogs.
 	LastEpoch model.LeaderEpoch
+	// Unconfirmed is set if the replica has not caught up with a leader since its node crashed; see unconfirmed.go.
+	Unconfirmed bool `json:",omitzero"`
 }
 
 // election is the state of a leader election: one leaderless partition in one leader epoch.
@@ -60,6 +62,7 @@ type election struct {
 	submitted time.Time // when ElectLeaders last named a leader; zero: never
 	leader    model.NodeID
 	unclean   uncleanState
+	wait      memberWait
 	deferred  bool // it is in Supervisor.deferred
 }
 
@@ -206,6 +209,7 @@ func (s *Supervisor) advanceElections(now time.Time, elections []*election) {
 		decided = append(decided, Election{
 			Topic: e.topic.ID, Partition: e.partition, LeaderEpoch: e.epoch, Leader: winner.node, BrokerEpoch: winner.epoch,
 			Unclean: uncleanly, Demanded: e.unclean.demanded, UncleanByDefault: s.local.UncleanByDefault,
+			Doubtful: !uncleanly && s.image.Version.RecordsUncleanElections() && len(s.awaitedMembers(e)) > 0,
 		})
 	}
 	if len(decided) > 0 {
@@ -296,6 +300,10 @@ func (s *Supervisor) choose(now time.Time, e *election) *member {
 		s.retryBy(deadline)
 		return nil
 	}
+	if len(answered) >= need && slices.ContainsFunc(answered, isUnconfirmed) {
+		return s.chooseAfterCrash(now, e, answered)
+	}
+	e.wait = memberWait{}
 	if first := s.choosePreferred(e, staying); first != nil {
 		return first
 	}

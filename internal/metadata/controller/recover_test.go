@@ -31,7 +31,7 @@ func TestRecoveryGivesEachPartitionItsFate(t *testing.T) {
 		if len(fates) != 1 || fates[0].Fate != want || !slices.Equal(p.ISR, wantISR) || p.Leader != model.NoNode {
 			t.Errorf("%+v, %+v", fates, p)
 		}
-		if recorded := after.UncleanIn(0) == p.LeaderEpoch; recorded != slices.Contains([]Fate{FateInSync, FateLagging, FateEmptied}, want) {
+		if recorded := after.UncleanIn(0).Unclean == p.LeaderEpoch; recorded != slices.Contains([]Fate{FateInSync, FateLagging, FateEmptied}, want) {
 			t.Errorf("unclean election recorded: %t", recorded)
 		}
 		if image.Brokers.Len() != 2 || image.NextProducerID <= c.image.NextProducerID || image.SoftDeleted.ByID(deleted.ID) == nil {

@@ -64,6 +64,9 @@ type Timing struct {
 	// Unclean is how long a clean election must have been impossible before unclean.leader.election.enable allows an
 	// unclean one. It gives processes that died together time to restart.
 	Unclean time.Duration
+	// Restart is how long an election that depends on an unconfirmed answer waits for one more member of the ISR. Recovery replaces
+	// it if such a member has registered, and is recovering its logs.
+	Restart, Recovery time.Duration
 }
 
 // Effects is what the caller has to do, in order of importance. Empty lists are nil.

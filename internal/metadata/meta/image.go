@@ -62,8 +62,8 @@ type Topic struct {
 	Undeleted []model.LeaderEpoch
 	// Starts holds the partitions' log start offsets. It may be shorter than Partitions; use StartOf.
 	Starts []model.Offset
-	// Unclean holds the epochs of the partitions' last unclean elections. It may be shorter than Partitions; use UncleanIn.
-	Unclean []model.LeaderEpoch
+	// Unclean holds the partitions' last unclean and doubtful elections. It may be shorter than Partitions; use UncleanIn.
+	Unclean []UncleanEpochs
 	// Remotes holds the partitions' remote logs. It may be shorter than Partitions, and have nils; use RemoteOf.
 	Remotes []*model.RemoteLog
 	// Mirror is nil if the topic was never mirrored.

@@ -10,10 +10,13 @@ import (
 // RecordsUncleanElections reports whether the metadata says which partitions have had an unclean election (ADR 39).
 func (v Version) RecordsUncleanElections() bool { return v >= Version5 }
 
-// UncleanIn returns the leader epoch that a partition's last unclean election began, or 0.
-func (t *Topic) UncleanIn(p model.Partition) model.LeaderEpoch {
+// UncleanEpochs has the leader epochs that a partition's last unclean and last doubtful election began, or 0.
+type UncleanEpochs struct{ Unclean, Doubtful model.LeaderEpoch }
+
+// UncleanIn returns when a partition has last had an election that may have lost committed records.
+func (t *Topic) UncleanIn(p model.Partition) UncleanEpochs {
 	if int(p) >= len(t.Unclean) {
-		return 0
+		return UncleanEpochs{}
 	}
 	return t.Unclean[p]
 }
@@ -24,6 +27,8 @@ type UncleanElectionRecord struct {
 	Topic model.TopicID
 	Index model.Partition
 	Epoch model.LeaderEpoch
+	// Doubtful says that nothing was given up: the election was clean, unless a disk has lost records without its node noticing.
+	Doubtful bool
 }
 
 // Type implements Record.
@@ -34,11 +39,13 @@ func (*UncleanElectionRecord) since() Version { return Version5 }
 func (r *UncleanElectionRecord) encode(b []byte, _ uint64) []byte {
 	b = append(b, r.Topic[:]...)
 	b = binary.AppendVarint(b, int64(r.Index))
-	return binary.AppendVarint(b, int64(r.Epoch))
+	b = binary.AppendVarint(b, int64(r.Epoch))
+	return appendBool(b, r.Doubtful)
 }
 
 func (r *UncleanElectionRecord) decode(d *decoder) {
 	r.Topic, r.Index, r.Epoch = d.uuid(), model.Partition(d.int32()), model.LeaderEpoch(d.int32())
+	r.Doubtful = d.bool()
 }
 
 func (r *UncleanElectionRecord) apply(e *editor) error {
@@ -46,21 +53,30 @@ func (r *UncleanElectionRecord) apply(e *editor) error {
 	if err != nil {
 		return err
 	}
-	if last, current := t.UncleanIn(r.Index), t.Partitions[r.Index].LeaderEpoch; r.Epoch <= last || r.Epoch > current {
+	epochs := t.UncleanIn(r.Index)
+	last := &epochs.Unclean
+	if r.Doubtful {
+		last = &epochs.Doubtful
+	}
+	if current := t.Partitions[r.Index].LeaderEpoch; r.Epoch <= *last || r.Epoch > current {
 		return fmt.Errorf("partition %d of topic %q is in epoch %d, and had an unclean election in %d: there was none in %d",
-			r.Index, t.Name, current, last, r.Epoch)
+			r.Index, t.Name, current, *last, r.Epoch)
 	}
 	if missing := int(r.Index) + 1 - len(t.Unclean); missing > 0 {
-		t.Unclean = append(t.Unclean, make([]model.LeaderEpoch, missing)...)
+		t.Unclean = append(t.Unclean, make([]UncleanEpochs, missing)...)
 	}
-	t.Unclean[r.Index] = r.Epoch
+	*last = r.Epoch
+	t.Unclean[r.Index] = epochs
 	return nil
 }
 
 func (t *Topic) yieldUnclean(yield func(Record) bool) bool {
-	for n, epoch := range t.Unclean {
-		if epoch > 0 && !yield(&UncleanElectionRecord{Topic: t.ID, Index: model.Partition(n), Epoch: epoch}) {
-			return false
+	for n, last := range t.Unclean {
+		for _, r := range []UncleanElectionRecord{{Epoch: last.Unclean}, {Epoch: last.Doubtful, Doubtful: true}} {
+			r.Topic, r.Index = t.ID, model.Partition(n)
+			if r.Epoch > 0 && !yield(&r) {
+				return false
+			}
 		}
 	}
 	return true

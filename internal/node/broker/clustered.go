@@ -42,6 +42,9 @@ const (
 	// unclean.leader.election.enable allows an unclean one. Processes that were killed together
 	// are back by then.
 	uncleanAfter = 3 * time.Second
+	// restartWait and recoveryWait bound how long an election after a crash waits for one more replica (controller.Timing).
+	restartWait  = 3 * time.Second
+	recoveryWait = 30 * time.Second
 )
 
 // newClustered binds the cluster port and builds the components that use it.
@@ -129,6 +132,7 @@ func (b *clustered) newMember() (*membership.Router, *membership.Member) {
 		Node: b.config.NodeID, Timing: controller.Timing{
 			// No lease of an earlier controller outlasts this (quorum.Machine.Confirm).
 			Session: c.Session, First: c.Session - c.Heartbeat*3/4, Retry: supervisorRetry, Prefer: c.PreferAfter, Unclean: uncleanAfter,
+			Restart: restartWait, Recovery: recoveryWait,
 		},
 		Quorum: b.quorum, Network: b.network, Elected: b.observability.elections.Observe, Unclean: b.observability.elections.Unclean,
 		UncleanByDefault: c.UncleanElections,

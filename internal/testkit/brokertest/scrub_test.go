@@ -3,6 +3,7 @@ package brokertest
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,20 +18,50 @@ func TestTheBackgroundCheckRepairsAFollowerAndALeader(t *testing.T) {
 	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
 	produce(t, c, "t", 30)
 	for i, node := range []*Broker{c.Nodes[1], c.Nodes[0]} {
-		f, err := os.OpenFile(filepath.Join(node.Dir, "t-0", "00000000000000000000.log"), os.O_RDWR, 0)
-		must(t, err)
-		var one [1]byte
-		_, err = f.ReadAt(one[:], record.HeaderSize)
-		must(t, err)
-		_, err = f.WriteAt([]byte{one[0] ^ 1}, record.HeaderSize)
-		must(t, err)
-		must(t, f.Close())
+		flipFirstBatch(t, node)
 		repeatUntil(t, "the replica is set aside, and in sync again", func() bool {
 			aside, _ := filepath.Glob(filepath.Join(node.Dir, "t-0.*-damaged"))
 			p := node.Image().Topics.ByName("t").Partitions[0]
 			return len(aside) == 1 && int(p.LeaderEpoch) > i && len(p.ISR) == clusterSize && len(p.Lost) == 0
 		})
 	}
+	wantThirtyOnEach(t, c)
+}
+
+// Whichever is found first, it may be told to copy from the other.
+func TestOneWholeReplicaRepairsTwoDamagedOnes(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, logger(t), []int{1, 2, 3}, "log.scrub.interval.ms=50")
+	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
+	produce(t, c, "t", 30)
+	flipFirstBatch(t, c.Nodes[0])
+	flipFirstBatch(t, c.Nodes[1])
+	repeatUntil(t, "both are set aside, and in sync again", func() bool {
+		first, _ := filepath.Glob(filepath.Join(c.Nodes[0].Dir, "t-0.*-damaged"))
+		second, _ := filepath.Glob(filepath.Join(c.Nodes[1].Dir, "t-0.*-damaged"))
+		return len(first) > 0 && len(second) > 0 && !slices.ContainsFunc(c.Nodes[:], func(node *Broker) bool {
+			p := node.Image().Topics.ByName("t").Partitions[0]
+			return p.LeaderEpoch < 3 || len(p.ISR) < clusterSize || len(p.Lost) > 0
+		})
+	})
+	wantThirtyOnEach(t, c)
+}
+
+func flipFirstBatch(t *testing.T, node *Broker) {
+	t.Helper()
+	repeatUntil(t, "the replica has the records", func() bool { return recordsInSegments(t, node.Dir) == 30 })
+	f, err := os.OpenFile(filepath.Join(node.Dir, "t-0", "00000000000000000000.log"), os.O_RDWR, 0)
+	must(t, err)
+	var one [1]byte
+	_, err = f.ReadAt(one[:], record.HeaderSize)
+	must(t, err)
+	_, err = f.WriteAt([]byte{one[0] ^ 1}, record.HeaderSize)
+	must(t, err)
+	must(t, f.Close())
+}
+
+func wantThirtyOnEach(t *testing.T, c *Cluster) {
+	t.Helper()
 	c.Stop(1, 2, 3)
 	for _, node := range c.Nodes {
 		if records := recordsInSegments(t, node.Dir); records != 30 {

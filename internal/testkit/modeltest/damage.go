@@ -34,7 +34,7 @@ func (w *world) damage(a arguments) bool {
 	}
 	likeACrash := a["stop"] != cleanStop && (part == segments || part == metadataFiles || part == journalFiles && how != missing ||
 		part != derivedFiles && how == outdated)
-	disk := w.takeDown(n, a["stop"], a["all"] == 1 && !likeACrash)
+	disk := w.takeDown(n, a["stop"], a["all"] == 1)
 	targets := listTargets(disk, n.earlier, logDirs(w.cluster["log-dirs"]), part, how)
 	if len(targets) > 0 {
 		path := targets[a["nth"]%len(targets)]
@@ -45,7 +45,7 @@ func (w *world) damage(a arguments) bool {
 		w.noteDamage(n, fileDamaged(how))
 	}
 	if likeACrash {
-		w.awaitAbsence(n)
+		w.restartWorstFirst(n)
 	}
 	w.restartOthers(n)
 	if len(targets) > 0 && (likeACrash || part == segments) {
@@ -55,15 +55,19 @@ func (w *world) damage(a arguments) bool {
 	return len(targets) > 0
 }
 
-// replaceDisk gives a node an empty disk, or with old=1 a copy of its own from its last start.
+// replaceDisk gives a node an empty disk, with old=1 a copy of its own from its last start, or with old=2 a snapshot of the running node.
 func (w *world) replaceDisk(a arguments) bool {
 	n, alone := w.prepareDamage(a)
 	if alone {
 		return false
 	}
+	if a["old"] == 2 {
+		n.earlier = n.process.disk.Clone()
+		w.trickle(arguments{"batches": 1})
+	}
 	w.takeDown(n, a["stop"], a["all"] == 1)
 	disk, situation := w.newDisk(), diskReplaced
-	if a["old"] == 1 {
+	if a["old"] > 0 {
 		disk, situation = n.earlier, diskOutdated
 	} else { // as if controller.quorum.voters named it: it has to join, and must not found a cluster
 		n.config.Cluster.Bootstrap, n.config.Cluster.Agreement = false, true
@@ -72,6 +76,10 @@ func (w *world) replaceDisk(a arguments) bool {
 	n.process.disk = disk
 	n.process.mu.Unlock()
 	w.noteDamage(n, situation)
+	if a["old"] == 2 {
+		w.restartWorstFirst(n)
+		return w.check(nil)
+	}
 	w.restartOthers(n)
 	return true
 }
@@ -140,20 +148,13 @@ func (w *world) noteDamage(n *node, s Situation) {
 	w.count(s)
 }
 
-// awaitAbsence waits until a node that is down has left all ISRs, so that no election counts on what it had.
-func (w *world) awaitAbsence(n *node) {
-	w.must(fmt.Sprint("go on without node ", n.id), func() error {
-		resp, err := w.metadata(w.anyNode())
-		if err != nil {
-			return err
-		}
-		for _, p := range placements(resp.Topics) {
-			if slices.Contains(p.ISR, int32(n.id)) {
-				return fmt.Errorf("it is still in %s", p)
-			}
-		}
-		return nil
-	})
+// restartWorstFirst starts a damaged node and the next one, which may be behind, and leaves them time for an election before it starts the
+// others.
+func (w *world) restartWorstFirst(n *node) {
+	w.repair(n)
+	w.repair(w.node(n.id + 1))
+	time.Sleep(1500 * time.Millisecond)
+	w.restartOthers(n)
 }
 
 // awaitVotes waits until every node is a voter, as one with an empty disk has to become again by itself.

@@ -227,7 +227,6 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 	}
 	provoked := begins("A mirrored partition has halted", "A topic is no longer mirrored", "Unclean election", "Elected leader uncleanly")
 	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged") ||
-		l.node.harmed.Load() && begins("Partition is offline") && strings.Contains(text, "is corrupt") ||
 		l.world.harmsDisks && begins("Refused to drop committed records")
 	if r.Level >= slog.LevelError && !garbled && !damaged && !provoked && !l.process.Killed() && l.process.failed.Load() == nil {
 		l.world.report(kindNode, "node %d has logged an error: %s", l.node.id, text)

@@ -135,7 +135,7 @@ func diskOperations() []*operation {
 			oneOf("part", segments, segments, derivedFiles, partitionDirs, partitionFiles, journalFiles, metadataFiles, otherFiles),
 			oneOf("how", missing, emptied, shortened, flipped, outdated), oneOf("nth", 0, 1, 2, 3, 4, 5, 7, 11),
 		}, outage...)...),
-		row("replace-disk", 35, 2, (*world).replaceDisk, append([]parameter{oneOf("old", 0, 1)}, outage...)...),
+		row("replace-disk", 35, 2, (*world).replaceDisk, append([]parameter{oneOf("old", 0, 1, 2)}, outage...)...),
 		row("fill-disk", 35, 2, (*world).fillDisk, node, oneOf("to", exhausted, onlyReserve)),
 		row("slow-disk", 45, 2, (*world).slowDisk, node, oneOf("ms", 200, 5, 30, 1500, hung)),
 		row("outlast-disk", 20, 1, (*world).outlastDisk, shared("partition", 0, 0, 1, 2)),
