@@ -278,7 +278,7 @@ var ErrControllerTooOld = errors.New("the active controller runs an earlier rele
 // first Apply, and before the node is unfenced. It returns when that is committed, or ctx has ended.
 func (s *Set) MarkAllLost(ctx context.Context) error {
 	for {
-		err := s.markLost(ctx, controller.MarkReplicasLost{All: true})
+		err := s.markLost(ctx, controller.MarkReplicasLost{All: true, Replicas: s.missingSoftDeleted()})
 		if err == nil || errors.Is(err, ErrControllerTooOld) {
 			return err
 		}

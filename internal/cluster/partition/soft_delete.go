@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -108,13 +109,39 @@ func (s *Set) softDelete(topics []*meta.SoftDeletedTopic) {
 		if err != nil {
 			continue // the disk is fenced, which stops the node
 		}
-		for name := range logs {
-			s.removeLocation(name, d)
-		}
 		for _, k := range deleted {
 			s.addSoftDeleted(d, k)
 		}
+		for name := range logs { // last, for hasSoftDeleted
+			s.removeLocation(name, d)
+		}
 	}
+}
+
+// missingSoftDeleted returns the soft-deleted partitions whose only replica should be on this node, and is gone.
+func (s *Set) missingSoftDeleted() (missing []controller.LostReplica) {
+	for _, t := range s.image.Load().SoftDeleted.Sorted() {
+		for _, number := range partitionNumbers(&t.Topic) {
+			p, name := &t.Partitions[number], model.TopicPartition{Topic: t.Name, Partition: number}
+			if p.ReplicaCount() == 1 && p.Trusts(s.node) && !s.hasSoftDeleted(name, t.ID) {
+				missing = append(missing, controller.LostReplica{Topic: t.ID, Partition: number})
+			}
+		}
+	}
+	return missing
+}
+
+// hasSoftDeleted reports whether a soft-deleted partition has its log here. Apply may be renaming it.
+func (s *Set) hasSoftDeleted(name model.TopicPartition, topic model.TopicID) bool {
+	for _, d := range s.locationsOf(name) {
+		if id, err := storage.ReadTopicID(s.options.FS, d.dir(name)); err != nil || id == topic {
+			return true
+		}
+	}
+	s.mu.RLock()
+	k, ok := s.softDeleted[topic][name.Partition]
+	s.mu.RUnlock()
+	return ok && k.at.Disk.Intact(k.SoftDeletedLog)
 }
 
 func (s *Set) locationsOf(name model.TopicPartition) []*directory {

@@ -8,14 +8,14 @@ import (
 )
 
 // MarkReplicasLost reports replicas that lack records which they have acknowledged (ADR 39). They stay in the ISR as lost, and so
-// take no part in elections until a leader has seen that they are complete. A partition's only replica is never marked: no leader
+// take no part in elections until a leader has seen that they are complete. A live partition's only replica is never marked: no leader
 // could readmit it.
 type MarkReplicasLost struct {
 	// Node and BrokerEpoch identify the incarnation that reports.
 	Node        model.NodeID
 	BrokerEpoch model.BrokerEpoch
 	// All stands for every replica of the node, also of soft-deleted topics. A node sends it before it is unfenced, when
-	// it leads nothing and has answered in no election.
+	// it leads nothing and has answered in no election. Replicas then lists its soft-deleted only replicas that are gone.
 	All      bool
 	Replicas []LostReplica
 }
@@ -46,7 +46,7 @@ func (c MarkReplicasLost) Decide(image *meta.Image, _ Env) ([]meta.Record, any, 
 		return nil, ReplicasMarkedLost{}, nil // the newer incarnation examines its disk itself
 	}
 	if c.All {
-		return markAllLost(image, c.Node), ReplicasMarkedLost{}, nil
+		return append(markAllLost(image, c.Node), c.markMissingSoftDeleted(image)...), ReplicasMarkedLost{}, nil
 	}
 	var records []meta.Record
 	decided := make(map[partitionKey]bool, len(c.Replicas))

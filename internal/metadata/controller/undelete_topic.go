@@ -65,6 +65,23 @@ func (c UndeleteTopic) Decide(image *meta.Image, env Env) ([]meta.Record, any, e
 	return records, result, nil
 }
 
+// markMissingSoftDeleted marks the only replicas of soft-deleted partitions that a damaged node no longer has, so that CheckUndelete
+// refuses. Such a node may have forgotten that they had records, and would bring them back empty.
+func (c MarkReplicasLost) markMissingSoftDeleted(image *meta.Image) (records []meta.Record) {
+	for _, item := range c.Replicas {
+		t := image.SoftDeleted.ByID(item.Topic)
+		if t == nil || item.Partition < 0 || int(item.Partition) >= len(t.Partitions) {
+			continue
+		}
+		if p := &t.Partitions[item.Partition]; p.ReplicaCount() == 1 && p.Trusts(c.Node) {
+			records = append(records, &meta.PartitionChangeRecord{
+				Topic: t.ID, Index: item.Partition, SetLost: true, Lost: withLost(p, c.Node), Leader: model.NoNode, Elect: p.Leader == c.Node,
+			})
+		}
+	}
+	return records
+}
+
 // CheckUndelete returns why a soft-deleted topic cannot be undeleted now, or nil. A node that is merely down is no
 // obstacle: elections wait for it if they need it.
 func CheckUndelete(image *meta.Image, t *meta.SoftDeletedTopic) *wire.Error {

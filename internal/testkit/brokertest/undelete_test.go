@@ -3,7 +3,6 @@ package brokertest
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
@@ -102,38 +100,30 @@ func TestUndeleteWithNodesThatWereDown(t *testing.T) {
 	awaitPaths(t, 0, c.Nodes[0].Dir, "..", "*", "*-delete")
 }
 
-// Goal: a partition whose only copy is gone does not come back empty. Method: a node loses its copies, and its next start finds the
-// directory damaged.
+// Method: a node loses its copies of two topics of three, and its next start finds the directory damaged.
 func TestUndeleteAfterANodeHasLostData(t *testing.T) {
 	t.Parallel()
-	c := StartCluster(t, slog.New(errorHook{logger(t).Handler(), func(r slog.Record) {
-		if !strings.HasPrefix(r.Message, "A replica lacks records") && r.Message != "Partition is offline" {
-			t.Errorf("logged as an error: %s", r.Message)
-		}
-	}}), []int{1, 2, 3})
+	c := startThreeNodes(t)
 	values := strings.Split("abcdef", "")
 	single, replicated := filledTopic(t, c.Client(), "single", 3, 1, values...), filledTopic(t, c.Client(), "replicated", 3, 3, values...)
 	mustDelete(t, c.Client(), "single", "replicated")
 	awaitPaths(t, 4, c.Nodes[2].Dir, "*-kept")
-	c.Stop(3)
 	copies, err := filepath.Glob(filepath.Join(c.Nodes[2].Dir, "*-kept"))
+	spared := filledTopic(t, c.Client(), "spared", 3, 1, values...)
+	mustDelete(t, c.Client(), "spared")
+	c.Stop(3)
 	for _, dir := range copies {
 		err = errors.Join(err, os.RemoveAll(dir))
 	}
 	must(t, errors.Join(err, os.Truncate(filepath.Join(c.Nodes[2].Dir, "normal-epoch-checkpoint"), 0)))
 	c.Start(3)
-	expectUndelete(t, c.Client(), "single", single, "")
-	admin := kadm.NewClient(c.Client(kgo.RequestRetries(0)))
-	eventually(t, func() error {
-		ends, err := admin.ListEndOffsets(Context(t), "single")
-		if !errors.Is(errors.Join(err, ends.Error()), kerr.KafkaStorageError) {
-			return fmt.Errorf("the partition is not offline: %+v, %v", ends, err)
-		}
-		return nil
-	})
+	expectUndelete(t, c.Client(), "single", single, "may lack acknowledged records")
 	expectUndelete(t, c.Client(), "replicated", replicated, "")
-	if got := consumeAll(t, c.Nodes[2], "replicated", len(values)); !slices.Equal(got, values) {
-		t.Errorf("it has %v", got)
+	expectUndelete(t, c.Client(), "spared", spared, "")
+	for _, topic := range []string{"replicated", "spared"} {
+		if got := consumeAll(t, c.Nodes[2], topic, len(values)); !slices.Equal(got, values) {
+			t.Errorf("%s has %v", topic, got)
+		}
 	}
 }
 
