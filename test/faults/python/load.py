@@ -107,14 +107,13 @@ class Identity:
 
     @staticmethod
     def again(call, *args):
-        """Retries the errors that librdkafka leaves to applications, but gives up one time in five, and at the third: after a
-        restart of all nodes, a producer may never reach its coordinator again."""
-        for left in (2, 1, 0):
+        """Retries the errors that librdkafka leaves to applications, but gives up one time in five."""
+        while True:
             note_call()
             try:
                 return call(*args, ANSWER_S)
             except KafkaException as e:
-                if not e.args[0].retriable() or left == 0 or random.random() < 0.2:
+                if not e.args[0].retriable() or random.random() < 0.2:
                     raise
 
     def transaction(self, body):
