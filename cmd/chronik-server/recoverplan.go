@@ -119,10 +119,10 @@ func describeConsequences(b *strings.Builder, plan *bootstrap.Recovery) {
 		fmt.Fprintf(b, "\nPartitions that go on with fewer replicas: %d. acks=all then waits for at most those that are left, whatever\n"+
 			"min.insync.replicas says.\n", fewer)
 	}
-	b.WriteString("\nNodes that are gone are refused if they return. But if enough of them return and cannot reach this node, they\n" +
-		"serve clients as a second cluster with the same id")
+	b.WriteString("\nNodes that are gone stop if they return. But enough of them serve clients as a second cluster with the same id,\n" +
+		"for as long as they cannot reach a running node of this one")
 	if plan.Before.Bucket.ID != "" {
-		b.WriteString(", and use the same folder of the object store")
+		b.WriteString(" or its object store")
 	}
 	b.WriteString(".\nMake sure that they stay down.\n")
 }

@@ -13,6 +13,7 @@
 //
 // A node that has its cluster's id, but damaged or outdated metadata, gets a copy from the leader (repair.go). If most voters are
 // lost, PlanRecovery makes a cluster of the nodes that are left (recover.go), and the others are refused from then on (era.go).
+// A node that returns asks about a recovery before it takes part in the quorum (fence.go).
 //
 // # Founding by agreement
 //
@@ -28,7 +29,7 @@
 // # Goroutines and locks
 //
 // Open waits for its goroutines. Those of Register end when it returns, and a ping of a duplicate node id ends within
-// a second. All locks are leaves.
+// a second. A check for a recovery ends within seconds, and holds contacts.turn. All other locks are leaves.
 //
 // The package must not import anything of internal/node. It logs as "broker".
 package bootstrap

@@ -32,9 +32,15 @@ func checkEra(image *meta.Image, h peer.Hello, confirmed bool) *peer.Rejection {
 		registered != nil && registered.Directory == h.Directory {
 		return nil
 	}
-	return &peer.Rejection{Final: confirmed, Reason: fmt.Sprintf(leftOutText+"node %d, after most of its voters were lost: "+
+	// An image that lags may lack a new member, but no survivor. And a new member never has metadata of an earlier era.
+	namesEra := h.Protocol >= model.Protocol5 && len(h.Voters) > 0
+	return &peer.Rejection{Final: confirmed || namesEra, Reason: leftOutReason(h.Node)}
+}
+
+func leftOutReason(node model.NodeID) string {
+	return fmt.Sprintf(leftOutText+"node %d, after most of its voters were lost: "+
 		"keep this data directory, which may have records that the cluster lacks, and start the node with an empty one, "+
-		"without --bootstrap", h.Node)}
+		"without --bootstrap", node)
 }
 
 // StopIfLeftOut stops this node if another one says that the cluster was recovered without it, and reports whether it has. Unlike
@@ -43,11 +49,14 @@ func (n *Node) StopIfLeftOut(node model.NodeID, r *peer.Rejection) bool {
 	if !r.Final || !isLeftOut(r) {
 		return false
 	}
-	why := n.rejectedBy(node, r)
-	n.leftOut.Do(func() {
-		n.o.Fail(errors.Join(why, vfs.WriteFileAtomically(n.o.FS, filepath.Join(n.o.Dir.Path, leftOutFile), []byte(why.Error()))))
-	})
+	n.stopLeftOut(n.rejectedBy(node, r))
 	return true
+}
+
+func (n *Node) stopLeftOut(why error) {
+	if n.leftOut.CompareAndSwap(false, true) {
+		n.o.Fail(errors.Join(why, vfs.WriteFileAtomically(n.o.FS, filepath.Join(n.o.Dir.Path, leftOutFile), []byte(why.Error()))))
+	}
 }
 
 // checkNotLeftOut refuses a data directory that StopIfLeftOut has marked.

@@ -30,6 +30,9 @@ func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
 	if r := checkEra(n.quorum.Applied(), h, v.confirmed); r != nil {
 		return r
 	}
+	if h.Purpose == peer.PurposeCheck {
+		return n.answerCheck(h)
+	}
 	if n.o.AutoJoin {
 		v.demote = n.demoteLater
 	}

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
@@ -19,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -47,6 +47,8 @@ type Options struct {
 	// TLS and Dial are as in peer.Options.
 	TLS  *peer.TLS
 	Dial func(ctx context.Context, address string) (net.Conn, error)
+	// Store returns the node's object store, or nil. It is not called before the network runs.
+	Store func() objstore.Store
 	// Registration returns this node's registration. It is not called before Attach.
 	Registration func() controller.RegisterBroker
 	// Stopping ends when the node begins to stop.
@@ -103,7 +105,9 @@ type Node struct {
 	ranBefore     bool   // an earlier run on this directory has applied its registration
 	loggedAtStart uint64 // Hello.Logged before the quorum ran
 	registered    atomic.Bool
-	leftOut       sync.Once
+	leftOut       atomic.Bool
+	contacts      contacts
+	storedEra     atomic.Uint32 // the object store has the notice of this era, or of a later one
 	copies        membership.Copies
 	cannotCopy    atomic.Pointer[[]model.NodeID] // the nodes that were too old to give a copy, when last asked
 }
@@ -111,6 +115,10 @@ type Node struct {
 // Register founds or joins a cluster if necessary, and returns once member has registered the node. The network
 // and the quorum must be running.
 func (n *Node) Register(ctx context.Context, member *membership.Member) error {
+	if slices.Equal(n.voters(), []model.NodeID{n.o.Node}) && !n.MayHear(n.o.Node) { // its quorum needs no messages
+		<-ctx.Done() // the node stops
+		return ctx.Err()
+	}
 	// The others dial less often the longer they have failed to reach this node.
 	for node := range n.Others() {
 		n.network.Send(node, membership.KindStarted, nil)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/bootstrap"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -33,18 +35,31 @@ type cluster struct {
 	processes map[int]*inprocess.Process
 	exits     map[int]chan error
 	written   []string
+	// A node gets these when it starts.
+	settings map[string]any
+	store    *memstore.Store
 }
 
-func withCluster(ids []int, test func(*cluster)) func(*testing.T) {
+// tiered gives a cluster an object store, and frequent restore points.
+func tiered(c *cluster) {
+	c.store = memstore.New()
+	maps.Copy(c.settings, map[string]any{"remote.storage.url": "file:///bucket", "remote.storage.lag.max.ms": 1000})
+}
+
+func withCluster(ids []int, test func(*cluster), options ...func(*cluster)) func(*testing.T) {
 	return func(t *testing.T) {
 		c := &cluster{
 			t: t, ids: ids, network: inprocess.NewNetwork(100 * time.Microsecond),
 			disks: map[int]*vfs.Mem{}, processes: map[int]*inprocess.Process{}, exits: map[int]chan error{},
+			settings: map[string]any{"log.dir": "/data"},
+		}
+		for _, option := range options {
+			option(c)
 		}
 		c.clients = c.network.Attach(inprocess.ClientMachine)
 		defer func() {
 			c.clients.Detach(false)
-			c.kill(ids...)
+			c.kill(slices.Collect(maps.Keys(c.processes))...)
 			time.Sleep(time.Minute) // for goroutines that end with a timeout
 		}()
 		for _, id := range ids {
@@ -63,9 +78,11 @@ func withCluster(ids []int, test func(*cluster)) func(*testing.T) {
 }
 
 func (c *cluster) options(id int, fs vfs.FS) broker.Options {
-	config, err := inprocess.Configure(id, c.ids, map[string]any{"log.dir": "/data"})
+	config, err := inprocess.Configure(id, c.ids, c.settings)
 	require.NoError(c.t, err)
-	return broker.Options{Config: config, FS: fs, Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("on", id)}
+	return broker.Options{
+		Config: config, FS: fs, Store: c.store, DialSource: c.clients.Dial, Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("on", id),
+	}
 }
 
 func (c *cluster) start(ids ...int) {

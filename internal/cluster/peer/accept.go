@@ -82,10 +82,13 @@ func (n *Network) serve(ctx context.Context, raw net.Conn) {
 		return
 	}
 	n.sightings.note(raw, &h)
-	if h.Purpose == PurposeLink {
+	switch h.Purpose {
+	case PurposeLink:
 		n.serveLink(ctx, conn, h)
-	} else {
+	case PurposeStream:
 		n.serveStream(ctx, conn, h)
+	case PurposeCheck:
+		_ = n.sendAcceptance(conn, &h) // nothing follows
 	}
 }
 
@@ -116,7 +119,7 @@ func (n *Network) receiveHello(ctx context.Context, conn net.Conn) (net.Conn, He
 
 func (n *Network) checkPeer(h Hello) *Rejection {
 	switch {
-	case h.To != n.o.Node:
+	case h.To != n.o.Node && h.Purpose != PurposeCheck:
 		return wrongNode(n.o.Node, h.To)
 	case n.o.CheckPeer != nil:
 		return n.o.CheckPeer(h)
@@ -149,7 +152,7 @@ const (
 
 func (n *Network) logRefusal(conn net.Conn, h Hello, err error) {
 	r, rejected := errors.AsType[*Rejection](err)
-	if !rejected {
+	if !rejected || h.Purpose == PurposeCheck && !r.Final {
 		n.logger.Debug("a connection to the cluster port was closed", "remote", conn.RemoteAddr().String(), "err", err)
 		return
 	}

@@ -18,6 +18,8 @@ type Purpose uint8
 const (
 	PurposeLink   Purpose = 1
 	PurposeStream Purpose = 2
+	// PurposeCheck is a handshake alone, which any node answers, whatever its id. Before Protocol5 the acceptor just closes.
+	PurposeCheck Purpose = 3
 )
 
 // Hello is how a node identifies itself in the handshake.
@@ -140,7 +142,7 @@ func decodeHello(b []byte) (Hello, error) {
 		return Hello{}, fmt.Errorf("%w: %d bytes are not enough", errHello, len(b))
 	case h.Node < 0:
 		return Hello{}, fmt.Errorf("%w: node %d", errHello, h.Node)
-	case h.Purpose != PurposeLink && h.Purpose != PurposeStream:
+	case h.Purpose < PurposeLink || h.Purpose > PurposeCheck:
 		return Hello{}, fmt.Errorf("%w: purpose %d", errHello, h.Purpose)
 	}
 	return h, nil

@@ -95,7 +95,7 @@ func (b *clustered) bootstrapOptions(security *peer.TLS) bootstrap.Options {
 		Syntax: bootstrap.Syntax{
 			Flags: c.Command, Peers: c.Option("peers"), QuorumVoters: c.PeersSetting != "peers", OneVoter: b.config.Alone != nil,
 		},
-		FS: b.fs, Dir: b.dir, TLS: security, Dial: b.dial,
+		FS: b.fs, Dir: b.dir, TLS: security, Dial: b.dial, Store: b.ownStore,
 		Registration: b.registration, Stopping: b.stopping, Fail: b.fail, Logger: b.logger,
 	}
 }
@@ -188,6 +188,7 @@ func (b *clustered) join(ctx context.Context, running *stages) error {
 	running.start("network", b.network.Run)
 	running.start("raft", func(ctx context.Context) error { return b.raft.Run(ctx, b.quorum) })
 	running.start("replication", b.streams.Run)
+	running.start("recovery watch", b.bootstrap.WatchForRecovery)
 	if b.adoption != nil {
 		return b.joinAdopted(ctx)
 	}

@@ -18,7 +18,9 @@ func (h peerHandler) Message(from model.NodeID, kind peer.Kind, body []byte) {
 	var err error
 	switch kind {
 	case membership.KindRaft:
-		err = peer.StepRaft(h.b.stopping, h.b.quorum, from, body)
+		if h.b.bootstrap.MayHear(from) {
+			err = peer.StepRaft(h.b.stopping, h.b.quorum, from, body)
+		}
 	case membership.KindQuestion:
 		err = h.b.member.HandleQuestion(from, body)
 	case membership.KindStarted:
@@ -35,6 +37,9 @@ func (h peerHandler) Message(from model.NodeID, kind peer.Kind, body []byte) {
 
 // Request implements peer.Handler.
 func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.Kind, body []byte) ([]byte, error) {
+	if (kind == membership.KindRaft || kind == membership.KindRaftPiece) && !h.b.bootstrap.MayHear(from) {
+		return nil, peer.ErrStopped
+	}
 	switch kind {
 	case membership.KindRaft:
 		return nil, peer.StepRaft(ctx, h.b.quorum, from, body)

@@ -28,6 +28,7 @@ const (
 // tiered has the components of tiered storage. A node without an object store has none.
 type tiered struct {
 	store  *objstore.Meter
+	direct objstore.Store // store without its meter
 	bucket *tier.Bucket
 	folder *tiering.Folder
 	copier *tiering.Copier
@@ -50,7 +51,7 @@ func (b *Broker) openTiering(ctx context.Context) error {
 			return err
 		}
 	}
-	t := &tiered{store: objstore.Metered(store), sources: make(map[string]objstore.Store)}
+	t := &tiered{store: objstore.Metered(store), direct: store, sources: make(map[string]objstore.Store)}
 	t.bucket = tier.New(tier.Options{
 		Store: t.store, Route: b.storeOfFolder, ObjectBytes: b.remoteValues(nil).ObjectBytes, CacheBytes: b.config.Remote.CacheBytes,
 		Logger: b.logger,
@@ -103,6 +104,14 @@ func (b *Broker) remoteValues(image *meta.Image) settings.RemoteValues {
 		return settings.Layers{Static: b.config.Static}.RemoteValues()
 	}
 	return image.TopicLayers(new(meta.Topic), b.config.NodeID, b.config.Static).RemoteValues()
+}
+
+// ownStore returns the store at remote.storage.url, or nil. Calls to it neither raise nor clear the alarm of a failing store.
+func (b *Broker) ownStore() objstore.Store {
+	if b.tiered == nil {
+		return nil
+	}
+	return b.tiered.direct
 }
 
 // storeOfFolder returns the store of a folder that the cluster was restored from, or nil for the node's own.

@@ -1,0 +1,190 @@
+package bootstrap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronik/chronik/internal/cluster/peer"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// Nodes that a recovery has left out may be a majority of the old voters, so it is not enough that the others refuse them. They have
+// to find out before they form a quorum, without which no node registers or gets a lease (ADR 41).
+
+const (
+	// awayAfter is how long a node has to be without a leader to count as returning. An election takes less.
+	awayAfter = 5 * time.Second
+	// watchInterval is the pause between the rounds of WatchForRecovery.
+	watchInterval = time.Second
+	// storeTimeout bounds how long the object store can delay a returning node.
+	storeTimeout = 2 * time.Second
+	// noticeBytesMax is far more than a notice has.
+	noticeBytesMax = 1 << 20
+)
+
+// contacts records when this node has last heard from others.
+type contacts struct {
+	turn  chan struct{} // capacity 1; held during a check, and guards asked
+	asked time.Time     // when the last check began
+
+	mu     sync.Mutex
+	led    time.Time // the last contact with any node while there was a leader
+	latest map[model.NodeID]time.Time
+}
+
+func (c *contacts) recent(node model.NodeID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Since(c.led) < awayAfter || time.Since(c.latest[node]) < awayAfter
+}
+
+func (c *contacts) note(node model.NodeID, led bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.latest[node] = time.Now()
+	if led {
+		c.led = c.latest[node]
+	}
+}
+
+// MayHear reports whether the quorum may be given a node's message. At the first contact after a start, or after a time without a
+// leader, it waits until all other nodes were asked about a recovery. That takes seconds if one is silent.
+func (n *Node) MayHear(from model.NodeID) bool {
+	c := &n.contacts
+	if arrived := time.Now(); !c.recent(from) {
+		c.turn <- struct{}{}
+		defer func() { <-c.turn }()
+		if !c.recent(from) && c.asked.Before(arrived) { // a check from before may have found the network still broken
+			c.asked = time.Now()
+			if !n.askNodes(n.o.Stopping, true) {
+				n.compareWithStore(n.o.Stopping)
+			}
+		}
+		if n.o.Stopping.Err() != nil { // the check may have been cut short
+			return false
+		}
+	}
+	c.note(from, n.quorum.Leader() != model.NoNode)
+	return !n.leftOut.Load()
+}
+
+// WatchForRecovery keeps asking the nodes that are missing about a recovery, until ctx ends. After a recovery that shows the old
+// nodes among the peers where to ask. A complete cluster sends nothing.
+func (n *Node) WatchForRecovery(ctx context.Context) error {
+	for {
+		select {
+		case <-time.After(watchInterval):
+		case <-ctx.Done():
+			return nil
+		}
+		image, leaderless := n.quorum.Applied(), n.quorum.Leader() == model.NoNode
+		era, incomplete := quorum.EraOf(image.Index), leaderless
+		for b := range image.Brokers.All() {
+			incomplete = incomplete || b.Fenced
+		}
+		unanswered := (incomplete || era > 0) && !n.askNodes(ctx, leaderless)
+		if incomplete && unanswered || uint32(era) > n.storedEra.Load() {
+			n.compareWithStore(ctx)
+		}
+	}
+}
+
+// askNodes stops this node if another says that it was left out, and reports whether all have answered. Unless all is set, it
+// skips the brokers that are known to be up.
+func (n *Node) askNodes(ctx context.Context, all bool) bool {
+	if n.clusterID() == "" || len(n.voters()) == 0 { // it has no vote from any era
+		return true
+	}
+	var asking sync.WaitGroup
+	var unanswered atomic.Bool
+	for node := range n.Others() {
+		b := n.quorum.Applied().Brokers.ByID(node)
+		for _, address := range n.Addresses(node) {
+			if !all && b != nil && !b.Fenced && b.ClusterAddress == address {
+				continue
+			}
+			asking.Go(func() {
+				err := n.network.Check(ctx, node, address)
+				if r, rejected := errors.AsType[*peer.Rejection](err); rejected {
+					n.StopIfLeftOut(node, r)
+				}
+				if err != nil {
+					unanswered.Store(true)
+				}
+			})
+		}
+	}
+	asking.Wait()
+	return !unanswered.Load()
+}
+
+// answerCheck is CheckPeer for the handshake of askNodes, once checkEra has passed. A node that cannot know of a recovery refuses.
+func (n *Node) answerCheck(h peer.Hello) *peer.Rejection {
+	if h.ClusterID != n.clusterID() || len(n.voters()) == 0 {
+		return &peer.Rejection{Reason: fmt.Sprintf("node %d has no metadata of cluster %s", n.o.Node, h.ClusterID)}
+	}
+	if quorum.Era(h.Era) > quorum.EraOf(n.quorum.Applied().Index) {
+		n.learnAddress(h)
+	}
+	go n.MayHear(h.Node) // so that two returning nodes wait for a silent one at the same time
+	return nil
+}
+
+// encodeNotice returns the object <folder>/recovered, which reaches old nodes that share only the object store with the cluster. It is
+// text: a checksum of the rest, the era, and the ids of the members' data directories, which include those of the survivors.
+func encodeNotice(image *meta.Image) []byte {
+	text := fmt.Sprintln(quorum.EraOf(image.Index))
+	for _, b := range image.Brokers.Sorted() {
+		text += fmt.Sprintln(b.Directory)
+	}
+	return []byte(checksumOf(text) + "\n" + text)
+}
+
+// decodeNotice returns era 0 for a notice that is empty or damaged.
+func decodeNotice(data []byte) (_ quorum.Era, directories []string) {
+	sum, text, _ := strings.Cut(string(data), "\n")
+	first, rest, _ := strings.Cut(text, "\n")
+	era, err := strconv.ParseUint(first, 10, 32)
+	if err != nil || sum != checksumOf(text) {
+		return 0, nil
+	}
+	return quorum.Era(era), strings.Fields(rest)
+}
+
+func checksumOf(text string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text))) }
+
+// compareWithStore stops this node if the store's notice leaves it out, and writes the notice if this node's era is later.
+// A store that fails decides nothing: the cluster has to work without it.
+func (n *Node) compareWithStore(ctx context.Context) {
+	image, store := n.quorum.Applied(), n.o.Store()
+	if store == nil || image.Bucket.ID == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	key, own := image.Bucket.ID+"/recovered", quorum.EraOf(image.Index)
+	data, err := store.GetAll(ctx, key, noticeBytesMax)
+	if err != nil && !errors.Is(err, objstore.ErrNotFound) {
+		return
+	}
+	switch era, directories := decodeNotice(data); {
+	case era > own && !slices.Contains(directories, n.o.Dir.ID().String()):
+		n.stopLeftOut(fmt.Errorf("%s in the object store shows that %s", key, n.o.Syntax.translate(leftOutReason(n.o.Node))))
+	case era < own:
+		if err := store.Put(ctx, key, encodeNotice(image)); err != nil {
+			return
+		}
+	}
+	n.storedEra.Store(uint32(own))
+}
