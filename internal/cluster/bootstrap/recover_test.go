@@ -35,6 +35,7 @@ type cluster struct {
 	processes map[int]*inprocess.Process
 	exits     map[int]chan error
 	written   []string
+	closers   []func()
 	// A node gets these when it starts.
 	settings map[string]any
 	store    *memstore.Store
@@ -58,6 +59,9 @@ func withCluster(ids []int, test func(*cluster), options ...func(*cluster)) func
 		}
 		c.clients = c.network.Attach(inprocess.ClientMachine)
 		defer func() {
+			for _, f := range c.closers {
+				f()
+			}
 			c.clients.Detach(false)
 			c.kill(slices.Collect(maps.Keys(c.processes))...)
 			time.Sleep(time.Minute) // for goroutines that end with a timeout
@@ -132,7 +136,7 @@ func (c *cluster) awaitInSync(ids ...int) {
 
 func (c *cluster) withClient(use func(context.Context, *kgo.Client), options ...kgo.Opt) {
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(inprocess.ClientAddress(1)), kgo.DisableClientMetrics(),
-		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) { return c.clients.Dial(ctx, address) }))...)
+		kgo.Dialer(c.dial))...)
 	require.NoError(c.t, err)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

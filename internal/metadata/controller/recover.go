@@ -21,6 +21,12 @@ const (
 	recoveredIDGap = 100_000_000
 )
 
+// RecoveredIn returns a leader epoch that separates a partition's epochs before the last recovery from those since, given its
+// present one. It is 0 if there was no recovery. A millionth election looks like one too.
+func RecoveredIn(present model.LeaderEpoch) model.LeaderEpoch {
+	return present - present%recoveredEpochGap
+}
+
 // Recovery continues metadata whose newest changes are lost, on the nodes that are left (ADR 41). It is not a Command,
 // since no quorum decides it.
 type Recovery struct {

@@ -124,16 +124,22 @@ func decodeMarkersResponse(b []byte) (markersResponse, error) {
 
 func encodeInquiry(q inquiryRequest) []byte {
 	w := codec.Writer(nil).Varints(int64(q.Shard), int64(q.Producer.ID), int64(q.Producer.Epoch), numberOf(q.Abort))
-	return w.VarintText(q.Partition.Topic).Varints(int64(q.Partition.Partition)).UUID(q.Topic).UUID(q.StateTopic)
+	w = w.VarintText(q.Partition.Topic).Varints(int64(q.Partition.Partition)).UUID(q.Topic).UUID(q.StateTopic)
+	if q.Recovered { // since Protocol5
+		w = w.Varints(1)
+	}
+	return w
 }
 
 func decodeInquiry(b []byte) (inquiryRequest, error) {
 	r := codec.NewReader(b)
-	return inquiryRequest{
+	q := inquiryRequest{
 		Shard:      model.Partition(r.Varint()),
 		Inquiry:    transaction.Inquiry{Producer: readProducer(r), Abort: readBool(r), Partition: readPartition(r), Topic: r.UUID()},
 		StateTopic: r.UUID(),
-	}, finish(r)
+	}
+	q.Recovered = r.More() && readBool(r)
+	return q, finish(r)
 }
 
 func encodeInquiryResponse(a inquiryResponse) []byte {

@@ -58,6 +58,13 @@ func TestBytesOfMessages(t *testing.T) {
 	q := transaction.Inquiry{Producer: producer, Partition: name, Topic: model.TopicID{3}, Abort: true}
 	t.Run("inquiry", encodedAs("62feffffffffffffffff01feff03020261d8040300000000000000000000000000000004000000000000000000000000000000",
 		inquiryRequest{Inquiry: q, Shard: 49, StateTopic: model.TopicID{4}}, encodeInquiry, decodeInquiry))
+	t.Run("inquiry after a recovery", func(t *testing.T) {
+		want := inquiryRequest{Inquiry: q}
+		want.Recovered = true
+		if got, err := decodeInquiry(encodeInquiry(want)); err != nil || got != want {
+			t.Errorf("got %+v, %v", got, err)
+		}
+	})
 	t.Run("inquiry response", encodedAs("061e",
 		inquiryResponse{State: transaction.PrepareAbort, Code: 15}, encodeInquiryResponse, decodeInquiryResponse))
 }

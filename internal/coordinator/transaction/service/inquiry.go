@@ -60,8 +60,16 @@ func (c *Coordinator) inquireAt(ctx context.Context, leader model.NodeID, q inqu
 	if leader == c.relay.Node {
 		return c.inquireLocally(ctx, q)
 	}
-	answer, err := c.relay.Send(ctx, model.Protocol4, leader, membership.KindInquiry, encodeInquiry(q))
+	since := model.Protocol4
+	if q.Recovered {
+		since = model.Protocol5
+	}
+	answer, err := c.relay.Send(ctx, since, leader, membership.KindInquiry, encodeInquiry(q))
 	if _, older := errors.AsType[*peer.ProtocolError](err); older {
+		if q.Recovered {
+			q.Recovered = false
+			return c.inquireAt(ctx, leader, q)
+		}
 		return transaction.Empty, nil // in its release, leaders decide alone
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -32,8 +33,8 @@ func (c *Coordinator) followTopics(ctx context.Context) {
 }
 
 // endOrphans ends the transactions, in partitions that this node leads, that were open when their topic was
-// deleted, or whose state topic was replaced by an undeleted one. They would block read_committed consumers. It
-// reports whether none is left.
+// deleted or the cluster lost its quorum, or whose state topic was replaced by an undeleted one. They would block
+// read_committed consumers. It reports whether none is left.
 func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done bool) {
 	if image.Bucket.Restoring() { // the state topic comes last, and may have decided on these transactions
 		return true
@@ -51,17 +52,18 @@ func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done b
 			continue
 		}
 		for _, t := range open {
-			interrupted := p.BeganBefore(t, topic.UndeletedIn(p.Name().Partition))
+			recovered := p.BeganBefore(t, controller.RecoveredIn(p.State().LeaderEpoch))
+			interrupted := recovered || p.BeganBefore(t, topic.UndeletedIn(p.Name().Partition))
 			if !interrupted && !replaced {
 				continue
 			}
-			err := c.endOrphan(ctx, p, t, interrupted)
+			err := c.endOrphan(ctx, p, t, interrupted, recovered)
 			done = done && !interrupted && err == nil
 			if errors.Is(err, kerr.CoordinatorNotAvailable) {
 				return false // the others would wait for it too
 			}
 			if err != nil {
-				c.logger.Debug("a transaction from before an undelete is not ended yet", "partition", p.Name(), "error", err)
+				c.logger.Debug("a transaction from before an undelete or a recovery is not ended yet", "partition", p.Name(), "error", err)
 			}
 		}
 	}
@@ -84,22 +86,23 @@ func replacedStateTopicIsSoftDeleted(image *meta.Image) bool {
 }
 
 // endOrphan aborts a transaction that no coordinator knows. One that a coordinator knows is left to it; if abort
-// is set, that coordinator aborts it unless its outcome is decided.
-func (c *Coordinator) endOrphan(ctx context.Context, p *partition.Partition, t storage.OpenTxn, abort bool) error {
+// is set, that coordinator aborts it unless its outcome is decided. After a recovery, a lost commit marker is written again.
+func (c *Coordinator) endOrphan(ctx context.Context, p *partition.Partition, t storage.OpenTxn, abort, recovered bool) error {
 	producer, seen, err := producerState(p, t.Producer)
 	if err != nil || producer == nil || producer.TxnStartOffset != t.First {
 		return err
 	}
 	state, err := c.inquire(ctx, transaction.Inquiry{
 		Producer: transaction.Producer{ID: t.Producer, Epoch: t.Epoch}, Partition: p.Name(), Topic: p.TopicID(), Abort: abort,
+		Recovered: recovered,
 	})
-	if err != nil || state != transaction.Empty {
+	if err != nil || state != transaction.Empty && state != transaction.CompleteCommit {
 		return err
 	}
 	// The epoch is bumped, since a coordinator of an earlier release may let the producer continue.
 	m := partition.Marker{
 		Producer: t.Producer, ProducerEpoch: t.Epoch, CoordinatorEpoch: max(producer.CoordinatorEpoch, 0),
-		Seen: seen.end, Epoch: seen.epoch,
+		Seen: seen.end, Epoch: seen.epoch, Commit: state == transaction.CompleteCommit,
 	}
 	if !(transaction.Producer{Epoch: t.Epoch}).IsFenced() {
 		m.ProducerEpoch, m.Raised = t.Epoch+1, true
@@ -108,6 +111,11 @@ func (c *Coordinator) endOrphan(ctx context.Context, p *partition.Partition, t s
 	defer cancel()
 	if err := c.appendMarker(ctx, p.Name(), p.TopicID(), m)(); err != nil {
 		return err
+	}
+	if recovered {
+		c.logger.Warn("Ended a transaction whose marker or state was lost with the quorum",
+			"partition", p.Name(), "producer_id", t.Producer, "offset", t.First, "committed", m.Commit)
+		return nil
 	}
 	c.logger.Warn("Ended a transaction that was open when its topic or the state topic was deleted; no coordinator knows it any more",
 		"partition", p.Name(), "producer_id", t.Producer, "offset", t.First)
