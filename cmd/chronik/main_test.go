@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // waitMax bounds what scripts wait for. Only a failure takes that long.
@@ -23,14 +25,18 @@ func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"chronik": ma
 // Each script has a home directory of its own. The functions in Cmds say what they add.
 func TestScripts(t *testing.T) {
 	server := buildServer(t)
+	oldData, err := filepath.Abs("../../internal/testkit/brokertest/testdata/metadata-version-31")
+	require.NoError(t, err)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("PATH", env.Getenv("PATH")+string(filepath.ListSeparator)+filepath.Dir(server))
 			env.Setenv("HOME", filepath.Join(env.WorkDir, "home"))
+			env.Setenv("OLD_DATA", oldData)
 			env.Setenv("GORACE", "atexit_sleep_ms=0")
 			// A script without a cluster must not reach the developer's at the default address.
 			env.Setenv("CHRONIK_BROKERS", "127.0.0.1:0")
+			env.Values[testKey{}] = env.T()
 			env.Values[clusterKey{}] = &testCluster{server: server, nodes: map[int]*testNode{}}
 			return nil
 		},
@@ -48,6 +54,9 @@ func TestScripts(t *testing.T) {
 			"pinned":      scriptCommand(2, scriptPinned),
 			"remedy":      scriptCommand(2, scriptRemedy),
 			"damage":      scriptCommand(2, scriptDamage),
+			"standalone":  scriptCommand(1, scriptStandalone),
+			"kafkadir":    scriptCommand(1, scriptKafkaDir),
+			"release":     scriptCommand(1, scriptRelease),
 			"secured":     scriptCommand(1, scriptSecured),
 			"suggested":   scriptCommand(1, scriptSuggested),
 			"transact":    scriptCommand(1, scriptTransact),

@@ -59,7 +59,7 @@ func scriptCluster(ts *testscript.TestScript, args []string) {
 	ts.Setenv("CHRONIK_BROKERS", strings.Join(brokers, ","))
 }
 
-// scriptNode is "node stop|kill|start|launch|add ID [name=value...]". A node that is added has new ports
+// scriptNode is "node stop|kill|start|launch|add|recover ID [name=value...]". A node that is added has new ports
 // and an empty directory. One that is launched is not waited for.
 func scriptNode(ts *testscript.TestScript, args []string) {
 	c, id := ts.Value(clusterKey{}).(*testCluster), scriptNumber(ts, args[1])
@@ -80,8 +80,10 @@ func scriptNode(ts *testscript.TestScript, args []string) {
 		n.awaitReady(ts)
 	case "launch":
 		c.start(ts, n, append(overrides(args[2:]), c.clusterArgs(n)...))
+	case "recover":
+		ts.Check(ts.Exec(c.server, slices.Concat(n.args, []string{"recover", "--yes"}, c.clusterArgs(n)[1:])...))
 	default:
-		ts.Fatalf("a node can stop, kill, start, launch or add")
+		ts.Fatalf("a node can stop, kill, start, launch, add or recover")
 	}
 }
 
@@ -162,6 +164,16 @@ func (n *testNode) awaitBrokers(ts *testscript.TestScript, want int) {
 		}
 		return err
 	})
+}
+
+// scriptStandalone is "standalone ARG...". It starts node 1 with these arguments and a new port, and sets $CHRONIK_BROKERS.
+func scriptStandalone(ts *testscript.TestScript, args []string) {
+	c := ts.Value(clusterKey{}).(*testCluster)
+	n := c.addNode(ts, 1)
+	n.args = []string{"--kafka-port", strings.TrimPrefix(n.kafka, "localhost:")}
+	c.start(ts, n, args)
+	n.awaitReady(ts)
+	ts.Setenv("CHRONIK_BROKERS", n.kafka)
 }
 
 // scriptSecured is "secured DIR". It runs chronik-server init, and starts its one node.

@@ -7,10 +7,17 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/release"
+	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/kafkadir"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -20,7 +27,7 @@ import (
 // What runs on a node's machine needs NODE=ID.
 func scriptRemedy(ts *testscript.TestScript, args []string) {
 	said := ts.ReadFile("stdout")
-	found := regexp.MustCompile(`(?m)(` + regexp.QuoteMeta(args[1]) + `.*?)(\.?$|[.,;] )`).FindStringSubmatch(said)
+	found := regexp.MustCompile(`(?m)(` + regexp.QuoteMeta(args[1]) + `.*?)(\.?$|[.,;] |",)`).FindStringSubmatch(said)
 	if found == nil {
 		ts.Fatalf("%s is not suggested", args[1])
 	}
@@ -42,6 +49,8 @@ func scriptRemedy(ts *testscript.TestScript, args []string) {
 	case sets:
 		scriptNode(ts, []string{"stop", node})
 		scriptNode(ts, []string{"start", node, setting})
+	case strings.HasPrefix(command, "chronik-server "):
+		ts.Check(ts.Exec("sh", "-c", command))
 	case strings.HasPrefix(command, "chronik doctor"):
 		_ = ts.Exec("sh", "-c", command) // its exit code depends on the machine
 	default:
@@ -63,6 +72,29 @@ func scriptDamage(ts *testscript.TestScript, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), data, 0o600))
 }
 
+// scriptKafkaDir is "kafkadir DIR". It writes the directory of Kafka's only broker, with three records in the topic orders.
+func scriptKafkaDir(ts *testscript.TestScript, args []string) {
+	b, dir := kafkadir.Broker{T: ts.Value(testKey{}).(testing.TB), FS: vfs.OS(), ID: 1}, ts.MkAbs(args[0])
+	topic := kafkadir.Topic{ID: model.UUID{1}, Name: "orders", Partitions: []kafkadir.Partition{{Replicas: []int32{1}, ISR: []int32{1}}}}
+	batch := record.Batch(client.Batch(3, 1))
+	batch.SetLeaderEpoch(0)
+	b.WriteLogDir(dir)
+	b.WriteMetadata(dir, topic)
+	b.WriteLog(dir, topic, 0, kafkadir.Segment{Batches: []record.Batch{batch}})
+}
+
+type testKey struct{}
+
+// scriptRelease is "release DIGIT". Nodes that start from now on run a copy of the server whose release begins with that digit.
+func scriptRelease(ts *testscript.TestScript, args []string) {
+	c := ts.Value(clusterKey{}).(*testCluster)
+	program := strings.ReplaceAll(ts.ReadFile(c.server), release.Version, args[0]+release.Version[1:])
+	c.server = ts.MkAbs("chronik-server")
+	syscall.ForkLock.RLock() // a child that inherited the open file would keep it from being run
+	defer syscall.ForkLock.RUnlock()
+	ts.Check(os.WriteFile(c.server, []byte(program), 0o700))
+}
+
 // remedySources has the files below internal whose messages are about health, disks and members, by the name that scripts give them.
 func remedySources() map[string][]string {
 	return map[string][]string{
@@ -77,19 +109,8 @@ func remedySources() map[string][]string {
 	}
 }
 
-// remediesRunElsewhere has the commands whose states a script cannot make, each with the directory of the tests that run it.
-func remediesRunElsewhere() map[string]string {
-	return map[string]string{
-		"chronik-server recover": "../chronik-server",           // after the loss of the quorum
-		"chronik-server adopt":   "../chronik-server",           // on Kafka's directories
-		"findmnt --target":       "../../internal/tools/doctor", // on a disk that is mounted without barriers
-		// These two are for nodes of different releases, which no script can build. examples_nodes.txtar runs them on one release.
-		"chronik cluster health":  ".",
-		"chronik cluster upgrade": ".",
-	}
-}
-
 // Each command that a message about health, disks or members suggests is taken from such a message by a script, and run.
+// If only root can make the state, the test beside the message's file does that, with a call of runRemedy.
 func TestRemedies(t *testing.T) {
 	scripts := readAll(t, "testdata/script/*.txtar")
 	for owner, patterns := range remedySources() {
@@ -98,7 +119,8 @@ func TestRemedies(t *testing.T) {
 			for _, file := range files {
 				for _, command := range suggestedIn(t, file) {
 					line := "remedy " + owner + " '" + command
-					if _, elsewhere := remediesRunElsewhere()[command]; !elsewhere && !strings.Contains(scripts, "\n"+line) {
+					beside, _ := os.ReadFile(strings.TrimSuffix(file, ".go") + "_test.go") // there may be none
+					if !strings.Contains(scripts, "\n"+line) && !strings.Contains(string(beside), `runRemedy(t, "`+command+`"`) {
 						t.Errorf("%s suggests %q; a script needs the line %s' in that state", file, command, line)
 					}
 				}
