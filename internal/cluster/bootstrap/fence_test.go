@@ -74,7 +74,7 @@ func TestOldNodesThatStartTogetherNeverServe(t *testing.T) {
 			c.addVoter(4)
 			c.kill(1, 4)
 			c.start(4)
-			time.Sleep(time.Second)
+			<-c.processes[4].Broker.Waiting()
 			c.ids = []int{1, 2, 3, 4}
 		}},
 	} {
