@@ -85,7 +85,8 @@ func (c *cluster) options(id int, fs vfs.FS) broker.Options {
 	config, err := inprocess.Configure(id, c.ids, c.settings)
 	require.NoError(c.t, err)
 	return broker.Options{
-		Config: config, FS: fs, Store: c.store, DialSource: c.clients.Dial, Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("on", id),
+		Config: config, FS: fs, Store: c.store, DialSource: c.clients.Dial,
+		Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("on", id),
 	}
 }
 

@@ -138,7 +138,10 @@ func decodeInquiry(b []byte) (inquiryRequest, error) {
 		Inquiry:    transaction.Inquiry{Producer: readProducer(r), Abort: readBool(r), Partition: readPartition(r), Topic: r.UUID()},
 		StateTopic: r.UUID(),
 	}
-	q.Recovered = r.More() && readBool(r)
+	q.Recovered = r.More()
+	if q.Recovered && !readBool(r) {
+		r.Fail(errors.New("an inquiry ends with a flag that is not set"))
+	}
 	return q, finish(r)
 }
 
