@@ -28,6 +28,16 @@ func (c *cluster) setCut(cut bool, node int, others ...int) {
 	}
 }
 
+// stop shuts nodes down. Unlike voters that have crashed, they then vote as soon as they can.
+func (c *cluster) stop(ids ...int) {
+	for _, id := range ids {
+		c.processes[id].Stop()
+	}
+	for _, id := range ids {
+		require.NoError(c.t, <-c.exits[id])
+	}
+}
+
 // recoverOne makes a cluster of node 1, which is stopped.
 func (c *cluster) recoverOne() {
 	c.t.Helper()
@@ -80,7 +90,7 @@ func TestOldNodesThatStartTogetherNeverServe(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, withCluster([]int{1, 2, 3}, func(c *cluster) {
-				c.kill(1, 2, 3)
+				c.stop(1, 2, 3)
 				c.recoverOne()
 				test.prepare(c)
 				c.network.SetDelay(1, slowRoute)
@@ -152,7 +162,7 @@ func TestOldNodesStopOnceThereIsAPath(t *testing.T) {
 // In virtual time, only a wait for a timeout takes that long.
 func TestAStartDoesNotWaitForANodeThatRefusesConnections(t *testing.T) {
 	synctest.Test(t, withCluster([]int{1, 2, 3}, func(c *cluster) {
-		c.kill(1, 2, 3)
+		c.stop(1, 2, 3)
 		c.start(1, 2)
 		time.Sleep(1900 * time.Millisecond)
 		if !c.processes[1].Serving() || !c.processes[2].Serving() {

@@ -11,7 +11,8 @@ import (
 )
 
 // The encoding of the requests between nodes. Numbers are zig-zag varints, a bool is 0 or 1, and strings and lists
-// begin with their length. Release 0.3 reads these bytes, and refuses any more: a new field needs a new kind of request.
+// begin with their length. Release 0.3 reads these bytes, and refuses any more: a new field needs a new kind of request,
+// or a new version of the protocol.
 
 var errCorrupt = errors.New("a message about a transaction is corrupt")
 
