@@ -181,6 +181,9 @@ func (s *Transactions) Replay(r coordinator.Record) error {
 	case keyVersion:
 	case deferredKeyVersion:
 		return s.replayDeferred(r)
+	case gapKeyVersion:
+		s.replayGap()
+		return nil
 	default:
 		return nil // a record type of a later release
 	}

@@ -73,6 +73,8 @@ type txn struct {
 	connection int64
 	// stale means that the log still has the previous state. See complete.
 	stale bool
+	// beforeGap means that later records of this id may be lost. See GapRecord.
+	beforeGap bool
 }
 
 // client returns the id and epoch that the producer continues with: a new id if its transaction has used up the
@@ -144,6 +146,9 @@ func (t *txn) complete(now time.Time) *txn {
 	if t.nextID != model.NoProducerID {
 		next.previousID, next.nextID = t.producer.ID, model.NoProducerID
 		next.producer = Producer{ID: t.nextID}
+	}
+	if t.beforeGap {
+		next.exhaustEpochs()
 	}
 	return next
 }

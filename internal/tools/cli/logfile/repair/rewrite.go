@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	txnstate "github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/tools/cli/logfile/inspect"
@@ -127,13 +128,25 @@ func (w *rewriter) fillBelow(offset model.Offset) {
 				m.BaseOffset, m.LeaderEpoch, m.Timestamp = w.next, w.epoch, w.timestamp
 				w.write(record.ControlBatch(m))
 			} else {
-				w.write(w.empty(w.next, min(h.to, offset, w.next+math.MaxInt32)))
+				w.write(w.filler(w.next, min(h.to, offset, w.next+math.MaxInt32)))
 			}
 		}
 		if h.to > offset {
 			return
 		}
 	}
+}
+
+// filler returns the batch for the lost offsets [from, to). It is empty, unless the transaction coordinator has to learn of the loss.
+func (w *rewriter) filler(from, to model.Offset) record.Batch {
+	if w.tp.Topic != txnstate.StateTopic {
+		return w.empty(from, to)
+	}
+	gap := txnstate.GapRecord()
+	builder := record.NewBuilder(record.BuildOptions{BaseOffset: from, LeaderEpoch: w.epoch})
+	builder.Append(w.timestamp, gap.Key, gap.Value)
+	builder.SetLastOffset(to - 1)
+	return builder.Build()
 }
 
 // empty returns a batch without records for the offsets [from, to).
