@@ -17,7 +17,7 @@ func (s *Set) Alarms() []nodeinfo.Alarm {
 		all = append(all, s.lossAlarm(name, l))
 	}
 	for _, a := range s.existingAsides() {
-		all = append(all, asideAlarm(a))
+		all = append(all, s.asideAlarm(a))
 	}
 	slices.SortFunc(all, func(a, b nodeinfo.Alarm) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Path, b.Path))

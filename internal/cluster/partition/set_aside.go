@@ -79,10 +79,18 @@ func (p *Partition) keepCut(e replica.Effect) error {
 }
 
 // asideAlarm describes a directory with records that were set aside.
-func asideAlarm(a storage.Aside) nodeinfo.Alarm {
+func (s *Set) asideAlarm(a storage.Aside) nodeinfo.Alarm {
 	alarm := nodeinfo.Alarm{Topic: a.Of.Topic, Partition: int32(a.Of.Partition), Path: a.Path}
 	read := "Read them with: " + printable.Command("chronik log dump --records %s", a.Path)
+	if a.Kind == storage.AsideUnreplayed && !s.hasOnlyReplica() {
+		a.Kind = storage.AsideDamaged // other replicas have its records
+	}
 	switch a.Kind {
+	case storage.AsideUnreplayed:
+		alarm.Kind = nodeinfo.DamagedReplica
+		alarm.Reason = "The journal was damaged or missing after a power loss. Partitions without another replica may have lost the " +
+			"records that were acknowledged last, and give their offsets to new ones."
+		alarm.Remedy = "Check the disk. Produce again what is missing, and then remove the directory."
 	case storage.AsideDamaged:
 		alarm.Kind, alarm.Reason = nodeinfo.DamagedCopyKept, "Damaged files were set aside."
 		alarm.Remedy = "Check the disk. Remove the directory when all partitions have a leader and their replicas are in sync."
@@ -97,4 +105,14 @@ func asideAlarm(a storage.Aside) nodeinfo.Alarm {
 		alarm.Remedy = "Produce again what is needed. " + read
 	}
 	return alarm
+}
+
+// hasOnlyReplica reports whether this node has a partition that no other node has.
+func (s *Set) hasOnlyReplica() bool {
+	for p := range s.All() {
+		if p.state.Load().ReplicaCount() == 1 {
+			return true
+		}
+	}
+	return false
 }

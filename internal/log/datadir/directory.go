@@ -24,8 +24,8 @@ const (
 	MetadataLog = storage.MetadataLogDir
 	// CleanFile marks a clean shutdown. It is written last, and removed durably before anything else is written.
 	CleanFile = ".kafka_cleanshutdown"
-	// bootFile has the machine's boot id as of the node's last registration.
-	bootFile = ".boot-id"
+	// BootFile has the machine's boot id as of the node's last registration.
+	BootFile = ".boot-id"
 )
 
 // Directory is a data directory or a log directory, which this process has locked.
@@ -185,7 +185,7 @@ func (d *Directory) Empty() (bool, error) {
 
 // readBoot sets Rebooted by comparing the boot id with that of the last run that registered.
 func (d *Directory) readBoot() error {
-	text, err := vfs.ReadFile(d.fs, filepath.Join(d.Path, bootFile), metaBytesMax)
+	text, err := vfs.ReadFile(d.fs, filepath.Join(d.Path, BootFile), metaBytesMax)
 	if err != nil {
 		return ignoreNotExist(err) // no run has registered
 	}
@@ -195,7 +195,7 @@ func (d *Directory) readBoot() error {
 
 // NoteBoot records the machine's boot id. Call it once this run has registered.
 func (d *Directory) NoteBoot() error {
-	path := filepath.Join(d.Path, bootFile)
+	path := filepath.Join(d.Path, BootFile)
 	if text, err := vfs.ReadFile(d.fs, path, metaBytesMax); err == nil && string(text) == d.boot {
 		return nil
 	}

@@ -4,6 +4,6 @@ import "path/filepath"
 
 // HasRegistered reports whether a run on this data directory has applied its own registration (NoteBoot).
 func (d *Directory) HasRegistered() (bool, error) {
-	_, err := d.fs.Stat(filepath.Join(d.Path, bootFile))
+	_, err := d.fs.Stat(filepath.Join(d.Path, BootFile))
 	return err == nil, ignoreNotExist(err)
 }

@@ -40,6 +40,8 @@ type DiskOptions struct {
 	OnLowSpace func()
 	// CleanShutdown is set if the directory had the mark of a clean shutdown.
 	CleanShutdown bool
+	// Rebooted is set if the machine has gone down under the last process, so that segments may lack what only the journal had.
+	Rebooted bool
 	// CountWith, if not nil, is the Disk of another directory, whose CommitStats include this
 	// one's.
 	CountWith *Disk
@@ -75,6 +77,7 @@ type Disk struct {
 	volumes            chan vfs.Volume // those not in use; nil if the file system cannot be synced as a whole; set by Run
 	separateSyncsUntil atomic.Int64    // until then logs are synced one by one, not by volume; Unix nanoseconds
 	cleanShutdown      bool            // DiskOptions.CleanShutdown
+	rebooted           bool            // DiskOptions.Rebooted
 	syncedAtStart      bool            // ReplayJournal has synced the whole file system
 	indexBytesRead     atomic.Int64    // see startIndexBytes
 	handles            handleCache
@@ -106,7 +109,7 @@ type Disk struct {
 // NewDisk makes a Disk; it starts nothing.
 func NewDisk(o DiskOptions) *Disk {
 	d := &Disk{
-		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown,
+		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown, rebooted: o.Rebooted,
 		fenced: make(chan struct{}), commits: newCommits(),
 		commit: newQueue(), report: newQueue(), checkpointing: newQueue(),
 		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,

@@ -123,10 +123,30 @@ func (d *Disk) setJournalAside(damage error, lost func() error) error {
 	if err := lost(); err != nil {
 		return err
 	}
-	if err := d.discardJournal("-damaged"); err != nil {
+	var err error
+	if d.rebooted {
+		err = d.keepUnreplayed()
+	}
+	if err == nil {
+		err = d.discardJournal(damagedDirSuffix)
+	}
+	if err != nil {
 		return fmt.Errorf("set the damaged journal aside: %w", err)
 	}
 	return nil
+}
+
+// keepUnreplayed durably renames the journal's directory, or an empty one if it is missing. The name raises an alarm, so it has to
+// exist before the journal is retired.
+func (d *Disk) keepUnreplayed() error {
+	dir := filepath.Join(d.dir, journal.Dir)
+	if err := d.fs.MkdirAll(dir); err != nil {
+		return err
+	}
+	if err := d.fs.Rename(dir, fmt.Sprintf("%s.%s%s", dir, model.NewUUID(), unreplayedDirSuffix)); err != nil {
+		return err
+	}
+	return d.fs.SyncDir(d.dir)
 }
 
 // journalReplay is the state of ReplayJournal.

@@ -16,11 +16,13 @@ import (
 //
 //	<topic>-<partition>.<uuid>-damaged             a whole replica that another has replaced
 //	<topic>-<partition>.<uuid>-diverged            committed records that the leader lacks, for no recorded reason
-//	<topic>-<partition>.<uuid>-<expiry>-truncated  what an unclean election has cut; expiry is in Unix seconds
+//	<topic>-<partition>.<uuid>-<expiry>-truncated  what an election has cut; expiry is in Unix seconds
+//	.journal.<uuid>-unreplayed-damaged             what is left of a journal that was needed after a power loss
 const (
-	damagedDirSuffix   = "-damaged"
-	divergedDirSuffix  = "-diverged"
-	truncatedDirSuffix = "-truncated"
+	damagedDirSuffix    = "-damaged"
+	divergedDirSuffix   = "-diverged"
+	truncatedDirSuffix  = "-truncated"
+	unreplayedDirSuffix = "-unreplayed" + damagedDirSuffix
 )
 
 // AsideKind says why records were set aside.
@@ -31,6 +33,7 @@ const (
 	AsideDamaged AsideKind = iota + 1
 	AsideDiverged
 	AsideTruncated
+	AsideUnreplayed
 )
 
 // Aside is a directory with records that were set aside.
@@ -50,6 +53,8 @@ func (d *Disk) FindAside(name string) (Aside, bool) {
 	switch {
 	case dot < 0:
 		return a, false
+	case strings.HasSuffix(name, unreplayedDirSuffix):
+		a.Kind = AsideUnreplayed
 	case strings.HasSuffix(name, damagedDirSuffix):
 		a.Kind = AsideDamaged
 	case strings.HasSuffix(name, divergedDirSuffix):

@@ -12,8 +12,8 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
-// alarms returns the present faults of this node's storage.
-func (b *Broker) alarms() []nodeinfo.Alarm {
+// Alarms returns the present faults of this node's storage.
+func (b *Broker) Alarms() []nodeinfo.Alarm {
 	return append(b.partitions.Alarms(), b.slowDiskAlarms()...)
 }
 

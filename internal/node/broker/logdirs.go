@@ -28,7 +28,7 @@ func (b *Broker) newDisks() {
 			Reserve: b.config.Storage.ReserveBytes, OnFull: b.becameFull, OnLowSpace: b.wakePurger,
 			ReadFilesMax:       max(b.files.reading()/len(all), 1),
 			FollowerCacheBytes: b.config.Memory.AvailableBytes / followedShare / int64(len(all)), Failed: b.fail,
-			CleanShutdown: dir.Clean,
+			CleanShutdown: dir.Clean, Rebooted: b.dir.Rebooted,
 		}
 		if len(b.disks) > 0 {
 			o.CountWith = b.disks[0]

@@ -55,7 +55,7 @@ func (b *Broker) buildAdmin() error {
 		return nil
 	}
 	m, err := metrics.New(metrics.Sources{
-		Alarms: b.alarms,
+		Alarms: b.Alarms,
 		Node:   b.config.NodeID, Incarnation: b.incarnation, Version: release.Version,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Server: b.server.Stats, Requests: b.handler.Stats,
 		Commits: b.disk.CommitStats, Partitions: b.describePartitions, Groups: b.groups.Stats, Shares: b.shares.queues.Stats,

@@ -147,8 +147,7 @@ func (t *trial) writeAndStop(seed uint64) error {
 	case err != nil:
 		return fmt.Errorf("before the damage: %w", err)
 	case t.setting.PowerLoss:
-		t.cutPower(seed, t.down()...)
-		return nil
+		return t.cutPower(seed, t.down()...)
 	}
 	return t.stop(t.down()...)
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
@@ -104,14 +106,16 @@ func (c *cluster) stop(ids ...int) error {
 }
 
 // cutPower ends nodes at one moment. The seed decides what their disks keep of the writes that were not synced.
-func (c *cluster) cutPower(seed uint64, ids ...int) {
+func (c *cluster) cutPower(seed uint64, ids ...int) (err error) {
 	for _, id := range ids {
 		c.processes[id-1].Kill(true)
 	}
 	for _, id := range ids {
 		loss := []float64{1, 0.5}[seed%2]
 		c.disks[id-1] = c.disks[id-1].CrashClone(rand.New(rand.NewPCG(seed, 0)), vfs.CrashOptions{NameLoss: loss, DataLoss: loss})
+		err = errors.Join(err, vfs.WriteFileAtomically(c.disks[id-1], path.Join(dataDir, datadir.BootFile), []byte("an earlier boot")))
 	}
+	return err
 }
 
 // end ends all goroutines of the bubble.

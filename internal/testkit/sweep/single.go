@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/tools/cli/logfile/repair"
 )
 
@@ -23,6 +25,9 @@ const (
 // nothing wrong, and after `log repair` all but the offsets that the command names.
 func (t *trial) checkSingle(c Case) error {
 	err := inOrder(t.awaitInSync, t.verify)
+	if err != nil && c.PowerLoss && strings.HasPrefix(c.Target, journal.Dir) && !errors.Is(err, errWrong) {
+		return t.checkLostJournal()
+	}
 	if err != nil && c.hitsRecords() && !errors.Is(err, errWrong) {
 		err = inOrder(func() error { return t.stop(1) }, t.repairAll, func() error { return t.start(1) },
 			t.awaitInSync, t.markEnds, t.verify)
@@ -31,6 +36,20 @@ func (t *trial) checkSingle(c Case) error {
 		return err
 	}
 	return inOrder(t.writeRound, t.verify)
+}
+
+// checkLostJournal is for a power loss that has left the newest records in the journal alone. The node has to raise an alarm, and serve all
+// records of its earlier run.
+func (t *trial) checkLostJournal() error {
+	if !slices.ContainsFunc(t.processes[0].Broker.Alarms(), func(a nodeinfo.Alarm) bool { return a.Kind.Fault() }) {
+		return errors.New("records are lost without an alarm")
+	}
+	h := t.history
+	h.producerID, h.named = -1, map[string][]repair.Range{offsetsTopic: {{}}}
+	for _, e := range h.committed[len(t.past.history.committed):] {
+		h.named[e.topic] = append(h.named[e.topic], repair.Range{First: model.Offset(e.offset), Last: model.Offset(e.offset)})
+	}
+	return inOrder(t.awaitInSync, t.verify)
 }
 
 // markEnds adds a record to each topic. A repaired log may end with lost offsets, and the client does not say when it has passed them.
@@ -42,12 +61,12 @@ func (t *trial) markEnds() error {
 	})
 }
 
-// hitsRecords reports whether the target holds records: a segment, a partition's directory, or the journal after a power loss.
+// hitsRecords reports whether the target is a segment or a partition's directory.
 func (c Case) hitsRecords() bool {
 	if strings.HasPrefix(c.Target, "__cluster_metadata") {
 		return false
 	}
-	return strings.HasSuffix(c.Target, ".log") || strings.HasSuffix(c.Target, "-0") || c.PowerLoss && strings.Contains(c.Target, "journal")
+	return strings.HasSuffix(c.Target, ".log") || strings.HasSuffix(c.Target, "-0")
 }
 
 // repairAll runs `log repair` on every partition, and notes the offsets that it names.

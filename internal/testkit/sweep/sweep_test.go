@@ -61,6 +61,7 @@ func chosen(c Case) bool {
 		{Setting{Leader, false, true}, "plain-0", Missing}, {Setting{Leader, false, true}, wholeDisk, Outdated},
 		{Setting{Follower, false, false}, wholeDisk, Outdated}, {Setting{Leader, true, true}, "transactional-0/#1.log", Missing},
 		{Setting{Single, false, true}, "transactional-0/#0.txnindex", Missing}, {Setting{Single, false, true}, "__transaction_state-0", Outdated},
+		{Setting{Single, true, true}, ".journal", Missing},
 	}
 	return c.Seed(*seed+1)%*every == 0 || slices.Contains(always, c)
 }
