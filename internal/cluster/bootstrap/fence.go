@@ -35,6 +35,8 @@ const (
 
 // contacts records when this node has last heard from others.
 type contacts struct {
+	changed chan struct{} // capacity 1; see MembersChanged
+
 	turn  chan struct{} // capacity 1; held during a check, and guards asked
 	asked time.Time     // when the last check began
 
@@ -80,7 +82,7 @@ func (n *Node) MayHear(from model.NodeID) bool {
 }
 
 // WatchForRecovery keeps asking the nodes that are missing about a recovery, until ctx ends. After a recovery that shows the old
-// nodes among the peers where to ask. A complete cluster sends nothing.
+// nodes among the peers where to ask. In a complete cluster it waits for MembersChanged.
 func (n *Node) WatchForRecovery(ctx context.Context) error {
 	for {
 		select {
@@ -97,6 +99,20 @@ func (n *Node) WatchForRecovery(ctx context.Context) error {
 		if incomplete && unanswered || uint32(era) > n.storedEra.Load() {
 			n.compareWithStore(ctx)
 		}
+		if !incomplete && era == 0 {
+			select {
+			case <-n.contacts.changed:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// MembersChanged wakes WatchForRecovery after the quorum's leader or a broker has changed. It does not block.
+func (n *Node) MembersChanged() {
+	select {
+	case n.contacts.changed <- struct{}{}:
+	default:
 	}
 }
 

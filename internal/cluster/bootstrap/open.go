@@ -46,6 +46,7 @@ func IsStandalone(fsys vfs.FS, dir string, node model.NodeID) (bool, error) {
 func Open(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{o: o, logger: o.Logger, emptied: make(chan *meta.Broker, 1)}
 	n.contacts.turn, n.contacts.latest = make(chan struct{}, 1), make(map[model.NodeID]time.Time)
+	n.contacts.changed = make(chan struct{}, 1)
 	n.learned.Store(new(map[model.NodeID]string))
 	n.blockers.Store(&blockers{disagreeing: model.NoNode, inCluster: model.NoNode})
 	empty, err := o.Dir.Empty()

@@ -104,7 +104,10 @@ func (b *clustered) bootstrapOptions(security *peer.TLS) bootstrap.Options {
 func (b *clustered) quorumOptions(o *quorum.Options) {
 	o.Voters, o.Join, o.Transport = b.bootstrap.InitialVoters(), b.bootstrap.Joins(), b.raft
 	o.Repair = b.bootstrap.Repair()
-	o.LeaderChanged = func() { b.member.LeaderChanged() }
+	o.LeaderChanged = func() {
+		b.member.LeaderChanged()
+		b.bootstrap.MembersChanged()
+	}
 	o.Publish = func(delta meta.Delta, image *meta.Image) {
 		if err := b.dirs.Joined(image.ClusterID); err != nil {
 			b.fail(err)
@@ -112,7 +115,12 @@ func (b *clustered) quorumOptions(o *quorum.Options) {
 		}
 		b.apply(delta, image)
 	}
-	o.Follow = func(delta meta.Delta, image *meta.Image) { b.controller.Apply(delta, image) }
+	o.Follow = func(delta meta.Delta, image *meta.Image) {
+		b.controller.Apply(delta, image)
+		if len(delta.Brokers) > 0 {
+			b.bootstrap.MembersChanged()
+		}
+	}
 	o.Lead = func(term uint64) {
 		b.controller.Lead(term)
 		b.mirrors.Lead(term)
