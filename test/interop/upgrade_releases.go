@@ -38,7 +38,7 @@ func earlierReleases() []release {
 		{
 			release: "0.1", tag: "v0.1.0", commit: "935b547990f64d18f67e97ae52ed8cd85684c759", level: "29", levelName: "4.2-IV1",
 			raiseCode: kerr.UnsupportedVersion, raiseText: "UpdateFeatures is not known to the node that is the active controller",
-			ends: "metadata version 4 is not supported: this version of chronik knows 1; start a later version",
+			ends: "metadata version 5 is not supported: this version of chronik knows 1; start a later version",
 		},
 		{
 			release: "0.2", goesBack: true, tag: "v0.2.0", commit: "e44528fe30e8299e0fc8b906d97edfd74c695c11", level: "30",
