@@ -58,7 +58,7 @@ func (m *Member) applyDiskVerdictLocked(answer controller.HeartbeatAnswer) {
 	if answer.Compare && m.o.Disks != nil {
 		m.o.Disks.Compare()
 	}
-	m.mu.yielding = answer.Yield
+	m.mu.yielding, m.mu.mustApply = answer.Yield, answer.MustApply
 	if answer.Hung && !m.mu.hung {
 		signal(m.revoked)
 	}

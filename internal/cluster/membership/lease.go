@@ -27,7 +27,8 @@ func (m *Member) grace() time.Duration {
 func (m *Member) Serving() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.mu.lease.Held(time.Now())
+	stale := m.mu.mustApply > 0 && m.o.Quorum.Image().Index < m.mu.mustApply
+	return !stale && m.mu.lease.Held(time.Now())
 }
 
 // Accepting implements partition.Lease.

@@ -67,18 +67,19 @@ type Member struct {
 
 	mu struct {
 		sync.Mutex
-		lease    replica.Lease
-		renewed  chan struct{}     // closed when the lease is renewed
-		heard    time.Time         // when the heartbeat was sent that last renewed the lease
-		epoch    model.BrokerEpoch // 0: not registered yet
-		serves   bool              // the image says that the broker is not fenced
-		leaving  bool
-		answered time.Time // send time of the newest answered heartbeat, or else the time of registration
-		unfenced bool
-		mayStop  bool
-		yielding bool         // HeartbeatAnswer.Yield
-		guess    model.NodeID // the addressee of heartbeats while the disk hangs
-		hung     bool         // the broker was fenced because its disk hung, and still is fenced
+		lease     replica.Lease
+		renewed   chan struct{}     // closed when the lease is renewed
+		heard     time.Time         // when the heartbeat was sent that last renewed the lease
+		epoch     model.BrokerEpoch // 0: not registered yet
+		serves    bool              // the image says that the broker is not fenced
+		leaving   bool
+		answered  time.Time // send time of the newest answered heartbeat, or else the time of registration
+		unfenced  bool
+		mayStop   bool
+		yielding  bool         // HeartbeatAnswer.Yield
+		mustApply uint64       // HeartbeatAnswer.MustApply
+		guess     model.NodeID // the addressee of heartbeats while the disk hangs
+		hung      bool         // the broker was fenced because its disk hung, and still is fenced
 	}
 }
 

@@ -61,6 +61,8 @@ type HeartbeatAnswer struct {
 	Yield bool `json:",omitzero"`
 	// Hung is set if the broker is fenced because its disk hangs. It may never learn of its successors.
 	Hung bool `json:",omitzero"`
+	// MustApply is an index that the broker has to apply before it answers reads: it may no longer lead what its image says.
+	MustApply uint64 `json:",omitzero"`
 	// Compare asks the broker to probe its idle disks, because some broker's disk is in trouble.
 	Compare bool `json:",omitzero"`
 }
@@ -102,6 +104,7 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 		return answer
 	}
 	s.moveLeaders(now, &h, w)
+	answer.MustApply = s.mustApply(now, &h, &w.disk)
 	if b.Fenced && !answer.Hung && h.Applied >= uint64(b.Epoch) && s.due(now, w.unfencing) {
 		w.unfencing = now
 		s.commands = append(s.commands, UnfenceBroker{Node: b.ID, Epoch: b.Epoch})

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -25,6 +26,9 @@ type diskSession struct {
 	// broker is elected again because its successors do not answer.
 	yieldAt    time.Time
 	yieldPause time.Duration
+	// deposing is when YieldLeaders was submitted, until it has taken effect. deposedIn is then the index of an image that has it.
+	deposing  time.Time
+	deposedIn uint64
 	// awaited is the index of an image that the broker has to apply, and awaitedSince when the controller had it.
 	awaited      uint64
 	awaitedSince time.Time
@@ -69,6 +73,9 @@ func (s *Supervisor) judgeDisk(now time.Time, h *Heartbeat, b *meta.Broker, w *b
 	yields := h.Disk != nil && h.Disk.State != health.Fine && (was || h.Disk.WorseThanMost(s.otherDisks(h.Node)))
 	if yields && !d.yielding && h.Node == s.local.Node {
 		d.handOverUntil = now.Add(handOverWait)
+	}
+	if h.Yielding && d.report == nil { // an earlier controller may have deposed it
+		d.deposedIn = s.image.Index
 	}
 	d.report, d.yielding = h.Disk, yields
 	w.leaving = b.Leaving || d.yielding
@@ -138,9 +145,24 @@ func (s *Supervisor) moveLeaders(now time.Time, h *Heartbeat, w *brokerSession) 
 		d.yieldPause = 0
 	default:
 		d.yieldPause = min(max(2*d.yieldPause, yieldPauseMin), yieldPauseMax)
-		d.yieldAt = now.Add(d.yieldPause)
+		d.yieldAt, d.deposing = now.Add(d.yieldPause), now
 		s.commands = append(s.commands, YieldLeaders{Node: h.Node, Epoch: h.BrokerEpoch, Yielding: s.Yielding()})
 	}
+}
+
+// mustApply returns HeartbeatAnswer.MustApply. A slow disk delays the metadata by seconds, during which the broker keeps its lease. It
+// would serve an old log start, log end or committed offset after its successor has served a newer one.
+func (s *Supervisor) mustApply(now time.Time, h *Heartbeat, d *diskSession) uint64 {
+	if !d.deposing.IsZero() {
+		if now.Sub(d.deposing) < s.timing.Session && len(yieldable(s.image, h.Node, s.Yielding())) > 0 {
+			return math.MaxUint64 // the index is not known yet
+		}
+		d.deposing, d.deposedIn = time.Time{}, s.image.Index
+	}
+	if h.Applied >= d.deposedIn {
+		return 0
+	}
+	return d.deposedIn
 }
 
 // returnLeaders starts preferred leader elections for a broker that has recovered, without waiting for Timing.Prefer.

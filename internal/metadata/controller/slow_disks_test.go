@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"math"
 	"reflect"
 	"slices"
 	"testing"
@@ -35,7 +36,11 @@ func (st *scenario) reports(node model.NodeID, disk health.Report, want Heartbea
 	st.t.Helper()
 	want.Known = true
 	h := Heartbeat{Node: node, BrokerEpoch: st.epoch(node), Applied: st.image.Index, Disk: &disk}
-	if got := st.s.Heartbeat(st.now, st.now, h); got != want {
+	got := st.s.Heartbeat(st.now, st.now, h)
+	if want.Yield {
+		want.MustApply = got.MustApply // see TestADeposedBrokerAnswersNoReadsUntilItKnows
+	}
+	if got != want {
 		st.t.Errorf("node %d is told %+v, want %+v", node, got, want)
 	}
 }
@@ -178,4 +183,24 @@ func TestCommandsAvoidAYieldingBroker(t *testing.T) {
 	if len(records) > 0 {
 		t.Errorf("%+v", records)
 	}
+}
+
+func TestADeposedBrokerAnswersNoReadsUntilItKnows(t *testing.T) {
+	st := newDiskScenario(t, "a 0 1 2")
+	before := st.image.Index
+	told := func(applied, want uint64) {
+		t.Helper()
+		h := Heartbeat{Node: 0, BrokerEpoch: st.epoch(0), Applied: applied, Disk: &slowDisk}
+		if got := st.s.Heartbeat(st.now, st.now, h).MustApply; got != want {
+			t.Errorf("at index %d it must apply %d, want %d", applied, got, want)
+		}
+	}
+	told(before, math.MaxUint64)
+	told(before, math.MaxUint64)
+	st.expect("yield 0")
+	deposed := st.image.Index
+	told(before, deposed)
+	st.fences(1)
+	told(before, deposed) // later changes do not keep it waiting
+	told(deposed, 0)
 }
