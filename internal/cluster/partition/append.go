@@ -242,5 +242,9 @@ func (p *Partition) WaitCommitted(ctx context.Context, end model.Offset) error {
 	}
 	pending := Pending{partition: p, acks: AcksAll, waiter: w}
 	// Check the lease also if there was nothing to wait for.
-	return pending.checkLease(ctx, pending.Wait(ctx))
+	err = pending.checkLease(ctx, pending.Wait(ctx))
+	if err == nil && !p.set.options.Lease.Serving() {
+		return ErrNotLeader // the caller may be reading, for which holding the lease is not enough
+	}
+	return err
 }

@@ -5,13 +5,13 @@ import "context"
 // Lease is a node's permission to serve (replica.Lease). Its methods may be called
 // concurrently.
 type Lease interface {
-	// Serving reports whether the node may answer now.
+	// Serving reports whether the node may answer now. That needs the lease, and metadata that is not known to be outdated.
 	Serving() bool
 	// Accepting reports whether the node may take records from producers. That is so for a short
 	// time after the lease has ended as well, in which it may be renewed. The records are
 	// acknowledged when it is.
 	Accepting() bool
-	// Await returns true once the node may answer, and false if that is not to be expected, or
+	// Await returns true once the node holds the lease, and false if that is not to be expected, or
 	// ctx ends.
 	Await(ctx context.Context) bool
 	// Alone reports whether all other nodes are known to be gone.

@@ -237,7 +237,16 @@ func TestCommittedIsNoAnswerWithoutALease(t *testing.T) {
 	if err := p.WaitCommitted(t.Context(), 1); !errors.Is(err, ErrNotLeader) {
 		t.Errorf("without a lease: %v", err)
 	}
+	n.set.options.Lease = outdatedLease{}
+	if err := p.WaitCommitted(t.Context(), 1); !errors.Is(err, ErrNotLeader) {
+		t.Errorf("with outdated metadata: %v", err)
+	}
 }
+
+// outdatedLease is held by a node that has yet to apply the loss of its partitions.
+type outdatedLease struct{ expiredLease }
+
+func (outdatedLease) Await(context.Context) bool { return true }
 
 // A consumer is not sent a corrupt batch if other replicas have it intact: this replica is reported as damaged instead.
 func TestCorruptBatchesAreNotRead(t *testing.T) {
