@@ -103,6 +103,9 @@ func kindNames() string {
 	return strings.Join(names, ",")
 }
 
+// stallKept is the time without an acknowledgement beyond which a run's files are kept. Overlapping faults rarely explain more.
+const stallKept = 25 * time.Second
+
 // runAll installs what is needed and runs the seeds in order. It returns how many violated a guarantee.
 func runAll(ctx context.Context, o options) (broken int, err error) {
 	e, err := prepare(ctx, o)
@@ -123,7 +126,7 @@ func runAll(ctx context.Context, o options) (broken int, err error) {
 			return rep.broken, fmt.Errorf("seed %d: %w; see %s", o.seed+n, err, e.dir(o.seed+n))
 		}
 		rep.add(res)
-		if err := e.clear(res.plan.Seed, o.keep || !res.ok()); err != nil {
+		if err := e.clear(res.plan.Seed, o.keep || !res.ok() || res.checked.Stall > stallKept); err != nil {
 			return rep.broken, err
 		}
 	}
