@@ -90,7 +90,7 @@ func TestRecentBatchesAreSentFromMemory(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, checkBatches(drain(t, p, 1000), 1))
 	follow(p, 2)
-	if _, _, err := p.Next(NextFor{Follower: 2, BytesMax: 1000}); err == nil {
+	if _, sent, _ := p.Next(NextFor{Follower: 2, BytesMax: 1000}); sent || len(n.set.Alarms()) != 1 {
 		t.Error("a new session is not served from the file")
 	}
 }
