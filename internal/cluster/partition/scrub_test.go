@@ -159,17 +159,17 @@ func TestScrubRaisesNoFalseAlarm(t *testing.T) {
 	plain := func(t *testing.T) *node { n := newDisksNode(t, vfs.NewMem()); n.runMoves(); return n }
 	tiered := func(t *testing.T) *node { n, _ := withBucket(t); return n }
 	f := func(name string, start func(*testing.T) *node, change func(*compacting, *Partition)) {
-		for steps := range time.Duration(7) {
+		for steps := range 7 {
 			synctest.Test(t, func(t *testing.T) {
 				c := &compacting{node: start(t), now: time.Now()}
 				p := c.create(self)
 				c.configure("t", "segment.ms", "3600000")
-				for i := range time.Duration(3) {
-					c.put(p, "k", "v", (6-2*i)*time.Hour)
+				for i := range 3 {
+					c.put(p, "k", "v", time.Duration(6-2*i)*time.Hour)
 				}
 				log, size := p.log(), p.log().Size()
 				c.startScrub(stepPerSecond)
-				c.scrubbedAfter(steps * time.Second)
+				c.scrubbedAfter(time.Duration(steps) * time.Second)
 				change(c, p)
 				synctest.Wait()
 				if p.log() == log && log.Size() == size {

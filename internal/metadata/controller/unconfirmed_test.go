@@ -37,7 +37,7 @@ func TestAnElectionAfterACrashWaitsForAMemberThatRecovers(t *testing.T) {
 	st := newCrashScenario(t)
 	b := st.image.Brokers.ByID(0)
 	st.submit(RegisterBroker{
-		Node: 0, Incarnation: model.Incarnation(model.NewUUID()), Directory: b.Directory, Endpoints: b.Endpoints, Fenced: true,
+		Node: 0, Incarnation: model.NewUUID(), Directory: b.Directory, Endpoints: b.Endpoints, Fenced: true,
 		Previous: b.Epoch, Supports: meta.Supported,
 	})
 	st.expectWithin(recoveryWait/2, "", 1, 2)
