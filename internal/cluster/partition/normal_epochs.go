@@ -171,6 +171,9 @@ func (n *normalEpochs) saveWaiting(waiting []normalWaiter) (entries int, err err
 	n.write.Lock()
 	n.mu.Lock()
 	for _, w := range waiting {
+		if w.partition.detached.Load() {
+			continue // drop or forget may have run, and the epoch would vouch for a log that is gone
+		}
 		key := w.partition.id()
 		n.mu.epochs[key] = replicaPoint{normal: max(n.mu.epochs[key].normal, w.epoch)}
 	}
@@ -183,7 +186,9 @@ func (n *normalEpochs) saveWaiting(waiting []normalWaiter) (entries int, err err
 		return entries, err
 	}
 	for _, w := range waiting {
-		w.partition.normalSaved(w.epoch)
+		if !w.partition.detached.Load() {
+			w.partition.normalSaved(w.epoch)
+		}
 	}
 	return entries, nil
 }

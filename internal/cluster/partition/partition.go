@@ -41,6 +41,9 @@ type Partition struct {
 	// ackDue is set from when durableTo has queued an acknowledgement without waking the stream, until pushAck.
 	ackDue atomic.Bool
 
+	// detached is set once the Set has taken this partition out of service. From then on no normal epoch is saved for it.
+	detached atomic.Bool
+
 	// receiving is held while a leader's message is applied, disk included: one at a time, even
 	// if an older stream has not quite ended.
 	receiving sync.Mutex

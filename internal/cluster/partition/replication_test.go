@@ -182,6 +182,20 @@ func TestNormalEpochsAreFoundAgain(t *testing.T) {
 	}
 }
 
+// A replica can leave this node while its normal epoch waits to be written. If that epoch were kept, the replica would count as
+// damaged when it is moved back.
+func TestAReplicaThatHasLeftGetsNoNormalEpoch(t *testing.T) {
+	n := newNode(t, vfs.NewMem())
+	p := n.create(self)
+	n.apply(&meta.RemoveTopicRecord{ID: topicID})
+	_, err := n.set.normalEpochs.saveWaiting([]normalWaiter{{p, 0}})
+	require.NoError(t, err)
+	n.create(self)
+	if found, ok := n.set.losses.of(p.name); ok {
+		t.Errorf("the new replica counts as damaged: %v", found.cause)
+	}
+}
+
 func FuzzParseNormals(f *testing.F) {
 	f.Add(formatPoints(nil, true))
 	f.Add(formatPoints(map[partitionID]replicaPoint{{topicID, 3}: {7, 12}, {topicID, 1}: {}}, true))

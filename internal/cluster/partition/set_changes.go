@@ -96,6 +96,7 @@ func (s *Set) detach(name model.TopicPartition) *Partition {
 	if p == nil {
 		return nil
 	}
+	p.detached.Store(true)
 	p.fail(ErrClosed)
 	s.options.Peers.Forget(p)
 	if p.State().Leading {
