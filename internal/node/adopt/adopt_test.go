@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -343,6 +345,42 @@ func TestUndoAndFinishNeedTheRightMoment(t *testing.T) {
 	if !kept || node.Logs[1].KeepsKafkaFiles() {
 		t.Errorf("Kafka's files were kept before the end: %v, and after it: %v", kept, node.Logs[1].KeepsKafkaFiles())
 	}
+}
+
+// documentedEntries returns a name for each entry that the manual lists in a data directory. A directory's ends in a slash.
+func documentedEntries(t *testing.T) (names []string) {
+	page, err := os.ReadFile("../../../docs/internals/format.md")
+	require.NoError(t, err)
+	_, listing, _ := strings.Cut(string(page), "<data dir>/")
+	listing, _, _ = strings.Cut(listing, "<log dir>/")
+	filled := strings.NewReplacer("<topic>", "t", "<partition>", "0", "<topic id>", "id", "<uuid>", "id", "*", "id-1",
+		"<recovery point>", "0", "<start>", "0", "<cleaned end>", "0")
+	for _, line := range regexp.MustCompile(`(?m)^  ([^ ,]+)`).FindAllStringSubmatch(filled.Replace(listing), -1) {
+		names = append(names, line[1])
+	}
+	return names
+}
+
+// Kafka does not start with a directory that it does not know, so Undo has to know all that a node may write.
+func TestUndoRemovesEveryFileOfANode(t *testing.T) {
+	w := newWorld(t, "/a", "/a")
+	require.NoError(t, w.adopt(w.mem))
+	w.serve()
+	names := documentedEntries(t)
+	if !slices.Contains(names, ".scrub") || !slices.Contains(names, "t-0.id-1-diverged/") {
+		t.Fatalf("the manual's list was not understood: %q", names)
+	}
+	for _, name := range names {
+		if _, err := w.mem.Stat(filepath.Join("/a", name)); err == nil {
+			continue
+		}
+		if strings.HasSuffix(name, "/") {
+			name += "file"
+		}
+		w.write("/a", name, "chronik's")
+	}
+	require.NoError(t, w.undo(w.mem))
+	w.wantKafkas(w.mem)
 }
 
 func TestUndoKeepsTheOnlyCopy(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/platform/vfs/diskwatch"
 )
 
 // Options say what to work on.
@@ -226,11 +227,13 @@ func (m *machine) entries(dir string) ([]vfs.Info, error) {
 	}), err
 }
 
+// isBrokers reports whether an entry of a log directory is Kafka's or chronik's, and not the operator's. A test compares it with the
+// list in docs/internals/format.md.
 func isBrokers(e vfs.Info) bool {
 	name := strings.TrimSuffix(e.Name, ".tmp")
 	switch name {
 	case datadir.CleanFile, "bootstrap.checkpoint", "remote-log-index-cache", ".ballast", ".boot-id", ".damaged", journal.Dir,
-		inventory.Dir, quorum.SpareDir:
+		inventory.Dir, quorum.SpareDir, diskwatch.ProbeFile, ".scrub", ".repair", "left-out":
 		return true
 	}
 	if !e.IsDir && !e.Symlink {
@@ -240,9 +243,8 @@ func isBrokers(e vfs.Info) bool {
 	if isPartition || strings.HasPrefix(name, datadir.MetadataLog) { // also the metadata that was set aside
 		return true
 	}
-	return slices.ContainsFunc([]string{"-delete", "-stray", futureSuffix, "-damaged", "-kept"}, func(suffix string) bool {
-		return strings.HasSuffix(name, suffix)
-	})
+	return slices.ContainsFunc([]string{"-delete", "-stray", futureSuffix, "-damaged", "-diverged", "-truncated", "-kept"},
+		func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
 // futureSuffix ends the name of a replica that is being moved from another log directory.
