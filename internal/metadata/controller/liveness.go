@@ -13,12 +13,15 @@ import (
 //	                session timeout, or its process is gone
 //	registered ─▶ ┌────────┐ ◀───────────────────────────── ┌────────┐
 //	              │ fenced │ ─────────────────────────────▶ │ leads  │
-//	              └────────┘ heartbeat: registration applied└────────┘
+//	              └────────┘  heartbeat: fencing is applied └────────┘
 //
 // The image says which state holds. A heartbeat with Leave takes a broker from "leads" to meta.Broker.Leaving.
 type brokerSession struct {
 	epoch  model.BrokerEpoch
 	fenced bool
+	// fencedIn is the index of an image in which the broker is fenced. It is unfenced only once it has applied that: in an earlier
+	// image it still leads partitions that have other leaders by now, and a lease would let it serve them.
+	fencedIn uint64
 	// leaving is set if elections avoid the broker: it shuts down, or yields.
 	leaving  bool
 	disk     diskSession
@@ -105,7 +108,7 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	}
 	s.moveLeaders(now, &h, w)
 	answer.MustApply = s.mustApply(now, &h, &w.disk)
-	if b.Fenced && !answer.Hung && h.Applied >= uint64(b.Epoch) && s.due(now, w.unfencing) {
+	if b.Fenced && !answer.Hung && h.Applied >= w.fencedIn && s.due(now, w.unfencing) {
 		w.unfencing = now
 		s.commands = append(s.commands, UnfenceBroker{Node: b.ID, Epoch: b.Epoch})
 	}
@@ -199,6 +202,9 @@ func (s *Supervisor) brokerChanged(now time.Time, node model.NodeID) {
 	}
 	if s.timing.Prefer > 0 && w.fenced && !b.Fenced {
 		s.preferBy(now.Add(s.timing.Prefer)) // it may be the preferred replica of some partitions
+	}
+	if b.Fenced && !w.fenced {
+		w.fencedIn = s.image.Index
 	}
 	w.fenced, w.leaving = b.Fenced, b.Leaving || w.disk.yielding
 }

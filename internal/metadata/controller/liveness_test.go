@@ -66,6 +66,25 @@ func TestAFencedBrokerIsUnfencedOnceItHasAppliedItsRegistration(t *testing.T) {
 	}
 }
 
+// A broker that returns with a full disk cannot store the metadata. With a lease, it would serve what it led before it was fenced.
+func TestABrokerStaysFencedUntilItHasAppliedItsFencing(t *testing.T) {
+	for _, newController := range []bool{false, true} {
+		st := newScenario(t, 2)
+		stale := Heartbeat{Node: 0, BrokerEpoch: st.epoch(0), Applied: st.image.Index}
+		st.s.ProbeRefused(st.now, 0, st.epoch(0))
+		st.expect("fence 0")
+		if newController {
+			st.newController()
+		}
+		if a := st.s.Heartbeat(st.now, st.now, stale); !a.Fenced {
+			t.Errorf("%+v", a)
+		}
+		st.expect("")
+		st.heartbeat(0)
+		st.expect("unfence 0")
+	}
+}
+
 func TestAClosedConnectionIsProbedAtOnce(t *testing.T) {
 	st := newScenario(t, 3, "a 0 1 2")
 	st.s.ConnectionLost(st.now, 0)
