@@ -146,7 +146,8 @@ func (d *Disk) checkSpace() {
 }
 
 // MarkFull marks the disk as full because a write to the named file has found no space. The kernel may still report
-// free bytes, since there are also quotas and inodes. Files of other directories are ignored.
+// free bytes, since there are also quotas and inodes. Then they cannot tell when the shortage is over, and the disk counts as full
+// for exhaustedMin. Files of other directories are ignored.
 func (d *Disk) MarkFull(name string) {
 	if !vfs.Within(d.dir, name) {
 		return
@@ -155,11 +156,14 @@ func (d *Disk) MarkFull(name string) {
 	if err != nil {
 		usage = vfs.Usage{}
 	}
+	reserve := reserveOf(d.space.setting, usage.TotalBytes)
 	d.space.mu.Lock()
 	defer d.space.mu.Unlock()
-	d.space.fullUntil = time.Now().Add(exhaustedMin)
+	if usage.FreeBytes >= reserve {
+		d.space.fullUntil = time.Now().Add(exhaustedMin)
+	}
 	if d.space.full.Load() == nil {
-		d.markFullLocked(usage.FreeBytes, reserveOf(d.space.setting, usage.TotalBytes))
+		d.markFullLocked(usage.FreeBytes, reserve)
 	}
 }
 

@@ -72,6 +72,26 @@ func TestProducersResumeWhenThereIsAMarginOfSpace(t *testing.T) {
 	}
 }
 
+// Soft-deleted topics are purged while space is low, and that cannot be undone.
+func TestAFailedWriteCountsOnlyAsLongAsItsCause(t *testing.T) {
+	const plenty = 1 << 30
+	f := func(freeAtFailure uint64, stillFull bool) {
+		t.Helper()
+		fs := &volume{FS: vfs.NewMem()}
+		require.NoError(t, fs.MkdirAll(testDir))
+		d := NewDisk(DiskOptions{FS: fs, Dir: testDir, Logger: quiet(), Reserve: 80 << 20})
+		fs.free.Store(freeAtFailure)
+		d.MarkFull(testDir)
+		fs.free.Store(plenty)
+		d.checkSpace()
+		if low, full := d.LowOnSpace(), d.Full() != nil; low != stillFull || full != stillFull {
+			t.Errorf("a write failed with %d bytes free: later low is %t, and full %t", freeAtFailure, low, full)
+		}
+	}
+	f(0, false)
+	f(plenty, true) // a quota, or no inodes: free bytes do not tell when that ends
+}
+
 // Each piece of the ballast can be released once, and all are created again when there is space.
 func TestBallastIsReleasedInPieces(t *testing.T) {
 	fs := &volume{FS: vfs.NewMem()}
