@@ -83,7 +83,27 @@ func TestALostFollowerIsNotKeptAsTheLast(t *testing.T) {
 	s.wantEffects("propose 0")
 }
 
-// The leader does not know whether the record is committed, but could not commit it alone either.
+// All nodes are stopped at once, under load. Alone in the ISR, the leader's disk would be the only one that can be elected.
+func TestTheLastFollowerStaysIfTheLeaderCannotCommitAlone(t *testing.T) {
+	f := func(leaderState string, minInsync int) {
+		t.Helper()
+		s := newScenario(t, newTestLog(), model.NoLeaderEpoch)
+		s.leads("i", "i", "i")
+		s.followsEmpty(other)
+		s.followsEmpty(third)
+		s.appends(1, 1)
+		s.syncs()
+		s.r.Take()
+		v := view(self, 1, 1, leaderState, "id", "id")
+		v.MinInsync = minInsync
+		s.apply(v)
+		s.wantEffects("propose 0+1")
+	}
+	f("i", 2)
+	f("id", 1)
+}
+
+// The leader does not know whether the record is committed, or which follower has it.
 func TestANewLeaderKeepsFollowersThatItCannotDoWithout(t *testing.T) {
 	s := newScenario(t, newTestLog(0), 0)
 	v := view(self, 1, 1, "i", "id", "id")
@@ -93,7 +113,7 @@ func TestANewLeaderKeepsFollowersThatItCannotDoWithout(t *testing.T) {
 	s.wantEffects("start epoch 1 · save normal 1")
 	s.appends(1, 1)
 	s.syncs()
-	s.wantEffects("propose 0")
+	s.wantEffects("")
 }
 
 func TestAnswersAreUnconfirmedUntilTheReplicaHasCaughtUp(t *testing.T) {

@@ -90,9 +90,9 @@ func (r *Replica) checkISR(now time.Time) {
 	}
 }
 
-// lastFollower returns a follower that stays in the ISR although its broker is down, if next has no other and no record waits for a
-// commit. Without it, stopping the nodes of an idle cluster in turn would leave only the last one in the ISR, and the partition
-// would depend on that one disk although all three have every record (ADR 39). The next append drops the follower.
+// lastFollower returns a follower that stays in the ISR although its broker is down, if next has no other and dropping it would
+// commit nothing. Without it, stopping all nodes would leave only the last one in the ISR, and the partition would depend on that
+// one disk although another has every committed record (ADR 39).
 func (r *Replica) lastFollower(next members) (last members) {
 	if next.count() > 1 || r.awaitsSmallerISR() {
 		return 0
@@ -110,13 +110,11 @@ func (r *Replica) lastFollower(next members) (last members) {
 	return last
 }
 
-// awaitsSmallerISR reports whether an uncommitted record waits for followers that are down to leave the ISR: to be committed, or for
-// its producer to be refused. A record from before the election has no producer here. So it waits only if this leader alone could
-// commit it, and goes on serving.
+// awaitsSmallerISR reports whether a record waits that this leader could commit if it were alone in the ISR. A leader that is
+// stopping leaves that to the next one.
 func (r *Replica) awaitsSmallerISR() bool {
-	end := r.log.EndOffset()
-	servesAlone := r.view.MinInsync <= 1 && !r.view.Members[r.self].Down
-	return r.hw < end && (end > r.lead.electedEnd || servesAlone)
+	commitsAlone := r.view.MinInsync <= 1 && !r.view.Members[r.self].Down
+	return commitsAlone && r.hw < r.log.EndOffset()
 }
 
 func (r *Replica) maybeProposeAgain(now time.Time) {

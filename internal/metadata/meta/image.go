@@ -104,15 +104,20 @@ func (p *Partition) Trusts(node model.NodeID) bool {
 	return slices.Contains(p.ISR, node) && !slices.Contains(p.Lost, node)
 }
 
-// ActiveISR returns the ISR as clients and metrics see it. A leader keeps its last follower in the ISR while that is down and nothing
-// is written, so that it can still be elected. Such a follower is left out here, since it could not acknowledge a record.
+// ActiveISR returns the ISR as clients and metrics see it. If all of a leader's followers are down, it may keep them in the ISR so
+// that they can still be elected. They are left out here, since they could not acknowledge a record.
 func (p *Partition) ActiveISR(brokers Brokers) []model.NodeID {
-	if len(p.ISR) != 2 || p.Leader == model.NoNode {
+	leader := slices.Index(p.ISR, p.Leader)
+	if leader < 0 {
 		return p.ISR
 	}
-	leader := slices.Index(p.ISR, p.Leader)
-	if b := brokers.ByID(p.ISR[1-leader]); b == nil || !b.Fenced && !b.Leaving {
-		return p.ISR
+	for i, node := range p.ISR {
+		if i == leader {
+			continue
+		}
+		if b := brokers.ByID(node); b == nil || !b.Fenced && !b.Leaving {
+			return p.ISR
+		}
 	}
 	return p.ISR[leader : leader+1 : leader+1]
 }
