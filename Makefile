@@ -113,7 +113,7 @@ lint: structure $(LINT) ## check the sources (golangci-lint, pinned; built on fi
 
 $(LINT):
 	@mkdir -p $(@D)
-	GOBIN=$(CURDIR)/.cache/bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
+	GOBIN=$(CURDIR)/.cache/bin go install -gcflags=all=-dwarf=false -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
 	mv .cache/bin/golangci-lint $@
 
 # npm writes this file last.

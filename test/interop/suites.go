@@ -59,7 +59,7 @@ func suites() []suite {
 		{name: "tiering", install: installTiering, run: runTiering, stage: ownNodes},
 		{name: "mirror", install: installMovers, run: runMirror(newestSource()), stage: ownNodes},
 		{name: "mirror-3.9", install: source39().install, run: runMirror(source39()), stage: ownNodes, nightly: true},
-		{name: "mirror-2.1", install: source21().install, run: runMirror(source21()), stage: ownNodes},
+		{name: "mirror-2.1", install: source21().install, run: runMirror(source21()), stage: ownNodes, nightly: true},
 		{name: "move", install: installStreams, run: runMove, stage: ownNodes, nightly: true},
 		{name: "move-guide", install: installKafka, run: runMoveGuide, stage: ownNodes},
 		{name: "client-metrics", install: installClientMetrics, run: runClientMetrics, stage: ownNodes},
@@ -81,8 +81,8 @@ func suites() []suite {
 		{name: "client-tls", install: installClusterTLS, run: runClientTLS, stage: ownNodes, nightly: true},
 		{name: "auto-address", install: installAutoAddress, run: runAutoAddress, stage: ownNodes},
 		{name: "schemas", install: installSchemas, run: runSchemas, stage: ownNodes},
-		{name: "avro", install: installAvro, run: runAvro, stage: ownNodes},
-		{name: "go-test", install: installNothing, run: runGoTest, stage: ownNodes},
+		{name: "avro", install: installAvro, run: runAvro, stage: ownNodes, nightly: true},
+		{name: "go-test", install: installNothing, run: runGoTest, stage: ownNodes, nightly: true},
 	}
 }
 
