@@ -56,6 +56,7 @@ func (b *fixture) sendsFromFile(from model.Offset) bool {
 
 // ReadFileRecords returns the bytes that Read would return, if there are enough of them.
 func TestFileRecordsEqualWhatReadReturns(t *testing.T) {
+	require.NotShort(t)
 	b := sendfileFixture(t)
 	b.needsCachestat()
 	r := rand.New(rand.NewPCG(1, 1))

@@ -31,10 +31,10 @@ func longRun() bool { return os.Getenv("CHRONIK_LONG") == "1" }
 // reports whether all cases were run.
 func checkExpensive(t *testing.T, property func(*rapid.T)) (full bool) {
 	t.Helper()
+	require.NotShort(t)
 	checks := flag.Lookup("rapid.checks")
-	full = !testing.Short() // under -short rapid itself runs a fifth
-	if full && !longRun() && checks.Value.String() == checks.DefValue {
-		full = false
+	full = longRun() || checks.Value.String() != checks.DefValue
+	if !full {
 		checks.Value.Set("20")
 		defer checks.Value.Set(checks.DefValue)
 	}

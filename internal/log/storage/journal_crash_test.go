@@ -291,6 +291,7 @@ func (w *journalWorld) run(steps int) {
 // was truncated or deleted. Method: random operations on several logs, which are compared after each crash with what the test
 // remembers.
 func TestTheJournalLosesNothingAndBringsNothingBack(t *testing.T) {
+	require.NotShort(t)
 	seen, seeds := make(map[string]int), uint64(25)
 	if longRun() {
 		seeds = 1000

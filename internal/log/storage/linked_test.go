@@ -221,6 +221,7 @@ func TestKafkasLogsThatCannotBeAdopted(t *testing.T) {
 // Everything that changes a log is done to an adopted one, in random order. At each write the power fails in a copy of
 // the disk, and that is recovered and written to. Kafka's files keep their bytes and times throughout.
 func TestFilesWithASecondLinkAreNeverWritten(t *testing.T) {
+	require.NotShort(t)
 	adopted := vfs.NewMem()
 	leaveLikeKafka(t, adopted)
 	linkKafkas(t, adopted, 0)

@@ -173,6 +173,7 @@ func TestLogChangesWhileItMoves(t *testing.T) {
 // A crash before any operation of a move leaves the whole log in one of the directories, and it
 // is clear in which.
 func TestMoveSurvivesACrashAnywhere(t *testing.T) {
+	require.NotShort(t)
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		mem := vfs.NewMem()

@@ -440,6 +440,7 @@ func (w *world) allHave(leader *peer) bool {
 // two steps and within them; cut-off nodes; snapshots; at last all is well again,
 // and has to work.
 func TestMachinesKeepRaftsInvariants(t *testing.T) {
+	require.NotShort(t)
 	const seeds = 120
 	did := map[string]int{}
 	for seed := range uint64(seeds) {

@@ -71,6 +71,7 @@ func block(t testing.TB, name string) []byte {
 // Goal: damage is an error, and no panic. Method: each byte of a key changed, and each
 // length of it.
 func TestDamagedEncryptedKeysAreRefused(t *testing.T) {
+	require.NotShort(t)
 	whole := block(t, "aes256.key")
 	for i := range whole {
 		for _, flip := range []byte{0x01, 0x80, 0xff} {

@@ -55,6 +55,7 @@ func commonNames(t *testing.T, certificates [][]byte) []string {
 }
 
 func TestKeystoresGiveTheKeyWithItsChainAlone(t *testing.T) {
+	require.NotShort(t)
 	f := func(name, password, keyPassword string, want ...string) {
 		t.Helper()
 		c, err := identityOf(stored(name, password), keyPassword).Load()
@@ -152,6 +153,7 @@ func TestErrorsOfStoresSayWhatToDo(t *testing.T) {
 }
 
 func TestDamagedStoresAreRefused(t *testing.T) {
+	require.NotShort(t)
 	dir := t.TempDir()
 	for _, name := range []string{"self-signed.jks", "openssl.p12", "bouncy-castle.p12"} {
 		whole := contentOf(t, name)

@@ -12,12 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/nodes"
 )
 
 // Build is the path of chronik-server, compiled once for the package's tests.
 func Build(t testing.TB) string {
 	t.Helper()
+	require.NotShort(t)
 	binary, err := built()
 	must(t, err)
 	return binary

@@ -1,6 +1,8 @@
-// Package require has the one assertion that nearly every test needs. It imports nothing, so that
-// the tests of any package can use it.
+// Package require has what nearly every test needs. It imports nothing of chronik, so that the tests
+// of any package can use it.
 package require
+
+import "testing"
 
 // T is the part of testing.TB that an assertion uses.
 type T interface {
@@ -13,5 +15,14 @@ func NoError(t T, err error) {
 	if err != nil {
 		t.Helper()
 		t.Fatal(err)
+	}
+}
+
+// NotShort skips a test under -short, with which the race detector is run. It is for expensive tests in which the detector can
+// find nothing: searches on one goroutine, and tests of a separate process.
+func NotShort(t testing.TB) {
+	if testing.Short() {
+		t.Helper()
+		t.Skip("nothing for the race detector")
 	}
 }
