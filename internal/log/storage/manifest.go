@@ -158,6 +158,9 @@ func corruptFile(path, reason string) error {
 	return &CorruptError{Path: path, Offset: model.NoOffset, Reason: reason}
 }
 
+// sumBufferBytes bounds the reads of extend.
+const sumBufferBytes = 32 << 10
+
 // extend returns the checksum of a file's first size bytes. It reads only those that s does not cover.
 func (s fileSum) extend(fs vfs.FS, path string, size int64) (_ fileSum, err error) {
 	if size < s.Bytes {
@@ -171,8 +174,7 @@ func (s fileSum) extend(fs vfs.FS, path string, size int64) (_ fileSum, err erro
 		return s, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	buf := checkBuffers.Get().(*[segment.ScanBufferBytes]byte)
-	defer checkBuffers.Put(buf)
+	buf := make([]byte, min(size-s.Bytes, sumBufferBytes)) // a checkpoint usually adds a few entries
 	for s.Bytes < size {
 		piece := buf[:min(size-s.Bytes, int64(len(buf)))]
 		if n, err := f.ReadAt(piece, s.Bytes); n < len(piece) {
