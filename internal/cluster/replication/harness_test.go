@@ -31,6 +31,8 @@ type cluster struct {
 	image *meta.Image
 	cut   map[link]bool
 	pipes map[link]*pipe // the newest of each
+	// reconnected, where not nil, makes a dial over a cut link wait until it is closed.
+	reconnected chan struct{}
 	// tamper, where not nil, looks at every frame before it is delivered, and may
 	// change it.
 	tamper func(l link, toFollower bool, frame []byte)

@@ -34,8 +34,9 @@ type end struct {
 var errCut = errors.New("there is no connection")
 
 // dial is Options.Dial.
-func (n *node) dial(_ context.Context, to model.NodeID) (Stream, error) {
+func (n *node) dial(ctx context.Context, to model.NodeID) (Stream, error) {
 	c, l := n.c, link{n.id, to}
+	c.awaitReconnect(ctx, l)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	leader := c.nodes[to]
@@ -69,6 +70,34 @@ func (c *cluster) connect(id model.NodeID) {
 	for other := model.NodeID(1); other < 10; other++ {
 		delete(c.cut, link{id, other})
 		delete(c.cut, link{other, id})
+	}
+}
+
+// disconnectDuring disconnects a node while f runs. Its dials wait instead of failing, so its streams all open as soon
+// as f returns. After connect, each would open after its own random backoff.
+func (c *cluster) disconnectDuring(id model.NodeID, f func()) {
+	reconnected := make(chan struct{})
+	defer close(reconnected)
+	c.mu.Lock()
+	c.reconnected = reconnected
+	c.mu.Unlock()
+	c.disconnect(id)
+	f()
+	c.connect(id)
+}
+
+// awaitReconnect waits as long as disconnectDuring cuts a link.
+func (c *cluster) awaitReconnect(ctx context.Context, l link) {
+	c.mu.Lock()
+	cut := c.cut[l]
+	reconnected := c.reconnected
+	c.mu.Unlock()
+	if !cut || reconnected == nil {
+		return
+	}
+	select {
+	case <-reconnected:
+	case <-ctx.Done():
 	}
 }
 

@@ -36,14 +36,14 @@ func (c *cluster) throttle(leaders, followers string, rates map[string]int64) {
 // it.
 func (c *cluster) fallBehind(batches int, leaders ...model.NodeID) {
 	c.t.Helper()
-	c.disconnect(3)
-	for i, leader := range leaders {
-		for range batches {
-			c.nodes[leader].produce(model.Partition(i), strings.Repeat("v", throttledBatch))
+	c.disconnectDuring(3, func() {
+		for i, leader := range leaders {
+			for range batches {
+				c.nodes[leader].produce(model.Partition(i), strings.Repeat("v", throttledBatch))
+			}
+			c.awaitISR(leader, model.Partition(i), 2)
 		}
-		c.awaitISR(leader, model.Partition(i), 2)
-	}
-	c.connect(3)
+	})
 }
 
 func (c *cluster) awaitISR(leader model.NodeID, partition model.Partition, n int) {
@@ -57,7 +57,7 @@ func (c *cluster) awaitISR(leader model.NodeID, partition model.Partition, n int
 func (c *cluster) wantThrottledTime(what string, took time.Duration, bytes int) {
 	c.t.Helper()
 	want := time.Duration(float64(bytes) / throttledRate * float64(time.Second))
-	if took < want*9/10-200*time.Millisecond || took > want*11/10+200*time.Millisecond {
+	if took < want*9/10-200*time.Millisecond || took > want*21/20 {
 		c.t.Errorf("%s took %v, want %v", what, took, want)
 	}
 }
