@@ -321,7 +321,7 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 	elections := topic.UncleanIn(number)
 	to.view.Decisions = replica.Decisions{
 		HasStart: image.Version.HasLogStarts(), Start: max(to.start, to.remote.LocalStart),
-		HasUnclean: image.Version.RecordsUncleanElections(), Unclean: elections.Unclean, Doubtful: elections.Doubtful,
+		Unclean: elections.Unclean, Doubtful: elections.Doubtful,
 	}
 	return to
 }

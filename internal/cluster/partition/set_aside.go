@@ -69,7 +69,7 @@ func (p *Partition) keepCut(e replica.Effect) error {
 	}
 	p.set.asides.add(a)
 	if e.Keep == replica.KeepForEver {
-		p.set.logger.Error("The leader lacks committed records, and nobody has decided to give them up; they are set aside",
+		p.set.logger.Error("The leader lacks committed records, and no decision to give them up is recorded; they are set aside",
 			"partition", p.name, "from", from, "to", p.log().EndOffset(), "dir", a.Path)
 	} else {
 		p.set.logger.Warn("Set aside the records that an election cuts; they may have been acknowledged",
@@ -96,7 +96,7 @@ func (s *Set) asideAlarm(a storage.Aside) nodeinfo.Alarm {
 		alarm.Remedy = "Check the disk. Remove the directory when all partitions have a leader and their replicas are in sync."
 	case storage.AsideDiverged:
 		alarm.Kind = nodeinfo.CommittedRecordsKept
-		alarm.Reason = "The leader lacks committed records, and nobody has decided to give them up. This may be their only copy."
+		alarm.Reason = "The leader lacks committed records, and no decision to give them up is recorded. This may be their only copy."
 		alarm.Remedy = "Produce again what is needed, and then remove the directory. " + read
 	case storage.AsideTruncated:
 		alarm.Kind = nodeinfo.RecordsSetAside

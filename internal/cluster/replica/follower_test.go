@@ -199,7 +199,7 @@ func TestAHighWatermarkGoesBackWhereTheLogIsCutBelowIt(t *testing.T) {
 	s.apply(view(other, 4, 3, "-", "i"))
 	s.wantEffects("position [0,3) last 2 to 1")
 	s.fromLeader(Message{Kind: Agreed, End: 1, ElectedEnd: 1})
-	s.wantEffects("cut to 1, keep a while")
+	s.wantEffects("cut to 1, keep for ever")
 	if err := s.r.Check(); err != nil {
 		t.Error(err)
 	}

@@ -18,7 +18,7 @@ const (
 	Discard Keep = iota
 	// KeepForAWhile is for records that an unclean election gives up, or that a doubtful one may have missed.
 	KeepForAWhile
-	// KeepForEver is for committed records that the leader lacks although nobody has decided to give them up.
+	// KeepForEver is for committed records that the leader lacks although no decision to give them up is recorded.
 	KeepForEver
 )
 
@@ -26,9 +26,8 @@ const (
 type Decisions struct {
 	// HasStart is set if the metadata holds log starts. Start is then the offset below which no disk needs to have records.
 	HasStart bool
-	// HasUnclean is set if the metadata records unclean elections. Unclean is the epoch that the last one began, or 0.
-	HasUnclean bool
-	Unclean    model.LeaderEpoch
+	// Unclean is the epoch that the last recorded unclean election began, or 0. None is recorded below metadata.version 33.
+	Unclean model.LeaderEpoch
 	// Doubtful is the epoch that the last doubtful election began, or 0. It allows nothing, but the leader may lack committed records.
 	Doubtful model.LeaderEpoch
 	Start    model.Offset
@@ -60,7 +59,8 @@ func (r *Replica) dropsCommitted(to model.Offset, startOver bool) bool {
 // guardCut decides about a truncation that the leader demands. A decision counts if it was made after the replica was last normal.
 //
 // No decision can have been made against a trusted member: an unclean election leaves only the leader in the ISR. So such a member
-// refuses. Any other has to follow, since the leader may have committed new records at the same offsets.
+// refuses. Any other has to follow, since the leader may have committed new records at the same offsets. It keeps its
+// copy for ever, even after an unclean election that was not recorded, since a leader with a damaged disk looks the same.
 func (r *Replica) guardCut(to model.Offset, startOver bool) (keep Keep, refuse bool) {
 	d := &r.view.Decisions
 	drops := r.dropsCommitted(to, startOver)
@@ -72,10 +72,8 @@ func (r *Replica) guardCut(to model.Offset, startOver bool) (keep Keep, refuse b
 		return Discard, false
 	case r.trusted(r.self):
 		return Discard, true
-	case d.HasUnclean:
-		return KeepForEver, false
 	}
-	return KeepForAWhile, false // there may have been an unclean election
+	return KeepForEver, false
 }
 
 // divergesFromElected reports whether the log has records beyond the leader's end at its election.

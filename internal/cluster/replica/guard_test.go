@@ -17,7 +17,7 @@ func newGuardingFollower(t *testing.T, v View) *scenario {
 }
 
 func TestAFollowerDropsCommittedRecordsOnlyByADecision(t *testing.T) {
-	recorded, doubtful := Decisions{HasUnclean: true}, Decisions{HasUnclean: true, Doubtful: 3}
+	doubtful := Decisions{Doubtful: 3}
 	for name, c := range map[string]struct {
 		member    string
 		decisions Decisions
@@ -25,19 +25,17 @@ func TestAFollowerDropsCommittedRecordsOnlyByADecision(t *testing.T) {
 		leader    Message
 		want      string
 	}{
-		"not committed":            {member: "i", decisions: recorded, leader: Message{Kind: Agreed, End: 3}, want: "cut to 3"},
-		"committed":                {member: "i", decisions: recorded, leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
-		"before version 33":        {member: "i", leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
+		"not committed":            {member: "i", leader: Message{Kind: Agreed, End: 3}, want: "cut to 3"},
+		"committed":                {member: "i", leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
 		"diverged":                 {member: "i", leader: Message{Kind: Diverged, LastEpoch: 0}, want: "report 1 lacks 3"},
 		"the leader is empty":      {member: "i", leader: Message{Kind: Agreed, StartOver: true}, want: "report 1 lacks 3"},
-		"outside the ISR":          {member: "-", decisions: recorded, leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep for ever"},
-		"lost":                     {member: "l", decisions: recorded, leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep for ever"},
-		"elections not recorded":   {member: "-", leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep a while"},
+		"outside the ISR":          {member: "-", leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep for ever"},
+		"lost":                     {member: "l", leader: Message{Kind: Agreed, End: 2}, want: "cut to 2, keep for ever"},
 		"a mirror's cut":           {member: "i", cut: model.LogCut{Offset: 2, Epoch: 3}, leader: Message{Kind: Agreed, End: 2}, want: "cut to 2"},
-		"an unclean election":      {member: "-", decisions: Decisions{HasUnclean: true, Unclean: 3}, leader: Message{Kind: Agreed, End: 4}, want: "cut to 4, keep a while"},
+		"an unclean election":      {member: "-", decisions: Decisions{Unclean: 3}, leader: Message{Kind: Agreed, End: 4}, want: "cut to 4, keep a while"},
 		"a doubtful election":      {member: "-", decisions: doubtful, leader: Message{Kind: Agreed, End: 4}, want: "cut to 4, keep a while"},
 		"doubtful, and committed":  {member: "i", decisions: doubtful, leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
-		"an election that it knew": {member: "i", decisions: Decisions{HasUnclean: true, Unclean: 1}, leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
+		"an election that it knew": {member: "i", decisions: Decisions{Unclean: 1}, leader: Message{Kind: Agreed, End: 2}, want: "report 1 lacks 3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := view(other, 3, 1, c.member, "i", "i")

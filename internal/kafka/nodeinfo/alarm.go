@@ -23,7 +23,7 @@ type AlarmKind string
 const (
 	// DamagedReplica is a replica that lacks records or has unreadable ones, and has not been replaced.
 	DamagedReplica AlarmKind = "damaged_replica"
-	// CommittedRecordsKept means that a leader lacks committed records which this node has, and nobody decided to drop them.
+	// CommittedRecordsKept means that a leader lacks committed records which this node has, for no recorded reason.
 	CommittedRecordsKept AlarmKind = "committed_records_kept"
 	// RecordsSetAside is a copy of the records that an unclean or doubtful election has cut, until it expires.
 	RecordsSetAside AlarmKind = "records_set_aside"
