@@ -59,8 +59,8 @@ func (r *Replica) dropsCommitted(to model.Offset, startOver bool) bool {
 // guardCut decides about a truncation that the leader demands. A decision counts if it was made after the replica was last normal.
 //
 // No decision can have been made against a trusted member: an unclean election leaves only the leader in the ISR. So such a member
-// refuses. Any other has to follow, since the leader may have committed new records at the same offsets. It keeps its
-// copy for ever, even after an unclean election that was not recorded, since a leader with a damaged disk looks the same.
+// refuses. Any other has to follow, since the leader may have committed new records at the same offsets. Without a recorded
+// decision, that replica keeps a copy of its committed records for ever: an unrecorded unclean election looks like a damaged leader.
 func (r *Replica) guardCut(to model.Offset, startOver bool) (keep Keep, refuse bool) {
 	d := &r.view.Decisions
 	drops := r.dropsCommitted(to, startOver)
