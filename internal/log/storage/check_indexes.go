@@ -54,7 +54,8 @@ func (l *Log) checkIndexesLocked(segments []*logSegment, snapshots []model.Offse
 		}
 	}
 	s.unverified.Store(nil)
-	if rebuilt || !s.record.Times.known() { // files from before there were manifests are taken as they are
+	l.findLastBatch(s)
+	if rebuilt || !s.record.Times.known() || s.record.Last != s.last { // files from before there were manifests are taken as they are
 		return rebuilt, l.recordSealed(s)
 	}
 	return false, nil

@@ -120,12 +120,17 @@ func (p *cleanPass) swap(group []*logSegment, cleaned *logSegment) error {
 	l := p.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
+	w := cleanWriter{log: l, s: cleaned}
 	if _, ok := l.findGroup(group); !ok || l.closed || !l.config().Compact {
-		w := cleanWriter{log: l, s: cleaned}
 		return errors.Join(ErrCleanStopped, w.discard())
 	}
 	if err := l.checkUsable(); err != nil {
 		return err
+	}
+	for _, s := range group { // after the swap, nothing would show that one of them was an old copy
+		if err := l.checkLastBatch(s); err != nil {
+			return errors.Join(err, w.discard())
+		}
 	}
 	if err := l.recordSwapping(group, p.removedTo); err != nil {
 		return err

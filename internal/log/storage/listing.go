@@ -15,13 +15,14 @@ import (
 
 // dirListing lists the files of a partition's directory.
 type dirListing struct {
-	sizes     map[string]int64           // of every file
-	segments  []model.Offset             // bases of the .log files, ascending
-	written   map[model.Offset]time.Time // when each of them was written last
-	linked    map[model.Offset]bool      // the segments of which a file has a second link
-	snapshots []model.Offset             // ascending
-	expired   []string                   // torn batches that have been kept for long enough
-	removed   int                        // leftovers
+	sizes       map[string]int64           // of every file
+	segments    []model.Offset             // bases of the .log files, ascending
+	written     map[model.Offset]time.Time // when each of them was written last
+	linked      map[model.Offset]bool      // the segments of which a file has a second link
+	snapshots   []model.Offset             // ascending
+	expired     []string                   // torn batches that have been kept for long enough
+	lastBatches map[model.Offset]batchID   // see readLastBatches
+	removed     int                        // leftovers
 }
 
 // listAndFinishSwaps lists a partition's directory, creates it if there is none, and finishes or undoes an
@@ -82,6 +83,25 @@ func (s *dirListing) list(fs vfs.FS, dir string) error {
 	}
 	slices.Sort(s.segments)
 	slices.Sort(s.snapshots)
+	return nil
+}
+
+// readLastBatches reads what the segments have in the places where a manifest, which may be nil, has their last batches.
+func (s *dirListing) readLastBatches(fs vfs.FS, dir string, m *manifest) error {
+	if m == nil {
+		return nil
+	}
+	s.lastBatches = make(map[model.Offset]batchID, len(m.segments))
+	for _, want := range m.segments {
+		if !want.Last.known() {
+			continue
+		}
+		found, err := readBatchID(fs, newSegment(dir, want.Base), want.Last.Position)
+		if vfs.ShortageOf(err) != vfs.NoShortage || errors.Is(err, iofs.ErrPermission) {
+			return err // any other failure is damage of this segment
+		}
+		s.lastBatches[want.Base] = found
+	}
 	return nil
 }
 

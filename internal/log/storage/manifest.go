@@ -42,6 +42,7 @@ type segmentRecord struct {
 	Base                    model.Offset
 	Bytes                   int64
 	State                   segmentState
+	Last                    batchID           // of the batch that ends at Bytes
 	Newest                  segment.TimeEntry // the last entry of a sealed segment's time index
 	Offsets, Times, Aborted fileSum
 }
@@ -94,7 +95,7 @@ func (m *manifest) endOf(i int) model.Offset {
 	return max(m.End, m.segments[i].Base)
 }
 
-const manifestMagic = "CMAN\x00\x00\x00\x01"
+const manifestMagic = "CMAN\x00\x00\x00\x02"
 
 func (m *manifest) encode() []byte {
 	b := appendFixed([]byte(manifestMagic), &m.manifestHead)

@@ -19,7 +19,7 @@ func sampleManifest() *manifest {
 	return &manifest{
 		manifestHead{Revision: 1, Cut: 2, Start: 3, End: 4, Cleaned: 5, TombstonesRemoved: 6, Snapshot: fileSum{7, 8}},
 		[]segmentRecord{{
-			Base: 1, Bytes: 2, State: segmentSealed, Newest: segment.TimeEntry{Timestamp: 3, Offset: 4},
+			Base: 1, Bytes: 2, State: segmentSealed, Last: batchID{9, 10, 11, 12}, Newest: segment.TimeEntry{Timestamp: 3, Offset: 4},
 			Offsets: fileSum{5, 6}, Times: fileSum{7, 8}, Aborted: unknownSum(),
 		}},
 		epochCache{{2, 3}},
@@ -35,9 +35,10 @@ func manifestFrom(t *testing.T, data []byte) (*manifest, error) {
 // The layout follows the structs' fields, so a new or moved field would change it.
 func TestTheManifestFormatStays(t *testing.T) {
 	const pad32, pad64 = "\x00\x00\x00", "\x00\x00\x00\x00\x00\x00\x00"
-	want := appendChecksum([]byte("CMAN" + pad32 + "\x01" +
+	want := appendChecksum([]byte("CMAN" + pad32 + "\x02" +
 		pad64 + "\x01" + pad64 + "\x02" + pad64 + "\x03" + pad64 + "\x04" + pad64 + "\x05" + pad64 + "\x06" + pad64 + "\x07" + pad32 + "\x08" +
-		pad32 + "\x01" + pad64 + "\x01" + pad64 + "\x02" + "\x01" + pad64 + "\x03" + pad64 + "\x04" + // one segment
+		pad32 + "\x01" + pad64 + "\x01" + pad64 + "\x02" + "\x01" + // one segment
+		pad64 + "\x09" + pad64 + "\x0a" + pad32 + "\x0b" + pad32 + "\x0c" + pad64 + "\x03" + pad64 + "\x04" + // its last batch and time entry
 		pad64 + "\x05" + pad32 + "\x06" + pad64 + "\x07" + pad32 + "\x08" + "\xff\xff\xff\xff\xff\xff\xff\xff" + pad32 + "\x00" + // its indexes
 		"0\n1\n2 3\n"))
 	if got := sampleManifest().encode(); !bytes.Equal(got, want) {
@@ -126,13 +127,13 @@ func TestAManifestIsComparedWithTheSegments(t *testing.T) {
 	}
 	f(0, 100, true)       // retention has removed it
 	f(10, missing, false) // it is below the start
-	f(20, missing, false, FaultySegment{20, 30, 100, missing})
-	f(20, 99, false, FaultySegment{20, 30, 100, 99})
-	f(20, 101, false, FaultySegment{20, 30, 100, 101})
+	f(20, missing, false, FaultySegment{Base: 20, End: 30, Bytes: 100, FoundBytes: missing})
+	f(20, 99, false, FaultySegment{Base: 20, End: 30, Bytes: 100, FoundBytes: 99})
+	f(20, 101, false, FaultySegment{Base: 20, End: 30, Bytes: 100, FoundBytes: 101})
 	f(25, 100, true)  // compaction has replaced it
 	f(35, 100, false) // compaction was about to
-	f(40, missing, false, FaultySegment{40, 55, 100, missing})
-	f(40, 99, false, FaultySegment{40, 55, 100, 99})
+	f(40, missing, false, FaultySegment{Base: 40, End: 55, Bytes: 100, FoundBytes: missing})
+	f(40, 99, false, FaultySegment{Base: 40, End: 55, Bytes: 100, FoundBytes: 99})
 	f(40, 101, false) // appended since
 	f(55, 100, false) // rolled since
 }

@@ -46,7 +46,7 @@ func (s *logSegment) lastingSizes() segmentSizes {
 // describe returns the record of a segment whose files are written up to these sizes. It reads back what was added since the last call.
 //
 // An index that was removed or shortened under the running node is recorded with a checksum that it cannot match, and so is rebuilt.
-func (l *Log) describe(s *logSegment, sizes segmentSizes) (segmentRecord, error) {
+func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID) (segmentRecord, error) {
 	var failures []error
 	extend := func(sum *fileSum, path string, size int64) fileSum {
 		next, err := sum.extend(l.fs, path, size)
@@ -57,7 +57,7 @@ func (l *Log) describe(s *logSegment, sizes segmentSizes) (segmentRecord, error)
 		return fileSum{size, next.CRC}
 	}
 	return segmentRecord{
-		Base: s.base, Bytes: sizes.log, Offsets: extend(&s.sums.offsets, s.offsets.path, sizes.offsets),
+		Base: s.base, Bytes: sizes.log, Last: last, Offsets: extend(&s.sums.offsets, s.offsets.path, sizes.offsets),
 		Times: extend(&s.sums.times, s.times.path, sizes.times), Aborted: extend(&s.sums.aborted, s.aborted.path, sizes.aborted),
 	}, errors.Join(failures...)
 }
@@ -65,9 +65,10 @@ func (l *Log) describe(s *logSegment, sizes segmentSizes) (segmentRecord, error)
 // describeSealed returns the record of a sealed segment, which is made once.
 func (l *Log) describeSealed(s *logSegment) (segmentRecord, error) {
 	if s.record != nil {
+		s.record.Last = s.last // it may have been found since
 		return *s.record, nil
 	}
-	record, err := l.describe(s, s.sizes())
+	record, err := l.describe(s, s.sizes(), s.last)
 	if err != nil {
 		return record, err
 	}
@@ -89,9 +90,12 @@ func (l *Log) recordCheckpoint(c *checkpointState) error {
 	for i, s := range c.segments {
 		var err error
 		if i+1 < len(c.segments) {
+			if l.config().Compact { // other logs seldom rewrite a segment, and can wait for the background check
+				l.findLastBatch(s)
+			}
 			m.segments[i], err = l.describeSealed(s)
 		} else {
-			m.segments[i], err = l.describe(s, c.activeSizes)
+			m.segments[i], err = l.describe(s, c.activeSizes, c.activeLast)
 		}
 		if err != nil {
 			return l.disk.fail("read the indexes of "+s.logPath, err)

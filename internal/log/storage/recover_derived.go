@@ -36,6 +36,9 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 		if record == nil {
 			continue
 		}
+		if record.State == segmentSealed {
+			s.last = record.Last
+		}
 		name := baseName(s.base)
 		sizes := segmentSizes{0, found.sizes[name+indexSuffix], found.sizes[name+timeSuffix], found.sizes[name+txnSuffix]}
 		final := record.State == segmentSealed && r.isTrusted(i)
@@ -47,7 +50,7 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 		case faults != indexFaults{}:
 			all[s] = faults
 		case final:
-			s.record = record
+			s.record = new(*record)
 			if later {
 				s.unverified.Store(&record.Newest)
 			}

@@ -85,14 +85,18 @@ type Expected struct {
 	Superseded []model.Offset
 }
 
-// FaultySegment is a segment whose file is missing, or has another size than it should.
+// FaultySegment is a segment whose file is missing, or has another size or last batch than it should.
 type FaultySegment struct {
 	Base, End  model.Offset
 	Bytes      int64 // as recorded; 0 if that is unknown
 	FoundBytes int64 // -1 if the file is missing
+	// SizeFits is set if only the last batch shows the fault.
+	SizeFits bool
+	// MayBeOld is set if the file does not have the last batch's CRC in its place, as an old copy would not.
+	MayBeOld bool
 }
 
-// Expected compares the names and sizes of a closed log's segments with what was recorded. It reads no segment, and changes nothing.
+// Expected compares the names, sizes and last batches of a closed log's segments with what was recorded. It changes nothing.
 func (d *Disk) Expected(tp model.TopicPartition) (Expected, error) {
 	dir := filepath.Join(d.dir, tp.String())
 	e, err := d.expectation(tp, dir)
@@ -101,6 +105,9 @@ func (d *Disk) Expected(tp model.TopicPartition) (Expected, error) {
 	}
 	var found dirListing
 	if err := found.list(d.fs, dir); err != nil {
+		return Expected{}, err
+	}
+	if err := found.readLastBatches(d.fs, dir, e.manifest); err != nil {
 		return Expected{}, err
 	}
 	return e.compare(&found), nil
@@ -145,15 +152,20 @@ func (x *Expected) compareSegments(m *manifest, found *dirListing) {
 	from := m.segments[0].Base // segments below are superseded
 	for i, s := range m.segments {
 		size, exists := found.sizes[baseName(s.Base)+logSuffix]
+		hasGrown := size > s.Bytes && s.State != segmentSealed
+		sizeFits := exists && (size == s.Bytes || hasGrown)
+		lastBatch := found.lastBatches[s.Base]
 		switch {
-		case exists && (size == s.Bytes || size > s.Bytes && s.State != segmentSealed):
+		case sizeFits && lastBatch == s.Last:
 		case i < last && m.endOf(i) <= x.Start: // it was about to be removed
 			from = m.endOf(i)
 		case !exists:
 			size = -1
 			fallthrough
 		default:
-			x.Faulty = append(x.Faulty, FaultySegment{s.Base, m.endOf(i), s.Bytes, size})
+			x.Faulty = append(x.Faulty, FaultySegment{
+				Base: s.Base, End: m.endOf(i), Bytes: s.Bytes, FoundBytes: size, SizeFits: sizeFits, MayBeOld: lastBatch.CRC != s.Last.CRC,
+			})
 		}
 	}
 	if n := len(x.Faulty); n > 0 && x.Faulty[n-1].Base == m.segments[last].Base {
@@ -169,17 +181,28 @@ func (x *Expected) compareSegments(m *manifest, found *dirListing) {
 	}
 }
 
-func (f FaultySegment) error(dir string) error {
-	reason := fmt.Sprintf("the segment with the offsets [%d, %d) is missing", f.Base, f.End)
-	if f.FoundBytes >= 0 {
-		reason = fmt.Sprintf("the segment with the offsets [%d, %d) has %d bytes, and had %d", f.Base, f.End, f.FoundBytes, f.Bytes)
+// Problem completes a sentence that begins with "the segment".
+func (f FaultySegment) Problem() string {
+	switch {
+	case f.FoundBytes < 0:
+		return "is missing"
+	case f.SizeFits:
+		return lacksLastBatch
 	}
+	return fmt.Sprintf("has %d bytes, and had %d", f.FoundBytes, f.Bytes)
+}
+
+func (f FaultySegment) error(dir string) error {
+	reason := fmt.Sprintf("the segment with the offsets [%d, %d) %s", f.Base, f.End, f.Problem())
 	return &CorruptError{Path: segmentPath(dir, f.Base) + logSuffix, Position: max(0, min(f.FoundBytes, f.Bytes)), Offset: f.Base, Reason: reason}
 }
 
-// checkSegments fails if a segment is missing or has the wrong size. It takes superseded ones out of the listing; their files stay
+// checkSegments fails if a segment is not as the manifest has it. It takes superseded ones out of the listing; their files stay
 // until the log is known to be whole.
 func (r *recovery) checkSegments(found *dirListing) error {
+	if err := found.readLastBatches(r.log.fs, r.log.dir, r.expected.manifest); err != nil {
+		return err
+	}
 	x := r.expected.compare(found)
 	if len(x.Faulty) > 0 && !r.accepting {
 		return x.Faulty[0].error(r.log.dir)

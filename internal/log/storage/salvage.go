@@ -48,7 +48,13 @@ func (e *Evidence) EpochMax(offset model.Offset) (model.LeaderEpoch, bool) {
 	return e.epochs[max(len(before)-1, 0)].epoch, true
 }
 
-// Evidence reads what is known about a closed log, whose directory may be missing. It reads no segment, and changes nothing.
+// WasTruncated reports whether the log has had a batch of a later leader epoch at an offset.
+func (e *Evidence) WasTruncated(offset model.Offset, epoch model.LeaderEpoch) bool {
+	recorded, known := e.epochs.at(offset)
+	return known && offset < e.epochsEnd && epoch < recorded
+}
+
+// Evidence reads what is known about a closed log, whose directory may be missing. It changes nothing.
 func (d *Disk) Evidence(tp model.TopicPartition) (*Evidence, error) {
 	dir := filepath.Join(d.dir, tp.String())
 	x, err := d.expectation(tp, dir)
@@ -64,6 +70,9 @@ func (d *Disk) Evidence(tp model.TopicPartition) (*Evidence, error) {
 	if entry := d.ledgerEntry(tp); len(found.segments) == 0 && x.manifest == nil { // only the ledger is left
 		x.start, x.durable = max(x.start, entry.Start), max(x.durable, entry.Recovery, entry.Synced, entry.Replayed)
 		e.Recorded = e.Recorded || entry != ledgerEntry{}
+	}
+	if err := found.readLastBatches(d.fs, dir, x.manifest); err != nil {
+		return nil, err
 	}
 	e.Expected = x.compare(&found)
 	_, removed := found.sizes[removalFile]

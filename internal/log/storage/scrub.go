@@ -35,7 +35,7 @@ type Scrubber struct {
 }
 
 // Check verifies the batches that a log has now, from an offset on: their CRCs, offsets and leader epochs, and that no file is
-// missing or too short. Damage is a *CorruptError, also if the disk refuses to read. It calls pace after each step, with no
+// missing, too short or outdated. Damage is a *CorruptError, also if the disk refuses to read. It calls pace after each step, with no
 // lock held, and returns its error.
 //
 // The log stays in use. A flaw counts only if it is found twice, and its segment was not truncated, replaced or removed meanwhile.
@@ -146,6 +146,9 @@ func (s *segmentScrub) open(from model.Offset) (err error) {
 	}
 	l.mu.RUnlock()
 	if err := s.checkSizes(); err != nil || s.scan.Size == 0 {
+		return err
+	}
+	if err := l.checkLastBatch(s.segment); err != nil {
 		return err
 	}
 	if s.cached, err = l.fs.Open(s.segment.logPath); err != nil {

@@ -39,6 +39,7 @@ type logSegment struct {
 	linked      bool              // one of its files had a second link when the log was opened (linked.go)
 	unread      bool              // the first batch was not read yet
 	newest      segment.TimeEntry // the greatest timestamp so far; offset -1 if it is unknown
+	last        batchID           // of the last batch; it may be unknown in a sealed segment
 	sinceIndex  int               // bytes since the last index entry
 	sealedAt    int               // the number of time entries when sealing last added one
 	file        *handle           // set for the last segment only
@@ -117,6 +118,7 @@ func (s *logSegment) index(b record.Batch, position int64, interval int) (full b
 	if s.firstTimestamp == model.NoTimestamp {
 		s.firstTimestamp = b.MaxTimestamp()
 	}
+	s.last = batchIDOf(b, position)
 	s.noteNewest(b)
 	s.noteAge(b)
 	if s.sinceIndex > interval {

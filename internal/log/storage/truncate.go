@@ -214,7 +214,9 @@ func (l *Log) truncateIndexes(s *logSegment, cut logCut) error {
 		return err
 	}
 	s.times.last, s.newest, s.sinceIndex = last, last, 0
+	s.last = batchID{}
 	err = f.reader().Headers(cut.end, func(header record.Batch, at segment.Span) bool {
+		s.last = batchIDOf(header, at.Position)
 		s.noteNewest(header)
 		s.sinceIndex += int(at.Size)
 		return true

@@ -38,7 +38,7 @@ func (v *verifier) lacking(dir string, name model.TopicPartition, q *sequence) (
 	for _, f := range x.Faulty {
 		problem := fmt.Sprintf("the segment with offsets %d to %d is missing", f.Base, f.End-1)
 		if f.FoundBytes >= 0 {
-			problem = fmt.Sprintf("the segment has %d bytes, and had %d", f.FoundBytes, f.Bytes)
+			problem = "the segment " + f.Problem()
 		}
 		findings = append(findings, Finding{Damage, segmentFile(dir, f.Base, logSuffix), wholeFile, problem, q.remedy})
 	}

@@ -39,6 +39,7 @@ type segmentPlan struct {
 	base, limit model.Offset
 	size        int64 // -1 if its file is missing
 	changes     bool
+	mayBeOld    bool              // see storage.FaultySegment
 	epoch       model.LeaderEpoch // of the last batch before it
 	batches     int               // with a valid checksum
 	fixes       map[int64]fix     // by position
@@ -130,7 +131,7 @@ func (x *examination) list() (*snapshots, error) {
 	}
 	all, found := make(map[model.Offset]*segmentPlan), &snapshots{fs: x.FS, dir: x.Dir}
 	for _, f := range x.evidence.Faulty {
-		all[f.Base] = &segmentPlan{base: f.Base, size: -1, changes: true}
+		all[f.Base] = &segmentPlan{base: f.Base, size: -1, changes: true, mayBeOld: f.MayBeOld}
 	}
 	for _, f := range files {
 		base, suffix, _ := storage.ParseSegmentName(f.Name)
@@ -138,7 +139,8 @@ func (x *examination) list() (*snapshots, error) {
 		case suffix == ".snapshot":
 			found.offsets = append(found.offsets, base)
 		case suffix == ".log" && !slices.Contains(x.superseded, base):
-			all[base] = &segmentPlan{base: base, size: f.Size, changes: all[base] != nil}
+			all[base] = cmp.Or(all[base], &segmentPlan{base: base})
+			all[base].size = f.Size
 			x.bytesToRead += f.Size
 		}
 	}
@@ -167,9 +169,12 @@ func (x *examination) readSegment(ctx context.Context, s *segmentPlan) error {
 		return x.findEnd(s)
 	}
 	recorded, sealed := x.evidence.SealedBytes[s.base]
-	if sealed && validEnd > recorded {
+	// A copy from before a compaction may have any size, and ends with a valid batch.
+	beforeCompaction := s.mayBeOld && x.evidence.Compacted && s.batches > 0 && x.damage < 0
+	switch {
+	case sealed && validEnd > recorded, beforeCompaction:
 		x.addHole(&hole{from: x.next, to: s.limit, outdated: true})
-	} else if !sealed || validEnd != recorded || x.damage >= 0 { // otherwise compaction has left the gap
+	case !sealed, validEnd != recorded, x.damage >= 0, s.mayBeOld: // otherwise compaction has left the gap
 		x.lose(s, s.limit)
 	}
 	return nil
@@ -231,6 +236,9 @@ func (x *examination) noteDamage(s *segmentPlan, position int64) {
 func (x *examination) judge(s *segmentPlan, found *seen, following record.Batch, last bool) {
 	b := found.batch()
 	f := fix{x.baseOf(s, b, following, last), b.LeaderEpoch()}
+	if s.mayBeOld && x.evidence.WasTruncated(f.base, f.epoch) {
+		f.base = model.NoOffset
+	}
 	if f.base != model.NoOffset {
 		f.epoch = x.epochOf(b, f.base, following)
 	}
@@ -320,7 +328,7 @@ func (x *examination) wasData(s *segmentPlan, to model.Offset, position int64) b
 // lose makes a hole of a segment's remaining offsets below to.
 func (x *examination) lose(s *segmentPlan, to model.Offset) {
 	if x.next < to {
-		x.addHole(&hole{from: x.next, to: to, dataOnly: x.damage >= 0 && x.wasData(s, to, s.size)})
+		x.addHole(&hole{from: x.next, to: to, dataOnly: x.damage >= 0 && !s.mayBeOld && x.wasData(s, to, s.size)})
 	}
 }
 
