@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -24,6 +25,24 @@ func (m *Machine) checkRemembers(message *Message) error {
 		return fmt.Errorf("%w: it ends at %d, and node %d knows of %d", ErrForgotten, last, NodeOf(message.GetFrom()), message.GetCommit())
 	}
 	return nil
+}
+
+// errFollowerForgot drops a follower's rejection of an entry that it has acknowledged.
+var errFollowerForgot = errors.New("the follower lacks entries that it has acknowledged")
+
+// checkFollowerRemembers is checkRemembers for the leader. Raft never probes below what a follower has acknowledged, so it would answer
+// each such rejection with the same append, without a pause, until the follower has withdrawn or joined anew.
+func (m *Machine) checkFollowerRemembers(message *Message) (err error) {
+	isRejection := message.GetType() == raftpb.MsgAppResp && message.GetReject()
+	if !isRejection || message.GetTerm() != m.node.BasicStatus().GetTerm() {
+		return nil
+	}
+	m.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		if id == message.GetFrom() && p.State == tracker.StateProbe && message.GetIndex() <= p.Match {
+			err = errFollowerForgot
+		}
+	})
+	return err
 }
 
 // proposeBarrier proposes an entry without records. It may be called if CanDecide is true. Unless it returns an error,

@@ -170,10 +170,11 @@ func (m *Machine) Step(message *Message) error {
 			return err
 		}
 	}
-	if err := cmp.Or(m.checkRemembers(message), m.checkSameHistory(message), m.checkConfirmed(message)); err != nil {
+	err := cmp.Or(m.checkRemembers(message), m.checkFollowerRemembers(message), m.checkSameHistory(message), m.checkConfirmed(message))
+	if err != nil {
 		return err
 	}
-	err := m.node.Step(message)
+	err = m.node.Step(message)
 	if err == nil {
 		m.noteHeard(message)
 	}

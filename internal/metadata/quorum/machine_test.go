@@ -215,3 +215,24 @@ func mustNewMachine(t testing.TB, node model.NodeID, s Store) *Machine {
 	require.NoError(t, err)
 	return m
 }
+
+// Otherwise the two nodes exchange the same append and rejection as fast as the network allows.
+func TestAFollowerThatHasLostItsLogIsProbedOnlyAfterHeartbeats(t *testing.T) {
+	s := newMachineDriver(t)
+	s.elect()
+	s.acknowledge()
+	acknowledged := s.last()
+	s.m.ReportUnreachable(NodeOf(2))
+	s.decide(controller.InitCluster{ID: "c"})
+	s.processReadies()
+	err := s.m.Step(&raftpb.Message{
+		Type: raftpb.MsgAppResp.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(s.m.term), Index: &acknowledged, Reject: new(true),
+	})
+	if sent, _ := s.processReadies(); len(sent) > 0 || !errors.Is(err, errFollowerForgot) {
+		t.Errorf("the rejection is answered with %v: %v", sent, err)
+	}
+	sent, _ := s.step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: new(uint64(2)), Term: new(s.m.term)})
+	if len(sent) != 1 || sent[0].GetType() != raftpb.MsgApp {
+		t.Errorf("the heartbeat's response is answered with %v", sent)
+	}
+}
