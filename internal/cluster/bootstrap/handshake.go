@@ -13,8 +13,13 @@ import (
 
 // Hello returns what this node says about itself in a handshake. A node that waits to join names no voters.
 func (n *Node) Hello() peer.Hello {
+	cluster, voters := n.clusterID(), n.voters()
+	if n.joins && cluster == "" {
+		// The leader's snapshot may be older than the cluster id. Its voters would make this node look like a founder.
+		voters = nil
+	}
 	return peer.Hello{
-		ClusterID: n.clusterID(), Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: n.voters(),
+		ClusterID: cluster, Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: voters,
 		Logged: n.logged(), Address: n.o.Registration().ClusterAddress,
 		Era: uint32(quorum.EraOf(n.quorum.Applied().Index)), // last, so that it is as new as the rest
 	}

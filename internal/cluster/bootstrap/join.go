@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,8 +24,10 @@ const (
 	rejoinAfter = 2 * time.Second
 )
 
-// join asks other nodes to admit this one, until ctx ends. It asks whenever this node has no metadata or knows no leader.
-func (n *Node) join(ctx context.Context) {
+// join asks other nodes to admit this one, until ctx ends. It asks whenever this node has no metadata, knows no leader or
+// awaits admission. It closes admitted at the first success.
+func (n *Node) join(ctx context.Context, admitted chan struct{}) {
+	noteAdmitted := sync.OnceFunc(func() { close(admitted) })
 	wait := time.Duration(0)
 	if !n.joins {
 		wait = rejoinAfter
@@ -39,11 +42,15 @@ func (n *Node) join(ctx context.Context) {
 		wait = joinBackoff
 		// A node whose directory was emptied may know a leader that sends it nothing. It asks until a snapshot has
 		// arrived. One that has withdrawn gets a copy first.
-		if n.quorum.Leader() != model.NoNode && len(n.voters()) > 0 || n.quorum.Withdrawn() != nil {
+		follows := n.quorum.Leader() != model.NoNode && len(n.voters()) > 0
+		if follows && !n.awaitsAdmission(admitted) || n.quorum.Withdrawn() != nil {
 			continue
 		}
 		for node := range n.Others() {
 			err := n.askToJoin(ctx, node)
+			if err == nil {
+				noteAdmitted()
+			}
 			if err == nil || ctx.Err() != nil {
 				break
 			}
@@ -62,6 +69,20 @@ func (n *Node) join(ctx context.Context) {
 				logged[node] = refused.Error()
 			}
 		}
+	}
+}
+
+// awaitsAdmission reports whether this node began without metadata, and no join request has succeeded yet.
+//
+// Having metadata does not prove admission. A node with an emptied directory is still a learner, so it may get a snapshot and
+// register while its request is under way. That request removes the learner and adds it again. If the node gave up in between, it
+// would run without being a member, and get no more metadata.
+func (n *Node) awaitsAdmission(admitted <-chan struct{}) bool {
+	select {
+	case <-admitted:
+		return false
+	default:
+		return n.joins
 	}
 }
 

@@ -125,10 +125,18 @@ func (n *Node) Register(ctx context.Context, member *membership.Member) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go n.join(ctx)
+	admitted := make(chan struct{})
+	go n.join(ctx, admitted)
 	go n.found(ctx)
 	if err := member.Register(ctx, n.o.Registration()); err != nil {
 		return err
+	}
+	if n.joins && !slices.Contains(n.voters(), n.o.Node) { // see awaitsAdmission; no request removes a voter
+		select {
+		case <-admitted:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 	n.registered.Store(true)
 	return n.checkCaughtUp()
