@@ -2,11 +2,13 @@ package modeltest
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -69,7 +71,10 @@ func (w *world) replaceDisk(a arguments) bool {
 	disk, situation := w.newDisk(), diskReplaced
 	if a["old"] > 0 {
 		disk, situation = n.earlier, diskOutdated
-	} else { // as if controller.quorum.voters named it: it has to join, and must not found a cluster
+	}
+	// The copy is empty too if the last start was the first after a restore.
+	if len(contentOf(disk, filepath.Join(logDirs(1)[0], datadir.MetaFile))) == 0 {
+		// As if controller.quorum.voters named the node: it has to join, and must not found a cluster.
 		n.config.Cluster.Bootstrap, n.config.Cluster.Agreement = false, true
 	}
 	n.process.mu.Lock()

@@ -76,7 +76,11 @@ func (w *world) pause(arguments) bool {
 	return err == nil
 }
 
-func (w *world) resumeMirror(arguments) bool {
+// resumeMirror pauses the mirror first if it is running, since few scenarios draw both operations in this order.
+func (w *world) resumeMirror(a arguments) bool {
+	if w.following() && !w.mirror.paused {
+		w.pause(a)
+	}
 	return w.following() && w.mirror.paused && w.runResume(mirrorjob.Resume{}) == nil
 }
 
