@@ -319,6 +319,9 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 	}
 	to.view.Cut = to.mirrored.Cut
 	elections := topic.UncleanIn(number)
+	if !image.Version.RecordsUncleanElections() { // so any election may have been doubtful
+		elections.Doubtful = next.LeaderEpoch
+	}
 	to.view.Decisions = replica.Decisions{
 		HasStart: image.Version.HasLogStarts(), Start: max(to.start, to.remote.LocalStart),
 		Unclean: elections.Unclean, Doubtful: elections.Doubtful,
