@@ -49,17 +49,20 @@ func (h *Handler) trackChanges(ctx context.Context, req *server.Request, kreq km
 	return context.WithValue(ctx, trackerKey{}, c), c
 }
 
-// trackingController reports the result of each command to the changeTracker of its request.
+// trackingController reports the result of each command to the changeTracker of its request, and cancels the command
+// if the client gives up.
 type trackingController struct{ Controller }
 
 // Submit implements Controller.
 func (w trackingController) Submit(ctx context.Context, command controller.Command) (any, error) {
-	result, err := w.Controller.Submit(ctx, command)
 	c, ok := ctx.Value(trackerKey{}).(*changeTracker)
 	if !ok {
-		return result, err
+		return w.Controller.Submit(ctx, command)
 	}
-	c.uncertain = errors.Is(err, membership.ErrOutcomeUnknown) || errors.Is(err, context.DeadlineExceeded)
+	ctx, cancel := c.h.untilAbandoned(ctx, c.req)
+	defer cancel()
+	result, err := w.Controller.Submit(ctx, command)
+	c.uncertain = errors.Is(err, membership.ErrOutcomeUnknown) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 	if created, ok := result.(controller.CreateTopicsResult); ok && c.req.Key == kmsg.Metadata.Int16() {
 		c.topicsAutoCreated(created)
 	}
