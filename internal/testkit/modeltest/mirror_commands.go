@@ -76,11 +76,15 @@ func (w *world) pause(arguments) bool {
 	return err == nil
 }
 
-// resumeMirror pauses the mirror first if it is running, since few scenarios draw both operations in this order.
-func (w *world) resumeMirror(a arguments) bool {
+// pauseAndResume is the operation resume. It pauses a running mirror first, since few scenarios draw both operations in this order.
+func (w *world) pauseAndResume(a arguments) bool {
 	if w.following() && !w.mirror.paused {
 		w.pause(a)
 	}
+	return w.resumeMirror(a)
+}
+
+func (w *world) resumeMirror(arguments) bool {
 	return w.following() && w.mirror.paused && w.runResume(mirrorjob.Resume{}) == nil
 }
 

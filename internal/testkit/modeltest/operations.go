@@ -214,7 +214,7 @@ func mirrorOperations() []*operation {
 		row("cut-link", 70, 3, (*world).cutLink, oneOf("node", 0, 0, 0, 1, 2), oneOf("reset", 0, 1)),
 		row("repair-link", 60, 2, (*world).repairLink),
 		row("pause", 20, 1, (*world).pause),
-		row("resume", 90, 2, (*world).resumeMirror),
+		row("resume", 90, 2, (*world).pauseAndResume),
 		row("visit-standby", 60, 3, (*world).visitStandby, partition),
 		row("move-group", 35, 2, (*world).moveGroup, shared("group", 0, 1, 2, 3)),
 		row("elect-uncleanly", 30, 1, (*world).electUncleanly,
