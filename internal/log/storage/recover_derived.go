@@ -28,7 +28,7 @@ func (d *Disk) mayReadIndexes(sizes segmentSizes) bool {
 func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults, error) {
 	l, m := r.log, r.expected.manifest
 	if m == nil {
-		return nil, nil
+		return r.outdatedIndexes(), nil
 	}
 	all := make(map[*logSegment]indexFaults)
 	for i, s := range slices.Backward(l.segments) {
@@ -62,6 +62,22 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 		r.mended = r.mended || record.State == segmentSwapping
 	}
 	return all, nil
+}
+
+// outdatedIndexes returns the indexes to rebuild because the manifest is an old copy, and has load read the same batches for their
+// leader epochs. A directory that was copied with its manifest at offset 2 and its records at 9 has complete derived files only below
+// 2, although the disk's checkpoint may have reached 9 since.
+func (r *recovery) outdatedIndexes() map[*logSegment]indexFaults {
+	old, segments := r.expected.outdated, r.log.segments
+	if old == nil {
+		return nil
+	}
+	r.replayFrom = min(r.replayFrom, max(old.End, segments[0].base))
+	all := make(map[*logSegment]indexFaults)
+	for _, s := range segments[segmentFor(segments, max(old.End-1, segments[0].base)):] {
+		all[s] = indexFaults{positions: true, aborted: true}
+	}
+	return all
 }
 
 // keepAborted cuts a segment's transaction index to a size.

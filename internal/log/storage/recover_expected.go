@@ -19,6 +19,7 @@ import (
 type expectation struct {
 	savedPoints
 	manifest *manifest    // nil unless it is current
+	outdated *manifest    // nil unless it is an old copy; the directory's other files may then be as old
 	hasFile  bool         // there is a manifest of any kind
 	durable  model.Offset // the log has reached at least this offset, which may be above the recovery point
 	revision int64        // the greatest that a file has about this log
@@ -53,6 +54,7 @@ func decideExpectation(m *manifest, entry ledgerEntry, saved savedPoints) expect
 		return e
 	case m.Revision < entry.Revision: // the segments may be as old, and not cleaned yet
 		e.durable, e.cleaned = max(entry.Synced, entry.Replayed), min(e.cleaned, m.Cleaned)
+		e.outdated = m
 		return e
 	case entry.Revision >= m.Cut:
 		e.durable = entry.Synced

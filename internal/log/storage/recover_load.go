@@ -49,6 +49,12 @@ func (r *recovery) epochsFrom() model.Offset {
 	return max(r.begin, r.point)
 }
 
+// outdatedFileLacks reports whether the file of leader epochs may be an old copy, and ends before an epoch.
+func (r *recovery) outdatedFileLacks(epoch model.LeaderEpoch) bool {
+	last, ok := r.log.epochs.latest()
+	return r.expected.outdated != nil && (!ok || epoch > last.epoch)
+}
+
 // firstSegment returns the segment that has r.begin, or the one before if that ends there and is not trusted.
 func (r *recovery) firstSegment() int {
 	i := segmentFor(r.log.segments, r.begin)
@@ -196,7 +202,7 @@ func (r *recovery) replayBatch(s *logSegment, b record.Batch, at int64, trusted 
 	if b.BaseOffset() < r.begin {
 		return nil
 	}
-	if b.BaseOffset() >= r.epochsFrom() {
+	if b.BaseOffset() >= r.epochsFrom() || r.outdatedFileLacks(b.LeaderEpoch()) {
 		l.epochs, _ = l.epochs.assign(b.LeaderEpoch(), b.BaseOffset())
 	}
 	if b.BaseOffset() < r.from {
