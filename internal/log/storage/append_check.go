@@ -174,6 +174,10 @@ func (t *producerTable) checkKnown(p *producer, b record.Batch, a *Append, end m
 		return t.checkMarker(p, b, a.Marker, end)
 	}
 	if a.Origin == FromClient {
+		if p.reusesSequence(b) {
+			return nil, fmt.Errorf("producer %d sent sequence %d, which it used in an earlier transaction: %w",
+				p.id, b.BaseSequence(), ErrOutOfOrderSequence)
+		}
 		if dup, ok := p.duplicate(b); ok {
 			return &originalBatch{dup.baseOffset(), dup.lastOffset + 1, dup.timestamp}, nil
 		}

@@ -92,6 +92,24 @@ func (p *producer) repeated(b record.Batch) bool {
 	return ago+int64(b.LastOffsetDelta())+1 <= p.contiguous
 }
 
+// reusesSequence reports whether a transactional batch begins with a sequence number of a transaction that has ended. Such a batch
+// is no retry that a client still waits for, and must not be acknowledged as a duplicate.
+//
+// When librdkafka aborts, it drops the batches that wait for a retry, and gives their sequence numbers to the next transaction. If
+// the first attempt had reached the log, that transaction would commit without its records.
+func (p *producer) reusesSequence(b record.Batch) bool {
+	if !b.Attributes().Transactional() || !p.repeated(b) {
+		return false
+	}
+	for _, s := range p.window[:p.windowLen] {
+		if s.baseOffset() == p.txnFirst {
+			earlierBy := (int64(s.baseSequence()) - int64(b.BaseSequence())) & math.MaxInt32
+			return earlierBy > 0 && earlierBy <= contiguousMax
+		}
+	}
+	return p.txnFirst == model.NoOffset
+}
+
 // check checks a client's batch against the producer's epoch and sequence, by Kafka's rules. A
 // producer that is unknown, or whose records are all gone, may go on with any sequence number
 // (KIP-360). A new epoch begins with 0.

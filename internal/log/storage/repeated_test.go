@@ -3,9 +3,11 @@ package storage
 import (
 	"errors"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -40,6 +42,41 @@ func TestABatchFromBeforeTheWindowIsKnownWithoutItsOffset(t *testing.T) {
 			for _, never := range []int{-1, batches + 1} { // before what is known, and one left out
 				if a, err := send(at(never)); !errors.Is(err, ErrOutOfOrderSequence) {
 					t.Errorf("batch %d: %+v, %v", never, a, err)
+				}
+			}
+		})
+	}
+}
+
+func TestSequencesOfAnEndedTransactionAreNoDuplicates(t *testing.T) {
+	for name, first := range map[string]model.Sequence{"from zero": 0, "around zero": math.MaxInt32 - 1} {
+		t.Run(name, func(t *testing.T) {
+			b := newFixture(t, vfs.NewMem(), txnConfig())
+			send := func(sequence, records int) (Appended, error) {
+				p := &record.Producer{ID: 1, BaseSequence: model.Sequence((int64(first) + int64(sequence)) & math.MaxInt32)}
+				return b.log.Append(keyed(p, true, slices.Repeat([]string{"k", "v"}, records)...), Append{Now: testNow, SkipVerification: true})
+			}
+			wantRefused := func(when string) {
+				for records := 1; records <= 3; records++ {
+					if a, err := send(0, records); !errors.Is(err, ErrOutOfOrderSequence) {
+						t.Errorf("%d records %s: %+v, %v", records, when, a, err)
+					}
+				}
+			}
+			_, err := send(0, 2)
+			b.must(err)
+			_, err = b.log.Append(markerBatch(1, 0, record.ControlAbort), Append{Now: testNow, Origin: FromCoordinator})
+			b.must(err)
+			wantRefused("after the abort")
+
+			for i := range 2 * windowBatches {
+				_, err = send(2+i, 1)
+				b.must(err)
+				if i < windowBatches {
+					wantRefused("behind later batches")
+				}
+				if a, err := send(2, 1); err != nil || !a.Duplicate {
+					t.Errorf("a retry within the open transaction, after %d batches: %+v, %v", i, a, err)
 				}
 			}
 		})

@@ -279,8 +279,11 @@ func (w *world) checkProducers(l leader, p *partition, agreed map[model.Producer
 // batch that may have been in flight with it, and a batch that leaves a sequence gap.
 func (w *world) probeProducer(l leader, last *batch, fenced bool, who string) {
 	expect := func(b *batch, what string, want error) {
-		if fenced {
+		switch {
+		case fenced:
 			want = kerr.InvalidProducerEpoch
+		case b.txn != nil && b.txn.outcome != open: // it could be new records with old sequence numbers
+			want = kerr.OutOfOrderSequenceNumber
 		}
 		w.must("send "+what, func() error {
 			if !w.remembered(last) || !w.remembered(b) {
