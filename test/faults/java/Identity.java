@@ -111,6 +111,7 @@ final class Identity {
 
     /** Retries until there is a result, or at times stops as a killed process would. */
     private void commit() {
+        awaitRecords();
         while (true) {
             try {
                 producer.commitTransaction();
@@ -123,8 +124,17 @@ final class Identity {
         }
     }
 
+    /**
+     * Comes before each commit. The client's sender thread asks whether batches are pending, and then takes the next request. If it is
+     * descheduled in between, EndTxn overtakes records, and these are never sent (kafka-clients 4.4, also with Apache Kafka).
+     */
+    private void awaitRecords() {
+        producer.flush();
+    }
+
     /** Commits with a client that dies meanwhile, and another takes its place. */
     private String lost() {
+        awaitRecords();
         KafkaProducer<byte[], byte[]> dying = producer;
         CompletableFuture<Void> end = CompletableFuture.runAsync(() -> {
             LockSupport.parkNanos(ThreadLocalRandom.current().nextLong(LOST_MAX_NS));

@@ -21,6 +21,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 SOURCE, TARGET = "source", "target"
 
 ANSWER_S = 8  # how long a call of librdkafka may block before it times out
+RETRIES_S = 20  # how long a call is retried before its client is replaced
 TIMEOUT_MS = 12_000  # the transaction timeout
 LOST_MAX_S = 0.02  # the longest delay before a client is dropped in the middle of a commit
 RECORDS_MAX = 8
@@ -107,13 +108,15 @@ class Identity:
 
     @staticmethod
     def again(call, *args):
-        """Retries the errors that librdkafka leaves to applications, but gives up one time in five."""
+        """Retries the errors that librdkafka leaves to applications, but gives up one time in five, and after RETRIES_S.
+        After a full outage a client may never connect to its coordinator again."""
+        deadline = time.monotonic() + RETRIES_S
         while True:
             note_call()
             try:
                 return call(*args, ANSWER_S)
             except KafkaException as e:
-                if not e.args[0].retriable() or random.random() < 0.2:
+                if not e.args[0].retriable() or random.random() < 0.2 or time.monotonic() > deadline:
                     raise
 
     def transaction(self, body):
