@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/broker"
@@ -198,7 +199,7 @@ func (p *process) crash(power bool, seed uint64) {
 
 // nodeLog is a process's slog.Handler. It writes to the trace, and reports each error as a failure, unless the disk
 // has failed, the object store has returned wrong bytes, or it is about damage that the scenario has done,
-// a halt of a mirror, whose cause the model checks, or an unclean election, which the model has asked for.
+// a move to a full disk, a halt of a mirror, whose cause the model checks, or an unclean election, which the model has asked for.
 type nodeLog struct {
 	world   *world
 	node    *node
@@ -226,6 +227,8 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(r.Message, prefix) })
 	}
 	provoked := begins("A mirrored partition has halted", "A topic is no longer mirrored", "Unclean election", "Elected leader uncleanly")
+	provoked = provoked || l.node.fullness.Load() == exhausted && strings.Contains(text, syscall.ENOSPC.Error()) &&
+		begins("Moving a partition to another log directory failed")
 	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged") ||
 		l.world.harmsDisks && begins("Refused to drop committed records")
 	if r.Level >= slog.LevelError && !garbled && !damaged && !provoked && !l.process.Killed() && l.process.failed.Load() == nil {
