@@ -96,7 +96,8 @@ func (p *producer) repeated(b record.Batch) bool {
 // is no retry that a client still waits for, and must not be acknowledged as a duplicate.
 //
 // When librdkafka aborts, it drops the batches that wait for a retry, and gives their sequence numbers to the next transaction. If
-// the first attempt had reached the log, that transaction would commit without its records.
+// the first attempt had reached the log, that transaction would commit without its records. The reuse is not recognized once the
+// open transaction has more batches than the window holds.
 func (p *producer) reusesSequence(b record.Batch) bool {
 	if !b.Attributes().Transactional() || !p.repeated(b) {
 		return false

@@ -34,7 +34,7 @@ type recovery struct {
 
 	expected   expectation
 	superseded []model.Offset // bases of segments that have come back
-	replayFrom model.Offset   // no snapshot above it is used, so that a transaction index is written again
+	replayFrom model.Offset   // no snapshot above it is used, so that a transaction index or leader epochs are rebuilt
 	mended     bool           // the manifest no longer describes the files
 
 	epochsDiffer bool // their file does not have what epochs has
