@@ -159,6 +159,9 @@ func (s *Set) markUncleanable(n compactionCandidate, now time.Time, err error) {
 	if errors.Is(err, storage.ErrClosed) || errors.Is(err, storage.ErrFenced) || errors.Is(err, storage.ErrCleanStopped) {
 		return
 	}
+	if _, damaged := errors.AsType[*storage.CorruptError](err); damaged { // invalid records, in contrast, are on every replica
+		n.partition.reportDamage(err)
+	}
 	name := n.partition.name
 	again, known := s.uncleanable.add(n.partition, n.config, now, err)
 	if known {

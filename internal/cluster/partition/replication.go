@@ -258,8 +258,7 @@ func (p *Partition) fillLocked(o *Outgoing, n NextFor, end model.Offset) error {
 // came from the disk. The follower verifies all.
 func (p *Partition) readForFollower(o *Outgoing, n NextFor, end model.Offset) error {
 	r := storage.Read{From: o.End, To: end, MaxBytes: n.BytesMax, MinOneBatch: true, Buffer: n.Buffer}
-	latestEpoch := o.End > p.log().LatestEpochStart()
-	if n.Files && latestEpoch {
+	if n.Files && o.End > p.log().LatestEpochStart() {
 		lent, err := onLog(p, func(l *storage.Log) (*storage.FileRecords, error) { return l.ReadFileRecords(r) })
 		if lent != nil && err == nil { // Read finds what else there is, errors too
 			o.File, o.End = lent, lent.NextOffset
@@ -273,10 +272,7 @@ func (p *Partition) readForFollower(o *Outgoing, n NextFor, end model.Offset) er
 	if err != nil {
 		return err
 	}
-	if !latestEpoch {
-		read.Batches = p.log().MarkEpochs(o.End, read.Batches)
-	}
-	o.Batches, o.End = read.Batches, read.NextOffset
+	o.Batches, o.End = p.log().MarkEpochs(o.End, read.Batches), read.NextOffset
 	return nil
 }
 

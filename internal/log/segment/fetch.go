@@ -2,7 +2,6 @@ package segment
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -13,7 +12,7 @@ import (
 type Fetch struct {
 	NextOffset  model.Offset // the first offset that is wanted; Read moves it past the batches that it adds
 	To          model.Offset // exclusive; batches that reach beyond it are left out
-	LogEnd      model.Offset // a batch that reaches beyond it is corrupt
+	SegmentEnd  model.Offset // a batch that reaches beyond it is corrupt
 	MaxBytes    int
 	MinOneBatch bool // take the first batch even if it exceeds MaxBytes
 
@@ -45,18 +44,20 @@ func (f *Fetch) Read(l Log, position int64) (end int64, err error) {
 	if err != nil {
 		return position, err
 	}
-	n := 0
+	n, order := 0, Order{Next: f.NextOffset, End: f.SegmentEnd}
 	for n < len(chunk) {
 		b, _, err := record.Split(chunk[n:])
 		if errors.Is(err, record.ErrTruncated) {
 			break
 		}
-		if err == nil && (b.NextOffset() <= f.NextOffset || b.NextOffset() > f.LogEnd) {
-			err = fmt.Errorf("offsets %d to %d where %d was to come, and the log ends at %d",
-				b.BaseOffset(), b.LastOffset(), f.NextOffset, f.LogEnd)
-		}
 		if err != nil {
 			return position, l.corrupt(position+int64(n), f.NextOffset, err)
+		}
+		if len(f.Batches)+n == 0 && b.NextOffset() > order.Next { // a fetch may begin inside a batch
+			order.Next = min(order.Next, b.BaseOffset())
+		}
+		if err := order.Check(l, chunk[n:], Span{position + int64(n), int64(len(b))}); err != nil {
+			return position, err
 		}
 		if b.NextOffset() > f.To {
 			break

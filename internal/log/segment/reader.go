@@ -49,17 +49,20 @@ func (r *Reader) Headers(offset model.Offset, visit func(header record.Batch, at
 	}
 }
 
-// FindOffset returns the position of the first batch that contains or follows offset, or Log.Size if there is none.
+// FindOffset returns the position of the first batch that contains or follows offset, or Log.Size if there is none. It begins
+// at an earlier batch and checks the Order, so that a damaged base offset cannot make it skip the wanted one.
 func (r *Reader) FindOffset(offset model.Offset) (position int64, err error) {
 	position = r.Log.Size
-	err = r.Headers(offset, func(header record.Batch, at Span) bool {
-		if header.LastOffset() < offset {
+	order := Order{Next: r.Offsets.Base, End: math.MaxInt64}
+	scanErr := r.Headers(offset-1, func(header record.Batch, at Span) bool {
+		if header.LastOffset() < offset && header.BaseOffset() >= order.Next {
+			order.Next = header.NextOffset()
 			return true
 		}
-		position = at.Position
+		position, err = at.Position, order.Check(r.Log, header, at)
 		return false
 	})
-	return position, err
+	return position, cmp.Or(err, scanErr)
 }
 
 // FindTimestamp returns the first record at or after offset start whose timestamp is at least ts, or nil.

@@ -66,7 +66,7 @@ func (s *testSegment) reader(tail int) *Reader {
 }
 
 func (s *testSegment) fetch(maxBytes int) Fetch {
-	return Fetch{NextOffset: testBase, To: s.end, LogEnd: s.end, MaxBytes: maxBytes}
+	return Fetch{NextOffset: testBase, To: s.end, SegmentEnd: s.end, MaxBytes: maxBytes}
 }
 
 func TestEntriesHaveKafkasBytes(t *testing.T) {

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -68,6 +69,32 @@ func (l *Log) verifyIndexes(s *logSegment) error {
 	}
 	_, err := l.CheckIndexes(s.base)
 	return err
+}
+
+// checkedAborted returns the aborted transactions of the last of the segments, after comparing their index with the manifest. It is
+// for the cleaner, which destroys records by them. A sealed segment's damaged index is rebuilt. The caller holds maintenance.
+func (l *Log) checkedAborted(segments []*logSegment) ([]segment.TxnEntry, error) {
+	s := segments[len(segments)-1]
+	want := l.manifest.find(s.base)
+	if want == nil || want.Aborted.Bytes <= 0 {
+		return s.aborted.all(&l.disk.handles)
+	}
+	found, err := fileSum{}.extend(l.fs, s.aborted.path, want.Aborted.Bytes)
+	switch {
+	case err != nil && !isNotExist(err) && !errors.Is(err, io.EOF):
+		return nil, err
+	case found == want.Aborted:
+	case s.record == nil:
+		return nil, corruptFile(s.aborted.path, "its checksum is wrong; a restart rebuilds it")
+	default:
+		l.write.Lock()
+		snapshots := slices.Clone(l.write.snapshots)
+		l.write.Unlock()
+		if _, err := l.checkIndexesLocked(segments, snapshots); err != nil {
+			return nil, err
+		}
+	}
+	return s.aborted.all(&l.disk.handles)
 }
 
 // lastTimeEntry returns the last entry of the time index, which for a sealed segment has its greatest timestamp.

@@ -128,6 +128,9 @@ func (l *Log) Clean(o CleanOptions) (Cleaned, error) {
 		return Cleaned{}, err
 	}
 	if err := pass.run(); err != nil {
+		if isCorrupt(err) && pass.wasTruncated() { // it has read a file that was cut, or a new one of the same name
+			err = ErrCleanStopped
+		}
 		return pass.done, fmt.Errorf("clean %s: %w", l.tp, err)
 	}
 	return pass.done, nil
@@ -192,8 +195,8 @@ func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
 	if err := p.keepCommittedBatches(o.EndOffset); err != nil {
 		return nil, fmt.Errorf("clean %s: %w", l.tp, err)
 	}
-	for _, seg := range s.segments {
-		list, err := seg.aborted.all(&l.disk.handles)
+	for i := range s.segments {
+		list, err := l.checkedAborted(s.segments[:i+1])
 		if err != nil {
 			return nil, fmt.Errorf("clean %s: %w", l.tp, err)
 		}

@@ -54,7 +54,7 @@ func (p *cleanPass) run() error {
 	if err := l.checkUsable(); err != nil {
 		return err
 	}
-	if p.truncations != l.truncations {
+	if p.wasTruncated() {
 		return ErrCleanStopped
 	}
 	l.manifest.incomplete = true
@@ -67,6 +67,13 @@ func (p *cleanPass) run() error {
 	}
 	p.done.DirtyStart = p.newest.end
 	return nil
+}
+
+// wasTruncated reports whether the log was truncated, or has started over, since the pass began.
+func (p *cleanPass) wasTruncated() bool {
+	p.log.mu.RLock()
+	defer p.log.mu.RUnlock()
+	return p.truncations != p.log.truncations
 }
 
 // restartTxns resets the tracking of transactions, for reading from an offset on.
@@ -83,7 +90,7 @@ func (p *cleanPass) restartTxns(from model.Offset) {
 // buildOffsetMap reads the dirty part and fills the offset map.
 func (p *cleanPass) buildOffsetMap() error {
 	first := segmentFor(p.segments, p.dirty)
-	p.restartTxns(p.segments[first].base)
+	p.restartTxns(p.dirty) // markers below are skipped, so their transactions must not count as open
 	p.newest.end = p.dirty
 	for _, s := range p.segments[first:] {
 		full := false
@@ -175,8 +182,8 @@ func (p *cleanPass) group(segments []*logSegment) int {
 // cleanWindow is how much of a segment is read at a time.
 const cleanWindow = 1 << 20
 
-// batches calls do for each batch of a segment until do returns false. It verifies the CRCs, since rebuilding a
-// damaged batch would give it a valid one.
+// batches calls do for each batch of a segment until do returns false. It verifies CRCs and offsets first, since
+// a cleaned segment shows no trace of the damage that its content was decided by.
 func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err error)) error {
 	f, err := p.log.disk.openSealed(s)
 	if isNotExist(err) {
@@ -189,18 +196,25 @@ func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err
 	if p.buf == nil {
 		p.buf = make([]byte, cleanWindow)
 	}
+	order := segment.Order{Next: s.base, End: p.end}
+	if i := segmentFor(p.segments, s.base); i+1 < len(p.segments) {
+		order.End = p.segments[i+1].base
+	}
 	for position := int64(0); position < f.size; {
 		batches, err := f.log().ReadVerified(p.buf, position)
 		if err != nil {
 			return err
 		}
-		p.buf, position = batches[:cap(batches)], position+int64(len(batches))
+		p.buf = batches[:cap(batches)]
 		for len(batches) > 0 {
 			b := record.Batch(batches[:batchSize(batches)])
+			if err := order.Check(f.log(), batches, segment.Span{Position: position, Size: int64(len(b))}); err != nil {
+				return err
+			}
 			if more, err := do(slices.Clip(b)); err != nil || !more {
 				return err
 			}
-			batches = batches[len(b):]
+			batches, position = batches[len(b):], position+int64(len(b))
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"fmt"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -98,10 +99,8 @@ func (c epochCache) end(asked model.LeaderEpoch, logEnd model.Offset) EpochEnd {
 
 // at returns the epoch in which the record at offset was written.
 func (c epochCache) at(offset model.Offset) (model.LeaderEpoch, bool) {
-	for i := len(c) - 1; i >= 0; i-- {
-		if c[i].start <= offset {
-			return c[i].epoch, true
-		}
+	if n := sort.Search(len(c), func(i int) bool { return c[i].start > offset }); n > 0 {
+		return c[n-1].epoch, true
 	}
 	return model.NoLeaderEpoch, false
 }

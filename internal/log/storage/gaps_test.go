@@ -88,6 +88,19 @@ func TestGapsThatACleanerLeftAreAccepted(t *testing.T) {
 // A log that is cut at an offset in a gap ends where its last batch does: it must not claim
 // offsets that it does not have.
 func TestATruncationInAGapEndsTheLogAtItsLastBatch(t *testing.T) {
+	b := newFixture(t, vfs.NewMem(), smallSegments())
+	b.append(2)
+	batch := values(2, "v")
+	assignOffsets(batch, 34, 0, model.NoTimestamp)
+	_, err := b.log.AppendFollower(batch)
+	b.must(err)
+	b.must(b.log.TruncateTo(4))
+	if end := b.log.EndOffset(); end != 2 {
+		t.Errorf("the log ends at %d", end)
+	}
+}
+
+func TestATruncationDoesNotTakeAFlippedBaseOffsetForAGap(t *testing.T) {
 	m := vfs.NewMem()
 	b := newFixture(t, m, smallSegments())
 	b.append(2)
@@ -96,9 +109,8 @@ func TestATruncationInAGapEndsTheLogAtItsLastBatch(t *testing.T) {
 	b.append(2)
 	b.sync()
 	flipBase(t, m, b.log.active().logPath, at, 5) // 2 becomes 34
-	b.must(b.log.TruncateTo(4))
-	if end := b.log.EndOffset(); end != 2 {
-		t.Errorf("the log ends at %d", end)
+	if err := b.log.TruncateTo(4); !isCorrupt(err) || b.log.EndOffset() != 6 {
+		t.Errorf("the log ends at %d, with the error %v", b.log.EndOffset(), err)
 	}
 }
 

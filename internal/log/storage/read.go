@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
@@ -110,7 +111,7 @@ func (l *Log) readBatches(v *view, r Read) (result ReadResult, err error) {
 		return ReadResult{}, fmt.Errorf("read %s at %d, log is [%d, %d): %w", l.tp, r.From, v.start, v.end, ErrOffsetOutOfRange)
 	}
 	fetch := segment.Fetch{
-		NextOffset: r.From, To: min(r.To, v.end), LogEnd: v.end, MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch,
+		NextOffset: r.From, To: min(r.To, v.end), MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch,
 		Buffer: r.Buffer, Grow: r.Grow,
 	}
 	for i, more := segmentFor(v.segments, r.From), true; more && i < len(v.segments); i++ {
@@ -123,6 +124,10 @@ func (l *Log) readBatches(v *view, r Read) (result ReadResult, err error) {
 			break
 		}
 		f.how.Sequential, f.how.Urgent, f.how.Reader = r.Sequential, r.Urgent, r.Reader
+		fetch.SegmentEnd = v.end
+		if i+1 < len(v.segments) {
+			fetch.SegmentEnd = v.segments[i+1].base
+		}
 		more, err = l.fetchFrom(v, f, &fetch)
 		result.Cold = result.Cold || f.cold
 		f.release()
@@ -137,9 +142,14 @@ func (l *Log) fetchFrom(v *view, f *segmentFiles, fetch *segment.Fetch) (more bo
 	if err != nil {
 		return false, err
 	}
+	from, isFirst := fetch.NextOffset, len(fetch.Batches) == 0
 	end, err := fetch.Read(f.pacedLog(), position)
+	if isFirst && end > position && record.Batch(fetch.Batches).BaseOffset() < from {
+		// Either the read begins inside a batch, or the base offset is damaged. Only a search sees the batch before, which tells.
+		_, err = f.reader().FindOffset(from)
+	}
 	if end > position {
 		l.cursors.put(cursor{v.generation, fetch.NextOffset, f.s.base, end})
 	}
-	return end >= f.size, err
+	return end >= f.size && err == nil, err
 }

@@ -108,18 +108,24 @@ func (l *Log) LatestEpochStart() model.Offset {
 // lasted longer, and could later let that epoch's leader keep records that were never committed.
 //
 // The empty batch fills the gap. So the follower's log always ends where a batch of every other replica does.
+//
+// It also gives each batch, in place, the epoch that is recorded for its offset. No CRC covers that field, and a flipped bit in it
+// must not reach other replicas. The background check reports the damage.
 func (l *Log) MarkEpochs(from model.Offset, batches []byte) []byte {
 	l.mu.RLock()
 	epochs := l.epochs
 	l.mu.RUnlock()
 	first, _ := slices.BinarySearchFunc(epochs, from, func(e epochEntry, o model.Offset) int { return cmp.Compare(e.start, o) })
-	epochs = epochs[first:]
+	recorded, epochs := epochs, epochs[first:]
 	var out []byte
 	copied := 0
-	for at := 0; at < len(batches) && len(epochs) > 0; {
+	for at := 0; at < len(batches); {
 		b, _, err := record.Split(batches[at:])
 		if err != nil {
 			break // the follower refuses it
+		}
+		if epoch, known := recorded.at(b.BaseOffset()); known {
+			b.SetLeaderEpoch(epoch)
 		}
 		for ; len(epochs) > 0 && epochs[0].start < b.NextOffset(); epochs = epochs[1:] {
 			e, end := epochs[0], b.BaseOffset()
