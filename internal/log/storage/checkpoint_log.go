@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -203,9 +202,7 @@ func (l *Log) syncCheckpoint(s *checkpointState) error {
 // endCheckpoint moves the recovery point. The caller holds maintenance and write.
 func (l *Log) endCheckpoint(s *checkpointState) error {
 	l.write.checkpointing = 0
-	if at, known := slices.BinarySearch(l.write.snapshots, s.end); !known {
-		l.write.snapshots = slices.Insert(l.write.snapshots, at, s.end)
-	}
+	l.noteSnapshot(s.end)
 	if err := l.dropStraySnapshots(); err != nil {
 		return l.disk.fail("remove producer snapshots", err)
 	}

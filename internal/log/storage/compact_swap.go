@@ -26,6 +26,9 @@ import (
 // keep: recovery removes every segment whose base is in [X, end of X.log.swap)
 // and finishes 4. The cleaned segment always ends where the last of those did, if
 // need be with an empty batch (groupEnd), so none of them survives in parts.
+//
+// A power loss may keep the last rename of 4 and lose earlier ones. So while the manifest
+// accepts both, recovery also removes the segments inside X.log, and rebuilds its indexes.
 
 // finishSwaps completes an interrupted cleaning, and returns how many files it has renamed or
 // removed.
@@ -92,7 +95,7 @@ func finishSwap(fs vfs.FS, dir string, base model.Offset, sizes map[string]int64
 	return changed, nil
 }
 
-// swapEnd returns the offset after the last batch of a .log.swap file.
+// swapEnd returns the offset after the last batch of a segment that is being swapped.
 func swapEnd(fs vfs.FS, path string, base model.Offset) (end model.Offset, err error) {
 	f, err := fs.Open(path)
 	if err != nil {

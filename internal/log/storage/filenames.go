@@ -29,6 +29,7 @@ import (
 //	    leader-epoch-checkpoint          where each leader epoch begins
 //	    tombstone-removal-checkpoint     how far compaction may have removed tombstones; not Kafka's
 //	    manifest.tmp                     which files there have to be; not Kafka's (manifest.go)
+//	    first-snapshot.tmp               a copy of the first segment's snapshot; not Kafka's (first_snapshot.go)
 //	    00000000000000000042.torn        batches that recovery has cut off (recover_torn.go)
 //	    partition.metadata               topic id
 //	    *.deleted                        dropped, removed after file.delete.delay.ms
@@ -61,6 +62,8 @@ const (
 
 	// ManifestFile is no temporary file. Its suffix makes release 0.4 remove it, which would leave it stale otherwise.
 	ManifestFile = "manifest" + tempSuffix
+	// firstSnapshotFile has that suffix for the same reason.
+	firstSnapshotFile = "first-snapshot" + tempSuffix
 
 	// The checkpoint files of a data directory.
 	LedgerCheckpoint        = "durable-offset-checkpoint"

@@ -280,7 +280,7 @@ func MayFailOnFullDisk(op vfs.Op) bool {
 	switch op.Kind {
 	case vfs.OpCreate, vfs.OpOpenReadWrite, vfs.OpWrite:
 		// Writes to the metadata log are retried: without its records nothing can be deleted.
-		return strings.HasSuffix(name, cleanedSuffix) ||
+		return strings.HasSuffix(name, cleanedSuffix) || name == firstSnapshotFile ||
 			op.Kind == vfs.OpWrite && strings.HasSuffix(name, logSuffix) && filepath.Base(dir) != MetadataLogDir
 	default:
 		return false

@@ -15,14 +15,15 @@ import (
 
 // dirListing lists the files of a partition's directory.
 type dirListing struct {
-	sizes       map[string]int64           // of every file
-	segments    []model.Offset             // bases of the .log files, ascending
-	written     map[model.Offset]time.Time // when each of them was written last
-	linked      map[model.Offset]bool      // the segments of which a file has a second link
-	snapshots   []model.Offset             // ascending
-	expired     []string                   // torn batches that have been kept for long enough
-	lastBatches map[model.Offset]batchID   // see readLastBatches
-	removed     int                        // leftovers
+	sizes       map[string]int64              // of every file
+	segments    []model.Offset                // bases of the .log files, ascending
+	written     map[model.Offset]time.Time    // when each of them was written last
+	linked      map[model.Offset]bool         // the segments of which a file has a second link
+	snapshots   []model.Offset                // ascending
+	expired     []string                      // torn batches that have been kept for long enough
+	lastBatches map[model.Offset]batchID      // see readLastBatches
+	swapEnds    map[model.Offset]model.Offset // likewise
+	removed     int                           // leftovers
 }
 
 // listAndFinishSwaps lists a partition's directory, creates it if there is none, and finishes or undoes an
@@ -86,13 +87,22 @@ func (s *dirListing) list(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// readLastBatches reads what the segments have in the places where a manifest, which may be nil, has their last batches.
+// readLastBatches reads what the segments have in the places where a manifest, which may be nil, has their last batches. A segment
+// that was being swapped is read to its end, which shows whether it is the cleaned one.
 func (s *dirListing) readLastBatches(fs vfs.FS, dir string, m *manifest) error {
 	if m == nil {
 		return nil
 	}
 	s.lastBatches = make(map[model.Offset]batchID, len(m.segments))
+	s.swapEnds = make(map[model.Offset]model.Offset)
 	for _, want := range m.segments {
+		if want.State == segmentSwapping {
+			end, err := swapEnd(fs, segmentPath(dir, want.Base)+logSuffix, want.Base)
+			if err != nil && !isNotExist(err) && !isCorrupt(err) {
+				return err
+			}
+			s.swapEnds[want.Base] = end
+		}
 		if !want.Last.known() {
 			continue
 		}
@@ -124,7 +134,7 @@ func (s *dirListing) clear(fs vfs.FS, dir string) error {
 func (s *dirListing) leftover(name string) bool {
 	base, suffix, ok := parseName(name)
 	switch {
-	case name == ManifestFile:
+	case name == ManifestFile, name == firstSnapshotFile:
 		return false
 	case strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tempSuffix), slices.Contains(s.expired, name):
 		return true

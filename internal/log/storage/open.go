@@ -147,6 +147,9 @@ func (r *recovery) loadFiles(found *dirListing) error {
 	if err := r.checkSnapshots(); err != nil {
 		return err
 	}
+	if err := r.mendFirstSnapshot(); err != nil {
+		return r.failed("restore the first producer snapshot of "+l.tp.String(), err)
+	}
 	faults, err := r.checkIndexes(found)
 	if err != nil {
 		return err
@@ -179,7 +182,7 @@ func (r *recovery) create(start model.Offset) error {
 	l.segments = []*logSegment{s}
 	l.start, l.end, l.synced, l.durableEnd, l.recoveryPoint = start, start, start, start, start
 	l.dirDirty = true // durable with the first records
-	if err := l.dropSnapshots(func(model.Offset) bool { return true }); err != nil {
+	if err := l.dropAllSnapshots(); err != nil {
 		return err
 	}
 	return r.beginManifest(emptyManifest(start, start))

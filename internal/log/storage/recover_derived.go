@@ -47,6 +47,8 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 		switch {
 		case err != nil:
 			return nil, err
+		case record.State == segmentSwapping: // each index may be the old segment's or the cleaned one's
+			all[s] = indexFaults{positions: true, aborted: true}
 		case faults != indexFaults{}:
 			all[s] = faults
 		case final:
@@ -59,7 +61,6 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 				return nil, err
 			}
 		}
-		r.mended = r.mended || record.State == segmentSwapping
 	}
 	return all, nil
 }

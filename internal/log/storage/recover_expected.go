@@ -176,11 +176,20 @@ func (x *Expected) compareSegments(m *manifest, found *dirListing) {
 		}
 	}
 	for _, base := range found.segments {
-		i := m.countBelow(base+1) - 1
-		if base < from || base < m.endOf(i) && base != m.segments[i].Base && m.segments[i].State != segmentSwapping {
+		if base < from || m.isInside(base, found) {
 			x.Superseded = append(x.Superseded, base)
 		}
 	}
+}
+
+// isInside reports whether a segment begins inside one that the manifest lists. base is not below the first of those.
+func (m *manifest) isInside(base model.Offset, found *dirListing) bool {
+	i := m.countBelow(base+1) - 1
+	listed, end := m.segments[i], m.endOf(i)
+	if listed.State == segmentSwapping {
+		end = min(end, found.swapEnds[listed.Base])
+	}
+	return listed.Base < base && base < end
 }
 
 // Problem completes a sentence that begins with "the segment".

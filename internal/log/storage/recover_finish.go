@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -58,6 +59,14 @@ func (r *recovery) truncateTail(s *logSegment, scan *segment.Scanner, stopped er
 func (r *recovery) finishSegment(i int, trusted bool) error {
 	l := r.log
 	s := l.segments[i]
+	if !trusted && max(r.begin, s.base) < r.point {
+		// Entries below the recovery point were written again. A recovery that finds a snapshot at that point relies on them.
+		// Those of transactions that were compacted away are gone, so the checksum may be another.
+		l.manifest.incomplete = true
+		if err := errors.Join(s.aborted.sync(l.fs), l.fs.SyncDir(l.dir)); err != nil {
+			return r.failed("sync "+s.aborted.path, err)
+		}
+	}
 	if i == len(l.segments)-1 {
 		return nil
 	}

@@ -90,8 +90,7 @@ func (r *recovery) snapshotAt(base model.Offset, i int) error {
 	if i == 0 || base < r.from || slices.Contains(l.write.snapshots, base) {
 		return nil
 	}
-	l.write.snapshots = append(l.write.snapshots, base)
-	slices.Sort(l.write.snapshots)
+	l.noteSnapshot(base)
 	if err := l.writeSnapshotUnsynced(base, encodeSnapshot(l.write.producers)); err != nil {
 		return r.failed("write producer snapshot", err)
 	}

@@ -245,7 +245,7 @@ func (l *Log) dropOldest(n int) (Retained, error) {
 	l.mu.RLock()
 	gone, first := l.segments[:n], l.segments[n].base
 	l.mu.RUnlock()
-	if err := l.syncSnapshot(first); err != nil { // it becomes the only record of the removed segments' producers
+	if err := l.prepareFirstSnapshot(gone[0].base, first); err != nil {
 		return Retained{}, l.disk.fail("sync producer snapshot", err)
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {

@@ -163,6 +163,13 @@ func (l *Log) writeSnapshotUnsynced(at model.Offset, data []byte) (err error) {
 	return err
 }
 
+// noteSnapshot adds a snapshot to the list, unless it is there. The caller holds write.
+func (l *Log) noteSnapshot(at model.Offset) {
+	if i, known := slices.BinarySearch(l.write.snapshots, at); !known {
+		l.write.snapshots = slices.Insert(l.write.snapshots, i, at)
+	}
+}
+
 // syncSnapshot makes the snapshot at a segment's base durable, if there is one. The caller syncs
 // the directory, and holds maintenance.
 func (l *Log) syncSnapshot(at model.Offset) error {
@@ -207,6 +214,14 @@ func (l *Log) dropSnapshots(drop func(at model.Offset) bool) error {
 	return nil
 }
 
+// dropAllSnapshots removes the snapshots, and the copy of the first.
+func (l *Log) dropAllSnapshots() error {
+	if err := removeIfExists(l.fs, l.path(firstSnapshotFile)); err != nil {
+		return err
+	}
+	return l.dropSnapshots(func(model.Offset) bool { return true })
+}
+
 // readSnapshot is loadSnapshot for a log in use, and removes nothing. The caller holds maintenance.
 func (l *Log) readSnapshot(from, end model.Offset) (*producerTable, model.Offset, error) {
 	l.write.Lock()
@@ -229,11 +244,12 @@ func (l *Log) readSnapshotAmong(snapshots []model.Offset, from, end model.Offset
 			return t, at, nil
 		}
 	}
-	return newProducerTable(), from, nil
+	t, err := l.readFirstSnapshotCopy(from)
+	return t, from, err
 }
 
 // loadSnapshot loads the newest whole snapshot at or below end. Newer, torn or unreadable ones
-// are removed. Without a snapshot the table is empty, as of from.
+// are removed. Without one the table is as of from, the first segment's base: that snapshot's copy, or empty.
 func (l *Log) loadSnapshot(from, end model.Offset) (*producerTable, model.Offset, error) {
 	if err := l.dropSnapshots(func(at model.Offset) bool { return at > end }); err != nil {
 		return nil, 0, err
@@ -244,7 +260,7 @@ func (l *Log) loadSnapshot(from, end model.Offset) (*producerTable, model.Offset
 			break
 		}
 		data, err := readFile(l.fs, l.snapshotPath(at))
-		if err != nil {
+		if err != nil && !isNotExist(err) {
 			return nil, 0, err
 		}
 		t, err := decodeSnapshot(data, nowOr(0))
@@ -256,5 +272,6 @@ func (l *Log) loadSnapshot(from, end model.Offset) (*producerTable, model.Offset
 			return nil, 0, err
 		}
 	}
-	return newProducerTable(), from, nil
+	t, err := l.readFirstSnapshotCopy(from)
+	return t, from, err
 }

@@ -59,7 +59,7 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	if err := l.forgetCompactionFrom(0); err != nil {
 		return err
 	}
-	if err := l.dropSnapshots(func(model.Offset) bool { return true }); err != nil {
+	if err := l.dropAllSnapshots(); err != nil {
 		return l.disk.fail("remove producer snapshots", err)
 	}
 	// Sync before any segment is removed: a snapshot that came back would be beyond the log's end, which recovery
@@ -72,6 +72,9 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 			return l.disk.fail("write producer snapshot", err)
 		}
 		l.write.snapshots = append(l.write.snapshots, start)
+	}
+	if err := l.copyFirstSnapshot(start, producers); err != nil {
+		return l.disk.fail("copy producer snapshot", err)
 	}
 	oldFile, dirty := l.active().file, l.sealedDirty
 	if err := l.replaceAll(start); err != nil {
