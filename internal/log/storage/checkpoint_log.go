@@ -19,6 +19,7 @@ type checkpointState struct {
 	start, cleaned model.Offset
 	activeSizes    segmentSizes
 	activeLast     batchID
+	activeSum      baseOffsetSum
 }
 
 // checkpoint makes everything durable that recovery would otherwise rebuild, and moves the
@@ -165,7 +166,7 @@ func (l *Log) beginCheckpoint() (checkpointState, error) {
 	l.write.checkpointing = s.end
 	s.epochs, s.epochsDirty, l.write.epochsDirty = l.epochs, l.write.epochsDirty, false
 	s.start, s.cleaned, s.activeSizes = l.start, l.cleanedTo, active.lastingSizes()
-	s.activeLast = active.last
+	s.activeLast, s.activeSum = active.last, active.baseOffsets
 	l.mu.Lock()
 	l.clearUncheckedLocked() // later records belong to the next checkpoint
 	l.mu.Unlock()

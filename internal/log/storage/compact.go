@@ -167,7 +167,7 @@ func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	p := &cleanPass{log: l, now: model.TimestampOf(o.Now), config: *l.config()}
+	p := &cleanPass{log: l, now: model.TimestampOf(o.Now), config: *l.config(), manifest: l.manifest.manifest}
 	l.write.Lock()
 	if err := l.checkUsable(); err != nil {
 		l.write.Unlock()

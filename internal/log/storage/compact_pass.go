@@ -18,6 +18,7 @@ type cleanPass struct {
 	end         model.Offset       // where those segments end
 	start       model.Offset       // of the log
 	dirty       model.Offset       // everything below has been cleaned before
+	manifest    manifest           // as it was when the pass began
 	truncations uint64             // of the log when the pass began
 	aborted     []segment.TxnEntry // all that begin below end; their markers may be beyond it
 	newest      *offsetMap
@@ -200,6 +201,7 @@ func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err
 	if i := segmentFor(p.segments, s.base); i+1 < len(p.segments) {
 		order.End = p.segments[i+1].base
 	}
+	sum, recorded := baseOffsetSum{}, p.manifest.baseOffsetsOf(s.base)
 	for position := int64(0); position < f.size; {
 		batches, err := f.log().ReadVerified(p.buf, position)
 		if err != nil {
@@ -210,6 +212,10 @@ func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err
 			b := record.Batch(batches[:batchSize(batches)])
 			if err := order.Check(f.log(), batches, segment.Span{Position: position, Size: int64(len(b))}); err != nil {
 				return err
+			}
+			sum.add(b, position)
+			if sum.contradicts(recorded) {
+				return movedBatchError(s)
 			}
 			if more, err := do(slices.Clip(b)); err != nil || !more {
 				return err

@@ -99,3 +99,38 @@ func TestAFollowerGetsTheRecordedLeaderEpochOfADamagedBatch(t *testing.T) {
 		t.Errorf("epochs %v, want %v", got, want)
 	}
 }
+
+func TestABatchThatMovedWithinAGapIsDamage(t *testing.T) {
+	for name, change := range map[string]func(*fixture) *fixture{
+		"running":   func(b *fixture) *fixture { return b },
+		"restarted": func(b *fixture) *fixture { return b.reopen(true).reopen(false) },
+		"truncated": func(b *fixture) *fixture {
+			b.must(b.log.TruncateTo(30))
+			b.must(b.log.Seal())
+			b.must(new(Scrubber).Check(b.log, 0, unpaced))
+			return b
+		},
+	} {
+		b := newFixture(t, vfs.NewMem(), compacted())
+		batch := values(1, "v")
+		for i := range model.Offset(4) {
+			assignOffsets(batch, 10*i, 0, model.NoTimestamp)
+			_, err := b.log.AppendFollower(batch)
+			b.must(err)
+		}
+		b = change(b)
+		b.must(b.log.Seal())
+		b.must(b.disk.Checkpoint())
+		b.toggle(b.log.segments[0].logPath, int64(len(batch))+7, 1) // 10 becomes 11
+		if err := new(Scrubber).Check(b.log, 0, unpaced); !isCorrupt(err) {
+			t.Errorf("%s: the background check: %v", name, err)
+		}
+		if _, err := b.log.Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !isCorrupt(err) {
+			t.Errorf("%s: the cleaner: %v", name, err)
+		}
+		b.must(b.log.Close())
+		if x, err := b.disk.Expected(testPartition); err != nil || len(x.Faulty) != 1 || x.Faulty[0].Problem() != hasMovedBatch {
+			t.Errorf("%s: faulty segments %+v, %v", name, x.Faulty, err)
+		}
+	}
+}

@@ -45,6 +45,7 @@ type segmentRecord struct {
 	Last                    batchID           // of the batch that ends at Bytes
 	Newest                  segment.TimeEntry // the last entry of a sealed segment's time index
 	Offsets, Times, Aborted fileSum
+	BaseOffsets             baseOffsetSum
 }
 
 type segmentState uint8

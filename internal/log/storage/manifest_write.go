@@ -46,7 +46,7 @@ func (s *logSegment) lastingSizes() segmentSizes {
 // describe returns the record of a segment whose files are written up to these sizes. It reads back what was added since the last call.
 //
 // An index that was removed or shortened under the running node is recorded with a checksum that it cannot match, and so is rebuilt.
-func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID) (segmentRecord, error) {
+func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID, baseOffsets baseOffsetSum) (segmentRecord, error) {
 	var failures []error
 	extend := func(sum *fileSum, path string, size int64) fileSum {
 		next, err := sum.extend(l.fs, path, size)
@@ -57,7 +57,7 @@ func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID) (segment
 		return fileSum{size, next.CRC}
 	}
 	return segmentRecord{
-		Base: s.base, Bytes: sizes.log, Last: last, Offsets: extend(&s.sums.offsets, s.offsets.path, sizes.offsets),
+		Base: s.base, Bytes: sizes.log, Last: last, BaseOffsets: baseOffsets, Offsets: extend(&s.sums.offsets, s.offsets.path, sizes.offsets),
 		Times: extend(&s.sums.times, s.times.path, sizes.times), Aborted: extend(&s.sums.aborted, s.aborted.path, sizes.aborted),
 	}, errors.Join(failures...)
 }
@@ -65,10 +65,10 @@ func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID) (segment
 // describeSealed returns the record of a sealed segment, which is made once.
 func (l *Log) describeSealed(s *logSegment) (segmentRecord, error) {
 	if s.record != nil {
-		s.record.Last = s.last // it may have been found since
+		s.record.Last, s.record.BaseOffsets = s.last, s.baseOffsets // they may have been found since
 		return *s.record, nil
 	}
-	record, err := l.describe(s, s.sizes(), s.last)
+	record, err := l.describe(s, s.sizes(), s.last, s.baseOffsets)
 	if err != nil {
 		return record, err
 	}
@@ -95,7 +95,7 @@ func (l *Log) recordCheckpoint(c *checkpointState) error {
 			}
 			m.segments[i], err = l.describeSealed(s)
 		} else {
-			m.segments[i], err = l.describe(s, c.activeSizes, c.activeLast)
+			m.segments[i], err = l.describe(s, c.activeSizes, c.activeLast, c.activeSum)
 		}
 		if err != nil {
 			return l.disk.fail("read the indexes of "+s.logPath, err)

@@ -36,6 +36,7 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 		if record == nil {
 			continue
 		}
+		s.baseOffsets = record.BaseOffsets
 		if record.State == segmentSealed {
 			s.last = record.Last
 		}

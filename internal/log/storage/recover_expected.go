@@ -87,7 +87,7 @@ type Expected struct {
 	Superseded []model.Offset
 }
 
-// FaultySegment is a segment whose file is missing, or has another size or last batch than it should.
+// FaultySegment is a segment whose file is missing, or is not as it was recorded.
 type FaultySegment struct {
 	Base, End  model.Offset
 	Bytes      int64 // as recorded; 0 if that is unknown
@@ -96,9 +96,11 @@ type FaultySegment struct {
 	SizeFits bool
 	// MayBeOld is set if the file does not have the last batch's CRC in its place, as an old copy would not.
 	MayBeOld bool
+	// HasMovedBatch is set if only the baseOffsetSum shows the fault.
+	HasMovedBatch bool
 }
 
-// Expected compares the names, sizes and last batches of a closed log's segments with what was recorded. It changes nothing.
+// Expected compares the names, sizes, last batches and base offsets of a closed log's segments with what was recorded. It changes nothing.
 func (d *Disk) Expected(tp model.TopicPartition) (Expected, error) {
 	dir := filepath.Join(d.dir, tp.String())
 	e, err := d.expectation(tp, dir)
@@ -112,7 +114,9 @@ func (d *Disk) Expected(tp model.TopicPartition) (Expected, error) {
 	if err := found.readLastBatches(d.fs, dir, e.manifest); err != nil {
 		return Expected{}, err
 	}
-	return e.compare(&found), nil
+	x := e.compare(&found)
+	x.findMovedBatches(d.fs, dir, e.manifest)
+	return x, nil
 }
 
 func (e *expectation) compare(found *dirListing) Expected {
@@ -197,6 +201,8 @@ func (f FaultySegment) Problem() string {
 	switch {
 	case f.FoundBytes < 0:
 		return "is missing"
+	case f.HasMovedBatch:
+		return hasMovedBatch
 	case f.SizeFits:
 		return lacksLastBatch
 	}

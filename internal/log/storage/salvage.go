@@ -75,6 +75,7 @@ func (d *Disk) Evidence(tp model.TopicPartition) (*Evidence, error) {
 		return nil, err
 	}
 	e.Expected = x.compare(&found)
+	e.findMovedBatches(d.fs, dir, x.manifest)
 	_, removed := found.sizes[removalFile]
 	e.Recorded, e.Compacted = e.Recorded || e.End > 0, removed || x.cleaned > 0
 	if m := x.manifest; m != nil {

@@ -78,6 +78,7 @@ type segmentScrub struct {
 	start, end  model.Offset // the log's start, and the bound of the segment's offsets
 	epochs      epochCache
 	truncations int // of the segment
+	recorded    baseOffsetSum
 
 	scan           segment.Scanner
 	cached, direct vfs.File // the .log, through the page cache and past it
@@ -139,7 +140,7 @@ func (s *segmentScrub) open(from model.Offset) (err error) {
 	if !s.last {
 		s.end = l.segments[i+1].base
 	}
-	s.epochs, s.truncations = l.epochs, s.segment.truncations
+	s.epochs, s.truncations, s.recorded = l.epochs, s.segment.truncations, l.manifest.baseOffsetsOf(s.segment.base)
 	s.scan = segment.Scanner{
 		File: s, Size: s.segment.size.Load(), Buffer: s.window, CheckCRC: true, NextOffset: s.segment.base, Epoch: model.NoLeaderEpoch,
 		Gaps: segment.GapRules{Check: true, End: s.end, AllowAtEnd: true, Synced: cleanShutdownPoint},
@@ -189,17 +190,36 @@ func (s *segmentScrub) checkSizes() error {
 // batches checks the batches from the scanner's position on. Their CRCs do not cover the leader epoch, so that is compared
 // with the log's list of epochs.
 func (s *segmentScrub) batches() error {
+	var sum baseOffsetSum
 	for {
 		at := s.scan.Position
 		b, err := s.scan.Next()
-		if b == nil {
+		if err != nil {
 			return err
+		}
+		if b == nil {
+			s.recordBaseOffsets(sum)
+			return nil
+		}
+		sum.add(b, at)
+		if sum.contradicts(s.recorded) {
+			return movedBatchError(s.segment)
 		}
 		want, known := s.epochs.at(b.BaseOffset())
 		if known && b.BaseOffset() >= s.start && b.LeaderEpoch() != want {
 			return &CorruptError{Path: s.segment.logPath, Position: at, Offset: b.BaseOffset(),
 				Reason: fmt.Sprintf("leader epoch %d, and %s says %d", b.LeaderEpoch(), epochsFile, want)}
 		}
+	}
+}
+
+// recordBaseOffsets has the next checkpoint record the sum of a sealed segment, if it covers more than the known one.
+func (s *segmentScrub) recordBaseOffsets(sum baseOffsetSum) {
+	l, seg := s.log, s.segment
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if !s.last && seg.truncations == s.truncations && sum.Bytes > seg.baseOffsets.Bytes {
+		seg.baseOffsets, l.manifest.incomplete = sum, true
 	}
 }
 

@@ -40,6 +40,7 @@ type logSegment struct {
 	unread      bool              // the first batch was not read yet
 	newest      segment.TimeEntry // the greatest timestamp so far; offset -1 if it is unknown
 	last        batchID           // of the last batch; it may be unknown in a sealed segment
+	baseOffsets baseOffsetSum     // it may cover only a part
 	sinceIndex  int               // bytes since the last index entry
 	sealedAt    int               // the number of time entries when sealing last added one
 	file        *handle           // set for the last segment only
@@ -119,6 +120,7 @@ func (s *logSegment) index(b record.Batch, position int64, interval int) (full b
 		s.firstTimestamp = b.MaxTimestamp()
 	}
 	s.last = batchIDOf(b, position)
+	s.baseOffsets.add(b, position)
 	s.noteNewest(b)
 	s.noteAge(b)
 	if s.sinceIndex > interval {

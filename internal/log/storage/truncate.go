@@ -214,7 +214,7 @@ func (l *Log) truncateIndexes(s *logSegment, cut logCut) error {
 		return err
 	}
 	s.times.last, s.newest, s.sinceIndex = last, last, 0
-	s.last = batchID{}
+	s.last, s.baseOffsets = batchID{}, baseOffsetSum{}
 	err = f.reader().Headers(cut.end, func(header record.Batch, at segment.Span) bool {
 		s.last = batchIDOf(header, at.Position)
 		s.noteNewest(header)

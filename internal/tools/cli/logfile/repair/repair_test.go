@@ -2,6 +2,7 @@ package repair
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -411,4 +412,30 @@ func TestRefusals(t *testing.T) {
 	require.NoError(t, err)
 	defer lock.Close()
 	f(testDir, "in use")
+}
+
+// Nothing tells which batch has moved. The order is intact, so the repair keeps all records, and ends the alarm.
+func TestABatchThatMovedWithinAGapIsKept(t *testing.T) {
+	var size int
+	h := outdatedHistory(t, func(l *storage.Log) {
+		for _, offset := range []model.Offset{0, 32, 64} {
+			b := record.NewBuilder(record.BuildOptions{BaseOffset: offset})
+			b.Append(1000, nil, fmt.Append(nil, "value ", int64(offset)))
+			batch := b.Build()
+			size = cmp.Or(size, len(batch))
+			_, err := l.AppendFollower(batch)
+			require.NoError(t, err)
+		}
+	}, func(*storage.Log) {})
+	flip(t, h.fs, placed{path: testDir + "/" + segmentName(0, ".log"), position: size}, 7)
+	r, err := Run(t.Context(), options(h.fs))
+	require.NoError(t, err)
+	_, l, err := openLog(h.fs, false)
+	require.NoError(t, err)
+	defer l.Close()
+	require.NoError(t, new(storage.Scrubber).Check(l, 0, func(storage.ScrubStep) error { return nil }))
+	got, err := l.Read(storage.Read{To: l.EndOffset(), MaxBytes: 1000})
+	if err != nil || strings.Count(string(got.Batches), "value ") != 3 || len(r.Lost) > 0 {
+		t.Errorf("read %q, %v after %+v", got.Batches, err, r)
+	}
 }
