@@ -55,8 +55,8 @@ func (r *Reader) FindOffset(offset model.Offset) (position int64, err error) {
 	position = r.Log.Size
 	order := Order{Next: r.Offsets.Base, End: math.MaxInt64}
 	scanErr := r.Headers(offset-1, func(header record.Batch, at Span) bool {
-		if header.LastOffset() < offset && header.BaseOffset() >= order.Next {
-			order.Next = header.NextOffset()
+		if last := header.LastOffset(); last < offset && header.BaseOffset() >= order.Next {
+			order.Next = last + 1
 			return true
 		}
 		position, err = at.Position, order.Check(r.Log, header, at)

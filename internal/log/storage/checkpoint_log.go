@@ -19,7 +19,7 @@ type checkpointState struct {
 	start, cleaned model.Offset
 	activeSizes    segmentSizes
 	activeLast     batchID
-	activeSum      baseOffsetSum
+	activeGaps     []gapSum
 }
 
 // checkpoint makes everything durable that recovery would otherwise rebuild, and moves the
@@ -166,7 +166,7 @@ func (l *Log) beginCheckpoint() (checkpointState, error) {
 	l.write.checkpointing = s.end
 	s.epochs, s.epochsDirty, l.write.epochsDirty = l.epochs, l.write.epochsDirty, false
 	s.start, s.cleaned, s.activeSizes = l.start, l.cleanedTo, active.lastingSizes()
-	s.activeLast, s.activeSum = active.last, active.baseOffsets
+	s.activeLast, s.activeGaps = active.last, active.gaps.all()
 	l.mu.Lock()
 	l.clearUncheckedLocked() // later records belong to the next checkpoint
 	l.mu.Unlock()

@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -128,8 +130,8 @@ func (l *Log) Clean(o CleanOptions) (Cleaned, error) {
 		return Cleaned{}, err
 	}
 	if err := pass.run(); err != nil {
-		if isCorrupt(err) && pass.wasTruncated() { // it has read a file that was cut, or a new one of the same name
-			err = ErrCleanStopped
+		if (isCorrupt(err) || errors.Is(err, io.ErrUnexpectedEOF)) && pass.wasTruncated() {
+			err = ErrCleanStopped // it has read a file that was cut, or a new one of the same name
 		}
 		return pass.done, fmt.Errorf("clean %s: %w", l.tp, err)
 	}
@@ -167,7 +169,7 @@ func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	p := &cleanPass{log: l, now: model.TimestampOf(o.Now), config: *l.config(), manifest: l.manifest.manifest}
+	p := &cleanPass{log: l, now: model.TimestampOf(o.Now), config: *l.config()}
 	l.write.Lock()
 	if err := l.checkUsable(); err != nil {
 		l.write.Unlock()

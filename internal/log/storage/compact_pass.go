@@ -18,7 +18,6 @@ type cleanPass struct {
 	end         model.Offset       // where those segments end
 	start       model.Offset       // of the log
 	dirty       model.Offset       // everything below has been cleaned before
-	manifest    manifest           // as it was when the pass began
 	truncations uint64             // of the log when the pass began
 	aborted     []segment.TxnEntry // all that begin below end; their markers may be beyond it
 	newest      *offsetMap
@@ -168,10 +167,7 @@ func (p *cleanPass) group(segments []*logSegment) int {
 	for n, s := range segments {
 		size += s.size.Load()
 		entries += max(s.offsets.count(), s.times.count()) + 1
-		end := p.end
-		if n+1 < len(segments) {
-			end = segments[n+1].base
-		}
+		end := segmentEnd(segments, n, p.end)
 		if n == groupMax || n > 0 && (size > p.config.SegmentBytes || entries > p.config.IndexBytes/segment.TimeEntrySize-1 ||
 			end-segments[0].base > segment.RelativeOffsetMax || s.base >= p.newest.end) {
 			return n
@@ -197,14 +193,13 @@ func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err
 	if p.buf == nil {
 		p.buf = make([]byte, cleanWindow)
 	}
-	order := segment.Order{Next: s.base, End: p.end}
-	if i := segmentFor(p.segments, s.base); i+1 < len(p.segments) {
-		order.End = p.segments[i+1].base
-	}
-	sum, recorded := baseOffsetSum{}, p.manifest.baseOffsetsOf(s.base)
+	order := segment.Order{Next: s.base, End: segmentEnd(p.segments, segmentFor(p.segments, s.base), p.end)}
 	for position := int64(0); position < f.size; {
 		batches, err := f.log().ReadVerified(p.buf, position)
 		if err != nil {
+			return err
+		}
+		if err := f.checkGaps(batches, position); err != nil {
 			return err
 		}
 		p.buf = batches[:cap(batches)]
@@ -212,10 +207,6 @@ func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err
 			b := record.Batch(batches[:batchSize(batches)])
 			if err := order.Check(f.log(), batches, segment.Span{Position: position, Size: int64(len(b))}); err != nil {
 				return err
-			}
-			sum.add(b, position)
-			if sum.contradicts(recorded) {
-				return movedBatchError(s)
 			}
 			if more, err := do(slices.Clip(b)); err != nil || !more {
 				return err

@@ -32,7 +32,7 @@ import (
 
 // finishSwaps completes an interrupted cleaning, and returns how many files it has renamed or
 // removed.
-func finishSwaps(fs vfs.FS, dir string, sizes map[string]int64, maySwap func(base model.Offset) bool) (changed int, err error) {
+func finishSwaps(fs vfs.FS, dir string, sizes map[string]int64, e *expectation) (changed int, err error) {
 	var bases []model.Offset
 	for name := range sizes {
 		base, suffix, ok := parseName(name)
@@ -40,7 +40,7 @@ func finishSwaps(fs vfs.FS, dir string, sizes map[string]int64, maySwap func(bas
 			continue
 		}
 		_, isComplete := sizes[baseName(base)+logSuffix+swapSuffix]
-		isComplete = isComplete && maySwap(base)
+		isComplete = isComplete && e.maySwap(base)
 		switch {
 		case suffix == logSuffix+swapSuffix && isComplete:
 			bases = append(bases, base)
@@ -53,7 +53,7 @@ func finishSwaps(fs vfs.FS, dir string, sizes map[string]int64, maySwap func(bas
 	}
 	slices.Sort(bases)
 	for _, base := range bases {
-		n, err := finishSwap(fs, dir, base, sizes)
+		n, err := finishSwap(fs, dir, base, sizes, e.manifest)
 		changed += n
 		if err != nil {
 			return changed, err
@@ -65,11 +65,15 @@ func finishSwaps(fs vfs.FS, dir string, sizes map[string]int64, maySwap func(bas
 	return changed, fs.SyncDir(dir)
 }
 
-func finishSwap(fs vfs.FS, dir string, base model.Offset, sizes map[string]int64) (changed int, err error) {
+// finishSwap completes the swap of the segment at base. m lists that swap, or is nil.
+func finishSwap(fs vfs.FS, dir string, base model.Offset, sizes map[string]int64, m *manifest) (changed int, err error) {
 	path := segmentPath(dir, base)
 	end, err := swapEnd(fs, path+logSuffix+swapSuffix, base)
 	if err != nil {
 		return 0, err
+	}
+	if m != nil {
+		end = m.find(base).Last.End // a damaged base offset in the file must not decide what is removed
 	}
 	for name := range sizes {
 		o, suffix, ok := parseName(name)
@@ -135,7 +139,7 @@ func (p *cleanPass) swap(group []*logSegment, cleaned *logSegment) error {
 			return errors.Join(err, w.discard())
 		}
 	}
-	if err := l.recordSwapping(group, p.removedTo); err != nil {
+	if err := l.recordSwapping(group, cleaned, p.removedTo); err != nil {
 		return err
 	}
 	if err := l.saveTombstoneRemoval(p.removedTo); err != nil {
@@ -170,6 +174,7 @@ func (l *Log) replace(group []*logSegment, cleaned *logSegment, removedTo model.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	at, _ := l.findGroupLocked(group)
+	cleaned.gaps.coverGapBefore(l.segments[at+len(group)].base)
 	next := slices.Replace(slices.Clone(l.segments), at, at+len(group), cleaned)
 	l.generation++
 	if removedTo > 0 {

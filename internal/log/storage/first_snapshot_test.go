@@ -20,7 +20,7 @@ func TestAnOpenTransactionBelowTheStartSurvivesALostSnapshot(t *testing.T) {
 		_, err := b.log.StartOver(start, encodeSnapshot(b.log.write.producers))
 		b.must(err)
 	}
-	flip := func(b *fixture) { b.toggle(b.log.snapshotPath(start), snapshotHeaderSize, 1) }
+	flip := func(b *fixture) { b.flipBits(b.log.snapshotPath(start), snapshotHeaderSize, 1) }
 	remove := func(b *fixture) { b.must(b.fs.Remove(b.log.snapshotPath(start))) }
 	removeCopy := func(b *fixture) { b.must(b.fs.Remove(b.log.path(firstSnapshotFile))) }
 	kill := func(b *fixture) { *b = *newFixture(t, b.fs, txnConfig()) }

@@ -1,8 +1,11 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -23,19 +26,6 @@ func (b *fixture) appendTransactions(n int) {
 	b.sync()
 }
 
-// toggle inverts bits of one byte of a file, in place.
-func (b *fixture) toggle(path string, position int64, bits byte) {
-	b.t.Helper()
-	f, err := b.fs.OpenReadWrite(path)
-	b.must(err)
-	var one [1]byte
-	_, err = f.ReadAt(one[:], position)
-	b.must(err)
-	_, err = f.WriteAt([]byte{one[0] ^ bits}, position)
-	b.must(err)
-	b.must(f.Close())
-}
-
 // eachFlippedBaseOffset calls check with a new log for each batch of the second segment, and several bits of its base offset.
 // toggle damages the batch, and repairs it at the second call.
 func eachFlippedBaseOffset(t *testing.T, check func(b *fixture, toggle func(), name string)) {
@@ -50,7 +40,7 @@ func eachFlippedBaseOffset(t *testing.T, check func(b *fixture, toggle func(), n
 	for _, batch := range splitBatches(t, data) {
 		for _, bit := range []int64{0, 1, 2, 3, 4, 5, 15, 63} {
 			b := newFixture(t, mem.Crash(), compacted())
-			check(b, func() { b.toggle(path, position+7-bit/8, 1<<(bit%8)) }, fmt.Sprintf("bit %d of offset %d", bit, batch.BaseOffset()))
+			check(b, func() { b.flipBits(path, position+7-bit/8, 1<<(bit%8)) }, fmt.Sprintf("bit %d of offset %d", bit, batch.BaseOffset()))
 		}
 		position += int64(len(batch))
 	}
@@ -89,7 +79,7 @@ func TestNoReadSkipsOrMovesABatchWithAFlippedBaseOffset(t *testing.T) {
 func TestAFollowerGetsTheRecordedLeaderEpochOfADamagedBatch(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), compacted())
 	b.appendTransactions(2)
-	b.toggle(b.log.active().logPath, 15, 4)
+	b.flipBits(b.log.active().logPath, 15, 4)
 	read, err := b.log.Read(Read{To: b.log.EndOffset(), MaxBytes: 1000})
 	b.must(err)
 	follower := newFixture(t, vfs.NewMem(), compacted())
@@ -106,9 +96,13 @@ func TestABatchThatMovedWithinAGapIsDamage(t *testing.T) {
 		"restarted": func(b *fixture) *fixture { return b.reopen(true).reopen(false) },
 		"truncated": func(b *fixture) *fixture {
 			b.must(b.log.TruncateTo(30))
-			b.must(b.log.Seal())
-			b.must(new(Scrubber).Check(b.log, 0, unpaced))
 			return b
+		},
+		"upgraded": func(b *fixture) *fixture {
+			b.must(b.log.Seal())
+			b.log.segments[0].gaps.set(nil)
+			b.must(new(Scrubber).Check(b.log, 0, unpaced))
+			return b.reopen(true)
 		},
 	} {
 		b := newFixture(t, vfs.NewMem(), compacted())
@@ -121,7 +115,13 @@ func TestABatchThatMovedWithinAGapIsDamage(t *testing.T) {
 		b = change(b)
 		b.must(b.log.Seal())
 		b.must(b.disk.Checkpoint())
-		b.toggle(b.log.segments[0].logPath, int64(len(batch))+7, 1) // 10 becomes 11
+		b.flipBits(b.log.segments[0].logPath, int64(len(batch))+7, 1) // 10 becomes 11
+		if _, _, err := b.log.OffsetForTimestamp(0, b.log.EndOffset()); !isCorrupt(err) {
+			t.Errorf("%s: a search by timestamp: %v", name, err)
+		}
+		if _, err := b.log.Read(Read{From: 1, To: b.log.EndOffset(), MaxBytes: 1, MinOneBatch: true}); !isCorrupt(err) {
+			t.Errorf("%s: a read: %v", name, err)
+		}
 		if err := new(Scrubber).Check(b.log, 0, unpaced); !isCorrupt(err) {
 			t.Errorf("%s: the background check: %v", name, err)
 		}
@@ -132,5 +132,82 @@ func TestABatchThatMovedWithinAGapIsDamage(t *testing.T) {
 		if x, err := b.disk.Expected(testPartition); err != nil || len(x.Faulty) != 1 || x.Faulty[0].Problem() != hasMovedBatch {
 			t.Errorf("%s: faulty segments %+v, %v", name, x.Faulty, err)
 		}
+	}
+}
+
+// The logs have gaps before, between and after their segments' batches, and several sums in a segment.
+func TestNoReadMovesABatchInALogWithGaps(t *testing.T) {
+	for seed := range uint64(10) {
+		rng, c := rand.New(rand.NewPCG(seed, 0)), compacted()
+		c.SegmentBytes = 3 * gapSumBytes
+		b := newFixture(t, vfs.NewMem(), c)
+		batch := values(1, strings.Repeat("v", gapSumBytes/3))
+		for range 25 {
+			offset := b.log.EndOffset() + []model.Offset{0, 0, 5}[rng.IntN(3)]
+			assignOffsets(batch, offset, 0, model.NoTimestamp)
+			_, err := b.log.AppendFollower(batch)
+			b.must(err)
+			switch b.sync(); rng.IntN(8) {
+			case 0:
+				b.must(b.log.TruncateTo(offset))
+			case 1:
+				b = b.reopen(rng.IntN(2) == 0)
+			}
+		}
+		for _, s := range b.log.segments {
+			for position := int64(0); position < s.size.Load(); position += int64(len(batch)) {
+				id, err := readBatchID(b.fs, s, position)
+				b.must(err)
+				read := Read{From: id.End - 1, To: b.log.EndOffset(), MaxBytes: 1, MinOneBatch: true}
+				for _, mask := range []byte{1, 2, 4} {
+					b.flipBits(s.logPath, position+7, mask)
+					if _, err := b.log.Read(read); !isCorrupt(err) {
+						t.Fatalf("seed %d: offset %d with the bits %d flipped: %v", seed, read.From, mask, err)
+					}
+					b.flipBits(s.logPath, position+7, mask)
+				}
+				_, err = b.log.Read(read)
+				b.must(err)
+			}
+		}
+	}
+}
+
+func TestAFlippedBaseOffsetInAnInterruptedSwapRemovesNoOtherSegment(t *testing.T) {
+	mem, crashed := vfs.NewMem(), (*vfs.Mem)(nil)
+	b := newFixture(t, vfs.NewFaulty(mem, func(op vfs.Op) error {
+		if crashed == nil && op.Kind == vfs.OpRename && strings.HasSuffix(op.Name, logSuffix) {
+			crashed = mem.Crash()
+		}
+		return nil
+	}), compacted())
+	b.appendTransactions(20)
+	b.clean(testNow.Time(), 0)
+	first, second := b.log.segments[0], b.log.segments[1]
+	after := &fixture{t: t, fs: crashed}
+	after.flipBits(first.logPath+swapSuffix, first.last.Position+6, 1)
+	m, err := readManifest(crashed, b.log.path(ManifestFile))
+	b.must(err)
+	found, err := listAndFinishSwaps(crashed, b.log.dir, &expectation{manifest: m})
+	b.must(err)
+	if !slices.Contains(found.segments, second.base) {
+		t.Errorf("segments %v are left, without %d", found.segments, second.base)
+	}
+}
+
+func TestTheCleanerDoesNotTakeATruncationForDamage(t *testing.T) {
+	var onRead func()
+	b := newFixture(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) error {
+		if do := onRead; do != nil && op.Kind == vfs.OpRead && strings.HasSuffix(op.Name, logSuffix) {
+			onRead = nil
+			do()
+		}
+		return nil
+	}), compacted())
+	b.appendTransactions(20)
+	b.must(b.disk.Checkpoint())
+	onRead = func() { b.must(b.log.TruncateTo(3)) }
+	if _, err := b.log.Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !errors.Is(err, ErrCleanStopped) {
+		t.Errorf("the pass ended with the error %v", err)
 	}
 }

@@ -74,7 +74,7 @@ func (l *Log) findLastBatch(s *logSegment) {
 // maintenance.
 func (l *Log) checkLastBatch(s *logSegment) error {
 	want := l.manifest.find(s.base)
-	if want == nil || !want.Last.known() {
+	if want == nil || !want.Last.known() || want.State == segmentSwapping {
 		return nil
 	}
 	found, err := readBatchID(l.fs, s, want.Last.Position)

@@ -15,20 +15,19 @@ import (
 
 // dirListing lists the files of a partition's directory.
 type dirListing struct {
-	sizes       map[string]int64              // of every file
-	segments    []model.Offset                // bases of the .log files, ascending
-	written     map[model.Offset]time.Time    // when each of them was written last
-	linked      map[model.Offset]bool         // the segments of which a file has a second link
-	snapshots   []model.Offset                // ascending
-	expired     []string                      // torn batches that have been kept for long enough
-	lastBatches map[model.Offset]batchID      // see readLastBatches
-	swapEnds    map[model.Offset]model.Offset // likewise
-	removed     int                           // leftovers
+	sizes       map[string]int64           // of every file
+	segments    []model.Offset             // bases of the .log files, ascending
+	written     map[model.Offset]time.Time // when each of them was written last
+	linked      map[model.Offset]bool      // the segments of which a file has a second link
+	snapshots   []model.Offset             // ascending
+	expired     []string                   // torn batches that have been kept for long enough
+	lastBatches map[model.Offset]batchID   // see readLastBatches
+	removed     int                        // leftovers
 }
 
 // listAndFinishSwaps lists a partition's directory, creates it if there is none, and finishes or undoes an
 // interrupted cleaning.
-func listAndFinishSwaps(fs vfs.FS, dir string, maySwap func(base model.Offset) bool) (*dirListing, error) {
+func listAndFinishSwaps(fs vfs.FS, dir string, e *expectation) (*dirListing, error) {
 	if _, err := fs.Stat(dir); errors.Is(err, iofs.ErrNotExist) {
 		if err := fs.MkdirAll(dir); err != nil {
 			return nil, err
@@ -43,7 +42,7 @@ func listAndFinishSwaps(fs vfs.FS, dir string, maySwap func(base model.Offset) b
 	if err := s.list(fs, dir); err != nil {
 		return nil, err
 	}
-	n, err := finishSwaps(fs, dir, s.sizes, maySwap)
+	n, err := finishSwaps(fs, dir, s.sizes, e)
 	if err != nil {
 		return nil, fmt.Errorf("finish interrupted cleaning: %w", err)
 	}
@@ -87,22 +86,13 @@ func (s *dirListing) list(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// readLastBatches reads what the segments have in the places where a manifest, which may be nil, has their last batches. A segment
-// that was being swapped is read to its end, which shows whether it is the cleaned one.
+// readLastBatches reads what the segments have in the places where a manifest, which may be nil, has their last batches.
 func (s *dirListing) readLastBatches(fs vfs.FS, dir string, m *manifest) error {
 	if m == nil {
 		return nil
 	}
 	s.lastBatches = make(map[model.Offset]batchID, len(m.segments))
-	s.swapEnds = make(map[model.Offset]model.Offset)
 	for _, want := range m.segments {
-		if want.State == segmentSwapping {
-			end, err := swapEnd(fs, segmentPath(dir, want.Base)+logSuffix, want.Base)
-			if err != nil && !isNotExist(err) && !isCorrupt(err) {
-				return err
-			}
-			s.swapEnds[want.Base] = end
-		}
 		if !want.Last.known() {
 			continue
 		}

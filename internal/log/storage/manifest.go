@@ -45,7 +45,12 @@ type segmentRecord struct {
 	Last                    batchID           // of the batch that ends at Bytes
 	Newest                  segment.TimeEntry // the last entry of a sealed segment's time index
 	Offsets, Times, Aborted fileSum
-	BaseOffsets             baseOffsetSum
+	Gaps                    []gapSum
+}
+
+// fixedFields returns all fields but Gaps, in the order of the file.
+func (s *segmentRecord) fixedFields() []any {
+	return []any{&s.Base, &s.Bytes, &s.State, &s.Last, &s.Newest, &s.Offsets, &s.Times, &s.Aborted}
 }
 
 type segmentState uint8
@@ -54,6 +59,7 @@ const (
 	segmentGrowing segmentState = iota
 	segmentSealed
 	// segmentSwapping stands for a group of segments up to the next record, or for the cleaned segment that replaces them.
+	// Last is that of the cleaned segment, and tells the two apart.
 	segmentSwapping
 )
 
@@ -100,7 +106,14 @@ const manifestMagic = "CMAN\x00\x00\x00\x02"
 
 func (m *manifest) encode() []byte {
 	b := appendFixed([]byte(manifestMagic), &m.manifestHead)
-	b = appendFixed(binary.BigEndian.AppendUint32(b, uint32(len(m.segments))), m.segments)
+	b = binary.BigEndian.AppendUint32(b, uint32(len(m.segments)))
+	for i := range m.segments {
+		s := &m.segments[i]
+		for _, field := range s.fixedFields() {
+			b = appendFixed(b, field)
+		}
+		b = appendFixed(binary.BigEndian.AppendUint32(b, uint32(len(s.Gaps))), s.Gaps)
+	}
 	return appendChecksum(append(b, m.epochs.format()...))
 }
 
@@ -109,12 +122,16 @@ func readManifest(fs vfs.FS, path string) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, count := new(manifest), uint32(0)
-	if !cutFixed(&b, &m.manifestHead) || !cutFixed(&b, &count) || int64(count) > int64(len(b)) {
-		return nil, corruptFile(path, "it is too short")
+	m := new(manifest)
+	ok := cutFixed(&b, &m.manifestHead) && cutLength(&b, &m.segments)
+	for i := range m.segments {
+		s := &m.segments[i]
+		for _, field := range s.fixedFields() {
+			ok = ok && cutFixed(&b, field)
+		}
+		ok = ok && cutLength(&b, &s.Gaps) && (len(s.Gaps) == 0 || cutFixed(&b, s.Gaps))
 	}
-	m.segments = make([]segmentRecord, count)
-	if !cutFixed(&b, m.segments) {
+	if !ok {
 		return nil, corruptFile(path, "it is too short")
 	}
 	if m.epochs, err = parseEpochs(path, b); err != nil {
@@ -137,6 +154,16 @@ func cutFixed(b *[]byte, fields any) bool {
 	n, err := binary.Decode(*b, binary.BigEndian, fields)
 	*b = (*b)[n:]
 	return err == nil
+}
+
+// cutLength is cutFixed for the length of a list, which it allocates.
+func cutLength[T any](b *[]byte, list *[]T) bool {
+	var n uint32
+	ok := cutFixed(b, &n) && int64(n) <= int64(len(*b))
+	if ok && n > 0 {
+		*list = make([]T, n)
+	}
+	return ok
 }
 
 func appendChecksum(b []byte) []byte {

@@ -20,7 +20,7 @@ func sampleManifest() *manifest {
 		manifestHead{Revision: 1, Cut: 2, Start: 3, End: 4, Cleaned: 5, TombstonesRemoved: 6, Snapshot: fileSum{7, 8}},
 		[]segmentRecord{{
 			Base: 1, Bytes: 2, State: segmentSealed, Last: batchID{9, 10, 11, 12}, Newest: segment.TimeEntry{Timestamp: 3, Offset: 4},
-			Offsets: fileSum{5, 6}, Times: fileSum{7, 8}, Aborted: unknownSum(), BaseOffsets: baseOffsetSum{13, 14},
+			Offsets: fileSum{5, 6}, Times: fileSum{7, 8}, Aborted: unknownSum(), Gaps: []gapSum{{1, 13, 14}},
 		}},
 		epochCache{{2, 3}},
 	}
@@ -40,7 +40,7 @@ func TestTheManifestFormatStays(t *testing.T) {
 		pad32 + "\x01" + pad64 + "\x01" + pad64 + "\x02" + "\x01" + // one segment
 		pad64 + "\x09" + pad64 + "\x0a" + pad32 + "\x0b" + pad32 + "\x0c" + pad64 + "\x03" + pad64 + "\x04" + // its last batch and time entry
 		pad64 + "\x05" + pad32 + "\x06" + pad64 + "\x07" + pad32 + "\x08" + "\xff\xff\xff\xff\xff\xff\xff\xff" + pad32 + "\x00" + // its indexes
-		pad64 + "\x0d" + pad64 + "\x0e" + // its base offsets
+		pad32 + "\x01" + pad64 + "\x01" + pad64 + "\x0d" + pad64 + "\x0e" + // one gap sum
 		"0\n1\n2 3\n"))
 	if got := sampleManifest().encode(); !bytes.Equal(got, want) {
 		t.Errorf("wrote %x, want %x", got, want)

@@ -46,7 +46,7 @@ func (s *logSegment) lastingSizes() segmentSizes {
 // describe returns the record of a segment whose files are written up to these sizes. It reads back what was added since the last call.
 //
 // An index that was removed or shortened under the running node is recorded with a checksum that it cannot match, and so is rebuilt.
-func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID, baseOffsets baseOffsetSum) (segmentRecord, error) {
+func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID, gaps []gapSum) (segmentRecord, error) {
 	var failures []error
 	extend := func(sum *fileSum, path string, size int64) fileSum {
 		next, err := sum.extend(l.fs, path, size)
@@ -57,7 +57,7 @@ func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID, baseOffs
 		return fileSum{size, next.CRC}
 	}
 	return segmentRecord{
-		Base: s.base, Bytes: sizes.log, Last: last, BaseOffsets: baseOffsets, Offsets: extend(&s.sums.offsets, s.offsets.path, sizes.offsets),
+		Base: s.base, Bytes: sizes.log, Last: last, Gaps: gaps, Offsets: extend(&s.sums.offsets, s.offsets.path, sizes.offsets),
 		Times: extend(&s.sums.times, s.times.path, sizes.times), Aborted: extend(&s.sums.aborted, s.aborted.path, sizes.aborted),
 	}, errors.Join(failures...)
 }
@@ -65,10 +65,10 @@ func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID, baseOffs
 // describeSealed returns the record of a sealed segment, which is made once.
 func (l *Log) describeSealed(s *logSegment) (segmentRecord, error) {
 	if s.record != nil {
-		s.record.Last, s.record.BaseOffsets = s.last, s.baseOffsets // they may have been found since
+		s.record.Last, s.record.Gaps = s.last, s.gaps.all() // they may have been found since
 		return *s.record, nil
 	}
-	record, err := l.describe(s, s.sizes(), s.last, s.baseOffsets)
+	record, err := l.describe(s, s.sizes(), s.last, s.gaps.all())
 	if err != nil {
 		return record, err
 	}
@@ -95,7 +95,7 @@ func (l *Log) recordCheckpoint(c *checkpointState) error {
 			}
 			m.segments[i], err = l.describeSealed(s)
 		} else {
-			m.segments[i], err = l.describe(s, c.activeSizes, c.activeLast, c.activeSum)
+			m.segments[i], err = l.describe(s, c.activeSizes, c.activeLast, c.activeGaps)
 		}
 		if err != nil {
 			return l.disk.fail("read the indexes of "+s.logPath, err)
@@ -120,9 +120,9 @@ func (l *Log) recordRemovalBelow(first model.Offset) error {
 
 // recordSwapping lets either a group of segments or its cleaned segment be found. The ledger follows, since an older manifest
 // must not be believed from now on.
-func (l *Log) recordSwapping(group []*logSegment, tombstonesRemoved model.Offset) error {
+func (l *Log) recordSwapping(group []*logSegment, cleaned *logSegment, tombstonesRemoved model.Offset) error {
 	record := bareRecord(group[0].base, 0)
-	record.State = segmentSwapping
+	record.State, record.Last = segmentSwapping, cleaned.last
 	m := l.manifest.replaced(record, group[len(group)-1].base)
 	m.TombstonesRemoved = max(m.TombstonesRemoved, tombstonesRemoved)
 	if err := l.writeManifest(m); err != nil {

@@ -85,7 +85,7 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 	if *e, err = l.disk.expectation(l.tp, l.dir); err != nil {
 		return err
 	}
-	found, err := listAndFinishSwaps(l.fs, l.dir, e.maySwap)
+	found, err := listAndFinishSwaps(l.fs, l.dir, e)
 	if err != nil {
 		return r.failed("clear up "+l.dir, err)
 	}

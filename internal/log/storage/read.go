@@ -124,10 +124,7 @@ func (l *Log) readBatches(v *view, r Read) (result ReadResult, err error) {
 			break
 		}
 		f.how.Sequential, f.how.Urgent, f.how.Reader = r.Sequential, r.Urgent, r.Reader
-		fetch.SegmentEnd = v.end
-		if i+1 < len(v.segments) {
-			fetch.SegmentEnd = v.segments[i+1].base
-		}
+		fetch.SegmentEnd = segmentEnd(v.segments, i, v.end)
 		more, err = l.fetchFrom(v, f, &fetch)
 		result.Cold = result.Cold || f.cold
 		f.release()
@@ -142,11 +139,14 @@ func (l *Log) fetchFrom(v *view, f *segmentFiles, fetch *segment.Fetch) (more bo
 	if err != nil {
 		return false, err
 	}
-	from, isFirst := fetch.NextOffset, len(fetch.Batches) == 0
+	from, had := fetch.NextOffset, len(fetch.Batches)
 	end, err := fetch.Read(f.pacedLog(), position)
-	if isFirst && end > position && record.Batch(fetch.Batches).BaseOffset() < from {
+	if had == 0 && end > position && record.Batch(fetch.Batches).BaseOffset() < from {
 		// Either the read begins inside a batch, or the base offset is damaged. Only a search sees the batch before, which tells.
 		_, err = f.reader().FindOffset(from)
+	}
+	if err == nil {
+		err = f.checkGaps(fetch.Batches[had:], position)
 	}
 	if end > position {
 		l.cursors.put(cursor{v.generation, fetch.NextOffset, f.s.base, end})

@@ -36,7 +36,7 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 		if record == nil {
 			continue
 		}
-		s.baseOffsets = record.BaseOffsets
+		s.gaps.set(record.Gaps)
 		if record.State == segmentSealed {
 			s.last = record.Last
 		}

@@ -96,7 +96,7 @@ type FaultySegment struct {
 	SizeFits bool
 	// MayBeOld is set if the file does not have the last batch's CRC in its place, as an old copy would not.
 	MayBeOld bool
-	// HasMovedBatch is set if only the baseOffsetSum shows the fault.
+	// HasMovedBatch is set if only a gapSum shows the fault.
 	HasMovedBatch bool
 }
 
@@ -162,7 +162,7 @@ func (x *Expected) compareSegments(m *manifest, found *dirListing) {
 		sizeFits := exists && (size == s.Bytes || hasGrown)
 		lastBatch := found.lastBatches[s.Base]
 		switch {
-		case sizeFits && lastBatch == s.Last:
+		case sizeFits && (lastBatch == s.Last || s.State == segmentSwapping):
 		case i < last && m.endOf(i) <= x.Start: // it was about to be removed
 			from = m.endOf(i)
 		case !exists:
@@ -191,7 +191,10 @@ func (m *manifest) isInside(base model.Offset, found *dirListing) bool {
 	i := m.countBelow(base+1) - 1
 	listed, end := m.segments[i], m.endOf(i)
 	if listed.State == segmentSwapping {
-		end = min(end, found.swapEnds[listed.Base])
+		if found.lastBatches[listed.Base] != listed.Last {
+			return false // it is still the first of its group
+		}
+		end = listed.Last.End
 	}
 	return listed.Base < base && base < end
 }

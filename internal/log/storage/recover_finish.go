@@ -75,6 +75,7 @@ func (r *recovery) finishSegment(i int, trusted bool) error {
 		s.file = nil
 		return nil
 	}
+	s.gaps.coverGapBefore(l.segments[i+1].base)
 	if err := s.seal(l.fs); err != nil {
 		return r.failed("write index of "+s.logPath, err)
 	}

@@ -160,12 +160,7 @@ func (l *Log) listSegments() segmentList {
 }
 
 // endOf returns the end (exclusive) of segment i.
-func (s *segmentList) endOf(i int) model.Offset {
-	if i+1 < len(s.segments) {
-		return s.segments[i+1].base
-	}
-	return s.end
-}
+func (s *segmentList) endOf(i int) model.Offset { return segmentEnd(s.segments, i, s.end) }
 
 // largestTimestamp returns the greatest timestamp in segment i.
 func (s *segmentList) largestTimestamp(c *handleCache, i int) (segment.TimeEntry, error) {

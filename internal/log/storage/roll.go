@@ -80,6 +80,7 @@ func (l *Log) roll(base model.Offset) error {
 	if old.base == base { // the segment is empty, so it can be the new one
 		return nil
 	}
+	old.gaps.coverGapBefore(base)
 	if err := old.seal(l.fs); err != nil {
 		return l.disk.fail("write index of "+old.logPath, err)
 	}

@@ -150,7 +150,7 @@ func (d *Disk) FinishCleaning(tp model.TopicPartition) error {
 	if err := found.list(d.fs, dir); err != nil {
 		return err
 	}
-	_, err = finishSwaps(d.fs, dir, found.sizes, x.maySwap)
+	_, err = finishSwaps(d.fs, dir, found.sizes, &x)
 	return err
 }
 

@@ -78,7 +78,7 @@ type segmentScrub struct {
 	start, end  model.Offset // the log's start, and the bound of the segment's offsets
 	epochs      epochCache
 	truncations int // of the segment
-	recorded    baseOffsetSum
+	gaps        gapCheck
 
 	scan           segment.Scanner
 	cached, direct vfs.File // the .log, through the page cache and past it
@@ -140,7 +140,7 @@ func (s *segmentScrub) open(from model.Offset) (err error) {
 	if !s.last {
 		s.end = l.segments[i+1].base
 	}
-	s.epochs, s.truncations, s.recorded = l.epochs, s.segment.truncations, l.manifest.baseOffsetsOf(s.segment.base)
+	s.epochs, s.truncations, s.gaps = l.epochs, s.segment.truncations, gapCheck{recorded: s.segment.gaps.all()}
 	s.scan = segment.Scanner{
 		File: s, Size: s.segment.size.Load(), Buffer: s.window, CheckCRC: true, NextOffset: s.segment.base, Epoch: model.NoLeaderEpoch,
 		Gaps: segment.GapRules{Check: true, End: s.end, AllowAtEnd: true, Synced: cleanShutdownPoint},
@@ -190,7 +190,7 @@ func (s *segmentScrub) checkSizes() error {
 // batches checks the batches from the scanner's position on. Their CRCs do not cover the leader epoch, so that is compared
 // with the log's list of epochs.
 func (s *segmentScrub) batches() error {
-	var sum baseOffsetSum
+	found, isWhole := new(gapSums), s.scan.Position == 0
 	for {
 		at := s.scan.Position
 		b, err := s.scan.Next()
@@ -198,12 +198,14 @@ func (s *segmentScrub) batches() error {
 			return err
 		}
 		if b == nil {
-			s.recordBaseOffsets(sum)
+			if isWhole && !s.last {
+				s.recordGaps(found)
+			}
 			return nil
 		}
-		sum.add(b, at)
-		if sum.contradicts(s.recorded) {
-			return movedBatchError(s.segment)
+		found.add(s.segment.base, b, at)
+		if err := s.gaps.next(s.segment.logPath, b, at); err != nil {
+			return err
 		}
 		want, known := s.epochs.at(b.BaseOffset())
 		if known && b.BaseOffset() >= s.start && b.LeaderEpoch() != want {
@@ -213,13 +215,15 @@ func (s *segmentScrub) batches() error {
 	}
 }
 
-// recordBaseOffsets has the next checkpoint record the sum of a sealed segment, if it covers more than the known one.
-func (s *segmentScrub) recordBaseOffsets(sum baseOffsetSum) {
+// recordGaps has the next checkpoint record the sums of a sealed segment, if some were unknown.
+func (s *segmentScrub) recordGaps(found *gapSums) {
+	found.coverGapBefore(s.end)
 	l, seg := s.log, s.segment
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if !s.last && seg.truncations == s.truncations && sum.Bytes > seg.baseOffsets.Bytes {
-		seg.baseOffsets, l.manifest.incomplete = sum, true
+	if seg.truncations == s.truncations && !slices.Equal(found.list, seg.gaps.all()) {
+		seg.gaps.set(found.list)
+		l.manifest.incomplete = true
 	}
 }
 

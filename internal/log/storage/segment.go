@@ -29,6 +29,7 @@ type logSegment struct {
 	offsets  indexFile
 	times    timeIndex
 	aborted  txnIndex
+	gaps     gapSums
 
 	truncations int // how often the file was truncated; Log.mu guards it
 
@@ -40,7 +41,6 @@ type logSegment struct {
 	unread      bool              // the first batch was not read yet
 	newest      segment.TimeEntry // the greatest timestamp so far; offset -1 if it is unknown
 	last        batchID           // of the last batch; it may be unknown in a sealed segment
-	baseOffsets baseOffsetSum     // it may cover only a part
 	sinceIndex  int               // bytes since the last index entry
 	sealedAt    int               // the number of time entries when sealing last added one
 	file        *handle           // set for the last segment only
@@ -83,6 +83,14 @@ func newSegment(dir string, base model.Offset) *logSegment {
 	return s
 }
 
+// segmentEnd returns the end (exclusive) of segment i in a list that ends at end.
+func segmentEnd(segments []*logSegment, i int, end model.Offset) model.Offset {
+	if i+1 < len(segments) {
+		return segments[i+1].base
+	}
+	return end
+}
+
 // noteFromDisk records that the file was read from the disk up to a position, and so to the end
 // of that page.
 func (s *logSegment) noteFromDisk(to int64) {
@@ -120,7 +128,7 @@ func (s *logSegment) index(b record.Batch, position int64, interval int) (full b
 		s.firstTimestamp = b.MaxTimestamp()
 	}
 	s.last = batchIDOf(b, position)
-	s.baseOffsets.add(b, position)
+	s.gaps.add(s.base, b, position)
 	s.noteNewest(b)
 	s.noteAge(b)
 	if s.sinceIndex > interval {

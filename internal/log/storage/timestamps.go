@@ -28,7 +28,13 @@ func (l *Log) findTimestamp(to model.Offset, find func(view) (*TimestampOffset, 
 	if err := l.disk.Err(); err != nil {
 		return TimestampOffset{}, false, fmt.Errorf("search %s: %w", l.tp, err)
 	}
-	found, err := readConsistently(l, find)
+	found, err := readConsistently(l, func(v view) (*TimestampOffset, error) {
+		found, err := find(v)
+		if err != nil || found == nil {
+			return nil, err
+		}
+		return found, l.checkOffset(&v, found.Offset)
+	})
 	if err != nil {
 		return TimestampOffset{}, false, fmt.Errorf("search %s by timestamp: %w", l.tp, err)
 	}

@@ -214,9 +214,13 @@ func (l *Log) truncateIndexes(s *logSegment, cut logCut) error {
 		return err
 	}
 	s.times.last, s.newest, s.sinceIndex = last, last, 0
-	s.last, s.baseOffsets = batchID{}, baseOffsetSum{}
+	s.last = batchID{}
+	if err := s.gaps.truncate(f.log()); err != nil {
+		return err
+	}
 	err = f.reader().Headers(cut.end, func(header record.Batch, at segment.Span) bool {
 		s.last = batchIDOf(header, at.Position)
+		s.gaps.add(s.base, header, at.Position)
 		s.noteNewest(header)
 		s.sinceIndex += int(at.Size)
 		return true

@@ -23,7 +23,7 @@ func TestTheCleanerDoesNotGoByADamagedTransactionIndex(t *testing.T) {
 		}
 		entries, err := s.aborted.all(&b.disk.handles)
 		b.must(err)
-		b.toggle(s.aborted.path, firstOffsetByte, byte(entries[0].First)) // it now aborts from offset 0 on
+		b.flipBits(s.aborted.path, firstOffsetByte, byte(entries[0].First)) // it now aborts from offset 0 on
 		if _, err := b.log.Clean(CleanOptions{EndOffset: b.log.EndOffset()}); isCorrupt(err) != active {
 			t.Errorf("active %t: %v; only the index of a sealed segment can be rebuilt in use", active, err)
 		}

@@ -438,4 +438,7 @@ func TestABatchThatMovedWithinAGapIsKept(t *testing.T) {
 	if err != nil || strings.Count(string(got.Batches), "value ") != 3 || len(r.Lost) > 0 {
 		t.Errorf("read %q, %v after %+v", got.Batches, err, r)
 	}
+	if moved := record.Batch(got.Batches[size:]).BaseOffset(); moved != 48 || got.NextOffset != 65 {
+		t.Errorf("the second batch is at %d, and the third ends at %d", moved, got.NextOffset)
+	}
 }
