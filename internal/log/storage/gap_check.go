@@ -93,7 +93,7 @@ func (s *gapSum) check(path string, data []byte) error {
 		header := record.Batch(data[at:])
 		size, invalid := record.SizeOf(header)
 		if invalid != nil || header.BaseOffset() < next {
-			break
+			return nil //nolint:nilerr // other damage
 		}
 		if err := check.next(path, header, s.From+at); err != nil {
 			return err

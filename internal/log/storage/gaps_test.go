@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -171,6 +172,22 @@ func TestABatchIsNotRejectedBecauseOfATornOne(t *testing.T) {
 			b.must(errors.Join(err, f.Close()))
 			after := newFixture(t, m.Clone(), c)
 			same(t, after.all(), want)
+		}
+	}
+}
+
+func TestAPowerLossBeforeTheFirstCommitLeavesNoGapAtTheStart(t *testing.T) {
+	mem, rng := vfs.NewMem(), rand.New(rand.NewPCG(1, 0))
+	b := newFixture(t, mem, smallSegments())
+	b.log.syncing.Lock() // holds back the commit
+	defer b.log.syncing.Unlock()
+	for len(b.log.segments) < 3 {
+		b.append(2)
+	}
+	for i := range 50 {
+		after := newFixture(t, mem.CrashClone(rng, vfs.CrashOptions{NameLoss: 0.5}), smallSegments())
+		if start := after.log.StartOffset(); start != 0 {
+			t.Fatalf("crash %d: the log starts at %d", i, start)
 		}
 	}
 }

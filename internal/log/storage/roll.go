@@ -68,7 +68,7 @@ func (l *Log) jitter(base model.Offset, c *Config) time.Duration {
 	return time.Duration(h.Sum64()>>1) % min(c.SegmentJitter, c.SegmentAge)
 }
 
-// roll seals the last segment and begins another at base. It syncs nothing: the next group commit
+// roll seals the last segment and begins another at base. It syncs no file: the next group commit
 // includes the sealed file and the new name, and reports nothing as durable before both are.
 //
 // Crash points: (1) After the indexes are written, before the new file exists: the segment is
@@ -79,6 +79,9 @@ func (l *Log) roll(base model.Offset) error {
 	old := l.active()
 	if old.base == base { // the segment is empty, so it can be the new one
 		return nil
+	}
+	if err := l.syncFirstSegmentName(); err != nil {
+		return l.disk.fail("sync directory", err)
 	}
 	old.gaps.coverGapBefore(base)
 	if err := old.seal(l.fs); err != nil {
@@ -102,6 +105,18 @@ func (l *Log) roll(base model.Offset) error {
 	l.mu.Unlock()
 	l.write.ahead.filledTo = 0
 	return nil
+}
+
+// syncFirstSegmentName is for a new log that rolls before its first commit. If a power loss kept only the second segment's name,
+// recovery would take that for the log's start, and the replica would never get the records before.
+func (l *Log) syncFirstSegmentName() error {
+	l.mu.RLock()
+	unsynced := len(l.segments) == 1 && (l.dirDirty || l.dirSyncing)
+	l.mu.RUnlock()
+	if !unsynced {
+		return nil
+	}
+	return l.fs.SyncDir(l.dir)
 }
 
 // createSegment makes the files of an empty segment.
