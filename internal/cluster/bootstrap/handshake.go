@@ -11,13 +11,19 @@ import (
 	"github.com/chronik/chronik/internal/metadata/quorum"
 )
 
-// Hello returns what this node says about itself in a handshake. A node that waits to join names no voters.
-func (n *Node) Hello() peer.Hello {
-	cluster, voters := n.clusterID(), n.voters()
+// knownCluster returns the cluster id and the voters that count in a handshake. A node that waits to join has no voters.
+func (n *Node) knownCluster() (cluster string, voters []model.NodeID) {
+	cluster, voters = n.clusterID(), n.voters()
 	if n.joins && cluster == "" {
 		// The leader's snapshot may be older than the cluster id. Its voters would make this node look like a founder.
 		voters = nil
 	}
+	return cluster, voters
+}
+
+// Hello returns what this node says about itself in a handshake.
+func (n *Node) Hello() peer.Hello {
+	cluster, voters := n.knownCluster()
 	return peer.Hello{
 		ClusterID: cluster, Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: voters,
 		Logged: n.logged(), Address: n.o.Registration().ClusterAddress,
@@ -27,9 +33,10 @@ func (n *Node) Hello() peer.Hello {
 
 // CheckPeer decides whether another node may talk to this one. It is peer.Options.CheckPeer.
 func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
+	cluster, voters := n.knownCluster()
 	v := localView{
-		node: n.o.Node, cluster: n.clusterID(), confirmed: n.quorum.Image().ClusterID != "",
-		voters: n.voters(), brokers: n.quorum.Applied().Brokers,
+		node: n.o.Node, cluster: cluster, confirmed: n.quorum.Image().ClusterID != "",
+		voters: voters, brokers: n.quorum.Applied().Brokers,
 		liveness: func(node model.NodeID) liveness { return n.duplicates.liveness(node, n.ping) },
 	}
 	if r := checkEra(n.quorum.Applied(), h, v.confirmed); r != nil {

@@ -93,6 +93,9 @@ type Node struct {
 	quorum  *quorum.Quorum
 	network *peer.Network
 	joins   bool // the node had no metadata at its start, and does not bootstrap
+	// resumesJoin is set if the node has been in a quorum with others, and stopped before it learned the cluster id. The voters in its
+	// snapshot may be long outdated, so it must not pass for their founder.
+	resumesJoin bool
 
 	// learned are the addresses from the last join response, or from learnAddress; the map is immutable. A joining node needs them: it
 	// has to answer the leader before it gets the metadata with the leader's address.

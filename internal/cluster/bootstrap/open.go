@@ -75,6 +75,7 @@ func (n *Node) prepareDirectory(ctx context.Context, empty bool) error {
 	if err != nil {
 		return err
 	}
+	n.resumesJoin = stored.Promised && !o.Bootstrap
 	voters := stored.Voters
 	if len(voters) == 0 && o.Bootstrap {
 		voters = n.InitialVoters()
@@ -164,7 +165,8 @@ func (n *Node) tryHandshake(ctx context.Context, network *peer.Network, node mod
 func (n *Node) Attach(q *quorum.Quorum, network *peer.Network) error {
 	n.quorum, n.network = q, network
 	o, voters := &n.o, n.voters()
-	n.joins, n.loggedAtStart = len(voters) == 0 && q.Withdrawn() == nil, n.logged()
+	n.joins = (len(voters) == 0 || n.resumesJoin && n.clusterID() == "") && q.Withdrawn() == nil
+	n.loggedAtStart = n.logged()
 	standalone := slices.Equal(voters, []model.NodeID{o.Node}) && q.Applied().Brokers.Len() <= 1 && quorum.EraOf(q.Applied().Index) == 0
 	switch {
 	case !n.joins && n.clusterID() == "" && !slices.Equal(voters, n.InitialVoters()):
