@@ -21,6 +21,7 @@ const refusalMax = 12 * time.Second
 // fillDisk fills a node's disk until the node is repaired.
 func (w *world) fillDisk(a arguments) bool {
 	n := w.markFaulty(a)
+	w.quiesce() // a starting node replays its journal first: without any space it rightly refuses to start
 	n.fullness.Store(int32(a["to"]))
 	return n.process.Running()
 }
