@@ -3,8 +3,8 @@ package broker
 import (
 	"context"
 
-	"github.com/chronik/chronik/internal/node/mirror"
-	"github.com/chronik/chronik/internal/node/mirror/site"
+	"github.com/chronik/chronik/internal/mirror"
+	"github.com/chronik/chronik/internal/mirror/site"
 )
 
 // newMirrors is called once the coordinators and their topics' table are built.

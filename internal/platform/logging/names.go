@@ -32,7 +32,7 @@ var loggerOfPackage = map[string]string{
 	"internal/node/httpserver":         "http",
 	"internal/log/datadir":             "datadir",
 	"internal/cluster/membership":      "membership",
-	"internal/node/mirror":             "mirror",
+	"internal/mirror":                  "mirror",
 	"internal/cluster/partition":       "partition",
 	"internal/cluster/peer":            "peer",
 	"internal/metadata/quorum":         "quorum",

@@ -17,7 +17,7 @@ func purePackages() []string {
 		"internal/log/pacing",
 		"internal/metadata/balance", "internal/metadata/controller", "internal/metadata/meta",
 		"internal/cluster/replica", "internal/cluster/restorepoint/rules", "internal/cluster/throttle", "internal/cluster/tiering/policy",
-		"internal/node/adopt/plan", "internal/node/mirror/fetch/rules",
+		"internal/node/adopt/plan", "internal/mirror/fetch/rules",
 		"internal/coordinator/group", "internal/coordinator/group/assignor", "internal/coordinator/group/tasks",
 		"internal/coordinator/group/topology", "internal/coordinator/share/inflight", "internal/coordinator/transaction",
 		"internal/client/cut", "test/faults/checker", "test/faults/plan",

@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/fence"
 	"github.com/chronik/chronik/internal/kafka/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/fence"
+	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/node/broker"
-	"github.com/chronik/chronik/internal/node/mirror/site"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 

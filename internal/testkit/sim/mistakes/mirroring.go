@@ -1,6 +1,6 @@
 package mistakes
 
-const mirrorDir = "internal/node/mirror"
+const mirrorDir = "internal/mirror"
 
 // mirroring returns the mistakes of mirrors, which the model test finds with two clusters. A comment names the report of a
 // system that has had the bug.

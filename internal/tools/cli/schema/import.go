@@ -11,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/client/schemacopy"
-	"github.com/chronik/chronik/internal/client/source"
+	"github.com/chronik/chronik/internal/mirror/source"
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/tools/cli"
 )

@@ -1,0 +1,221 @@
+package mirror
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/failover"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/mirror/source"
+	"github.com/chronik/chronik/internal/schema/rest"
+)
+
+// The limits of a spec.
+const (
+	specBytesMax = 256 << 10
+	intervalMin  = 10 * time.Millisecond
+	intervalMax  = time.Hour
+)
+
+// none is the result of a job that has none.
+type none struct{}
+
+func (s *Service) find(name string) (*meta.Mirror, error) {
+	if m := s.Image().Mirrors.ByName(name); m != nil {
+		return m, nil
+	}
+	return nil, wire.Errorf(kerr.ResourceNotFound, "there is no mirror %.80q; chronik mirror list shows those that there are", name)
+}
+
+func encoded(spec model.MirrorSpec) []byte {
+	text, _ := json.Marshal(spec) // it has only texts and numbers
+	return text
+}
+
+func (s *Service) checkSpec(spec model.MirrorSpec) error {
+	switch nodes := s.Image().Brokers.Len(); {
+	case len(spec.Source) == 0:
+		return errors.New("--source: give the address of a broker of the source")
+	case len(encoded(spec)) > specBytesMax:
+		return fmt.Errorf("the addresses, patterns and settings have more than %d bytes: use fewer patterns", specBytesMax)
+	case spec.ReplicationFactor < 0 || int(spec.ReplicationFactor) > nodes:
+		return fmt.Errorf("--replication-factor must be from 1 to %d, the number of nodes", nodes)
+	case spec.SchemaRegistry != "" && spec.SchemaTopic != "":
+		return errors.New("give only one of --schema-registry and --schema-topic")
+	case spec.Rate < 0:
+		return errors.New("--rate cannot be negative")
+	case spec.IntervalMs != 0 && (spec.IntervalMs < intervalMin.Milliseconds() || spec.IntervalMs > intervalMax.Milliseconds()):
+		return fmt.Errorf("--interval must be from %s to %s", intervalMin, intervalMax)
+	}
+	if err := settings.ValidateTopic(spec.Settings); err != nil {
+		return fmt.Errorf("--set: %w", err)
+	}
+	_, err := site.NewFilter(spec)
+	return err
+}
+
+// reach opens a mirror with a login from a client, and says what is wrong if the source does not answer.
+func (s *Service) reach(ctx context.Context, mirror *meta.Mirror, login mirrorjob.Login) (*site.Mirror, error) {
+	if err := s.checkSpec(mirror.Spec); err != nil {
+		return nil, err
+	}
+	o, err := s.optionsFor(mirror.Spec.Source, login)
+	if err != nil {
+		return nil, fmt.Errorf("--source-config: %w", err)
+	}
+	var external rest.Transport
+	if url := mirror.Spec.SchemaRegistry; url != "" {
+		if external, err = s.registryAt(url, login); err != nil {
+			return nil, fmt.Errorf("--schema-registry: %w", err)
+		}
+	}
+	if err := source.Probe(ctx, o); err != nil {
+		return nil, err
+	}
+	m, err := s.OpenWith(mirror, o)
+	if err == nil {
+		m.External = external
+	}
+	return m, err
+}
+
+// probeRegistry says what is wrong if the registry that a spec names does not answer.
+func probeRegistry(ctx context.Context, m *site.Mirror) (err error) {
+	switch spec := m.Opened().Spec; {
+	case spec.NoSchemas:
+	case spec.SchemaRegistry != "":
+		if _, err = rest.Get[[]string](ctx, m.External, "/subjects?limit=1"); err != nil {
+			return fmt.Errorf("the source's schema registry: %w; its login belongs into --source-config, and --no-schemas leaves it out", err)
+		}
+	case spec.SchemaTopic != "":
+		if _, err = m.Client.ExistingTopics(ctx, spec.SchemaTopic); err != nil {
+			return fmt.Errorf("--schema-topic: %w", err)
+		}
+	}
+	return nil
+}
+
+// create creates a mirror and its first topics.
+func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, error) {
+	spec := j.Create.Spec
+	login, err := source.Seal(s.options.SecretKey, j.Login)
+	if err != nil {
+		return nil, err
+	}
+	m, err := s.reach(ctx, &meta.Mirror{Name: j.Mirror, Spec: spec}, j.Login)
+	if err != nil {
+		return nil, err
+	}
+	defer m.Close()
+	d, err := m.Describe(ctx)
+	if err == nil {
+		err = probeRegistry(ctx, m)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if had := s.Image().Mirrors.ByName(j.Mirror); had == nil || had.SourceID != d.ClusterID || !bytes.Equal(encoded(had.Spec), encoded(spec)) {
+		if _, err := s.Submit(ctx, controller.CreateMirror{Mirror: j.Mirror, Spec: spec, SourceID: d.ClusterID, Login: login}); err != nil {
+			return nil, err
+		}
+		m.Logger.Info("Created a mirror", "source", spec.Source, "source_cluster_id", d.ClusterID)
+	}
+	result := &mirrorjob.CreateResult{SourceID: d.ClusterID}
+	if !spec.Paused {
+		j.report(mirrorjob.Progress{Step: "creating topics"})
+		if result.LeftOut, err = s.stateOf(j.term, j.Mirror).follower.AddTopics(ctx, m); err != nil {
+			return nil, fmt.Errorf("the mirror is created, and keeps trying: %w", err)
+		}
+	}
+	topics := s.Image().Topics.OfMirror(j.Mirror)
+	result.Topics, result.Partitions = len(topics), len(site.Partitions(topics))
+	return result, nil
+}
+
+// update changes a mirror. A new address or login is tried first.
+func (s *Service) update(ctx context.Context, m *site.Mirror, j *job, _ func(mirrorjob.Progress)) (*none, error) {
+	next := *m.Meta()
+	next.Spec = j.Update.Apply(next.Spec)
+	command := controller.AlterMirror{Mirror: m.Name, Spec: next.Spec, SetLogin: j.Update.ReplacesLogin()}
+	err := s.checkSpec(next.Spec)
+	if err == nil && command.SetLogin {
+		if command.Login, err = source.Seal(s.options.SecretKey, j.Login); err == nil {
+			err = s.checkSource(ctx, &next, j.Login)
+		}
+	}
+	if err == nil {
+		_, err = s.Submit(ctx, command)
+	}
+	if err != nil || next.Spec.Paused || j.Update.Topics == nil && j.Update.ExcludedTopics == nil {
+		return nil, err
+	}
+	// The loop creates no topics once all are promoted, but new patterns ask for more.
+	updated, err := s.Open(m.Meta())
+	if err != nil {
+		return nil, err
+	}
+	defer updated.Close()
+	if _, err := s.stateOf(j.term, m.Name).follower.AddTopics(ctx, updated); err != nil {
+		return nil, fmt.Errorf("the mirror is changed, but its new topics are not created yet: %w", err)
+	}
+	return nil, nil
+}
+
+// checkSource checks that a login works, and that the mirror's own source answers.
+func (s *Service) checkSource(ctx context.Context, mirror *meta.Mirror, login mirrorjob.Login) error {
+	m, err := s.reach(ctx, mirror, login)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	if _, err = m.DescribeOwn(ctx); err != nil {
+		return err
+	}
+	return probeRegistry(ctx, m)
+}
+
+// failOver fails a mirror over.
+func (s *Service) failOver(ctx context.Context, m *site.Mirror, j *job, progress func(mirrorjob.Progress)) (*mirrorjob.FailoverResult, error) {
+	if !j.Failover.DryRun {
+		if err := s.stateOf(j.term, m.Name).schemas.BeforeFailover(ctx, m); err != nil {
+			return nil, err
+		}
+	}
+	return failover.Run(ctx, m, *j.Failover, progress)
+}
+
+// resume ends a pause, and lets halted partitions try again.
+func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, _ func(mirrorjob.Progress)) (*none, error) {
+	var changes []controller.MirroredLogChange
+	for _, t := range m.Topics(model.MirrorFollowing) {
+		for p := range model.Partition(len(t.Partitions)) {
+			if t.MirroredOf(p).Halt != "" {
+				changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: p, Halt: new(""), SkipGap: &r.SkipGaps})
+			}
+		}
+	}
+	err := m.AlterLogs(ctx, changes)
+	if spec := m.Meta().Spec; err == nil && spec.Paused {
+		spec.Paused = false
+		_, err = m.Submit(ctx, controller.AlterMirror{Mirror: m.Name, Spec: spec})
+	}
+	return nil, err
+}
+
+// remove deletes a mirror.
+func remove(ctx context.Context, m *site.Mirror, _ mirrorjob.Delete, _ func(mirrorjob.Progress)) (*none, error) {
+	_, err := m.Submit(ctx, controller.DeleteMirror{Mirror: m.Name})
+	return nil, err
+}

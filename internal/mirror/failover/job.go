@@ -1,0 +1,225 @@
+package failover
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/site"
+)
+
+const (
+	// probeTimeout is how long a dry run waits for the source.
+	probeTimeout = time.Second
+	// runTimeout ends a failover that waits for a partition or a coordinator of this cluster.
+	runTimeout = 5 * time.Minute
+
+	journalNote = "failover"
+)
+
+// journal is the note of a failover that has begun. It stays, as the answer to a repetition.
+type journal struct {
+	// Held is when the last of the topics was held. It tells this failover from one before the mirror was reversed.
+	Held    model.Timestamp `json:"held"`
+	KeepAll bool            `json:"keep_all"`
+	// Cut is set once all logs are cut at the ends in Result.
+	Cut    bool                      `json:"cut"`
+	Result *mirrorjob.FailoverResult `json:"result"`
+}
+
+// journalOf returns the journal of a mirror's last failover; its Result is nil if there was none.
+func journalOf(mirror *meta.Mirror) (j journal, err error) {
+	if note := mirror.Notes[journalNote]; note != "" {
+		var packed []byte
+		if packed, err = base64.StdEncoding.DecodeString(note); err == nil {
+			err = unpack(packed, &j)
+		}
+	}
+	return j, err
+}
+
+func (j *journal) store(ctx context.Context, m *site.Mirror) error {
+	packed, err := pack(j)
+	if err != nil {
+		return err
+	}
+	return m.Note(ctx, map[string]string{journalNote: base64.StdEncoding.EncodeToString(packed)})
+}
+
+// continues reports whether the journal is that of an unfinished failover of exactly these topics.
+func (j *journal) continues(topics []*meta.Topic) bool {
+	held := !slices.ContainsFunc(topics, func(t *meta.Topic) bool { return t.Mirror.Phase != model.MirrorHeld })
+	return j.Result != nil && held && j.Held == heldSince(topics) && slices.EqualFunc(site.Partitions(topics), j.Result.Partitions,
+		func(a model.TopicPartition, b mirrorjob.FailoverPartition) bool {
+			return a.Topic == b.Topic && a.Partition == b.Partition
+		})
+}
+
+func heldSince(topics []*meta.Topic) (last model.Timestamp) {
+	for _, t := range topics {
+		last = max(last, t.Mirror.Since)
+	}
+	return last
+}
+
+// Run fails a mirror over. It needs nothing of the source.
+func Run(ctx context.Context, m *site.Mirror, f mirrorjob.Failover, progress func(mirrorjob.Progress)) (*mirrorjob.FailoverResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
+	defer cancel()
+	j, err := journalOf(m.Meta())
+	topics := m.Topics(model.MirrorFollowing, model.MirrorHeld)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read the note of an earlier failover: %w", err)
+	case len(topics) == 0 && j.Result == nil:
+		return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q has no read-only topic, so there is nothing to fail over", m.Name)
+	case len(topics) == 0:
+		j.Result.Finished = true
+		return j.Result, nil
+	}
+	if !j.continues(topics) {
+		j = journal{}
+	}
+	if !j.Cut {
+		// Nothing is held unless the failover can succeed.
+		progress(mirrorjob.Progress{Step: "checking the logs"})
+		j.KeepAll = f.KeepAll
+		if err := j.replan(ctx, m, topics); err != nil {
+			return nil, err
+		}
+	}
+	if f.DryRun {
+		probing, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		source, err := m.Describe(probing)
+		j.Result.SourceAnswers = err == nil && m.CheckIdentity(source) == nil
+		return j.Result, nil
+	}
+	if err := j.finish(ctx, m, topics, progress); err != nil {
+		return nil, fmt.Errorf("the failover is unfinished; repeat the command to continue it: %w", err)
+	}
+	m.Logger.Info("A mirror has failed over", "topics", len(topics), "checkpoint", j.Result.Checkpoint, "keep_all", j.KeepAll)
+	return j.Result, nil
+}
+
+// replan replaces the plan. It goes on counting what an interrupted failover has cut off already.
+func (j *journal) replan(ctx context.Context, m *site.Mirror, topics []*meta.Topic) error {
+	to, err := targetOf(m.Meta(), j.KeepAll)
+	if err != nil {
+		return err
+	}
+	r, err := plan(ctx, m, topics, to)
+	if err != nil {
+		return err
+	}
+	if j.continues(topics) {
+		for i, before := range j.Result.Partitions {
+			if p := &r.Partitions[i]; p.End == before.End {
+				p.CutOff = max(p.CutOff, before.CutOff)
+			}
+		}
+	}
+	j.Result = r
+	return nil
+}
+
+// finish takes the steps that are left.
+func (j *journal) finish(ctx context.Context, m *site.Mirror, topics []*meta.Topic, progress func(mirrorjob.Progress)) (err error) {
+	step := func(name string) {
+		m.Logger.InfoContext(ctx, "A mirror is failing over", "step", name)
+		progress(mirrorjob.Progress{Step: name})
+	}
+	if !j.Cut {
+		if topics, err = j.begin(ctx, m); err != nil {
+			return err
+		}
+	}
+	to, err := targetOf(m.Meta(), j.KeepAll)
+	if err != nil {
+		return err
+	}
+	ids := make(map[string]model.TopicID, len(topics))
+	for _, t := range topics {
+		ids[t.Name] = t.ID
+	}
+	if !j.Cut {
+		step("cutting the logs")
+		if err := j.cut(ctx, m, ids); err != nil {
+			return err
+		}
+	}
+	step("ending transactions")
+	commit, ends := map[fetch.ID][]model.ProducerID{}, site.Offsets{}
+	for _, p := range j.Result.Partitions {
+		id := fetch.ID{Topic: ids[p.Topic], Partition: p.Partition}
+		commit[id], ends[model.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = nil, p.End
+		if to != nil && p.Inconsistent == "" {
+			commit[id] = to.detail.Topics[p.Topic].Commit[p.Partition]
+		}
+	}
+	if err := m.Leaders.Finish(ctx, commit); err != nil {
+		return err
+	}
+	step("committing the groups' offsets")
+	if j.Result.LeftOutGroups, err = rewindGroups(ctx, m, to, j.Result.Partitions); err != nil {
+		return err
+	}
+	if err := j.store(ctx, m); err != nil {
+		return err
+	}
+	step("promoting the topics")
+	if err := m.SetPhase(ctx, model.MirrorPromoted, topics, ends); err != nil {
+		return err
+	}
+	m.Leaders.Report(ctx, m.Name) // a leader answers once it has this metadata, and so takes writes
+	return dropCheckpoint(ctx, m)
+}
+
+// begin holds the topics, and stores the plan for logs and a checkpoint that no longer change.
+func (j *journal) begin(ctx context.Context, m *site.Mirror) (topics []*meta.Topic, err error) {
+	for topics = m.Topics(model.MirrorFollowing); len(topics) > 0; topics = m.Topics(model.MirrorFollowing) {
+		if err := m.SetPhase(ctx, model.MirrorHeld, topics, nil); err != nil {
+			return nil, err
+		}
+	}
+	topics = m.Topics(model.MirrorHeld)
+	if err := j.replan(ctx, m, topics); err != nil {
+		return nil, err
+	}
+	j.Held = heldSince(topics)
+	return topics, j.store(ctx, m)
+}
+
+// cut cuts every partition, also those that lose nothing: consumers that are ahead then notice it.
+func (j *journal) cut(ctx context.Context, m *site.Mirror, ids map[string]model.TopicID) error {
+	cuts, kept := map[fetch.ID]model.Offset{}, map[fetch.ID]fetch.Goal{}
+	for _, p := range j.Result.Partitions {
+		id := fetch.ID{Topic: ids[p.Topic], Partition: p.Partition}
+		cuts[id], kept[id] = p.End, fetch.Goal{End: p.End, SourceEpoch: model.NoLeaderEpoch}
+	}
+	// What is kept beyond a checkpoint may not be committed yet, and the next leader must have it.
+	if err := m.Leaders.Await(ctx, kept); err != nil {
+		return err
+	}
+	if _, err := m.Leaders.Cut(ctx, cuts); err != nil {
+		return err
+	}
+	image := m.Image()
+	for i := range j.Result.Partitions {
+		p := &j.Result.Partitions[i]
+		if topic := image.Topics.ByID(ids[p.Topic]); topic != nil && p.CutOff > 0 {
+			p.Saved = topic.MirroredOf(p.Partition).Notice
+		}
+	}
+	j.Cut = true
+	return j.store(ctx, m)
+}

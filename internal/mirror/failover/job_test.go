@@ -1,0 +1,200 @@
+package failover_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// sites is a source and its mirror. The mirror's user may neither list transactions nor read __consumer_offsets, so no
+// checkpoint is taken while a transaction is open.
+type sites struct {
+	source, transactor, target *side
+	sourceNode, targetNode     *brokertest.Broker
+	connect                    func(...kgo.Opt) *side // to the source
+	targetDir                  string
+}
+
+func startSites(t *testing.T, log slog.Handler) *sites {
+	inner, login := "127.0.0.1:"+brokertest.FreePort(t), kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())
+	s := &sites{targetDir: t.TempDir(), sourceNode: brokertest.Start(t, t.TempDir(), small(
+		"listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://"+inner, "sasl.enabled.mechanisms=PLAIN", "super.users=User:root",
+		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule `+
+			`required user_root="secret";`,
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")...)}
+	s.connect = func(opts ...kgo.Opt) *side { return sideOf(t, inner, append(opts, login)...) }
+	s.source, s.transactor = s.connect(), s.connect(kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
+	_, err := s.source.CreateACLs(s.source.ctx, kadm.NewACLs().Topics("t", "late").Groups("g", "late").
+		ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ANONYMOUS").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
+	require.NoError(t, err)
+	s.source.create("t", 1)
+	s.startTarget(t, log)
+	return s
+}
+
+func (s *sites) startTarget(t *testing.T, log slog.Handler) {
+	s.targetNode = brokertest.StartWith(t, s.targetDir, broker.Options{Logger: slog.New(log)}, small()...)
+	s.target = sideOf(t, s.targetNode.Addr)
+}
+
+func (s *sites) openTransaction(t *testing.T) {
+	require.NoError(t, s.transactor.kafka.BeginTransaction())
+	s.transactor.write("t", 0, "open")
+}
+
+// diverge takes a checkpoint with two records and one offset, lets the mirror copy more of everything, and stops the source.
+func (s *sites) diverge(t *testing.T) {
+	source, target := s.source, s.target
+	target.mirror(s.sourceNode.Addr)
+	source.commit("g", "t", 0)
+	for i, value := range []string{"a", "b"} { // the second search begins after the commit
+		source.write("t", 0, value)
+		target.awaitCheckpoint(s.targetNode, "t", model.Offset(i+1))
+	}
+	s.openTransaction(t)
+	source.write("t", 0, "c")
+	source.create("late", 1)
+	_, err := source.UpdatePartitions(source.ctx, 2, "t")
+	require.NoError(t, err)
+	s.connect().write("t", 1, "d") // a new client knows the new partition
+	source.write("late", 0, "e")
+	source.commit("g", "t", 2)
+	source.commit("late", "t", 1)
+	target.awaitEnd("t", 0, 4)
+	target.awaitEnd("t", 1, 1)
+	target.awaitEnd("late", 0, 1)
+	target.await(func() error {
+		return unless(target.committed("g", "t", 0).At == 2 && target.committed("late", "t", 0).At == 1, "the offsets are not copied")
+	})
+	if r := target.mustFailover(mirrorjob.Failover{DryRun: true}); len(r.Partitions) != 3 || r.Partitions[1].CutOff != 2 ||
+		s.targetNode.Image().Topics.ByName("t").Mirror.Phase != model.MirrorFollowing {
+		t.Errorf("a dry run returns %+v", r)
+	}
+	s.sourceNode.Stop()
+}
+
+// stall is a log handler that makes a failover wait before a step, until its job is cancelled.
+type stall struct {
+	slog.Handler
+	step    string
+	reached chan struct{}
+}
+
+func (s stall) Enabled(_ context.Context, level slog.Level) bool { return level == slog.LevelInfo }
+func (s stall) WithAttrs([]slog.Attr) slog.Handler               { return s }
+
+func (s stall) Handle(ctx context.Context, r slog.Record) error {
+	for a := range r.Attrs {
+		if a.Key == "step" && a.Value.String() == s.step {
+			close(s.reached)
+			<-ctx.Done()
+		}
+	}
+	return nil
+}
+
+func TestAFailoverContinuesAfterARestartAtEachStep(t *testing.T) {
+	t.Parallel()
+	for _, step := range []string{"cutting the logs", "ending transactions", "committing the groups' offsets", "promoting the topics"} {
+		t.Run(step, func(t *testing.T) {
+			t.Parallel()
+			stalled := stall{slog.DiscardHandler, step, make(chan struct{})}
+			s := startSites(t, stalled)
+			s.diverge(t)
+			ctx, cancel := context.WithCancel(s.target.ctx)
+			defer cancel()
+			ended := make(chan error, 1)
+			go func() {
+				_, err := s.target.failover(ctx, mirrorjob.Failover{})
+				ended <- err
+			}()
+			select {
+			case <-stalled.reached:
+			case err := <-ended:
+				t.Fatalf("the failover has not reached the step: %v", err)
+			}
+			s.targetNode.Stop()
+			cancel()
+			<-ended
+			s.startTarget(t, slog.DiscardHandler)
+			s.checkRewound(t, s.target.mustFailover(mirrorjob.Failover{}))
+		})
+	}
+}
+
+func TestAFailoverCutsNothingThatItCannotSave(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, slog.DiscardHandler)
+	s.diverge(t)
+	obstacle := filepath.Join(s.targetDir, fetch.SavedDir, s.targetNode.Image().Topics.ByName("t").ID.String())
+	require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(obstacle), 0o700), os.WriteFile(obstacle, nil, 0o600)))
+	if _, err := s.target.failover(s.target.ctx, mirrorjob.Failover{}); err == nil || !strings.Contains(err.Error(), "repeat the command") {
+		t.Fatal(err)
+	}
+	s.target.awaitEnd("t", 0, 4)
+	require.NoError(t, os.Remove(obstacle))
+	s.checkRewound(t, s.target.mustFailover(mirrorjob.Failover{}))
+}
+
+func (s *sites) checkRewound(t *testing.T, r *mirrorjob.FailoverResult) {
+	for i, p := range r.Partitions {
+		file, err := os.Stat(p.Saved[strings.LastIndex(p.Saved, " ")+1:])
+		if err != nil || file.Size() == 0 {
+			t.Errorf("%+v: %v", p, err)
+		}
+		r.Partitions[i].Saved = ""
+	}
+	want := []mirrorjob.FailoverPartition{{Topic: "late", CutOff: 1}, {Topic: "t", End: 2, CutOff: 2}, {Topic: "t", Partition: 1, CutOff: 1}}
+	if !slices.Equal(r.Partitions, want) || r.Checkpoint.IsZero() || r.Groups != 1 || len(r.LeftOutGroups) > 0 {
+		t.Errorf("the result is %+v", r)
+	}
+	if g, late := s.target.committed("g", "t", 0), s.target.committed("late", "t", 0); g.At != 0 || g.Metadata != "\xffg" || late.At != -1 {
+		t.Errorf("the groups are at %+v and %+v", g, late)
+	}
+	s.target.write("t", 0, "here")
+	if got := s.target.read("t"); !slices.Equal(valuesOf(got[0]), []string{"a", "b", "here"}) || len(got) != 1 || len(s.target.read("late")) > 0 {
+		t.Errorf("t has %v", got)
+	}
+	if again := s.target.mustFailover(mirrorjob.Failover{}); !again.Finished || len(s.target.read("t")[0]) != 3 {
+		t.Errorf("a repetition returns %+v", again)
+	}
+	s.target.await(func() error {
+		return unless(s.targetNode.Image().Mirrors.ByName(mirrorName).Checkpoint == nil, "the checkpoint stays")
+	})
+}
+
+func TestWithoutACheckpointAFailoverHasToKeepAll(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, slog.DiscardHandler)
+	s.openTransaction(t)
+	s.source.write("t", 0, "a")
+	s.target.mirror(s.sourceNode.Addr)
+	s.target.awaitEnd("t", 0, 2)
+	s.sourceNode.Stop()
+	_, err := s.target.failover(s.target.ctx, mirrorjob.Failover{})
+	if err == nil || !strings.Contains(err.Error(), "--keep-all") || s.targetNode.Image().Topics.ByName("t").Mirror.Phase != model.MirrorFollowing {
+		t.Fatal(errors.Join(err, errors.New("a failover without a checkpoint has to be refused, and to change nothing")))
+	}
+	r := s.target.mustFailover(mirrorjob.Failover{KeepAll: true})
+	got, end := valuesOf(s.target.read("t")[0]), s.targetNode.Image().Topics.ByName("t").MirroredOf(0).End
+	if !slices.Equal(got, []string{"a"}) || end != 2 || !slices.Equal(r.Partitions, []mirrorjob.FailoverPartition{{Topic: "t", End: 2}}) {
+		t.Errorf("t has %q, the source's records end at %d, and the result is %+v", got, end, r)
+	}
+}

@@ -1,0 +1,100 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+func testTarget(t *testing.T) *target {
+	packed, err := pack(detail{
+		Patterns: model.MirrorSpec{ExcludedTopics: []string{"excluded"}, ExcludedGroups: []string{"excluded"}}, Absent: []string{"absent"},
+		Topics: map[string]topicDetail{"t": {
+			Epochs: []model.LeaderEpoch{3, 3},
+			Groups: map[string]groupDetail{"g": {Offsets: map[model.Partition]model.Offset{0: 7}}, "ahead": {Offsets: map[model.Partition]model.Offset{0: 99}}},
+		}},
+	})
+	require.NoError(t, err)
+	bounds := model.CheckpointTopic{Starts: []model.Offset{0, model.NoOffset}, Ends: []model.Offset{10, model.NoOffset}}
+	to, err := targetOf(&meta.Mirror{Checkpoint: &model.MirrorCheckpoint{Topics: model.CheckpointTopics{{1}: bounds}, Detail: packed}}, false)
+	require.NoError(t, err)
+	return to
+}
+
+func TestOnlyWhatIsNewerThanTheCheckpointIsEmptied(t *testing.T) {
+	to := testTarget(t)
+	f := func(name string, id byte, p model.Partition, state fetch.State, want model.Offset, consistent bool) {
+		t.Helper()
+		if end, why := to.endOf(&meta.Topic{Name: name, ID: model.TopicID{id}}, p, state); end != want || (why == "") != consistent {
+			t.Errorf("it ends at %d: %q", end, why)
+		}
+	}
+	f("t", 1, 0, fetch.State{End: 20}, 10, true)
+	f("t", 1, 0, fetch.State{End: 9}, 9, false)   // truncated since
+	f("t", 1, 1, fetch.State{End: 20}, 20, false) // halted then
+	f("t", 1, 2, fetch.State{End: 20}, 0, true)
+	f("new", 2, 0, fetch.State{End: 20}, 0, true)
+	f("new", 2, 0, fetch.State{Start: 5, End: 20}, 20, false)
+	f("absent", 2, 0, fetch.State{End: 20}, 20, false)
+	f("excluded", 2, 0, fetch.State{End: 20}, 20, false)
+	log := &model.MirroredLog{Epochs: []model.EpochStart{{Epoch: 3}, {Epoch: 4, Start: 10}}}
+	if replaced(log, 10, 3) || !replaced(log, 11, 3) || replaced(log, 11, model.NoLeaderEpoch) {
+		t.Error("a later epoch replaces the cut's records only if it begins below the end")
+	}
+}
+
+func TestOffsetsGoBackToTheCheckpointOrTheEnd(t *testing.T) {
+	cut, kept := model.TopicPartition{Topic: "t"}, model.TopicPartition{Topic: "t", Partition: 1}
+	at := func(offset model.Offset) site.Committed { return site.Committed{Offset: offset} }
+	c := site.Commits{
+		Offsets:     site.GroupOffsets{"g": {cut: at(15), kept: at(15)}, "new": {cut: at(3)}, "excluded": {cut: at(15)}},
+		ShareStarts: site.GroupOffsets{"share": {cut: at(15)}},
+	}
+	testTarget(t).rewind(c, []mirrorjob.FailoverPartition{{Topic: "t", End: 10}, {Topic: "t", Partition: 1, End: 20, Inconsistent: "halted"}})
+	want := site.GroupOffsets{"g": {cut: at(7), kept: at(15)}, "new": {cut: at(model.NoOffset)}, "excluded": {cut: at(10)}, "ahead": {cut: at(10)}}
+	if !reflect.DeepEqual(c.Offsets, want) || c.ShareStarts["share"][cut] != at(10) {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestACheckpointIsDroppedOnlyWhileTheSourceAnswers(t *testing.T) {
+	var dropped, noted bool
+	cluster := site.Cluster{Image: func() *meta.Image { return new(meta.Image) }, Logger: slog.New(slog.DiscardHandler)}
+	cluster.Submit = func(_ context.Context, c controller.Command) (any, error) {
+		_, sets := c.(controller.SetMirrorCheckpoint)
+		dropped, noted = dropped || sets, noted || !sets
+		return nil, nil
+	}
+	m, err := cluster.OpenWith(&meta.Mirror{Checkpoint: new(model.MirrorCheckpoint)}, client.Options{Servers: []string{"127.0.0.1:1"}})
+	require.NoError(t, err)
+	defer m.Close()
+	began := time.Now()
+	f := func(answering time.Time, after time.Duration, failure error, wantNote, wantDrop bool) {
+		t.Helper()
+		taker := newTaker(m, began)
+		dropped, noted, taker.answering = false, false, answering
+		taker.review(t.Context(), began.Add(after), failure)
+		if noted != wantNote || dropped != wantDrop {
+			t.Errorf("noted: %t, dropped: %t", noted, dropped)
+		}
+	}
+	failure := errors.New("no cut")
+	f(began, time.Second, failure, false, false)
+	f(began, problemAfter, failure, true, false)
+	f(began, dropAfter, failure, true, true)
+	f(began, dropAfter, nil, false, false)
+	f(time.Time{}, 100*dropAfter, failure, true, false)
+	f(began.Add(time.Second), dropAfter, failure, true, false)
+}

@@ -1,0 +1,59 @@
+package follow
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fence"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+func TestWhichSettingsComeAlong(t *testing.T) {
+	theirs := []site.Setting{{Name: "retention.ms", Value: "-1"}, {Name: "cleanup.policy", Value: "delete"}, {Name: "segment.ms", Value: "99999"}}
+	for name, value := range map[string]string{
+		"segment.bytes": "2000000", "message.format.version": "0.10.0", "confluent.tier.enable": "true", "remote.storage.enable": "true",
+		"min.insync.replicas": "3", "leader.replication.throttled.replicas": "*", "retention.bytes": "5", fence.Setting: fence.Value,
+	} {
+		theirs = append(theirs, site.Setting{Name: name, Value: value, Source: kmsg.ConfigSourceDynamicTopicConfig})
+	}
+	ours := settings.Layers{ReplicationFactor: 2, Topic: map[string]string{fence.Setting: "5000", "local.retention.ms": "1", "flush.ms": "1"}}
+	wanted, left := settingsFor(theirs, ours, map[string]string{"retention.bytes": "7"})
+	if want := map[string]string{
+		"retention.ms": "-1", "segment.bytes": "2000000", "retention.bytes": "7", fence.Setting: "5000", "local.retention.ms": "1",
+	}; !maps.Equal(wanted, want) {
+		t.Errorf("the topic gets %v, want %v", wanted, want)
+	}
+	want := []string{"confluent.tier.enable", "message.format.version", "min.insync.replicas", "remote.storage.enable"}
+	if !slices.Equal(slices.Sorted(maps.Keys(left)), want) {
+		t.Errorf("left out are %v, want %v", left, want)
+	}
+}
+
+func TestTheOperatorIsNotLockedOut(t *testing.T) {
+	admin := acl.Binding{
+		Type: acl.Cluster, Name: acl.ClusterName, Pattern: acl.Literal, Principal: "User:ann", Host: "*", Operation: acl.Alter, Permission: acl.Allow,
+	}
+	denial, successor := admin, admin
+	denial.Permission, successor.Principal = acl.Deny, "User:bob"
+	filter, err := site.NewFilter(model.MirrorSpec{})
+	require.NoError(t, err)
+	image := &meta.Image{ACLs: acl.Set{}.With([]acl.Binding{admin}, nil)}
+	mirror := &meta.Mirror{Name: "m", Notes: map[string]string{noteOf(admin): "1"}}
+
+	plan := planACLs(image, mirror, aclScope{filter: filter}, acl.Set{}.With([]acl.Binding{denial}, nil))
+	if len(plan.create)+len(plan.remove)+len(plan.forgotten) > 0 || len(plan.left) != 2 {
+		t.Errorf("a denial is copied, or the last administrator removed: %+v", plan)
+	}
+	plan = planACLs(image, mirror, aclScope{filter: filter}, acl.Set{}.With([]acl.Binding{successor}, nil))
+	if len(plan.create) != 1 || len(plan.remove) != 1 || len(plan.forgotten) != 1 {
+		t.Errorf("the administrator is not replaced: %+v", plan)
+	}
+}

@@ -1,0 +1,259 @@
+package reverse_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// sites are two clusters. West mirrors east's topic "orders", which has three records.
+type sites struct {
+	*testing.T
+	ctx        context.Context
+	east, west *brokertest.Broker
+}
+
+func mirrored(t *testing.T) *sites {
+	t.Parallel()
+	settings := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
+	s := &sites{t, brokertest.Context(t), brokertest.Start(t, t.TempDir(), settings...), brokertest.Start(t, t.TempDir(), settings...)}
+	s.create(s.east, "orders")
+	s.write(s.east.Client(), "orders", "a", "b", "c")
+	s.commit(s.east, 1)
+	s.west.Mirror("m", s.east, model.MirrorSpec{})
+	return s
+}
+
+func promoted(t *testing.T, fence bool) *sites {
+	s := mirrored(t)
+	s.promote(s.west, fence)
+	return s
+}
+
+func (s *sites) promote(b *brokertest.Broker, fence bool) {
+	s.Helper()
+	_, err := brokertest.Mirrors(s.T, b.Addr).Run(s.ctx, mirrorjob.Question{Mirror: "m", Promote: &mirrorjob.Promote{Fence: fence, IdleMs: 20}})
+	require.NoError(s, err)
+}
+
+func (s *sites) create(b *brokertest.Broker, topic string) {
+	s.Helper()
+	_, err := kadm.NewClient(b.Client()).CreateTopic(s.ctx, 1, 1, nil, topic)
+	require.NoError(s, err)
+}
+
+func (s *sites) write(c *kgo.Client, topic string, values ...string) {
+	s.Helper()
+	for _, v := range values {
+		require.NoError(s, c.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr())
+	}
+}
+
+func (s *sites) commit(b *brokertest.Broker, offset int64) {
+	s.Helper()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, offset, -1)
+	require.NoError(s, kadm.NewClient(b.Client()).CommitAllOffsets(s.ctx, "g", offsets))
+}
+
+func (s *sites) until(what string, done func() bool) {
+	s.Helper()
+	for !done() {
+		select {
+		case <-s.ctx.Done():
+			s.Fatalf("waited in vain until %s", what)
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+}
+
+// expect waits for a topic's first committed records, given as offset and value.
+func (s *sites) expect(b *brokertest.Broker, topic, want string) {
+	s.Helper()
+	s.until(topic+" exists", func() bool { return b.Image().Topics.ByName(topic) != nil })
+	consumer := b.Client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.MetadataMinAge(10*time.Millisecond))
+	var got []string
+	for len(got) < len(strings.Fields(want)) && s.ctx.Err() == nil {
+		consumer.PollFetches(s.ctx).EachRecord(func(r *kgo.Record) { got = append(got, fmt.Sprintf("%d%s", r.Offset, r.Value)) })
+	}
+	if strings.Join(got, " ") != want {
+		s.Fatalf("%s has %v, want %s", topic, got, want)
+	}
+}
+
+func (s *sites) expectOffset(b *brokertest.Broker, want int64) {
+	s.Helper()
+	admin := kadm.NewClient(b.Client())
+	s.until(fmt.Sprint("the group is at ", want), func() bool {
+		offsets, _ := admin.FetchOffsets(s.ctx, "g")
+		return offsets["orders"][0].At == want
+	})
+}
+
+func (s *sites) reverse(at *brokertest.Broker, o reverse.Options) (reverse.Plan, *reverse.Result, error) {
+	o.Mirror, o.Promoted = "m", client.Options{Servers: []string{at.Addr}, Timeout: time.Minute}
+	r, err := reverse.Prepare(s.ctx, o)
+	if err != nil {
+		return reverse.Plan{}, nil, err
+	}
+	defer r.Close()
+	result, err := r.Run(s.ctx)
+	return r.Plan, result, err
+}
+
+func TestTheOldSideIsCutAndFollows(t *testing.T) {
+	s := promoted(t, false)
+	s.write(s.east.Client(), "orders", "stray")
+	s.write(s.west.Client(), "orders", "d", "e")
+	s.create(s.west, "new")
+	s.write(s.west.Client(), "new", "n")
+	s.commit(s.west, 4)
+
+	// The first run stops after it has held the topic.
+	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || !strings.Contains(err.Error(), "nothing is cut") {
+		t.Fatalf("without a directory: %v", err)
+	}
+	s.expect(s.east, "orders", "0a 1b 2c 3stray")
+	plan, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
+	require.NoError(t, err)
+	if got := fmt.Sprint(plan.Follow.Kept, plan.Follow.New, plan.Follow.Cuts); got != "[orders] [new] [{orders 0 3 4 }]" {
+		t.Fatalf("plan: %s", got)
+	}
+	saved, err := os.ReadFile(result.Cuts[0].File)
+	require.NoError(t, err)
+	if b, rest, err := record.Split(saved); err != nil || len(rest) > 0 || b.BaseOffset() != 3 || !strings.Contains(string(b), "stray") {
+		t.Errorf("saved %q: %v", saved, err)
+	}
+	s.expectOffset(s.east, 4)
+	s.promote(s.east, true)
+	s.expect(s.east, "orders", "0a 1b 2c 3d 4e")
+	s.expect(s.east, "new", "0n")
+	if _, _, err := s.reverse(s.west, reverse.Options{}); !errors.Is(err, mirrorclient.ErrNoMirror) {
+		t.Errorf("after the reversal: %v", err)
+	}
+
+	// And back again, through the fence.
+	s.write(s.east.Client(), "orders", "f")
+	_, _, err = s.reverse(s.east, reverse.Options{})
+	require.NoError(t, err)
+	s.promote(s.west, false)
+	s.write(s.west.Client(), "orders", "g")
+	s.expect(s.west, "orders", "0a 1b 2c 3d 4e 5f 6g")
+}
+
+func TestACutBelowTheLogStartIsRefused(t *testing.T) {
+	s := promoted(t, false)
+	s.write(s.east.Client(), "orders", "x", "y")
+	trim := kadm.Offsets{}
+	trim.AddOffset("orders", 0, 4, -1)
+	_, err := kadm.NewClient(s.east.Client()).DeleteRecords(s.ctx, trim)
+	require.NoError(t, err)
+	if _, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "delete the topic") {
+		t.Fatal(err)
+	}
+	admin := kadm.NewClient(s.east.Client())
+	_, err = admin.AlterBrokerConfigs(s.ctx, []kadm.AlterConfig{{Name: "delete.topic.grace.ms", Value: new("0")}})
+	require.NoError(t, err)
+	_, err = admin.DeleteTopic(s.ctx, "orders")
+	require.NoError(t, err)
+	_, _, err = s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	s.expect(s.east, "orders", "0a 1b 2c")
+}
+
+func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
+	s := promoted(t, true)
+	s.create(s.west, "new")
+	producer := s.west.Client(kgo.TransactionalID("t"))
+	require.NoError(t, producer.BeginTransaction())
+	s.write(producer, "orders", "d")
+	s.write(producer, "new", "n")
+	s.write(s.west.Client(), "orders", "e")
+	s.commit(s.west, 4)
+
+	ended := make(chan error, 1)
+	go func() {
+		_, _, err := s.reverse(s.west, reverse.Options{Copy: true})
+		ended <- err
+	}()
+	s.until("the topic is closed", func() bool { return s.west.Image().Topics.ByName("orders").ReadOnly() || len(ended) > 0 })
+	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
+	require.NoError(t, <-ended)
+	s.write(s.east.Client(), "orders", "f")
+	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 6f")
+	s.expect(s.east, "new", "0n")
+	s.expectOffset(s.east, 4)
+
+	// A repetition copies nothing, and after --reopen only what is new.
+	_, result, err := s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	if got := fmt.Sprint(result.Topics); got != "[{new 1 true} {orders 2 true}]" {
+		t.Errorf("result: %s", got)
+	}
+	_, err = reverse.Reopen(s.ctx, brokertest.Mirrors(t, s.west.Addr), "m")
+	require.NoError(t, err)
+	s.write(s.west.Client(), "orders", "g")
+	s.commit(s.west, 7)
+	_, _, err = s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 6f 7g")
+	s.expectOffset(s.east, 8)
+}
+
+func TestKafkaGetsNoSettingOfOursAndIsToldOfSchemas(t *testing.T) {
+	s := promoted(t, false)
+	_, err := kadm.NewClient(s.west.Client()).CreateTopic(s.ctx, 1, 1, map[string]*string{"schema.validation.action": new("log")}, "new")
+	require.NoError(t, err)
+	_, err = rest.Call[rest.Schema](s.ctx, schemaclient.Over(s.west.Client()), "POST", "/subjects/a/versions", rest.Schema{Text: `"int"`})
+	require.NoError(t, err)
+	plan, _, err := s.reverse(s.west, reverse.Options{Copy: true})
+	require.NoError(t, err)
+	copied, err := kadm.NewClient(s.east.Client()).DescribeTopicConfigs(s.ctx, "new")
+	require.NoError(t, err)
+	if copied[0].Err != nil || strings.Contains(fmt.Sprint(copied), "schema.validation") || !strings.Contains(fmt.Sprint(plan.LeftOut), "IMPORT") {
+		t.Errorf("%v, %v", copied, plan.LeftOut)
+	}
+}
+
+func TestAFailoversMarkersAreNotTakenForTheSources(t *testing.T) {
+	s := mirrored(t)
+	producer := s.east.Client(kgo.TransactionalID("t"))
+	require.NoError(t, producer.BeginTransaction())
+	s.write(producer, "orders", "open")
+	jobs := brokertest.Mirrors(t, s.west.Addr)
+	s.until("the open transaction is copied", func() bool {
+		status, err := jobs.Status(s.ctx, "m")
+		return err == nil && status.Topics[0].Partitions[0].HighWatermark == 4
+	})
+	_, err := jobs.Run(s.ctx, mirrorjob.Question{Mirror: "m", Failover: &mirrorjob.Failover{KeepAll: true}})
+	require.NoError(t, err)
+	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
+	s.expect(s.east, "orders", "0a 1b 2c 3open")
+	s.write(s.west.Client(), "orders", "d")
+
+	_, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
+	require.NoError(t, err)
+	if len(result.Cuts) != 1 || result.Cuts[0].From != 4 {
+		t.Errorf("cuts: %+v", result.Cuts)
+	}
+	s.promote(s.east, false)
+	s.expect(s.east, "orders", "0a 1b 2c 5d")
+}

@@ -1,0 +1,273 @@
+package schemas_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/mirror/source"
+	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// side is a cluster of one node.
+type side struct {
+	*brokertest.Broker
+	t        *testing.T
+	ctx      context.Context
+	registry rest.Transport
+	mirrors  mirrorclient.Client
+}
+
+// sides returns a source with the topic "orders", and a target.
+func sides(t *testing.T, ofTarget ...string) (east, west side) {
+	t.Parallel()
+	start := func(settings ...string) side {
+		b := brokertest.Start(t, t.TempDir(), append(settings, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")...)
+		return side{b, t, brokertest.Context(t), schemaclient.Over(b.Client()), brokertest.Mirrors(t, b.Addr)}
+	}
+	east = start()
+	east.create("orders")
+	return east, start(ofTarget...)
+}
+
+func (s side) create(topic string) {
+	_, err := kadm.NewClient(s.Client()).CreateTopic(s.ctx, 1, 1, nil, topic)
+	require.NoError(s.t, err)
+}
+
+func fixed(name string) string { return `{"type":"fixed","name":"` + name + `","size":1}` }
+
+func (s side) tryRegister(subject, name string) (int32, error) {
+	got, err := rest.Call[rest.Schema](s.ctx, s.registry, "POST", "/subjects/"+subject+"/versions", rest.Schema{Text: fixed(name)})
+	return got.ID, err
+}
+
+func (s side) register(subject, name string, want int32) {
+	s.t.Helper()
+	if id, err := s.tryRegister(subject, name); id != want {
+		s.t.Fatalf("%s has id %d, %v; want %d", name, id, err, want)
+	}
+}
+
+func (s side) remove(subject string) {
+	s.t.Helper()
+	for _, query := range []string{"", "?permanent=true"} {
+		_, err := rest.Call[[]int32](s.ctx, s.registry, "DELETE", "/subjects/"+subject+query, nil)
+		require.NoError(s.t, err)
+	}
+}
+
+func (s side) until(what string, done func() bool) {
+	s.t.Helper()
+	for !done() {
+		select {
+		case <-s.ctx.Done():
+			s.t.Fatalf("waited in vain until %s", what)
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+}
+
+func (s side) awaitSubjects(want string) {
+	s.t.Helper()
+	s.until("the subjects are "+want, func() bool {
+		got, _ := rest.Get[[]string](s.ctx, s.registry, "/subjects?deleted=true")
+		return strings.Join(got, " ") == want
+	})
+}
+
+func (s side) awaitStatus(what string, is func(*mirrorjob.MirrorStatus) bool) {
+	s.t.Helper()
+	s.until(what, func() bool { status, err := s.mirrors.Status(s.ctx, "m"); return err == nil && is(status) })
+}
+
+func (s side) run(q mirrorjob.Question) {
+	s.t.Helper()
+	q.Mirror = "m"
+	_, err := s.mirrors.Run(s.ctx, q)
+	require.NoError(s.t, err)
+}
+
+func promotion() mirrorjob.Question {
+	return mirrorjob.Question{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 20}}
+}
+
+func wantError(t *testing.T, err error, text string) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(err), text) {
+		t.Fatalf("got %v, want an error with %q", err, text)
+	}
+}
+
+func TestARegistryFollowsIsPromotedAndGoesBack(t *testing.T) {
+	east, west := sides(t)
+	east.register("a", "A", 1)
+	east.register("gone", "G", 2)
+	west.Mirror("m", east.Broker, model.MirrorSpec{})
+	west.awaitSubjects("a gone")
+	_, err := west.tryRegister("new", "N")
+	wantError(t, err, "chronik mirror promote m")
+	west.register("a", "A", 1) // as a serializer does at its start
+	east.remove("gone")
+	west.awaitSubjects("a")
+	west.awaitStatus("it counts", func(s *mirrorjob.MirrorStatus) bool { return s.Schemas != nil && s.Schemas.Versions == 1 })
+
+	// Once the loop has done its first round, only the promotion copies.
+	west.run(mirrorjob.Question{Update: &mirrorjob.Update{IntervalMs: new(time.Hour.Milliseconds())}})
+	east.register("last", "L", 3)
+	west.run(promotion())
+	west.register("last", "L", 3)
+	west.register("new", "N", 4)
+
+	r, err := reverse.Prepare(west.ctx, reverse.Options{Mirror: "m", Promoted: client.Options{Servers: []string{west.Addr}, Timeout: time.Minute}})
+	require.NoError(t, err)
+	defer r.Close()
+	_, err = r.Run(west.ctx)
+	require.NoError(t, err)
+	east.awaitSubjects("a last new")
+}
+
+func TestEveryOtherEndLeavesAGapInTheIDs(t *testing.T) {
+	for name, end := range map[string]func(east, west side){
+		"failover": func(east, west side) {
+			east.Stop()
+			west.run(mirrorjob.Question{Failover: &mirrorjob.Failover{KeepAll: true}})
+			west.run(mirrorjob.Question{Failover: &mirrorjob.Failover{KeepAll: true}})
+		},
+		"update": func(_, west side) { west.run(mirrorjob.Question{Update: &mirrorjob.Update{NoSchemas: new(true)}}) },
+		"delete": func(_, west side) {
+			require.NoError(west.t, west.mirrors.Pause(west.ctx, "m"))
+			_, err := kadm.NewClient(west.Client()).DeleteTopic(west.ctx, "orders")
+			require.NoError(west.t, err)
+			west.run(mirrorjob.Question{Delete: &mirrorjob.Delete{}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			east, west := sides(t)
+			east.register("a", "A", 1)
+			west.Mirror("m", east.Broker, model.MirrorSpec{})
+			west.awaitSubjects("a")
+			end(east, west)
+			west.register("new", "N", 1_000_002)
+		})
+	}
+}
+
+func TestAFailoverLeavesAGapAlsoIfNothingWasCopied(t *testing.T) {
+	east, west := sides(t)
+	west.Mirror("m", east.Broker, model.MirrorSpec{})
+	require.NoError(t, west.mirrors.Pause(west.ctx, "m"))
+	east.Stop()
+	for range 2 {
+		west.run(mirrorjob.Question{Failover: &mirrorjob.Failover{KeepAll: true}})
+	}
+	west.register("new", "N", 1_000_001)
+}
+
+func TestAMirrorWithoutTopicsIsPromoted(t *testing.T) {
+	east, west := sides(t)
+	east.register("a", "A", 1)
+	west.Mirror("m", east.Broker, model.MirrorSpec{Topics: []string{"none"}})
+	west.awaitSubjects("a")
+	west.run(promotion())
+	west.register("new", "N", 2)
+}
+
+func TestASourceWithoutSchemasLocksNothing(t *testing.T) {
+	east, west := sides(t)
+	west.Mirror("m", east.Broker, model.MirrorSpec{})
+	west.awaitStatus("it has run", func(s *mirrorjob.MirrorStatus) bool { return !s.Synced.IsZero() })
+	west.register("own", "O", 1)
+	west.run(promotion())
+	west.register("next", "N", 2)
+}
+
+func TestAConflictIsShownAndHaltsNoRecord(t *testing.T) {
+	east, west := sides(t)
+	east.register("a", "A", 1)
+	west.register("other", "O", 1)
+	checked, err := west.mirrors.Check(west.ctx, mirrorjob.Check{Spec: model.MirrorSpec{Source: []string{east.Addr}}}, nil)
+	require.NoError(t, err)
+	if f := checked.Findings[0]; checked.Schemas != 1 || f.Severity != mirrorjob.Problem || !strings.Contains(fmt.Sprint(f.Names), `subject "a"`) {
+		t.Errorf("%+v", checked)
+	}
+	west.Mirror("m", east.Broker, model.MirrorSpec{})
+	require.NoError(t, east.Client().ProduceSync(east.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	west.awaitStatus("it is shown", func(s *mirrorjob.MirrorStatus) bool {
+		return strings.Contains(fmt.Sprint(s.Errors), "its id 1 belongs") && s.Topics[0].Partitions[0].HighWatermark == 1
+	})
+	_, err = west.mirrors.Run(west.ctx, promotion())
+	wantError(t, err, "--no-schemas")
+
+	west.register("own", "W", 2)
+	west.remove("other")
+	west.awaitSubjects("a own")
+	west.run(promotion())
+	west.awaitSubjects("a own")
+}
+
+func TestARegistryIsFollowedByItsTopic(t *testing.T) {
+	east, west := sides(t)
+	east.create("_schemas")
+	producer := east.Client()
+	write := func(subject string, id int) {
+		require.NoError(t, producer.ProduceSync(east.ctx, &kgo.Record{
+			Topic: "_schemas", Key: fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":%q,"version":1,"magic":1}`, subject),
+			Value: fmt.Appendf(nil, `{"id":%d,"schema":%q}`, id, fixed(subject)),
+		}).FirstErr())
+	}
+	write("a", 7)
+	west.Mirror("m", east.Broker, model.MirrorSpec{SchemaTopic: "_schemas"})
+	west.awaitSubjects("a")
+	write("b", 8)
+	west.run(promotion())
+	west.register("c", "c", 9)
+}
+
+func TestARegistryIsFollowedByItsURL(t *testing.T) {
+	east, west := sides(t, "mirror.secret.key=key")
+	east.register("a", "A", 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, password, _ := r.BasicAuth(); password != "hidden" {
+			w.WriteHeader(http.StatusUnauthorized)
+		} else if response, err := east.registry(r.Context(), rest.Request{Method: r.Method, Target: r.RequestURI}); err != nil {
+			w.WriteHeader(http.StatusBadGateway)
+		} else if strings.HasPrefix(r.URL.Path, "/chronik") {
+			http.NotFound(w, r)
+		} else {
+			w.WriteHeader(response.Status)
+			_, _ = w.Write(response.Body)
+		}
+	}))
+	defer server.Close()
+	url, login, err := source.ResolveRegistry("", strings.Replace(server.URL, "//", "//mover:hidden@", 1))
+	require.NoError(t, err)
+	create := mirrorjob.Create{Spec: model.MirrorSpec{Source: []string{east.Addr}, SchemaRegistry: url, IntervalMs: 20}}
+	_, err = west.mirrors.Create(west.ctx, "m", create, nil)
+	wantError(t, err, "401")
+	west.run(mirrorjob.Question{Create: &create, Login: login})
+	west.awaitSubjects("a")
+	if m := west.Image().Mirrors.ByName("m"); strings.Contains(string(m.Login)+m.Spec.SchemaRegistry, "hidden") {
+		t.Error("the password is stored in clear")
+	}
+	_, err = west.mirrors.Run(west.ctx, mirrorjob.Question{Mirror: "m", Update: &mirrorjob.Update{SchemaRegistry: &url}})
+	wantError(t, err, "401") // the stored password goes to no new address
+	east.register("b", "B", 2)
+	west.run(promotion())
+	west.register("c", "C", 3)
+}

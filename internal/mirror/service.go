@@ -1,0 +1,301 @@
+package mirror
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"maps"
+	"net"
+	"reflect"
+	"sync"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/cluster/relay"
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/follow"
+	"github.com/chronik/chronik/internal/mirror/schemas"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/mirror/source"
+	"github.com/chronik/chronik/internal/mirror/verify"
+	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/schema/rest"
+)
+
+// Submit executes a command, and returns once this node has applied it.
+type Submit = func(context.Context, controller.Command) (any, error)
+
+// Options configure a Service.
+type Options struct {
+	Relay *relay.Relay
+	// Submit reaches the controller on any node. SubmitHere fails unless this node is the controller.
+	Submit, SubmitHere Submit
+	Groups             *site.Groups
+	// Registry reaches this cluster's schema registry, with all rights.
+	Registry rest.Transport
+	// Static has the node's settings, and SecretKey is mirror.secret.key.
+	Static    map[string]string
+	SecretKey string
+	// FreeBytes returns the disk space that a node has for new replicas.
+	FreeBytes func(context.Context, model.NodeID) (int64, error)
+	// FS and Dir are the data directory.
+	FS  vfs.FS
+	Dir string
+	// Dial connects to sources, below TLS; nil means TCP.
+	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	Logger *slog.Logger
+}
+
+// Service is a node's part in mirroring. Its methods may be called concurrently.
+type Service struct {
+	*site.Cluster
+	Verifier *verify.Service
+	options  Options
+	keeper   *schemas.Keeper
+	changed  chan struct{} // capacity 1: the term or the mirrors have changed
+
+	mu      sync.Mutex
+	term    uint64 // in which this node is the controller, or 0
+	current *term  // nil unless this node acts as the controller
+	jobs    map[string]*job
+	applied *meta.Image // the last image in which a mirror has changed
+}
+
+// term has what runs while this node is the controller.
+type term struct {
+	number  uint64
+	ctx     context.Context
+	end     context.CancelCauseFunc
+	running sync.WaitGroup
+	states  map[string]*state // by the mirror's name; guarded by Service.mu
+}
+
+// state is what the controller keeps for one mirror.
+type state struct {
+	follower *follow.Follower
+	schemas  *schemas.Follower
+	// turn is held by the one job that may change the mirror.
+	turn chan struct{}
+	// The loops run with the spec and the login of looping, which may be nil. Only Run uses these fields.
+	looping *meta.Mirror
+	stop    func()
+}
+
+// New returns a service. It starts nothing.
+func New(o Options) *Service {
+	s := &Service{options: o, changed: make(chan struct{}, 1), jobs: make(map[string]*job)}
+	s.Cluster = &site.Cluster{
+		Node: o.Relay.Node, Image: o.Relay.Image, AwaitImage: o.Relay.AwaitImage, Submit: o.SubmitHere, Groups: o.Groups,
+		Static: o.Static, Connect: s.connect, Logger: o.Logger,
+		Newest: o.Relay.Newest, Registry: o.Registry, ConnectRegistry: s.connectRegistry,
+		Leaders: fetch.New(fetch.Options{Relay: o.Relay, Submit: o.Submit, Connect: s.connect, Dir: o.Dir, FS: o.FS, Logger: o.Logger}),
+	}
+	s.keeper = schemas.NewKeeper(s.Cluster)
+	s.Verifier = &verify.Service{Relay: o.Relay, Connect: s.connect}
+	return s
+}
+
+// connect returns the options for a mirror's source, with its stored login.
+func (s *Service) connect(m *meta.Mirror) (client.Options, error) {
+	login, err := source.Open(s.options.SecretKey, m.Login)
+	if err != nil {
+		return client.Options{}, err
+	}
+	return s.optionsFor(m.Spec.Source, login)
+}
+
+func (s *Service) optionsFor(servers []string, login mirrorjob.Login) (client.Options, error) {
+	o, err := source.Options(servers, login)
+	if dial, secured := s.options.Dial, o.TLS; dial != nil {
+		o.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+			conn, err := dial(ctx, address)
+			if err != nil || secured == nil {
+				return conn, err
+			}
+			config := secured.Clone()
+			if config.ServerName == "" {
+				config.ServerName, _, _ = net.SplitHostPort(address)
+			}
+			return tls.Client(conn, config), nil
+		}
+	}
+	return o, err
+}
+
+// connectRegistry returns the transport to the registry at a mirror's URL, with its stored login.
+func (s *Service) connectRegistry(m *meta.Mirror) (rest.Transport, error) {
+	login, err := source.Open(s.options.SecretKey, m.Login)
+	if err != nil {
+		return nil, err
+	}
+	return s.registryAt(m.Spec.SchemaRegistry, login)
+}
+
+func (s *Service) registryAt(url string, login mirrorjob.Login) (rest.Transport, error) {
+	e, err := source.Registry(url, login)
+	if err != nil {
+		return nil, err
+	}
+	if dial := s.options.Dial; dial != nil {
+		e.Dial = func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) }
+	}
+	return schemaclient.ToURL(e)
+}
+
+// Lead says in which term this node is the active controller, or with 0 that it is not. It does not block.
+func (s *Service) Lead(term uint64) {
+	s.mu.Lock()
+	s.term = term
+	if t := s.current; t != nil && t.number != term {
+		t.end(site.ErrResigned)
+	}
+	s.mu.Unlock()
+	s.wake()
+}
+
+// Apply takes a new image, after the partitions have. It does not block.
+func (s *Service) Apply(delta meta.Delta, image *meta.Image) {
+	s.Leaders.Apply(delta, image)
+	s.keeper.Apply(image)
+	if delta.Mirrors {
+		s.mu.Lock()
+		s.applied = image
+		s.mu.Unlock()
+		s.wake()
+	}
+}
+
+func (s *Service) wake() {
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Run works until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	fetched := make(chan error, 1)
+	go func() { fetched <- s.Leaders.Run(ctx) }()
+	defer s.resign()
+	for {
+		s.reconcile(ctx)
+		select {
+		case <-s.changed:
+		case err := <-fetched:
+			return err
+		}
+	}
+}
+
+// reconcile makes the term and the loops match the metadata.
+func (s *Service) reconcile(ctx context.Context) {
+	s.mu.Lock()
+	number, t, applied := s.term, s.current, s.applied
+	s.mu.Unlock()
+	if t != nil && (t.number != number || t.ctx.Err() != nil) {
+		s.resign()
+		t = nil
+	}
+	if number == 0 {
+		return
+	}
+	if t == nil {
+		t = &term{number: number, states: make(map[string]*state)}
+		t.ctx, t.end = context.WithCancelCause(context.WithoutCancel(ctx))
+		s.mu.Lock()
+		s.current = t
+		s.mu.Unlock()
+		t.running.Go(func() { s.keeper.Run(t.ctx) })
+	}
+	// Apply is called before its image is published.
+	if image, err := s.AwaitImage(ctx, func(i *meta.Image) bool { return applied == nil || i.Index >= applied.Index }); err == nil {
+		s.restartLoops(t, image)
+	}
+}
+
+// resign ends the loops and the jobs, and waits for them.
+func (s *Service) resign() {
+	s.mu.Lock()
+	t := s.current
+	s.current = nil
+	for id, j := range s.jobs {
+		j.idle.Stop()
+		delete(s.jobs, id)
+	}
+	s.mu.Unlock()
+	if t != nil {
+		t.end(site.ErrResigned)
+		t.running.Wait()
+	}
+}
+
+// stateOf returns a mirror's state, which is created if need be.
+func (s *Service) stateOf(t *term, name string) *state {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t.states[name] == nil {
+		t.states[name] = &state{follower: follow.New(), schemas: schemas.NewFollower(s.keeper), turn: make(chan struct{}, 1)}
+	}
+	return t.states[name]
+}
+
+// restartLoops runs the loops of each mirror that is not paused, with its present spec and login.
+func (s *Service) restartLoops(t *term, image *meta.Image) {
+	for _, m := range image.Mirrors.All() {
+		s.stateOf(t, m.Name)
+	}
+	s.mu.Lock()
+	states := maps.Clone(t.states)
+	s.mu.Unlock()
+	for name, st := range states {
+		m, was := image.Mirrors.ByName(name), st.looping
+		if was != nil && m != nil && was.Created == m.Created && reflect.DeepEqual(was.Spec, m.Spec) && bytes.Equal(was.Login, m.Login) {
+			continue
+		}
+		if was != nil {
+			st.stop()
+			st.looping = nil
+		}
+		switch {
+		case m == nil && was != nil:
+			s.mu.Lock()
+			delete(t.states, name)
+			s.mu.Unlock()
+		case m != nil:
+			st.looping, st.stop = m, s.startLoops(t, st, m)
+		}
+	}
+}
+
+// startLoops starts a mirror's loops, and returns the function that ends them and waits.
+func (s *Service) startLoops(t *term, st *state, mirror *meta.Mirror) (stop func()) {
+	if mirror.Spec.Paused {
+		return func() {}
+	}
+	m, err := s.Open(mirror)
+	if err != nil {
+		s.Logger.Error("A mirror's topics and groups are not followed", "mirror", mirror.Name, "error", err)
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(t.ctx)
+	done := make(chan struct{})
+	t.running.Go(func() {
+		defer close(done)
+		var running sync.WaitGroup
+		for _, loop := range loops(st) {
+			running.Go(func() { _ = loop(ctx, m) }) // a loop reports its own failures, and returns only when ctx ends
+		}
+		<-ctx.Done()
+		m.Close() // first: a request that waits behind a connection attempt ignores its context
+		running.Wait()
+	})
+	return func() {
+		cancel()
+		<-done
+	}
+}

@@ -1,0 +1,102 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/failover"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/promote"
+	"github.com/chronik/chronik/internal/mirror/schemas"
+	"github.com/chronik/chronik/internal/mirror/site"
+)
+
+// status describes one mirror, or all.
+func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, error) {
+	mirrors := s.Image().Mirrors.All()
+	if j.Mirror != "" {
+		m, err := s.find(j.Mirror)
+		if err != nil {
+			return nil, err
+		}
+		mirrors = []*meta.Mirror{m}
+	}
+	j.report(mirrorjob.Progress{Step: "asking the partitions' leaders"})
+	result := &mirrorjob.StatusResult{Mirrors: []mirrorjob.MirrorStatus{}}
+	for _, m := range mirrors {
+		var states map[fetch.ID]fetch.State
+		if !j.Status.Brief {
+			states = s.Leaders.Report(ctx, m.Name)
+		}
+		status := s.stateOf(j.term, m.Name).status(s.Image(), m, states)
+		if j.Status.Fresh && !m.Spec.Paused {
+			s.refreshEnds(ctx, m, &status)
+		}
+		result.Mirrors = append(result.Mirrors, status)
+	}
+	return result, nil
+}
+
+func timeOf(t model.Timestamp) time.Time { return time.UnixMilli(int64(t)).UTC() }
+
+func (st *state) status(image *meta.Image, m *meta.Mirror, states map[fetch.ID]fetch.State) mirrorjob.MirrorStatus {
+	found := st.follower.Findings()
+	status := mirrorjob.MirrorStatus{
+		Name: m.Name, Spec: m.Spec, SourceID: m.SourceID, Created: timeOf(m.Created), Topics: []mirrorjob.TopicStatus{},
+		Synced: found.Synced, Groups: found.Groups, MovedGroups: site.Moved(m), LeftOutGroups: found.LeftOutGroups, LeftOut: found.LeftOut,
+	}
+	if !m.Spec.Paused {
+		status.Errors = found.Errors
+	}
+	if registry := st.schemas.Findings(); schemas.Wants(image, m.Name) {
+		status.Schemas, status.LeftOut = registry.Status, slices.Concat(status.LeftOut, registry.LeftOut)
+		if registry.Err != nil && !m.Spec.Paused {
+			status.Errors = append(status.Errors, registry.Err.Error())
+		}
+	}
+	if problem := failover.Problem(m); problem != "" {
+		status.Errors = append([]string{problem}, status.Errors...)
+	}
+	if held := promote.Interrupted(image, m); len(held) > 0 && len(st.turn) == 0 {
+		status.Errors = append(status.Errors, fmt.Sprintf(
+			"a promotion was interrupted, and %d topics such as %s are neither copied nor writable: run chronik mirror promote %s again",
+			len(held), held[0], m.Name))
+	}
+	if c := m.Checkpoint; c != nil {
+		status.Checkpoint, status.CheckpointAgeSeconds = timeOf(c.Time), time.Since(timeOf(c.Time)).Seconds()
+	}
+	for _, t := range image.Topics.OfMirror(m.Name) {
+		topic := mirrorjob.TopicStatus{Name: t.Name, Phase: t.Mirror.Phase.String(), Since: timeOf(t.Mirror.Since)}
+		for p := range model.Partition(len(t.Partitions)) {
+			one := partitionStatus(t, p, states[fetch.ID{Topic: t.ID, Partition: p}])
+			one.WrittenAtSource = found.Written[model.TopicPartition{Topic: t.Name, Partition: p}]
+			topic.Partitions = append(topic.Partitions, one)
+		}
+		status.Topics = append(status.Topics, topic)
+	}
+	return status
+}
+
+func partitionStatus(t *meta.Topic, p model.Partition, state fetch.State) mirrorjob.PartitionStatus {
+	const unknown = model.NoOffset
+	log := t.MirroredOf(p)
+	status := mirrorjob.PartitionStatus{
+		Partition: p, Start: unknown, HighWatermark: unknown, SourceEnd: unknown, LagRecords: -1, End: unknown,
+		Halt: log.Halt, Notice: log.Notice, Error: state.Error,
+	}
+	if state.Led {
+		status.Start, status.HighWatermark, status.SourceEnd, status.LagSeconds = state.Start, state.HighWatermark, state.SourceEnd, state.Lag.Seconds()
+		if state.Settled || state.Behind() > 0 {
+			status.LagRecords = state.Behind()
+		}
+	}
+	if t.Mirror.Phase != model.MirrorFollowing {
+		status.End, status.Epochs = log.End, log.Epochs
+	}
+	return status
+}
