@@ -3,7 +3,7 @@ package mirror
 import (
 	"context"
 
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/check"
 	"github.com/chronik/chronik/internal/mirror/source"

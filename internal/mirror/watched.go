@@ -1,6 +1,6 @@
 package mirror
 
-import "github.com/chronik/chronik/internal/kafka/mirrorjob"
+import "github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 
 // Watched returns the brief status of all mirrors on the active controller, and nothing on other nodes.
 func (s *Service) Watched() (all []mirrorjob.MirrorStatus) {

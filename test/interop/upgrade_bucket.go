@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/client/transactors"
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 

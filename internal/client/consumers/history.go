@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
 // Past returns a group's history of rebalances and offset changes, even if the group has been deleted.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client/survey"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 

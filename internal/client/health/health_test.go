@@ -12,8 +12,8 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // cluster is the state of three nodes and one partition, with shortcuts to the partition and to node 1's report.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // SpaceGonePercent is the free space below which a disk is nearly full.

@@ -3,7 +3,7 @@ package health
 import (
 	"testing"
 
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
 func TestMirrors(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // where returns the names of the partitions that meet a condition, and commands that show their topics.

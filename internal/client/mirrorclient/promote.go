@@ -3,7 +3,7 @@ package mirrorclient
 import (
 	"context"
 
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
 // Promote makes a mirror's topics writable, or moves groups. It returns when that is done.

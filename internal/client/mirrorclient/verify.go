@@ -3,7 +3,7 @@ package mirrorclient
 import (
 	"context"
 
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
 // Verify compares a mirror's logs with the source's.

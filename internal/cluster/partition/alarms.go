@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 

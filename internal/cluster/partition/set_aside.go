@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/printable"
 )

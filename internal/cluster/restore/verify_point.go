@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
-	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
-	"github.com/chronik/chronik/internal/kafka/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/history"
-	"github.com/chronik/chronik/internal/kafka/insight"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fence"
 	"github.com/chronik/chronik/internal/mirror/site"

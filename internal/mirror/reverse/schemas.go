@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/chronik/chronik/internal/client/schemacopy"
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
 // planSchemas adds to the plan which schemas do not go back. A chronik old side copies the others by its mirror.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 

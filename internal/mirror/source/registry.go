@@ -10,7 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/schemaclient"
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
 // A login's settings for the source's schema registry begin with registryPrefix. They are these three, and those of TLS.

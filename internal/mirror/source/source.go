@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
 // ClientID is the client id at the source, for its quotas and logs.

@@ -11,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 // connectionBytes estimates the memory of a connection in a report, as a structure and as JSON.

@@ -3,7 +3,7 @@ package broker
 import (
 	"time"
 
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/node/metrics"
 )
 

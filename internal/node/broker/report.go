@@ -6,8 +6,8 @@ import (
 	"maps"
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/metadata/balance"
 	"github.com/chronik/chronik/internal/node/api"
 	"github.com/chronik/chronik/internal/node/server"

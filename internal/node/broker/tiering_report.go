@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/node/metrics"
 	"github.com/chronik/chronik/internal/platform/host"

@@ -1,7 +1,7 @@
 package change
 
 import (
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/chronik/chronik/internal/coordinator/group"
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
 // lagFamilies are the consumer lag of the groups that this node coordinates.

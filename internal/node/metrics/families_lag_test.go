@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/coordinator/group"
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 

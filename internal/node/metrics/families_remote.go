@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )

@@ -1,6 +1,6 @@
 package metrics
 
-import "github.com/chronik/chronik/internal/kafka/nodeinfo"
+import "github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 
 // replicaFamilies count the replicas that this node holds.
 func replicaFamilies() []family {

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	chronik "github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/require"
 )

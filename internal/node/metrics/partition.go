@@ -3,8 +3,8 @@ package metrics
 import (
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // Partition is what this node knows of a replica that it holds.

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 

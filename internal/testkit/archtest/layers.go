@@ -13,7 +13,7 @@ import (
 func layers() [][]string {
 	return slices.Concat(
 		folder("platform", "bounded errno histogram logging loopback plaintext pattern printable release sendfile tuning turns units vfs", "host objstore properties"),
-		folder("kafka", "codec isr model", "history record settings wire", "insight nodeinfo", "bucketjob mirrorjob"),
+		folder("kafka", "codec isr model", "history record settings wire", "extension"),
 		folder("schema"),
 		folder("security", "acl certificate credential quota sealing", "sasl"),
 		folder("log", "journal pacing segment", "storage tier", "datadir"),

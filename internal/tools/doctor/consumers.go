@@ -13,7 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/consumers"
 	"github.com/chronik/chronik/internal/client/transactors"
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/rights"
 	"github.com/chronik/chronik/internal/client/transactors"
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/schema/rest"
 )

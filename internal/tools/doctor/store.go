@@ -6,7 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/history"
-	"github.com/chronik/chronik/internal/kafka/insight"
 )
 
 // Stats returns the coordinator's metrics. It blocks as long as MeasureLag does.

@@ -6,7 +6,7 @@ import (
 	"time"
 	"unique"
 
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
 // second is a Unix time or a duration, in seconds.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
 func after(s second) time.Time { return time.Unix(1_800_000_000+int64(s), 0) }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // nodeTimeout is how long a page waits for another node, which may hang.

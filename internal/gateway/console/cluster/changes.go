@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 // changesMax is how many changes each node keeps. A longer merged list could have gaps.

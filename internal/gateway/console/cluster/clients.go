@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 // connectionsMax is how many connections the page gets. The nodes filter and sort all of theirs.

@@ -9,8 +9,8 @@ import (
 	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // finding is a health.Finding for the page. It is about a node, or about the partitions in a state, which the page counts

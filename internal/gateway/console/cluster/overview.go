@@ -8,8 +8,8 @@ import (
 	"github.com/chronik/chronik/internal/client/health"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // shownMax bounds each list of the overview, so that its size does not grow with the cluster.

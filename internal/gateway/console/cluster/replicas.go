@@ -11,7 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 // electionsMax bounds the partitions of one request, each of which is without a leader for a moment.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 // traffic holds each node's counters. The browser computes rates from two responses, using each node's own clock.

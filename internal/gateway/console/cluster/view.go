@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
 )
 
 // state is a condition that a partition can be in. The overview counts the states and the partitions page filters by

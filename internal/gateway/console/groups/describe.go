@@ -8,7 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/consumers"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
-	"github.com/chronik/chronik/internal/kafka/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
 type description struct {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/mirrorclient"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
 // problemsMax bounds the partitions' problems that are shown for a mirror.

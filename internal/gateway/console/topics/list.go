@@ -6,7 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 // nameBytesMax is the longest name that Kafka allows.

@@ -3,7 +3,7 @@ package topics
 import (
 	"testing"
 
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 func TestHealthCountsFailuresButNotMoves(t *testing.T) {

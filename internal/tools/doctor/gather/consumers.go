@@ -15,8 +15,8 @@ import (
 	"github.com/chronik/chronik/internal/client/mirrorclient"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/client/transactors"
-	"github.com/chronik/chronik/internal/kafka/insight"
-	"github.com/chronik/chronik/internal/kafka/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/tools/doctor"
 )

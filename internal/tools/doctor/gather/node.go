@@ -16,7 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/client/transactors"
-	"github.com/chronik/chronik/internal/kafka/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/tools/doctor"
 )
