@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/open"
 	"github.com/chronik/chronik/internal/platform/objstore/storetest"
-	"github.com/chronik/chronik/internal/tools/nodes/minio"
+	"github.com/chronik/chronik/internal/testkit/minio"
 )
 
 // runTiering starts each object store, checks its contract and the messages about wrong settings, and then tiers a topic

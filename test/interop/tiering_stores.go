@@ -17,8 +17,8 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/testkit/minio"
 	"github.com/chronik/chronik/internal/tools/nodes"
-	"github.com/chronik/chronik/internal/tools/nodes/minio"
 )
 
 // storePrograms are the paths of the object stores' servers.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/open"
+	"github.com/chronik/chronik/internal/testkit/minio"
 	"github.com/chronik/chronik/internal/tools/bench/machine"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
-	"github.com/chronik/chronik/internal/tools/nodes/minio"
 	"github.com/chronik/chronik/test/stress/delay"
 )
 
