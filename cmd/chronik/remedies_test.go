@@ -98,7 +98,7 @@ func scriptRelease(ts *testscript.TestScript, args []string) {
 // remedySources has the files below internal whose messages are about health, disks and members, by the name that scripts give them.
 func remedySources() map[string][]string {
 	return map[string][]string{
-		"health": {"client/health/*.go"},
+		"health": {"client/admin/health/*.go"},
 		"doctor": {"tools/doctor/disks.go", "tools/doctor/members.go", "tools/doctor/partitions.go", "tools/doctor/verdict.go"},
 		"verify": {"tools/cli/logfile/inspect/*.go"},
 		"node": {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
@@ -106,7 +106,7 @@ func (m mirror) nodes(context.Context) (*cluster.Cluster, error) {
 
 func (m mirror) begin(ctx context.Context, t *target, from string, topics []string) error {
 	spec := model.MirrorSpec{Source: []string{from}, Topics: topics, ReplicationFactor: int16(m.s.nodes)}
-	_, err := mirrorclient.Client{Cluster: t.client}.Create(ctx, mirrorName, mirrorjob.Create{Spec: spec}, nil)
+	_, err := mirrors.Client{Cluster: t.client}.Create(ctx, mirrorName, mirrorjob.Create{Spec: spec}, nil)
 	return err
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
@@ -45,7 +45,7 @@ func (s *source) measurePromotion(ctx context.Context, f *figures) error {
 			lastWrite <- last
 		}()
 		question := mirrorjob.Question{Mirror: mirrorName, Promote: &mirrorjob.Promote{Fence: true}}
-		if _, err := (mirrorclient.Client{Cluster: t.client}).Run(ctx, question); err != nil {
+		if _, err := (mirrors.Client{Cluster: t.client}).Run(ctx, question); err != nil {
 			return fmt.Errorf("promote: %w", err)
 		}
 		if err := s.writeToAll(ctx, after); err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -226,11 +226,11 @@ func TestRecoveryContinuesAMirror(t *testing.T) {
 		source.create("followed", 5)
 		source.create("elsewhere", 5)
 		source.send("before", "followed", "elsewhere")
-		mirrors := func() mirrorclient.Client {
+		mirrors := func() mirrors.Client {
 			all, err := client.New(client.Options{Servers: []string{inprocess.ClientAddress(1)}, Dial: c.dial})
 			require.NoError(c.t, err)
 			c.closers = append(c.closers, all.Close)
-			return mirrorclient.Client{Cluster: all}
+			return mirrors.Client{Cluster: all}
 		}
 		spec := model.MirrorSpec{Source: []string{inprocess.ClientAddress(5)}, ReplicationFactor: 3}
 		_, err := mirrors().Create(u.ctx, "m", mirrorjob.Create{Spec: spec}, nil)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/client/cutsearch"
+	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
@@ -40,7 +40,7 @@ func (s *scope) covers(name model.TopicPartition) bool {
 	switch t, known := s.source.Topics[name.Topic]; {
 	case !known:
 		return s.filter.Topic(site.Topic{Name: name.Topic})
-	case name.Partition == cutsearch.WholeTopic || int(name.Partition) >= t.Partitions:
+	case name.Partition == search.WholeTopic || int(name.Partition) >= t.Partitions:
 		return s.topics[name.Topic] != nil
 	}
 	return s.copies(name)
@@ -58,7 +58,7 @@ func (t *taker) find(ctx context.Context) (*model.MirrorCheckpoint, *detail, err
 	}
 	t.search.Deadline = time.Now().Add(searchWait)
 	found, err := t.search.Find(ctx)
-	if errors.Is(err, cutsearch.ErrGroups) && site.Refused(err) {
+	if errors.Is(err, search.ErrGroups) && site.Refused(err) {
 		t.search.Groups = nil
 		found, err = t.search.Find(ctx)
 	}
@@ -141,7 +141,7 @@ func (t *taker) checkComplete(s *scope, now time.Time) (err error) {
 }
 
 // checkpoint converts the result of a search. It names everything that the source had, so that the rest is known to be newer.
-func (s *scope) checkpoint(found *cutsearch.Result, layout cutsearch.Layout) (*model.MirrorCheckpoint, *detail) {
+func (s *scope) checkpoint(found *search.Result, layout search.Layout) (*model.MirrorCheckpoint, *detail) {
 	c := &model.MirrorCheckpoint{Time: model.TimestampOf(found.Time), Topics: model.CheckpointTopics{}}
 	d := &detail{Topics: map[string]topicDetail{}, Behind: slices.Sorted(maps.Keys(found.Groups.Behind))}
 	for name, theirs := range s.source.Topics {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -131,12 +131,12 @@ func (s *side) awaitEnd(topic string, partition int32, end int64) {
 func (s *side) mirror(source string) {
 	s.t.Helper()
 	create := mirrorjob.Create{Spec: model.MirrorSpec{Source: []string{source}, IntervalMs: 100, NoACLs: true}}
-	_, err := mirrorclient.Client{Cluster: s.Cluster}.Create(s.ctx, mirrorName, create, nil)
+	_, err := mirrors.Client{Cluster: s.Cluster}.Create(s.ctx, mirrorName, create, nil)
 	require.NoError(s.t, err)
 }
 
 func (s *side) failover(ctx context.Context, f mirrorjob.Failover) (*mirrorjob.FailoverResult, error) {
-	return mirrorclient.Result(ctx, mirrorclient.Client{Cluster: s.Cluster}, mirrorjob.Question{Mirror: mirrorName, Failover: &f},
+	return mirrors.Result(ctx, mirrors.Client{Cluster: s.Cluster}, mirrorjob.Question{Mirror: mirrorName, Failover: &f},
 		func(a mirrorjob.Answer) *mirrorjob.FailoverResult { return a.Failover })
 }
 

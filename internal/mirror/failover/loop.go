@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/client/cutsearch"
+	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -41,7 +41,7 @@ func Problem(m *meta.Mirror) string { return m.Notes[problemNote] }
 // taker takes the checkpoints of one mirror.
 type taker struct {
 	*site.Mirror
-	search cutsearch.Searcher
+	search search.Searcher
 	// renewed is when the stored checkpoint was last known to be current, and exact when such a one had no group behind.
 	renewed, exact time.Time
 	// answering is since when the source's leaders have answered in every attempt; zero if they have not in the last.
@@ -61,7 +61,7 @@ func Checkpoints(ctx context.Context, m *site.Mirror) error {
 }
 
 func newTaker(m *site.Mirror, now time.Time) *taker {
-	return &taker{Mirror: m, renewed: now, search: cutsearch.Searcher{
+	return &taker{Mirror: m, renewed: now, search: search.Searcher{
 		Cluster: m.Client, Reader: &scan.Reader{Cluster: m.Client, RetryTimeout: time.Second}, Physical: true,
 	}}
 }
@@ -92,7 +92,7 @@ func (t *taker) renew(ctx context.Context) (written int, _ error) {
 		return 0, err
 	}
 	if len(d.Behind) > 0 && time.Since(t.exact) < exactFor {
-		return 0, cutsearch.ErrOffsetsMove
+		return 0, search.ErrOffsetsMove
 	}
 	if next.Detail, err = pack(d); err != nil {
 		return 0, err

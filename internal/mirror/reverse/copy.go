@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
@@ -112,7 +112,7 @@ func (r *Reversal) checkNoNewTopic(ctx context.Context) error {
 }
 
 // Reopen makes the topics writable again that a copy has closed, and returns their names. It does not need Kafka.
-func Reopen(ctx context.Context, jobs mirrorclient.Client, mirror string) ([]string, error) {
+func Reopen(ctx context.Context, jobs mirrors.Client, mirror string) ([]string, error) {
 	status, err := jobs.Status(ctx, mirror)
 	if err != nil {
 		return nil, err

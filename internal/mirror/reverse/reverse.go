@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -146,13 +146,13 @@ func (r *Reversal) oldMirrors(ctx context.Context) ([]mirrorjob.MirrorStatus, bo
 			}
 		}
 	}
-	mirrors, err := r.jobs(r.old).List(ctx, mirrorjob.Status{Brief: true})
+	listed, err := r.jobs(r.old).List(ctx, mirrorjob.Status{Brief: true})
 	// Kafka takes the question for an update of features: it wants ALTER, and with ZooKeeper it refuses an empty one.
-	if errors.Is(err, mirrorclient.ErrUnsupported) || errors.Is(err, kerr.InvalidRequest) ||
+	if errors.Is(err, mirrors.ErrUnsupported) || errors.Is(err, kerr.InvalidRequest) ||
 		errors.Is(err, kerr.ClusterAuthorizationFailed) && (nodeinfo.Question{}).Report(ctx, r.old) == nil {
 		return nil, false, nil
 	}
-	return mirrors, true, err
+	return listed, true, err
 }
 
 // Run carries the plan out.
@@ -179,8 +179,8 @@ func (r *Reversal) Close() {
 	}
 }
 
-func (r *Reversal) jobs(c *client.Cluster) mirrorclient.Client {
-	return mirrorclient.Client{Cluster: c, Progress: func(p mirrorjob.Progress) { r.o.Progress(p.Step, p.Done, p.Total) }}
+func (r *Reversal) jobs(c *client.Cluster) mirrors.Client {
+	return mirrors.Client{Cluster: c, Progress: func(p mirrorjob.Progress) { r.o.Progress(p.Step, p.Done, p.Total) }}
 }
 
 // step has a cluster carry out one step.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -146,7 +146,7 @@ func TestTheOldSideIsCutAndFollows(t *testing.T) {
 	s.promote(s.east, true)
 	s.expect(s.east, "orders", "0a 1b 2c 3d 4e")
 	s.expect(s.east, "new", "0n")
-	if _, _, err := s.reverse(s.west, reverse.Options{}); !errors.Is(err, mirrorclient.ErrNoMirror) {
+	if _, _, err := s.reverse(s.west, reverse.Options{}); !errors.Is(err, mirrors.ErrNoMirror) {
 		t.Errorf("after the reversal: %v", err)
 	}
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -30,7 +30,7 @@ type side struct {
 	t        *testing.T
 	ctx      context.Context
 	registry rest.Transport
-	mirrors  mirrorclient.Client
+	mirrors  mirrors.Client
 }
 
 // sides returns a source with the topic "orders", and a target.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -47,7 +47,7 @@ func startSource(t *testing.T, partitions int32) *brokertest.Broker {
 }
 
 // await verifies until the partitions' results are as wanted, since the mirror may lag.
-func await(t *testing.T, jobs mirrorclient.Client, want ...string) {
+func await(t *testing.T, jobs mirrors.Client, want ...string) {
 	t.Helper()
 	var got []string
 	for ctx := brokertest.Context(t); !slices.Equal(got, want); {

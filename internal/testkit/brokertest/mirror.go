@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -13,17 +13,17 @@ import (
 const mirrorIntervalMs = 20
 
 // Mirrors returns a client for the mirrors of the cluster at an address. It is closed with the test.
-func Mirrors(t testing.TB, addrs ...string) mirrorclient.Client {
+func Mirrors(t testing.TB, addrs ...string) mirrors.Client {
 	t.Helper()
 	cluster, err := client.New(client.Options{Servers: addrs})
 	must(t, err)
 	t.Cleanup(cluster.Close)
-	return mirrorclient.Client{Cluster: cluster}
+	return mirrors.Client{Cluster: cluster}
 }
 
 // Mirror creates a mirror of another cluster, which has its topics when this returns. The spec's source and interval may
 // be left out.
-func (b *Broker) Mirror(name string, source *Broker, spec model.MirrorSpec) mirrorclient.Client {
+func (b *Broker) Mirror(name string, source *Broker, spec model.MirrorSpec) mirrors.Client {
 	b.t.Helper()
 	if spec.Source == nil {
 		spec.Source = []string{source.Addr}

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -30,10 +30,10 @@ func TestAMirrorsSecretIsInNoFileLogEventOrAnswer(t *testing.T) {
 	must(t, err)
 	var log logLines
 	dir, told := t.TempDir(), ""
-	startTarget := func() (*Broker, mirrorclient.Client) {
+	startTarget := func() (*Broker, mirrors.Client) {
 		b := start(t, dir, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 			"audit.log.destination=file", "mirror.secret.key=key-"+saslSecret)
-		return b, mirrorclient.Client{Cluster: b.Client()}
+		return b, mirrors.Client{Cluster: b.Client()}
 	}
 	target, mirrors := startTarget()
 	ask := func(q mirrorjob.Question, password, failure string) {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -25,7 +25,7 @@ type followed struct {
 	ctx            context.Context
 	source, target *Broker
 	from, to       *kadm.Client
-	mirrors        mirrorclient.Client
+	mirrors        mirrors.Client
 }
 
 func newFollowed(t *testing.T, settings ...string) *followed {

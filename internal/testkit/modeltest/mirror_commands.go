@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -32,7 +32,7 @@ func (w *world) command(q mirrorjob.Question) (mirrorjob.Answer, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()
 	q.Mirror = mirrorName
-	a, err := mirrorclient.Client{Cluster: cluster}.Run(ctx, q)
+	a, err := mirrors.Client{Cluster: cluster}.Run(ctx, q)
 	verb, arguments := q.Verb()
 	w.tracef("    mirror %s %s: %v", verb, arguments, err)
 	return a, err
@@ -138,7 +138,7 @@ func (w *world) runReverse() error {
 		_, err = r.Run(ctx)
 	}
 	w.tracef("    mirror reverse: %v", err)
-	if errors.Is(err, mirrorclient.ErrNoMirror) {
+	if errors.Is(err, mirrors.ErrNoMirror) {
 		return nil // an earlier attempt has succeeded
 	}
 	return err

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 
@@ -21,7 +21,7 @@ func checkACLs(f *Facts, out *findings) {
 			if b.Permission != permission {
 				continue
 			}
-			why := rights.Unmatchable(b.ACL())
+			why := access.Unmatchable(b.ACL())
 			if why == "" {
 				continue
 			}
@@ -43,7 +43,7 @@ func checkACLs(f *Facts, out *findings) {
 }
 
 // deletionOf returns the command that deletes exactly one ACL.
-func deletionOf(b rights.Binding) string {
+func deletionOf(b access.Binding) string {
 	flag := func(code fmt.Stringer) string { return strings.ReplaceAll(strings.ToLower(code.String()), "_", "-") }
 	resource := []string{"--" + flag(b.Type), b.Name}
 	switch b.Type {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/chronik/chronik/internal/client/consumers"
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
@@ -45,8 +45,8 @@ func unknownWorkload(f *Facts, out *findings, what string, err error, rights str
 
 // heldPartitions is one transaction with the partitions in which it is open.
 type heldPartitions struct {
-	transactors.Hold
-	places []transactors.Place
+	transactions.Hold
+	places []transactions.Place
 }
 
 // checkTransactions reports hanging transactions, and those that have been open for long, with the groups that wait for them.
@@ -58,11 +58,11 @@ func checkTransactions(f *Facts, out *findings) {
 	for _, h := range f.Transactions {
 		switch t := byProducer[*h.ProducerID]; {
 		case h.Hangs: // it is aborted in each partition separately
-			all = append(all, &heldPartitions{h, []transactors.Place{h.Place}})
+			all = append(all, &heldPartitions{h, []transactions.Place{h.Place}})
 		case t != nil:
 			t.places = append(t.places, h.Place)
 		case ageOf(h) >= openNoticeable:
-			t = &heldPartitions{h, []transactors.Place{h.Place}}
+			t = &heldPartitions{h, []transactions.Place{h.Place}}
 			all, byProducer[*h.ProducerID] = append(all, t), t
 		}
 	}
@@ -85,16 +85,16 @@ func checkTransactions(f *Facts, out *findings) {
 
 const blocksReaders = "Consumers with isolation.level=read_committed get nothing that was written after its first record."
 
-func ageOf(h transactors.Hold) time.Duration {
+func ageOf(h transactions.Hold) time.Duration {
 	return time.Duration(*cmp.Or(h.AgeMs, new(int64))) * time.Millisecond
 }
 
 // waitingGroups returns the groups whose next record is in an open transaction, by partition.
-func waitingGroups(f *Facts) map[transactors.Place][]*consumers.Summary {
-	waiting := make(map[transactors.Place][]*consumers.Summary)
+func waitingGroups(f *Facts) map[transactions.Place][]*groups.Summary {
+	waiting := make(map[transactions.Place][]*groups.Summary)
 	for _, g := range f.Groups {
 		for _, p := range g.Lag {
-			if at := (transactors.Place{Topic: p.Topic, Partition: int32(p.Partition)}); p.Blocked {
+			if at := (transactions.Place{Topic: p.Topic, Partition: int32(p.Partition)}); p.Blocked {
 				waiting[at] = append(waiting[at], g)
 			}
 		}
@@ -102,12 +102,12 @@ func waitingGroups(f *Facts) map[transactors.Place][]*consumers.Summary {
 	return waiting
 }
 
-func (t *heldPartitions) finding(waiting map[transactors.Place][]*consumers.Summary) Finding {
-	var groups []*consumers.Summary
+func (t *heldPartitions) finding(waiting map[transactions.Place][]*groups.Summary) Finding {
+	var blocked []*groups.Summary
 	for _, at := range t.places {
-		groups = append(groups, waiting[at]...)
+		blocked = append(blocked, waiting[at]...)
 	}
-	slices.SortFunc(groups, func(a, b *consumers.Summary) int { return cmp.Compare(a.Group, b.Group) })
+	slices.SortFunc(blocked, func(a, b *groups.Summary) int { return cmp.Compare(a.Group, b.Group) })
 	finding := Finding{
 		Status: Note, Meaning: blocksReaders,
 		Commands: []string{printable.ShellLine(append([]string{"chronik", "txn", "abort"}, t.AbortArguments()...)...)},
@@ -120,20 +120,20 @@ func (t *heldPartitions) finding(waiting map[transactors.Place][]*consumers.Summ
 			some("partition", t.places))
 		finding.Remedy = fmt.Sprintf("It ends when its producer commits, or after %s. If the producer is stuck or gone, abort it.",
 			time.Duration(*t.TimeoutMs)*time.Millisecond)
-		if ageOf(t.Hold) >= openLong && slices.ContainsFunc(groups, hasMembers) {
+		if ageOf(t.Hold) >= openLong && slices.ContainsFunc(blocked, hasMembers) {
 			finding.Status = Warning
 		}
 	}
-	if len(groups) > 0 {
-		finding.What += ", and holds up " + some("group", quotedNames(slices.Compact(groups)))
+	if len(blocked) > 0 {
+		finding.What += ", and holds up " + some("group", quotedNames(slices.Compact(blocked)))
 	}
 	return finding
 }
 
-func hasMembers(g *consumers.Summary) bool { return g.CheckEmpty() != nil }
+func hasMembers(g *groups.Summary) bool { return g.CheckEmpty() != nil }
 
-func quotedNames(groups []*consumers.Summary) (names []string) {
-	for _, g := range groups {
+func quotedNames(summaries []*groups.Summary) (names []string) {
+	for _, g := range summaries {
 		names = append(names, strconv.Quote(g.Group))
 	}
 	return names
@@ -142,13 +142,13 @@ func quotedNames(groups []*consumers.Summary) (names []string) {
 // checkGroups reports groups that have lost records to retention, and running groups that do not commit.
 func checkGroups(f *Facts, out *findings) {
 	unknownWorkload(f, out, "groups", f.GroupsErr, "The user needs DESCRIBE on all groups.")
-	report := func(finding Finding, is func(*consumers.Summary) bool) {
-		groups := slices.DeleteFunc(slices.Clone(f.Groups), func(g *consumers.Summary) bool { return !is(g) })
-		if len(groups) == 0 {
+	report := func(finding Finding, is func(*groups.Summary) bool) {
+		matching := slices.DeleteFunc(slices.Clone(f.Groups), func(g *groups.Summary) bool { return !is(g) })
+		if len(matching) == 0 {
 			return
 		}
-		finding.What += some("group", quotedNames(groups))
-		for _, g := range groups[:min(len(groups), namedMax)] {
+		finding.What += some("group", quotedNames(matching))
+		for _, g := range matching[:min(len(matching), namedMax)] {
 			if strings.HasPrefix(g.Group, "-") {
 				finding.Commands = append(finding.Commands, run("chronik group describe -- %s", g.Group)...)
 			} else {
@@ -158,21 +158,21 @@ func checkGroups(f *Facts, out *findings) {
 		out.add(finding)
 	}
 	// A single offset may be a transaction's marker, which a consumer need not commit.
-	lost := func(g *consumers.Summary) bool {
+	lost := func(g *groups.Summary) bool {
 		return slices.ContainsFunc(g.Lag, func(p insight.PartitionLag) bool { return p.Deleted > 1 })
 	}
 	const skipped = "Its consumers go on where auto.offset.reset says, and never get those records."
 	report(Finding{
 		Status: Warning, What: "records were deleted before they were read by ", Meaning: skipped,
 		Remedy: "Raise the topic's retention, or consume faster. See where:",
-	}, func(g *consumers.Summary) bool { return lost(g) && hasMembers(g) })
+	}, func(g *groups.Summary) bool { return lost(g) && hasMembers(g) })
 	report(Finding{
 		Status: Note, What: "records were deleted before they were read by the stopped ", Meaning: skipped,
 		Remedy: "Start its consumers, or delete the group if it is no longer used. See where:",
-	}, func(g *consumers.Summary) bool { return lost(g) && !hasMembers(g) })
+	}, func(g *groups.Summary) bool { return lost(g) && !hasMembers(g) })
 	report(Finding{
 		Status: Note, What: "partitions with records have no committed offset of ",
 		Meaning: "A consumer is stuck at the first record, does not commit, or started at the end. A restart may skip records.",
 		Remedy:  "Look at the consumers of those partitions:",
-	}, func(g *consumers.Summary) bool { return g.Uncommitted > 0 && hasMembers(g) })
+	}, func(g *groups.Summary) bool { return g.Uncommitted > 0 && hasMembers(g) })
 }

@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/consumers"
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
-func groupAt(state string, p insight.PartitionLag) []*consumers.Summary {
+func groupAt(state string, p insight.PartitionLag) []*groups.Summary {
 	p.Topic, p.Records = "t", new(int64(1))
-	return []*consumers.Summary{{Group: "g", State: state, Lag: insight.Lag{p}, LagCauses: insight.Lag{p}.Causes()}}
+	return []*groups.Summary{{Group: "g", State: state, Lag: insight.Lag{p}, LagCauses: insight.Lag{p}.Causes()}}
 }
 
 func TestGroups(t *testing.T) {
@@ -38,8 +38,8 @@ func TestTransactions(t *testing.T) {
 		return func(c testFacts) {
 			c.Groups = groupAt(state, insight.PartitionLag{Blocked: true})
 			for i := range 2 * count {
-				c.Transactions = append(c.Transactions, transactors.Hold{
-					Place: transactors.Place{Topic: "t", Partition: int32(i)}, ProducerID: new(int64(i / 2)),
+				c.Transactions = append(c.Transactions, transactions.Hold{
+					Place: transactions.Place{Topic: "t", Partition: int32(i)}, ProducerID: new(int64(i / 2)),
 					ID:    new(fmt.Sprint("job", i/2)),
 					AgeMs: &ageMs, TimeoutMs: new(int32(900_000)),
 				})

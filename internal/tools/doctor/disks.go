@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronik/chronik/internal/client/health"
+	"github.com/chronik/chronik/internal/client/admin/health"
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/platform/printable"
 )

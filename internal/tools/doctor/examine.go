@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/health"
+	"github.com/chronik/chronik/internal/client/admin/health"
 	"github.com/chronik/chronik/internal/platform/host"
 )
 

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/consumers"
-	"github.com/chronik/chronik/internal/client/health"
-	"github.com/chronik/chronik/internal/client/rights"
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/internal/client/admin/health"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/host"
@@ -31,13 +31,13 @@ type Facts struct {
 	Quorum     Quorum
 
 	// ACLs is empty if there is no authorizer.
-	ACLs    []rights.Binding
+	ACLs    []access.Binding
 	ACLsErr error
 	// Groups has only the groups whose lag has a cause to report.
-	Groups    []*consumers.Summary
+	Groups    []*groups.Summary
 	GroupsErr error
 	// Transactions are the open transactions of the nodes' Probe.Held.
-	Transactions    []transactors.Hold
+	Transactions    []transactions.Hold
 	TransactionsErr error
 	Mirrors         []mirrorjob.MirrorStatus
 	MirrorsErr      error
@@ -85,7 +85,7 @@ type Probe struct {
 	Failed []string // partitions, each with its error
 	Err    error
 	// Held are the partitions in which a transaction is open.
-	Held []transactors.Hold
+	Held []transactions.Hold
 }
 
 // Settings are effective values by name. Secrets and settings without a value are empty.

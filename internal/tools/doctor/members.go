@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/client/health"
+	"github.com/chronik/chronik/internal/client/admin/health"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/platform/host"
 )

@@ -4,8 +4,8 @@ import (
 	"net"
 	"slices"
 
-	"github.com/chronik/chronik/internal/client/health"
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/admin/health"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )

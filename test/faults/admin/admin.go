@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -88,12 +88,12 @@ func TestARemovalIsNeverAFilter(t *testing.T) {
 }
 
 func TestEffectsOfQuotas(t *testing.T) {
-	of := func(entityType, name string, value float64) rights.Quota {
-		return rights.Quota{
-			Entity: rights.Entity{{Type: entityType, Name: name, Default: name == ""}}, Name: "request_percentage", Value: value,
+	of := func(entityType, name string, value float64) access.Quota {
+		return access.Quota{
+			Entity: access.Entity{{Type: entityType, Name: name, Default: name == ""}}, Name: "request_percentage", Value: value,
 		}
 	}
-	all := []rights.Quota{of("user", "", 1), of("user", "ann", 2)}
+	all := []access.Quota{of("user", "", 1), of("user", "ann", 2)}
 	f := func(change quotaChange, before, after float64, shadowed bool) {
 		t.Helper()
 		if e := change.effect(all); e.Before.Value != before || e.After.Value != after || e.Shadowed != shadowed {

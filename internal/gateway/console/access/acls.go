@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/security/acl"
 )
@@ -36,7 +36,7 @@ func rulesOf(all []acl.Binding) []rule {
 func (r rule) binding() acl.Binding {
 	return acl.Binding{
 		Type: codeOf[acl.ResourceType](r.Type), Name: r.Name, Pattern: codeOf[acl.Pattern](r.Pattern),
-		Principal: rights.Principal(r.Principal),
+		Principal: access.Principal(r.Principal),
 		Host:      cmp.Or(r.Host, "*"), Operation: codeOf[acl.Operation](r.Operation), Permission: codeOf[acl.Permission](r.Permission),
 	}
 }
@@ -57,7 +57,7 @@ func codeOf[T code](name string) T {
 }
 
 func allACLs(ctx context.Context, c endpoint.Call) (all []acl.Binding, _ error) {
-	found, err := rights.FindACLs(ctx, c.Cluster.Broker(c.Node), []rights.Binding{rights.AnyACL()})
+	found, err := access.FindACLs(ctx, c.Cluster.Broker(c.Node), []access.Binding{access.AnyACL()})
 	for _, b := range found {
 		all = append(all, b.ACL())
 	}
@@ -82,7 +82,7 @@ func listACLs(ctx context.Context, c endpoint.Call) (aclList, error) {
 	}
 	listed := make([]listedRule, len(all))
 	for i, r := range rulesOf(all) {
-		listed[i] = listedRule{r, rights.Unmatchable(all[i])}
+		listed[i] = listedRule{r, access.Unmatchable(all[i])}
 	}
 	return aclList{true, listed}, err
 }
@@ -122,7 +122,7 @@ func (change aclChange) bindings() (all []acl.Binding, _ error) {
 }
 
 func (change aclChange) ofRole(b acl.Binding) (all []acl.Binding) {
-	for _, operation := range rights.RoleOperations(kmsg.ACLResourceType(b.Type), change.Role == "producer", change.Role == "consumer") {
+	for _, operation := range access.RoleOperations(kmsg.ACLResourceType(b.Type), change.Role == "producer", change.Role == "consumer") {
 		b.Operation = acl.Operation(operation)
 		all = append(all, b)
 	}
@@ -134,16 +134,16 @@ func alterACLs(ctx context.Context, c endpoint.Call, change aclChange) (done, er
 	if err != nil {
 		return done{}, err
 	}
-	var sent []rights.Binding
+	var sent []access.Binding
 	for _, b := range all {
-		sent = append(sent, rights.Binding{
+		sent = append(sent, access.Binding{
 			Type: kmsg.ACLResourceType(b.Type), Name: b.Name, Pattern: kmsg.ACLResourcePatternType(b.Pattern), Principal: b.Principal,
 			Host: b.Host, Operation: kmsg.ACLOperation(b.Operation), Permission: kmsg.ACLPermissionType(b.Permission),
 		})
 	}
-	send := rights.CreateACLs
+	send := access.CreateACLs
 	if change.Remove {
-		send = rights.DeleteACLs
+		send = access.DeleteACLs
 	}
 	_, err = send(ctx, c.Cluster.Broker(c.Node), sent)
 	return done{}, explainDenial(err, acl.Alter)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/security/acl"
 )
@@ -95,7 +95,7 @@ func (c comparison) forPrincipal(b acl.Binding) (note, warning string) {
 	q, added := sampleQuestion(b), slices.Contains(c.after, b)
 	before, after := q.allowed(c.policy, c.before...), q.allowed(c.policy, c.after...)
 	right := b.Operation.String() + " on the " + noun(b.Type)
-	switch unmatchable := rights.Unmatchable(b); {
+	switch unmatchable := access.Unmatchable(b); {
 	case unmatchable != "" && added:
 		return "", unmatchable
 	case unmatchable != "":

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/security/acl"
@@ -24,7 +24,7 @@ const (
 // policy holds the broker settings that affect authorization, besides the ACLs.
 type policy struct {
 	// Settings is empty if the user may not see them. A name appears twice if the nodes differ.
-	Settings []origin.Setting `json:"settings"`
+	Settings []configs.Setting `json:"settings"`
 	// Caveat says why answers based on the policy may be wrong. It is usually empty.
 	Caveat string `json:"caveat"`
 	// SuperUsers and Open are those of the console's node.
@@ -33,9 +33,9 @@ type policy struct {
 }
 
 func showPolicy(ctx context.Context, c endpoint.Call) (policy, error) {
-	p := policy{Settings: []origin.Setting{}, SuperUsers: []string{}}
+	p := policy{Settings: []configs.Setting{}, SuperUsers: []string{}}
 	names := []string{authorizerSetting, everyoneSetting, superUsersSetting}
-	all, _, err := origin.AskAll(ctx, c.Cluster, c.Node,
+	all, _, err := configs.AskAll(ctx, c.Cluster, c.Node,
 		kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ConfigNames: names})
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		p.Caveat = "super.users and " + everyoneSetting +

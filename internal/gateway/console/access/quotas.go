@@ -6,19 +6,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/quota"
 )
 
-func listQuotas(ctx context.Context, c endpoint.Call) ([]rights.Quota, error) {
-	all, err := rights.FindQuotas(ctx, c.Cluster.Broker(c.Node), nil)
-	return append([]rights.Quota{}, all...), explainDenial(err, acl.DescribeConfigs)
+func listQuotas(ctx context.Context, c endpoint.Call) ([]access.Quota, error) {
+	all, err := access.FindQuotas(ctx, c.Cluster.Broker(c.Node), nil)
+	return append([]access.Quota{}, all...), explainDenial(err, acl.DescribeConfigs)
 }
 
 // entityOf converts an entity to the normalized form that brokers use.
-func entityOf(parts rights.Entity) (e quota.Entity) {
+func entityOf(parts access.Entity) (e quota.Entity) {
 	for _, p := range parts {
 		name := quota.Name{Kind: quota.Named, Text: p.Name}
 		if p.Default {
@@ -41,9 +41,9 @@ func entityOf(parts rights.Entity) (e quota.Entity) {
 
 // matching returns the quotas that match a client, in order of precedence. An unnamed part of the client stands for a
 // name that no quota mentions.
-func matching(all []rights.Quota, client quota.Entity) []rights.Quota {
+func matching(all []access.Quota, client quota.Entity) []access.Quota {
 	addresses := []quota.Entity{{IP: quota.Name{Kind: quota.Named, Text: client.IP.Text}}, {IP: quota.Name{Kind: quota.Default}}}
-	found := []rights.Quota{}
+	found := []access.Quota{}
 	for _, e := range append(quota.Precedence(client.User.Text, client.Client.Text), addresses...) {
 		for _, q := range all {
 			if entityOf(q.Entity) == e {
@@ -54,25 +54,25 @@ func matching(all []rights.Quota, client quota.Entity) []rights.Quota {
 	return found
 }
 
-func checkQuotas(ctx context.Context, c endpoint.Call) ([]rights.Quota, error) {
+func checkQuotas(ctx context.Context, c endpoint.Call) ([]access.Quota, error) {
 	if _, err := netip.ParseAddr(c.Query.Get("ip")); err != nil && c.Query.Get("ip") != "" {
 		return nil, endpoint.Invalid("Write the client's IP address, or leave it out.")
 	}
-	var client rights.Entity
-	for _, t := range rights.EntityTypes {
-		client = append(client, rights.EntityPart{Type: t, Name: c.Query.Get(t)})
+	var client access.Entity
+	for _, t := range access.EntityTypes {
+		client = append(client, access.EntityPart{Type: t, Name: c.Query.Get(t)})
 	}
 	all, err := listQuotas(ctx, c)
 	return matching(all, entityOf(client)), err
 }
 
 type quotaChange struct {
-	rights.Quota
+	access.Quota
 	Remove bool `json:"remove"`
 }
 
 func (change quotaChange) send(ctx context.Context, c endpoint.Call, validateOnly bool) error {
-	sent := rights.QuotaChange{Quotas: []rights.Quota{change.Quota}, Remove: change.Remove, ValidateOnly: validateOnly}
+	sent := access.QuotaChange{Quotas: []access.Quota{change.Quota}, Remove: change.Remove, ValidateOnly: validateOnly}
 	return explainDenial(sent.Send(ctx, c.Cluster.Broker(c.Node)), acl.AlterConfigs)
 }
 
@@ -82,8 +82,8 @@ func alterQuota(ctx context.Context, c endpoint.Call, change quotaChange) (done,
 
 // quotaEffect is the quota that applies to the changed entity's clients before and after the change. nil means no limit.
 type quotaEffect struct {
-	Before *rights.Quota `json:"before"`
-	After  *rights.Quota `json:"after"`
+	Before *access.Quota `json:"before"`
+	After  *access.Quota `json:"after"`
 	// Shadowed is set if the new quota applies to nobody, because After takes precedence.
 	Shadowed bool `json:"shadowed"`
 }
@@ -100,9 +100,9 @@ func previewQuota(ctx context.Context, c endpoint.Call) (quotaEffect, error) {
 	return change.effect(all), err
 }
 
-func (change quotaChange) effect(before []rights.Quota) quotaEffect {
+func (change quotaChange) effect(before []access.Quota) quotaEffect {
 	entity := entityOf(change.Entity)
-	applying := func(all []rights.Quota) *rights.Quota {
+	applying := func(all []access.Quota) *access.Quota {
 		for _, q := range matching(all, entity) {
 			if q.Name == change.Name {
 				return &q
@@ -110,7 +110,7 @@ func (change quotaChange) effect(before []rights.Quota) quotaEffect {
 		}
 		return nil
 	}
-	after := slices.DeleteFunc(slices.Clone(before), func(q rights.Quota) bool { return entityOf(q.Entity) == entity })
+	after := slices.DeleteFunc(slices.Clone(before), func(q access.Quota) bool { return entityOf(q.Entity) == entity })
 	if !change.Remove {
 		after = append(after, change.Quota)
 	}

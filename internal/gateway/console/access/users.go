@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/security/acl"
 )
@@ -46,7 +46,7 @@ func setPassword(ctx context.Context, c endpoint.Call, change passwordChange) (d
 	}
 	var added []kadm.ScramMechanism
 	for _, name := range change.Mechanisms {
-		m, ok := rights.Mechanism(name)
+		m, ok := access.Mechanism(name)
 		if !ok {
 			return done{}, endpoint.Invalid("The mechanism is SCRAM-SHA-256 or SCRAM-SHA-512.")
 		}
@@ -54,8 +54,8 @@ func setPassword(ctx context.Context, c endpoint.Call, change passwordChange) (d
 	}
 	u, err := findUser(ctx, c, change.Name, change.Create)
 	if err == nil {
-		u.CredInfos = rights.CredentialsAfter(u.CredInfos, added, 0)
-		err = rights.SetPassword(ctx, c.Cluster, u, change.Password)
+		u.CredInfos = access.CredentialsAfter(u.CredInfos, added, 0)
+		err = access.SetPassword(ctx, c.Cluster, u, change.Password)
 	}
 	return done{}, explainDenial(err, acl.Alter)
 }
@@ -63,14 +63,14 @@ func setPassword(ctx context.Context, c endpoint.Call, change passwordChange) (d
 func deleteUser(ctx context.Context, c endpoint.Call, named user) (done, error) {
 	u, err := findUser(ctx, c, named.Name, false)
 	if err == nil {
-		err = rights.DeleteUser(ctx, c.Cluster, u)
+		err = access.DeleteUser(ctx, c.Cluster, u)
 	}
 	return done{}, explainDenial(err, acl.Alter)
 }
 
 // findUser looks up a SCRAM user. It fails if the user exists and isNew is set, or is missing and isNew is not set.
 func findUser(ctx context.Context, c endpoint.Call, name string, isNew bool) (kadm.DescribedUserSCRAM, error) {
-	u, err := rights.FindUser(ctx, c.Cluster, name)
+	u, err := access.FindUser(ctx, c.Cluster, name)
 	switch exists := len(u.CredInfos) > 0; {
 	case err != nil || exists != isNew:
 		return u, err

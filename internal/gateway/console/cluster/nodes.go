@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 

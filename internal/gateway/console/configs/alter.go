@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
@@ -61,7 +61,7 @@ func (ch change) send(ctx context.Context, c endpoint.Call, validateOnly bool) e
 // checker returns the node to ask. Only a node itself can check its per-broker settings.
 func (ch change) checker(c endpoint.Call) int32 {
 	node, err := strconv.ParseInt(ch.Name, 10, 32)
-	if err != nil || ch.Kind != origin.Node || ch.Value == nil || !settings.IsPerBroker(ch.Setting) {
+	if err != nil || ch.Kind != configs.Node || ch.Value == nil || !settings.IsPerBroker(ch.Setting) {
 		return c.Node
 	}
 	return int32(node)
@@ -73,7 +73,7 @@ func (ch change) await(ctx context.Context, c endpoint.Call) {
 	defer cancel()
 	for ctx.Err() == nil {
 		all, _, err := ch.describe(ctx, c, ch.Setting)
-		if err != nil || !slices.ContainsFunc(all, func(s origin.Setting) bool { return !s.Has(ch.Kind, ch.Value) }) {
+		if err != nil || !slices.ContainsFunc(all, func(s configs.Setting) bool { return !s.Has(ch.Kind, ch.Value) }) {
 			return
 		}
 		<-time.After(propagationPoll)

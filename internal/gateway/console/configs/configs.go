@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
@@ -43,29 +43,29 @@ func ownerOf(c endpoint.Call) owner { return owner{c.Query.Get("kind"), c.Query.
 func (o owner) resource() (kmsg.DescribeConfigsRequestResource, error) {
 	r := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: o.Name}
 	switch {
-	case o.Kind == origin.Cluster:
+	case o.Kind == configs.Cluster:
 		r.ResourceName = ""
 	case o.Name == "": // a node without a name would be all nodes
 		return r, endpoint.Invalid("Name a topic, a group or a node.")
-	case o.Kind == origin.Topic:
+	case o.Kind == configs.Topic:
 		r.ResourceType = kmsg.ConfigResourceTypeTopic
-	case o.Kind == origin.Group:
+	case o.Kind == configs.Group:
 		r.ResourceType = kmsg.ConfigResourceTypeGroupConfig
-	case o.Kind != origin.Node:
+	case o.Kind != configs.Node:
 		return r, endpoint.Invalid("The kind is cluster, node, topic or group.")
 	}
 	return r, nil
 }
 
 // describe fetches the named settings, or all. For a topic or group it asks every node, because each has its own defaults.
-func (o owner) describe(ctx context.Context, c endpoint.Call, names ...string) (_ []origin.Setting, silent []int32, _ error) {
+func (o owner) describe(ctx context.Context, c endpoint.Call, names ...string) (_ []configs.Setting, silent []int32, _ error) {
 	r, err := o.resource()
 	if err != nil {
 		return nil, nil, err
 	}
 	r.ConfigNames = names
-	if o.Kind != origin.Node {
-		return origin.AskAll(ctx, c.Cluster, c.Node, r)
+	if o.Kind != configs.Node {
+		return configs.AskAll(ctx, c.Cluster, c.Node, r)
 	}
 	node, err := strconv.ParseUint(o.Name, 10, 31)
 	if err != nil {
@@ -76,7 +76,7 @@ func (o owner) describe(ctx context.Context, c endpoint.Call, names ...string) (
 		ctx, cancel = context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
 	}
-	all, err := origin.Ask(ctx, c.Cluster, int32(node), r)
+	all, err := configs.Ask(ctx, c.Cluster, int32(node), r)
 	if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil, []int32{int32(node)}, nil
 	}
@@ -87,9 +87,9 @@ func (o owner) describe(ctx context.Context, c endpoint.Call, names ...string) (
 func (o owner) definition(name string) *settings.Definition {
 	scope := settings.BrokerScope
 	switch o.Kind {
-	case origin.Topic:
+	case configs.Topic:
 		scope = settings.TopicScope
-	case origin.Group:
+	case configs.Group:
 		scope = settings.GroupScope
 	}
 	d, known := scope.Lookup(name)
@@ -104,7 +104,7 @@ func (o owner) explainDenial(err error, operation string) error {
 	switch {
 	case err == nil || endpoint.Status(err) != http.StatusForbidden:
 		return err
-	case o.Kind == origin.Topic || o.Kind == origin.Group:
+	case o.Kind == configs.Topic || o.Kind == configs.Group:
 		return endpoint.Forbidden("You need the permission %s on this %s.", operation, o.Kind)
 	default:
 		return endpoint.Forbidden("You need the permission %s on the cluster.", operation)

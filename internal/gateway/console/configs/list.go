@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
@@ -28,15 +28,15 @@ type row struct {
 }
 
 type state struct {
-	Nodes  []int32        `json:"nodes"`
-	Value  *string        `json:"value"`
-	Layers []origin.Layer `json:"layers"`
+	Nodes  []int32         `json:"nodes"`
+	Value  *string         `json:"value"`
+	Layers []configs.Layer `json:"layers"`
 }
 
 func list(ctx context.Context, c endpoint.Call) (listing, error) {
 	o := ownerOf(c)
 	all, silent, err := o.describe(ctx, c)
-	if err == nil && o.Kind == origin.Topic {
+	if err == nil && o.Kind == configs.Topic {
 		all = withOwnSettings(all)
 	}
 	rows := []row{}
@@ -52,24 +52,24 @@ func list(ctx context.Context, c endpoint.Call) (listing, error) {
 }
 
 // withOwnSettings adds the defaults of the topic settings that nodes describe only where they are set.
-func withOwnSettings(all []origin.Setting) []origin.Setting {
+func withOwnSettings(all []configs.Setting) []configs.Setting {
 	for _, d := range settings.Topic() {
-		at, found := slices.BinarySearchFunc(all, d.Name, func(s origin.Setting, name string) int { return strings.Compare(s.Name, name) })
+		at, found := slices.BinarySearchFunc(all, d.Name, func(s configs.Setting, name string) int { return strings.Compare(s.Name, name) })
 		if d.Own && !found && len(all) > 0 {
-			unset := origin.Layer{Name: d.Name, Value: &d.Default, Origin: origin.Default}
-			all = slices.Insert(all, at, origin.Setting{Layer: unset, Nodes: all[0].Nodes})
+			unset := configs.Layer{Name: d.Name, Value: &d.Default, Origin: configs.Default}
+			all = slices.Insert(all, at, configs.Setting{Layer: unset, Nodes: all[0].Nodes})
 		}
 	}
 	return all
 }
 
 // layersOf returns a setting's values in order of precedence, from the effective one down to the default.
-func layersOf(s origin.Setting, d *settings.Definition) []origin.Layer {
+func layersOf(s configs.Setting, d *settings.Definition) []configs.Layer {
 	layers := slices.Clone(s.Given)
-	if n := len(layers); n > 0 && layers[n-1].Origin == origin.Default {
+	if n := len(layers); n > 0 && layers[n-1].Origin == configs.Default {
 		return layers
 	}
-	last := origin.Layer{Name: s.Name, Origin: origin.Default}
+	last := configs.Layer{Name: s.Name, Origin: configs.Default}
 	if !d.Null {
 		last.Value = &d.Default
 	}

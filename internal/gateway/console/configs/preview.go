@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
@@ -20,9 +20,9 @@ type effect struct {
 
 // step is the effective value on some nodes, before and after the change.
 type step struct {
-	Nodes  []int32      `json:"nodes"`
-	Before origin.Layer `json:"before"`
-	After  origin.Layer `json:"after"`
+	Nodes  []int32       `json:"nodes"`
+	Before configs.Layer `json:"before"`
+	After  configs.Layer `json:"after"`
 }
 
 func (e *effect) note(text string) { e.Notes = appendNew(e.Notes, text) }
@@ -53,7 +53,7 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 		return nil, endpoint.NotFound("No node that answers has the setting %s.", ch.Setting)
 	}
 	e := &effect{Steps: []step{}, Warnings: []string{}}
-	if ch.Kind == origin.Node && d.Name == uncleanSetting {
+	if ch.Kind == configs.Node && d.Name == uncleanSetting {
 		e.warn("Elections ignore a value that is set for one node. Set it for the cluster or for a topic.")
 		e.note("The change is stored, and has no effect.")
 		return e, nil
@@ -63,12 +63,12 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 		e.note(fmt.Sprintf("Node %d did not answer, so the effect there is unknown. It gets the change when it is back.", node))
 	}
 	for _, s := range all {
-		layers := slices.DeleteFunc(layersOf(s, d), func(l origin.Layer) bool {
-			return l.Name == uncleanSetting && l.Origin == origin.Node
+		layers := slices.DeleteFunc(layersOf(s, d), func(l configs.Layer) bool {
+			return l.Name == uncleanSetting && l.Origin == configs.Node
 		})
 		next := step{s.Nodes, layers[0], ch.after(layers)}
 		e.Steps = append(e.Steps, next)
-		if ch.Kind == origin.Cluster && next.After.Origin == origin.Node {
+		if ch.Kind == configs.Cluster && next.After.Origin == configs.Node {
 			e.note("A node with a value of its own keeps it. Reset that in the node's settings.")
 		}
 		e.checkStep(d.Name, next)
@@ -83,12 +83,12 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 }
 
 // after returns the layer that is effective once the change is made.
-func (ch change) after(layers []origin.Layer) origin.Layer {
+func (ch change) after(layers []configs.Layer) configs.Layer {
 	switch first := layers[0]; {
-	case ch.Kind == origin.Cluster && first.Origin == origin.Node:
+	case ch.Kind == configs.Cluster && first.Origin == configs.Node:
 		return first
 	case ch.Value != nil:
-		return origin.Layer{Name: ch.Setting, Value: ch.Value, Origin: ch.Kind}
+		return configs.Layer{Name: ch.Setting, Value: ch.Value, Origin: ch.Kind}
 	case first.Origin == ch.Kind && first.Name == ch.Setting:
 		return layers[1]
 	default:
@@ -101,11 +101,11 @@ func (ch change) scopeNote(d *settings.Definition) string {
 	switch {
 	case ignored(d):
 		return "The value is stored, and has no effect."
-	case ch.Kind == origin.Topic:
+	case ch.Kind == configs.Topic:
 		return "The change applies to all partitions of this topic at once. Nothing restarts."
-	case ch.Kind == origin.Node:
+	case ch.Kind == configs.Node:
 		return fmt.Sprintf("The change applies to node %s at once, and stays after a restart.", ch.Name)
-	case ch.Kind == origin.Cluster:
+	case ch.Kind == configs.Cluster:
 		return "The change applies to the whole cluster at once, and stays after a restart."
 	case strings.HasPrefix(d.Name, "consumer."):
 		return "The change applies to this group if its members have group.protocol=consumer. Classic members bring their own values. " +

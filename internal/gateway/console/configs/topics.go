@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
@@ -27,7 +27,7 @@ func (ch change) checkTopics(ctx context.Context, c endpoint.Call, name string, 
 		return err
 	}
 	reached := all
-	if ch.Kind != origin.Topic {
+	if ch.Kind != configs.Topic {
 		reached = []topic{{}} // stands for new topics, and for those hidden from the user
 		for _, t := range all {
 			if !t.own {
@@ -61,7 +61,7 @@ func (e *effect) checkTopic(t topic, s step) error {
 }
 
 // with resolves the topic's settings as a broker would if layer l were effective.
-func (t topic) with(l origin.Layer) (settings.TopicValues, error) {
+func (t topic) with(l configs.Layer) (settings.TopicValues, error) {
 	values := map[string]string{}
 	maps.Copy(values, t.others)
 	if l.Value != nil {
@@ -77,7 +77,7 @@ func (t topic) with(l origin.Layer) (settings.TopicValues, error) {
 // topics describes the owner if it is a topic, and otherwise all topics.
 func (o owner) topics(ctx context.Context, c endpoint.Call, name string) (all []topic, _ error) {
 	node, lookup := c.Cluster.Broker(c.Node), kmsg.NewPtrMetadataRequest()
-	if o.Kind == origin.Topic {
+	if o.Kind == configs.Topic {
 		lookup.Topics = []kmsg.MetadataRequestTopic{{Topic: &o.Name}}
 	}
 	metadata, err := lookup.RequestWith(ctx, node)
@@ -111,7 +111,7 @@ func (o owner) topics(ctx context.Context, c endpoint.Call, name string) (all []
 				t.others[config.Name] = *config.Value
 			}
 		}
-		if r.ErrorCode == 0 || o.Kind == origin.Topic {
+		if r.ErrorCode == 0 || o.Kind == configs.Topic {
 			all = append(all, t)
 		}
 	}

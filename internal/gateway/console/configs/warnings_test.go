@@ -6,16 +6,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
 
-func layerOf(assignment, from string) origin.Layer {
+func layerOf(assignment, from string) configs.Layer {
 	name, value, set := strings.Cut(assignment, "=")
 	if !set {
-		return origin.Layer{Name: name, Origin: from}
+		return configs.Layer{Name: name, Origin: from}
 	}
-	return origin.Layer{Name: name, Value: &value, Origin: from}
+	return configs.Layer{Name: name, Value: &value, Origin: from}
 }
 
 // A warning comes where records are lost or refused, and only there.
@@ -67,12 +67,12 @@ func TestWarnings(t *testing.T) {
 // Whichever origins have a value, the preview names the one that a broker would take.
 func TestPreviewResolvesAsABrokerDoes(t *testing.T) {
 	const name = "log.retention.ms"
-	origins := []string{origin.Node, origin.Cluster, origin.Static}
+	origins := []string{configs.Node, configs.Cluster, configs.Static}
 	for present := range 1 << len(origins) {
 		for changed, kind := range origins[:2] {
 			for _, value := range []*string{nil, new("new")} {
 				given := []map[string]string{{}, {}, {}}
-				var layers []origin.Layer
+				var layers []configs.Layer
 				for i, from := range origins {
 					if present&(1<<i) != 0 {
 						given[i][name] = from
@@ -84,7 +84,7 @@ func TestPreviewResolvesAsABrokerDoes(t *testing.T) {
 					given[changed][name] = *value
 				}
 				want, _ := settings.Layers{Broker: given[0], BrokerDefault: given[1], Static: given[2]}.BrokerSetting(name)
-				got := change{owner{Kind: kind}, name, value}.after(append(layers, layerOf("log.retention.hours=168", origin.Default)))
+				got := change{owner{Kind: kind}, name, value}.after(append(layers, layerOf("log.retention.hours=168", configs.Default)))
 				if *got.Value != want.Synonyms[0].Value {
 					t.Errorf("a change of the %s leaves %v: got %s", kind, given, *got.Value)
 				}
@@ -94,7 +94,7 @@ func TestPreviewResolvesAsABrokerDoes(t *testing.T) {
 }
 
 func TestANodeWithoutANameIsNotTheCluster(t *testing.T) {
-	if _, err := (owner{Kind: origin.Node}).resource(); err == nil {
+	if _, err := (owner{Kind: configs.Node}).resource(); err == nil {
 		t.Error("it is accepted")
 	}
 }

@@ -3,7 +3,7 @@ package groups
 import (
 	"context"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
@@ -14,21 +14,21 @@ type removal struct {
 }
 
 func remove(ctx context.Context, c endpoint.Call, asked removal) (changed, error) {
-	groups := consumers.Client{Cluster: c.Cluster, Timeout: changeTimeout}
-	g, err := groups.Find(ctx, asked.Group)
+	admin := groups.Client{Cluster: c.Cluster, Timeout: changeTimeout}
+	g, err := admin.Find(ctx, asked.Group)
 	if err != nil {
 		return changed{}, withStatus(err)
 	}
-	var chosen consumers.Selection
+	var chosen groups.Selection
 	if asked.Topic != "" {
-		chosen = consumers.Selection{asked.Topic: nil}
+		chosen = groups.Selection{asked.Topic: nil}
 	}
-	d, err := consumers.DeletionOf(g, chosen)
+	d, err := groups.DeletionOf(g, chosen)
 	if err == nil {
-		err = groups.Delete(ctx, &d)
+		err = admin.Delete(ctx, &d)
 	}
 	if err != nil || d.Offsets == 0 {
 		return changed{}, withStatus(err)
 	}
-	return lastChange(ctx, groups, g.Group), nil
+	return lastChange(ctx, admin, g.Group), nil
 }

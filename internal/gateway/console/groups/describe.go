@@ -6,15 +6,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
 type description struct {
-	*consumers.Summary
-	consumers.Membership
-	consumers.Explanation
+	*groups.Summary
+	groups.Membership
+	groups.Explanation
 	MemberCount *int        `json:"member_count"`
 	Partitions  insight.Lag `json:"partitions"`
 	// LagProblem and MembersProblem say why the partitions or the members are missing.

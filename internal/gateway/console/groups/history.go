@@ -3,7 +3,7 @@ package groups
 import (
 	"context"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
@@ -33,7 +33,7 @@ func past(ctx context.Context, c endpoint.Call) (history, error) {
 	p, err := readClient(c).Past(ctx, c.Query.Get("group"))
 	h := history{p.KeepsOffsets, []offsetChange{}, []rebalance{}}
 	for _, k := range p.OffsetChanges {
-		topics := make(consumers.Selection)
+		topics := make(groups.Selection)
 		for _, o := range k.Before {
 			topics[o.Topic] = nil
 		}
@@ -52,7 +52,7 @@ type changed struct {
 }
 
 // lastChange looks up the change that has just been made. It ignores errors, because the change itself has succeeded.
-func lastChange(ctx context.Context, groups consumers.Client, id string) changed {
+func lastChange(ctx context.Context, groups groups.Client, id string) changed {
 	if p, err := groups.Past(ctx, id); err == nil && len(p.OffsetChanges) > 0 {
 		return changed{p.OffsetChanges[0].Number}
 	}

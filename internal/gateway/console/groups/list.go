@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
 type row struct {
-	*consumers.Summary
+	*groups.Summary
 	Members *int     `json:"members"`
 	Topics  []string `json:"topics"`
 }
@@ -21,7 +21,7 @@ type listing struct {
 }
 
 // withoutEmptyLag clears the lag of a group without offsets, because 0 would suggest that it has consumed everything.
-func withoutEmptyLag(g *consumers.Summary) *consumers.Summary {
+func withoutEmptyLag(g *groups.Summary) *groups.Summary {
 	if len(g.Lag) == 0 {
 		g.LagAmount = insight.LagAmount{}
 	}
@@ -30,13 +30,13 @@ func withoutEmptyLag(g *consumers.Summary) *consumers.Summary {
 
 // list lists the groups. It measures their lag only if the query has "lag" or "topic", because that waits for all leaders.
 func list(ctx context.Context, c endpoint.Call) (listing, error) {
-	groups, answer := readClient(c), listing{[]row{}, []string{}}
-	nodes, err := groups.Nodes(ctx)
+	admin, answer := readClient(c), listing{[]row{}, []string{}}
+	nodes, err := admin.Nodes(ctx)
 	if err != nil {
 		return answer, err
 	}
 	topic := c.Query.Get("topic")
-	found, failures := groups.List(ctx, nodes, consumers.ListOptions{Lag: c.Query.Has("lag") || topic != "", Topic: topic})
+	found, failures := admin.List(ctx, nodes, groups.ListOptions{Lag: c.Query.Has("lag") || topic != "", Topic: topic})
 	for _, g := range found {
 		r := row{withoutEmptyLag(g), g.MemberCount, []string{}}
 		for name := range g.Lag.Topics {

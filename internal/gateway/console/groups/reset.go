@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -27,11 +27,11 @@ type resetRequest struct {
 }
 
 type preview struct {
-	Moves   []consumers.Move `json:"moves"`
-	Digest  string           `json:"digest"`
-	LeftOut []string         `json:"left_out"`
-	Share   bool             `json:"share"`
-	Keeps   bool             `json:"keeps_offsets"`
+	Moves   []groups.Move `json:"moves"`
+	Digest  string        `json:"digest"`
+	LeftOut []string      `json:"left_out"`
+	Share   bool          `json:"share"`
+	Keeps   bool          `json:"keeps_offsets"`
 }
 
 // confirmedReset is a resetRequest with the targets and the digest of its preview.
@@ -42,17 +42,17 @@ type confirmedReset struct {
 }
 
 func previewReset(ctx context.Context, c endpoint.Call) (preview, error) {
-	groups, get := consumers.Client{Cluster: c.Cluster, Timeout: changeTimeout}, c.Query.Get
+	admin, get := groups.Client{Cluster: c.Cluster, Timeout: changeTimeout}, c.Query.Get
 	w := resetRequest{Group: get("group"), To: get("to"), By: get("by"), Undo: get("undo"), Topics: get("topics")}
-	plan, leftOut, err := w.plan(ctx, groups)
+	plan, leftOut, err := w.plan(ctx, admin)
 	if err != nil {
 		return preview{}, withStatus(err)
 	}
-	p, err := groups.Past(ctx, w.Group)
-	if err != nil && !errors.Is(err, consumers.ErrNoPast) {
+	p, err := admin.Past(ctx, w.Group)
+	if err != nil && !errors.Is(err, groups.ErrNoPast) {
 		return preview{}, err
 	}
-	return preview{plan.Moves, plan.Digest(), append([]string{}, leftOut...), plan.Group.Type == consumers.Share, p.KeepsOffsets}, nil
+	return preview{plan.Moves, plan.Digest(), append([]string{}, leftOut...), plan.Group.Type == groups.Share, p.KeepsOffsets}, nil
 }
 
 // reset commits exactly the offsets that the preview showed, even if the end of a log has moved since.
@@ -64,8 +64,8 @@ func reset(ctx context.Context, c endpoint.Call, o confirmedReset) (changed, err
 		return changed{}, err
 	}
 	defer cluster.Close()
-	groups := consumers.Client{Cluster: cluster, Timeout: changeTimeout}
-	plan, _, err := o.plan(ctx, groups)
+	admin := groups.Client{Cluster: cluster, Timeout: changeTimeout}
+	plan, _, err := o.plan(ctx, admin)
 	if err == nil {
 		err = plan.Group.CheckEmpty()
 	}
@@ -79,13 +79,13 @@ func reset(ctx context.Context, c endpoint.Call, o confirmedReset) (changed, err
 		return changed{}, endpoint.Conflict("Nothing was changed: the offsets or the topics have changed since the preview. " +
 			"Check the new preview.")
 	}
-	if err := groups.Apply(ctx, plan); err != nil || !plan.Changes() {
+	if err := admin.Apply(ctx, plan); err != nil || !plan.Changes() {
 		return changed{}, withStatus(err)
 	}
-	return lastChange(ctx, groups, o.Group), nil
+	return lastChange(ctx, admin, o.Group), nil
 }
 
-func (w resetRequest) plan(ctx context.Context, groups consumers.Client) (_ *consumers.Plan, leftOut []string, _ error) {
+func (w resetRequest) plan(ctx context.Context, admin groups.Client) (_ *groups.Plan, leftOut []string, _ error) {
 	if w.To+w.By+w.Undo != cmp.Or(w.To, w.By, w.Undo) {
 		return nil, nil, endpoint.Invalid("Give only one of a position, a shift and a change to undo.")
 	}
@@ -94,23 +94,23 @@ func (w resetRequest) plan(ctx context.Context, groups consumers.Client) (_ *con
 		if err != nil || number < 1 {
 			return nil, nil, endpoint.Invalid("%q is not the number of a change.", w.Undo)
 		}
-		u, err := groups.PlanUndo(ctx, w.Group, number)
+		u, err := admin.PlanUndo(ctx, w.Group, number)
 		return u.Plan, u.LeftOut, err
 	}
 	seek, err := w.seek()
 	if err != nil {
 		return nil, nil, endpoint.Invalid("%w", err)
 	}
-	g, err := groups.Find(ctx, w.Group)
+	g, err := admin.Find(ctx, w.Group)
 	if err != nil {
 		return nil, nil, err
 	}
-	plan, err := groups.PlanSeek(ctx, g, g, seek)
+	plan, err := admin.PlanSeek(ctx, g, g, seek)
 	return plan, nil, err
 }
 
-func (w resetRequest) seek() (s consumers.Seek, err error) {
-	if s.Chosen, err = consumers.ParseSelection(strings.Fields(w.Topics)); err != nil {
+func (w resetRequest) seek() (s groups.Seek, err error) {
+	if s.Chosen, err = groups.ParseSelection(strings.Fields(w.Topics)); err != nil {
 		return s, err
 	}
 	if w.By == "" {

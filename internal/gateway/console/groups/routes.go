@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
@@ -22,7 +22,7 @@ const (
 // Routes returns the package's API routes.
 func Routes() []endpoint.Route {
 	const offsets = "__consumer_offsets"
-	missing := withStatus(consumers.ErrNoGroup)
+	missing := withStatus(groups.ErrNoGroup)
 	return []endpoint.Route{
 		endpoint.Get("groups", list),
 		endpoint.Get("group", describe).Coordinated(offsets, missing),
@@ -35,16 +35,16 @@ func Routes() []endpoint.Route {
 }
 
 // readClient returns the client for routes that only read.
-func readClient(c endpoint.Call) consumers.Client {
-	return consumers.Client{Cluster: c.Cluster, Timeout: readTimeout, Home: c.Cluster.Broker(c.Node), Watch: true}
+func readClient(c endpoint.Call) groups.Client {
+	return groups.Client{Cluster: c.Cluster, Timeout: readTimeout, Home: c.Cluster.Broker(c.Node), Watch: true}
 }
 
 // withStatus gives refusals their HTTP status.
 func withStatus(err error) error {
 	switch {
-	case errors.Is(err, consumers.ErrNoGroup):
+	case errors.Is(err, groups.ErrNoGroup):
 		return endpoint.NotFound("%w", err)
-	case errors.As(err, new(consumers.Refusal)):
+	case errors.As(err, new(groups.Refusal)):
 		return endpoint.Conflict("%w", err)
 	case errors.Is(err, kerr.UnknownMemberID):
 		return endpoint.Conflict("A member has just joined the group. Stop it, and try again.")

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
@@ -69,7 +69,7 @@ func mirrorOf(s *mirrorjob.MirrorStatus) mirror {
 }
 
 func list(ctx context.Context, c endpoint.Call) ([]mirror, error) {
-	all, err := mirrorclient.Client{Cluster: c.Cluster}.List(ctx, mirrorjob.Status{})
+	all, err := mirrors.Client{Cluster: c.Cluster}.List(ctx, mirrorjob.Status{})
 	mirrors := []mirror{}
 	for i := range all {
 		mirrors = append(mirrors, mirrorOf(&all[i]))
@@ -104,8 +104,8 @@ func describe(ctx context.Context, c endpoint.Call) (none description, _ error) 
 	if name == "" {
 		return none, endpoint.Invalid("The mirror's name is missing.")
 	}
-	s, err := mirrorclient.Client{Cluster: c.Cluster}.Status(ctx, name)
-	if errors.Is(err, mirrorclient.ErrNoMirror) {
+	s, err := mirrors.Client{Cluster: c.Cluster}.Status(ctx, name)
+	if errors.Is(err, mirrors.ErrNoMirror) {
 		return none, endpoint.NotFound("There is no such mirror.")
 	}
 	if err != nil {

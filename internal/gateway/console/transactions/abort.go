@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
@@ -18,23 +18,23 @@ type fencing struct {
 
 // hanging is the body of POST transaction/abort-hanging.
 type hanging struct {
-	transactors.Place
+	transactions.Place
 	StartOffset int64 `json:"start_offset"`
 }
 
 func abort(ctx context.Context, c endpoint.Call, asked fencing) (struct{}, error) {
-	return struct{}{}, explainAbort(transactors.Fence(ctx, c.Cluster, asked.ID, asked.Began))
+	return struct{}{}, explainAbort(transactions.Fence(ctx, c.Cluster, asked.ID, asked.Began))
 }
 
 func abortHanging(ctx context.Context, c endpoint.Call, asked hanging) (struct{}, error) {
-	return struct{}{}, explainAbort(transactors.AbortHanging(ctx, c.Cluster, asked.Place, asked.StartOffset))
+	return struct{}{}, explainAbort(transactions.AbortHanging(ctx, c.Cluster, asked.Place, asked.StartOffset))
 }
 
 func explainAbort(err error) error {
 	switch {
-	case errors.As(err, new(transactors.StateError)):
+	case errors.As(err, new(transactions.StateError)):
 		return endpoint.Conflict("Nothing was aborted: %w", err)
-	case errors.Is(err, transactors.ErrUnknown):
+	case errors.Is(err, transactions.ErrUnknown):
 		return errUnknown
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
 		return endpoint.Forbidden("You need the permission WRITE on this transactional id. Ask an administrator for an ACL.")

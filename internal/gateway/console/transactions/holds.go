@@ -3,24 +3,24 @@ package transactions
 import (
 	"context"
 
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
 type holding struct {
-	Holds    []transactors.Hold `json:"holds"`
-	Problems []string           `json:"problems"`
+	Holds    []transactions.Hold `json:"holds"`
+	Problems []string            `json:"problems"`
 }
 
 func holds(ctx context.Context, c endpoint.Call) (holding, error) {
-	held, err := transactors.FindHeld(ctx, c.Cluster, readTimeout)
+	held, err := transactions.FindHeld(ctx, c.Cluster, readTimeout)
 	answer := holding{held, []string{}}
 	if err != nil {
 		answer.Problems = append(answer.Problems, "Some partitions could not be checked. "+endpoint.Explain(err))
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	if identified, err := transactors.Identify(ctx, c.Cluster, held); err != nil {
+	if identified, err := transactions.Identify(ctx, c.Cluster, held); err != nil {
 		answer.Problems = append(answer.Problems, "It is not known which transactions these are. "+endpoint.Explain(err))
 	} else {
 		answer.Holds = identified

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
@@ -81,7 +81,7 @@ func listAt(ctx context.Context, cluster *client.Cluster, node int32) (found []t
 	}
 	for _, t := range described.TransactionStates {
 		if t.ErrorCode == 0 {
-			l := transactors.Listed{ID: t.TransactionalID, State: t.State, ProducerID: t.ProducerID, Coordinator: node}
+			l := transactions.Listed{ID: t.TransactionalID, State: t.State, ProducerID: t.ProducerID, Coordinator: node}
 			found = append(found, transactionOf(l, t.TimeoutMillis, t.StartTimestamp))
 		} else if t.ErrorCode != kerr.TransactionalIDNotFound.Code {
 			err = kerr.ErrorForCode(t.ErrorCode)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
@@ -29,7 +29,7 @@ func Routes() []endpoint.Route {
 }
 
 type transaction struct {
-	transactors.Listed
+	transactions.Listed
 	TimeoutMs int32  `json:"timeout_ms"`
 	Began     *int64 `json:"began"`
 	// AgeMs is nil unless the transaction is open. It uses this node's clock, because a browser's may be wrong.
@@ -38,7 +38,7 @@ type transaction struct {
 
 func isOpen(state string) bool { return state == "Ongoing" || strings.HasPrefix(state, "Prepare") }
 
-func transactionOf(l transactors.Listed, timeoutMs int32, began int64) transaction {
+func transactionOf(l transactions.Listed, timeoutMs int32, began int64) transaction {
 	t := transaction{Listed: l, TimeoutMs: timeoutMs}
 	if began >= 0 {
 		t.Began = &began
@@ -58,15 +58,15 @@ func since(ms int64) *int64 {
 
 type description struct {
 	transaction
-	ProducerEpoch int16               `json:"producer_epoch"`
-	Partitions    []transactors.Place `json:"partitions"`
+	ProducerEpoch int16                `json:"producer_epoch"`
+	Partitions    []transactions.Place `json:"partitions"`
 }
 
 func describe(ctx context.Context, c endpoint.Call) (description, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	d, err := transactors.Describe(ctx, c.Cluster, c.Query.Get("id"))
-	if errors.Is(err, transactors.ErrUnknown) {
+	d, err := transactions.Describe(ctx, c.Cluster, c.Query.Get("id"))
+	if errors.Is(err, transactions.ErrUnknown) {
 		err = errUnknown
 	}
 	return description{transactionOf(d.Listed, d.TimeoutMillis, d.StartMillis), d.ProducerEpoch, d.Partitions}, err

@@ -9,21 +9,21 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
 func aclCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "acl", Short: "Manage ACLs"}
-	c.AddCommand(onACLs(env, &selection{creates: true}, warning(env, rights.CreateACLs), &cobra.Command{
+	c.AddCommand(onACLs(env, &selection{creates: true}, warning(env, access.CreateACLs), &cobra.Command{
 		Use:   "create",
 		Short: "Create ACLs that allow or deny operations",
 		Long: "Create an ACL for every combination of the flags, which may be repeated.\nThe ACLs allow, unless --deny is given. " +
 			"A deny ACL takes precedence over allow ACLs.\nAn ACL that can never match is created too, with a warning.",
 		Example: `  chronik acl create --principal alice --producer --consumer --topic orders --group billing
   chronik acl create --principal bob --operation read,describe --topic logs- --pattern prefixed`,
-	}), onACLs(env, &selection{}, warning(env, rights.FindACLs), &cobra.Command{
+	}), onACLs(env, &selection{}, warning(env, access.FindACLs), &cobra.Command{
 		Use:   "list",
 		Short: "List the ACLs that match the flags, or all",
 		Example: `  chronik acl list --principal alice
@@ -39,14 +39,14 @@ func aclCommand(env *cli.Env) *cobra.Command {
 }
 
 // aclAction creates, finds or deletes ACLs. It returns those that it succeeded with, even if it also returns an error.
-type aclAction func(context.Context, kmsg.Requestor, []rights.Binding) ([]rights.Binding, error)
+type aclAction func(context.Context, kmsg.Requestor, []access.Binding) ([]access.Binding, error)
 
 // warning returns an action that runs act, and warns of each of its ACLs that can never match.
 func warning(env *cli.Env, act aclAction) aclAction {
-	return func(ctx context.Context, c kmsg.Requestor, selected []rights.Binding) ([]rights.Binding, error) {
+	return func(ctx context.Context, c kmsg.Requestor, selected []access.Binding) ([]access.Binding, error) {
 		done, err := act(ctx, c, selected)
 		for _, b := range done {
-			if why := rights.Unmatchable(b.ACL()); why != "" {
+			if why := access.Unmatchable(b.ACL()); why != "" {
 				env.Notef("Warning: %s can never match. %s", printable.Text(sentence(b)), why)
 			}
 		}
@@ -54,7 +54,7 @@ func warning(env *cli.Env, act aclAction) aclAction {
 	}
 }
 
-func sentence(b rights.Binding) string {
+func sentence(b access.Binding) string {
 	return fmt.Sprintf("%s %s from %s to %s %s %s (%s)", b.Permission, b.Principal, b.Host, b.Operation, b.Type, b.Name, b.Pattern)
 }
 
@@ -74,7 +74,7 @@ func onACLs(env *cli.Env, s *selection, act aclAction, c *cobra.Command) *cobra.
 		if err != nil && len(done) == 0 {
 			return err
 		}
-		return errors.Join(err, env.Print(append([]rights.Binding{}, done...), func(p *cli.Page) {
+		return errors.Join(err, env.Print(append([]access.Binding{}, done...), func(p *cli.Page) {
 			rows := table(p, cmd, "principal", "host", "permission", "operation", "type", "name", "pattern")
 			for _, b := range done {
 				rows.Row(b.Principal, b.Host, b.Permission, b.Operation, b.Type, b.Name, b.Pattern)
@@ -86,11 +86,11 @@ func onACLs(env *cli.Env, s *selection, act aclAction, c *cobra.Command) *cobra.
 
 // confirmedDeletion returns an action that asks, and then deletes exactly the ACLs it has shown, not those that match by then.
 func confirmedDeletion(env *cli.Env) aclAction {
-	return func(ctx context.Context, c kmsg.Requestor, filters []rights.Binding) ([]rights.Binding, error) {
+	return func(ctx context.Context, c kmsg.Requestor, filters []access.Binding) ([]access.Binding, error) {
 		if f := filters[0]; f.Principal == "" && f.Name == "" && f.Host == "" {
 			return nil, cli.Usagef("say whose ACLs to delete: give --principal, --host or a resource")
 		}
-		found, err := rights.FindACLs(ctx, c, filters)
+		found, err := access.FindACLs(ctx, c, filters)
 		if len(found) == 0 {
 			return nil, cmp.Or(err, errors.New("no ACL matches these flags"))
 		}
@@ -101,6 +101,6 @@ func confirmedDeletion(env *cli.Env) aclAction {
 		if err := env.ConfirmList(details, fmt.Sprintf("Delete the ACLs above (%d)?", len(found))); err != nil {
 			return nil, err
 		}
-		return rights.DeleteACLs(ctx, c, found)
+		return access.DeleteACLs(ctx, c, found)
 	}
 }

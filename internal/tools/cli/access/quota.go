@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -57,10 +57,10 @@ func quotaCommand(env *cli.Env) *cobra.Command {
 
 // onQuotas completes a quota subcommand: it adds the flags that name an entity, runs act and prints the resulting quotas.
 func onQuotas(
-	env *cli.Env, act func(context.Context, *cli.Env, rights.Entity, []string) ([]rights.Quota, error), c *cobra.Command,
+	env *cli.Env, act func(context.Context, *cli.Env, access.Entity, []string) ([]access.Quota, error), c *cobra.Command,
 ) *cobra.Command {
-	parts := make(rights.Entity, len(rights.EntityTypes))
-	for i, t := range rights.EntityTypes {
+	parts := make(access.Entity, len(access.EntityTypes))
+	for i, t := range access.EntityTypes {
 		parts[i].Type = t
 		c.Flags().StringVar(&parts[i].Name, t, "", "the `"+t+"` that the quotas are for")
 		c.Flags().BoolVar(&parts[i].Default, "default-"+t, false, "each "+t+" without quotas of its own")
@@ -68,12 +68,12 @@ func onQuotas(
 	}
 	cli.CompleteFlag(c, "user", completeUsers(env))
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		named := slices.DeleteFunc(parts, func(p rights.EntityPart) bool { return !p.Default && !cmd.Flags().Changed(p.Type) })
+		named := slices.DeleteFunc(parts, func(p access.EntityPart) bool { return !p.Default && !cmd.Flags().Changed(p.Type) })
 		all, err := act(cmd.Context(), env, named, args)
 		if err != nil {
 			return err
 		}
-		return env.Print(append([]rights.Quota{}, all...), func(p *cli.Page) {
+		return env.Print(append([]access.Quota{}, all...), func(p *cli.Page) {
 			rows := table(p, cmd, "entity", "quota", "value")
 			for _, q := range all {
 				rows.Row(q.Entity, q.Name, strconv.FormatFloat(q.Value, 'f', -1, 64))
@@ -83,7 +83,7 @@ func onQuotas(
 	return c
 }
 
-func required(e rights.Entity) error {
+func required(e access.Entity) error {
 	if len(e) == 0 {
 		return cli.Usagef("say whose quotas: give --user, --client-id, --ip, or one of their defaults")
 	}
@@ -102,7 +102,7 @@ func parseQuota(name, text string) (float64, error) {
 	return value, nil
 }
 
-func setQuotas(ctx context.Context, env *cli.Env, e rights.Entity, args []string) (all []rights.Quota, _ error) {
+func setQuotas(ctx context.Context, env *cli.Env, e access.Entity, args []string) (all []access.Quota, _ error) {
 	given, err := cli.ParseSettings(args)
 	if err = errors.Join(err, required(e)); err != nil {
 		return nil, err
@@ -112,37 +112,37 @@ func setQuotas(ctx context.Context, env *cli.Env, e rights.Entity, args []string
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, rights.Quota{Entity: e, Name: name, Value: value})
+		all = append(all, access.Quota{Entity: e, Name: name, Value: value})
 	}
 	return all, alterQuotas(ctx, env, all, false)
 }
 
-func deleteQuotas(ctx context.Context, env *cli.Env, e rights.Entity, names []string) ([]rights.Quota, error) {
+func deleteQuotas(ctx context.Context, env *cli.Env, e access.Entity, names []string) ([]access.Quota, error) {
 	if err := required(e); err != nil {
 		return nil, err
 	}
 	all, err := listQuotas(ctx, env, e, names)
 	// The list also includes more specific entities, such as the user together with a client id.
-	if all = slices.DeleteFunc(all, func(q rights.Quota) bool { return len(q.Entity) != len(e) }); len(all) == 0 {
+	if all = slices.DeleteFunc(all, func(q access.Quota) bool { return len(q.Entity) != len(e) }); len(all) == 0 {
 		return nil, cmp.Or(err, fmt.Errorf("%s has no such quota; see chronik quota list", e))
 	}
 	return all, alterQuotas(ctx, env, all, true)
 }
 
-func alterQuotas(ctx context.Context, env *cli.Env, all []rights.Quota, remove bool) error {
+func alterQuotas(ctx context.Context, env *cli.Env, all []access.Quota, remove bool) error {
 	c, err := env.Connect(ctx)
 	if err != nil {
 		return err
 	}
-	return rights.QuotaChange{Quotas: all, Remove: remove}.Send(ctx, c)
+	return access.QuotaChange{Quotas: all, Remove: remove}.Send(ctx, c)
 }
 
 // listQuotas returns the entity's quotas with the given names, or all of them if names is empty.
-func listQuotas(ctx context.Context, env *cli.Env, e rights.Entity, names []string) ([]rights.Quota, error) {
+func listQuotas(ctx context.Context, env *cli.Env, e access.Entity, names []string) ([]access.Quota, error) {
 	c, err := env.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, err := rights.FindQuotas(ctx, c, e)
-	return slices.DeleteFunc(all, func(q rights.Quota) bool { return len(names) > 0 && !slices.Contains(names, q.Name) }), err
+	all, err := access.FindQuotas(ctx, c, e)
+	return slices.DeleteFunc(all, func(q access.Quota) bool { return len(names) > 0 && !slices.Contains(names, q.Name) }), err
 }

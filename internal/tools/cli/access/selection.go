@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -62,7 +62,7 @@ func (s *selection) addFlags(env *cli.Env, c *cobra.Command) *cobra.Command {
 }
 
 // bindings returns the ACLs to create, or the filters to search with.
-func (s *selection) bindings() (all []rights.Binding, _ error) {
+func (s *selection) bindings() (all []access.Binding, _ error) {
 	if slices.Contains(slices.Concat(s.principals, s.hosts, s.topics, s.groups, s.transactionalIDs, s.tokens, s.users), "") {
 		return nil, cli.Usagef("a flag has an empty name")
 	}
@@ -86,7 +86,7 @@ func (s *selection) bindings() (all []rights.Binding, _ error) {
 			return nil, err
 		}
 		for _, b.Principal = range orElse(s.principals, "") {
-			b.Principal = rights.Principal(b.Principal)
+			b.Principal = access.Principal(b.Principal)
 			for _, b.Host = range orElse(s.hosts, host) {
 				for _, b.Operation = range operations {
 					all = append(all, b)
@@ -94,7 +94,7 @@ func (s *selection) bindings() (all []rights.Binding, _ error) {
 			}
 		}
 	}
-	return rights.Sorted(all), nil
+	return access.Sorted(all), nil
 }
 
 func orElse[T any](given []T, otherwise T) []T {
@@ -105,14 +105,14 @@ func orElse[T any](given []T, otherwise T) []T {
 }
 
 // resources returns one binding for each selected resource, with only the resource's fields set.
-func (s *selection) resources() (all []rights.Binding, _ error) {
+func (s *selection) resources() (all []access.Binding, _ error) {
 	pattern, err := kmsg.ParseACLResourcePatternType(s.pattern)
 	if err != nil || !slices.Contains(s.patterns(), strings.ToLower(s.pattern)) {
 		return nil, cli.Usagef("--pattern is one of %s", strings.Join(s.patterns(), ", "))
 	}
 	add := func(t kmsg.ACLResourceType, names ...string) {
 		for _, name := range names {
-			all = append(all, rights.Binding{Type: t, Name: name, Pattern: pattern})
+			all = append(all, access.Binding{Type: t, Name: name, Pattern: pattern})
 		}
 	}
 	add(kmsg.ACLResourceTypeTopic, s.topics...)
@@ -131,7 +131,7 @@ func (s *selection) resources() (all []rights.Binding, _ error) {
 	case s.creates && (len(all) == 0 || len(s.principals) == 0):
 		return nil, cli.Usagef("an ACL needs --principal and a resource, such as --topic, --group or --cluster")
 	}
-	return orElse(all, rights.Binding{Type: kmsg.ACLResourceTypeAny, Pattern: pattern}), nil
+	return orElse(all, access.Binding{Type: kmsg.ACLResourceTypeAny, Pattern: pattern}), nil
 }
 
 // operationsOn returns the selected operations for a resource type, including those implied by --producer and --consumer.
@@ -145,7 +145,7 @@ func (s *selection) operationsOn(t kmsg.ACLResourceType) (all []kmsg.ACLOperatio
 			all = append(all, operation)
 		}
 	}
-	all = append(all, rights.RoleOperations(t, s.producer, s.consumer)...)
+	all = append(all, access.RoleOperations(t, s.producer, s.consumer)...)
 	if len(all) == 0 && (s.creates || s.producer || s.consumer) {
 		return nil, cli.Usagef("no operation is named for the %s: give --operation, --producer or --consumer", strings.ToLower(t.String()))
 	}

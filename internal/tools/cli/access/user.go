@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -67,7 +67,7 @@ func printUsers(env *cli.Env, cmd *cobra.Command, users ...kadm.DescribedUserSCR
 
 // findUser looks up a SCRAM user. It fails if the user exists and isNew is set, or is missing and isNew is not set.
 func findUser(ctx context.Context, c *client.Cluster, name string, isNew bool) (kadm.DescribedUserSCRAM, error) {
-	u, err := rights.FindUser(ctx, c, name)
+	u, err := access.FindUser(ctx, c, name)
 	switch {
 	case err != nil:
 		return u, err
@@ -81,7 +81,7 @@ func findUser(ctx context.Context, c *client.Cluster, name string, isNew bool) (
 
 func parseMechanisms(names []string) (all []kadm.ScramMechanism, _ error) {
 	for _, name := range names {
-		m, ok := rights.Mechanism(name)
+		m, ok := access.Mechanism(name)
 		if !ok {
 			return nil, cli.Usagef("--mechanism is SCRAM-SHA-256 or SCRAM-SHA-512")
 		}
@@ -102,8 +102,8 @@ func withPassword(env *cli.Env, isNew bool, c *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *iterations != 0 && (*iterations < rights.IterationsMin || *iterations > rights.IterationsMax) {
-			return cli.Usagef("--iterations is from %d to %d", rights.IterationsMin, rights.IterationsMax)
+		if *iterations != 0 && (*iterations < access.IterationsMin || *iterations > access.IterationsMax) {
+			return cli.Usagef("--iterations is from %d to %d", access.IterationsMin, access.IterationsMax)
 		}
 		cluster, err := env.Connect(cmd.Context())
 		if err != nil {
@@ -117,8 +117,8 @@ func withPassword(env *cli.Env, isNew bool, c *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		u.CredInfos = rights.CredentialsAfter(u.CredInfos, mechanisms, *iterations)
-		if err := rights.SetPassword(cmd.Context(), cluster, u, password); err != nil {
+		u.CredInfos = access.CredentialsAfter(u.CredInfos, mechanisms, *iterations)
+		if err := access.SetPassword(cmd.Context(), cluster, u, password); err != nil {
 			return err
 		}
 		return printUsers(env, cmd, u)
@@ -166,7 +166,7 @@ func deleteUserCommand(env *cli.Env) *cobra.Command {
 			if err := env.Confirm("Delete user " + u.User + "?"); err != nil {
 				return err
 			}
-			if err := rights.DeleteUser(cmd.Context(), cluster, u); err != nil {
+			if err := access.DeleteUser(cmd.Context(), cluster, u); err != nil {
 				return err
 			}
 			return printUsers(env, cmd, u)

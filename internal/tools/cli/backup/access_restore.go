@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -88,7 +88,7 @@ func (r *restorer) checkUsers(ctx context.Context) error {
 		a.Users = a.Users[:0]
 		return nil
 	}
-	nobody, err := rights.ExportUsers(ctx, r.cluster, "") // needs the same right as the import
+	nobody, err := access.ExportUsers(ctx, r.cluster, "") // needs the same right as the import
 	if err == nil && nobody.Keys == nil {
 		return errors.New("a node takes no saved credentials, as it is Apache Kafka or an older chronik; " +
 			"upgrade it, or leave out this flag and run chronik user create")
@@ -100,17 +100,17 @@ func (r *restorer) checkQuotas(ctx context.Context) error {
 	if len(r.access.Quotas) == 0 {
 		return nil
 	}
-	existing, err := rights.FindQuotas(ctx, r.cluster, nil)
+	existing, err := access.FindQuotas(ctx, r.cluster, nil)
 	if err != nil {
 		return err
 	}
-	key := func(q rights.Quota) string { return fmt.Sprintf("%#v %s", q.Entity, q.Name) }
+	key := func(q access.Quota) string { return fmt.Sprintf("%#v %s", q.Entity, q.Name) }
 	values := make(map[string]float64, len(existing))
 	for _, q := range existing {
 		values[key(q)] = q.Value
 	}
 	var kept []string
-	r.access.Quotas = slices.DeleteFunc(r.access.Quotas, func(q rights.Quota) bool {
+	r.access.Quotas = slices.DeleteFunc(r.access.Quotas, func(q access.Quota) bool {
 		value, exists := values[key(q)]
 		if exists && value != q.Value {
 			kept = append(kept, fmt.Sprintf("%s of %s", q.Name, q.Entity))
@@ -128,11 +128,11 @@ func (r *restorer) checkACLs(ctx context.Context) error {
 		return nil
 	}
 	existing, err := allACLs(ctx, r.cluster)
-	exists := make(map[rights.Binding]bool, len(existing))
+	exists := make(map[access.Binding]bool, len(existing))
 	for _, b := range existing {
 		exists[b] = true
 	}
-	r.access.ACLs = slices.DeleteFunc(r.access.ACLs, func(b rights.Binding) bool { return exists[b] })
+	r.access.ACLs = slices.DeleteFunc(r.access.ACLs, func(b access.Binding) bool { return exists[b] })
 	if len(r.access.ACLs) > 0 && len(r.renames) > 0 {
 		r.env.Notef("ACLs keep the topics' saved names; --rename does not apply to them.")
 	}
@@ -148,7 +148,7 @@ func (r *restorer) sendQuotas(ctx context.Context, validateOnly bool) error {
 		for n < len(rest) && slices.Equal(rest[n].Entity, rest[0].Entity) {
 			n++
 		}
-		if err := (rights.QuotaChange{Quotas: rest[:n], ValidateOnly: validateOnly}).Send(ctx, r.cluster); err != nil {
+		if err := (access.QuotaChange{Quotas: rest[:n], ValidateOnly: validateOnly}).Send(ctx, r.cluster); err != nil {
 			return fmt.Errorf("quotas of %s: %w", rest[0].Entity, err)
 		}
 		rest = rest[n:]
@@ -160,7 +160,7 @@ func (r *restorer) sendQuotas(ctx context.Context, validateOnly bool) error {
 // restoreAccess creates r.access. ACLs come before the users whom they limit, except those on the cluster: the first of
 // these may take this client's rights away.
 func (r *restorer) restoreAccess(ctx context.Context) error {
-	var onCluster, others []rights.Binding
+	var onCluster, others []access.Binding
 	for _, b := range r.access.ACLs {
 		if b.Type == kmsg.ACLResourceTypeCluster {
 			onCluster = append(onCluster, b)
@@ -180,7 +180,7 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 	}
 	for _, mechanism := range slices.Sorted(maps.Keys(byMechanism)) {
 		for some := range slices.Chunk(byMechanism[mechanism], changesMax) {
-			if err := rights.ImportKeys(ctx, r.cluster, some); err != nil {
+			if err := access.ImportKeys(ctx, r.cluster, some); err != nil {
 				return err
 			}
 		}
@@ -189,10 +189,10 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 }
 
 // createACLs begins with those that deny, so that an interrupted restore allows nothing that the backup denies.
-func (r *restorer) createACLs(ctx context.Context, all []rights.Binding) error {
-	slices.SortStableFunc(all, func(a, b rights.Binding) int { return cmp.Compare(a.Permission, b.Permission) })
+func (r *restorer) createACLs(ctx context.Context, all []access.Binding) error {
+	slices.SortStableFunc(all, func(a, b access.Binding) int { return cmp.Compare(a.Permission, b.Permission) })
 	for some := range slices.Chunk(all, changesMax) {
-		if _, err := rights.CreateACLs(ctx, r.cluster, some); err != nil {
+		if _, err := access.CreateACLs(ctx, r.cluster, some); err != nil {
 			return fmt.Errorf("create ACLs: %w", err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -43,8 +43,8 @@ func (p Parts) check(topics []string) error {
 	return nil
 }
 
-func allACLs(ctx context.Context, c kmsg.Requestor) ([]rights.Binding, error) {
-	return rights.FindACLs(ctx, c, []rights.Binding{{
+func allACLs(ctx context.Context, c kmsg.Requestor) ([]access.Binding, error) {
+	return access.FindACLs(ctx, c, []access.Binding{{
 		Type: kmsg.ACLResourceTypeAny, Pattern: kmsg.ACLResourcePatternTypeAny,
 		Operation: kmsg.ACLOperationAny, Permission: kmsg.ACLPermissionTypeAny,
 	}})
@@ -59,17 +59,17 @@ func (s *saver) fetchAccess(ctx context.Context) (a archive.Access, _ error) {
 		} else if err != nil {
 			return a, fmt.Errorf("--acls: %w", err)
 		}
-		a.ACLs = append([]rights.Binding{}, found...)
+		a.ACLs = append([]access.Binding{}, found...)
 	}
 	if s.Quotas {
-		found, err := rights.FindQuotas(ctx, s.cluster, nil)
+		found, err := access.FindQuotas(ctx, s.cluster, nil)
 		if err != nil {
 			return a, fmt.Errorf("--quotas: %w", err)
 		}
-		a.Quotas = append([]rights.Quota{}, found...)
+		a.Quotas = append([]access.Quota{}, found...)
 	}
 	if s.Users {
-		found, err := rights.ExportUsers(ctx, s.cluster)
+		found, err := access.ExportUsers(ctx, s.cluster)
 		if err != nil {
 			return a, fmt.Errorf("--users: %w", err)
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
@@ -67,7 +67,7 @@ func TestUsersACLsAndQuotasComeBack(t *testing.T) {
 	from.setPassword("alice", "a", kadm.ScramSha512)
 	from.setPassword("bob", "old", kadm.ScramSha256)
 	to.setPassword("bob", "new", kadm.ScramSha512)
-	acls := []rights.Binding{
+	acls := []access.Binding{
 		{Principal: "User:alice", Host: "*", Permission: kmsg.ACLPermissionTypeAllow, Operation: kmsg.ACLOperationDescribe,
 			Type: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral},
 		{Principal: "User:bob", Host: "*", Permission: kmsg.ACLPermissionTypeDeny, Operation: kmsg.ACLOperationDescribeConfigs,
@@ -75,20 +75,20 @@ func TestUsersACLsAndQuotasComeBack(t *testing.T) {
 		{Principal: "User:bob", Host: "*", Permission: kmsg.ACLPermissionTypeAllow, Operation: kmsg.ACLOperationAll,
 			Type: kmsg.ACLResourceTypeTransactionalId, Name: "job", Pattern: kmsg.ACLResourcePatternTypeLiteral},
 	}
-	_, err := rights.CreateACLs(ctx, from.root, acls)
+	_, err := access.CreateACLs(ctx, from.root, acls)
 	require.NoError(t, err)
-	entity := rights.Entity{{Type: "user", Name: "bob"}, {Type: "client-id", Default: true}}
-	quotas := []rights.Quota{{Entity: entity, Name: "consumer_byte_rate", Value: 1}, {Entity: entity, Name: "producer_byte_rate", Value: 2}}
-	require.NoError(t, rights.QuotaChange{Quotas: quotas}.Send(ctx, from.root))
+	entity := access.Entity{{Type: "user", Name: "bob"}, {Type: "client-id", Default: true}}
+	quotas := []access.Quota{{Entity: entity, Name: "consumer_byte_rate", Value: 1}, {Entity: entity, Name: "producer_byte_rate", Value: 2}}
+	require.NoError(t, access.QuotaChange{Quotas: quotas}.Send(ctx, from.root))
 	quotas[1].Value = 3
-	require.NoError(t, rights.QuotaChange{Quotas: quotas[1:]}.Send(ctx, to.root))
+	require.NoError(t, access.QuotaChange{Quotas: quotas[1:]}.Send(ctx, to.root))
 
 	from.run(0, "Keep it secret", "backup", dir, "--users", "--acls", "--quotas")
 	if info, err := os.Stat(filepath.Join(dir, archive.AccessName)); err != nil || info.Mode() != 0o600 && runtime.GOOS != "windows" {
 		t.Errorf("the file with the keys: %v, %v", info, err)
 	}
 	alice := scram.Auth{User: "alice", Pass: "a"}
-	if _, err := rights.ExportUsers(ctx, from.Client(kgo.SASL(alice.AsSha256Mechanism()))); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+	if _, err := access.ExportUsers(ctx, from.Client(kgo.SASL(alice.AsSha256Mechanism()))); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		t.Errorf("with DESCRIBE alone, the export of keys ends with %v", err)
 	}
 
@@ -100,7 +100,7 @@ func TestUsersACLsAndQuotasComeBack(t *testing.T) {
 	to.run(0, "keep their passwords: bob.", "restore", dir, "--users", "--acls", "--quotas")
 	gotACLs, err := allACLs(ctx, to.root)
 	require.NoError(t, err)
-	gotQuotas, err := rights.FindQuotas(ctx, to.root, nil)
+	gotQuotas, err := access.FindQuotas(ctx, to.root, nil)
 	if err != nil || !reflect.DeepEqual(gotACLs, acls) || !reflect.DeepEqual(gotQuotas, quotas) {
 		t.Errorf("restored %v and %v, %v", gotACLs, gotQuotas, err)
 	}
@@ -132,16 +132,16 @@ func TestKeysAreNeitherGivenNorTakenWithoutSupport(t *testing.T) {
 	t.Parallel()
 	s, ctx, dir := startSecured(t), brokertest.Context(t), archive.Dir(t.TempDir())
 	s.setPassword("alice", "a", kadm.ScramSha256)
-	if users, err := rights.ExportUsers(ctx, withoutKeys{s.root}); err != nil || len(users.Names) != 1 || users.Keys != nil {
+	if users, err := access.ExportUsers(ctx, withoutKeys{s.root}); err != nil || len(users.Names) != 1 || users.Keys != nil {
 		t.Errorf("%+v, %v", users, err)
 	}
-	users, err := rights.ExportUsers(ctx, s.root)
+	users, err := access.ExportUsers(ctx, s.root)
 	require.NoError(t, err)
-	if err := rights.ImportKeys(ctx, withoutKeys{s.root}, users.Keys); !errors.Is(err, kerr.UnacceptableCredential) {
+	if err := access.ImportKeys(ctx, withoutKeys{s.root}, users.Keys); !errors.Is(err, kerr.UnacceptableCredential) {
 		t.Errorf("an upsertion without its keys: %v", err)
 	}
 	users.Keys[0].ServerKey = []byte("short")
-	if err := rights.ImportKeys(ctx, s.root, users.Keys); !errors.Is(err, kerr.UnacceptableCredential) {
+	if err := access.ImportKeys(ctx, s.root, users.Keys); !errors.Is(err, kerr.UnacceptableCredential) {
 		t.Errorf("a key of the wrong size: %v", err)
 	}
 

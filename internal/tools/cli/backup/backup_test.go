@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/cutsearch"
+	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -129,7 +129,7 @@ func TestAnOfflinePartitionIsNamed(t *testing.T) {
 	s.must(create.RequestWith(s.ctx, s.admin))
 	c.Stop(3)
 	for node := c.Nodes[0].Client().SeedBrokers()[0]; ; { // Save does the same until --timeout
-		l, err := new(cutsearch.Searcher).FetchLayout(s.ctx, node)
+		l, err := new(search.Searcher).FetchLayout(s.ctx, node)
 		if err == nil {
 			err = l.CheckLeaders()
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/client/cutsearch"
+	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -77,7 +77,7 @@ func (s *saver) catchUp(ctx context.Context) error {
 
 // awaitStable returns the log start and last stable offsets. It retries for up to --timeout during leader elections, or
 // while a node's metadata lags.
-func (s *saver) awaitStable(ctx context.Context) (starts, stable cutsearch.Offsets, err error) {
+func (s *saver) awaitStable(ctx context.Context) (starts, stable search.Offsets, err error) {
 	for began := time.Now(); ; {
 		if err = s.refresh(ctx); err == nil {
 			starts, stable, err = s.search.StableOffsets(ctx)
@@ -85,7 +85,7 @@ func (s *saver) awaitStable(ctx context.Context) (starts, stable cutsearch.Offse
 		if err == nil || time.Since(began) >= s.env.Timeout() {
 			return starts, stable, err
 		}
-		if !errors.As(err, new(cutsearch.TransientError)) && !errors.Is(err, errTopicGone) {
+		if !errors.As(err, new(search.TransientError)) && !errors.Is(err, errTopicGone) {
 			return nil, nil, err
 		}
 		if err := sleep(ctx, retryPause); err != nil {
@@ -95,7 +95,7 @@ func (s *saver) awaitStable(ctx context.Context) (starts, stable cutsearch.Offse
 }
 
 // copyAll copies the partitions one after the other, so that only one file is open at a time.
-func (s *saver) copyAll(ctx context.Context, ends cutsearch.Offsets, total int64) error {
+func (s *saver) copyAll(ctx context.Context, ends search.Offsets, total int64) error {
 	progress := s.env.Progress("saving", total)
 	defer progress.Done()
 	for _, c := range s.copies {
@@ -111,8 +111,8 @@ func (s *saver) copyStable(ctx context.Context, c *partitionCopy, end model.Offs
 	if c.mark.Records() == 0 {
 		c.began = time.Now()
 	}
-	seen := cutsearch.Continuity{Next: c.copied}
-	failure := s.reader.Read(ctx, []scan.Range{cutsearch.RangeOf(c.name, c.copied, end)}, scan.Visitor{
+	seen := search.Continuity{Next: c.copied}
+	failure := s.reader.Read(ctx, []scan.Range{search.RangeOf(c.name, c.copied, end)}, scan.Visitor{
 		Record: c.append,
 		Batch: func(_ scan.Range, b record.Batch) error {
 			s.search.Transactional = s.search.Transactional || b.Attributes().Transactional()
@@ -125,7 +125,7 @@ func (s *saver) copyStable(ctx context.Context, c *partitionCopy, end model.Offs
 				return nil
 			}
 			// The records saved so far have been deleted in the cluster too. Keeping them would leave a hole in the partition.
-			step.From, seen = int64(c.start), cutsearch.Continuity{Next: model.Offset(step.To)}
+			step.From, seen = int64(c.start), search.Continuity{Next: model.Offset(step.To)}
 			s.env.Notef("%s were deleted during the backup, and are not saved.", step.Describe())
 			return c.startOver(model.Offset(step.To))
 		},
@@ -148,7 +148,7 @@ func (s *saver) checkTombstones(ctx context.Context, c *partitionCopy) error {
 	progress := s.env.Progress("checking", c.mark.Records())
 	defer progress.Done()
 	var left int64
-	err := s.reader.Read(ctx, []scan.Range{cutsearch.RangeOf(c.name, c.start, c.copied)}, scan.Visitor{
+	err := s.reader.Read(ctx, []scan.Range{search.RangeOf(c.name, c.start, c.copied)}, scan.Visitor{
 		Record: func(*kgo.FetchPartition, *kgo.Record) error {
 			left++
 			progress.Add(1)
@@ -161,12 +161,12 @@ func (s *saver) checkTombstones(ctx context.Context, c *partitionCopy) error {
 	if err := c.startOver(model.NoOffset); err != nil {
 		return err
 	}
-	return cutsearch.Transientf("tombstones of %s may expire before they are read; raise --rate, or the topic's delete.retention.ms", c.name)
+	return search.Transientf("tombstones of %s may expire before they are read; raise --rate, or the topic's delete.retention.ms", c.name)
 }
 
 // copyRest copies from where catchUp stopped up to the cut. If an offset in between is missing, it rewinds the files and
 // fails: the record that replaced it, or the commit that allowed its deletion, may lie above the cut.
-func (s *saver) copyRest(ctx context.Context, end cutsearch.Result) error {
+func (s *saver) copyRest(ctx context.Context, end search.Result) error {
 	compacted := slices.DeleteFunc(slices.Clone(s.copies), func(c *partitionCopy) bool { return !c.topic.compacted })
 	others := slices.DeleteFunc(slices.Clone(s.copies), func(c *partitionCopy) bool { return c.topic.compacted })
 	var total int64
@@ -186,7 +186,7 @@ func (s *saver) copyRest(ctx context.Context, end cutsearch.Result) error {
 		failure = s.checkSaved(now)
 	}
 	if failure != nil {
-		return cmp.Or[error](s.rewind(), cutsearch.TransientError{Err: failure})
+		return cmp.Or[error](s.rewind(), search.TransientError{Err: failure})
 	}
 	return nil
 }
@@ -201,10 +201,10 @@ func (s *saver) rewind() error {
 }
 
 // copyToCut appends the records of one partition that lie between its mark and the cut.
-func (s *saver) copyToCut(ctx context.Context, c *partitionCopy, end cutsearch.Result, progress *cli.Progress) error {
-	stable, bound, seen := end.Stable[c.name], end.Cut.Partitions[c.name], cutsearch.Continuity{Next: c.copied}
+func (s *saver) copyToCut(ctx context.Context, c *partitionCopy, end search.Result, progress *cli.Progress) error {
+	stable, bound, seen := end.Stable[c.name], end.Cut.Partitions[c.name], search.Continuity{Next: c.copied}
 	if stable < c.copied {
-		return cutsearch.Transientf("the last stable offset of %s has gone back", c.name)
+		return search.Transientf("the last stable offset of %s has gone back", c.name)
 	}
 	visitor := scan.Visitor{
 		Batch: func(_ scan.Range, b record.Batch) error {
@@ -226,13 +226,13 @@ func (s *saver) copyToCut(ctx context.Context, c *partitionCopy, end cutsearch.R
 	// From the last stable offset on, the cut knows each transaction's outcome, so we read uncommitted and no open
 	// transaction blocks us.
 	s.reader.Uncommitted = false
-	failure := s.reader.Read(ctx, []scan.Range{cutsearch.RangeOf(c.name, c.copied, stable)}, visitor)
+	failure := s.reader.Read(ctx, []scan.Range{search.RangeOf(c.name, c.copied, stable)}, visitor)
 	if failure == nil {
 		s.reader.Uncommitted = true
-		failure = s.reader.Read(ctx, []scan.Range{cutsearch.RangeOf(c.name, stable, bound.End)}, visitor)
+		failure = s.reader.Read(ctx, []scan.Range{search.RangeOf(c.name, stable, bound.End)}, visitor)
 	}
 	if failure == nil && !seen.Reaches(bound.End) {
-		failure = cutsearch.Removed(c.name)
+		failure = search.Removed(c.name)
 	}
 	_, err := c.file.Pause()
 	return cmp.Or(err, failure)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -25,7 +25,7 @@ func TestAMirroredTopicIsSavedWithItsCommittedRecords(t *testing.T) {
 	}
 	s := newSource(t, brokertest.Start(t, t.TempDir(), smallCoordinators...).Addr)
 	create := mirrorjob.Create{Spec: model.MirrorSpec{Source: []string{origin.addr}}}
-	s.must(mirrorclient.Client{Cluster: s.admin}.Create(s.ctx, "m", create, nil))
+	s.must(mirrors.Client{Cluster: s.admin}.Create(s.ctx, "m", create, nil))
 	reader := s.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(3)}}), kgo.KeepControlRecords())
 	require.NoError(t, reader.PollFetches(s.ctx).Err())
 	if got := s.mustSave("t").values["t-0"]; !slices.Equal(got, []string{"committed"}) {

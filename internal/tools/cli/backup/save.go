@@ -17,7 +17,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/cut"
-	"github.com/chronik/chronik/internal/client/cutsearch"
+	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -51,7 +51,7 @@ type saver struct {
 	manifest archive.Manifest
 	topics   map[string]*savedTopic
 	copies   []*partitionCopy
-	search   cutsearch.Searcher
+	search   search.Searcher
 	// toldPending is set once the user has been told what the backup is waiting for.
 	toldPending bool
 }
@@ -77,7 +77,7 @@ func Save(ctx context.Context, env *cli.Env, cluster *client.Cluster, dir archiv
 		reader:   &scan.Reader{Cluster: cluster, BytesPerSecond: int64(o.MiBPerSecond) << 20, RetryTimeout: env.Timeout()},
 		manifest: archive.Manifest{Time: time.Now().UTC().Truncate(time.Second)},
 	}
-	s.search = cutsearch.Searcher{Cluster: cluster, Reader: s.reader, Topics: o.Topics, Waiting: s.tellPending}
+	s.search = search.Searcher{Cluster: cluster, Reader: s.reader, Topics: o.Topics, Waiting: s.tellPending}
 	if !o.NoGroups {
 		s.search.Groups = func(string) bool { return true }
 	}
@@ -184,7 +184,7 @@ func (s *saver) refresh(ctx context.Context) (err error) {
 }
 
 // checkSaved fails if a saved topic is missing from l, or has been replaced by another of the same name.
-func (s *saver) checkSaved(l cutsearch.Layout) error {
+func (s *saver) checkSaved(l search.Layout) error {
 	for _, saved := range s.manifest.Topics {
 		if t, ok := l.Topics[saved.Name]; !ok || model.TopicID(t.ID) != s.topics[saved.Name].id {
 			return fmt.Errorf("topic %s: %w", saved.Name, errTopicGone)
@@ -221,7 +221,7 @@ func (s *saver) save(ctx context.Context) error {
 			s.search.Deadline, waiting = time.Now().Add(s.Wait), s.env.Progress("waiting for a consistent cut", 0)
 			defer waiting.Done()
 		}
-		var end cutsearch.Result
+		var end search.Result
 		if err == nil {
 			end, err = s.findEnd(ctx)
 		}
@@ -235,7 +235,7 @@ func (s *saver) save(ctx context.Context) error {
 				return err
 			}
 			return s.finish(end)
-		case !errors.As(err, new(cutsearch.TransientError)):
+		case !errors.As(err, new(search.TransientError)):
 			return err
 		case !time.Now().Before(s.search.Deadline):
 			return fmt.Errorf("no consistent cut within --wait %s: %w", s.Wait, err)
@@ -247,7 +247,7 @@ func (s *saver) save(ctx context.Context) error {
 }
 
 // finish fsyncs the files, and writes the manifest with the group offsets.
-func (s *saver) finish(end cutsearch.Result) error {
+func (s *saver) finish(end search.Result) error {
 	byGroup := func(a, b cut.GroupPartition) int { return strings.Compare(a.Group, b.Group) }
 	for _, key := range slices.SortedFunc(maps.Keys(end.Groups.Offsets), byGroup) {
 		p, o := s.partition(key.TopicPartition), end.Groups.Offsets[key]

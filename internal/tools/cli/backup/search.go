@@ -9,28 +9,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client/cut"
-	"github.com/chronik/chronik/internal/client/cutsearch"
+	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
 // findEnd makes one attempt to find a consistent point at which the backup can end.
-func (s *saver) findEnd(ctx context.Context) (end cutsearch.Result, err error) {
+func (s *saver) findEnd(ctx context.Context) (end search.Result, err error) {
 	if err := s.refresh(ctx); errors.Is(err, errTopicGone) {
-		return end, cutsearch.TransientError{Err: err} // catchUp checks whether it is really gone
+		return end, search.TransientError{Err: err} // catchUp checks whether it is really gone
 	} else if err != nil {
 		return end, err
 	}
 	for _, c := range s.copies {
 		if c.start == model.NoOffset {
-			return end, cutsearch.Transientf("topics or partitions keep being added, such as %s", c.name)
+			return end, search.Transientf("topics or partitions keep being added, such as %s", c.name)
 		}
 	}
 	switch end, err = s.search.Find(ctx); {
 	case err != nil:
 	case len(end.Groups.Refused) > 0:
-		err = fmt.Errorf("%w: group %q: %w", cutsearch.ErrGroups, end.Groups.Refused[0], kerr.GroupAuthorizationFailed)
+		err = fmt.Errorf("%w: group %q: %w", search.ErrGroups, end.Groups.Refused[0], kerr.GroupAuthorizationFailed)
 	case len(end.Groups.Behind) > 0:
-		err = cutsearch.TransientError{Err: cutsearch.ErrOffsetsMove}
+		err = search.TransientError{Err: search.ErrOffsetsMove}
 	}
 	return end, err
 }
@@ -45,16 +45,16 @@ func (s *saver) tellPending(p *cut.Pending) {
 // withRemedy adds to an error of the search what the user can do about it.
 func withRemedy(err error) error {
 	var remedy string
-	switch pending, waited := errors.AsType[*cutsearch.PendingError](err); {
+	switch pending, waited := errors.AsType[*search.PendingError](err); {
 	case waited && pending.Open:
 		remedy = "wait longer, give this user Describe on transactional ids, or see chronik txn find-hanging"
 	case waited:
 		remedy = "wait longer, or run the backup nearer to the cluster"
-	case errors.Is(err, cutsearch.ErrOffsetsMove):
+	case errors.Is(err, search.ErrOffsetsMove):
 		remedy = "give this user Read on that topic, stop the applications, or use --no-groups"
-	case errors.Is(err, cutsearch.ErrGroups):
+	case errors.Is(err, search.ErrGroups):
 		remedy = "--no-groups leaves them out"
-	case errors.Is(err, cutsearch.ErrRemoved):
+	case errors.Is(err, search.ErrRemoved):
 		remedy = "raise --rate, or the topic's min.compaction.lag.ms or retention"
 	case errors.Is(err, cut.ErrTooLarge):
 		remedy = "try again when that has ended (chronik txn list), or save fewer topics in one backup"

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/origin"
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/admin/configs"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -143,8 +143,8 @@ func (s *configScope) list(ctx context.Context, text string, all bool) error {
 	if err != nil {
 		return err
 	}
-	rows = slices.DeleteFunc(rows, func(r origin.Setting) bool {
-		return !strings.Contains(r.Name, text) || r.Origin == origin.Default && text == "" && !all
+	rows = slices.DeleteFunc(rows, func(r configs.Setting) bool {
+		return !strings.Contains(r.Name, text) || r.Origin == configs.Default && text == "" && !all
 	})
 	return s.env.Print(rows, rows.page)
 }
@@ -183,9 +183,9 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 	if err != nil {
 		return err
 	}
-	altered := origin.Cluster
+	altered := configs.Cluster
 	if s.only != nil {
-		altered = origin.Node
+		altered = configs.Node
 	}
 	// Wait until all nodes show the change, but not for long: a node that normalizes the value never shows the same text.
 	var rows settingRows
@@ -194,7 +194,7 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 		all, err := s.describe(ctx)
 		rows = all.named(names...)
 		return time.Since(began) > 2*time.Second ||
-			!slices.ContainsFunc(rows, func(r origin.Setting) bool { return !r.Has(altered, values[r.Name]) }), err
+			!slices.ContainsFunc(rows, func(r configs.Setting) bool { return !r.Has(altered, values[r.Name]) }), err
 	})
 	if err != nil {
 		return fmt.Errorf("the change is made, but cannot be shown: %w", err)
@@ -205,7 +205,7 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 		}
 	}
 	for _, r := range rows {
-		if r.Origin == origin.Node && altered == origin.Cluster {
+		if r.Origin == configs.Node && altered == configs.Cluster {
 			s.env.Notef("Node %d keeps its own value until: %s %s --node %[1]d",
 				r.Nodes[0], s.env.Suggest("chronik cluster config unset"), r.Name)
 		}
@@ -215,9 +215,9 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 
 // describe asks each node for all its settings.
 func (s *configScope) describe(ctx context.Context) (settingRows, error) {
-	var answers [][]origin.Setting
+	var answers [][]configs.Setting
 	for _, node := range s.nodes {
-		answer, err := origin.Ask(ctx, s.cluster, node, kmsg.DescribeConfigsRequestResource{
+		answer, err := configs.Ask(ctx, s.cluster, node, kmsg.DescribeConfigsRequestResource{
 			ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(node),
 		})
 		if err != nil {
@@ -225,5 +225,5 @@ func (s *configScope) describe(ctx context.Context) (settingRows, error) {
 		}
 		answers = append(answers, answer)
 	}
-	return origin.Merge(answers...), nil
+	return configs.Merge(answers...), nil
 }

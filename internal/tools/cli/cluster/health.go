@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/health"
+	"github.com/chronik/chronik/internal/client/admin/health"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 

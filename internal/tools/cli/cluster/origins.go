@@ -5,16 +5,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
 // settingRows are the settings of some nodes, with one row for each distinct value.
-type settingRows []origin.Setting
+type settingRows []configs.Setting
 
 func (rows settingRows) named(names ...string) settingRows {
-	return slices.DeleteFunc(slices.Clone(rows), func(r origin.Setting) bool { return !slices.Contains(names, r.Name) })
+	return slices.DeleteFunc(slices.Clone(rows), func(r configs.Setting) bool { return !slices.Contains(names, r.Name) })
 }
 
 // checkKnown fails if no node has a setting with one of the names, and suggests a similar name.

@@ -3,11 +3,11 @@ package cluster
 import (
 	"testing"
 
-	"github.com/chronik/chronik/internal/client/origin"
+	"github.com/chronik/chronik/internal/client/admin/configs"
 )
 
 func TestSettingsOfOtherReleasesCanBeUnset(t *testing.T) {
-	described := settingRows{{Layer: origin.Layer{Name: "log.retention.ms"}}, {Layer: origin.Layer{Name: "of.a.later.release"}}}
+	described := settingRows{{Layer: configs.Layer{Name: "log.retention.ms"}}, {Layer: configs.Layer{Name: "of.a.later.release"}}}
 	for name, want := range map[string]bool{
 		"delete.topic.grace.ms": true, "num.io.threads": true, "of.a.later.release": true, "log.retenton.ms": false,
 	} {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/chronik/chronik/internal/client/health"
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/admin/health"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )

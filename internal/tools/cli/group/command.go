@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -23,7 +23,7 @@ func Command(env *cli.Env) *cobra.Command {
 // session is a group subcommand that is connected to the cluster.
 type session struct {
 	env    *cli.Env
-	groups consumers.Client
+	groups groups.Client
 }
 
 // connected returns a RunE that connects, calls run, and adds a hint to its error.
@@ -33,21 +33,21 @@ func connected(env *cli.Env, run func(s session, ctx context.Context, args []str
 		if err != nil {
 			return err
 		}
-		return withHint(run(session{env, consumers.Client{Cluster: cluster, Timeout: env.Timeout()}}, cmd.Context(), args))
+		return withHint(run(session{env, groups.Client{Cluster: cluster, Timeout: env.Timeout()}}, cmd.Context(), args))
 	}
 }
 
 // hints are appended to these errors, to say how to continue on the command line.
-var hints = map[consumers.Refusal]string{
-	consumers.ErrHasMembers:     " (`chronik group describe` shows where they run)",
-	consumers.ErrNoOffsets:      " with --topic",
-	consumers.ErrNothingToShift: "; use --to",
-	consumers.ErrNoSuchChange:   "; `chronik group history` lists those that are",
-	consumers.ErrTopicsGone:     ", and --change names an older change",
+var hints = map[groups.Refusal]string{
+	groups.ErrHasMembers:     " (`chronik group describe` shows where they run)",
+	groups.ErrNoOffsets:      " with --topic",
+	groups.ErrNothingToShift: "; use --to",
+	groups.ErrNoSuchChange:   "; `chronik group history` lists those that are",
+	groups.ErrTopicsGone:     ", and --change names an older change",
 }
 
 func withHint(err error) error {
-	if refusal, ok := errors.AsType[consumers.Refusal](err); ok {
+	if refusal, ok := errors.AsType[groups.Refusal](err); ok {
 		return fmt.Errorf("%w%s", err, hints[refusal])
 	}
 	return err
@@ -61,8 +61,8 @@ func orDash[T any](value *T) any {
 	return *value
 }
 
-func parseSelection(words []string) (consumers.Selection, error) {
-	chosen, err := consumers.ParseSelection(words)
+func parseSelection(words []string) (groups.Selection, error) {
+	chosen, err := groups.ParseSelection(words)
 	if err != nil {
 		return nil, cli.Usagef("--topic %w", err)
 	}

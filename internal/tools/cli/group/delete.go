@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
 func deleteCommand(env *cli.Env) *cobra.Command {
 	var topics []string
-	var chosen consumers.Selection
+	var chosen groups.Selection
 	cmd := &cobra.Command{
 		Use:   "delete GROUP...",
 		Short: "Delete groups, or their offsets of some topics",
@@ -36,15 +36,15 @@ the group may have members that consume other topics. "chronik group undo" rever
 }
 
 // deleteAll looks up all groups before it deletes any, so that a mistyped name deletes nothing.
-func (s session) deleteAll(ctx context.Context, ids []string, chosen consumers.Selection) error {
+func (s session) deleteAll(ctx context.Context, ids []string, chosen groups.Selection) error {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
-	list := make([]consumers.Deletion, len(ids))
+	list := make([]groups.Deletion, len(ids))
 	for i, id := range ids {
 		g, err := s.groups.Find(ctx, id)
 		if err != nil {
 			return err
 		}
-		if list[i], err = consumers.DeletionOf(g, chosen); err != nil {
+		if list[i], err = groups.DeletionOf(g, chosen); err != nil {
 			return err
 		}
 	}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/consumers"
-	"github.com/chronik/chronik/internal/client/survey"
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/printable"
@@ -34,10 +34,10 @@ func describeCommand(env *cli.Env) *cobra.Command {
 
 // description is the output of "chronik group describe".
 type description struct {
-	*consumers.Summary
-	Members    []consumers.MemberSummary `json:"members"`
-	Partitions insight.Lag               `json:"partitions"`
-	consumers.Explanation
+	*groups.Summary
+	Members    []groups.MemberSummary `json:"members"`
+	Partitions insight.Lag            `json:"partitions"`
+	groups.Explanation
 }
 
 func (s session) describe(ctx context.Context, args []string) error {
@@ -50,7 +50,7 @@ func (s session) describe(ctx context.Context, args []string) error {
 		return fmt.Errorf("describe group %q: %w", g.Group, err)
 	}
 	explanation := s.groups.Explain(ctx, g, membership.Members)
-	d := description{g, []consumers.MemberSummary{}, g.Lag, explanation}
+	d := description{g, []groups.MemberSummary{}, g.Lag, explanation}
 	for _, m := range membership.Members {
 		d.Members = append(d.Members, m.MemberSummary)
 	}
@@ -100,12 +100,12 @@ func (d description) page(p *cli.Page) {
 }
 
 // explain adds the notes, and each transaction that blocks the group with the command that aborts it.
-func (s session) explain(p *cli.Page, e consumers.Explanation) {
+func (s session) explain(p *cli.Page, e groups.Explanation) {
 	for _, note := range e.Notes {
 		p.Line("%s", cli.Warn(note))
 	}
 	var commands []string
-	first, places := make(map[string]transactors.Hold), make(map[string][]transactors.Place)
+	first, places := make(map[string]transactions.Hold), make(map[string][]transactions.Place)
 	for _, h := range e.BlockedBy {
 		command := s.env.Suggest("chronik txn abort " + printable.ShellLine(h.AbortArguments()...))
 		if places[command] == nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -130,20 +130,20 @@ func TestAShareGroupIsMovedAndBroughtBack(t *testing.T) {
 
 func TestMembersOfEachTypeAreShownAndKeepOffsetsInPlace(t *testing.T) {
 	w := newWorld(t)
-	require.NoError(t, w.Client(kgo.ConsumerGroup(consumers.Classic), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit()).
+	require.NoError(t, w.Client(kgo.ConsumerGroup(groups.Classic), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit()).
 		PollFetches(brokertest.Context(t)).Err())
 	raw, topics, none := w.Raw(t), []string{"t"}, []kmsg.TaskIDs{}
-	raw.Ask(&kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: consumers.Consumer, MemberID: "m", RebalanceTimeoutMillis: 60_000,
+	raw.Ask(&kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: groups.Consumer, MemberID: "m", RebalanceTimeoutMillis: 60_000,
 		SubscribedTopicNames: topics, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}})
-	raw.Ask(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: consumers.Share, MemberID: "m", SubscribedTopicNames: topics})
-	raw.Ask(&kmsg.StreamsGroupHeartbeatRequest{Group: consumers.Streams, MemberID: "m", ActiveTasks: none, StandbyTasks: none,
+	raw.Ask(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: groups.Share, MemberID: "m", SubscribedTopicNames: topics})
+	raw.Ask(&kmsg.StreamsGroupHeartbeatRequest{Group: groups.Streams, MemberID: "m", ActiveTasks: none, StandbyTasks: none,
 		WarmupTasks: none,
 		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
 			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SourceTopics: topics}},
 		}})
-	for _, kind := range []string{consumers.Classic, consumers.Consumer, consumers.Share, consumers.Streams} {
+	for _, kind := range []string{groups.Classic, groups.Consumer, groups.Share, groups.Streams} {
 		w.run("describe "+kind, "type "+kind+" .*members 1 .* t:0")
-		if kind != consumers.Share {
+		if kind != groups.Share {
 			w.run("list", kind+" "+kind+` \S+ \d+ 5 5h\S* uncommitted`)
 		}
 		w.run("history "+kind, "joined")

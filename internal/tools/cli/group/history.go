@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -49,7 +49,7 @@ func offsetChangesTable(p *cli.Page, list []insight.OffsetChange) {
 	}
 	rows := p.Table("change", "time", "what", "client", "partitions", "topics")
 	for _, k := range list {
-		topics := make(consumers.Selection)
+		topics := make(groups.Selection)
 		for _, o := range k.Before {
 			topics[o.Topic] = nil
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -42,7 +42,7 @@ func (s session) list(ctx context.Context, topic string) error {
 		return err
 	}
 	progress := s.env.Progress("measuring the groups", 0)
-	groups, failures := s.groups.List(ctx, nodes, consumers.ListOptions{Lag: true, Topic: topic, Progress: progress.Set})
+	groups, failures := s.groups.List(ctx, nodes, groups.ListOptions{Lag: true, Topic: topic, Progress: progress.Set})
 	progress.Done()
 	return cmp.Or(s.env.Print(groups, func(p *cli.Page) {
 		rows := p.Table("group", "type", "state", "coordinator", "lag", "age", "notes")

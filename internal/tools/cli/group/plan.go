@@ -6,19 +6,19 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
 // plan is the preview that seek and undo print.
 type plan struct {
-	Group  string           `json:"group"`
-	DryRun bool             `json:"dry_run"`
-	Moves  []consumers.Move `json:"moves"`
+	Group  string        `json:"group"`
+	DryRun bool          `json:"dry_run"`
+	Moves  []groups.Move `json:"moves"`
 }
 
 // applyPlan prints the planned offset changes, and applies them if the user confirms.
-func (s session) applyPlan(ctx context.Context, planned *consumers.Plan, dryRun bool) error {
+func (s session) applyPlan(ctx context.Context, planned *groups.Plan, dryRun bool) error {
 	g := planned.Group
 	p := plan{g.Group, dryRun, planned.Moves}
 	if err := s.env.Print(p, p.page); err != nil || dryRun {
@@ -45,7 +45,7 @@ func (s session) applyPlan(ctx context.Context, planned *consumers.Plan, dryRun 
 // confirm asks for confirmation, with a warning if the change cannot be undone. If it can, undoing is a sentence that says how.
 func (s session) confirm(ctx context.Context, id, question string) (undoing string, err error) {
 	switch past, err := s.groups.Past(ctx, id); {
-	case err != nil && !errors.Is(err, consumers.ErrNoPast):
+	case err != nil && !errors.Is(err, groups.ErrNoPast):
 		return "", err
 	case past.KeepsOffsets:
 		undoing = " `chronik group undo` can revert that for seven days."

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -19,7 +19,7 @@ type seekFlags struct {
 	to      *position.Position // if nil, the target is the offsets of toGroup (or the group's own) plus by
 	toGroup string
 	by      int64
-	chosen  consumers.Selection
+	chosen  groups.Selection
 	dryRun  bool
 }
 
@@ -71,9 +71,9 @@ func (o *seekFlags) parse(to string, topics []string) (err error) {
 
 func (s session) seek(ctx context.Context, id string, o seekFlags) error {
 	g, err := s.groups.Find(ctx, id)
-	if errors.Is(err, consumers.ErrNoGroup) && (o.toGroup != "" || o.to != nil && len(o.chosen) > 0) {
+	if errors.Is(err, groups.ErrNoGroup) && (o.toGroup != "" || o.to != nil && len(o.chosen) > 0) {
 		s.env.Notef("Group %q does not exist yet.", id)
-		g, err = &consumers.Summary{Group: id}, nil
+		g, err = &groups.Summary{Group: id}, nil
 	}
 	source := g
 	if err == nil && o.toGroup != "" {
@@ -83,7 +83,7 @@ func (s session) seek(ctx context.Context, id string, o seekFlags) error {
 		return err
 	}
 	g.Type = cmp.Or(g.Type, source.Type)
-	planned, err := s.groups.PlanSeek(ctx, g, source, consumers.Seek{To: o.to, By: o.by, Chosen: o.chosen})
+	planned, err := s.groups.PlanSeek(ctx, g, source, groups.Seek{To: o.to, By: o.by, Chosen: o.chosen})
 	if err != nil {
 		return err
 	}

@@ -5,14 +5,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
 // change runs a job that has no result, and prints what it has done.
 func change(cmd *cobra.Command, env *cli.Env, q mirrorjob.Question, done string) error {
-	if _, err := run(cmd, env, func(c mirrorclient.Client) (mirrorjob.Answer, error) { return c.Run(cmd.Context(), q) }); err != nil {
+	if _, err := run(cmd, env, func(c mirrors.Client) (mirrorjob.Answer, error) { return c.Run(cmd.Context(), q) }); err != nil {
 		return err
 	}
 	return env.Print(struct {

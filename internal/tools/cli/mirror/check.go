@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -31,7 +31,7 @@ func checkCommand(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		r, err := run(cmd, env, func(c mirrorclient.Client) (*mirrorjob.CheckResult, error) {
+		r, err := run(cmd, env, func(c mirrors.Client) (*mirrorjob.CheckResult, error) {
 			return c.Check(cmd.Context(), mirrorjob.Check{Spec: spec}, login)
 		})
 		if err != nil {

@@ -3,7 +3,7 @@ package mirror
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -32,7 +32,7 @@ func createCommand(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		created, err := run(cmd, env, func(c mirrorclient.Client) (*mirrorjob.CreateResult, error) {
+		created, err := run(cmd, env, func(c mirrors.Client) (*mirrorjob.CreateResult, error) {
 			return c.Create(cmd.Context(), args[0], mirrorjob.Create{Spec: spec}, login)
 		})
 		if err != nil {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -28,9 +28,9 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 	c.Flags().BoolVar(&f.KeepAll, "keep-all", false, "keep every copied record; transactions may be split, and offsets may not match")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		ask := func(f mirrorjob.Failover) (*mirrorjob.FailoverResult, error) {
-			return run(cmd, env, func(c mirrorclient.Client) (*mirrorjob.FailoverResult, error) {
+			return run(cmd, env, func(c mirrors.Client) (*mirrorjob.FailoverResult, error) {
 				q := mirrorjob.Question{Mirror: args[0], Failover: &f}
-				return mirrorclient.Result(cmd.Context(), c, q, func(a mirrorjob.Answer) *mirrorjob.FailoverResult { return a.Failover })
+				return mirrors.Result(cmd.Context(), c, q, func(a mirrorjob.Answer) *mirrorjob.FailoverResult { return a.Failover })
 			})
 		}
 		r, err := ask(mirrorjob.Failover{DryRun: true, KeepAll: f.KeepAll})

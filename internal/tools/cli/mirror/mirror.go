@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -31,14 +31,14 @@ func Command(env *cli.Env) *cobra.Command {
 }
 
 // run connects to the cluster, and shows the progress of the jobs that do runs.
-func run[R any](cmd *cobra.Command, env *cli.Env, do func(mirrorclient.Client) (R, error)) (none R, _ error) {
+func run[R any](cmd *cobra.Command, env *cli.Env, do func(mirrors.Client) (R, error)) (none R, _ error) {
 	c, err := env.Connect(cmd.Context())
 	if err != nil {
 		return none, err
 	}
 	step, shown := "", env.Progress("waiting for the controller", 0)
 	defer func() { shown.Done() }()
-	return do(mirrorclient.Client{Cluster: c, Progress: func(p mirrorjob.Progress) {
+	return do(mirrors.Client{Cluster: c, Progress: func(p mirrorjob.Progress) {
 		if p.Step != step {
 			shown.Done()
 			step, shown = p.Step, env.Progress(p.Step, p.Total)
@@ -57,7 +57,7 @@ func named(cmd *cobra.Command, args []string) error {
 
 func completeMirrors(env *cli.Env) cobra.CompletionFunc {
 	return env.Complete(func(ctx context.Context, c *client.Cluster) (names []string, _ error) {
-		all, err := mirrorclient.Client{Cluster: c}.List(ctx, mirrorjob.Status{Brief: true})
+		all, err := mirrors.Client{Cluster: c}.List(ctx, mirrorjob.Status{Brief: true})
 		for _, m := range all {
 			names = append(names, m.Name)
 		}

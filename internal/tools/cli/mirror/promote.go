@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -52,7 +52,7 @@ func promoteCommand(env *cli.Env) *cobra.Command {
 			q.TimeoutMs = max(env.Timeout().Milliseconds(), 1)
 		}
 		q.IdleMs = idle.Milliseconds()
-		r, err := run(cmd, env, func(c mirrorclient.Client) (*mirrorjob.PromoteResult, error) {
+		r, err := run(cmd, env, func(c mirrors.Client) (*mirrorjob.PromoteResult, error) {
 			return c.Promote(cmd.Context(), args[0], q)
 		})
 		if err != nil {

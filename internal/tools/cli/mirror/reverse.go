@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 	"github.com/chronik/chronik/internal/mirror/source"
@@ -55,7 +55,7 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 			if !o.reopen {
 				return o.run(cmd.Context(), env)
 			}
-			names, err := run(cmd, env, func(c mirrorclient.Client) ([]string, error) { return reverse.Reopen(cmd.Context(), c, o.Mirror) })
+			names, err := run(cmd, env, func(c mirrors.Client) ([]string, error) { return reverse.Reopen(cmd.Context(), c, o.Mirror) })
 			if err == nil {
 				env.Notef("These topics take writes again: %s.", some(names))
 			}
@@ -110,7 +110,7 @@ func storedSource(ctx context.Context, env *cli.Env, mirror string) ([]string, e
 	if err != nil {
 		return nil, err
 	}
-	status, err := mirrorclient.Client{Cluster: c}.Status(ctx, mirror)
+	status, err := mirrors.Client{Cluster: c}.Status(ctx, mirror)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -19,7 +19,7 @@ func listCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List mirrors with their state and lag", Example: "  chronik mirror list", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := run(cmd, env, func(c mirrorclient.Client) ([]mirrorjob.MirrorStatus, error) {
+			all, err := run(cmd, env, func(c mirrors.Client) ([]mirrorjob.MirrorStatus, error) {
 				return c.List(cmd.Context(), mirrorjob.Status{})
 			})
 			if err != nil {
@@ -69,7 +69,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			q := mirrorjob.Question{Mirror: strings.Join(args, ""), Status: &mirrorjob.Status{Fresh: wait}}
-			all, err := await(cmd.Context(), env, mirrorclient.Client{Cluster: c}, q)
+			all, err := await(cmd.Context(), env, mirrors.Client{Cluster: c}, q)
 			if all == nil && err != nil {
 				return err
 			}

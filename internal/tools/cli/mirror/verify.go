@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -30,7 +30,7 @@ func verifyCommand(env *cli.Env) *cobra.Command {
 	}
 	c.Flags().StringSliceVar(&v.Topics, "topics", nil, "compare only the topics with these `names`")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		r, err := run(cmd, env, func(c mirrorclient.Client) (*mirrorjob.VerifyResult, error) {
+		r, err := run(cmd, env, func(c mirrors.Client) (*mirrorjob.VerifyResult, error) {
 			return c.Verify(cmd.Context(), args[0], v)
 		})
 		if err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -13,7 +13,7 @@ import (
 
 // await asks for the status once or, if the question is for fresh ends, until the mirrors have caught up. If they
 // cannot, it returns the status with the error.
-func await(ctx context.Context, env *cli.Env, c mirrorclient.Client, q mirrorjob.Question) (all []mirrorjob.MirrorStatus, err error) {
+func await(ctx context.Context, env *cli.Env, c mirrors.Client, q mirrorjob.Question) (all []mirrorjob.MirrorStatus, err error) {
 	wait := q.Status.Fresh
 	label := "asking the nodes"
 	if wait {
@@ -24,7 +24,7 @@ func await(ctx context.Context, env *cli.Env, c mirrorclient.Client, q mirrorjob
 	g, told := goals{}, ""
 	var most int64
 	err = cluster.Await(ctx, func() (done bool, err error) {
-		result, err := mirrorclient.Result(ctx, c, q, func(a mirrorjob.Answer) *mirrorjob.StatusResult { return a.Status })
+		result, err := mirrors.Result(ctx, c, q, func(a mirrorjob.Answer) *mirrorjob.StatusResult { return a.Status })
 		if err != nil {
 			return true, err
 		}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/client/rebalance"
-	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/metadata/balance"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 )
 
 // A plan follows from the cluster's state alone, and nothing is remembered between runs. So every planner keeps this

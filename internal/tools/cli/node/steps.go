@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/client/rebalance"
-	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/balance"
 	"github.com/chronik/chronik/internal/tools/cli"

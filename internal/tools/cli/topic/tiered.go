@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/client/scan"
-	"github.com/chronik/chronik/internal/client/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/cli"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/consumers"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -63,7 +63,7 @@ func planTrim(ctx context.Context, c *client.Cluster, topic string, partitions [
 // addGroups adds the groups that would lose records. After an error it has those of the nodes that answered.
 func (p *trimPlan) addGroups(ctx context.Context, env *cli.Env, c *client.Cluster) error {
 	defer env.Progress("looking for groups", 0).Done()
-	all := consumers.Client{Cluster: c, Timeout: env.Timeout()}
+	all := groups.Client{Cluster: c, Timeout: env.Timeout()}
 	nodes, err := all.Nodes(ctx)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (p *trimPlan) addGroups(ctx context.Context, env *cli.Env, c *client.Cluste
 	for _, t := range p.Partitions {
 		trims[t.Partition] = t
 	}
-	groups, failures := all.List(ctx, nodes, consumers.ListOptions{Lag: true, Topic: p.Topic})
+	groups, failures := all.List(ctx, nodes, groups.ListOptions{Lag: true, Topic: p.Topic})
 	for _, g := range groups {
 		var unread int64
 		for _, at := range g.Lag {

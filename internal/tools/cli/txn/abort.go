@@ -7,18 +7,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
 // aborted is the output of "chronik txn abort".
 type aborted struct {
-	ProducerID int64               `json:"producer_id"`
-	Partitions []transactors.Place `json:"partitions"`
+	ProducerID int64                `json:"producer_id"`
+	Partitions []transactions.Place `json:"partitions"`
 }
 
 func abortCommand(env *cli.Env) *cobra.Command {
-	var at transactors.Place
+	var at transactions.Place
 	var start int64
 	c := &cobra.Command{
 		Use:   "abort [ID]",
@@ -60,7 +60,7 @@ in that partition only. This is refused while a coordinator could still commit i
 
 // fence aborts an id's open transaction, and fences its producer.
 func fence(ctx context.Context, env *cli.Env, c *client.Cluster, id string) (none aborted, _ error) {
-	d, err := transactors.Describe(ctx, c, id)
+	d, err := transactions.Describe(ctx, c, id)
 	if err != nil {
 		return none, err
 	}
@@ -70,17 +70,17 @@ func fence(ctx context.Context, env *cli.Env, c *client.Cluster, id string) (non
 	if err := env.Confirm(fmt.Sprintf("Abort the transaction of %s, and fence its producer?", id)); err != nil {
 		return none, err
 	}
-	return aborted{d.ProducerID, d.Partitions}, transactors.Fence(ctx, c, id, d.StartMillis)
+	return aborted{d.ProducerID, d.Partitions}, transactions.Fence(ctx, c, id, d.StartMillis)
 }
 
 // abortHanging writes an abort marker for a hanging transaction to one partition.
-func abortHanging(ctx context.Context, env *cli.Env, c *client.Cluster, at transactors.Place, start int64) (none aborted, _ error) {
-	o, err := transactors.HangingAt(ctx, c, at, start)
+func abortHanging(ctx context.Context, env *cli.Env, c *client.Cluster, at transactions.Place, start int64) (none aborted, _ error) {
+	o, err := transactions.HangingAt(ctx, c, at, start)
 	if err != nil {
 		return none, err
 	}
 	if err := env.Confirm(fmt.Sprintf("Abort what producer %d has written to %s from offset %d on?", o.ProducerID, at, start)); err != nil {
 		return none, err
 	}
-	return aborted{o.ProducerID, []transactors.Place{at}}, transactors.AbortHanging(ctx, c, at, start)
+	return aborted{o.ProducerID, []transactions.Place{at}}, transactions.AbortHanging(ctx, c, at, start)
 }

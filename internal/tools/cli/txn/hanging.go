@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -31,12 +31,12 @@ You need the DESCRIBE ACL on all transactional ids: one that is hidden from you 
 				return err
 			}
 			progress := env.Progress("asking partitions and coordinators", 0)
-			all, err := transactors.FindHanging(cmd.Context(), cluster, topics, idle)
+			all, err := transactions.FindHanging(cmd.Context(), cluster, topics, idle)
 			progress.Done()
 			if err != nil {
 				return err
 			}
-			return env.Print(append([]transactors.Open{}, all...), func(p *cli.Page) {
+			return env.Print(append([]transactions.Open{}, all...), func(p *cli.Page) {
 				if len(all) == 0 {
 					p.Line("No transaction has been hanging for %s or more.", idle)
 					return

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -57,9 +57,9 @@ func listCommand(env *cli.Env) *cobra.Command {
 			if err != nil && len(found) == 0 {
 				return err
 			}
-			all := []transactors.Listed{}
+			all := []transactions.Listed{}
 			for _, t := range found.Sorted() {
-				all = append(all, transactors.Listed{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator})
+				all = append(all, transactions.Listed{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator})
 			}
 			return errors.Join(err, env.Print(all, func(p *cli.Page) {
 				rows := p.Table("id", "state", "producer", "coordinator")
@@ -94,7 +94,7 @@ func describeCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			d, err := transactors.Describe(cmd.Context(), cluster, args[0])
+			d, err := transactions.Describe(cmd.Context(), cluster, args[0])
 			if err != nil {
 				return err
 			}

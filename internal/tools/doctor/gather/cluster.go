@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/rights"
-	"github.com/chronik/chronik/internal/client/survey"
+	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/doctor"
 )
@@ -61,7 +61,7 @@ func Cluster(ctx context.Context, o client.Options, admin Admin) *doctor.Facts {
 	readShortfalls(ctx, v.seed, f.Topics)
 	readTopicSettings(ctx, v.seed, f.Topics)
 	f.Quorum = quorumOf(client.QuorumAt(ctx, v.seed))
-	f.ACLs, f.ACLsErr = rights.FindACLs(ctx, v.seed, []rights.Binding{rights.AnyACL()})
+	f.ACLs, f.ACLsErr = access.FindACLs(ctx, v.seed, []access.Binding{access.AnyACL()})
 	if errors.Is(f.ACLsErr, kerr.SecurityDisabled) {
 		f.ACLsErr = nil
 	}

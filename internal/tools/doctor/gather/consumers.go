@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/consumers"
-	"github.com/chronik/chronik/internal/client/mirrorclient"
+	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/client/schemaclient"
-	"github.com/chronik/chronik/internal/client/transactors"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/schema/rest"
@@ -31,7 +31,7 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 		return
 	}
 	var nodes []int32
-	var held []transactors.Hold
+	var held []transactions.Hold
 	o.Servers = nil
 	for _, n := range f.Nodes {
 		if !n.Down {
@@ -48,15 +48,15 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 		f.Transactions, f.TransactionsErr = identify(ctx, c, held)
 	}
 	if !doctor.Skips(skip, doctor.GroupsName) {
-		groups, failures := consumers.Client{Cluster: c, Timeout: o.Timeout}.List(ctx, nodes, consumers.ListOptions{Lag: true})
-		f.Groups = slices.DeleteFunc(groups, func(g *consumers.Summary) bool { return g.LagCauses == insight.LagCauses{} })
+		listed, failures := groups.Client{Cluster: c, Timeout: o.Timeout}.List(ctx, nodes, groups.ListOptions{Lag: true})
+		f.Groups = slices.DeleteFunc(listed, func(g *groups.Summary) bool { return g.LagCauses == insight.LagCauses{} })
 		f.GroupsErr = cmp.Or(failures...)
 	}
 	if !doctor.Skips(skip, doctor.MirrorsName) && slices.ContainsFunc(f.Nodes, func(n doctor.Node) bool { return n.Report != nil }) {
 		ctx, cancel := context.WithTimeout(ctx, max(o.Timeout, mirrorsWaitMin))
 		defer cancel()
-		f.Mirrors, f.MirrorsErr = mirrorclient.Client{Cluster: c}.List(ctx, mirrorjob.Status{})
-		if errors.Is(f.MirrorsErr, mirrorclient.ErrUnsupported) {
+		f.Mirrors, f.MirrorsErr = mirrors.Client{Cluster: c}.List(ctx, mirrorjob.Status{})
+		if errors.Is(f.MirrorsErr, mirrors.ErrUnsupported) {
 			f.MirrorsErr = nil
 		}
 	}
@@ -67,9 +67,9 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 
 // identify returns the open transactions. One whose id ACLs hide looks as if it hangs, so those count only if the client
 // may describe an id that does not exist.
-func identify(ctx context.Context, c *client.Cluster, held []transactors.Hold) ([]transactors.Hold, error) {
-	hangs := func(h transactors.Hold) bool { return h.Hangs }
-	open, err := transactors.Identify(ctx, c, held)
+func identify(ctx context.Context, c *client.Cluster, held []transactions.Hold) ([]transactions.Hold, error) {
+	hangs := func(h transactions.Hold) bool { return h.Hangs }
+	open, err := transactions.Identify(ctx, c, held)
 	if err != nil || !slices.ContainsFunc(open, hangs) {
 		return open, err
 	}

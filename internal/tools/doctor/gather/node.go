@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/survey"
-	"github.com/chronik/chronik/internal/client/transactors"
+	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/tools/doctor"
@@ -152,23 +152,23 @@ func probe(ctx context.Context, to kmsg.Requestor, node int32, metadata *kmsg.Me
 }
 
 // held repeats a request for end offsets with read_committed, and returns the partitions whose last stable offset is lower.
-func held(ctx context.Context, to kmsg.Requestor, ask *kmsg.ListOffsetsRequest, ends *kmsg.ListOffsetsResponse) (all []transactors.Hold) {
+func held(ctx context.Context, to kmsg.Requestor, ask *kmsg.ListOffsetsRequest, ends *kmsg.ListOffsetsResponse) (all []transactions.Hold) {
 	const readCommitted = 1
 	ask.IsolationLevel = readCommitted
 	stable, err := ask.RequestWith(ctx, to)
 	if err != nil {
 		return nil // the probe's own request reports a node that fails
 	}
-	endOf := make(map[transactors.Place]int64)
+	endOf := make(map[transactions.Place]int64)
 	for _, t := range ends.Topics {
 		for _, p := range t.Partitions {
-			endOf[transactors.Place{Topic: t.Topic, Partition: p.Partition}] = p.Offset
+			endOf[transactions.Place{Topic: t.Topic, Partition: p.Partition}] = p.Offset
 		}
 	}
 	for _, t := range stable.Topics {
 		for _, p := range t.Partitions {
-			if at := (transactors.Place{Topic: t.Topic, Partition: p.Partition}); p.ErrorCode == 0 && p.Offset < endOf[at] {
-				all = append(all, transactors.Hold{Place: at, StartOffset: p.Offset, Waiting: endOf[at] - p.Offset})
+			if at := (transactions.Place{Topic: t.Topic, Partition: p.Partition}); p.ErrorCode == 0 && p.Offset < endOf[at] {
+				all = append(all, transactions.Hold{Place: at, StartOffset: p.Offset, Waiting: endOf[at] - p.Offset})
 			}
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/chronik/chronik/internal/client/rights"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -19,8 +19,8 @@ const AccessName = "access.json"
 type Access struct {
 	Users  []string          `json:"users"`
 	Keys   []model.SCRAMKeys `json:"keys"` // nil if the cluster has given out only the names
-	ACLs   []rights.Binding  `json:"acls"`
-	Quotas []rights.Quota    `json:"quotas"`
+	ACLs   []access.Binding  `json:"acls"`
+	Quotas []access.Quota    `json:"quotas"`
 }
 
 // AccessFile describes the file of an Access.

@@ -1,0 +1,90 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
+	"github.com/chronik/chronik/internal/kafka/extension/insight"
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// Explanation says what the figures of a group's lag do not.
+type Explanation struct {
+	// Notes are whole sentences.
+	Notes []string `json:"notes"`
+	// BlockedBy has the open transaction at which the group waits, for each blocked partition.
+	BlockedBy []transactions.Hold `json:"blocked_by"`
+}
+
+// Explain explains the lag of a measured group. It first adds the partitions that are assigned to members and missing
+// from g.Lag, as Apache Kafka and older nodes report only those with an offset.
+func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Explanation {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	c.addAssigned(ctx, g, members)
+	e := Explanation{[]string{}, []transactions.Hold{}}
+	var uncommitted, deleted, beyond, unidentified []model.TopicPartition
+	var blocked []transactions.Hold
+	for _, p := range g.Lag {
+		at := model.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+		switch {
+		case p.End == nil:
+			continue
+		case p.Uncommitted() && *p.Records > 0:
+			uncommitted = append(uncommitted, at)
+		case p.Deleted > 0:
+			deleted = append(deleted, at)
+		case p.Offset > *p.End:
+			beyond = append(beyond, at)
+		}
+		if p.Blocked {
+			place := transactions.Place{Topic: p.Topic, Partition: int32(p.Partition)}
+			blocked, unidentified = append(blocked, transactions.Hold{Place: place, Waiting: int64(*p.End)}), append(unidentified, at)
+		}
+	}
+	note := func(in []model.TopicPartition, format string, args ...any) {
+		if len(in) > 0 {
+			e.Notes = append(e.Notes, fmt.Sprintf("In %s ", survey.Some(in))+fmt.Sprintf(format, args...))
+		}
+	}
+	note(uncommitted, "the group has committed no offset, so all records count as lag. Its consumer is stuck at the first record, "+
+		"does not commit, or has started at the end and got nothing since.")
+	note(deleted, "up to %d records were deleted before the group read them. They are not part of the lag. "+
+		"Consumers go on where auto.offset.reset says. Raise the topic's retention, or consume faster.", g.Deleted)
+	note(beyond, "the offset is beyond the end of the log, so the lag shows as 0. Consumers go on where auto.offset.reset says.")
+	holds, err := transactions.Identify(ctx, c.Cluster, blocked)
+	if err != nil {
+		note(unidentified, "an open transaction holds up consumers with isolation.level=read_committed. It is not known which: %v.", err)
+		return e
+	}
+	// Of a partition's open transactions the first is the one that blocks.
+	e.BlockedBy = slices.CompactFunc(holds, func(a, b transactions.Hold) bool { return a.Place == b.Place })
+	return e
+}
+
+func (c Client) addAssigned(ctx context.Context, g *Summary, members []Member) {
+	if g.Lag == nil || g.Type == Share {
+		return
+	}
+	var missing insight.Lag
+	for _, m := range members {
+		for topic, partitions := range m.Assigned {
+			for _, number := range partitions {
+				p := insight.PartitionLag{Topic: topic, Partition: model.Partition(number), Offset: model.NoOffset}
+				if _, ok := slices.BinarySearchFunc(g.Lag, p, insight.PartitionLag.Compare); !ok {
+					missing = append(missing, p)
+				}
+			}
+		}
+	}
+	slices.SortFunc(missing, insight.PartitionLag.Compare)
+	missing = slices.Compact(missing)
+	c.computeLag(ctx, []insight.Lag{missing})
+	// A classic assignment may name a topic that is deleted, or that ACLs hide.
+	lag := append(g.Lag, slices.DeleteFunc(missing, func(p insight.PartitionLag) bool { return p.End == nil })...)
+	slices.SortFunc(lag, insight.PartitionLag.Compare)
+	g.setLag(lag)
+}

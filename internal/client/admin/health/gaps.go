@@ -1,0 +1,65 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/client/admin/survey"
+)
+
+// Gap is something that was not checked.
+type Gap struct {
+	Area Area
+	What string
+	Why  string
+	// Denied is set if the user lacks a right.
+	Denied bool
+	// Vital is set if the cluster cannot be called healthy without it.
+	Vital bool
+}
+
+// Unchecked returns a line for each gap that is not among the Reasons.
+func (v Verdict) Unchecked() []string {
+	lines := []string{}
+	for _, g := range v.Gaps {
+		if !g.Vital {
+			lines = append(lines, g.What+": "+g.Why)
+		}
+	}
+	return lines
+}
+
+// findGaps lists the facts that are missing. Nodes that do not answer are findings already.
+func (e *examination) findGaps() {
+	add := func(applies bool, g Gap) {
+		if applies {
+			e.gaps = append(e.gaps, g)
+		}
+	}
+	if e.QuorumErr != nil {
+		add(true, Gap{Area: Quorum, What: "the metadata quorum", Why: e.QuorumErr.Error(), Denied: denied(e.QuorumErr), Vital: true})
+	}
+	if err := e.MirrorsErr; err != nil {
+		add(true, Gap{Area: Mirrors, What: "mirrors", Why: err.Error(), Denied: denied(err), Vital: !denied(err) && !errors.Is(err, survey.ErrNotAsked)})
+	}
+	limited := e.IDs(func(n survey.Node) bool { return n.Report != nil && n.Report.Limited })
+	add(len(limited) > 0, Gap{
+		Area: Storage, What: "disks, stalled replicas, the object store and mirrors", Why: "the user lacks DESCRIBE on the cluster", Denied: true,
+	})
+	add(e.Hidden > 0, Gap{Area: Replication, What: fmt.Sprintf("%d of the topics", e.Hidden), Why: "the user may not describe them", Denied: true})
+	add(len(limited) > 0, Gap{Area: Replication, What: "other topics, if there are any", Why: "the user may not describe them", Denied: true})
+	mute := e.IDs(func(n survey.Node) bool { return n.Serves() && n.Report == nil })
+	add(len(mute) > 0, Gap{
+		Area: Storage, What: "disks and lost replicas on " + some("node", mute), Why: "Kafka and releases before 0.4 do not report them",
+	})
+	older := e.IDs(func(n survey.Node) bool { m := machineOf(n); return m != nil && m.Alarms == nil })
+	add(len(older) > 0, Gap{
+		Area: Storage, What: "damaged replicas and slow disks on " + some("node", older), Why: "release 0.4 does not look for them",
+	})
+}
+
+func denied(err error) bool {
+	return errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, kerr.TopicAuthorizationFailed)
+}

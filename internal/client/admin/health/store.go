@@ -1,0 +1,33 @@
+package health
+
+import "github.com/chronik/chronik/internal/client/admin/survey"
+
+// checkStore reports the nodes that cannot use the object store.
+func (e *examination) checkStore() {
+	s := e.Store()
+	if s == nil {
+		return
+	}
+	kinds := map[survey.StoreProblemKind]Kind{
+		survey.StoreMissing: StoreMissing, survey.StoreDiffers: StoreDiffers, survey.StoreFails: StoreFails, survey.StoreSlow: StoreSlow,
+		survey.SweepFails: SweepFails, survey.PointOld: PointOld,
+	}
+	for _, p := range s.Problems {
+		f := Finding{
+			Kind: kinds[p.Kind], Node: &p.Node, What: p.What, Since: p.Since, Detail: p.Error, Meaning: p.Meaning, Remedy: p.Remedy,
+			Commands: []string{readLog},
+		}
+		if f.Kind == StoreMissing || f.Kind == StoreDiffers {
+			f.Commands = []string{"chronik-server -o remote.storage.url=URL"}
+		}
+		// Consumers fail only if the store has records. And the rolling restart that adds a store must not be held up.
+		switch {
+		case s.Bytes > 0:
+		case f.Kind == StoreMissing:
+			f.Status, f.Severity = Healthy, Warning
+		case f.Kind == StoreFails:
+			f.Severity = Warning
+		}
+		e.add(f)
+	}
+}

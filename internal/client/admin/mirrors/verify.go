@@ -1,0 +1,13 @@
+package mirrors
+
+import (
+	"context"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+)
+
+// Verify compares a mirror's logs with the source's.
+func (c Client) Verify(ctx context.Context, name string, v mirrorjob.Verify) (*mirrorjob.VerifyResult, error) {
+	q := mirrorjob.Question{Mirror: name, Verify: &v}
+	return Result(ctx, c, q, func(a mirrorjob.Answer) *mirrorjob.VerifyResult { return a.Verify })
+}

@@ -1,0 +1,152 @@
+package survey
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// ErrNotAsked is State.MirrorsErr while the question might wait for a node that is gone.
+var ErrNotAsked = errors.New("they are only asked about while there is a quorum, and every node that counts as up answers")
+
+// Question returns what each node has to be asked for a verdict on health.
+func Question() nodeinfo.Question { return nodeinfo.Question{Machine: true, Stalls: true, Store: true} }
+
+// Inspect adds what a verdict on health needs beyond Take: each node's report, and the mirrors. timeout bounds each of the
+// two steps.
+func (s *State) Inspect(ctx context.Context, c *client.Cluster, timeout time.Duration) {
+	each, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; n.Serves() && s.Chronik {
+			asking.Go(func() {
+				if answer, err := Question().Ask(each, c.Broker(n.ID)); err != nil {
+					n.State = Unreachable
+				} else {
+					n.Report = nodeinfo.Answered(answer)
+				}
+			})
+		}
+	}
+	asking.Wait()
+	s.AddReported()
+	s.AddMirrors(ctx, c, timeout)
+}
+
+// AddReported notes in the partitions what only the nodes' reports say. The metadata may be newer than a report.
+func (s *State) AddReported() {
+	s.dropClosedLeaders()
+	s.addStalls()
+}
+
+// dropClosedLeaders takes the leader from each partition whose leading replica is damaged and closed. The metadata keeps such a
+// leader if no other replica can replace it.
+func (s *State) dropClosedLeaders() {
+	closed := make(map[model.TopicPartition][]int32)
+	for _, r := range s.reports() {
+		if r.Machine == nil {
+			continue
+		}
+		for _, a := range r.Machine.Alarms {
+			if name := (model.TopicPartition{Topic: a.Topic, Partition: model.Partition(a.Partition)}); a.Closed {
+				closed[name] = append(closed[name], r.Node)
+			}
+		}
+	}
+	for i := range s.Partitions {
+		if p := &s.Partitions[i]; slices.Contains(closed[p.Name], p.Leader) {
+			p.Leader, p.ISR = -1, p.InSync(closed[p.Name])
+		}
+	}
+}
+
+func (s *State) addStalls() {
+	stalled := make(map[model.TopicPartition][]int32)
+	for _, r := range s.reports() {
+		for _, stall := range r.Stalls {
+			name := model.TopicPartition{Topic: stall.Topic, Partition: model.Partition(stall.Partition)}
+			stalled[name] = append(stalled[name], stall.Node)
+		}
+	}
+	down := s.Down()
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		p.Stalled = slices.DeleteFunc(stalled[p.Name], func(id int32) bool {
+			return !slices.Contains(p.Replicas, id) || slices.Contains(p.ISR, id) || slices.Contains(down, id)
+		})
+	}
+}
+
+// AddMirrors asks the controller about the mirrors, if the nodes' reports say that there may be some to see.
+func (s *State) AddMirrors(ctx context.Context, c *client.Cluster, timeout time.Duration) {
+	if !slices.ContainsFunc(s.reports(), func(r *nodeinfo.Report) bool { return !r.Limited && !r.NoMirrors }) {
+		return
+	}
+	if s.Leader < 0 || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.State == Unreachable }) {
+		s.MirrorsErr = ErrNotAsked
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	s.Mirrors, s.MirrorsErr = mirrors.Client{Cluster: c}.List(ctx, mirrorjob.Status{})
+	if errors.Is(s.MirrorsErr, mirrors.ErrUnsupported) {
+		s.MirrorsErr = nil
+	}
+}
+
+func (s *State) reports() (all []*nodeinfo.Report) {
+	for _, n := range s.Nodes {
+		if n.Report != nil {
+			all = append(all, n.Report)
+		}
+	}
+	return all
+}
+
+// Store sums up the nodes' reports on the object store. It returns nil if the cluster has none, or the client lacks DESCRIBE
+// on the cluster.
+func (s *State) Store() *Store { return StoreOf(s.reports()) }
+
+// Shortfalls is chronik's own account of the topics that lack a replica, by name. A Metadata response lists a member of the
+// ISR that has lost data like any other.
+type Shortfalls struct {
+	topics map[string][]nodeinfo.Partition
+	// Hidden counts the topics that the client may not describe, if it may describe the cluster.
+	Hidden int
+}
+
+// AskShortfalls asks a node. The result is nil from Kafka and from releases before 0.4.
+func AskShortfalls(ctx context.Context, node kmsg.Requestor) (*Shortfalls, error) {
+	answer, err := nodeinfo.Question{Layout: true, Short: true}.Ask(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	r := nodeinfo.Answered(answer)
+	if r == nil || r.Layout == nil {
+		return nil, nil
+	}
+	s := &Shortfalls{topics: make(map[string][]nodeinfo.Partition), Hidden: r.Layout.Hidden}
+	for _, t := range r.Layout.Topics {
+		s.topics[t.Name] = t.Partitions
+	}
+	return s, nil
+}
+
+// Of returns a partition, or nil if there is nothing to say about it. s may be nil.
+func (s *Shortfalls) Of(topic string, partition int32) *nodeinfo.Partition {
+	if s == nil || partition < 0 || int(partition) >= len(s.topics[topic]) {
+		return nil
+	}
+	return &s.topics[topic][partition]
+}

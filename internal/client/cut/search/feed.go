@@ -1,0 +1,113 @@
+package search
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/cut"
+	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+)
+
+// Continuity checks a log's batches for gaps, which mean that compaction or deletion has removed offsets.
+type Continuity struct {
+	Next model.Offset
+	Gap  bool
+}
+
+// Add notes the next batch.
+func (c *Continuity) Add(b record.Batch) {
+	c.Gap = c.Gap || b.BaseOffset() > c.Next || b.Count() != b.LastOffsetDelta()+1
+	c.Next = b.NextOffset()
+}
+
+// Reaches reports whether the batches so far cover every offset below end.
+func (c *Continuity) Reaches(end model.Offset) bool { return !c.Gap && c.Next >= end }
+
+// RangeOf returns the offsets [from, to) of a partition.
+func RangeOf(name model.TopicPartition, from, to model.Offset) scan.Range {
+	return scan.Range{Topic: name.Topic, Partition: int32(name.Partition), From: int64(from), To: int64(to)}
+}
+
+// feed passes the finder the batches and the offset commits in [from, to) of each partition.
+func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, plainEnds Offsets) error {
+	var covered, commits []scan.Range
+	seen := map[model.TopicPartition]*Continuity{}
+	for name := range from {
+		seen[name] = &Continuity{Next: from[name]}
+		if name.Topic == offsetsTopic {
+			commits = append(commits, RangeOf(name, from[name], to[name]))
+		} else {
+			covered = append(covered, RangeOf(name, from[name], to[name]))
+		}
+	}
+	visitor := scan.Visitor{Batch: func(in scan.Range, b record.Batch) error {
+		name := model.TopicPartition{Topic: in.Topic, Partition: model.Partition(in.Partition)}
+		seen[name].Add(b)
+		if seen[name].Gap {
+			return Removed(name)
+		}
+		// Commits for topics that are not covered must not delay the cut, so addCommit adds only the batches that matter.
+		a := b.Attributes()
+		if name.Topic == offsetsTopic && !a.Control() || !a.Transactional() && !s.Physical {
+			return nil
+		}
+		s.Transactional = s.Transactional || a.Transactional() && name.Topic != offsetsTopic
+		return addBatch(finder, name, b)
+	}}
+	err := s.Reader.Read(ctx, covered, visitor)
+	if err == nil {
+		visitor.Record = func(_ *kgo.FetchPartition, r *kgo.Record) error { return s.addCommit(finder, r, plainEnds) }
+		err = s.Reader.Read(ctx, commits, visitor)
+		if s.noteRefusal(offsetsTopic, err) {
+			return TransientError{ErrOffsetsMove}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	for name, c := range seen {
+		if !c.Reaches(to[name]) {
+			return Removed(name)
+		}
+	}
+	return nil
+}
+
+func addBatch(finder *cut.Finder, name model.TopicPartition, b record.Batch) error {
+	batch := cut.Batch{Producer: b.ProducerID(), Epoch: b.ProducerEpoch(), First: b.BaseOffset(), Last: b.LastOffset()}
+	if !b.Attributes().Transactional() {
+		batch.Kind = cut.Plain
+	} else if b.Attributes().Control() {
+		kind, err := controlType(b)
+		if err != nil {
+			return fmt.Errorf("read %s, offset %d: %w", name, b.BaseOffset(), err)
+		}
+		switch kind {
+		case record.ControlCommit:
+			batch.Kind = cut.CommitMarker
+		case record.ControlAbort:
+			batch.Kind = cut.AbortMarker
+		default:
+			return nil
+		}
+	}
+	return finder.AddBatch(name, batch)
+}
+
+func controlType(b record.Batch) (record.ControlType, error) {
+	records, err := b.Records(record.Limits{})
+	if err != nil {
+		return 0, err
+	}
+	defer records.Close()
+	first, _, err := records.Next()
+	if err != nil {
+		return 0, err
+	}
+	kind, _, err := record.ParseControl(first)
+	return kind, err
+}
