@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/tuning"
 )
 
@@ -70,9 +71,7 @@ func (q *effectQueue) awaitCommit(end model.Offset) bool {
 			return true
 		}
 		q.logger.Debug("coordinator's effects wait for a commit", "end", end, "error", err)
-		select {
-		case <-time.After(commitBackoff):
-		case <-q.life.Done():
+		if retry.Sleep(q.life, commitBackoff) != nil {
 			return false
 		}
 	}

@@ -3,6 +3,8 @@ package coordinator
 import (
 	"context"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // A shard whose log cannot be read retries with exponential backoff.
@@ -30,7 +32,7 @@ func (s *shard[M]) loop(ctx context.Context) {
 			s.failLocked(err)
 			s.mu.Unlock()
 		}
-		if !s.sleep(backoff) {
+		if retry.Sleep(s.elected, backoff) != nil {
 			return
 		}
 		backoff = min(2*backoff, reloadBackoffMax)
@@ -41,17 +43,6 @@ func (s *shard[M]) loop(ctx context.Context) {
 }
 
 func (s *shard[M]) resigned() bool { return s.elected.Err() != nil }
-
-// sleep waits for pause, and reports whether the node still leads.
-func (s *shard[M]) sleep(backoff time.Duration) bool {
-	timer := time.NewTimer(backoff)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-s.elected.Done():
-	}
-	return !s.resigned() // both may be ready
-}
 
 func (s *shard[M]) close() {
 	s.resign()

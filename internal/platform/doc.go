@@ -6,7 +6,7 @@
 //   - errno recognizes the errors of sockets, also on Windows.
 //   - logging has the loggers' names and levels; histogram counts latencies; release has the version.
 //   - bounded, loopback, plaintext, printable, properties and units handle input that others have chosen.
-//   - turns shares a bounded resource among users.
+//   - turns shares a bounded resource among users; retry has sleeps and backoff; jobs runs work that a client polls.
 //   - radix is an immutable map that is cheap to change; pattern matches regular expressions at a bounded cost.
 //
 // The package itself has no code.

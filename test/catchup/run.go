@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -76,7 +77,7 @@ func (r *run) pauseNode(node *cluster.Node) error {
 	if err := node.Pause(); err != nil {
 		return err
 	}
-	err := cluster.Sleep(r.ctx, pauseLength)
+	err := retry.Sleep(r.ctx, pauseLength)
 	r.say("one is paused for %s (SIGSTOP)", pauseLength)
 	if resumed := node.Resume(); err == nil {
 		err = resumed
@@ -89,7 +90,7 @@ func (r *run) pauseNode(node *cluster.Node) error {
 
 func (r *run) watch(what string, length time.Duration) error {
 	r.w.takeLatencies()
-	err := cluster.Sleep(r.ctx, length)
+	err := retry.Sleep(r.ctx, length)
 	r.say("%s", what)
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -50,7 +51,7 @@ func kinds() []kind {
 		// The baseline: the gaps that the machine causes by itself.
 		{name: "nothing", leads: true, graceful: true, inject: func(context.Context, *trial, *cluster.Node) error { return nil },
 			heal: func(ctx context.Context, _ *run, injected time.Time, _ *cluster.Node) error {
-				return cluster.Sleep(ctx, deadLength-time.Since(injected))
+				return retry.Sleep(ctx, deadLength-time.Since(injected))
 			}},
 		{name: "leader killed", leads: true, inject: kill, heal: start, goal: "p50 ≤ 500, p99 ≤ 1000"},
 		{name: "controller killed", controls: true, writes: true, inject: kill, heal: start, goal: "≤ 1000"},
@@ -70,19 +71,19 @@ func kinds() []kind {
 func kill(_ context.Context, _ *trial, n *cluster.Node) error { return n.Kill() }
 
 func start(ctx context.Context, _ *run, injected time.Time, n *cluster.Node) error {
-	return errors.Join(cluster.Sleep(ctx, deadLength-time.Since(injected)), n.Start())
+	return errors.Join(retry.Sleep(ctx, deadLength-time.Since(injected)), n.Start())
 }
 
 func pause(_ context.Context, _ *trial, n *cluster.Node) error { return n.Pause() }
 
 func resume(ctx context.Context, _ *run, injected time.Time, n *cluster.Node) error {
-	return errors.Join(cluster.Sleep(ctx, pauseLength-time.Since(injected)), n.Resume())
+	return errors.Join(retry.Sleep(ctx, pauseLength-time.Since(injected)), n.Resume())
 }
 
 func cut(_ context.Context, t *trial, n *cluster.Node) error { return t.network.cutOff(n.ID) }
 
 func reconnect(ctx context.Context, r *run, injected time.Time, _ *cluster.Node) error {
-	return errors.Join(cluster.Sleep(ctx, pauseLength-time.Since(injected)), r.network.heal())
+	return errors.Join(retry.Sleep(ctx, pauseLength-time.Since(injected)), r.network.heal())
 }
 
 func restart(_ context.Context, _ *trial, n *cluster.Node) error {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -120,7 +121,7 @@ func (t *trial) awaitRefreshable(ctx context.Context) error {
 		}
 		// The margin covers a refresh right at the end of the wait.
 		const margin = 300 * time.Millisecond
-		if err := cluster.Sleep(ctx, left+margin); err != nil {
+		if err := retry.Sleep(ctx, left+margin); err != nil {
 			return err
 		}
 	}

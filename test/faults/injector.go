@@ -13,6 +13,8 @@ import (
 	"github.com/chronik/chronik/test/faults/admin"
 	"github.com/chronik/chronik/test/faults/cluster"
 	"github.com/chronik/chronik/test/faults/plan"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // impact is the effect that an injected fault had.
@@ -93,12 +95,7 @@ func (s *injector) run(ctx context.Context, p plan.Plan, began time.Time) ([]imp
 
 // sleepUntil reports whether the time came before ctx ended.
 func sleepUntil(ctx context.Context, t time.Time) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(time.Until(t)):
-		return true
-	}
+	return retry.Sleep(ctx, time.Until(t)) == nil
 }
 
 // activeFault is a fault whose victim has been determined.

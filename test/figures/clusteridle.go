@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 )
@@ -52,7 +53,7 @@ func (f *clusterIdle) take(ctx context.Context, c *cluster.Cluster, idle time.Du
 		}
 	}
 	// Let background work finish before measuring.
-	if err := cluster.Sleep(ctx, time.Second); err != nil {
+	if err := retry.Sleep(ctx, time.Second); err != nil {
 		return err
 	}
 	if err := f.watch(ctx, c, idle); err != nil {
@@ -94,7 +95,7 @@ func (f *clusterIdle) watch(ctx context.Context, c *cluster.Cluster, idle time.D
 		return err
 	}
 	began := time.Now()
-	if err := cluster.Sleep(ctx, idle); err != nil {
+	if err := retry.Sleep(ctx, idle); err != nil {
 		return err
 	}
 	if err := look(1); err != nil {

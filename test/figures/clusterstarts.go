@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -64,7 +65,7 @@ func readyAt(ctx context.Context, n *cluster.Node) (time.Time, error) {
 				return entry.Time, nil
 			}
 		}
-		if err := cluster.Sleep(ctx, pollInterval); err != nil {
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
 			return time.Time{}, err
 		}
 	}

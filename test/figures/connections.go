@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 )
 
@@ -55,7 +55,7 @@ func connectOnce(ctx context.Context, o options, cost *series) (err error) {
 			}
 		}
 	}
-	if err := cluster.Sleep(ctx, time.Second); err != nil {
+	if err := retry.Sleep(ctx, time.Second); err != nil {
 		return err
 	}
 	after, err := process.ResidentBytes(s.pid())

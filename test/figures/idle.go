@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 )
 
@@ -54,14 +54,14 @@ func (f *idleFigures) take(ctx context.Context, s *server, conn net.Conn, idle t
 		return err
 	}
 	// Let background work finish before measuring.
-	if err := cluster.Sleep(ctx, time.Second); err != nil {
+	if err := retry.Sleep(ctx, time.Second); err != nil {
 		return err
 	}
 	before, err := process.Ticks(s.pid())
 	if err != nil {
 		return err
 	}
-	if err := cluster.Sleep(ctx, idle); err != nil {
+	if err := retry.Sleep(ctx, idle); err != nil {
 		return err
 	}
 	after, err := process.Ticks(s.pid())

@@ -15,6 +15,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -89,7 +90,7 @@ func (g *kerberosSite) renews(c *check) {
 	file := g.clientFile(c, `a.Krb5LoginModule required useTicketCache=true ticketCache="`+g.kdc.path("cache")+`";`)
 	login := g.optionsOf(c, file).SASL
 	for _, pause := range []time.Duration{0, lifetime + time.Second} {
-		c.NoError(cluster.Sleep(c.Ctx, pause))
+		c.NoError(retry.Sleep(c.Ctx, pause))
 		_, token, err := login.Authenticate(c.Ctx, "localhost")
 		c.NoError(err)
 		c.Equal("answered", g.answers(c, token), true)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // registrar is a client that registers new schemas, one after the other.
@@ -24,7 +24,7 @@ type registrar struct {
 
 // run goes on after an error, with another schema. The one that has failed may or may not be stored.
 func (g *registrar) run(ctx context.Context, register func(subject, text string) (int, error)) {
-	for n := 0; cluster.Sleep(ctx, 10*time.Millisecond) == nil; n++ {
+	for n := 0; retry.Sleep(ctx, 10*time.Millisecond) == nil; n++ {
 		subject := fmt.Sprint("failover_", g.name, n)
 		text := fmt.Sprintf(`{"type":"fixed","name":%q,"size":1}`, subject)
 		id, err := register(subject, text)

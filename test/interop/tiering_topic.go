@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -87,7 +88,7 @@ func (t *tieredTopic) underLoad(c *check, do func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for n := 0; loadErr == nil && cluster.Sleep(load, 40*time.Millisecond) == nil; n++ {
+		for n := 0; loadErr == nil && retry.Sleep(load, 40*time.Millisecond) == nil; n++ {
 			loadErr = t.transact(c.Ctx, client, n%3 != 1)
 		}
 	}()

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/disk"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
@@ -67,7 +68,7 @@ func withCluster(ctx context.Context, o options, env []string, do func([]node, *
 func (f *results) count(ctx context.Context, nodes []node, length time.Duration) (err error) {
 	writes := diskWrites()
 	began := time.Now()
-	f.nodes, err = countDuring(ctx, nodes, func() error { return cluster.Sleep(ctx, length) })
+	f.nodes, err = countDuring(ctx, nodes, func() error { return retry.Sleep(ctx, length) })
 	f.took, f.diskWrites = time.Since(began), diskWrites()-writes
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/machine"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
@@ -74,7 +75,7 @@ func (r *recovery) measure(ctx context.Context, o options, nodes []node, t *traf
 	began := time.Now()
 	_, err := t.during(ctx, func() (err error) {
 		for err == nil && r.producedBytes < recoveryBytes && time.Since(began) < o.length {
-			if err = cluster.Sleep(ctx, progressInterval); err == nil {
+			if err = retry.Sleep(ctx, progressInterval); err == nil {
 				r.producedBytes, err = producedBytes(ctx, nodes)
 			}
 		}

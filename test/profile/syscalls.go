@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // calls are the system calls of each node in some seconds, by name.
@@ -48,7 +48,7 @@ func (s *calls) take(ctx context.Context, nodes []node, length time.Duration) er
 	}
 	var err error
 	s.during, err = countDuring(ctx, nodes, func() error {
-		return errors.Join(look(-1), cluster.Sleep(ctx, length), look(1))
+		return errors.Join(look(-1), retry.Sleep(ctx, length), look(1))
 	})
 	return err
 }
@@ -69,7 +69,7 @@ func (s *calls) traced(ctx context.Context, nodes []node, length time.Duration) 
 		}
 	}
 	var err error
-	if s.during, err = countDuring(ctx, nodes, func() error { return cluster.Sleep(ctx, length) }); err != nil {
+	if s.during, err = countDuring(ctx, nodes, func() error { return retry.Sleep(ctx, length) }); err != nil {
 		return err
 	}
 	s.byNode = make([]counters, len(nodes))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/target"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
@@ -60,7 +61,7 @@ func (t *traffic) during(ctx context.Context, do func() error) (measured load.Ou
 		measured, err = t.run(ctx, early)
 		ended <- err
 	}()
-	err = cluster.Sleep(ctx, warmUp)
+	err = retry.Sleep(ctx, warmUp)
 	if err == nil {
 		err = do()
 	}

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/result"
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 )
 
@@ -159,7 +159,7 @@ func (s *env) readMeanwhile(producers traffic, name string, written int64) (live
 	defer stop()
 	go func() {
 		defer close(read)
-		err := cluster.Sleep(s.ctx, warmUp)
+		err := retry.Sleep(s.ctx, warmUp)
 		if err == nil {
 			reader, err = s.readAll(ctx, name)
 		}

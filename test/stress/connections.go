@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 	"github.com/chronik/chronik/test/stress/crowd"
 )
@@ -84,7 +84,7 @@ func (s *env) measureIdle(what string) error {
 	if err := s.meter.Begin(); err != nil {
 		return err
 	}
-	if err := s.step("rest", func() error { return cluster.Sleep(s.ctx, idleLength) }); err != nil {
+	if err := s.step("rest", func() error { return retry.Sleep(s.ctx, idleLength) }); err != nil {
 		return err
 	}
 	u, err := s.meter.Usage()

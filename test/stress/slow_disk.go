@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/disk"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/payload"
@@ -117,7 +118,7 @@ func (s *env) slowDown(node int) (moved, back time.Duration, err error) {
 		return controller != node && !slices.ContainsFunc(partitions, func(p cluster.Partition) bool { return p.Leader == node || p.Leader < 1 })
 	})
 	moved = time.Since(began)
-	if err := errors.Join(cluster.Sleep(s.ctx, s.length-moved), limit.Limit(0)); err != nil {
+	if err := errors.Join(retry.Sleep(s.ctx, s.length-moved), limit.Limit(0)); err != nil {
 		return 0, 0, err
 	}
 	began = time.Now()

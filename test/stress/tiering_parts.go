@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -294,7 +295,7 @@ func (t *trial) quiet() error {
 		if err := count("one copy of all, due every 6 h", 1, s.copyAll); err != nil {
 			return err
 		}
-		pause := func() error { return s.step("idle", func() error { return cluster.Sleep(s.ctx, window/2) }) }
+		pause := func() error { return s.step("idle", func() error { return retry.Sleep(s.ctx, window/2) }) }
 		if err := cmp.Or(pause(), count("no records, each minute", window.Minutes()/2, pause)); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // Retriable errors, as during a leader election, are retried for electionMax, with a backoff that doubles from pauseMin.
@@ -77,9 +78,7 @@ func list(
 			}
 			return offsets, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return nil, err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/balance"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // state is the cluster as its brokers describe it.
@@ -110,9 +111,7 @@ func (o *session) rates(ctx context.Context, first sizes) (sizes, error) {
 		return nil, nil
 	}
 	began := time.Now()
-	select {
-	case <-time.After(o.Sample):
-	case <-ctx.Done():
+	if retry.Sleep(ctx, o.Sample) != nil {
 		return nil, ctx.Err()
 	}
 	second, _, err := o.logDirs(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/balance"
 	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // electionTries bounds the attempts at an election, and verifyTries those of the final check, which are pollInterval
@@ -193,10 +194,8 @@ func (e *execution) verify(ctx context.Context) error {
 				return err
 			}
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
+			return err
 		}
 	}
 }

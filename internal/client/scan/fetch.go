@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -127,10 +128,7 @@ func (s *readState) handle(ctx context.Context, f *fetch) error {
 // throttle charges bytes and the decoding time to the budget, and waits while the budget is overdrawn.
 func (s *readState) throttle(ctx context.Context, bytes int) {
 	if wait := s.pace.spend(time.Now(), bytes, s.BytesPerSecond); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, wait)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/stored"
 )
@@ -167,9 +168,7 @@ func get[T any](ctx context.Context, t rest.Transport, target string) (T, error)
 		if status := rest.StatusOf(err); status != statusTooMany && status <= statusNotImplemented || pause > retryPauseMax {
 			return result, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return result, err
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // Nodes that a recovery has left out may be a majority of the old voters, so it is not enough that the others refuse them. They have
@@ -85,9 +86,7 @@ func (n *Node) MayHear(from model.NodeID) bool {
 // nodes among the peers where to ask. In a complete cluster it waits for MembersChanged.
 func (n *Node) WatchForRecovery(ctx context.Context) error {
 	for {
-		select {
-		case <-time.After(watchInterval):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, watchInterval) != nil {
 			return nil
 		}
 		image, leaderless := n.quorum.Applied(), n.quorum.Leader() == model.NoNode

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -64,9 +65,7 @@ func (n *Node) found(ctx context.Context) {
 				n.logger.Debug("no election was called", "error", err)
 			}
 		}
-		select {
-		case <-time.After(foundBackoff):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, foundBackoff) != nil {
 			return
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -34,9 +35,7 @@ func (n *Node) join(ctx context.Context, admitted chan struct{}) {
 	}
 	logged := make(map[model.NodeID]string)
 	for {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, wait) != nil {
 			return
 		}
 		wait = joinBackoff

@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/platform/errno"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -148,9 +149,7 @@ func (n *Node) tryHandshake(ctx context.Context, network *peer.Network, node mod
 		if errno.Is(err, syscall.ECONNREFUSED) {
 			return nil
 		}
-		select {
-		case <-time.After(preflightBackoff):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, preflightBackoff) != nil {
 			return nil
 		}
 	}

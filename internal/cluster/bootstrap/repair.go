@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -111,9 +112,7 @@ func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 			n.logger.Debug("a node has not given a copy of the metadata", "asked", node, "error", err)
 		}
 		n.cannotCopy.Store(&earlier)
-		select {
-		case <-time.After(fetchBackoff):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, fetchBackoff) != nil {
 			return nil, ctx.Err()
 		}
 	}

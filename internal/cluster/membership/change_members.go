@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // AddVoter promotes a learner to voter on the active controller; see reconfigurer.AddVoter.
@@ -90,9 +90,7 @@ func (r *Router) changeMembers(ctx context.Context, change memberChange) (member
 		if !changed.NotLeader {
 			return changed, changed.err()
 		}
-		select {
-		case <-time.After(routeRetryBackoff):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, routeRetryBackoff) != nil {
 			return changed, fmt.Errorf("change the nodes of the cluster: %w", ctx.Err())
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -136,10 +137,7 @@ func (m *Member) Register(ctx context.Context, command controller.RegisterBroker
 			return err
 		default:
 			m.o.Logger.Debug("registration did not get through; it is sent again", "error", err)
-			select {
-			case <-time.After(routeRetryBackoff):
-			case <-ctx.Done():
-			}
+			_ = retry.Sleep(ctx, routeRetryBackoff)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // reconfigurer changes the cluster's membership on the leader of the metadata quorum. On other nodes every method
@@ -185,9 +186,7 @@ func (r *reconfigurer) transferLeadership(ctx context.Context) error {
 		if err := r.quorum.TransferLeadership(ctx); err != nil {
 			return err
 		}
-		select {
-		case <-time.After(changeRetryBackoff):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, changeRetryBackoff) != nil {
 			return wire.Errorf(kerr.RequestTimedOut, "no other voter has become the leader of the metadata quorum")
 		}
 	}
@@ -236,9 +235,7 @@ func (r *reconfigurer) change(ctx context.Context, apply func(*meta.Image) error
 		case !errors.Is(err, quorum.ErrChangeUnderWay):
 			return err
 		}
-		select {
-		case <-time.After(changeRetryBackoff):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, changeRetryBackoff) != nil {
 			return wire.Errorf(kerr.RequestTimedOut, "%s", quorum.ErrChangeUnderWay)
 		}
 	}

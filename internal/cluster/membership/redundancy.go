@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -68,9 +69,7 @@ func (e *redundancyMonitor) run(ctx context.Context, image func() *meta.Image, v
 		case <-ctx.Done():
 			return
 		}
-		select {
-		case <-time.After(redundancyWarningDelay):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, redundancyWarningDelay) != nil {
 			return
 		}
 		e.warn(image(), voters())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // registrationCheckTimeout bounds the wait for a response to KindRegistration.
@@ -38,10 +39,7 @@ func (m *Member) checkRegistration(ctx context.Context) error {
 	if err := m.checkRegistrationAt(ctx, other, epoch); err != nil {
 		return err
 	}
-	select {
-	case <-time.After(m.o.Heartbeat):
-	case <-ctx.Done():
-	}
+	_ = retry.Sleep(ctx, m.o.Heartbeat)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // routeRetryBackoff is the pause before retrying a command that no controller has accepted.
@@ -61,9 +62,7 @@ func (r *Router) Submit(ctx context.Context, command controller.Command) (any, e
 				return result, err
 			}
 		}
-		select {
-		case <-time.After(routeRetryBackoff):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, routeRetryBackoff) != nil {
 			return nil, fmt.Errorf("submit %s: %w", command.Name(), ctx.Err())
 		}
 	}

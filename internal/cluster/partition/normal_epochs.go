@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -159,10 +160,7 @@ func (n *normalEpochs) run(ctx context.Context, saved chan struct{}) {
 			return // the disk is fenced, which stops the node
 		}
 		signal(saved)
-		select {
-		case <-time.After(time.Duration(entries) * pausePerEntry):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, time.Duration(entries)*pausePerEntry)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // A replica that lacks records is replaced while the node goes on (ADR 39):
@@ -282,9 +283,7 @@ func (s *Set) MarkAllLost(ctx context.Context) error {
 		if err == nil || errors.Is(err, ErrControllerTooOld) {
 			return err
 		}
-		select {
-		case <-time.After(reportRetry):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, reportRetry) != nil {
 			return fmt.Errorf("have this node's replicas marked as lost: %w", err)
 		}
 	}

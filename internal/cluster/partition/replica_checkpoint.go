@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // checkpointFile says which replicas this node should have, and how far it knows each to be committed (ADR 39). It has the format
@@ -109,9 +110,7 @@ func (s *Set) checkpointLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		select {
-		case <-time.After(checkpointDelay):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, checkpointDelay) != nil {
 			return
 		}
 		if s.writeCheckpoint() != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -108,7 +109,7 @@ func (s *Set) scrubLoop(ctx context.Context, d *directory) {
 	}
 	c := scrubber{set: s, dir: d, name: scrubBeginning}
 	c.load()
-	for rest := min(scrubDelay, config.Interval); scrubWait(ctx, rest) == nil; {
+	for rest := min(scrubDelay, config.Interval); retry.Sleep(ctx, rest) == nil; {
 		began := time.Now()
 		if c.name != scrubBeginning {
 			c.pass(ctx)
@@ -118,14 +119,6 @@ func (s *Set) scrubLoop(ctx context.Context, d *directory) {
 		}
 		rest = config.rest(time.Since(began))
 	}
-}
-
-func scrubWait(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err()
 }
 
 // pass checks the logs from the current one on.
@@ -201,7 +194,7 @@ func (c *scrubber) pace(ctx context.Context, step storage.ScrubStep) error {
 	if time.Since(c.savedAt) >= scrubSaveEvery {
 		c.save()
 	}
-	return scrubWait(ctx, c.set.options.Maintenance.Scrub.pause(step))
+	return retry.Sleep(ctx, c.set.options.Maintenance.Scrub.pause(step))
 }
 
 func (c *scrubber) path() string { return filepath.Join(c.dir.Path, scrubFile) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // acceptBackoffMin and acceptBackoffMax bound the pause after a failed accept. Without free file descriptors,
@@ -36,11 +37,7 @@ func (n *Network) accept(ctx context.Context) error {
 			n.logger.Warn("cannot accept connections of other nodes, trying again", "err", err)
 		}
 		backoff = min(max(2*backoff, acceptBackoffMin), acceptBackoffMax)
-		t := time.NewTimer(backoff)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
+		if retry.Sleep(ctx, backoff) != nil {
 			return nil
 		}
 	}

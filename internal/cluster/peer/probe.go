@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/errno"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -43,9 +44,7 @@ func (n *Network) Probe(ctx context.Context, node model.NodeID) error {
 		case staysOpen(ctx, conn):
 			return nil
 		}
-		select {
-		case <-time.After(probeBackoff):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, probeBackoff) != nil {
 			return fmt.Errorf("probe node %d: its connections do not last: %w", node, ctx.Err())
 		}
 	}

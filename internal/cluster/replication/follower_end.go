@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // The bounds of the backoff before a follower dials a leader again.
@@ -61,10 +62,7 @@ func (in *followerEnd) run(ctx context.Context) {
 			return
 		}
 		in.logger.Debug("replication stream is down", "error", err)
-		select {
-		case <-time.After(wait/2 + rand.N(wait)):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, wait/2+rand.N(wait))
 		wait = min(2*wait, redialMax)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -69,7 +70,7 @@ func (c *Copier) commitLoop(ctx context.Context) {
 		}
 		c.submit(ctx, waiting)
 		if len(waiting) < commitChangesMax {
-			pause(ctx, min(time.Duration(c.working.Load())*commitPausePerJob, commitPauseMax))
+			_ = retry.Sleep(ctx, min(time.Duration(c.working.Load())*commitPausePerJob, commitPauseMax))
 		}
 	}
 }

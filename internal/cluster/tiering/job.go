@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -61,16 +62,16 @@ func (c *Copier) carryOut(ctx context.Context, j *job) {
 	for {
 		err := c.attempt(ctx, j)
 		if err == nil && j.gap {
-			pause(ctx, backoffMax) // the next plan may be the same
+			_ = retry.Sleep(ctx, backoffMax) // the next plan may be the same
 		}
 		if err == nil || ctx.Err() != nil {
 			return
 		}
 		if errors.Is(err, errObsolete) || ended(err) {
-			pause(ctx, backoffMin) // whatever the cause, the next plan must not spin
+			_ = retry.Sleep(ctx, backoffMin) // whatever the cause, the next plan must not spin
 			return
 		}
-		pause(ctx, backoff(c.noteFailure(j.leadership, err)))
+		_ = retry.Sleep(ctx, backoff(c.noteFailure(j.leadership, err)))
 	}
 }
 
@@ -138,7 +139,7 @@ func (c *Copier) takeTurn(ctx context.Context, j *job) error {
 	}
 	// While all uploads fail, a turn is kept for a pause. Otherwise thousands of partitions would read their logs in vain.
 	if rounds := c.noteUpload(j.leadership, err) / copiers; rounds > 1 {
-		pause(ctx, backoff(rounds))
+		_ = retry.Sleep(ctx, backoff(rounds))
 	}
 	return err
 }
@@ -244,13 +245,6 @@ func (c *Copier) commitStart(ctx context.Context, p *partition.Partition) error 
 
 // backoff returns the pause after so many failures in a row.
 func backoff(failures int64) time.Duration {
-	longest := min(backoffMin<<min(failures, 10), backoffMax)
+	longest := retry.Backoff{Min: backoffMin, Max: backoffMax}.Delay(int(failures))
 	return longest/2 + rand.N(longest/2)
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/share/inflight"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // Acknowledge applies the acknowledgements of the parts, and starts storing them. The client must be answered only
@@ -70,10 +71,7 @@ func (v *Call) Await(ctx context.Context, parts []Part) error {
 		return true
 	})
 	if left := time.Until(holdUntil); left > 0 {
-		select {
-		case <-time.After(left):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, left)
 	}
 	return ctx.Err()
 }

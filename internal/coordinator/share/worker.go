@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // retryBackoff is the backoff after a failed round.
@@ -40,10 +42,7 @@ func (w *worker) run(g *group) {
 			return
 		}
 		if !w.round(due) {
-			select {
-			case <-time.After(retryBackoff):
-			case <-ctx.Done():
-			}
+			_ = retry.Sleep(ctx, retryBackoff)
 		}
 	}
 }

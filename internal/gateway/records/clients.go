@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/gateway/forward"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/serde"
 )
@@ -230,18 +231,8 @@ func (cs *clients) awaitQuota(ctx context.Context, q quota) error {
 	if wait > throttleWaitMax {
 		return throttledError(wait)
 	}
-	return pause(ctx, wait)
-}
-
-// pause fails if ctx ends first.
-func pause(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
+	if wait <= 0 {
 		return nil
 	}
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return retry.Sleep(ctx, wait)
 }

@@ -111,7 +111,7 @@ func (l *lease) ensureProducer(ctx context.Context) error {
 	if usable {
 		return nil
 	}
-	return retry(ctx, func() (bool, error) {
+	return withRetries(ctx, func() (bool, error) {
 		response, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, l)
 		if err == nil {
 			err = kerr.ErrorForCode(response.ErrorCode)
@@ -170,7 +170,7 @@ func (w *writer) write(ctx context.Context, entries []*entry) {
 // send sends a batch until it is acknowledged or refused. The broker recognizes a repetition by its sequence.
 func (w *writer) send(ctx context.Context, entries []*entry) error {
 	uncertain, renewed := false, false // an attempt may have written the batch; the epoch is new
-	err := retry(ctx, func() (bool, error) {
+	err := withRetries(ctx, func() (bool, error) {
 		if w.leader < 0 {
 			if err := w.findLeader(ctx); err != nil {
 				return !isRetriable(err) || errors.Is(err, kerr.UnknownTopicOrPartition), err

@@ -186,7 +186,7 @@ func (r *reading) locate(ctx context.Context) error {
 }
 
 func (r *reading) listOffset(ctx context.Context, which int64, uncommitted bool) (offset int64, _ error) {
-	err := retry(ctx, func() (bool, error) {
+	err := withRetries(ctx, func() (bool, error) {
 		request, p := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
 		if !uncommitted {
 			request.IsolationLevel = 1

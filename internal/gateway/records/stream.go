@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/gateway/body"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
@@ -129,7 +130,7 @@ func (s *stream) awaitQuota() error {
 	ctx, cancel := context.WithCancel(s.Context())
 	defer cancel()
 	defer context.AfterFunc(s.options.Stopping, cancel)()
-	return pause(ctx, wait)
+	return retry.Sleep(ctx, wait)
 }
 
 func (s *stream) send(reports []any) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
@@ -24,17 +25,16 @@ const (
 	topicBytesMax = 249
 )
 
-// retry calls try until it says that it is done, or ctx ends. It returns the last error that says more than that.
-func retry(ctx context.Context, try func() (done bool, _ error)) (last error) {
-	for wait := retryPauseMin; ; wait = min(2*wait, retryPauseMax) {
+// withRetries calls try until it says that it is done, or ctx ends. It returns the last error that says more than that.
+func withRetries(ctx context.Context, try func() (done bool, _ error)) (last error) {
+	_ = retry.Backoff{Min: retryPauseMin, Max: retryPauseMax}.Until(ctx, func() bool {
 		done, err := try()
 		if err == nil || last == nil || ctx.Err() == nil {
 			last = err
 		}
-		if done || pause(ctx, wait) != nil {
-			return last
-		}
-	}
+		return done
+	})
+	return last
 }
 
 // topic is a topic's metadata, with its partitions in order.
@@ -45,7 +45,7 @@ func (l *lease) findTopic(ctx context.Context, name string, create bool) (found 
 	if len(name) > topicBytesMax {
 		return nil, kerr.InvalidTopicException
 	}
-	err := retry(ctx, func() (bool, error) {
+	err := withRetries(ctx, func() (bool, error) {
 		request := kmsg.NewPtrMetadataRequest()
 		request.Topics, request.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: &name}}, create
 		response, err := request.RequestWith(ctx, l)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -200,12 +201,10 @@ func (d *Disk) pollWhileFull(ctx context.Context) {
 			return
 		}
 		for d.space.full.Load() != nil {
-			select {
-			case <-time.After(fullPollInterval):
-				d.checkSpace()
-			case <-ctx.Done():
+			if retry.Sleep(ctx, fullPollInterval) != nil {
 				return
 			}
+			d.checkSpace()
 		}
 	}
 }

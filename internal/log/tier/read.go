@@ -7,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -193,10 +194,7 @@ func (b *Bucket) fulfil(log *model.RemoteLog, at position, d *demand) {
 	if err == nil {
 		return
 	}
-	select {
-	case <-time.After(d.backoff):
-	case <-c.ctx.Done():
-	}
+	_ = retry.Sleep(c.ctx, d.backoff)
 	c.wakeAfter(d, func() { d.ended = time.Now() })
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -105,9 +106,7 @@ func (s *spare) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		select {
-		case <-time.After(spareDelay):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, spareDelay) != nil {
 			return nil
 		}
 		if err := s.flush(); err != nil {

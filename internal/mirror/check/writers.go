@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -24,7 +25,7 @@ const repoint = "stop or repoint each writer at the promotion; chronik mirror pr
 // findWriters names the topics that are written to. The protocol does not name a topic's producers, so it adds what it
 // does name: transactional ids, and the principals that may write.
 func (c *checker) findWriters(ctx context.Context) {
-	if len(c.topics) == 0 || site.Sleep(ctx, time.Until(c.began.Add(watchMin))) != nil {
+	if len(c.topics) == 0 || retry.Sleep(ctx, time.Until(c.began.Add(watchMin))) != nil {
 		return
 	}
 	ends := c.offsets(ctx, site.End)

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -54,7 +55,7 @@ type taker struct {
 func Checkpoints(ctx context.Context, m *site.Mirror) error {
 	t := newTaker(m, time.Now())
 	for {
-		if err := site.Sleep(ctx, t.step(ctx)); err != nil {
+		if err := retry.Sleep(ctx, t.step(ctx)); err != nil {
 			return err
 		}
 	}

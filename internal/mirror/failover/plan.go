@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -96,7 +97,7 @@ func plan(ctx context.Context, m *site.Mirror, topics []*meta.Topic, to *target)
 			to.describe(r)
 			return r, checkCuts(ctx, m, cuts)
 		}
-		if time.Since(began) > leaderWait || site.Sleep(ctx, retryPause) != nil {
+		if time.Since(began) > leaderWait || retry.Sleep(ctx, retryPause) != nil {
 			return nil, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -92,7 +93,7 @@ func (n *lane) copyAll(ctx context.Context) (err error) {
 func (n *lane) prepare(ctx context.Context) error {
 	n.awaitCommits(ctx)
 	for from, _ := n.pace.allowance(); later(from, n.throttled).After(time.Now()); from, _ = n.pace.allowance() {
-		if err := sleepUntil(ctx, later(from, n.throttled)); err != nil {
+		if err := retry.Sleep(ctx, time.Until(later(from, n.throttled))); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,6 @@
 package fetch
 
 import (
-	"context"
 	"sync"
 	"time"
 )
@@ -52,15 +51,4 @@ func later(a, b time.Time) time.Time {
 		return a
 	}
 	return b
-}
-
-// sleepUntil returns at a time, or with the error of ctx.
-func sleepUntil(ctx context.Context, t time.Time) error {
-	if wait := time.Until(t); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err()
 }

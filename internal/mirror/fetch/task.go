@@ -7,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // The pause before a task is tried again doubles with each failure in a row.
@@ -119,7 +120,7 @@ func (s *Service) addProgress(state *State, p *partition.Partition, epoch model.
 // fail ends a task's attempt, and sets the time of the next. The error is shown from the second failure in a row on, since
 // one is the normal result of a change of leader.
 func (s *Service) fail(t *task, err error) {
-	t.retryAt = time.Now().Add(min(backoffMin<<min(t.failures, 16), backoffMax))
+	t.retryAt = time.Now().Add(retry.Backoff{Min: backoffMin, Max: backoffMax}.Delay(t.failures))
 	t.failures++
 	s.mu.Lock()
 	defer s.mu.Unlock()

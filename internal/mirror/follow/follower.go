@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -98,13 +99,13 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 	var slow sync.WaitGroup
 	defer slow.Wait()
 	slow.Go(func() {
-		for err := ctx.Err(); err == nil; err = site.Sleep(ctx, slowFactor*m.Interval()) {
+		for err := ctx.Err(); err == nil; err = retry.Sleep(ctx, slowFactor*m.Interval()) {
 			if !finished(m) {
 				_ = f.copyConfiguration(ctx, m) // the findings have the error
 			}
 		}
 	})
-	for err := ctx.Err(); err == nil; err = site.Sleep(ctx, m.Interval()) {
+	for err := ctx.Err(); err == nil; err = retry.Sleep(ctx, m.Interval()) {
 		f.round(ctx, m)
 	}
 	return ctx.Err()

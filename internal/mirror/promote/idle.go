@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -46,7 +47,7 @@ func (p *promotion) retry(ctx context.Context, try func() error) error {
 		if ctx.Err() == nil {
 			p.obstacle = obstacle.error
 		}
-		if site.Sleep(ctx, retryPause) != nil {
+		if retry.Sleep(ctx, retryPause) != nil {
 			return obstacle.error
 		}
 	}
@@ -137,7 +138,7 @@ func (p *promotion) awaitIdle(ctx context.Context, observe func() (*snapshot, er
 				p.paused = since
 			}
 		}
-		if site.Sleep(ctx, min(p.idle/looksPerIdle, p.idle-time.Since(since))) != nil {
+		if retry.Sleep(ctx, min(p.idle/looksPerIdle, p.idle-time.Since(since))) != nil {
 			return nil, fmt.Errorf("the source has not been idle for %s yet", p.idle)
 		}
 	}

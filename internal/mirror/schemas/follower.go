@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/client/schemacopy"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -90,7 +91,7 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 			// One slow round may only have waited for a leader. A large registry is slow every time.
 			pause, took = max(pause, restFactor*min(took, time.Since(began))), time.Since(began)
 		}
-		if err := site.Sleep(ctx, pause); err != nil {
+		if err := retry.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}

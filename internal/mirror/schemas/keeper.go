@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/stored"
 )
@@ -94,7 +95,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		if _, err := k.cluster.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= index }); err != nil {
 			return
 		}
-		if k.Free(ctx, true) != nil && site.Sleep(ctx, freeRetryPause) != nil { // Free has asked for another attempt
+		if k.Free(ctx, true) != nil && retry.Sleep(ctx, freeRetryPause) != nil { // Free has asked for another attempt
 			return
 		}
 	}
@@ -176,7 +177,7 @@ func (k *Keeper) Free(ctx context.Context, gap bool) (err error) {
 	switch err := schemacopy.Send(ctx, k.cluster.Registry, stored.Import{Entries: entries, Follow: holder != ""}, false); {
 	case err != nil && t == nil: // its topic cannot be created now, which must not fail the job of those who have no use for it
 		k.wake()
-		return site.Sleep(ctx, freeRetryPause)
+		return retry.Sleep(ctx, freeRetryPause)
 	case err != nil:
 		return err
 	case holder != "":

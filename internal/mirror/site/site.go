@@ -248,15 +248,3 @@ func (m *Mirror) DescribeOwn(ctx context.Context) (*Description, error) {
 	}
 	return d, m.CheckIdentity(d)
 }
-
-// Sleep waits for a duration, and returns ctx's error if that ends first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -58,7 +59,7 @@ func (s *Service) Run(
 		if len(j.open) == 0 {
 			break
 		}
-		if err := site.Sleep(ctx, j.round(ctx)); err != nil {
+		if err := retry.Sleep(ctx, j.round(ctx)); err != nil {
 			return nil, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -103,7 +104,7 @@ func (l *Log) Run(ctx context.Context) error {
 				return nil
 			}
 			if full := l.markWritten(batch); !full {
-				pause(ctx, batchDelay)
+				_ = retry.Sleep(ctx, batchDelay)
 			}
 		case stopping:
 			return nil
@@ -153,7 +154,7 @@ func (l *Log) write(ctx context.Context, batch []entry) bool {
 			logged = true
 			l.logFailure(err)
 		}
-		pause(ctx, backoff)
+		_ = retry.Sleep(ctx, backoff)
 	}
 	return false
 }
@@ -177,12 +178,5 @@ func (l *Log) abandon() {
 		if e.class == (class{kind: Administration}) {
 			l.options.Logger.Warn("Not in the audit log", "event", string(e.line(l.options.Node)))
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -42,9 +43,7 @@ func (b *clustered) replaceLeader(gone model.NodeID) {
 		if b.quorum.Campaign(ctx) != nil {
 			return
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, wait) != nil {
 			return
 		}
 		if leader := b.quorum.Leader(); leader != model.NoNode && leader != gone {

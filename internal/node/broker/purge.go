@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -75,9 +76,6 @@ func (b *Broker) purge(ctx context.Context, forRoom *meta.SoftDeletedTopic) {
 		b.logger.Warn("A soft-deleted topic was purged and cannot be undeleted: a disk of this node needs the space",
 			"topic", forRoom.Name, "id", forRoom.ID)
 	} else if after.SoftDeleted.Len() >= before {
-		select {
-		case <-time.After(purgeBackoff):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, purgeBackoff)
 	}
 }

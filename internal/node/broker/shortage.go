@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -44,7 +45,7 @@ func (b *Broker) retryFileOperation(op vfs.Op, lack vfs.Shortage, err error, tri
 	if since := b.shortage.stopped.Load(); since != 0 && time.Now().UnixNano()-since > int64(shortageStopTimeout) {
 		return false
 	}
-	time.Sleep(min(shortageBackoffMin<<min(tries-1, 10), shortageBackoffMax))
+	time.Sleep(retry.Backoff{Min: shortageBackoffMin, Max: shortageBackoffMax}.Delay(tries - 1))
 	return true
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/change"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/turns"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/security/acl"
@@ -96,10 +97,7 @@ func (s *Service) Serve(ctx context.Context, caller Caller, r rest.Request) rest
 	}
 	s.count(a.Status)
 	if wait := s.Access().ChargeRequest(caller.Principal, caller.ClientID, a.work); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, wait)
 	}
 	return a.Response
 }

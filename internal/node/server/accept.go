@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -27,7 +29,7 @@ func (s *Server) accept(ctx context.Context, l *listener, start func(net.Conn)) 
 		switch {
 		case err == nil:
 			backoff = 0
-			sleep(ctx, s.creationDelay(l.Name, time.Now())) // meanwhile further connections queue in the system
+			_ = retry.Sleep(ctx, s.creationDelay(l.Name, time.Now())) // meanwhile further connections queue in the system
 			start(nc)
 			continue
 		case ctx.Err() != nil:
@@ -40,21 +42,10 @@ func (s *Server) accept(ctx context.Context, l *listener, start func(net.Conn)) 
 		if n, ok := s.acceptLog.allow(time.Now()); ok {
 			s.log.Warn("cannot accept connections, trying again", "listener", l.Name, "error", err, "suppressed", n)
 		}
-		sleep(ctx, backoff)
+		_ = retry.Sleep(ctx, backoff)
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // the server stops
 		}
-	}
-}
-
-// sleep returns after d, or when ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }
 

@@ -28,7 +28,7 @@ func purePackages() []string {
 func Purity(t *Tree) []Problem { return purityOf(t, purePackages()) }
 
 func purityOf(t *Tree, pure []string) []Problem {
-	acts := regexp.MustCompile(`^("(os|os/exec|syscall|net/http)"|net\.(Dial|Listen|Lookup|Resolve|File|Interface).*|` +
+	acts := regexp.MustCompile(`^("(os|os/exec|syscall|net/http|.*/platform/(jobs|retry))"|net\.(Dial|Listen|Lookup|Resolve|File|Interface).*|` +
 		`time\.(Now|Since|Until|Sleep|After|AfterFunc|Tick|NewTimer|NewTicker)|go)$`)
 	var found []Problem
 	packages := t.packages()

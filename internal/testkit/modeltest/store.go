@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // storeURL is the nodes' remote.storage.url. Nothing opens it: they are given the store.
@@ -73,10 +74,7 @@ func (w *world) storeOf(node int, p *process) objstore.Store {
 		if how == memstore.Hang && call.Op == objstore.OpGet && call.Bytes == 0 {
 			how, delay = memstore.Fail, answerTimeout
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, delay)
 		return how
 	})
 }

@@ -92,12 +92,3 @@ func (a *API) call(ctx context.Context, method, path string, body []byte, into a
 	}
 	return fmt.Errorf("the Kubernetes API answers %s for %s", response.Status, path)
 }
-
-// pause waits before the next attempt, and returns an error if ctx has ended.
-func pause(ctx context.Context) error {
-	select {
-	case <-time.After(pollInterval):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}

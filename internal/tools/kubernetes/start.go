@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"strconv"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 type node struct {
@@ -40,7 +42,7 @@ func Await(ctx context.Context, notes io.Writer, find func() (string, error)) (s
 			noted = err.Error()
 			_, _ = fmt.Fprintln(notes, "waiting:", noted) // the wait does not depend on its log
 		}
-		if err := pause(ctx); err != nil {
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
 			return "", err
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // patience is how long a pod that does not serve, or has never reached the API, waits before it stops anyway. It is
@@ -65,7 +67,7 @@ func (a *API) AwaitOthers(ctx context.Context, host string) error {
 			reported = awaited
 			a.report(ctx, &own, "This pod keeps serving until "+awaited+" is ready and in DNS")
 		}
-		if err := pause(ctx); err != nil {
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}

@@ -9,12 +9,13 @@ import (
 	"regexp"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // streamsMember is a member of a Streams group with one store. It accepts its tasks, but runs none.
@@ -37,10 +38,7 @@ func (c *testCluster) newStreamsMember(j joinRequest) (member, error) {
 	m.beating.Go(func() {
 		for ctx.Err() == nil {
 			m.outcome.Store(new(m.heartbeat(c.clientCtx))) // not ctx: a cancelled request would break the connection
-			select {
-			case <-time.After(heartbeatEvery):
-			case <-ctx.Done():
-			}
+			_ = retry.Sleep(ctx, heartbeatEvery)
 		}
 	})
 	return m, nil

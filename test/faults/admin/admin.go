@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -51,7 +52,7 @@ func (a *Admin) CreateTopic(ctx context.Context, topic string, partitions int32,
 	for name, value := range settings {
 		configs[name] = &value
 	}
-	err := retry(ctx, func(asked context.Context) error {
+	err := withRetries(ctx, func(asked context.Context) error {
 		_, err := a.admin.CreateTopic(asked, partitions, replicationFactor, configs, topic)
 		if errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil
@@ -66,7 +67,7 @@ func (a *Admin) CreateTopic(ctx context.Context, topic string, partitions int32,
 
 // SetForGroup gives a group a setting, and tries until ctx ends.
 func (a *Admin) SetForGroup(ctx context.Context, group, name, value string) error {
-	err := retry(ctx, func(asked context.Context) error {
+	err := withRetries(ctx, func(asked context.Context) error {
 		return a.alter(asked, kmsg.ConfigResourceTypeGroupConfig, group, map[string]string{name: value})
 	})
 	if err != nil {
@@ -80,7 +81,7 @@ func (a *Admin) SubscribeToMetrics(ctx context.Context, interval time.Duration) 
 	settings := map[string]string{
 		"match": "client_software_name=kgo", "metrics": "*", "interval.ms": strconv.FormatInt(interval.Milliseconds(), 10),
 	}
-	err := retry(ctx, func(asked context.Context) error {
+	err := withRetries(ctx, func(asked context.Context) error {
 		return a.alter(asked, kmsg.ConfigResourceTypeClientMetrics, "all", settings)
 	})
 	if err != nil {
@@ -113,8 +114,8 @@ func (a *Admin) alter(ctx context.Context, kind kmsg.ConfigResourceType, resourc
 	return err
 }
 
-// retry calls ask until it succeeds, or ctx ends.
-func retry(ctx context.Context, ask func(context.Context) error) error {
+// withRetries calls ask until it succeeds, or ctx ends.
+func withRetries(ctx context.Context, ask func(context.Context) error) error {
 	var last error
 	for {
 		asked, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -126,10 +127,8 @@ func retry(ctx context.Context, ask func(context.Context) error) error {
 		case ctx.Err() == nil, last == nil: // an error from before the cancellation says more
 			last = err
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, retryBackoff) != nil {
 			return errors.Join(ctx.Err(), last)
-		case <-time.After(retryBackoff):
 		}
 	}
 }
@@ -236,10 +235,8 @@ func (a *Admin) await(ctx context.Context, holds func(Partition) bool) error {
 		default:
 			last = errors.New(strings.Join(not, "; "))
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, retryBackoff) != nil {
 			return errors.Join(ctx.Err(), last)
-		case <-time.After(retryBackoff):
 		}
 	}
 }

@@ -22,7 +22,7 @@ func (a *Admin) Controller(ctx context.Context) (int, error) {
 // AddVoters makes the nodes voters of the metadata quorum. It retries until all are, or ctx ends: a node may have to start
 // or catch up first, and a delayed request may still remove one.
 func (a *Admin) AddVoters(ctx context.Context, nodes ...int) error {
-	return retry(ctx, func(asked context.Context) error {
+	return withRetries(ctx, func(asked context.Context) error {
 		p, err := a.quorum(asked)
 		if err != nil {
 			return err
@@ -82,7 +82,7 @@ func (a *Admin) quorum(ctx context.Context) (*kmsg.DescribeQuorumResponseTopicPa
 // RemoveVoter removes a voter from the metadata quorum. It retries until the node is none, or ctx ends. A failed request may
 // still have taken effect.
 func (a *Admin) RemoveVoter(ctx context.Context, node int) error {
-	err := retry(ctx, func(asked context.Context) error {
+	err := withRetries(ctx, func(asked context.Context) error {
 		r := kmsg.NewPtrRemoveRaftVoterRequest()
 		r.VoterID = int32(node)
 		answer, err := r.RequestWith(asked, a.client)

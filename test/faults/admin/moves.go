@@ -16,7 +16,7 @@ type Replicas map[string]map[int32][]int32
 // Move starts reassignments, and retries until ctx ends. Nil replicas cancel a partition's reassignment. AwaitMoved waits
 // for completion. A failed request may still have taken effect.
 func (a *Admin) Move(ctx context.Context, to Replicas) error {
-	err := retry(ctx, func(asked context.Context) error {
+	err := withRetries(ctx, func(asked context.Context) error {
 		answers, err := a.admin.AlterPartitionAssignments(asked, kadm.AlterPartitionAssignmentsReq(to))
 		if err != nil {
 			return err
@@ -37,7 +37,7 @@ func (a *Admin) Move(ctx context.Context, to Replicas) error {
 // AwaitMoved waits until the topics have no reassignments. Unlike Partitions, it asks the controller.
 func (a *Admin) AwaitMoved(ctx context.Context, topics Sizes) error {
 	set := topics.set()
-	return retry(ctx, func(asked context.Context) error {
+	return withRetries(ctx, func(asked context.Context) error {
 		list, err := a.admin.ListPartitionReassignments(asked, set)
 		if err != nil {
 			return err
@@ -80,7 +80,7 @@ type Sizes map[string]int32
 // Sizes returns the partition counts of all topics, including internal ones. It retries until ctx ends.
 func (a *Admin) Sizes(ctx context.Context) (Sizes, error) {
 	var sizes Sizes
-	err := retry(ctx, func(asked context.Context) error {
+	err := withRetries(ctx, func(asked context.Context) error {
 		list, err := a.Partitions(asked)
 		sizes = Sizes{}
 		for _, p := range list {

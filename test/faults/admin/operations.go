@@ -92,7 +92,7 @@ func (a *Admin) DeleteTopic(ctx context.Context, topic string) error {
 
 // Undelete brings a topic back if it is deleted, and tries until ctx ends.
 func (a *Admin) Undelete(ctx context.Context, topic string) error {
-	return retry(ctx, func(asked context.Context) error {
+	return withRetries(ctx, func(asked context.Context) error {
 		// The controller answers this, whereas another node may not know of the deletion yet.
 		answers, err := a.admin.ValidateCreateTopics(asked, 1, 1, nil, topic)
 		if err != nil || errors.Is(answers[topic].Err, kerr.TopicAlreadyExists) {
@@ -134,7 +134,7 @@ func (a *Admin) MakeLeader(ctx context.Context, order []int, topics []string) (S
 	if err := a.Move(ctx, to); err != nil {
 		return nil, err
 	}
-	return sizes, retry(ctx, func(asked context.Context) error {
+	return sizes, withRetries(ctx, func(asked context.Context) error {
 		if _, err := a.ElectPreferred(asked, sizes); err != nil {
 			return err
 		}

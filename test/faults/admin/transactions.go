@@ -13,7 +13,7 @@ import (
 // AwaitNoTransactions waits until no coordinator and no partition, including internal ones, has an open transaction, and
 // every last stable offset has reached its high watermark.
 func (a *Admin) AwaitNoTransactions(ctx context.Context) error {
-	return retry(ctx, func(asked context.Context) error {
+	return withRetries(ctx, func(asked context.Context) error {
 		open, err := a.openTransactions(asked)
 		if err == nil && len(open) > 0 {
 			err = errors.New("open transactions: " + strings.Join(open, "; "))

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -94,7 +96,7 @@ func endsOf(ctx context.Context, client *kgo.Client, o Options) (Ends, error) {
 		if err == nil && len(ends) == int(o.Partitions) {
 			return ends, nil
 		}
-		pause(ctx, 200*time.Millisecond)
+		_ = retry.Sleep(ctx, 200*time.Millisecond)
 		if ctx.Err() != nil {
 			return nil, errors.Join(ctx.Err(), err)
 		}

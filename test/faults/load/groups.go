@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // extraGroupStartMax is how long the extra group may take for its first record.
@@ -105,7 +107,7 @@ func awaitGroups(ctx context.Context, o Options) error {
 func await(ctx context.Context, ask func() error) error {
 	last := ask()
 	for last != nil && ctx.Err() == nil {
-		pause(ctx, 100*time.Millisecond)
+		_ = retry.Sleep(ctx, 100*time.Millisecond)
 		if err := ask(); ctx.Err() == nil {
 			last = err
 		}

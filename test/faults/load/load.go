@@ -179,11 +179,3 @@ func (l *Load) Stop(ctx context.Context) error {
 	}
 	return errors.Join(err, l.others.end())
 }
-
-// pause waits a moment before something is tried again, unless ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}

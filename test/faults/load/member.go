@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -79,7 +81,7 @@ func (m *member) runOnce(ctx context.Context) error {
 		fetches.EachError(func(_ string, partition int32, err error) {
 			if ctx.Err() == nil && !errors.Is(err, context.Canceled) {
 				recordError(m.o.History, m.name, partition, err)
-				pause(ctx, 200*time.Millisecond)
+				_ = retry.Sleep(ctx, 200*time.Millisecond)
 			}
 		})
 		offsets := map[int32]kgo.EpochOffset{}

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // observeEvery is how often the group's offsets are asked for.
@@ -23,7 +25,7 @@ func observe(ctx context.Context, o Options) error {
 	}
 	defer client.Close()
 	for ctx.Err() == nil {
-		pause(ctx, observeEvery)
+		_ = retry.Sleep(ctx, observeEvery)
 		// There may be no coordinator just now.
 		if o.groupLabel() == history.Share {
 			_ = checkShareLag(ctx, client, o)

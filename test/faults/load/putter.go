@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -55,7 +57,7 @@ func (p *putter) run(ctx context.Context) error {
 			return err
 		}
 		p.use(ctx, client)
-		pause(ctx, putEvery)
+		_ = retry.Sleep(ctx, putEvery)
 	}
 	return nil
 }
@@ -70,7 +72,7 @@ func (p *putter) use(ctx context.Context, client *kgo.Client) {
 		late := time.AfterFunc(putMax, giveUp)
 		ok = p.put(client, sizes)
 		late.Stop()
-		pause(ctx, putEvery)
+		_ = retry.Sleep(ctx, putEvery)
 		if ok && n%lookEvery == 0 {
 			now, known := operatedSizes(ctx, client)
 			ok = !known || now == sizes

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // reader consumes all partitions from their start, without a group. It never resets an offset, because an out-of-range error
@@ -41,7 +43,7 @@ func (r *reader) run(ctx context.Context) error {
 				cancel()
 				return err
 			}
-			pause(turn, 200*time.Millisecond)
+			_ = retry.Sleep(turn, 200*time.Millisecond)
 		}
 		cancel()
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // replicaFetchBytes bounds one fetch response.
@@ -37,7 +39,7 @@ func ReadReplica(ctx context.Context, o Options, node int, ends Ends) error {
 			case ctx.Err() != nil, err != nil && !kerr.IsRetriable(err):
 				return fmt.Errorf("node %d: read %s-%d at %d of %d: %w", node, o.Topic, partition, offset, end, errors.Join(ctx.Err(), err))
 			case p.next == offset: // its high watermark or its lease is not there yet
-				pause(ctx, 100*time.Millisecond)
+				_ = retry.Sleep(ctx, 100*time.Millisecond)
 			default:
 				o.History.Add(history.Op{Began: began, Ended: history.Now(), Client: name, Kind: history.Read,
 					Topic: o.label(), Partition: partition, Records: p.records})

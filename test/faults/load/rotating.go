@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -46,7 +48,7 @@ func readRotating(ctx context.Context, o Options) error {
 				next[partition] = p.next
 			}
 			if got == 0 {
-				pause(ctx, 100*time.Millisecond)
+				_ = retry.Sleep(ctx, 100*time.Millisecond)
 			}
 		}
 	}

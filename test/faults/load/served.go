@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // The ListOffsets timestamps for a log's end and start.
@@ -38,7 +40,7 @@ func ReadServed(ctx context.Context, o Options, node int, partitions int32) erro
 			continue
 		}
 		// The node may not be the leader yet, or retention may have moved the start once more.
-		pause(ctx, 100*time.Millisecond)
+		_ = retry.Sleep(ctx, 100*time.Millisecond)
 		if ctx.Err() != nil {
 			return fmt.Errorf("node %d: read %s-%d as its leader: %w", node, o.Topic, partition, err)
 		}

@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/test/faults/history"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -86,7 +88,7 @@ func (s *shareConsumer) poll(ctx context.Context, client *kgo.Client) map[int32]
 	fetches.EachError(func(_ string, partition int32, err error) {
 		if ctx.Err() == nil {
 			recordError(s.o.History, shareConsumerName, partition, err)
-			pause(ctx, 200*time.Millisecond)
+			_ = retry.Sleep(ctx, 200*time.Millisecond)
 		}
 	})
 	accepted := map[int32][]history.Record{}

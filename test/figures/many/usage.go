@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 )
@@ -31,7 +32,7 @@ type memory struct {
 // measureMemory waits and then measures each node's memory. The first call records the baseline without partitions, and
 // later calls print the growth per replica.
 func (s *run) measureMemory(ctx context.Context) error {
-	if err := cluster.Sleep(ctx, quietPeriod); err != nil {
+	if err := retry.Sleep(ctx, quietPeriod); err != nil {
 		return err
 	}
 	now := make(map[int]memory)
@@ -72,7 +73,7 @@ func (s *run) idle(ctx context.Context) error {
 		before[n.ID] = ticks
 	}
 	began := time.Now()
-	if err := cluster.Sleep(ctx, s.o.idle); err != nil {
+	if err := retry.Sleep(ctx, s.o.idle); err != nil {
 		return err
 	}
 	seconds := time.Since(began).Seconds()

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // Client asks a cluster about its groups.
@@ -58,17 +59,8 @@ func (c Client) anyNode() kmsg.Requestor {
 func (c Client) retry(ctx context.Context, attempt func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		err := attempt(ctx)
-		if !c.isRetriable(err) {
-			return err
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return err
-		}
-	}
+	backoff := retry.Backoff{Min: 5 * time.Millisecond, Max: time.Second}
+	return backoff.Do(ctx, c.isRetriable, func() error { return attempt(ctx) })
 }
 
 // isRetriable reports whether the next attempt may succeed.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -72,10 +73,8 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer
 		if time.Since(heard) > controllerWaitMax {
 			return mirrorjob.Answer{}, err
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, time.Duration(min(failures, 1))*retryBackoff) != nil {
 			return mirrorjob.Answer{}, errors.Join(context.Cause(ctx), err)
-		case <-time.After(time.Duration(min(failures, 1)) * retryBackoff):
 		}
 		to = c.controller(ctx)
 		failures++

@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/client/cut"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -135,9 +136,7 @@ func (s *Searcher) search(ctx context.Context, from, plainEnds Offsets) (cut.Cut
 		if pause == pauseMax && s.Waiting != nil {
 			s.Waiting(pending)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return cut.Cut{}, context.Cause(ctx)
 		}
 		from = to

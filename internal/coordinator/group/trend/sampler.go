@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -39,12 +41,10 @@ func (s *Sampler) Want() {
 
 func (s *Sampler) loop(ctx context.Context) {
 	for !s.maybeEnd() {
-		select {
-		case <-time.After(sampleEvery):
-			s.Measure(ctx)
-		case <-ctx.Done():
+		if retry.Sleep(ctx, sampleEvery) != nil {
 			return
 		}
+		s.Measure(ctx)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // A live tail polls in rounds: it asks where the logs end, and reads what is new. So it knows of a flood before it
@@ -85,9 +86,7 @@ func (s *service) tail(ctx context.Context, c endpoint.Call, send func(any) erro
 // reopen opens the source after a pause, and retries while the failure may be temporary.
 func (s *service) reopen(ctx context.Context, c endpoint.Call, pause time.Duration) (*source, error) {
 	for began := time.Now(); ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return nil, ctx.Err()
 		}
 		from, err := s.open(ctx, c)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // throttleWaitMax is the longest throttle time that a record waits for. Beyond it, the user is told when to try again.
@@ -32,12 +33,7 @@ func (t *throttles) await(ctx context.Context, principal string) error {
 		return endpoint.Errorf(http.StatusTooManyRequests, "You have used up your quota, so the record was not written. "+
 			"Try again in %v, or ask an administrator for a higher producer_byte_rate.", left.Truncate(time.Second)+time.Second)
 	}
-	select {
-	case <-time.After(left):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return retry.Sleep(ctx, left)
 }
 
 // throttleHook notes the throttle times of one user's client.

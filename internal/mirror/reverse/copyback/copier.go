@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -130,11 +131,6 @@ func (c *Copier) topicNames() (names []string) {
 	return names
 }
 
-// finalError is an error that retry does not repeat.
-type finalError struct{ error }
-
-func (e finalError) Unwrap() error { return e.error }
-
 // unlessFenced hides the code of a refusal that may come from a fence, so that the request is repeated.
 func (c *Copier) unlessFenced(err error) error {
 	if time.Since(c.began) < fenceLinger && (errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.TopicAuthorizationFailed)) {
@@ -143,22 +139,20 @@ func (c *Copier) unlessFenced(err error) error {
 	return err
 }
 
-// retry repeats an operation until it succeeds, a broker refuses it for good, or retryTimeout has passed.
-func retry(ctx context.Context, do func() error) error {
+// withRetries repeats an operation until it succeeds, a broker refuses it for good, or retryTimeout has passed.
+func withRetries(ctx context.Context, do func() error) error {
 	began := time.Now()
-	for pause := time.Millisecond; ; pause = min(pause*3/2, 500*time.Millisecond) {
-		err := do()
+	var err error
+	interrupted := retry.Backoff{Min: time.Millisecond, Max: 500 * time.Millisecond, Factor: 1.5}.Until(ctx, func() bool {
+		err = do()
 		refusal, refused := errors.AsType[*kerr.Error](err)
-		final := refused && !refusal.Retriable && !errors.Is(err, kerr.ConcurrentTransactions) || errors.As(err, new(finalError))
-		if err == nil || final || time.Since(began) > retryTimeout {
-			return err
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return fmt.Errorf("%w (%w)", context.Cause(ctx), err)
-		}
+		refusedForGood := refused && !refusal.Retriable && !errors.Is(err, kerr.ConcurrentTransactions)
+		return err == nil || refusedForGood || retry.IsPermanent(err) || time.Since(began) > retryTimeout
+	})
+	if interrupted != nil {
+		return fmt.Errorf("%w (%w)", context.Cause(ctx), err)
 	}
+	return err
 }
 
 // Lister is one of kadm's List…Offsets.
@@ -169,7 +163,7 @@ func ListOffsets(ctx context.Context, list Lister, topics ...string) (all kadm.L
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	err := retry(ctx, func() (err error) {
+	err := withRetries(ctx, func() (err error) {
 		if all, err = list(ctx, topics...); err != nil {
 			return err
 		}

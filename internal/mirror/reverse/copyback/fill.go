@@ -100,7 +100,7 @@ func (c *Copier) fillOnce(ctx context.Context, short []*partition, targets map[*
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	return retry(ctx, func() error {
+	return withRetries(ctx, func() error {
 		err := c.refreshEnds(ctx, short)
 		if err == nil && slices.ContainsFunc(short, func(p *partition) bool { return p.end < expected[p] }) {
 			return errors.New("the markers of committed transactions do not arrive")
@@ -115,7 +115,7 @@ func (c *Copier) mark(ctx context.Context, f *filler, partitions []*partition) e
 	for _, p := range partitions {
 		byTopic[p.topic] = append(byTopic[p.topic], p.index)
 	}
-	err := retry(ctx, func() error {
+	err := withRetries(ctx, func() error {
 		add := &kmsg.AddPartitionsToTxnRequest{TransactionalID: f.name, ProducerID: f.ID, ProducerEpoch: f.Epoch}
 		for topic, indexes := range byTopic {
 			add.Topics = append(add.Topics, kmsg.AddPartitionsToTxnRequestTopic{Topic: topic, Partitions: indexes})
@@ -136,7 +136,7 @@ func (c *Copier) mark(ctx context.Context, f *filler, partitions []*partition) e
 	if err != nil {
 		return err
 	}
-	return retry(ctx, func() error {
+	return withRetries(ctx, func() error {
 		end := &kmsg.EndTxnRequest{TransactionalID: f.name, ProducerID: f.ID, ProducerEpoch: f.Epoch, Commit: true}
 		answer, err := end.RequestWith(ctx, c.to)
 		if err != nil {

@@ -27,7 +27,7 @@ type Group struct {
 // out. An offset that a consumer has moved forward at Kafka since an earlier run stays.
 func (c *Copier) CommitGroups(ctx context.Context, selected func(group string) bool) ([]Group, error) {
 	var listed kadm.ListedGroups
-	err := retry(ctx, func() (err error) {
+	err := withRetries(ctx, func() (err error) {
 		listed, err = c.from.ListGroups(ctx)
 		return err
 	})
@@ -43,7 +43,7 @@ func (c *Copier) CommitGroups(ctx context.Context, selected func(group string) b
 			continue
 		}
 		running.Go(func() error {
-			err := retry(ctx, func() (err error) {
+			err := withRetries(ctx, func() (err error) {
 				results[i], err = c.commitGroup(ctx, g)
 				return err
 			})

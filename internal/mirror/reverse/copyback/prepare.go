@@ -18,7 +18,7 @@ import (
 
 // prepare enters the partitions into the journal, creates those that Kafka lacks, and settles what an earlier run has left.
 func (c *Copier) prepare(ctx context.Context) error {
-	if err := retry(ctx, func() error { return c.createJournal(ctx) }); err != nil {
+	if err := withRetries(ctx, func() error { return c.createJournal(ctx) }); err != nil {
 		return err
 	}
 	var entries []entry
@@ -34,14 +34,14 @@ func (c *Copier) prepare(ctx context.Context) error {
 		return err
 	}
 	for _, t := range c.plan.Topics {
-		if err := retry(ctx, func() error { return c.create(ctx, t) }); err != nil {
+		if err := withRetries(ctx, func() error { return c.create(ctx, t) }); err != nil {
 			return fmt.Errorf("create topic %s or its new partitions at Kafka: %w; create them there, and run the command again", t.Topic, err)
 		}
 	}
 	if err := c.settleFillers(ctx); err != nil {
 		return err
 	}
-	if err := retry(ctx, func() error { return c.refreshEnds(ctx, all) }); err != nil {
+	if err := withRetries(ctx, func() error { return c.refreshEnds(ctx, all) }); err != nil {
 		return err
 	}
 	if err := c.newProducer(ctx); err != nil {
@@ -113,7 +113,7 @@ func (c *Copier) newProducer(ctx context.Context) (err error) {
 }
 
 func (c *Copier) initProducer(ctx context.Context, transactionalID *string) (p producer, _ error) {
-	err := retry(ctx, func() error {
+	err := withRetries(ctx, func() error {
 		request := kmsg.NewPtrInitProducerIDRequest()
 		request.TransactionalID, request.TransactionTimeoutMillis = transactionalID, fillerTimeoutMs
 		answer, err := request.RequestWith(ctx, c.to)

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // requestBytesMax bounds the batches of one Produce request, well below what brokers and hosted services accept.
@@ -30,7 +31,7 @@ func (c *Copier) send(ctx context.Context, due []*partition) error {
 		return err
 	}
 	left, again := slices.Clone(due), false
-	return retry(ctx, func() error {
+	return withRetries(ctx, func() error {
 		if again {
 			if err := c.settle(ctx, left); err != nil {
 				return err
@@ -39,7 +40,7 @@ func (c *Copier) send(ctx context.Context, due []*partition) error {
 		}
 		again = true
 		if err := c.announce(ctx, left); err != nil {
-			return finalError{err}
+			return retry.Permanent(err)
 		}
 		failure := c.produce(ctx, left)
 		if err := c.confirm(ctx, left); err != nil {
@@ -202,8 +203,8 @@ func (c *Copier) findDoubtful(ctx context.Context, partitions []*partition) erro
 			return nil
 		}
 		if int64(b.LastOffsetDelta())+1 != s.count() {
-			return finalError{fmt.Errorf("at Kafka, %s-%d has a batch at offset %d that another run has sent; leave the topic out with --exclude-topics",
-				r.Topic, r.Partition, b.BaseOffset())}
+			return retry.Permanent(fmt.Errorf("at Kafka, %s-%d has a batch at offset %d that another run has sent; leave the topic out with --exclude-topics",
+				r.Topic, r.Partition, b.BaseOffset()))
 		}
 		s.locate(int64(b.BaseOffset()))
 		return nil
@@ -217,14 +218,14 @@ func (c *Copier) confirm(ctx context.Context, partitions []*partition) error {
 	var corrections []entry
 	for _, p := range found {
 		if _, to := p.offsets.next(); p.doubt.Runs[0].To < to {
-			return finalError{fmt.Errorf("at Kafka, %s has lost the records from offset %d on, which it had acknowledged", p, p.doubt.Runs[0].To)}
+			return retry.Permanent(fmt.Errorf("at Kafka, %s has lost the records from offset %d on, which it had acknowledged", p, p.doubt.Runs[0].To))
 		}
 		if p.doubt.moved {
 			corrections = append(corrections, entry{Topic: p.topic, Partition: p.index, Step: p.doubt})
 		}
 	}
 	if err := c.record(ctx, corrections...); err != nil {
-		return finalError{err}
+		return retry.Permanent(err)
 	}
 	for _, p := range found {
 		p.producer, p.forgotten = p.doubt.producer, false

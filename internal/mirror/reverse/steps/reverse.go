@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/promote"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -101,7 +102,7 @@ func awaitQuiet(ctx context.Context, m *site.Mirror, phase model.MirrorPhase, pr
 			return wire.Errorf(kerr.RequestTimedOut, "after %s, %s", quietWaitMax, why)
 		}
 		progress(p)
-		if err := site.Sleep(ctx, quietPoll+time.Since(began)/20); err != nil {
+		if err := retry.Sleep(ctx, quietPoll+time.Since(began)/20); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
 	"github.com/chronik/chronik/internal/node/adopt/plan"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -49,7 +50,7 @@ func (n *Node) agree(ctx context.Context, o *Options) error {
 			n.logger.Info("Waiting for other nodes, to take over from Kafka together", "reason", n.waitingFor(o, all))
 			o.Waiting()
 		}
-		if err := pause(ctx, roundBackoff); err != nil {
+		if err := retry.Sleep(ctx, roundBackoff); err != nil {
 			return err
 		}
 	}

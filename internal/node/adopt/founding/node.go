@@ -21,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
 	"github.com/chronik/chronik/internal/node/adopt/plan"
 	"github.com/chronik/chronik/internal/node/adopt/settle"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -215,7 +216,7 @@ func (n *Node) begin(ctx context.Context, o *Options) error {
 		return fmt.Errorf("begin with Kafka's metadata: %w", err)
 	}
 	for !begun() {
-		if err := pause(ctx, beginPoll); err != nil {
+		if err := retry.Sleep(ctx, beginPoll); err != nil {
 			return err
 		}
 	}
@@ -233,13 +234,4 @@ func (n *Node) Registered() error {
 	}
 	p.Image = nil
 	return n.store(&p, true)
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/httpstore"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -51,22 +52,20 @@ func (s *Store) send(ctx context.Context, r request) error {
 		return err
 	}
 	for attempt := 1; ; attempt++ {
-		retry, err := s.attempt(ctx, a, r)
+		retriable, err := s.attempt(ctx, a, r)
 		if _, refused := errors.AsType[*objstore.RefusedError](err); refused || err == nil {
 			return err
 		}
-		if !retry || attempt == httpstore.Attempts {
+		if !retriable || attempt == httpstore.Attempts {
 			return fmt.Errorf("%s %s: %w", r.method, cmp.Or(r.key, s.container), err)
 		}
-		select {
-		case <-time.After(rand.N(backoff * time.Duration(attempt))):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := retry.Sleep(ctx, rand.N(backoff*time.Duration(attempt))); err != nil {
+			return err
 		}
 	}
 }
 
-func (s *Store) attempt(ctx context.Context, a account, r request) (retry bool, err error) {
+func (s *Store) attempt(ctx context.Context, a account, r request) (retriable bool, err error) {
 	u := *a.endpoint
 	u.Path += "/" + s.container
 	if r.key != "" {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"path/filepath"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // ProbeFile is the file in a directory that a probe writes. It is removed afterwards, and never read.
@@ -25,9 +27,7 @@ func (d *disk) serveProbes(ctx context.Context) {
 			return
 		}
 		d.writeProbe(ctx)
-		select {
-		case <-time.After(probePause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, probePause) != nil {
 			return
 		}
 	}

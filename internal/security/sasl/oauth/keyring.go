@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -72,10 +74,7 @@ func (r *keyring) run(ctx context.Context) {
 // sleep waits for d. A waiting token cuts it short, but not below fetchPause.
 func (r *keyring) sleep(ctx context.Context, d time.Duration) {
 	over := time.After(d)
-	select {
-	case <-time.After(min(d, fetchPause)):
-	case <-ctx.Done():
-	}
+	_ = retry.Sleep(ctx, min(d, fetchPause))
 	select {
 	case <-over:
 	case <-r.wanted:

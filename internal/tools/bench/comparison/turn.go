@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/result"
 )
@@ -132,10 +133,8 @@ func (t *turn) progress(what string) {
 
 // measureIdle records the memory of the idle nodes.
 func (t *turn) measureIdle(ctx context.Context) error {
-	select {
-	case <-time.After(t.Settle):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := retry.Sleep(ctx, t.Settle); err != nil {
+		return err
 	}
 	u, err := t.cluster.Usage()
 	if err != nil {

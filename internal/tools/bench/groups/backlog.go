@@ -108,7 +108,7 @@ func (r *run) connectSessions(ctx context.Context, b *backlog, assignment stable
 // leaders returns the address of each partition's leader.
 func (r *run) leaders(ctx context.Context, topic string) (map[int32]string, error) {
 	leaders := map[int32]string{}
-	return leaders, retry(ctx, func() error {
+	return leaders, withRetries(ctx, func() error {
 		m, err := r.cluster.Metadata(ctx, topic)
 		for _, broker := range m.Brokers {
 			for index, p := range m.Topics[topic].Partitions {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/result"
 )
 
@@ -57,7 +58,7 @@ func (m *member) joinAfter(ctx context.Context, epoch int32, watch *stopwatch) e
 	if _, err := kmsg.NewPtrFindCoordinatorRequest().RequestWith(ctx, m.connection); err != nil {
 		return err
 	}
-	for m.origin = time.Now(); time.Since(m.origin) < stepTimeout; sleep(ctx, time.Millisecond) {
+	for m.origin = time.Now(); time.Since(m.origin) < stepTimeout; _ = retry.Sleep(ctx, time.Millisecond) {
 		if err := m.heartbeat(ctx); err != nil {
 			return err
 		}
@@ -98,9 +99,9 @@ func (r *run) heartbeats(ctx context.Context) error {
 		}
 	}
 	r.Note(fmt.Sprintf("heartbeats: %s of warm-up, then %s", r.Plan.WarmUp, r.Plan.Duration))
-	sleep(ctx, r.Plan.WarmUp)
+	_ = retry.Sleep(ctx, r.Plan.WarmUp)
 	watch.Store(newStopwatch())
-	sleep(ctx, r.Plan.Duration)
+	_ = retry.Sleep(ctx, r.Plan.Duration)
 	watch.Load().stop(&r.found, "heartbeats")
 	r.found.WarmUp = r.Plan.WarmUp.Seconds()
 	return nil

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // joiningMax is how many members connect and join at a time. More would overflow a listener's backlog.
@@ -64,7 +66,7 @@ func (r *run) start(ctx context.Context, m *member, join func(context.Context) e
 	}
 	r.members.Go(func() {
 		defer m.leave(ctx)
-		for sleep(ctx, m.untilDue(time.Now())) {
+		for retry.Sleep(ctx, m.untilDue(time.Now())) == nil {
 			if err := m.heartbeat(ctx); err != nil {
 				r.fail(err)
 			}
@@ -84,7 +86,7 @@ func (m *member) untilDue(now time.Time) time.Duration {
 func (m *member) heartbeat(ctx context.Context) error {
 	sent := time.Now()
 	var t heartbeatResponse
-	if err := retry(ctx, func() (err error) {
+	if err := withRetries(ctx, func() (err error) {
 		t, err = m.protocol(ctx, m)
 		return err
 	}); err != nil {

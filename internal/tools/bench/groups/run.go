@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/machine"
 	"github.com/chronik/chronik/internal/tools/bench/result"
 )
@@ -79,23 +80,11 @@ func (r *run) cleanUp(ctx context.Context) {
 	}
 }
 
-// retry calls ask again while it returns a retriable Kafka error, up to stepTimeout.
-func retry(ctx context.Context, ask func() error) error {
-	for began := time.Now(); ; {
-		err := ask()
-		if !kerr.IsRetriable(err) || time.Since(began) > stepTimeout || !sleep(ctx, retryBackoff) {
-			return err
-		}
-	}
-}
-
-// sleep waits for d, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+// withRetries calls ask again while it returns a retriable Kafka error, up to stepTimeout.
+func withRetries(ctx context.Context, ask func() error) error {
+	began := time.Now()
+	retriable := func(err error) bool { return kerr.IsRetriable(err) && time.Since(began) <= stepTimeout }
+	return retry.Every(retryBackoff).Do(ctx, retriable, ask)
 }
 
 // responseError converts the error code and message of a response to an error.

@@ -52,7 +52,7 @@ func (r *run) findGroups(ctx context.Context, count int) ([]group, error) {
 	for i := range ids {
 		ids[i] = fmt.Sprint(r.name, "-", i)
 	}
-	err := retry(ctx, func() error {
+	err := withRetries(ctx, func() error {
 		// The first request triggers the creation of the offsets topic.
 		if err := r.cluster.FindGroupCoordinators(ctx, ids[0]).Error(); err != nil {
 			return err

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // drainWait is how long a fetch of a backlog waits for records. It is short because the last
@@ -108,7 +110,7 @@ func (r *run) acquireAndHold(ctx context.Context, s *session) ([]time.Time, erro
 				}
 			}
 		}
-		sleep(ctx, time.Until(next))
+		_ = retry.Sleep(ctx, time.Until(next))
 	}
 	return ends, nil
 }

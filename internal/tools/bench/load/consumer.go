@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/measure"
 	"github.com/chronik/chronik/internal/tools/bench/payload"
 )
@@ -51,7 +52,7 @@ func (r *consumer) read(ctx context.Context) {
 		}
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) { r.count(p, now) })
 		if ahead := r.limit.until(fetches.NumRecords()) - r.now(); ahead > 0 {
-			wait(ctx, ahead)
+			_ = retry.Sleep(ctx, ahead)
 		}
 	}
 }

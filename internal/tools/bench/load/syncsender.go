@@ -2,10 +2,10 @@ package load
 
 import (
 	"context"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/measure"
 	"github.com/chronik/chronik/internal/tools/bench/payload"
 	"github.com/chronik/chronik/internal/tools/bench/verify"
@@ -64,14 +64,4 @@ func (c *syncSender) run(ctx context.Context) {
 }
 
 // backOff waits briefly after a failure.
-func (k *timekeeper) backOff(ctx context.Context) { wait(ctx, failureBackoff) }
-
-// wait sleeps for d, or until ctx ends.
-func wait(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-}
+func (k *timekeeper) backOff(ctx context.Context) { _ = retry.Sleep(ctx, failureBackoff) }

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -136,7 +137,7 @@ func TestAnOfflinePartitionIsNamed(t *testing.T) {
 		if err != nil && strings.Contains(err.Error(), "partition 0 of topic single is offline: node 3 is down") {
 			return
 		}
-		if sleep(s.ctx, retryPause) != nil {
+		if retry.Sleep(s.ctx, retryPause) != nil {
 			t.Fatalf("the backup would end with %v", err)
 		}
 	}

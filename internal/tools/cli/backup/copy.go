@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -88,8 +89,8 @@ func (s *saver) awaitStable(ctx context.Context) (starts, stable search.Offsets,
 		if !errors.As(err, new(search.TransientError)) && !errors.Is(err, errTopicGone) {
 			return nil, nil, err
 		}
-		if err := sleep(ctx, retryPause); err != nil {
-			return nil, nil, err
+		if retry.Sleep(ctx, retryPause) != nil {
+			return nil, nil, context.Cause(ctx)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (t *translation) pass(offset int64) {
 func (t *translation) end() { t.pass(math.MaxInt64) }
 
 func listGroups(ctx context.Context, c *client.Cluster, timeout time.Duration) (groups kadm.ListedGroups, err error) {
-	err = retry(ctx, timeout, func(ctx context.Context) (err error) {
+	err = withRetries(ctx, timeout, func(ctx context.Context) (err error) {
 		groups, err = c.ListGroups(ctx)
 		return err
 	})
@@ -111,7 +111,7 @@ func (r *restorer) commitGroups(ctx context.Context) (failed error) {
 			err = r.checkGroups(ctx, map[string]kadm.Offsets{group: groups[group]})
 		}
 		if err == nil {
-			err = retry(ctx, r.env.Timeout(), func(ctx context.Context) error {
+			err = withRetries(ctx, r.env.Timeout(), func(ctx context.Context) error {
 				return r.cluster.CommitAllOffsets(ctx, group, groups[group])
 			})
 		}

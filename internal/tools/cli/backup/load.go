@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -51,7 +52,7 @@ func (r *restorer) load(ctx context.Context, t *target, p int, progress *cli.Pro
 }
 
 func (l *loader) copyRecords(ctx context.Context) error {
-	if err := retry(ctx, l.env.Timeout(), l.initProducerID); err != nil {
+	if err := withRetries(ctx, l.env.Timeout(), l.initProducerID); err != nil {
 		return err
 	}
 	t := l.target
@@ -92,7 +93,7 @@ func (l *loader) begin() {
 func (l *loader) flush(ctx context.Context) error {
 	batch := l.batch.Build()
 	var offset int64
-	err := retry(ctx, l.env.Timeout(), func(ctx context.Context) (err error) {
+	err := withRetries(ctx, l.env.Timeout(), func(ctx context.Context) (err error) {
 		if offset, err = l.send(ctx, batch); err != nil {
 			l.leader = -1
 		}
@@ -136,18 +137,15 @@ func (l *loader) send(ctx context.Context, batch record.Batch) (offset int64, er
 	return p.BaseOffset, kerr.ErrorForCode(p.ErrorCode)
 }
 
-// retry calls try until it succeeds, returns a non-retriable Kafka error, or has been failing for timeout.
-func retry(ctx context.Context, timeout time.Duration, try func(context.Context) error) error {
-	err := try(ctx)
-	for since := time.Now(); err != nil && time.Since(since) < timeout; err = try(ctx) {
+// withRetries calls try until it succeeds, returns a non-retriable Kafka error, or has been failing for timeout.
+func withRetries(ctx context.Context, timeout time.Duration, try func(context.Context) error) error {
+	var firstFailure time.Time
+	retriable := func(err error) bool {
 		if kafkaErr, ok := errors.AsType[*kerr.Error](err); ok && !kafkaErr.Retriable {
-			break
+			return false
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-			return err
-		}
+		firstFailure = cmp.Or(firstFailure, time.Now())
+		return time.Since(firstFailure) < timeout
 	}
-	return err
+	return retry.Every(retryPause).Do(ctx, retriable, func() error { return try(ctx) })
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -240,8 +241,8 @@ func (s *saver) save(ctx context.Context) error {
 		case !time.Now().Before(s.search.Deadline):
 			return fmt.Errorf("no consistent cut within --wait %s: %w", s.Wait, err)
 		}
-		if err := sleep(ctx, pause); err != nil {
-			return err
+		if retry.Sleep(ctx, pause) != nil {
+			return context.Cause(ctx)
 		}
 	}
 }
@@ -273,13 +274,4 @@ func (s *saver) finish(end search.Result) error {
 		s.env.Notef("Open transactions hold back %d offsets, which are not saved.", withheld)
 	}
 	return s.dir.Finish(s.manifest)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -71,7 +71,7 @@ func (c *counter) begin(ctx context.Context) error {
 	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
 		Topic: "in", TopicID: c.input, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: n + 1}},
 	}}
-	return retry(ctx, time.Minute, func(ctx context.Context) error {
+	return withRetries(ctx, time.Minute, func(ctx context.Context) error {
 		answer, err := commit.RequestWith(ctx, c.client)
 		if err != nil {
 			return err

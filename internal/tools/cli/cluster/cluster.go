@@ -6,6 +6,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -61,14 +63,10 @@ func CompleteNodes(env *cli.Env) cobra.CompletionFunc {
 
 // Await polls try until it is done or fails, with a backoff that grows to one second.
 func Await(ctx context.Context, try func() (done bool, err error)) error {
-	for pause := 5 * time.Millisecond; ; pause = min(pause*3/2, time.Second) {
-		if done, err := try(); done || err != nil {
-			return err
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	var err error
+	interrupted := retry.Backoff{Min: 5 * time.Millisecond, Max: time.Second, Factor: 1.5}.Until(ctx, func() (done bool) {
+		done, err = try()
+		return done || err != nil
+	})
+	return cmp.Or(err, interrupted)
 }

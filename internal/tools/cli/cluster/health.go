@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/client/admin/health"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -94,10 +95,7 @@ func (h *healthFlags) run(ctx context.Context, env *cli.Env) error {
 		if last {
 			break
 		}
-		select {
-		case <-time.After(h.interval):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, h.interval)
 	}
 	if shown.Status == "" {
 		return ctx.Err()

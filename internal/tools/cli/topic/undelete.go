@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -120,16 +121,14 @@ func undelete(ctx context.Context, env *cli.Env, c *client.Cluster, topic model.
 		_, _ = client.SoftDeletedTopics(asking, c.Broker(b.NodeID))
 		cancel()
 	}
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		if ends, err := c.ListEndOffsets(ctx, topic.Name); err == nil && ends.Error() == nil && len(ends[topic.Name]) >= topic.Partitions {
-			return nil
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return fmt.Errorf("%s is back, but not all partitions can be read yet: "+
-				"their nodes are down, still check them, or have lost them; "+
-				"see `chronik topic describe %[1]s` and the nodes' logs", topic.Name)
-		}
+	err = retry.Backoff{Min: 5 * time.Millisecond, Max: time.Second}.Until(ctx, func() bool {
+		ends, err := c.ListEndOffsets(ctx, topic.Name)
+		return err == nil && ends.Error() == nil && len(ends[topic.Name]) >= topic.Partitions
+	})
+	if err != nil {
+		return fmt.Errorf("%s is back, but not all partitions can be read yet: "+
+			"their nodes are down, still check them, or have lost them; "+
+			"see `chronik topic describe %[1]s` and the nodes' logs", topic.Name)
 	}
+	return nil
 }

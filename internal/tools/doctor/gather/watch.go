@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/doctor"
 )
 
@@ -17,11 +18,10 @@ func Watch(ctx context.Context, f *doctor.Facts, admin Admin) {
 			continue
 		}
 		all.Go(func() {
-			select {
-			case <-time.After(time.Until(n.Answered.Add(doctor.WatchTime))):
-				n.LaterErr = admin.readHost(ctx, n, n.Host.ClusterID, &n.Later)
-			case <-ctx.Done():
+			if retry.Sleep(ctx, time.Until(n.Answered.Add(doctor.WatchTime))) != nil {
 				n.LaterErr = context.Cause(ctx)
+			} else {
+				n.LaterErr = admin.readHost(ctx, n, n.Host.ClusterID, &n.Later)
 			}
 		})
 	}

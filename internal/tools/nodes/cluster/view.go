@@ -283,13 +283,3 @@ func Await(ctx context.Context, atMost, every time.Duration, look func(context.C
 		}
 	}
 }
-
-// Sleep waits for d. If ctx ends first, it returns the context's error.
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

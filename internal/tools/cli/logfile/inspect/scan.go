@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -106,10 +107,7 @@ func (s *Scanner) piece(ctx context.Context, position int64) (Piece, error) {
 	}
 	// A node writes in order, so a write here has finished if a later batch was found. Otherwise it may be in progress: wait.
 	if !found && s.segment.Limit == NoLimit {
-		select {
-		case <-time.After(writeTime):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, writeTime)
 	}
 	if err := s.refresh(); err != nil || position >= s.size {
 		return Piece{}, err
