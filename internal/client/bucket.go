@@ -20,14 +20,14 @@ type BucketJobs struct {
 
 // RestorePoints lists restore points, by folder and then oldest first.
 func (b BucketJobs) RestorePoints(ctx context.Context, l bucketjob.List) ([]bucketjob.Point, error) {
-	a, err := b.run(ctx, bucketjob.Question{List: &l})
+	a, err := b.run(ctx, bucketjob.Request{List: &l})
 	return a.Points, err
 }
 
 // Restore restores the node's cluster, and returns when all partitions are led and in sync. The restore goes on if ctx
 // ends. After any error it may be repeated, on any node.
 func (b BucketJobs) Restore(ctx context.Context, r bucketjob.Restore) (*bucketjob.Restored, error) {
-	a, err := b.run(ctx, bucketjob.Question{Restore: &r})
+	a, err := b.run(ctx, bucketjob.Request{Restore: &r})
 	if err == nil && a.Restored == nil {
 		err = errNoBucketJobs
 	}
@@ -36,13 +36,13 @@ func (b BucketJobs) Restore(ctx context.Context, r bucketjob.Restore) (*bucketjo
 
 // CancelRestore ends a restore that has not changed the metadata yet.
 func (b BucketJobs) CancelRestore(ctx context.Context) error {
-	_, err := b.run(ctx, bucketjob.Question{Cancel: true})
+	_, err := b.run(ctx, bucketjob.Request{Cancel: true})
 	return err
 }
 
 // Verify checks the bucket against the metadata. What it finds is no error.
 func (b BucketJobs) Verify(ctx context.Context, v bucketjob.Verify) (*bucketjob.Verified, error) {
-	a, err := b.run(ctx, bucketjob.Question{Verify: &v})
+	a, err := b.run(ctx, bucketjob.Request{Verify: &v})
 	if err == nil && a.Verified == nil {
 		err = errNoBucketJobs
 	}
@@ -52,13 +52,13 @@ func (b BucketJobs) Verify(ctx context.Context, v bucketjob.Verify) (*bucketjob.
 var errNoBucketJobs = errors.New("this needs a chronik cluster with tiered storage, and the node has none: it is Kafka, or an older release")
 
 // run starts a job and polls it. The node sets the pace, by delaying its answers.
-func (b BucketJobs) run(ctx context.Context, q bucketjob.Question) (bucketjob.Answer, error) {
+func (b BucketJobs) run(ctx context.Context, q bucketjob.Request) (bucketjob.Response, error) {
 	for {
-		resp, err := q.Request().RequestWith(ctx, b.Node)
+		resp, err := q.Encode().RequestWith(ctx, b.Node)
 		if err != nil {
-			return bucketjob.Answer{}, fmt.Errorf("the node that runs the job has not answered; if it was restarted, run the command again (%w)", err)
+			return bucketjob.Response{}, fmt.Errorf("the node that runs the job has not answered; if it was restarted, run the command again (%w)", err)
 		}
-		a, answered := bucketjob.Answered(resp)
+		a, answered := bucketjob.ParseResponse(resp)
 		switch {
 		case resp.ErrorCode != 0:
 			return a, ResponseError(resp.ErrorCode, resp.ErrorMessage)
@@ -69,6 +69,6 @@ func (b BucketJobs) run(ctx context.Context, q bucketjob.Question) (bucketjob.An
 		case b.Progress != nil:
 			b.Progress(a.Progress)
 		}
-		q = bucketjob.Question{Job: a.Job}
+		q = bucketjob.Request{Job: a.Job}
 	}
 }

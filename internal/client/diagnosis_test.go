@@ -121,7 +121,7 @@ func TestOpenNamesALostQuorum(t *testing.T) {
 				}}
 			case kmsg.DescribeCluster:
 				described := new(kmsg.DescribeClusterResponse)
-				nodeinfo.Answer(described, &nodeinfo.Report{Node: 7, Led: true, Limited: true}) // no voter, so it names the last leader
+				nodeinfo.PutReport(described, &nodeinfo.Report{Node: 7, Led: true, Limited: true}) // no voter, so it names the last leader
 				answer = described
 			default:
 				return

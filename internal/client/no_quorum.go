@@ -41,7 +41,7 @@ func LostQuorum(ctx context.Context, node kmsg.Requestor) *NoQuorumError {
 	ctx, cancel := context.WithTimeout(ctx, diagnosisTimeout)
 	defer cancel()
 	for began := time.Now(); ; <-time.After(electionPoll) {
-		report := nodeinfo.Question{}.Report(ctx, node)
+		report := nodeinfo.Request{}.Report(ctx, node)
 		if report == nil || report.Led && !refusesMetadata(ctx, node) {
 			return nil
 		}

@@ -28,7 +28,7 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 	if _, err := s.options.Relay.Newest(ctx); err != nil && j.Status == nil {
 		return errNotController()
 	}
-	switch a := &j.answer; {
+	switch a := &j.response; {
 	case j.Status != nil:
 		a.Status, err = s.status(ctx, j)
 	case j.Check != nil:
@@ -36,21 +36,21 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 	case j.Create != nil:
 		a.Create, err = s.create(ctx, j)
 	case j.Failover != nil:
-		a.Failover, err = alone(ctx, s, j, &j, s.failOver)
+		a.Failover, err = runExclusive(ctx, s, j, &j, s.failOver)
 	case j.Update != nil:
-		_, err = alone(ctx, s, j, &j, s.update)
+		_, err = runExclusive(ctx, s, j, &j, s.update)
 	case j.Resume != nil:
-		_, err = alone(ctx, s, j, j.Resume, resume)
+		_, err = runExclusive(ctx, s, j, j.Resume, resume)
 	case j.Delete != nil:
-		_, err = alone(ctx, s, j, j.Delete, remove)
+		_, err = runExclusive(ctx, s, j, j.Delete, remove)
 	case j.Reverse != nil:
-		_, err = alone(ctx, s, j, j.Reverse, steps.Run)
+		_, err = runExclusive(ctx, s, j, j.Reverse, steps.Run)
 	case j.Verify != nil:
-		a.Verify, err = on(ctx, s, j, j.Verify, s.Verifier.Run)
+		a.Verify, err = runOnMirror(ctx, s, j, j.Verify, s.Verifier.Run)
 	case j.Promote != nil:
 		follower := func() *follow.Follower { return s.stateOf(j.term, j.Mirror).follower }
 		registry := func() *schemas.Follower { return s.stateOf(j.term, j.Mirror).schemas }
-		a.Promote, err = alone(ctx, s, j, j.Promote, promote.Job{Follower: follower, Schemas: registry}.Run)
+		a.Promote, err = runExclusive(ctx, s, j, j.Promote, promote.Job{Follower: follower, Schemas: registry}.Run)
 	default:
 		err = errors.New("this release does not know the command")
 	}

@@ -3,16 +3,15 @@ package mirror
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
 const (
@@ -23,96 +22,84 @@ const (
 	abandonedAfter = 10 * time.Second
 )
 
-// job is the work for one question.
+// job is the state of one client request while the controller works on it.
 type job struct {
-	mirrorjob.Question
+	mirrorjob.Request
 	term     *term
-	progress atomic.Pointer[mirrorjob.Progress]
-	cancel   context.CancelFunc
-	idle     *time.Timer
-
-	done   chan struct{} // closed once the fields below are set
-	answer mirrorjob.Answer
-	err    error
+	progress jobs.Tracker
+	response mirrorjob.Response // complete once the job has ended
 }
 
-func (j *job) report(p mirrorjob.Progress) { j.progress.Store(&p) }
+func (j *job) report(p mirrorjob.Progress) { j.progress.Set(p.Step, p.Done, p.Total) }
 
 func errNotController() error { return wire.Errorf(kerr.NotController, "%s", site.ErrResigned) }
 
-// Start starts the job for a question, and returns its id.
-func (s *Service) Start(q mirrorjob.Question) (id string, err error) {
+// currentTerm returns the term in which this node acts as the controller, or nil.
+func (s *Service) currentTerm() *term {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t := s.current
-	if t == nil || t.ctx.Err() != nil {
+	return s.current
+}
+
+// Start starts the job for a request, and returns the job's id.
+func (s *Service) Start(request mirrorjob.Request) (id string, err error) {
+	t := s.currentTerm()
+	if t == nil {
 		return "", errNotController()
 	}
-	if len(s.jobs) >= jobsMax || q.Status != nil && len(s.jobs) >= jobsMax/2 {
-		return "", wire.Errorf(kerr.PolicyViolation, "the controller runs %d commands for mirrors already: wait until one ends", len(s.jobs))
+	limit := jobsMax
+	if request.Status != nil {
+		limit = jobsMax / 2
 	}
-	ctx, cancel := context.WithCancel(t.ctx)
-	id, j := model.NewUUID().String(), &job{Question: q, term: t, cancel: cancel, done: make(chan struct{})}
+	j := &job{Request: request, term: t}
 	j.report(mirrorjob.Progress{Step: "asking the source"})
-	s.jobs[id], j.idle = j, time.AfterFunc(abandonedAfter, func() { s.forget(id, j) })
-	t.running.Go(func() {
-		defer close(j.done)
-		defer cancel()
-		j.err = s.work(ctx, j)
-	})
+	id, err = t.jobs.Start(j, limit, func(ctx context.Context) error { return s.work(ctx, j) })
+	if full, ok := errors.AsType[jobs.FullError](err); ok {
+		return "", wire.Errorf(kerr.PolicyViolation, "the controller runs %d commands for mirrors already: wait until one ends", full.Jobs)
+	}
+	if err != nil {
+		return "", errNotController()
+	}
 	return id, nil
 }
 
-// forget ends a job, and drops its result.
-func (s *Service) forget(id string, j *job) {
-	j.cancel()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	j.idle.Stop()
-	delete(s.jobs, id)
-}
-
-// Poll returns a job's state once it has ended, or when ctx ends. The result is given once.
-func (s *Service) Poll(ctx context.Context, id string) (mirrorjob.Answer, error) {
-	s.mu.Lock()
-	j := s.jobs[id]
-	if j != nil {
-		j.idle.Reset(abandonedAfter)
+// Poll returns a job's state once the job or ctx has ended. A result is returned only once.
+func (s *Service) Poll(ctx context.Context, id string) (mirrorjob.Response, error) {
+	var status jobs.Status[*job]
+	found := false
+	if t := s.currentTerm(); t != nil {
+		status, found = t.jobs.Poll(ctx, id)
 	}
-	s.mu.Unlock()
-	if j == nil {
-		return mirrorjob.Answer{}, wire.Errorf(kerr.ResourceNotFound, "the controller has changed, or has not heard of the command for %s",
+	switch {
+	case !found:
+		return mirrorjob.Response{}, wire.Errorf(kerr.ResourceNotFound, "the controller has changed, or has not heard of the command for %s",
 			abandonedAfter)
+	case !status.Done:
+		return mirrorjob.Response{Job: id, Progress: status.Job.progress.Get()}, nil
+	case status.Err != nil:
+		return mirrorjob.Response{}, status.Job.failure(status.Err)
 	}
-	select {
-	case <-ctx.Done():
-		return mirrorjob.Answer{Job: id, Progress: *j.progress.Load()}, nil
-	case <-j.done:
-	}
-	s.forget(id, j)
-	if j.err != nil {
-		return mirrorjob.Answer{}, j.failure()
-	}
-	answer := j.answer
-	answer.Job, answer.Done = id, true
-	return answer, nil
+	response := status.Job.response
+	response.Job = id
+	response.Done = true
+	return response, nil
 }
 
 // failure returns the job's error for the client. The source's error codes are not passed on, since the client would take
 // them for this cluster's.
-func (j *job) failure() error {
-	_, notLeader := errors.AsType[*quorum.NotLeaderError](j.err)
+func (j *job) failure(err error) error {
+	_, notLeader := errors.AsType[*quorum.NotLeaderError](err)
 	if notLeader || j.term.ctx.Err() != nil {
 		return errNotController()
 	}
-	if refused, ok := errors.AsType[*wire.Error](j.err); ok && refused.Error() == j.err.Error() {
+	if refused, ok := errors.AsType[*wire.Error](err); ok && refused.Error() == err.Error() {
 		return refused
 	}
-	return wire.Errorf(kerr.InvalidRequest, "%.4000s", j.err)
+	return wire.Errorf(kerr.InvalidRequest, "%.4000s", err)
 }
 
-// on runs a job on its mirror.
-func on[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run runner[Q, R]) (*R, error) {
+// runOnMirror runs a job on its mirror.
+func runOnMirror[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run mirrorFunc[Q, R]) (*R, error) {
 	mirror, err := s.find(j.Mirror)
 	if err != nil {
 		return nil, err
@@ -125,15 +112,15 @@ func on[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run runner[Q, R
 	return run(ctx, m, *q, j.report)
 }
 
-// runner is the signature of a job on one mirror.
-type runner[Q, R any] = func(context.Context, *site.Mirror, Q, func(mirrorjob.Progress)) (*R, error)
+// mirrorFunc is the signature of a job on one mirror.
+type mirrorFunc[Q, R any] = func(context.Context, *site.Mirror, Q, func(mirrorjob.Progress)) (*R, error)
 
-// alone is on for a job that changes its mirror. It waits for the other such jobs.
-func alone[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run runner[Q, R]) (*R, error) {
+// runExclusive runs a job while holding the mirror's lock. Every job that changes a mirror runs this way.
+func runExclusive[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run mirrorFunc[Q, R]) (*R, error) {
 	if _, err := s.find(j.Mirror); err != nil {
 		return nil, err
 	}
-	turn := s.stateOf(j.term, j.Mirror).turn
+	turn := s.stateOf(j.term, j.Mirror).exclusive
 	j.report(mirrorjob.Progress{Step: "waiting for another command on this mirror"})
 	select {
 	case turn <- struct{}{}:
@@ -142,5 +129,5 @@ func alone[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run runner[Q
 		return nil, ctx.Err()
 	}
 	j.report(mirrorjob.Progress{Step: "starting"})
-	return on(ctx, s, j, q, run)
+	return runOnMirror(ctx, s, j, q, run)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/mirror/source"
 	"github.com/chronik/chronik/internal/mirror/verify"
+	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
@@ -60,9 +61,8 @@ type Service struct {
 	changed  chan struct{} // capacity 1: the term or the mirrors have changed
 
 	mu      sync.Mutex
-	term    uint64 // in which this node is the controller, or 0
-	current *term  // nil unless this node acts as the controller
-	jobs    map[string]*job
+	term    uint64      // in which this node is the controller, or 0
+	current *term       // nil unless this node acts as the controller
 	applied *meta.Image // the last image in which a mirror has changed
 }
 
@@ -71,7 +71,8 @@ type term struct {
 	number  uint64
 	ctx     context.Context
 	end     context.CancelCauseFunc
-	running sync.WaitGroup
+	running sync.WaitGroup // the loops
+	jobs    *jobs.Runner[*job]
 	states  map[string]*state // by the mirror's name; guarded by Service.mu
 }
 
@@ -79,8 +80,8 @@ type term struct {
 type state struct {
 	follower *follow.Follower
 	schemas  *schemas.Follower
-	// turn is held by the one job that may change the mirror.
-	turn chan struct{}
+	// exclusive is held by the one job that may change the mirror.
+	exclusive chan struct{}
 	// The loops run with the spec and the login of looping, which may be nil. Only Run uses these fields.
 	looping *meta.Mirror
 	stop    func()
@@ -88,7 +89,7 @@ type state struct {
 
 // New returns a service. It starts nothing.
 func New(o Options) *Service {
-	s := &Service{options: o, changed: make(chan struct{}, 1), jobs: make(map[string]*job)}
+	s := &Service{options: o, changed: make(chan struct{}, 1)}
 	s.Cluster = &site.Cluster{
 		Node: o.Relay.Node, Image: o.Relay.Image, AwaitImage: o.Relay.AwaitImage, Submit: o.SubmitHere, Groups: o.Groups,
 		Static: o.Static, Connect: s.connect, Logger: o.Logger,
@@ -207,6 +208,7 @@ func (s *Service) reconcile(ctx context.Context) {
 	if t == nil {
 		t = &term{number: number, states: make(map[string]*state)}
 		t.ctx, t.end = context.WithCancelCause(context.WithoutCancel(ctx))
+		t.jobs = jobs.New(t.ctx, jobs.Options[*job]{AbandonAfter: abandonedAfter})
 		s.mu.Lock()
 		s.current = t
 		s.mu.Unlock()
@@ -223,13 +225,10 @@ func (s *Service) resign() {
 	s.mu.Lock()
 	t := s.current
 	s.current = nil
-	for id, j := range s.jobs {
-		j.idle.Stop()
-		delete(s.jobs, id)
-	}
 	s.mu.Unlock()
 	if t != nil {
 		t.end(site.ErrResigned)
+		t.jobs.Close()
 		t.running.Wait()
 	}
 }
@@ -239,7 +238,7 @@ func (s *Service) stateOf(t *term, name string) *state {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if t.states[name] == nil {
-		t.states[name] = &state{follower: follow.New(), schemas: schemas.NewFollower(s.keeper), turn: make(chan struct{}, 1)}
+		t.states[name] = &state{follower: follow.New(), schemas: schemas.NewFollower(s.keeper), exclusive: make(chan struct{}, 1)}
 	}
 	return t.states[name]
 }

@@ -62,7 +62,7 @@ func (st *state) status(image *meta.Image, m *meta.Mirror, states map[fetch.ID]f
 	if problem := failover.Problem(m); problem != "" {
 		status.Errors = append([]string{problem}, status.Errors...)
 	}
-	if held := promote.Interrupted(image, m); len(held) > 0 && len(st.turn) == 0 {
+	if held := promote.Interrupted(image, m); len(held) > 0 && len(st.exclusive) == 0 {
 		status.Errors = append(status.Errors, fmt.Sprintf(
 			"a promotion was interrupted, and %d topics such as %s are neither copied nor writable: run chronik mirror promote %s again",
 			len(held), held[0], m.Name))

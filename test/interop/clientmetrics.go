@@ -133,7 +133,7 @@ func clientMetricsOf(c *check, own *ownCluster) string {
 func listsSoftware(ctx context.Context, client *kgo.Client, nodes []int) (err error) {
 	found := make(map[string]string)
 	for _, id := range nodes {
-		r := nodeinfo.Question{Connections: &nodeinfo.ConnectionQuery{Limit: 100}}.Report(ctx, client.Broker(id))
+		r := nodeinfo.Request{Connections: &nodeinfo.ConnectionQuery{Limit: 100}}.Report(ctx, client.Broker(id))
 		if r == nil {
 			return fmt.Errorf("node %d does not answer", id)
 		}

@@ -44,7 +44,7 @@ func (s *source) measurePromotion(ctx context.Context, f *figures) error {
 			}
 			lastWrite <- last
 		}()
-		question := mirrorjob.Question{Mirror: mirrorName, Promote: &mirrorjob.Promote{Fence: true}}
+		question := mirrorjob.Request{Mirror: mirrorName, Promote: &mirrorjob.Promote{Fence: true}}
 		if _, err := (mirrors.Client{Cluster: t.client}).Run(ctx, question); err != nil {
 			return fmt.Errorf("promote: %w", err)
 		}

@@ -29,7 +29,7 @@ func Over(cluster kmsg.Requestor) rest.Transport {
 		if err != nil {
 			return rest.Response{}, fmt.Errorf("ask the cluster's schema registry: %w", err)
 		}
-		response, ok := rest.Answered(carrier)
+		response, ok := rest.ParseResponse(carrier)
 		if !ok {
 			return rest.Response{}, ErrUnsupported
 		}
@@ -50,5 +50,5 @@ func send(ctx context.Context, to kmsg.Requestor, r rest.Request) (*kmsg.Describ
 			to = cluster.Broker(nodes.Controller)
 		}
 	}
-	return r.OverKafka().RequestWith(ctx, to)
+	return r.Encode().RequestWith(ctx, to)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
@@ -23,11 +24,11 @@ const downloadsMax = 4
 
 // build is this node's work for one attempt.
 type build struct {
-	progress
-	cancel context.CancelFunc
-	done   chan struct{} // closed once the fields below are set
-	logs   []partition.NewLog
-	err    error
+	progress jobs.Tracker
+	cancel   context.CancelFunc
+	done     chan struct{} // closed once the fields below are set
+	logs     []partition.NewLog
+	err      error
 }
 
 var errAttemptEnded = errors.New("the restore has been cancelled or begun again, or the node has restarted")
@@ -71,7 +72,7 @@ func (s *Service) awaitBuild(ctx context.Context, r request) (answer, error) {
 	if errors.Is(err, context.Canceled) {
 		err = errAttemptEnded
 	}
-	now := b.get()
+	now := b.progress.Get()
 	a.Done, a.Total = now.Done, now.Total
 	return a, err
 }
@@ -135,7 +136,7 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 			offsets += int64(l.end - l.localStart)
 		}
 	}
-	b.set("", 0, offsets)
+	b.progress.Set("", 0, offsets)
 	if err := s.Relay.Partitions.CheckRoom(count); err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ type replica struct {
 type filler struct {
 	point    *point.Point
 	storeOf  func(key string) objstore.Store
-	progress *progress
+	progress *jobs.Tracker
 	replicas map[partitionID]*replica
 }
 
@@ -232,7 +233,7 @@ func (f *filler) append(ctx context.Context, r *replica, batches []byte) error {
 	before := r.log.EndOffset()
 	end, err := r.log.AppendFollower(batches)
 	if err == nil {
-		f.progress.add(int64(min(end, r.end) - min(before, r.end)))
+		f.progress.Add(int64(min(end, r.end) - min(before, r.end)))
 	}
 	return err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
 const (
@@ -57,7 +58,7 @@ type answer struct {
 	Failure  string `json:"failure,omitempty"`
 }
 
-func (s *Service) buildEverywhere(ctx context.Context, shown *progress, p *plan, cluster *meta.Image, attempt uint64) error {
+func (s *Service) buildEverywhere(ctx context.Context, shown *jobs.Tracker, p *plan, cluster *meta.Image, attempt uint64) error {
 	return s.pollNodes(ctx, shown, "copying records to the nodes", cluster, func(node model.NodeID) request {
 		w := &work{Point: p.point.Key, Sources: p.sources}
 		for _, t := range p.topics {
@@ -73,16 +74,16 @@ func (s *Service) buildEverywhere(ctx context.Context, shown *progress, p *plan,
 	})
 }
 
-func (s *Service) awaitSync(ctx context.Context, shown *progress) error {
+func (s *Service) awaitSync(ctx context.Context, shown *jobs.Tracker) error {
 	cluster := s.Relay.Image()
 	return s.pollNodes(ctx, shown, "waiting for replicas", cluster, func(model.NodeID) request { return request{Index: cluster.Index} })
 }
 
 // pollNodes sends each node its request until all are done, or one has failed.
-func (s *Service) pollNodes(ctx context.Context, shown *progress, step string, cluster *meta.Image, of func(model.NodeID) request) error {
+func (s *Service) pollNodes(ctx context.Context, shown *jobs.Tracker, step string, cluster *meta.Image, of func(model.NodeID) request) error {
 	var mu sync.Mutex
 	var done, total int64
-	shown.set(step, 0, 0)
+	shown.Set(step, 0, 0)
 	group, ctx := errgroup.WithContext(ctx)
 	for b := range cluster.Brokers.All() {
 		group.Go(func() error {
@@ -97,7 +98,7 @@ func (s *Service) pollNodes(ctx context.Context, shown *progress, step string, c
 				}
 				mu.Lock()
 				done, total, last = done+a.Done-last.Done, total+a.Total-last.Total, a
-				shown.set(step, done, total)
+				shown.Set(step, done, total)
 				mu.Unlock()
 			}
 			return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
@@ -119,7 +120,7 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 }
 
 // attempt builds the logs and commits the metadata.
-func (s *Service) attempt(ctx context.Context, shown *progress, p *plan) error {
+func (s *Service) attempt(ctx context.Context, shown *jobs.Tracker, p *plan) error {
 	began := time.Now()
 	result, err := s.Submit(ctx, controller.BeginRestore{
 		Point: meta.RestorePoint{Key: p.point.Key, Time: p.point.Time}, NextProducerID: p.image.NextProducerID,
@@ -152,7 +153,7 @@ func (s *Service) attempt(ctx context.Context, shown *progress, p *plan) error {
 		command.Brokers[b.ID] = b.Epoch
 	}
 	for i, part := range parts {
-		shown.set("creating topics, in parts", int64(i), int64(len(parts)))
+		shown.Set("creating topics, in parts", int64(i), int64(len(parts)))
 		command.Records, command.Last = part, i == len(parts)-1
 		if _, err := s.Submit(ctx, command); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
@@ -43,17 +44,15 @@ type Service struct {
 		attempt uint64 // of the image that was applied last
 		current *build // of that attempt, or nil
 	}
-	mu struct {
-		sync.Mutex
-		jobs map[string]*job
-	}
+	mu   sync.Mutex // keeps spawnLocked from starting a goroutine once Run waits
+	jobs *jobs.Runner[*job]
 }
 
 // New returns a Service. It starts nothing.
 func New(o Options) *Service {
 	s := &Service{Options: o}
 	s.ctx, s.end = context.WithCancel(context.Background())
-	s.mu.jobs = make(map[string]*job)
+	s.jobs = newJobRunner(s.ctx)
 	return s
 }
 
@@ -63,6 +62,7 @@ func (s *Service) Run(ctx context.Context) error {
 	s.mu.Lock()
 	s.end()
 	s.mu.Unlock()
+	s.jobs.Close()
 	s.goroutines.Wait()
 	return nil
 }

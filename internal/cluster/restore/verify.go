@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
 const (
@@ -30,7 +31,7 @@ const (
 type verification struct {
 	*Service
 	checker
-	shown *progress
+	shown *jobs.Tracker
 
 	mu     sync.Mutex
 	result bucketjob.Verified
@@ -38,7 +39,7 @@ type verification struct {
 	checked map[partitionID]*model.RemoteLog
 }
 
-func (s *Service) verify(ctx context.Context, shown *progress, q bucketjob.Verify) (*bucketjob.Verified, error) {
+func (s *Service) verify(ctx context.Context, shown *jobs.Tracker, q bucketjob.Verify) (*bucketjob.Verified, error) {
 	image, err := s.Relay.Newest(ctx)
 	if err != nil {
 		return nil, err
@@ -96,7 +97,7 @@ func (v *verification) checkTopics(ctx context.Context, image *meta.Image, topic
 		}
 		return row.Partitions == 0
 	})
-	v.shown.set("checking objects", 0, objects)
+	v.shown.Set("checking objects", 0, objects)
 	group, ctx := v.newGroup(ctx)
 	for i, t := range topics {
 		for n := range model.Partition(len(t.Partitions)) {

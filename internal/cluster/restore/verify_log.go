@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
@@ -59,7 +60,7 @@ func damageOf(err error) string {
 func isDamage(err error) bool { return damageOf(err) != "" }
 
 // probe reads the last byte of each of some objects, and returns what is wrong with each, or "".
-func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *progress) ([]string, error) {
+func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *jobs.Tracker) ([]string, error) {
 	damage := make([]string, len(objects))
 	group, ctx := errgroup.WithContext(ctx)
 	for i, o := range objects {
@@ -72,7 +73,7 @@ func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *progr
 				err = nil
 			}
 			if !c.readAll {
-				shown.add(1)
+				shown.Add(1)
 			}
 			return err
 		})
@@ -81,7 +82,7 @@ func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *progr
 }
 
 // checkLog checks a remote log's manifest, and its objects that end after an offset.
-func (c *checker) checkLog(ctx context.Context, log *model.RemoteLog, from model.Offset, shown *progress) ([]fault, error) {
+func (c *checker) checkLog(ctx context.Context, log *model.RemoteLog, from model.Offset, shown *jobs.Tracker) ([]fault, error) {
 	objects, faults, err := c.listObjects(ctx, log)
 	if err != nil {
 		return nil, err
@@ -137,16 +138,16 @@ func (c *checker) unreadablePart(ctx context.Context, log *model.RemoteLog) (las
 }
 
 // readObjects downloads the objects that are there, and adds what is wrong with them to damage.
-func (c *checker) readObjects(ctx context.Context, log *model.RemoteLog, objects []tier.Object, damage []string, shown *progress) error {
+func (c *checker) readObjects(ctx context.Context, log *model.RemoteLog, objects []tier.Object, damage []string, shown *jobs.Tracker) error {
 	for i := 0; i < len(objects); i++ { // i is the first object that has not been read to its end
 		var failure error
 		for batches, err := range c.reader.Batches(ctx, log, objects[i].Start) {
 			failure = err
 			for end := endOf(batches); i < len(objects)-1 && objects[i].End <= end; i++ {
-				shown.add(1)
+				shown.Add(1)
 			}
 		}
-		shown.add(1)
+		shown.Add(1)
 		if !isDamage(failure) {
 			return failure
 		}

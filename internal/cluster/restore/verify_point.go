@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
 const (
@@ -76,7 +77,7 @@ func (v *verification) checkTails(ctx context.Context, p *point.Point) (findings
 	for _, t := range p.TailsOf(nil) {
 		tails = append(tails, tier.Object{Key: t.Key, Size: t.Bytes})
 	}
-	v.shown.set("checking the restore point", 0, int64(len(tails)))
+	v.shown.Set("checking the restore point", 0, int64(len(tails)))
 	damage, err := v.probe(ctx, tails, v.shown)
 	for i, t := range tails {
 		if damage[i] != "" {
@@ -92,9 +93,9 @@ func (v *verification) checkTails(ctx context.Context, p *point.Point) (findings
 			offsets += int64(partitions[i].Uploaded() - partitions[i].From)
 		}
 	}
-	v.shown.set("reading the records of the restore point", 0, offsets)
+	v.shown.Set("reading the records of the restore point", 0, offsets)
 	err = p.ReadTails(ctx, v.storeOf(p.Key), nil, func(piece point.Piece) error {
-		v.shown.add(int64(piece.End - piece.From))
+		v.shown.Add(int64(piece.End - piece.From))
 		return nil
 	})
 	if isDamage(err) {
@@ -116,7 +117,7 @@ func (v *verification) checkLogsOf(ctx context.Context, p *point.Point) (finding
 				from = known.End
 			}
 			group.Go(func() error {
-				faults, err := v.checkLog(ctx, log, from, new(progress))
+				faults, err := v.checkLog(ctx, log, from, new(jobs.Tracker))
 				mu.Lock()
 				defer mu.Unlock()
 				for _, f := range faults {

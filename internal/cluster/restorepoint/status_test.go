@@ -22,7 +22,7 @@ func TestEveryNodeKnowsWhatWouldBeLost(t *testing.T) {
 		eventually(t, func() string {
 			var lost int64
 			for node := 1; node <= 3; node++ {
-				r := nodeinfo.Question{Store: true}.Report(t.Context(), client.Broker(node))
+				r := nodeinfo.Request{Store: true}.Report(t.Context(), client.Broker(node))
 				if r == nil || r.Store == nil {
 					return "no report"
 				}

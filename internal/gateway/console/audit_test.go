@@ -34,9 +34,9 @@ func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 		covered = append(covered, route)
 		b.expect(b.ask("POST "+route, fmt.Sprintf(body, args...), header("Content-Type", "application/json"),
 			header("Origin", "http://localhost:19092")), http.StatusOK, "")
-		resp, err := nodeinfo.Question{Changes: 1}.Ask(ctx, node.Client().SeedBrokers()[0])
+		resp, err := nodeinfo.Request{Changes: 1}.Send(ctx, node.Client().SeedBrokers()[0])
 		require.NoError(t, err)
-		if got := nodeinfo.Answered(resp).Changes; len(got) != 1 || got[0].What != want || got[0].Client != "chronik-console" {
+		if got := nodeinfo.ParseReport(resp).Changes; len(got) != 1 || got[0].What != want || got[0].Client != "chronik-console" {
 			t.Errorf("%s: the last change is %+v, want %s", route, got, want)
 		}
 	}

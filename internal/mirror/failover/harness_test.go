@@ -136,8 +136,8 @@ func (s *side) mirror(source string) {
 }
 
 func (s *side) failover(ctx context.Context, f mirrorjob.Failover) (*mirrorjob.FailoverResult, error) {
-	return mirrors.Result(ctx, mirrors.Client{Cluster: s.Cluster}, mirrorjob.Question{Mirror: mirrorName, Failover: &f},
-		func(a mirrorjob.Answer) *mirrorjob.FailoverResult { return a.Failover })
+	return mirrors.Result(ctx, mirrors.Client{Cluster: s.Cluster}, mirrorjob.Request{Mirror: mirrorName, Failover: &f},
+		func(a mirrorjob.Response) *mirrorjob.FailoverResult { return a.Failover })
 }
 
 func (s *side) mustFailover(f mirrorjob.Failover) *mirrorjob.FailoverResult {

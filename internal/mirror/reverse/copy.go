@@ -126,6 +126,6 @@ func Reopen(ctx context.Context, jobs mirrors.Client, mirror string) ([]string, 
 	if len(names) == 0 {
 		return nil, errors.New("no topic of the mirror is closed")
 	}
-	_, err = jobs.Run(ctx, mirrorjob.Question{Mirror: mirror, Reverse: &mirrorjob.Reverse{Reopen: names}})
+	_, err = jobs.Run(ctx, mirrorjob.Request{Mirror: mirror, Reverse: &mirrorjob.Reverse{Reopen: names}})
 	return names, err
 }

@@ -149,7 +149,7 @@ func (r *Reversal) oldMirrors(ctx context.Context) ([]mirrorjob.MirrorStatus, bo
 	listed, err := r.jobs(r.old).List(ctx, mirrorjob.Status{Brief: true})
 	// Kafka takes the question for an update of features: it wants ALTER, and with ZooKeeper it refuses an empty one.
 	if errors.Is(err, mirrors.ErrUnsupported) || errors.Is(err, kerr.InvalidRequest) ||
-		errors.Is(err, kerr.ClusterAuthorizationFailed) && (nodeinfo.Question{}).Report(ctx, r.old) == nil {
+		errors.Is(err, kerr.ClusterAuthorizationFailed) && (nodeinfo.Request{}).Report(ctx, r.old) == nil {
 		return nil, false, nil
 	}
 	return listed, true, err
@@ -185,7 +185,7 @@ func (r *Reversal) jobs(c *client.Cluster) mirrors.Client {
 
 // step has a cluster carry out one step.
 func (r *Reversal) step(ctx context.Context, c *client.Cluster, step mirrorjob.Reverse) error {
-	_, err := r.jobs(c).Run(ctx, mirrorjob.Question{Mirror: r.o.Mirror, Reverse: &step})
+	_, err := r.jobs(c).Run(ctx, mirrorjob.Request{Mirror: r.o.Mirror, Reverse: &step})
 	return err
 }
 

@@ -50,7 +50,7 @@ func promoted(t *testing.T, fence bool) *sites {
 
 func (s *sites) promote(b *brokertest.Broker, fence bool) {
 	s.Helper()
-	_, err := brokertest.Mirrors(s.T, b.Addr).Run(s.ctx, mirrorjob.Question{Mirror: "m", Promote: &mirrorjob.Promote{Fence: fence, IdleMs: 20}})
+	_, err := brokertest.Mirrors(s.T, b.Addr).Run(s.ctx, mirrorjob.Request{Mirror: "m", Promote: &mirrorjob.Promote{Fence: fence, IdleMs: 20}})
 	require.NoError(s, err)
 }
 
@@ -243,7 +243,7 @@ func TestAFailoversMarkersAreNotTakenForTheSources(t *testing.T) {
 		status, err := jobs.Status(s.ctx, "m")
 		return err == nil && status.Topics[0].Partitions[0].HighWatermark == 4
 	})
-	_, err := jobs.Run(s.ctx, mirrorjob.Question{Mirror: "m", Failover: &mirrorjob.Failover{KeepAll: true}})
+	_, err := jobs.Run(s.ctx, mirrorjob.Request{Mirror: "m", Failover: &mirrorjob.Failover{KeepAll: true}})
 	require.NoError(t, err)
 	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
 	s.expect(s.east, "orders", "0a 1b 2c 3open")

@@ -96,15 +96,15 @@ func (s side) awaitStatus(what string, is func(*mirrorjob.MirrorStatus) bool) {
 	s.until(what, func() bool { status, err := s.mirrors.Status(s.ctx, "m"); return err == nil && is(status) })
 }
 
-func (s side) run(q mirrorjob.Question) {
+func (s side) run(q mirrorjob.Request) {
 	s.t.Helper()
 	q.Mirror = "m"
 	_, err := s.mirrors.Run(s.ctx, q)
 	require.NoError(s.t, err)
 }
 
-func promotion() mirrorjob.Question {
-	return mirrorjob.Question{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 20}}
+func promotion() mirrorjob.Request {
+	return mirrorjob.Request{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 20}}
 }
 
 func wantError(t *testing.T, err error, text string) {
@@ -128,7 +128,7 @@ func TestARegistryFollowsIsPromotedAndGoesBack(t *testing.T) {
 	west.awaitStatus("it counts", func(s *mirrorjob.MirrorStatus) bool { return s.Schemas != nil && s.Schemas.Versions == 1 })
 
 	// Once the loop has done its first round, only the promotion copies.
-	west.run(mirrorjob.Question{Update: &mirrorjob.Update{IntervalMs: new(time.Hour.Milliseconds())}})
+	west.run(mirrorjob.Request{Update: &mirrorjob.Update{IntervalMs: new(time.Hour.Milliseconds())}})
 	east.register("last", "L", 3)
 	west.run(promotion())
 	west.register("last", "L", 3)
@@ -146,15 +146,15 @@ func TestEveryOtherEndLeavesAGapInTheIDs(t *testing.T) {
 	for name, end := range map[string]func(east, west side){
 		"failover": func(east, west side) {
 			east.Stop()
-			west.run(mirrorjob.Question{Failover: &mirrorjob.Failover{KeepAll: true}})
-			west.run(mirrorjob.Question{Failover: &mirrorjob.Failover{KeepAll: true}})
+			west.run(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true}})
+			west.run(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true}})
 		},
-		"update": func(_, west side) { west.run(mirrorjob.Question{Update: &mirrorjob.Update{NoSchemas: new(true)}}) },
+		"update": func(_, west side) { west.run(mirrorjob.Request{Update: &mirrorjob.Update{NoSchemas: new(true)}}) },
 		"delete": func(_, west side) {
 			require.NoError(west.t, west.mirrors.Pause(west.ctx, "m"))
 			_, err := kadm.NewClient(west.Client()).DeleteTopic(west.ctx, "orders")
 			require.NoError(west.t, err)
-			west.run(mirrorjob.Question{Delete: &mirrorjob.Delete{}})
+			west.run(mirrorjob.Request{Delete: &mirrorjob.Delete{}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -174,7 +174,7 @@ func TestAFailoverLeavesAGapAlsoIfNothingWasCopied(t *testing.T) {
 	require.NoError(t, west.mirrors.Pause(west.ctx, "m"))
 	east.Stop()
 	for range 2 {
-		west.run(mirrorjob.Question{Failover: &mirrorjob.Failover{KeepAll: true}})
+		west.run(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true}})
 	}
 	west.register("new", "N", 1_000_001)
 }
@@ -260,12 +260,12 @@ func TestARegistryIsFollowedByItsURL(t *testing.T) {
 	create := mirrorjob.Create{Spec: model.MirrorSpec{Source: []string{east.Addr}, SchemaRegistry: url, IntervalMs: 20}}
 	_, err = west.mirrors.Create(west.ctx, "m", create, nil)
 	wantError(t, err, "401")
-	west.run(mirrorjob.Question{Create: &create, Login: login})
+	west.run(mirrorjob.Request{Create: &create, Login: login})
 	west.awaitSubjects("a")
 	if m := west.Image().Mirrors.ByName("m"); strings.Contains(string(m.Login)+m.Spec.SchemaRegistry, "hidden") {
 		t.Error("the password is stored in clear")
 	}
-	_, err = west.mirrors.Run(west.ctx, mirrorjob.Question{Mirror: "m", Update: &mirrorjob.Update{SchemaRegistry: &url}})
+	_, err = west.mirrors.Run(west.ctx, mirrorjob.Request{Mirror: "m", Update: &mirrorjob.Update{SchemaRegistry: &url}})
 	wantError(t, err, "401") // the stored password goes to no new address
 	east.register("b", "B", 2)
 	west.run(promotion())

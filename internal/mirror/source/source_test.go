@@ -151,7 +151,7 @@ func TestSealing(t *testing.T) {
 			t.Errorf("the first %d bytes open", n)
 		}
 	}
-	if text := fmt.Sprintf("%+v", mirrorjob.Question{Login: private}); strings.Contains(text, secret) {
+	if text := fmt.Sprintf("%+v", mirrorjob.Request{Login: private}); strings.Contains(text, secret) {
 		t.Errorf("a question prints as %s", text)
 	}
 }

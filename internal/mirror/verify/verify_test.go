@@ -76,7 +76,7 @@ func TestAllLeadersVerifyUpToThePromotion(t *testing.T) {
 		t.Error("a topic that is not mirrored is verified")
 	}
 
-	_, err = jobs.Run(ctx, mirrorjob.Question{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 1}})
+	_, err = jobs.Run(ctx, mirrorjob.Request{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 1}})
 	require.NoError(t, err)
 	write(t, target.Client(plain()...), 0, "here")
 	write(t, source.Client(plain()...), 0, "there")

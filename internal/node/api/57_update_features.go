@@ -24,10 +24,10 @@ import (
 // differ, safe or unsafe.
 
 func (h *Handler) updateFeatures(ctx context.Context, c call, r *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
-	if q, ok := bucketjob.Asked(r); ok {
+	if q, ok := bucketjob.ParseRequest(r); ok {
 		return c.bucketJob(ctx, q), nil
 	}
-	if q, ok := mirrorjob.Asked(r); ok {
+	if q, ok := mirrorjob.ParseRequest(r); ok {
 		return c.mirrorJob(ctx, q), nil
 	}
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)

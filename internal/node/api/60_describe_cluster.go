@@ -52,8 +52,8 @@ func (h *Handler) describeCluster(ctx context.Context, c call, r *kmsg.DescribeC
 		resp.Brokers = append(resp.Brokers, describeBroker(b, endpoint))
 	}
 	slices.SortFunc(resp.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return int(a.NodeID - b.NodeID) })
-	if q, ok := nodeinfo.Asked(r); ok {
-		nodeinfo.Answer(resp, c.report(q))
+	if q, ok := nodeinfo.ParseRequest(r); ok {
+		nodeinfo.PutReport(resp, c.report(q))
 	}
 	return resp, nil
 }

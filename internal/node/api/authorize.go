@@ -45,10 +45,10 @@ func (c call) checkRequestRights(kreq kmsg.Request) error {
 		}
 		return c.require(acl.IdempotentWrite, acl.Cluster, acl.ClusterName)
 	case *kmsg.UpdateFeaturesRequest:
-		if q, ok := bucketjob.Asked(r); ok && q.Job != "" { // only the client that has started the job knows its id
+		if q, ok := bucketjob.ParseRequest(r); ok && q.Job != "" { // only the client that has started the job knows its id
 			return nil
 		}
-		if _, both := bucketjob.Asked(r); !both && mirrorjob.OnlyDescribes(r) {
+		if _, both := bucketjob.ParseRequest(r); !both && mirrorjob.OnlyDescribes(r) {
 			return c.require(acl.Describe, acl.Cluster, acl.ClusterName)
 		}
 	case *kmsg.AddPartitionsToTxnRequest:

@@ -18,20 +18,20 @@ const jobsNote = "also for chronik's tagged fields, which restore the cluster, v
 // BucketJobs restores the cluster and verifies its bucket. Errors of type *wire.Error are for the client.
 type BucketJobs interface {
 	// Start starts the job that a question asks for, and returns its id.
-	Start(q bucketjob.Question) (job string, err error)
+	Start(q bucketjob.Request) (job string, err error)
 	// Poll returns a job's state once it has ended, or when ctx ends.
-	Poll(ctx context.Context, job string) (bucketjob.Answer, error)
+	Poll(ctx context.Context, job string) (bucketjob.Response, error)
 }
 
 // bucketJob answers chronik's tagged field of UpdateFeatures.
-func (c call) bucketJob(ctx context.Context, q bucketjob.Question) kmsg.Response {
+func (c call) bucketJob(ctx context.Context, q bucketjob.Request) kmsg.Response {
 	job, err := q.Job, error(nil)
 	if job == "" {
 		if job, err = c.h.BucketJobs.Start(q); err == nil {
 			c.recordBucketJob(ctx, q)
 		}
 	}
-	var answer bucketjob.Answer
+	var answer bucketjob.Response
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, bucketjob.PollWait)
 		defer cancel()
@@ -46,7 +46,7 @@ func (c call) bucketJob(ctx context.Context, q bucketjob.Question) kmsg.Response
 }
 
 // recordBucketJob records the request for a change rather than its outcome, since the job outlives the request.
-func (c call) recordBucketJob(ctx context.Context, q bucketjob.Question) {
+func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 	tracker, ok := ctx.Value(trackerKey{}).(*changeTracker)
 	cluster := change.Cluster.Named(c.image.ClusterID)
 	switch r := q.Restore; {

@@ -34,12 +34,12 @@ func (c call) author() undo.Author {
 func (c call) addInsight(ctx context.Context, asked []kmsg.OffsetFetchRequestGroup, answers []kmsg.OffsetFetchResponseGroup) {
 	var lagging map[string]int
 	for i := range answers {
-		switch question := insight.Asked(&asked[i]); {
+		switch question := insight.ParseRequest(&asked[i]); {
 		case answers[i].ErrorCode != 0:
 		case question == insight.OfPast && i == 0:
 			c.addHistory(ctx, &answers[i])
 		case question == insight.OfTrend && i == 0:
-			insight.Answer(&answers[i], c.h.Groups.Trend(asked[i].Group, func(topic string) bool { return c.mayList(acl.Topic, topic) }))
+			insight.PutResponse(&answers[i], c.h.Groups.Trend(asked[i].Group, func(topic string) bool { return c.mayList(acl.Topic, topic) }))
 		case question == insight.OfLag:
 			if lagging == nil {
 				lagging = make(map[string]int)
@@ -54,10 +54,10 @@ func (c call) addInsight(ctx context.Context, asked []kmsg.OffsetFetchRequestGro
 		i := lagging[g.ID]
 		if insight.Watched(&asked[i]) {
 			c.h.Groups.WatchLag()
-			insight.TellMembers(&answers[i], g.Members)
+			insight.PutMembers(&answers[i], g.Members)
 		}
 		hidden := func(p insight.PartitionLag) bool { return !c.mayList(acl.Topic, p.Topic) }
-		insight.AnswerLag(&answers[i], slices.DeleteFunc(g.Lag, hidden))
+		insight.PutLag(&answers[i], slices.DeleteFunc(g.Lag, hidden))
 	}
 }
 
@@ -77,5 +77,5 @@ func (c call) addHistory(ctx context.Context, answer *kmsg.OffsetFetchResponseGr
 			past.Changes[i].Detail = "" // it may name any topic
 		}
 	}
-	insight.Answer(answer, past)
+	insight.PutResponse(answer, past)
 }

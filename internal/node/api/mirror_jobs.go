@@ -16,18 +16,18 @@ import (
 // MirrorJobs administers mirrors. Errors of type *wire.Error are for the client; package mirrorjob names two.
 type MirrorJobs interface {
 	// Start starts the one job that a question asks for, and returns its id.
-	Start(q mirrorjob.Question) (job string, err error)
+	Start(q mirrorjob.Request) (job string, err error)
 	// Poll returns a job's state once it has ended, or when ctx ends.
-	Poll(ctx context.Context, job string) (mirrorjob.Answer, error)
+	Poll(ctx context.Context, job string) (mirrorjob.Response, error)
 }
 
 // mirrorJob answers chronik's tagged field of UpdateFeatures for mirrors.
-func (c call) mirrorJob(ctx context.Context, q mirrorjob.Question) kmsg.Response {
+func (c call) mirrorJob(ctx context.Context, q mirrorjob.Request) kmsg.Response {
 	job, err := q.Job, error(nil)
 	if job == "" {
 		job, err = c.startMirrorJob(ctx, q)
 	}
-	var answer mirrorjob.Answer
+	var answer mirrorjob.Response
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, mirrorjob.PollWait)
 		defer cancel()
@@ -43,11 +43,11 @@ func (c call) mirrorJob(ctx context.Context, q mirrorjob.Question) kmsg.Response
 
 // startMirrorJob records the request for a change rather than its outcome, since the job outlives the request. A check
 // is recorded too, because it makes the node connect to an address of the client's choice.
-func (c call) startMirrorJob(ctx context.Context, q mirrorjob.Question) (string, error) {
+func (c call) startMirrorJob(ctx context.Context, q mirrorjob.Request) (string, error) {
 	verb, arguments := q.Verb()
 	if verb == "" {
 		return "", wire.Errorf(kerr.InvalidRequest, "the question is longer than %d bytes, or this release does not know it",
-			mirrorjob.QuestionBytesMax)
+			mirrorjob.RequestBytesMax)
 	}
 	job, err := c.h.MirrorJobs.Start(q)
 	tracker, ok := ctx.Value(trackerKey{}).(*changeTracker)

@@ -20,7 +20,7 @@ type Registry interface {
 // askRegistry answers chronik's tagged field of DescribeCluster for the schema registry.
 func (c call) askRegistry(ctx context.Context, carrier *kmsg.DescribeClusterRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	r, err := rest.Asked(carrier)
+	r, err := rest.ParseRequest(carrier)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kerr.InvalidRequest.Code, new("the request for the schema registry is malformed")
 		return resp

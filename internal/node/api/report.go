@@ -31,7 +31,7 @@ type ReportSources struct {
 
 // report answers chronik's tagged field of DescribeCluster. What the client may not see is left out without recording a
 // denial, because a console asks every few seconds.
-func (c call) report(q nodeinfo.Question) *nodeinfo.Report {
+func (c call) report(q nodeinfo.Request) *nodeinfo.Report {
 	r := &nodeinfo.Report{
 		Node: int32(c.h.Node), Time: time.Now().UnixMilli(), Index: c.image.Index, Led: c.h.ControllerID() != model.NoNode,
 		Watching: c.h.Report.Timeline.ServingSince(), Limited: !c.hasRight(acl.Describe, acl.Cluster, acl.ClusterName),
@@ -68,7 +68,7 @@ func (c call) report(q nodeinfo.Question) *nodeinfo.Report {
 }
 
 // reportBytes estimates the memory that building a report takes.
-func (c call) reportBytes(q nodeinfo.Question) (n int64) {
+func (c call) reportBytes(q nodeinfo.Request) (n int64) {
 	if q.Layout || q.Logs && !q.Moving {
 		for _, t := range c.reportedTopics(q) {
 			if !q.Short || q.Logs || isShort(t, c.image.Brokers) {
@@ -86,7 +86,7 @@ func (c call) reportBytes(q nodeinfo.Question) (n int64) {
 }
 
 // reportedTopics returns the requested topics that the client may describe.
-func (c call) reportedTopics(q nodeinfo.Question) []*meta.Topic {
+func (c call) reportedTopics(q nodeinfo.Request) []*meta.Topic {
 	topics := []*meta.Topic{c.image.Topics.ByName(q.Topic)}
 	if q.Topic == "" {
 		topics = c.image.Topics.Sorted()
@@ -94,7 +94,7 @@ func (c call) reportedTopics(q nodeinfo.Question) []*meta.Topic {
 	return slices.DeleteFunc(topics, func(t *meta.Topic) bool { return t == nil || !c.hasRight(acl.Describe, acl.Topic, t.Name) })
 }
 
-func (c call) reportLayout(q nodeinfo.Question, limited bool) *nodeinfo.Layout {
+func (c call) reportLayout(q nodeinfo.Request, limited bool) *nodeinfo.Layout {
 	l := &nodeinfo.Layout{ClusterID: c.image.ClusterID}
 	for _, b := range c.image.Brokers.Sorted() {
 		n := nodeinfo.Node{
@@ -181,7 +181,7 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 }
 
 // reportLogs describes the partitions that this node leads.
-func (c call) reportLogs(q nodeinfo.Question, limited bool) (logs []nodeinfo.Log) {
+func (c call) reportLogs(q nodeinfo.Request, limited bool) (logs []nodeinfo.Log) {
 	for _, t := range c.reportedTopics(q) {
 		for i := range t.Partitions {
 			if placed := &t.Partitions[i]; placed.Leader != c.h.Node || q.Moving && (limited || !placed.Reassigning()) {
@@ -220,7 +220,7 @@ func (c call) reportStore() *nodeinfo.Store {
 		return nil
 	}
 	for _, f := range [...]*nodeinfo.Failure{s.Failure, s.PointFailure, s.SweepFailure} {
-		if f != nil && c.aclsEnforced && len(c.reportedTopics(nodeinfo.Question{})) < c.image.Topics.Len() {
+		if f != nil && c.aclsEnforced && len(c.reportedTopics(nodeinfo.Request{})) < c.image.Topics.Len() {
 			f.Error = "the node's log has the error; showing it here needs DESCRIBE on all topics"
 		}
 	}
@@ -228,7 +228,7 @@ func (c call) reportStore() *nodeinfo.Store {
 }
 
 // reportStalls lists the stalled followers of the partitions that this node leads.
-func (c call) reportStalls(q nodeinfo.Question) (stalls []nodeinfo.Stall) {
+func (c call) reportStalls(q nodeinfo.Request) (stalls []nodeinfo.Stall) {
 	for _, t := range c.reportedTopics(q) {
 		for i := range t.Partitions {
 			if placed := &t.Partitions[i]; placed.Leader != c.h.Node || len(placed.ISR)-len(placed.Lost) == len(placed.Replicas) {

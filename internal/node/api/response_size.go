@@ -103,7 +103,7 @@ func hasPredictableSize(r kmsg.Request) bool {
 func isReadOnly(r kmsg.Request) bool {
 	switch r := r.(type) {
 	case *kmsg.DescribeClusterRequest:
-		asked, err := rest.Asked(r)
+		asked, err := rest.ParseRequest(r)
 		return err != nil || asked.Method == "GET" //nolint:usestdlibvars // net/http is not imported here
 	case *kmsg.ListOffsetsRequest, *kmsg.MetadataRequest, *kmsg.OffsetFetchRequest, *kmsg.DescribeGroupsRequest,
 		*kmsg.ListGroupsRequest, *kmsg.DescribeConfigsRequest, *kmsg.DescribeLogDirsRequest, *kmsg.ListPartitionReassignmentsRequest,
@@ -160,7 +160,7 @@ func (c call) estimateResponseBytes(kreq kmsg.Request) int64 {
 			}
 		}
 	case *kmsg.DescribeClusterRequest:
-		if q, ok := nodeinfo.Asked(r); ok {
+		if q, ok := nodeinfo.ParseRequest(r); ok {
 			n += c.reportBytes(q)
 		} else if rest.IsCarrier(r) {
 			return 0 // its size says nothing of the response's, and it may wait for a leader

@@ -178,9 +178,9 @@ func TestChangesAndDenialsAreRecordedOnce(t *testing.T) {
 		t.Error(lines)
 	}
 
-	resp, err := nodeinfo.Question{Changes: 100}.Ask(brokertest.Context(t), ann.node)
+	resp, err := nodeinfo.Request{Changes: 100}.Send(brokertest.Context(t), ann.node)
 	require.NoError(t, err)
-	shown := slices.DeleteFunc(nodeinfo.Answered(resp).Changes, func(c nodeinfo.Change) bool { return c.What != "Schema registered" })
+	shown := slices.DeleteFunc(nodeinfo.ParseReport(resp).Changes, func(c nodeinfo.Change) bool { return c.What != "Schema registered" })
 	if len(shown) != 1 || shown[0].Principal != "User:ann" {
 		t.Errorf("ann sees %+v", shown)
 	}

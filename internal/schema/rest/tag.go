@@ -42,8 +42,8 @@ func (r Response) Append(w codec.Writer) codec.Writer {
 // ReadResponse reads what Response.Append has appended.
 func ReadResponse(r *codec.Reader) Response { return Response{Status: int(r.Int16()), Body: r.Bytes()} }
 
-// OverKafka returns a request of Kafka's protocol that carries r.
-func (r Request) OverKafka() *kmsg.DescribeClusterRequest {
+// Encode returns a request of Kafka's protocol that carries r.
+func (r Request) Encode() *kmsg.DescribeClusterRequest {
 	carrier := kmsg.NewPtrDescribeClusterRequest()
 	carrier.UnknownTags.Set(tag, r.Append(nil))
 	return carrier
@@ -55,8 +55,8 @@ func IsCarrier(carrier *kmsg.DescribeClusterRequest) bool {
 	return found
 }
 
-// Asked returns the request in a carrier. It ignores what a later release may append.
-func Asked(carrier *kmsg.DescribeClusterRequest) (Request, error) {
+// ParseRequest returns the request in a carrier. It ignores what a later release may append.
+func ParseRequest(carrier *kmsg.DescribeClusterRequest) (Request, error) {
 	field, _ := wire.Tagged(&carrier.UnknownTags, tag)
 	r := codec.NewReader(field)
 	return ReadRequest(r), r.Err()
@@ -67,8 +67,8 @@ func (r Response) Put(carrier *kmsg.DescribeClusterResponse) {
 	carrier.UnknownTags.Set(tag, r.Append(nil))
 }
 
-// Answered returns the response in that of the carrier. ok is false if there is none, or it is malformed.
-func Answered(carrier *kmsg.DescribeClusterResponse) (_ Response, ok bool) {
+// ParseResponse returns the response in that of the carrier. ok is false if there is none, or it is malformed.
+func ParseResponse(carrier *kmsg.DescribeClusterResponse) (_ Response, ok bool) {
 	field, found := wire.Tagged(&carrier.UnknownTags, tag)
 	r := codec.NewReader(field)
 	return ReadResponse(r), found && r.Err() == nil

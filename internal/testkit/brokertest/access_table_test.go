@@ -157,17 +157,17 @@ func clusterAccess() (rows []access) {
 		&kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "x"}}},
 		&kmsg.UpdateFeaturesRequest{}, &kmsg.UnregisterBrokerRequest{BrokerID: 9}, &kmsg.AddRaftVoterRequest{VoterID: 9},
 		&kmsg.RemoveRaftVoterRequest{VoterID: 9})
-	for _, q := range []bucketjob.Question{
+	for _, q := range []bucketjob.Request{
 		{List: new(bucketjob.List)}, {Restore: new(bucketjob.Restore)}, {Cancel: true}, {Verify: new(bucketjob.Verify)},
 	} {
-		add(acl.Alter, q.Request())
+		add(acl.Alter, q.Encode())
 	}
-	add(acl.Describe, mirrorjob.Question{Status: new(mirrorjob.Status)}.Request())
-	for _, q := range []mirrorjob.Question{
+	add(acl.Describe, mirrorjob.Request{Status: new(mirrorjob.Status)}.Encode())
+	for _, q := range []mirrorjob.Request{
 		{Check: new(mirrorjob.Check)}, {Create: new(mirrorjob.Create)}, {Update: new(mirrorjob.Update)}, {Resume: new(mirrorjob.Resume)},
 		{Delete: new(mirrorjob.Delete), Status: new(mirrorjob.Status)},
 	} {
-		add(acl.Alter, q.Request())
+		add(acl.Alter, q.Encode())
 	}
 	// Older versions have no place for the error, and are answered with nothing.
 	return append(rows, access{request: &kmsg.DescribeLogDirsRequest{}, needs: []grant{{acl.Describe, acl.Cluster}}, from: 3})

@@ -17,21 +17,21 @@ func TestInsightShowsOnlyWhatTheClientMayDescribe(t *testing.T) {
 		t.Helper()
 		b.grantOnly("x", grants...)
 		r := &kmsg.OffsetFetchRequest{Version: 8, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "x"}, {Group: "x"}}}
-		insight.Ask(&r.Groups[0], insight.OfPast)
-		insight.Ask(&r.Groups[1], insight.OfLag)
+		insight.PutRequest(&r.Groups[0], insight.OfPast)
+		insight.PutRequest(&r.Groups[1], insight.OfLag)
 		answers, got := b.Raw(t).Ask(r).(*kmsg.OffsetFetchResponse).Groups, ""
-		past, _ := insight.Answered[insight.Past](&answers[0])
+		past, _ := insight.ParseResponse[insight.Past](&answers[0])
 		for _, kept := range past.OffsetChanges {
 			for _, o := range kept.Before {
 				got += "kept " + o.Topic + ";"
 			}
 		}
-		lag, _ := insight.Answered[insight.Lag](&answers[1])
+		lag, _ := insight.ParseResponse[insight.Lag](&answers[1])
 		for topic := range lag.Topics {
 			got += "lag " + topic + ";"
 		}
-		insight.Ask(&r.Groups[0], insight.OfTrend) // the question above has left a sample
-		if trend, _ := insight.Answered[insight.Trend](&b.Raw(t).Ask(r).(*kmsg.OffsetFetchResponse).Groups[0]); len(trend) > 0 {
+		insight.PutRequest(&r.Groups[0], insight.OfTrend) // the question above has left a sample
+		if trend, _ := insight.ParseResponse[insight.Trend](&b.Raw(t).Ask(r).(*kmsg.OffsetFetchResponse).Groups[0]); len(trend) > 0 {
 			got += "trend;"
 		}
 		if got != want {

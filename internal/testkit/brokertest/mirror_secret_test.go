@@ -36,7 +36,7 @@ func TestAMirrorsSecretIsInNoFileLogEventOrAnswer(t *testing.T) {
 		return b, mirrors.Client{Cluster: b.Client()}
 	}
 	target, mirrors := startTarget()
-	ask := func(q mirrorjob.Question, password, failure string) {
+	ask := func(q mirrorjob.Request, password, failure string) {
 		t.Helper()
 		q.Login = mirrorjob.Login{"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
 			"sasl.jaas.config": `M required username="alice" password="` + password + `";`}
@@ -48,17 +48,17 @@ func TestAMirrorsSecretIsInNoFileLogEventOrAnswer(t *testing.T) {
 		told += fmt.Sprint(string(text), err)
 	}
 	spec := model.MirrorSpec{Source: []string{source.Addr}}
-	ask(mirrorjob.Question{Check: &mirrorjob.Check{Spec: spec}}, saslSecret, "<nil>")
-	ask(mirrorjob.Question{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, "not-"+saslSecret, "refuses the login")
-	ask(mirrorjob.Question{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, `"`+saslSecret, "sasl.jaas.config")
-	ask(mirrorjob.Question{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, saslSecret, "<nil>")
-	ask(mirrorjob.Question{Mirror: "old", Update: &mirrorjob.Update{NewLogin: true}}, saslSecret, "<nil>")
+	ask(mirrorjob.Request{Check: &mirrorjob.Check{Spec: spec}}, saslSecret, "<nil>")
+	ask(mirrorjob.Request{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, "not-"+saslSecret, "refuses the login")
+	ask(mirrorjob.Request{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, `"`+saslSecret, "sasl.jaas.config")
+	ask(mirrorjob.Request{Mirror: "old", Create: &mirrorjob.Create{Spec: spec}}, saslSecret, "<nil>")
+	ask(mirrorjob.Request{Mirror: "old", Update: &mirrorjob.Update{NewLogin: true}}, saslSecret, "<nil>")
 
 	target.Stop()
 	target, mirrors = startTarget()
 	must(t, writer.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
 	must(t, target.Client(kgo.ConsumeTopics("orders")).PollFetches(ctx).Err())
-	ask(mirrorjob.Question{Status: &mirrorjob.Status{Fresh: true}}, saslSecret, "<nil>")
+	ask(mirrorjob.Request{Status: &mirrorjob.Status{Fresh: true}}, saslSecret, "<nil>")
 	configs, err := kadm.NewClient(target.Client()).DescribeBrokerConfigs(ctx, int32(target.Image().Brokers.Sorted()[0].ID))
 	must(t, err)
 	described, _ := json.Marshal(configs)

@@ -43,10 +43,10 @@ func TestReportHasOnlyWhatTheClientMayDescribe(t *testing.T) {
 
 	f := func(client *kgo.Client, has, lacks string) {
 		t.Helper()
-		resp, err := nodeinfo.Question{Layout: true, Logs: true, Machine: true, Traffic: true, Changes: 500}.Request().RequestWith(ctx,
+		resp, err := nodeinfo.Request{Layout: true, Logs: true, Machine: true, Traffic: true, Changes: 500}.Encode().RequestWith(ctx,
 			client)
 		must(t, err)
-		text, _ := json.Marshal(nodeinfo.Answered(resp))
+		text, _ := json.Marshal(nodeinfo.ParseReport(resp))
 		for want, words := range map[bool]string{true: has, false: lacks} {
 			for word := range strings.FieldsSeq(words) {
 				if strings.Contains(string(text), word) != want {

@@ -211,11 +211,11 @@ func (c *sickCluster) reported(id model.NodeID, hung bool) bool {
 	if hung {
 		asked = c.controller()
 	}
-	answer, err := nodeinfo.Question{Machine: true}.Ask(Context(c.t), c.client.Broker(int(asked)))
+	answer, err := nodeinfo.Request{Machine: true}.Send(Context(c.t), c.client.Broker(int(asked)))
 	if err != nil {
 		return false
 	}
-	m := nodeinfo.Answered(answer).Machine
+	m := nodeinfo.ParseReport(answer).Machine
 	if hung {
 		return slices.Equal(m.HungNodes, []int32{int32(id)})
 	}

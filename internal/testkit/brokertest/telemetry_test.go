@@ -69,7 +69,7 @@ func TestConnectionsAreListedWithDescribeOnTheCluster(t *testing.T) {
 	raw := b.Raw(t)
 	list := func(q nodeinfo.ConnectionQuery) *nodeinfo.Connections {
 		q.Limit = 1
-		return nodeinfo.Answered(raw.Ask(nodeinfo.Question{Connections: &q}.Request()).(*kmsg.DescribeClusterResponse)).Connections
+		return nodeinfo.ParseReport(raw.Ask(nodeinfo.Request{Connections: &q}.Encode()).(*kmsg.DescribeClusterResponse)).Connections
 	}
 	mustBe(t, list(nodeinfo.ConnectionQuery{}), nil)
 

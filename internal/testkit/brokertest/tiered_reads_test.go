@@ -269,10 +269,10 @@ func (w *twin) scanned(b *Broker, end int64) (offsets []int64, err error) {
 func (w *twin) lag(b *Broker) (records int64) {
 	w.t.Helper()
 	r := &kmsg.OffsetFetchRequest{Version: 8, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "g"}}}
-	insight.Ask(&r.Groups[0], insight.OfLag)
+	insight.PutRequest(&r.Groups[0], insight.OfLag)
 	node := b.Raw(w.t)
 	repeatUntil(w.t, "the lag is known", func() bool {
-		lag, _ := insight.Answered[insight.Lag](&node.Ask(r).(*kmsg.OffsetFetchResponse).Groups[0])
+		lag, _ := insight.ParseResponse[insight.Lag](&node.Ask(r).(*kmsg.OffsetFetchResponse).Groups[0])
 		if len(lag) == 0 || lag[0].Seconds == nil {
 			return false
 		}

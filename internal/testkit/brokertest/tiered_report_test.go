@@ -35,7 +35,7 @@ func TestADrainMovesOnlyTheLocalPart(t *testing.T) {
 		must(t, producer.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: make([]byte, recordBytes)}).FirstErr())
 	}
 	eventually(t, func() error {
-		r := nodeinfo.Question{Logs: true, Topic: topic}.Report(ctx, producer.Broker(1))
+		r := nodeinfo.Request{Logs: true, Topic: topic}.Report(ctx, producer.Broker(1))
 		if r == nil || len(r.Logs) != 1 || r.Logs[0].Remote == nil {
 			return fmt.Errorf("node 1 reports %+v", r)
 		}
@@ -82,7 +82,7 @@ func TestReportOfAFailingStoreKeepsToTheRights(t *testing.T) {
 	store := memstore.New()
 	store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return memstore.Fail })
 	b, ctx := startTieredACLBroker(t, store), Context(t)
-	asker, q := b.Client(), nodeinfo.Question{Store: true}
+	asker, q := b.Client(), nodeinfo.Request{Store: true}
 	f := func(client *kgo.Client, want string) {
 		t.Helper()
 		eventually(t, func() error {

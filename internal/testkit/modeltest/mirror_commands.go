@@ -23,7 +23,7 @@ const (
 )
 
 // command runs one of the operator's commands against the standby.
-func (w *world) command(q mirrorjob.Question) (mirrorjob.Answer, error) {
+func (w *world) command(q mirrorjob.Request) (mirrorjob.Response, error) {
 	cluster, err := client.New(w.operatorOptions(w.mirror.standby.nodes...))
 	if err != nil {
 		w.fail(kindMirror, "no client for the operator: %v", err)
@@ -40,7 +40,7 @@ func (w *world) command(q mirrorjob.Question) (mirrorjob.Answer, error) {
 
 // traceStatus adds what the mirror says of itself to the trace.
 func (w *world) traceStatus() {
-	if a, err := w.command(mirrorjob.Question{Status: &mirrorjob.Status{}}); err == nil {
+	if a, err := w.command(mirrorjob.Request{Status: &mirrorjob.Status{}}); err == nil {
 		w.tracef("    %+v", *a.Status)
 	}
 }
@@ -56,7 +56,7 @@ func (w *world) createMirror(a arguments) bool {
 		Source: clientAddresses(w.nodes), IntervalMs: int64(a["interval-ms"]), ReplicationFactor: int16(a["replicas"]),
 	}}
 	w.must("create the mirror", func() error {
-		_, err := w.command(mirrorjob.Question{Create: &create})
+		_, err := w.command(mirrorjob.Request{Create: &create})
 		return err
 	})
 	w.mirror.state = following
@@ -68,7 +68,7 @@ func (w *world) pause(arguments) bool {
 		return false
 	}
 	w.mirror.paused = true
-	_, err := w.command(mirrorjob.Question{Update: &mirrorjob.Update{Paused: new(true)}})
+	_, err := w.command(mirrorjob.Request{Update: &mirrorjob.Update{Paused: new(true)}})
 	if err != nil { // a late pause could follow the next resume
 		w.healStandby()
 		time.Sleep(lateMax)
@@ -89,14 +89,14 @@ func (w *world) resumeMirror(arguments) bool {
 }
 
 func (w *world) runResume(r mirrorjob.Resume) error {
-	_, err := w.command(mirrorjob.Question{Resume: &r})
+	_, err := w.command(mirrorjob.Request{Resume: &r})
 	w.mirror.paused = w.mirror.paused && err != nil
 	return err
 }
 
 // runPromote promotes all topics, or moves only some groups.
 func (w *world) runPromote(groups ...string) error {
-	_, err := w.command(mirrorjob.Question{Promote: &mirrorjob.Promote{Groups: groups, TimeoutMs: promoteTimeout.Milliseconds()}})
+	_, err := w.command(mirrorjob.Request{Promote: &mirrorjob.Promote{Groups: groups, TimeoutMs: promoteTimeout.Milliseconds()}})
 	return err
 }
 
@@ -107,9 +107,9 @@ func (w *world) runFailover() (inconsistent []string, _ error) {
 		m := w.image().Mirrors.ByName(mirrorName)
 		keepAll = m != nil && m.Checkpoint == nil && slices.ContainsFunc(w.image().Topics.OfMirror(mirrorName), (*meta.Topic).ReadOnly)
 	})
-	a, err := w.command(mirrorjob.Question{Failover: &mirrorjob.Failover{KeepAll: keepAll}})
+	a, err := w.command(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: keepAll}})
 	if err != nil && strings.Contains(err.Error(), "has deleted its records below") { // it has skipped a gap since the checkpoint
-		a, err = w.command(mirrorjob.Question{Failover: &mirrorjob.Failover{KeepAll: true}})
+		a, err = w.command(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true}})
 	}
 	if err != nil {
 		return nil, err

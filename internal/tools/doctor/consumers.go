@@ -45,7 +45,7 @@ func unknownWorkload(f *Facts, out *findings, what string, err error, rights str
 
 // heldPartitions is one transaction with the partitions in which it is open.
 type heldPartitions struct {
-	transactions.Hold
+	transactions.OpenTransaction
 	places []transactions.Place
 }
 
@@ -85,7 +85,7 @@ func checkTransactions(f *Facts, out *findings) {
 
 const blocksReaders = "Consumers with isolation.level=read_committed get nothing that was written after its first record."
 
-func ageOf(h transactions.Hold) time.Duration {
+func ageOf(h transactions.OpenTransaction) time.Duration {
 	return time.Duration(*cmp.Or(h.AgeMs, new(int64))) * time.Millisecond
 }
 
@@ -116,11 +116,11 @@ func (t *heldPartitions) finding(waiting map[transactions.Place][]*groups.Summar
 		finding.Status, finding.Remedy = Critical, "No coordinator will end it. Abort it."
 		finding.What = fmt.Sprintf("a transaction of producer %d hangs at offset %d of partition %s", *t.ProducerID, t.StartOffset, t.Place)
 	} else {
-		finding.What = fmt.Sprintf("transaction %q has been open for %s in %s", *t.ID, ageOf(t.Hold).Round(time.Second),
+		finding.What = fmt.Sprintf("transaction %q has been open for %s in %s", *t.ID, ageOf(t.OpenTransaction).Round(time.Second),
 			some("partition", t.places))
 		finding.Remedy = fmt.Sprintf("It ends when its producer commits, or after %s. If the producer is stuck or gone, abort it.",
 			time.Duration(*t.TimeoutMs)*time.Millisecond)
-		if ageOf(t.Hold) >= openLong && slices.ContainsFunc(blocked, hasMembers) {
+		if ageOf(t.OpenTransaction) >= openLong && slices.ContainsFunc(blocked, hasMembers) {
 			finding.Status = Warning
 		}
 	}

@@ -37,7 +37,7 @@ type Facts struct {
 	Groups    []*groups.Summary
 	GroupsErr error
 	// Transactions are the open transactions of the nodes' Probe.Held.
-	Transactions    []transactions.Hold
+	Transactions    []transactions.OpenTransaction
 	TransactionsErr error
 	Mirrors         []mirrorjob.MirrorStatus
 	MirrorsErr      error
@@ -85,7 +85,7 @@ type Probe struct {
 	Failed []string // partitions, each with its error
 	Err    error
 	// Held are the partitions in which a transaction is open.
-	Held []transactions.Hold
+	Held []transactions.OpenTransaction
 }
 
 // Settings are effective values by name. Secrets and settings without a value are empty.

@@ -16,7 +16,7 @@ type Explanation struct {
 	// Notes are whole sentences.
 	Notes []string `json:"notes"`
 	// BlockedBy has the open transaction at which the group waits, for each blocked partition.
-	BlockedBy []transactions.Hold `json:"blocked_by"`
+	BlockedBy []transactions.OpenTransaction `json:"blocked_by"`
 }
 
 // Explain explains the lag of a measured group. It first adds the partitions that are assigned to members and missing
@@ -25,9 +25,9 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	c.addAssigned(ctx, g, members)
-	e := Explanation{[]string{}, []transactions.Hold{}}
+	e := Explanation{[]string{}, []transactions.OpenTransaction{}}
 	var uncommitted, deleted, beyond, unidentified []model.TopicPartition
-	var blocked []transactions.Hold
+	var blocked []transactions.OpenTransaction
 	for _, p := range g.Lag {
 		at := model.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 		switch {
@@ -42,7 +42,7 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 		}
 		if p.Blocked {
 			place := transactions.Place{Topic: p.Topic, Partition: int32(p.Partition)}
-			blocked, unidentified = append(blocked, transactions.Hold{Place: place, Waiting: int64(*p.End)}), append(unidentified, at)
+			blocked, unidentified = append(blocked, transactions.OpenTransaction{Place: place, Waiting: int64(*p.End)}), append(unidentified, at)
 		}
 	}
 	note := func(in []model.TopicPartition, format string, args ...any) {
@@ -61,7 +61,7 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 		return e
 	}
 	// Of a partition's open transactions the first is the one that blocks.
-	e.BlockedBy = slices.CompactFunc(holds, func(a, b transactions.Hold) bool { return a.Place == b.Place })
+	e.BlockedBy = slices.CompactFunc(holds, func(a, b transactions.OpenTransaction) bool { return a.Place == b.Place })
 	return e
 }
 

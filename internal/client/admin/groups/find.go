@@ -90,7 +90,7 @@ func (c Client) coordinatorOf(ctx context.Context, id string) (int32, error) {
 }
 
 // fetch sends the group's coordinator an OffsetFetch that carries the question q, and asks for no offsets.
-func (c Client) fetch(ctx context.Context, id string, q insight.Question) (*kmsg.OffsetFetchResponseGroup, error) {
+func (c Client) fetch(ctx context.Context, id string, q insight.Request) (*kmsg.OffsetFetchResponseGroup, error) {
 	var to kmsg.Requestor = c.Cluster
 	if c.Home != nil {
 		node, err := c.coordinatorOf(ctx, id)
@@ -101,7 +101,7 @@ func (c Client) fetch(ctx context.Context, id string, q insight.Question) (*kmsg
 	}
 	asked := kmsg.NewOffsetFetchRequestGroup()
 	asked.Group, asked.Topics = id, []kmsg.OffsetFetchRequestGroupTopic{}
-	insight.Ask(&asked, q)
+	insight.PutRequest(&asked, q)
 	resp, err := (&kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{asked}}).RequestWith(ctx, to)
 	switch {
 	case err != nil:

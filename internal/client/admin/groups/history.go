@@ -23,13 +23,13 @@ func (c Client) Trend(ctx context.Context, id string) (insight.Trend, error) {
 }
 
 // inquire asks the group's coordinator an insight question. ok is false if the coordinator does not support it.
-func inquire[T insight.Past | insight.Trend](ctx context.Context, c Client, id string, q insight.Question) (answer T, ok bool, err error) {
+func inquire[T insight.Past | insight.Trend](ctx context.Context, c Client, id string, q insight.Request) (answer T, ok bool, err error) {
 	err = c.retry(ctx, func(ctx context.Context) error {
 		resp, err := c.fetch(ctx, id, q)
 		if err != nil {
 			return fmt.Errorf("group %q: %w", id, err)
 		}
-		answer, ok = insight.Answered[T](resp)
+		answer, ok = insight.ParseResponse[T](resp)
 		return nil
 	})
 	return answer, ok, err

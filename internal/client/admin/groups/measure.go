@@ -41,7 +41,7 @@ func (c Client) measureBatch(ctx context.Context, groups []*Summary) (answered b
 	for _, g := range groups {
 		asked := kmsg.NewOffsetFetchRequestGroup()
 		asked.Group, byID[g.Group] = g.Group, g
-		insight.Ask(&asked, insight.OfLag)
+		insight.PutRequest(&asked, insight.OfLag)
 		if c.Watch {
 			insight.Watch(&asked)
 		}
@@ -58,7 +58,7 @@ func (c Client) measureBatch(ctx context.Context, groups []*Summary) (answered b
 			continue
 		}
 		g.MemberCount = insight.Members(&answer)
-		g.Lag = insight.AnsweredLag(&answer)
+		g.Lag = insight.ParseLag(&answer)
 		if g.Lag != nil {
 			continue
 		}

@@ -40,12 +40,12 @@ type Client struct {
 }
 
 // Run starts a job, and polls it until it is done. If the controller changes, it asks the question again.
-func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer, error) {
+func (c Client) Run(ctx context.Context, q mirrorjob.Request) (mirrorjob.Response, error) {
 	to, next, heard, restarts := c.controller(ctx), q, time.Now(), 0
 	for failures := 0; ; {
-		resp, err := next.Request().RequestWith(ctx, to)
+		resp, err := next.Encode().RequestWith(ctx, to)
 		if err == nil && resp.ErrorCode == 0 {
-			a, answered := mirrorjob.Answered(resp)
+			a, answered := mirrorjob.ParseResponse(resp)
 			switch {
 			case !answered:
 				return a, ErrUnsupported
@@ -54,12 +54,12 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer
 			case c.Progress != nil:
 				c.Progress(a.Progress)
 			}
-			next, heard = mirrorjob.Question{Job: a.Job}, time.Now()
+			next, heard = mirrorjob.Request{Job: a.Job}, time.Now()
 			continue
 		}
 		switch {
 		case err != nil && failures == 0 && c.lacksAPI(ctx):
-			return mirrorjob.Answer{}, ErrUnsupported
+			return mirrorjob.Response{}, ErrUnsupported
 		case err != nil:
 			err = fmt.Errorf("the controller has not answered: %w", err)
 		case resp.ErrorCode == kerr.ResourceNotFound.Code && next.Job != "" && restarts < restartsMax:
@@ -68,13 +68,13 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Question) (mirrorjob.Answer
 		case resp.ErrorCode == kerr.NotController.Code:
 			err = client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 		default:
-			return mirrorjob.Answer{}, client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
+			return mirrorjob.Response{}, client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 		}
 		if time.Since(heard) > controllerWaitMax {
-			return mirrorjob.Answer{}, err
+			return mirrorjob.Response{}, err
 		}
 		if retry.Sleep(ctx, time.Duration(min(failures, 1))*retryBackoff) != nil {
-			return mirrorjob.Answer{}, errors.Join(context.Cause(ctx), err)
+			return mirrorjob.Response{}, errors.Join(context.Cause(ctx), err)
 		}
 		to = c.controller(ctx)
 		failures++
@@ -101,7 +101,7 @@ func (c Client) controller(ctx context.Context) kmsg.Requestor {
 }
 
 // Result runs a job, and returns the field of the answer that pick selects.
-func Result[R any](ctx context.Context, c Client, q mirrorjob.Question, pick func(mirrorjob.Answer) *R) (*R, error) {
+func Result[R any](ctx context.Context, c Client, q mirrorjob.Request, pick func(mirrorjob.Response) *R) (*R, error) {
 	a, err := c.Run(ctx, q)
 	if err == nil && pick(a) == nil {
 		err = ErrUnsupported
@@ -111,18 +111,18 @@ func Result[R any](ctx context.Context, c Client, q mirrorjob.Question, pick fun
 
 // Check says what a mirror would need.
 func (c Client) Check(ctx context.Context, check mirrorjob.Check, login mirrorjob.Login) (*mirrorjob.CheckResult, error) {
-	return Result(ctx, c, mirrorjob.Question{Check: &check, Login: login}, func(a mirrorjob.Answer) *mirrorjob.CheckResult { return a.Check })
+	return Result(ctx, c, mirrorjob.Request{Check: &check, Login: login}, func(a mirrorjob.Response) *mirrorjob.CheckResult { return a.Check })
 }
 
 // Create creates a mirror.
 func (c Client) Create(ctx context.Context, name string, create mirrorjob.Create, login mirrorjob.Login) (*mirrorjob.CreateResult, error) {
-	q := mirrorjob.Question{Mirror: name, Create: &create, Login: login}
-	return Result(ctx, c, q, func(a mirrorjob.Answer) *mirrorjob.CreateResult { return a.Create })
+	q := mirrorjob.Request{Mirror: name, Create: &create, Login: login}
+	return Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.CreateResult { return a.Create })
 }
 
 // Update changes a mirror. The login counts only if the update replaces it.
 func (c Client) Update(ctx context.Context, name string, u mirrorjob.Update, login mirrorjob.Login) error {
-	return c.change(ctx, mirrorjob.Question{Mirror: name, Update: &u, Login: login})
+	return c.change(ctx, mirrorjob.Request{Mirror: name, Update: &u, Login: login})
 }
 
 // Pause stops a mirror's copying.
@@ -132,27 +132,27 @@ func (c Client) Pause(ctx context.Context, name string) error {
 
 // Resume ends a pause, and lets halted partitions try again.
 func (c Client) Resume(ctx context.Context, name string, r mirrorjob.Resume) error {
-	return c.change(ctx, mirrorjob.Question{Mirror: name, Resume: &r})
+	return c.change(ctx, mirrorjob.Request{Mirror: name, Resume: &r})
 }
 
 // Delete deletes a mirror.
 func (c Client) Delete(ctx context.Context, name string, d mirrorjob.Delete) error {
-	return c.change(ctx, mirrorjob.Question{Mirror: name, Delete: &d})
+	return c.change(ctx, mirrorjob.Request{Mirror: name, Delete: &d})
 }
 
-func (c Client) change(ctx context.Context, q mirrorjob.Question) error {
+func (c Client) change(ctx context.Context, q mirrorjob.Request) error {
 	_, err := c.Run(ctx, q)
 	return err
 }
 
 // List returns the state of all mirrors.
 func (c Client) List(ctx context.Context, s mirrorjob.Status) ([]mirrorjob.MirrorStatus, error) {
-	return c.status(ctx, mirrorjob.Question{Status: &s})
+	return c.status(ctx, mirrorjob.Request{Status: &s})
 }
 
 // Status returns the state of one mirror.
 func (c Client) Status(ctx context.Context, name string) (*mirrorjob.MirrorStatus, error) {
-	all, err := c.status(ctx, mirrorjob.Question{Mirror: name, Status: &mirrorjob.Status{}})
+	all, err := c.status(ctx, mirrorjob.Request{Mirror: name, Status: &mirrorjob.Status{}})
 	if err != nil {
 		return nil, err
 	}
@@ -162,8 +162,8 @@ func (c Client) Status(ctx context.Context, name string) (*mirrorjob.MirrorStatu
 	return &all[0], nil
 }
 
-func (c Client) status(ctx context.Context, q mirrorjob.Question) ([]mirrorjob.MirrorStatus, error) {
-	result, err := Result(ctx, c, q, func(a mirrorjob.Answer) *mirrorjob.StatusResult { return a.Status })
+func (c Client) status(ctx context.Context, q mirrorjob.Request) ([]mirrorjob.MirrorStatus, error) {
+	result, err := Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.StatusResult { return a.Status })
 	if err != nil {
 		return nil, err
 	}

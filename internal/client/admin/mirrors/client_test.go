@@ -28,11 +28,11 @@ func (s *scripted) Request(_ context.Context, r kmsg.Request) (kmsg.Response, er
 		}
 		return versions, nil
 	}
-	q, _ := mirrorjob.Asked(r.(*kmsg.UpdateFeaturesRequest))
+	q, _ := mirrorjob.ParseRequest(r.(*kmsg.UpdateFeaturesRequest))
 	s.asked = append(s.asked, q.Job)
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	switch reply := s.replies[len(s.asked)-1].(type) {
-	case mirrorjob.Answer:
+	case mirrorjob.Response:
 		reply.Put(resp)
 	case *kerr.Error:
 		resp.ErrorCode = reply.Code
@@ -49,7 +49,7 @@ func TestRun(t *testing.T) {
 			t.Errorf("%v after %q, want %v after %q", err, s.asked, want, asked)
 		}
 	}
-	running, done := mirrorjob.Answer{Job: "a"}, mirrorjob.Answer{Done: true}
+	running, done := mirrorjob.Response{Job: "a"}, mirrorjob.Response{Done: true}
 	f(scripted{replies: []any{kerr.NotController, running, done}}, nil, "", "", "a")
 	f(scripted{replies: []any{running, io.EOF, kerr.ResourceNotFound, done}}, nil, "", "a", "a", "")
 	f(scripted{replies: []any{kerr.ResourceNotFound}}, ErrNoMirror, "")

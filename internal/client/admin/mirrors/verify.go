@@ -8,6 +8,6 @@ import (
 
 // Verify compares a mirror's logs with the source's.
 func (c Client) Verify(ctx context.Context, name string, v mirrorjob.Verify) (*mirrorjob.VerifyResult, error) {
-	q := mirrorjob.Question{Mirror: name, Verify: &v}
-	return Result(ctx, c, q, func(a mirrorjob.Answer) *mirrorjob.VerifyResult { return a.Verify })
+	q := mirrorjob.Request{Mirror: name, Verify: &v}
+	return Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.VerifyResult { return a.Verify })
 }

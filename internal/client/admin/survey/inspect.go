@@ -20,7 +20,7 @@ import (
 var ErrNotAsked = errors.New("they are only asked about while there is a quorum, and every node that counts as up answers")
 
 // Question returns what each node has to be asked for a verdict on health.
-func Question() nodeinfo.Question { return nodeinfo.Question{Machine: true, Stalls: true, Store: true} }
+func Question() nodeinfo.Request { return nodeinfo.Request{Machine: true, Stalls: true, Store: true} }
 
 // Inspect adds what a verdict on health needs beyond Take: each node's report, and the mirrors. timeout bounds each of the
 // two steps.
@@ -31,10 +31,10 @@ func (s *State) Inspect(ctx context.Context, c *client.Cluster, timeout time.Dur
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; n.Serves() && s.Chronik {
 			asking.Go(func() {
-				if answer, err := Question().Ask(each, c.Broker(n.ID)); err != nil {
+				if answer, err := Question().Send(each, c.Broker(n.ID)); err != nil {
 					n.State = Unreachable
 				} else {
-					n.Report = nodeinfo.Answered(answer)
+					n.Report = nodeinfo.ParseReport(answer)
 				}
 			})
 		}
@@ -128,11 +128,11 @@ type Shortfalls struct {
 
 // AskShortfalls asks a node. The result is nil from Kafka and from releases before 0.4.
 func AskShortfalls(ctx context.Context, node kmsg.Requestor) (*Shortfalls, error) {
-	answer, err := nodeinfo.Question{Layout: true, Short: true}.Ask(ctx, node)
+	answer, err := nodeinfo.Request{Layout: true, Short: true}.Send(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	r := nodeinfo.Answered(answer)
+	r := nodeinfo.ParseReport(answer)
 	if r == nil || r.Layout == nil {
 		return nil, nil
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/chronik/chronik/internal/client"
 )
 
-// Hold is an open transaction in one partition. It blocks read_committed consumers at its first record.
-type Hold struct {
+// OpenTransaction is an open transaction in one partition. It blocks read_committed consumers at its first record.
+type OpenTransaction struct {
 	Place
 	StartOffset int64 `json:"start_offset"`
 	// Waiting is the number of offsets from StartOffset to the end of the log.
@@ -29,7 +29,7 @@ type Hold struct {
 }
 
 // AbortArguments returns the arguments with which "chronik txn abort" ends an identified transaction.
-func (h Hold) AbortArguments() []string {
+func (h OpenTransaction) AbortArguments() []string {
 	switch {
 	case h.ID == nil:
 		return []string{"--topic", h.Topic, "--partition", strconv.Itoa(int(h.Partition)),
@@ -43,7 +43,7 @@ func (h Hold) AbortArguments() []string {
 // FindHeld finds the partitions whose last stable offset is below their end. That costs far less than DescribeProducers
 // for every partition, and needs no READ ACL. It lists the ends first, so that records which arrive meanwhile do not
 // look held. timeout bounds each of the two steps. An error says why partitions may be missing.
-func FindHeld(ctx context.Context, c *client.Cluster, timeout time.Duration) ([]Hold, error) {
+func FindHeld(ctx context.Context, c *client.Cluster, timeout time.Duration) ([]OpenTransaction, error) {
 	var failed error
 	ask := func(list func(context.Context, ...string) (kadm.ListedOffsets, error)) kadm.ListedOffsets {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -52,24 +52,24 @@ func FindHeld(ctx context.Context, c *client.Cluster, timeout time.Duration) ([]
 		failed = cmp.Or(failed, err, offsets.Error())
 		return offsets
 	}
-	held, ends := []Hold{}, ask(c.ListEndOffsets)
+	held, ends := []OpenTransaction{}, ask(c.ListEndOffsets)
 	ask(c.ListCommittedOffsets).Each(func(stable kadm.ListedOffset) {
 		if end, ok := ends.Lookup(stable.Topic, stable.Partition); ok && end.Err == nil && stable.Err == nil && stable.Offset < end.Offset {
 			at := Place{Topic: stable.Topic, Partition: stable.Partition}
-			held = append(held, Hold{Place: at, StartOffset: stable.Offset, Waiting: end.Offset - stable.Offset})
+			held = append(held, OpenTransaction{Place: at, StartOffset: stable.Offset, Waiting: end.Offset - stable.Offset})
 		}
 	})
 	slices.SortFunc(held, compareHolds)
 	return held, failed
 }
 
-func compareHolds(a, b Hold) int {
+func compareHolds(a, b OpenTransaction) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.StartOffset, b.StartOffset))
 }
 
 // Identify returns the transactions that are open in the held partitions, sorted by partition and offset. It omits those
 // that have ended or begun meanwhile.
-func Identify(ctx context.Context, c *client.Cluster, held []Hold) ([]Hold, error) {
+func Identify(ctx context.Context, c *client.Cluster, held []OpenTransaction) ([]OpenTransaction, error) {
 	var in kadm.TopicsSet
 	ends := make(map[Place]int64)
 	for _, h := range held {
@@ -81,9 +81,9 @@ func Identify(ctx context.Context, c *client.Cluster, held []Hold) ([]Hold, erro
 		return nil, err
 	}
 	hanging, known, err := HangingOf(ctx, c, open)
-	identified := []Hold{}
+	identified := []OpenTransaction{}
 	for _, o := range open {
-		h := Hold{Place: o.Place, StartOffset: o.StartOffset, Waiting: ends[o.Place] - o.StartOffset, ProducerID: &o.ProducerID}
+		h := OpenTransaction{Place: o.Place, StartOffset: o.StartOffset, Waiting: ends[o.Place] - o.StartOffset, ProducerID: &o.ProducerID}
 		if t := known[o.ProducerID]; known.Ends(o) {
 			h.ID, h.TimeoutMs = &t.TxnID, &t.TimeoutMillis
 			if t.StartTimestamp >= 0 {

@@ -31,12 +31,12 @@ type gaps struct {
 }
 
 // askOwn asks the console's own node over the seed connection, which works even while that node is fenced or partitioned.
-func askOwn(ctx context.Context, c endpoint.Call, q nodeinfo.Question) (own *nodeinfo.Report, others []int32, err error) {
-	resp, err := q.Ask(ctx, c.Cluster.Seed())
+func askOwn(ctx context.Context, c endpoint.Call, q nodeinfo.Request) (own *nodeinfo.Report, others []int32, err error) {
+	resp, err := q.Send(ctx, c.Cluster.Seed())
 	if err != nil {
 		return nil, nil, fmt.Errorf("ask node %d: %w", c.Node, err)
 	}
-	if own = nodeinfo.Answered(resp); own == nil {
+	if own = nodeinfo.ParseReport(resp); own == nil {
 		return nil, nil, endpoint.Unavailable("node %d has not described the cluster", c.Node)
 	}
 	for _, b := range resp.Brokers {
@@ -48,21 +48,21 @@ func askOwn(ctx context.Context, c endpoint.Call, q nodeinfo.Question) (own *nod
 }
 
 // askOther asks another node. answers is false if it is unreachable; r is also nil if it runs a release without reports.
-func askOther(ctx context.Context, c endpoint.Call, node int32, q nodeinfo.Question) (r *nodeinfo.Report, answers bool) {
+func askOther(ctx context.Context, c endpoint.Call, node int32, q nodeinfo.Request) (r *nodeinfo.Report, answers bool) {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	resp, err := q.Ask(ctx, c.Cluster.Broker(node))
+	resp, err := q.Send(ctx, c.Cluster.Broker(node))
 	if err != nil {
 		return nil, false
 	}
-	if r = nodeinfo.Answered(resp); r != nil && r.Node != node { // from here, its advertised address leads to another node
+	if r = nodeinfo.ParseReport(resp); r != nil && r.Node != node { // from here, its advertised address leads to another node
 		return nil, false
 	}
 	return r, true
 }
 
 // askAll asks the console's own node, and then all others concurrently.
-func askAll(ctx context.Context, c endpoint.Call, q nodeinfo.Question) (*responses, error) {
+func askAll(ctx context.Context, c endpoint.Call, q nodeinfo.Request) (*responses, error) {
 	own, others, err := askOwn(ctx, c, q)
 	if err != nil {
 		return nil, err
@@ -114,14 +114,14 @@ func (r *responses) stalls() map[model.TopicPartition][]nodeinfo.Stall {
 }
 
 // fetchView asks all nodes the question and for stalled replicas, and then asks the layoutSource for the layout.
-func fetchView(ctx context.Context, c endpoint.Call, q nodeinfo.Question) (*view, error) {
+func fetchView(ctx context.Context, c endpoint.Call, q nodeinfo.Request) (*view, error) {
 	q.Stalls = true
 	r, err := askAll(ctx, c, q)
 	if err != nil {
 		return nil, err
 	}
 	var described *nodeinfo.Report
-	q = nodeinfo.Question{Layout: true, Topic: q.Topic}
+	q = nodeinfo.Request{Layout: true, Topic: q.Topic}
 	if w := r.layoutSource(); w != r.own() {
 		described, _ = askOther(ctx, c, w.Node, q)
 	}

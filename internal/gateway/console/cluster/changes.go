@@ -18,7 +18,7 @@ type changes struct {
 }
 
 func getChanges(ctx context.Context, c endpoint.Call) (*changes, error) {
-	r, err := askAll(ctx, c, nodeinfo.Question{Changes: changesMax})
+	r, err := askAll(ctx, c, nodeinfo.Request{Changes: changesMax})
 	if err != nil {
 		return nil, err
 	}

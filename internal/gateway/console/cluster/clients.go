@@ -26,7 +26,7 @@ func getClients(ctx context.Context, c endpoint.Call, asked clientsQuery) (*clie
 		return nil, endpoint.Invalid("The filter may have %d bytes at most.", nodeinfo.FilterBytesMax)
 	}
 	q := &nodeinfo.ConnectionQuery{Search: asked.Search, Sort: asked.Sort, Reverse: asked.Reverse, Limit: connectionsMax}
-	r, err := askAll(ctx, c, nodeinfo.Question{Connections: q})
+	r, err := askAll(ctx, c, nodeinfo.Request{Connections: q})
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func getPartitions(ctx context.Context, c endpoint.Call) (*partitions, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := fetchView(ctx, c, nodeinfo.Question{Topic: topic})
+	v, err := fetchView(ctx, c, nodeinfo.Request{Topic: topic})
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func getLogs(ctx context.Context, c endpoint.Call) (*logs, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := askAll(ctx, c, nodeinfo.Question{Logs: true, Topic: topic})
+	r, err := askAll(ctx, c, nodeinfo.Request{Logs: true, Topic: topic})
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@ func reassign(ctx context.Context, c endpoint.Call, asked reassignment) (done st
 	if asked.Topic == "" || len(asked.Topic) > topicBytesMax || asked.Cancel != (asked.To == nil) {
 		return done, endpoint.Invalid("Name a partition, and either its new replicas or that its reassignment is cancelled.")
 	}
-	v, err := fetchView(ctx, c, nodeinfo.Question{Topic: asked.Topic})
+	v, err := fetchView(ctx, c, nodeinfo.Request{Topic: asked.Topic})
 	if err != nil {
 		return done, err
 	}

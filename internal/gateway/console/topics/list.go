@@ -66,11 +66,11 @@ func askLayout(ctx context.Context, c endpoint.Call, name string) (*nodeinfo.Rep
 	if len(name) > nameBytesMax {
 		return nil, endpoint.NotFound("this topic does not exist: a name has at most %d characters", nameBytesMax)
 	}
-	resp, err := nodeinfo.Question{Layout: true, Topic: name}.Ask(ctx, c.Cluster.Seed())
+	resp, err := nodeinfo.Request{Layout: true, Topic: name}.Send(ctx, c.Cluster.Seed())
 	if err != nil {
 		return nil, fmt.Errorf("ask node %d for the topics: %w", c.Node, err)
 	}
-	report := nodeinfo.Answered(resp)
+	report := nodeinfo.ParseReport(resp)
 	if report == nil || report.Layout == nil {
 		return nil, endpoint.Unavailable("node %d has not described the topics", c.Node)
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 type holding struct {
-	Holds    []transactions.Hold `json:"holds"`
-	Problems []string            `json:"problems"`
+	Holds    []transactions.OpenTransaction `json:"holds"`
+	Problems []string                       `json:"problems"`
 }
 
 func holds(ctx context.Context, c endpoint.Call) (holding, error) {

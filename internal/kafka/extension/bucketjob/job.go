@@ -1,6 +1,6 @@
 // Package bucketjob defines the work that a client can ask a node to do with the object store: list restore points,
 // restore the cluster, and verify the bucket. Each is a job that runs on the node that was asked, and that the client
-// polls. Questions and answers are JSON, in a tagged field of an UpdateFeatures request without updates, which changes
+// polls. Requests and responses are JSON, in a tagged field of an UpdateFeatures request without updates, which changes
 // nothing in Kafka and in older nodes.
 package bucketjob
 
@@ -11,19 +11,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
 const (
 	tag = 10_034
-	// questionBytesMax has room for a URL, a folder and a topic's name.
-	questionBytesMax = 4 << 10
+	// requestBytesMax has room for a URL, a folder and a topic's name.
+	requestBytesMax = 4 << 10
 )
 
-// PollWait is how long a node delays the answer for a job that has not ended.
+// PollWait is how long a node delays the response for a job that has not ended.
 const PollWait = 500 * time.Millisecond
 
-// Question starts a job or polls one. Exactly one field is set.
-type Question struct {
+// Request starts a job or polls one. Exactly one field is set.
+type Request struct {
 	// Job is the id of a job to poll. It is random, and is all the right that polling needs: restored ACLs must not keep
 	// the operator from learning the outcome.
 	Job     string   `json:"job,omitempty"`
@@ -62,8 +63,8 @@ type Verify struct {
 	ReadAll bool `json:"read_all,omitempty"`
 }
 
-// Answer is the state of a job. A job that has failed is answered with the response's error instead.
-type Answer struct {
+// Response is the state of a job. A job that has failed is answered with the response's error instead.
+type Response struct {
 	Job      string   `json:"job"`
 	Progress Progress `json:"progress"`
 	// Done is set once the job has succeeded. The field for its kind then has the result.
@@ -73,32 +74,28 @@ type Answer struct {
 	Verified *Verified `json:"verified,omitempty"`
 }
 
-// Progress is how far a job is in its current step. A Total of 0 is unknown.
-type Progress struct {
-	Step  string `json:"step"`
-	Done  int64  `json:"done"`
-	Total int64  `json:"total"`
-}
+// Progress is how far a job is in its current step.
+type Progress = jobs.Progress
 
-// Request returns a request that asks the question.
-func (q Question) Request() *kmsg.UpdateFeaturesRequest {
+// Encode returns the Kafka request that carries q.
+func (q Request) Encode() *kmsg.UpdateFeaturesRequest {
 	r := kmsg.NewPtrUpdateFeaturesRequest()
 	r.TimeoutMillis = int32(PollWait.Milliseconds())
 	wire.PutJSON(&r.UnknownTags, tag, q)
 	return r
 }
 
-// Asked returns the question in a request. ok is false if there is none. A malformed question is the zero value.
-func Asked(r *kmsg.UpdateFeaturesRequest) (q Question, ok bool) {
-	q, ok, _ = wire.TaggedJSON[Question](&r.UnknownTags, tag, questionBytesMax)
+// ParseRequest returns the Request that a Kafka request carries. ok is false if there is none. A malformed request is the zero value.
+func ParseRequest(r *kmsg.UpdateFeaturesRequest) (q Request, ok bool) {
+	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, tag, requestBytesMax)
 	return q, ok && len(r.FeatureUpdates) == 0
 }
 
-// Put puts the answer into a response.
-func (a Answer) Put(resp *kmsg.UpdateFeaturesResponse) { wire.PutJSON(&resp.UnknownTags, tag, a) }
+// Put puts the result into a Kafka response.
+func (a Response) Put(resp *kmsg.UpdateFeaturesResponse) { wire.PutJSON(&resp.UnknownTags, tag, a) }
 
-// Answered returns the answer in a response. ok is false if there is none, or it is malformed.
-func Answered(resp *kmsg.UpdateFeaturesResponse) (a Answer, ok bool) {
-	a, _, ok = wire.TaggedJSON[Answer](&resp.UnknownTags, tag, math.MaxInt)
+// ParseResponse returns the result in a Kafka response. ok is false if there is none, or it is malformed.
+func ParseResponse(resp *kmsg.UpdateFeaturesResponse) (a Response, ok bool) {
+	a, _, ok = wire.TaggedJSON[Response](&resp.UnknownTags, tag, math.MaxInt)
 	return a, ok
 }

@@ -19,43 +19,43 @@ const (
 	uncommittedTag = 10_002
 )
 
-// Question is the value of a request's field.
-type Question string
+// Request is the value of a request's field.
+type Request string
 
-// The questions, and the types of their answers.
+// The requests, and the types of their responses.
 const (
-	OfLag   Question = "lag"   // Lag; see AnswerLag
-	OfPast  Question = "past"  // Past; only the first group of a request is answered
-	OfTrend Question = "trend" // Trend; likewise
+	OfLag   Request = "lag"   // Lag; see PutLag
+	OfPast  Request = "past"  // Past; only the first group of a request is answered
+	OfTrend Request = "trend" // Trend; likewise
 )
 
-// Ask puts a question into a request.
-func Ask(g *kmsg.OffsetFetchRequestGroup, q Question) { g.UnknownTags.Set(tag, []byte(q)) }
+// PutRequest puts a Request into a group of OffsetFetch.
+func PutRequest(g *kmsg.OffsetFetchRequestGroup, q Request) { g.UnknownTags.Set(tag, []byte(q)) }
 
-// Asked returns a request's question, or "".
-func Asked(g *kmsg.OffsetFetchRequestGroup) Question {
+// ParseRequest returns the Request that a group of OffsetFetch carries, or "".
+func ParseRequest(g *kmsg.OffsetFetchRequestGroup) Request {
 	text, _ := wire.Tagged(&g.UnknownTags, tag)
-	return Question(text)
+	return Request(text)
 }
 
-// Answer puts an answer into a response. One that JSON cannot express is left out.
-func Answer[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup, answer T) {
+// PutResponse puts a result into a Kafka response. One that JSON cannot express is left out.
+func PutResponse[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup, answer T) {
 	if text, err := json.Marshal(answer); err == nil {
 		g.UnknownTags.Set(tag, text)
 	}
 }
 
-// Answered returns the answer in a response, or false if there is none that can be decoded.
-func Answered[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup) (answer T, ok bool) {
+// ParseResponse returns the result in a Kafka response, or false if there is none that can be decoded.
+func ParseResponse[T Lag | Past | Trend](g *kmsg.OffsetFetchResponseGroup) (answer T, ok bool) {
 	text, _ := wire.Tagged(&g.UnknownTags, tag)
 	ok = json.Unmarshal(text, &answer) == nil
 	return answer, ok
 }
 
-// AnswerLag puts the answer to OfLag into a response.
-func AnswerLag(g *kmsg.OffsetFetchResponseGroup, lag Lag) {
+// PutLag puts the response to OfLag into a response.
+func PutLag(g *kmsg.OffsetFetchResponseGroup, lag Lag) {
 	committed := lag.Committed()
-	Answer(g, committed)
+	PutResponse(g, committed)
 	if len(committed) == len(lag) {
 		return
 	}
@@ -64,9 +64,9 @@ func AnswerLag(g *kmsg.OffsetFetchResponseGroup, lag Lag) {
 	}
 }
 
-// AnsweredLag returns the answer to OfLag, or nil.
-func AnsweredLag(g *kmsg.OffsetFetchResponseGroup) Lag {
-	lag, _ := Answered[Lag](g)
+// ParseLag returns the response to OfLag, or nil.
+func ParseLag(g *kmsg.OffsetFetchResponseGroup) Lag {
+	lag, _ := ParseResponse[Lag](g)
 	var uncommitted Lag
 	if text, _ := wire.Tagged(&g.UnknownTags, uncommittedTag); len(text) > 0 && json.Unmarshal(text, &uncommitted) == nil {
 		lag = append(lag, uncommitted...)
@@ -85,8 +85,8 @@ func Watched(g *kmsg.OffsetFetchRequestGroup) bool {
 	return len(text) > 0
 }
 
-// TellMembers puts the number of members into the response to a watched request.
-func TellMembers(g *kmsg.OffsetFetchResponseGroup, count int) {
+// PutMembers puts the number of members into the response to a watched request.
+func PutMembers(g *kmsg.OffsetFetchResponseGroup, count int) {
 	g.UnknownTags.Set(watchTag, []byte(strconv.Itoa(count)))
 }
 

@@ -1,9 +1,9 @@
-// Package mirrorjob defines what a client can ask a cluster about its mirrors. Each question starts a job on the active
-// controller, which the client polls. Questions and answers are JSON, in a tagged field of an UpdateFeatures request
+// Package mirrorjob defines what a client can ask a cluster about its mirrors. Each request starts a job on the active
+// controller, which the client polls. Requests and responses are JSON, in a tagged field of an UpdateFeatures request
 // without updates, which changes nothing in Kafka and in older nodes.
 //
-// Another node answers NOT_CONTROLLER, and a node that does not know a job RESOURCE_NOT_FOUND. The client then asks its
-// question again, so every job must be safe to repeat.
+// Another node answers NOT_CONTROLLER, and a node that does not know a job RESOURCE_NOT_FOUND. The client then sends its
+// request again, so every job must be safe to repeat.
 package mirrorjob
 
 import (
@@ -13,21 +13,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
 const (
 	tag = 10_036
-	// QuestionBytesMax has room for a truststore, and for the offsets of 100,000 partitions.
-	QuestionBytesMax = 8 << 20
+	// RequestBytesMax has room for a truststore, and for the offsets of 100,000 partitions.
+	RequestBytesMax = 8 << 20
 	// describeBytesMax bounds what is decoded for a client that may lack all rights.
 	describeBytesMax = 4 << 10
 )
 
-// PollWait is how long a node delays the answer for a job that has not ended.
+// PollWait is how long a node delays the response for a job that has not ended.
 const PollWait = 500 * time.Millisecond
 
-// Question starts a job or polls one.
-type Question struct {
+// Request starts a job or polls one.
+type Request struct {
 	// Job is the id of a job to poll. It is random, and the other fields are then ignored.
 	Job string `json:"job,omitempty"`
 	// Mirror is the mirror's name. Check has none, and Status may have none.
@@ -50,8 +51,8 @@ type Question struct {
 	Reverse *Reverse `json:"reverse,omitempty"`
 }
 
-// Answer is the state of a job. A job that has failed is answered with the response's error instead.
-type Answer struct {
+// Response is the state of a job. A job that has failed is answered with the response's error instead.
+type Response struct {
 	Job      string   `json:"job"`
 	Progress Progress `json:"progress"`
 	// Done is set once the job has succeeded. The field for its kind, if there is one, then has the result.
@@ -65,12 +66,8 @@ type Answer struct {
 	Failover *FailoverResult `json:"failover,omitempty"`
 }
 
-// Progress is how far a job is in its current step. A Total of 0 is unknown.
-type Progress struct {
-	Step  string `json:"step"`
-	Done  int64  `json:"done"`
-	Total int64  `json:"total"`
-}
+// Progress is how far a job is in its current step.
+type Progress = jobs.Progress
 
 // Login has the client settings for the source, as source.Resolve returns them. Without any, there is no TLS and no SASL.
 type Login map[string]string
@@ -78,32 +75,32 @@ type Login map[string]string
 // String leaves the settings out.
 func (Login) String() string { return "(login)" }
 
-// Request returns a request that asks the question.
-func (q Question) Request() *kmsg.UpdateFeaturesRequest {
+// Encode returns the Kafka request that carries q.
+func (q Request) Encode() *kmsg.UpdateFeaturesRequest {
 	r := kmsg.NewPtrUpdateFeaturesRequest()
 	r.TimeoutMillis = int32(PollWait.Milliseconds())
 	wire.PutJSON(&r.UnknownTags, tag, q)
 	return r
 }
 
-// Asked returns the question in a request. ok is false if there is none. A malformed question is the zero value.
-func Asked(r *kmsg.UpdateFeaturesRequest) (q Question, ok bool) {
-	q, ok, _ = wire.TaggedJSON[Question](&r.UnknownTags, tag, QuestionBytesMax)
+// ParseRequest returns the Request that a Kafka request carries. ok is false if there is none. A malformed request is the zero value.
+func ParseRequest(r *kmsg.UpdateFeaturesRequest) (q Request, ok bool) {
+	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, tag, RequestBytesMax)
 	return q, ok && len(r.FeatureUpdates) == 0
 }
 
 // OnlyDescribes reports whether a request asks for the status or polls a job, and nothing else.
 func OnlyDescribes(r *kmsg.UpdateFeaturesRequest) bool {
-	q, _, _ := wire.TaggedJSON[Question](&r.UnknownTags, tag, describeBytesMax)
+	q, _, _ := wire.TaggedJSON[Request](&r.UnknownTags, tag, describeBytesMax)
 	verb, _ := q.Verb()
 	return len(r.FeatureUpdates) == 0 && (q.Job != "" || verb == "status")
 }
 
-// Put puts the answer into a response.
-func (a Answer) Put(resp *kmsg.UpdateFeaturesResponse) { wire.PutJSON(&resp.UnknownTags, tag, a) }
+// Put puts the result into a Kafka response.
+func (a Response) Put(resp *kmsg.UpdateFeaturesResponse) { wire.PutJSON(&resp.UnknownTags, tag, a) }
 
-// Answered returns the answer in a response. ok is false if there is none, or it is malformed.
-func Answered(resp *kmsg.UpdateFeaturesResponse) (a Answer, ok bool) {
-	a, _, ok = wire.TaggedJSON[Answer](&resp.UnknownTags, tag, math.MaxInt)
+// ParseResponse returns the result in a Kafka response. ok is false if there is none, or it is malformed.
+func ParseResponse(resp *kmsg.UpdateFeaturesResponse) (a Response, ok bool) {
+	a, _, ok = wire.TaggedJSON[Response](&resp.UnknownTags, tag, math.MaxInt)
 	return a, ok
 }

@@ -2,9 +2,9 @@ package mirrorjob
 
 import "encoding/json"
 
-// Verb returns the JSON name of the job that a question asks for, and the job's arguments by their JSON names. They hold
+// Verb returns the JSON name of the job that a request asks for, and the job's arguments by their JSON names. They hold
 // no secret. The verb is "" unless there is exactly one job.
-func (q Question) Verb() (verb string, arguments map[string]json.RawMessage) {
+func (q Request) Verb() (verb string, arguments map[string]json.RawMessage) {
 	q.Job, q.Mirror, q.Login = "", "", nil
 	var jobs map[string]map[string]json.RawMessage
 	text, err := json.Marshal(q)

@@ -49,8 +49,8 @@ func TestTheFirstOfManyConnectionsAreListed(t *testing.T) {
 
 func TestTheLongestFiltersFitIntoAQuestion(t *testing.T) {
 	text := strings.Repeat("<", FilterBytesMax) // six bytes each in JSON
-	q := Question{Connections: &ConnectionQuery{ClientID: text, User: text, Listener: text, Software: text, Search: text, Sort: text}}
-	if _, ok := Asked(q.Request()); !ok {
+	q := Request{Connections: &ConnectionQuery{ClientID: text, User: text, Listener: text, Software: text, Search: text, Sort: text}}
+	if _, ok := ParseRequest(q.Encode()); !ok {
 		t.Error("the question is refused")
 	}
 }

@@ -1,7 +1,7 @@
 // Package nodeinfo defines what a node reports beyond Kafka's protocol, and carries it in a tagged field of
 // DescribeCluster. Kafka and older nodes ignore the field.
 //
-// Questions and reports are JSON, so that fields can be added while a cluster runs two releases. Times are
+// Requests and reports are JSON, so that fields can be added while a cluster runs two releases. Times are
 // milliseconds since 1970, by the clock of the reporting node.
 package nodeinfo
 
@@ -17,12 +17,12 @@ import (
 const (
 	// tag is far above Kafka's own tags, which count from 0.
 	tag = 10_000
-	// questionBytesMax has room for every field, the longest name of a topic and the longest filters.
-	questionBytesMax = 10 << 10
+	// requestBytesMax has room for every field, the longest name of a topic and the longest filters.
+	requestBytesMax = 10 << 10
 )
 
-// Question names the parts of a Report that are wanted.
-type Question struct {
+// Request names the parts of a Report that are wanted.
+type Request struct {
 	Layout  bool `json:"layout,omitempty"`
 	Logs    bool `json:"logs,omitempty"`
 	Machine bool `json:"machine,omitempty"`
@@ -40,44 +40,44 @@ type Question struct {
 	Short bool `json:"short,omitempty"`
 }
 
-// Request returns a request that asks the question.
-func (q Question) Request() *kmsg.DescribeClusterRequest {
+// Encode returns the Kafka request that carries q.
+func (q Request) Encode() *kmsg.DescribeClusterRequest {
 	r := kmsg.NewPtrDescribeClusterRequest()
 	put(&r.UnknownTags, q)
 	return r
 }
 
-// Ask sends the question to a node. It retries once, since the first attempt may use a connection from before the node
+// Send sends the request to a node. It retries once, since the first attempt may use a connection from before the node
 // restarted.
-func (q Question) Ask(ctx context.Context, node kmsg.Requestor) (*kmsg.DescribeClusterResponse, error) {
-	resp, err := q.Request().RequestWith(ctx, node)
+func (q Request) Send(ctx context.Context, node kmsg.Requestor) (*kmsg.DescribeClusterResponse, error) {
+	resp, err := q.Encode().RequestWith(ctx, node)
 	if err != nil && ctx.Err() == nil {
-		return q.Request().RequestWith(ctx, node)
+		return q.Encode().RequestWith(ctx, node)
 	}
 	return resp, err
 }
 
-// Report returns a node's answer to the question, or nil if it does not answer, is Kafka, or is a release without reports.
-func (q Question) Report(ctx context.Context, node kmsg.Requestor) *Report {
-	resp, err := q.Ask(ctx, node)
+// Report returns a node's answer to the request, or nil if it does not answer, is Kafka, or is a release without reports.
+func (q Request) Report(ctx context.Context, node kmsg.Requestor) *Report {
+	resp, err := q.Send(ctx, node)
 	if err != nil {
 		return nil
 	}
-	return Answered(resp)
+	return ParseReport(resp)
 }
 
-// Asked returns the question in a request. ok is false if there is none, or it is malformed.
-func Asked(r *kmsg.DescribeClusterRequest) (q Question, ok bool) {
+// ParseRequest returns the Request that a Kafka request carries. ok is false if there is none, or it is malformed.
+func ParseRequest(r *kmsg.DescribeClusterRequest) (q Request, ok bool) {
 	text, _ := wire.Tagged(&r.UnknownTags, tag)
-	ok = len(text) > 0 && len(text) <= questionBytesMax && json.Unmarshal(text, &q) == nil
+	ok = len(text) > 0 && len(text) <= requestBytesMax && json.Unmarshal(text, &q) == nil
 	return q, ok
 }
 
-// Answer puts a report into a response.
-func Answer(resp *kmsg.DescribeClusterResponse, r *Report) { put(&resp.UnknownTags, r) }
+// PutReport puts a report into a response.
+func PutReport(resp *kmsg.DescribeClusterResponse, r *Report) { put(&resp.UnknownTags, r) }
 
-// Answered returns the report in a response, or nil if there is none or it is malformed.
-func Answered(resp *kmsg.DescribeClusterResponse) *Report {
+// ParseReport returns the report in a response, or nil if there is none or it is malformed.
+func ParseReport(resp *kmsg.DescribeClusterResponse) *Report {
 	r := new(Report)
 	if text, _ := wire.Tagged(&resp.UnknownTags, tag); json.Unmarshal(text, r) != nil {
 		return nil

@@ -126,11 +126,11 @@ func askNodes(ctx context.Context, c *client.Cluster, q *nodeinfo.ConnectionQuer
 var errDenied = errors.New("listing connections needs an ACL that allows DESCRIBE on the cluster")
 
 func askNode(ctx context.Context, c *client.Cluster, q *nodeinfo.ConnectionQuery, node int32) (*nodeinfo.Connections, error) {
-	resp, err := nodeinfo.Question{Connections: q}.Ask(ctx, c.Broker(node))
+	resp, err := nodeinfo.Request{Connections: q}.Send(ctx, c.Broker(node))
 	if err != nil {
 		return nil, fmt.Errorf("the connections of node %d are missing: %w", node, err)
 	}
-	switch r := nodeinfo.Answered(resp); {
+	switch r := nodeinfo.ParseReport(resp); {
 	case r != nil && r.Limited:
 		return nil, errDenied
 	case r == nil || r.Connections == nil:

@@ -105,7 +105,7 @@ func (s session) explain(p *cli.Page, e groups.Explanation) {
 		p.Line("%s", cli.Warn(note))
 	}
 	var commands []string
-	first, places := make(map[string]transactions.Hold), make(map[string][]transactions.Place)
+	first, places := make(map[string]transactions.OpenTransaction), make(map[string][]transactions.Place)
 	for _, h := range e.BlockedBy {
 		command := s.env.Suggest("chronik txn abort " + printable.ShellLine(h.AbortArguments()...))
 		if places[command] == nil {

@@ -11,8 +11,8 @@ import (
 )
 
 // change runs a job that has no result, and prints what it has done.
-func change(cmd *cobra.Command, env *cli.Env, q mirrorjob.Question, done string) error {
-	if _, err := run(cmd, env, func(c mirrors.Client) (mirrorjob.Answer, error) { return c.Run(cmd.Context(), q) }); err != nil {
+func change(cmd *cobra.Command, env *cli.Env, q mirrorjob.Request, done string) error {
+	if _, err := run(cmd, env, func(c mirrors.Client) (mirrorjob.Response, error) { return c.Run(cmd.Context(), q) }); err != nil {
 		return err
 	}
 	return env.Print(struct {
@@ -44,7 +44,7 @@ func updateCommand(env *cli.Env) *cobra.Command {
 		if reflect.DeepEqual(u, mirrorjob.Update{Set: map[string]string{}}) {
 			return cli.Usagef("say with a flag what to change")
 		}
-		return change(cmd, env, mirrorjob.Question{Mirror: args[0], Update: &u, Login: login}, "updated")
+		return change(cmd, env, mirrorjob.Request{Mirror: args[0], Update: &u, Login: login}, "updated")
 	}
 	return c
 }
@@ -55,7 +55,7 @@ func pauseCommand(env *cli.Env) *cobra.Command {
 		Long:    "Stop copying until the mirror is resumed. The source's retention goes on, and may delete what was not copied.",
 		Example: "  chronik mirror pause old", Args: named, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return change(cmd, env, mirrorjob.Question{Mirror: args[0], Update: &mirrorjob.Update{Paused: new(true)}}, "paused")
+			return change(cmd, env, mirrorjob.Request{Mirror: args[0], Update: &mirrorjob.Update{Paused: new(true)}}, "paused")
 		},
 	}
 }
@@ -66,7 +66,7 @@ func resumeCommand(env *cli.Env) *cobra.Command {
 		Use: "resume NAME", Short: "End a pause, and let halted partitions try again",
 		Example: "  chronik mirror resume old\n  chronik mirror resume old --skip-gaps", Args: named, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return change(cmd, env, mirrorjob.Question{Mirror: args[0], Resume: &r}, "resumed")
+			return change(cmd, env, mirrorjob.Request{Mirror: args[0], Resume: &r}, "resumed")
 		},
 	}
 	c.Flags().BoolVar(&r.SkipGaps, "skip-gaps", false, "let halted partitions go on, once, after records that the source has deleted")
@@ -83,7 +83,7 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 			if err := env.Confirm("Delete mirror " + args[0] + "? It cannot be reversed afterwards."); err != nil {
 				return err
 			}
-			return change(cmd, env, mirrorjob.Question{Mirror: args[0], Delete: &mirrorjob.Delete{}}, "deleted")
+			return change(cmd, env, mirrorjob.Request{Mirror: args[0], Delete: &mirrorjob.Delete{}}, "deleted")
 		},
 	}
 }

@@ -29,8 +29,8 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		ask := func(f mirrorjob.Failover) (*mirrorjob.FailoverResult, error) {
 			return run(cmd, env, func(c mirrors.Client) (*mirrorjob.FailoverResult, error) {
-				q := mirrorjob.Question{Mirror: args[0], Failover: &f}
-				return mirrors.Result(cmd.Context(), c, q, func(a mirrorjob.Answer) *mirrorjob.FailoverResult { return a.Failover })
+				q := mirrorjob.Request{Mirror: args[0], Failover: &f}
+				return mirrors.Result(cmd.Context(), c, q, func(a mirrorjob.Response) *mirrorjob.FailoverResult { return a.Failover })
 			})
 		}
 		r, err := ask(mirrorjob.Failover{DryRun: true, KeepAll: f.KeepAll})

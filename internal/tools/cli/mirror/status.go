@@ -68,7 +68,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q := mirrorjob.Question{Mirror: strings.Join(args, ""), Status: &mirrorjob.Status{Fresh: wait}}
+			q := mirrorjob.Request{Mirror: strings.Join(args, ""), Status: &mirrorjob.Status{Fresh: wait}}
 			all, err := await(cmd.Context(), env, mirrors.Client{Cluster: c}, q)
 			if all == nil && err != nil {
 				return err

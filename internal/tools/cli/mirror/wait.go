@@ -13,7 +13,7 @@ import (
 
 // await asks for the status once or, if the question is for fresh ends, until the mirrors have caught up. If they
 // cannot, it returns the status with the error.
-func await(ctx context.Context, env *cli.Env, c mirrors.Client, q mirrorjob.Question) (all []mirrorjob.MirrorStatus, err error) {
+func await(ctx context.Context, env *cli.Env, c mirrors.Client, q mirrorjob.Request) (all []mirrorjob.MirrorStatus, err error) {
 	wait := q.Status.Fresh
 	label := "asking the nodes"
 	if wait {
@@ -24,7 +24,7 @@ func await(ctx context.Context, env *cli.Env, c mirrors.Client, q mirrorjob.Ques
 	g, told := goals{}, ""
 	var most int64
 	err = cluster.Await(ctx, func() (done bool, err error) {
-		result, err := mirrors.Result(ctx, c, q, func(a mirrorjob.Answer) *mirrorjob.StatusResult { return a.Status })
+		result, err := mirrors.Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.StatusResult { return a.Status })
 		if err != nil {
 			return true, err
 		}

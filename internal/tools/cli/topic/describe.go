@@ -95,7 +95,7 @@ and those from the remote end on wait to be copied. Those between count as local
 func mirrorOf(ctx context.Context, c *client.Cluster, topic string) *nodeinfo.Mirror {
 	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
 	defer cancel()
-	if r := (nodeinfo.Question{Layout: true, Topic: topic}).Report(ctx, c); r != nil && r.Layout != nil && len(r.Layout.Topics) == 1 {
+	if r := (nodeinfo.Request{Layout: true, Topic: topic}).Report(ctx, c); r != nil && r.Layout != nil && len(r.Layout.Topics) == 1 {
 		return r.Layout.Topics[0].Mirror
 	}
 	return nil

@@ -21,7 +21,7 @@ import (
 func tieredAmong(ctx context.Context, c *client.Cluster, names ...string) (tiered []string, store *nodeinfo.Store) {
 	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
 	defer cancel()
-	q := nodeinfo.Question{Layout: true, Store: true}
+	q := nodeinfo.Request{Layout: true, Store: true}
 	if len(names) == 1 {
 		q.Topic = names[0]
 	}
@@ -46,7 +46,7 @@ func remoteParts(ctx context.Context, c *client.Cluster, t kadm.TopicDetail) map
 		if p.Leader >= 0 && reports[p.Leader] == nil {
 			report := new(*nodeinfo.Report)
 			reports[p.Leader] = report
-			asking.Go(func() { *report = nodeinfo.Question{Logs: true, Topic: t.Topic}.Report(ctx, c.Broker(p.Leader)) })
+			asking.Go(func() { *report = nodeinfo.Request{Logs: true, Topic: t.Topic}.Report(ctx, c.Broker(p.Leader)) })
 		}
 	}
 	asking.Wait()

@@ -152,7 +152,7 @@ func (v view) metadataAt(ctx context.Context, node kmsg.Requestor, topics []kmsg
 	if v.lost == nil {
 		return (&kmsg.MetadataRequest{Topics: topics}).RequestWith(ctx, node)
 	}
-	described, err := nodeinfo.Question{}.Ask(ctx, node)
+	described, err := nodeinfo.Request{}.Send(ctx, node)
 	if err != nil {
 		return nil, err
 	}

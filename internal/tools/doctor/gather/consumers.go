@@ -31,7 +31,7 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 		return
 	}
 	var nodes []int32
-	var held []transactions.Hold
+	var held []transactions.OpenTransaction
 	o.Servers = nil
 	for _, n := range f.Nodes {
 		if !n.Down {
@@ -67,8 +67,8 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 
 // identify returns the open transactions. One whose id ACLs hide looks as if it hangs, so those count only if the client
 // may describe an id that does not exist.
-func identify(ctx context.Context, c *client.Cluster, held []transactions.Hold) ([]transactions.Hold, error) {
-	hangs := func(h transactions.Hold) bool { return h.Hangs }
+func identify(ctx context.Context, c *client.Cluster, held []transactions.OpenTransaction) ([]transactions.OpenTransaction, error) {
+	hangs := func(h transactions.OpenTransaction) bool { return h.Hangs }
 	open, err := transactions.Identify(ctx, c, held)
 	if err != nil || !slices.ContainsFunc(open, hangs) {
 		return open, err

@@ -65,9 +65,9 @@ func (v *collector) node(ctx context.Context, n *doctor.Node) {
 	}
 	// Kafka before 2.8 lacks the request. The replicas are reported as out of sync either way.
 	var answer *kmsg.DescribeClusterResponse
-	answer, n.ReportErr = survey.Question().Ask(ctx, d)
+	answer, n.ReportErr = survey.Question().Send(ctx, d)
 	if n.ReportErr == nil {
-		n.Report = nodeinfo.Answered(answer)
+		n.Report = nodeinfo.ParseReport(answer)
 	}
 	n.Asked = time.Now()
 	n.HostErr = v.admin.readHost(ctx, n, textOf(v.metadata.ClusterID), &n.Host)
@@ -152,7 +152,7 @@ func probe(ctx context.Context, to kmsg.Requestor, node int32, metadata *kmsg.Me
 }
 
 // held repeats a request for end offsets with read_committed, and returns the partitions whose last stable offset is lower.
-func held(ctx context.Context, to kmsg.Requestor, ask *kmsg.ListOffsetsRequest, ends *kmsg.ListOffsetsResponse) (all []transactions.Hold) {
+func held(ctx context.Context, to kmsg.Requestor, ask *kmsg.ListOffsetsRequest, ends *kmsg.ListOffsetsResponse) (all []transactions.OpenTransaction) {
 	const readCommitted = 1
 	ask.IsolationLevel = readCommitted
 	stable, err := ask.RequestWith(ctx, to)
@@ -168,7 +168,7 @@ func held(ctx context.Context, to kmsg.Requestor, ask *kmsg.ListOffsetsRequest, 
 	for _, t := range stable.Topics {
 		for _, p := range t.Partitions {
 			if at := (transactions.Place{Topic: t.Topic, Partition: p.Partition}); p.ErrorCode == 0 && p.Offset < endOf[at] {
-				all = append(all, transactions.Hold{Place: at, StartOffset: p.Offset, Waiting: endOf[at] - p.Offset})
+				all = append(all, transactions.OpenTransaction{Place: at, StartOffset: p.Offset, Waiting: endOf[at] - p.Offset})
 			}
 		}
 	}
