@@ -75,7 +75,7 @@ LONG ?=
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 
 .DEFAULT_GOAL := help
-.PHONY: help build release packages test race structure lint format web web-check console screenshots console-figures interop acceptance failover catchup figures figures-schemas figures-many operator compare compare-tiering compare-mirror stress profile pgo bench guard faults fuzz crash sim model plants explore nightly apis metrics settings clean
+.PHONY: help build release packages test race structure lint format web web-check console screenshots console-figures interop acceptance failover catchup figures figures-schemas figures-many operator compare compare-tiering compare-mirror stress profile pgo bench guard faults fuzz crash sim model plants explore nightly apis extensions metrics settings clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -242,6 +242,9 @@ nightly: ## the long searches, and all that CI leaves out: MINUTES=60 N=50 RUNS=
 
 apis: ## regenerate docs/reference/apis.md from the table of APIs
 	go test ./internal/node/api -run '^TestApisDoc' -count=1 -args -update
+
+extensions: ## regenerate docs/reference/extensions.md from the table of tagged fields
+	go test ./internal/kafka/extension -run '^TestExtensionsDoc' -count=1 -args -update
 
 metrics: ## regenerate docs/reference/metrics.md from the list of metrics
 	go test ./internal/node/metrics -run '^TestMetricsDoc' -count=1 -args -update

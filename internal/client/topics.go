@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
@@ -118,14 +119,14 @@ func (c *Cluster) Reassigning(ctx context.Context) (map[model.TopicPartition][]i
 func SoftDeletedTopics(ctx context.Context, node kmsg.Requestor) (kept []model.SoftDeletedTopic, err error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{}
-	req.UnknownTags.Set(model.SoftDeletedTopicsTag, nil)
+	req.UnknownTags.Set(extension.SoftDeletedTopicsTag, nil)
 	resp, err := req.RequestWith(ctx, node)
 	if err != nil {
 		return nil, err
 	}
 	err = errors.New("this cluster does not keep deleted topics: that needs chronik 0.3 or later")
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == model.SoftDeletedTopicsTag {
+		if tag == extension.SoftDeletedTopicsTag {
 			err = json.Unmarshal(value, &kept)
 		}
 	})
@@ -136,7 +137,7 @@ func SoftDeletedTopics(ctx context.Context, node kmsg.Requestor) (kept []model.S
 func Undelete(ctx context.Context, cluster kmsg.Requestor, name, id string) error {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{
-		Topic: name, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: model.UndeleteSetting, Value: &id}},
+		Topic: name, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: extension.UndeleteSetting, Value: &id}},
 	}}
 	resp, err := req.RequestWith(ctx, cluster)
 	if err != nil {

@@ -3,9 +3,8 @@
 //   - model has a type for every number, such as node id, offset and leader epoch; isr has the quorum arithmetic.
 //   - wire has request framing and error codes; record has record batches; codec encodes coordinators' records.
 //   - settings has the tables of all topic, broker, group and process settings.
-//   - nodeinfo, insight and history are what chronik reports beyond Kafka's APIs, in tagged fields.
-//   - bucketjob carries restores and verifications of the object store in such a field, and mirrorjob the commands for mirrors.
-//   - mirrorjob carries the administration of mirrors in such a field.
+//   - extension lists the tagged fields that chronik adds to Kafka's protocol, and defines their values.
+//   - history records why a group has rebalanced.
 //
 // By default a producer's batch is not re-encoded. The disk and the consumer see it as it was sent, with only the base
 // offset and the leader epoch filled in, which its checksum leaves out. A topic's compression.type can have it

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -47,7 +47,7 @@ type address struct {
 func (r *Reader) fetch(ctx context.Context, leader int32, cursors []*cursor, pace pace) *fetch {
 	request, bytes := kmsg.NewPtrFetchRequest(), pace.fetchBytes()
 	if pace.free > 0 {
-		request.UnknownTags.Set(model.HurryTag, nil)
+		request.UnknownTags.Set(extension.UnpacedFetchTag, nil)
 	}
 	request.ReplicaID, request.SessionEpoch = -1, -1
 	request.MinBytes, request.MaxBytes, request.MaxWaitMillis = 1, bytes, int32(fetchWaitMax.Milliseconds())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group/undo"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 )
@@ -36,7 +37,6 @@ const (
 	offsetWithTopic = 4
 	groupValue      = 3
 	groupValueMax   = 4
-	mirroredTag     = 10_036
 )
 
 // never is Kafka's -1 in place of a time.
@@ -112,7 +112,7 @@ func offsetRecord(groupID, topic string, p model.Partition, o offset) coordinato
 	v.Offset, v.LeaderEpoch, v.Metadata = int64(o.offset), int32(o.leaderEpoch), o.metadata
 	v.CommitTimestamp, v.ExpireTimestamp, v.TopicID = int64(o.committed), int64(o.expires), o.topicID
 	if o.mirrored {
-		v.UnknownTags.Set(mirroredTag, nil)
+		v.UnknownTags.Set(extension.MirroredOffsetTag, nil)
 	}
 	const fixedBytesMax = 44
 	return coordinator.Record{Key: offsetKeyOf(groupID, topic, p), Value: v.AppendTo(make([]byte, 0, fixedBytesMax+len(o.metadata)))}
@@ -186,7 +186,7 @@ func readOffset(r coordinator.Record) (offsetID, *offset, error) {
 		offset: model.Offset(v.Offset), leaderEpoch: model.NoLeaderEpoch, metadata: v.Metadata,
 		committed: model.Timestamp(v.CommitTimestamp), expires: never, topicID: v.TopicID, recordOffset: r.Offset,
 	}
-	_, o.mirrored = wire.Tagged(&v.UnknownTags, mirroredTag)
+	_, o.mirrored = wire.Tagged(&v.UnknownTags, extension.MirroredOffsetTag)
 	if v.Version == offsetExpires {
 		o.expires = model.Timestamp(v.ExpireTimestamp)
 	}

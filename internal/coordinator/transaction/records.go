@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/codec"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -30,12 +31,7 @@ const (
 
 // Extensions that are written from meta.Version4 on. Kafka's tools skip what they do not know.
 const (
-	// lastEpochTag is a tagged field of the value with txn.lastEpoch (int16). Only Empty needs it: other states
-	// imply it.
-	lastEpochTag = 10025
-	// topicsTag is a tagged field of the value. For each of its topics, in their order, it has the
-	// id (16 bytes) and the leader epoch of the last undelete (int32).
-	topicsTag  = 10024
+	// topicBytes is the size of one topic's entry in the field extension.TransactionTopicsTag.
 	topicBytes = 20
 	// deferredKeyVersion begins the key of deferred markers, which has the topic's id after the
 	// transactional id. The value is the decided transaction, with that topic alone.
@@ -91,10 +87,10 @@ func appendTags(w codec.Writer, t *txn, version meta.Version) codec.Writer {
 		for _, topic := range t.topics {
 			ids = ids.UUID(topic.id).Int32(int32(topic.undeleted))
 		}
-		tags = append(tags, codec.Tag{Number: topicsTag, Field: ids})
+		tags = append(tags, codec.Tag{Number: extension.TransactionTopicsTag, Field: ids})
 	}
 	if version >= meta.Version4 && t.state == Empty && t.lastEpoch != model.NoProducerEpoch {
-		tags = append(tags, codec.Tag{Number: lastEpochTag, Field: codec.Writer(last[:0]).Int16(int16(t.lastEpoch))})
+		tags = append(tags, codec.Tag{Number: extension.LastProducerEpochTag, Field: codec.Writer(last[:0]).Int16(int16(t.lastEpoch))})
 	}
 	return w.End(tags...)
 }
@@ -255,10 +251,10 @@ func readValue(id string, b []byte) (*txn, error) {
 			t.lastEpoch = math.MaxInt16 - 1
 		}
 	}
-	if last, _ := wire.Tagged(&v.UnknownTags, lastEpochTag); len(last) == 2 {
+	if last, _ := wire.Tagged(&v.UnknownTags, extension.LastProducerEpochTag); len(last) == 2 {
 		t.lastEpoch = model.ProducerEpoch(binary.BigEndian.Uint16(last))
 	}
-	ids, hasIDs := wire.Tagged(&v.UnknownTags, topicsTag)
+	ids, hasIDs := wire.Tagged(&v.UnknownTags, extension.TransactionTopicsTag)
 	if hasIDs && len(ids) != topicBytes*len(v.Topics) {
 		return nil, fmt.Errorf("%d bytes for the ids of %d topics", len(ids), len(v.Topics))
 	}

@@ -24,13 +24,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 )
 
 const (
-	// tag is a tagged field of ApiVersions. In a request it holds a Ticket. In a response it is empty, and means "accepted".
-	tag = 10_029
 	// RedeemMax is how long a node waits for the one that has issued a ticket.
 	RedeemMax = time.Second
 	// presentMax is how long the gateway waits for the response to a ticket.
@@ -45,7 +44,7 @@ func (t Ticket) Issuer() model.NodeID { return model.NodeID(binary.BigEndian.Uin
 
 // TicketOf returns the ticket of a request, if it has one.
 func TicketOf(r *kmsg.ApiVersionsRequest) (t Ticket, found bool) {
-	value, _ := wire.Tagged(&r.UnknownTags, tag)
+	value, _ := wire.Tagged(&r.UnknownTags, extension.GatewayTicketTag)
 	copy(t[:], value)
 	return t, len(value) == len(t)
 }
@@ -54,7 +53,7 @@ func TicketOf(r *kmsg.ApiVersionsRequest) (t Ticket, found bool) {
 func Accepted(version int16) *kmsg.ApiVersionsResponse {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.Version = version
-	resp.UnknownTags.Set(tag, nil)
+	resp.UnknownTags.Set(extension.GatewayTicketTag, nil)
 	return resp
 }
 
@@ -94,7 +93,7 @@ func (ts *Tickets) Present(ctx context.Context, conn net.Conn, issuer model.Node
 	keep := context.AfterFunc(ctx, func() { conn.Close() })
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = 3, "chronik-gateway", "unknown" // the first version with tags
-	req.UnknownTags.Set(tag, t[:])
+	req.UnknownTags.Set(extension.GatewayTicketTag, t[:])
 	resp, err := client.Ask[*kmsg.ApiVersionsResponse](conn, req)
 	if !keep() {
 		err = ctx.Err()
@@ -102,6 +101,6 @@ func (ts *Tickets) Present(ctx context.Context, conn net.Conn, issuer model.Node
 	if err != nil {
 		return false, &net.OpError{Op: "dial", Net: "tcp", Addr: conn.RemoteAddr(), Err: err}
 	}
-	_, accepted = wire.Tagged(&resp.UnknownTags, tag)
+	_, accepted = wire.Tagged(&resp.UnknownTags, extension.GatewayTicketTag)
 	return accepted, conn.SetDeadline(time.Time{})
 }

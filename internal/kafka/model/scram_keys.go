@@ -1,14 +1,5 @@
 package model
 
-// SCRAMKeysTag is a tagged field that lets a backup save and restore SCRAM users. Kafka's protocol gives out no keys, and
-// takes only the salted password, which no broker keeps.
-//
-//   - A DescribeUserScramCredentials request has it empty. The response then has it with a JSON array of SCRAMKeys. Kafka
-//     ignores it.
-//   - An upsertion of AlterUserScramCredentials has it with one SCRAMKeys, which replaces its salt, salted password and
-//     iterations. It has 0 iterations, so that a broker that ignores the field refuses it.
-const SCRAMKeysTag = 10_030
-
 // SCRAMKeys is a user's credential as a cluster stores it (RFC 5802). The keys allow no login by themselves, but they
 // allow guessing the password offline, and posing as a broker to the user.
 type SCRAMKeys struct {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -61,7 +62,7 @@ func startFetch(h *Handler, _ context.Context, req *server.Request, kreq kmsg.Re
 	return func(ctx context.Context, dst []byte) ([]byte, error) {
 		f := &fetch{handler: h, recordBuffers: recordBuffers{memory: h.memory, req: req}, request: r}
 		f.growBuffer = f.grow
-		_, f.hurries = wire.Tagged(&r.UnknownTags, model.HurryTag)
+		_, f.hurries = wire.Tagged(&r.UnknownTags, extension.UnpacedFetchTag)
 		// The records stay reserved until the client has read them. Otherwise a client that fetches and does not read
 		// would make room for ever more.
 		req.OnWritten = func() { f.release(); f.releaseLent() }
@@ -155,7 +156,7 @@ type fetch struct {
 	urgent      bool                     // a partition has an error, diverges, or has records from the store: answer now
 	awaitsStore bool                     // a partition's records are being downloaded, or that has failed
 	growBuffer  func([]byte, int) []byte // recordBuffers.grow, which would be allocated for each read
-	hurries     bool                     // the request has model.HurryTag
+	hurries     bool                     // the request has extension.UnpacedFetchTag
 }
 
 // poll reads until there is enough to answer.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/change"
@@ -51,7 +51,7 @@ func (h *Handler) describeUserSCRAMCredentials(
 		out.User, out.ErrorMessage = name, &text
 		resp.Results = append(resp.Results, out)
 	}
-	if _, asked := wire.Tagged(&r.UnknownTags, model.SCRAMKeysTag); asked {
+	if _, asked := wire.Tagged(&r.UnknownTags, extension.SCRAMKeysTag); asked {
 		if err := c.exportKeys(resp); err != nil {
 			resp.Results, resp.ErrorCode, resp.ErrorMessage = nil, wireCode(err), errorMessage(err)
 		}

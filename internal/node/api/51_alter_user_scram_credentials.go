@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -50,7 +50,7 @@ func (h *Handler) alterUserSCRAMCredentials(ctx context.Context, c call, r *kmsg
 // change without keys.
 func credentialChangeOf(u kmsg.AlterUserSCRAMCredentialsRequestUpsertion) controller.CredentialChange {
 	out := controller.CredentialChange{User: storedName(u.Name), Mechanism: credential.Mechanism(u.Mechanism), Iterations: u.Iterations}
-	if text, saved := wire.Tagged(&u.UnknownTags, model.SCRAMKeysTag); saved {
+	if text, saved := wire.Tagged(&u.UnknownTags, extension.SCRAMKeysTag); saved {
 		importKeys(&out, text)
 	} else if slices.Contains(meta.Mechanisms(), out.Mechanism) && len(u.SaltedPassword) > 0 {
 		keys := credential.FromSaltedPassword(out.Mechanism, u.Salt, u.SaltedPassword, int(u.Iterations))

@@ -3,12 +3,12 @@ package api
 import (
 	"testing"
 
-	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 // A response with records from the disk yields while it is sent. One from memory does not, nor does a fetch with
-// model.HurryTag.
+// extension.UnpacedFetchTag.
 func TestColdFetchYields(t *testing.T) {
 	f := func(fs vfs.FS, cold bool, tags ...uint32) {
 		t.Helper()
@@ -29,5 +29,5 @@ func TestColdFetchYields(t *testing.T) {
 	}
 	f(vfs.NewMem(), false)
 	f(vfs.NewFaulty(vfs.NewMem(), func(vfs.Op) error { return nil }), true) // in which nothing is in memory
-	f(vfs.NewFaulty(vfs.NewMem(), func(vfs.Op) error { return nil }), false, model.HurryTag)
+	f(vfs.NewFaulty(vfs.NewMem(), func(vfs.Op) error { return nil }), false, extension.UnpacedFetchTag)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -13,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
-// exportKeys adds the keys of the users in a response to it (model.SCRAMKeysTag), and records that like a change. It needs
+// exportKeys adds the keys of the users in a response to it (extension.SCRAMKeysTag), and records that like a change. It needs
 // the right that allows replacing every user's password.
 func (c call) exportKeys(resp *kmsg.DescribeUserSCRAMCredentialsResponse) error {
 	if err := c.require(acl.Alter, acl.Cluster, acl.ClusterName); err != nil {
@@ -40,11 +41,11 @@ func (c call) exportKeys(resp *kmsg.DescribeUserSCRAMCredentialsResponse) error 
 		tracker.record("Credentials exported", changed, change.User.Named(whose), change.Number("users", users))
 	}
 	text, err := json.Marshal(all)
-	resp.UnknownTags.Set(model.SCRAMKeysTag, text)
+	resp.UnknownTags.Set(extension.SCRAMKeysTag, text)
 	return err
 }
 
-// importKeys fills in a change from the value of model.SCRAMKeysTag. It leaves out keys that do not fit the mechanism, so
+// importKeys fills in a change from the value of extension.SCRAMKeysTag. It leaves out keys that do not fit the mechanism, so
 // that the controller refuses the change.
 func importKeys(to *controller.CredentialChange, text []byte) {
 	var keys model.SCRAMKeys

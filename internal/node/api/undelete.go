@@ -7,19 +7,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
-// isUndelete reports whether a CreateTopics request asks to undelete a soft-deleted topic (model.UndeleteSetting).
+// isUndelete reports whether a CreateTopics request asks to undelete a soft-deleted topic (extension.UndeleteSetting).
 func isUndelete(r *kmsg.CreateTopicsRequest) bool {
 	if len(r.Topics) != 1 || len(r.Topics[0].Configs) != 1 {
 		return false
 	}
 	setting := &r.Topics[0].Configs[0]
-	return setting.Name == model.UndeleteSetting && setting.Value != nil
+	return setting.Name == extension.UndeleteSetting && setting.Value != nil
 }
 
 // undelete restores a soft-deleted topic for a client that may create it. The client must also be allowed to delete it;
@@ -33,7 +34,7 @@ func (h *Handler) undelete(ctx context.Context, c call, r *kmsg.CreateTopicsRequ
 	}
 	id, err := model.ParseUUID(*t.Configs[0].Value)
 	if err != nil {
-		return none, wire.Errorf(kerr.InvalidConfig, "%s is not the id of a topic", model.UndeleteSetting)
+		return none, wire.Errorf(kerr.InvalidConfig, "%s is not the id of a topic", extension.UndeleteSetting)
 	}
 	return submit[controller.CreateTopicsResult](ctx, h.Controller, controller.UndeleteTopic{
 		Topic: t.Topic, ID: id, ValidateOnly: r.ValidateOnly,
@@ -43,7 +44,7 @@ func (h *Handler) undelete(ctx context.Context, c call, r *kmsg.CreateTopicsRequ
 // listSoftDeleted adds the soft-deleted topics that the client may describe, if the request has the tagged field for
 // them.
 func (c call) listSoftDeleted(ctx context.Context, r *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) error {
-	if _, asked := wire.Tagged(&r.UnknownTags, model.SoftDeletedTopicsTag); !asked {
+	if _, asked := wire.Tagged(&r.UnknownTags, extension.SoftDeletedTopicsTag); !asked {
 		return nil
 	}
 	c = c.withCommittedImage(ctx)
@@ -62,6 +63,6 @@ func (c call) listSoftDeleted(ctx context.Context, r *kmsg.MetadataRequest, resp
 		list = append(list, listed)
 	}
 	text, err := json.Marshal(list)
-	resp.UnknownTags.Set(model.SoftDeletedTopicsTag, text)
+	resp.UnknownTags.Set(extension.SoftDeletedTopicsTag, text)
 	return err
 }

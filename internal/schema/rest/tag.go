@@ -6,11 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/codec"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/wire"
 )
-
-// tag is the tagged field of DescribeCluster that has a Request or its Response. Kafka and older nodes ignore it.
-const tag = 10_037
 
 // The limits of a request's and a response's size, on every transport.
 const (
@@ -45,31 +43,31 @@ func ReadResponse(r *codec.Reader) Response { return Response{Status: int(r.Int1
 // Encode returns a request of Kafka's protocol that carries r.
 func (r Request) Encode() *kmsg.DescribeClusterRequest {
 	carrier := kmsg.NewPtrDescribeClusterRequest()
-	carrier.UnknownTags.Set(tag, r.Append(nil))
+	carrier.UnknownTags.Set(extension.SchemaRegistryTag, r.Append(nil))
 	return carrier
 }
 
 // IsCarrier reports whether a request of Kafka's protocol is for the registry.
 func IsCarrier(carrier *kmsg.DescribeClusterRequest) bool {
-	_, found := wire.Tagged(&carrier.UnknownTags, tag)
+	_, found := wire.Tagged(&carrier.UnknownTags, extension.SchemaRegistryTag)
 	return found
 }
 
 // ParseRequest returns the request in a carrier. It ignores what a later release may append.
 func ParseRequest(carrier *kmsg.DescribeClusterRequest) (Request, error) {
-	field, _ := wire.Tagged(&carrier.UnknownTags, tag)
+	field, _ := wire.Tagged(&carrier.UnknownTags, extension.SchemaRegistryTag)
 	r := codec.NewReader(field)
 	return ReadRequest(r), r.Err()
 }
 
 // Put puts the response into that of the carrier.
 func (r Response) Put(carrier *kmsg.DescribeClusterResponse) {
-	carrier.UnknownTags.Set(tag, r.Append(nil))
+	carrier.UnknownTags.Set(extension.SchemaRegistryTag, r.Append(nil))
 }
 
 // ParseResponse returns the response in that of the carrier. ok is false if there is none, or it is malformed.
 func ParseResponse(carrier *kmsg.DescribeClusterResponse) (_ Response, ok bool) {
-	field, found := wire.Tagged(&carrier.UnknownTags, tag)
+	field, found := wire.Tagged(&carrier.UnknownTags, extension.SchemaRegistryTag)
 	r := codec.NewReader(field)
 	return ReadResponse(r), found && r.Err() == nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
@@ -182,7 +183,7 @@ func (w *world) undelete(a arguments) bool {
 	acknowledged, now := w.changeTopic(t.name, func() error {
 		_, err := w.createTopic(kmsg.CreateTopicsRequestTopic{
 			Topic:   t.name,
-			Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: model.UndeleteSetting, Value: new(model.UUID(t.id).String())}},
+			Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: extension.UndeleteSetting, Value: new(model.UUID(t.id).String())}},
 		})
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 )
@@ -25,7 +26,7 @@ func ExportUsers(ctx context.Context, c kmsg.Requestor, names ...string) (users 
 	for _, name := range names {
 		request.Users = append(request.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
 	}
-	request.UnknownTags.Set(model.SCRAMKeysTag, nil)
+	request.UnknownTags.Set(extension.SCRAMKeysTag, nil)
 	response, err := request.RequestWith(ctx, c)
 	if err != nil {
 		return users, err
@@ -42,7 +43,7 @@ func ExportUsers(ctx context.Context, c kmsg.Requestor, names ...string) (users 
 			return users, fmt.Errorf("user %q: %w", u.User, withMessage(kerr.ErrorForCode(u.ErrorCode), u.ErrorMessage))
 		}
 	}
-	if text, ok := wire.Tagged(&response.UnknownTags, model.SCRAMKeysTag); ok {
+	if text, ok := wire.Tagged(&response.UnknownTags, extension.SCRAMKeysTag); ok {
 		err = json.Unmarshal(text, &users.Keys)
 	}
 	return users, err
@@ -57,7 +58,7 @@ func ImportKeys(ctx context.Context, c kmsg.Requestor, all []model.SCRAMKeys) er
 			return err
 		}
 		u := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Name: keys.User, Mechanism: keys.Mechanism}
-		u.UnknownTags.Set(model.SCRAMKeysTag, text)
+		u.UnknownTags.Set(extension.SCRAMKeysTag, text)
 		request.Upsertions = append(request.Upsertions, u)
 	}
 	response, err := request.RequestWith(ctx, c)

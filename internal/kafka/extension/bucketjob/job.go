@@ -10,15 +10,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
-const (
-	tag = 10_034
-	// requestBytesMax has room for a URL, a folder and a topic's name.
-	requestBytesMax = 4 << 10
-)
+// requestBytesMax has room for a URL, a folder and a topic's name.
+const requestBytesMax = 4 << 10
 
 // PollWait is how long a node delays the response for a job that has not ended.
 const PollWait = 500 * time.Millisecond
@@ -81,21 +79,23 @@ type Progress = jobs.Progress
 func (q Request) Encode() *kmsg.UpdateFeaturesRequest {
 	r := kmsg.NewPtrUpdateFeaturesRequest()
 	r.TimeoutMillis = int32(PollWait.Milliseconds())
-	wire.PutJSON(&r.UnknownTags, tag, q)
+	wire.PutJSON(&r.UnknownTags, extension.BucketJobTag, q)
 	return r
 }
 
 // ParseRequest returns the Request that a Kafka request carries. ok is false if there is none. A malformed request is the zero value.
 func ParseRequest(r *kmsg.UpdateFeaturesRequest) (q Request, ok bool) {
-	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, tag, requestBytesMax)
+	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, extension.BucketJobTag, requestBytesMax)
 	return q, ok && len(r.FeatureUpdates) == 0
 }
 
 // Put puts the result into a Kafka response.
-func (a Response) Put(resp *kmsg.UpdateFeaturesResponse) { wire.PutJSON(&resp.UnknownTags, tag, a) }
+func (a Response) Put(resp *kmsg.UpdateFeaturesResponse) {
+	wire.PutJSON(&resp.UnknownTags, extension.BucketJobTag, a)
+}
 
 // ParseResponse returns the result in a Kafka response. ok is false if there is none, or it is malformed.
 func ParseResponse(resp *kmsg.UpdateFeaturesResponse) (a Response, ok bool) {
-	a, _, ok = wire.TaggedJSON[Response](&resp.UnknownTags, tag, math.MaxInt)
+	a, _, ok = wire.TaggedJSON[Response](&resp.UnknownTags, extension.BucketJobTag, math.MaxInt)
 	return a, ok
 }

@@ -12,12 +12,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
 const (
-	tag = 10_036
 	// RequestBytesMax has room for a truststore, and for the offsets of 100,000 partitions.
 	RequestBytesMax = 8 << 20
 	// describeBytesMax bounds what is decoded for a client that may lack all rights.
@@ -79,28 +79,30 @@ func (Login) String() string { return "(login)" }
 func (q Request) Encode() *kmsg.UpdateFeaturesRequest {
 	r := kmsg.NewPtrUpdateFeaturesRequest()
 	r.TimeoutMillis = int32(PollWait.Milliseconds())
-	wire.PutJSON(&r.UnknownTags, tag, q)
+	wire.PutJSON(&r.UnknownTags, extension.MirrorJobTag, q)
 	return r
 }
 
 // ParseRequest returns the Request that a Kafka request carries. ok is false if there is none. A malformed request is the zero value.
 func ParseRequest(r *kmsg.UpdateFeaturesRequest) (q Request, ok bool) {
-	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, tag, RequestBytesMax)
+	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, extension.MirrorJobTag, RequestBytesMax)
 	return q, ok && len(r.FeatureUpdates) == 0
 }
 
 // OnlyDescribes reports whether a request asks for the status or polls a job, and nothing else.
 func OnlyDescribes(r *kmsg.UpdateFeaturesRequest) bool {
-	q, _, _ := wire.TaggedJSON[Request](&r.UnknownTags, tag, describeBytesMax)
+	q, _, _ := wire.TaggedJSON[Request](&r.UnknownTags, extension.MirrorJobTag, describeBytesMax)
 	verb, _ := q.Verb()
 	return len(r.FeatureUpdates) == 0 && (q.Job != "" || verb == "status")
 }
 
 // Put puts the result into a Kafka response.
-func (a Response) Put(resp *kmsg.UpdateFeaturesResponse) { wire.PutJSON(&resp.UnknownTags, tag, a) }
+func (a Response) Put(resp *kmsg.UpdateFeaturesResponse) {
+	wire.PutJSON(&resp.UnknownTags, extension.MirrorJobTag, a)
+}
 
 // ParseResponse returns the result in a Kafka response. ok is false if there is none, or it is malformed.
 func ParseResponse(resp *kmsg.UpdateFeaturesResponse) (a Response, ok bool) {
-	a, _, ok = wire.TaggedJSON[Response](&resp.UnknownTags, tag, math.MaxInt)
+	a, _, ok = wire.TaggedJSON[Response](&resp.UnknownTags, extension.MirrorJobTag, math.MaxInt)
 	return a, ok
 }

@@ -11,15 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/wire"
 )
 
-const (
-	// tag is far above Kafka's own tags, which count from 0.
-	tag = 10_000
-	// requestBytesMax has room for every field, the longest name of a topic and the longest filters.
-	requestBytesMax = 10 << 10
-)
+// requestBytesMax has room for every field, the longest name of a topic and the longest filters.
+const requestBytesMax = 10 << 10
 
 // Request names the parts of a Report that are wanted.
 type Request struct {
@@ -68,7 +65,7 @@ func (q Request) Report(ctx context.Context, node kmsg.Requestor) *Report {
 
 // ParseRequest returns the Request that a Kafka request carries. ok is false if there is none, or it is malformed.
 func ParseRequest(r *kmsg.DescribeClusterRequest) (q Request, ok bool) {
-	text, _ := wire.Tagged(&r.UnknownTags, tag)
+	text, _ := wire.Tagged(&r.UnknownTags, extension.NodeReportTag)
 	ok = len(text) > 0 && len(text) <= requestBytesMax && json.Unmarshal(text, &q) == nil
 	return q, ok
 }
@@ -79,7 +76,7 @@ func PutReport(resp *kmsg.DescribeClusterResponse, r *Report) { put(&resp.Unknow
 // ParseReport returns the report in a response, or nil if there is none or it is malformed.
 func ParseReport(resp *kmsg.DescribeClusterResponse) *Report {
 	r := new(Report)
-	if text, _ := wire.Tagged(&resp.UnknownTags, tag); json.Unmarshal(text, r) != nil {
+	if text, _ := wire.Tagged(&resp.UnknownTags, extension.NodeReportTag); json.Unmarshal(text, r) != nil {
 		return nil
 	}
 	return r
@@ -87,6 +84,6 @@ func ParseReport(resp *kmsg.DescribeClusterResponse) *Report {
 
 func put(tags *kmsg.Tags, value any) {
 	if text, err := json.Marshal(value); err == nil {
-		tags.Set(tag, text)
+		tags.Set(extension.NodeReportTag, text)
 	}
 }

@@ -1,0 +1,83 @@
+package extension
+
+import (
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+var update = flag.Bool("update", false, "rewrite docs/reference/extensions.md")
+
+const introduction = `# Protocol extensions
+
+<!-- Generated from internal/kafka/extension/tags.go by "make extensions". -->
+
+chronik adds no API keys to Kafka's protocol. Its command line and console use tagged fields (KIP-482) of ordinary
+requests. Kafka and older nodes skip a tag that they do not know, and applications need none of them.
+Fields marked *Stored* are in the records of ` + "`__transaction_state` and `__consumer_offsets`" + `.
+
+| Tag | In | Purpose |
+|--:|---|---|
+`
+
+func TestExtensionsDocIsCurrent(t *testing.T) {
+	const path = "../../../docs/reference/extensions.md"
+	var index, sections strings.Builder
+	for _, f := range Table() {
+		anchor := strings.ReplaceAll(strings.ToLower(f.Purpose), " ", "-")
+		fmt.Fprintf(&index, "| %d | %s | [%s](#%s) |\n", f.Tag, f.In, f.Purpose, anchor)
+		fmt.Fprintf(&sections, "\n## %s\n\nTag %d in %s. Defined in [`%s`](../../internal/%[4]s).\n\n", f.Purpose, f.Tag, f.In, f.Source)
+		for _, value := range [][2]string{{"Request", f.Request}, {"Response", f.Response}, {"Stored", f.Stored}} {
+			if value[1] != "" {
+				fmt.Fprintf(&sections, "- **%s:** %s\n", value[0], value[1])
+			}
+		}
+		if f.Notes != "" {
+			fmt.Fprintf(&sections, "\n%s\n", f.Notes)
+		}
+	}
+	want := introduction + index.String() + sections.String()
+	if *update {
+		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
+	}
+	got, err := os.ReadFile(path)
+	require.NoError(t, err)
+	if string(got) != want {
+		t.Error("docs/reference/extensions.md is out of date; run: make extensions")
+	}
+}
+
+func TestNoStructureHasATagTwice(t *testing.T) {
+	seen := map[string]bool{}
+	for _, f := range Table() {
+		key := fmt.Sprint(f.Tag, " in ", f.In)
+		if seen[key] {
+			t.Errorf("two fields have the tag %s", key)
+		}
+		seen[key] = true
+	}
+}
+
+// Searches the sources for constants such as "fooTag = 10_040".
+func TestEveryTagIsDeclaredHereAndHasARow(t *testing.T) {
+	declaration := regexp.MustCompile(`(\w*[tT]ag)(?: uint32)? += 10_?\d{3}\b`)
+	require.NoError(t, filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		source, err := os.ReadFile(path)
+		for _, match := range declaration.FindAllStringSubmatch(string(source), -1) {
+			if !strings.Contains(string(source), "Tag: "+match[1]+",") {
+				t.Errorf("%s declares %s: declare it in tags.go, with a row in Table", path, match[1])
+			}
+		}
+		return err
+	}))
+}
