@@ -1,6 +1,7 @@
 # chronik's tasks. `make` alone lists them.
 
 GOLANGCI_LINT_VERSION := v2.15.0
+ACTIONLINT_VERSION := v1.7.12
 
 # How long each fuzz target runs, and how often the crash test kills the broker.
 T ?= 10s
@@ -107,9 +108,10 @@ structure: ## check formatting, layers, sizes and links
 	@unformatted=$$(gofmt -l chroniktest cmd internal packaging test); [ -z "$$unformatted" ] || { echo "not formatted: $$unformatted"; exit 1; }
 	go test ./internal/testkit/archtest
 
-lint: structure $(LINT) ## check the sources (golangci-lint, pinned; built on first use)
+lint: structure $(LINT) ## check the sources and the workflow (golangci-lint and actionlint, pinned; built on first use)
 	$(LINT) run ./...
 	cd packaging && CGO_ENABLED=0 GOFLAGS=-trimpath ../$(LINT) run ./...
+	GOFLAGS=-trimpath go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
 
 $(LINT):
 	@mkdir -p $(@D)

@@ -1,0 +1,75 @@
+# Starts the checks that docs/develop.md describes. The scripts install what they need, apart from the toolchains below.
+name: CI
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  schedule:
+    - cron: "17 1 * * *"
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # The tests install Debian's packages, and need root for network namespaces, FUSE and cgroups.
+    container: &debian
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    env:
+      COMMAND: .ci/run
+    steps: &steps
+      - &checkout
+        uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests build earlier releases
+      - &trust
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update -q && apt-get install -qy --no-install-recommends openjdk-17-jdk-headless maven python3-venv
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: sh -c "$COMMAND"
+
+  nightly:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container: *debian
+    strategy:
+      fail-fast: false
+      matrix:
+        # The steps of .ci/nightly, in parts, because a hosted job ends after six hours.
+        part:
+          - test windows-rules race crash packages
+          - faults interop
+          - sim sim-groups model
+          - plants fuzz
+          - explore explore-deep explore-plants
+    env:
+      COMMAND: make nightly ONLY='${{ matrix.part }}'
+    steps: *steps
+
+  release:
+    if: github.ref_type == 'tag'
+    needs: check
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: golang:1.26-bookworm
+    steps:
+      - *checkout
+      - *trust
+      - run: make release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: chronik-${{ github.ref_name }}
+          path: dist
+          if-no-files-found: error
