@@ -6,7 +6,7 @@
 //   - registry serves the Schema Registry's API, with its rights, from the leader of its topic.
 //   - validate checks produced records against their schemas, for topics that ask for it.
 //   - telemetry receives the metrics that clients push.
-//   - mirror copies another cluster, and takes over from it. It is the only part of a node that is a Kafka client.
+//   - adopt converts a stopped Kafka's data directories, and forms a cluster from them at the first start.
 //   - metrics and admin are the admin listener; config is the only reader of flags, environment and configuration files.
 //   - httpapi is the listener at http.addr, with its logins; httpserver is what it has in common with the admin listener.
 //   - broker is the composition root: it builds the components, starts them in order and stops them in reverse.

@@ -92,7 +92,7 @@ type Node struct {
 	logger  *slog.Logger
 	quorum  *quorum.Quorum
 	network *peer.Network
-	joins   bool // the node had no metadata at its start, and does not bootstrap
+	joins   bool // the node must ask for admission: it has no metadata and does not bootstrap, or a crash interrupted its join
 	// resumesJoin is set if the node has been in a quorum with others, and stopped before it learned the cluster id. The voters in its
 	// snapshot may be long outdated, so it must not pass for their founder.
 	resumesJoin bool

@@ -135,7 +135,7 @@ func TestABatchThatMovedWithinAGapIsDamage(t *testing.T) {
 	}
 }
 
-// The logs have gaps before, between and after their segments' batches, and several sums in a segment.
+// The logs have gaps before and between their segments' batches, and several sums in a segment.
 func TestNoReadMovesABatchInALogWithGaps(t *testing.T) {
 	for seed := range uint64(10) {
 		rng, c := rand.New(rand.NewPCG(seed, 0)), compacted()

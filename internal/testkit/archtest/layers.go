@@ -56,9 +56,10 @@ func restrictions() []Restriction {
 	return []Restriction{
 		{
 			Imports: []string{ours + "log", ours + "metadata", ours + "cluster", ours + "coordinator", ours + "node"},
-			In:      []string{"internal/client", "internal/gateway", "internal/tools/bench", "internal/tools/nodes", "cmd/chronik-bench", "test"},
-			// These use the balancer's planner, Kafka's assignors for comparison, and the metadata image.
-			Except: []string{"internal/client/rebalance", "test/interop", "test/figures/metadata"},
+			In: []string{"internal/client", "internal/gateway", "internal/tools/bench", "internal/tools/nodes", "cmd/chronik-bench", "test",
+				"internal/mirror/fence", "internal/mirror/reverse", "internal/mirror/source"},
+			// The first runs in a node. The others use the balancer's planner, Kafka's assignors for comparison, and the metadata image.
+			Except: []string{"internal/mirror/reverse/steps", "internal/client/rebalance", "test/interop", "test/figures/metadata"},
 			Why:    "a client knows a node only by Kafka's protocol",
 		},
 		{Imports: []string{ours}, In: []string{"packaging", "internal/testkit/archtest", "internal/testkit/sim/mistakes"},
