@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/tools/nodes"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
 func installAdopt(ctx context.Context, t *tools) (err error) {
@@ -69,7 +69,7 @@ type adoption struct {
 
 	controllerAddr string
 	markersLogged  int // by all runs so far
-	jvms           map[int]*nodes.Process
+	jvms           map[int]*cluster.Node
 	runners        []*runnerProcess
 	run            *adoptionRun
 }

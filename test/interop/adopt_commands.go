@@ -76,7 +76,7 @@ func (a *adoption) adopts(c *check) {
 // kafkaFails starts Kafka by mistake, on directories that are adopted.
 func (a *adoption) kafkaFails(c *check) {
 	before := c.checksums(a.home(3))
-	c.Fails(line{Name: "Kafka", Args: a.kafkaProgram(3).Args, Limit: settleMax})
+	c.Fails(line{Name: "Kafka", Args: a.kafkaCommand(3), Limit: settleMax})
 	format := a.jars().Format(adoptedClusterID, a.file(3))
 	format.Limit = settleMax
 	c.AnyCode(format)

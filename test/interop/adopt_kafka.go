@@ -6,10 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
-	"github.com/chronik/chronik/internal/tools/nodes"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
@@ -19,8 +17,6 @@ const (
 	adoptedClusterID = "YWRvcHRlZC1pbi1wbGFjZQ"
 	// dedicatedID is the node id of a dedicated controller.
 	dedicatedID = 9
-	// terminatedJVM is the exit code of a JVM that has run its shutdown hooks after SIGTERM.
-	terminatedJVM = 128 + int(syscall.SIGTERM)
 	// kafkaStopMax is above the five minutes for which a broker without a quorum tries a controlled shutdown.
 	kafkaStopMax = 5*time.Minute + settleMax
 )
@@ -116,21 +112,20 @@ func (a *adoption) isControlled(id int) bool {
 	return a.run.stop != atOnceUncontrolled && (a.run.stop != oneByOne || a.dedicated || id != cluster.Size)
 }
 
-func (a *adoption) kafkaProgram(id int) nodes.Program {
-	return nodes.Program{Name: fmt.Sprint("Kafka's node ", id), CleanExitCode: terminatedJVM,
-		Log: filepath.Join(a.chronik.Dir, fmt.Sprintf("kafka%d.log", id)),
-		Args: append(a.jars().Java("512m"), "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // for a faster start
-			"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "kafka.Kafka", a.file(id))}
+// kafkaCommand returns the command line that starts one of Kafka's nodes.
+func (a *adoption) kafkaCommand(id int) []string {
+	return append(a.jars().Java("512m"), "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // for a faster start
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "kafka.Kafka", a.file(id))
 }
 
 // startKafka returns when all replicas are in sync.
 func (a *adoption) startKafka(c *check) {
 	a.configure(c, !a.dedicated)
-	a.jvms = map[int]*nodes.Process{}
+	a.jvms = map[int]*cluster.Node{}
 	for _, id := range a.kafkaIDs() {
-		process, err := a.kafkaProgram(id).Start()
-		c.NoError(err)
-		a.jvms[id] = process
+		node := a.chronik.KafkaService(id, a.kafkaCommand(id))
+		c.NoError(node.Start())
+		a.jvms[id] = node
 	}
 	for _, n := range a.chronik.Nodes {
 		c.await(func() error {
@@ -163,17 +158,17 @@ func (a *adoption) reconnect(c *check) {
 // stopKafka stops processes at the same time.
 func (a *adoption) stopKafka(c *check, ids ...int) {
 	for _, id := range ids {
-		c.NoError(a.jvms[id].Signal(syscall.SIGTERM))
+		c.NoError(a.jvms[id].Terminate())
 	}
 	for _, id := range ids {
-		c.NoError(a.jvms[id].AwaitEnd(kafkaStopMax))
+		c.NoError(a.jvms[id].AwaitExitWithin(kafkaStopMax))
 		delete(a.jvms, id)
 	}
 }
 
 func (a *adoption) killKafka() {
-	for _, process := range a.jvms {
-		err := process.Kill()
+	for _, node := range a.jvms {
+		err := node.Kill()
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "interop:", err)
 		}

@@ -5,17 +5,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
-	"github.com/chronik/chronik/internal/tools/nodes"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -26,41 +21,37 @@ const (
 	stopMax = 20 * time.Second
 )
 
-// broker is the broker under test: a process that this package started, an external broker, or a node of a cluster.
+// broker is the broker under test: a single node that this run started, an external broker, or nodes of a cluster.
 type broker struct {
-	addr    string
-	brokers int    // of its cluster, with it
-	runID   string // makes names of topics and groups this run's own
-	dataDir string // empty where it is not known
-	owned   bool
+	addr    string // the value of bootstrap.servers
+	brokers int    // the number of brokers in its cluster
+	runID   string // a random part of topic and group names, which keeps runs apart
+	dataDir string // empty if unknown
 
 	options options
-	process *nodes.Process // nil where none of ours runs
-	logPath string
-	work    string
+	single  *cluster.Cluster // nil unless this run started a single node
 }
 
+// openBroker returns the external broker or the data directory that the options name. If they name neither, it starts a
+// single node. The caller must close the broker.
 func openBroker(ctx context.Context, o options) (*broker, error) {
 	b := &broker{options: o, runID: newRunID(), dataDir: o.dataDir, addr: o.broker, brokers: 1}
+	var err error
 	switch {
 	case o.broker != "":
-		var err error
 		b.brokers, err = cluster.Brokers(ctx, o.broker)
 		return b, err
 	case o.dataDir != "":
 		return b, nil
 	}
-	work, err := os.MkdirTemp("", "chronik-interop-")
-	if err != nil {
+	// All settings are the defaults, except for the initial rebalance delay, which would cost each group three seconds.
+	if b.single, err = cluster.OneChronik(o.server, noDelay); err != nil {
 		return nil, err
 	}
-	b.owned, b.work, b.dataDir = true, work, filepath.Join(work, "data")
-	b.logPath = filepath.Join(work, "server.log")
-	port, err := nodes.FreePort()
-	if err != nil {
-		return nil, err
-	}
-	b.addr = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+	node := b.node()
+	node.Advertise(loopback)
+	b.addr = node.Addr
+	b.dataDir = node.DataDir
 	if err := b.start(ctx); err != nil {
 		b.cleanUp()
 		return nil, err
@@ -68,37 +59,26 @@ func openBroker(ctx context.Context, o options) (*broker, error) {
 	return b, nil
 }
 
+// owned reports whether the broker is a single node that this run started, and may therefore stop and restart.
+func (b *broker) owned() bool { return b.single != nil }
+
+func (b *broker) node() *cluster.Node { return b.single.Node(1) }
+
 func newRunID() string { return strings.ToLower(rand.Text()[:6]) }
 
 // replicas is the default replication factor.
 func (b *broker) replicas() int { return min(3, b.brokers) }
 
-// start runs the server and waits until it accepts connections.
+// start starts an owned broker, and waits until it accepts connections.
 func (b *broker) start(ctx context.Context) error {
-	_, port, err := net.SplitHostPort(b.addr)
-	if err != nil {
-		return err
-	}
-	// Without the delay before a group's first rebalance, which would cost three
-	// seconds a group, everything is as a user gets it.
-	program := nodes.Program{Name: "the broker", Log: b.logPath,
-		Args: []string{b.options.server, "--advertised-addr", "127.0.0.1", "--kafka-port", port,
-			"--data-dir", b.dataDir, "-o", "group.initial.rebalance.delay.ms=0"}}
-	if b.process, err = program.Start(); err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, startMax)
 	defer cancel()
-	err = b.process.AwaitListening(ctx, b.addr)
-	if !b.process.Running() {
-		b.process = nil
-	}
-	return err
+	return b.single.Start(ctx, 1)
 }
 
 // ensureStarted starts our broker unless it runs.
 func (b *broker) ensureStarted(ctx context.Context) error {
-	if b.process != nil {
+	if b.node().Running() {
 		return nil
 	}
 	return b.start(ctx)
@@ -106,28 +86,23 @@ func (b *broker) ensureStarted(ctx context.Context) error {
 
 // gone returns an error if the broker that this package started has exited unexpectedly.
 func (b *broker) gone() error {
-	if b.process == nil {
+	if !b.owned() {
 		return nil
 	}
-	return b.process.UnexpectedExit()
+	return b.node().UnexpectedExit()
 }
 
-// stop ends our broker the way service managers do and checks exit code 0.
+// stop sends SIGTERM to an owned broker that is running, and returns an error unless the exit code is 0.
 func (b *broker) stop() error {
-	if !b.owned || b.process == nil {
+	if !b.owned() || !b.node().Running() {
 		return nil
 	}
-	p := b.process
-	b.process = nil
-	if err := p.Signal(syscall.SIGTERM); err != nil {
-		return err
-	}
-	return p.AwaitEnd(stopMax)
+	return errors.Join(b.node().Terminate(), b.node().AwaitExitWithin(stopMax))
 }
 
 // loggedErrors returns the ERROR lines of the broker's log. That level calls for an operator, and no client request may
 // cause it.
-func (b *broker) loggedErrors() error { return errorsInLog(b.logPath) }
+func (b *broker) loggedErrors() error { return errorsInLog(b.node().LogPath) }
 
 func errorsInLog(logPath string, expected ...string) error {
 	data, err := os.ReadFile(logPath)
@@ -149,14 +124,13 @@ func (b *broker) cleanUp() {
 	if err := b.stop(); err != nil {
 		fmt.Fprintln(os.Stderr, "interop:", err)
 	}
-	if b.work == "" {
+	if !b.owned() {
 		return
 	}
 	if b.options.keep {
-		fmt.Println("kept", b.work)
-		return
+		fmt.Println("kept", b.single.Dir)
 	}
-	if err := os.RemoveAll(b.work); err != nil {
+	if err := b.single.Close(b.options.keep); err != nil {
 		fmt.Fprintln(os.Stderr, "interop:", err)
 	}
 }

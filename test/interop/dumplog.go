@@ -124,7 +124,7 @@ func (c *check) dumpLog(args ...string) string {
 
 // runRestart starts the stopped broker anew and compares what it serves.
 func runRestart(s *suiteRun) {
-	if !s.broker.owned {
+	if !s.broker.owned() {
 		s.check("broker restarts", func(c *check) { c.Failf("needs a broker of its own") })
 		return
 	}

@@ -72,7 +72,7 @@ func runOnOne(b *broker, list []suite, begin func(string, *broker) *suiteRun) {
 	for _, s := range inStages(list, stoppedNode) {
 		s.run(begin(s.name, b))
 	}
-	if b.owned {
+	if b.owned() {
 		begin("broker", b).check("stops cleanly and logs no ERROR", func(c *check) {
 			c.NoError(b.stop())
 			c.NoError(b.loggedErrors())
