@@ -63,7 +63,7 @@ func startSecuredPair(c *check, files []scenarioFile) ([]*cluster.Cluster, error
 		return nil, err
 	}
 	chronik, err := cluster.Custom(func(_ int, dataDir string) []string {
-		args := []string{s.broker.options.server, "--data-dir", dataDir, "-o", listeners(1)}
+		args := []string{s.options.server, "--data-dir", dataDir, "-o", listeners(1)}
 		for _, setting := range slices.Concat(settingsOfBoth, shared) {
 			args = append(args, "-o", setting)
 		}

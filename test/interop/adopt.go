@@ -59,10 +59,10 @@ type adoptionRun struct {
 	passed             bool
 }
 
-// adoption is one cluster of Kafka that chronik takes over, and gives back. Of twoSites it uses only chronik, whose addresses and
+// adoption is one cluster of Kafka that chronik takes over, and gives back. Of the two sites it uses only Chronik, whose addresses and
 // clients serve for both.
 type adoption struct {
-	twoSites
+	sitePair
 	release   string // empty for the newest
 	dedicated bool   // Kafka has a dedicated controller
 	runs      []*adoptionRun
@@ -95,12 +95,12 @@ func adoptions(ci bool) []*adoption {
 
 // runAdopt stops Kafka under running clients, adopts its directories, and checks that the clients go on.
 func runAdopt(s *suiteRun) {
-	all, together := adoptions(s.broker.options.ci), suitesAtOnce
-	if s.broker.options.ci { // another suite runs beside this one
+	all, together := adoptions(s.options.ci), suitesAtOnce
+	if s.options.ci { // another suite runs beside this one
 		together = 1
 	}
 	forEachLimited(together, all, func(_ int, a *adoption) {
-		a.twoSites = s.newSites()
+		a.sitePair = newSites(s)
 		a.follow(a.steps())
 	})
 	var passed, withMissing, withForced, withWritten, repeats, recovered int
@@ -112,22 +112,19 @@ func runAdopt(s *suiteRun) {
 			}
 		}
 	}
-	s.figuref("%d runs; Kafka left an acknowledged commit without a marker by chance in %d, and by design in %d", passed, withMissing, withForced)
-	s.figuref("in %d the first start wrote markers that Kafka had logged as written; the others' were left to the coordinators", withWritten)
-	s.figuref("clients recovered from %d errors, and read %d records again whose offsets they had not committed", recovered, repeats)
-	if !s.broker.options.ci {
-		s.measuresAdoption(s.refusesZooKeeper())
+	figuref(s, "%d runs; Kafka left an acknowledged commit without a marker by chance in %d, and by design in %d", passed, withMissing, withForced)
+	figuref(s, "in %d the first start wrote markers that Kafka had logged as written; the others' were left to the coordinators", withWritten)
+	figuref(s, "clients recovered from %d errors, and read %d records again whose offsets they had not committed", recovered, repeats)
+	if !s.options.ci {
+		measuresAdoption(s, refusesZooKeeper(s))
 	}
 }
 
 // newSites returns sites with a copy of the suite, so that they can run beside others.
-func (s *suiteRun) newSites() twoSites {
-	suite := *s.Suite
-	return twoSites{suiteRun: &suiteRun{Suite: &suite, tools: s.tools, broker: s.broker}}
-}
+func newSites(s *suiteRun) sitePair { return sitePair{suiteRun: s.clone()} }
 
 // figuref prints a measurement among the checks' lines.
-func (s *suiteRun) figuref(format string, args ...any) {
+func figuref(s *suiteRun, format string, args ...any) {
 	fmt.Printf("     %-13s %s\n", s.Name, fmt.Sprintf(format, args...))
 }
 
@@ -136,7 +133,7 @@ func (a *adoption) steps() []siteStep {
 	if a.dedicated {
 		title += " with a dedicated controller"
 	}
-	steps := []siteStep{{title + " starts, and is refused while it runs", func(c *check) {
+	steps := []siteStep{{name: title + " starts, and is refused while it runs", take: func(c *check) {
 		a.run = a.runs[0]
 		a.formatKafka(c)
 		a.startKafka(c)
@@ -145,7 +142,7 @@ func (a *adoption) steps() []siteStep {
 	}}}
 	for i, run := range a.runs {
 		add := func(name string, take func(*check)) {
-			steps = append(steps, siteStep{fmt.Sprintf("run %d: %s", run.number, name), take})
+			steps = append(steps, siteStep{name: fmt.Sprintf("run %d: %s", run.number, name), take: take})
 		}
 		add("clients run on "+title, a.startLoad)
 		add("Kafka stops "+string(run.stop), a.stopUnderLoad)
@@ -165,7 +162,7 @@ func (a *adoption) steps() []siteStep {
 		}
 		add("--undo, and Kafka serves what it had", func(c *check) { a.goesBack(c, a.runs[min(i+1, len(a.runs)-1)]) })
 	}
-	return append(steps, siteStep{title + " is refused after kill -9", a.refusesKilled})
+	return append(steps, siteStep{name: title + " is refused after kill -9", take: a.refusesKilled})
 }
 
 // groupProtocol returns the protocol of a library's reader. Only Java speaks KIP-848 as 3.9 has it, in early access.
@@ -200,7 +197,7 @@ func (a *adoption) startLoad(c *check) {
 func (a *adoption) hold(c *check, client *kgo.Client, number int) {
 	c.NoError(client.BeginTransaction())
 	for p := range partitionsOfEach {
-		writeNumbers(c, client, write{a.heldTopic(), p, number, number}, time.Time{})
+		writeNumbers(c, client, write{topic: a.heldTopic(), partition: p, first: number, last: number}, time.Time{})
 	}
 }
 
@@ -223,7 +220,7 @@ func (a *adoption) stopUnderLoad(c *check) {
 	}
 	a.run.files = map[int][]string{}
 	for _, id := range a.kafkaIDs() {
-		a.run.files[id] = c.checksums(a.home(id))
+		a.run.files[id] = checksums(c, a.home(id))
 	}
 	for _, r := range a.runners {
 		var seen runnerEvents
@@ -251,7 +248,7 @@ func (a *adoption) goesOn(c *check) {
 		c.NoError(a.run.held[i].EndTransaction(c.Ctx, end))
 	}
 	c.await(func() error {
-		read, err := a.chronik.committedNumbers(c.Ctx, a.heldTopic())
+		read, err := committedNumbers(a.chronik, c.Ctx, a.heldTopic())
 		got := fmt.Sprint(read[a.heldTopic()])
 		return errors.Join(err, errorUnless(got == "[[1 3 5] [1 3 5] [1 3 5]]", "%s has %s", a.heldTopic(), got))
 	})

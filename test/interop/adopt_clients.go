@@ -208,7 +208,7 @@ func (a *adoption) drainRunners(c *check) {
 	}
 	for _, r := range a.runners {
 		c.await(func() error {
-			read, err := a.chronik.committedNumbers(c.Ctx, r.topics()...)
+			read, err := committedNumbers(a.chronik, c.Ctx, r.topics()...)
 			if err != nil {
 				return err
 			}
@@ -217,7 +217,7 @@ func (a *adoption) drainRunners(c *check) {
 		c.NoError(r.look(c, func(e *runnerEvents) error {
 			a.run.repeats, a.run.recovered = a.run.repeats+e.repeats, a.run.recovered+len(e.recovered)
 			for _, why := range slices.Compact(slices.Clone(e.recovered)) {
-				a.figuref("%s has recovered from: %.150s", r.name, why)
+				figuref(a.suiteRun, "%s has recovered from: %.150s", r.name, why)
 			}
 			return nil
 		}))
@@ -233,12 +233,12 @@ func (e *runnerEvents) check(name string, logs contents) error {
 	var l ledger
 	for n := 1; n <= e.counted; n++ {
 		p := n % partitionsOfEach
-		l.transactions = append(l.transactions, transaction{committed, []write{{name + "-plain", p, n, n}, {name + "-copy", p, n, n}}})
+		l.transactions = append(l.transactions, transaction{outcome: committed, writes: []write{{topic: name + "-plain", partition: p, first: n, last: n}, {topic: name + "-copy", partition: p, first: n, last: n}}})
 	}
 	for i, outcome := range e.outcomes {
 		t := transaction{outcome: outcome}
 		for p := range partitionsOfEach {
-			t.writes = append(t.writes, write{name + "-txn", p, i + 1, i + 1})
+			t.writes = append(t.writes, write{topic: name + "-txn", partition: p, first: i + 1, last: i + 1})
 		}
 		l.transactions = append(l.transactions, t)
 	}
@@ -256,7 +256,7 @@ func (e *runnerEvents) check(name string, logs contents) error {
 }
 
 // committedNumbers returns the values of the committed records of topics.
-func (s *site) committedNumbers(ctx context.Context, topics ...string) (contents, error) {
+func committedNumbers(s *site, ctx context.Context, topics ...string) (contents, error) {
 	all := contents{}
 	for _, topic := range topics {
 		logs, err := s.logs(ctx, topic)

@@ -28,11 +28,11 @@ func adoptLine(server, file string, flags ...string) line {
 	return line{Name: "chronik-server " + strings.Join(args[1:], " "), Args: args, Limit: settleMax}
 }
 
-func (a *adoption) server() string { return a.broker.options.server }
+func (a *adoption) server() string { return a.options.server }
 
 func (a *adoption) filesUnchanged(c *check, ids ...int) {
 	for _, id := range ids {
-		c.NoError(firstDifference("file", c.checksums(a.home(id)), a.run.files[id]))
+		c.NoError(firstDifference("file", checksums(c, a.home(id)), a.run.files[id]))
 	}
 }
 
@@ -52,7 +52,7 @@ func (a *adoption) makeVoters(c *check) func(id int) []string {
 func (a *adoption) changesNothing(c *check) {
 	if a.dedicated {
 		c.Matches(c.Fails(a.adoptLine(dedicatedID)), "dedicated controller")
-		c.refused(a.file(1), "controller.quorum.voters=")
+		refused(c, a.file(1), "controller.quorum.voters=")
 	}
 	flags := a.makeVoters(c)
 	c.Matches(c.Fails(line{Args: []string{a.server(), "--config", a.file(1)}}), "chronik-server adopt")
@@ -67,7 +67,7 @@ func (a *adoption) adopts(c *check) {
 	for _, id := range a.chronik.IDs() {
 		c.Exec(a.adoptLine(id, flags(id)...))
 	}
-	if !a.broker.options.ci && a.run == a.runs[0] {
+	if !a.options.ci && a.run == a.runs[0] {
 		a.kafkaFails(c)
 	}
 	a.startChronik(c)
@@ -75,12 +75,12 @@ func (a *adoption) adopts(c *check) {
 
 // kafkaFails starts Kafka by mistake, on directories that are adopted.
 func (a *adoption) kafkaFails(c *check) {
-	before := c.checksums(a.home(3))
+	before := checksums(c, a.home(3))
 	c.Fails(line{Name: "Kafka", Args: a.kafkaCommand(3), Limit: settleMax})
 	format := a.jars().Format(adoptedClusterID, a.file(3))
 	format.Limit = settleMax
 	c.AnyCode(format)
-	c.NoError(firstDifference("file", c.checksums(a.home(3)), before))
+	c.NoError(firstDifference("file", checksums(c, a.home(3)), before))
 }
 
 // startChronik starts the nodes that do not run, in any order.
@@ -125,7 +125,7 @@ func (a *adoption) adoptsWithKills(c *check) {
 			starts++
 		}
 	}
-	a.figuref("run %d: %d commands and %d nodes were killed", a.run.number, commands, starts)
+	figuref(a.suiteRun, "run %d: %d commands and %d nodes were killed", a.run.number, commands, starts)
 	a.startChronik(c)
 }
 
@@ -162,7 +162,7 @@ func (a *adoption) finishes(c *check) {
 	for _, r := range a.runners {
 		topics = append(topics, r.topics()...)
 	}
-	before, err := a.chronik.committedNumbers(c.Ctx, topics...)
+	before, err := committedNumbers(a.chronik, c.Ctx, topics...)
 	c.NoError(err)
 	for _, id := range a.chronik.IDs() {
 		c.Exec(a.adoptLine(id, "--finish"))
@@ -173,47 +173,47 @@ func (a *adoption) finishes(c *check) {
 	c.Fails(a.adoptLine(1, "--undo", discardFlag))
 	a.startChronik(c)
 	c.await(func() error {
-		after, err := a.chronik.committedNumbers(c.Ctx, topics...)
+		after, err := committedNumbers(a.chronik, c.Ctx, topics...)
 		return errors.Join(err, errorUnless(fmt.Sprint(after) == fmt.Sprint(before), "the records differ"))
 	})
 }
 
 // refused checks that adopt and its dry run fail, with all patterns in their output.
-func (c *check) refused(file string, patterns ...string) {
+func refused(c *check, file string, patterns ...string) {
 	for _, flags := range [][]string{{"--dry-run"}, nil} {
-		c.Matches(c.Fails(adoptLine(serverPath(c), file, flags...)), patterns...)
+		c.Matches(c.Fails(adoptLine(c.serverPath(), file, flags...)), patterns...)
 	}
 }
 
 func (a *adoption) refusesRunning(c *check) {
-	c.refused(a.file(1), `in use`)
+	refused(c, a.file(1), `in use`)
 }
 
 func (a *adoption) refusesKilled(c *check) {
 	a.killKafka()
 	a.makeVoters(c)
-	a.run.files[1] = c.checksums(a.home(1))
-	c.refused(a.file(1), `(?i)clean`)
+	a.run.files[1] = checksums(c, a.home(1))
+	refused(c, a.file(1), `(?i)clean`)
 	a.filesUnchanged(c, 1)
 }
 
 // refusesZooKeeper offers the directory of a Kafka with ZooKeeper, which has records of format v1. It returns their segment.
-func (s *suiteRun) refusesZooKeeper() (segment string) {
-	m := s.newSites()
-	m.follow([]siteStep{{"Kafka with ZooKeeper and records of format v1 is refused", func(c *check) {
+func refusesZooKeeper(s *suiteRun) (segment string) {
+	m := newSites(s)
+	m.follow([]siteStep{{name: "Kafka with ZooKeeper and records of format v1 is refused", take: func(c *check) {
 		var err error
 		m.programs, err = cluster.Bare()
 		c.NoError(err)
 		m.closeLater(m.programs)
 		m.startSource(c, source39(), 1)
 		m.kafka.createTopic(c, "old", 1, "message.format.version=0.10.2")
-		writeNumbers(c, m.newClient(c, m.kafka.site, kgo.DisableIdempotentWrite()), write{"old", 0, 1, 10}, time.Time{})
+		writeNumbers(c, m.newClient(c, m.kafka.site, kgo.DisableIdempotentWrite()), write{topic: "old", partition: 0, first: 1, last: 10}, time.Time{})
 		c.NoError(m.kafka.Nodes[0].Interrupt())
 		c.Matches(fmt.Sprint(m.kafka.Nodes[0].AwaitExit()), "exit status 130") // a JVM's after its shutdown hooks
 		home := filepath.Join(m.kafka.Dir, nodeName(1))
-		before := c.checksums(home)
-		c.refused(home+".properties", "ZooKeeper", "chronik mirror")
-		c.NoError(firstDifference("file", c.checksums(home), before))
+		before := checksums(c, home)
+		refused(c, home+".properties", "ZooKeeper", "chronik mirror")
+		c.NoError(firstDifference("file", checksums(c, home), before))
 		segment = c.readFile(filepath.Join(home, "old-0", firstSegment))
 	}}})
 	return segment
@@ -226,6 +226,6 @@ func (a *adoption) refusesOldFormat(c *check, partition, segment string) {
 	path := filepath.Join(a.home(1), "a", partition, firstSegment)
 	original := c.readFile(path)
 	c.writeFile(path, segment)
-	c.refused(a.file(1), "v1", "chronik mirror")
+	refused(c, a.file(1), "v1", "chronik mirror")
 	c.writeFile(path, original)
 }

@@ -20,20 +20,20 @@ const (
 )
 
 // measuresAdoption times the adoption of a thousand partitions, with few bytes and with many.
-func (s *suiteRun) measuresAdoption(oldSegment string) {
-	a := &adoption{twoSites: s.newSites(), run: &adoptionRun{stop: atOnceUncontrolled}}
+func measuresAdoption(s *suiteRun, oldSegment string) {
+	a := &adoption{sitePair: newSites(s), run: &adoptionRun{stop: atOnceUncontrolled}}
 	var few int
 	a.follow([]siteStep{
-		{"Kafka has 1,000 partitions with a small record each", func(c *check) {
+		{name: "Kafka has 1,000 partitions with a small record each", take: func(c *check) {
 			a.formatKafka(c)
 			a.startKafka(c)
 			a.chronik.createTopic(c, manyTopic, manyPartitions)
 			a.fill(c, 100)
 			a.stopKafka(c, a.chronik.IDs()...)
 		}},
-		{"a segment of format v1 among them is refused", func(c *check) { a.refusesOldFormat(c, manyTopic+"-0", oldSegment) }},
-		{"they are adopted", func(c *check) { few = a.measure(c, "100 bytes", 1) }},
-		{"Kafka has 1 MiB in each", func(c *check) {
+		{name: "a segment of format v1 among them is refused", take: func(c *check) { a.refusesOldFormat(c, manyTopic+"-0", oldSegment) }},
+		{name: "they are adopted", take: func(c *check) { few = a.measure(c, "100 bytes", 1) }},
+		{name: "Kafka has 1 MiB in each", take: func(c *check) {
 			a.stopChronik(c)
 			for _, id := range a.chronik.IDs() {
 				c.Exec(a.adoptLine(id, "--undo", discardFlag))
@@ -44,7 +44,7 @@ func (s *suiteRun) measuresAdoption(oldSegment string) {
 			}
 			a.stopKafka(c, a.chronik.IDs()...)
 		}},
-		{"they are adopted without being read", func(c *check) {
+		{name: "they are adopted without being read", take: func(c *check) {
 			more := a.measure(c, "1 MiB", 1+manyRecords) - few
 			c.NoError(errorUnless(more < manyPartitions*manyRecords*manyRecordSize/4, "adopt has read %d bytes more", more))
 		}},
@@ -92,7 +92,7 @@ func (a *adoption) measure(c *check, size string, records int64) (read int) {
 	})
 	serves := time.Since(began)
 	a.fill(c, 100)
-	a.figuref("1,000 partitions × 3 of %s: the slowest adopt took %.1f s and read %.1f MB; all partitions served %.1f s after the start, "+
+	figuref(a.suiteRun, "1,000 partitions × 3 of %s: the slowest adopt took %.1f s and read %.1f MB; all partitions served %.1f s after the start, "+
 		"and had taken a record after %.1f s", size, slowest.Seconds(), float64(read)/1e6, serves.Seconds(), time.Since(began).Seconds())
 	return read
 }

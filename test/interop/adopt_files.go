@@ -15,7 +15,7 @@ import (
 )
 
 // checksums returns a line for each file and directory below root, but for Kafka's lock.
-func (c *check) checksums(root string) (lines []string) {
+func checksums(c *check, root string) (lines []string) {
 	c.NoError(filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.Name() == ".lock" {
 			return err

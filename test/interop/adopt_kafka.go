@@ -51,9 +51,9 @@ func (a *adoption) formatKafka(c *check) {
 	c.NoError(err)
 	a.closeLater(programs)
 	a.chronik, a.controllerAddr = &site{Cluster: programs}, c.freeAddress(loopback)
-	a.cleanUps = append(a.cleanUps, a.killKafka)
+	a.addCleanUp(a.killKafka)
 	for id := 1; id <= cluster.Size; id++ {
-		n := programs.AddProgram(c.freeAddress(loopback), nil, serverPath(c), "--config", a.file(id))
+		n := programs.AddProgram(c.freeAddress(loopback), nil, c.serverPath(), "--config", a.file(id))
 		n.SecureAddr, n.ClusterAddr = c.freeAddress(loopback), c.freeAddress(loopback)
 	}
 	a.configure(c, !a.dedicated)
@@ -96,12 +96,12 @@ func (a *adoption) configure(c *check, brokersVote bool) {
 		// Each node has another layout.
 		dirs := [][]string{{"log.dirs=" + home + "/a"}, {"log.dirs=" + home + "/a," + home + "/b"},
 			{"log.dirs=" + home + "/a", "metadata.log.dir=" + home + "/metadata"}}[n.ID-1]
-		writeSettings(c, a.file(n.ID), slices.Concat(shared, dirs, []string{fmt.Sprint("node.id=", n.ID), fmt.Sprint("broker.rack=rack", n.ID),
+		c.writeSettings(a.file(n.ID), slices.Concat(shared, dirs, []string{fmt.Sprint("node.id=", n.ID), fmt.Sprint("broker.rack=rack", n.ID),
 			"process.roles=" + roles, "listeners=" + listeners, "advertised.listeners=" + advertised,
 			fmt.Sprint("controlled.shutdown.enable=", a.isControlled(n.ID))}))
 	}
 	if !brokersVote {
-		writeSettings(c, a.file(dedicatedID), append(shared, fmt.Sprint("node.id=", dedicatedID), "process.roles=controller",
+		c.writeSettings(a.file(dedicatedID), append(shared, fmt.Sprint("node.id=", dedicatedID), "process.roles=controller",
 			"listeners=CONTROLLER://"+a.controllerAddr, "log.dirs="+a.home(dedicatedID)))
 	}
 }

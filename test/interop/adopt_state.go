@@ -31,7 +31,7 @@ func (a *adoption) populate(c *check) {
 	s := a.chronik
 	s.createTopic(c, keyedTopic, 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01")
 	s.createTopic(c, cutTopic, 1, "retention.ms=-1", "max.message.bytes=500000", "compression.type=zstd")
-	writeNumbers(c, s.client, write{cutTopic, 0, 1, 50}, time.Time{})
+	writeNumbers(c, s.client, write{topic: cutTopic, partition: 0, first: 1, last: 50}, time.Time{})
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: cutTopic, At: 12, LeaderEpoch: 0, Metadata: "a note"})
 	deleted, err := s.admin.DeleteRecords(c.Ctx, offsets)
@@ -54,7 +54,7 @@ func (a *adoption) compacts(c *check) {
 	ends, err := a.chronik.ends(c.Ctx, keyedTopic)
 	c.NoError(err)
 	c.within(settleMax, 200*time.Millisecond, func() error {
-		writeNumbers(c, a.chronik.client, write{keyedTopic, 0, 1, 10}, time.Time{})
+		writeNumbers(c, a.chronik.client, write{topic: keyedTopic, partition: 0, first: 1, last: 10}, time.Time{})
 		logs, err := a.chronik.logs(c.Ctx, keyedTopic)
 		if err != nil {
 			return err

@@ -23,7 +23,7 @@ type assignorCase struct {
 // runAssignors gives the same groups to chronik's assignors and to Kafka's. It needs no broker.
 func runAssignors(s *suiteRun) {
 	lives := 60
-	if s.broker.options.long {
+	if s.options.long {
 		lives = 400
 	}
 	sets := [][]*assignorCase{

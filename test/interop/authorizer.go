@@ -16,7 +16,7 @@ const decisionsMin = 100_000
 // needs no broker. The seeds are fixed, so that a difference comes again.
 func runAuthorizer(s *suiteRun) {
 	seeds := uint64(1)
-	if s.broker.options.long {
+	if s.options.long {
 		seeds = 20
 	}
 	for seed := range seeds {

@@ -30,7 +30,7 @@ func runAutoAddress(s *suiteRun) {
 	if nodes == nil {
 		return
 	}
-	defer nodes.Close(s.broker.options.keep)
+	defer nodes.Close(s.options.keep)
 	for _, net := range networks() {
 		s.check("a client on network "+net+" is told addresses there", func(c *check) {
 			for id := range cluster.Size {
@@ -133,7 +133,7 @@ func (n *twoNetworks) startNodes(c *check) *cluster.Cluster {
 		for _, other := range otherNodes(id) {
 			peers = append(peers, fmt.Sprintf("%d@%s:9192", other, n.addr("a", other)))
 		}
-		return n.inside(fmt.Sprint("node-", id), c.broker.options.server, "--node-id", fmt.Sprint(id), "--advertised-addr", "auto",
+		return n.inside(fmt.Sprint("node-", id), c.options.server, "--node-id", fmt.Sprint(id), "--advertised-addr", "auto",
 			"--kafka-port", "9092", "--data-dir", dataDir, "raft-cluster", "--raft-addr", n.addr("a", id)+":9192",
 			"--peers", strings.Join(peers, ","), "--bootstrap")
 	})

@@ -35,7 +35,7 @@ func installAvro(ctx context.Context, t *tools) (err error) {
 // runAvro gives the same pairs of schemas to chronik and to Apache Avro's Java library. It needs no broker.
 func runAvro(s *suiteRun) {
 	pairs := make([]avroPair, 10_000)
-	if s.broker.options.long {
+	if s.options.long {
 		pairs = make([]avroPair, 50_000)
 	}
 	random := rand.New(rand.NewPCG(1, 2))

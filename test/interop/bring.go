@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,14 +44,13 @@ func installBring(ctx context.Context, t *tools) (err error) {
 
 // runBring runs its cases concurrently, because they mostly wait.
 func runBring(s *suiteRun) {
-	server, err := filepath.Abs(s.broker.options.server)
+	server, err := filepath.Abs(s.options.server)
 	forEachLimited(4, bringCases(), func(_ int, b bringCase) {
-		suite := *s.Suite
-		(&suiteRun{Suite: &suite, tools: s.tools, broker: s.broker}).check(b.name, func(c *check) {
+		s.clone().check(b.name, func(c *check) {
 			c.NoError(err)
 			programs, err := cluster.Bare()
 			c.NoError(err)
-			defer programs.Close(s.broker.options.keep)
+			defer programs.Close(s.options.keep)
 			b.do(&workspace{c, programs, server})
 		})
 	})
@@ -64,8 +62,6 @@ func (d *workspace) freePorts(count int) int {
 	d.NoError(err)
 	return port
 }
-
-func local(port int) string { return net.JoinHostPort("localhost", strconv.Itoa(port)) }
 
 // startServer starts chronik-server, and waits until it listens on port.
 func (d *workspace) startServer(port int, args ...string) *cluster.Node {

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -28,14 +26,14 @@ type broker struct {
 	runID   string // a random part of topic and group names, which keeps runs apart
 	dataDir string // empty if unknown
 
-	options options
-	single  *cluster.Cluster // nil unless this run started a single node
+	single *cluster.Cluster // nil unless this run started a single node
+	keep   bool             // closing the broker leaves its directory
 }
 
 // openBroker returns the external broker or the data directory that the options name. If they name neither, it starts a
 // single node. The caller must close the broker.
 func openBroker(ctx context.Context, o options) (*broker, error) {
-	b := &broker{options: o, runID: newRunID(), dataDir: o.dataDir, addr: o.broker, brokers: 1}
+	b := &broker{keep: o.keep, runID: newRunID(), dataDir: o.dataDir, addr: o.broker, brokers: 1}
 	var err error
 	switch {
 	case o.broker != "":
@@ -104,21 +102,6 @@ func (b *broker) stop() error {
 // cause it.
 func (b *broker) loggedErrors() error { return errorsInLog(b.node().LogPath) }
 
-func errorsInLog(logPath string, expected ...string) error {
-	data, err := os.ReadFile(logPath)
-	if err != nil {
-		return err
-	}
-	loud := regexp.MustCompile(`(?m)^.*("level":"ERROR"|level=ERROR|\bERR(OR)?\b|^panic: |^goroutine \d+ ).*$`)
-	lines := slices.DeleteFunc(loud.FindAllString(string(data), -1), func(line string) bool {
-		return slices.ContainsFunc(expected, func(text string) bool { return strings.Contains(line, text) })
-	})
-	if len(lines) > 0 {
-		return errors.New(strings.Join(lines[:min(len(lines), 20)], "\n"))
-	}
-	return nil
-}
-
 // cleanUp ends what still runs and removes what was temporary.
 func (b *broker) cleanUp() {
 	if err := b.stop(); err != nil {
@@ -127,10 +110,10 @@ func (b *broker) cleanUp() {
 	if !b.owned() {
 		return
 	}
-	if b.options.keep {
+	if b.keep {
 		fmt.Println("kept", b.single.Dir)
 	}
-	if err := b.single.Close(b.options.keep); err != nil {
+	if err := b.single.Close(b.keep); err != nil {
 		fmt.Fprintln(os.Stderr, "interop:", err)
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,15 +18,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
-
-// installTelemetry compiles the Java client that pushes metrics, and the plugin with which Kafka receives them.
-func installTelemetry(ctx context.Context, t *tools) error {
-	err := installKafka(ctx, t)
-	if err == nil && t.built.telemetry == "" {
-		t.built.telemetry, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "telemetry"), "telemetry-classes")
-	}
-	return err
-}
 
 func installClientMetrics(ctx context.Context, t *tools) error {
 	return errors.Join(installTelemetry(ctx, t), installToolbox(ctx, t), installPython(ctx, t))
@@ -62,10 +55,14 @@ func managesSubscriptions(c *check, own *ownCluster) {
 	shows(metrics+" --list", `^watched\s*$`)
 	for _, addr := range own.Addrs() {
 		c.eventually(func() error {
-			conn, err := openBrokerConn(addr)
+			conn, err := net.Dial("tcp", addr)
 			c.NoError(err)
-			defer conn.close()
-			_, listed := conn.ranges[kmsg.PushTelemetry.Int16()]
+			defer conn.Close()
+			response, err := exchange(conn, apiVersionsRequest())
+			c.NoError(err)
+			listed := slices.ContainsFunc(response.(*kmsg.ApiVersionsResponse).ApiKeys, func(api kmsg.ApiVersionsResponseApiKey) bool {
+				return api.ApiKey == kmsg.PushTelemetry.Int16()
+			})
 			return errorUnless(listed, "%s does not list PushTelemetry", addr)
 		})
 	}
@@ -144,19 +141,5 @@ func listsSoftware(ctx context.Context, client *kgo.Client, nodes []int) (err er
 	for id, want := range map[string]string{"other-java": "apache-kafka-java", "other-rdkafka": "confluent-kafka-python", "watched-franz": "kgo"} {
 		err = errors.Join(err, errorUnless(found[id] == want, "the software of %s is %q, want %s", id, found[id], want))
 	}
-	return err
-}
-
-// subscribeNobody adds a subscription that matches no client, so that chronik lists the APIs of KIP-714.
-func subscribeNobody(addr string) error {
-	conn, err := openBrokerConn(addr)
-	if err != nil {
-		return err
-	}
-	defer conn.close()
-	_, err = conn.ask(&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeClientMetrics, ResourceName: "nobody",
-		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "match", Value: new("client_id=nobody")}},
-	}}})
 	return err
 }

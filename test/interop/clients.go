@@ -1,15 +1,6 @@
 package interop
 
-import (
-	"path/filepath"
-	"strconv"
-)
-
-// arguments returns a client program's arguments: the bootstrap server, the prefix of its topics, and the number of
-// brokers.
-func (s *suiteRun) arguments() []string {
-	return []string{s.broker.addr, s.topic(""), strconv.Itoa(s.broker.brokers)}
-}
+import "path/filepath"
 
 func runJavaClient(s *suiteRun) {
 	for _, class := range []string{"Records", "Groups", "Admins"} {

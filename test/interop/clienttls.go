@@ -9,9 +9,6 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// keyPassword is that of the key that is encrypted, node 2's.
-const keyPassword = "open-sesame"
-
 // clientTLS is a directory of certificates and settings: of nodes, of clients that have
 // a certificate (alice), none (anybody), or one of another authority's (stranger).
 type clientTLS struct{ dir string }
@@ -33,7 +30,7 @@ func runClientTLS(s *suiteRun) {
 		var nodes *cluster.Cluster
 		s.check("three nodes start, certificates of clients "+auth, func(c *check) {
 			var err error
-			nodes, err = openCluster(c.Ctx, c.broker.options, func(id int) []string {
+			nodes, err = openCluster(c.Ctx, c.options, func(id int) []string {
 				return []string{"--config", files.server(c, id, auth)}
 			})
 			c.NoError(err)
@@ -42,16 +39,16 @@ func runClientTLS(s *suiteRun) {
 			return
 		}
 		over := s.on(nodes)
-		over.speaksTLS(files, "alice", auth)
+		speaksTLS(over, files, "alice", auth)
 		if auth == "requested" {
-			over.speaksTLS(files, "anybody", auth)
+			speaksTLS(over, files, "anybody", auth)
 		} else {
-			over.refuses(files, "anybody", auth)
+			refuses(over, files, "anybody", auth)
 			// Only here: if certificates are optional, Java sends none from a CA that the broker has not named.
-			over.refuses(files, "stranger", auth)
+			refuses(over, files, "stranger", auth)
 		}
 		over.stopsCleanly(nodes)
-		if err := nodes.Close(s.broker.options.keep); err != nil {
+		if err := nodes.Close(s.options.keep); err != nil {
 			fmt.Fprintln(os.Stderr, "interop:", err)
 		}
 	}
@@ -109,7 +106,7 @@ func (f clientTLS) kcat(who string) []string {
 }
 
 // speaksTLS checks that a client is served, with Kafka's tools and with kcat.
-func (s *suiteRun) speaksTLS(f clientTLS, who, auth string) {
+func speaksTLS(s *suiteRun, f clientTLS, who, auth string) {
 	topic := s.topic(auth + "-" + who)
 	s.check("certificates "+auth+": Kafka's tools as "+who, func(c *check) {
 		c.createTopic(topic, append([]string{"--partitions", "3", "--replication-factor", "3"}, f.command(who)...)...)
@@ -127,7 +124,7 @@ func (s *suiteRun) speaksTLS(f clientTLS, who, auth string) {
 }
 
 // refuses checks that a client is refused with a TLS error.
-func (s *suiteRun) refuses(f clientTLS, who, auth string) {
+func refuses(s *suiteRun, f clientTLS, who, auth string) {
 	s.check("certificates "+auth+": "+who+" is refused", func(c *check) {
 		c.Matches(c.kafkaFails("topics", append([]string{"--list"}, f.command(who)...)...),
 			`SslAuthenticationException|SSLHandshakeException`)

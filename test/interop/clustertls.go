@@ -4,23 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
-	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
-	"github.com/chronik/chronik/internal/tools/nodes/command"
 )
-
-// disconnectMax is how soon the cluster port must disconnect a client that is not a node. It is far below the timeout
-// for a silent connection.
-const disconnectMax = time.Second
 
 func installClusterTLS(ctx context.Context, t *tools) error {
 	return errors.Join(installKafkaAndKcat(ctx, t), t.Need(ctx, "openssl", "openssl"))
@@ -100,18 +90,6 @@ func readFromEach(c *check, own *ownCluster, topic string, count int) {
 	}
 }
 
-// refusesKafkaClient checks that the cluster port disconnects a Kafka client promptly.
-func refusesKafkaClient(c *check, n *cluster.Node) {
-	conn, err := net.Dial("tcp", n.ClusterAddr)
-	c.NoError(err)
-	defer conn.Close()
-	c.NoError(conn.SetDeadline(time.Now().Add(disconnectMax)))
-	r := kmsg.NewPtrApiVersionsRequest()
-	_, err = conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("interop")).AppendRequest(nil, r, 1))
-	c.NoError(err)
-	expectDisconnect(c, conn)
-}
-
 // refusesTLS checks that a TLS client with these certificates is not accepted.
 func refusesTLS(c *check, n *cluster.Node, certificates ...tls.Certificate) {
 	conn, err := tls.Dial("tcp", n.ClusterAddr, &tls.Config{InsecureSkipVerify: true, Certificates: certificates})
@@ -121,38 +99,4 @@ func refusesTLS(c *check, n *cluster.Node, certificates ...tls.Certificate) {
 	defer conn.Close()
 	c.NoError(conn.SetDeadline(time.Now().Add(disconnectMax)))
 	expectDisconnect(c, conn)
-}
-
-// expectDisconnect checks that the other side closes a connection, cleanly or not.
-func expectDisconnect(c *check, conn net.Conn) {
-	if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
-		c.Failf("%s does not hang up within %s", conn.RemoteAddr(), disconnectMax)
-	}
-}
-
-// nodeName is the name of a node in certificates and file names.
-func nodeName(id int) string { return fmt.Sprint("node-", id) }
-
-func certificateFiles(dir, ca, who string) (key, certificate string) {
-	base := filepath.Join(dir, ca+"-"+who)
-	return base + ".key", base + ".crt"
-}
-
-func makeCA(c *check, dir, name string) {
-	base := filepath.Join(dir, name)
-	openssl(c, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN="+name,
-		"-keyout", base+".key", "-out", base+".crt")
-}
-
-func makeCertificate(c *check, dir, ca, who string) {
-	key, certificate := certificateFiles(dir, ca, who)
-	authority := filepath.Join(dir, ca)
-	openssl(c, "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN="+who,
-		"-addext", "subjectAltName=DNS:localhost", "-keyout", key, "-out", certificate+".request")
-	openssl(c, "x509", "-req", "-in", certificate+".request", "-CA", authority+".crt", "-CAkey", authority+".key", "-CAcreateserial",
-		"-days", "2", "-copy_extensions", "copy", "-out", certificate)
-}
-
-func openssl(c *check, args ...string) {
-	c.Exec(command.Line{Name: "openssl " + args[0], Args: append([]string{"openssl"}, args...)})
 }

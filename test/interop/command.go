@@ -12,21 +12,6 @@ import (
 	"github.com/chronik/chronik/test/checks"
 )
 
-// options is the command line.
-type options struct {
-	broker  string
-	server  string
-	dataDir string
-	cache   string
-	suites  []string
-	keep    bool
-	long    bool
-	ci      bool
-	kafka   int
-
-	dashboards string
-}
-
 // Run runs the suites of a command line. It returns the exit code: 1 where a check has failed, 2 where
 // nothing could be checked.
 func Run(ctx context.Context, args []string) int {
@@ -75,10 +60,7 @@ func run(ctx context.Context, o options) (failed int, err error) {
 	}
 	started := time.Now()
 	rep := checks.NewReport(os.Stdout)
-	t := &tools{Place: place, dashboards: o.dashboards, releases: earlierReleases()}
-	if o.ci {
-		t.releases = t.releases[len(t.releases)-1:]
-	}
+	t := &tools{Place: place, newestReleaseOnly: o.ci}
 	list = installAll(ctx, t, rep, list)
 	fmt.Printf("installed in %.0f s\n", time.Since(started).Seconds())
 

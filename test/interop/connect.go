@@ -25,16 +25,16 @@ func installConnect(ctx context.Context, t *tools) (err error) {
 func runConnect(s *suiteRun) {
 	s.onTarget(func(own *ownCluster) {
 		kills := 1
-		if own.broker.options.long {
+		if own.options.long {
 			kills = 10
 		}
 		own.withPrograms(func(programs *cluster.Cluster) {
-			own.check("Kafka Connect copies each line once, the worker killed", func(c *check) { own.copiesLines(c, programs, kills) })
+			own.check("Kafka Connect copies each line once, the worker killed", func(c *check) { copiesLines(own, c, programs, kills) })
 		})
 	})
 }
 
-func (o *ownCluster) copiesLines(c *check, programs *cluster.Cluster, kills int) {
+func copiesLines(o *ownCluster, c *check, programs *cluster.Cluster, kills int) {
 	topic := c.topic("lines")
 	o.createTopics(c, 1, topic)
 	source, err := os.Create(filepath.Join(programs.Dir, "lines"))
@@ -46,7 +46,7 @@ func (o *ownCluster) copiesLines(c *check, programs *cluster.Cluster, kills int)
 	})
 	defer lines.stop()
 
-	worker, rest := o.worker(c, programs)
+	worker, rest := worker(o, c, programs)
 	c.NoError(worker.Start())
 	settings := fmt.Sprintf(`{"connector.class": "Lines", "tasks.max": "1", "file": %q, "topic": %q, "transaction.boundary": `+
 		`"interval", "transaction.boundary.interval.ms": "100"}`,
@@ -72,7 +72,7 @@ func (o *ownCluster) copiesLines(c *check, programs *cluster.Cluster, kills int)
 }
 
 // worker returns a distributed Connect worker that is not started yet, and its REST address.
-func (o *ownCluster) worker(c *check, programs *cluster.Cluster) (worker *cluster.Node, rest string) {
+func worker(o *ownCluster, c *check, programs *cluster.Cluster) (worker *cluster.Node, rest string) {
 	port, err := cluster.FreePorts(1)
 	c.NoError(err)
 	settings := []string{
@@ -87,7 +87,7 @@ func (o *ownCluster) worker(c *check, programs *cluster.Cluster) (worker *cluste
 		settings = append(settings, kept+".storage.topic="+c.topic(kept),
 			fmt.Sprintf("%s.storage.replication.factor=%d", kept, o.broker.replicas()))
 	}
-	file := writeSettings(c, filepath.Join(programs.Dir, "worker.properties"), settings)
+	file := c.writeSettings(filepath.Join(programs.Dir, "worker.properties"), settings)
 	// Beside the classes are the sources, which say to Connect what there is (META-INF).
 	args := append(o.tools.kafka.Java("512m", o.tools.built.connector, filepath.Join(o.tools.Sources, "connect")),
 		"org.apache.kafka.connect.cli.ConnectDistributed", file)

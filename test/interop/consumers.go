@@ -14,14 +14,14 @@ func consumerClients() []string { return []string{javaClient, rdkafkaClient, fra
 
 // clientsButOnKafka returns all clients, except for one if the suite runs against Kafka.
 func (r *groupCluster) clientsButOnKafka(out string) []string {
-	return slices.DeleteFunc(consumerClients(), func(client string) bool { return client == out && r.broker.options.kafka > 0 })
+	return slices.DeleteFunc(consumerClients(), func(client string) bool { return client == out && r.options.kafka > 0 })
 }
 
 // runConsumers has Java, librdkafka and franz-go consume with the protocol of KIP-848. The rules
 // of journal hold in every check.
 func runConsumers(s *suiteRun) {
 	s.onTarget(func(own *ownCluster) {
-		own.withGroupClients(consumerClients(), func(r *groupCluster) {
+		withGroupClients(own, consumerClients(), func(r *groupCluster) {
 			r.whileFed(r.consumerChecks)
 			r.check("dump-log --offsets-decoder", r.dumpsConsumerGroups)
 		})

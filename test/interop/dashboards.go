@@ -53,9 +53,9 @@ func runDashboards(s *suiteRun) {
 		o.withPrograms(func(programs *cluster.Cluster) {
 			w := &monitoredCluster{ownCluster: o, cert: cert}
 			o.check("Prometheus and the load start", func(c *check) {
-				w.prometheus = c.startPrometheus(programs, admins, namings()...)
-				if c.tools.dashboards != "" {
-					w.files = c.openDashboards(programs, admins)
+				w.prometheus = startPrometheus(c, programs, admins, namings()...)
+				if c.options.dashboards != "" {
+					w.files = openDashboards(c, programs, admins)
 				}
 				w.startLoad(c)
 			})

@@ -19,11 +19,11 @@ import (
 // promtoolPasses runs the tests of the alerts, and checks one for each.
 func promtoolPasses(c *check) {
 	promtool := filepath.Join(c.tools.prometheus, "promtool")
-	c.Exec(line{Args: []string{promtool, "check", "config", c.tools.monitoring("prometheus.yml")}})
-	c.Exec(line{Args: []string{promtool, "test", "rules", c.tools.monitoring("alerts_test.yml")}})
+	c.Exec(line{Args: []string{promtool, "check", "config", monitoring(c.tools, "prometheus.yml")}})
+	c.Exec(line{Args: []string{promtool, "test", "rules", monitoring(c.tools, "alerts_test.yml")}})
 	alert := regexp.MustCompile(`Chronik\w+`)
 	named := func(file string) (names []string) {
-		return slices.Compact(slices.Sorted(slices.Values(alert.FindAllString(c.readFile(c.tools.monitoring(file)), -1))))
+		return slices.Compact(slices.Sorted(slices.Values(alert.FindAllString(c.readFile(monitoring(c.tools, file)), -1))))
 	}
 	c.Equal("alerts with a test", named("alerts_test.yml"), named("alerts.yml"))
 }

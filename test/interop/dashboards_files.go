@@ -46,20 +46,20 @@ type dashboardFile struct {
 
 // openDashboards starts a Prometheus for each naming that has files. Their expressions select
 // no job, so in a shared one they would also find the series of other namings.
-func (c *check) openDashboards(programs *cluster.Cluster, admins []string) (files []dashboardFile) {
+func openDashboards(c *check, programs *cluster.Cluster, admins []string) (files []dashboardFile) {
 	for _, names := range namings() {
-		paths, err := filepath.Glob(filepath.Join(c.tools.dashboards, names, "*.json"))
+		paths, err := filepath.Glob(filepath.Join(c.options.dashboards, names, "*.json"))
 		c.NoError(err)
 		if len(paths) == 0 {
 			continue
 		}
-		source := c.startPrometheus(programs, admins, names)
+		source := startPrometheus(c, programs, admins, names)
 		for _, path := range paths {
 			files = append(files, dashboardFile{path, source})
 		}
 	}
 	if len(files) == 0 {
-		c.Failf("%s has no dashboards: put the .json files into a subdirectory named one of %v", c.tools.dashboards, namings())
+		c.Failf("%s has no dashboards: put the .json files into a subdirectory named one of %v", c.options.dashboards, namings())
 	}
 	return files
 }
@@ -68,7 +68,7 @@ func (c *check) openDashboards(programs *cluster.Cluster, admins []string) (file
 func (f dashboardFile) showsData(c *check) {
 	var dashboard grafanaDashboard
 	c.NoError(json.Unmarshal([]byte(c.readFile(f.path)), &dashboard))
-	panels, listed, shown := queryingPanels(dashboard.Panels), emptyPanels(c.metricsPage()), 0
+	panels, listed, shown := queryingPanels(dashboard.Panels), emptyPanels(metricsPage(c)), 0
 	if len(panels) == 0 {
 		c.Failf("no panel has an expression")
 	}

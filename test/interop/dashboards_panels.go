@@ -15,7 +15,7 @@ import (
 // panelSeries is a line of dashboards/panels.csv, which explains the fields.
 type panelSeries struct{ dashboard, panel, use, labels, metric, reporterMetric string }
 
-func (c *check) readPanels() (all []panelSeries) {
+func readPanels(c *check) (all []panelSeries) {
 	file, err := os.Open(filepath.Join(c.tools.checkout(), "test", "interop", "dashboards", "panels.csv"))
 	c.NoError(err)
 	defer file.Close()
@@ -57,7 +57,7 @@ func (s panelSeries) expression(job string) string {
 	return expression + " >= 0"
 }
 
-func (c *check) metricsPage() string {
+func metricsPage(c *check) string {
 	return c.readFile(filepath.Join(c.tools.checkout(), "docs", "reference", "metrics.md"))
 }
 
@@ -74,8 +74,8 @@ func emptyPanels(page string) (titles []string) {
 // showsPanels checks that exactly the panels that docs/reference/metrics.md lists are empty, and that the page's
 // counts are right.
 func (p prometheus) showsPanels(c *check, job string) {
-	page := c.metricsPage()
-	all, empty := c.readPanels(), emptyPanels(page)
+	page := metricsPage(c)
+	all, empty := readPanels(c), emptyPanels(page)
 	for _, title := range empty {
 		if !slices.ContainsFunc(all, func(s panelSeries) bool { return s.panel == title }) {
 			c.Failf("docs/reference/metrics.md lists the panel %q, which no dashboard has", title)

@@ -105,7 +105,7 @@ func (d *differential) compare(s *suiteRun, files []scenarioFile) bool {
 		c.NoError(errors.Join(d.kafka.createACLs(rightsOfUsers(files)), d.chronik.createACLs(rightsOfUsers(files))))
 	})
 	for _, n := range nodes {
-		defer n.Close(s.broker.options.keep)
+		defer n.Close(s.options.keep)
 	}
 	if d.chronik == nil {
 		return false
@@ -127,7 +127,7 @@ func startOpen(c *check, files []scenarioFile) ([]*cluster.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	chronik, err := cluster.OneChronik(s.broker.options.server, slices.Concat(settingsOfBoth, files[0].settings)...)
+	chronik, err := cluster.OneChronik(s.options.server, slices.Concat(settingsOfBoth, files[0].settings)...)
 	if err != nil {
 		return nil, errors.Join(err, kafka.Close(false))
 	}
@@ -258,4 +258,18 @@ func (d *differential) record(at string, all []difference) {
 
 func (d difference) key() string {
 	return fmt.Sprint(d.api, d.path, "\x00", d.kafka, "\x00", d.chronik)
+}
+
+// subscribeNobody adds a subscription that matches no client, so that chronik lists the APIs of KIP-714.
+func subscribeNobody(addr string) error {
+	conn, err := openBrokerConn(addr)
+	if err != nil {
+		return err
+	}
+	defer conn.close()
+	_, err = conn.ask(&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeClientMetrics, ResourceName: "nobody",
+		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "match", Value: new("client_id=nobody")}},
+	}}})
+	return err
 }

@@ -3,7 +3,6 @@ package interop
 import (
 	"cmp"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -244,15 +243,6 @@ func (r *flattener) text(name string, v reflect.Value) string {
 		return text
 	}
 	return "empty"
-}
-
-func errorName(code int16) string {
-	err := kerr.ErrorForCode(code)
-	var known *kerr.Error
-	if errors.As(err, &known) {
-		return known.Message
-	}
-	return "NONE"
 }
 
 // difference is a field that the brokers have answered differently.

@@ -1,12 +1,9 @@
 package interop
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"os"
 	"slices"
 	"time"
 
@@ -34,22 +31,11 @@ type pending struct {
 	request kmsg.Request
 }
 
-// answerMax is far above what a broker takes that is asked to answer at once.
-const answerMax = 5 * time.Second
-
-// What a broker may do in place of an answer.
-var (
-	errClosed = errors.New("connection closed")
-	errSilent = errors.New("no answer")
-)
-
 // openBrokerConn connects to a broker, and asks for its API versions.
 func openBrokerConn(addr string) (*brokerConn, error) {
 	p := &brokerConn{addr: addr, ranges: make(map[int16]versions)}
 	p.reset()
-	request := kmsg.NewPtrApiVersionsRequest()
-	request.Version, request.ClientSoftwareName, request.ClientSoftwareVersion = 3, "chronik-interop", "1"
-	response, err := p.ask(request)
+	response, err := p.ask(apiVersionsRequest())
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
@@ -118,42 +104,6 @@ func (p *brokerConn) await(name string) (kmsg.Response, error) {
 	return receive(w.conn, w.request)
 }
 
-func exchange(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
-	if err := send(conn, request); err != nil {
-		return nil, err
-	}
-	return receive(conn, request)
-}
-
-func send(conn net.Conn, request kmsg.Request) error {
-	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("differential")).AppendRequest(nil, request, 1)
-	_, err := conn.Write(frame)
-	return err
-}
-
-func receive(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
-	if err := conn.SetReadDeadline(time.Now().Add(answerMax)); err != nil {
-		return nil, err
-	}
-	var size [4]byte
-	if _, err := io.ReadFull(conn, size[:]); err != nil {
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			return nil, errSilent
-		}
-		return nil, errClosed
-	}
-	body := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(conn, body); err != nil {
-		return nil, err
-	}
-	response := request.ResponseKind()
-	body = body[4:] // the correlation id
-	if response.IsFlexible() && response.Key() != kmsg.ApiVersions.Int16() {
-		body = body[1:] // no tags in the header
-	}
-	return response, response.ReadFrom(body)
-}
-
 // createTopic creates a topic, and waits until the broker leads all of its partitions.
 func (p *brokerConn) createTopic(f *requestBuilder, s step) error {
 	create, topic := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
@@ -204,15 +154,4 @@ func (p *brokerConn) awaitCoordinator() error {
 		}
 	}
 	return errors.New("no coordinator of groups")
-}
-
-// produceBatch sends one batch to partition 0 with acks=all, and returns the partition's response.
-func produceBatch(conn net.Conn, request kmsg.ProduceRequest, topic string, batch []byte) (kmsg.ProduceResponseTopicPartition, error) {
-	request.Version, request.Acks = 9, -1
-	request.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
-	response, err := exchange(conn, &request)
-	if err != nil {
-		return kmsg.ProduceResponseTopicPartition{}, err
-	}
-	return response.(*kmsg.ProduceResponse).Topics[0].Partitions[0], nil
 }

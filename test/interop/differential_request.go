@@ -1,15 +1,12 @@
 package interop
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"reflect"
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -212,16 +209,6 @@ func (f *requestBuilder) encoded(fields object) ([]byte, error) {
 	return subscription.AppendTo(nil), err
 }
 
-// firstTimestamp is the default timestamp of records, in 2026.
-const firstTimestamp = 1_790_000_000_000
-
-func emptyBatch() kmsg.RecordBatch {
-	return kmsg.RecordBatch{
-		PartitionLeaderEpoch: -1, Magic: 2, FirstTimestamp: firstTimestamp, MaxTimestamp: firstTimestamp,
-		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
-	}
-}
-
 // batch is a batch of small records with a right length and checksum, and all else as the
 // scenario wants it.
 func (f *requestBuilder) batch(fields object) ([]byte, error) {
@@ -234,24 +221,4 @@ func (f *requestBuilder) batch(fields object) ([]byte, error) {
 		b.LastOffsetDelta = b.NumRecords - 1
 	}
 	return encodeBatch(b, []byte("value")), nil
-}
-
-// encodeBatch encodes a batch with NumRecords records and its length. It computes the checksum unless the batch has
-// one.
-func encodeBatch(b kmsg.RecordBatch, value []byte) []byte {
-	for i := range min(b.NumRecords, 100) {
-		record := []byte{0, 0} // attributes, timestamp delta
-		record = kbin.AppendVarint(record, i)
-		record = kbin.AppendVarintBytes(record, []byte("key"))
-		record = kbin.AppendVarintBytes(record, value)
-		record = append(record, 0) // no headers
-		b.Records = append(kbin.AppendVarint(b.Records, int32(len(record))), record...)
-	}
-	const lengthAt, crcAt, crcFrom = 8, 17, 21
-	raw := b.AppendTo(nil)
-	binary.BigEndian.PutUint32(raw[lengthAt:], uint32(len(raw)-lengthAt-4))
-	if b.CRC == 0 {
-		binary.BigEndian.PutUint32(raw[crcAt:], crc32.Checksum(raw[crcFrom:], crc32.MakeTable(crc32.Castagnoli)))
-	}
-	return raw
 }

@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"time"
-
-	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
 
 // dumpRecords is how many records the topic for dump-log gets, in segments of a
@@ -115,11 +113,6 @@ func offsetsTopic(c *check) {
 		`key: \{"type":"2","data":\{"group":"interop-\w+-kafka-tools-dump"\}\} payload: `+
 			`.*"protocolType":"consumer".*"protocol":"range".*"clientHost":"/127\.0\.0\.1".*"topics":\["interop-\w+-kafka-tools-dump"\]`,
 		`"data":\{"group":"interop-\w+-kafka-tools-group"\}\} payload: <DELETE>`)
-}
-
-// dumpLog runs dump-log, and returns its output.
-func (c *check) dumpLog(args ...string) string {
-	return c.Exec(c.tools.kafka.Line("", kafka.Tool{Name: "dump-log", Args: args, Local: true}))
 }
 
 // runRestart starts the stopped broker anew and compares what it serves.

@@ -1,15 +1,12 @@
 package interop
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"time"
 )
-
-func installNothing(context.Context, *tools) error { return nil }
 
 // runGoTest uses the package chroniktest from another module, which cannot import ours below internal, and which our
 // go.mod's directives do not reach.

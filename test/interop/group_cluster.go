@@ -43,13 +43,13 @@ func fastRebalances(kind string) []string {
 }
 
 // withGroupClients runs checks with a process of each of the clients.
-func (o *ownCluster) withGroupClients(clients []string, do func(*groupCluster)) {
+func withGroupClients(o *ownCluster, clients []string, do func(*groupCluster)) {
 	r := &groupCluster{ownCluster: o, hosts: map[string]*clientProcess{}}
 	r.running.SetLimit(groupsAtOnce)
 	defer r.close()
 	o.check("clients start", func(c *check) {
 		for _, client := range clients {
-			r.hosts[client] = o.startHost(c, client)
+			r.hosts[client] = startHost(o, c, client)
 		}
 		r.java.toolbox = startToolbox(c, o.Dir)
 		r.client = r.newClient(c)
@@ -134,7 +134,7 @@ func (t *testGroup) configure(partitions int, settings ...string) {
 // addPartitions gives the group's topic more partitions, and waits until all nodes know them.
 func (t *testGroup) addPartitions(partitions int) {
 	t.expectOutput(fmt.Sprint("topics --alter --topic @ --partitions ", partitions))
-	_, err := t.view.AwaitTopic(t.Ctx, t.id, t.ids(), func(known []cluster.Partition) error {
+	_, err := t.view.AwaitTopic(t.Ctx, t.id, t.IDs(), func(known []cluster.Partition) error {
 		return errorUnless(len(known) == partitions, "%d partitions, want %d", len(known), partitions)
 	})
 	t.c.NoError(err)
@@ -153,7 +153,7 @@ func (t *testGroup) coordinator() (id int) {
 func (t *testGroup) restartNode(node int, topics ...string) {
 	t.c.NoError(t.Start(t.Ctx, node))
 	for _, topic := range append(topics, "__consumer_offsets") {
-		_, err := t.view.AwaitTopic(t.Ctx, topic, t.ids(), cluster.FullISR)
+		_, err := t.view.AwaitTopic(t.Ctx, topic, t.IDs(), cluster.FullISR)
 		t.c.NoError(err)
 	}
 }
@@ -164,7 +164,7 @@ var adminAddress = regexp.MustCompile(`"admin":"([^"]+)"`)
 // awaitHistory waits until the group's history has these changes in this order, among others. Each
 // is a cause, followed by the client id if a member has caused it. Kafka keeps no history.
 func (t *testGroup) awaitHistory(changes ...string) {
-	if t.broker.options.kafka > 0 {
+	if t.options.kafka > 0 {
 		return
 	}
 	t.await(func() error {

@@ -1,6 +1,11 @@
 package interop
 
-import "github.com/chronik/chronik/internal/tools/nodes/kafka"
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/chronik/chronik/internal/tools/nodes/kafka"
+)
 
 // kafkaLine is the command line of one of Kafka's tools against the broker.
 func (s *suiteRun) kafkaLine(name string, args ...string) line {
@@ -34,14 +39,42 @@ func (c *check) consume(topic, count string, args ...string) string {
 		"--timeout-ms", "10000", "--from-beginning"}, args...)...)
 }
 
-func runKafkaTools(s *suiteRun) {
-	s.check("class data for the JVMs", func(c *check) { c.NoError(c.tools.kafka.MakeArchive(c.Ctx, c.broker.addr)) })
-	clusterChecks(s)
-	topicChecks(s)
-	configChecks(s)
-	recordChecks(s)
-	offsetChecks(s)
-	groupChecks(s)
-	loadChecks(s)
-	seedDumpLog(s)
+// dumpLog runs dump-log, and returns its output.
+func (c *check) dumpLog(args ...string) string {
+	return c.Exec(c.tools.kafka.Line("", kafka.Tool{Name: "dump-log", Args: args, Local: true}))
+}
+
+// logDirsOutput is what kafka-log-dirs prints.
+type logDirsOutput struct {
+	Brokers []struct {
+		LogDirs []struct {
+			LogDir     string
+			Error      *string
+			Partitions []struct {
+				Partition       string
+				Size, OffsetLag int64
+				IsFuture        bool
+			}
+		}
+	}
+}
+
+func (c *check) describeLogDirs(args ...string) (described logDirsOutput) {
+	lines := strings.Split(strings.TrimSpace(c.kafka("log-dirs", append([]string{"--describe"}, args...)...)), "\n")
+	c.NoError(json.Unmarshal([]byte(lines[len(lines)-1]), &described))
+	return described
+}
+
+// assignment is what Kafka's tool reads and prints.
+type assignment struct {
+	Version    int        `json:"version"`
+	Partitions []assigned `json:"partitions"`
+}
+
+type assigned struct {
+	Topic     string `json:"topic"`
+	Partition int    `json:"partition"`
+	Replicas  []int  `json:"replicas"`
+	// LogDirs are of each replica; none: any.
+	LogDirs []string `json:"log_dirs,omitempty"`
 }

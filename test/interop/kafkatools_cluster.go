@@ -2,7 +2,6 @@ package interop
 
 import (
 	"cmp"
-	"encoding/json"
 	"regexp"
 	"strconv"
 	"strings"
@@ -64,27 +63,6 @@ func apiVersions(c *check) {
 
 func (a api) String() string {
 	return a.name + ": " + strconv.Itoa(a.min) + " to " + strconv.Itoa(a.max)
-}
-
-// logDirsOutput is what kafka-log-dirs prints.
-type logDirsOutput struct {
-	Brokers []struct {
-		LogDirs []struct {
-			LogDir     string
-			Error      *string
-			Partitions []struct {
-				Partition       string
-				Size, OffsetLag int64
-				IsFuture        bool
-			}
-		}
-	}
-}
-
-func (c *check) describeLogDirs(args ...string) (described logDirsOutput) {
-	lines := strings.Split(strings.TrimSpace(c.kafka("log-dirs", append([]string{"--describe"}, args...)...)), "\n")
-	c.NoError(json.Unmarshal([]byte(lines[len(lines)-1]), &described))
-	return described
 }
 
 func logDirs(c *check) {

@@ -52,7 +52,7 @@ func configChecks(s *suiteRun) {
 		c.Lacks(c.kafka("configs", append(brokers, "--describe")...), `message\.max\.bytes`)
 	})
 	s.check("configs: one broker's setting", func(c *check) {
-		id := c.brokerID()
+		id := brokerID(c)
 		c.kafka("configs", of("brokers", id, "--alter", "--add-config", "message.max.bytes=1048600")...)
 		c.Matches(c.kafka("configs", of("brokers", id, "--describe")...),
 			`^  message\.max\.bytes=1048600 sensitive=false synonyms=\{DYNAMIC_BROKER_CONFIG:message\.max\.bytes=1048600`)
@@ -61,7 +61,7 @@ func configChecks(s *suiteRun) {
 		c.Matches(all, `^  message\.max\.bytes=1048588 .*DEFAULT_CONFIG:message\.max\.bytes=1048588`, `^  num\.partitions=1 `)
 	})
 	s.check("configs: a broker's read-only setting", func(c *check) {
-		out := c.kafkaFails("configs", of("brokers", c.brokerID(), "--alter", "--add-config", "log.dirs=/tmp")...)
+		out := c.kafkaFails("configs", of("brokers", brokerID(c), "--alter", "--add-config", "log.dirs=/tmp")...)
 		c.Matches(out, `InvalidRequestException|InvalidConfigurationException|Cannot update these configs dynamically`)
 	})
 	s.check("configs: max.message.bytes takes effect", func(c *check) {
@@ -86,7 +86,7 @@ func configChecks(s *suiteRun) {
 }
 
 // brokerID asks for the id of a broker.
-func (c *check) brokerID() string {
+func brokerID(c *check) string {
 	m := regexp.MustCompile(`\(id: (\d+) rack`).FindStringSubmatch(c.kafka("broker-api-versions"))
 	if m == nil {
 		c.Failf("no broker id")

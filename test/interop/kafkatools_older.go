@@ -1,31 +1,11 @@
 package interop
 
 import (
-	"context"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
-
-// Releases whose clients and tools many still run: the last line before Kafka 4, and the one
-// before the newest.
-const (
-	kafka39 = "3.9.1"
-	kafka43 = "4.3.1"
-)
-
-// installOlderKafka installs a release beside the newest.
-func installOlderKafka(version string) func(context.Context, *tools) error {
-	return func(ctx context.Context, t *tools) error {
-		older, err := kafka.InstallVersion(ctx, t.Place, version)
-		if t.olderKafka == nil {
-			t.olderKafka = make(map[string]*kafka.Tools)
-		}
-		t.olderKafka[version] = older
-		return err
-	}
-}
 
 // runOlderKafka drives the tools of an older release, whose requests have older versions.
 func runOlderKafka(version string, codecs ...string) func(*suiteRun) {
@@ -42,7 +22,7 @@ func olderKafkaChecks(s *suiteRun, tools *kafka.Tools, codecs []string) {
 		c.Matches(run(c, "", "topics", "--create", "--topic", topic, "--partitions", "2", "--config", "retention.ms=3600000"),
 			"^Created topic "+topic)
 		run(c, "", "topics", "--alter", "--topic", topic, "--partitions", "3")
-		c.describesTopic(run(c, "", "topics", "--describe", "--topic", topic), topic, 3, c.broker.replicas())
+		describesTopic(c, run(c, "", "topics", "--describe", "--topic", topic), topic, 3, c.broker.replicas())
 	})
 	s.check("configs: alter and describe", func(c *check) {
 		entity := []string{"--entity-type", "topics", "--entity-name", topic}

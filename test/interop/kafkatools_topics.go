@@ -14,7 +14,7 @@ func topicChecks(s *suiteRun) {
 		c.createTopic(topic, "--partitions", "3", "--replication-factor", fmt.Sprint(c.broker.replicas()),
 			"--config", "retention.ms=3600000", "--config", "cleanup.policy=compact")
 		c.Matches(c.kafka("topics", "--list"), "^"+topic+"$")
-		c.describesTopic(c.kafka("topics", "--describe", "--topic", topic), topic, 3, c.broker.replicas())
+		describesTopic(c, c.kafka("topics", "--describe", "--topic", topic), topic, 3, c.broker.replicas())
 		c.Matches(c.kafka("topics", "--describe", "--topics-with-overrides"), "^Topic: "+topic+`\t.*Configs:.*\bretention\.ms=3600000\b`)
 	})
 	s.check("topics: describe by topic id", func(c *check) {
@@ -23,11 +23,11 @@ func topicChecks(s *suiteRun) {
 		if id == nil {
 			c.Failf("no topic id in %s", out)
 		}
-		c.describesTopic(c.kafka("topics", "--describe", "--topic-id", id[1]), topic, 3, c.broker.replicas())
+		describesTopic(c, c.kafka("topics", "--describe", "--topic-id", id[1]), topic, 3, c.broker.replicas())
 	})
 	s.check("topics: describe in pages", func(c *check) {
 		out := c.kafka("topics", "--describe", "--topic", topic, "--partition-size-limit-per-response", "2")
-		c.describesTopic(out, topic, 3, c.broker.replicas())
+		describesTopic(c, out, topic, 3, c.broker.replicas())
 	})
 	s.check("topics: create again", func(c *check) {
 		c.Matches(c.kafkaFails("topics", "--create", "--topic", topic), `Topic '`+topic+`' already exists\.`)
@@ -35,7 +35,7 @@ func topicChecks(s *suiteRun) {
 	})
 	s.check("topics: more partitions, never fewer", func(c *check) {
 		c.kafka("topics", "--alter", "--topic", topic, "--partitions", "5")
-		c.describesTopic(c.kafka("topics", "--describe", "--topic", topic), topic, 5, c.broker.replicas())
+		describesTopic(c, c.kafka("topics", "--describe", "--topic", topic), topic, 5, c.broker.replicas())
 		out := c.kafkaFails("topics", "--alter", "--topic", topic, "--partitions", "4")
 		c.Matches(out, `currently has 5 partition\(s\); 4 would not be an increase`)
 	})
@@ -57,7 +57,7 @@ func topicChecks(s *suiteRun) {
 			c.Failf("no leader in %s", out)
 		}
 		c.createTopic(s.topic("assigned"), "--replica-assignment", node[1]+","+node[1])
-		c.describesTopic(c.kafka("topics", "--describe", "--topic", s.topic("assigned")), s.topic("assigned"), 2, 1)
+		describesTopic(c, c.kafka("topics", "--describe", "--topic", s.topic("assigned")), s.topic("assigned"), 2, 1)
 	})
 	s.check("topics: delete", func(c *check) {
 		c.kafka("topics", "--delete", "--topic", topic)
@@ -78,7 +78,7 @@ func topicChecks(s *suiteRun) {
 
 // describesTopic ends the check unless out describes a topic with this many partitions,
 // each led by one of its so many replicas, which are in sync.
-func (c *check) describesTopic(out, topic string, partitions, replicas int) {
+func describesTopic(c *check, out, topic string, partitions, replicas int) {
 	c.Matches(out, fmt.Sprintf(`^Topic: %s\tTopicId: \S{22}\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: `, topic, partitions,
 		replicas))
 	for p := range partitions {

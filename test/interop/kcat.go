@@ -12,22 +12,6 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 )
 
-// kcat runs kcat against the broker and returns its standard output.
-func (c *check) kcat(stdin string, args ...string) string {
-	all := append([]string{c.tools.kcat, "-b", c.broker.addr}, args...)
-	return c.Exec(line{Name: "kcat " + strings.Join(args, " "), Args: all, Stdin: stdin})
-}
-
-// kcatProduce writes lines to a topic with acks=all.
-func (c *check) kcatProduce(topic, lines string, args ...string) {
-	c.kcat(lines, append([]string{"-P", "-t", topic, "-X", "topic.request.required.acks=-1"}, args...)...)
-}
-
-// kcatConsume reads a topic from its beginning to its end.
-func (c *check) kcatConsume(topic string, args ...string) string {
-	return c.kcat("", append([]string{"-C", "-t", topic, "-o", "beginning", "-e", "-q"}, args...)...)
-}
-
 func runKcat(s *suiteRun) {
 	s.check("metadata", func(c *check) {
 		out := c.kcat("", "-L")

@@ -45,7 +45,7 @@ func runKerberos(s *suiteRun) {
 	s.check("chronik by a keytab, by kinit's tickets, by a profile and from other realms", g.byChronik)
 	s.check("wrong, expired and replayed tickets are refused, and the log says why", g.refuses)
 	s.check("new keys of each type count without a restart", g.rotates)
-	if !s.broker.options.ci {
+	if !s.options.ci {
 		s.check("chronik renews kinit's ticket", g.renews)
 		s.check("a mirror logs in to Apache Kafka", g.mirrors)
 	}
@@ -59,7 +59,7 @@ func (g *kerberosSite) close() {
 	}
 	for _, processes := range []*cluster.Cluster{g.nodes, g.kdc.Cluster} {
 		if processes != nil {
-			processes.Close(g.broker.options.keep)
+			processes.Close(g.options.keep)
 		}
 	}
 }
@@ -76,7 +76,7 @@ func (g *kerberosSite) start(c *check) {
 		g.keytabs[principal] = g.kdc.add(c, principal)
 	}
 	open, secured := c.freeAddress(loopback), c.freeAddress("localhost")
-	writeSettings(c, filepath.Join(g.nodes.Dir, "server.properties"), []string{
+	c.writeSettings(filepath.Join(g.nodes.Dir, "server.properties"), []string{
 		"log.dirs=data", "listeners=PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + secured, "admin.addr=" + c.freeAddress(loopback),
 		"sasl.enabled.mechanisms=GSSAPI", "sasl.kerberos.service.name=kafka",
 		`sasl.kerberos.principal.to.local.rules=RULE:[2:$1-$2](.*\\.test)s/\\./-/g,RULE:[1:$1@$0](.*@FAR.*)s/@.*//L,DEFAULT`,
@@ -84,7 +84,7 @@ func (g *kerberosSite) start(c *check) {
 		"audit.log.destination=file", "audit.log.file=audit.log", "connection.failed.authentication.delay.ms=0",
 	})
 	c.writeFile(filepath.Join(g.nodes.Dir, "jaas.conf"), "KafkaServer {\n"+krb5Module(g.keytabs[brokerPrincipal], brokerPrincipal)+"\n};\n")
-	g.node = g.nodes.AddProgram(open, g.nodeEnv(), serverPath(c), "--config", "server.properties")
+	g.node = g.nodes.AddProgram(open, g.nodeEnv(), c.serverPath(), "--config", "server.properties")
 	g.node.SecureAddr = secured
 	c.NoError(g.nodes.Start(c.Ctx, 1))
 	c.NoError(awaitBrokers(c.Ctx, g.nodes))
@@ -99,13 +99,13 @@ func (g *kerberosSite) nodeEnv() []string {
 }
 
 func (g *kerberosSite) chronik(c *check, args ...string) line {
-	return line{Args: append([]string{filepath.Join(filepath.Dir(serverPath(c)), "chronik")}, args...),
+	return line{Args: append([]string{filepath.Join(filepath.Dir(c.serverPath()), "chronik")}, args...),
 		Env: append(g.kdc.env(), "CHRONIK_PROFILES_FILE="+g.kdc.path("profiles"))}
 }
 
 // clientFile writes a Java client's settings. It relies on Kafka's default mechanism.
 func (g *kerberosSite) clientFile(c *check, module string) string {
-	return writeSettings(c, g.kdc.path("client.properties"),
+	return c.writeSettings(g.kdc.path("client.properties"),
 		[]string{"security.protocol=SASL_PLAINTEXT", "sasl.kerberos.service.name=kafka", "sasl.jaas.config=" + module})
 }
 
@@ -193,7 +193,7 @@ func (g *kerberosSite) rotates(c *check) {
 }
 
 func (g *kerberosSite) diagnoses(c *check) {
-	checkConfig := line{Args: []string{serverPath(c), "config", "check", "--config", "server.properties"}, Dir: g.nodes.Dir, Env: g.nodeEnv()}
+	checkConfig := line{Args: []string{c.serverPath(), "config", "check", "--config", "server.properties"}, Dir: g.nodes.Dir, Env: g.nodeEnv()}
 	c.Exec(checkConfig)
 	c.NoError(os.Remove(g.keytabs[brokerPrincipal]))
 	c.Matches(c.Fails(checkConfig), `GSSAPI: the keytab: open `)

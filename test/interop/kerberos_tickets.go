@@ -102,9 +102,9 @@ func (g *kerberosSite) renews(c *check) {
 func (g *kerberosSite) mirrors(c *check) {
 	source, err := cluster.Bare()
 	c.NoError(err)
-	defer source.Close(g.broker.options.keep)
+	defer source.Close(g.options.keep)
 	address, controller := c.freeAddress("localhost"), c.freeAddress(loopback)
-	file := writeSettings(c, filepath.Join(source.Dir, "server.properties"), []string{
+	file := c.writeSettings(filepath.Join(source.Dir, "server.properties"), []string{
 		"process.roles=broker,controller", "node.id=1", "log.dirs=" + filepath.Join(source.Dir, "data"), "controller.listener.names=CONTROLLER",
 		"listeners=SASL_PLAINTEXT://" + address + ",CONTROLLER://" + controller, "controller.quorum.voters=1@" + controller,
 		"listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "security.inter.broker.protocol=SASL_PLAINTEXT",

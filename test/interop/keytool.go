@@ -9,6 +9,9 @@ import (
 // storePassword opens all stores that keytool makes here.
 const storePassword = "store-sesame"
 
+// keyPassword is that of the key that is encrypted, node 2's.
+const keyPassword = "open-sesame"
+
 // makeStores has Java's keytool write these files to a directory:
 //
 //	key.p12, key.jks      a key with its chain, for localhost; in the second it has keyPassword

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// partitionsOfEach is the number of partitions of each topic that a participant writes to.
+const partitionsOfEach = 3
+
 // outcome is how a transaction has ended, as far as its client knows.
 type outcome uint8
 

@@ -2,31 +2,11 @@ package interop
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/chronik/chronik/internal/testkit/require"
 )
-
-func TestComplaintsAreErrorLines(t *testing.T) {
-	logPath := filepath.Join(t.TempDir(), "log")
-	calm := `{"level":"INFO","msg":"became leader","error":"none"}` + "\n" + `12:00:00.000 WRN a request of NO_ERROR` + "\n"
-	loud := []string{`{"time":"x","level":"ERROR","msg":"disk"}`, "12:00:00.000 ERR disk", "panic: BUG", "time=x level=ERROR msg=disk"}
-	write := func(text string) {
-		require.NoError(t, os.WriteFile(logPath, []byte(text), 0o600))
-	}
-	write(calm)
-	if err := errorsInLog(logPath); err != nil {
-		t.Errorf("complains of %v", err)
-	}
-	for _, line := range loud {
-		write(calm + line + "\n")
-		if err := errorsInLog(logPath); err == nil || !strings.Contains(err.Error(), line) {
-			t.Errorf("%s: got %v", line, err)
-		}
-	}
-}
 
 func TestSuitesAreChosenByName(t *testing.T) {
 	names := func(o options) string {

@@ -43,7 +43,7 @@ func installMembers(ctx context.Context, t *tools) error {
 //
 // A record's value tells a share consumer how to acknowledge each delivery, as in "release,accept".
 // The last word holds for all later deliveries.
-func (o *ownCluster) startHost(c *check, client string) *clientProcess {
+func startHost(o *ownCluster, c *check, client string) *clientProcess {
 	args := map[string][]string{
 		javaClient:    append(c.tools.kafka.Java("256m", c.tools.built.members), "Members"),
 		rdkafkaClient: {c.tools.python, filepath.Join(c.tools.Sources, "members", "python", "confluent_members.py")},
@@ -82,7 +82,7 @@ func (t *testGroup) close() {
 // startProcess starts a separate process for a future member. The caller must kill it.
 func (t *testGroup) startProcess(name string) *clientProcess {
 	client, _, _ := strings.Cut(name, "-")
-	t.present[name] = t.startHost(t.c, client)
+	t.present[name] = startHost(t.ownCluster, t.c, client)
 	return t.present[name]
 }
 

@@ -39,7 +39,7 @@ func runMembership(s *suiteRun) {
 // joins starts a node with an empty directory, and waits until it serves clients.
 func (n *membership) joins(c *check, id int, dir string) *cluster.Node {
 	member := n.Node(id%cluster.Size + 1)
-	node, err := n.Join(c.broker.options.server, id, dir, member)
+	node, err := n.Join(c.options.server, id, dir, member)
 	c.NoError(err)
 	c.NoError(node.Start())
 	c.NoError(node.AwaitListening(c.Ctx))
@@ -116,7 +116,7 @@ func (n *membership) removesLeader(c *check) {
 
 // quorumCommand runs chronik-server quorum.
 func (n *membership) quorumCommand(c *check, args ...string) string {
-	line := []string{c.broker.options.server, "quorum"}
+	line := []string{c.options.server, "quorum"}
 	return c.Exec(command.Line{Name: "chronik-server quorum",
 		Args: slices.Concat(line, args, []string{"--bootstrap-servers", c.broker.addr})})
 }

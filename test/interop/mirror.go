@@ -37,22 +37,22 @@ type mirrored struct {
 // runMirror mirrors one node of a release to three of chronik, and moves its clients.
 func runMirror(r sourceRelease) func(*suiteRun) {
 	return func(s *suiteRun) {
-		m := &mirrored{twoSites: twoSites{suiteRun: s}}
+		m := &mirrored{twoSites: twoSites{sitePair{suiteRun: s}}}
 		m.follow([]siteStep{
-			{"Kafka and three nodes start", func(c *check) { m.start(c, r, 1) }},
-			{"Kafka has compacted, transactional, trimmed and empty topics", m.fillsTopics},
-			{"Kafka has offsets, ACLs, quotas and a login", m.fillsRest},
-			{"Java, librdkafka and franz-go use Kafka", m.startsClients},
-			{"mirror check changes nothing", m.checks},
-			{"mirror create copies batches, topic ids and settings", m.creates},
-			{"offsets, ACLs and quotas follow", m.restFollows},
-			{"writes are refused", m.refusesWrites},
-			{"records, topics, partitions, settings and deletions follow", m.changesFollow},
-			{"mirror verify agrees", func(c *check) { m.mirror(c, "verify "+mirrorName) }},
-			{"clients move without a restart", m.movesRunningClients},
-			{"mirror promote --fence takes the last records, and stops Kafka's writers", m.promotes},
-			{"restarted clients go on without gap or duplicate", m.restartsClients},
-			{"the password is in no file and no answer", m.keepsPassword},
+			{name: "Kafka and three nodes start", take: func(c *check) { m.start(c, r, 1) }},
+			{name: "Kafka has compacted, transactional, trimmed and empty topics", take: m.fillsTopics},
+			{name: "Kafka has offsets, ACLs, quotas and a login", take: m.fillsRest},
+			{name: "Java, librdkafka and franz-go use Kafka", take: m.startsClients},
+			{name: "mirror check changes nothing", take: m.checks},
+			{name: "mirror create copies batches, topic ids and settings", take: m.creates},
+			{name: "offsets, ACLs and quotas follow", take: m.restFollows},
+			{name: "writes are refused", take: m.refusesWrites},
+			{name: "records, topics, partitions, settings and deletions follow", take: m.changesFollow},
+			{name: "mirror verify agrees", take: func(c *check) { m.mirror(c, "verify "+mirrorName) }},
+			{name: "clients move without a restart", take: m.movesRunningClients},
+			{name: "mirror promote --fence takes the last records, and stops Kafka's writers", take: m.promotes},
+			{name: "restarted clients go on without gap or duplicate", take: m.restartsClients},
+			{name: "the password is in no file and no answer", take: m.keepsPassword},
 		})
 	}
 }
@@ -82,7 +82,7 @@ func (m *mirrored) fillsRest(c *check) {
 		Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 20}}}})
 	c.NoError(err)
 	c.NoError(altered[0].Err)
-	m.flags = []string{"--exclude-topics", leftOutTopic, "--source", k.Nodes[0].SecureAddr, "--source-config", k.addMirrorUser(c, m.programs.Dir)}
+	m.flags = []string{"--exclude-topics", leftOutTopic, "--source", k.Nodes[0].SecureAddr, "--source-config", addMirrorUser(k, c, m.programs.Dir)}
 }
 
 func (m *mirrored) checks(c *check) {
@@ -200,11 +200,11 @@ func (m *mirrored) changesFollow(c *check) {
 		return errors.Join(err, errorUnless(len(ends) == 4, "%d partitions", len(ends)))
 	})
 	writer := m.newClient(c, k.site)
-	for _, to := range []write{{"later", 0, 1, 10}, {"plain", 3, 1, 10}, {"plain", 0, 21, 30}, {"trimmed", 1, 41, 50}} {
+	for _, to := range []write{{topic: "later", partition: 0, first: 1, last: 10}, {topic: "plain", partition: 3, first: 1, last: 10}, {topic: "plain", partition: 0, first: 21, last: 30}, {topic: "trimmed", partition: 1, first: 41, last: 50}} {
 		writeNumbers(c, writer, to, time.Time{})
 	}
 	m.trim(c, "trimmed", 0, 22)
-	k.setTopic(c, "plain", "retention.ms", "987654321")
+	setTopic(k, c, "plain", "retention.ms", "987654321")
 	// Kafka writes markers after it has acknowledged the commit.
 	c.await(func() error {
 		logs, err := k.logs(c.Ctx, "transactions")

@@ -15,20 +15,6 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-func installMovers(ctx context.Context, t *tools) (err error) {
-	if t.built.moverGolang != "" {
-		return nil
-	}
-	if err := errors.Join(installKafka(ctx, t), installPython(ctx, t)); err != nil {
-		return err
-	}
-	if t.built.mover, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "movers", "java"), "mover-classes"); err != nil {
-		return err
-	}
-	t.built.moverGolang, err = t.buildGo(ctx, "movers")
-	return err
-}
-
 // mover is a program of test/clients/movers: an idempotent producer, and a member of a group. Its topic has one partition,
 // and the name of the group. It takes these commands:
 //

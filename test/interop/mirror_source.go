@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
@@ -64,9 +62,6 @@ func (r sourceRelease) java(t *tools, class, properties string) []string {
 	return append(jars.Java("512m"), "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true", class, properties)
 }
 
-// The login with which mirrors read a source.
-const mirrorUser, mirrorPassword = "mover", "secret-of-the-mover"
-
 // kafkaSource is Apache Kafka with an authorizer that allows what no ACL mentions. A node takes anonymous clients at Addr,
 // and SCRAM at SecureAddr, without TLS.
 type kafkaSource struct {
@@ -77,7 +72,7 @@ type kafkaSource struct {
 }
 
 // startSource starts so many nodes of a release.
-func (m *twoSites) startSource(c *check, r sourceRelease, size int) {
+func (m *sitePair) startSource(c *check, r sourceRelease, size int) {
 	nodes, err := cluster.Bare()
 	c.NoError(err)
 	m.closeLater(nodes)
@@ -105,17 +100,17 @@ func (m *twoSites) startSource(c *check, r sourceRelease, size int) {
 	}
 	k.entrance, err = newForwarder(c.freeAddress(loopback), c.freeAddress(loopback))
 	c.NoError(err)
-	m.cleanUps = append(m.cleanUps, k.entrance.close)
+	m.addCleanUp(k.entrance.close)
 	for _, n := range nodes.Nodes {
 		k.configure(c, n, shared)
 	}
-	c.startServers(nodes.Nodes...)
+	startServers(c, nodes.Nodes...)
 	m.connect(c, k.site)
 	m.kafka = k
 }
 
 // startServers starts programs, and waits until they listen, for longer than Cluster.Start does.
-func (c *check) startServers(servers ...*cluster.Node) {
+func startServers(c *check, servers ...*cluster.Node) {
 	for _, n := range servers {
 		c.NoError(n.Start())
 	}
@@ -126,9 +121,6 @@ func (c *check) startServers(servers ...*cluster.Node) {
 		})
 	}
 }
-
-// loopback is the host of all listeners.
-const loopback = "127.0.0.1"
 
 // configure writes a node's settings, and formats its directory.
 func (k *kafkaSource) configure(c *check, n *cluster.Node, shared []string) {
@@ -142,7 +134,7 @@ func (k *kafkaSource) configure(c *check, n *cluster.Node, shared []string) {
 	if k.zooKeeper == "" {
 		listeners, id = listeners+",CONTROLLER://"+n.ClusterAddr, fmt.Sprint("node.id=", n.ID)
 	}
-	path := writeSettings(c, filepath.Join(k.Dir, nodeName(n.ID)+".properties"), append(slices.Clone(shared), id,
+	path := c.writeSettings(filepath.Join(k.Dir, nodeName(n.ID)+".properties"), append(slices.Clone(shared), id,
 		"log.dirs="+filepath.Join(k.Dir, nodeName(n.ID)), "listeners="+listeners, "advertised.listeners="+advertised))
 	if k.zooKeeper == "" {
 		format := c.tools.kafka.Format("c291cmNlLW9mLW1pcnJvcg", path)
@@ -152,28 +144,12 @@ func (k *kafkaSource) configure(c *check, n *cluster.Node, shared []string) {
 }
 
 // startZooKeeper starts one server, without its admin server, and returns its address.
-func (m *twoSites) startZooKeeper(c *check, r sourceRelease) string {
+func (m *sitePair) startZooKeeper(c *check, r sourceRelease) string {
 	addr := c.freeAddress(loopback)
 	_, port, err := net.SplitHostPort(addr)
 	c.NoError(err)
-	path := writeSettings(c, filepath.Join(m.programs.Dir, "zookeeper.properties"), []string{"clientPortAddress=" + loopback,
+	path := c.writeSettings(filepath.Join(m.programs.Dir, "zookeeper.properties"), []string{"clientPortAddress=" + loopback,
 		"clientPort=" + port, "admin.enableServer=false", "tickTime=2000", "dataDir=" + filepath.Join(m.programs.Dir, "zookeeper")})
-	c.startServers(m.programs.AddProgram(addr, nil, r.java(c.tools, "org.apache.zookeeper.server.ZooKeeperServerMain", path)...))
+	startServers(c, m.programs.AddProgram(addr, nil, r.java(c.tools, "org.apache.zookeeper.server.ZooKeeperServerMain", path)...))
 	return addr
-}
-
-// addMirrorUser creates the user, and returns the path of its client file.
-func (k *kafkaSource) addMirrorUser(c *check, dir string) string {
-	altered, err := k.admin.AlterUserSCRAMs(c.Ctx, nil,
-		[]kadm.UpsertSCRAM{{User: mirrorUser, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: mirrorPassword}})
-	c.NoError(err)
-	c.NoError(altered.Error())
-	// The broker that describes a user has its credentials too.
-	c.eventually(func() error {
-		described, err := k.admin.DescribeUserSCRAMs(c.Ctx, mirrorUser)
-		return errorUnless(len(described[mirrorUser].CredInfos) == 1, "user %s: %v, %v", mirrorUser, described, err)
-	})
-	return writeSettings(c, filepath.Join(dir, "kafka.properties"), []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512",
-		fmt.Sprintf("sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;",
-			mirrorUser, mirrorPassword)})
 }

@@ -21,14 +21,14 @@ func (m *mirrored) fillsTopics(c *check) {
 	m.create(c, "plain", 3, "retention.ms=123456789", "max.message.bytes=2000000")
 	for i, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(),
 		kgo.Lz4Compression(), kgo.ZstdCompression()} {
-		writeNumbers(c, m.newClient(c, k.site, kgo.ProducerBatchCompression(codec)), write{"plain", i % 3, 1, 20}, time.Time{})
+		writeNumbers(c, m.newClient(c, k.site, kgo.ProducerBatchCompression(codec)), write{topic: "plain", partition: i % 3, first: 1, last: 20}, time.Time{})
 	}
 	m.create(c, "stamped", 1, "message.timestamp.type=LogAppendTime")
-	writeNumbers(c, k.client, write{"stamped", 0, 1, 20}, time.Time{})
+	writeNumbers(c, k.client, write{topic: "stamped", partition: 0, first: 1, last: 20}, time.Time{})
 	m.create(c, "empty", 2)
 	m.create(c, "trimmed", 2)
 	for p := range 2 {
-		writeNumbers(c, k.client, write{"trimmed", p, 1, 40}, time.Time{})
+		writeNumbers(c, k.client, write{topic: "trimmed", partition: p, first: 1, last: 40}, time.Time{})
 	}
 	m.trim(c, "trimmed", 0, 13) // within a batch
 	m.trim(c, "trimmed", 1, 40)
@@ -58,7 +58,7 @@ func (m *mirrored) fillsTransactions(c *check) {
 		}
 		c.NoError(m.transactor.BeginTransaction())
 		for p := range 2 {
-			writeNumbers(c, m.transactor, write{"transactions", p, 10*i + 1, 10*i + 10}, time.Time{})
+			writeNumbers(c, m.transactor, write{topic: "transactions", partition: p, first: 10*i + 1, last: 10*i + 10}, time.Time{})
 		}
 	}
 }
@@ -66,7 +66,7 @@ func (m *mirrored) fillsTransactions(c *check) {
 // fillsCompacted returns when the cleaner has nothing left to remove, so that both sites' logs stay equal.
 func (m *mirrored) fillsCompacted(c *check) {
 	m.create(c, "compacted", 1, "cleanup.policy=compact", "segment.ms=600000", "min.cleanable.dirty.ratio=0.01")
-	writeNumbers(c, m.kafka.client, write{"compacted", 0, 1, 53}, time.Now().Add(-time.Hour))
+	writeNumbers(c, m.kafka.client, write{topic: "compacted", partition: 0, first: 1, last: 53}, time.Now().Add(-time.Hour))
 	// Its time begins a new segment.
 	c.NoError(m.kafka.client.ProduceSync(c.Ctx, &kgo.Record{Topic: "compacted", Key: []byte("tombstone"),
 		Headers: []kgo.RecordHeader{{Key: "header", Value: []byte("value")}}}).FirstErr())
@@ -90,12 +90,12 @@ func (m *mirrored) fillsOldFormats(c *check) {
 		m.create(c, topic, 1, "message.format.version="+versions[formats[0]])
 		for i, format := range formats {
 			if i > 0 {
-				m.kafka.setTopic(c, topic, "message.format.version", versions[format])
+				setTopic(m.kafka, c, topic, "message.format.version", versions[format])
 			}
 			// The broker applies a setting after it has answered.
 			c.await(func() error {
 				for _, writer := range writers {
-					writeNumbers(c, writer, write{topic, 0, 1, 10}, time.Time{})
+					writeNumbers(c, writer, write{topic: topic, partition: 0, first: 1, last: 10}, time.Time{})
 				}
 				logs, err := m.kafka.logs(c.Ctx, topic)
 				if err != nil {
@@ -109,7 +109,7 @@ func (m *mirrored) fillsOldFormats(c *check) {
 }
 
 // setTopic replaces all settings of a topic by one, with the request that all releases have.
-func (k *kafkaSource) setTopic(c *check, topic, name, value string) {
+func setTopic(k *kafkaSource, c *check, topic, name, value string) {
 	altered, err := k.admin.AlterTopicConfigsState(c.Ctx, []kadm.AlterConfig{{Name: name, Value: &value}}, topic)
 	c.NoError(err)
 	c.NoError(altered[0].Err)

@@ -30,32 +30,32 @@ type wholeMove struct {
 
 // runMove moves the applications from three nodes of Kafka to three of chronik, and back.
 func runMove(s *suiteRun) {
-	m := &wholeMove{twoSites: twoSites{suiteRun: s}, orders: newSink(ordersTopic), counts: newSink(countsTopic)}
+	m := &wholeMove{twoSites: twoSites{sitePair{suiteRun: s}}, orders: newSink(ordersTopic), counts: newSink(countsTopic)}
 	m.follow([]siteStep{
-		{"three nodes of Kafka and three of chronik start", func(c *check) { m.start(c, newestSource(), cluster.Size) }},
-		{"the applications run on Kafka", func(c *check) {
+		{name: "three nodes of Kafka and three of chronik start", take: func(c *check) { m.start(c, newestSource(), cluster.Size) }},
+		{name: "the applications run on Kafka", take: func(c *check) {
 			m.kafka.createTopic(c, ordersTopic, partitionsOfEach)
 			m.kafka.createTopic(c, countsTopic, partitionsOfEach)
 			m.startApplications(c, m.kafka.site)
 		}},
-		{"mirror create", func(c *check) { m.mirror(c, "create "+mirrorName, "--source", m.kafka.Bootstrap()) }},
-		{"a node of Kafka is killed", func(c *check) { m.killsLeader(c, m.kafka.site) }},
-		{"a node of chronik is killed", func(c *check) { m.killsLeader(c, m.chronik) }},
-		{"mirror verify under load", func(c *check) {
+		{name: "mirror create", take: func(c *check) { m.mirror(c, "create "+mirrorName, "--source", m.kafka.Bootstrap()) }},
+		{name: "a node of Kafka is killed", take: func(c *check) { m.killsLeader(c, m.kafka.site) }},
+		{name: "a node of chronik is killed", take: func(c *check) { m.killsLeader(c, m.chronik) }},
+		{name: "mirror verify under load", take: func(c *check) {
 			m.mirror(c, "status "+mirrorName+" --wait")
 			m.mirror(c, "verify "+mirrorName)
 		}},
-		{"mirror promote --fence, after Streams was killed", func(c *check) {
+		{name: "mirror promote --fence, after Streams was killed", take: func(c *check) {
 			m.stopApplications(c)
 			m.mirror(c, "promote "+mirrorName+" --fence")
 			m.awaitCopies(c, ordersTopic, countsTopic)
 		}},
-		{"the applications run on chronik", func(c *check) { m.startApplications(c, m.chronik) }},
-		{"a node of chronik is killed again", func(c *check) { m.killsLeader(c, m.chronik) }},
-		{"every record was counted and read once", func(c *check) { m.drains(c, m.chronik) }},
-		{"mirror reverse", m.reverses},
-		{"the applications run on Kafka again", func(c *check) { m.startApplications(c, m.kafka.site) }},
-		{"every record was counted and read once, after the way back", func(c *check) { m.drains(c, m.kafka.site) }},
+		{name: "the applications run on chronik", take: func(c *check) { m.startApplications(c, m.chronik) }},
+		{name: "a node of chronik is killed again", take: func(c *check) { m.killsLeader(c, m.chronik) }},
+		{name: "every record was counted and read once", take: func(c *check) { m.drains(c, m.chronik) }},
+		{name: "mirror reverse", take: m.reverses},
+		{name: "the applications run on Kafka again", take: func(c *check) { m.startApplications(c, m.kafka.site) }},
+		{name: "every record was counted and read once, after the way back", take: func(c *check) { m.drains(c, m.kafka.site) }},
 	})
 }
 
@@ -76,7 +76,7 @@ func (m *wholeMove) startApplications(c *check, s *site) {
 		defer cancel()
 		return client.ProduceSync(ctx, records...).FirstErr()
 	})
-	m.cleanUps = append(m.cleanUps, m.producer.stop)
+	m.addCleanUp(m.producer.stop)
 	m.awaitProgress(c)
 }
 
@@ -106,7 +106,7 @@ func (m *wholeMove) killsLeader(c *check, s *site) {
 	c.NoError(err)
 	c.NoError(s.Node(partitions[0].Leader).Kill())
 	m.awaitProgress(c)
-	c.startServers(s.Node(partitions[0].Leader))
+	startServers(c, s.Node(partitions[0].Leader))
 	_, err = view.AwaitTopic(c.Ctx, ordersTopic, s.IDs(), cluster.FullISR)
 	c.NoError(err)
 	m.awaitProgress(c)

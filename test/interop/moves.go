@@ -16,20 +16,6 @@ import (
 // reassignments runs checks that reassign partitions.
 type reassignments struct{ *ownCluster }
 
-// assignment is what Kafka's tool reads and prints.
-type assignment struct {
-	Version    int        `json:"version"`
-	Partitions []assigned `json:"partitions"`
-}
-
-type assigned struct {
-	Topic     string `json:"topic"`
-	Partition int    `json:"partition"`
-	Replicas  []int  `json:"replicas"`
-	// LogDirs are of each replica; none: any.
-	LogDirs []string `json:"log_dirs,omitempty"`
-}
-
 // runMoves reassigns partitions and elects preferred leaders with Kafka's tools.
 func runMoves(s *suiteRun) {
 	// A paused node must stay registered for longer than the tool needs to assign it a replica.
@@ -58,8 +44,8 @@ func (m *reassignments) generates(c *check) {
 	c.Matches(out, `^Current partition replica assignment$`, `^Proposed partition reassignment configuration$`)
 	printed := assignments(c, out)
 	c.Equal("assignments", len(printed), 2)
-	c.Equal("current assignment", printed[0].replicas(topic), now)
-	proposed := printed[1].replicas(topic)
+	c.Equal("current assignment", replicas(printed[0], topic), now)
+	proposed := replicas(printed[1], topic)
 	c.Equal("proposed partitions", len(proposed), 3)
 	for p, nodes := range proposed {
 		if len(nodes) != 2 || nodes[0] == nodes[1] || slices.Min(nodes) < 1 || slices.Max(nodes) > cluster.Size {
@@ -81,7 +67,7 @@ func (m *reassignments) movesAll(c *check) {
 	}
 	file := m.assignment(c, topic, target)
 	out := m.execute(c, file)
-	c.Equal("assignment to roll back to", assignments(c, out)[0].replicas(topic), before)
+	c.Equal("assignment to roll back to", replicas(assignments(c, out)[0], topic), before)
 	c.Matches(out, fmt.Sprintf(`^Successfully started partition reassignments for %[1]s-0,%[1]s-1,%[1]s-2$`, topic))
 	m.awaitVerified(c, topic, file, 3)
 	m.awaitReplicas(c, topic, target)
@@ -315,7 +301,7 @@ func assignments(c *check, out string) []assignment {
 }
 
 // replicas returns a topic's replicas by partition.
-func (a assignment) replicas(topic string) [][]int {
+func replicas(a assignment, topic string) [][]int {
 	var replicas [][]int
 	for p := range a.Partitions {
 		for _, of := range a.Partitions {

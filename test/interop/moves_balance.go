@@ -44,7 +44,7 @@ func (m *reassignments) balances(c *check) {
 
 // balance runs chronik-server balance for a topic.
 func (m *reassignments) balance(c *check, topic string, args ...string) string {
-	line := []string{c.broker.options.server, "balance", "--bootstrap-servers", c.broker.addr, "--sample", "0s", "--topics", topic}
+	line := []string{c.options.server, "balance", "--bootstrap-servers", c.broker.addr, "--sample", "0s", "--topics", topic}
 	return c.Exec(command.Line{Name: "chronik-server balance", Args: slices.Concat(line, args)})
 }
 

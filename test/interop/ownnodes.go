@@ -1,7 +1,11 @@
 package interop
 
 import (
+	"errors"
 	"fmt"
+	"net"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
@@ -20,7 +24,7 @@ type ownCluster struct {
 func (s *suiteRun) onOwnNodes(flags func(id int) []string, do func(*ownCluster)) {
 	var own *ownCluster
 	s.check("three nodes start", func(c *check) {
-		started, err := openCluster(c.Ctx, c.broker.options, flags)
+		started, err := openCluster(c.Ctx, c.options, flags)
 		c.NoError(err)
 		view, err := cluster.NewView(started)
 		c.NoError(err)
@@ -30,7 +34,7 @@ func (s *suiteRun) onOwnNodes(flags func(id int) []string, do func(*ownCluster))
 	if own == nil {
 		return
 	}
-	defer own.Cluster.Close(s.broker.options.keep)
+	defer own.Cluster.Close(s.options.keep)
 	defer own.view.Close()
 	do(own)
 	own.stopsCleanly(own.Cluster, own.expected...)
@@ -38,9 +42,10 @@ func (s *suiteRun) onOwnNodes(flags func(id int) []string, do func(*ownCluster))
 
 // on returns a copy of the suite that uses these nodes as its bootstrap servers.
 func (s *suiteRun) on(nodes *cluster.Cluster) *suiteRun {
-	suite, b := *s.Suite, *s.broker
-	suite.Explain, b.addr = nodes.UnexpectedExits, nodes.Bootstrap()
-	return &suiteRun{Suite: &suite, tools: s.tools, broker: &b}
+	suite := s.clone()
+	suite.Explain = nodes.UnexpectedExits
+	suite.broker.addr = nodes.Bootstrap()
+	return suite
 }
 
 // createReplicated makes a topic of one partition on all three nodes, and waits until all of them
@@ -79,13 +84,41 @@ func (o *ownCluster) awaitShrunkISR(c *check, topic string, left ...int) cluster
 	return p[0]
 }
 
-// otherNodes returns the ids of the other nodes.
-func otherNodes(id int) []int {
-	var ids []int
-	for other := 1; other <= cluster.Size; other++ {
-		if other != id {
-			ids = append(ids, other)
+// createTopics makes topics, and waits until all nodes know them.
+func (o *ownCluster) createTopics(c *check, partitions int, names ...string) {
+	conn, err := net.Dial("tcp", o.Nodes[0].Addr)
+	c.NoError(err)
+	defer conn.Close()
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Version, create.TimeoutMillis = 7, int32(answerMax.Milliseconds())
+	for _, name := range names {
+		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: int32(partitions), ReplicationFactor: int16(o.broker.replicas())}
+		create.Topics = append(create.Topics, topic)
+	}
+	answer, err := exchange(conn, create)
+	c.NoError(err)
+	for _, t := range answer.(*kmsg.CreateTopicsResponse).Topics {
+		if t.ErrorCode != 0 {
+			err = errors.Join(err, fmt.Errorf("%s: %s", t.Topic, errorName(t.ErrorCode)))
 		}
 	}
-	return ids
+	c.NoError(err)
+	for _, topic := range names {
+		_, err := o.view.AwaitTopic(c.Ctx, topic, o.IDs(), cluster.FullISR)
+		c.NoError(err)
+	}
+}
+
+// withPrograms runs checks with a directory for extra processes. A check that fails also reports which of them have exited.
+func (o *ownCluster) withPrograms(run func(programs *cluster.Cluster)) {
+	programs, err := cluster.Bare()
+	if err != nil {
+		o.check("a directory", func(c *check) { c.NoError(err) })
+		return
+	}
+	defer programs.Close(o.options.keep)
+	nodes := o.Explain
+	o.Explain = func() error { return errors.Join(nodes(), programs.UnexpectedExits()) }
+	run(programs)
+	o.Explain = nodes
 }

@@ -28,7 +28,7 @@ func installPrometheus(ctx context.Context, t *tools) error {
 }
 
 // monitoring is the path of one of the files for Prometheus that come with chronik.
-func (t *tools) monitoring(name string) string {
+func monitoring(t *tools, name string) string {
 	return filepath.Join(t.checkout(), "monitoring", name)
 }
 
@@ -43,12 +43,12 @@ type prometheus string
 
 // startPrometheus has admin listeners scraped every second. Its jobs are copies of the example's,
 // so that the labels that users are given are those that are tested.
-func (c *check) startPrometheus(programs *cluster.Cluster, admins []string, jobs ...string) prometheus {
-	_, job, _ := strings.Cut(c.readFile(c.tools.monitoring("prometheus.yml")), "scrape_configs:\n")
+func startPrometheus(c *check, programs *cluster.Cluster, admins []string, jobs ...string) prometheus {
+	_, job, _ := strings.Cut(c.readFile(monitoring(c.tools, "prometheus.yml")), "scrape_configs:\n")
 	const targets = `"localhost:19092", "localhost:19093", "localhost:19094"`
 	c.Matches(job, `targets: \[`+targets+`\]`)
 	config := fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [%q]\nscrape_configs:\n",
-		c.tools.monitoring("alerts.yml"))
+		monitoring(c.tools, "alerts.yml"))
 	for _, names := range jobs {
 		config += strings.NewReplacer("job_name: chronik", "job_name: "+names, "[strimzi]", "["+names+"]",
 			targets, `"`+strings.Join(admins, `", "`)+`"`).Replace(job)

@@ -44,7 +44,7 @@ func belowHighWatermark(c *check, own *ownCluster) {
 	c.NoError(own.Node(gone).Kill())
 	p = own.awaitShrunkISR(c, topic, p.Leader, reader)
 	c.kcat(text(numbers(101, 150)), "-P", "-t", topic, "-X", "topic.request.required.acks=1")
-	c.eventually(func() error { return own.sameBytes(c, topic, p.Leader, reader) })
+	c.eventually(func() error { return sameBytes(own, c, topic, p.Leader, reader) })
 	c.Equal("records that are committed", read(), committed)
 	c.Matches(c.kcat("", "-Q", "-t", topic+":0:-1"), `\[0\] offset 100$`)
 
@@ -54,7 +54,7 @@ func belowHighWatermark(c *check, own *ownCluster) {
 }
 
 // sameBytes returns an error unless two nodes have the same, nonzero size for a topic.
-func (o *ownCluster) sameBytes(c *check, topic string, a, b int) error {
+func sameBytes(o *ownCluster, c *check, topic string, a, b int) error {
 	atA, errA := o.view.Bytes(c.Ctx, a, topic)
 	atB, errB := o.view.Bytes(c.Ctx, b, topic)
 	if err := errors.Join(errA, errB); err != nil {

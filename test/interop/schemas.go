@@ -12,8 +12,6 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-const schemasTopic = "__schemas"
-
 // registryCluster is three nodes that serve the Schema Registry, with its clients.
 type registryCluster struct {
 	*ownCluster
@@ -96,7 +94,7 @@ func (r *registryCluster) logsIn(c *check) {
 	}
 	c.NoError(r.Start(c.Ctx, r.IDs()...))
 	r.awaitFullISR(c, schemasTopic)
-	c.Exec(chronikLine(serverPath(c), r.Bootstrap(), "acl", "create", "--principal", "ann", "--operation", "write", "--topic", "hers"))
+	c.Exec(chronikLine(c.serverPath(), r.Bootstrap(), "acl", "create", "--principal", "ann", "--operation", "write", "--topic", "hers"))
 
 	for _, url := range r.urls {
 		register := func(user, subject string) error {

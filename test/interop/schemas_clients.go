@@ -32,14 +32,6 @@ const python, javaScript, java = "Python", "JavaScript", "Java"
 
 const guidHeader = "__value_schema_id"
 
-// schemaPrograms is what those programs need.
-type schemaPrograms struct {
-	python, nodeModules, classes string
-	java                         *kafka.Tools
-	// generated is the directory with protoc's output: Python's modules, and the descriptors in shop.pb.
-	generated string
-}
-
 func installSchemas(ctx context.Context, t *tools) error {
 	p, sources := &t.schemas, filepath.Join(t.Sources, "schemas")
 	var errs [3]error
@@ -107,9 +99,4 @@ func unpackRecord(c *check, topic, packed string) *kgo.Record {
 		record.Headers = []kgo.RecordHeader{{Key: guidHeader, Value: guid}}
 	}
 	return record
-}
-
-// chronikLine returns a command line of the chronik that is beside a chronik-server.
-func chronikLine(server, brokers string, args ...string) line {
-	return line{Args: append([]string{filepath.Join(filepath.Dir(server), "chronik"), "--brokers", brokers}, args...)}
 }

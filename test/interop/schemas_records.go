@@ -50,7 +50,7 @@ func (r *registryCluster) exchangeRecords() {
 		}
 		r.check(t.name+": every client reads every record", func(c *check) { r.readsOrders(c, t) })
 		r.check(t.name+": chronik topic consume --decode", func(c *check) {
-			out := c.Exec(chronikLine(serverPath(c), r.Bootstrap(), "topic", "consume", t.name, "-e", "--decode", "-f", `%v\n`))
+			out := c.Exec(chronikLine(c.serverPath(), r.Bootstrap(), "topic", "consume", t.name, "-e", "--decode", "-f", `%v\n`))
 			lines := strings.Split(strings.TrimSpace(out), "\n")
 			c.Equal("records", len(lines), len(t.sent))
 			for i, got := range lines {

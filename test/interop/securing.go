@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -75,7 +74,7 @@ func (r *securing) begins(c *check) {
 	c.NoError(err)
 	var voters []string
 	for id := 1; id <= cluster.Size; id++ {
-		n := r.AddProgram(c.freeAddress("localhost"), nil, serverPath(c), "--config", nodeName(id)+".properties")
+		n := r.AddProgram(c.freeAddress("localhost"), nil, c.serverPath(), "--config", nodeName(id)+".properties")
 		n.SecureAddr, n.ClusterAddr, r.admin[id] = c.freeAddress("localhost"), c.freeAddress("localhost"), c.freeAddress("localhost")
 		voters = append(voters, fmt.Sprint(id, "@", n.ClusterAddr))
 	}
@@ -83,7 +82,7 @@ func (r *securing) begins(c *check) {
 		r.configures(c, n.ID, fmt.Sprint("node.id=", n.ID), "log.dirs="+nodeName(n.ID), "listeners=PLAINTEXT://"+n.Addr,
 			"controller.quorum.voters="+strings.Join(voters, ","), noDelay)
 	}
-	c.NoError(r.Start(c.Ctx, r.ids()...))
+	c.NoError(r.Start(c.Ctx, r.IDs()...))
 	c.NoError(awaitBrokers(c.Ctx, r.Cluster))
 	r.suiteRun = r.on(r.Cluster)
 	r.view, err = cluster.NewView(r.Cluster)
@@ -97,13 +96,13 @@ func (r *securing) begins(c *check) {
 
 func (r *securing) close() {
 	if r.app != nil {
-		r.app.programs.Close(r.broker.options.keep)
+		r.app.programs.Close(r.options.keep)
 	}
 	if r.view != nil {
 		r.view.Close()
 	}
 	if r.Cluster != nil {
-		r.Cluster.Close(r.broker.options.keep)
+		r.Cluster.Close(r.options.keep)
 	}
 }
 
@@ -126,12 +125,12 @@ func (r *securing) configures(c *check, id int, settings ...string) {
 		kept := slices.DeleteFunc(r.settings[id], func(old string) bool { return strings.HasPrefix(old, name+"=") })
 		r.settings[id] = append(kept, setting)
 	}
-	writeSettings(c, filepath.Join(r.Dir, nodeName(id)+".properties"), r.settings[id])
+	c.writeSettings(filepath.Join(r.Dir, nodeName(id)+".properties"), r.settings[id])
 }
 
 func (r *securing) makesCertificates(c *check) {
 	args := strings.Fields(r.example(exampleInit, 1)[0])
-	c.Exec(line{Dir: r.Dir, Args: append([]string{serverPath(c)}, args[1:]...)})
+	c.Exec(line{Dir: r.Dir, Args: append([]string{c.serverPath()}, args[1:]...)})
 }
 
 // rolls does a rolling restart that applies the settings of a code block.
@@ -152,7 +151,7 @@ func (r *securing) rolls(c *check, example int) {
 func (r *securing) runsCommands(c *check, example int) (printed string) {
 	for _, commandLine := range r.example(example, 1) {
 		run := line{Args: strings.Fields(commandLine)}
-		run.Args[0] = filepath.Join(filepath.Dir(serverPath(c)), run.Args[0])
+		run.Args[0] = filepath.Join(filepath.Dir(c.serverPath()), run.Args[0])
 		if strings.HasPrefix(commandLine, "chronik user create ") {
 			run.Stdin = run.Args[3] + "-secret\n"
 		}
@@ -177,11 +176,6 @@ func (r *securing) isClosed(c *check) {
 	}
 	c.Matches(c.Fails(line{Args: append(r.kcatLogin(), "-C", "-t", "payroll", "-e")}), `Topic authorization failed`)
 	asAdmin := strings.ReplaceAll(text(r.example(exampleClient, 1)), `"shop`, `"admin`)
-	writeSettings(c, filepath.Join(r.Dir, "admin.properties"), []string{asAdmin})
+	c.writeSettings(filepath.Join(r.Dir, "admin.properties"), []string{asAdmin})
 	c.Matches(r.runsCommands(c, exampleReview), `admin +SCRAM-SHA-512`, `shop +SCRAM-SHA-512`, `User:shop .* WRITE`)
-}
-
-func listens(addr string) bool {
-	conn, err := net.Dial("tcp", addr)
-	return err == nil && conn.Close() == nil
 }

@@ -40,7 +40,7 @@ type appRecord struct {
 func (s *sampleApp) restartWith(c *check, settings []string) {
 	before, run := s.programs.Running(), strconv.Itoa(len(s.programs.Nodes))
 	// The tool turns off the retries that a producer has by default.
-	file := writeSettings(c, filepath.Join(s.programs.Dir, run+".properties"), append(settings, "retries=2147483647"))
+	file := c.writeSettings(filepath.Join(s.programs.Dir, run+".properties"), append(settings, "retries=2147483647"))
 	start := func(name string, args ...string) *cluster.Node {
 		tool := kafka.Tool{Name: name, Args: append(args, "--topic", appTopic, "--command-config", file)}
 		n := s.programs.AddProgram("", nil, c.tools.kafka.Line(strings.TrimPrefix(settings[0], "bootstrap.servers="), tool).Args...)

@@ -34,10 +34,7 @@ type securedCluster struct {
 	markerTopics     int // how often settle was called
 }
 
-const (
-	standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-	tokenSecret        = "token-sesame"
-)
+const tokenSecret = "token-sesame"
 
 // runSecurity has all clients and Kafka's tools log in, and be refused.
 func runSecurity(s *suiteRun) {
@@ -49,7 +46,7 @@ func runSecurity(s *suiteRun) {
 	g.clientChecks()
 	g.javaChecks()
 	g.toolChecks()
-	if s.broker.options.kafka == 0 {
+	if s.options.kafka == 0 {
 		g.check("configs: a keystore and a password change at run time", g.changesAtRunTime)
 		g.stopsCleanly(g.Cluster)
 		g.check("no log has a secret", func(c *check) {
@@ -78,7 +75,7 @@ func (g *securedCluster) start(c *check) {
 	g.java = startToolbox(c, g.Dir, allowedURLs)
 	makeStores(c, g.Dir)
 
-	o := c.broker.options
+	o := c.options
 	size := cmp.Or(o.kafka, cluster.Size)
 	for _, name := range securedListeners() {
 		for range size {
@@ -86,15 +83,15 @@ func (g *securedCluster) start(c *check) {
 		}
 	}
 	for i, addr := range g.listeners["PLAINTEXT"] {
-		file := writeSettings(c, filepath.Join(g.Dir, nodeName(i+1)+".properties"), append(g.nodeSettings(i+1), g.securitySettings(i+1)...))
-		args := []string{serverPath(c), "--config", file}
+		file := c.writeSettings(filepath.Join(g.Dir, nodeName(i+1)+".properties"), append(g.nodeSettings(i+1), g.securitySettings(i+1)...))
+		args := []string{c.serverPath(), "--config", file}
 		if o.kafka > 0 {
 			c.Exec(c.tools.kafka.Format("c2VjdXJpdHktaW50ZXJvcA", file))
 			args = append(c.tools.kafka.Java("512m"), allowedURLs, "kafka.Kafka", file)
 		}
 		g.AddProgram(addr, nil, args...)
 	}
-	c.NoError(g.Start(c.Ctx, g.ids()...))
+	c.NoError(g.Start(c.Ctx, g.IDs()...))
 	c.NoError(awaitBrokers(c.Ctx, g.Cluster))
 	g.suiteRun = g.on(g.Cluster)
 	g.broker.brokers = size
@@ -110,7 +107,7 @@ func (g *securedCluster) close() {
 		g.java.kill()
 	}
 	if g.Cluster != nil {
-		g.Cluster.Close(g.broker.options.keep)
+		g.Cluster.Close(g.options.keep)
 	}
 	for _, server := range []*oauthtest.Server{g.issuer, g.stranger} {
 		if server != nil {
@@ -209,16 +206,4 @@ func (g *securedCluster) createUser(c *check, who login, partitions int) {
 	g.admin(c, who.grantCommand("Write", "--topic "+who.User)).succeeds()
 	g.admin(c, who.grantCommand("Read", "--topic "+who.User+" --group "+who.User)).succeeds()
 	g.createTopics(c, partitions, who.User)
-}
-
-// serverPath finds chronik-server from any directory.
-func serverPath(c *check) string {
-	path, err := filepath.Abs(c.broker.options.server)
-	c.NoError(err)
-	return path
-}
-
-// writeSettings writes a file that its owner alone reads, and returns its path.
-func writeSettings(c *check, path string, settings []string) string {
-	return c.writeFile(path, text(settings))
 }

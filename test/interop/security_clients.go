@@ -79,7 +79,7 @@ func (g *securedCluster) byProgram(args ...string) runner {
 	return func(c *check, e clientTask) toolResult {
 		encoded, err := json.Marshal(e)
 		c.NoError(err)
-		return toolResult{c, c.AnyCode(line{Name: string(encoded), Args: append(slices.Clip(args), string(encoded)),
+		return toolResult{c: c, Output: c.AnyCode(line{Name: string(encoded), Args: append(slices.Clip(args), string(encoded)),
 			Env: []string{"NODE_PATH=" + g.tools.nodeModules}})}
 	}
 }
@@ -102,17 +102,17 @@ func byKcat(c *check, e clientTask) toolResult {
 		args = append(args, "-G", e.Group, "-e", "-f", `record %s\n`, "-X", "auto.offset.reset=earliest", "-X", "fetch.wait.max.ms=50",
 			e.Topic)
 	}
-	return toolResult{c, c.AnyCode(line{Name: "kcat " + e.Task, Args: args, Stdin: text(numbers(1, e.Count))})}
+	return toolResult{c: c, Output: c.AnyCode(line{Name: "kcat " + e.Task, Args: args, Stdin: text(numbers(1, e.Count))})}
 }
 
 // clientChecks have the clients take turns at the two kinds of SCRAM. With -long each takes both.
 func (g *securedCluster) clientChecks() {
 	for i, client := range g.clients() {
-		if client.name == "kcat" && g.broker.options.kafka > 0 {
+		if client.name == "kcat" && g.options.kafka > 0 {
 			continue // Kafka 4 refuses the SCRAM of librdkafka before 2.6.1, which Debian's kcat has.
 		}
 		for j, mechanism := range []string{bySCRAM512, bySCRAM256} {
-			if i%2 == j || g.broker.options.long {
+			if i%2 == j || g.options.long {
 				who := loginOf(client.name+"-"+mechanism, mechanism)
 				g.servesAndRefuses(client, who, who.withWrongPassword())
 			}

@@ -24,7 +24,7 @@ func (g *securedCluster) changesAtRunTime(c *check) {
 	c.NoError(os.Chmod(keystore, 0o600))
 	before := loginOf("plain", byPlain)
 	after := before.withWrongPassword()
-	changes := writeSettings(c, filepath.Join(g.Dir, "changes.properties"), []string{
+	changes := c.writeSettings(filepath.Join(g.Dir, "changes.properties"), []string{
 		prefix + "ssl.keystore.type=PKCS12", prefix + "ssl.keystore.location=" + keystore,
 		prefix + "ssl.keystore.password=" + newPassword, prefix + "ssl.key.password=" + newPassword,
 		fmt.Sprintf("%splain.sasl.jaas.config=%s required user_admin=%q user_plain=%q;", prefix, plainModule, passwordOf("admin"), after.Password),

@@ -86,5 +86,5 @@ func (g *securedCluster) clientFile(c *check, who login) string {
 			"ssl.truststore.password="+storePassword)
 	}
 	settings = append(settings, "security.protocol="+who.listener, "bootstrap.servers="+g.bootstrap(who))
-	return writeSettings(c, filepath.Join(g.Dir, "client.properties"), settings)
+	return c.writeSettings(filepath.Join(g.Dir, "client.properties"), settings)
 }

@@ -20,7 +20,7 @@ func shareClients() []string { return []string{javaClient, rdkafkaClient} }
 // of its name, and the rules of journal hold in every check.
 func runShares(s *suiteRun) {
 	s.onTarget(func(own *ownCluster) {
-		own.withGroupClients(shareClients(), (*groupCluster).shareChecks)
+		withGroupClients(own, shareClients(), (*groupCluster).shareChecks)
 	}, append(fastRebalances("share"), "group.share.min.record.lock.duration.ms=1000", "share.coordinator.state.topic.num.partitions=3")...)
 }
 

@@ -1,41 +1,28 @@
 package interop
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
-	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
-
-func installStreams(ctx context.Context, t *tools) (err error) {
-	if err := installKafkaAndKcat(ctx, t); err != nil {
-		return err
-	}
-	if t.streams, err = kafka.InstallStreams(ctx, t.Place); err != nil {
-		return err
-	}
-	t.built.streams, err = t.streams.Compile(ctx, t.Place, filepath.Join(t.Sources, "streams"), "streams-classes")
-	return err
-}
 
 // runStreams has an application of Kafka Streams count records by key, with exactly_once_v2,
 // in two instances that take over from each other.
 func runStreams(s *suiteRun) {
 	s.onTarget(func(own *ownCluster) {
 		kills := 1
-		if own.broker.options.long {
+		if own.options.long {
 			kills = 10
 		}
 		own.withPrograms(func(programs *cluster.Cluster) {
-			own.check("Kafka Streams counts each record once, instances killed", func(c *check) { own.counts(c, programs, kills) })
+			own.check("Kafka Streams counts each record once, instances killed", func(c *check) { counts(own, c, programs, kills) })
 		})
 	})
 }
 
-func (o *ownCluster) counts(c *check, programs *cluster.Cluster, kills int) {
+func counts(o *ownCluster, c *check, programs *cluster.Cluster, kills int) {
 	from, to := c.topic("from"), c.topic("to")
 	o.createTopics(c, partitionsOfEach, from, to)
 	var instances []*cluster.Node
@@ -70,18 +57,4 @@ func byKey(first, last int) string {
 		fmt.Fprintf(&lines, "key-%d:%d\n", n%10, n)
 	}
 	return lines.String()
-}
-
-// countedOnce checks that each key's counts are 1, 2, 3 and so on, and that there are total counts.
-func countedOnce(text string, total int) error {
-	last, lines := map[string]int{}, 0
-	for line := range strings.Lines(text) {
-		key, count, _ := strings.Cut(strings.TrimSpace(line), ":")
-		last[key]++
-		lines++
-		if count != fmt.Sprint(last[key]) {
-			return fmt.Errorf("count %d of %s is %s", last[key], key, count)
-		}
-	}
-	return errorUnless(lines == total, "%d counts of %d records", lines, total)
 }

@@ -119,7 +119,7 @@ func (a *application) begins(c *check) {
 func (a *application) grows(c *check) {
 	a.start(c, "b")
 	restored := c.Number(a.says(c, "b", "RUNNING tasks=4+0 a=4+0 b=4+0 restored="))
-	if restored > 2*recoveryLag && a.broker.options.kafka == 0 { // Kafka has no warm-ups
+	if restored > 2*recoveryLag && a.options.kafka == 0 { // Kafka has no warm-ups
 		c.Failf("active tasks stood still to restore %d records", restored)
 	}
 }
@@ -152,7 +152,7 @@ func (a *application) isTakenOver(c *check) {
 	total, err := records.end()
 	c.NoError(err)
 	if restored := c.Number(a.says(c, "b", "RUNNING tasks=8+0 b=8+0 restored=")); restored > total+2*recoveryLag &&
-		a.broker.options.kafka == 0 {
+		a.options.kafka == 0 {
 		c.Failf("%d records were restored, though there were standbys", restored)
 	}
 	c.NoError(a.kcatSend(a.from, byKey(1, feedSize), "-K:"))

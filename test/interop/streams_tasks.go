@@ -33,7 +33,7 @@ var taskCostNames = [taskCostsEnd]string{
 // runStreamsTasks gives the same groups to our task assignor and to Kafka's. It needs no broker.
 func runStreamsTasks(s *suiteRun) {
 	lives := 100
-	if s.broker.options.long {
+	if s.options.long {
 		lives = 1000
 	}
 	groups := drawTaskGroups(lives)

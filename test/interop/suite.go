@@ -1,13 +1,8 @@
 package interop
 
 import (
-	"context"
-	"fmt"
-	"os"
-	"time"
+	"strconv"
 
-	"github.com/chronik/chronik/internal/tools/nodes"
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 	"github.com/chronik/chronik/test/checks"
 )
@@ -18,8 +13,14 @@ type line = command.Line
 // suiteRun is one suite while it runs.
 type suiteRun struct {
 	*checks.Suite
-	tools  *tools
-	broker *broker
+	tools   *tools
+	broker  *broker
+	options options
+}
+
+// clone returns a copy of the suite whose options, broker and Explain function can be changed independently.
+func (s *suiteRun) clone() *suiteRun {
+	return &suiteRun{Suite: new(*s.Suite), tools: s.tools, broker: new(*s.broker), options: s.options}
 }
 
 // topic returns a name that this suite alone uses in this run.
@@ -35,7 +36,7 @@ type check struct {
 
 // check runs f, records its result, and reports whether it passed.
 func (s *suiteRun) check(name string, f func(c *check)) (passed bool) {
-	s.Check(name, func(c *checks.Check) {
+	s.Suite.Check(name, func(c *checks.Check) {
 		f(&check{Check: c, suiteRun: s})
 		passed = true
 	})
@@ -46,51 +47,8 @@ func (s *suiteRun) check(name string, f func(c *check)) (passed bool) {
 func numbers(first, last int) []string { return checks.Numbers(first, last) }
 func text(lines []string) string       { return checks.Text(lines) }
 
-// propagationMax is how long a change may take to reach every node.
-const propagationMax = 30 * time.Second
-
-// eventually retries until try succeeds, and fails the check after propagationMax.
-func (c *check) eventually(try func() error) { c.within(propagationMax, 20*time.Millisecond, try) }
-
-// within retries until try succeeds, and fails the check with the last error after the timeout.
-func (c *check) within(timeout, interval time.Duration, try func() error) {
-	c.NoError(cluster.Await(c.Ctx, timeout, interval, func(context.Context) error { return try() }))
-}
-
-// errorUnless returns an error unless the condition holds.
-func errorUnless(holds bool, format string, args ...any) error {
-	if holds {
-		return nil
-	}
-	return fmt.Errorf(format, args...)
-}
-
-func (c *check) readFile(path string) string {
-	data, err := os.ReadFile(path)
-	c.NoError(err)
-	return string(data)
-}
-
-// writeFile writes a file that only its owner can read, and returns its path.
-func (c *check) writeFile(path, content string) string {
-	c.NoError(os.WriteFile(path, []byte(content), 0o600))
-	return path
-}
-
-// log returns what a process has logged so far.
-func (c *check) log(n *cluster.Node) string { return c.readFile(n.LogPath) }
-
-// stop shuts processes down gracefully, one after the other.
-func (c *check) stop(processes ...*cluster.Node) {
-	for _, n := range processes {
-		_, err := n.Stop()
-		c.NoError(err)
-	}
-}
-
-// freeAddress returns host with a free port.
-func (c *check) freeAddress(host string) string {
-	port, err := nodes.FreePort()
-	c.NoError(err)
-	return fmt.Sprint(host, ":", port)
+// arguments returns a client program's arguments: the bootstrap server, the prefix of its topics, and the number of
+// brokers.
+func (s *suiteRun) arguments() []string {
+	return []string{s.broker.addr, s.topic(""), strconv.Itoa(s.broker.brokers)}
 }

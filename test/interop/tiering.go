@@ -26,19 +26,18 @@ func runTiering(s *suiteRun) {
 	}) {
 		return
 	}
-	if !s.broker.options.keep {
+	if !s.options.keep {
 		defer os.RemoveAll(dir)
 	}
 	defer box.kill()
-	s.tiersInto("minio", dir, box, (*objectStore).startMinIO, (*objectStore).refusesAsMinIO)
-	s.tiersInto("garage", dir, box, (*objectStore).startGarage, (*objectStore).refusesAsGarage)
-	s.tiersInto("azurite", dir, box, (*objectStore).startAzurite, (*objectStore).refusesAsAzurite)
+	tiersInto(s, "minio", dir, box, (*objectStore).startMinIO, (*objectStore).refusesAsMinIO)
+	tiersInto(s, "garage", dir, box, (*objectStore).startGarage, (*objectStore).refusesAsGarage)
+	tiersInto(s, "azurite", dir, box, (*objectStore).startAzurite, (*objectStore).refusesAsAzurite)
 }
 
-func (s *suiteRun) tiersInto(name, dir string, box *toolbox, start, refuses func(*objectStore, *check)) {
-	named := *s.Suite
-	named.Name += "-" + name
-	s = &suiteRun{Suite: &named, tools: s.tools, broker: s.broker}
+func tiersInto(s *suiteRun, name, dir string, box *toolbox, start, refuses func(*objectStore, *check)) {
+	s = s.clone()
+	s.Name += "-" + name
 	server := &objectStore{dir: filepath.Join(dir, name)}
 	defer func() {
 		if server.process != nil {
@@ -57,7 +56,7 @@ func (s *suiteRun) tiersInto(name, dir string, box *toolbox, start, refuses func
 		return
 	}
 	many := 40
-	if s.broker.options.long || name == "garage" { // the others take long to fill two pages of a listing
+	if s.options.long || name == "garage" { // the others take long to fill two pages of a listing
 		many = objstore.PageKeys + 1
 	}
 	s.check("the contract of a store", func(c *check) { c.NoError(storetest.Check(c.Ctx, store, many)) })
@@ -87,7 +86,7 @@ func (s *objectStore) server(c *check, command string, settings ...string) line 
 		all = slices.DeleteFunc(all, func(old string) bool { return strings.HasPrefix(old, "remote.storage."+name+"=") })
 		all = append(all, "remote.storage."+setting)
 	}
-	return line{Args: slices.Concat([]string{c.broker.options.server}, strings.Fields(command), asFlags(all),
+	return line{Args: slices.Concat([]string{c.options.server}, strings.Fields(command), asFlags(all),
 		[]string{"--data-dir", filepath.Join(s.dir, "refused"), "-o", "listeners=PLAINTEXT://127.0.0.1:0", "--admin-addr", "none"})}
 }
 

@@ -21,14 +21,11 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes"
 )
 
-// storePrograms are the paths of the object stores' servers.
-type storePrograms struct{ minio, garage, azurite string }
-
 func installTiering(ctx context.Context, t *tools) error {
 	program, minioErr := minio.Install(ctx, t.Place)
 	bin, garageErr := t.Conda(ctx, "garage", filepath.Join(t.Sources, "stores", "garage.txt"))
 	modules, azuriteErr := t.Npm(ctx, "azurite")
-	t.stores = storePrograms{program, filepath.Join(bin, "garage"), filepath.Join(modules, "azurite", "dist", "src", "blob", "main.js")}
+	t.stores = storePrograms{minio: program, garage: filepath.Join(bin, "garage"), azurite: filepath.Join(modules, "azurite", "dist", "src", "blob", "main.js")}
 	return errors.Join(minioErr, garageErr, azuriteErr, installToolbox(ctx, t))
 }
 
@@ -43,7 +40,7 @@ type objectStore struct {
 func (s *objectStore) startMinIO(c *check) {
 	certs := filepath.Join(s.dir, "certs")
 	c.NoError(os.Mkdir(certs, 0o700))
-	ca := c.writeLoopbackCertificate(filepath.Join(certs, "public.crt"), filepath.Join(certs, "private.key"))
+	ca := writeLoopbackCertificate(c, filepath.Join(certs, "public.crt"), filepath.Join(certs, "private.key"))
 	server, err := minio.Start(c.Ctx, c.tools.stores.minio, s.dir, ca,
 		"MINIO_KMS_SECRET_KEY=test:"+base64.StdEncoding.EncodeToString(make([]byte, 32)))
 	c.NoError(err)
@@ -52,7 +49,7 @@ func (s *objectStore) startMinIO(c *check) {
 }
 
 // writeLoopbackCertificate writes the certificate of Go's test servers, which is its own CA, and returns its path.
-func (c *check) writeLoopbackCertificate(certificate, key string) string {
+func writeLoopbackCertificate(c *check, certificate, key string) string {
 	server := httptest.NewTLSServer(nil)
 	server.Close()
 	private, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)

@@ -156,14 +156,14 @@ func (t *tieredTopic) shares(c *check) {
 func (t *tieredTopic) restores(c *check) {
 	const keepPoints = "configs --alter --entity-type brokers --entity-default --%s-config remote.restore.retention.ms%s"
 	chronik := func(on *cluster.Cluster, args ...string) string {
-		program := filepath.Join(filepath.Dir(c.broker.options.server), "chronik")
+		program := filepath.Join(filepath.Dir(c.options.server), "chronik")
 		return c.Exec(line{Args: slices.Concat([]string{program, "--brokers", on.Bootstrap(), "cluster"}, args)})
 	}
 	began := time.Now().Truncate(time.Millisecond)
 	t.tool(c, keepPoints, "add", "=3600000").succeeds() // this change is followed by a restore point
-	empty, err := openCluster(c.Ctx, c.broker.options, t.flags)
+	empty, err := openCluster(c.Ctx, c.options, t.flags)
 	c.NoError(err)
-	defer empty.Close(c.broker.options.keep)
+	defer empty.Close(c.options.keep)
 	c.NoError(awaitBrokers(c.Ctx, empty))
 	c.within(2*propagationMax, 200*time.Millisecond, func() error {
 		var points []bucketjob.Point

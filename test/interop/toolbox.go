@@ -1,7 +1,6 @@
 package interop
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"path/filepath"
@@ -15,14 +14,6 @@ import (
 // toolbox is one JVM that runs Kafka's tools and our Java programs in turn. A JVM for each
 // would spend two seconds on its start and its first TLS handshake.
 type toolbox struct{ *clientProcess }
-
-func installToolbox(ctx context.Context, t *tools) error {
-	err := installKafka(ctx, t)
-	if err == nil && t.built.toolbox == "" {
-		t.built.toolbox, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "secured", "java"), "secured-classes")
-	}
-	return err
-}
 
 // startToolbox starts a JVM, which logs to a file in dir. Its caller kills it.
 func startToolbox(c *check, dir string, javaArgs ...string) *toolbox {

@@ -2,8 +2,6 @@ package interop
 
 import (
 	"context"
-	"errors"
-	"os/exec"
 	"path/filepath"
 
 	"github.com/chronik/chronik/internal/tools/nodes/command"
@@ -11,79 +9,33 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
 
-// tools is what was installed.
+// tools holds the locations of the installed programs. A field is empty unless a selected suite has installed it.
 type tools struct {
 	*install.Place
 
-	kafka       *kafka.Tools
+	kafka       *kafka.Tools            // the newest release of Apache Kafka
 	olderKafka  map[string]*kafka.Tools // by release
-	zooKeeper   map[string]*kafka.Tools // brokers with ZooKeeper, by release
+	zooKeeper   map[string]*kafka.Tools // brokers with ZooKeeper, by Kafka's release
 	mirrorMaker *kafka.Tools
 	streams     *kafka.Tools
 	avro        *kafka.Tools
 	python      string // the virtual environment's interpreter
-	nodeModules string
+	nodeModules string // the directory with KafkaJS
 	kcat        string
 	kerberos    string // the directory with the files of MIT Kerberos' packages
 	prometheus  string // the directory with prometheus and promtool
-	dashboards  string // the directory of -dashboards, or empty
 	stores      storePrograms
 	schemas     schemaPrograms
 	built       built
-	releases    []release // those that clusters are upgraded from
-	previous    []string  // the chronik-server of each; empty: this is no git checkout
-}
 
-func installKafka(ctx context.Context, t *tools) (err error) {
-	if t.kafka == nil {
-		t.kafka, err = kafka.Install(ctx, t.Place)
-	}
-	return err
-}
-
-func installJavaClient(ctx context.Context, t *tools) error {
-	if err := installKafka(ctx, t); err != nil {
-		return err
-	}
-	return t.kafka.CompilePrograms(ctx, t.Place)
-}
-
-func installPython(ctx context.Context, t *tools) (err error) {
-	t.python, err = t.Python(ctx)
-	return err
-}
-
-func installKafkaJS(ctx context.Context, t *tools) (err error) {
-	t.nodeModules, err = t.Npm(ctx, "kafkajs")
-	return err
+	// newestReleaseOnly limits the earlier releases of chronik that are built to the newest one.
+	newestReleaseOnly bool
+	// previous holds the chronik-server of each earlier release, the oldest first. It is nil outside a git checkout.
+	previous []string
 }
 
 // checkout returns the root of the repository.
 func (t *tools) checkout() string { return filepath.Dir(filepath.Dir(t.Sources)) }
-
-// installKcat installs Python's client too, which creates the topics that want more than the
-// default number of partitions.
-func installKcat(ctx context.Context, t *tools) error {
-	if err := installPython(ctx, t); err != nil {
-		return err
-	}
-	for _, name := range []string{"kcat", "kafkacat"} {
-		if path, err := exec.LookPath(name); err == nil {
-			t.kcat = path
-			return nil
-		}
-	}
-	if err := t.Apt(ctx, "kcat"); err != nil {
-		return err
-	}
-	path, err := exec.LookPath("kcat")
-	t.kcat = path
-	return err
-}
-
-func installKafkaAndKcat(ctx context.Context, t *tools) error {
-	return errors.Join(installKafka(ctx, t), installKcat(ctx, t))
-}
 
 // buildGo builds the Go program in test/clients/dir/golang, and returns its path.
 func (t *tools) buildGo(ctx context.Context, dir string) (string, error) {
@@ -99,4 +51,15 @@ func (t *tools) buildGo(ctx context.Context, dir string) (string, error) {
 type built struct {
 	transactor, streams, connector, toolbox, members, mover, telemetry, runner string // directories of Java's classes
 	golang, securedGolang, membersGolang, moverGolang, runnerGolang            string
+}
+
+// storePrograms are the paths of the object stores' servers.
+type storePrograms struct{ minio, garage, azurite string }
+
+// schemaPrograms is what those programs need.
+type schemaPrograms struct {
+	python, nodeModules, classes string
+	java                         *kafka.Tools
+	// generated is the directory with protoc's output: Python's modules, and the descriptors in shop.pb.
+	generated string
 }

@@ -31,9 +31,6 @@ func installTransactions(ctx context.Context, t *tools) error {
 	return err
 }
 
-// partitionsOfEach is the number of partitions of each topic that a participant writes to.
-const partitionsOfEach = 3
-
 // exactlyOnce is the state of the suite transactions. Each client writes to its own topics, and another client reads
 // them.
 type exactlyOnce struct {
@@ -83,7 +80,7 @@ func (x *exactlyOnce) runClients() {
 
 // start creates all topics, and starts all processes.
 func (x *exactlyOnce) start(c *check) {
-	all := x.transactionalClients()
+	all := transactionalClients(x.suiteRun)
 	var topics []string
 	for client, run := range all {
 		x.participants = append(x.participants, &participant{client: client, run: run, dir: x.dir, ctx: x.Ctx, read: contents{}})
@@ -103,8 +100,7 @@ func (x *exactlyOnce) each(name string, do func(c *check, p *participant) error)
 	var running sync.WaitGroup
 	for _, p := range x.participants {
 		running.Go(func() {
-			suite := *x.Suite
-			(&suiteRun{Suite: &suite, tools: x.tools, broker: x.broker}).check(p.client+": "+name, func(c *check) { c.NoError(do(c, p)) })
+			x.clone().check(p.client+": "+name, func(c *check) { c.NoError(do(c, p)) })
 		})
 	}
 	running.Wait()
@@ -118,7 +114,7 @@ func (x *exactlyOnce) opens(c *check, p *participant) error {
 // intensity returns how often a node is killed, and how many transactions each client commits before, during and after
 // each outage.
 func (x *exactlyOnce) intensity() (kills int, commits int32) {
-	if x.broker.options.long {
+	if x.options.long {
 		return 10, 50
 	}
 	return 1, 10
@@ -155,7 +151,7 @@ func (x *exactlyOnce) load() {
 			kills = 0
 		}
 		for range kills {
-			of, err := x.view.AwaitTopic(c.Ctx, c.topic(x.participants[0].client+"-one"), x.ids(), cluster.FullISR)
+			of, err := x.view.AwaitTopic(c.Ctx, c.topic(x.participants[0].client+"-one"), x.IDs(), cluster.FullISR)
 			c.NoError(err)
 			c.NoError(x.Node(of[0].Leader).Kill())
 			x.commitMore(c)

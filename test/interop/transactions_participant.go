@@ -28,7 +28,7 @@ type participant struct {
 }
 
 // transactionalClients are those that have transactions, each with its program.
-func (s *suiteRun) transactionalClients() map[string]line {
+func transactionalClients(s *suiteRun) map[string]line {
 	sources, address := filepath.Join(s.tools.Sources, "transactors"), s.broker.addr
 	java := func(tools *kafka.Tools) line {
 		return line{Args: append(tools.Java("128m", s.tools.built.transactor), "Transactor", address)}
@@ -129,7 +129,7 @@ func (p *participant) leaveOpen(t *clientProcess, to write) error {
 }
 
 func (p *participant) record(o outcome, writes []write) {
-	p.ledger.transactions = append(p.ledger.transactions, transaction{o, writes})
+	p.ledger.transactions = append(p.ledger.transactions, transaction{outcome: o, writes: writes})
 }
 
 // reopenMax is how long an application tries to get its id back, after an error.

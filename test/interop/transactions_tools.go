@@ -19,11 +19,11 @@ func (x *exactlyOnce) usesTransactionTools() {
 		c.NoError(c.tools.kafka.MakeArchive(c.Ctx, c.broker.addr))
 		x.createTopics(c, 1, topic)
 		var err error
-		open, err = startClientProcess(x.Ctx, "franz-go", x.transactionalClients()["franz-go"], filepath.Join(x.dir, "open.log"))
+		open, err = startClientProcess(x.Ctx, "franz-go", transactionalClients(x.suiteRun)["franz-go"], filepath.Join(x.dir, "open.log"))
 		c.NoError(err)
 		_, err = open.ask("open %s 600000", id)
 		c.NoError(err)
-		c.NoError(beginWrites(open, []write{{topic, 0, 1, 3}}))
+		c.NoError(beginWrites(open, []write{{topic: topic, partition: 0, first: 1, last: 3}}))
 	})
 	if open == nil {
 		return
@@ -117,7 +117,7 @@ func (x *exactlyOnce) dumpsState() {
 func (x *exactlyOnce) runsCopier() {
 	x.check("Kafka's TransactionalMessageCopier, with random aborts", func(c *check) {
 		from, to, count := c.topic("copier-from"), c.topic("copier-to"), 500
-		if x.broker.options.long {
+		if x.options.long {
 			count = 50_000
 		}
 		x.createTopics(c, 1, from, to)

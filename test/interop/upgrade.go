@@ -55,7 +55,7 @@ func runUpgrade(s *suiteRun) {
 		s.check("left out: these sources have no history, of which the builds to upgrade from are made", func(*check) {})
 		return
 	}
-	for i, from := range s.tools.releases {
+	for i, from := range releasesToTest(s.tools) {
 		upgradeFrom(s, from, s.tools.previous[i])
 	}
 }
@@ -63,11 +63,9 @@ func runUpgrade(s *suiteRun) {
 // upgradeFrom upgrades three nodes one by one under load, rolls them back, upgrades them again, and raises
 // metadata.version. No acknowledged record may be lost. There is no rollback to the first release.
 func upgradeFrom(s *suiteRun, from release, server string) {
-	before := *s.broker
-	before.options.server = server
-	old := *s
-	old.broker = &before
-	u := &upgrade{from: from, old: server, now: s.broker.options.server, runs: make(map[int]bool), flags: fastCleaner()}
+	old := s.clone()
+	old.options.server = server
+	u := &upgrade{from: from, old: server, now: s.options.server, runs: make(map[int]bool), flags: fastCleaner()}
 	if from.hasBuckets() {
 		dir, err := os.MkdirTemp("", "chronik-bucket-")
 		if err != nil {

@@ -45,7 +45,7 @@ func (d *upgradeData) extendsBucket(c *check) {
 func (d *upgradeData) restoresBucket(c *check) {
 	began := time.Now().Truncate(time.Millisecond)
 	d.create(c, "before-the-point", cluster.Size) // a change is followed by a restore point
-	o := c.broker.options
+	o := c.options
 	o.server = d.now
 	empty, err := openCluster(c.Ctx, o, func(int) []string { return d.flags })
 	c.NoError(err)

@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kadm"
 
 // withOldGroup runs the rest of an upgrade while a classic group that started on the old release keeps consuming.
 func (u *upgrade) withOldGroup(rest func()) {
-	u.withGroupClients(consumerClients(), func(r *groupCluster) {
+	withGroupClients(u.ownCluster, consumerClients(), func(r *groupCluster) {
 		r.whileFed(func() {
 			r.check("a classic group reads from old nodes", func(c *check) {
 				u.group = r.newGroup(c, "veteran")

@@ -52,6 +52,6 @@ func (d *upgradeData) closeMirrors() {
 		d.atOther.Close()
 	}
 	if d.other != nil {
-		d.other.Close(d.broker.options.keep)
+		d.other.Close(d.options.keep)
 	}
 }

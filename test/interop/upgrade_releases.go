@@ -61,6 +61,15 @@ func earlierReleases() []release {
 	}
 }
 
+// releasesToTest returns the releases that this run upgrades from, the oldest first.
+func releasesToTest(t *tools) []release {
+	all := earlierReleases()
+	if t.newestReleaseOnly {
+		return all[len(all)-1:]
+	}
+	return all
+}
+
 // hasTransactions reports whether the release has transactions, and with them the new group types, ACLs, soft-deleted
 // topics and the chronik command.
 func (e release) hasTransactions() bool { return e.level >= levelTransactions }
@@ -78,7 +87,7 @@ func installPrevious(ctx context.Context, t *tools) error {
 		return nil
 	}
 	t.previous = nil
-	for _, e := range t.releases {
+	for _, e := range releasesToTest(t) {
 		commit, err := e.find(ctx, root)
 		if err != nil {
 			return err

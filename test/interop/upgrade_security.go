@@ -1,10 +1,12 @@
 package interop
 
-// securityChanges make a user, a quota and an ACL.
+// securityChanges returns the tool commands that create a user, a quota and an ACL.
 func securityChanges() []string {
-	alice := loginOf("alice", bySCRAM512)
-	return []string{alice.createCommand(), "configs --alter --user alice --add-config producer_byte_rate=1000",
-		alice.grantCommand("All", "--topic hers")}
+	return []string{
+		"configs --alter --entity-type users --entity-name alice --add-config SCRAM-SHA-512=[password=alice-secret]",
+		"configs --alter --user alice --add-config producer_byte_rate=1000",
+		"acls --add --allow-principal User:alice --operation All --topic hers",
+	}
 }
 
 // refusesSecurity checks that users, quotas and ACLs are refused while old nodes could not read their records.

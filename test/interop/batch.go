@@ -1,0 +1,51 @@
+package interop
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"net"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// firstTimestamp is the default timestamp of records, in 2026.
+const firstTimestamp = 1_790_000_000_000
+
+func emptyBatch() kmsg.RecordBatch {
+	return kmsg.RecordBatch{
+		PartitionLeaderEpoch: -1, Magic: 2, FirstTimestamp: firstTimestamp, MaxTimestamp: firstTimestamp,
+		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+	}
+}
+
+// encodeBatch encodes a batch with NumRecords records and its length. It computes the checksum unless the batch has
+// one.
+func encodeBatch(b kmsg.RecordBatch, value []byte) []byte {
+	for i := range min(b.NumRecords, 100) {
+		record := []byte{0, 0} // attributes, timestamp delta
+		record = kbin.AppendVarint(record, i)
+		record = kbin.AppendVarintBytes(record, []byte("key"))
+		record = kbin.AppendVarintBytes(record, value)
+		record = append(record, 0) // no headers
+		b.Records = append(kbin.AppendVarint(b.Records, int32(len(record))), record...)
+	}
+	const lengthAt, crcAt, crcFrom = 8, 17, 21
+	raw := b.AppendTo(nil)
+	binary.BigEndian.PutUint32(raw[lengthAt:], uint32(len(raw)-lengthAt-4))
+	if b.CRC == 0 {
+		binary.BigEndian.PutUint32(raw[crcAt:], crc32.Checksum(raw[crcFrom:], crc32.MakeTable(crc32.Castagnoli)))
+	}
+	return raw
+}
+
+// produceBatch sends one batch to partition 0 with acks=all, and returns the partition's response.
+func produceBatch(conn net.Conn, request kmsg.ProduceRequest, topic string, batch []byte) (kmsg.ProduceResponseTopicPartition, error) {
+	request.Version, request.Acks = 9, -1
+	request.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
+	response, err := exchange(conn, &request)
+	if err != nil {
+		return kmsg.ProduceResponseTopicPartition{}, err
+	}
+	return response.(*kmsg.ProduceResponse).Topics[0].Partitions[0], nil
+}

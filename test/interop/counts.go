@@ -1,0 +1,20 @@
+package interop
+
+import (
+	"fmt"
+	"strings"
+)
+
+// countedOnce checks that each key's counts are 1, 2, 3 and so on, and that there are total counts.
+func countedOnce(text string, total int) error {
+	last, lines := map[string]int{}, 0
+	for line := range strings.Lines(text) {
+		key, count, _ := strings.Cut(strings.TrimSpace(line), ":")
+		last[key]++
+		lines++
+		if count != fmt.Sprint(last[key]) {
+			return fmt.Errorf("count %d of %s is %s", last[key], key, count)
+		}
+	}
+	return errorUnless(lines == total, "%d counts of %d records", lines, total)
+}
