@@ -14,15 +14,15 @@ import (
 // missing ACL check.
 const securedScenarios = "test/interop/differential/secured"
 
-// runAccess is the differential suite between brokers with SASL, an authorizer and tokens.
-func runAccess(s *suiteRun) {
+// RunAccess is the differential suite between brokers with SASL, an authorizer and tokens.
+func RunAccess(s *Suite) {
 	comparison{scenarios: securedScenarios, page: securedScenarios + "/README.md", start: startSecuredPair, everyAPI: "none"}.run(s)
 }
 
 // startSecuredPair starts both brokers with three listeners. Clients of the first are super users; the scenarios' users
 // log in at the second. The third has TLS, whose settings scenarios change.
-func startSecuredPair(c *check, files []scenarioFile) ([]*cluster.Cluster, error) {
-	ctx, s := c.Ctx, c.suiteRun
+func startSecuredPair(c *Check, files []scenarioFile) ([]*cluster.Cluster, error) {
+	ctx, s := c.Ctx, c.Suite
 	var addrs [7]string
 	for i := range addrs {
 		port, err := nodes.FreePort()
@@ -37,13 +37,13 @@ func startSecuredPair(c *check, files []scenarioFile) ([]*cluster.Cluster, error
 	}
 	stores, err := cluster.Bare()
 	c.NoError(err)
-	makeStores(c, stores.Dir)
+	MakeStores(c, stores.Dir)
 	var passwords strings.Builder
 	for _, user := range usersOf(files) {
 		fmt.Fprintf(&passwords, " user_%s=%q", user, scenarioPassword)
 	}
 	shared := []string{
-		"authorizer.class.name=" + standardAuthorizer,
+		"authorizer.class.name=" + StandardAuthorizer,
 		"super.users=User:ANONYMOUS;User:admin",
 		"delegation.token.secret.key=of the scenarios",
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
@@ -53,17 +53,17 @@ func startSecuredPair(c *check, files []scenarioFile) ([]*cluster.Cluster, error
 		"connection.failed.authentication.delay.ms=0",
 		"listener.name.ssl.ssl.client.auth=requested", // otherwise chronik has no use for the truststore
 	}
-	shared = append(shared, storeSettings(stores.Dir, false)...)
+	shared = append(shared, StoreSettings(stores.Dir, false)...)
 	kafkas := []string{
 		listeners(0) + ",CONTROLLER://" + controller, "controller.quorum.voters=1@" + controller, "controller.quorum.append.linger.ms=0",
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
 	}
-	kafka, err := cluster.OneKafka(ctx, s.tools.kafka, slices.Concat(settingsOfBoth, settingsOfKafka, shared, kafkas)...)
+	kafka, err := cluster.OneKafka(ctx, s.Tools.Kafka, slices.Concat(settingsOfBoth, settingsOfKafka, shared, kafkas)...)
 	if err != nil {
 		return nil, err
 	}
 	chronik, err := cluster.Custom(func(_ int, dataDir string) []string {
-		args := []string{s.options.server, "--data-dir", dataDir, "-o", listeners(1)}
+		args := []string{s.Options.Server, "--data-dir", dataDir, "-o", listeners(1)}
 		for _, setting := range slices.Concat(settingsOfBoth, shared) {
 			args = append(args, "-o", setting)
 		}

@@ -47,13 +47,13 @@ func (l *userLogins) ask(user string, request kmsg.Request) (kmsg.Response, erro
 	if err := l.open(user); err != nil {
 		return nil, err
 	}
-	response, err := exchange(l.conns[user], request)
+	response, err := Exchange(l.conns[user], request)
 	if err != nil {
 		l.conns[user].Close()
 		delete(l.conns, user)
 	}
 	if _, unsent := errors.AsType[*net.OpError](err); unsent {
-		return nil, errClosed
+		return nil, ErrClosed
 	}
 	return response, err
 }
@@ -86,7 +86,7 @@ func (l *userLogins) open(user string) error {
 }
 
 func (l *userLogins) logIn(conn net.Conn, mechanism sasl.Mechanism) error {
-	response, err := exchange(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism.Name()})
+	response, err := Exchange(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism.Name()})
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (l *userLogins) logIn(conn net.Conn, mechanism sasl.Mechanism) error {
 	}
 	session, message, err := mechanism.Authenticate(context.Background(), l.addr)
 	for done := false; err == nil && !done; {
-		if response, err = exchange(conn, &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: message}); err != nil {
+		if response, err = Exchange(conn, &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: message}); err != nil {
 			return err
 		}
 		answer := response.(*kmsg.SASLAuthenticateResponse)

@@ -138,7 +138,7 @@ func (p *brokerConn) createACLs(all []acl.Binding) error {
 	}
 	for i, result := range response.(*kmsg.CreateACLsResponse).Results {
 		if result.ErrorCode != 0 {
-			return fmt.Errorf("%s: %s", all[i], errorName(result.ErrorCode))
+			return fmt.Errorf("%s: %s", all[i], ErrorName(result.ErrorCode))
 		}
 		if err := p.awaitACL(create.Creations[i]); err != nil {
 			return fmt.Errorf("%s: %w", all[i], err)
@@ -152,7 +152,7 @@ func (p *brokerConn) awaitACL(c kmsg.CreateACLsRequestCreation) error {
 		Version: 3, ResourceType: c.ResourceType, ResourceName: &c.ResourceName, ResourcePatternType: c.ResourcePatternType,
 		Principal: &c.Principal, Host: &c.Host, Operation: c.Operation, PermissionType: c.PermissionType,
 	}
-	for began := time.Now(); time.Since(began) < startMax; time.Sleep(5 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < StartTimeout; time.Sleep(5 * time.Millisecond) {
 		response, err := p.ask(describe)
 		if err != nil || len(response.(*kmsg.DescribeACLsResponse).Resources) > 0 {
 			return err

@@ -8,19 +8,21 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes"
 )
 
-// loopback is the host of all listeners.
-const loopback = "127.0.0.1"
+// Loopback is the IPv4 loopback address.
+const Loopback = "127.0.0.1"
 
-func local(port int) string { return net.JoinHostPort("localhost", strconv.Itoa(port)) }
+// LocalAddress returns localhost with the given port.
+func LocalAddress(port int) string { return net.JoinHostPort("localhost", strconv.Itoa(port)) }
 
-// freeAddress returns host with a free port.
-func (c *check) freeAddress(host string) string {
+// FreeAddress returns host with a free port.
+func (c *Check) FreeAddress(host string) string {
 	port, err := nodes.FreePort()
 	c.NoError(err)
 	return fmt.Sprint(host, ":", port)
 }
 
-func listens(addr string) bool {
+// Listens reports whether addr accepts TCP connections.
+func Listens(addr string) bool {
 	conn, err := net.Dial("tcp", addr)
 	return err == nil && conn.Close() == nil
 }

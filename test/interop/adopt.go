@@ -16,14 +16,15 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-func installAdopt(ctx context.Context, t *tools) (err error) {
-	if err := source39().install(ctx, t); err != nil {
+// InstallAdopt installs the releases of Kafka that are adopted, and builds the clients that run meanwhile.
+func InstallAdopt(ctx context.Context, t *Tools) (err error) {
+	if err := Source39().Install(ctx, t); err != nil {
 		return err
 	}
-	if t.built.runner, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "runners", "java"), "runner-classes"); err != nil {
+	if t.Built.Runner, err = t.Kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "runners", "java"), "runner-classes"); err != nil {
 		return err
 	}
-	t.built.runnerGolang, err = t.buildGo(ctx, "runners")
+	t.Built.RunnerGolang, err = t.BuildGo(ctx, "runners")
 	return err
 }
 
@@ -62,7 +63,7 @@ type adoptionRun struct {
 // adoption is one cluster of Kafka that chronik takes over, and gives back. Of the two sites it uses only Chronik, whose addresses and
 // clients serve for both.
 type adoption struct {
-	sitePair
+	Pair
 	release   string // empty for the newest
 	dedicated bool   // Kafka has a dedicated controller
 	runs      []*adoptionRun
@@ -79,9 +80,9 @@ func adoptions(ci bool) []*adoption {
 	if ci {
 		// A controlled shutdown of all combined nodes can lose its quorum, and then takes five minutes.
 		return []*adoption{{runs: []*adoptionRun{{number: 1, stop: oneByOne, kills: true}}},
-			{release: kafka39, runs: []*adoptionRun{{number: 2, stop: atOnceUncontrolled, final: true}}}}
+			{release: Kafka39, runs: []*adoptionRun{{number: 2, stop: atOnceUncontrolled, final: true}}}}
 	}
-	all := []*adoption{{}, {release: kafka39}, {dedicated: true}, {release: kafka39, dedicated: true}}
+	all := []*adoption{{}, {release: Kafka39}, {dedicated: true}, {release: Kafka39, dedicated: true}}
 	number := 0
 	for i, count := range []int{7, 7, 3, 3} {
 		for j := range count {
@@ -93,15 +94,15 @@ func adoptions(ci bool) []*adoption {
 	return all
 }
 
-// runAdopt stops Kafka under running clients, adopts its directories, and checks that the clients go on.
-func runAdopt(s *suiteRun) {
-	all, together := adoptions(s.options.ci), suitesAtOnce
-	if s.options.ci { // another suite runs beside this one
+// RunAdopt stops Kafka under running clients, adopts its directories, and checks that the clients go on.
+func RunAdopt(s *Suite) {
+	all, together := adoptions(s.Options.CI), SuitesAtOnce
+	if s.Options.CI { // another suite runs beside this one
 		together = 1
 	}
-	forEachLimited(together, all, func(_ int, a *adoption) {
-		a.sitePair = newSites(s)
-		a.follow(a.steps())
+	ForEachLimited(together, all, func(_ int, a *adoption) {
+		a.Pair = newSites(s)
+		a.RunSteps(a.steps())
 	})
 	var passed, withMissing, withForced, withWritten, repeats, recovered int
 	for _, a := range all {
@@ -115,25 +116,25 @@ func runAdopt(s *suiteRun) {
 	figuref(s, "%d runs; Kafka left an acknowledged commit without a marker by chance in %d, and by design in %d", passed, withMissing, withForced)
 	figuref(s, "in %d the first start wrote markers that Kafka had logged as written; the others' were left to the coordinators", withWritten)
 	figuref(s, "clients recovered from %d errors, and read %d records again whose offsets they had not committed", recovered, repeats)
-	if !s.options.ci {
+	if !s.Options.CI {
 		measuresAdoption(s, refusesZooKeeper(s))
 	}
 }
 
 // newSites returns sites with a copy of the suite, so that they can run beside others.
-func newSites(s *suiteRun) sitePair { return sitePair{suiteRun: s.clone()} }
+func newSites(s *Suite) Pair { return Pair{Suite: s.Clone()} }
 
 // figuref prints a measurement among the checks' lines.
-func figuref(s *suiteRun, format string, args ...any) {
+func figuref(s *Suite, format string, args ...any) {
 	fmt.Printf("     %-13s %s\n", s.Name, fmt.Sprintf(format, args...))
 }
 
-func (a *adoption) steps() []siteStep {
+func (a *adoption) steps() []Step {
 	title := "Kafka " + cmp.Or(a.release, "4.4")
 	if a.dedicated {
 		title += " with a dedicated controller"
 	}
-	steps := []siteStep{{name: title + " starts, and is refused while it runs", take: func(c *check) {
+	steps := []Step{{Name: title + " starts, and is refused while it runs", Run: func(c *Check) {
 		a.run = a.runs[0]
 		a.formatKafka(c)
 		a.startKafka(c)
@@ -141,8 +142,8 @@ func (a *adoption) steps() []siteStep {
 		a.refusesRunning(c)
 	}}}
 	for i, run := range a.runs {
-		add := func(name string, take func(*check)) {
-			steps = append(steps, siteStep{name: fmt.Sprintf("run %d: %s", run.number, name), take: take})
+		add := func(name string, take func(*Check)) {
+			steps = append(steps, Step{Name: fmt.Sprintf("run %d: %s", run.number, name), Run: take})
 		}
 		add("clients run on "+title, a.startLoad)
 		add("Kafka stops "+string(run.stop), a.stopUnderLoad)
@@ -160,14 +161,14 @@ func (a *adoption) steps() []siteStep {
 			add("--finish", a.finishes)
 			return steps
 		}
-		add("--undo, and Kafka serves what it had", func(c *check) { a.goesBack(c, a.runs[min(i+1, len(a.runs)-1)]) })
+		add("--undo, and Kafka serves what it had", func(c *Check) { a.goesBack(c, a.runs[min(i+1, len(a.runs)-1)]) })
 	}
-	return append(steps, siteStep{name: title + " is refused after kill -9", take: a.refusesKilled})
+	return append(steps, Step{Name: title + " is refused after kill -9", Run: a.refusesKilled})
 }
 
 // groupProtocol returns the protocol of a library's reader. Only Java speaks KIP-848 as 3.9 has it, in early access.
 func (a *adoption) groupProtocol(library string) string {
-	if a.release == kafka39 && library != "java" {
+	if a.release == Kafka39 && library != "java" {
 		return "classic"
 	}
 	return "consumer"
@@ -177,33 +178,33 @@ func (a *adoption) groupProtocol(library string) string {
 func (a *adoption) heldTopic() string { return fmt.Sprint("held-", a.run.number) }
 
 // startLoad starts the runners, and opens three transactions of the checks' own, with the numbers 1 to 3.
-func (a *adoption) startLoad(c *check) {
+func (a *adoption) startLoad(c *Check) {
 	a.startRunners(c)
-	_, err := a.chronik.admin.CreateTopic(c.Ctx, partitionsOfEach, 1, map[string]*string{"min.insync.replicas": new("1")}, a.heldTopic())
+	_, err := a.Chronik.Admin.CreateTopic(c.Ctx, Partitions, 1, map[string]*string{"min.insync.replicas": new("1")}, a.heldTopic())
 	c.NoError(err)
 	for n := 1; n <= 3; n++ {
-		client := a.newClient(c, a.chronik, kgo.TransactionalID(fmt.Sprint(a.heldTopic(), "-", n)), kgo.TransactionTimeout(15*time.Minute),
-			kgo.AlwaysRetryEOF(), kgo.RequestRetries(1<<20), kgo.RetryTimeout(settleMax))
+		client := a.NewClient(c, a.Chronik, kgo.TransactionalID(fmt.Sprint(a.heldTopic(), "-", n)), kgo.TransactionTimeout(15*time.Minute),
+			kgo.AlwaysRetryEOF(), kgo.RequestRetries(1<<20), kgo.RetryTimeout(SettleTimeout))
 		a.run.held = append(a.run.held, client)
 		a.hold(c, client, n)
 	}
-	groups, err := a.chronik.admin.DescribeConsumerGroups(c.Ctx, a.runners[0].name+"-read")
+	groups, err := a.Chronik.Admin.DescribeConsumerGroups(c.Ctx, a.runners[0].name+"-read")
 	c.NoError(errors.Join(err, groups.Error()))
 	a.run.producerID = a.newProducerID(c)
-	c.await(func() (err error) { a.run.before, err = a.state(c.Ctx); return err })
+	c.Await(func() (err error) { a.run.before, err = a.state(c.Ctx); return err })
 }
 
 // hold begins a transaction that writes a number to all partitions.
-func (a *adoption) hold(c *check, client *kgo.Client, number int) {
+func (a *adoption) hold(c *Check, client *kgo.Client, number int) {
 	c.NoError(client.BeginTransaction())
-	for p := range partitionsOfEach {
-		writeNumbers(c, client, write{topic: a.heldTopic(), partition: p, first: number, last: number}, time.Time{})
+	for p := range Partitions {
+		WriteNumbers(c, client, Write{Topic: a.heldTopic(), Partition: p, First: number, Last: number}, time.Time{})
 	}
 }
 
 // stopUnderLoad commits transaction 1, aborts 2, and leaves 3 open.
-func (a *adoption) stopUnderLoad(c *check) {
-	brokers := a.chronik.IDs()
+func (a *adoption) stopUnderLoad(c *Check) {
+	brokers := a.Chronik.IDs()
 	if a.run.stop == oneByOne {
 		a.stopKafka(c, brokers[0])
 	}
@@ -229,17 +230,17 @@ func (a *adoption) stopUnderLoad(c *check) {
 			return nil
 		}))
 		a.run.atStop = append(a.run.atStop, seen)
-		a.run.missing += a.missingMarkers(c, r.name+"-txn", func(n int) bool { return n <= len(seen.outcomes) && seen.outcomes[n-1] == committed })
+		a.run.missing += a.missingMarkers(c, r.name+"-txn", func(n int) bool { return n <= len(seen.outcomes) && seen.outcomes[n-1] == Committed })
 	}
 	a.run.forced = a.missingMarkers(c, a.heldTopic(), func(n int) bool { return n == 1 })
-	c.NoError(errorUnless(a.run.forced > 0 || a.run.stop != oneByOne, "the node that was down has the marker"))
+	c.NoError(ErrorUnless(a.run.forced > 0 || a.run.stop != oneByOne, "the node that was down has the marker"))
 	if a.run.stop != oneByOne {
 		a.run.missing, a.run.forced = a.run.missing+a.run.forced, 0
 	}
 }
 
 // goesOn also has chronik compact and trim the logs whose files Kafka still owns.
-func (a *adoption) goesOn(c *check) {
+func (a *adoption) goesOn(c *Check) {
 	a.awaitProgress(c, a.runners...)
 	c.NoError(a.run.held[2].EndTransaction(c.Ctx, kgo.TryCommit))
 	// If the first transaction had no marker, this abort would take it along.
@@ -247,10 +248,10 @@ func (a *adoption) goesOn(c *check) {
 		a.hold(c, a.run.held[i], 4+i)
 		c.NoError(a.run.held[i].EndTransaction(c.Ctx, end))
 	}
-	c.await(func() error {
-		read, err := committedNumbers(a.chronik, c.Ctx, a.heldTopic())
+	c.Await(func() error {
+		read, err := committedNumbers(a.Chronik, c.Ctx, a.heldTopic())
 		got := fmt.Sprint(read[a.heldTopic()])
-		return errors.Join(err, errorUnless(got == "[[1 3 5] [1 3 5] [1 3 5]]", "%s has %s", a.heldTopic(), got))
+		return errors.Join(err, ErrorUnless(got == "[[1 3 5] [1 3 5] [1 3 5]]", "%s has %s", a.heldTopic(), got))
 	})
 	for _, client := range a.run.held {
 		client.Close()
@@ -258,28 +259,28 @@ func (a *adoption) goesOn(c *check) {
 	a.compacts(c)
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: cutTopic, At: 50})
-	deleted, err := a.chronik.admin.DeleteRecords(c.Ctx, offsets)
+	deleted, err := a.Chronik.Admin.DeleteRecords(c.Ctx, offsets)
 	c.NoError(errors.Join(err, deleted.Error()))
-	groups, err := a.chronik.admin.DescribeConsumerGroups(c.Ctx, a.runners[0].name+"-read")
+	groups, err := a.Chronik.Admin.DescribeConsumerGroups(c.Ctx, a.runners[0].name+"-read")
 	c.NoError(errors.Join(err, groups.Error()))
 	a.drainRunners(c)
 	for _, r := range a.runners {
 		for _, topic := range r.topics() {
-			c.await(func() error { return a.replicasAgree(c.Ctx, topic) })
+			c.Await(func() error { return a.replicasAgree(c.Ctx, topic) })
 		}
 	}
 	logged := 0
-	for _, n := range a.chronik.Nodes {
-		logged += strings.Count(c.log(n), "Wrote a transaction marker that Kafka had skipped")
+	for _, n := range a.Chronik.Nodes {
+		logged += strings.Count(c.ReadLog(n), "Wrote a transaction marker that Kafka had skipped")
 	}
 	a.run.written, a.markersLogged, a.run.passed = logged-a.markersLogged, logged, true
 }
 
 // goesBack returns the directories to Kafka, starts it with the settings of the next run, and deletes this run's topics.
-func (a *adoption) goesBack(c *check, next *adoptionRun) {
+func (a *adoption) goesBack(c *Check, next *adoptionRun) {
 	a.stopChronik(c)
 	c.Matches(c.Fails(a.adoptLine(1, "--undo")), discardFlag)
-	for _, id := range a.chronik.IDs() {
+	for _, id := range a.Chronik.IDs() {
 		c.Exec(a.adoptLine(id, "--undo", discardFlag))
 	}
 	a.filesUnchanged(c, a.kafkaIDs()...)
@@ -289,33 +290,33 @@ func (a *adoption) goesBack(c *check, next *adoptionRun) {
 	a.awaitState(c, run.before)
 	for i, r := range a.runners {
 		topics = append(topics, r.topics()...)
-		c.await(func() error { return a.hasAcknowledged(c.Ctx, r.name, run.atStop[i]) })
+		c.Await(func() error { return a.hasAcknowledged(c.Ctx, r.name, run.atStop[i]) })
 	}
-	deleted, err := a.chronik.admin.DeleteTopics(c.Ctx, topics...)
+	deleted, err := a.Chronik.Admin.DeleteTopics(c.Ctx, topics...)
 	c.NoError(errors.Join(err, deleted.Error()))
 }
 
 // hasAcknowledged checks that the logs have the records that a runner was told of. It leaves their markers to Kafka.
 func (a *adoption) hasAcknowledged(ctx context.Context, name string, seen runnerEvents) error {
-	plain, err := a.chronik.logs(ctx, name+"-plain")
-	transactional, other := a.chronik.logs(ctx, name+"-txn")
+	plain, err := a.Chronik.Logs(ctx, name+"-plain")
+	transactional, other := a.Chronik.Logs(ctx, name+"-txn")
 	if err := errors.Join(err, other); err != nil {
 		return err
 	}
 	var lost []string
-	for p := range partitionsOfEach {
-		has := numbersIn(plain[p].records)
-		for n := seen.acked[p]; n > 0; n -= partitionsOfEach {
+	for p := range Partitions {
+		has := numbersIn(plain[p].Records)
+		for n := seen.acked[p]; n > 0; n -= Partitions {
 			if !slices.Contains(has, n) {
 				lost = append(lost, fmt.Sprintf("%d of %s-plain", n, name))
 			}
 		}
-		has = numbersIn(transactional[p].records)
+		has = numbersIn(transactional[p].Records)
 		for i, outcome := range seen.outcomes {
-			if outcome == committed && !slices.Contains(has, i+1) {
+			if outcome == Committed && !slices.Contains(has, i+1) {
 				lost = append(lost, fmt.Sprintf("%d of %s-txn-%d", i+1, name, p))
 			}
 		}
 	}
-	return errorUnless(len(lost) == 0, "lost: %s", strings.Join(lost, ", "))
+	return ErrorUnless(len(lost) == 0, "lost: %s", strings.Join(lost, ", "))
 }

@@ -28,7 +28,7 @@ func runnerLibraries() []string { return []string{"java", "librdkafka", "franz-g
 // They print "recovered WHY" for an error after which their library lets them go on, and "failed WHY" for any other. A line of input
 // ends the two producers.
 type runnerProcess struct {
-	*clientProcess
+	*Process
 	name string
 
 	mu     sync.Mutex
@@ -37,9 +37,9 @@ type runnerProcess struct {
 
 // runnerEvents is the sum of what a runner has printed.
 type runnerEvents struct {
-	acked      [partitionsOfEach]int // the last number, by partition
+	acked      [Partitions]int // the last number, by partition
 	counted    int
-	outcomes   []outcome // of transaction 1 and the following
+	outcomes   []Outcome // of transaction 1 and the following
 	transacted bool
 	readers    map[string]*partitionReader // by "TOPIC PARTITION"
 	unstored   map[string]int              // the last offsets that were read since the last commit
@@ -60,11 +60,11 @@ func (e *runnerEvents) add(text string) error {
 	n, _ := strconv.Atoi(details) // only some events have a number
 	switch event {
 	case "acked":
-		e.acked[n%partitionsOfEach] = n
+		e.acked[n%Partitions] = n
 	case "counted":
 		e.counted = n
 	case "committed", "aborted", "unknown":
-		e.outcomes = append(e.outcomes, map[string]outcome{"committed": committed, "aborted": aborted, "unknown": unknown}[event])
+		e.outcomes = append(e.outcomes, map[string]Outcome{"committed": Committed, "aborted": Aborted, "unknown": Unknown}[event])
 	case "transacted":
 		e.transacted = true
 	case "read":
@@ -116,7 +116,7 @@ func (e *runnerEvents) addRecord(text string) error {
 
 // lastRead returns the number up to which the member has read all partitions of a topic.
 func (e *runnerEvents) lastRead(topic string) int {
-	last := make([]int, partitionsOfEach)
+	last := make([]int, Partitions)
 	for p := range last {
 		if r := e.readers[fmt.Sprint(topic, " ", p)]; r != nil {
 			last[p] = r.values[len(r.values)-1]
@@ -126,11 +126,11 @@ func (e *runnerEvents) lastRead(topic string) int {
 }
 
 // look calls f with the events so far, unless the runner has failed.
-func (r *runnerProcess) look(c *check, f func(*runnerEvents) error) error {
+func (r *runnerProcess) look(c *Check, f func(*runnerEvents) error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.events.err != nil {
-		c.Failf("%s: %v; it has logged last:\n%s", r.name, r.events.err, r.logged())
+		c.Failf("%s: %v; it has logged last:\n%s", r.name, r.events.err, r.LogTail())
 	}
 	err := f(&r.events)
 	if err != nil {
@@ -140,7 +140,7 @@ func (r *runnerProcess) look(c *check, f func(*runnerEvents) error) error {
 }
 
 func (r *runnerProcess) listen() {
-	for text := range r.answers {
+	for text := range r.Answers {
 		r.mu.Lock()
 		r.events.err = cmp.Or(r.events.err, r.events.add(text))
 		r.mu.Unlock()
@@ -155,31 +155,31 @@ func (r *runnerProcess) topics() []string {
 }
 
 // startRunners starts a runner of each library, with topics of its own.
-func (a *adoption) startRunners(c *check) {
-	t := c.tools
+func (a *adoption) startRunners(c *Check) {
+	t := c.Tools
 	programs := map[string][]string{
-		"java":       append(t.kafka.Java("128m", t.built.runner), "Runner"),
-		"librdkafka": {t.python, filepath.Join(t.Sources, "runners", "python", "confluent_runner.py")},
-		"franz-go":   {t.built.runnerGolang},
+		"java":       append(t.Kafka.Java("128m", t.Built.Runner), "Runner"),
+		"librdkafka": {t.Python, filepath.Join(t.Sources, "runners", "python", "confluent_runner.py")},
+		"franz-go":   {t.Built.RunnerGolang},
 	}
 	a.runners = nil
 	for _, library := range runnerLibraries() {
 		r := &runnerProcess{name: fmt.Sprint(library, "-", a.run.number)}
 		for _, topic := range r.topics() {
-			a.chronik.createTopic(c, topic, partitionsOfEach)
+			a.Chronik.CreateTopic(c, topic, Partitions)
 		}
 		var err error
-		r.clientProcess, err = startClientProcess(c.Ctx, r.name, line{Args: append(programs[library],
-			strings.Join(a.chronik.SecureAddrs(), ","), library, r.name, a.groupProtocol(library))}, filepath.Join(a.chronik.Dir, r.name+".log"))
+		r.Process, err = Start(c.Ctx, r.name, line{Args: append(programs[library],
+			strings.Join(a.Chronik.SecureAddrs(), ","), library, r.name, a.groupProtocol(library))}, filepath.Join(a.Chronik.Dir, r.name+".log"))
 		c.NoError(err)
 		go r.listen()
-		a.runners, a.cleanUps = append(a.runners, r), append(a.cleanUps, r.kill)
+		a.runners, a.CleanUps = append(a.runners, r), append(a.CleanUps, r.Kill)
 		a.awaitProgress(c, r) // a JVM starts slowly beside busy clients
 	}
 }
 
 // awaitProgress waits until numbers that are yet to be written have passed through all applications.
-func (a *adoption) awaitProgress(c *check, runners ...*runnerProcess) {
+func (a *adoption) awaitProgress(c *Check, runners ...*runnerProcess) {
 	const ahead = 6
 	goals := make([]map[string]int, len(runners))
 	for i, r := range runners {
@@ -189,10 +189,10 @@ func (a *adoption) awaitProgress(c *check, runners ...*runnerProcess) {
 		}))
 	}
 	for i, r := range runners {
-		c.await(func() error {
+		c.Await(func() error {
 			return r.look(c, func(e *runnerEvents) (err error) {
 				for topic, goal := range goals[i] {
-					err = errors.Join(err, errorUnless(e.lastRead(topic) >= goal, "has read %s up to %d of %d", topic, e.lastRead(topic), goal))
+					err = errors.Join(err, ErrorUnless(e.lastRead(topic) >= goal, "has read %s up to %d of %d", topic, e.lastRead(topic), goal))
 				}
 				return err
 			})
@@ -202,13 +202,13 @@ func (a *adoption) awaitProgress(c *check, runners ...*runnerProcess) {
 
 // drainRunners ends the producers, and checks that the logs have what was acknowledged, once and in order, and that the members have
 // read just that.
-func (a *adoption) drainRunners(c *check) {
+func (a *adoption) drainRunners(c *Check) {
 	for _, r := range a.runners {
-		c.NoError(r.tell("stop"))
+		c.NoError(r.Send("stop"))
 	}
 	for _, r := range a.runners {
-		c.await(func() error {
-			read, err := committedNumbers(a.chronik, c.Ctx, r.topics()...)
+		c.Await(func() error {
+			read, err := committedNumbers(a.Chronik, c.Ctx, r.topics()...)
 			if err != nil {
 				return err
 			}
@@ -217,38 +217,38 @@ func (a *adoption) drainRunners(c *check) {
 		c.NoError(r.look(c, func(e *runnerEvents) error {
 			a.run.repeats, a.run.recovered = a.run.repeats+e.repeats, a.run.recovered+len(e.recovered)
 			for _, why := range slices.Compact(slices.Clone(e.recovered)) {
-				figuref(a.suiteRun, "%s has recovered from: %.150s", r.name, why)
+				figuref(a.Suite, "%s has recovered from: %.150s", r.name, why)
 			}
 			return nil
 		}))
-		r.kill()
+		r.Kill()
 	}
 }
 
 // check compares the events of a runner whose producers have ended with what is committed in its topics.
-func (e *runnerEvents) check(name string, logs contents) error {
+func (e *runnerEvents) check(name string, logs Contents) error {
 	if e.counted == 0 || !e.transacted {
 		return errors.New("its producers have not ended")
 	}
-	var l ledger
+	var l Ledger
 	for n := 1; n <= e.counted; n++ {
-		p := n % partitionsOfEach
-		l.transactions = append(l.transactions, transaction{outcome: committed, writes: []write{{topic: name + "-plain", partition: p, first: n, last: n}, {topic: name + "-copy", partition: p, first: n, last: n}}})
+		p := n % Partitions
+		l.Transactions = append(l.Transactions, Transaction{Outcome: Committed, Writes: []Write{{Topic: name + "-plain", Partition: p, First: n, Last: n}, {Topic: name + "-copy", Partition: p, First: n, Last: n}}})
 	}
 	for i, outcome := range e.outcomes {
-		t := transaction{outcome: outcome}
-		for p := range partitionsOfEach {
-			t.writes = append(t.writes, write{topic: name + "-txn", partition: p, first: i + 1, last: i + 1})
+		t := Transaction{Outcome: outcome}
+		for p := range Partitions {
+			t.Writes = append(t.Writes, Write{Topic: name + "-txn", Partition: p, First: i + 1, Last: i + 1})
 		}
-		l.transactions = append(l.transactions, t)
+		l.Transactions = append(l.Transactions, t)
 	}
-	if err := l.check(logs); err != nil {
+	if err := l.Check(logs); err != nil {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(e.readers)) {
 		topic, partition, _ := strings.Cut(key, " ")
 		p, _ := strconv.Atoi(partition) // addRecord has printed it
-		if err := l.compare(e.readers[key].values, logs[topic][p]); err != nil {
+		if err := l.Compare(e.readers[key].values, logs[topic][p]); err != nil {
 			return fmt.Errorf("what the member has read of %s: %w", key, err)
 		}
 	}
@@ -256,21 +256,21 @@ func (e *runnerEvents) check(name string, logs contents) error {
 }
 
 // committedNumbers returns the values of the committed records of topics.
-func committedNumbers(s *site, ctx context.Context, topics ...string) (contents, error) {
-	all := contents{}
+func committedNumbers(s *Site, ctx context.Context, topics ...string) (Contents, error) {
+	all := Contents{}
 	for _, topic := range topics {
-		logs, err := s.logs(ctx, topic)
+		logs, err := s.Logs(ctx, topic)
 		if err != nil {
 			return nil, err
 		}
 		for _, log := range logs {
-			all[topic] = append(all[topic], numbersIn(log.committed))
+			all[topic] = append(all[topic], numbersIn(log.Committed))
 		}
 	}
 	return all, nil
 }
 
-// numbersIn returns the values of a fetchedLog's records, without those that are no numbers, such as markers.
+// numbersIn returns the values of a FetchedLog's records, without those that are no numbers, such as markers.
 func numbersIn(records []string) (all []int) {
 	for _, record := range records {
 		n, err := strconv.Atoi(strings.Trim(strings.Fields(record)[2], `"`))

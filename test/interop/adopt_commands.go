@@ -25,20 +25,20 @@ func (a *adoption) adoptLine(id int, flags ...string) line {
 
 func adoptLine(server, file string, flags ...string) line {
 	args := append([]string{server, "adopt", "--config", file}, flags...)
-	return line{Name: "chronik-server " + strings.Join(args[1:], " "), Args: args, Limit: settleMax}
+	return line{Name: "chronik-server " + strings.Join(args[1:], " "), Args: args, Limit: SettleTimeout}
 }
 
-func (a *adoption) server() string { return a.options.server }
+func (a *adoption) server() string { return a.Options.Server }
 
-func (a *adoption) filesUnchanged(c *check, ids ...int) {
+func (a *adoption) filesUnchanged(c *Check, ids ...int) {
 	for _, id := range ids {
-		c.NoError(firstDifference("file", checksums(c, a.home(id)), a.run.files[id]))
+		c.NoError(FirstDifference("file", checksums(c, a.home(id)), a.run.files[id]))
 	}
 }
 
 // makeVoters follows the guide for a cluster with dedicated controllers: the brokers' files name the brokers as voters. It
 // returns the flags of adopt for a node.
-func (a *adoption) makeVoters(c *check) func(id int) []string {
+func (a *adoption) makeVoters(c *Check) func(id int) []string {
 	a.configure(c, true)
 	return func(id int) []string {
 		// The controller's copy is optional.
@@ -49,62 +49,62 @@ func (a *adoption) makeVoters(c *check) func(id int) []string {
 	}
 }
 
-func (a *adoption) changesNothing(c *check) {
+func (a *adoption) changesNothing(c *Check) {
 	if a.dedicated {
 		c.Matches(c.Fails(a.adoptLine(dedicatedID)), "dedicated controller")
 		refused(c, a.file(1), "controller.quorum.voters=")
 	}
 	flags := a.makeVoters(c)
 	c.Matches(c.Fails(line{Args: []string{a.server(), "--config", a.file(1)}}), "chronik-server adopt")
-	for _, id := range a.chronik.IDs() {
+	for _, id := range a.Chronik.IDs() {
 		c.Exec(a.adoptLine(id, append(flags(id), "--dry-run")...))
 	}
 	a.filesUnchanged(c, a.kafkaIDs()...)
 }
 
-func (a *adoption) adopts(c *check) {
+func (a *adoption) adopts(c *Check) {
 	flags := a.makeVoters(c)
-	for _, id := range a.chronik.IDs() {
+	for _, id := range a.Chronik.IDs() {
 		c.Exec(a.adoptLine(id, flags(id)...))
 	}
-	if !a.options.ci && a.run == a.runs[0] {
+	if !a.Options.CI && a.run == a.runs[0] {
 		a.kafkaFails(c)
 	}
 	a.startChronik(c)
 }
 
-// kafkaFails starts Kafka by mistake, on directories that are adopted.
-func (a *adoption) kafkaFails(c *check) {
+// KafkaFails starts Kafka by mistake, on directories that are adopted.
+func (a *adoption) kafkaFails(c *Check) {
 	before := checksums(c, a.home(3))
-	c.Fails(line{Name: "Kafka", Args: a.kafkaCommand(3), Limit: settleMax})
+	c.Fails(line{Name: "Kafka", Args: a.kafkaCommand(3), Limit: SettleTimeout})
 	format := a.jars().Format(adoptedClusterID, a.file(3))
-	format.Limit = settleMax
+	format.Limit = SettleTimeout
 	c.AnyCode(format)
-	c.NoError(firstDifference("file", checksums(c, a.home(3)), before))
+	c.NoError(FirstDifference("file", checksums(c, a.home(3)), before))
 }
 
 // startChronik starts the nodes that do not run, in any order.
-func (a *adoption) startChronik(c *check) {
-	for _, i := range rand.Perm(len(a.chronik.Nodes)) {
-		if !a.chronik.Nodes[i].Running() {
-			c.NoError(a.chronik.Nodes[i].Start())
+func (a *adoption) startChronik(c *Check) {
+	for _, i := range rand.Perm(len(a.Chronik.Nodes)) {
+		if !a.Chronik.Nodes[i].Running() {
+			c.NoError(a.Chronik.Nodes[i].Start())
 		}
 	}
 	a.reconnect(c)
 }
 
-func (a *adoption) stopChronik(c *check) {
-	for _, n := range a.chronik.Nodes {
+func (a *adoption) stopChronik(c *Check) {
+	for _, n := range a.Chronik.Nodes {
 		c.NoError(n.Interrupt())
 	}
-	for _, n := range a.chronik.Nodes {
+	for _, n := range a.Chronik.Nodes {
 		c.NoError(n.AwaitExit())
 	}
 }
 
-func (a *adoption) adoptsWithKills(c *check) {
+func (a *adoption) adoptsWithKills(c *Check) {
 	flags, commands, starts := a.makeVoters(c), 0, 0
-	for _, id := range a.chronik.IDs() {
+	for _, id := range a.Chronik.IDs() {
 		adopt := a.adoptLine(id, flags(id)...)
 		commands += a.killUntilDone(c, adopt) + a.killUntilDone(c, a.adoptLine(id, "--undo"))
 		a.filesUnchanged(c, id)
@@ -112,36 +112,36 @@ func (a *adoption) adoptsWithKills(c *check) {
 	}
 	// The nodes live longer each time, until they have served.
 	for life, served := 20*time.Millisecond, false; !served; life += life / 2 {
-		c.NoError(errorUnless(life < settleMax, "the nodes do not serve"))
-		for _, n := range a.chronik.Nodes {
+		c.NoError(ErrorUnless(life < SettleTimeout, "the nodes do not serve"))
+		for _, n := range a.Chronik.Nodes {
 			if !n.Running() {
 				c.NoError(n.Start())
 			}
 		}
 		time.Sleep(life)
 		served = a.serves(c)
-		for _, i := range rand.Perm(len(a.chronik.Nodes))[rand.IntN(len(a.chronik.Nodes)):] {
-			c.NoError(a.chronik.Nodes[i].Kill())
+		for _, i := range rand.Perm(len(a.Chronik.Nodes))[rand.IntN(len(a.Chronik.Nodes)):] {
+			c.NoError(a.Chronik.Nodes[i].Kill())
 			starts++
 		}
 	}
-	figuref(a.suiteRun, "run %d: %d commands and %d nodes were killed", a.run.number, commands, starts)
+	figuref(a.Suite, "run %d: %d commands and %d nodes were killed", a.run.number, commands, starts)
 	a.startChronik(c)
 }
 
 // serves reports whether a node answers with the cluster's brokers at once.
-func (a *adoption) serves(c *check) bool {
+func (a *adoption) serves(c *Check) bool {
 	ctx, cancel := context.WithTimeout(c.Ctx, 20*time.Millisecond)
 	defer cancel()
-	brokers, _ := cluster.Brokers(ctx, a.chronik.Bootstrap()) // 0 after an error
-	return brokers == len(a.chronik.Nodes)
+	brokers, _ := cluster.Brokers(ctx, a.Chronik.Bootstrap()) // 0 after an error
+	return brokers == len(a.Chronik.Nodes)
 }
 
 // killUntilDone runs a command again and again, and kills it later each time, until it has succeeded. It returns the number of kills.
-func (a *adoption) killUntilDone(c *check, command line) (kills int) {
+func (a *adoption) killUntilDone(c *Check, command line) (kills int) {
 	for life := 10 * time.Millisecond; ; life += rand.N(life) {
-		c.NoError(errorUnless(life < settleMax, "%s does not end", command.Name))
-		process, err := nodes.Program{Name: command.Name, Args: command.Args, Log: filepath.Join(a.chronik.Dir, "adopt.log")}.Start()
+		c.NoError(ErrorUnless(life < SettleTimeout, "%s does not end", command.Name))
+		process, err := nodes.Program{Name: command.Name, Args: command.Args, Log: filepath.Join(a.Chronik.Dir, "adopt.log")}.Start()
 		c.NoError(err)
 		select {
 		case <-process.Ended():
@@ -149,7 +149,7 @@ func (a *adoption) killUntilDone(c *check, command line) (kills int) {
 			_ = process.Kill() // it may just have ended
 		}
 		if process.State().Exited() {
-			c.NoError(errorUnless(process.State().Success(), "%s, after %d kills: %s", command.Name, kills, process.Last(20)))
+			c.NoError(ErrorUnless(process.State().Success(), "%s, after %d kills: %s", command.Name, kills, process.Last(20)))
 			return kills
 		}
 		kills++
@@ -157,39 +157,39 @@ func (a *adoption) killUntilDone(c *check, command line) (kills int) {
 }
 
 // finishes deletes Kafka's files, and checks that chronik has lost nothing by that.
-func (a *adoption) finishes(c *check) {
+func (a *adoption) finishes(c *Check) {
 	var topics []string
 	for _, r := range a.runners {
 		topics = append(topics, r.topics()...)
 	}
-	before, err := committedNumbers(a.chronik, c.Ctx, topics...)
+	before, err := committedNumbers(a.Chronik, c.Ctx, topics...)
 	c.NoError(err)
-	for _, id := range a.chronik.IDs() {
+	for _, id := range a.Chronik.IDs() {
 		c.Exec(a.adoptLine(id, "--finish"))
 	}
 	a.stopChronik(c)
-	left, err := filepath.Glob(filepath.Join(a.chronik.Dir, "*", "*", ".kafka"))
-	c.NoError(errors.Join(err, errorUnless(len(left) == 0, "Kafka's files are still in %v", left)))
+	left, err := filepath.Glob(filepath.Join(a.Chronik.Dir, "*", "*", ".kafka"))
+	c.NoError(errors.Join(err, ErrorUnless(len(left) == 0, "Kafka's files are still in %v", left)))
 	c.Fails(a.adoptLine(1, "--undo", discardFlag))
 	a.startChronik(c)
-	c.await(func() error {
-		after, err := committedNumbers(a.chronik, c.Ctx, topics...)
-		return errors.Join(err, errorUnless(fmt.Sprint(after) == fmt.Sprint(before), "the records differ"))
+	c.Await(func() error {
+		after, err := committedNumbers(a.Chronik, c.Ctx, topics...)
+		return errors.Join(err, ErrorUnless(fmt.Sprint(after) == fmt.Sprint(before), "the records differ"))
 	})
 }
 
 // refused checks that adopt and its dry run fail, with all patterns in their output.
-func refused(c *check, file string, patterns ...string) {
+func refused(c *Check, file string, patterns ...string) {
 	for _, flags := range [][]string{{"--dry-run"}, nil} {
-		c.Matches(c.Fails(adoptLine(c.serverPath(), file, flags...)), patterns...)
+		c.Matches(c.Fails(adoptLine(c.ServerPath(), file, flags...)), patterns...)
 	}
 }
 
-func (a *adoption) refusesRunning(c *check) {
+func (a *adoption) refusesRunning(c *Check) {
 	refused(c, a.file(1), `in use`)
 }
 
-func (a *adoption) refusesKilled(c *check) {
+func (a *adoption) refusesKilled(c *Check) {
 	a.killKafka()
 	a.makeVoters(c)
 	a.run.files[1] = checksums(c, a.home(1))
@@ -198,23 +198,23 @@ func (a *adoption) refusesKilled(c *check) {
 }
 
 // refusesZooKeeper offers the directory of a Kafka with ZooKeeper, which has records of format v1. It returns their segment.
-func refusesZooKeeper(s *suiteRun) (segment string) {
+func refusesZooKeeper(s *Suite) (segment string) {
 	m := newSites(s)
-	m.follow([]siteStep{{name: "Kafka with ZooKeeper and records of format v1 is refused", take: func(c *check) {
+	m.RunSteps([]Step{{Name: "Kafka with ZooKeeper and records of format v1 is refused", Run: func(c *Check) {
 		var err error
-		m.programs, err = cluster.Bare()
+		m.Programs, err = cluster.Bare()
 		c.NoError(err)
-		m.closeLater(m.programs)
-		m.startSource(c, source39(), 1)
-		m.kafka.createTopic(c, "old", 1, "message.format.version=0.10.2")
-		writeNumbers(c, m.newClient(c, m.kafka.site, kgo.DisableIdempotentWrite()), write{topic: "old", partition: 0, first: 1, last: 10}, time.Time{})
-		c.NoError(m.kafka.Nodes[0].Interrupt())
-		c.Matches(fmt.Sprint(m.kafka.Nodes[0].AwaitExit()), "exit status 130") // a JVM's after its shutdown hooks
-		home := filepath.Join(m.kafka.Dir, nodeName(1))
+		m.CloseLater(m.Programs)
+		m.StartKafka(c, Source39(), 1)
+		m.Kafka.CreateTopic(c, "old", 1, "message.format.version=0.10.2")
+		WriteNumbers(c, m.NewClient(c, m.Kafka.Site, kgo.DisableIdempotentWrite()), Write{Topic: "old", Partition: 0, First: 1, Last: 10}, time.Time{})
+		c.NoError(m.Kafka.Nodes[0].Interrupt())
+		c.Matches(fmt.Sprint(m.Kafka.Nodes[0].AwaitExit()), "exit status 130") // a JVM's after its shutdown hooks
+		home := filepath.Join(m.Kafka.Dir, NodeName(1))
 		before := checksums(c, home)
 		refused(c, home+".properties", "ZooKeeper", "chronik mirror")
-		c.NoError(firstDifference("file", checksums(c, home), before))
-		segment = c.readFile(filepath.Join(home, "old-0", firstSegment))
+		c.NoError(FirstDifference("file", checksums(c, home), before))
+		segment = c.ReadFile(filepath.Join(home, "old-0", firstSegment))
 	}}})
 	return segment
 }
@@ -222,10 +222,10 @@ func refusesZooKeeper(s *suiteRun) (segment string) {
 const firstSegment = "00000000000000000000.log"
 
 // refusesOldFormat puts a segment of format v1 into a stopped Kafka's partition, as a migration from ZooKeeper leaves it.
-func (a *adoption) refusesOldFormat(c *check, partition, segment string) {
+func (a *adoption) refusesOldFormat(c *Check, partition, segment string) {
 	path := filepath.Join(a.home(1), "a", partition, firstSegment)
-	original := c.readFile(path)
-	c.writeFile(path, segment)
+	original := c.ReadFile(path)
+	c.WriteFile(path, segment)
 	refused(c, a.file(1), "v1", "chronik mirror")
-	c.writeFile(path, original)
+	c.WriteFile(path, original)
 }

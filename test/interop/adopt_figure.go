@@ -20,58 +20,58 @@ const (
 )
 
 // measuresAdoption times the adoption of a thousand partitions, with few bytes and with many.
-func measuresAdoption(s *suiteRun, oldSegment string) {
-	a := &adoption{sitePair: newSites(s), run: &adoptionRun{stop: atOnceUncontrolled}}
+func measuresAdoption(s *Suite, oldSegment string) {
+	a := &adoption{Pair: newSites(s), run: &adoptionRun{stop: atOnceUncontrolled}}
 	var few int
-	a.follow([]siteStep{
-		{name: "Kafka has 1,000 partitions with a small record each", take: func(c *check) {
+	a.RunSteps([]Step{
+		{Name: "Kafka has 1,000 partitions with a small record each", Run: func(c *Check) {
 			a.formatKafka(c)
 			a.startKafka(c)
-			a.chronik.createTopic(c, manyTopic, manyPartitions)
+			a.Chronik.CreateTopic(c, manyTopic, manyPartitions)
 			a.fill(c, 100)
-			a.stopKafka(c, a.chronik.IDs()...)
+			a.stopKafka(c, a.Chronik.IDs()...)
 		}},
-		{name: "a segment of format v1 among them is refused", take: func(c *check) { a.refusesOldFormat(c, manyTopic+"-0", oldSegment) }},
-		{name: "they are adopted", take: func(c *check) { few = a.measure(c, "100 bytes", 1) }},
-		{name: "Kafka has 1 MiB in each", take: func(c *check) {
+		{Name: "a segment of format v1 among them is refused", Run: func(c *Check) { a.refusesOldFormat(c, manyTopic+"-0", oldSegment) }},
+		{Name: "they are adopted", Run: func(c *Check) { few = a.measure(c, "100 bytes", 1) }},
+		{Name: "Kafka has 1 MiB in each", Run: func(c *Check) {
 			a.stopChronik(c)
-			for _, id := range a.chronik.IDs() {
+			for _, id := range a.Chronik.IDs() {
 				c.Exec(a.adoptLine(id, "--undo", discardFlag))
 			}
 			a.startKafka(c)
 			for range manyRecords {
 				a.fill(c, manyRecordSize)
 			}
-			a.stopKafka(c, a.chronik.IDs()...)
+			a.stopKafka(c, a.Chronik.IDs()...)
 		}},
-		{name: "they are adopted without being read", take: func(c *check) {
+		{Name: "they are adopted without being read", Run: func(c *Check) {
 			more := a.measure(c, "1 MiB", 1+manyRecords) - few
-			c.NoError(errorUnless(more < manyPartitions*manyRecords*manyRecordSize/4, "adopt has read %d bytes more", more))
+			c.NoError(ErrorUnless(more < manyPartitions*manyRecords*manyRecordSize/4, "adopt has read %d bytes more", more))
 		}},
 	})
 }
 
 // fill writes a record to each partition.
-func (a *adoption) fill(c *check, size int) {
+func (a *adoption) fill(c *Check, size int) {
 	value := make([]byte, size)
 	rand.Read(value)
 	var records []*kgo.Record
 	for p := range int32(manyPartitions) {
 		records = append(records, &kgo.Record{Topic: manyTopic, Partition: p, Value: value})
 	}
-	client := a.newClient(c, a.chronik, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.BrokerMaxWriteBytes(4<<20))
+	client := a.NewClient(c, a.Chronik, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.BrokerMaxWriteBytes(4<<20))
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(c.Ctx, settleMax)
+	ctx, cancel := context.WithTimeout(c.Ctx, SettleTimeout)
 	defer cancel()
 	c.NoError(client.ProduceSync(ctx, records...).FirstErr())
 }
 
 // measure adopts the nodes in turn, and starts them. It returns the most bytes that an adopt has read.
-func (a *adoption) measure(c *check, size string, records int64) (read int) {
+func (a *adoption) measure(c *Check, size string, records int64) (read int) {
 	// Each machine has a disk of its own, with nothing of the others' to write.
-	c.Exec(line{Args: []string{"sync", "--file-system", a.chronik.Dir}, Limit: settleMax})
+	c.Exec(line{Args: []string{"sync", "--file-system", a.Chronik.Dir}, Limit: SettleTimeout})
 	var slowest time.Duration
-	for _, id := range a.chronik.IDs() {
+	for _, id := range a.Chronik.IDs() {
 		// Linux adds what a child has read to its parent's count.
 		adopt, began := a.adoptLine(id), time.Now()
 		adopt.Args = append([]string{"sh", "-c", `"$@" && cat /proc/$$/io`, "sh"}, adopt.Args...)
@@ -81,18 +81,18 @@ func (a *adoption) measure(c *check, size string, records int64) (read int) {
 	}
 	began := time.Now()
 	a.startChronik(c)
-	c.await(func() error {
-		ends, err := a.chronik.ends(c.Ctx, manyTopic)
+	c.Await(func() error {
+		ends, err := a.Chronik.EndOffsets(c.Ctx, manyTopic)
 		for p, end := range ends {
 			if end != records {
 				return fmt.Errorf("partition %d ends at %d", p, end)
 			}
 		}
-		return errors.Join(err, errorUnless(len(ends) == manyPartitions, "%d partitions", len(ends)))
+		return errors.Join(err, ErrorUnless(len(ends) == manyPartitions, "%d partitions", len(ends)))
 	})
 	serves := time.Since(began)
 	a.fill(c, 100)
-	figuref(a.suiteRun, "1,000 partitions × 3 of %s: the slowest adopt took %.1f s and read %.1f MB; all partitions served %.1f s after the start, "+
+	figuref(a.Suite, "1,000 partitions × 3 of %s: the slowest adopt took %.1f s and read %.1f MB; all partitions served %.1f s after the start, "+
 		"and had taken a record after %.1f s", size, slowest.Seconds(), float64(read)/1e6, serves.Seconds(), time.Since(began).Seconds())
 	return read
 }

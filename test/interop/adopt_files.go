@@ -15,7 +15,7 @@ import (
 )
 
 // checksums returns a line for each file and directory below root, but for Kafka's lock.
-func checksums(c *check, root string) (lines []string) {
+func checksums(c *Check, root string) (lines []string) {
 	c.NoError(filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.Name() == ".lock" {
 			return err
@@ -37,15 +37,15 @@ func checksums(c *check, root string) (lines []string) {
 }
 
 // storedRecords returns the records and markers of the longest replica that the stopped Kafka has of a partition.
-func (a *adoption) storedRecords(c *check, topic string, partition int) (longest []*kgo.Record) {
-	replicas, err := filepath.Glob(filepath.Join(a.chronik.Dir, "*", "*", fmt.Sprint(topic, "-", partition)))
+func (a *adoption) storedRecords(c *Check, topic string, partition int) (longest []*kgo.Record) {
+	replicas, err := filepath.Glob(filepath.Join(a.Chronik.Dir, "*", "*", fmt.Sprint(topic, "-", partition)))
 	c.NoError(err)
 	for _, replica := range replicas {
 		segments, err := filepath.Glob(filepath.Join(replica, "*.log"))
 		c.NoError(err)
 		var raw kmsg.FetchResponseTopicPartition
 		for _, segment := range segments {
-			raw.RecordBatches = append(raw.RecordBatches, c.readFile(segment)...)
+			raw.RecordBatches = append(raw.RecordBatches, c.ReadFile(segment)...)
 		}
 		read, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true}, &raw, kgo.DefaultDecompressor(), nil)
 		c.NoError(read.Err)
@@ -58,8 +58,8 @@ func (a *adoption) storedRecords(c *check, topic string, partition int) (longest
 
 // missingMarkers counts the partitions of a topic with one producer, in which no replica of the stopped Kafka has the marker of an
 // acknowledged commit.
-func (a *adoption) missingMarkers(c *check, topic string, acknowledged func(number int) bool) (missing int) {
-	for p := range partitionsOfEach {
+func (a *adoption) missingMarkers(c *Check, topic string, acknowledged func(number int) bool) (missing int) {
+	for p := range Partitions {
 		records := a.storedRecords(c, topic, p)
 		for i := len(records) - 1; i >= 0 && !records[i].Attrs.IsControl(); i-- {
 			n, err := strconv.Atoi(strings.TrimSpace(string(records[i].Value)))

@@ -18,63 +18,63 @@ const (
 	// dedicatedID is the node id of a dedicated controller.
 	dedicatedID = 9
 	// kafkaStopMax is above the five minutes for which a broker without a quorum tries a controlled shutdown.
-	kafkaStopMax = 5*time.Minute + settleMax
+	kafkaStopMax = 5*time.Minute + SettleTimeout
 )
 
 // jars returns the release of Kafka that is adopted.
 func (a *adoption) jars() *kafka.Tools {
 	if a.release == "" {
-		return a.tools.kafka
+		return a.Tools.Kafka
 	}
-	return a.tools.zooKeeper[a.release]
+	return a.Tools.ZooKeeper[a.release]
 }
 
 // file returns the path of a node's server.properties.
 func (a *adoption) file(id int) string {
-	return filepath.Join(a.chronik.Dir, nodeName(id)+".properties")
+	return filepath.Join(a.Chronik.Dir, NodeName(id)+".properties")
 }
 
 // home returns the directory that has all of a node's log directories.
-func (a *adoption) home(id int) string { return filepath.Join(a.chronik.Dir, nodeName(id)) }
+func (a *adoption) home(id int) string { return filepath.Join(a.Chronik.Dir, NodeName(id)) }
 
 // kafkaIDs returns the ids of Kafka's processes.
 func (a *adoption) kafkaIDs() []int {
 	if a.dedicated {
-		return append(a.chronik.IDs(), dedicatedID)
+		return append(a.Chronik.IDs(), dedicatedID)
 	}
-	return a.chronik.IDs()
+	return a.Chronik.IDs()
 }
 
 // formatKafka gives the nodes their addresses, which Kafka and chronik take in turn, and has Kafka format their directories.
-func (a *adoption) formatKafka(c *check) {
+func (a *adoption) formatKafka(c *Check) {
 	programs, err := cluster.Bare()
 	c.NoError(err)
-	a.closeLater(programs)
-	a.chronik, a.controllerAddr = &site{Cluster: programs}, c.freeAddress(loopback)
-	a.addCleanUp(a.killKafka)
+	a.CloseLater(programs)
+	a.Chronik, a.controllerAddr = &Site{Cluster: programs}, c.FreeAddress(Loopback)
+	a.AddCleanUp(a.killKafka)
 	for id := 1; id <= cluster.Size; id++ {
-		n := programs.AddProgram(c.freeAddress(loopback), nil, c.serverPath(), "--config", a.file(id))
-		n.SecureAddr, n.ClusterAddr = c.freeAddress(loopback), c.freeAddress(loopback)
+		n := programs.AddProgram(c.FreeAddress(Loopback), nil, c.ServerPath(), "--config", a.file(id))
+		n.SecureAddr, n.ClusterAddr = c.FreeAddress(Loopback), c.FreeAddress(Loopback)
 	}
 	a.configure(c, !a.dedicated)
 	for _, id := range a.kafkaIDs() {
 		format := a.jars().Format(adoptedClusterID, a.file(id))
-		format.Limit = settleMax
+		format.Limit = SettleTimeout
 		c.NoError(command.Succeed(c.Ctx, format))
 	}
 }
 
 // configure writes all nodes' server.properties. Anonymous clients, such as the checks, may do anything; those at SecureAddr need ACLs.
-func (a *adoption) configure(c *check, brokersVote bool) {
+func (a *adoption) configure(c *Check, brokersVote bool) {
 	voters := []string{fmt.Sprint(dedicatedID, "@", a.controllerAddr)}
 	if brokersVote {
 		voters = nil
-		for _, n := range a.chronik.Nodes {
+		for _, n := range a.Chronik.Nodes {
 			voters = append(voters, fmt.Sprint(n.ID, "@", n.ClusterAddr))
 		}
 	}
 	shared := []string{"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
-		"controller.listener.names=CONTROLLER", "controller.quorum.voters=" + strings.Join(voters, ","), noDelay,
+		"controller.listener.names=CONTROLLER", "controller.quorum.voters=" + strings.Join(voters, ","), NoRebalanceDelay,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
 		"sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512",
 		"listener.name.login.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
@@ -83,10 +83,10 @@ func (a *adoption) configure(c *check, brokersVote bool) {
 		"log.cleaner.backoff.ms=500", "log.cleaner.dedupe.buffer.size=4194304", "metadata.log.max.record.bytes.between.snapshots=20000",
 		// A busy machine must not pass for a failure.
 		"controller.quorum.fetch.timeout.ms=10000", "broker.session.timeout.ms=20000", "initial.broker.registration.timeout.ms=180000"}
-	if a.release == kafka39 {
+	if a.release == Kafka39 {
 		shared = append(shared, "group.coordinator.rebalance.protocols=classic,consumer")
 	}
-	for _, n := range a.chronik.Nodes {
+	for _, n := range a.Chronik.Nodes {
 		home := a.home(n.ID)
 		roles, listeners := "broker", fmt.Sprintf("PLAINTEXT://%s,LOGIN://%s", n.Addr, n.SecureAddr)
 		advertised := listeners
@@ -96,12 +96,12 @@ func (a *adoption) configure(c *check, brokersVote bool) {
 		// Each node has another layout.
 		dirs := [][]string{{"log.dirs=" + home + "/a"}, {"log.dirs=" + home + "/a," + home + "/b"},
 			{"log.dirs=" + home + "/a", "metadata.log.dir=" + home + "/metadata"}}[n.ID-1]
-		c.writeSettings(a.file(n.ID), slices.Concat(shared, dirs, []string{fmt.Sprint("node.id=", n.ID), fmt.Sprint("broker.rack=rack", n.ID),
+		c.WriteSettings(a.file(n.ID), slices.Concat(shared, dirs, []string{fmt.Sprint("node.id=", n.ID), fmt.Sprint("broker.rack=rack", n.ID),
 			"process.roles=" + roles, "listeners=" + listeners, "advertised.listeners=" + advertised,
 			fmt.Sprint("controlled.shutdown.enable=", a.isControlled(n.ID))}))
 	}
 	if !brokersVote {
-		c.writeSettings(a.file(dedicatedID), append(shared, fmt.Sprint("node.id=", dedicatedID), "process.roles=controller",
+		c.WriteSettings(a.file(dedicatedID), append(shared, fmt.Sprint("node.id=", dedicatedID), "process.roles=controller",
 			"listeners=CONTROLLER://"+a.controllerAddr, "log.dirs="+a.home(dedicatedID)))
 	}
 }
@@ -119,31 +119,31 @@ func (a *adoption) kafkaCommand(id int) []string {
 }
 
 // startKafka returns when all replicas are in sync.
-func (a *adoption) startKafka(c *check) {
+func (a *adoption) startKafka(c *Check) {
 	a.configure(c, !a.dedicated)
 	a.jvms = map[int]*cluster.Node{}
 	for _, id := range a.kafkaIDs() {
-		node := a.chronik.KafkaService(id, a.kafkaCommand(id))
+		node := a.Chronik.KafkaService(id, a.kafkaCommand(id))
 		c.NoError(node.Start())
 		a.jvms[id] = node
 	}
-	for _, n := range a.chronik.Nodes {
-		c.await(func() error {
+	for _, n := range a.Chronik.Nodes {
+		c.Await(func() error {
 			c.NoError(a.jvms[n.ID].UnexpectedExit())
-			return errorUnless(listens(n.Addr), "nobody listens at %s", n.Addr)
+			return ErrorUnless(Listens(n.Addr), "nobody listens at %s", n.Addr)
 		})
 	}
 	a.reconnect(c)
 }
 
 // reconnect gives the checks a client that knows no earlier leader epochs, and waits until all replicas are in sync.
-func (a *adoption) reconnect(c *check) {
-	if a.chronik.client != nil {
-		a.chronik.client.Close()
+func (a *adoption) reconnect(c *Check) {
+	if a.Chronik.Client != nil {
+		a.Chronik.Client.Close()
 	}
-	a.connect(c, a.chronik)
-	c.await(func() error {
-		metadata, err := a.chronik.admin.Metadata(c.Ctx)
+	a.Connect(c, a.Chronik)
+	c.Await(func() error {
+		metadata, err := a.Chronik.Admin.Metadata(c.Ctx)
 		for _, topic := range metadata.Topics {
 			for _, p := range topic.Partitions {
 				if p.Leader < 0 || len(p.ISR) < len(p.Replicas) {
@@ -156,7 +156,7 @@ func (a *adoption) reconnect(c *check) {
 }
 
 // stopKafka stops processes at the same time.
-func (a *adoption) stopKafka(c *check, ids ...int) {
+func (a *adoption) stopKafka(c *Check, ids ...int) {
 	for _, id := range ids {
 		c.NoError(a.jvms[id].Terminate())
 	}

@@ -27,20 +27,20 @@ const (
 const stranger = "stranger"
 
 // populate gives Kafka some of everything that an adoption has to keep.
-func (a *adoption) populate(c *check) {
-	s := a.chronik
-	s.createTopic(c, keyedTopic, 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01")
-	s.createTopic(c, cutTopic, 1, "retention.ms=-1", "max.message.bytes=500000", "compression.type=zstd")
-	writeNumbers(c, s.client, write{topic: cutTopic, partition: 0, first: 1, last: 50}, time.Time{})
+func (a *adoption) populate(c *Check) {
+	s := a.Chronik
+	s.CreateTopic(c, keyedTopic, 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01")
+	s.CreateTopic(c, cutTopic, 1, "retention.ms=-1", "max.message.bytes=500000", "compression.type=zstd")
+	WriteNumbers(c, s.Client, Write{Topic: cutTopic, Partition: 0, First: 1, Last: 50}, time.Time{})
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: cutTopic, At: 12, LeaderEpoch: 0, Metadata: "a note"})
-	deleted, err := s.admin.DeleteRecords(c.Ctx, offsets)
+	deleted, err := s.Admin.DeleteRecords(c.Ctx, offsets)
 	c.NoError(errors.Join(err, deleted.Error()))
 	offsets.Add(kadm.Offset{Topic: keyedTopic, At: 0, LeaderEpoch: -1})
-	c.await(func() error { return s.admin.CommitAllOffsets(c.Ctx, emptyGroup, offsets) })
+	c.Await(func() error { return s.Admin.CommitAllOffsets(c.Ctx, emptyGroup, offsets) })
 	a.addUsers(c)
 	for _, brokers := range [][]int32{nil, {1}} {
-		altered, err := s.admin.AlterBrokerConfigs(c.Ctx, []kadm.AlterConfig{
+		altered, err := s.Admin.AlterBrokerConfigs(c.Ctx, []kadm.AlterConfig{
 			{Name: "log.retention.ms", Value: new(fmt.Sprint(864_000_000 + len(brokers)))},
 			{Name: "max.connections.per.ip", Value: new("5000")}}, brokers...)
 		c.NoError(err)
@@ -50,27 +50,27 @@ func (a *adoption) populate(c *check) {
 }
 
 // compacts writes ten keys again and again, until the cleaner has removed what keyedTopic had before.
-func (a *adoption) compacts(c *check) {
-	ends, err := a.chronik.ends(c.Ctx, keyedTopic)
+func (a *adoption) compacts(c *Check) {
+	ends, err := a.Chronik.EndOffsets(c.Ctx, keyedTopic)
 	c.NoError(err)
-	c.within(settleMax, 200*time.Millisecond, func() error {
-		writeNumbers(c, a.chronik.client, write{topic: keyedTopic, partition: 0, first: 1, last: 10}, time.Time{})
-		logs, err := a.chronik.logs(c.Ctx, keyedTopic)
+	c.Within(SettleTimeout, 200*time.Millisecond, func() error {
+		WriteNumbers(c, a.Chronik.Client, Write{Topic: keyedTopic, Partition: 0, First: 1, Last: 10}, time.Time{})
+		logs, err := a.Chronik.Logs(c.Ctx, keyedTopic)
 		if err != nil {
 			return err
 		}
-		first := int64(c.Number(strings.Fields(logs[0].records[0])[0]))
-		return errorUnless(first > ends[0], "%s still has the record at offset %d", keyedTopic, first)
+		first := int64(c.Number(strings.Fields(logs[0].Records[0])[0]))
+		return ErrorUnless(first > ends[0], "%s still has the record at offset %d", keyedTopic, first)
 	})
 }
 
 // addUsers creates the users, with their ACLs and quotas.
-func (a *adoption) addUsers(c *check) {
-	admin := a.chronik.admin
+func (a *adoption) addUsers(c *Check) {
+	admin := a.Chronik.Admin
 	users := []kadm.UpsertSCRAM{{User: stranger, Mechanism: kadm.ScramSha256, Iterations: 8192, Password: stranger + "-secret"}}
 	acls := []*kadm.ACLBuilder{
 		kadm.NewACLs().Allow("User:"+stranger).Topics(cutTopic, keyedTopic).Operations(kadm.OpDescribe),
-		kadm.NewACLs().Deny("User:" + stranger).DenyHosts(loopback).Topics(keyedTopic).Operations(kadm.OpAll)}
+		kadm.NewACLs().Deny("User:" + stranger).DenyHosts(Loopback).Topics(keyedTopic).Operations(kadm.OpAll)}
 	for _, acl := range acls {
 		acl.ResourcePatternType(kadm.ACLPatternLiteral)
 	}
@@ -111,7 +111,7 @@ func (s *clusterState) addf(format string, args ...any) {
 // state asks Kafka or chronik, whichever runs.
 func (a *adoption) state(ctx context.Context) (clusterState, error) {
 	s := clusterState{epochs: map[string]int32{}}
-	err := errors.Join(s.addMetadata(ctx, a.chronik.admin), s.addSecurity(ctx, a.chronik.admin), s.addRecords(ctx, a.chronik))
+	err := errors.Join(s.addMetadata(ctx, a.Chronik.Admin), s.addSecurity(ctx, a.Chronik.Admin), s.addRecords(ctx, a.Chronik))
 	slices.Sort(s.facts)
 	return s, err
 }
@@ -164,22 +164,22 @@ func (s *clusterState) addSecurity(ctx context.Context, admin *kadm.Client) erro
 	for name, user := range users {
 		s.addf("user %s: %v", name, user.CredInfos)
 	}
-	return errors.Join(err, other, third, errorUnless(len(users) > 0 && len(quotas) > 0, "no users or no quotas"))
+	return errors.Join(err, other, third, ErrorUnless(len(users) > 0 && len(quotas) > 0, "no users or no quotas"))
 }
 
 // addRecords adds the topics and the group that nobody uses. Of the compacted topic it takes each key's last record.
-func (s *clusterState) addRecords(ctx context.Context, at *site) error {
-	offsets, err := at.admin.FetchOffsets(ctx, emptyGroup)
+func (s *clusterState) addRecords(ctx context.Context, at *Site) error {
+	offsets, err := at.Admin.FetchOffsets(ctx, emptyGroup)
 	offsets.Each(func(o kadm.OffsetResponse) { s.addf("offset %+v", o) })
 	for _, topic := range []string{keyedTopic, cutTopic} {
-		logs, other := at.logs(ctx, topic)
+		logs, other := at.Logs(ctx, topic)
 		err = errors.Join(err, other)
 		for _, log := range logs {
-			s.addf("log %s from %d to %d", topic, log.start, log.end)
+			s.addf("log %s from %d to %d", topic, log.Start, log.End)
 			if topic == keyedTopic {
-				log.records = log.records[max(0, len(log.records)-10):]
+				log.Records = log.Records[max(0, len(log.Records)-10):]
 			}
-			for _, record := range log.records {
+			for _, record := range log.Records {
 				s.addf("record of %s: %s", topic, record)
 			}
 		}
@@ -188,31 +188,31 @@ func (s *clusterState) addRecords(ctx context.Context, at *site) error {
 }
 
 // awaitState waits until the cluster has the facts that Kafka had before it stopped.
-func (a *adoption) awaitState(c *check, before clusterState) (now clusterState) {
-	c.await(func() (err error) {
+func (a *adoption) awaitState(c *Check, before clusterState) (now clusterState) {
+	c.Await(func() (err error) {
 		if now, err = a.state(c.Ctx); err != nil {
 			return err
 		}
 		without := func(all, others []string) []string {
 			return slices.DeleteFunc(slices.Clone(all), func(fact string) bool { return slices.Contains(others, fact) })
 		}
-		return errorUnless(slices.Equal(now.facts, before.facts), "lost:\n%snew:\n%s",
+		return ErrorUnless(slices.Equal(now.facts, before.facts), "lost:\n%snew:\n%s",
 			text(without(before.facts, now.facts)), text(without(now.facts, before.facts)))
 	})
 	return now
 }
 
 // keepsState checks the facts, that epochs have risen, and that passwords and ACLs are enforced.
-func (a *adoption) keepsState(c *check) {
+func (a *adoption) keepsState(c *Check) {
 	now := a.awaitState(c, a.run.before)
 	for _, partition := range slices.Sorted(maps.Keys(now.epochs)) {
 		before, after := a.run.before.epochs[partition], now.epochs[partition]
-		c.NoError(errorUnless(after > before, "%s had the leader epoch %d, and has %d", partition, before, after))
+		c.NoError(ErrorUnless(after > before, "%s had the leader epoch %d, and has %d", partition, before, after))
 	}
 	id := a.newProducerID(c)
-	c.NoError(errorUnless(id > a.run.producerID, "a new producer has the id %d, and Kafka has given out %d", id, a.run.producerID))
+	c.NoError(ErrorUnless(id > a.run.producerID, "a new producer has the id %d, and Kafka has given out %d", id, a.run.producerID))
 	describe := func(password string) (kadm.TopicDetails, error) {
-		client := a.newClient(c, a.chronik, kgo.SeedBrokers(a.chronik.SecureAddrs()...),
+		client := a.NewClient(c, a.Chronik, kgo.SeedBrokers(a.Chronik.SecureAddrs()...),
 			kgo.SASL(scram.Auth{User: stranger, Pass: password}.AsSha256Mechanism()))
 		defer client.Close()
 		return kadm.NewClient(client).ListTopics(c.Ctx)
@@ -221,14 +221,14 @@ func (a *adoption) keepsState(c *check) {
 	c.NoError(err)
 	c.Equal("the topics that a user sees", topics.Names(), []string{cutTopic})
 	_, err = describe("wrong")
-	c.NoError(errorUnless(errors.Is(err, kerr.SaslAuthenticationFailed), "with a wrong password: %v", err))
+	c.NoError(ErrorUnless(errors.Is(err, kerr.SaslAuthenticationFailed), "with a wrong password: %v", err))
 }
 
 // newProducerID returns the highest id that one of the nodes gives to a new producer.
-func (a *adoption) newProducerID(c *check) (highest int64) {
-	for _, id := range a.chronik.IDs() {
-		c.await(func() error {
-			response, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(c.Ctx, a.chronik.client.Broker(id))
+func (a *adoption) newProducerID(c *Check) (highest int64) {
+	for _, id := range a.Chronik.IDs() {
+		c.Await(func() error {
+			response, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(c.Ctx, a.Chronik.Client.Broker(id))
 			if err != nil {
 				return err
 			}
@@ -241,16 +241,16 @@ func (a *adoption) newProducerID(c *check) (highest int64) {
 
 // replicasAgree checks that each replica of a topic serves the leader's batches, and the same committed records.
 func (a *adoption) replicasAgree(ctx context.Context, topic string) error {
-	logs, err := a.chronik.logs(ctx, topic)
+	logs, err := a.Chronik.Logs(ctx, topic)
 	for p, want := range logs {
-		for _, id := range a.chronik.IDs() {
-			got := fetchedLog{start: want.start, end: want.end}
+		for _, id := range a.Chronik.IDs() {
+			got := FetchedLog{Start: want.Start, End: want.End}
 			for _, committed := range []bool{false, true} {
-				err = errors.Join(err, got.read(ctx, a.chronik.client.Broker(id), topic, int32(p), committed))
+				err = errors.Join(err, got.Read(ctx, a.Chronik.Client.Broker(id), topic, int32(p), committed))
 			}
 			where := fmt.Sprintf(" of %s-%d on node %d:", topic, p, id)
-			err = errors.Join(err, firstDifference("batch"+where, got.batches, want.batches),
-				firstDifference("committed record"+where, got.committed, want.committed))
+			err = errors.Join(err, FirstDifference("batch"+where, got.Batches, want.Batches),
+				FirstDifference("committed record"+where, got.Committed, want.Committed))
 		}
 	}
 	return err

@@ -20,10 +20,10 @@ type assignorCase struct {
 	kafka, chronik [][]assignor.Partition
 }
 
-// runAssignors gives the same groups to chronik's assignors and to Kafka's. It needs no broker.
-func runAssignors(s *suiteRun) {
+// RunAssignors gives the same groups to chronik's assignors and to Kafka's. It needs no broker.
+func RunAssignors(s *Suite) {
 	lives := 60
-	if s.options.long {
+	if s.Options.Long {
 		lives = 400
 	}
 	sets := [][]*assignorCase{
@@ -31,7 +31,7 @@ func runAssignors(s *suiteRun) {
 		drawAssignorCases("range", assignor.Range, lives),
 		drawAssignorCases("simple", assignor.Simple, lives),
 	}
-	if !s.check("Kafka's assignors answer", func(c *check) { askKafkasAssignors(c, slices.Concat(sets...)) }) {
+	if !s.Check("Kafka's assignors answer", func(c *Check) { askKafkasAssignors(c, slices.Concat(sets...)) }) {
 		return
 	}
 	for _, cases := range sets {
@@ -40,8 +40,8 @@ func runAssignors(s *suiteRun) {
 			kafka.add(one.faults(one.kafka))
 			chronik.add(one.faults(one.chronik))
 		}
-		s.check(fmt.Sprintf("%s is no worse in any of %d cases: in all %+v, and Kafka's %+v", cases[0].Assignor, len(cases), chronik,
-			kafka), func(c *check) {
+		s.Check(fmt.Sprintf("%s is no worse in any of %d cases: in all %+v, and Kafka's %+v", cases[0].Assignor, len(cases), chronik,
+			kafka), func(c *Check) {
 			for _, one := range cases {
 				k, ours := one.faults(one.kafka), one.faults(one.chronik)
 				if k.unread != 0 || ours.unread != 0 || slices.Compare(ours.byWeight(), k.byWeight()) > 0 {
@@ -52,14 +52,14 @@ func runAssignors(s *suiteRun) {
 	}
 }
 
-func askKafkasAssignors(c *check, cases []*assignorCase) {
-	classes, err := c.tools.kafka.Compile(c.Ctx, c.tools.Place, filepath.Join(c.tools.Sources, "assignors"), "assignors-classes")
+func askKafkasAssignors(c *Check, cases []*assignorCase) {
+	classes, err := c.Tools.Kafka.Compile(c.Ctx, c.Tools.Place, filepath.Join(c.Tools.Sources, "assignors"), "assignors-classes")
 	c.NoError(err)
 	var questions strings.Builder
 	for _, one := range cases {
 		c.NoError(json.NewEncoder(&questions).Encode(one))
 	}
-	out, err := command.Run(c.Ctx, line{Name: "Assignments", Args: append(c.tools.kafka.Java("256m", classes), "Assignments"),
+	out, err := command.Run(c.Ctx, line{Name: "Assignments", Args: append(c.Tools.Kafka.Java("256m", classes), "Assignments"),
 		Stdin: questions.String()})
 	c.NoError(err)
 	if out.Code != 0 {

@@ -12,16 +12,16 @@ import (
 // decisionsMin is how many requests both authorizers decide. Changes and filters come on top.
 const decisionsMin = 100_000
 
-// runAuthorizer has internal/security/acl and Kafka's StandardAuthorizer answer the same random cases. It
+// RunAuthorizer has internal/security/acl and Kafka's StandardAuthorizer answer the same random cases. It
 // needs no broker. The seeds are fixed, so that a difference comes again.
-func runAuthorizer(s *suiteRun) {
+func RunAuthorizer(s *Suite) {
 	seeds := uint64(1)
-	if s.options.long {
+	if s.Options.Long {
 		seeds = 20
 	}
 	for seed := range seeds {
 		cases := drawACLCases(seed, decisionsMin)
-		s.check(fmt.Sprintf("Kafka's authorizer answers %d cases of seed %d alike", len(cases), seed), func(c *check) {
+		s.Check(fmt.Sprintf("Kafka's authorizer answers %d cases of seed %d alike", len(cases), seed), func(c *Check) {
 			compareACLCases(c, cases, askKafkasAuthorizer(c, cases))
 		})
 		count := func(verb, answer string) (some, all int) {
@@ -46,7 +46,7 @@ func runAuthorizer(s *suiteRun) {
 			{"ACLs are invalid", "add", "invalid", 1, 20},
 		} {
 			some, all := count(mix.verb, mix.answer)
-			s.check(fmt.Sprintf("%d of %d %s", some, all, mix.what), func(c *check) {
+			s.Check(fmt.Sprintf("%d of %d %s", some, all, mix.what), func(c *Check) {
 				if 100*some <= mix.percentMin*all || 100*some >= mix.percentMax*all {
 					c.Failf("the cases show little unless that is between %d and %d %%", mix.percentMin, mix.percentMax)
 				}
@@ -55,15 +55,15 @@ func runAuthorizer(s *suiteRun) {
 	}
 }
 
-func askKafkasAuthorizer(c *check, cases []aclCase) []string {
-	classes, err := c.tools.kafka.Compile(c.Ctx, c.tools.Place, filepath.Join(c.tools.Sources, "authorizer"), "authorizer-classes")
+func askKafkasAuthorizer(c *Check, cases []aclCase) []string {
+	classes, err := c.Tools.Kafka.Compile(c.Ctx, c.Tools.Place, filepath.Join(c.Tools.Sources, "authorizer"), "authorizer-classes")
 	c.NoError(err)
 	var questions strings.Builder
 	for _, one := range cases {
 		questions.WriteString(one.question + "\n")
 	}
 	// Java would ask the name service about a network that is misspelt.
-	args := append(c.tools.kafka.Java("256m", classes), "-Djdk.net.hosts.file="+os.DevNull, "Decisions")
+	args := append(c.Tools.Kafka.Java("256m", classes), "-Djdk.net.hosts.file="+os.DevNull, "Decisions")
 	out, err := command.Run(c.Ctx, line{Name: "Decisions", Args: args, Stdin: questions.String()})
 	c.NoError(err)
 	answers := strings.Split(strings.TrimSuffix(out.Stdout, "\n"), "\n")
@@ -74,7 +74,7 @@ func askKafkasAuthorizer(c *check, cases []aclCase) []string {
 }
 
 // compareACLCases fails at the first difference, and prints the ACL changes that led to it.
-func compareACLCases(c *check, cases []aclCase, kafkas []string) {
+func compareACLCases(c *Check, cases []aclCase, kafkas []string) {
 	var history []string
 	for i, one := range cases {
 		if one.answer != kafkas[i] {

@@ -12,27 +12,28 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-func installAutoAddress(ctx context.Context, t *tools) error {
-	return errors.Join(installKcat(ctx, t), t.Need(ctx, "ip", "iproute2"), t.Need(ctx, "nsenter", "util-linux"))
+// InstallAutoAddress installs kcat, and the commands that create and enter network namespaces.
+func InstallAutoAddress(ctx context.Context, t *Tools) error {
+	return errors.Join(InstallKcat(ctx, t), t.Need(ctx, "ip", "iproute2"), t.Need(ctx, "nsenter", "util-linux"))
 }
 
-// runAutoAddress connects three nodes to two networks, with a client on each network. With --advertised-addr auto,
+// RunAutoAddress connects three nodes to two networks, with a client on each network. With --advertised-addr auto,
 // each client must get addresses that it can reach.
-func runAutoAddress(s *suiteRun) {
+func RunAutoAddress(s *Suite) {
 	var nets *twoNetworks
-	s.check("two networks, in namespaces", func(c *check) { nets = newTwoNetworks(c) })
+	s.Check("two networks, in namespaces", func(c *Check) { nets = newTwoNetworks(c) })
 	if nets == nil {
 		return
 	}
 	defer nets.remove()
 	var nodes *cluster.Cluster
-	s.check("three nodes on both start", func(c *check) { nodes = nets.startNodes(c) })
+	s.Check("three nodes on both start", func(c *Check) { nodes = nets.startNodes(c) })
 	if nodes == nil {
 		return
 	}
-	defer nodes.Close(s.options.keep)
+	defer nodes.Close(s.Options.Keep)
 	for _, net := range networks() {
-		s.check("a client on network "+net+" is told addresses there", func(c *check) {
+		s.Check("a client on network "+net+" is told addresses there", func(c *Check) {
 			for id := range cluster.Size {
 				out := nets.kcat(c, "client-"+net, "", nets.addr(net, id+1), "-L")
 				for other := range cluster.Size {
@@ -42,9 +43,9 @@ func runAutoAddress(s *suiteRun) {
 			}
 		})
 	}
-	s.check("what a client on one network produces, one on the other reads", func(c *check) {
+	s.Check("what a client on one network produces, one on the other reads", func(c *Check) {
 		for i := range cluster.Size { // their leaders differ
-			topic := c.topic(fmt.Sprint("crossing-", i))
+			topic := c.Topic(fmt.Sprint("crossing-", i))
 			nets.kcat(c, "client-a", text(numbers(1, 50)), nets.addr("a", 1), "-P", "-t", topic, "-X", "topic.request.required.acks=-1")
 			nets.kcat(c, "client-b", text(numbers(51, 100)), nets.addr("b", 2), "-P", "-t", topic, "-X", "topic.request.required.acks=-1")
 			for _, reader := range []struct{ space, addr string }{
@@ -55,7 +56,7 @@ func runAutoAddress(s *suiteRun) {
 			}
 		}
 	})
-	s.stopsCleanly(nodes)
+	s.StopsCleanly(nodes)
 }
 
 func networks() []string { return []string{"a", "b"} }
@@ -64,7 +65,7 @@ func networks() []string { return []string{"a", "b"} }
 // reach, with three nodes on both and a client on each.
 type twoNetworks struct{ name string } // what its namespaces' names begin with
 
-func newTwoNetworks(c *check) *twoNetworks {
+func newTwoNetworks(c *Check) *twoNetworks {
 	if os.Geteuid() != 0 {
 		c.Failf("needs root, to make network namespaces")
 	}
@@ -97,7 +98,7 @@ func newTwoNetworks(c *check) *twoNetworks {
 }
 
 // connect attaches a namespace to a network's bridge, with the given address.
-func (n *twoNetworks) connect(c *check, who, net, addr string) {
+func (n *twoNetworks) connect(c *Check, who, net, addr string) {
 	cable, inside := who+net, "to-"+net
 	n.ip(c, fmt.Sprintf("link add %s netns %s type veth peer name %s netns %s", cable, n.space("hub"), inside, n.space(who)))
 	n.ip(c, fmt.Sprintf("-n %s link set %s master bridge-%s up", n.space("hub"), cable, net))
@@ -105,7 +106,7 @@ func (n *twoNetworks) connect(c *check, who, net, addr string) {
 	n.ip(c, fmt.Sprintf("-n %s link set %s up", n.space(who), inside))
 }
 
-func (n *twoNetworks) ip(c *check, args string) {
+func (n *twoNetworks) ip(c *Check, args string) {
 	c.Exec(line{Name: "ip " + args, Args: append([]string{"ip"}, strings.Fields(args)...)})
 }
 
@@ -121,19 +122,19 @@ func (n *twoNetworks) inside(who string, args ...string) []string {
 	return append([]string{"nsenter", "--net=" + filepath.Join("/run/netns", n.space(who)), "--"}, args...)
 }
 
-func (n *twoNetworks) kcat(c *check, who, stdin, addr string, args ...string) string {
-	kcat := append([]string{c.tools.kcat, "-b", addr + ":9092"}, args...)
+func (n *twoNetworks) kcat(c *Check, who, stdin, addr string, args ...string) string {
+	kcat := append([]string{c.Tools.Kcat, "-b", addr + ":9092"}, args...)
 	return c.Exec(line{Name: "kcat, in " + who, Args: n.inside(who, kcat...), Stdin: stdin})
 }
 
 // startNodes starts a node in each namespace; they find each other on network a.
-func (n *twoNetworks) startNodes(c *check) *cluster.Cluster {
+func (n *twoNetworks) startNodes(c *Check) *cluster.Cluster {
 	nodes, err := cluster.Custom(func(id int, dataDir string) []string {
 		var peers []string
-		for _, other := range otherNodes(id) {
+		for _, other := range OtherNodes(id) {
 			peers = append(peers, fmt.Sprintf("%d@%s:9192", other, n.addr("a", other)))
 		}
-		return n.inside(fmt.Sprint("node-", id), c.options.server, "--node-id", fmt.Sprint(id), "--advertised-addr", "auto",
+		return n.inside(fmt.Sprint("node-", id), c.Options.Server, "--node-id", fmt.Sprint(id), "--advertised-addr", "auto",
 			"--kafka-port", "9092", "--data-dir", dataDir, "raft-cluster", "--raft-addr", n.addr("a", id)+":9192",
 			"--peers", strings.Join(peers, ","), "--bootstrap")
 	})
@@ -145,8 +146,8 @@ func (n *twoNetworks) startNodes(c *check) *cluster.Cluster {
 		}
 	}
 	for _, node := range nodes.Nodes {
-		c.eventually(func() error {
-			return errorUnless(strings.Contains(c.log(node), "chronik is ready"), "node %d is not ready:\n%s", node.ID, c.log(node))
+		c.Eventually(func() error {
+			return ErrorUnless(strings.Contains(c.ReadLog(node), "chronik is ready"), "node %d is not ready:\n%s", node.ID, c.ReadLog(node))
 		})
 	}
 	return nodes

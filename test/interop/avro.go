@@ -27,15 +27,16 @@ type avroAnswer struct {
 	Reads bool
 }
 
-func installAvro(ctx context.Context, t *tools) (err error) {
-	t.avro, err = kafka.InstallAvro(ctx, t.Place)
+// InstallAvro installs Apache Avro's Java library.
+func InstallAvro(ctx context.Context, t *Tools) (err error) {
+	t.Avro, err = kafka.InstallAvro(ctx, t.Place)
 	return err
 }
 
-// runAvro gives the same pairs of schemas to chronik and to Apache Avro's Java library. It needs no broker.
-func runAvro(s *suiteRun) {
+// RunAvro gives the same pairs of schemas to chronik and to Apache Avro's Java library. It needs no broker.
+func RunAvro(s *Suite) {
 	pairs := make([]avroPair, 10_000)
-	if s.options.long {
+	if s.Options.Long {
 		pairs = make([]avroPair, 50_000)
 	}
 	random := rand.New(rand.NewPCG(1, 2))
@@ -45,7 +46,7 @@ func runAvro(s *suiteRun) {
 	for _, text := range unusualAvro() {
 		pairs = append(pairs, avroPair{Sources: [2]schema.Source{{Text: text}, {Text: text}}})
 	}
-	if !s.check("both answer", func(c *check) { askAvro(c, pairs) }) {
+	if !s.Check("both answer", func(c *Check) { askAvro(c, pairs) }) {
 		return
 	}
 	var invalid, compatible, incompatible int
@@ -59,14 +60,14 @@ func runAvro(s *suiteRun) {
 			incompatible++
 		}
 	}
-	s.check(fmt.Sprintf("the same texts and verdicts, both ways, for %d pairs: %d backward compatible, %d not, %d invalid",
-		len(pairs), compatible, incompatible, invalid), func(c *check) {
+	s.Check(fmt.Sprintf("the same texts and verdicts, both ways, for %d pairs: %d backward compatible, %d not, %d invalid",
+		len(pairs), compatible, incompatible, invalid), func(c *Check) {
 		for _, p := range pairs {
 			if p.java != p.chronik {
 				c.Failf("Java:    %+v\nchronik: %+v\nfor %+v", p.java, p.chronik, p.Sources)
 			}
 		}
-		c.NoError(errorUnless(min(compatible, incompatible) > len(pairs)/4, "one verdict is too rare"))
+		c.NoError(ErrorUnless(min(compatible, incompatible) > len(pairs)/4, "one verdict is too rare"))
 	})
 }
 
@@ -92,14 +93,14 @@ func unusualAvro() []string {
 	return all
 }
 
-func askAvro(c *check, pairs []avroPair) {
-	classes, err := c.tools.avro.Compile(c.Ctx, c.tools.Place, filepath.Join(c.tools.Sources, "avro"), "avro-classes")
+func askAvro(c *Check, pairs []avroPair) {
+	classes, err := c.Tools.Avro.Compile(c.Ctx, c.Tools.Place, filepath.Join(c.Tools.Sources, "avro"), "avro-classes")
 	c.NoError(err)
 	var questions strings.Builder
 	for _, p := range pairs {
 		c.NoError(json.NewEncoder(&questions).Encode(p))
 	}
-	out, err := command.Run(c.Ctx, line{Name: "Verdicts", Args: append(c.tools.avro.Java("512m", classes), "Verdicts"),
+	out, err := command.Run(c.Ctx, line{Name: "Verdicts", Args: append(c.Tools.Avro.Java("512m", classes), "Verdicts"),
 		Stdin: questions.String()})
 	c.NoError(err)
 	if out.Code != 0 {
@@ -113,7 +114,7 @@ func askAvro(c *check, pairs []avroPair) {
 	}
 }
 
-func answerAvro(c *check, sources [2]schema.Source) (answers [2]avroAnswer) {
+func answerAvro(c *Check, sources [2]schema.Source) (answers [2]avroAnswer) {
 	var both []schema.Schema
 	for i, source := range sources {
 		if parsed, err := avro.Parse(c.Ctx, source); err == nil {

@@ -12,16 +12,17 @@ import (
 // firstTimestamp is the default timestamp of records, in 2026.
 const firstTimestamp = 1_790_000_000_000
 
-func emptyBatch() kmsg.RecordBatch {
+// EmptyBatch returns the header of a batch of format v2 that has no records and no producer id.
+func EmptyBatch() kmsg.RecordBatch {
 	return kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, FirstTimestamp: firstTimestamp, MaxTimestamp: firstTimestamp,
 		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
 	}
 }
 
-// encodeBatch encodes a batch with NumRecords records and its length. It computes the checksum unless the batch has
+// EncodeBatch encodes a batch with NumRecords records and its length. It computes the checksum unless the batch has
 // one.
-func encodeBatch(b kmsg.RecordBatch, value []byte) []byte {
+func EncodeBatch(b kmsg.RecordBatch, value []byte) []byte {
 	for i := range min(b.NumRecords, 100) {
 		record := []byte{0, 0} // attributes, timestamp delta
 		record = kbin.AppendVarint(record, i)
@@ -39,11 +40,11 @@ func encodeBatch(b kmsg.RecordBatch, value []byte) []byte {
 	return raw
 }
 
-// produceBatch sends one batch to partition 0 with acks=all, and returns the partition's response.
-func produceBatch(conn net.Conn, request kmsg.ProduceRequest, topic string, batch []byte) (kmsg.ProduceResponseTopicPartition, error) {
+// ProduceBatch sends one batch to partition 0 with acks=all, and returns the partition's response.
+func ProduceBatch(conn net.Conn, request kmsg.ProduceRequest, topic string, batch []byte) (kmsg.ProduceResponseTopicPartition, error) {
 	request.Version, request.Acks = 9, -1
 	request.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
-	response, err := exchange(conn, &request)
+	response, err := Exchange(conn, &request)
 	if err != nil {
 		return kmsg.ProduceResponseTopicPartition{}, err
 	}

@@ -29,28 +29,29 @@ func bringCases() []bringCase {
 
 // workspace is a directory in which a case starts programs as an operator would.
 type workspace struct {
-	*check
+	*Check
 	*cluster.Cluster
 	server string
 }
 
-func installBring(ctx context.Context, t *tools) (err error) {
-	if err := errors.Join(installKafka(ctx, t), t.Need(ctx, "curl", "curl")); err != nil {
+// InstallBring installs the tools and clients that the cases use, including MirrorMaker 2.
+func InstallBring(ctx context.Context, t *Tools) (err error) {
+	if err := errors.Join(InstallKafka(ctx, t), t.Need(ctx, "curl", "curl")); err != nil {
 		return err
 	}
-	t.mirrorMaker, err = kafka.InstallMirrorMaker(ctx, t.Place)
+	t.MirrorMaker, err = kafka.InstallMirrorMaker(ctx, t.Place)
 	return err
 }
 
-// runBring runs its cases concurrently, because they mostly wait.
-func runBring(s *suiteRun) {
-	server, err := filepath.Abs(s.options.server)
-	forEachLimited(4, bringCases(), func(_ int, b bringCase) {
-		s.clone().check(b.name, func(c *check) {
+// RunBring runs its cases concurrently, because they mostly wait.
+func RunBring(s *Suite) {
+	server, err := filepath.Abs(s.Options.Server)
+	ForEachLimited(4, bringCases(), func(_ int, b bringCase) {
+		s.Clone().Check(b.name, func(c *Check) {
 			c.NoError(err)
 			programs, err := cluster.Bare()
 			c.NoError(err)
-			defer programs.Close(s.options.keep)
+			defer programs.Close(s.Options.Keep)
 			b.do(&workspace{c, programs, server})
 		})
 	})
@@ -69,7 +70,7 @@ func (d *workspace) startServer(port int, args ...string) *cluster.Node {
 }
 
 func (d *workspace) startServerWithEnv(env []string, port int, args ...string) *cluster.Node {
-	n := d.AddProgram(local(port), env, append([]string{d.server}, args...)...)
+	n := d.AddProgram(LocalAddress(port), env, append([]string{d.server}, args...)...)
 	d.NoError(n.Start())
 	d.NoError(n.AwaitListening(d.Ctx))
 	return n
@@ -79,28 +80,28 @@ func (d *workspace) startServerWithEnv(env []string, port int, args ...string) *
 func (d *workspace) startRefused(args ...string) string {
 	n := d.AddProgram("", nil, append([]string{d.server}, args...)...)
 	d.NoError(n.Start())
-	d.eventually(func() error {
+	d.Eventually(func() error {
 		if n.UnexpectedExit() == nil {
-			return fmt.Errorf("%s is not refused:\n%s", n.CommandLine(), d.log(n))
+			return fmt.Errorf("%s is not refused:\n%s", n.CommandLine(), d.ReadLog(n))
 		}
 		return nil
 	})
-	return d.log(n)
+	return d.ReadLog(n)
 }
 
 // awaitLog waits until a program's log matches a pattern.
 func (d *workspace) awaitLog(n *cluster.Node, pattern string) {
-	d.eventually(func() error {
-		if text := d.log(n); !regexp.MustCompile("(?m)" + pattern).MatchString(text) {
+	d.Eventually(func() error {
+		if text := d.ReadLog(n); !regexp.MustCompile("(?m)" + pattern).MatchString(text) {
 			return errors.Join(n.UnexpectedExit(), fmt.Errorf("no match of %s in\n%s", pattern, text))
 		}
 		return nil
 	})
 }
 
-// awaitBrokers waits until the broker at port knows count brokers, including itself.
+// AwaitBrokers waits until the broker at port knows count brokers, including itself.
 func (d *workspace) awaitBrokers(port, count int) {
-	d.eventually(func() error {
+	d.Eventually(func() error {
 		brokers, err := cluster.Brokers(d.Ctx, fmt.Sprint("127.0.0.1:", port))
 		if err != nil || brokers != count {
 			return errors.Join(err, d.UnexpectedExits(), fmt.Errorf("%d brokers, want %d", brokers, count))
@@ -112,15 +113,15 @@ func (d *workspace) awaitBrokers(port, count int) {
 // admin runs one of chronik-server's commands that speak to a running cluster.
 func (d *workspace) admin(port int, command ...string) {
 	args := append([]string{d.server}, command...)
-	d.Exec(line{Name: strings.Join(command, " "), Args: append(args, "--bootstrap-servers", local(port))})
+	d.Exec(line{Name: strings.Join(command, " "), Args: append(args, "--bootstrap-servers", LocalAddress(port))})
 }
 
 // ask sends one request to the broker at a port.
 func (d *workspace) ask(port int, request kmsg.Request) kmsg.Response {
-	conn, err := net.Dial("tcp", local(port))
+	conn, err := net.Dial("tcp", LocalAddress(port))
 	d.NoError(err)
 	defer conn.Close()
-	response, err := exchange(conn, request)
+	response, err := Exchange(conn, request)
 	d.NoError(err)
 	return response
 }
@@ -128,10 +129,10 @@ func (d *workspace) ask(port int, request kmsg.Request) kmsg.Response {
 // topic returns a topic's partitions from the broker at port, which creates the topic if needed.
 func (d *workspace) topic(port int, name string) []kmsg.MetadataResponseTopicPartition {
 	var found kmsg.MetadataResponseTopic
-	d.eventually(func() error {
+	d.Eventually(func() error {
 		ask := &kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
 		found = d.ask(port, ask).(*kmsg.MetadataResponse).Topics[0]
-		return errorUnless(found.ErrorCode == 0, "topic %s: %s", name, errorName(found.ErrorCode))
+		return ErrorUnless(found.ErrorCode == 0, "topic %s: %s", name, ErrorName(found.ErrorCode))
 	})
 	return found.Partitions
 }
@@ -141,7 +142,7 @@ func peersFlag(self, count, raftPort int) string {
 	var all []string
 	for id := 1; id <= count; id++ {
 		if id != self {
-			all = append(all, fmt.Sprintf("%d@%s", id, local(raftPort+id-1)))
+			all = append(all, fmt.Sprintf("%d@%s", id, LocalAddress(raftPort+id-1)))
 		}
 	}
 	return strings.Join(all, ",")

@@ -21,17 +21,17 @@ func clientCases() []bringCase {
 	}
 }
 
-// mirrorMaker mirrors a topic from Apache Kafka with all of its settings, including defaults, and then a change of one
+// MirrorMaker mirrors a topic from Apache Kafka with all of its settings, including defaults, and then a change of one
 // setting.
 func mirrorMaker(d *workspace) {
-	source, err := cluster.OneKafka(d.Ctx, d.tools.kafka, "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1")
+	source, err := cluster.OneKafka(d.Ctx, d.Tools.Kafka, "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1")
 	d.NoError(err)
 	defer source.Close(false)
 	d.NoError(source.Start(d.Ctx, 1))
 	from := source.Nodes[0].Addr
 	port := d.freePorts(1)
 	target := d.startServer(port, "--kafka-port", strconv.Itoa(port))
-	d.Exec(d.tools.kafka.Line(from,
+	d.Exec(d.Tools.Kafka.Line(from,
 		kafka.Tool{Name: "topics", Args: []string{"--create", "--topic", "orders", "--config", "retention.ms=123456"}}))
 
 	file := filepath.Join(d.Dir, "mirror.properties")
@@ -54,16 +54,16 @@ sync.topic.configs.interval.seconds=1
 sync.topic.acls.interval.seconds=1
 plugin.discovery=service_load
 `, from, target.Addr), 0o600))
-	mirror := d.AddProgram("", nil, d.tools.mirrorMaker.MirrorMaker(file)...)
+	mirror := d.AddProgram("", nil, d.Tools.MirrorMaker.MirrorMaker(file)...)
 	d.NoError(mirror.Start())
 	d.awaitRetention(port, "from.orders", "123456")
-	d.Exec(d.tools.kafka.Line(from, kafka.Tool{Name: "configs", Args: []string{
+	d.Exec(d.Tools.Kafka.Line(from, kafka.Tool{Name: "configs", Args: []string{
 		"--alter", "--entity-type", "topics", "--entity-name", "orders", "--add-config", "retention.ms=234567",
 	}}))
 	d.awaitRetention(port, "from.orders", "234567")
-	d.Lacks(d.log(mirror), `^\s+at org\.apache\.kafka`, `Could not alter`)
+	d.Lacks(d.ReadLog(mirror), `^\s+at org\.apache\.kafka`, `Could not alter`)
 	d.NoError(mirror.Kill())
-	d.stop(target)
+	d.StopNodes(target)
 }
 
 // mirrorMax is far above what MirrorMaker takes to start three connectors, and to look again.
@@ -74,10 +74,10 @@ func (d *workspace) awaitRetention(port int, topic, millis string) {
 	ask, about := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
 	about.ResourceType, about.ResourceName, about.ConfigNames = kmsg.ConfigResourceTypeTopic, topic, []string{"retention.ms"}
 	ask.Version, ask.Resources = 4, append(ask.Resources, about)
-	d.within(mirrorMax, 100*time.Millisecond, func() error {
+	d.Within(mirrorMax, 100*time.Millisecond, func() error {
 		answer := d.ask(port, ask).(*kmsg.DescribeConfigsResponse).Resources[0]
 		if answer.ErrorCode != 0 {
-			return fmt.Errorf("%s: %s", topic, errorName(answer.ErrorCode))
+			return fmt.Errorf("%s: %s", topic, ErrorName(answer.ErrorCode))
 		}
 		if now := *answer.Configs[0].Value; now != millis {
 			return fmt.Errorf("%s has retention.ms=%s, want %s", topic, now, millis)
@@ -115,8 +115,8 @@ func offsetsWhileLoading(d *workspace) {
 			d.Failf("version %d: no error of a broker that does not coordinate the group", version)
 		}
 		for _, of := range codes {
-			d.Equal("error of the partition, version "+strconv.Itoa(int(version)), errorName(of), errorName(code))
+			d.Equal("error of the partition, version "+strconv.Itoa(int(version)), ErrorName(of), ErrorName(code))
 		}
 	}
-	d.stop(n)
+	d.StopNodes(n)
 }

@@ -34,12 +34,12 @@ controller.listener.names=CONTROLLER
 listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d
 log.dirs=data%d
 `, id, strings.Join(voters, ","), port+id-1, port+cluster.Size+id-1, id), 0o600))
-		n := d.AddProgram(local(port+id-1), nil, d.server, "--config", file)
+		n := d.AddProgram(LocalAddress(port+id-1), nil, d.server, "--config", file)
 		d.NoError(n.Start())
 		nodes = append(nodes, n)
 	}
 	d.awaitBrokers(port, cluster.Size)
-	d.stop(nodes...)
+	d.StopNodes(nodes...)
 }
 
 // composeVariables starts a node by the environment that Apache Kafka's image takes.
@@ -58,5 +58,5 @@ func composeVariables(d *workspace) {
 	partitions := d.topic(port+1, "made-by-asking")
 	d.Equal("partitions", len(partitions), 4)
 	d.Equal("leader", partitions[0].Leader, 5)
-	d.stop(n)
+	d.StopNodes(n)
 }

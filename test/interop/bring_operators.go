@@ -32,11 +32,11 @@ func operatorCases() []bringCase {
 // readmeCommands runs the README's first commands, for one node and for dev, in the same directory.
 func readmeCommands(d *workspace) {
 	port := d.freePorts(4)
-	one := func() { d.stop(d.startServer(port, "--kafka-port", strconv.Itoa(port))) }
+	one := func() { d.StopNodes(d.startServer(port, "--kafka-port", strconv.Itoa(port))) }
 	dev := func() {
 		n := d.startServer(port+1, "dev", "--http-port", "0", "--kafka-port", strconv.Itoa(port+1))
 		d.awaitLog(n, "3 of 3 nodes are ready")
-		d.stop(n)
+		d.StopNodes(n)
 	}
 	one()
 	dev()
@@ -56,7 +56,7 @@ func memberArgs(id, count, port int, more ...string) []string {
 	args := []string{
 		"--node-id", strconv.Itoa(id), "--advertised-addr", "localhost", "--kafka-port", strconv.Itoa(port + id - 1), "--data-dir",
 		fmt.Sprint("n", id),
-		"raft-cluster", "--raft-addr", local(port + count + id - 1), "--peers", peersFlag(id, count, port+count),
+		"raft-cluster", "--raft-addr", LocalAddress(port + count + id - 1), "--peers", peersFlag(id, count, port+count),
 	}
 	return append(args, more...)
 }
@@ -65,7 +65,7 @@ func memberArgs(id, count, port int, more ...string) []string {
 func (d *workspace) startThreeNodes(port int) []*cluster.Node {
 	var nodes []*cluster.Node
 	for id := 1; id <= cluster.Size; id++ {
-		n := d.AddProgram(local(port+id-1), nil, append([]string{d.server}, memberArgs(id, cluster.Size, port, "--bootstrap")...)...)
+		n := d.AddProgram(LocalAddress(port+id-1), nil, append([]string{d.server}, memberArgs(id, cluster.Size, port, "--bootstrap")...)...)
 		d.NoError(n.Start())
 		nodes = append(nodes, n)
 	}
@@ -91,10 +91,10 @@ func lostDisk(d *workspace) {
 func joinAfterBootstrap(d *workspace) {
 	port := d.freePorts(2 * 4)
 	d.startServer(port, "--node-id", "1", "--kafka-port", strconv.Itoa(port), "--data-dir", "n1", "raft-cluster", "--raft-addr",
-		local(port+4), "--bootstrap")
+		LocalAddress(port+4), "--bootstrap")
 	join := []string{
 		"--node-id", "4", "--kafka-port", strconv.Itoa(port + 3), "--data-dir", "n4",
-		"raft-cluster", "--raft-addr", local(port + 7), "--peers", "1@" + local(port+4),
+		"raft-cluster", "--raft-addr", LocalAddress(port + 7), "--peers", "1@" + LocalAddress(port+4),
 	}
 	d.Matches(d.startRefused(append(join, "--bootstrap")...), "without --bootstrap")
 	d.startServer(port+3, join...)
@@ -108,12 +108,12 @@ func oneNodeGrown(d *workspace) {
 	alone := d.startServer(port, "--node-id", "1", "--kafka-port", strconv.Itoa(port), "--data-dir", "n1")
 	d.topic(port, "one")
 	d.awaitCoordinator(port)
-	d.stop(alone)
+	d.StopNodes(alone)
 	first := d.startServer(port, "--node-id", "1", "--kafka-port", strconv.Itoa(port), "--data-dir", "n1", "raft-cluster", "--raft-addr",
-		local(port+cluster.Size))
+		LocalAddress(port+cluster.Size))
 	for id := 2; id <= cluster.Size; id++ {
 		d.startServer(port+id-1, "--node-id", strconv.Itoa(id), "--kafka-port", strconv.Itoa(port+id-1), "--data-dir", fmt.Sprint("n", id),
-			"raft-cluster", "--raft-addr", local(port+cluster.Size+id-1), "--peers", "1@"+local(port+cluster.Size))
+			"raft-cluster", "--raft-addr", LocalAddress(port+cluster.Size+id-1), "--peers", "1@"+LocalAddress(port+cluster.Size))
 		d.awaitBrokers(port, id)
 		d.admin(port, "quorum", "add-controller", "--controller-id", strconv.Itoa(id))
 	}
@@ -124,7 +124,7 @@ func oneNodeGrown(d *workspace) {
 		}
 	}
 	d.NoError(first.Kill())
-	d.eventually(func() error {
+	d.Eventually(func() error {
 		for _, topic := range []string{"one", "__consumer_offsets"} {
 			for _, p := range d.topic(port+1, topic) {
 				if p.Leader < 2 {
@@ -139,9 +139,9 @@ func oneNodeGrown(d *workspace) {
 // awaitCoordinator makes a broker create __consumer_offsets.
 func (d *workspace) awaitCoordinator(port int) {
 	find := &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g"}
-	d.eventually(func() error {
+	d.Eventually(func() error {
 		if code := d.ask(port, find).(*kmsg.FindCoordinatorResponse).ErrorCode; code != 0 {
-			return errors.New(errorName(code))
+			return errors.New(ErrorName(code))
 		}
 		return nil
 	})
@@ -153,7 +153,7 @@ func silentVoter(d *workspace) {
 	port := d.freePorts(2 * cluster.Size)
 	nodes := d.startThreeNodes(port)
 	get := func(n int, page string) string {
-		return d.Exec(line{Args: []string{"curl", "-sS", "--max-time", "5", "http://" + local(port+n+adminPortOffset) + page}})
+		return d.Exec(line{Args: []string{"curl", "-sS", "--max-time", "5", "http://" + LocalAddress(port+n+adminPortOffset) + page}})
 	}
 	leader := func(n int) int {
 		m := regexp.MustCompile(`"leader": (\d)`).FindStringSubmatch(get(n, "/debug/raft"))
@@ -163,7 +163,7 @@ func silentVoter(d *workspace) {
 		return d.Number(m[1])
 	}
 	old := 0
-	d.eventually(func() error {
+	d.Eventually(func() error {
 		if old = leader(0); old == 0 {
 			return errors.New("nobody leads")
 		}
@@ -171,7 +171,7 @@ func silentVoter(d *workspace) {
 	})
 	d.NoError(nodes[old-1].Pause())
 	other := old % cluster.Size // its index is that of the next node
-	d.eventually(func() error {
+	d.Eventually(func() error {
 		if now := leader(other); now == 0 || now == old {
 			return fmt.Errorf("node %d leads", now)
 		}
@@ -212,7 +212,7 @@ func changesAreLogged(d *workspace) {
 	d.Equal("error", d.ask(port, remove).(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode, 0)
 	d.awaitLog(n, `retention\.ms.*604800000.*123456|604800000.*retention\.ms.*123456`)
 	d.awaitLog(n, `[Dd]elete.*audit`)
-	d.stop(n)
+	d.StopNodes(n)
 }
 
 // idleConnections opens more connections than the node's file limit allows, while produced records need new segment
@@ -220,7 +220,7 @@ func changesAreLogged(d *workspace) {
 func idleConnections(d *workspace) {
 	port := d.freePorts(1)
 	shell := fmt.Sprintf("ulimit -n 200; exec %s --kafka-port %d --admin-addr none -o log.segment.bytes=1048576", d.server, port)
-	n := d.AddProgram(local(port), nil, "sh", "-c", shell)
+	n := d.AddProgram(LocalAddress(port), nil, "sh", "-c", shell)
 	d.NoError(n.Start())
 	d.NoError(n.AwaitListening(d.Ctx))
 	writer, err := net.Dial("tcp", n.Addr)
@@ -234,15 +234,15 @@ func idleConnections(d *workspace) {
 		}
 		defer idle.Close()
 	}
-	batch := emptyBatch()
+	batch := EmptyBatch()
 	batch.NumRecords = 1
-	large := encodeBatch(batch, make([]byte, 900_000))
+	large := EncodeBatch(batch, make([]byte, 900_000))
 	for range 20 { // segments, each of which wants files
-		written, err := produceBatch(writer, kmsg.ProduceRequest{TimeoutMillis: 10_000}, "t", large)
+		written, err := ProduceBatch(writer, kmsg.ProduceRequest{TimeoutMillis: 10_000}, "t", large)
 		d.NoError(err)
-		d.Equal("error", errorName(written.ErrorCode), "NONE")
+		d.Equal("error", ErrorName(written.ErrorCode), "NONE")
 	}
 	d.NoError(n.UnexpectedExit())
-	d.Lacks(strings.ToLower(d.log(n)), "fenced: check the disk")
-	d.stop(n)
+	d.Lacks(strings.ToLower(d.ReadLog(n)), "fenced: check the disk")
+	d.StopNodes(n)
 }

@@ -19,51 +19,52 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
-func installClientMetrics(ctx context.Context, t *tools) error {
-	return errors.Join(installTelemetry(ctx, t), installToolbox(ctx, t), installPython(ctx, t))
+// InstallClientMetrics installs Kafka's tools, and the clients that push metrics.
+func InstallClientMetrics(ctx context.Context, t *Tools) error {
+	return errors.Join(InstallTelemetry(ctx, t), InstallToolbox(ctx, t), InstallPython(ctx, t))
 }
 
 // pushTimeout covers the start of a client, its randomized first interval, and the election of a group's coordinator.
 const pushTimeout = 90 * time.Second
 
-// runClientMetrics subscribes with Kafka's tools, and looks for the metrics of real clients on /metrics (KIP-714).
-func runClientMetrics(s *suiteRun) {
-	s.onOwnNodes(func(int) []string { return []string{"-o", "offsets.topic.num.partitions=1"} }, func(own *ownCluster) {
-		own.check("kafka-client-metrics and kafka-configs manage subscriptions", func(c *check) { managesSubscriptions(c, own) })
-		own.check("Java, librdkafka and franz-go push their metrics, and are listed", func(c *check) { showsClients(c, own) })
+// RunClientMetrics subscribes with Kafka's tools, and looks for the metrics of real clients on /metrics (KIP-714).
+func RunClientMetrics(s *Suite) {
+	s.OnOwnNodes(func(int) []string { return []string{"-o", "offsets.topic.num.partitions=1"} }, func(own *OwnCluster) {
+		own.Check("kafka-client-metrics and kafka-configs manage subscriptions", func(c *Check) { managesSubscriptions(c, own) })
+		own.Check("Java, librdkafka and franz-go push their metrics, and are listed", func(c *Check) { showsClients(c, own) })
 	})
 }
 
 // managesSubscriptions leaves a subscription to all metrics of the clients whose ids begin with "watched".
-func managesSubscriptions(c *check, own *ownCluster) {
-	box := startToolbox(c, own.Dir)
-	defer box.kill()
+func managesSubscriptions(c *Check, own *OwnCluster) {
+	box := StartToolbox(c, own.Dir)
+	defer box.Kill()
 	metrics, configs := "client-metrics --bootstrap-server "+own.Bootstrap(), "configs --bootstrap-server "+own.Bootstrap()
 	shows := func(commandLine, pattern string) { // any node may be asked, and may lag
-		c.eventually(func() error {
-			out := box.tool(c, commandLine)
-			return errorUnless(out.Code == 0 && regexp.MustCompile(pattern).MatchString(out.Stdout), "%s prints %s", commandLine, out.Stdout)
+		c.Eventually(func() error {
+			out := box.Tool(c, commandLine)
+			return ErrorUnless(out.Code == 0 && regexp.MustCompile(pattern).MatchString(out.Stdout), "%s prints %s", commandLine, out.Stdout)
 		})
 	}
-	box.tool(c, metrics+" --alter --name watched --metrics * --interval 200 --match client_id=watched.*").succeeds("Altered")
-	box.tool(c, metrics+" --alter --name watched --match user=ann").fails("the selectors are")
-	box.tool(c, configs+" --alter --client-metrics other --add-config metrics=a.b,interval.ms=60000").succeeds("Completed")
+	box.Tool(c, metrics+" --alter --name watched --metrics * --interval 200 --match client_id=watched.*").Succeeds("Altered")
+	box.Tool(c, metrics+" --alter --name watched --match user=ann").Fails("the selectors are")
+	box.Tool(c, configs+" --alter --client-metrics other --add-config metrics=a.b,interval.ms=60000").Succeeds("Completed")
 	shows(metrics+" --list", `(?s)other.*watched|watched.*other`)
 	shows(metrics+" --describe --name watched", `match=client_id=watched\.\*`)
 	shows(configs+" --describe --client-metrics other", `interval.ms=60000`)
-	box.tool(c, metrics+" --delete --name other").succeeds("Deleted")
+	box.Tool(c, metrics+" --delete --name other").Succeeds("Deleted")
 	shows(metrics+" --list", `^watched\s*$`)
 	for _, addr := range own.Addrs() {
-		c.eventually(func() error {
+		c.Eventually(func() error {
 			conn, err := net.Dial("tcp", addr)
 			c.NoError(err)
 			defer conn.Close()
-			response, err := exchange(conn, apiVersionsRequest())
+			response, err := Exchange(conn, APIVersionsRequest())
 			c.NoError(err)
 			listed := slices.ContainsFunc(response.(*kmsg.ApiVersionsResponse).ApiKeys, func(api kmsg.ApiVersionsResponseApiKey) bool {
 				return api.ApiKey == kmsg.PushTelemetry.Int16()
 			})
-			return errorUnless(listed, "%s does not list PushTelemetry", addr)
+			return ErrorUnless(listed, "%s does not list PushTelemetry", addr)
 		})
 	}
 }
@@ -71,18 +72,18 @@ func managesSubscriptions(c *check, own *ownCluster) {
 // telemetryWarning matches a warning or worse in the log of Java or librdkafka.
 var telemetryWarning = regexp.MustCompile(`(?im)^(WARN|ERROR|%[0-4]\|).*(telemetry|metric).*`)
 
-func showsClients(c *check, own *ownCluster) {
+func showsClients(c *Check, own *OwnCluster) {
 	const records = "20"
-	topic := own.topic("pushed")
-	own.createReplicated(c, topic)
-	var programs []*clientProcess
+	topic := own.Topic("pushed")
+	own.CreateReplicated(c, topic)
+	var programs []*Process
 	for name, args := range map[string][]string{
-		"java":    append(c.tools.kafka.Java("256m", c.tools.built.telemetry), "Pushing", own.Bootstrap(), topic, records),
-		"rdkafka": {c.tools.python, filepath.Join(c.tools.Sources, "telemetry", "pushing.py"), own.Bootstrap(), topic},
+		"java":    append(c.Tools.Kafka.Java("256m", c.Tools.Built.Telemetry), "Pushing", own.Bootstrap(), topic, records),
+		"rdkafka": {c.Tools.Python, filepath.Join(c.Tools.Sources, "telemetry", "pushing.py"), own.Bootstrap(), topic},
 	} {
-		p, err := startClientProcess(c.Ctx, name, line{Args: args}, filepath.Join(own.Dir, name+".log"))
+		p, err := Start(c.Ctx, name, line{Args: args}, filepath.Join(own.Dir, name+".log"))
 		c.NoError(err)
-		defer p.kill()
+		defer p.Kill()
 		programs = append(programs, p)
 	}
 	franz, err := kgo.NewClient(kgo.SeedBrokers(own.Addrs()...), kgo.ClientID("watched-franz"))
@@ -99,23 +100,23 @@ func showsClients(c *check, own *ownCluster) {
 		`value\{.*"watched-rdkafka",` + producer + `node.request.latency.avg",node="\d"\} \d`,
 		`counted_total\{.*"watched-franz",` + producer + `connection.creation.total"\} [1-9]`,
 	} {
-		c.within(pushTimeout, 200*time.Millisecond, func() error {
+		c.Within(pushTimeout, 200*time.Millisecond, func() error {
 			c.NoError(franz.ProduceSync(c.Ctx, &kgo.Record{Topic: topic}).FirstErr())
-			return errorUnless(regexp.MustCompile(pattern).MatchString(clientMetricsOf(c, own)), "no series matches %s", pattern)
+			return ErrorUnless(regexp.MustCompile(pattern).MatchString(clientMetricsOf(c, own)), "no series matches %s", pattern)
 		})
 	}
 	unwanted := regexp.MustCompile(`client_id="other|outcome="(invalid|too_large)"\} [1-9]|reason="\w+"\} [1-9]`)
 	c.Equal("unwanted series", unwanted.FindString(clientMetricsOf(c, own)), "")
-	c.eventually(func() error { return listsSoftware(c.Ctx, franz, own.IDs()) })
+	c.Eventually(func() error { return listsSoftware(c.Ctx, franz, own.IDs()) })
 	for _, p := range programs {
-		_, err := p.ask("close")
+		_, err := p.Ask("close")
 		c.NoError(err)
-		c.Equal(p.client+"'s warnings", telemetryWarning.FindString(c.readFile(p.log)), "")
+		c.Equal(p.Client+"'s warnings", telemetryWarning.FindString(c.ReadFile(p.LogPath)), "")
 	}
 }
 
 // clientMetricsOf returns the lines about clients from /metrics of all nodes.
-func clientMetricsOf(c *check, own *ownCluster) string {
+func clientMetricsOf(c *Check, own *OwnCluster) string {
 	var all []string
 	for _, n := range own.Nodes {
 		response, err := http.Get("http://" + n.AdminAddr() + "/metrics")
@@ -139,7 +140,7 @@ func listsSoftware(ctx context.Context, client *kgo.Client, nodes []int) (err er
 		}
 	}
 	for id, want := range map[string]string{"other-java": "apache-kafka-java", "other-rdkafka": "confluent-kafka-python", "watched-franz": "kgo"} {
-		err = errors.Join(err, errorUnless(found[id] == want, "the software of %s is %q, want %s", id, found[id], want))
+		err = errors.Join(err, ErrorUnless(found[id] == want, "the software of %s is %q, want %s", id, found[id], want))
 	}
 	return err
 }

@@ -2,20 +2,23 @@ package interop
 
 import "path/filepath"
 
-func runJavaClient(s *suiteRun) {
+// RunJavaClient checks Kafka's Java producer, consumer and admin client.
+func RunJavaClient(s *Suite) {
 	for _, class := range []string{"Records", "Groups", "Admins"} {
-		s.Program(class, s.tools.kafka.Program(class, s.arguments()...))
+		s.Program(class, s.Tools.Kafka.Program(class, s.ClientArguments()...))
 	}
 }
 
-func runPython(s *suiteRun) {
+// RunPython checks confluent-kafka, kafka-python and aiokafka.
+func RunPython(s *Suite) {
 	for _, name := range []string{"confluent_client", "kafka_python_client", "aiokafka_client"} {
-		program := []string{s.tools.python, "-u", filepath.Join(s.tools.Sources, "python", name+".py")}
-		s.Program(name, line{Args: append(program, s.arguments()...)})
+		program := []string{s.Tools.Python, "-u", filepath.Join(s.Tools.Sources, "python", name+".py")}
+		s.Program(name, line{Args: append(program, s.ClientArguments()...)})
 	}
 }
 
-func runKafkaJS(s *suiteRun) {
-	s.Program("kafkajs", line{Env: []string{"NODE_PATH=" + s.tools.nodeModules, "KAFKAJS_NO_PARTITIONER_WARNING=1"},
-		Args: append([]string{"node", filepath.Join(s.tools.Sources, "kafkajs", "client.js")}, s.arguments()...)})
+// RunKafkaJS checks KafkaJS.
+func RunKafkaJS(s *Suite) {
+	s.Program("kafkajs", line{Env: []string{"NODE_PATH=" + s.Tools.NodeModules, "KAFKAJS_NO_PARTITIONER_WARNING=1"},
+		Args: append([]string{"node", filepath.Join(s.Tools.Sources, "kafkajs", "client.js")}, s.ClientArguments()...)})
 }

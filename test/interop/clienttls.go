@@ -13,13 +13,13 @@ import (
 // a certificate (alice), none (anybody), or one of another authority's (stranger).
 type clientTLS struct{ dir string }
 
-// runClientTLS connects clients to three nodes over TLS, with certificates from openssl and Kafka's settings in
+// RunClientTLS connects clients to three nodes over TLS, with certificates from openssl and Kafka's settings in
 // server.properties. Client certificates are first requested, and then required.
-func runClientTLS(s *suiteRun) {
+func RunClientTLS(s *Suite) {
 	dir, err := os.MkdirTemp("", "chronik-certificates-")
 	defer os.RemoveAll(dir)
 	files := clientTLS{dir}
-	ready := s.check("openssl makes certificates", func(c *check) {
+	ready := s.Check("openssl makes certificates", func(c *Check) {
 		c.NoError(err)
 		files.make(c)
 	})
@@ -28,9 +28,9 @@ func runClientTLS(s *suiteRun) {
 	}
 	for _, auth := range []string{"requested", "required"} {
 		var nodes *cluster.Cluster
-		s.check("three nodes start, certificates of clients "+auth, func(c *check) {
+		s.Check("three nodes start, certificates of clients "+auth, func(c *Check) {
 			var err error
-			nodes, err = openCluster(c.Ctx, c.options, func(id int) []string {
+			nodes, err = StartCluster(c.Ctx, c.Options, func(id int) []string {
 				return []string{"--config", files.server(c, id, auth)}
 			})
 			c.NoError(err)
@@ -38,7 +38,7 @@ func runClientTLS(s *suiteRun) {
 		if nodes == nil {
 			return
 		}
-		over := s.on(nodes)
+		over := s.OnCluster(nodes)
 		speaksTLS(over, files, "alice", auth)
 		if auth == "requested" {
 			speaksTLS(over, files, "anybody", auth)
@@ -47,25 +47,25 @@ func runClientTLS(s *suiteRun) {
 			// Only here: if certificates are optional, Java sends none from a CA that the broker has not named.
 			refuses(over, files, "stranger", auth)
 		}
-		over.stopsCleanly(nodes)
-		if err := nodes.Close(s.options.keep); err != nil {
+		over.StopsCleanly(nodes)
+		if err := nodes.Close(s.Options.Keep); err != nil {
 			fmt.Fprintln(os.Stderr, "interop:", err)
 		}
 	}
 }
 
 // make makes all files that do not depend on a run.
-func (f clientTLS) make(c *check) {
-	for ca, names := range map[string][]string{"ours": {nodeName(1), nodeName(2), nodeName(3), "alice"}, "another": {"stranger"}} {
-		makeCA(c, f.dir, ca)
+func (f clientTLS) make(c *Check) {
+	for ca, names := range map[string][]string{"ours": {NodeName(1), NodeName(2), NodeName(3), "alice"}, "another": {"stranger"}} {
+		MakeCA(c, f.dir, ca)
 		for _, name := range names {
-			makeCertificate(c, f.dir, ca, name)
-			key, certificate := certificateFiles(f.dir, ca, name)
-			if name == nodeName(2) { // no client's: Java 17 opens none that openssl makes without being told how
-				openssl(c, "pkcs8", "-topk8", "-in", key, "-out", key+".encrypted", "-passout", "pass:"+keyPassword)
+			MakeCertificate(c, f.dir, ca, name)
+			key, certificate := CertificateFiles(f.dir, ca, name)
+			if name == NodeName(2) { // no client's: Java 17 opens none that openssl makes without being told how
+				OpenSSL(c, "pkcs8", "-topk8", "-in", key, "-out", key+".encrypted", "-passout", "pass:"+KeyPassword)
 				key += ".encrypted"
 			}
-			f.write(c, name+".pem", c.readFile(key)+c.readFile(certificate))
+			f.write(c, name+".pem", c.ReadFile(key)+c.ReadFile(certificate))
 		}
 	}
 	trust := "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=" + f.path("ours.crt") + "\n"
@@ -76,20 +76,20 @@ func (f clientTLS) make(c *check) {
 }
 
 // server writes a node's settings. The port flag overrides the port in the file.
-func (f clientTLS) server(c *check, id int, auth string) string {
+func (f clientTLS) server(c *Check, id int, auth string) string {
 	password := ""
 	if id == 2 {
-		password = "ssl.key.password=" + keyPassword + "\n"
+		password = "ssl.key.password=" + KeyPassword + "\n"
 	}
-	return f.write(c, nodeName(id)+".properties",
-		password+"listeners=SSL://:9093\nssl.keystore.type=PEM\nssl.keystore.location="+f.path(nodeName(id)+".pem")+
+	return f.write(c, NodeName(id)+".properties",
+		password+"listeners=SSL://:9093\nssl.keystore.type=PEM\nssl.keystore.location="+f.path(NodeName(id)+".pem")+
 			"\nssl.truststore.type=PEM\nssl.truststore.location="+f.path("ours.crt")+"\nssl.client.auth="+auth+"\n")
 }
 
 func (f clientTLS) path(name string) string { return filepath.Join(f.dir, name) }
 
-func (f clientTLS) write(c *check, name, text string) string {
-	return c.writeFile(f.path(name), text)
+func (f clientTLS) write(c *Check, name, text string) string {
+	return c.WriteFile(f.path(name), text)
 }
 
 // command returns a client's TLS options for Kafka's tools.
@@ -106,29 +106,29 @@ func (f clientTLS) kcat(who string) []string {
 }
 
 // speaksTLS checks that a client is served, with Kafka's tools and with kcat.
-func speaksTLS(s *suiteRun, f clientTLS, who, auth string) {
-	topic := s.topic(auth + "-" + who)
-	s.check("certificates "+auth+": Kafka's tools as "+who, func(c *check) {
-		c.createTopic(topic, append([]string{"--partitions", "3", "--replication-factor", "3"}, f.command(who)...)...)
-		c.produce(topic, text(numbers(1, 100)), f.command(who)...)
-		c.SameLines(c.consume(topic, "100", f.command(who)...), numbers(1, 100)...)
-		c.Matches(c.kafka("consumer-groups", append([]string{"--list"}, f.command(who)...)...), `console-consumer-`)
+func speaksTLS(s *Suite, f clientTLS, who, auth string) {
+	topic := s.Topic(auth + "-" + who)
+	s.Check("certificates "+auth+": Kafka's tools as "+who, func(c *Check) {
+		c.CreateTopic(topic, append([]string{"--partitions", "3", "--replication-factor", "3"}, f.command(who)...)...)
+		c.Produce(topic, text(numbers(1, 100)), f.command(who)...)
+		c.SameLines(c.Consume(topic, "100", f.command(who)...), numbers(1, 100)...)
+		c.Matches(c.Kafka("consumer-groups", append([]string{"--list"}, f.command(who)...)...), `console-consumer-`)
 	})
-	s.check("certificates "+auth+": kcat as "+who, func(c *check) {
-		c.kcatProduce(topic, text(numbers(101, 200)), f.kcat(who)...)
-		c.SameLines(c.kcatConsume(topic, f.kcat(who)...), numbers(1, 200)...)
-		for _, addr := range strings.Split(c.broker.addr, ",") {
-			c.Matches(c.kcat("", append(f.kcat(who), "-L")...), `^ +broker \d+ at `+strings.ReplaceAll(addr, ".", `\.`)+`\b`)
+	s.Check("certificates "+auth+": kcat as "+who, func(c *Check) {
+		c.KcatProduce(topic, text(numbers(101, 200)), f.kcat(who)...)
+		c.SameLines(c.KcatConsume(topic, f.kcat(who)...), numbers(1, 200)...)
+		for _, addr := range strings.Split(c.Broker.Addr, ",") {
+			c.Matches(c.Kcat("", append(f.kcat(who), "-L")...), `^ +broker \d+ at `+strings.ReplaceAll(addr, ".", `\.`)+`\b`)
 		}
 	})
 }
 
 // refuses checks that a client is refused with a TLS error.
-func refuses(s *suiteRun, f clientTLS, who, auth string) {
-	s.check("certificates "+auth+": "+who+" is refused", func(c *check) {
-		c.Matches(c.kafkaFails("topics", append([]string{"--list"}, f.command(who)...)...),
+func refuses(s *Suite, f clientTLS, who, auth string) {
+	s.Check("certificates "+auth+": "+who+" is refused", func(c *Check) {
+		c.Matches(c.KafkaFails("topics", append([]string{"--list"}, f.command(who)...)...),
 			`SslAuthenticationException|SSLHandshakeException`)
 		c.Matches(c.Fails(line{Name: "kcat as " + who,
-			Args: append([]string{c.tools.kcat, "-b", c.broker.addr, "-L", "-m", "5"}, f.kcat(who)...)}), `(?i)ssl|certificate`)
+			Args: append([]string{c.Tools.Kcat, "-b", c.Broker.Addr, "-L", "-m", "5"}, f.kcat(who)...)}), `(?i)ssl|certificate`)
 	})
 }

@@ -26,41 +26,41 @@ func Run(ctx context.Context, args []string) int {
 	return 0
 }
 
-func parseOptions(args []string) options {
-	var o options
+func parseOptions(args []string) Options {
+	var o Options
 	set := flag.NewFlagSet("interop", flag.ExitOnError)
 	var suite string
-	set.StringVar(&o.broker, "broker", "", "host:port of a running broker (empty: start -server)")
-	set.StringVar(&o.server, "server", "bin/chronik-server", "the chronik-server to start")
-	set.StringVar(&o.dataDir, "data-dir", "", "data directory of a stopped broker, for -suite dump-log")
-	set.StringVar(&o.cache, "cache", ".cache/interop", "directory that keeps what is installed")
+	set.StringVar(&o.Broker, "broker", "", "host:port of a running broker (empty: start -server)")
+	set.StringVar(&o.Server, "server", "bin/chronik-server", "the chronik-server to start")
+	set.StringVar(&o.DataDir, "data-dir", "", "data directory of a stopped broker, for -suite dump-log")
+	set.StringVar(&o.Cache, "cache", ".cache/interop", "directory that keeps what is installed")
 	set.StringVar(&suite, "suite", "", "suites to run, by comma (empty: all): "+strings.Join(suiteNames(), ", "))
-	set.StringVar(&o.dashboards, "dashboards", "",
+	set.StringVar(&o.Dashboards, "dashboards", "",
 		"directory with Grafana's files in jmx/, strimzi/ or reporter/, whose expressions -suite dashboards runs")
-	set.BoolVar(&o.keep, "keep", false, "keep the broker's data directory and log")
-	set.BoolVar(&o.long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer, tiering")
-	set.BoolVar(&o.ci, "ci", false, "leave out the suites that run nightly, and upgrade only from the newest release")
-	set.IntVar(&o.kafka, "kafka", 0, "run the same suites against so many nodes of Apache Kafka, one or three, to see that they are fair")
+	set.BoolVar(&o.Keep, "keep", false, "keep the broker's data directory and log")
+	set.BoolVar(&o.Long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer, tiering")
+	set.BoolVar(&o.CI, "ci", false, "leave out the suites that run nightly, and upgrade only from the newest release")
+	set.IntVar(&o.Kafka, "kafka", 0, "run the same suites against so many nodes of Apache Kafka, one or three, to see that they are fair")
 	_ = set.Parse(args) // or it exits
 	if suite != "" {
-		o.suites = strings.Split(suite, ",")
+		o.Suites = strings.Split(suite, ",")
 	}
 	return o
 }
 
 // run installs, starts, checks and reports; it returns how many checks failed.
-func run(ctx context.Context, o options) (failed int, err error) {
+func run(ctx context.Context, o Options) (failed int, err error) {
 	list, err := chosen(o)
 	if err != nil {
 		return 0, err
 	}
-	place, err := install.NewPlace(o.cache)
+	place, err := install.NewPlace(o.Cache)
 	if err != nil {
 		return 0, err
 	}
 	started := time.Now()
 	rep := checks.NewReport(os.Stdout)
-	t := &tools{Place: place, newestReleaseOnly: o.ci}
+	t := &Tools{Place: place, NewestReleaseOnly: o.CI}
 	list = installAll(ctx, t, rep, list)
 	fmt.Printf("installed in %.0f s\n", time.Since(started).Seconds())
 
@@ -70,7 +70,7 @@ func run(ctx context.Context, o options) (failed int, err error) {
 
 // installAll prepares the tools of each suite in order and returns the suites whose
 // tools are there; the others count as failed.
-func installAll(ctx context.Context, t *tools, rep *checks.Report, list []suite) []suite {
+func installAll(ctx context.Context, t *Tools, rep *checks.Report, list []suite) []suite {
 	var ready []suite
 	for _, s := range list {
 		if err := s.install(ctx, t); err != nil {

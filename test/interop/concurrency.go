@@ -2,11 +2,11 @@ package interop
 
 import "golang.org/x/sync/errgroup"
 
-// suitesAtOnce is how many suites run concurrently: their JVMs wait for the broker about half of the time.
-const suitesAtOnce = 2
+// SuitesAtOnce is how many suites run concurrently: their JVMs wait for the broker about half of the time.
+const SuitesAtOnce = 2
 
-// forEachLimited calls run for each item, with at most limit calls at a time.
-func forEachLimited[T any](limit int, items []T, run func(i int, item T)) {
+// ForEachLimited calls run for each item, with at most limit calls at a time.
+func ForEachLimited[T any](limit int, items []T, run func(i int, item T)) {
 	var running errgroup.Group
 	running.SetLimit(limit)
 	for i, item := range items {

@@ -11,28 +11,28 @@ import (
 // fedTopic gets records all the time. Groups read it unless they name other topics.
 const fedTopic, fedPartitions = "fed", 6
 
-// whileFed runs checks while fedTopic gets records.
-func (r *groupCluster) whileFed(do func()) {
-	r.check("a topic for all groups", func(c *check) { r.createTopics(c, fedPartitions, fedTopic) })
-	load := startFeed(func(first, last int) error {
-		return r.writes(r.client, fedTopic, first/feedSize%fedPartitions, numbers(first, last)...)
+// WhileProducing runs checks while fedTopic gets records.
+func (r *Fixture) WhileProducing(do func()) {
+	r.Check("a topic for all groups", func(c *Check) { r.CreateTopics(c, fedPartitions, fedTopic) })
+	load := StartFeed(func(first, last int) error {
+		return r.writes(r.Client, fedTopic, first/FeedSize%fedPartitions, numbers(first, last)...)
 	})
 	do()
 	r.wait()
-	r.check("the producer has seen no error", func(c *check) {
-		_, err := load.end()
+	r.Check("the producer has seen no error", func(c *Check) {
+		_, err := load.Finish()
 		c.NoError(err)
 	})
 }
 
-// join starts a member with the consumer protocol.
-func (t *testGroup) join(name string, settings ...string) {
+// Join starts a member with the consumer protocol.
+func (t *Group) Join(name string, settings ...string) {
 	t.startMember("consume", name, append([]string{"topics=" + fedTopic, "group.protocol=consumer"}, settings...)...)
 }
 
-// joinClassic starts a member with the classic protocol.
-func (t *testGroup) joinClassic(name, strategy string, settings ...string) {
-	t.join(name, append([]string{"group.protocol=classic", "heartbeat.interval.ms=500", "partition.assignment.strategy=" + strategy},
+// JoinClassic starts a member with the classic protocol.
+func (t *Group) JoinClassic(name, strategy string, settings ...string) {
+	t.Join(name, append([]string{"group.protocol=classic", "heartbeat.interval.ms=500", "partition.assignment.strategy=" + strategy},
 		settings...)...)
 }
 
@@ -46,16 +46,16 @@ type groupView struct {
 
 func partitionName(topic string, partition int32) string { return fmt.Sprint(topic, "-", partition) }
 
-func (t *testGroup) described() (groupView, error) {
+func (t *Group) described() (groupView, error) {
 	owners := map[string]string{}
-	if all, err := t.admin.DescribeConsumerGroups(t.Ctx, t.id); err == nil && all[t.id].Err == nil {
+	if all, err := t.Admin.DescribeConsumerGroups(t.Ctx, t.id); err == nil && all[t.id].Err == nil {
 		g := all[t.id]
 		for _, m := range g.Members {
 			m.Assignment.Each(func(topic string, p int32) { owners[partitionName(topic, p)] = m.ClientID })
 		}
 		return groupView{"consumer " + g.AssignorName, g.State, len(g.Members), owners}, nil
 	}
-	all, err := t.admin.DescribeGroups(t.Ctx, t.id)
+	all, err := t.Admin.DescribeGroups(t.Ctx, t.id)
 	g := all[t.id]
 	for _, m := range g.Members {
 		if assigned, ok := m.Assigned.AsConsumer(); ok {
@@ -71,7 +71,7 @@ func (t *testGroup) described() (groupView, error) {
 
 // awaitStable waits until the group is stable with the given protocol and assignor, its partitions are spread evenly, and
 // the members agree with the coordinator on who owns each.
-func (t *testGroup) awaitStable(kind string, partitions int) {
+func (t *Group) awaitStable(kind string, partitions int) {
 	t.await(func() error {
 		got, err := t.described()
 		if err != nil {
@@ -89,21 +89,21 @@ func (t *testGroup) awaitStable(kind string, partitions int) {
 			owned[name]++
 		}
 		counts := slices.Collect(maps.Values(owned))
-		return errorUnless(len(owned) == len(t.present) && slices.Max(counts)-slices.Min(counts) <= 1, "partitions by member: %v", owned)
+		return ErrorUnless(len(owned) == len(t.present) && slices.Max(counts)-slices.Min(counts) <= 1, "partitions by member: %v", owned)
 	})
 }
 
 // awaitCommitted waits until the group has read and committed all that a topic has now.
-func (t *testGroup) awaitCommitted(topic string) {
+func (t *Group) awaitCommitted(topic string) {
 	var ends kadm.ListedOffsets
 	t.await(func() (err error) {
-		if ends, err = t.admin.ListEndOffsets(t.Ctx, topic); err != nil {
+		if ends, err = t.Admin.ListEndOffsets(t.Ctx, topic); err != nil {
 			return err
 		}
 		return ends.Error()
 	})
 	t.await(func() error {
-		commits, err := t.admin.FetchOffsets(t.Ctx, t.id)
+		commits, err := t.Admin.FetchOffsets(t.Ctx, t.id)
 		for p, end := range ends[topic] {
 			name := partitionName(topic, p)
 			if read, at := t.journal.next[name], commits[topic][p].At; err == nil && min(read, at) < end.Offset {
@@ -114,11 +114,11 @@ func (t *testGroup) awaitCommitted(topic string) {
 	})
 }
 
-// awaitConsuming waits until the group is stable on fedTopic, and has caught up with it.
-func (t *testGroup) awaitConsuming(kind string) {
+// AwaitConsuming waits until the group is stable on fedTopic, and has caught up with it.
+func (t *Group) AwaitConsuming(kind string) {
 	t.awaitStable(kind, fedPartitions)
 	t.awaitCommitted(fedTopic)
 }
 
 // names returns the names of the current members.
-func (t *testGroup) names() []string { return slices.Sorted(maps.Keys(t.present)) }
+func (t *Group) names() []string { return slices.Sorted(maps.Keys(t.present)) }

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// countedOnce checks that each key's counts are 1, 2, 3 and so on, and that there are total counts.
-func countedOnce(text string, total int) error {
+// CountedOnce checks that each key's counts are 1, 2, 3 and so on, and that there are total counts.
+func CountedOnce(text string, total int) error {
 	last, lines := map[string]int{}, 0
 	for line := range strings.Lines(text) {
 		key, count, _ := strings.Cut(strings.TrimSpace(line), ":")
@@ -16,5 +16,5 @@ func countedOnce(text string, total int) error {
 			return fmt.Errorf("count %d of %s is %s", last[key], key, count)
 		}
 	}
-	return errorUnless(lines == total, "%d counts of %d records", lines, total)
+	return ErrorUnless(lines == total, "%d counts of %d records", lines, total)
 }

@@ -21,26 +21,26 @@ const watchedTopic, watchedPartitions = "watched", 6
 
 // monitoredCluster is a cluster under load that Prometheus scrapes.
 type monitoredCluster struct {
-	*ownCluster
+	*OwnCluster
 	prometheus
 	client *kgo.Client
-	load   *feed
+	load   *Feed
 	files  []dashboardFile
 	cert   nodeCertificate
 }
 
-// runDashboards checks what Strimzi's dashboards and the alerts of monitoring/ get from three nodes.
-func runDashboards(s *suiteRun) {
+// RunDashboards checks what Strimzi's dashboards and the alerts of monitoring/ get from three nodes.
+func RunDashboards(s *Suite) {
 	var admins []string
 	var cert nodeCertificate
-	s.check("a certificate, and ports for admin listeners", func(c *check) {
+	s.Check("a certificate, and ports for admin listeners", func(c *Check) {
 		dir, err := os.MkdirTemp("", "chronik-certificate-")
 		c.NoError(err)
 		cert.file = filepath.Join(dir, "node.pem")
 		_, cert.key, err = ed25519.GenerateKey(nil)
 		c.NoError(err)
 		cert.write(c, 365)
-		admins = []string{c.freeAddress("127.0.0.1"), c.freeAddress("127.0.0.1"), c.freeAddress("127.0.0.1")}
+		admins = []string{c.FreeAddress("127.0.0.1"), c.FreeAddress("127.0.0.1"), c.FreeAddress("127.0.0.1")}
 	})
 	if admins == nil {
 		return
@@ -49,12 +49,12 @@ func runDashboards(s *suiteRun) {
 	flags := func(id int) []string { // with a store, since alerts need its metrics
 		return append(cert.flags(), "--admin-addr", admins[id-1], "-o", "remote.storage.url=file://"+filepath.Dir(cert.file))
 	}
-	s.onOwnNodes(flags, func(o *ownCluster) {
-		o.withPrograms(func(programs *cluster.Cluster) {
-			w := &monitoredCluster{ownCluster: o, cert: cert}
-			o.check("Prometheus and the load start", func(c *check) {
+	s.OnOwnNodes(flags, func(o *OwnCluster) {
+		o.WithPrograms(func(programs *cluster.Cluster) {
+			w := &monitoredCluster{OwnCluster: o, cert: cert}
+			o.Check("Prometheus and the load start", func(c *Check) {
 				w.prometheus = startPrometheus(c, programs, admins, namings()...)
-				if c.options.dashboards != "" {
+				if c.Options.Dashboards != "" {
 					w.files = openDashboards(c, programs, admins)
 				}
 				w.startLoad(c)
@@ -63,7 +63,7 @@ func runDashboards(s *suiteRun) {
 				defer w.client.Close()
 			}
 			if w.load != nil {
-				defer w.load.stop()
+				defer w.load.Stop()
 				w.checks()
 			}
 		})
@@ -71,38 +71,38 @@ func runDashboards(s *suiteRun) {
 }
 
 func (w *monitoredCluster) checks() {
-	w.check("all nodes are scraped", func(c *check) { w.finds(c, "sum by (job) (up) == 3", namings()...) })
+	w.Check("all nodes are scraped", func(c *Check) { w.finds(c, "sum by (job) (up) == 3", namings()...) })
 	for _, names := range []string{"strimzi", "reporter"} {
-		w.check("panels with names="+names+" are as docs/reference/metrics.md says", func(c *check) { w.showsPanels(c, names) })
+		w.Check("panels with names="+names+" are as docs/reference/metrics.md says", func(c *Check) { w.showsPanels(c, names) })
 	}
 	for _, file := range w.files {
-		w.check(file.path+" shows data", file.showsData)
+		w.Check(file.path+" shows data", file.showsData)
 	}
-	w.check("alerts find their metrics", w.rulesHaveSeries)
-	w.check("sums over the nodes are what the client did", w.sumsAreTrue)
-	w.check("a deleted topic's bytes count as soft-deleted", w.countsSoftDeleted)
-	w.check("a healthy cluster raises no alert", w.raisesNoAlert)
-	w.check("a killed node raises alerts", func(c *check) {
+	w.Check("alerts find their metrics", w.rulesHaveSeries)
+	w.Check("sums over the nodes are what the client did", w.sumsAreTrue)
+	w.Check("a deleted topic's bytes count as soft-deleted", w.countsSoftDeleted)
+	w.Check("a healthy cluster raises no alert", w.raisesNoAlert)
+	w.Check("a killed node raises alerts", func(c *Check) {
 		c.NoError(w.Node(3).Kill())
 		w.raises(c, "ChronikNodeDown", "ChronikNodeFenced", "ChronikUnderReplicated", "ChronikUnderMinInsync", "ChronikPartitionsOffline")
 		w.sums(c, "kafka_brokers", 2)
 		w.sums(c, `kafka_topic_partition_in_sync_replica{topic="watched"}`, 2*watchedPartitions)
 		w.sums(c, `kafka_topic_partition_replicas{topic="single"}`, cluster.Size) // one of them has no leader
 	})
-	w.check("a reloaded certificate that expires raises alerts", func(c *check) {
+	w.Check("a reloaded certificate that expires raises alerts", func(c *Check) {
 		w.cert.write(c, 1)
 		w.raises(c, "ChronikCertificateExpiresSoon", "ChronikCertificateExpires")
 	})
-	w.check("a total outage raises a critical alert", func(c *check) {
+	w.Check("a total outage raises a critical alert", func(c *Check) {
 		c.NoError(errors.Join(w.Node(1).Kill(), w.Node(2).Kill()))
 		w.raises(c, "ChronikClusterDown")
 	})
 	// This is last: it takes a while, and some panels show only what has happened in the last minute.
-	w.check("promtool passes the example and the alerts", promtoolPasses)
+	w.Check("promtool passes the example and the alerts", promtoolPasses)
 }
 
 // startLoad writes and reads in rounds. The group commits before it reads, so it stays a round behind.
-func (w *monitoredCluster) startLoad(c *check) {
+func (w *monitoredCluster) startLoad(c *Check) {
 	var err error
 	w.client, err = kgo.NewClient(kgo.SeedBrokers(w.Addrs()...), kgo.DefaultProduceTopic(watchedTopic),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(100*time.Millisecond),
@@ -113,10 +113,10 @@ func (w *monitoredCluster) startLoad(c *check) {
 	c.NoError(err)
 	_, err = admin.CreateTopic(c.Ctx, watchedPartitions, cluster.Size, map[string]*string{"min.insync.replicas": new("3")}, watchedTopic)
 	c.NoError(err)
-	w.awaitFullISR(c, watchedTopic)
+	w.AwaitFullISR(c, watchedTopic)
 	w.client.AddConsumeTopics(watchedTopic)
 	var read kadm.Offsets
-	w.load = startFeed(func(first, last int) error {
+	w.load = StartFeed(func(first, last int) error {
 		ctx, cancel := context.WithTimeout(w.Ctx, time.Minute)
 		defer cancel()
 		var records []*kgo.Record
@@ -138,24 +138,24 @@ func (w *monitoredCluster) startLoad(c *check) {
 
 // sumsAreTrue ends the load, and compares sums over all nodes with what the client did. A series that two nodes
 // export, or none, would make a sum wrong.
-func (w *monitoredCluster) sumsAreTrue(c *check) {
-	written, err := w.load.end()
+func (w *monitoredCluster) sumsAreTrue(c *Check) {
+	written, err := w.load.Finish()
 	c.NoError(err)
 	const topic = `{topic="` + watchedTopic + `"}`
 	w.sums(c, "kafka_brokers", cluster.Size)
 	w.sums(c, "kafka_topic_partitions"+topic, watchedPartitions)
 	w.sums(c, "kafka_topic_partition_in_sync_replica"+topic, cluster.Size*watchedPartitions)
 	w.sums(c, "kafka_topic_partition_current_offset"+topic, written)
-	w.sums(c, "kafka_consumergroup_current_offset"+topic, written-feedSize)
-	w.sums(c, "kafka_consumergroup_lag"+topic, feedSize)
+	w.sums(c, "kafka_consumergroup_current_offset"+topic, written-FeedSize)
+	w.sums(c, "kafka_consumergroup_lag"+topic, FeedSize)
 }
 
-func (w *monitoredCluster) countsSoftDeleted(c *check) {
+func (w *monitoredCluster) countsSoftDeleted(c *Check) {
 	const topic = "deleted"
 	admin := kadm.NewClient(w.client)
 	_, err := admin.CreateTopic(c.Ctx, 1, cluster.Size, nil, topic)
 	c.NoError(err)
-	w.awaitFullISR(c, topic)
+	w.AwaitFullISR(c, topic)
 	c.NoError(w.client.ProduceSync(c.Ctx, &kgo.Record{Topic: topic}).FirstErr())
 	w.sums(c, "chronik_log_dir_kept_bytes", 0)
 	_, err = admin.DeleteTopic(c.Ctx, topic)
@@ -164,6 +164,6 @@ func (w *monitoredCluster) countsSoftDeleted(c *check) {
 }
 
 // sums waits until series add up to a number, in every naming.
-func (w *monitoredCluster) sums(c *check, selector string, want int) {
+func (w *monitoredCluster) sums(c *Check, selector string, want int) {
 	w.finds(c, fmt.Sprintf("sum by (job) (%s) == %d", selector, want), namings()...)
 }

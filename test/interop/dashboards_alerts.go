@@ -17,20 +17,20 @@ import (
 )
 
 // promtoolPasses runs the tests of the alerts, and checks one for each.
-func promtoolPasses(c *check) {
-	promtool := filepath.Join(c.tools.prometheus, "promtool")
-	c.Exec(line{Args: []string{promtool, "check", "config", monitoring(c.tools, "prometheus.yml")}})
-	c.Exec(line{Args: []string{promtool, "test", "rules", monitoring(c.tools, "alerts_test.yml")}})
+func promtoolPasses(c *Check) {
+	promtool := filepath.Join(c.Tools.Prometheus, "promtool")
+	c.Exec(line{Args: []string{promtool, "check", "config", monitoringFile(c.Tools, "prometheus.yml")}})
+	c.Exec(line{Args: []string{promtool, "test", "rules", monitoringFile(c.Tools, "alerts_test.yml")}})
 	alert := regexp.MustCompile(`Chronik\w+`)
 	named := func(file string) (names []string) {
-		return slices.Compact(slices.Sorted(slices.Values(alert.FindAllString(c.readFile(monitoring(c.tools, file)), -1))))
+		return slices.Compact(slices.Sorted(slices.Values(alert.FindAllString(c.ReadFile(monitoringFile(c.Tools, file)), -1))))
 	}
 	c.Equal("alerts with a test", named("alerts_test.yml"), named("alerts.yml"))
 }
 
 // rulesHaveSeries checks that every rule can be evaluated, and that the nodes serve each of its
 // metrics in every naming. promtool's tests would pass with a misspelt name too.
-func (p prometheus) rulesHaveSeries(c *check) {
+func (p prometheus) rulesHaveSeries(c *Check) {
 	var data struct {
 		Groups []struct{ Rules []struct{ Query string } }
 	}
@@ -51,8 +51,8 @@ func (p prometheus) rulesHaveSeries(c *check) {
 }
 
 // raisesNoAlert waits until no alert is pending, except for those about the test machine's disk.
-func (p prometheus) raisesNoAlert(c *check) {
-	c.within(scrapeTimeout, 200*time.Millisecond, func() error {
+func (p prometheus) raisesNoAlert(c *Check) {
+	c.Within(scrapeTimeout, 200*time.Millisecond, func() error {
 		alerts, err := p.query(c.Ctx, `ALERTS{alertname!~"ChronikDisk(Low|Slow|AtLimit|Hangs)"}`)
 		if len(alerts) > 0 {
 			return fmt.Errorf("alerts of a healthy cluster: %v", alerts)
@@ -62,7 +62,7 @@ func (p prometheus) raisesNoAlert(c *check) {
 }
 
 // raises waits until alerts are pending. When they fire is left to promtool's tests.
-func (p prometheus) raises(c *check, alerts ...string) {
+func (p prometheus) raises(c *Check, alerts ...string) {
 	for _, alert := range alerts {
 		p.finds(c, fmt.Sprintf("ALERTS{alertname=%q}", alert), namings()...)
 	}
@@ -75,7 +75,7 @@ type nodeCertificate struct {
 }
 
 // write writes a certificate that has been valid for a year, and expires after some days.
-func (n nodeCertificate) write(c *check, days int) {
+func (n nodeCertificate) write(c *Check, days int) {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "node"}, NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(0, 0, days),
 		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},

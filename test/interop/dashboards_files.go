@@ -46,9 +46,9 @@ type dashboardFile struct {
 
 // openDashboards starts a Prometheus for each naming that has files. Their expressions select
 // no job, so in a shared one they would also find the series of other namings.
-func openDashboards(c *check, programs *cluster.Cluster, admins []string) (files []dashboardFile) {
+func openDashboards(c *Check, programs *cluster.Cluster, admins []string) (files []dashboardFile) {
 	for _, names := range namings() {
-		paths, err := filepath.Glob(filepath.Join(c.options.dashboards, names, "*.json"))
+		paths, err := filepath.Glob(filepath.Join(c.Options.Dashboards, names, "*.json"))
 		c.NoError(err)
 		if len(paths) == 0 {
 			continue
@@ -59,20 +59,20 @@ func openDashboards(c *check, programs *cluster.Cluster, admins []string) (files
 		}
 	}
 	if len(files) == 0 {
-		c.Failf("%s has no dashboards: put the .json files into a subdirectory named one of %v", c.options.dashboards, namings())
+		c.Failf("%s has no dashboards: put the .json files into a subdirectory named one of %v", c.Options.Dashboards, namings())
 	}
 	return files
 }
 
 // showsData checks a number from every expression, but for the panels that docs/reference/metrics.md lists.
-func (f dashboardFile) showsData(c *check) {
+func (f dashboardFile) showsData(c *Check) {
 	var dashboard grafanaDashboard
-	c.NoError(json.Unmarshal([]byte(c.readFile(f.path)), &dashboard))
+	c.NoError(json.Unmarshal([]byte(c.ReadFile(f.path)), &dashboard))
 	panels, listed, shown := queryingPanels(dashboard.Panels), emptyPanels(metricsPage(c)), 0
 	if len(panels) == 0 {
 		c.Failf("no panel has an expression")
 	}
-	c.within(scrapeTimeout, 200*time.Millisecond, func() error {
+	c.Within(scrapeTimeout, 200*time.Millisecond, func() error {
 		values, err := f.source.choose(c.Ctx, dashboard.Templating.List)
 		if err != nil {
 			return err

@@ -15,8 +15,8 @@ import (
 // panelSeries is a line of dashboards/panels.csv, which explains the fields.
 type panelSeries struct{ dashboard, panel, use, labels, metric, reporterMetric string }
 
-func readPanels(c *check) (all []panelSeries) {
-	file, err := os.Open(filepath.Join(c.tools.checkout(), "test", "interop", "dashboards", "panels.csv"))
+func readPanels(c *Check) (all []panelSeries) {
+	file, err := os.Open(filepath.Join(c.Tools.Checkout(), "test", "interop", "dashboards", "panels.csv"))
 	c.NoError(err)
 	defer file.Close()
 	reader := csv.NewReader(file)
@@ -57,8 +57,8 @@ func (s panelSeries) expression(job string) string {
 	return expression + " >= 0"
 }
 
-func metricsPage(c *check) string {
-	return c.readFile(filepath.Join(c.tools.checkout(), "docs", "reference", "metrics.md"))
+func metricsPage(c *Check) string {
+	return c.ReadFile(filepath.Join(c.Tools.Checkout(), "docs", "reference", "metrics.md"))
 }
 
 // emptyPanels returns the panels that docs/reference/metrics.md lists as always empty.
@@ -73,7 +73,7 @@ func emptyPanels(page string) (titles []string) {
 
 // showsPanels checks that exactly the panels that docs/reference/metrics.md lists are empty, and that the page's
 // counts are right.
-func (p prometheus) showsPanels(c *check, job string) {
+func (p prometheus) showsPanels(c *Check, job string) {
 	page := metricsPage(c)
 	all, empty := readPanels(c), emptyPanels(page)
 	for _, title := range empty {

@@ -43,22 +43,23 @@ type finding struct {
 type comparison struct {
 	scenarios string // a directory of the checkout
 	page      string // the file that lists what differs
-	start     func(*check, []scenarioFile) ([]*cluster.Cluster, error)
+	start     func(*Check, []scenarioFile) ([]*cluster.Cluster, error)
 	everyAPI  string // the user that has to send every API; empty: who needs no login
 }
 
-func runDifferential(s *suiteRun) {
+// RunDifferential sends the requests of all scenarios to a Kafka node and to a chronik node, and compares the responses.
+func RunDifferential(s *Suite) {
 	comparison{scenarios: "test/interop/differential", page: conformancePage, start: startOpen}.run(s)
 }
 
-func (p comparison) run(s *suiteRun) {
+func (p comparison) run(s *Suite) {
 	d := &differential{comparison: p}
 	var files []scenarioFile
-	s.check("scenarios and differences can be read", func(c *check) {
+	s.Check("scenarios and differences can be read", func(c *Check) {
 		var err error
-		d.mu.expected, err = readKnownDifferences(filepath.Join(c.tools.checkout(), p.page))
+		d.mu.expected, err = readKnownDifferences(filepath.Join(c.Tools.Checkout(), p.page))
 		c.NoError(err)
-		files, err = readScenarioFiles(filepath.Join(c.tools.checkout(), p.scenarios))
+		files, err = readScenarioFiles(filepath.Join(c.Tools.Checkout(), p.scenarios))
 		c.NoError(err)
 	})
 	if files == nil {
@@ -68,11 +69,11 @@ func (p comparison) run(s *suiteRun) {
 	if !d.compare(s, slices.DeleteFunc(slices.Clone(files), func(t scenarioFile) bool { return t.settings != nil })) {
 		return
 	}
-	s.check("every API that both serve has a scenario", func(c *check) { d.coversEveryAPI(c, files) })
+	s.Check("every API that both serve has a scenario", func(c *Check) { d.coversEveryAPI(c, files) })
 	for _, t := range own {
 		d.compare(s, []scenarioFile{t})
 	}
-	s.check("what is listed as different still is", func(c *check) {
+	s.Check("what is listed as different still is", func(c *Check) {
 		gone := slices.DeleteFunc(slices.Clone(d.mu.expected), func(e *knownDifference) bool { return e.seen })
 		for _, e := range gone {
 			c.Note(e.row)
@@ -84,14 +85,14 @@ func (p comparison) run(s *suiteRun) {
 }
 
 // compare runs scenario files with the same settings on one pair of brokers. It reports whether the brokers started.
-func (d *differential) compare(s *suiteRun, files []scenarioFile) bool {
+func (d *differential) compare(s *Suite, files []scenarioFile) bool {
 	var nodes []*cluster.Cluster
 	d.kafka, d.chronik = nil, nil
 	starts := "Apache Kafka and chronik start"
 	if files[0].settings != nil {
 		starts += " for " + files[0].name
 	}
-	s.check(starts, func(c *check) {
+	s.Check(starts, func(c *Check) {
 		var err error
 		nodes, err = d.start(c, files)
 		c.NoError(err)
@@ -105,29 +106,29 @@ func (d *differential) compare(s *suiteRun, files []scenarioFile) bool {
 		c.NoError(errors.Join(d.kafka.createACLs(rightsOfUsers(files)), d.chronik.createACLs(rightsOfUsers(files))))
 	})
 	for _, n := range nodes {
-		defer n.Close(s.options.keep)
+		defer n.Close(s.Options.Keep)
 	}
 	if d.chronik == nil {
 		return false
 	}
 	defer d.kafka.close()
 	defer d.chronik.close()
-	suite := s.on(nodes[1])
+	suite := s.OnCluster(nodes[1])
 	for _, t := range files {
-		suite.check(t.name, func(c *check) { d.runFile(c, t) })
+		suite.Check(t.name, func(c *Check) { d.runFile(c, t) })
 	}
 	return true
 }
 
 // startOpen starts one Kafka node and one chronik node, without security.
-func startOpen(c *check, files []scenarioFile) ([]*cluster.Cluster, error) {
-	ctx, s := c.Ctx, c.suiteRun
-	kafka, err := cluster.OneKafka(ctx, s.tools.kafka.WithPlugins(s.tools.built.telemetry),
+func startOpen(c *Check, files []scenarioFile) ([]*cluster.Cluster, error) {
+	ctx, s := c.Ctx, c.Suite
+	kafka, err := cluster.OneKafka(ctx, s.Tools.Kafka.WithPlugins(s.Tools.Built.Telemetry),
 		slices.Concat(settingsOfBoth, settingsOfKafka, []string{"metric.reporters=Receiver"}, files[0].settings)...)
 	if err != nil {
 		return nil, err
 	}
-	chronik, err := cluster.OneChronik(s.options.server, slices.Concat(settingsOfBoth, files[0].settings)...)
+	chronik, err := cluster.OneChronik(s.Options.Server, slices.Concat(settingsOfBoth, files[0].settings)...)
 	if err != nil {
 		return nil, errors.Join(err, kafka.Close(false))
 	}
@@ -157,7 +158,7 @@ var (
 )
 
 // runFile runs the scenarios of a file, and fails if there are unlisted differences.
-func (d *differential) runFile(c *check, t scenarioFile) {
+func (d *differential) runFile(c *Check, t scenarioFile) {
 	d.mu.found, d.mu.requests = map[string]*finding{}, 0
 	var running errgroup.Group
 	running.SetLimit(scenariosAtOnce)
@@ -198,7 +199,7 @@ func (d *differential) served(api int16) versions {
 	return versions{max(k.min, c.min), min(k.max, c.max)}
 }
 
-func (d *differential) coversEveryAPI(c *check, files []scenarioFile) {
+func (d *differential) coversEveryAPI(c *Check, files []scenarioFile) {
 	tested := map[int16]bool{}
 	for _, t := range files {
 		for _, s := range t.scenarios {

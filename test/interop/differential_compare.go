@@ -207,7 +207,7 @@ func (r *flattener) text(name string, v reflect.Value) string {
 	case v.Kind() == reflect.Pointer:
 		return r.text(name, v.Elem())
 	case name == "ErrorCode" || name == "AcknowledgeErrorCode":
-		return errorName(int16(v.Int()))
+		return ErrorName(int16(v.Int()))
 	case strings.HasSuffix(name, "Message") || name == "StatusDetail":
 		if v.Len() == 0 {
 			return "null"

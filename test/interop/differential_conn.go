@@ -35,7 +35,7 @@ type pending struct {
 func openBrokerConn(addr string) (*brokerConn, error) {
 	p := &brokerConn{addr: addr, ranges: make(map[int16]versions)}
 	p.reset()
-	response, err := p.ask(apiVersionsRequest())
+	response, err := p.ask(APIVersionsRequest())
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
@@ -76,7 +76,7 @@ func (p *brokerConn) ask(request kmsg.Request) (kmsg.Response, error) {
 		}
 		p.conn = conn
 	}
-	response, err := exchange(p.conn, request)
+	response, err := Exchange(p.conn, request)
 	if err != nil {
 		p.conn.Close()
 		p.conn = nil
@@ -91,7 +91,7 @@ func (p *brokerConn) begin(name string, request kmsg.Request) error {
 		return err
 	}
 	p.waiting[name] = &pending{conn, request}
-	return send(conn, request)
+	return Send(conn, request)
 }
 
 func (p *brokerConn) await(name string) (kmsg.Response, error) {
@@ -101,14 +101,14 @@ func (p *brokerConn) await(name string) (kmsg.Response, error) {
 	}
 	delete(p.waiting, name)
 	defer w.conn.Close()
-	return receive(w.conn, w.request)
+	return Receive(w.conn, w.request)
 }
 
-// createTopic creates a topic, and waits until the broker leads all of its partitions.
+// CreateTopic creates a topic, and waits until the broker leads all of its partitions.
 func (p *brokerConn) createTopic(f *requestBuilder, s step) error {
 	create, topic := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
 	topic.NumPartitions, topic.ReplicationFactor = 1, 1
-	create.Version, create.TimeoutMillis = 7, int32(answerMax.Milliseconds())
+	create.Version, create.TimeoutMillis = 7, int32(ResponseTimeout.Milliseconds())
 	create.Topics = append(create.Topics, topic)
 	if err := f.fillTopic(&create.Topics[0], s); err != nil {
 		return err
@@ -120,10 +120,10 @@ func (p *brokerConn) createTopic(f *requestBuilder, s step) error {
 	}
 	made := response.(*kmsg.CreateTopicsResponse).Topics[0]
 	if made.ErrorCode != 0 {
-		return fmt.Errorf("%s: %s", name, errorName(made.ErrorCode))
+		return fmt.Errorf("%s: %s", name, ErrorName(made.ErrorCode))
 	}
 	p.topics[name] = made.TopicID
-	for began := time.Now(); time.Since(began) < answerMax; time.Sleep(time.Millisecond) {
+	for began := time.Now(); time.Since(began) < ResponseTimeout; time.Sleep(time.Millisecond) {
 		response, err := p.ask(&kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}})
 		if err != nil {
 			return err
@@ -141,7 +141,7 @@ func (p *brokerConn) createTopic(f *requestBuilder, s step) error {
 func (p *brokerConn) awaitCoordinator() error {
 	find, ask := kmsg.NewPtrFindCoordinatorRequest(), kmsg.NewPtrHeartbeatRequest()
 	find.Version, find.CoordinatorKey, ask.Version, ask.Group = 3, "g", 4, "g"
-	for began := time.Now(); time.Since(began) < startMax; time.Sleep(10 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < StartTimeout; time.Sleep(10 * time.Millisecond) {
 		if _, err := p.ask(find); err != nil {
 			return err
 		}
@@ -149,7 +149,7 @@ func (p *brokerConn) awaitCoordinator() error {
 		if err != nil {
 			return err
 		}
-		if errorName(response.(*kmsg.HeartbeatResponse).ErrorCode) == "UNKNOWN_MEMBER_ID" {
+		if ErrorName(response.(*kmsg.HeartbeatResponse).ErrorCode) == "UNKNOWN_MEMBER_ID" {
 			return nil
 		}
 	}

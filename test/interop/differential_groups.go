@@ -39,7 +39,7 @@ func (p *brokerConn) awaitShareGroups() error {
 	find := &kmsg.FindCoordinatorRequest{Version: 6, CoordinatorType: shareCoordinator,
 		CoordinatorKeys: []string{name + ":" + model.TopicID{1}.String() + ":0"}}
 	if err := retryRequest(p, find, func(r *kmsg.FindCoordinatorResponse) bool {
-		return !slices.Contains(retriableErrors(), errorName(r.Coordinators[0].ErrorCode))
+		return !slices.Contains(retriableErrors(), ErrorName(r.Coordinators[0].ErrorCode))
 	}); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func retryRequest[R kmsg.Response](p *brokerConn, request kmsg.Request, good fun
 		if err == nil && good(response.(R)) {
 			return nil
 		}
-		if time.Since(began) > startMax {
+		if time.Since(began) > StartTimeout {
 			return fmt.Errorf("%s still answers %s with %v", p.addr, kmsg.NameForKey(request.Key()),
 				(&flattener{p, suitePrefix}).fields(response, err))
 		}

@@ -212,7 +212,7 @@ func (f *requestBuilder) encoded(fields object) ([]byte, error) {
 // batch is a batch of small records with a right length and checksum, and all else as the
 // scenario wants it.
 func (f *requestBuilder) batch(fields object) ([]byte, error) {
-	b := emptyBatch()
+	b := EmptyBatch()
 	b.LastOffsetDelta = -1
 	if err := f.fillFields(reflect.ValueOf(&b).Elem(), fields); err != nil {
 		return nil, err
@@ -220,5 +220,5 @@ func (f *requestBuilder) batch(fields object) ([]byte, error) {
 	if b.LastOffsetDelta == -1 {
 		b.LastOffsetDelta = b.NumRecords - 1
 	}
-	return encodeBatch(b, []byte("value")), nil
+	return EncodeBatch(b, []byte("value")), nil
 }

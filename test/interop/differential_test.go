@@ -118,7 +118,7 @@ func TestDifferencesAreToldOnce(t *testing.T) {
 		{"another scenario's", read("a=0"), read("a=0", "s1-topics-3-t=0"), ""},
 		{"the scenario's own name", read("s1-topics-2-t=0"), read("s1-topics-2-t=29"),
 			"Topics[@t].ErrorCode NONE TOPIC_AUTHORIZATION_FAILED"},
-		{"no answer", r.fields(nil, errClosed), read("a=0"), "answer connection closed given"},
+		{"no answer", r.fields(nil, ErrClosed), read("a=0"), "answer connection closed given"},
 	} {
 		var got []string
 		for _, d := range compare(kmsg.Metadata.Int16(), c.kafka, c.chronik) {

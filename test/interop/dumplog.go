@@ -13,67 +13,67 @@ import (
 // mebibyte each, so that there are closed ones, with indexes and producer state.
 const dumpRecords = 20_000
 
-// seedDumpLog leaves the topics that runDumpLog and runRestart look for.
-func seedDumpLog(s *suiteRun) {
-	s.check("records in several segments, for dump-log", func(c *check) {
-		topic := c.topic("dump")
-		c.createTopic(topic, "--config", "segment.bytes=1048576", "--config", "index.interval.bytes=1024")
-		c.kafka("producer-perf-test", "--topic", topic, "--num-records", fmt.Sprint(dumpRecords), "--record-size", "200", "--throughput",
+// seedDumpLog leaves the topics that RunDumpLog and RunRestart look for.
+func seedDumpLog(s *Suite) {
+	s.Check("records in several segments, for dump-log", func(c *Check) {
+		topic := c.Topic("dump")
+		c.CreateTopic(topic, "--config", "segment.bytes=1048576", "--config", "index.interval.bytes=1024")
+		c.Kafka("producer-perf-test", "--topic", topic, "--num-records", fmt.Sprint(dumpRecords), "--record-size", "200", "--throughput",
 			"-1",
 			"--command-property", "acks=all", "--command-property", "batch.size=8192")
-		c.produce(topic, "h:v\tkey\tvalue\n", "--compression-codec", "zstd",
+		c.Produce(topic, "h:v\tkey\tvalue\n", "--compression-codec", "zstd",
 			"--reader-property", "parse.key=true", "--reader-property", "parse.headers=true")
-		c.consume(topic, "50", "--group", topic)
+		c.Consume(topic, "50", "--group", topic)
 	})
 }
 
-// runDumpLog checks the files of the stopped broker with Kafka's dump-log.
-func runDumpLog(s *suiteRun) {
-	s.check("broker stops", func(c *check) { c.NoError(c.broker.stop()) })
-	segments := func(c *check, suffix string) []string {
+// RunDumpLog checks the files of the stopped broker with Kafka's dump-log.
+func RunDumpLog(s *Suite) {
+	s.Check("broker stops", func(c *Check) { c.NoError(c.Broker.Stop()) })
+	segments := func(c *Check, suffix string) []string {
 		files, err := filepath.Glob(filepath.Join(latestDump(c), "*"+suffix))
 		c.NoError(err)
 		if len(files) < 2 {
-			c.Failf("%d files %s of topic interop-*-dump in %s, want 2 or more", len(files), suffix, c.broker.dataDir)
+			c.Failf("%d files %s of topic interop-*-dump in %s, want 2 or more", len(files), suffix, c.Broker.DataDir)
 		}
 		return files
 	}
-	s.check(".log: every batch valid, every record there", func(c *check) {
-		out := c.dumpLog("--deep-iteration", "--files", strings.Join(segments(c, ".log"), ","))
+	s.Check(".log: every batch valid, every record there", func(c *Check) {
+		out := c.DumpLog("--deep-iteration", "--files", strings.Join(segments(c, ".log"), ","))
 		c.Lacks(out, `isvalid: false`, `^Found `, `Missing offset`, `Non-consecutive`)
 		c.Equal("records", len(regexp.MustCompile(`(?m)^\| offset: \d+ `).FindAllString(out, -1)), dumpRecords+1)
 		c.Matches(out, `^baseOffset: 0 lastOffset: .* baseSequence: 0 .* producerId: \d+ producerEpoch: 0 partitionLeaderEpoch: `+
 			`\d+ .*isvalid: true$`)
 	})
-	s.check(".log: keys, values and headers are printed", func(c *check) {
+	s.Check(".log: keys, values and headers are printed", func(c *Check) {
 		files := segments(c, ".log")
-		out := c.dumpLog("--print-data-log", "--files", files[len(files)-1])
+		out := c.DumpLog("--print-data-log", "--files", files[len(files)-1])
 		c.Matches(out, `compresscodec: zstd`, `^\| offset: 20000 .* keySize: 3 valueSize: 5 .*headerKeys: \[h\] key: key payload: value$`)
 	})
-	s.check(".index and .timeindex: sane, and true of the log", func(c *check) {
+	s.Check(".index and .timeindex: sane, and true of the log", func(c *Check) {
 		for _, suffix := range []string{".index", ".timeindex"} {
 			files := strings.Join(segments(c, suffix), ",")
-			sane := c.dumpLog("--index-sanity-check", "--files", files)
+			sane := c.DumpLog("--index-sanity-check", "--files", files)
 			c.Matches(sane, `passed sanity check`)
-			out := c.dumpLog("--verify-index-only", "--files", files)
+			out := c.DumpLog("--verify-index-only", "--files", files)
 			c.Lacks(out, `Mismatches in`, `Found timestamp mismatch`, `Found out of order`, `Index .* corrupt`, `Exception`)
-			entries := c.dumpLog("--files", segments(c, suffix)[0])
+			entries := c.DumpLog("--files", segments(c, suffix)[0])
 			c.Matches(entries, `^(timestamp: \d+ )?offset: \d{2,}`)
 		}
 	})
-	s.check(".snapshot: producer state", func(c *check) {
-		out := c.dumpLog("--files", strings.Join(segments(c, ".snapshot"), ","))
+	s.Check(".snapshot: producer state", func(c *Check) {
+		out := c.DumpLog("--files", strings.Join(segments(c, ".snapshot"), ","))
 		c.Matches(out, `^producerId: \d+ producerEpoch: 0 .*lastSequence: \d+ lastOffset: \d+`)
 	})
-	s.check("__consumer_offsets: Kafka's own records", offsetsTopic)
-	s.check("leader-epoch-checkpoint: Kafka's own form", func(c *check) {
-		c.Matches(c.readFile(filepath.Join(filepath.Dir(segments(c, ".log")[0]), "leader-epoch-checkpoint")), `\A0\n1\n\d+ 0\n\z`)
+	s.Check("__consumer_offsets: Kafka's own records", offsetsTopic)
+	s.Check("leader-epoch-checkpoint: Kafka's own form", func(c *Check) {
+		c.Matches(c.ReadFile(filepath.Join(filepath.Dir(segments(c, ".log")[0]), "leader-epoch-checkpoint")), `\A0\n1\n\d+ 0\n\z`)
 	})
 }
 
 // latestDump returns the directory of the newest topic that seedDumpLog created.
-func latestDump(c *check) string {
-	dirs, err := filepath.Glob(filepath.Join(c.broker.dataDir, "interop-*-dump-0"))
+func latestDump(c *Check) string {
+	dirs, err := filepath.Glob(filepath.Join(c.Broker.DataDir, "interop-*-dump-0"))
 	c.NoError(err)
 	var latest string
 	var at time.Time
@@ -85,14 +85,14 @@ func latestDump(c *check) string {
 		}
 	}
 	if latest == "" {
-		c.Failf("no topic interop-*-dump in %s", c.broker.dataDir)
+		c.Failf("no topic interop-*-dump in %s", c.Broker.DataDir)
 	}
 	return latest
 }
 
 // offsetsTopic decodes all of __consumer_offsets and looks for the group of seedDumpLog.
-func offsetsTopic(c *check) {
-	files, err := filepath.Glob(filepath.Join(c.broker.dataDir, "__consumer_offsets-*", "*.log"))
+func offsetsTopic(c *Check) {
+	files, err := filepath.Glob(filepath.Join(c.Broker.DataDir, "__consumer_offsets-*", "*.log"))
 	c.NoError(err)
 	var filled []string
 	for _, f := range files {
@@ -105,7 +105,7 @@ func offsetsTopic(c *check) {
 	if filled == nil {
 		c.Failf("no records in %d segments of __consumer_offsets", len(files))
 	}
-	out := c.dumpLog("--offsets-decoder", "--files", strings.Join(filled, ","))
+	out := c.DumpLog("--offsets-decoder", "--files", strings.Join(filled, ","))
 	c.Lacks(out, `isvalid: false`)
 	c.Matches(out,
 		`key: \{"type":"1","data":\{"group":"interop-\w+-kafka-tools-dump","topic":"interop-\w+-kafka-tools-dump",`+
@@ -115,39 +115,39 @@ func offsetsTopic(c *check) {
 		`"data":\{"group":"interop-\w+-kafka-tools-group"\}\} payload: <DELETE>`)
 }
 
-// runRestart starts the stopped broker anew and compares what it serves.
-func runRestart(s *suiteRun) {
-	if !s.broker.owned() {
-		s.check("broker restarts", func(c *check) { c.Failf("needs a broker of its own") })
+// RunRestart starts the stopped broker anew and compares what it serves.
+func RunRestart(s *Suite) {
+	if !s.Broker.Owned() {
+		s.Check("broker restarts", func(c *Check) { c.Failf("needs a broker of its own") })
 		return
 	}
 	var before string
 	topics := "interop-.*"
-	s.check("broker restarts", func(c *check) {
-		c.NoError(c.broker.ensureStarted(c.Ctx))
-		before = c.kafka("get-offsets", "--topic", topics)
-		c.NoError(c.broker.stop())
-		c.NoError(c.broker.start(c.Ctx))
+	s.Check("broker restarts", func(c *Check) {
+		c.NoError(c.Broker.EnsureStarted(c.Ctx))
+		before = c.Kafka("get-offsets", "--topic", topics)
+		c.NoError(c.Broker.Stop())
+		c.NoError(c.Broker.Start(c.Ctx))
 	})
-	s.check("every partition ends where it did", func(c *check) {
+	s.Check("every partition ends where it did", func(c *Check) {
 		c.Matches(before, `dump:0:20001$`)
-		c.Equal("offsets", c.kafka("get-offsets", "--topic", topics), before)
+		c.Equal("offsets", c.Kafka("get-offsets", "--topic", topics), before)
 	})
-	s.check("records and keys are as produced", func(c *check) {
+	s.Check("records and keys are as produced", func(c *Check) {
 		topic := regexp.MustCompile(`interop-\w+-kafka-tools-dump`).FindString(before)
-		out := c.kafka("console-consumer", "--topic", topic, "--partition", "0", "--offset", "20000", "--max-messages", "1",
+		out := c.Kafka("console-consumer", "--topic", topic, "--partition", "0", "--offset", "20000", "--max-messages", "1",
 			"--timeout-ms", "10000",
 			"--formatter-property", "print.key=true", "--formatter-property", "print.headers=true")
 		c.SameLines(out, "h:v\tkey\tvalue")
 	})
-	s.check("a group goes on where it committed", func(c *check) {
+	s.Check("a group goes on where it committed", func(c *Check) {
 		topic := regexp.MustCompile(`interop-\w+-kafka-tools-dump`).FindString(before)
-		out := c.kafka("console-consumer", "--topic", topic, "--group", topic, "--max-messages", "1", "--timeout-ms", "10000",
+		out := c.Kafka("console-consumer", "--topic", topic, "--group", topic, "--max-messages", "1", "--timeout-ms", "10000",
 			"--formatter-property", "print.offset=true")
 		c.Matches(out, `^Offset:50\t`)
 	})
-	s.check("a topic's setting is kept", func(c *check) {
+	s.Check("a topic's setting is kept", func(c *Check) {
 		topic := regexp.MustCompile(`interop-\w+-kafka-tools-dump`).FindString(before)
-		c.Matches(c.kafka("configs", "--describe", "--entity-type", "topics", "--entity-name", topic), `^  segment\.bytes=1048576 `)
+		c.Matches(c.Kafka("configs", "--describe", "--entity-type", "topics", "--entity-name", topic), `^  segment\.bytes=1048576 `)
 	})
 }

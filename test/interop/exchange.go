@@ -12,38 +12,41 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answerMax is far above what a broker takes that is asked to answer at once.
-const answerMax = 5 * time.Second
+// ResponseTimeout bounds the wait for a response. It is far above the time that a request without a wait takes.
+const ResponseTimeout = 5 * time.Second
 
-// What a broker may do in place of an answer.
+// The errors of Receive for a broker that disconnects, and for one that does not respond in time.
 var (
-	errClosed = errors.New("connection closed")
-	errSilent = errors.New("no answer")
+	ErrClosed     = errors.New("connection closed")
+	errNoResponse = errors.New("no answer")
 )
 
-func exchange(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
-	if err := send(conn, request); err != nil {
+// Exchange sends a request, and returns its response.
+func Exchange(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
+	if err := Send(conn, request); err != nil {
 		return nil, err
 	}
-	return receive(conn, request)
+	return Receive(conn, request)
 }
 
-func send(conn net.Conn, request kmsg.Request) error {
+// Send writes a request in the version that is set in it.
+func Send(conn net.Conn, request kmsg.Request) error {
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("differential")).AppendRequest(nil, request, 1)
 	_, err := conn.Write(frame)
 	return err
 }
 
-func receive(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
-	if err := conn.SetReadDeadline(time.Now().Add(answerMax)); err != nil {
+// Receive reads the response to a request. It waits for at most ResponseTimeout.
+func Receive(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
+	if err := conn.SetReadDeadline(time.Now().Add(ResponseTimeout)); err != nil {
 		return nil, err
 	}
 	var size [4]byte
 	if _, err := io.ReadFull(conn, size[:]); err != nil {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			return nil, errSilent
+			return nil, errNoResponse
 		}
-		return nil, errClosed
+		return nil, ErrClosed
 	}
 	body := make([]byte, binary.BigEndian.Uint32(size[:]))
 	if _, err := io.ReadFull(conn, body); err != nil {
@@ -57,7 +60,8 @@ func receive(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
 	return response, response.ReadFrom(body)
 }
 
-func errorName(code int16) string {
+// ErrorName returns Kafka's name of an error code, such as UNKNOWN_MEMBER_ID.
+func ErrorName(code int16) string {
 	err := kerr.ErrorForCode(code)
 	var known *kerr.Error
 	if errors.As(err, &known) {
@@ -66,8 +70,8 @@ func errorName(code int16) string {
 	return "NONE"
 }
 
-// apiVersionsRequest returns a request for the APIs that a broker serves.
-func apiVersionsRequest() *kmsg.ApiVersionsRequest {
+// APIVersionsRequest returns a request for the APIs that a broker serves.
+func APIVersionsRequest() *kmsg.ApiVersionsRequest {
 	request := kmsg.NewPtrApiVersionsRequest()
 	request.Version = 3
 	request.ClientSoftwareName = "chronik-interop"

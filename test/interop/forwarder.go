@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// forwarder is an address that can change sides, as a load balancer's or a name's does.
-type forwarder struct {
+// Forwarder is a TCP proxy whose target can be changed. It stands in for a load balancer or a DNS name.
+type Forwarder struct {
 	listener net.Listener
 	muted    atomic.Bool
 
@@ -17,12 +17,12 @@ type forwarder struct {
 	conns  []net.Conn
 }
 
-func newForwarder(addr, target string) (*forwarder, error) {
+func newForwarder(addr, target string) (*Forwarder, error) {
 	listener, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	f := &forwarder{listener: listener, target: target}
+	f := &Forwarder{listener: listener, target: target}
 	go func() {
 		for {
 			client, err := listener.Accept()
@@ -35,9 +35,10 @@ func newForwarder(addr, target string) (*forwarder, error) {
 	return f, nil
 }
 
-func (f *forwarder) addr() string { return f.listener.Addr().String() }
+// Addr returns the address at which the forwarder listens.
+func (f *Forwarder) Addr() string { return f.listener.Addr().String() }
 
-func (f *forwarder) forward(client net.Conn) {
+func (f *Forwarder) forward(client net.Conn) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	server, err := net.Dial("tcp", f.target)
@@ -52,14 +53,14 @@ func (f *forwarder) forward(client net.Conn) {
 		server.Close()
 	}
 	go pass(server, client)
-	go pass(mutable{client, &f.muted}, server)
+	go pass(mutingWriter{client, &f.muted}, server)
 }
 
-// mute drops all responses until the next call of pointTo. Requests still arrive.
-func (f *forwarder) mute() { f.muted.Store(true) }
+// Mute drops all responses until the next call of PointTo. Requests still arrive.
+func (f *Forwarder) Mute() { f.muted.Store(true) }
 
-// pointTo closes all connections, and forwards new ones to the target.
-func (f *forwarder) pointTo(target string) {
+// PointTo closes all connections, and forwards new ones to the target.
+func (f *Forwarder) PointTo(target string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, conn := range f.conns {
@@ -69,18 +70,18 @@ func (f *forwarder) pointTo(target string) {
 	f.muted.Store(false)
 }
 
-func (f *forwarder) close() {
+func (f *Forwarder) close() {
 	f.listener.Close()
-	f.pointTo("")
+	f.PointTo("")
 }
 
-// mutable is a writer that discards while it is muted.
-type mutable struct {
+// mutingWriter is a writer that discards while it is muted.
+type mutingWriter struct {
 	to    io.Writer
 	muted *atomic.Bool
 }
 
-func (m mutable) Write(data []byte) (int, error) {
+func (m mutingWriter) Write(data []byte) (int, error) {
 	if m.muted.Load() {
 		return len(data), nil
 	}

@@ -9,11 +9,13 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
 
-func installNothing(context.Context, *tools) error { return nil }
+// InstallNothing is the installer of suites that need no tools.
+func InstallNothing(context.Context, *Tools) error { return nil }
 
-func installKafka(ctx context.Context, t *tools) (err error) {
-	if t.kafka == nil {
-		t.kafka, err = kafka.Install(ctx, t.Place)
+// InstallKafka installs the newest release of Apache Kafka.
+func InstallKafka(ctx context.Context, t *Tools) (err error) {
+	if t.Kafka == nil {
+		t.Kafka, err = kafka.Install(ctx, t.Place)
 	}
 	return err
 }
@@ -21,48 +23,51 @@ func installKafka(ctx context.Context, t *tools) (err error) {
 // Releases whose clients and tools many still run: the last line before Kafka 4, and the one
 // before the newest.
 const (
-	kafka39 = "3.9.1"
-	kafka43 = "4.3.1"
+	Kafka39 = "3.9.1"
+	Kafka43 = "4.3.1"
 )
 
-// installOlderKafka installs a release beside the newest.
-func installOlderKafka(version string) func(context.Context, *tools) error {
-	return func(ctx context.Context, t *tools) error {
+// InstallOlderKafka returns the installer of an older release of Kafka.
+func InstallOlderKafka(version string) func(context.Context, *Tools) error {
+	return func(ctx context.Context, t *Tools) error {
 		older, err := kafka.InstallVersion(ctx, t.Place, version)
-		if t.olderKafka == nil {
-			t.olderKafka = make(map[string]*kafka.Tools)
+		if t.OlderKafka == nil {
+			t.OlderKafka = make(map[string]*kafka.Tools)
 		}
-		t.olderKafka[version] = older
+		t.OlderKafka[version] = older
 		return err
 	}
 }
 
-func installJavaClient(ctx context.Context, t *tools) error {
-	if err := installKafka(ctx, t); err != nil {
+// InstallJavaClient installs Kafka, and compiles the programs that check its Java client.
+func InstallJavaClient(ctx context.Context, t *Tools) error {
+	if err := InstallKafka(ctx, t); err != nil {
 		return err
 	}
-	return t.kafka.CompilePrograms(ctx, t.Place)
+	return t.Kafka.CompilePrograms(ctx, t.Place)
 }
 
-func installPython(ctx context.Context, t *tools) (err error) {
-	t.python, err = t.Place.Python(ctx)
+// InstallPython creates a virtual environment with the Python clients.
+func InstallPython(ctx context.Context, t *Tools) (err error) {
+	t.Python, err = t.Place.Python(ctx)
 	return err
 }
 
-func installKafkaJS(ctx context.Context, t *tools) (err error) {
-	t.nodeModules, err = t.Npm(ctx, "kafkajs")
+// InstallKafkaJS installs KafkaJS.
+func InstallKafkaJS(ctx context.Context, t *Tools) (err error) {
+	t.NodeModules, err = t.Npm(ctx, "kafkajs")
 	return err
 }
 
-// installKcat installs Python's client too, which creates the topics that want more than the
-// default number of partitions.
-func installKcat(ctx context.Context, t *tools) error {
-	if err := installPython(ctx, t); err != nil {
+// InstallKcat installs kcat. It also installs the Python clients, because kcat cannot create a topic with a given number
+// of partitions.
+func InstallKcat(ctx context.Context, t *Tools) error {
+	if err := InstallPython(ctx, t); err != nil {
 		return err
 	}
 	for _, name := range []string{"kcat", "kafkacat"} {
 		if path, err := exec.LookPath(name); err == nil {
-			t.kcat = path
+			t.Kcat = path
 			return nil
 		}
 	}
@@ -70,52 +75,56 @@ func installKcat(ctx context.Context, t *tools) error {
 		return err
 	}
 	path, err := exec.LookPath("kcat")
-	t.kcat = path
+	t.Kcat = path
 	return err
 }
 
-func installKafkaAndKcat(ctx context.Context, t *tools) error {
-	return errors.Join(installKafka(ctx, t), installKcat(ctx, t))
+// InstallKafkaAndKcat installs Kafka and kcat.
+func InstallKafkaAndKcat(ctx context.Context, t *Tools) error {
+	return errors.Join(InstallKafka(ctx, t), InstallKcat(ctx, t))
 }
 
-func installToolbox(ctx context.Context, t *tools) error {
-	err := installKafka(ctx, t)
-	if err == nil && t.built.toolbox == "" {
-		t.built.toolbox, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "secured", "java"), "secured-classes")
+// InstallToolbox installs Kafka, and compiles the program that runs several of its tools in one JVM.
+func InstallToolbox(ctx context.Context, t *Tools) error {
+	err := InstallKafka(ctx, t)
+	if err == nil && t.Built.Toolbox == "" {
+		t.Built.Toolbox, err = t.Kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "secured", "java"), "secured-classes")
 	}
 	return err
 }
 
-// installTelemetry compiles the Java client that pushes metrics, and the plugin with which Kafka receives them.
-func installTelemetry(ctx context.Context, t *tools) error {
-	err := installKafka(ctx, t)
-	if err == nil && t.built.telemetry == "" {
-		t.built.telemetry, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "telemetry"), "telemetry-classes")
+// InstallTelemetry compiles the Java client that pushes metrics, and the plugin with which Kafka receives them.
+func InstallTelemetry(ctx context.Context, t *Tools) error {
+	err := InstallKafka(ctx, t)
+	if err == nil && t.Built.Telemetry == "" {
+		t.Built.Telemetry, err = t.Kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "telemetry"), "telemetry-classes")
 	}
 	return err
 }
 
-func installStreams(ctx context.Context, t *tools) (err error) {
-	if err := installKafkaAndKcat(ctx, t); err != nil {
+// InstallStreams installs Kafka, kcat and Kafka Streams, and compiles the applications in test/clients/streams.
+func InstallStreams(ctx context.Context, t *Tools) (err error) {
+	if err := InstallKafkaAndKcat(ctx, t); err != nil {
 		return err
 	}
-	if t.streams, err = kafka.InstallStreams(ctx, t.Place); err != nil {
+	if t.Streams, err = kafka.InstallStreams(ctx, t.Place); err != nil {
 		return err
 	}
-	t.built.streams, err = t.streams.Compile(ctx, t.Place, filepath.Join(t.Sources, "streams"), "streams-classes")
+	t.Built.Streams, err = t.Streams.Compile(ctx, t.Place, filepath.Join(t.Sources, "streams"), "streams-classes")
 	return err
 }
 
-func installMovers(ctx context.Context, t *tools) (err error) {
-	if t.built.moverGolang != "" {
+// InstallMovers builds the clients in test/clients/movers, which are moved from one cluster to another while they run.
+func InstallMovers(ctx context.Context, t *Tools) (err error) {
+	if t.Built.MoverGolang != "" {
 		return nil
 	}
-	if err := errors.Join(installKafka(ctx, t), installPython(ctx, t)); err != nil {
+	if err := errors.Join(InstallKafka(ctx, t), InstallPython(ctx, t)); err != nil {
 		return err
 	}
-	if t.built.mover, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "movers", "java"), "mover-classes"); err != nil {
+	if t.Built.Mover, err = t.Kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "movers", "java"), "mover-classes"); err != nil {
 		return err
 	}
-	t.built.moverGolang, err = t.buildGo(ctx, "movers")
+	t.Built.MoverGolang, err = t.BuildGo(ctx, "movers")
 	return err
 }

@@ -68,7 +68,7 @@ func (j *journal) apply(name, event, partition, offset string) error {
 	switch owner := j.owners[partition]; event {
 	case "assigned":
 		j.owners[partition] = name
-		return errorUnless(owner == "" || owner == name || j.gone[owner], "%s still owns it", owner)
+		return ErrorUnless(owner == "" || owner == name || j.gone[owner], "%s still owns it", owner)
 	case "revoked", "lost":
 		if owner == name {
 			delete(j.owners, partition)
@@ -81,14 +81,14 @@ func (j *journal) apply(name, event, partition, offset string) error {
 	case "delivered":
 		again := j.finished[partition+" "+offset]
 		j.finished[partition+" "+offset] = false
-		return errorUnless(!again, "it was acknowledged before")
+		return ErrorUnless(!again, "it was acknowledged before")
 	case "accept", "reject":
 		j.unsealed = append(j.unsealed, partition+" "+offset)
 		if !j.sealsLate {
 			j.seal()
 		}
 	case "failed":
-		return errorUnless(j.gone[name], "the member has ended")
+		return ErrorUnless(j.gone[name], "the member has ended")
 	}
 	return nil
 }

@@ -8,39 +8,39 @@ import (
 )
 
 // clusterChecks describe the cluster, its features and its APIs.
-func clusterChecks(s *suiteRun) {
-	s.check("cluster: id and endpoints", func(c *check) {
-		c.Matches(c.kafka("cluster", "cluster-id"), `^Cluster ID: [A-Za-z0-9_-]{22}$`)
-		c.Matches(c.kafka("cluster", "list-endpoints"), `^\d+\s+\S+\s+\d+\s+\S+\s+unfenced\s+broker\s*$`)
+func clusterChecks(s *Suite) {
+	s.Check("cluster: id and endpoints", func(c *Check) {
+		c.Matches(c.Kafka("cluster", "cluster-id"), `^Cluster ID: [A-Za-z0-9_-]{22}$`)
+		c.Matches(c.Kafka("cluster", "list-endpoints"), `^\d+\s+\S+\s+\d+\s+\S+\s+unfenced\s+broker\s*$`)
 	})
-	s.check("broker-api-versions: as wide as Kafka 4.4", apiVersions)
-	s.check("features: describe, and upgrade to what it is", func(c *check) {
-		out := c.kafka("features", "describe")
+	s.Check("broker-api-versions: as wide as Kafka 4.4", apiVersions)
+	s.Check("features: describe, and upgrade to what it is", func(c *Check) {
+		out := c.Kafka("features", "describe")
 		c.Matches(out, `^Feature: metadata\.version\s+SupportedMinVersion: \d\.\d-IV\d\s+SupportedMaxVersion: `+
 			`4\.4-IV2\s+FinalizedVersionLevel: 4\.4-IV2\s+Epoch: [1-9]\d*`,
 			`^Feature: transaction\.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 2\s+FinalizedVersionLevel: 2\s`)
-		c.Matches(c.kafka("features", "upgrade", "--feature", "metadata.version=33"), `^metadata\.version was upgraded to 33\.$`)
-		c.Matches(c.kafkaFails("features", "upgrade", "--feature", "metadata.version=34"),
+		c.Matches(c.Kafka("features", "upgrade", "--feature", "metadata.version=33"), `^metadata\.version was upgraded to 33\.$`)
+		c.Matches(c.KafkaFails("features", "upgrade", "--feature", "metadata.version=34"),
 			`^Could not upgrade metadata\.version to 34\. .*Invalid update version 34 for feature metadata\.version\.`)
 	})
-	s.check("metadata-quorum describe --status", func(c *check) {
-		out := c.kafka("metadata-quorum", "describe", "--status")
+	s.Check("metadata-quorum describe --status", func(c *Check) {
+		out := c.Kafka("metadata-quorum", "describe", "--status")
 		c.Matches(out, `^ClusterId:\s+\S{22}$`, `^LeaderId:\s+\d+$`, `^LeaderEpoch:\s+\d+$`, `^HighWatermark:\s+[1-9]\d*$`,
 			`^MaxFollowerLag:\s+0$`, `^CurrentVoters:\s+\[.*"?id"?: ?\d+.*\]$`, `^CurrentObservers:\s+\[.*\]$`)
 	})
-	s.check("metadata-quorum describe --replication", func(c *check) {
-		out := c.kafka("metadata-quorum", "describe", "--replication", "--human-readable")
+	s.Check("metadata-quorum describe --replication", func(c *Check) {
+		out := c.Kafka("metadata-quorum", "describe", "--replication", "--human-readable")
 		c.Matches(out, `^NodeId\s+DirectoryId\s+LogEndOffset\s+Lag`, `^\d+\s+\S{22}\s+[1-9]\d*\s+0\s+.*ms ago.*Leader\s*$`)
 		followers := regexp.MustCompile(`(?m)^\d+\s+\S{22}\s+[1-9]\d*\s+\d+\s+.*ms ago.*Follower\s*$`).FindAllString(out, -1)
-		c.Equal("followers", len(followers), c.broker.brokers-1)
+		c.Equal("followers", len(followers), c.Broker.Brokers-1)
 	})
-	s.check("log-dirs --describe", logDirs)
+	s.Check("log-dirs --describe", logDirs)
 }
 
 // apiVersions compares the advertised API versions with Kafka's: the maximum must be the same, and the minimum no
 // higher.
-func apiVersions(c *check) {
-	out := c.kafka("broker-api-versions")
+func apiVersions(c *Check) {
+	out := c.Kafka("broker-api-versions")
 	line := regexp.MustCompile(`(?m)^\t(\w+\(\d+\)): (\d+)(?: to (\d+))? \[usable: \d+\],?$`)
 	served := map[string]api{}
 	for _, m := range line.FindAllStringSubmatch(out, -1) {
@@ -65,11 +65,11 @@ func (a api) String() string {
 	return a.name + ": " + strconv.Itoa(a.min) + " to " + strconv.Itoa(a.max)
 }
 
-func logDirs(c *check) {
-	topic := c.topic("dirs")
-	c.createTopic(topic, "--partitions", "2")
-	c.produce(topic, text(numbers(1, 100)))
-	answer := c.describeLogDirs("--topic-list", topic)
+func logDirs(c *Check) {
+	topic := c.Topic("dirs")
+	c.CreateTopic(topic, "--partitions", "2")
+	c.Produce(topic, text(numbers(1, 100)))
+	answer := c.DescribeLogDirs("--topic-list", topic)
 	var partitions int
 	var bytes int64
 	for _, b := range answer.Brokers {
@@ -84,7 +84,7 @@ func logDirs(c *check) {
 			}
 		}
 	}
-	c.Equal("partitions", partitions, 2*c.broker.replicas())
+	c.Equal("partitions", partitions, 2*c.Broker.Replicas())
 	if bytes < 300 {
 		c.Failf("%d bytes for 100 records", bytes)
 	}

@@ -9,30 +9,30 @@ import (
 )
 
 // groupChecks drive Kafka's consumer-groups tool.
-func groupChecks(s *suiteRun) {
-	topic, group := s.topic("groups"), s.topic("group")
-	groups := func(c *check, args ...string) string {
-		return c.kafka("consumer-groups", args...)
+func groupChecks(s *Suite) {
+	topic, group := s.Topic("groups"), s.Topic("group")
+	groups := func(c *Check, args ...string) string {
+		return c.Kafka("consumer-groups", args...)
 	}
-	s.check("consumer-groups: describe and list an empty group", func(c *check) {
-		c.createTopic(topic, "--partitions", "2")
-		c.produce(topic, text(numbers(1, 20)), "--sync", "--command-property",
+	s.Check("consumer-groups: describe and list an empty group", func(c *Check) {
+		c.CreateTopic(topic, "--partitions", "2")
+		c.Produce(topic, text(numbers(1, 20)), "--sync", "--command-property",
 			"partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner")
-		c.consume(topic, "20", "--group", group)
+		c.Consume(topic, "20", "--group", group)
 		c.Matches(groups(c, "--list"), "^"+group+"$")
 		c.Matches(groups(c, "--list", "--state"), "^"+group+`\s+Empty\s*$`)
 		c.Matches(groups(c, "--list", "--type"), "^"+group+`\s+Classic\s*$`)
-		c.Matches(c.kafka("groups", "--list"), "^"+group+`\s+Classic\s+consumer\s*$`)
+		c.Matches(c.Kafka("groups", "--list"), "^"+group+`\s+Classic\s+consumer\s*$`)
 		describesGroup(c, group, topic, 10, 0)
 		c.Matches(groups(c, "--describe", "--group", group, "--state"),
 			"^"+group+`\s+(127\.0\.0\.1|localhost):\d+\s+\(\d+\)\s+(-\s+)?Empty\s+0$`)
-		out := c.AnyCode(c.kafkaLine("consumer-groups", "--describe", "--group", group, "--members"))
+		out := c.AnyCode(c.KafkaLine("consumer-groups", "--describe", "--group", group, "--members"))
 		c.Matches(out.All(), "has no active members")
 	})
-	s.check("configs: a group's settings", func(c *check) {
+	s.Check("configs: a group's settings", func(c *Check) {
 		entity := []string{"--entity-type", "groups", "--entity-name", group}
-		c.Matches(c.kafka("configs", append(entity, "--describe")...), "^Dynamic configs for group "+group+" are:$")
-		out := c.kafkaFails("configs", append(entity, "--alter", "--add-config", "no.such.setting=1")...)
+		c.Matches(c.Kafka("configs", append(entity, "--describe")...), "^Dynamic configs for group "+group+" are:$")
+		out := c.KafkaFails("configs", append(entity, "--alter", "--add-config", "no.such.setting=1")...)
 		c.Matches(out, `Invalid(Configuration|Request)Exception: .*no\.such\.setting`)
 	})
 	resets := []struct {
@@ -48,30 +48,30 @@ func groupChecks(s *suiteRun) {
 		{"by-duration", []string{"--by-duration", "PT24H"}, 0},
 	}
 	for _, r := range resets {
-		s.check("consumer-groups: reset-offsets "+r.name, func(c *check) {
+		s.Check("consumer-groups: reset-offsets "+r.name, func(c *Check) {
 			out := groups(c, append(r.args, "--reset-offsets", "--group", group, "--topic", topic, "--execute")...)
 			c.Matches(out, "^"+group+`\s+`+topic+`\s+0\s+\d+$`, "^"+group+`\s+`+topic+`\s+1\s+\d+$`)
 			describesGroup(c, group, topic, r.to, 10-r.to)
 		})
 	}
-	s.check("consumer-groups: members of a running group", func(c *check) { runningGroup(c, topic, s.topic("running")) })
-	s.check("consumer-groups: delete offsets", func(c *check) {
+	s.Check("consumer-groups: members of a running group", func(c *Check) { runningGroup(c, topic, s.Topic("running")) })
+	s.Check("consumer-groups: delete offsets", func(c *Check) {
 		c.Matches(groups(c, "--delete-offsets", "--group", group, "--topic", topic+":1"), "^"+topic+`\s+1\s+Successful\s*$`)
 		out := groups(c, "--describe", "--group", group)
 		c.Matches(out, "^"+group+`\s+`+topic+`\s+0\s`)
 		c.Lacks(out, "^"+group+`\s+`+topic+`\s+1\s+\d`)
 	})
-	s.check("consumer-groups: delete", func(c *check) {
+	s.Check("consumer-groups: delete", func(c *Check) {
 		c.Matches(groups(c, "--delete", "--group", group), "was successful")
 		c.Lacks(groups(c, "--list"), "^"+group+"$")
-		out := c.AnyCode(c.kafkaLine("consumer-groups", "--delete", "--group", group))
+		out := c.AnyCode(c.KafkaLine("consumer-groups", "--delete", "--group", group))
 		c.Matches(out.All(), "GroupIdNotFoundException")
 	})
 }
 
 // describesGroup checks that both partitions have the given committed offset and lag.
-func describesGroup(c *check, group, topic string, offset, lag int) {
-	out := c.kafka("consumer-groups", "--describe", "--group", group)
+func describesGroup(c *Check, group, topic string, offset, lag int) {
+	out := c.Kafka("consumer-groups", "--describe", "--group", group)
 	row := regexp.MustCompile("(?m)^" + group + `\s+` + topic + `\s+([01])\s+(\d+)\s+10\s+(\d+)\s`)
 	rows := row.FindAllStringSubmatch(out, -1)
 	c.Equal("partitions described", len(rows), 2)
@@ -81,10 +81,10 @@ func describesGroup(c *check, group, topic string, offset, lag int) {
 }
 
 // runningGroup describes a group that has a member, and checks that it cannot be deleted or reset.
-func runningGroup(c *check, topic, group string) {
+func runningGroup(c *Check, topic, group string) {
 	ctx, cancel := context.WithCancel(c.Ctx)
 	defer cancel()
-	cmd := c.kafkaLine("console-consumer", "--topic", topic, "--group", group,
+	cmd := c.KafkaLine("console-consumer", "--topic", topic, "--group", group,
 		"--command-property", "client.id=interop-member", "--command-property", "group.instance.id=static-1")
 	ended := make(chan error, 1)
 	go func() {
@@ -95,17 +95,17 @@ func runningGroup(c *check, topic, group string) {
 		cancel()
 		<-ended // cancelled, as it says
 	}()
-	c.eventually(func() error { // each attempt starts a JVM, and the member joins within about two
-		out := c.kafka("consumer-groups", "--describe", "--group", group, "--state")
+	c.Eventually(func() error { // each attempt starts a JVM, and the member joins within about two
+		out := c.Kafka("consumer-groups", "--describe", "--group", group, "--state")
 		stable := regexp.MustCompile(`(?m)^` + group + `\s.*\srange\s+Stable\s+1$`).MatchString(out)
-		return errorUnless(stable, "group is not stable with one member:\n%s", out)
+		return ErrorUnless(stable, "group is not stable with one member:\n%s", out)
 	})
-	out := c.kafka("consumer-groups", "--describe", "--group", group, "--members", "--verbose")
+	out := c.Kafka("consumer-groups", "--describe", "--group", group, "--members", "--verbose")
 	c.Matches(out, "^"+group+`\s+static-1-\S+\s+static-1\s+/127\.0\.0\.1\s+interop-member\s+2\s.*`+topic+`(\(|:)0,\s?1`)
-	out = c.kafka("consumer-groups", "--describe", "--group", group, "--offsets")
+	out = c.Kafka("consumer-groups", "--describe", "--group", group, "--offsets")
 	c.Matches(out, "^"+group+`\s+`+topic+`\s+0\s+\S+\s+10\s+\S+\s+static-1-\S+\s+/127\.0\.0\.1\s+interop-member`)
-	refused := c.AnyCode(c.kafkaLine("consumer-groups", "--delete", "--group", group))
+	refused := c.AnyCode(c.KafkaLine("consumer-groups", "--delete", "--group", group))
 	c.Matches(refused.All(), "GroupNotEmptyException")
-	refused = c.AnyCode(c.kafkaLine("consumer-groups", "--reset-offsets", "--to-earliest", "--group", group, "--topic", topic, "--execute"))
+	refused = c.AnyCode(c.KafkaLine("consumer-groups", "--reset-offsets", "--to-earliest", "--group", group, "--topic", topic, "--execute"))
 	c.Matches(refused.All(), `only be reset if the group .*is inactive|current state is Stable`)
 }

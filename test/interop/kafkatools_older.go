@@ -7,31 +7,31 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
 
-// runOlderKafka drives the tools of an older release, whose requests have older versions.
-func runOlderKafka(version string, codecs ...string) func(*suiteRun) {
-	return func(s *suiteRun) { olderKafkaChecks(s, s.tools.olderKafka[version], codecs) }
+// RunOlderKafka drives the tools of an older release, whose requests have older versions.
+func RunOlderKafka(version string, codecs ...string) func(*Suite) {
+	return func(s *Suite) { olderKafkaChecks(s, s.Tools.OlderKafka[version], codecs) }
 }
 
-func olderKafkaChecks(s *suiteRun, tools *kafka.Tools, codecs []string) {
+func olderKafkaChecks(s *Suite, tools *kafka.Tools, codecs []string) {
 	// run returns what a tool printed.
-	run := func(c *check, stdin, name string, args ...string) string {
-		return c.Exec(tools.Line(c.broker.addr, kafka.Tool{Name: name, Args: args, Stdin: stdin}))
+	run := func(c *Check, stdin, name string, args ...string) string {
+		return c.Exec(tools.Line(c.Broker.Addr, kafka.Tool{Name: name, Args: args, Stdin: stdin}))
 	}
-	topic, group := s.topic("topic"), s.topic("group")
-	s.check("topics: create, describe, more partitions", func(c *check) {
+	topic, group := s.Topic("topic"), s.Topic("group")
+	s.Check("topics: create, describe, more partitions", func(c *Check) {
 		c.Matches(run(c, "", "topics", "--create", "--topic", topic, "--partitions", "2", "--config", "retention.ms=3600000"),
 			"^Created topic "+topic)
 		run(c, "", "topics", "--alter", "--topic", topic, "--partitions", "3")
-		describesTopic(c, run(c, "", "topics", "--describe", "--topic", topic), topic, 3, c.broker.replicas())
+		describesTopic(c, run(c, "", "topics", "--describe", "--topic", topic), topic, 3, c.Broker.Replicas())
 	})
-	s.check("configs: alter and describe", func(c *check) {
+	s.Check("configs: alter and describe", func(c *Check) {
 		entity := []string{"--entity-type", "topics", "--entity-name", topic}
 		run(c, "", "configs", append(entity, "--alter", "--add-config", "segment.ms=60000")...)
 		c.Matches(run(c, "", "configs", append(entity, "--describe")...), `^  segment\.ms=60000 .*DYNAMIC_TOPIC_CONFIG:segment\.ms=60000`)
 	})
 	for _, codec := range codecs {
-		s.check("console: produce and consume, "+codec, func(c *check) {
-			name := c.topic("codec-" + codec)
+		s.Check("console: produce and consume, "+codec, func(c *Check) {
+			name := c.Topic("codec-" + codec)
 			run(c, "h:v\tk\tone\nh:v\tk\ttwo\n", "console-producer", "--topic", name, "--compression-codec", codec,
 				"--property", "parse.key=true", "--property", "parse.headers=true")
 			out := run(c, "", "console-consumer", "--topic", name, "--from-beginning", "--max-messages", "2", "--timeout-ms", "10000",
@@ -40,9 +40,9 @@ func olderKafkaChecks(s *suiteRun, tools *kafka.Tools, codecs []string) {
 			c.Equal("records", command.Last(out, 2), "h:v\tk\tone\nh:v\tk\ttwo")
 		})
 	}
-	s.check("producer-perf-test, get-offsets", func(c *check) {
+	s.Check("producer-perf-test, get-offsets", func(c *Check) {
 		out := run(c, "", "producer-perf-test", "--topic", topic, "--num-records", "10000", "--record-size", "100", "--throughput", "-1",
-			"--producer-props", "bootstrap.servers="+c.broker.addr, "acks=all")
+			"--producer-props", "bootstrap.servers="+c.Broker.Addr, "acks=all")
 		c.Matches(out, `^10000 records sent, `)
 		var total int
 		for line := range strings.Lines(run(c, "", "get-offsets", "--topic", topic)) {
@@ -51,7 +51,7 @@ func olderKafkaChecks(s *suiteRun, tools *kafka.Tools, codecs []string) {
 		}
 		c.Equal("records", total, 10_000)
 	})
-	s.check("consumer-groups: commit, describe, reset, delete", func(c *check) {
+	s.Check("consumer-groups: commit, describe, reset, delete", func(c *Check) {
 		run(c, "", "console-consumer", "--topic", topic, "--group", group, "--from-beginning", "--max-messages", "10000", "--timeout-ms",
 			"10000")
 		c.Matches(run(c, "", "consumer-groups", "--describe", "--group", group), "^"+group+`\s+`+topic+`\s+\d\s+(\d+)\s+(\d+)\s+0\s`)
@@ -59,7 +59,7 @@ func olderKafkaChecks(s *suiteRun, tools *kafka.Tools, codecs []string) {
 		c.Matches(out, group+`\s+`+topic+`\s+0\s+0\b`)
 		c.Matches(run(c, "", "consumer-groups", "--delete", "--group", group), "was successful")
 	})
-	s.check("topics: delete", func(c *check) {
+	s.Check("topics: delete", func(c *Check) {
 		run(c, "", "topics", "--delete", "--topic", topic)
 		c.Lacks(run(c, "", "topics", "--list"), "^"+topic+"$")
 	})

@@ -1,7 +1,8 @@
 package interop
 
-func runKafkaTools(s *suiteRun) {
-	s.check("class data for the JVMs", func(c *check) { c.NoError(c.tools.kafka.MakeArchive(c.Ctx, c.broker.addr)) })
+// RunKafkaTools checks the tools of the newest Kafka release, and leaves the data that RunDumpLog and RunRestart examine.
+func RunKafkaTools(s *Suite) {
+	s.Check("class data for the JVMs", func(c *Check) { c.NoError(c.Tools.Kafka.MakeArchive(c.Ctx, c.Broker.Addr)) })
 	clusterChecks(s)
 	topicChecks(s)
 	configChecks(s)

@@ -8,77 +8,77 @@ import (
 )
 
 // topicChecks drive Kafka's topics tool.
-func topicChecks(s *suiteRun) {
-	topic := s.topic("topics")
-	s.check("topics: create with settings, list, describe", func(c *check) {
-		c.createTopic(topic, "--partitions", "3", "--replication-factor", fmt.Sprint(c.broker.replicas()),
+func topicChecks(s *Suite) {
+	topic := s.Topic("topics")
+	s.Check("topics: create with settings, list, describe", func(c *Check) {
+		c.CreateTopic(topic, "--partitions", "3", "--replication-factor", fmt.Sprint(c.Broker.Replicas()),
 			"--config", "retention.ms=3600000", "--config", "cleanup.policy=compact")
-		c.Matches(c.kafka("topics", "--list"), "^"+topic+"$")
-		describesTopic(c, c.kafka("topics", "--describe", "--topic", topic), topic, 3, c.broker.replicas())
-		c.Matches(c.kafka("topics", "--describe", "--topics-with-overrides"), "^Topic: "+topic+`\t.*Configs:.*\bretention\.ms=3600000\b`)
+		c.Matches(c.Kafka("topics", "--list"), "^"+topic+"$")
+		describesTopic(c, c.Kafka("topics", "--describe", "--topic", topic), topic, 3, c.Broker.Replicas())
+		c.Matches(c.Kafka("topics", "--describe", "--topics-with-overrides"), "^Topic: "+topic+`\t.*Configs:.*\bretention\.ms=3600000\b`)
 	})
-	s.check("topics: describe by topic id", func(c *check) {
-		out := c.kafka("topics", "--describe", "--topic", topic)
+	s.Check("topics: describe by topic id", func(c *Check) {
+		out := c.Kafka("topics", "--describe", "--topic", topic)
 		id := regexp.MustCompile(`TopicId: (\S{22})`).FindStringSubmatch(out)
 		if id == nil {
 			c.Failf("no topic id in %s", out)
 		}
-		describesTopic(c, c.kafka("topics", "--describe", "--topic-id", id[1]), topic, 3, c.broker.replicas())
+		describesTopic(c, c.Kafka("topics", "--describe", "--topic-id", id[1]), topic, 3, c.Broker.Replicas())
 	})
-	s.check("topics: describe in pages", func(c *check) {
-		out := c.kafka("topics", "--describe", "--topic", topic, "--partition-size-limit-per-response", "2")
-		describesTopic(c, out, topic, 3, c.broker.replicas())
+	s.Check("topics: describe in pages", func(c *Check) {
+		out := c.Kafka("topics", "--describe", "--topic", topic, "--partition-size-limit-per-response", "2")
+		describesTopic(c, out, topic, 3, c.Broker.Replicas())
 	})
-	s.check("topics: create again", func(c *check) {
-		c.Matches(c.kafkaFails("topics", "--create", "--topic", topic), `Topic '`+topic+`' already exists\.`)
-		c.kafka("topics", "--create", "--topic", topic, "--if-not-exists")
+	s.Check("topics: create again", func(c *Check) {
+		c.Matches(c.KafkaFails("topics", "--create", "--topic", topic), `Topic '`+topic+`' already exists\.`)
+		c.Kafka("topics", "--create", "--topic", topic, "--if-not-exists")
 	})
-	s.check("topics: more partitions, never fewer", func(c *check) {
-		c.kafka("topics", "--alter", "--topic", topic, "--partitions", "5")
-		describesTopic(c, c.kafka("topics", "--describe", "--topic", topic), topic, 5, c.broker.replicas())
-		out := c.kafkaFails("topics", "--alter", "--topic", topic, "--partitions", "4")
+	s.Check("topics: more partitions, never fewer", func(c *Check) {
+		c.Kafka("topics", "--alter", "--topic", topic, "--partitions", "5")
+		describesTopic(c, c.Kafka("topics", "--describe", "--topic", topic), topic, 5, c.Broker.Replicas())
+		out := c.KafkaFails("topics", "--alter", "--topic", topic, "--partitions", "4")
 		c.Matches(out, `currently has 5 partition\(s\); 4 would not be an increase`)
 	})
-	s.check("topics: what cannot be created", func(c *check) {
-		tooMany := fmt.Sprint(c.broker.brokers + 2)
-		c.Matches(c.kafkaFails("topics", "--create", "--topic", s.topic("many"), "--replication-factor", tooMany),
+	s.Check("topics: what cannot be created", func(c *Check) {
+		tooMany := fmt.Sprint(c.Broker.Brokers + 2)
+		c.Matches(c.KafkaFails("topics", "--create", "--topic", s.Topic("many"), "--replication-factor", tooMany),
 			`InvalidReplicationFactorException: .*replication factor of `+tooMany)
-		c.Matches(c.kafkaFails("topics", "--create", "--topic", s.topic("zero"), "--partitions", "0"),
+		c.Matches(c.KafkaFails("topics", "--create", "--topic", s.Topic("zero"), "--partitions", "0"),
 			`InvalidPartitionsException|greater than 0|larger than 0`)
-		c.Matches(c.kafkaFails("topics", "--create", "--topic", "interop bad name"), `InvalidTopicException`)
+		c.Matches(c.KafkaFails("topics", "--create", "--topic", "interop bad name"), `InvalidTopicException`)
 		// The client knows this setting's name and type, the broker alone its range.
-		c.Matches(c.kafkaFails("topics", "--create", "--topic", s.topic("bad"), "--config", "min.insync.replicas=0"),
+		c.Matches(c.KafkaFails("topics", "--create", "--topic", s.Topic("bad"), "--config", "min.insync.replicas=0"),
 			`min\.insync\.replicas`)
 	})
-	s.check("topics: replica assignment by hand", func(c *check) {
-		out := c.kafka("topics", "--describe", "--topic", topic)
+	s.Check("topics: replica assignment by hand", func(c *Check) {
+		out := c.Kafka("topics", "--describe", "--topic", topic)
 		node := regexp.MustCompile(`Leader: (\d+)`).FindStringSubmatch(out)
 		if node == nil {
 			c.Failf("no leader in %s", out)
 		}
-		c.createTopic(s.topic("assigned"), "--replica-assignment", node[1]+","+node[1])
-		describesTopic(c, c.kafka("topics", "--describe", "--topic", s.topic("assigned")), s.topic("assigned"), 2, 1)
+		c.CreateTopic(s.Topic("assigned"), "--replica-assignment", node[1]+","+node[1])
+		describesTopic(c, c.Kafka("topics", "--describe", "--topic", s.Topic("assigned")), s.Topic("assigned"), 2, 1)
 	})
-	s.check("topics: delete", func(c *check) {
-		c.kafka("topics", "--delete", "--topic", topic)
-		c.Lacks(c.kafka("topics", "--list"), "^"+topic+"$")
-		c.Matches(c.kafkaFails("topics", "--delete", "--topic", topic), "does not exist")
+	s.Check("topics: delete", func(c *Check) {
+		c.Kafka("topics", "--delete", "--topic", topic)
+		c.Lacks(c.Kafka("topics", "--list"), "^"+topic+"$")
+		c.Matches(c.KafkaFails("topics", "--delete", "--topic", topic), "does not exist")
 	})
-	s.check("topics: created anew under a deleted name is empty", func(c *check) {
-		name := s.topic("again")
-		c.createTopic(name)
-		c.produce(name, text(numbers(1, 5)))
-		c.kafka("topics", "--delete", "--topic", name)
-		c.createTopic(name)
-		c.SameLines(c.kafka("get-offsets", "--topic", name), name+":0:0")
-		c.produce(name, text(numbers(6, 8)))
-		c.SameLines(c.consume(name, "3"), numbers(6, 8)...)
+	s.Check("topics: created anew under a deleted name is empty", func(c *Check) {
+		name := s.Topic("again")
+		c.CreateTopic(name)
+		c.Produce(name, text(numbers(1, 5)))
+		c.Kafka("topics", "--delete", "--topic", name)
+		c.CreateTopic(name)
+		c.SameLines(c.Kafka("get-offsets", "--topic", name), name+":0:0")
+		c.Produce(name, text(numbers(6, 8)))
+		c.SameLines(c.Consume(name, "3"), numbers(6, 8)...)
 	})
 }
 
 // describesTopic ends the check unless out describes a topic with this many partitions,
 // each led by one of its so many replicas, which are in sync.
-func describesTopic(c *check, out, topic string, partitions, replicas int) {
+func describesTopic(c *Check, out, topic string, partitions, replicas int) {
 	c.Matches(out, fmt.Sprintf(`^Topic: %s\tTopicId: \S{22}\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: `, topic, partitions,
 		replicas))
 	for p := range partitions {

@@ -16,11 +16,11 @@ const brokerPrincipal = "kafka/localhost@" + brokersRealm
 // kerberosSite is a KDC, and a node that maps principals to users and enforces ACLs. Its listener at SecureAddr has GSSAPI, and
 // that at Addr is for an anonymous super user.
 type kerberosSite struct {
-	*suiteRun
+	*Suite
 	kdc     kdc
 	nodes   *cluster.Cluster
 	node    *cluster.Node
-	java    *toolbox
+	java    *Toolbox
 	keytabs map[string]string // by principal
 }
 
@@ -33,61 +33,61 @@ const (
 	unruledStranger = "own@" + nearRealm
 )
 
-// runKerberos has clients log in with the tickets of MIT's KDC, and be refused.
-func runKerberos(s *suiteRun) {
-	g := &kerberosSite{suiteRun: s, keytabs: map[string]string{}}
+// RunKerberos has clients log in with the tickets of MIT's KDC, and be refused.
+func RunKerberos(s *Suite) {
+	g := &kerberosSite{Suite: s, keytabs: map[string]string{}}
 	defer g.close()
-	if !s.check("a KDC starts, and a node with Kafka's settings and JAAS file", g.start) {
+	if !s.Check("a KDC starts, and a node with Kafka's settings and JAAS file", g.start) {
 		return
 	}
-	s.check("Java by a keytab, within the ACLs of its mapped name", g.byJava)
-	s.check("librdkafka by kinit's tickets", g.byKcat)
-	s.check("chronik by a keytab, by kinit's tickets, by a profile and from other realms", g.byChronik)
-	s.check("wrong, expired and replayed tickets are refused, and the log says why", g.refuses)
-	s.check("new keys of each type count without a restart", g.rotates)
-	if !s.options.ci {
-		s.check("chronik renews kinit's ticket", g.renews)
-		s.check("a mirror logs in to Apache Kafka", g.mirrors)
+	s.Check("Java by a keytab, within the ACLs of its mapped name", g.byJava)
+	s.Check("librdkafka by kinit's tickets", g.byKcat)
+	s.Check("chronik by a keytab, by kinit's tickets, by a profile and from other realms", g.byChronik)
+	s.Check("wrong, expired and replayed tickets are refused, and the log says why", g.refuses)
+	s.Check("new keys of each type count without a restart", g.rotates)
+	if !s.Options.CI {
+		s.Check("chronik renews kinit's ticket", g.renews)
+		s.Check("a mirror logs in to Apache Kafka", g.mirrors)
 	}
-	s.check("doctor and check find a keytab that is gone", g.diagnoses)
-	s.stopsCleanly(g.nodes)
+	s.Check("doctor and check find a keytab that is gone", g.diagnoses)
+	s.StopsCleanly(g.nodes)
 }
 
 func (g *kerberosSite) close() {
 	if g.java != nil {
-		g.java.kill()
+		g.java.Kill()
 	}
 	for _, processes := range []*cluster.Cluster{g.nodes, g.kdc.Cluster} {
 		if processes != nil {
-			processes.Close(g.options.keep)
+			processes.Close(g.Options.Keep)
 		}
 	}
 }
 
-func (g *kerberosSite) start(c *check) {
+func (g *kerberosSite) start(c *Check) {
 	var err error
 	g.kdc.Cluster, err = cluster.Bare()
 	c.NoError(err)
 	g.nodes, err = cluster.Bare()
 	c.NoError(err)
 	g.kdc.start(c)
-	g.java = startToolbox(c, g.nodes.Dir, "-Djava.security.krb5.conf="+g.kdc.conf)
+	g.java = StartToolbox(c, g.nodes.Dir, "-Djava.security.krb5.conf="+g.kdc.conf)
 	for _, principal := range []string{brokerPrincipal, javaPrincipal, kcatPrincipal, ownPrincipal, farPrincipal, unruledStranger} {
 		g.keytabs[principal] = g.kdc.add(c, principal)
 	}
-	open, secured := c.freeAddress(loopback), c.freeAddress("localhost")
-	c.writeSettings(filepath.Join(g.nodes.Dir, "server.properties"), []string{
-		"log.dirs=data", "listeners=PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + secured, "admin.addr=" + c.freeAddress(loopback),
+	open, secured := c.FreeAddress(Loopback), c.FreeAddress("localhost")
+	c.WriteSettings(filepath.Join(g.nodes.Dir, "server.properties"), []string{
+		"log.dirs=data", "listeners=PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + secured, "admin.addr=" + c.FreeAddress(Loopback),
 		"sasl.enabled.mechanisms=GSSAPI", "sasl.kerberos.service.name=kafka",
 		`sasl.kerberos.principal.to.local.rules=RULE:[2:$1-$2](.*\\.test)s/\\./-/g,RULE:[1:$1@$0](.*@FAR.*)s/@.*//L,DEFAULT`,
-		"authorizer.class.name=" + standardAuthorizer, "super.users=User:ANONYMOUS", "mirror.secret.key=" + tokenSecret,
+		"authorizer.class.name=" + StandardAuthorizer, "super.users=User:ANONYMOUS", "mirror.secret.key=" + tokenSecret,
 		"audit.log.destination=file", "audit.log.file=audit.log", "connection.failed.authentication.delay.ms=0",
 	})
-	c.writeFile(filepath.Join(g.nodes.Dir, "jaas.conf"), "KafkaServer {\n"+krb5Module(g.keytabs[brokerPrincipal], brokerPrincipal)+"\n};\n")
-	g.node = g.nodes.AddProgram(open, g.nodeEnv(), c.serverPath(), "--config", "server.properties")
+	c.WriteFile(filepath.Join(g.nodes.Dir, "jaas.conf"), "KafkaServer {\n"+krb5Module(g.keytabs[brokerPrincipal], brokerPrincipal)+"\n};\n")
+	g.node = g.nodes.AddProgram(open, g.nodeEnv(), c.ServerPath(), "--config", "server.properties")
 	g.node.SecureAddr = secured
 	c.NoError(g.nodes.Start(c.Ctx, 1))
-	c.NoError(awaitBrokers(c.Ctx, g.nodes))
+	c.NoError(AwaitBrokers(c.Ctx, g.nodes))
 	for _, user := range []string{"java-client-test", "kcat", "own", "visitor"} {
 		c.Exec(g.chronik(c, "-b", open, "topic", "create", user))
 		c.Exec(g.chronik(c, "-b", open, "acl", "create", "--principal", user, "--operation", "read,write", "--topic", user))
@@ -98,64 +98,64 @@ func (g *kerberosSite) nodeEnv() []string {
 	return []string{"KAFKA_OPTS=-Djava.security.auth.login.config=jaas.conf -Djava.security.krb5.conf=" + g.kdc.conf}
 }
 
-func (g *kerberosSite) chronik(c *check, args ...string) line {
-	return line{Args: append([]string{filepath.Join(filepath.Dir(c.serverPath()), "chronik")}, args...),
+func (g *kerberosSite) chronik(c *Check, args ...string) line {
+	return line{Args: append([]string{filepath.Join(filepath.Dir(c.ServerPath()), "chronik")}, args...),
 		Env: append(g.kdc.env(), "CHRONIK_PROFILES_FILE="+g.kdc.path("profiles"))}
 }
 
 // clientFile writes a Java client's settings. It relies on Kafka's default mechanism.
-func (g *kerberosSite) clientFile(c *check, module string) string {
-	return c.writeSettings(g.kdc.path("client.properties"),
+func (g *kerberosSite) clientFile(c *Check, module string) string {
+	return c.WriteSettings(g.kdc.path("client.properties"),
 		[]string{"security.protocol=SASL_PLAINTEXT", "sasl.kerberos.service.name=kafka", "sasl.jaas.config=" + module})
 }
 
-func (g *kerberosSite) fileOf(c *check, principal string) string {
+func (g *kerberosSite) fileOf(c *Check, principal string) string {
 	return g.clientFile(c, krb5Module(g.keytabs[principal], principal))
 }
 
-func (g *kerberosSite) listTopics(c *check, file string) line {
+func (g *kerberosSite) listTopics(c *Check, file string) line {
 	return g.chronik(c, "-b", g.node.SecureAddr, "--command-config", file, "topic", "list")
 }
 
-func (g *kerberosSite) kinit(c *check, principal string, options ...string) {
+func (g *kerberosSite) kinit(c *Check, principal string, options ...string) {
 	c.Exec(g.kdc.program(c, "bin/kinit", append(options, "-k", "-t", g.keytabs[principal], principal)...))
 }
 
-func (g *kerberosSite) byJava(c *check) {
+func (g *kerberosSite) byJava(c *Check) {
 	as := []string{"--bootstrap-server", g.node.SecureAddr, "--command-config", g.fileOf(c, javaPrincipal)}
-	c.Lacks(g.java.tool(c, "topics --list", as...).succeeds(`^java-client-test$`), "kcat")
-	g.java.tool(c, "topics --delete --topic java-client-test", as...).fails(`TopicAuthorizationException`)
-	g.java.tool(c, "topics --list", "--bootstrap-server", g.node.SecureAddr, "--command-config",
-		g.fileOf(c, unruledStranger)).fails(`SaslAuthenticationException`)
+	c.Lacks(g.java.Tool(c, "topics --list", as...).Succeeds(`^java-client-test$`), "kcat")
+	g.java.Tool(c, "topics --delete --topic java-client-test", as...).Fails(`TopicAuthorizationException`)
+	g.java.Tool(c, "topics --list", "--bootstrap-server", g.node.SecureAddr, "--command-config",
+		g.fileOf(c, unruledStranger)).Fails(`SaslAuthenticationException`)
 	g.logs(c, "audit.log", `"User:java-client-test".*"kerberos_principal":"`+javaPrincipal)
 	g.logs(c, g.node.LogPath, unruledStranger+`.*no rule of sasl.kerberos.principal.to.local.rules applies`)
 }
 
 // logs waits for a line in one of the node's logs.
-func (g *kerberosSite) logs(c *check, file, pattern string) {
+func (g *kerberosSite) logs(c *Check, file, pattern string) {
 	if !filepath.IsAbs(file) {
 		file = filepath.Join(g.nodes.Dir, file)
 	}
-	c.eventually(func() error {
+	c.Eventually(func() error {
 		text, _ := os.ReadFile(file)
-		return errorUnless(regexp.MustCompile(pattern).Match(text), "no line has %s:\n%s", pattern, text)
+		return ErrorUnless(regexp.MustCompile(pattern).Match(text), "no line has %s:\n%s", pattern, text)
 	})
 }
 
-func (g *kerberosSite) kcat(c *check, stdin string, args ...string) line {
-	return line{Stdin: stdin, Env: g.kdc.env(), Args: slices.Concat([]string{c.tools.kcat, "-b", g.node.SecureAddr,
+func (g *kerberosSite) kcat(c *Check, stdin string, args ...string) line {
+	return line{Stdin: stdin, Env: g.kdc.env(), Args: slices.Concat([]string{c.Tools.Kcat, "-b", g.node.SecureAddr,
 		"-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanisms=GSSAPI", "-X", "sasl.kerberos.min.time.before.relogin=0",
 		"-X", "broker.address.family=v4"}, args)}
 }
 
-func (g *kerberosSite) byKcat(c *check) {
+func (g *kerberosSite) byKcat(c *Check) {
 	g.kinit(c, kcatPrincipal)
 	c.Exec(g.kcat(c, "one\n", "-P", "-t", "kcat"))
 	c.SameLines(c.Exec(g.kcat(c, "", "-C", "-e", "-q", "-t", "kcat")), "one")
 	c.Matches(c.Fails(g.kcat(c, "", "-C", "-e", "-t", "own")), `(?i)authorization failed`)
 }
 
-func (g *kerberosSite) byChronik(c *check) {
+func (g *kerberosSite) byChronik(c *Check) {
 	lists := func(l line, topic string) {
 		printed := c.Exec(l)
 		c.Matches(printed, `\b`+topic+`\b`)
@@ -179,7 +179,7 @@ func (g *kerberosSite) byChronik(c *check) {
 	c.NoError(os.Remove(g.kdc.path("profiles")))
 }
 
-func (g *kerberosSite) rotates(c *check) {
+func (g *kerberosSite) rotates(c *Check) {
 	for _, keyType := range []string{"aes128-cts-hmac-sha1-96", "aes128-cts-hmac-sha256-128", "aes256-cts-hmac-sha384-192"} {
 		for _, principal := range []string{brokerPrincipal, ownPrincipal} {
 			g.kdc.admin(c, brokersRealm, fmt.Sprintf("ktadd -k %s -e %s %s", g.keytabs[principal], keyType, principal))
@@ -188,15 +188,15 @@ func (g *kerberosSite) rotates(c *check) {
 		c.Exec(g.listTopics(c, g.fileOf(c, ownPrincipal)))
 		g.kinit(c, kcatPrincipal)
 		c.Exec(g.kcat(c, "", "-L", "-m", "30"))
-		g.java.tool(c, "topics --list", "--bootstrap-server", g.node.SecureAddr, "--command-config", g.fileOf(c, javaPrincipal)).succeeds()
+		g.java.Tool(c, "topics --list", "--bootstrap-server", g.node.SecureAddr, "--command-config", g.fileOf(c, javaPrincipal)).Succeeds()
 	}
 }
 
-func (g *kerberosSite) diagnoses(c *check) {
-	checkConfig := line{Args: []string{c.serverPath(), "config", "check", "--config", "server.properties"}, Dir: g.nodes.Dir, Env: g.nodeEnv()}
+func (g *kerberosSite) diagnoses(c *Check) {
+	checkConfig := line{Args: []string{c.ServerPath(), "config", "check", "--config", "server.properties"}, Dir: g.nodes.Dir, Env: g.nodeEnv()}
 	c.Exec(checkConfig)
 	c.NoError(os.Remove(g.keytabs[brokerPrincipal]))
 	c.Matches(c.Fails(checkConfig), `GSSAPI: the keytab: open `)
-	_, admin, _ := strings.Cut(c.readFile(filepath.Join(g.nodes.Dir, "server.properties")), "admin.addr=")
+	_, admin, _ := strings.Cut(c.ReadFile(filepath.Join(g.nodes.Dir, "server.properties")), "admin.addr=")
 	c.Matches(c.AnyCode(g.chronik(c, "-b", g.node.Addr, "--admin", strings.Fields(admin)[0], "doctor")).All(), `SASL_PLAINTEXT: the keytab`)
 }

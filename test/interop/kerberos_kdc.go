@@ -10,18 +10,18 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// installKerberos unpacks MIT Kerberos, so that no service starts and the machine gets no krb5.conf. Only libraries are
+// InstallKerberos unpacks MIT Kerberos, so that no service starts and the machine gets no krb5.conf. Only libraries are
 // installed: those of its programs, and the one with which librdkafka speaks GSSAPI.
-func installKerberos(ctx context.Context, t *tools) (err error) {
+func InstallKerberos(ctx context.Context, t *Tools) (err error) {
 	for _, file := range []string{"libkadm5srv_mit.so.*", "libverto-lib*.so.*", "libss.so.*", "sasl2/libgssapiv2.so"} {
 		if found, _ := filepath.Glob("/usr/lib/*/" + file); found == nil && err == nil {
 			err = t.Apt(ctx, "libkadm5srv-mit12", "libverto1", "libss2", "libsasl2-modules-gssapi-mit")
 		}
 	}
 	if err == nil {
-		t.kerberos, err = t.Unpacked(ctx, "kerberos", filepath.Join(t.Sources, "kerberos", "debian.txt"))
+		t.Kerberos, err = t.Unpacked(ctx, "kerberos", filepath.Join(t.Sources, "kerberos", "debian.txt"))
 	}
-	return errors.Join(err, installToolbox(ctx, t), installKcat(ctx, t))
+	return errors.Join(err, InstallToolbox(ctx, t), InstallKcat(ctx, t))
 }
 
 // The brokers are in the first realm. Each realm trusts the next.
@@ -42,20 +42,20 @@ func (k *kdc) env() []string {
 }
 
 // program returns the command line of one of MIT's programs, as in sbin/kadmin.local.
-func (k *kdc) program(c *check, name string, args ...string) line {
-	return line{Args: append([]string{filepath.Join(c.tools.kerberos, "usr", name)}, args...), Dir: k.Dir, Env: k.env()}
+func (k *kdc) program(c *Check, name string, args ...string) line {
+	return line{Args: append([]string{filepath.Join(c.Tools.Kerberos, "usr", name)}, args...), Dir: k.Dir, Env: k.env()}
 }
 
 // admin runs commands of kadmin. Keytabs are written to Dir.
-func (k *kdc) admin(c *check, realm string, commands ...string) {
+func (k *kdc) admin(c *Check, realm string, commands ...string) {
 	for _, command := range commands {
 		c.Exec(k.program(c, "sbin/kadmin.local", append([]string{"-r", realm}, strings.Fields(command)...)...))
 	}
 }
 
-func (k *kdc) start(c *check) {
-	address := c.freeAddress(loopback)
-	modules, _ := filepath.Glob(filepath.Join(c.tools.kerberos, "usr/lib/*/krb5/plugins/kdb"))
+func (k *kdc) start(c *Check) {
+	address := c.FreeAddress(Loopback)
+	modules, _ := filepath.Glob(filepath.Join(c.Tools.Kerberos, "usr/lib/*/krb5/plugins/kdb"))
 	text := fmt.Sprintf(`[libdefaults]
 default_realm = %[1]s
 dns_lookup_kdc = false
@@ -83,7 +83,7 @@ db_module_dir = %[3]s
 			"default_principal_flags = +preauth\n}\n", realm, address, k.path(realm))
 		args = append(args, "-r", realm)
 	}
-	k.conf = c.writeFile(k.path("krb5.conf"), text)
+	k.conf = c.WriteFile(k.path("krb5.conf"), text)
 	for i, realm := range realms {
 		c.Exec(k.program(c, "sbin/kdb5_util", "-r", realm, "create", "-s", "-P", "master"))
 		if i > 0 {
@@ -97,7 +97,7 @@ db_module_dir = %[3]s
 }
 
 // add creates a principal, and returns the path of its keytab.
-func (k *kdc) add(c *check, principal string) string {
+func (k *kdc) add(c *Check, principal string) string {
 	name, realm, _ := strings.Cut(principal, "@")
 	keytab := k.path(strings.ReplaceAll(principal, "/", "-") + ".keytab")
 	k.admin(c, realm, "addprinc -randkey "+name, fmt.Sprint("ktadd -k ", keytab, " ", name))

@@ -20,11 +20,11 @@ import (
 )
 
 // answers reports whether the node answers a first token.
-func (g *kerberosSite) answers(c *check, token []byte) bool {
+func (g *kerberosSite) answers(c *Check, token []byte) bool {
 	conn, err := net.Dial("tcp", g.node.SecureAddr)
 	c.NoError(err)
 	defer conn.Close()
-	c.NoError(conn.SetDeadline(time.Now().Add(propagationMax)))
+	c.NoError(conn.SetDeadline(time.Now().Add(PropagationTimeout)))
 	_, err = conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(token))), token...))
 	c.NoError(err)
 	_, err = conn.Read(make([]byte, 1))
@@ -32,7 +32,7 @@ func (g *kerberosSite) answers(c *check, token []byte) bool {
 }
 
 // optionsOf reads a client's file in this process, whose environment does not name the KDC's krb5.conf.
-func (g *kerberosSite) optionsOf(c *check, file string) client.Options {
+func (g *kerberosSite) optionsOf(c *Check, file string) client.Options {
 	settings, err := client.ReadSettings(file)
 	c.NoError(err)
 	settings["sasl.kerberos.config.location"] = g.kdc.conf
@@ -41,7 +41,7 @@ func (g *kerberosSite) optionsOf(c *check, file string) client.Options {
 	return o
 }
 
-func (g *kerberosSite) refuses(c *check) {
+func (g *kerberosSite) refuses(c *Check) {
 	refused := func(token []byte, reason string) {
 		c.Equal("answered", g.answers(c, token), false)
 		g.logs(c, "audit.log", reason) // the node's log has only the first of a burst
@@ -63,7 +63,7 @@ func (g *kerberosSite) refuses(c *check) {
 
 // expiredToken has a ticket as the KDC would have issued it yesterday. Waiting for one would take the five minutes by which
 // clocks may differ.
-func (g *kerberosSite) expiredToken(c *check) []byte {
+func (g *kerberosSite) expiredToken(c *Check) []byte {
 	keys, err := keytab.Load(g.keytabs[brokerPrincipal])
 	c.NoError(err)
 	own, yesterday := types.NewPrincipalName(1, "own"), time.Now().UTC().Add(-24*time.Hour)
@@ -84,7 +84,7 @@ func (g *kerberosSite) expiredToken(c *check) []byte {
 }
 
 // renews logs in again after the ticket in the cache has ended.
-func (g *kerberosSite) renews(c *check) {
+func (g *kerberosSite) renews(c *Check) {
 	const lifetime = 20 * time.Second
 	g.kinit(c, ownPrincipal, "-l", lifetime.String(), "-r", "1h")
 	file := g.clientFile(c, `a.Krb5LoginModule required useTicketCache=true ticketCache="`+g.kdc.path("cache")+`";`)
@@ -99,20 +99,20 @@ func (g *kerberosSite) renews(c *check) {
 }
 
 // mirrors copies a topic from a Kafka whose brokers use GSSAPI among themselves too.
-func (g *kerberosSite) mirrors(c *check) {
+func (g *kerberosSite) mirrors(c *Check) {
 	source, err := cluster.Bare()
 	c.NoError(err)
-	defer source.Close(g.options.keep)
-	address, controller := c.freeAddress("localhost"), c.freeAddress(loopback)
-	file := c.writeSettings(filepath.Join(source.Dir, "server.properties"), []string{
+	defer source.Close(g.Options.Keep)
+	address, controller := c.FreeAddress("localhost"), c.FreeAddress(Loopback)
+	file := c.WriteSettings(filepath.Join(source.Dir, "server.properties"), []string{
 		"process.roles=broker,controller", "node.id=1", "log.dirs=" + filepath.Join(source.Dir, "data"), "controller.listener.names=CONTROLLER",
 		"listeners=SASL_PLAINTEXT://" + address + ",CONTROLLER://" + controller, "controller.quorum.voters=1@" + controller,
 		"listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "security.inter.broker.protocol=SASL_PLAINTEXT",
 		"sasl.kerberos.service.name=kafka", "offsets.topic.replication.factor=1", "log.cleaner.enable=false",
 		"listener.name.sasl_plaintext.gssapi.sasl.jaas.config=" + krb5Module(g.keytabs[brokerPrincipal], brokerPrincipal),
 	})
-	c.Exec(c.tools.kafka.Format("a2VyYmVyb3MtaW50ZXJvcA", file))
-	source.AddProgram(address, nil, append(c.tools.kafka.Java("512m"), "-Djava.security.krb5.conf="+g.kdc.conf, "kafka.Kafka", file)...)
+	c.Exec(c.Tools.Kafka.Format("a2VyYmVyb3MtaW50ZXJvcA", file))
+	source.AddProgram(address, nil, append(c.Tools.Kafka.Java("512m"), "-Djava.security.krb5.conf="+g.kdc.conf, "kafka.Kafka", file)...)
 	c.NoError(source.Start(c.Ctx, 1))
 
 	login := g.fileOf(c, ownPrincipal)
@@ -122,10 +122,10 @@ func (g *kerberosSite) mirrors(c *check) {
 	c.Exec(produce)
 	c.Exec(g.chronik(c, "-b", g.node.Addr, "mirror", "create", "old", "--source", address, "--source-config", login))
 	c.NoError(os.Remove(g.keytabs[ownPrincipal])) // the node has the keys
-	c.stop(g.node)
+	c.StopNodes(g.node)
 	c.NoError(g.nodes.Start(c.Ctx, 1))
-	c.within(2*propagationMax, 200*time.Millisecond, func() error {
-		copied := c.AnyCode(line{Args: []string{c.tools.kcat, "-b", g.node.Addr, "-C", "-e", "-q", "-t", "moved"}})
-		return errorUnless(copied.Stdout == "before\n", "the copy has %q", copied.All())
+	c.Within(2*PropagationTimeout, 200*time.Millisecond, func() error {
+		copied := c.AnyCode(line{Args: []string{c.Tools.Kcat, "-b", g.node.Addr, "-C", "-e", "-q", "-t", "moved"}})
+		return ErrorUnless(copied.Stdout == "before\n", "the copy has %q", copied.All())
 	})
 }

@@ -7,40 +7,42 @@ import (
 	"strings"
 )
 
-// partitionsOfEach is the number of partitions of each topic that a participant writes to.
-const partitionsOfEach = 3
+// Partitions is the number of partitions of a topic that a workload writes to.
+const Partitions = 3
 
-// outcome is how a transaction has ended, as far as its client knows.
-type outcome uint8
+// Outcome is how a transaction has ended, as far as its client knows.
+type Outcome uint8
 
+// The outcomes of a transaction.
 const (
-	aborted outcome = iota
-	committed
-	// unknown is that of a commit without an answer: all of it is there, or nothing.
-	unknown
+	Aborted Outcome = iota
+	Committed
+	// Unknown means that the commit got no response. A reader must see all of the transaction, or none of it.
+	Unknown
 )
 
-// write is what a transaction has written to one partition: a range of numbers that occur nowhere else.
-type write struct {
-	topic       string
-	partition   int
-	first, last int
+// Write is what a transaction has written to one partition: a range of numbers that occur nowhere else.
+type Write struct {
+	Topic       string
+	Partition   int
+	First, Last int
 }
 
-// transaction is one transaction of a producer.
-type transaction struct {
-	outcome outcome
-	writes  []write
+// Transaction is one transaction of a producer.
+type Transaction struct {
+	Outcome Outcome
+	Writes  []Write
 }
 
-// ledger records the producers' transactions in order. Each partition has one producer at a time.
-type ledger struct{ transactions []transaction }
+// Ledger records the producers' transactions in order. Each partition has one producer at a time.
+type Ledger struct{ Transactions []Transaction }
 
-// contents holds the numbers that were read, by topic and partition.
-type contents map[string][][]int
+// Contents holds the numbers that were read, by topic and partition.
+type Contents map[string][][]int
 
-// add takes what a client has read of a topic, up to the 0 at the end of each partition.
-func (all contents) add(topic, text string) error {
+// Add parses a client's answer to "read". Spaces separate partitions and commas separate numbers. The 0 that marks a
+// partition's end is dropped: "1,4,0 2,0" adds [1 4] and [2].
+func (all Contents) Add(topic, text string) error {
 	for partition := range strings.SplitSeq(text, " ") {
 		var numbers []int
 		for word := range strings.SplitSeq(strings.Trim(partition, ","), ",") {
@@ -58,31 +60,32 @@ func (all contents) add(topic, text string) error {
 	return nil
 }
 
-// check checks that what was read is what was committed, once and in order, and nothing else.
-// The topics of a transaction are read together, or none of them.
-func (l *ledger) check(read contents) error {
-	want := contents{}
+// Check returns an error unless read holds exactly the committed numbers, once and in order. read must have all topics of
+// a transaction, or none.
+func (l *Ledger) Check(read Contents) error {
+	want := Contents{}
 	for topic, partitions := range read {
 		want[topic] = make([][]int, len(partitions))
 	}
-	for i, t := range l.transactions {
-		first := t.writes[0]
-		there := t.outcome == committed || t.outcome == unknown && slices.Contains(read[first.topic][first.partition], first.first)
-		if !there || read[first.topic] == nil {
+	for i, t := range l.Transactions {
+		first := t.Writes[0]
+		foundInLog := t.Outcome == Unknown && slices.Contains(read[first.Topic][first.Partition], first.First)
+		visible := t.Outcome == Committed || foundInLog
+		if !visible || read[first.Topic] == nil {
 			continue
 		}
-		for _, s := range t.writes {
-			if len(want[s.topic]) <= s.partition {
-				return fmt.Errorf("transaction %d: nothing was read of %s-%d", i, s.topic, s.partition)
+		for _, s := range t.Writes {
+			if len(want[s.Topic]) <= s.Partition {
+				return fmt.Errorf("transaction %d: nothing was read of %s-%d", i, s.Topic, s.Partition)
 			}
-			for n := s.first; n <= s.last; n++ {
-				want[s.topic][s.partition] = append(want[s.topic][s.partition], n)
+			for n := s.First; n <= s.Last; n++ {
+				want[s.Topic][s.Partition] = append(want[s.Topic][s.Partition], n)
 			}
 		}
 	}
 	for topic, partitions := range want {
 		for p, numbers := range partitions {
-			if err := l.compare(read[topic][p], numbers); err != nil {
+			if err := l.Compare(read[topic][p], numbers); err != nil {
 				return fmt.Errorf("%s-%d: %w", topic, p, err)
 			}
 		}
@@ -90,27 +93,27 @@ func (l *ledger) check(read contents) error {
 	return nil
 }
 
-// compare returns an error for the first record that differs, and names its transaction.
-func (l *ledger) compare(got, want []int) error {
+// Compare returns an error for the first record that differs, and names its transaction.
+func (l *Ledger) Compare(got, want []int) error {
 	for i := range max(len(got), len(want)) {
 		switch {
 		case i >= len(got):
-			return fmt.Errorf("%d of %d records; %s is lost", len(got), len(want), l.about(want[i]))
+			return fmt.Errorf("%d of %d records; %s is lost", len(got), len(want), l.describe(want[i]))
 		case i >= len(want):
-			return fmt.Errorf("%d records, want %d; %s is too much", len(got), len(want), l.about(got[i]))
+			return fmt.Errorf("%d records, want %d; %s is too much", len(got), len(want), l.describe(got[i]))
 		case got[i] != want[i]:
-			return fmt.Errorf("record %d: got %s, want %s", i, l.about(got[i]), l.about(want[i]))
+			return fmt.Errorf("record %d: got %s, want %s", i, l.describe(got[i]), l.describe(want[i]))
 		}
 	}
 	return nil
 }
 
-func (l *ledger) about(number int) string {
-	for i, t := range l.transactions {
-		for _, s := range t.writes {
-			if s.first <= number && number <= s.last {
+func (l *Ledger) describe(number int) string {
+	for i, t := range l.Transactions {
+		for _, s := range t.Writes {
+			if s.First <= number && number <= s.Last {
 				return fmt.Sprintf("%d (transaction %d, %s)", number, i,
-					[...]string{"aborted", "committed", "without an answer"}[t.outcome])
+					[...]string{"aborted", "committed", "without an answer"}[t.Outcome])
 			}
 		}
 	}

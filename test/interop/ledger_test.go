@@ -8,11 +8,11 @@ import (
 )
 
 func TestLedgerFindsWhatIsNotExactlyOnce(t *testing.T) {
-	l := ledger{transactions: []transaction{
-		{committed, []write{{"a", 0, 1, 2}, {"b", 1, 3, 3}}},
-		{aborted, []write{{"a", 0, 4, 5}}},
-		{unknown, []write{{"a", 0, 6, 6}, {"b", 1, 7, 8}}},
-		{committed, []write{{"a", 0, 9, 9}}},
+	l := Ledger{Transactions: []Transaction{
+		{Committed, []Write{{"a", 0, 1, 2}, {"b", 1, 3, 3}}},
+		{Aborted, []Write{{"a", 0, 4, 5}}},
+		{Unknown, []Write{{"a", 0, 6, 6}, {"b", 1, 7, 8}}},
+		{Committed, []Write{{"a", 0, 9, 9}}},
 	}}
 	for _, c := range []struct{ name, a, b, want string }{
 		{"without the unknown one", "1,2,9,0, 0,", "0, 3,0,", ""},
@@ -26,10 +26,10 @@ func TestLedgerFindsWhatIsNotExactlyOnce(t *testing.T) {
 		{"of another partition", "1,2,9,0", "3,0 3,0", "b-0: 1 records, want 0; 3"},
 		{"a stranger's", "1,2,9,10,0", "0 3,0", "10 (nobody's) is too much"},
 	} {
-		read := contents{}
-		require.NoError(t, read.add("a", c.a))
-		require.NoError(t, read.add("b", c.b))
-		err := l.check(read)
+		read := Contents{}
+		require.NoError(t, read.Add("a", c.a))
+		require.NoError(t, read.Add("b", c.b))
+		err := l.Check(read)
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
 		}

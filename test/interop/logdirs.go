@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// runLogDirs has Kafka's tools look at nodes with two log directories each, and move
+// RunLogDirs has Kafka's tools look at nodes with two log directories each, and move
 // partitions between them, and to other nodes at the same time.
-func runLogDirs(s *suiteRun) {
+func RunLogDirs(s *Suite) {
 	dir, err := os.MkdirTemp("", "chronik-logdirs-")
 	defer os.RemoveAll(dir)
 	logDir := func(node, disk int) string {
@@ -20,14 +20,14 @@ func runLogDirs(s *suiteRun) {
 	flags := func(id int) []string {
 		return []string{"-o", "log.dirs=" + logDir(id, 1) + "," + logDir(id, 2), "-o", "log.segment.bytes=1048576"}
 	}
-	s.onOwnNodes(flags, func(own *ownCluster) {
+	s.OnOwnNodes(flags, func(own *OwnCluster) {
 		l := &logDirMoves{&reassignments{own}, logDir}
-		own.check("log-dirs: two directories a node", func(c *check) {
+		own.Check("log-dirs: two directories a node", func(c *Check) {
 			c.NoError(err)
 			l.describes(c)
 		})
-		own.check("reassign-partitions: to another directory", l.movesHere)
-		own.check("reassign-partitions: to another node's directory", l.movesElsewhere)
+		own.Check("reassign-partitions: to another directory", l.movesHere)
+		own.Check("reassign-partitions: to another node's directory", l.movesElsewhere)
 	})
 }
 
@@ -36,8 +36,8 @@ type logDirMoves struct {
 	logDir func(node, disk int) string
 }
 
-func (l *logDirMoves) describes(c *check) {
-	topic := c.topic("described")
+func (l *logDirMoves) describes(c *Check) {
+	topic := c.Topic("described")
 	l.createSpread(c, topic, 4, 3)
 	for node := 1; node <= 3; node++ {
 		found := l.directories(c, topic, node)
@@ -50,8 +50,8 @@ func (l *logDirMoves) describes(c *check) {
 }
 
 // directories returns a topic's partitions on a node, by log directory.
-func (l *logDirMoves) directories(c *check, topic string, node int) map[string][]string {
-	described := c.describeLogDirs("--broker-list", fmt.Sprint(node), "--topic-list", topic)
+func (l *logDirMoves) directories(c *Check, topic string, node int) map[string][]string {
+	described := c.DescribeLogDirs("--broker-list", fmt.Sprint(node), "--topic-list", topic)
 	found := make(map[string][]string)
 	for _, d := range described.Brokers[0].LogDirs {
 		if d.Error != nil {
@@ -70,17 +70,17 @@ func (l *logDirMoves) directories(c *check, topic string, node int) map[string][
 
 // movesHere moves all replicas of a partition to the first disk and then to the second,
 // slowly, while it is written to.
-func (l *logDirMoves) movesHere(c *check) {
-	topic := c.topic("here")
+func (l *logDirMoves) movesHere(c *Check) {
+	topic := c.Topic("here")
 	l.createAssigned(c, topic, 1, 2, 3)
 	l.fill(c, topic, 1)
 	sent := 0
 	for disk := 1; disk <= 2; disk++ {
 		file := l.target(c, topic, []int{1, 2, 3}, disk)
-		out := c.kafka("reassign-partitions", "--execute", "--replica-alter-log-dirs-throttle", "200000", "--reassignment-json-file", file)
+		out := c.Kafka("reassign-partitions", "--execute", "--replica-alter-log-dirs-throttle", "200000", "--reassignment-json-file", file)
 		c.Matches(out, `^Successfully started partition reassignment for `+topic+`-0$`)
 		for began := time.Now(); time.Since(began) < 2*time.Second; sent += 500 {
-			c.kcatProduce(topic, text(numbers(sent+1, sent+500)), "-p", "0")
+			c.KcatProduce(topic, text(numbers(sent+1, sent+500)), "-p", "0")
 		}
 		l.movedTo(c, topic, file, []int{1, 2, 3}, disk)
 	}
@@ -92,8 +92,8 @@ func (l *logDirMoves) movesHere(c *check) {
 }
 
 // movesElsewhere gives a partition another replica, with a directory for it.
-func (l *logDirMoves) movesElsewhere(c *check) {
-	topic := c.topic("elsewhere")
+func (l *logDirMoves) movesElsewhere(c *Check) {
+	topic := c.Topic("elsewhere")
 	l.createAssigned(c, topic, 1, 2)
 	records := l.fill(c, topic, 1)
 	for disk := 1; disk <= 2; disk++ {
@@ -106,8 +106,8 @@ func (l *logDirMoves) movesElsewhere(c *check) {
 }
 
 // target writes a reassignment file that puts a topic's only partition on the given disk of each node.
-func (l *logDirMoves) target(c *check, topic string, nodes []int, disk int) string {
-	to := assignment{Version: 1, Partitions: []assigned{{Topic: topic, Replicas: nodes}}}
+func (l *logDirMoves) target(c *Check, topic string, nodes []int, disk int) string {
+	to := Assignment{Version: 1, Partitions: []PartitionAssignment{{Topic: topic, Replicas: nodes}}}
 	for _, node := range nodes {
 		to.Partitions[0].LogDirs = append(to.Partitions[0].LogDirs, l.logDir(node, disk))
 	}
@@ -117,9 +117,9 @@ func (l *logDirMoves) target(c *check, topic string, nodes []int, disk int) stri
 }
 
 // movedTo waits until the tool reports the move as complete, and then checks the directories.
-func (l *logDirMoves) movedTo(c *check, topic, file string, nodes []int, disk int) {
-	c.eventually(func() error {
-		out := c.kafka("reassign-partitions", "--verify", "--reassignment-json-file", file)
+func (l *logDirMoves) movedTo(c *Check, topic, file string, nodes []int, disk int) {
+	c.Eventually(func() error {
+		out := c.Kafka("reassign-partitions", "--verify", "--reassignment-json-file", file)
 		for _, node := range nodes {
 			if !strings.Contains(out, fmt.Sprintf("Reassignment of replica %s-0-%d completed successfully.", topic, node)) {
 				return fmt.Errorf("the replica of node %d has not moved:\n%s", node, out)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestSuitesAreChosenByName(t *testing.T) {
-	names := func(o options) string {
+	names := func(o Options) string {
 		list, err := chosen(o)
 		if err != nil {
 			return err.Error()
@@ -21,27 +21,27 @@ func TestSuitesAreChosenByName(t *testing.T) {
 		return strings.Join(all, " ")
 	}
 	for _, c := range []struct {
-		o    options
+		o    Options
 		want string
 	}{
-		{options{}, "kafka-tools java python kafka-3.9 kafka-4.3 kcat kafkajs dump-log restart three-python three-java " +
+		{Options{}, "kafka-tools java python kafka-3.9 kafka-4.3 kcat kafkajs dump-log restart three-python three-java " +
 			"three-kcat three-kafkajs adopt transactions connect streams streams-groups upgrade consumers shares " +
 			"security kerberos tiering mirror mirror-3.9 mirror-2.1 move move-guide client-metrics differential access " +
 			"authorizer streams-tasks assignors bring pages dashboards moves membership leaders logdirs securing racks " +
 			"cluster-tls client-tls auto-address schemas avro go-test"},
-		{options{broker: "b:1", ci: true}, "kafka-tools java python kcat kafkajs"},
-		{options{suites: []string{"assignors"}, ci: true}, "assignors"},
-		{options{broker: "b:1"}, "kafka-tools java python kafka-3.9 kafka-4.3 kcat kafkajs"},
-		{options{suites: []string{"kcat"}}, "kcat"},
-		{options{suites: []string{"racks"}, broker: "b:1"}, "racks"},
-		{options{suites: []string{"restart"}}, "kafka-tools restart"},
-		{options{suites: []string{"dump-log"}, dataDir: "d"}, "dump-log"},
+		{Options{Broker: "b:1", CI: true}, "kafka-tools java python kcat kafkajs"},
+		{Options{Suites: []string{"assignors"}, CI: true}, "assignors"},
+		{Options{Broker: "b:1"}, "kafka-tools java python kafka-3.9 kafka-4.3 kcat kafkajs"},
+		{Options{Suites: []string{"kcat"}}, "kcat"},
+		{Options{Suites: []string{"racks"}, Broker: "b:1"}, "racks"},
+		{Options{Suites: []string{"restart"}}, "kafka-tools restart"},
+		{Options{Suites: []string{"dump-log"}, DataDir: "d"}, "dump-log"},
 	} {
 		if got := names(c.o); got != c.want {
 			t.Errorf("%+v: got %s, want %s", c.o, got, c.want)
 		}
 	}
-	for _, o := range []options{{suites: []string{"nothing"}}, {suites: []string{"dump-log"}, broker: "b:1"}} {
+	for _, o := range []Options{{Suites: []string{"nothing"}}, {Suites: []string{"dump-log"}, Broker: "b:1"}} {
 		if _, err := chosen(o); err == nil {
 			t.Errorf("%+v: no error", o)
 		}

@@ -11,17 +11,18 @@ import (
 )
 
 // The clients that speak the new group protocols.
-const javaClient, rdkafkaClient, franzClient = "java", "librdkafka", "franz"
+const JavaClient, RdkafkaClient, FranzClient = "java", "librdkafka", "franz"
 
-func installMembers(ctx context.Context, t *tools) error {
-	err := errors.Join(installToolbox(ctx, t), installKcat(ctx, t), t.Need(ctx, "curl", "curl"))
-	if err != nil || t.built.membersGolang != "" {
+// InstallMembers installs Kafka's tools, and builds the programs that host group members.
+func InstallMembers(ctx context.Context, t *Tools) error {
+	err := errors.Join(InstallToolbox(ctx, t), InstallKcat(ctx, t), t.Need(ctx, "curl", "curl"))
+	if err != nil || t.Built.MembersGolang != "" {
 		return err
 	}
-	if t.built.members, err = t.kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "members", "java"), "members-classes"); err != nil {
+	if t.Built.Members, err = t.Kafka.Compile(ctx, t.Place, filepath.Join(t.Sources, "members", "java"), "members-classes"); err != nil {
 		return err
 	}
-	t.built.membersGolang, err = t.buildGo(ctx, "members")
+	t.Built.MembersGolang, err = t.BuildGo(ctx, "members")
 	return err
 }
 
@@ -43,63 +44,63 @@ func installMembers(ctx context.Context, t *tools) error {
 //
 // A record's value tells a share consumer how to acknowledge each delivery, as in "release,accept".
 // The last word holds for all later deliveries.
-func startHost(o *ownCluster, c *check, client string) *clientProcess {
+func startHost(o *OwnCluster, c *Check, client string) *Process {
 	args := map[string][]string{
-		javaClient:    append(c.tools.kafka.Java("256m", c.tools.built.members), "Members"),
-		rdkafkaClient: {c.tools.python, filepath.Join(c.tools.Sources, "members", "python", "confluent_members.py")},
-		franzClient:   {c.tools.built.membersGolang},
+		JavaClient:    append(c.Tools.Kafka.Java("256m", c.Tools.Built.Members), "Members"),
+		RdkafkaClient: {c.Tools.Python, filepath.Join(c.Tools.Sources, "members", "python", "confluent_members.py")},
+		FranzClient:   {c.Tools.Built.MembersGolang},
 	}
-	host, err := startClientProcess(c.Ctx, client, line{Args: args[client]}, filepath.Join(o.Dir, client+".log"))
+	host, err := Start(c.Ctx, client, line{Args: args[client]}, filepath.Join(o.Dir, client+".log"))
 	c.NoError(err)
 	return host
 }
 
-// testGroup is one group and its members. A member's name is its client's, optionally followed by a dash and a suffix.
-type testGroup struct {
-	*groupCluster
-	c       *check
+// Group is one group and its members. A member's name is its client's, optionally followed by a dash and a suffix.
+type Group struct {
+	*Fixture
+	Current *Check // the check that the group's methods report to
 	id      string
 	file    *os.File // the journal, which is read on from where the last look ended
 	journal *journal
-	present map[string]*clientProcess // the members' hosts
+	present map[string]*Process // the members' hosts
 }
 
-// newGroup creates a group without members. The caller must close it.
-func (r *groupCluster) newGroup(c *check, id string) *testGroup {
+// NewGroup creates a group without members. The caller must close it.
+func (r *Fixture) NewGroup(c *Check, id string) *Group {
 	file, err := os.Create(filepath.Join(r.Dir, id+".journal"))
 	c.NoError(err)
-	return &testGroup{groupCluster: r, c: c, id: id, file: file, journal: newJournal(), present: map[string]*clientProcess{}}
+	return &Group{Fixture: r, Current: c, id: id, file: file, journal: newJournal(), present: map[string]*Process{}}
 }
 
-// close tells all members to leave. It does not wait, because the check is over.
-func (t *testGroup) close() {
+// Close tells all members to leave. It does not wait, because the check is over.
+func (t *Group) Close() {
 	for name, host := range t.present {
-		_ = host.tell("leave %s %s", t.file.Name(), name) // it may have been killed
+		_ = host.Send("leave %s %s", t.file.Name(), name) // it may have been killed
 	}
 	t.file.Close()
 }
 
 // startProcess starts a separate process for a future member. The caller must kill it.
-func (t *testGroup) startProcess(name string) *clientProcess {
+func (t *Group) startProcess(name string) *Process {
 	client, _, _ := strings.Cut(name, "-")
-	t.present[name] = startHost(t.ownCluster, t.c, client)
+	t.present[name] = startHost(t.OwnCluster, t.Current, client)
 	return t.present[name]
 }
 
-func (t *testGroup) startMember(kind, name string, settings ...string) {
+func (t *Group) startMember(kind, name string, settings ...string) {
 	if client, _, _ := strings.Cut(name, "-"); t.present[name] == nil {
 		t.present[name] = t.hosts[client]
 	}
-	t.command(kind, name, slices.Concat([]string{"bootstrap.servers=" + t.broker.addr, "group.id=" + t.id}, settings)...)
+	t.command(kind, name, slices.Concat([]string{"bootstrap.servers=" + t.Broker.Addr, "group.id=" + t.id}, settings)...)
 }
 
-func (t *testGroup) command(order, name string, settings ...string) {
-	t.c.Note(order + " " + name)
-	t.c.NoError(t.present[name].tell("%s %s %s %s", order, t.file.Name(), name, strings.Join(settings, " ")))
+func (t *Group) command(order, name string, settings ...string) {
+	t.Current.Note(order + " " + name)
+	t.Current.NoError(t.present[name].Send("%s %s %s %s", order, t.file.Name(), name, strings.Join(settings, " ")))
 }
 
-// leave returns when the members have closed their clients.
-func (t *testGroup) leave(names ...string) {
+// Leave returns when the members have closed their clients.
+func (t *Group) Leave(names ...string) {
 	for _, name := range names {
 		t.command("leave", name)
 		delete(t.present, name)
@@ -110,33 +111,33 @@ func (t *testGroup) leave(names ...string) {
 }
 
 // killMember ends a member's separate process with kill -9.
-func (t *testGroup) killMember(name string) {
-	t.present[name].kill()
+func (t *Group) killMember(name string) {
+	t.present[name].Kill()
 	delete(t.present, name)
 	t.journal.gone[name] = true
 }
 
 // readJournal reads what is new in the journal, and ends the check if that breaks a rule.
-func (t *testGroup) readJournal() { t.c.NoError(t.journal.read(t.file, t.c.Note)) }
+func (t *Group) readJournal() { t.Current.NoError(t.journal.read(t.file, t.Current.Note)) }
 
 // await reads the journal and retries until holds succeeds.
-func (t *testGroup) await(holds func() error) {
-	t.c.within(time.Minute, 100*time.Millisecond, func() error {
+func (t *Group) await(holds func() error) {
+	t.Current.Within(time.Minute, 100*time.Millisecond, func() error {
 		t.readJournal()
 		return holds()
 	})
 }
 
 // awaitJournal waits until at least count lines of the journal begin with a pattern.
-func (t *testGroup) awaitJournal(count int, pattern string) {
+func (t *Group) awaitJournal(count int, pattern string) {
 	t.await(func() error {
 		got := t.journal.count(pattern)
-		return errorUnless(got >= count, "%d lines of the journal match %s, want %d", got, pattern, count)
+		return ErrorUnless(got >= count, "%d lines of the journal match %s, want %d", got, pattern, count)
 	})
 }
 
 // expectJournal checks that exactly count lines of the journal begin with a pattern.
-func (t *testGroup) expectJournal(count int, pattern string) {
+func (t *Group) expectJournal(count int, pattern string) {
 	t.readJournal()
-	t.c.Equal("lines of the journal that match "+pattern, t.journal.count(pattern), count)
+	t.Current.Equal("lines of the journal that match "+pattern, t.journal.count(pattern), count)
 }

@@ -34,73 +34,73 @@ type mirrored struct {
 	restarted, running movers
 }
 
-// runMirror mirrors one node of a release to three of chronik, and moves its clients.
-func runMirror(r sourceRelease) func(*suiteRun) {
-	return func(s *suiteRun) {
-		m := &mirrored{twoSites: twoSites{sitePair{suiteRun: s}}}
-		m.follow([]siteStep{
-			{name: "Kafka and three nodes start", take: func(c *check) { m.start(c, r, 1) }},
-			{name: "Kafka has compacted, transactional, trimmed and empty topics", take: m.fillsTopics},
-			{name: "Kafka has offsets, ACLs, quotas and a login", take: m.fillsRest},
-			{name: "Java, librdkafka and franz-go use Kafka", take: m.startsClients},
-			{name: "mirror check changes nothing", take: m.checks},
-			{name: "mirror create copies batches, topic ids and settings", take: m.creates},
-			{name: "offsets, ACLs and quotas follow", take: m.restFollows},
-			{name: "writes are refused", take: m.refusesWrites},
-			{name: "records, topics, partitions, settings and deletions follow", take: m.changesFollow},
-			{name: "mirror verify agrees", take: func(c *check) { m.mirror(c, "verify "+mirrorName) }},
-			{name: "clients move without a restart", take: m.movesRunningClients},
-			{name: "mirror promote --fence takes the last records, and stops Kafka's writers", take: m.promotes},
-			{name: "restarted clients go on without gap or duplicate", take: m.restartsClients},
-			{name: "the password is in no file and no answer", take: m.keepsPassword},
+// RunMirror mirrors one node of a release to three of chronik, and moves its clients.
+func RunMirror(r Release) func(*Suite) {
+	return func(s *Suite) {
+		m := &mirrored{twoSites: twoSites{Pair{Suite: s}}}
+		m.RunSteps([]Step{
+			{Name: "Kafka and three nodes start", Run: func(c *Check) { m.start(c, r, 1) }},
+			{Name: "Kafka has compacted, transactional, trimmed and empty topics", Run: m.fillsTopics},
+			{Name: "Kafka has offsets, ACLs, quotas and a login", Run: m.fillsRest},
+			{Name: "Java, librdkafka and franz-go use Kafka", Run: m.startsClients},
+			{Name: "mirror check changes nothing", Run: m.checks},
+			{Name: "mirror create copies batches, topic ids and settings", Run: m.creates},
+			{Name: "offsets, ACLs and quotas follow", Run: m.restFollows},
+			{Name: "writes are refused", Run: m.refusesWrites},
+			{Name: "records, topics, partitions, settings and deletions follow", Run: m.changesFollow},
+			{Name: "mirror verify agrees", Run: func(c *Check) { m.mirror(c, "verify "+mirrorName) }},
+			{Name: "clients move without a restart", Run: m.movesRunningClients},
+			{Name: "mirror promote --fence takes the last records, and stops Kafka's writers", Run: m.promotes},
+			{Name: "restarted clients go on without gap or duplicate", Run: m.restartsClients},
+			{Name: "the password is in no file and no answer", Run: m.keepsPassword},
 		})
 	}
 }
 
-func (m *mirrored) fillsRest(c *check) {
-	k := m.kafka
+func (m *mirrored) fillsRest(c *Check) {
+	k := m.Kafka
 	var offsets kadm.Offsets
 	offsets.AddOffset("plain", 0, 0, -1)
 	offsets.Add(kadm.Offset{Topic: "plain", Partition: 1, At: 7, LeaderEpoch: 0, Metadata: "a note"})
 	offsets.AddOffset("empty", 0, 0, -1)
 	offsets.AddOffset("trimmed", 1, 40, -1)
-	c.await(func() error { return k.admin.CommitAllOffsets(c.Ctx, idleGroup, offsets) })
+	c.Await(func() error { return k.Admin.CommitAllOffsets(c.Ctx, idleGroup, offsets) })
 	for _, acls := range []*kadm.ACLBuilder{
 		kadm.NewACLs().Topics("plain").Allow("User:*").AllowHosts("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral),
 		kadm.NewACLs().Topics("plain").Deny("User:eve").DenyHosts("*").Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral),
 		kadm.NewACLs().Groups("shop-").Allow("User:shop").AllowHosts("*").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternPrefixed),
 	} {
-		created, err := k.admin.CreateACLs(c.Ctx, acls)
+		created, err := k.Admin.CreateACLs(c.Ctx, acls)
 		c.NoError(err)
 		c.NoError(created[0].Err)
 	}
 	m.flags = []string{"--exclude-topics", leftOutTopic, "--source", k.Bootstrap()}
-	if !k.hasUsers {
+	if !k.HasUsers {
 		return
 	}
-	altered, err := k.admin.AlterClientQuotas(c.Ctx, []kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: kadm.StringPtr("shop")}},
+	altered, err := k.Admin.AlterClientQuotas(c.Ctx, []kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: kadm.StringPtr("shop")}},
 		Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 20}}}})
 	c.NoError(err)
 	c.NoError(altered[0].Err)
-	m.flags = []string{"--exclude-topics", leftOutTopic, "--source", k.Nodes[0].SecureAddr, "--source-config", addMirrorUser(k, c, m.programs.Dir)}
+	m.flags = []string{"--exclude-topics", leftOutTopic, "--source", k.Nodes[0].SecureAddr, "--source-config", addMirrorUser(k, c, m.Programs.Dir)}
 }
 
-func (m *mirrored) checks(c *check) {
+func (m *mirrored) checks(c *Check) {
 	report := m.mirror(c, "check", m.flags...)
-	if m.kafka.zooKeeper != "" {
+	if m.Kafka.ZooKeeper != "" {
 		c.Matches(report, `format-0`, `format-1`)
 	}
-	topics, err := m.chronik.admin.ListTopics(c.Ctx)
+	topics, err := m.Chronik.Admin.ListTopics(c.Ctx)
 	c.NoError(err)
 	c.Equal("topics", topics.Names(), []string{})
 }
 
-func (m *mirrored) creates(c *check) {
+func (m *mirrored) creates(c *Check) {
 	m.mirror(c, "create "+mirrorName+" --replication-factor 3", m.flags...)
 	m.awaitCopies(c, m.topics...)
-	wanted, err := m.kafka.admin.ListTopics(c.Ctx)
+	wanted, err := m.Kafka.Admin.ListTopics(c.Ctx)
 	c.NoError(err)
-	copied, err := m.chronik.admin.ListTopics(c.Ctx)
+	copied, err := m.Chronik.Admin.ListTopics(c.Ctx)
 	c.NoError(err)
 	c.Equal(leftOutTopic+" is mirrored", copied.Has(leftOutTopic), false)
 	for topic, t := range copied {
@@ -114,45 +114,45 @@ func (m *mirrored) creates(c *check) {
 }
 
 // awaitCopies waits until the topics are the same at both sites.
-func (m *twoSites) awaitCopies(c *check, topics ...string) {
+func (m *twoSites) awaitCopies(c *Check, topics ...string) {
 	for _, topic := range topics {
-		c.await(func() error { return m.sameLogs(c.Ctx, topic) })
+		c.Await(func() error { return m.sameLogs(c.Ctx, topic) })
 	}
 }
 
-func (m *mirrored) awaitSetting(c *check, topic, name, value string) {
-	c.await(func() error {
-		described, err := m.chronik.admin.DescribeTopicConfigs(c.Ctx, topic)
+func (m *mirrored) awaitSetting(c *Check, topic, name, value string) {
+	c.Await(func() error {
+		described, err := m.Chronik.Admin.DescribeTopicConfigs(c.Ctx, topic)
 		if err != nil {
 			return err
 		}
 		has := slices.ContainsFunc(described[0].Configs, func(s kadm.Config) bool { return s.Key == name && s.MaybeValue() == value })
-		return errorUnless(has, "%s lacks %s=%s", topic, name, value)
+		return ErrorUnless(has, "%s lacks %s=%s", topic, name, value)
 	})
 }
 
-func (m *mirrored) restFollows(c *check) {
-	for _, describe := range []func(context.Context, *site) ([]string, error){idleOffsets, allACLs, m.allQuotas} {
-		c.await(func() error {
-			want, err := describe(c.Ctx, m.kafka.site)
-			got, other := describe(c.Ctx, m.chronik)
+func (m *mirrored) restFollows(c *Check) {
+	for _, describe := range []func(context.Context, *Site) ([]string, error){idleOffsets, allACLs, m.allQuotas} {
+		c.Await(func() error {
+			want, err := describe(c.Ctx, m.Kafka.Site)
+			got, other := describe(c.Ctx, m.Chronik)
 			slices.Sort(want)
 			slices.Sort(got)
-			return errors.Join(err, other, errorUnless(slices.Equal(got, want), "got %q, want %q", got, want))
+			return errors.Join(err, other, ErrorUnless(slices.Equal(got, want), "got %q, want %q", got, want))
 		})
 	}
 }
 
-func idleOffsets(ctx context.Context, s *site) (lines []string, err error) {
-	offsets, err := s.admin.FetchOffsets(ctx, idleGroup)
+func idleOffsets(ctx context.Context, s *Site) (lines []string, err error) {
+	offsets, err := s.Admin.FetchOffsets(ctx, idleGroup)
 	offsets.Each(func(o kadm.OffsetResponse) {
 		lines = append(lines, fmt.Sprintln(o.Topic, o.Partition, o.At, o.Metadata))
 	})
 	return lines, errors.Join(err, offsets.Error())
 }
 
-func allACLs(ctx context.Context, s *site) (lines []string, err error) {
-	results, err := s.admin.DescribeACLs(ctx, kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).
+func allACLs(ctx context.Context, s *Site) (lines []string, err error) {
+	results, err := s.Admin.DescribeACLs(ctx, kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).
 		Allow().AllowHosts().Deny().DenyHosts().Operations())
 	for _, result := range results {
 		err = errors.Join(err, result.Err)
@@ -163,11 +163,11 @@ func allACLs(ctx context.Context, s *site) (lines []string, err error) {
 	return lines, err
 }
 
-func (m *mirrored) allQuotas(ctx context.Context, s *site) (lines []string, err error) {
-	if !m.kafka.hasUsers {
+func (m *mirrored) allQuotas(ctx context.Context, s *Site) (lines []string, err error) {
+	if !m.Kafka.HasUsers {
 		return nil, nil
 	}
-	quotas, err := s.admin.DescribeClientQuotas(ctx, false, nil)
+	quotas, err := s.Admin.DescribeClientQuotas(ctx, false, nil)
 	for _, q := range quotas {
 		lines = append(lines, fmt.Sprint(q.Entity, q.Values))
 	}
@@ -175,67 +175,67 @@ func (m *mirrored) allQuotas(ctx context.Context, s *site) (lines []string, err 
 }
 
 // tryWrite returns the answer to a new producer's record. A fence without an ACL would let a smaller one pass.
-func (m *twoSites) tryWrite(c *check, s *site, topic string) error {
-	ctx, cancel := context.WithTimeout(c.Ctx, settleMax)
+func (m *twoSites) tryWrite(c *Check, s *Site, topic string) error {
+	ctx, cancel := context.WithTimeout(c.Ctx, SettleTimeout)
 	defer cancel()
-	return m.newClient(c, s).ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("stray"), Value: []byte("a stray record")}).FirstErr()
+	return m.NewClient(c, s).ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("stray"), Value: []byte("a stray record")}).FirstErr()
 }
 
 // isRefusal returns an error unless err is a broker's answer that ends retries.
 func isRefusal(err error) error {
 	var answer *kerr.Error
-	return errorUnless(errors.As(err, &answer) && !answer.Retriable, "got %v, want a final refusal", err)
+	return ErrorUnless(errors.As(err, &answer) && !answer.Retriable, "got %v, want a final refusal", err)
 }
 
-func (m *mirrored) refusesWrites(c *check) { c.NoError(isRefusal(m.tryWrite(c, m.chronik, "plain"))) }
+func (m *mirrored) refusesWrites(c *Check) { c.NoError(isRefusal(m.tryWrite(c, m.Chronik, "plain"))) }
 
-func (m *mirrored) changesFollow(c *check) {
-	k := m.kafka
+func (m *mirrored) changesFollow(c *Check) {
+	k := m.Kafka
 	c.NoError(m.transactor.EndTransaction(c.Ctx, kgo.TryCommit))
 	m.create(c, "later", 1)
-	added, err := k.admin.CreatePartitions(c.Ctx, 1, "plain")
+	added, err := k.Admin.CreatePartitions(c.Ctx, 1, "plain")
 	c.NoError(errors.Join(err, added.Error()))
-	c.await(func() error {
-		ends, err := k.ends(c.Ctx, "plain")
-		return errors.Join(err, errorUnless(len(ends) == 4, "%d partitions", len(ends)))
+	c.Await(func() error {
+		ends, err := k.EndOffsets(c.Ctx, "plain")
+		return errors.Join(err, ErrorUnless(len(ends) == 4, "%d partitions", len(ends)))
 	})
-	writer := m.newClient(c, k.site)
-	for _, to := range []write{{topic: "later", partition: 0, first: 1, last: 10}, {topic: "plain", partition: 3, first: 1, last: 10}, {topic: "plain", partition: 0, first: 21, last: 30}, {topic: "trimmed", partition: 1, first: 41, last: 50}} {
-		writeNumbers(c, writer, to, time.Time{})
+	writer := m.NewClient(c, k.Site)
+	for _, to := range []Write{{Topic: "later", Partition: 0, First: 1, Last: 10}, {Topic: "plain", Partition: 3, First: 1, Last: 10}, {Topic: "plain", Partition: 0, First: 21, Last: 30}, {Topic: "trimmed", Partition: 1, First: 41, Last: 50}} {
+		WriteNumbers(c, writer, to, time.Time{})
 	}
 	m.trim(c, "trimmed", 0, 22)
 	setTopic(k, c, "plain", "retention.ms", "987654321")
 	// Kafka writes markers after it has acknowledged the commit.
-	c.await(func() error {
-		logs, err := k.logs(c.Ctx, "transactions")
-		return errors.Join(err, errorUnless(err != nil || len(logs[0].committed)+len(logs[1].committed) == 60, "the commit is not complete"))
+	c.Await(func() error {
+		logs, err := k.Logs(c.Ctx, "transactions")
+		return errors.Join(err, ErrorUnless(err != nil || len(logs[0].Committed)+len(logs[1].Committed) == 60, "the commit is not complete"))
 	})
 	m.awaitCopies(c, m.topics...)
 	m.awaitSetting(c, "plain", "retention.ms", "987654321")
 }
 
 // promotes does not wait for the mirror between the clients' last commits and records, and the promotion.
-func (m *mirrored) promotes(c *check) {
+func (m *mirrored) promotes(c *Check) {
 	m.restarted.read(c, 101, 200)
 	m.restarted.run(c, "leave", "send 201 300", "flush")
 	c.Lacks(m.mirror(c, "promote "+mirrorName+" --fence"), `Not fenced`)
 	m.awaitCopies(c, slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool { return slices.Contains(m.running.topics(), t) })...)
 	// With ACLs of its own, without, and promoted earlier. Kafka applies a fence after it has answered.
 	for _, topic := range []string{"plain", "empty", m.running[0].topic} {
-		c.await(func() error { return isRefusal(m.tryWrite(c, m.kafka.site, topic)) })
+		c.Await(func() error { return isRefusal(m.tryWrite(c, m.Kafka.Site, topic)) })
 	}
 	for _, topic := range []string{"plain", "empty", "compacted", "transactions"} {
-		c.NoError(m.tryWrite(c, m.chronik, topic))
+		c.NoError(m.tryWrite(c, m.Chronik, topic))
 	}
 }
 
-func (m *mirrored) keepsPassword(c *check) {
+func (m *mirrored) keepsPassword(c *Check) {
 	c.Lacks(m.mirror(c, "status "+mirrorName)+m.mirror(c, "list --format json"), mirrorPassword)
-	c.NoError(filepath.WalkDir(m.chronik.Dir, func(path string, entry fs.DirEntry, _ error) error {
+	c.NoError(filepath.WalkDir(m.Chronik.Dir, func(path string, entry fs.DirEntry, _ error) error {
 		if entry == nil || !entry.Type().IsRegular() {
 			return nil
 		}
 		data, _ := os.ReadFile(path) // a running node may have removed it
-		return errorUnless(!strings.Contains(string(data), mirrorPassword), "%s has the password", path)
+		return ErrorUnless(!strings.Contains(string(data), mirrorPassword), "%s has the password", path)
 	}))
 }

@@ -23,7 +23,7 @@ import (
 //	read LAST        reads up to that number, commits, and answers with all that it has read
 //	leave            leaves the group
 type mover struct {
-	*clientProcess
+	*Process
 	topic   string
 	program []string
 }
@@ -32,12 +32,12 @@ type mover struct {
 type movers []*mover
 
 // newMovers creates the topics, and starts the clients with a bootstrap address.
-func (m *mirrored) newMovers(c *check, prefix, address string) (all movers) {
-	t := c.tools
+func (m *mirrored) newMovers(c *Check, prefix, address string) (all movers) {
+	t := c.Tools
 	for name, program := range map[string][]string{
-		"java":       append(t.kafka.Java("128m", t.built.mover), "Mover"),
-		"librdkafka": {t.python, "-u", filepath.Join(t.Sources, "movers", "python", "confluent_mover.py")},
-		"franz-go":   {t.built.moverGolang},
+		"java":       append(t.Kafka.Java("128m", t.Built.Mover), "Mover"),
+		"librdkafka": {t.Python, "-u", filepath.Join(t.Sources, "movers", "python", "confluent_mover.py")},
+		"franz-go":   {t.Built.MoverGolang},
 	} {
 		all = append(all, &mover{topic: prefix + "-" + name, program: program})
 		m.create(c, prefix+"-"+name, 1)
@@ -46,12 +46,12 @@ func (m *mirrored) newMovers(c *check, prefix, address string) (all movers) {
 	return all
 }
 
-func (m *mirrored) startMovers(c *check, all movers, address string) {
+func (m *mirrored) startMovers(c *Check, all movers, address string) {
 	for _, one := range all {
-		process, err := startClientProcess(c.Ctx, one.topic, line{Args: append(one.program, address, one.topic)},
-			filepath.Join(m.programs.Dir, one.topic+".log"))
+		process, err := Start(c.Ctx, one.topic, line{Args: append(one.program, address, one.topic)},
+			filepath.Join(m.Programs.Dir, one.topic+".log"))
 		c.NoError(err)
-		one.clientProcess, m.cleanUps = process, append(m.cleanUps, process.kill)
+		one.Process, m.CleanUps = process, append(m.CleanUps, process.Kill)
 	}
 }
 
@@ -63,7 +63,7 @@ func (all movers) topics() (names []string) {
 }
 
 // each runs do for all movers at the same time.
-func (all movers) each(c *check, do func(*mover) error) {
+func (all movers) each(c *Check, do func(*mover) error) {
 	var running errgroup.Group
 	for _, one := range all {
 		running.Go(func() error { return do(one) })
@@ -72,10 +72,10 @@ func (all movers) each(c *check, do func(*mover) error) {
 }
 
 // run has all movers carry out the commands.
-func (all movers) run(c *check, commands ...string) {
+func (all movers) run(c *Check, commands ...string) {
 	all.each(c, func(one *mover) error {
 		for _, command := range commands {
-			if _, err := one.ask("%s", command); err != nil {
+			if _, err := one.Ask("%s", command); err != nil {
 				return err
 			}
 		}
@@ -85,9 +85,9 @@ func (all movers) run(c *check, commands ...string) {
 
 // read checks that each mover reads the numbers from first to last. A member that has to join again repeats what it has not
 // committed; it never skips a number, or goes back before first.
-func (all movers) read(c *check, first, last int) {
+func (all movers) read(c *Check, first, last int) {
 	all.each(c, func(one *mover) error {
-		answer, err := one.ask("read %d", last)
+		answer, err := one.Ask("read %d", last)
 		next := first
 		for word := range strings.FieldsSeq(answer) {
 			n, _ := strconv.Atoi(word) // 0 is never expected
@@ -101,26 +101,26 @@ func (all movers) read(c *check, first, last int) {
 }
 
 // wroteOnce checks that each mover's topic has the numbers up to last, and nothing else.
-func (all movers) wroteOnce(c *check, s *site, last int) {
+func (all movers) wroteOnce(c *Check, s *Site, last int) {
 	for _, topic := range all.topics() {
-		c.await(func() error {
-			logs, err := s.logs(c.Ctx, topic)
+		c.Await(func() error {
+			logs, err := s.Logs(c.Ctx, topic)
 			if err != nil {
 				return err
 			}
 			var values []string
-			for _, record := range logs[0].records {
+			for _, record := range logs[0].Records {
 				values = append(values, strings.Trim(strings.Fields(record)[2], `"`))
 			}
-			return firstDifference("record of "+topic, values, numbers(1, last))
+			return FirstDifference("record of "+topic, values, numbers(1, last))
 		})
 	}
 }
 
 // startsClients has all clients write 200 numbers to Kafka, and read and commit the first 100.
-func (m *mirrored) startsClients(c *check) {
-	m.restarted = m.newMovers(c, "restarted", m.kafka.Bootstrap())
-	m.running = m.newMovers(c, "running", m.kafka.entrance.addr())
+func (m *mirrored) startsClients(c *Check) {
+	m.restarted = m.newMovers(c, "restarted", m.Kafka.Bootstrap())
+	m.running = m.newMovers(c, "running", m.Kafka.Forwarder.Addr())
 	all := slices.Concat(m.restarted, m.running)
 	all.run(c, "send 1 100", "flush")
 	all.read(c, 1, 100)
@@ -129,33 +129,33 @@ func (m *mirrored) startsClients(c *check) {
 
 // movesRunningClients lets Kafka's address change sides while acknowledgements are outstanding. The producers send those
 // records again, to chronik, which has them already.
-func (m *mirrored) movesRunningClients(c *check) {
-	m.kafka.entrance.mute()
+func (m *mirrored) movesRunningClients(c *Check) {
+	m.Kafka.Forwarder.Mute()
 	m.running.run(c, "send 201 210")
 	// A producer that has lost its connection cannot write without answers, so this only waits a while.
 	_ = cluster.Await(c.Ctx, 5*time.Second, 20*time.Millisecond, func(context.Context) error {
 		for _, topic := range m.running.topics() {
-			if ends, err := m.kafka.ends(c.Ctx, topic); err != nil || ends[0] == 200 {
+			if ends, err := m.Kafka.EndOffsets(c.Ctx, topic); err != nil || ends[0] == 200 {
 				return errors.Join(errors.New("nothing has arrived"), err)
 			}
 		}
 		return nil
 	})
-	m.kafka.entrance.pointTo("")
+	m.Kafka.Forwarder.PointTo("")
 	m.running.run(c, "send 211 250")
 	m.mirror(c, "promote "+mirrorName, "--topics", strings.Join(m.running.topics(), ","))
-	m.kafka.entrance.pointTo(m.chronik.Nodes[0].Addr)
+	m.Kafka.Forwarder.PointTo(m.Chronik.Nodes[0].Addr)
 	m.running.run(c, "send 251 300", "flush")
 	m.running.read(c, 101, 300)
-	m.running.wroteOnce(c, m.chronik, 300)
+	m.running.wroteOnce(c, m.Chronik, 300)
 }
 
-func (m *mirrored) restartsClients(c *check) {
+func (m *mirrored) restartsClients(c *Check) {
 	for _, one := range m.restarted {
-		one.kill()
+		one.Kill()
 	}
-	m.startMovers(c, m.restarted, m.chronik.Bootstrap())
+	m.startMovers(c, m.restarted, m.Chronik.Bootstrap())
 	m.restarted.run(c, "send 301 400", "flush")
 	m.restarted.read(c, 201, 400)
-	m.restarted.wroteOnce(c, m.chronik, 400)
+	m.restarted.wroteOnce(c, m.Chronik, 400)
 }

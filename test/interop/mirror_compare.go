@@ -14,32 +14,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fetchedLog is a partition as Fetch hands it out. It is read without any of chronik's code.
-type fetchedLog struct {
-	start, end int64
-	formats    []byte   // those that occur, in order
-	batches    []string // offset and checksum of each batch of format v2, without its leader epoch
-	records    []string // with the markers
-	committed  []string // what read_committed leaves
+// FetchedLog is a partition as Fetch hands it out. It is read without any of chronik's code.
+type FetchedLog struct {
+	Start, End int64
+	Formats    []byte   // the record formats that occur, in order
+	Batches    []string // offset and checksum of each batch of format v2, without its leader epoch
+	Records    []string // all records, including transaction markers
+	Committed  []string // the records that a read_committed consumer gets
 }
 
 // The positions of fields that all formats have in common, and of the leader epoch of v2.
 const lengthAt, leaderEpochAt, magicAt = 8, 12, 16
 
-// logs reads all partitions of a topic.
-func (s *site) logs(ctx context.Context, topic string) ([]fetchedLog, error) {
-	starts, err := inOrder(s.admin.ListStartOffsets(ctx, topic))
-	ends, other := s.ends(ctx, topic)
-	details, third := s.admin.ListTopics(ctx, topic)
+// Logs reads all partitions of a topic.
+func (s *Site) Logs(ctx context.Context, topic string) ([]FetchedLog, error) {
+	starts, err := offsetsByPartition(s.Admin.ListStartOffsets(ctx, topic))
+	ends, other := s.EndOffsets(ctx, topic)
+	details, third := s.Admin.ListTopics(ctx, topic)
 	if err := errors.Join(err, other, third); err != nil {
 		return nil, err
 	}
-	var all []fetchedLog
+	var all []FetchedLog
 	for p := range min(len(starts), len(ends)) {
-		log := fetchedLog{start: starts[p], end: ends[p]}
-		leader := s.client.Broker(int(details[topic].Partitions[int32(p)].Leader))
+		log := FetchedLog{Start: starts[p], End: ends[p]}
+		leader := s.Client.Broker(int(details[topic].Partitions[int32(p)].Leader))
 		for _, committed := range []bool{false, true} {
-			if err := log.read(ctx, leader, topic, int32(p), committed); err != nil {
+			if err := log.Read(ctx, leader, topic, int32(p), committed); err != nil {
 				return nil, fmt.Errorf("%s-%d: %w", topic, p, err)
 			}
 		}
@@ -48,14 +48,16 @@ func (s *site) logs(ctx context.Context, topic string) ([]fetchedLog, error) {
 	return all, nil
 }
 
-func (l *fetchedLog) read(ctx context.Context, leader *kgo.Broker, topic string, p int32, committed bool) error {
+// Read fetches the offsets from Start to End. It fills Committed if committed is set, and otherwise Formats, Batches and
+// Records.
+func (l *FetchedLog) Read(ctx context.Context, leader *kgo.Broker, topic string, p int32, committed bool) error {
 	request, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: !committed, Offset: l.start, Topic: topic, Partition: p}
-	into := &l.records
+	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: !committed, Offset: l.Start, Topic: topic, Partition: p}
+	into := &l.Records
 	if committed {
-		request.IsolationLevel, options.IsolationLevel, into = 1, kgo.ReadCommitted(), &l.committed
+		request.IsolationLevel, options.IsolationLevel, into = 1, kgo.ReadCommitted(), &l.Committed
 	}
-	for options.Offset < l.end {
+	for options.Offset < l.End {
 		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p, options.Offset, 1<<20
 		request.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 		response, err := request.RequestWith(ctx, leader)
@@ -70,7 +72,8 @@ func (l *fetchedLog) read(ctx context.Context, leader *kgo.Broker, topic string,
 			l.addBatches(raw.RecordBatches)
 		}
 		fetched, next := kgo.ProcessFetchPartition(options, raw, oldDecompressor{}, nil)
-		if fetched.Err != nil || next == options.Offset && !committed {
+		stuck := next == options.Offset && !committed
+		if fetched.Err != nil || stuck {
 			return errors.Join(fmt.Errorf("nothing at offset %d", next), fetched.Err)
 		}
 		if next == options.Offset { // a transaction is open
@@ -96,25 +99,26 @@ func (oldDecompressor) Decompress(data []byte, codec kgo.CompressionCodecType) (
 	return kgo.DefaultDecompressor().Decompress(data, codec)
 }
 
-func (l *fetchedLog) addBatches(data []byte) {
+func (l *FetchedLog) addBatches(data []byte) {
 	for len(data) > magicAt {
 		size := leaderEpochAt + int(binary.BigEndian.Uint32(data[lengthAt:]))
 		if size > len(data) {
 			return
 		}
-		l.formats = slices.Compact(append(l.formats, data[magicAt]))
+		l.Formats = slices.Compact(append(l.Formats, data[magicAt]))
 		if data[magicAt] == 2 {
-			l.batches = append(l.batches, fmt.Sprintf("%d %08x", binary.BigEndian.Uint64(data), crc32.ChecksumIEEE(data[magicAt:size])))
+			l.Batches = append(l.Batches, fmt.Sprintf("%d %08x", binary.BigEndian.Uint64(data), crc32.ChecksumIEEE(data[magicAt:size])))
 		}
 		data = data[size:]
 	}
 }
 
-func firstDifference(what string, got, want []string) error {
+// FirstDifference returns an error that describes the first difference of two lists, or nil if they are equal.
+func FirstDifference(what string, got, want []string) error {
 	for i := range min(len(got), len(want)) {
 		if got[i] != want[i] {
 			return fmt.Errorf("%s %d is %s, want %s", what, i, got[i], want[i])
 		}
 	}
-	return errorUnless(len(got) == len(want), "%s: %d of them, want %d", what, len(got), len(want))
+	return ErrorUnless(len(got) == len(want), "%s: %d of them, want %d", what, len(got), len(want))
 }

@@ -13,39 +13,39 @@ import (
 )
 
 // twoSites is a Kafka cluster, and the chronik cluster that mirrors it.
-type twoSites struct{ sitePair }
+type twoSites struct{ Pair }
 
 // start starts so many nodes of a release of Kafka, and three of chronik.
-func (m *twoSites) start(c *check, r sourceRelease, size int) {
+func (m *twoSites) start(c *Check, r Release, size int) {
 	var err error
-	m.programs, err = cluster.Bare()
+	m.Programs, err = cluster.Bare()
 	c.NoError(err)
-	m.closeLater(m.programs)
-	m.startSource(c, r, size)
+	m.CloseLater(m.Programs)
+	m.StartKafka(c, r, size)
 	key := rand.Text()
-	nodes, err := openCluster(c.Ctx, c.options, func(int) []string {
-		return []string{"-o", noDelay, "-o", "mirror.secret.key=" + key, "-o", "allow.everyone.if.no.acl.found=true",
+	nodes, err := StartCluster(c.Ctx, c.Options, func(int) []string {
+		return []string{"-o", NoRebalanceDelay, "-o", "mirror.secret.key=" + key, "-o", "allow.everyone.if.no.acl.found=true",
 			"-o", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 	})
 	c.NoError(err)
-	m.closeLater(nodes)
-	m.chronik = &site{Cluster: nodes}
-	m.connect(c, m.chronik)
+	m.CloseLater(nodes)
+	m.Chronik = &Site{Cluster: nodes}
+	m.Connect(c, m.Chronik)
 }
 
 // mirrorLine returns a command of chronik mirror. The words have no quotes.
-func (m *twoSites) mirrorLine(c *check, words string, more ...string) line {
-	args := slices.Concat([]string{filepath.Join(filepath.Dir(c.serverPath()), "chronik"), "mirror"}, strings.Fields(words), more)
-	return line{Name: "chronik " + strings.Join(args[1:], " "), Args: args, Env: m.environment(), Limit: 2 * settleMax}
+func (m *twoSites) mirrorLine(c *Check, words string, more ...string) line {
+	args := slices.Concat([]string{filepath.Join(filepath.Dir(c.ServerPath()), "chronik"), "mirror"}, strings.Fields(words), more)
+	return line{Name: "chronik " + strings.Join(args[1:], " "), Args: args, Env: m.environment(), Limit: 2 * SettleTimeout}
 }
 
 // environment points the command line at the chronik cluster, and away from the profiles of whoever runs the test.
 func (m *twoSites) environment() []string {
-	return []string{"CHRONIK_BROKERS=" + m.chronik.Bootstrap(), "CHRONIK_PROFILES_FILE=" + filepath.Join(m.programs.Dir, "profiles.yaml")}
+	return []string{"CHRONIK_BROKERS=" + m.Chronik.Bootstrap(), "CHRONIK_PROFILES_FILE=" + filepath.Join(m.Programs.Dir, "profiles.yaml")}
 }
 
 // mirror runs a command of chronik mirror, which must succeed.
-func (m *twoSites) mirror(c *check, words string, more ...string) string {
+func (m *twoSites) mirror(c *Check, words string, more ...string) string {
 	return c.Exec(m.mirrorLine(c, words, more...))
 }
 
@@ -53,17 +53,17 @@ func (m *twoSites) mirror(c *check, words string, more ...string) string {
 const mirrorUser, mirrorPassword = "mover", "secret-of-the-mover"
 
 // addMirrorUser creates the user, and returns the path of its client file.
-func addMirrorUser(k *kafkaSource, c *check, dir string) string {
-	altered, err := k.admin.AlterUserSCRAMs(c.Ctx, nil,
+func addMirrorUser(k *Kafka, c *Check, dir string) string {
+	altered, err := k.Admin.AlterUserSCRAMs(c.Ctx, nil,
 		[]kadm.UpsertSCRAM{{User: mirrorUser, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: mirrorPassword}})
 	c.NoError(err)
 	c.NoError(altered.Error())
 	// The broker that describes a user has its credentials too.
-	c.eventually(func() error {
-		described, err := k.admin.DescribeUserSCRAMs(c.Ctx, mirrorUser)
-		return errorUnless(len(described[mirrorUser].CredInfos) == 1, "user %s: %v, %v", mirrorUser, described, err)
+	c.Eventually(func() error {
+		described, err := k.Admin.DescribeUserSCRAMs(c.Ctx, mirrorUser)
+		return ErrorUnless(len(described[mirrorUser].CredInfos) == 1, "user %s: %v, %v", mirrorUser, described, err)
 	})
-	return c.writeSettings(filepath.Join(dir, "kafka.properties"), []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512",
+	return c.WriteSettings(filepath.Join(dir, "kafka.properties"), []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512",
 		fmt.Sprintf("sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;",
 			mirrorUser, mirrorPassword)})
 }

@@ -13,27 +13,29 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// sitePair is a Kafka, and the chronik cluster that mirrors it.
-type sitePair struct {
-	*suiteRun
-	kafka    *kafkaSource
-	chronik  *site
-	programs *cluster.Cluster // all other processes
+// Pair is a Kafka cluster and a chronik cluster, with the processes and clients that a sequence of steps starts. A field
+// is nil until a step sets it.
+type Pair struct {
+	*Suite
+	Kafka    *Kafka
+	Chronik  *Site
+	Programs *cluster.Cluster // all other processes
 
 	clusters []*cluster.Cluster
-	cleanUps []func()
+	CleanUps []func()
 }
 
-// siteStep is a check that the later ones build on.
-type siteStep struct {
-	name string
-	take func(*check)
+// Step is a check that the later ones build on.
+type Step struct {
+	Name string
+	Run  func(*Check)
 }
 
-// follow takes steps up to the first that fails, and ends all that they have started.
-func (m *sitePair) follow(steps []siteStep) {
+// RunSteps runs steps until one fails. If all pass, it checks that chronik stops cleanly. In either case it then closes
+// everything that the steps have started.
+func (m *Pair) RunSteps(steps []Step) {
 	defer func() {
-		for _, cleanUp := range slices.Backward(m.cleanUps) {
+		for _, cleanUp := range slices.Backward(m.CleanUps) {
 			cleanUp()
 		}
 	}()
@@ -44,38 +46,39 @@ func (m *sitePair) follow(steps []siteStep) {
 		return err
 	}
 	for _, step := range steps {
-		if !m.check(step.name, step.take) {
+		if !m.Check(step.Name, step.Run) {
 			return
 		}
 	}
-	if m.chronik != nil {
-		m.stopsCleanly(m.chronik.Cluster)
+	if m.Chronik != nil {
+		m.StopsCleanly(m.Chronik.Cluster)
 	}
 }
 
-// addCleanUp registers a function to call after the last step. The functions are called in reverse order.
-func (m *sitePair) addCleanUp(f func()) { m.cleanUps = append(m.cleanUps, f) }
+// AddCleanUp registers a function to call after the last step. The functions are called in reverse order.
+func (m *Pair) AddCleanUp(f func()) { m.CleanUps = append(m.CleanUps, f) }
 
-func (m *sitePair) closeLater(c *cluster.Cluster) {
+// CloseLater closes a cluster after the last step. Until then, a failed check reports the cluster's unexpected exits.
+func (m *Pair) CloseLater(c *cluster.Cluster) {
 	m.clusters = append(m.clusters, c)
-	m.addCleanUp(func() { c.Close(m.options.keep) })
+	m.AddCleanUp(func() { c.Close(m.Options.Keep) })
 }
 
-// connect gives a site its clients, once all its nodes serve.
-func (m *sitePair) connect(c *check, s *site) {
-	c.await(func() error { return awaitBrokers(c.Ctx, s.Cluster) })
+// Connect gives a site its clients, once all its nodes serve.
+func (m *Pair) Connect(c *Check, s *Site) {
+	c.Await(func() error { return AwaitBrokers(c.Ctx, s.Cluster) })
 	// Up to this version, Fetch names topics and has no tagged fields.
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 11)
-	s.client = m.newClient(c, s, kgo.MaxVersions(versions))
-	s.admin = kadm.NewClient(s.client)
+	s.Client = m.NewClient(c, s, kgo.MaxVersions(versions))
+	s.Admin = kadm.NewClient(s.Client)
 }
 
-// newClient returns a client that writes to the partitions that records name. It is closed with the sites.
-func (m *sitePair) newClient(c *check, s *site, more ...kgo.Opt) *kgo.Client {
+// NewClient returns a client that writes to the partitions that records name. It is closed with the sites.
+func (m *Pair) NewClient(c *Check, s *Site, more ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(s.Addrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.MetadataMinAge(100 * time.Millisecond), kgo.UnknownTopicRetries(-1)}, more...)...)
 	c.NoError(err)
-	m.addCleanUp(client.Close)
+	m.AddCleanUp(client.Close)
 	return client
 }

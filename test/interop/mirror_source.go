@@ -12,18 +12,19 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
 
-// sourceRelease is a release of Apache Kafka that is mirrored.
-type sourceRelease struct {
+// Release is a release of Apache Kafka, with the settings that it needs.
+type Release struct {
 	version   string // empty for the newest
-	zooKeeper string // its release; empty for KRaft
+	ZooKeeper string // its release; empty for KRaft
 	settings  []string
-	// hasUsers says that SCRAM users and quotas can be managed by the protocol.
-	hasUsers bool
+	// HasUsers says that SCRAM users and quotas can be managed by the protocol.
+	HasUsers bool
 }
 
-func newestSource() sourceRelease {
+// NewestKafka returns the newest release, which uses KRaft.
+func NewestKafka() Release {
 	// Until the authorizer has read the metadata, it admits only super users. So the nodes log in to the controllers.
-	return sourceRelease{hasUsers: true, settings: []string{
+	return Release{HasUsers: true, settings: []string{
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:node",
 		"process.roles=broker,controller", "controller.listener.names=CONTROLLER", "sasl.mechanism.controller.protocol=PLAIN",
 		"listener.name.controller.sasl.enabled.mechanisms=PLAIN",
@@ -31,53 +32,55 @@ func newestSource() sourceRelease {
 			`username="node" password="node" user_node="node";`}}
 }
 
-// source39 has the protocol between brokers of 2.8, the last with which topics may have the formats v0 and v1.
-func source39() sourceRelease {
-	return sourceRelease{version: kafka39, zooKeeper: "3.8.4", hasUsers: true,
+// Source39 returns Kafka 3.9 with ZooKeeper. Its inter-broker protocol is 2.8, the last that allows the record formats v0
+// and v1.
+func Source39() Release {
+	return Release{version: Kafka39, ZooKeeper: "3.8.4", HasUsers: true,
 		settings: []string{"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "inter.broker.protocol.version=2.8"}}
 }
 
-// source21 has a newer ZooKeeper than its own, which does not run on Java 17.
-func source21() sourceRelease {
-	return sourceRelease{version: "2.1.1", zooKeeper: "3.5.9", settings: []string{"authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer"}}
+// Kafka21 returns Kafka 2.1 with a newer ZooKeeper than its own, which does not run on Java 17.
+func Kafka21() Release {
+	return Release{version: "2.1.1", ZooKeeper: "3.5.9", settings: []string{"authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer"}}
 }
 
-func (r sourceRelease) install(ctx context.Context, t *tools) (err error) {
-	if err := installMovers(ctx, t); err != nil {
+// Install installs a release that uses ZooKeeper, and the clients that are moved between clusters.
+func (r Release) Install(ctx context.Context, t *Tools) (err error) {
+	if err := InstallMovers(ctx, t); err != nil {
 		return err
 	}
-	if t.zooKeeper == nil {
-		t.zooKeeper = map[string]*kafka.Tools{}
+	if t.ZooKeeper == nil {
+		t.ZooKeeper = map[string]*kafka.Tools{}
 	}
-	t.zooKeeper[r.version], err = kafka.InstallWithZooKeeper(ctx, t.Place, r.version, r.zooKeeper)
+	t.ZooKeeper[r.version], err = kafka.InstallWithZooKeeper(ctx, t.Place, r.version, r.ZooKeeper)
 	return err
 }
 
 // java returns the command line of one of the release's servers. Without options for it, a JVM opens no port for JMX.
-func (r sourceRelease) java(t *tools, class, properties string) []string {
-	jars := t.kafka
-	if r.zooKeeper != "" {
-		jars = t.zooKeeper[r.version]
+func (r Release) java(t *Tools, class, properties string) []string {
+	jars := t.Kafka
+	if r.ZooKeeper != "" {
+		jars = t.ZooKeeper[r.version]
 	}
 	return append(jars.Java("512m"), "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true", class, properties)
 }
 
-// kafkaSource is Apache Kafka with an authorizer that allows what no ACL mentions. A node takes anonymous clients at Addr,
+// Kafka is Apache Kafka with an authorizer that allows what no ACL mentions. A node takes anonymous clients at Addr,
 // and SCRAM at SecureAddr, without TLS.
-type kafkaSource struct {
-	*site
-	sourceRelease
-	// entrance is the advertised address of a third listener, which only a single node has.
-	entrance *forwarder
+type Kafka struct {
+	*Site
+	Release
+	// Forwarder is the advertised address of a third listener, which only a single node has.
+	Forwarder *Forwarder
 }
 
-// startSource starts so many nodes of a release.
-func (m *sitePair) startSource(c *check, r sourceRelease, size int) {
+// StartKafka starts size nodes of a release, and sets m.Kafka.
+func (m *Pair) StartKafka(c *Check, r Release, size int) {
 	nodes, err := cluster.Bare()
 	c.NoError(err)
-	m.closeLater(nodes)
-	k := &kafkaSource{site: &site{Cluster: nodes}, sourceRelease: r}
-	shared := slices.Concat(r.settings, []string{noDelay, "allow.everyone.if.no.acl.found=true", "auto.create.topics.enable=false",
+	m.CloseLater(nodes)
+	k := &Kafka{Site: &Site{Cluster: nodes}, Release: r}
+	shared := slices.Concat(r.settings, []string{NoRebalanceDelay, "allow.everyone.if.no.acl.found=true", "auto.create.topics.enable=false",
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FORWARDED:PLAINTEXT,LOGIN:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
 		"sasl.enabled.mechanisms=SCRAM-SHA-512",
 		"listener.name.login.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
@@ -88,68 +91,68 @@ func (m *sitePair) startSource(c *check, r sourceRelease, size int) {
 		fmt.Sprint("default.replication.factor=", size), fmt.Sprint("min.insync.replicas=", size/2+1)})
 	var voters []string
 	for id := 1; id <= size; id++ {
-		n := nodes.AddProgram(c.freeAddress(loopback), nil, r.java(c.tools, "kafka.Kafka", nodeName(id)+".properties")...)
-		n.SecureAddr, n.ClusterAddr = c.freeAddress(loopback), c.freeAddress(loopback)
+		n := nodes.AddProgram(c.FreeAddress(Loopback), nil, r.java(c.Tools, "kafka.Kafka", NodeName(id)+".properties")...)
+		n.SecureAddr, n.ClusterAddr = c.FreeAddress(Loopback), c.FreeAddress(Loopback)
 		voters = append(voters, fmt.Sprint(id, "@", n.ClusterAddr))
 	}
-	if r.zooKeeper == "" {
+	if r.ZooKeeper == "" {
 		shared = append(shared, "controller.quorum.voters="+strings.Join(voters, ","))
 	} else {
 		shared = append(shared, "zookeeper.connect="+m.startZooKeeper(c, r),
 			"zookeeper.session.timeout.ms=40000", "zookeeper.connection.timeout.ms=40000")
 	}
-	k.entrance, err = newForwarder(c.freeAddress(loopback), c.freeAddress(loopback))
+	k.Forwarder, err = newForwarder(c.FreeAddress(Loopback), c.FreeAddress(Loopback))
 	c.NoError(err)
-	m.addCleanUp(k.entrance.close)
+	m.AddCleanUp(k.Forwarder.close)
 	for _, n := range nodes.Nodes {
 		k.configure(c, n, shared)
 	}
-	startServers(c, nodes.Nodes...)
-	m.connect(c, k.site)
-	m.kafka = k
+	StartServers(c, nodes.Nodes...)
+	m.Connect(c, k.Site)
+	m.Kafka = k
 }
 
-// startServers starts programs, and waits until they listen, for longer than Cluster.Start does.
-func startServers(c *check, servers ...*cluster.Node) {
+// StartServers starts programs, and waits until they listen, for longer than Cluster.Start does.
+func StartServers(c *Check, servers ...*cluster.Node) {
 	for _, n := range servers {
 		c.NoError(n.Start())
 	}
 	for _, n := range servers {
-		c.await(func() error {
+		c.Await(func() error {
 			c.NoError(n.UnexpectedExit())
-			return errorUnless(listens(n.Addr), "nobody listens at %s", n.Addr)
+			return ErrorUnless(Listens(n.Addr), "nobody listens at %s", n.Addr)
 		})
 	}
 }
 
 // configure writes a node's settings, and formats its directory.
-func (k *kafkaSource) configure(c *check, n *cluster.Node, shared []string) {
+func (k *Kafka) configure(c *Check, n *cluster.Node, shared []string) {
 	listeners := fmt.Sprintf("PLAINTEXT://%s,LOGIN://%s", n.Addr, n.SecureAddr)
 	advertised := listeners
 	if len(k.Nodes) == 1 {
-		listeners += ",FORWARDED://" + k.entrance.target
-		advertised += ",FORWARDED://" + k.entrance.addr()
+		listeners += ",FORWARDED://" + k.Forwarder.target
+		advertised += ",FORWARDED://" + k.Forwarder.Addr()
 	}
 	id := fmt.Sprint("broker.id=", n.ID)
-	if k.zooKeeper == "" {
+	if k.ZooKeeper == "" {
 		listeners, id = listeners+",CONTROLLER://"+n.ClusterAddr, fmt.Sprint("node.id=", n.ID)
 	}
-	path := c.writeSettings(filepath.Join(k.Dir, nodeName(n.ID)+".properties"), append(slices.Clone(shared), id,
-		"log.dirs="+filepath.Join(k.Dir, nodeName(n.ID)), "listeners="+listeners, "advertised.listeners="+advertised))
-	if k.zooKeeper == "" {
-		format := c.tools.kafka.Format("c291cmNlLW9mLW1pcnJvcg", path)
-		format.Limit = settleMax
+	path := c.WriteSettings(filepath.Join(k.Dir, NodeName(n.ID)+".properties"), append(slices.Clone(shared), id,
+		"log.dirs="+filepath.Join(k.Dir, NodeName(n.ID)), "listeners="+listeners, "advertised.listeners="+advertised))
+	if k.ZooKeeper == "" {
+		format := c.Tools.Kafka.Format("c291cmNlLW9mLW1pcnJvcg", path)
+		format.Limit = SettleTimeout
 		c.Exec(format)
 	}
 }
 
 // startZooKeeper starts one server, without its admin server, and returns its address.
-func (m *sitePair) startZooKeeper(c *check, r sourceRelease) string {
-	addr := c.freeAddress(loopback)
+func (m *Pair) startZooKeeper(c *Check, r Release) string {
+	addr := c.FreeAddress(Loopback)
 	_, port, err := net.SplitHostPort(addr)
 	c.NoError(err)
-	path := c.writeSettings(filepath.Join(m.programs.Dir, "zookeeper.properties"), []string{"clientPortAddress=" + loopback,
-		"clientPort=" + port, "admin.enableServer=false", "tickTime=2000", "dataDir=" + filepath.Join(m.programs.Dir, "zookeeper")})
-	startServers(c, m.programs.AddProgram(addr, nil, r.java(c.tools, "org.apache.zookeeper.server.ZooKeeperServerMain", path)...))
+	path := c.WriteSettings(filepath.Join(m.Programs.Dir, "zookeeper.properties"), []string{"clientPortAddress=" + Loopback,
+		"clientPort=" + port, "admin.enableServer=false", "tickTime=2000", "dataDir=" + filepath.Join(m.Programs.Dir, "zookeeper")})
+	StartServers(c, m.Programs.AddProgram(addr, nil, r.java(c.Tools, "org.apache.zookeeper.server.ZooKeeperServerMain", path)...))
 	return addr
 }

@@ -23,74 +23,74 @@ const ordersTopic, countsTopic = "orders", "counts"
 type wholeMove struct {
 	twoSites
 	written        int // by earlier producers
-	producer       *feed
+	producer       *Feed
 	streams        *cluster.Node
 	orders, counts *sink
 }
 
-// runMove moves the applications from three nodes of Kafka to three of chronik, and back.
-func runMove(s *suiteRun) {
-	m := &wholeMove{twoSites: twoSites{sitePair{suiteRun: s}}, orders: newSink(ordersTopic), counts: newSink(countsTopic)}
-	m.follow([]siteStep{
-		{name: "three nodes of Kafka and three of chronik start", take: func(c *check) { m.start(c, newestSource(), cluster.Size) }},
-		{name: "the applications run on Kafka", take: func(c *check) {
-			m.kafka.createTopic(c, ordersTopic, partitionsOfEach)
-			m.kafka.createTopic(c, countsTopic, partitionsOfEach)
-			m.startApplications(c, m.kafka.site)
+// RunMove moves the applications from three nodes of Kafka to three of chronik, and back.
+func RunMove(s *Suite) {
+	m := &wholeMove{twoSites: twoSites{Pair{Suite: s}}, orders: newSink(ordersTopic), counts: newSink(countsTopic)}
+	m.RunSteps([]Step{
+		{Name: "three nodes of Kafka and three of chronik start", Run: func(c *Check) { m.start(c, NewestKafka(), cluster.Size) }},
+		{Name: "the applications run on Kafka", Run: func(c *Check) {
+			m.Kafka.CreateTopic(c, ordersTopic, Partitions)
+			m.Kafka.CreateTopic(c, countsTopic, Partitions)
+			m.startApplications(c, m.Kafka.Site)
 		}},
-		{name: "mirror create", take: func(c *check) { m.mirror(c, "create "+mirrorName, "--source", m.kafka.Bootstrap()) }},
-		{name: "a node of Kafka is killed", take: func(c *check) { m.killsLeader(c, m.kafka.site) }},
-		{name: "a node of chronik is killed", take: func(c *check) { m.killsLeader(c, m.chronik) }},
-		{name: "mirror verify under load", take: func(c *check) {
+		{Name: "mirror create", Run: func(c *Check) { m.mirror(c, "create "+mirrorName, "--source", m.Kafka.Bootstrap()) }},
+		{Name: "a node of Kafka is killed", Run: func(c *Check) { m.killsLeader(c, m.Kafka.Site) }},
+		{Name: "a node of chronik is killed", Run: func(c *Check) { m.killsLeader(c, m.Chronik) }},
+		{Name: "mirror verify under load", Run: func(c *Check) {
 			m.mirror(c, "status "+mirrorName+" --wait")
 			m.mirror(c, "verify "+mirrorName)
 		}},
-		{name: "mirror promote --fence, after Streams was killed", take: func(c *check) {
+		{Name: "mirror promote --fence, after Streams was killed", Run: func(c *Check) {
 			m.stopApplications(c)
 			m.mirror(c, "promote "+mirrorName+" --fence")
 			m.awaitCopies(c, ordersTopic, countsTopic)
 		}},
-		{name: "the applications run on chronik", take: func(c *check) { m.startApplications(c, m.chronik) }},
-		{name: "a node of chronik is killed again", take: func(c *check) { m.killsLeader(c, m.chronik) }},
-		{name: "every record was counted and read once", take: func(c *check) { m.drains(c, m.chronik) }},
-		{name: "mirror reverse", take: m.reverses},
-		{name: "the applications run on Kafka again", take: func(c *check) { m.startApplications(c, m.kafka.site) }},
-		{name: "every record was counted and read once, after the way back", take: func(c *check) { m.drains(c, m.kafka.site) }},
+		{Name: "the applications run on chronik", Run: func(c *Check) { m.startApplications(c, m.Chronik) }},
+		{Name: "a node of chronik is killed again", Run: func(c *Check) { m.killsLeader(c, m.Chronik) }},
+		{Name: "every record was counted and read once", Run: func(c *Check) { m.drains(c, m.Chronik) }},
+		{Name: "mirror reverse", Run: m.reverses},
+		{Name: "the applications run on Kafka again", Run: func(c *Check) { m.startApplications(c, m.Kafka.Site) }},
+		{Name: "every record was counted and read once, after the way back", Run: func(c *Check) { m.drains(c, m.Kafka.Site) }},
 	})
 }
 
-func (m *wholeMove) startApplications(c *check, s *site) {
-	m.streams = m.programs.AddProgram("", nil, append(c.tools.streams.Java("256m", c.tools.built.streams), "Counts", s.Bootstrap(),
-		"counter", ordersTopic, countsTopic, filepath.Join(m.programs.Dir, "state"))...)
+func (m *wholeMove) startApplications(c *Check, s *Site) {
+	m.streams = m.Programs.AddProgram("", nil, append(c.Tools.Streams.Java("256m", c.Tools.Built.Streams), "Counts", s.Bootstrap(),
+		"counter", ordersTopic, countsTopic, filepath.Join(m.Programs.Dir, "state"))...)
 	c.NoError(m.streams.Start())
 	m.orders.start(c, &m.twoSites, s)
 	m.counts.start(c, &m.twoSites, s)
-	client, before := m.newClient(c, s), m.written
-	m.producer = startFeed(func(first, last int) error {
+	client, before := m.NewClient(c, s), m.written
+	m.producer = StartFeed(func(first, last int) error {
 		var records []*kgo.Record
 		for n := before + first; n <= before+last; n++ {
-			records = append(records, &kgo.Record{Topic: ordersTopic, Partition: int32(n % 10 % partitionsOfEach),
+			records = append(records, &kgo.Record{Topic: ordersTopic, Partition: int32(n % 10 % Partitions),
 				Key: fmt.Append(nil, "key-", n%10), Value: []byte(strconv.Itoa(n))})
 		}
-		ctx, cancel := context.WithTimeout(c.Ctx, settleMax)
+		ctx, cancel := context.WithTimeout(c.Ctx, SettleTimeout)
 		defer cancel()
 		return client.ProduceSync(ctx, records...).FirstErr()
 	})
-	m.addCleanUp(m.producer.stop)
+	m.AddCleanUp(m.producer.Stop)
 	m.awaitProgress(c)
 }
 
 // awaitProgress waits until records that are yet to be written have been counted.
-func (m *wholeMove) awaitProgress(c *check) { m.counts.await(c, m.written+m.producer.later()) }
+func (m *wholeMove) awaitProgress(c *Check) { m.counts.await(c, m.written+m.producer.FutureCount()) }
 
-func (m *wholeMove) stopProducer(c *check) {
-	given, err := m.producer.end()
+func (m *wholeMove) stopProducer(c *Check) {
+	given, err := m.producer.Finish()
 	c.NoError(err)
 	m.written += given
 }
 
 // stopApplications leaves records that are not counted yet, and probably an open transaction.
-func (m *wholeMove) stopApplications(c *check) {
+func (m *wholeMove) stopApplications(c *Check) {
 	c.NoError(m.streams.Kill())
 	m.orders.stop()
 	m.counts.stop()
@@ -98,7 +98,7 @@ func (m *wholeMove) stopApplications(c *check) {
 }
 
 // killsLeader kills the leader of a partition of orders, and starts it again once the applications have gone on without it.
-func (m *wholeMove) killsLeader(c *check, s *site) {
+func (m *wholeMove) killsLeader(c *Check, s *Site) {
 	view, err := cluster.NewView(s.Cluster)
 	c.NoError(err)
 	defer view.Close()
@@ -106,7 +106,7 @@ func (m *wholeMove) killsLeader(c *check, s *site) {
 	c.NoError(err)
 	c.NoError(s.Node(partitions[0].Leader).Kill())
 	m.awaitProgress(c)
-	startServers(c, s.Node(partitions[0].Leader))
+	StartServers(c, s.Node(partitions[0].Leader))
 	_, err = view.AwaitTopic(c.Ctx, ordersTopic, s.IDs(), cluster.FullISR)
 	c.NoError(err)
 	m.awaitProgress(c)
@@ -114,7 +114,7 @@ func (m *wholeMove) killsLeader(c *check, s *site) {
 
 // drains stops the applications when they have done all their work, and checks what the consumers have read, and what a new
 // one reads from the beginning.
-func (m *wholeMove) drains(c *check, s *site) {
+func (m *wholeMove) drains(c *Check, s *Site) {
 	m.stopProducer(c)
 	afresh := newSink(countsTopic)
 	afresh.start(c, &m.twoSites, s)
@@ -123,8 +123,8 @@ func (m *wholeMove) drains(c *check, s *site) {
 		consumer.stop()
 	}
 	c.NoError(m.streams.Kill())
-	c.NoError(countedOnce(text(m.counts.lines), m.written))
-	c.NoError(countedOnce(text(afresh.lines), m.written))
+	c.NoError(CountedOnce(text(m.counts.lines), m.written))
+	c.NoError(CountedOnce(text(afresh.lines), m.written))
 	var want []string
 	for n := 1; n <= m.written; n++ {
 		want = append(want, fmt.Sprintf("key-%d:%d", n%10, n))
@@ -132,20 +132,20 @@ func (m *wholeMove) drains(c *check, s *site) {
 	c.SameLines(text(m.orders.lines), want...)
 }
 
-func (m *wholeMove) reverses(c *check) {
+func (m *wholeMove) reverses(c *Check) {
 	c.Matches(m.mirror(c, "reverse "+mirrorName+" --dry-run"), ordersTopic, countsTopic)
 	m.mirror(c, "reverse "+mirrorName+" --yes")
 	m.awaitCopiedBack(c, ordersTopic, countsTopic)
 }
 
 // awaitCopiedBack waits until Kafka has chronik's committed records, at the same offsets. Its batches and markers differ.
-func (m *twoSites) awaitCopiedBack(c *check, topics ...string) {
+func (m *twoSites) awaitCopiedBack(c *Check, topics ...string) {
 	for _, topic := range topics {
-		c.await(func() error {
-			wanted, err := m.chronik.logs(c.Ctx, topic)
-			copied, other := m.kafka.logs(c.Ctx, topic)
+		c.Await(func() error {
+			wanted, err := m.Chronik.Logs(c.Ctx, topic)
+			copied, other := m.Kafka.Logs(c.Ctx, topic)
 			for p := range min(len(wanted), len(copied)) {
-				err = errors.Join(err, firstDifference("committed record of "+topic, copied[p].committed, wanted[p].committed))
+				err = errors.Join(err, FirstDifference("committed record of "+topic, copied[p].Committed, wanted[p].Committed))
 			}
 			return errors.Join(err, other)
 		})
@@ -166,14 +166,14 @@ type sink struct {
 
 func newSink(topic string) *sink {
 	s := &sink{topic: topic, offsets: map[int32]kgo.Offset{}}
-	for p := range int32(partitionsOfEach) {
+	for p := range int32(Partitions) {
 		s.offsets[p] = kgo.NewOffset().At(0)
 	}
 	return s
 }
 
-func (s *sink) start(c *check, m *twoSites, at *site) {
-	client := m.newClient(c, at, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.topic: maps.Clone(s.offsets)}),
+func (s *sink) start(c *Check, m *twoSites, at *Site) {
+	client := m.NewClient(c, at, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.topic: maps.Clone(s.offsets)}),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMaxWait(time.Second))
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -197,10 +197,10 @@ func (s *sink) add(fetches kgo.Fetches) {
 }
 
 // await waits until the sink has read so many records, and has met no error.
-func (s *sink) await(c *check, count int) {
-	c.await(func() error {
+func (s *sink) await(c *Check, count int) {
+	c.Await(func() error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return errors.Join(s.err, errorUnless(len(s.lines) >= count, "%d records of %s, want %d", len(s.lines), s.topic, count))
+		return errors.Join(s.err, ErrorUnless(len(s.lines) >= count, "%d records of %s, want %d", len(s.lines), s.topic, count))
 	})
 }

@@ -14,33 +14,33 @@ import (
 )
 
 // reassignments runs checks that reassign partitions.
-type reassignments struct{ *ownCluster }
+type reassignments struct{ *OwnCluster }
 
-// runMoves reassigns partitions and elects preferred leaders with Kafka's tools.
-func runMoves(s *suiteRun) {
+// RunMoves reassigns partitions and elects preferred leaders with Kafka's tools.
+func RunMoves(s *Suite) {
 	// A paused node must stay registered for longer than the tool needs to assign it a replica.
 	// A killed node is noticed at once.
 	flags := func(int) []string { return []string{"-o", "broker.session.timeout.ms=30000"} }
-	s.onOwnNodes(flags, func(own *ownCluster) {
+	s.OnOwnNodes(flags, func(own *OwnCluster) {
 		m := &reassignments{own}
-		own.check("reassign-partitions: generate", m.generates)
-		own.check("reassign-partitions: execute and verify", m.movesAll)
-		own.check("reassign-partitions: a replication factor of 3, and of 1", m.changesFactor)
-		own.check("reassign-partitions: throttles", m.throttles)
-		own.check("reassign-partitions: throttles of a cancelled move", m.throttlesCancelled)
-		own.check("configs: throttles of one broker and of all", m.throttlesByHand)
-		own.check("reassign-partitions: list and cancel what waits for a node", m.cancels)
-		own.check("leader-election: preferred", m.electsPreferred)
-		own.check("balance: Kafka's tools see what it did", m.balances)
+		own.Check("reassign-partitions: generate", m.generates)
+		own.Check("reassign-partitions: execute and verify", m.movesAll)
+		own.Check("reassign-partitions: a replication factor of 3, and of 1", m.changesFactor)
+		own.Check("reassign-partitions: throttles", m.throttles)
+		own.Check("reassign-partitions: throttles of a cancelled move", m.throttlesCancelled)
+		own.Check("configs: throttles of one broker and of all", m.throttlesByHand)
+		own.Check("reassign-partitions: list and cancel what waits for a node", m.cancels)
+		own.Check("leader-election: preferred", m.electsPreferred)
+		own.Check("balance: Kafka's tools see what it did", m.balances)
 	})
 }
 
 // generates has the tool propose replicas, for which it asks for racks and settings.
-func (m *reassignments) generates(c *check) {
-	topic := c.topic("generate")
+func (m *reassignments) generates(c *Check) {
+	topic := c.Topic("generate")
 	now := m.createSpread(c, topic, 3, 2)
 	topics := m.file(c, topic, fmt.Sprintf(`{"version":1,"topics":[{"topic":%q}]}`, topic))
-	out := c.kafka("reassign-partitions", "--generate", "--topics-to-move-json-file", topics, "--broker-list", "1,2,3")
+	out := c.Kafka("reassign-partitions", "--generate", "--topics-to-move-json-file", topics, "--broker-list", "1,2,3")
 	c.Matches(out, `^Current partition replica assignment$`, `^Proposed partition reassignment configuration$`)
 	printed := assignments(c, out)
 	c.Equal("assignments", len(printed), 2)
@@ -55,8 +55,8 @@ func (m *reassignments) generates(c *check) {
 }
 
 // movesAll gives each partition another replica, and another preferred leader.
-func (m *reassignments) movesAll(c *check) {
-	topic := c.topic("all")
+func (m *reassignments) movesAll(c *Check) {
+	topic := c.Topic("all")
 	before := m.createSpread(c, topic, 3, 2)
 	records := m.fill(c, topic, 3)
 	target := make([][]int, len(before))
@@ -83,8 +83,8 @@ func (m *reassignments) movesAll(c *check) {
 
 // changesFactor raises the replication factor to 3, and then leaves only the new replica, which must take over as
 // leader.
-func (m *reassignments) changesFactor(c *check) {
-	topic := c.topic("factor")
+func (m *reassignments) changesFactor(c *Check) {
+	topic := c.Topic("factor")
 	m.createAssigned(c, topic, 1, 2)
 	records := m.fill(c, topic, 1)
 	for _, replicas := range [][]int{{1, 2, 3}, {3}} {
@@ -94,9 +94,9 @@ func (m *reassignments) changesFactor(c *check) {
 		m.awaitReplicas(c, topic, [][]int{replicas})
 		c.Equal(fmt.Sprint("records on ", replicas), m.read(c, topic, 1), records)
 	}
-	for _, node := range otherNodes(3) { // whose disks are to be free again
-		c.eventually(func() error {
-			size, err := m.view.Bytes(c.Ctx, node, topic)
+	for _, node := range OtherNodes(3) { // whose disks are to be free again
+		c.Eventually(func() error {
+			size, err := m.View.Bytes(c.Ctx, node, topic)
 			if err == nil && size > 0 {
 				err = fmt.Errorf("node %d is no replica, and has %d bytes", node, size)
 			}
@@ -107,17 +107,17 @@ func (m *reassignments) changesFactor(c *check) {
 
 // cancels cancels a reassignment to a node that never catches up. The tool refuses nodes that are known to be down, so
 // the node is paused first and killed later.
-func (m *reassignments) cancels(c *check) {
-	stays, err := m.view.AwaitController(c.Ctx, 1, 2, 3)
+func (m *reassignments) cancels(c *Check) {
+	stays, err := m.View.AwaitController(c.Ctx, 1, 2, 3)
 	c.NoError(err)
 	// The active controller sends admin clients to the node after it, so that one must not be the paused one.
 	goes := stays%3 + 1
 	comes := goes%3 + 1
-	topic := c.topic("cancel")
+	topic := c.Topic("cancel")
 	m.createAssigned(c, topic, stays, goes)
 	records := m.fill(c, topic, 1)
 	file := m.assignment(c, topic, [][]int{{stays, comes}})
-	list := func() string { return c.kafka("reassign-partitions", "--list") }
+	list := func() string { return c.Kafka("reassign-partitions", "--list") }
 	under := fmt.Sprintf(`^%s-0: replicas: %d,%d,%d\. adding: %[3]d\. removing: %[4]d\.$`, topic, stays, comes, goes)
 
 	c.NoError(m.Node(comes).Pause())
@@ -125,23 +125,23 @@ func (m *reassignments) cancels(c *check) {
 	impatient := m.file(c, "impatient", "request.timeout.ms=3000\n")
 	execute := kafka.Tool{Name: "reassign-partitions",
 		Args: []string{"--command-config", impatient, "--execute", "--reassignment-json-file", file}}
-	c.Matches(c.Exec(c.tools.kafka.Line(m.Node(stays).Addr, execute)), `^Successfully started partition reassignment for `+topic+`-0$`)
+	c.Matches(c.Exec(c.Tools.Kafka.Line(m.Node(stays).Addr, execute)), `^Successfully started partition reassignment for `+topic+`-0$`)
 	c.NoError(m.Node(comes).Kill())
 	c.Matches(list(), `^Current partition reassignments:$`, under)
-	c.Matches(c.kafka("reassign-partitions", "--verify", "--reassignment-json-file", file),
+	c.Matches(c.Kafka("reassign-partitions", "--verify", "--reassignment-json-file", file),
 		`^Reassignment of partition `+topic+`-0 is still in progress\.$`)
-	c.Matches(c.kafka("topics", "--describe", "--topic", topic), fmt.Sprintf(`\tAdding Replicas: %d\tRemoving Replicas: %d\t`, comes, goes))
+	c.Matches(c.Kafka("topics", "--describe", "--topic", topic), fmt.Sprintf(`\tAdding Replicas: %d\tRemoving Replicas: %d\t`, comes, goes))
 
 	// The tool waits a minute for a node that is down to clear the throttles there, and fails.
 	cancel := []string{"--cancel", "--preserve-throttles", "--reassignment-json-file", file}
-	c.Matches(c.kafka("reassign-partitions", cancel...), `^Successfully cancelled partition reassignment for: `+topic+`-0$`)
+	c.Matches(c.Kafka("reassign-partitions", cancel...), `^Successfully cancelled partition reassignment for: `+topic+`-0$`)
 	c.Matches(list(), `^No partition reassignments found\.$`)
-	c.Matches(c.kafka("reassign-partitions", cancel...), `^None of the specified partition reassignments are active\.$`)
+	c.Matches(c.Kafka("reassign-partitions", cancel...), `^None of the specified partition reassignments are active\.$`)
 	m.awaitReplicas(c, topic, [][]int{{stays, goes}})
 	c.Equal("records after the cancelled move", m.read(c, topic, 1), records)
 
 	c.NoError(m.Start(c.Ctx, comes))
-	m.awaitFullISRs(c, topic)
+	m.AwaitFullISRs(c, topic)
 	m.execute(c, file)
 	m.awaitVerified(c, topic, file, 1)
 	m.awaitReplicas(c, topic, [][]int{{stays, comes}})
@@ -149,30 +149,30 @@ func (m *reassignments) cancels(c *check) {
 }
 
 // electsPreferred kills a preferred leader, restarts it, and elects it again.
-func (m *reassignments) electsPreferred(c *check) {
-	topic := c.topic("preferred")
+func (m *reassignments) electsPreferred(c *Check) {
+	topic := c.Topic("preferred")
 	replicas := m.createSpread(c, topic, 3, 3)
 	records := m.fill(c, topic, 3)
 	first := replicas[0][0]
 	named := []string{"--election-type", "preferred", "--topic", topic, "--partition", "0"}
 	c.NoError(m.Node(first).Kill())
-	_, err := m.view.AwaitTopic(c.Ctx, topic, otherNodes(first), func(p []cluster.Partition) error {
+	_, err := m.View.AwaitTopic(c.Ctx, topic, OtherNodes(first), func(p []cluster.Partition) error {
 		if p[0].Leader < 1 || p[0].Leader == first || slices.Contains(p[0].ISR, first) {
 			return fmt.Errorf("node %d is down: %+v", first, p[0])
 		}
 		return nil
 	})
 	c.NoError(err)
-	c.Matches(c.kafkaFails("leader-election", named...), `PreferredLeaderNotAvailableException`)
+	c.Matches(c.KafkaFails("leader-election", named...), `PreferredLeaderNotAvailableException`)
 
 	c.NoError(m.Start(c.Ctx, first))
-	m.awaitFullISRs(c, topic)
+	m.AwaitFullISRs(c, topic)
 	if leaders := m.awaitReplicas(c, topic, replicas); leaders[0] == first {
 		c.Failf("node %d leads before it is elected", first)
 	}
 	all := []string{"--election-type", "preferred", "--all-topic-partitions"}
-	c.Matches(c.kafka("leader-election", all...), `^Successfully completed leader election \(PREFERRED\) for partitions .*\b`+topic+`-0\b`)
-	c.eventually(func() error {
+	c.Matches(c.Kafka("leader-election", all...), `^Successfully completed leader election \(PREFERRED\) for partitions .*\b`+topic+`-0\b`)
+	c.Eventually(func() error {
 		for p, leader := range m.awaitReplicas(c, topic, replicas) {
 			if leader != replicas[p][0] {
 				return fmt.Errorf("partition %d: node %d leads, of %v", p, leader, replicas[p])
@@ -180,32 +180,32 @@ func (m *reassignments) electsPreferred(c *check) {
 		}
 		return nil
 	})
-	c.Matches(c.kafka("leader-election", named...), `^Valid replica already elected for partitions `+topic+`-0$`)
+	c.Matches(c.Kafka("leader-election", named...), `^Valid replica already elected for partitions `+topic+`-0$`)
 	c.Equal("records", m.read(c, topic, 3), records)
 }
 
 // createSpread creates a topic, and returns the replicas that the broker has chosen.
-func (m *reassignments) createSpread(c *check, topic string, partitions, factor int) [][]int {
-	c.createTopic(topic, "--partitions", strconv.Itoa(partitions), "--replication-factor", strconv.Itoa(factor))
+func (m *reassignments) createSpread(c *Check, topic string, partitions, factor int) [][]int {
+	c.CreateTopic(topic, "--partitions", strconv.Itoa(partitions), "--replication-factor", strconv.Itoa(factor))
 	var replicas [][]int
-	for _, p := range m.awaitFullISRs(c, topic) {
+	for _, p := range m.AwaitFullISRs(c, topic) {
 		replicas = append(replicas, p.Replicas)
 	}
 	return replicas
 }
 
 // createAssigned creates a topic of one partition on certain nodes.
-func (m *reassignments) createAssigned(c *check, topic string, nodes ...int) {
-	c.createTopic(topic, "--replica-assignment", joined(nodes, ":"))
-	m.awaitFullISRs(c, topic)
+func (m *reassignments) createAssigned(c *Check, topic string, nodes ...int) {
+	c.CreateTopic(topic, "--replica-assignment", joined(nodes, ":"))
+	m.AwaitFullISRs(c, topic)
 }
 
 // fill produces to each partition with acks=all, and returns all records as read back.
-func (m *reassignments) fill(c *check, topic string, partitions int) string {
+func (m *reassignments) fill(c *Check, topic string, partitions int) string {
 	var lines []string
 	for p := range partitions {
 		some := numbers(1000*p+1, 1000*p+1000)
-		c.kcatProduce(topic, text(some), "-p", strconv.Itoa(p))
+		c.KcatProduce(topic, text(some), "-p", strconv.Itoa(p))
 		lines = append(lines, some...)
 	}
 	records := m.read(c, topic, partitions)
@@ -218,22 +218,22 @@ func (m *reassignments) fill(c *check, topic string, partitions int) string {
 }
 
 // read returns all records, one a line, with partition, offset and timestamp.
-func (m *reassignments) read(c *check, topic string, partitions int) string {
+func (m *reassignments) read(c *Check, topic string, partitions int) string {
 	var all strings.Builder
 	for p := range partitions {
-		all.WriteString(c.kcat("", "-C", "-t", topic, "-p", strconv.Itoa(p), "-o", "beginning", "-e", "-q", "-f", `%p %o %T %s\n`))
+		all.WriteString(c.Kcat("", "-C", "-t", topic, "-p", strconv.Itoa(p), "-o", "beginning", "-e", "-q", "-f", `%p %o %T %s\n`))
 	}
 	return all.String()
 }
 
-func (m *reassignments) execute(c *check, file string) string {
-	return c.kafka("reassign-partitions", "--execute", "--reassignment-json-file", file)
+func (m *reassignments) execute(c *Check, file string) string {
+	return c.Kafka("reassign-partitions", "--execute", "--reassignment-json-file", file)
 }
 
 // awaitVerified waits until the tool says that all partitions have moved.
-func (m *reassignments) awaitVerified(c *check, topic, file string, partitions int) {
-	c.eventually(func() error {
-		out := c.kafka("reassign-partitions", "--verify", "--reassignment-json-file", file)
+func (m *reassignments) awaitVerified(c *Check, topic, file string, partitions int) {
+	c.Eventually(func() error {
+		out := c.Kafka("reassign-partitions", "--verify", "--reassignment-json-file", file)
 		for p := range partitions {
 			if !strings.Contains(out, fmt.Sprintf("\nReassignment of partition %s-%d is completed.\n", topic, p)) {
 				return fmt.Errorf("partition %d has not moved:\n%s", p, out)
@@ -245,10 +245,10 @@ func (m *reassignments) awaitVerified(c *check, topic, file string, partitions i
 
 // awaitReplicas waits until the tool shows a topic with exactly these replicas, all in the ISR, and no reassignment. It
 // returns the leaders.
-func (m *reassignments) awaitReplicas(c *check, topic string, replicas [][]int) (leaders []int) {
-	c.eventually(func() error {
+func (m *reassignments) awaitReplicas(c *Check, topic string, replicas [][]int) (leaders []int) {
+	c.Eventually(func() error {
 		leaders = nil
-		out := c.kafka("topics", "--describe", "--topic", topic)
+		out := c.Kafka("topics", "--describe", "--topic", topic)
 		for p, nodes := range replicas {
 			line := fmt.Sprintf(`(?m)^\tTopic: %s\tPartition: %d\tLeader: (\d+)\tReplicas: %s\tIsr: ([\d,]+)\tElr:`, topic, p,
 				joined(nodes, ","))
@@ -272,28 +272,28 @@ func (m *reassignments) awaitReplicas(c *check, topic string, replicas [][]int) 
 }
 
 // assignment writes a reassignment file, and returns its path.
-func (m *reassignments) assignment(c *check, topic string, replicas [][]int) string {
-	target := assignment{Version: 1}
+func (m *reassignments) assignment(c *Check, topic string, replicas [][]int) string {
+	target := Assignment{Version: 1}
 	for p, nodes := range replicas {
-		target.Partitions = append(target.Partitions, assigned{Topic: topic, Partition: p, Replicas: nodes})
+		target.Partitions = append(target.Partitions, PartitionAssignment{Topic: topic, Partition: p, Replicas: nodes})
 	}
 	data, err := json.Marshal(target)
 	c.NoError(err)
 	return m.file(c, fmt.Sprint(topic, "-to-", joined(slices.Concat(replicas...), "-")), string(data))
 }
 
-func (m *reassignments) file(c *check, name, content string) string {
-	return c.writeFile(filepath.Join(m.Dir, name), content)
+func (m *reassignments) file(c *Check, name, content string) string {
+	return c.WriteFile(filepath.Join(m.Dir, name), content)
 }
 
 // assignments parses the assignments in the tool's output.
-func assignments(c *check, out string) []assignment {
-	var all []assignment
+func assignments(c *Check, out string) []Assignment {
+	var all []Assignment
 	for line := range strings.Lines(out) {
 		if !strings.HasPrefix(line, "{") {
 			continue
 		}
-		var a assignment
+		var a Assignment
 		c.NoError(json.Unmarshal([]byte(line), &a))
 		all = append(all, a)
 	}
@@ -301,7 +301,7 @@ func assignments(c *check, out string) []assignment {
 }
 
 // replicas returns a topic's replicas by partition.
-func replicas(a assignment, topic string) [][]int {
+func replicas(a Assignment, topic string) [][]int {
 	var replicas [][]int
 	for p := range a.Partitions {
 		for _, of := range a.Partitions {

@@ -11,14 +11,14 @@ import (
 
 // balances runs chronik-server balance on a topic that is on two of three nodes, and then drains one node. Kafka's
 // tools must show the assignment that the command printed, and no reassignment in progress.
-func (m *reassignments) balances(c *check) {
+func (m *reassignments) balances(c *Check) {
 	const partitions = 6
 	// With the default of three replicas, none of the three nodes could be drained.
 	two := []string{"--replication-factor", "2"}
-	topic := c.topic("balance")
-	c.createTopic(topic, "--replica-assignment", strings.TrimSuffix(strings.Repeat("1:2,2:1,", partitions/2), ","))
+	topic := c.Topic("balance")
+	c.CreateTopic(topic, "--replica-assignment", strings.TrimSuffix(strings.Repeat("1:2,2:1,", partitions/2), ","))
 	var replicas [][]int
-	for _, p := range m.awaitFullISRs(c, topic) {
+	for _, p := range m.AwaitFullISRs(c, topic) {
 		replicas = append(replicas, p.Replicas)
 	}
 	records := m.fill(c, topic, partitions)
@@ -31,7 +31,7 @@ func (m *reassignments) balances(c *check) {
 		out := m.balance(c, topic, args...)
 		replicas = m.printedAssignment(c, topic, out, replicas)
 		m.awaitReplicas(c, topic, replicas)
-		c.Matches(c.kafka("reassign-partitions", "--list"), `^No partition reassignments found\.$`)
+		c.Matches(c.Kafka("reassign-partitions", "--list"), `^No partition reassignments found\.$`)
 		c.Equal(fmt.Sprint("records after ", args), m.read(c, topic, partitions), records)
 	}
 	for p, nodes := range replicas {
@@ -43,13 +43,13 @@ func (m *reassignments) balances(c *check) {
 }
 
 // balance runs chronik-server balance for a topic.
-func (m *reassignments) balance(c *check, topic string, args ...string) string {
-	line := []string{c.options.server, "balance", "--bootstrap-servers", c.broker.addr, "--sample", "0s", "--topics", topic}
+func (m *reassignments) balance(c *Check, topic string, args ...string) string {
+	line := []string{c.Options.Server, "balance", "--bootstrap-servers", c.Broker.Addr, "--sample", "0s", "--topics", topic}
 	return c.Exec(command.Line{Name: "chronik-server balance", Args: slices.Concat(line, args)})
 }
 
 // printedAssignment applies the moves that balance printed to a topic's earlier assignment.
-func (m *reassignments) printedAssignment(c *check, topic, out string, before [][]int) [][]int {
+func (m *reassignments) printedAssignment(c *Check, topic, out string, before [][]int) [][]int {
 	after := slices.Clone(before)
 	for _, move := range regexp.MustCompile(`(?m)^  `+topic+`-(\d+) +([\d,]+) -> ([\d,]+) `).FindAllStringSubmatch(out, -1) {
 		p := c.Number(move[1])

@@ -8,13 +8,13 @@ import (
 
 // throttles starts a reassignment with a throttle too low to finish, adds a second one with a high throttle, and
 // checks that both complete and that --verify clears the throttles.
-func (m *reassignments) throttles(c *check) {
-	first, second := c.topic("throttled"), c.topic("throttled-too")
+func (m *reassignments) throttles(c *Check) {
+	first, second := c.Topic("throttled"), c.Topic("throttled-too")
 	m.createAssigned(c, first, 1, 2)
 	m.createAssigned(c, second, 2, 1)
 	line := strings.Repeat("x", 1000)
 	for _, topic := range []string{first, second} {
-		c.kcatProduce(topic, strings.Repeat(line+"\n", 2000), "-p", "0", "-X", "batch.size=20000")
+		c.KcatProduce(topic, strings.Repeat(line+"\n", 2000), "-p", "0", "-X", "batch.size=20000")
 	}
 	toThird := m.assignment(c, first, [][]int{{1, 3}})
 	out := m.throttled(c, toThird, 1)
@@ -24,10 +24,10 @@ func (m *reassignments) throttles(c *check) {
 		m.awaitRates(c, strconv.Itoa(node), "1")
 	}
 
-	c.Matches(c.kafka("reassign-partitions", "--verify", "--reassignment-json-file", toThird),
+	c.Matches(c.Kafka("reassign-partitions", "--verify", "--reassignment-json-file", toThird),
 		`^Reassignment of partition `+first+`-0 is still in progress\.$`)
-	c.kcatProduce(first, text(numbers(1, 100)), "-p", "0") // replicas in the ISR are not throttled
-	c.Matches(c.kafka("reassign-partitions", "--list"), `^`+first+`-0: replicas: 1,3,2\. adding: 3\. removing: 2\.$`)
+	c.KcatProduce(first, text(numbers(1, 100)), "-p", "0") // replicas in the ISR are not throttled
+	c.Matches(c.Kafka("reassign-partitions", "--list"), `^`+first+`-0: replicas: 1,3,2\. adding: 3\. removing: 2\.$`)
 
 	beside := m.assignment(c, second, [][]int{{2, 3}})
 	out = m.throttled(c, beside, 100_000_000, "--additional")
@@ -35,23 +35,23 @@ func (m *reassignments) throttles(c *check) {
 	m.awaitThrottledReplicas(c, second, "0:1,0:2", "0:3")
 	m.awaitReplicas(c, first, [][]int{{1, 3}})
 	m.awaitReplicas(c, second, [][]int{{2, 3}})
-	out = c.kafka("reassign-partitions", "--verify", "--reassignment-json-file", beside)
+	out = c.Kafka("reassign-partitions", "--verify", "--reassignment-json-file", beside)
 	c.Matches(out, `^Reassignment of partition `+second+`-0 is completed\.$`, `^Clearing broker-level throttles on brokers 1,2,3$`,
 		`^Clearing topic-level throttles on topic `+second+`$`)
-	out = c.kafka("reassign-partitions", "--verify", "--reassignment-json-file", toThird)
+	out = c.Kafka("reassign-partitions", "--verify", "--reassignment-json-file", toThird)
 	c.Matches(out, `^Clearing topic-level throttles on topic `+first+`$`)
 	m.unthrottled(c, first, second)
 }
 
 // throttlesCancelled checks that canceling a reassignment clears its throttles.
-func (m *reassignments) throttlesCancelled(c *check) {
-	topic := c.topic("throttled-cancel")
+func (m *reassignments) throttlesCancelled(c *Check) {
+	topic := c.Topic("throttled-cancel")
 	m.createAssigned(c, topic, 1, 2)
-	c.kcat(strings.Repeat(strings.Repeat("x", 1000)+"\n", 2000), "-P", "-t", topic, "-p", "0", "-X", "batch.size=20000")
+	c.Kcat(strings.Repeat(strings.Repeat("x", 1000)+"\n", 2000), "-P", "-t", topic, "-p", "0", "-X", "batch.size=20000")
 	file := m.assignment(c, topic, [][]int{{1, 3}})
 	m.throttled(c, file, 1)
 	m.awaitThrottledReplicas(c, topic, "0:1,0:2", "0:3")
-	out := c.kafka("reassign-partitions", "--cancel", "--reassignment-json-file", file)
+	out := c.Kafka("reassign-partitions", "--cancel", "--reassignment-json-file", file)
 	c.Matches(out, `^Successfully cancelled partition reassignment for: `+topic+`-0$`,
 		`^Clearing topic-level throttles on topic `+topic+`$`)
 	m.awaitReplicas(c, topic, [][]int{{1, 2}})
@@ -59,9 +59,9 @@ func (m *reassignments) throttlesCancelled(c *check) {
 }
 
 // throttlesByHand sets the throttle rates of one broker and of all with kafka-configs.
-func (m *reassignments) throttlesByHand(c *check) {
+func (m *reassignments) throttlesByHand(c *Check) {
 	configs := func(args ...string) string {
-		return c.kafka("configs", append([]string{"--entity-type", "brokers"}, args...)...)
+		return c.Kafka("configs", append([]string{"--entity-type", "brokers"}, args...)...)
 	}
 	const rates = "leader.replication.throttled.rate=%[1]d,follower.replication.throttled.rate=%[1]d"
 	configs("--entity-name", "1", "--alter", "--add-config", fmt.Sprintf(rates, 1_000_000))
@@ -72,7 +72,7 @@ func (m *reassignments) throttlesByHand(c *check) {
 	c.Matches(configs("--entity-default", "--describe"),
 		`^ *leader\.replication\.throttled\.rate=2000000 sensitive=false `+
 			`synonyms=\{DYNAMIC_DEFAULT_BROKER_CONFIG:leader\.replication\.throttled\.rate=2000000`)
-	c.Matches(c.kafkaFails("configs", "--entity-type", "brokers", "--entity-name", "1", "--alter", "--add-config",
+	c.Matches(c.KafkaFails("configs", "--entity-type", "brokers", "--entity-name", "1", "--alter", "--add-config",
 		"leader.replication.throttled.rate=-1"),
 		`InvalidRequestException`)
 	const names = "leader.replication.throttled.rate,follower.replication.throttled.rate"
@@ -82,15 +82,15 @@ func (m *reassignments) throttlesByHand(c *check) {
 }
 
 // throttled executes a move with a throttle.
-func (m *reassignments) throttled(c *check, file string, rate int, args ...string) string {
+func (m *reassignments) throttled(c *Check, file string, rate int, args ...string) string {
 	args = append([]string{"--execute", "--throttle", strconv.Itoa(rate), "--reassignment-json-file", file}, args...)
-	return c.kafka("reassign-partitions", args...)
+	return c.Kafka("reassign-partitions", args...)
 }
 
 // awaitThrottledReplicas waits until a topic's throttled replicas are these.
-func (m *reassignments) awaitThrottledReplicas(c *check, topic, leaders, followers string) {
-	c.eventually(func() error {
-		out := c.kafka("configs", "--describe", "--entity-type", "topics", "--entity-name", topic)
+func (m *reassignments) awaitThrottledReplicas(c *Check, topic, leaders, followers string) {
+	c.Eventually(func() error {
+		out := c.Kafka("configs", "--describe", "--entity-type", "topics", "--entity-name", topic)
 		for side, want := range map[string]string{"leader": leaders, "follower": followers} {
 			if !strings.Contains(out, fmt.Sprintf("%s.replication.throttled.replicas=%s sensitive=false", side, want)) {
 				return fmt.Errorf("%s replicas of %s are not %s:\n%s", side, topic, want, out)
@@ -101,9 +101,9 @@ func (m *reassignments) awaitThrottledReplicas(c *check, topic, leaders, followe
 }
 
 // awaitRates waits until both throttle rates of a broker have the wanted value.
-func (m *reassignments) awaitRates(c *check, node, want string) {
-	c.eventually(func() error {
-		out := c.kafka("configs", "--describe", "--entity-type", "brokers", "--entity-name", node)
+func (m *reassignments) awaitRates(c *Check, node, want string) {
+	c.Eventually(func() error {
+		out := c.Kafka("configs", "--describe", "--entity-type", "brokers", "--entity-name", node)
 		for _, side := range []string{"leader", "follower"} {
 			if !strings.Contains(out, fmt.Sprintf("%s.replication.throttled.rate=%s sensitive=false", side, want)) {
 				return fmt.Errorf("node %s's rate as a %s is not %s:\n%s", node, side, want, out)
@@ -114,14 +114,14 @@ func (m *reassignments) awaitRates(c *check, node, want string) {
 }
 
 // unthrottled waits until nothing is left of throttles.
-func (m *reassignments) unthrottled(c *check, topics ...string) {
-	c.eventually(func() error {
+func (m *reassignments) unthrottled(c *Check, topics ...string) {
+	c.Eventually(func() error {
 		var out strings.Builder
 		for _, topic := range topics {
-			out.WriteString(c.kafka("configs", "--describe", "--entity-type", "topics", "--entity-name", topic))
+			out.WriteString(c.Kafka("configs", "--describe", "--entity-type", "topics", "--entity-name", topic))
 		}
 		for node := 1; node <= 3; node++ {
-			out.WriteString(c.kafka("configs", "--describe", "--entity-type", "brokers", "--entity-name", strconv.Itoa(node)))
+			out.WriteString(c.Kafka("configs", "--describe", "--entity-type", "brokers", "--entity-name", strconv.Itoa(node)))
 		}
 		if strings.Contains(out.String(), ".replication.throttled.") {
 			return fmt.Errorf("throttles are left:\n%s", &out)

@@ -10,71 +10,71 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// ownCluster is a cluster that one suite has for itself.
-type ownCluster struct {
-	*suiteRun // its broker are all nodes
+// OwnCluster is a cluster that one suite has for itself.
+type OwnCluster struct {
+	*Suite // its Broker.Addr lists all nodes
 	*cluster.Cluster
-	view *cluster.View
-	// expected are texts of errors that the nodes are to log.
-	expected []string
+	View *cluster.View
+	// ExpectedErrors are texts of ERROR lines that the nodes may log without failing the suite.
+	ExpectedErrors []string
 }
 
-// onOwnNodes starts three nodes for the suite, each with the flags for its id, runs do, and checks that they stop
+// OnOwnNodes starts three nodes for the suite, each with the flags for its id, runs do, and checks that they stop
 // cleanly.
-func (s *suiteRun) onOwnNodes(flags func(id int) []string, do func(*ownCluster)) {
-	var own *ownCluster
-	s.check("three nodes start", func(c *check) {
-		started, err := openCluster(c.Ctx, c.options, flags)
+func (s *Suite) OnOwnNodes(flags func(id int) []string, do func(*OwnCluster)) {
+	var own *OwnCluster
+	s.Check("three nodes start", func(c *Check) {
+		started, err := StartCluster(c.Ctx, c.Options, flags)
 		c.NoError(err)
 		view, err := cluster.NewView(started)
 		c.NoError(err)
-		own = &ownCluster{suiteRun: s.on(started), Cluster: started, view: view}
-		c.NoError(awaitBrokers(c.Ctx, started))
+		own = &OwnCluster{Suite: s.OnCluster(started), Cluster: started, View: view}
+		c.NoError(AwaitBrokers(c.Ctx, started))
 	})
 	if own == nil {
 		return
 	}
-	defer own.Cluster.Close(s.options.keep)
-	defer own.view.Close()
+	defer own.Cluster.Close(s.Options.Keep)
+	defer own.View.Close()
 	do(own)
-	own.stopsCleanly(own.Cluster, own.expected...)
+	own.StopsCleanly(own.Cluster, own.ExpectedErrors...)
 }
 
-// on returns a copy of the suite that uses these nodes as its bootstrap servers.
-func (s *suiteRun) on(nodes *cluster.Cluster) *suiteRun {
-	suite := s.clone()
+// OnCluster returns a copy of the suite that uses these nodes as its bootstrap servers.
+func (s *Suite) OnCluster(nodes *cluster.Cluster) *Suite {
+	suite := s.Clone()
 	suite.Explain = nodes.UnexpectedExits
-	suite.broker.addr = nodes.Bootstrap()
+	suite.Broker.Addr = nodes.Bootstrap()
 	return suite
 }
 
-// createReplicated makes a topic of one partition on all three nodes, and waits until all of them
+// CreateReplicated makes a topic of one partition on all three nodes, and waits until all of them
 // know it and its replicas are in sync.
-func (o *ownCluster) createReplicated(c *check, topic string, settings ...string) cluster.Partition {
+func (o *OwnCluster) CreateReplicated(c *Check, topic string, settings ...string) cluster.Partition {
 	args := []string{"--partitions", "1", "--replication-factor", "3"}
 	for _, s := range settings {
 		args = append(args, "--config", s)
 	}
-	c.createTopic(topic, args...)
-	return o.awaitFullISR(c, topic)
+	c.CreateTopic(topic, args...)
+	return o.AwaitFullISR(c, topic)
 }
 
-// awaitFullISRs waits until all three nodes know a topic, with every replica in the ISR.
-func (o *ownCluster) awaitFullISRs(c *check, topic string) []cluster.Partition {
-	p, err := o.view.AwaitTopic(c.Ctx, topic, []int{1, 2, 3}, cluster.FullISR)
+// AwaitFullISRs waits until all three nodes know a topic, with every replica in the ISR.
+func (o *OwnCluster) AwaitFullISRs(c *Check, topic string) []cluster.Partition {
+	p, err := o.View.AwaitTopic(c.Ctx, topic, []int{1, 2, 3}, cluster.FullISR)
 	c.NoError(err)
 	return p
 }
 
-// awaitFullISR does the same for a topic of one partition.
-func (o *ownCluster) awaitFullISR(c *check, topic string) cluster.Partition {
-	return o.awaitFullISRs(c, topic)[0]
+// AwaitFullISR waits until all three nodes report every replica of a topic in the ISR, and returns partition 0.
+func (o *OwnCluster) AwaitFullISR(c *Check, topic string) cluster.Partition {
+	return o.AwaitFullISRs(c, topic)[0]
 }
 
-// awaitShrunkISR waits until the remaining nodes report a leader for a topic's first partition, and an ISR of only
+// AwaitShrunkISR waits until the remaining nodes report a leader for a topic's first partition, and an ISR of only
 // themselves.
-func (o *ownCluster) awaitShrunkISR(c *check, topic string, left ...int) cluster.Partition {
-	p, err := o.view.AwaitTopic(c.Ctx, topic, left, func(p []cluster.Partition) error {
+func (o *OwnCluster) AwaitShrunkISR(c *Check, topic string, left ...int) cluster.Partition {
+	p, err := o.View.AwaitTopic(c.Ctx, topic, left, func(p []cluster.Partition) error {
 		if p[0].Leader < 1 || len(p[0].ISR) != len(left) {
 			return fmt.Errorf("topic %s: %+v, want nodes %v in sync", topic, p[0], left)
 		}
@@ -84,39 +84,39 @@ func (o *ownCluster) awaitShrunkISR(c *check, topic string, left ...int) cluster
 	return p[0]
 }
 
-// createTopics makes topics, and waits until all nodes know them.
-func (o *ownCluster) createTopics(c *check, partitions int, names ...string) {
+// CreateTopics creates topics, and waits until all nodes report all of their replicas in the ISR.
+func (o *OwnCluster) CreateTopics(c *Check, partitions int, names ...string) {
 	conn, err := net.Dial("tcp", o.Nodes[0].Addr)
 	c.NoError(err)
 	defer conn.Close()
 	create := kmsg.NewPtrCreateTopicsRequest()
-	create.Version, create.TimeoutMillis = 7, int32(answerMax.Milliseconds())
+	create.Version, create.TimeoutMillis = 7, int32(ResponseTimeout.Milliseconds())
 	for _, name := range names {
-		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: int32(partitions), ReplicationFactor: int16(o.broker.replicas())}
+		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: int32(partitions), ReplicationFactor: int16(o.Broker.Replicas())}
 		create.Topics = append(create.Topics, topic)
 	}
-	answer, err := exchange(conn, create)
+	answer, err := Exchange(conn, create)
 	c.NoError(err)
 	for _, t := range answer.(*kmsg.CreateTopicsResponse).Topics {
 		if t.ErrorCode != 0 {
-			err = errors.Join(err, fmt.Errorf("%s: %s", t.Topic, errorName(t.ErrorCode)))
+			err = errors.Join(err, fmt.Errorf("%s: %s", t.Topic, ErrorName(t.ErrorCode)))
 		}
 	}
 	c.NoError(err)
 	for _, topic := range names {
-		_, err := o.view.AwaitTopic(c.Ctx, topic, o.IDs(), cluster.FullISR)
+		_, err := o.View.AwaitTopic(c.Ctx, topic, o.IDs(), cluster.FullISR)
 		c.NoError(err)
 	}
 }
 
-// withPrograms runs checks with a directory for extra processes. A check that fails also reports which of them have exited.
-func (o *ownCluster) withPrograms(run func(programs *cluster.Cluster)) {
+// WithPrograms runs checks with a directory for extra processes. A check that fails also reports which of them have exited.
+func (o *OwnCluster) WithPrograms(run func(programs *cluster.Cluster)) {
 	programs, err := cluster.Bare()
 	if err != nil {
-		o.check("a directory", func(c *check) { c.NoError(err) })
+		o.Check("a directory", func(c *Check) { c.NoError(err) })
 		return
 	}
-	defer programs.Close(o.options.keep)
+	defer programs.Close(o.Options.Keep)
 	nodes := o.Explain
 	o.Explain = func() error { return errors.Join(nodes(), programs.UnexpectedExits()) }
 	run(programs)

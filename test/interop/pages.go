@@ -8,25 +8,26 @@ import (
 	"github.com/chronik/chronik/test/pages"
 )
 
-func installPages(ctx context.Context, t *tools) error {
-	return errors.Join(installKcat(ctx, t), t.Need(ctx, "curl", "curl"), t.Need(ctx, "openssl", "openssl"), t.Need(ctx, "ip", "iproute2"))
+// InstallPages installs the commands that the manual's examples use.
+func InstallPages(ctx context.Context, t *Tools) error {
+	return errors.Join(InstallKcat(ctx, t), t.Need(ctx, "curl", "curl"), t.Need(ctx, "openssl", "openssl"), t.Need(ctx, "ip", "iproute2"))
 }
 
-// runPages runs the examples of README and of the pages in docs.
-func runPages(s *suiteRun) {
-	all, err := pages.WithExamples(s.tools.checkout())
-	s.check("pages have examples", func(c *check) {
+// RunPages runs the examples of README and of the pages in docs.
+func RunPages(s *Suite) {
+	all, err := pages.WithExamples(s.Tools.Checkout())
+	s.Check("pages have examples", func(c *Check) {
 		c.NoError(err)
 		if len(all) < 3 {
 			c.Failf("only %q have examples between ```sh and ```", all)
 		}
 	})
 	for _, page := range all {
-		s.check(page, func(c *check) {
+		s.Check(page, func(c *Check) {
 			dir, err := os.MkdirTemp("", "pages-")
 			c.NoError(err)
 			defer func() { _ = os.RemoveAll(dir) }()
-			printed, err := pages.Run(c.Ctx, c.tools.checkout(), page, dir)
+			printed, err := pages.Run(c.Ctx, c.Tools.Checkout(), page, dir)
 			if err != nil {
 				c.Note(printed)
 			}

@@ -15,21 +15,21 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// installPrometheus uses the machine's Prometheus, or unpacks Debian's package. Installing the package would start a
+// InstallPrometheus uses the machine's Prometheus, or unpacks Debian's package. Installing the package would start a
 // service.
-func installPrometheus(ctx context.Context, t *tools) error {
+func InstallPrometheus(ctx context.Context, t *Tools) error {
 	if path, err := exec.LookPath("prometheus"); err == nil {
-		t.prometheus = filepath.Dir(path)
+		t.Prometheus = filepath.Dir(path)
 		return nil
 	}
 	dir, err := t.Unpacked(ctx, "prometheus", filepath.Join(t.Sources, "prometheus", "debian.txt"))
-	t.prometheus = filepath.Join(dir, "usr", "bin")
+	t.Prometheus = filepath.Join(dir, "usr", "bin")
 	return err
 }
 
-// monitoring is the path of one of the files for Prometheus that come with chronik.
-func monitoring(t *tools, name string) string {
-	return filepath.Join(t.checkout(), "monitoring", name)
+// monitoringFile is the path of one of the files for Prometheus that come with chronik.
+func monitoringFile(t *Tools, name string) string {
+	return filepath.Join(t.Checkout(), "monitoring", name)
 }
 
 // scrapeTimeout is how long a check waits for later scrapes to show something.
@@ -43,20 +43,20 @@ type prometheus string
 
 // startPrometheus has admin listeners scraped every second. Its jobs are copies of the example's,
 // so that the labels that users are given are those that are tested.
-func startPrometheus(c *check, programs *cluster.Cluster, admins []string, jobs ...string) prometheus {
-	_, job, _ := strings.Cut(c.readFile(monitoring(c.tools, "prometheus.yml")), "scrape_configs:\n")
+func startPrometheus(c *Check, programs *cluster.Cluster, admins []string, jobs ...string) prometheus {
+	_, job, _ := strings.Cut(c.ReadFile(monitoringFile(c.Tools, "prometheus.yml")), "scrape_configs:\n")
 	const targets = `"localhost:19092", "localhost:19093", "localhost:19094"`
 	c.Matches(job, `targets: \[`+targets+`\]`)
 	config := fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [%q]\nscrape_configs:\n",
-		monitoring(c.tools, "alerts.yml"))
+		monitoringFile(c.Tools, "alerts.yml"))
 	for _, names := range jobs {
 		config += strings.NewReplacer("job_name: chronik", "job_name: "+names, "[strimzi]", "["+names+"]",
 			targets, `"`+strings.Join(admins, `", "`)+`"`).Replace(job)
 	}
 	dir := filepath.Join(programs.Dir, "prometheus-"+strings.Join(jobs, "-"))
-	file, addr := dir+".yml", c.freeAddress("127.0.0.1")
-	c.writeFile(file, config)
-	server := programs.AddProgram(addr, nil, filepath.Join(c.tools.prometheus, "prometheus"), "--config.file", file,
+	file, addr := dir+".yml", c.FreeAddress("127.0.0.1")
+	c.WriteFile(file, config)
+	server := programs.AddProgram(addr, nil, filepath.Join(c.Tools.Prometheus, "prometheus"), "--config.file", file,
 		"--web.listen-address", addr, "--storage.tsdb.path", dir)
 	c.NoError(server.Start())
 	return prometheus(addr)
@@ -97,8 +97,8 @@ func (p prometheus) query(ctx context.Context, expression string) (series []map[
 }
 
 // finds waits until an expression has a series in each of the jobs.
-func (p prometheus) finds(c *check, expression string, jobs ...string) {
-	c.within(scrapeTimeout, 200*time.Millisecond, func() error {
+func (p prometheus) finds(c *Check, expression string, jobs ...string) {
+	c.Within(scrapeTimeout, 200*time.Millisecond, func() error {
 		series, err := p.query(c.Ctx, expression)
 		if err != nil {
 			return err

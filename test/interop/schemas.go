@@ -14,42 +14,42 @@ import (
 
 // registryCluster is three nodes that serve the Schema Registry, with its clients.
 type registryCluster struct {
-	*ownCluster
+	*OwnCluster
 	urls     []string // by node id - 1
-	clients  map[string]*clientProcess
+	clients  map[string]*Process
 	registry *sr.Client
 	kafka    *kgo.Client
 }
 
-// runSchemas has the Python, JavaScript, Java and Go clients call the registry, read each other's records, and register while
+// RunSchemas has the Python, JavaScript, Java and Go clients call the registry, read each other's records, and register while
 // its leader is killed. At last the nodes get TLS, passwords and ACLs.
-func runSchemas(s *suiteRun) {
-	r := &registryCluster{clients: map[string]*clientProcess{}}
-	if !s.check("ports for HTTP", func(c *check) {
+func RunSchemas(s *Suite) {
+	r := &registryCluster{clients: map[string]*Process{}}
+	if !s.Check("ports for HTTP", func(c *Check) {
 		for range cluster.Size {
-			r.urls = append(r.urls, "http://"+c.freeAddress("127.0.0.1"))
+			r.urls = append(r.urls, "http://"+c.FreeAddress("127.0.0.1"))
 		}
 	}) {
 		return
 	}
-	s.onOwnNodes(r.flags, func(own *ownCluster) {
-		r.ownCluster = own
+	s.OnOwnNodes(r.flags, func(own *OwnCluster) {
+		r.OwnCluster = own
 		defer r.close()
-		if !r.check("clients start", r.connects) || !r.check("franz-go registers all formats, with nested references", r.registersShop) {
+		if !r.Check("clients start", r.connects) || !r.Check("franz-go registers all formats, with nested references", r.registersShop) {
 			return
 		}
-		r.check("franz-go: reads by id, GUID and version", r.readsShop)
-		r.check("franz-go: evolves, imports into a context, and deletes", r.administers)
+		r.Check("franz-go: reads by id, GUID and version", r.readsShop)
+		r.Check("franz-go: evolves, imports into a context, and deletes", r.administers)
 		for _, client := range []string{python, javaScript, java} {
 			var names []string
-			r.check(client+" starts", func(c *check) { names = strings.Split(r.must(c, client, "checks"), "\t") })
+			r.Check(client+" starts", func(c *Check) { names = strings.Split(r.must(c, client, "checks"), "\t") })
 			for _, name := range names {
-				r.check(client+": "+name, func(c *check) { r.must(c, client, "check", name) })
+				r.Check(client+": "+name, func(c *Check) { r.must(c, client, "check", name) })
 			}
 		}
 		r.exchangeRecords()
-		r.check("the leader is killed twice: no id is given twice, and none is lost", r.failsOver)
-		r.check("Python logs in with a password over TLS, and has its topic's rights", r.logsIn)
+		r.Check("the leader is killed twice: no id is given twice, and none is lost", r.failsOver)
+		r.Check("Python logs in with a password over TLS, and has its topic's rights", r.logsIn)
 	})
 }
 
@@ -57,7 +57,7 @@ func (r *registryCluster) flags(id int) []string {
 	return []string{"--http-addr", strings.TrimPrefix(r.urls[id-1], "http://")}
 }
 
-func (r *registryCluster) connects(c *check) {
+func (r *registryCluster) connects(c *Check) {
 	r.startClients(c)
 	var err error
 	r.kafka, err = kgo.NewClient(kgo.SeedBrokers(r.Addrs()...))
@@ -68,33 +68,33 @@ func (r *registryCluster) connects(c *check) {
 
 func (r *registryCluster) close() {
 	for _, process := range r.clients {
-		process.kill()
+		process.Kill()
 	}
 	if r.kafka != nil {
 		r.kafka.Close()
 	}
 }
 
-func (r *registryCluster) logsIn(c *check) {
+func (r *registryCluster) logsIn(c *Check) {
 	admin := kadm.NewClient(r.kafka)
 	altered, err := admin.AlterUserSCRAMs(c.Ctx, nil,
 		[]kadm.UpsertSCRAM{{User: "ann", Password: "secret", Mechanism: kadm.ScramSha512, Iterations: 4096}})
 	c.NoError(err)
 	c.NoError(altered.Error())
 
-	makeCA(c, r.Dir, "ca")
-	makeCertificate(c, r.Dir, "ca", "node")
-	key, certificate := certificateFiles(r.Dir, "ca", "node")
-	keystore := c.writeFile(filepath.Join(r.Dir, "node.pem"), c.readFile(key)+c.readFile(certificate))
-	c.stop(r.Running()...)
+	MakeCA(c, r.Dir, "ca")
+	MakeCertificate(c, r.Dir, "ca", "node")
+	key, certificate := CertificateFiles(r.Dir, "ca", "node")
+	keystore := c.WriteFile(filepath.Join(r.Dir, "node.pem"), c.ReadFile(key)+c.ReadFile(certificate))
+	c.StopNodes(r.Running()...)
 	c.NoError(r.SecureBy("SASL_SSL", keystore))
 	for _, n := range r.Nodes {
 		n.Configure(append(r.flags(n.ID), "-o", "http.ssl.keystore.location="+keystore, "-o", "sasl.enabled.mechanisms=SCRAM-SHA-512",
-			"-o", "authorizer.class.name="+standardAuthorizer, "-o", "super.users=User:ANONYMOUS")...)
+			"-o", "authorizer.class.name="+StandardAuthorizer, "-o", "super.users=User:ANONYMOUS")...)
 	}
 	c.NoError(r.Start(c.Ctx, r.IDs()...))
-	r.awaitFullISR(c, schemasTopic)
-	c.Exec(chronikLine(c.serverPath(), r.Bootstrap(), "acl", "create", "--principal", "ann", "--operation", "write", "--topic", "hers"))
+	r.AwaitFullISR(c, SchemasTopic)
+	c.Exec(ChronikLine(c.ServerPath(), r.Bootstrap(), "acl", "create", "--principal", "ann", "--operation", "write", "--topic", "hers"))
 
 	for _, url := range r.urls {
 		register := func(user, subject string) error {
@@ -102,7 +102,7 @@ func (r *registryCluster) logsIn(c *check) {
 				filepath.Join(r.Dir, "ca.crt"), user, subject)
 			return err
 		}
-		c.eventually(func() error { return register("ann:secret", "hers-value") })
+		c.Eventually(func() error { return register("ann:secret", "hers-value") })
 		c.Matches(fmt.Sprint(register("ann:secret", "his-value")), `HTTP status code 403`)
 		c.Matches(fmt.Sprint(register("ann:wrong", "hers-value")), `HTTP status code 401`)
 		c.Matches(fmt.Sprint(register("", "hers-value")), `HTTP status code 401`)

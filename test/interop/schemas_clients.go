@@ -32,37 +32,38 @@ const python, javaScript, java = "Python", "JavaScript", "Java"
 
 const guidHeader = "__value_schema_id"
 
-func installSchemas(ctx context.Context, t *tools) error {
-	p, sources := &t.schemas, filepath.Join(t.Sources, "schemas")
+// InstallSchemas installs the Schema Registry clients and serializers.
+func InstallSchemas(ctx context.Context, t *Tools) error {
+	p, sources := &t.Schemas, filepath.Join(t.Sources, "schemas")
 	var errs [3]error
-	p.python, errs[0] = t.PythonFor(ctx, "schemas/python")
-	p.nodeModules, errs[1] = t.Npm(ctx, "schemas/js")
-	p.java, errs[2] = kafka.InstallSchemaClient(ctx, t.Place)
-	p.generated = filepath.Join(t.Cache, "schemas", "generated")
-	err := errors.Join(errors.Join(errs[:]...), t.Need(ctx, "openssl", "openssl"), os.MkdirAll(p.generated, 0o755))
+	p.Python, errs[0] = t.PythonFor(ctx, "schemas/python")
+	p.NodeModules, errs[1] = t.Npm(ctx, "schemas/js")
+	p.Java, errs[2] = kafka.InstallSchemaClient(ctx, t.Place)
+	p.Generated = filepath.Join(t.Cache, "schemas", "generated")
+	err := errors.Join(errors.Join(errs[:]...), t.Need(ctx, "openssl", "openssl"), os.MkdirAll(p.Generated, 0o755))
 	if err != nil {
 		return err
 	}
-	if p.classes, err = p.java.Compile(ctx, t.Place, filepath.Join(sources, "java"), "schemas/classes"); err != nil {
+	if p.Classes, err = p.Java.Compile(ctx, t.Place, filepath.Join(sources, "java"), "schemas/classes"); err != nil {
 		return err
 	}
 	// The files of google/type come with Python's package of them.
 	const script = `"$1" -m grpc_tools.protoc -I . -I "${1%/bin/*}"/lib/*/site-packages --python_out="$2" \
 		--descriptor_set_out="$2/shop.pb" --include_imports shop/*.proto`
-	return command.Succeed(ctx, line{Dir: sources, Limit: command.InstallMax, Args: []string{"sh", "-c", script, "sh", p.python, p.generated}})
+	return command.Succeed(ctx, line{Dir: sources, Limit: command.InstallMax, Args: []string{"sh", "-c", script, "sh", p.Python, p.Generated}})
 }
 
 // startClients starts the programs, each of which prefers another node.
-func (r *registryCluster) startClients(c *check) {
-	p, sources := c.tools.schemas, filepath.Join(c.tools.Sources, "schemas")
+func (r *registryCluster) startClients(c *Check) {
+	p, sources := c.Tools.Schemas, filepath.Join(c.Tools.Sources, "schemas")
 	urls := func(first int) string { return strings.Join(slices.Concat(r.urls[first:], r.urls[:first]), ",") }
-	env := []string{"no_proxy=*", "PYTHONUTF8=1", "PYTHONPATH=" + p.generated, "NODE_PATH=" + p.nodeModules}
+	env := []string{"no_proxy=*", "PYTHONUTF8=1", "PYTHONPATH=" + p.Generated, "NODE_PATH=" + p.NodeModules}
 	for name, args := range map[string][]string{
-		python:     {p.python, "-B", filepath.Join(sources, "python", "client.py"), urls(0), r.Bootstrap()},
-		javaScript: {"node", filepath.Join(sources, "js", "client.js"), urls(1), filepath.Join(p.generated, "shop.pb")},
-		java:       append(p.java.Java("256m", p.classes), "Schemas", urls(2), r.Bootstrap()),
+		python:     {p.Python, "-B", filepath.Join(sources, "python", "client.py"), urls(0), r.Bootstrap()},
+		javaScript: {"node", filepath.Join(sources, "js", "client.js"), urls(1), filepath.Join(p.Generated, "shop.pb")},
+		java:       append(p.Java.Java("256m", p.Classes), "Schemas", urls(2), r.Bootstrap()),
 	} {
-		process, err := startClientProcess(c.Ctx, name, line{Args: args, Env: env}, filepath.Join(r.Dir, name+".log"))
+		process, err := Start(c.Ctx, name, line{Args: args, Env: env}, filepath.Join(r.Dir, name+".log"))
 		c.NoError(err)
 		r.clients[name] = process
 	}
@@ -70,11 +71,11 @@ func (r *registryCluster) startClients(c *check) {
 
 // ask sends a command to a program.
 func (r *registryCluster) ask(client string, words ...string) (string, error) {
-	return r.clients[client].ask("%s", strings.Join(words, "\t"))
+	return r.clients[client].Ask("%s", strings.Join(words, "\t"))
 }
 
 // must is ask for a command that has to succeed.
-func (r *registryCluster) must(c *check, client string, words ...string) string {
+func (r *registryCluster) must(c *Check, client string, words ...string) string {
 	answer, err := r.ask(client, words...)
 	c.NoError(err)
 	return answer
@@ -88,7 +89,7 @@ func packRecord(record *kgo.Record) string {
 	return packed
 }
 
-func unpackRecord(c *check, topic, packed string) *kgo.Record {
+func unpackRecord(c *Check, topic, packed string) *kgo.Record {
 	valueDigits, guidDigits, _ := strings.Cut(packed, ",")
 	value, err := hex.DecodeString(valueDigits)
 	c.NoError(err)

@@ -37,7 +37,7 @@ func (g *registrar) run(ctx context.Context, register func(subject, text string)
 	}
 }
 
-func (r *registryCluster) failsOver(c *check) {
+func (r *registryCluster) failsOver(c *Check) {
 	ctx, stop := context.WithCancel(c.Ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -60,32 +60,32 @@ func (r *registryCluster) failsOver(c *check) {
 	awaitProgress := func() {
 		for _, g := range registrars {
 			want := g.count.Load() + 5
-			c.within(answerLimit, 10*time.Millisecond, func() error {
-				return errorUnless(g.count.Load() >= want, "%s is stuck: %v", g.name, g.last.Load())
+			c.Within(AnswerTimeout, 10*time.Millisecond, func() error {
+				return ErrorUnless(g.count.Load() >= want, "%s is stuck: %v", g.name, g.last.Load())
 			})
 		}
 	}
 	for range 2 {
 		awaitProgress()
-		leader := r.awaitFullISR(c, schemasTopic).Leader
+		leader := r.AwaitFullISR(c, SchemasTopic).Leader
 		c.NoError(r.Node(leader).Kill())
 		awaitProgress()
 		c.NoError(r.Start(c.Ctx, leader))
 	}
 	stop()
 	running.Wait()
-	r.awaitFullISR(c, schemasTopic)
+	r.AwaitFullISR(c, SchemasTopic)
 	for _, url := range r.urls {
 		hasAcknowledged(c, url, registrars)
 	}
 }
 
 // hasAcknowledged checks that a node lists what was acknowledged, and no id twice.
-func hasAcknowledged(c *check, url string, registrars []*registrar) {
+func hasAcknowledged(c *Check, url string, registrars []*registrar) {
 	node, err := newRegistryClient(url)
 	c.NoError(err)
 	var all []sr.SubjectSchema
-	c.eventually(func() error {
+	c.Eventually(func() error {
 		all, err = node.AllSchemas(c.Ctx)
 		return err
 	})

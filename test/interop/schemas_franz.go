@@ -11,7 +11,7 @@ import (
 
 // newRegistryClient returns a client that uses no proxy, and waits for as long as a node retries.
 func newRegistryClient(urls ...string) (*sr.Client, error) {
-	return sr.NewClient(sr.URLs(urls...), sr.HTTPClient(&http.Client{Transport: &http.Transport{}, Timeout: answerLimit}))
+	return sr.NewClient(sr.URLs(urls...), sr.HTTPClient(&http.Client{Transport: &http.Transport{}, Timeout: AnswerTimeout}))
 }
 
 // shopFormat is a format of the files in test/clients/schemas/shop, where an order has a customer, who has an address.
@@ -30,11 +30,11 @@ func shopFormats() []shopFormat {
 	}
 }
 
-func (r *registryCluster) registersShop(c *check) {
+func (r *registryCluster) registersShop(c *Check) {
 	for _, f := range shopFormats() {
 		register := func(subject, file string, references ...sr.SchemaReference) {
-			text := c.readFile(filepath.Join(c.tools.Sources, "schemas", "shop", file+f.suffix))
-			c.eventually(func() error { // the registry's topic is made when all nodes have registered
+			text := c.ReadFile(filepath.Join(c.Tools.Sources, "schemas", "shop", file+f.suffix))
+			c.Eventually(func() error { // the registry's topic is made when all nodes have registered
 				_, err := r.registry.CreateSchema(c.Ctx, subject, sr.Schema{Schema: text, Type: f.kind, References: references})
 				return err
 			})
@@ -51,7 +51,7 @@ func (r *registryCluster) registersShop(c *check) {
 	}
 }
 
-func (r *registryCluster) readsShop(c *check) {
+func (r *registryCluster) readsShop(c *Check) {
 	all, err := r.registry.AllSchemas(c.Ctx)
 	c.NoError(err)
 	c.Equal("schemas", len(all), 3*len(shopFormats()))
@@ -76,12 +76,12 @@ func (r *registryCluster) readsShop(c *check) {
 	}
 }
 
-func (r *registryCluster) administers(c *check) {
+func (r *registryCluster) administers(c *Check) {
 	const subject = "moved"
 	ctx, registry := sr.InContext(c.Ctx, ".go"), r.registry
 	refused := func(code int, err error) {
 		refusal, _ := errors.AsType[*sr.ResponseError](err)
-		c.NoError(errorUnless(refusal != nil && refusal.ErrorCode == code, "got %v, want the error %d", err, code))
+		c.NoError(ErrorUnless(refusal != nil && refusal.ErrorCode == code, "got %v, want the error %d", err, code))
 	}
 	c.NoError(registry.SetMode(ctx, sr.ModeImport)[0].Err)
 	c.Equal("the default context's mode", registry.Mode(c.Ctx)[0].Mode, sr.ModeReadWrite)

@@ -34,23 +34,23 @@ func (r *registryCluster) exchangeRecords() {
 		{name: "derived-avro", format: "avro", ways: map[string]string{javaScript: own}},
 		{name: "derived-json", format: "json", ways: map[string]string{javaScript: own}},
 	} {
-		if !r.check(t.name+": a topic that checks payloads", func(c *check) { r.createsOrders(c, t) }) {
+		if !r.Check(t.name+": a topic that checks payloads", func(c *Check) { r.createsOrders(c, t) }) {
 			continue
 		}
 		for _, client := range []string{python, javaScript, java} {
 			if t.ways[client] != "" {
-				r.check(t.name+": "+client+" writes in each way", func(c *check) { r.writesOrders(c, t, client) })
+				r.Check(t.name+": "+client+" writes in each way", func(c *Check) { r.writesOrders(c, t, client) })
 			}
 		}
 		if t.name == "json" {
-			r.check("json: franz-go writes", func(c *check) { r.writesWithFranz(c, t) })
+			r.Check("json: franz-go writes", func(c *Check) { r.writesWithFranz(c, t) })
 		}
 		if t.name == t.format {
-			r.check(t.name+": Java and librdkafka are refused a bad record, and go on", func(c *check) { r.refusesOrder(c, t) })
+			r.Check(t.name+": Java and librdkafka are refused a bad record, and go on", func(c *Check) { r.refusesOrder(c, t) })
 		}
-		r.check(t.name+": every client reads every record", func(c *check) { r.readsOrders(c, t) })
-		r.check(t.name+": chronik topic consume --decode", func(c *check) {
-			out := c.Exec(chronikLine(c.serverPath(), r.Bootstrap(), "topic", "consume", t.name, "-e", "--decode", "-f", `%v\n`))
+		r.Check(t.name+": every client reads every record", func(c *Check) { r.readsOrders(c, t) })
+		r.Check(t.name+": chronik topic consume --decode", func(c *Check) {
+			out := c.Exec(ChronikLine(c.ServerPath(), r.Bootstrap(), "topic", "consume", t.name, "-e", "--decode", "-f", `%v\n`))
 			lines := strings.Split(strings.TrimSpace(out), "\n")
 			c.Equal("records", len(lines), len(t.sent))
 			for i, got := range lines {
@@ -60,10 +60,10 @@ func (r *registryCluster) exchangeRecords() {
 	}
 }
 
-func (r *registryCluster) createsOrders(c *check, t *orderTopic) {
+func (r *registryCluster) createsOrders(c *Check, t *orderTopic) {
 	_, err := kadm.NewClient(r.kafka).CreateTopic(c.Ctx, 1, cluster.Size, map[string]*string{"value.schema.validation": new("payload")}, t.name)
 	c.NoError(err)
-	r.awaitFullISR(c, t.name)
+	r.AwaitFullISR(c, t.name)
 }
 
 // order returns an order in JSON. No field has its default, which Protobuf would leave out.
@@ -75,7 +75,7 @@ func (t *orderTopic) order(id string) string {
 	return fmt.Sprintf(`{"id":%q,"net":-100,"tags":["a","b"],"customer":{"name":"Zoë","address":{"city":"Köln"}}%s}`, id, more)
 }
 
-func (r *registryCluster) writesOrders(c *check, t *orderTopic, client string) {
+func (r *registryCluster) writesOrders(c *Check, t *orderTopic, client string) {
 	for way := range strings.FieldsSeq(t.ways[client]) {
 		order := t.order(client + " " + way)
 		packed := r.must(c, client, "encode", t.format, t.name, way, order)
@@ -90,7 +90,7 @@ func (r *registryCluster) writesOrders(c *check, t *orderTopic, client string) {
 	}
 }
 
-func (r *registryCluster) writesWithFranz(c *check, t *orderTopic) {
+func (r *registryCluster) writesWithFranz(c *Check, t *orderTopic) {
 	latest, err := r.registry.SchemaByVersion(c.Ctx, t.name+"-value", -1)
 	c.NoError(err)
 	order := t.order("franz-go")
@@ -102,7 +102,7 @@ func (r *registryCluster) writesWithFranz(c *check, t *orderTopic) {
 
 // refusesOrder spoils the field that is two references away. Both producers are idempotent, so a refusal leaves a gap in
 // their sequence numbers.
-func (r *registryCluster) refusesOrder(c *check, t *orderTopic) {
+func (r *registryCluster) refusesOrder(c *Check, t *orderTopic) {
 	order := t.order("after a refusal")
 	good := r.must(c, python, "encode", t.format, t.name, "latest", order)
 	bad := unpackRecord(c, t.name, good)
@@ -123,11 +123,11 @@ func (r *registryCluster) refusesOrder(c *check, t *orderTopic) {
 	}
 }
 
-func (r *registryCluster) readsOrders(c *check, t *orderTopic) {
+func (r *registryCluster) readsOrders(c *Check, t *orderTopic) {
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(r.Addrs()...), kgo.ConsumeTopics(t.name))
 	c.NoError(err)
 	defer consumer.Close()
-	ctx, cancel := context.WithTimeout(c.Ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(c.Ctx, AnswerTimeout)
 	defer cancel()
 	var records []*kgo.Record
 	for len(records) < len(t.sent) {
@@ -155,10 +155,10 @@ func (r *registryCluster) readsOrders(c *check, t *orderTopic) {
 	}
 }
 
-func sameJSON(c *check, reader, got, want string) {
+func sameJSON(c *Check, reader, got, want string) {
 	var values [2]any
 	for i, text := range []string{got, want} {
-		c.NoError(errorUnless(json.Unmarshal([]byte(text), &values[i]) == nil, "%s has read no JSON: %s", reader, text))
+		c.NoError(ErrorUnless(json.Unmarshal([]byte(text), &values[i]) == nil, "%s has read no JSON: %s", reader, text))
 	}
 	c.Equal("what "+reader+" has read", fmt.Sprintf("%#v", values[0]), fmt.Sprintf("%#v", values[1]))
 }

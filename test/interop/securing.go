@@ -13,8 +13,9 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 )
 
-func installSecuring(ctx context.Context, t *tools) error {
-	return errors.Join(installKafkaAndKcat(ctx, t), t.Need(ctx, "curl", "curl"))
+// InstallSecuring installs the commands that docs/secure/start.md uses.
+func InstallSecuring(ctx context.Context, t *Tools) error {
+	return errors.Join(InstallKafkaAndKcat(ctx, t), t.Need(ctx, "curl", "curl"))
 }
 
 // The code blocks under "Secure a running cluster" in docs/secure/start.md, in order.
@@ -30,39 +31,39 @@ const (
 
 // securing is a three-node cluster to which the steps of docs/secure/start.md are applied.
 type securing struct {
-	*ownCluster
+	*OwnCluster
 	examples []string
 	settings map[int][]string // by node
 	admin    map[int]string   // admin listener address, by node
 	app      *sampleApp
 }
 
-// runSecuring follows the page under load, and stops at the first step that fails.
-func runSecuring(s *suiteRun) {
-	r := &securing{ownCluster: &ownCluster{suiteRun: s}, settings: map[int][]string{}, admin: map[int]string{}}
+// RunSecuring follows the page under load, and stops at the first step that fails.
+func RunSecuring(s *Suite) {
+	r := &securing{OwnCluster: &OwnCluster{Suite: s}, settings: map[int][]string{}, admin: map[int]string{}}
 	defer r.close()
 	for _, step := range []struct {
 		name string
-		take func(*check)
+		take func(*Check)
 	}{
 		{"three open nodes, a producer and a group", r.begins},
 		{"1. certificates", r.makesCertificates},
-		{"2. a secure listener, an authorizer and TLS between nodes, node by node", func(c *check) { r.rolls(c, exampleFirstRoll) }},
+		{"2. a secure listener, an authorizer and TLS between nodes, node by node", func(c *Check) { r.rolls(c, exampleFirstRoll) }},
 		{"3. users and ACLs", r.makesUsers},
-		{"4. the clients move", func(c *check) { r.app.restartWith(c, r.example(exampleClient, 1)) }},
-		{"5. the plaintext ports close, node by node", func(c *check) { r.rolls(c, exampleSecondRoll) }},
-		{"every record that was acknowledged is there, and the group has read it", func(c *check) { r.app.verify(c, r.kcatLogin()) }},
+		{"4. the clients move", func(c *Check) { r.app.restartWith(c, r.example(exampleClient, 1)) }},
+		{"5. the plaintext ports close, node by node", func(c *Check) { r.rolls(c, exampleSecondRoll) }},
+		{"every record that was acknowledged is there, and the group has read it", func(c *Check) { r.app.verify(c, r.kcatLogin()) }},
 		{"the open listener is gone, and ACLs hold", r.isClosed},
 	} {
-		if !r.check(step.name, step.take) {
+		if !r.Check(step.name, step.take) {
 			return
 		}
 	}
-	r.stopsCleanly(r.Cluster)
+	r.StopsCleanly(r.Cluster)
 }
 
-func (r *securing) begins(c *check) {
-	_, section, _ := strings.Cut(c.readFile(filepath.Join(c.tools.checkout(), "docs", "secure", "start.md")),
+func (r *securing) begins(c *Check) {
+	_, section, _ := strings.Cut(c.ReadFile(filepath.Join(c.Tools.Checkout(), "docs", "secure", "start.md")),
 		"\n## Secure a running cluster\n")
 	for _, m := range regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		r.examples = append(r.examples, m[1])
@@ -74,20 +75,20 @@ func (r *securing) begins(c *check) {
 	c.NoError(err)
 	var voters []string
 	for id := 1; id <= cluster.Size; id++ {
-		n := r.AddProgram(c.freeAddress("localhost"), nil, c.serverPath(), "--config", nodeName(id)+".properties")
-		n.SecureAddr, n.ClusterAddr, r.admin[id] = c.freeAddress("localhost"), c.freeAddress("localhost"), c.freeAddress("localhost")
+		n := r.AddProgram(c.FreeAddress("localhost"), nil, c.ServerPath(), "--config", NodeName(id)+".properties")
+		n.SecureAddr, n.ClusterAddr, r.admin[id] = c.FreeAddress("localhost"), c.FreeAddress("localhost"), c.FreeAddress("localhost")
 		voters = append(voters, fmt.Sprint(id, "@", n.ClusterAddr))
 	}
 	for _, n := range r.Nodes {
-		r.configures(c, n.ID, fmt.Sprint("node.id=", n.ID), "log.dirs="+nodeName(n.ID), "listeners=PLAINTEXT://"+n.Addr,
-			"controller.quorum.voters="+strings.Join(voters, ","), noDelay)
+		r.configures(c, n.ID, fmt.Sprint("node.id=", n.ID), "log.dirs="+NodeName(n.ID), "listeners=PLAINTEXT://"+n.Addr,
+			"controller.quorum.voters="+strings.Join(voters, ","), NoRebalanceDelay)
 	}
 	c.NoError(r.Start(c.Ctx, r.IDs()...))
-	c.NoError(awaitBrokers(c.Ctx, r.Cluster))
-	r.suiteRun = r.on(r.Cluster)
-	r.view, err = cluster.NewView(r.Cluster)
+	c.NoError(AwaitBrokers(c.Ctx, r.Cluster))
+	r.Suite = r.OnCluster(r.Cluster)
+	r.View, err = cluster.NewView(r.Cluster)
 	c.NoError(err)
-	r.createTopics(c, appPartitions, appTopic)
+	r.CreateTopics(c, appPartitions, appTopic)
 	programs, err := cluster.Bare()
 	c.NoError(err)
 	r.app = &sampleApp{programs: programs}
@@ -96,13 +97,13 @@ func (r *securing) begins(c *check) {
 
 func (r *securing) close() {
 	if r.app != nil {
-		r.app.programs.Close(r.options.keep)
+		r.app.programs.Close(r.Options.Keep)
 	}
-	if r.view != nil {
-		r.view.Close()
+	if r.View != nil {
+		r.View.Close()
 	}
 	if r.Cluster != nil {
-		r.Cluster.Close(r.options.keep)
+		r.Cluster.Close(r.Options.Keep)
 	}
 }
 
@@ -119,27 +120,27 @@ func (r *securing) example(which, id int) []string {
 }
 
 // configures writes settings to a node's file, replacing those of the same name.
-func (r *securing) configures(c *check, id int, settings ...string) {
+func (r *securing) configures(c *Check, id int, settings ...string) {
 	for _, setting := range settings {
 		name, _, _ := strings.Cut(setting, "=")
 		kept := slices.DeleteFunc(r.settings[id], func(old string) bool { return strings.HasPrefix(old, name+"=") })
 		r.settings[id] = append(kept, setting)
 	}
-	c.writeSettings(filepath.Join(r.Dir, nodeName(id)+".properties"), r.settings[id])
+	c.WriteSettings(filepath.Join(r.Dir, NodeName(id)+".properties"), r.settings[id])
 }
 
-func (r *securing) makesCertificates(c *check) {
+func (r *securing) makesCertificates(c *Check) {
 	args := strings.Fields(r.example(exampleInit, 1)[0])
-	c.Exec(line{Dir: r.Dir, Args: append([]string{c.serverPath()}, args[1:]...)})
+	c.Exec(line{Dir: r.Dir, Args: append([]string{c.ServerPath()}, args[1:]...)})
 }
 
 // rolls does a rolling restart that applies the settings of a code block.
-func (r *securing) rolls(c *check, example int) {
+func (r *securing) rolls(c *Check, example int) {
 	for _, n := range r.Nodes {
-		c.stop(n)
+		c.StopNodes(n)
 		r.configures(c, n.ID, r.example(example, n.ID)...)
 		c.NoError(n.Start())
-		c.eventually(func() error {
+		c.Eventually(func() error {
 			return command.Succeed(c.Ctx, line{Args: []string{"curl", "-sS", "--fail-with-body", r.admin[n.ID] + "/readyz"}})
 		})
 		r.app.awaitProgress(c)
@@ -148,10 +149,10 @@ func (r *securing) rolls(c *check, example int) {
 
 // runsCommands runs the chronik commands of a code block, and returns their output. A new
 // user gets the password NAME-secret, as the page's client settings assume.
-func (r *securing) runsCommands(c *check, example int) (printed string) {
+func (r *securing) runsCommands(c *Check, example int) (printed string) {
 	for _, commandLine := range r.example(example, 1) {
 		run := line{Args: strings.Fields(commandLine)}
-		run.Args[0] = filepath.Join(filepath.Dir(c.serverPath()), run.Args[0])
+		run.Args[0] = filepath.Join(filepath.Dir(c.ServerPath()), run.Args[0])
 		if strings.HasPrefix(commandLine, "chronik user create ") {
 			run.Stdin = run.Args[3] + "-secret\n"
 		}
@@ -160,22 +161,22 @@ func (r *securing) runsCommands(c *check, example int) (printed string) {
 	return printed
 }
 
-func (r *securing) makesUsers(c *check) {
+func (r *securing) makesUsers(c *Check) {
 	r.runsCommands(c, exampleUsers)
-	r.createTopics(c, 1, "payroll") // A node that knows this topic also knows the earlier users and ACLs.
+	r.CreateTopics(c, 1, "payroll") // A node that knows this topic also knows the earlier users and ACLs.
 }
 
 // kcatLogin returns the start of a kcat command line that logs in as shop.
 func (r *securing) kcatLogin() []string {
-	return kcatAs(r.tools, loginOf("shop", bySCRAM512), r.SecureAddrs(), filepath.Join(r.Dir, "secure", "node1", "nodes-ca.pem"))
+	return kcatAs(r.Tools, loginOf("shop", bySCRAM512), r.SecureAddrs(), filepath.Join(r.Dir, "secure", "node1", "nodes-ca.pem"))
 }
 
-func (r *securing) isClosed(c *check) {
+func (r *securing) isClosed(c *Check) {
 	for _, n := range r.Nodes {
-		c.Equal("somebody listens at "+n.Addr, listens(n.Addr), false)
+		c.Equal("somebody listens at "+n.Addr, Listens(n.Addr), false)
 	}
 	c.Matches(c.Fails(line{Args: append(r.kcatLogin(), "-C", "-t", "payroll", "-e")}), `Topic authorization failed`)
 	asAdmin := strings.ReplaceAll(text(r.example(exampleClient, 1)), `"shop`, `"admin`)
-	c.writeSettings(filepath.Join(r.Dir, "admin.properties"), []string{asAdmin})
+	c.WriteSettings(filepath.Join(r.Dir, "admin.properties"), []string{asAdmin})
 	c.Matches(r.runsCommands(c, exampleReview), `admin +SCRAM-SHA-512`, `shop +SCRAM-SHA-512`, `User:shop .* WRITE`)
 }

@@ -37,13 +37,13 @@ type appRecord struct {
 }
 
 // restartWith starts both programs with new settings, of which the first is bootstrap.servers, and then stops the old ones.
-func (s *sampleApp) restartWith(c *check, settings []string) {
+func (s *sampleApp) restartWith(c *Check, settings []string) {
 	before, run := s.programs.Running(), strconv.Itoa(len(s.programs.Nodes))
 	// The tool turns off the retries that a producer has by default.
-	file := c.writeSettings(filepath.Join(s.programs.Dir, run+".properties"), append(settings, "retries=2147483647"))
+	file := c.WriteSettings(filepath.Join(s.programs.Dir, run+".properties"), append(settings, "retries=2147483647"))
 	start := func(name string, args ...string) *cluster.Node {
 		tool := kafka.Tool{Name: name, Args: append(args, "--topic", appTopic, "--command-config", file)}
-		n := s.programs.AddProgram("", nil, c.tools.kafka.Line(strings.TrimPrefix(settings[0], "bootstrap.servers="), tool).Args...)
+		n := s.programs.AddProgram("", nil, c.Tools.Kafka.Line(strings.TrimPrefix(settings[0], "bootstrap.servers="), tool).Args...)
 		c.NoError(n.Start())
 		return n
 	}
@@ -55,16 +55,16 @@ func (s *sampleApp) restartWith(c *check, settings []string) {
 	s.awaitProgress(c)
 }
 
-func stopTool(c *check, n *cluster.Node) {
+func stopTool(c *Check, n *cluster.Node) {
 	_, _ = n.Stop() // A JVM's exit code is that of the signal; the log tells.
-	c.Matches(c.log(n), `"shutdown_complete"`)
+	c.Matches(c.ReadLog(n), `"shutdown_complete"`)
 }
 
 // logged returns the records for which the programs have logged an event.
-func logged(c *check, event string, programs ...*cluster.Node) []appRecord {
+func logged(c *Check, event string, programs ...*cluster.Node) []appRecord {
 	var all []appRecord
 	for _, n := range programs {
-		for entry := range strings.Lines(c.log(n)) {
+		for entry := range strings.Lines(c.ReadLog(n)) {
 			var o appRecord
 			if strings.Contains(entry, event) && json.Unmarshal([]byte(entry), &o) == nil {
 				all = append(all, o)
@@ -75,9 +75,9 @@ func logged(c *check, event string, programs ...*cluster.Node) []appRecord {
 }
 
 // nextRound waits until the consumer has read a newly acknowledged record from each partition.
-func (s *sampleApp) awaitProgress(c *check) {
+func (s *sampleApp) awaitProgress(c *Check) {
 	earlier := len(logged(c, eventAcknowledged, s.producer))
-	c.within(answerLimit, 100*time.Millisecond, func() error {
+	c.Within(AnswerTimeout, 100*time.Millisecond, func() error {
 		c.NoError(s.programs.UnexpectedExits())
 		read, partitions := setOf(logged(c, eventRead, s.consumer)), map[int]bool{}
 		for _, o := range logged(c, eventAcknowledged, s.producer)[earlier:] {
@@ -102,13 +102,13 @@ func setOf(orders []appRecord) map[appRecord]bool {
 
 // verify stops the programs. It checks that no send has failed, that the group has read every acknowledged record,
 // and that kcat finds exactly those, at their offsets.
-func (s *sampleApp) verify(c *check, kcat []string) {
+func (s *sampleApp) verify(c *Check, kcat []string) {
 	stopTool(c, s.producer)
 	for _, n := range s.programs.Nodes {
-		c.Lacks(c.log(n), `^.*(`+eventSendFailed+`|AuthenticationException|AuthorizationException).*$`)
+		c.Lacks(c.ReadLog(n), `^.*(`+eventSendFailed+`|AuthenticationException|AuthorizationException).*$`)
 	}
 	acknowledged := logged(c, eventAcknowledged, s.programs.Nodes...)
-	c.eventually(func() error {
+	c.Eventually(func() error {
 		read := setOf(logged(c, eventRead, s.programs.Nodes...))
 		if i := slices.IndexFunc(acknowledged, func(o appRecord) bool { return !read[o] }); i >= 0 {
 			return fmt.Errorf("the group has not read %+v", acknowledged[i])

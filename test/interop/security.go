@@ -13,10 +13,11 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-func installSecurity(ctx context.Context, t *tools) error {
+// InstallSecurity installs Kafka's tools, and the clients that log in.
+func InstallSecurity(ctx context.Context, t *Tools) error {
 	var err error
-	t.built.securedGolang, err = t.buildGo(ctx, "secured")
-	return errors.Join(installToolbox(ctx, t), installKcat(ctx, t), installKafkaJS(ctx, t), err)
+	t.Built.SecuredGolang, err = t.BuildGo(ctx, "secured")
+	return errors.Join(InstallToolbox(ctx, t), InstallKcat(ctx, t), InstallKafkaJS(ctx, t), err)
 }
 
 // securedCluster is a cluster that authenticates clients and enforces ACLs. Its listeners are:
@@ -26,43 +27,43 @@ func installSecurity(ctx context.Context, t *tools) error {
 //	SSL             for clients with a certificate
 //	PLAINTEXT       for the suite's own view of the nodes, and for Kafka's among themselves
 type securedCluster struct {
-	*ownCluster
+	*OwnCluster
 	listeners map[string][]string // the addresses of all nodes, by the listener's name
 	// issuer signs the tokens that the nodes take; stranger signs others.
 	issuer, stranger *oauthtest.Server
-	java             *toolbox
+	java             *Toolbox
 	markerTopics     int // how often settle was called
 }
 
 const tokenSecret = "token-sesame"
 
-// runSecurity has all clients and Kafka's tools log in, and be refused.
-func runSecurity(s *suiteRun) {
-	g := &securedCluster{ownCluster: &ownCluster{suiteRun: s}, listeners: map[string][]string{}}
+// RunSecurity has all clients and Kafka's tools log in, and be refused.
+func RunSecurity(s *Suite) {
+	g := &securedCluster{OwnCluster: &OwnCluster{Suite: s}, listeners: map[string][]string{}}
 	defer g.close()
-	if !s.check("nodes start with Kafka's settings and keytool's stores", g.start) {
+	if !s.Check("nodes start with Kafka's settings and keytool's stores", g.start) {
 		return
 	}
 	g.clientChecks()
 	g.javaChecks()
 	g.toolChecks()
-	if s.options.kafka == 0 {
-		g.check("configs: a keystore and a password change at run time", g.changesAtRunTime)
-		g.stopsCleanly(g.Cluster)
-		g.check("no log has a secret", func(c *check) {
+	if s.Options.Kafka == 0 {
+		g.Check("configs: a keystore and a password change at run time", g.changesAtRunTime)
+		g.StopsCleanly(g.Cluster)
+		g.Check("no log has a secret", func(c *Check) {
 			for _, n := range g.Nodes {
-				lacksSecrets(c, c.log(n))
+				lacksSecrets(c, c.ReadLog(n))
 			}
 		})
 	}
 }
 
-func lacksSecrets(c *check, text string) {
+func lacksSecrets(c *Check, text string) {
 	const webToken = `eyJ[\w-]+\.eyJ`
-	c.Lacks(text, storePassword, keyPassword, tokenSecret, `\w+`+regexp.QuoteMeta(passwordOf("")), webToken)
+	c.Lacks(text, StorePassword, KeyPassword, tokenSecret, `\w+`+regexp.QuoteMeta(passwordOf("")), webToken)
 }
 
-func (g *securedCluster) start(c *check) {
+func (g *securedCluster) start(c *Check) {
 	var err error
 	g.Cluster, err = cluster.Bare()
 	c.NoError(err)
@@ -72,42 +73,42 @@ func (g *securedCluster) start(c *check) {
 	c.NoError(err)
 	allowedURLs := "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" +
 		strings.Join([]string{g.issuer.JWKSURL, g.issuer.TokenURL, g.stranger.TokenURL}, ",")
-	g.java = startToolbox(c, g.Dir, allowedURLs)
-	makeStores(c, g.Dir)
+	g.java = StartToolbox(c, g.Dir, allowedURLs)
+	MakeStores(c, g.Dir)
 
-	o := c.options
-	size := cmp.Or(o.kafka, cluster.Size)
+	o := c.Options
+	size := cmp.Or(o.Kafka, cluster.Size)
 	for _, name := range securedListeners() {
 		for range size {
-			g.listeners[name] = append(g.listeners[name], c.freeAddress("localhost"))
+			g.listeners[name] = append(g.listeners[name], c.FreeAddress("localhost"))
 		}
 	}
 	for i, addr := range g.listeners["PLAINTEXT"] {
-		file := c.writeSettings(filepath.Join(g.Dir, nodeName(i+1)+".properties"), append(g.nodeSettings(i+1), g.securitySettings(i+1)...))
-		args := []string{c.serverPath(), "--config", file}
-		if o.kafka > 0 {
-			c.Exec(c.tools.kafka.Format("c2VjdXJpdHktaW50ZXJvcA", file))
-			args = append(c.tools.kafka.Java("512m"), allowedURLs, "kafka.Kafka", file)
+		file := c.WriteSettings(filepath.Join(g.Dir, NodeName(i+1)+".properties"), append(g.nodeSettings(i+1), g.securitySettings(i+1)...))
+		args := []string{c.ServerPath(), "--config", file}
+		if o.Kafka > 0 {
+			c.Exec(c.Tools.Kafka.Format("c2VjdXJpdHktaW50ZXJvcA", file))
+			args = append(c.Tools.Kafka.Java("512m"), allowedURLs, "kafka.Kafka", file)
 		}
 		g.AddProgram(addr, nil, args...)
 	}
 	c.NoError(g.Start(c.Ctx, g.IDs()...))
-	c.NoError(awaitBrokers(c.Ctx, g.Cluster))
-	g.suiteRun = g.on(g.Cluster)
-	g.broker.brokers = size
-	g.view, err = cluster.NewView(g.Cluster)
+	c.NoError(AwaitBrokers(c.Ctx, g.Cluster))
+	g.Suite = g.OnCluster(g.Cluster)
+	g.Broker.Brokers = size
+	g.View, err = cluster.NewView(g.Cluster)
 	c.NoError(err)
 }
 
 func (g *securedCluster) close() {
-	if g.view != nil {
-		g.view.Close()
+	if g.View != nil {
+		g.View.Close()
 	}
 	if g.java != nil {
-		g.java.kill()
+		g.java.Kill()
 	}
 	if g.Cluster != nil {
-		g.Cluster.Close(g.options.keep)
+		g.Cluster.Close(g.Options.Keep)
 	}
 	for _, server := range []*oauthtest.Server{g.issuer, g.stranger} {
 		if server != nil {
@@ -132,7 +133,7 @@ func (g *securedCluster) nodeSettings(id int) []string {
 	return []string{
 		"process.roles=broker,controller",
 		fmt.Sprint("node.id=", id),
-		"log.dirs=" + filepath.Join(g.Dir, nodeName(id)),
+		"log.dirs=" + filepath.Join(g.Dir, NodeName(id)),
 		"listeners=" + strings.Join(listeners, ","),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
 		"controller.listener.names=CONTROLLER",
@@ -141,15 +142,15 @@ func (g *securedCluster) nodeSettings(id int) []string {
 		fmt.Sprint("offsets.topic.replication.factor=", len(voters)),
 		fmt.Sprint("transaction.state.log.replication.factor=", len(voters)),
 		fmt.Sprint("transaction.state.log.min.isr=", len(voters)/2+1),
-		noDelay,
+		NoRebalanceDelay,
 	}
 }
 
 // securitySettings returns a node's security settings, written as for Kafka.
 func (g *securedCluster) securitySettings(id int) []string {
 	const secure, brief = "listener.name.sasl_ssl.", "listener.name.sasl_plaintext."
-	return append(storeSettings(g.Dir, id == 1),
-		"authorizer.class.name="+standardAuthorizer,
+	return append(StoreSettings(g.Dir, id == 1),
+		"authorizer.class.name="+StandardAuthorizer,
 		"super.users=User:admin;User:ANONYMOUS",
 		"delegation.token.secret.key="+tokenSecret,
 		"quota.window.num=2",
@@ -174,36 +175,36 @@ func (g *securedCluster) securitySettings(id int) []string {
 
 // awaitMetadata returns when all nodes know what was changed so far. A node learns changes in order, so
 // it is enough that each knows a new topic.
-func (g *securedCluster) awaitMetadata(c *check) {
+func (g *securedCluster) awaitMetadata(c *Check) {
 	g.markerTopics++
-	g.createTopics(c, 1, fmt.Sprint("settled-", g.markerTopics))
+	g.CreateTopics(c, 1, fmt.Sprint("settled-", g.markerTopics))
 }
 
 // as runs one of Kafka's tools with a login.
-func (g *securedCluster) as(c *check, who login, commandLine string) toolResult {
-	return g.java.tool(c, commandLine, "--bootstrap-server", g.bootstrap(who), "--command-config", g.clientFile(c, who))
+func (g *securedCluster) as(c *Check, who login, commandLine string) ToolResult {
+	return g.java.Tool(c, commandLine, "--bootstrap-server", g.bootstrap(who), "--command-config", g.clientFile(c, who))
 }
 
 // admin runs one of Kafka's tools as a super user.
-func (g *securedCluster) admin(c *check, commandLine string) toolResult {
+func (g *securedCluster) admin(c *Check, commandLine string) ToolResult {
 	return g.as(c, loginOf("admin", byPlain), commandLine)
 }
 
 // change runs tools as a super user, and returns when all nodes know what they have changed.
-func (g *securedCluster) change(c *check, commandLines ...string) {
+func (g *securedCluster) change(c *Check, commandLines ...string) {
 	for _, commandLine := range commandLines {
-		g.admin(c, commandLine).succeeds()
+		g.admin(c, commandLine).Succeeds()
 	}
 	g.awaitMetadata(c)
 }
 
 // createUser creates a user and a topic with the user's name. The user may only write and read that topic, in a group of
 // the same name.
-func (g *securedCluster) createUser(c *check, who login, partitions int) {
+func (g *securedCluster) createUser(c *Check, who login, partitions int) {
 	if strings.HasPrefix(who.Mechanism, "SCRAM") {
-		g.admin(c, who.createCommand()).succeeds()
+		g.admin(c, who.createCommand()).Succeeds()
 	}
-	g.admin(c, who.grantCommand("Write", "--topic "+who.User)).succeeds()
-	g.admin(c, who.grantCommand("Read", "--topic "+who.User+" --group "+who.User)).succeeds()
-	g.createTopics(c, partitions, who.User)
+	g.admin(c, who.grantCommand("Write", "--topic "+who.User)).Succeeds()
+	g.admin(c, who.grantCommand("Read", "--topic "+who.User+" --group "+who.User)).Succeeds()
+	g.CreateTopics(c, partitions, who.User)
 }

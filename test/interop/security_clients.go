@@ -33,7 +33,7 @@ func (g *securedCluster) task(who login, task, name string) clientTask {
 }
 
 // runner has one client do a task.
-type runner func(*check, clientTask) toolResult
+type runner func(*Check, clientTask) ToolResult
 
 // securedClient is a client, with the patterns of how it reports each refusal.
 type securedClient struct {
@@ -44,9 +44,9 @@ type securedClient struct {
 }
 
 func (g *securedCluster) clients() []securedClient {
-	sources := filepath.Join(g.tools.Sources, "secured")
+	sources := filepath.Join(g.Tools.Sources, "secured")
 	python := func(name string) runner {
-		return g.byProgram(g.tools.python, filepath.Join(sources, "python", name+"_secured.py"))
+		return g.byProgram(g.Tools.Python, filepath.Join(sources, "python", name+"_secured.py"))
 	}
 	return []securedClient{
 		{name: "Java", run: g.byJava, oauth: true,
@@ -65,54 +65,54 @@ func (g *securedCluster) clients() []securedClient {
 		{name: "KafkaJS", run: g.byProgram("node", filepath.Join(sources, "kafkajs", "secured.js")),
 			noLogin: `KafkaJSSASLAuthenticationError.*invalid credentials`, noTopic: `Topic authorization failed`,
 			noGroup: `Group authorization failed`},
-		{name: "franz-go", run: g.byProgram(g.tools.built.securedGolang, "franz-go"),
+		{name: "franz-go", run: g.byProgram(g.Tools.Built.SecuredGolang, "franz-go"),
 			noLogin: `SASL_AUTHENTICATION_FAILED`, noTopic: `TOPIC_AUTHORIZATION_FAILED`, noGroup: `GROUP_AUTHORIZATION_FAILED`},
-		{name: "Sarama", run: g.byProgram(g.tools.built.securedGolang, "Sarama"),
+		{name: "Sarama", run: g.byProgram(g.Tools.Built.SecuredGolang, "Sarama"),
 			noLogin: `SASL Authentication failed`, noTopic: `not authorized to access this topic`,
 			noGroup: `not authorized to access this group`},
-		{name: "kafka-go", run: g.byProgram(g.tools.built.securedGolang, "kafka-go"),
+		{name: "kafka-go", run: g.byProgram(g.Tools.Built.SecuredGolang, "kafka-go"),
 			noLogin: `SASL Authentication Failed`, noTopic: `Topic Authorization Failed`, noGroup: `Group Authorization Failed`},
 	}
 }
 
 func (g *securedCluster) byProgram(args ...string) runner {
-	return func(c *check, e clientTask) toolResult {
+	return func(c *Check, e clientTask) ToolResult {
 		encoded, err := json.Marshal(e)
 		c.NoError(err)
-		return toolResult{c: c, Output: c.AnyCode(line{Name: string(encoded), Args: append(slices.Clip(args), string(encoded)),
-			Env: []string{"NODE_PATH=" + g.tools.nodeModules}})}
+		return ToolResult{C: c, Output: c.AnyCode(line{Name: string(encoded), Args: append(slices.Clip(args), string(encoded)),
+			Env: []string{"NODE_PATH=" + g.Tools.NodeModules}})}
 	}
 }
 
-func (g *securedCluster) byJava(c *check, e clientTask) toolResult {
-	return g.java.run(c, "Secured", e.Task, g.clientFile(c, e.login), e.Topic, e.Group, strconv.Itoa(e.Count))
+func (g *securedCluster) byJava(c *Check, e clientTask) ToolResult {
+	return g.java.Run(c, "Secured", e.Task, g.clientFile(c, e.login), e.Topic, e.Group, strconv.Itoa(e.Count))
 }
 
 // kcatAs returns the start of a kcat command line with a login.
-func kcatAs(t *tools, who login, brokers []string, ca string) []string {
-	return []string{t.kcat, "-b", strings.Join(brokers, ","), "-X", "security.protocol=SASL_SSL", "-X", "ssl.ca.location=" + ca,
+func kcatAs(t *Tools, who login, brokers []string, ca string) []string {
+	return []string{t.Kcat, "-b", strings.Join(brokers, ","), "-X", "security.protocol=SASL_SSL", "-X", "ssl.ca.location=" + ca,
 		"-X", "sasl.mechanism=" + who.Mechanism, "-X", "sasl.username=" + who.User, "-X", "sasl.password=" + who.Password}
 }
 
-func byKcat(c *check, e clientTask) toolResult {
-	args := kcatAs(c.tools, e.login, e.Brokers, e.CA)
+func byKcat(c *Check, e clientTask) ToolResult {
+	args := kcatAs(c.Tools, e.login, e.Brokers, e.CA)
 	if e.Task == "produce" {
 		args = append(args, "-P", "-t", e.Topic, "-X", "sticky.partitioning.linger.ms=0")
 	} else {
 		args = append(args, "-G", e.Group, "-e", "-f", `record %s\n`, "-X", "auto.offset.reset=earliest", "-X", "fetch.wait.max.ms=50",
 			e.Topic)
 	}
-	return toolResult{c: c, Output: c.AnyCode(line{Name: "kcat " + e.Task, Args: args, Stdin: text(numbers(1, e.Count))})}
+	return ToolResult{C: c, Output: c.AnyCode(line{Name: "kcat " + e.Task, Args: args, Stdin: text(numbers(1, e.Count))})}
 }
 
 // clientChecks have the clients take turns at the two kinds of SCRAM. With -long each takes both.
 func (g *securedCluster) clientChecks() {
 	for i, client := range g.clients() {
-		if client.name == "kcat" && g.options.kafka > 0 {
+		if client.name == "kcat" && g.Options.Kafka > 0 {
 			continue // Kafka 4 refuses the SCRAM of librdkafka before 2.6.1, which Debian's kcat has.
 		}
 		for j, mechanism := range []string{bySCRAM512, bySCRAM256} {
-			if i%2 == j || g.options.long {
+			if i%2 == j || g.Options.Long {
 				who := loginOf(client.name+"-"+mechanism, mechanism)
 				g.servesAndRefuses(client, who, who.withWrongPassword())
 			}
@@ -128,31 +128,31 @@ func (g *securedCluster) clientChecks() {
 
 func (g *securedCluster) servesAndRefuses(client securedClient, who, impostor login) {
 	title := client.name + " by " + who.Mechanism
-	g.check(title+": produces, and consumes in a group", func(c *check) {
+	g.Check(title+": produces, and consumes in a group", func(c *Check) {
 		g.createUser(c, who, 3)
 		g.roundTrip(c, client.run, who, who.User)
 	})
-	g.check(title+": wrong credentials", func(c *check) {
-		client.run(c, g.task(impostor, "produce", who.User)).fails(client.noLogin)
+	g.Check(title+": wrong credentials", func(c *Check) {
+		client.run(c, g.task(impostor, "produce", who.User)).Fails(client.noLogin)
 	})
-	g.check(title+": a topic to read only, and a group of others", func(c *check) {
+	g.Check(title+": a topic to read only, and a group of others", func(c *Check) {
 		// The user sees the topic, so that Produce is refused and not Metadata.
 		foreign := who.User + "-foreign"
-		g.admin(c, who.grantCommand("Read", "--topic "+foreign)).succeeds()
-		g.createTopics(c, 1, foreign)
-		client.run(c, g.task(who, "produce", foreign)).fails(client.noTopic)
-		client.run(c, g.task(who, "consume", foreign)).fails(client.noGroup)
+		g.admin(c, who.grantCommand("Read", "--topic "+foreign)).Succeeds()
+		g.CreateTopics(c, 1, foreign)
+		client.run(c, g.task(who, "produce", foreign)).Fails(client.noTopic)
+		client.run(c, g.task(who, "consume", foreign)).Fails(client.noGroup)
 	})
 }
 
 // roundTrip checks that a client reads what it has written, and that its group has committed it.
-func (g *securedCluster) roundTrip(c *check, run runner, who login, name string) {
-	run(c, g.task(who, "produce", name)).succeeds()
-	hasRecords(c, run(c, g.task(who, "consume", name)).succeeds())
+func (g *securedCluster) roundTrip(c *Check, run runner, who login, name string) {
+	run(c, g.task(who, "produce", name)).Succeeds()
+	hasRecords(c, run(c, g.task(who, "consume", name)).Succeeds())
 	g.hasCommitted(c, name)
 }
 
-func hasRecords(c *check, printed string) {
+func hasRecords(c *Check, printed string) {
 	var values []string
 	for _, m := range regexp.MustCompile(`(?m)^record (.*)$`).FindAllStringSubmatch(printed, -1) {
 		values = append(values, m[1])
@@ -161,12 +161,12 @@ func hasRecords(c *check, printed string) {
 }
 
 // hasCommitted waits, since a transaction's offsets show a moment after its end.
-func (g *securedCluster) hasCommitted(c *check, group string) {
-	c.eventually(func() error {
-		described, sum := g.admin(c, "consumer-groups --describe --group "+group).succeeds(), 0
+func (g *securedCluster) hasCommitted(c *Check, group string) {
+	c.Eventually(func() error {
+		described, sum := g.admin(c, "consumer-groups --describe --group "+group).Succeeds(), 0
 		for _, m := range regexp.MustCompile(`(?m)^`+group+` +\S+ +\d+ +(\d+) `).FindAllStringSubmatch(described, -1) {
 			sum += c.Number(m[1])
 		}
-		return errorUnless(sum == taskRecords, "%d of %d records are committed", sum, taskRecords)
+		return ErrorUnless(sum == taskRecords, "%d of %d records are committed", sum, taskRecords)
 	})
 }

@@ -79,12 +79,12 @@ func (g *securedCluster) bootstrap(who login) string {
 }
 
 // clientFile overwrites the Java client's settings file, and returns its path.
-func (g *securedCluster) clientFile(c *check, who login) string {
-	settings := storeSettings(g.Dir, true)
+func (g *securedCluster) clientFile(c *Check, who login) string {
+	settings := StoreSettings(g.Dir, true)
 	if who.Mechanism != "" {
 		settings = append(who.saslSettings(), "ssl.truststore.location="+filepath.Join(g.Dir, "trust.jks"),
-			"ssl.truststore.password="+storePassword)
+			"ssl.truststore.password="+StorePassword)
 	}
 	settings = append(settings, "security.protocol="+who.listener, "bootstrap.servers="+g.bootstrap(who))
-	return c.writeSettings(filepath.Join(g.Dir, "client.properties"), settings)
+	return c.WriteSettings(filepath.Join(g.Dir, "client.properties"), settings)
 }

@@ -8,36 +8,36 @@ import (
 
 // toolChecks drive Kafka's tools with --command-config.
 func (g *securedCluster) toolChecks() {
-	g.check("configs: a user of SCRAM is made, changed and deleted", g.managesUsers)
-	g.check("configs: quotas of users, clients, both, defaults and addresses", g.managesQuotas)
-	g.check("configs: a broker's settings show no secret", func(c *check) {
-		lacksSecrets(c, g.admin(c, "configs --describe --all --broker 1").succeeds(`^  ssl\.keystore\.password=null sensitive=true`))
+	g.Check("configs: a user of SCRAM is made, changed and deleted", g.managesUsers)
+	g.Check("configs: quotas of users, clients, both, defaults and addresses", g.managesQuotas)
+	g.Check("configs: a broker's settings show no secret", func(c *Check) {
+		lacksSecrets(c, g.admin(c, "configs --describe --all --broker 1").Succeeds(`^  ssl\.keystore\.password=null sensitive=true`))
 	})
-	g.check("acls: each option adds, lists and removes", g.managesACLs)
-	g.check("acls: patterns, hosts and denials decide", g.obeysACLs)
-	g.check("topics, groups, configs and acls: what a tenant sees and may", g.confinesTenant)
+	g.Check("acls: each option adds, lists and removes", g.managesACLs)
+	g.Check("acls: patterns, hosts and denials decide", g.obeysACLs)
+	g.Check("topics, groups, configs and acls: what a tenant sees and may", g.confinesTenant)
 }
 
-func (g *securedCluster) managesUsers(c *check) {
+func (g *securedCluster) managesUsers(c *Check) {
 	const alter, describe = "configs --alter --user carol ", "configs --describe --user carol"
 	short, long := loginOf("carol", bySCRAM256), loginOf("carol", bySCRAM512)
-	g.as(c, short, "topics --list").fails(`SaslAuthenticationException`)
+	g.as(c, short, "topics --list").Fails(`SaslAuthenticationException`)
 	g.change(c, alter+"--add-config SCRAM-SHA-256=[iterations=8192,password="+short.Password+"]", long.createCommand())
-	g.admin(c, describe).succeeds(`'carol' are .*SCRAM-SHA-256=iterations=8192`, `'carol' are .*SCRAM-SHA-512=iterations=4096`)
-	g.admin(c, "configs --describe --entity-type users").succeeds(`'carol' are SCRAM`)
-	g.as(c, short, "topics --list").succeeds()
-	g.as(c, long, "topics --list").succeeds()
+	g.admin(c, describe).Succeeds(`'carol' are .*SCRAM-SHA-256=iterations=8192`, `'carol' are .*SCRAM-SHA-512=iterations=4096`)
+	g.admin(c, "configs --describe --entity-type users").Succeeds(`'carol' are SCRAM`)
+	g.as(c, short, "topics --list").Succeeds()
+	g.as(c, long, "topics --list").Succeeds()
 
 	g.change(c, long.withWrongPassword().createCommand(), alter+"--delete-config SCRAM-SHA-256")
-	g.as(c, short, "topics --list").fails(`SaslAuthenticationException`)
-	g.as(c, long, "topics --list").fails(`SaslAuthenticationException`)
-	g.as(c, long.withWrongPassword(), "topics --list").succeeds()
-	c.Lacks(g.admin(c, describe).succeeds(bySCRAM512), bySCRAM256)
-	g.admin(c, alter+"--delete-config SCRAM-SHA-256").fails(`ResourceNotFoundException`)
-	g.admin(c, alter+"--add-config SCRAM-SHA-256=[iterations=20000,password=any]").fails(`UnacceptableCredentialException`)
+	g.as(c, short, "topics --list").Fails(`SaslAuthenticationException`)
+	g.as(c, long, "topics --list").Fails(`SaslAuthenticationException`)
+	g.as(c, long.withWrongPassword(), "topics --list").Succeeds()
+	c.Lacks(g.admin(c, describe).Succeeds(bySCRAM512), bySCRAM256)
+	g.admin(c, alter+"--delete-config SCRAM-SHA-256").Fails(`ResourceNotFoundException`)
+	g.admin(c, alter+"--add-config SCRAM-SHA-256=[iterations=20000,password=any]").Fails(`UnacceptableCredentialException`)
 }
 
-func (g *securedCluster) managesQuotas(c *check) {
+func (g *securedCluster) managesQuotas(c *Check) {
 	// The rates are too high to hold a tool back.
 	quotas := []struct{ entity, key, rate, title string }{
 		{"--entity-type users --entity-name dave", "producer_byte_rate", "1000001", "user-principal 'dave'"},
@@ -57,17 +57,17 @@ func (g *securedCluster) managesQuotas(c *check) {
 	}
 	g.change(c, add...)
 	for _, q := range quotas {
-		c.SameLines(g.admin(c, "configs --describe "+q.entity).succeeds(), "Quota configs for "+q.title+" are "+q.key+"="+q.rate+".0")
+		c.SameLines(g.admin(c, "configs --describe "+q.entity).Succeeds(), "Quota configs for "+q.title+" are "+q.key+"="+q.rate+".0")
 	}
-	g.admin(c, "configs --describe --entity-type clients").succeeds(`'app'`, `the default client-id`)
-	g.admin(c, "configs --alter --user dave --add-config producer_byte_rate=-1").fails(`InvalidRequestException`)
+	g.admin(c, "configs --describe --entity-type clients").Succeeds(`'app'`, `the default client-id`)
+	g.admin(c, "configs --alter --user dave --add-config producer_byte_rate=-1").Fails(`InvalidRequestException`)
 	g.change(c, remove...)
 	for _, kind := range []string{"users", "clients", "users --entity-type clients", "ips"} {
-		c.Lacks(g.admin(c, "configs --describe --entity-type "+kind).succeeds(), `'dave'|'app'|default|ip '`)
+		c.Lacks(g.admin(c, "configs --describe --entity-type "+kind).Succeeds(), `'dave'|'app'|default|ip '`)
 	}
 }
 
-func (g *securedCluster) managesACLs(c *check) {
+func (g *securedCluster) managesACLs(c *Check) {
 	const allow = "--allow-principal User:erin "
 	var all, remove []string
 	adds := func(options string, want ...string) {
@@ -103,10 +103,10 @@ func (g *securedCluster) managesACLs(c *check) {
 var listedACL = regexp.MustCompile(`(resourceType|host)=(\S+), \w+=(\S+), \w+=(\w+)\)`)
 
 // lists checks that a filter finds these ACLs, each "TYPE NAME PATTERN HOST OPERATION PERMISSION".
-func (g *securedCluster) lists(c *check, filter string, want ...string) {
+func (g *securedCluster) lists(c *Check, filter string, want ...string) {
 	var resource string
 	var got []string
-	for _, m := range listedACL.FindAllStringSubmatch(g.admin(c, "acls --list "+filter).succeeds(), -1) {
+	for _, m := range listedACL.FindAllStringSubmatch(g.admin(c, "acls --list "+filter).Succeeds(), -1) {
 		if fields := strings.Join(m[2:], " "); m[1] == "resourceType" {
 			resource = fields
 		} else {
@@ -116,41 +116,41 @@ func (g *securedCluster) lists(c *check, filter string, want ...string) {
 	c.Equal("ACLs of "+filter, slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
 }
 
-func (g *securedCluster) obeysACLs(c *check) {
+func (g *securedCluster) obeysACLs(c *Check) {
 	const here = " --allow-host 127.0.0.1 --allow-host 0:0:0:0:0:0:0:1"
 	who := loginOf("frank", bySCRAM256)
-	g.createTopics(c, 1, "sales-open", "sales-closed", "near", "far", "public")
+	g.CreateTopics(c, 1, "sales-open", "sales-closed", "near", "far", "public")
 	g.change(c, who.createCommand(),
 		who.grantCommand("Read", "--topic sales- --resource-pattern-type prefixed"),
 		"acls --add --deny-principal User:frank --topic sales-closed",
 		who.grantCommand("Describe", "--topic near"+here),
 		who.grantCommand("Describe", "--topic far --allow-host 127.0.0.2"),
 		"acls --add --allow-principal User:* --operation Describe --topic public")
-	c.SameLines(g.as(c, who, "topics --list").succeeds(), "sales-open", "near", "public")
+	c.SameLines(g.as(c, who, "topics --list").Succeeds(), "sales-open", "near", "public")
 	g.change(c, "acls --remove --force --topic sales-closed --topic public")
-	c.SameLines(g.as(c, who, "topics --list").succeeds(), "sales-open", "near", "sales-closed")
+	c.SameLines(g.as(c, who, "topics --list").Succeeds(), "sales-open", "near", "sales-closed")
 }
 
-func (g *securedCluster) confinesTenant(c *check) {
+func (g *securedCluster) confinesTenant(c *Check) {
 	who := loginOf("tenant", bySCRAM256)
 	g.change(c, who.createCommand(), who.grantCommand("All", "--topic tenant- --group tenant- --resource-pattern-type prefixed"))
-	g.as(c, who, "topics --create --topic tenant-a --partitions 3").succeeds()
+	g.as(c, who, "topics --create --topic tenant-a --partitions 3").Succeeds()
 	g.awaitMetadata(c)
 	g.roundTrip(c, g.byJava, who, "tenant-a")
-	c.SameLines(g.as(c, who, "topics --list").succeeds(), "tenant-a")
-	c.SameLines(g.as(c, who, "consumer-groups --list").succeeds(), "tenant-a")
-	c.Lacks(g.as(c, who, "groups --list").succeeds(`^tenant-a `), `plain`)
-	g.as(c, who, "topics --describe --topic tenant-a").succeeds(`PartitionCount: 3`)
-	g.as(c, who, "consumer-groups --delete --group tenant-a").succeeds(`was successful`)
-	g.as(c, who, "topics --delete --topic tenant-a").succeeds()
+	c.SameLines(g.as(c, who, "topics --list").Succeeds(), "tenant-a")
+	c.SameLines(g.as(c, who, "consumer-groups --list").Succeeds(), "tenant-a")
+	c.Lacks(g.as(c, who, "groups --list").Succeeds(`^tenant-a `), `plain`)
+	g.as(c, who, "topics --describe --topic tenant-a").Succeeds(`PartitionCount: 3`)
+	g.as(c, who, "consumer-groups --delete --group tenant-a").Succeeds(`was successful`)
+	g.as(c, who, "topics --delete --topic tenant-a").Succeeds()
 
-	g.as(c, who, "topics --create --topic foreign").fails(`TopicAuthorizationException`)
-	g.as(c, who, "configs --alter --topic plain --add-config retention.ms=1").fails(`TopicAuthorizationException`)
+	g.as(c, who, "topics --create --topic foreign").Fails(`TopicAuthorizationException`)
+	g.as(c, who, "configs --alter --topic plain --add-config retention.ms=1").Fails(`TopicAuthorizationException`)
 	c.Matches(g.as(c, who, "consumer-groups --describe --group plain").Stdout, `GroupAuthorizationException`)
 	for _, commandLine := range []string{
 		"acls --list", "acls --remove --force --topic plain", who.withWrongPassword().createCommand(),
 		"configs --describe --entity-type clients", "configs --alter --broker-defaults --add-config message.max.bytes=1000",
 	} {
-		g.as(c, who, commandLine).fails(`ClusterAuthorizationException`)
+		g.as(c, who, commandLine).Fails(`ClusterAuthorizationException`)
 	}
 }

@@ -1,8 +1,10 @@
 package interop
 
-// noDelay has groups not wait for more members.
-const noDelay = "group.initial.rebalance.delay.ms=0"
+// NoRebalanceDelay is the setting with which a new group rebalances at once, without waiting for more members.
+const NoRebalanceDelay = "group.initial.rebalance.delay.ms=0"
 
-const schemasTopic = "__schemas"
+// SchemasTopic is the internal topic of the Schema Registry.
+const SchemasTopic = "__schemas"
 
-const standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+// StandardAuthorizer is the value of authorizer.class.name that enables ACLs.
+const StandardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"

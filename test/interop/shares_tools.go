@@ -2,79 +2,79 @@ package interop
 
 import "strings"
 
-func (t *testGroup) usesShareConsole() {
+func (t *Group) usesShareConsole() {
 	const console = "console-share-consumer --group @ --topic @ --timeout-ms 30000 --max-messages 1 " +
 		"--formatter-property print.offset=true --formatter-property print.delivery=true "
-	t.configure(1, fromEarliest)
+	t.configure(1, FromEarliest)
 	t.enqueue("first")
-	t.expectOutput(console+"--release", `^Offset:0 Delivery:1 first$`)
-	t.expectOutput(console+"--reject", `^Offset:0 Delivery:[23] first$`) // The one before may have fetched it again as it closed.
+	t.ExpectOutput(console+"--release", `^Offset:0 Delivery:1 first$`)
+	t.ExpectOutput(console+"--reject", `^Offset:0 Delivery:[23] first$`) // The one before may have fetched it again as it closed.
 	t.awaitNoLag(1)
 	t.enqueue("second")
-	t.expectOutput(console, `^Offset:1 Delivery:\d second$`)
+	t.ExpectOutput(console, `^Offset:1 Delivery:\d second$`)
 	t.awaitNoLag(1)
 }
 
-func (t *testGroup) usesShareTools() {
-	t.configure(2, fromEarliest)
+func (t *Group) usesShareTools() {
+	t.configure(2, FromEarliest)
 	t.fill(t.id, 2)
-	t.joinShare(javaClient, "share.acknowledgement.mode=implicit")
+	t.JoinShare(JavaClient, "share.acknowledgement.mode=implicit")
 	t.awaitNoLag(2)
 	t.describesShares()
-	t.isRefused("java-consumer", `not a consumer group`, "topics="+t.id)
+	t.ExpectRefused("java-consumer", `not a consumer group`, "topics="+t.id)
 	for _, change := range []string{"--delete", "--delete-offsets --topic @", "--reset-offsets --topic @ --to-earliest --execute"} {
-		t.c.Matches(t.tool("share-groups --group @ "+change).All(), `(?i)not.?empty|has members`)
+		t.Current.Matches(t.Tool("share-groups --group @ "+change).All(), `(?i)not.?empty|has members`)
 	}
 	t.leaveAll()
 
 	t.resetsOffsets("share-groups", `^@ @ %d %d %d$`)
 	t.rereads("java-reset", 6)
-	t.expectOutput("share-groups --delete-offsets --group @ --topic @", `^@ Successful$`)
-	t.c.Lacks(t.expectOutput("share-groups --describe --group @"), t.id+` +[01] `)
+	t.ExpectOutput("share-groups --delete-offsets --group @ --topic @", `^@ Successful$`)
+	t.Current.Lacks(t.ExpectOutput("share-groups --describe --group @"), t.id+` +[01] `)
 	t.rereads("librdkafka-cleared", 20)
-	t.expectOutput("share-groups --delete --group @", `was successful`)
-	t.c.Lacks(t.expectOutput("groups --list"), "^"+t.id+" ")
+	t.ExpectOutput("share-groups --delete --group @", `was successful`)
+	t.Current.Lacks(t.ExpectOutput("groups --list"), "^"+t.id+" ")
 	t.rereads("java-deleted", 20)
 	t.fill(t.id, 1)
-	t.expectOutput("share-groups --describe --group @", `^@ @ 0 \d+ 10$`, `^@ @ 1 \d+ 0$`)
+	t.ExpectOutput("share-groups --describe --group @", `^@ @ 0 \d+ 10$`, `^@ @ 1 \d+ 0$`)
 }
 
-func (t *testGroup) describesShares() {
-	t.expectOutput("share-groups --list", `^@$`)
-	t.expectOutput("share-groups --list --state Stable", `^@ Stable$`)
+func (t *Group) describesShares() {
+	t.ExpectOutput("share-groups --list", `^@$`)
+	t.ExpectOutput("share-groups --list --state Stable", `^@ Stable$`)
 	for _, filter := range []string{"", "--share", "--group-type share", "--protocol share"} {
-		t.expectOutput("groups --list "+filter, `^@ Share share$`)
+		t.ExpectOutput("groups --list "+filter, `^@ Share share$`)
 	}
 	for _, other := range []string{"share-groups --list --state Empty", "consumer-groups --list", "groups --list --consumer"} {
-		t.c.Lacks(t.expectOutput(other), "^"+t.id+`\s`)
+		t.Current.Lacks(t.ExpectOutput(other), "^"+t.id+`\s`)
 	}
 	const describe = "share-groups --describe --group @ "
-	t.expectOutput(describe+"--offsets", `^@ @ 0 \d+ 0$`, `^@ @ 1 \d+ 0$`)
-	t.expectOutput(describe+"--offsets --verbose", `^@ @ 0 \d+ \d+ 0$`)
-	t.expectOutput(describe+"--members", `^@ \S+ /\S+ java 2 @:0,1$`)
-	t.expectOutput(describe+"--members --verbose", `^@ \S+ /\S+ java 2 \d+ @:0,1$`)
-	t.expectOutput(describe+"--state --verbose", `^@ localhost:\d+ \(\d\) Stable \d+ \d+ 1$`)
-	t.expectOutput("share-groups --describe --all-groups --state", `^@ localhost:\d+ \(\d\) Stable 1$`)
+	t.ExpectOutput(describe+"--offsets", `^@ @ 0 \d+ 0$`, `^@ @ 1 \d+ 0$`)
+	t.ExpectOutput(describe+"--offsets --verbose", `^@ @ 0 \d+ \d+ 0$`)
+	t.ExpectOutput(describe+"--members", `^@ \S+ /\S+ java 2 @:0,1$`)
+	t.ExpectOutput(describe+"--members --verbose", `^@ \S+ /\S+ java 2 \d+ @:0,1$`)
+	t.ExpectOutput(describe+"--state --verbose", `^@ localhost:\d+ \(\d\) Stable \d+ \d+ 1$`)
+	t.ExpectOutput("share-groups --describe --all-groups --state", `^@ localhost:\d+ \(\d\) Stable 1$`)
 }
 
 // leaveAll has all members of a share group leave, and waits until the coordinator knows.
-func (t *testGroup) leaveAll() {
-	t.leave(t.names()...)
+func (t *Group) leaveAll() {
+	t.Leave(t.names()...)
 	t.await(func() error {
-		out := t.expectOutput("share-groups --describe --group @ --state")
-		return errorUnless(strings.Contains(out, "Empty"), "%s", out)
+		out := t.ExpectOutput("share-groups --describe --group @ --state")
+		return ErrorUnless(strings.Contains(out, "Empty"), "%s", out)
 	})
 }
 
 // rereads checks that a new member gets count of the twenty records, each with delivery count 1.
-func (t *testGroup) rereads(name string, count int) {
-	t.joinShare(name, "share.acknowledgement.mode=implicit")
+func (t *Group) rereads(name string, count int) {
+	t.JoinShare(name, "share.acknowledgement.mode=implicit")
 	t.awaitNoLag(2)
 	t.leaveAll()
 	t.expectJournal(count, name+` delivered \S+ \d 1$`)
 }
 
-func (r *groupCluster) dumpsShareGroups(c *check) {
+func (r *Fixture) dumpsShareGroups(c *Check) {
 	c.Matches(r.decoded(c, "__consumer_offsets", "--offsets-decoder"),
 		decodedRecord(10, "tools", `"clientId":"java".*"subscribedTopicNames":\["tools"\]`),
 		decodedRecord(11, "tools", `"epoch":2`),

@@ -14,32 +14,32 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// site is a cluster of either kind, with clients.
-type site struct {
+// Site is a Kafka or chronik cluster, with clients that are connected to it.
+type Site struct {
 	*cluster.Cluster
-	client *kgo.Client
-	admin  *kadm.Client
+	Client *kgo.Client
+	Admin  *kadm.Client
 }
 
-// createTopic makes a topic with a replica on each node, and waits for its leaders. Each setting is name=value.
-func (s *site) createTopic(c *check, topic string, partitions int32, settings ...string) {
+// CreateTopic makes a topic with a replica on each node, and waits for its leaders. Each setting is name=value.
+func (s *Site) CreateTopic(c *Check, topic string, partitions int32, settings ...string) {
 	configs := map[string]*string{}
 	for _, setting := range settings {
 		name, value, _ := strings.Cut(setting, "=")
 		configs[name] = &value
 	}
-	_, err := s.admin.CreateTopic(c.Ctx, partitions, int16(len(s.Nodes)), configs, topic)
+	_, err := s.Admin.CreateTopic(c.Ctx, partitions, int16(len(s.Nodes)), configs, topic)
 	c.NoError(err)
-	c.await(func() error { _, err := s.ends(c.Ctx, topic); return err })
+	c.Await(func() error { _, err := s.EndOffsets(c.Ctx, topic); return err })
 }
 
-// ends returns the high watermark of each partition.
-func (s *site) ends(ctx context.Context, topic string) ([]int64, error) {
-	return inOrder(s.admin.ListEndOffsets(ctx, topic))
+// EndOffsets returns the high watermark of each partition.
+func (s *Site) EndOffsets(ctx context.Context, topic string) ([]int64, error) {
+	return offsetsByPartition(s.Admin.ListEndOffsets(ctx, topic))
 }
 
-// inOrder returns the offsets of one topic, by partition.
-func inOrder(listed kadm.ListedOffsets, err error) ([]int64, error) {
+// offsetsByPartition returns the offsets of one topic, by partition.
+func offsetsByPartition(listed kadm.ListedOffsets, err error) ([]int64, error) {
 	if err := errors.Join(err, listed.Error()); err != nil {
 		return nil, err
 	}
@@ -49,17 +49,17 @@ func inOrder(listed kadm.ListedOffsets, err error) ([]int64, error) {
 			offsets = append(offsets, partitions[p].Offset)
 		}
 	}
-	return offsets, errorUnless(len(offsets) > 0, "the topic has no partitions")
+	return offsets, ErrorUnless(len(offsets) > 0, "the topic has no partitions")
 }
 
-// writeNumbers writes the numbers in batches of five, with ten keys in rotation. A zero time means now.
-func writeNumbers(c *check, client *kgo.Client, to write, at time.Time) {
-	ctx, cancel := context.WithTimeout(c.Ctx, settleMax)
+// WriteNumbers writes the numbers in batches of five, with ten keys in rotation. A zero time means now.
+func WriteNumbers(c *Check, client *kgo.Client, to Write, at time.Time) {
+	ctx, cancel := context.WithTimeout(c.Ctx, SettleTimeout)
 	defer cancel()
-	for batch := range slices.Chunk(numbers(to.first, to.last), 5) {
+	for batch := range slices.Chunk(numbers(to.First, to.Last), 5) {
 		var records []*kgo.Record
 		for _, n := range batch {
-			records = append(records, &kgo.Record{Topic: to.topic, Partition: int32(to.partition), Timestamp: at,
+			records = append(records, &kgo.Record{Topic: to.Topic, Partition: int32(to.Partition), Timestamp: at,
 				Key: fmt.Append(nil, "key-", c.Number(n)%10), Value: []byte(n + strings.Repeat(" ", 50))})
 		}
 		c.NoError(client.ProduceSync(ctx, records...).FirstErr())

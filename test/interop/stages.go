@@ -9,20 +9,20 @@ import (
 )
 
 // runSuites runs the suites against one broker, and then those that want three.
-func runSuites(ctx context.Context, o options, t *tools, rep *checks.Report, list []suite) {
-	begin := func(name string, b *broker) *suiteRun {
+func runSuites(ctx context.Context, o Options, t *Tools, rep *checks.Report, list []suite) {
+	begin := func(name string, b *Broker) *Suite {
 		suite := &checks.Suite{Ctx: ctx, Name: name, Report: rep}
 		if b != nil {
-			suite.Explain = b.gone
+			suite.Explain = b.UnexpectedExit
 		}
-		return &suiteRun{Suite: suite, tools: t, broker: b, options: o}
+		return &Suite{Suite: suite, Tools: t, Broker: b, Options: o}
 	}
 	starts := func(name string, err error, began time.Time) {
 		rep.Add(checks.Result{Suite: name, Check: "starts", Err: err, Took: time.Since(began)})
 	}
 	if alone := inStages(list, oneNode, stoppedNode); len(alone) > 0 {
 		began := time.Now()
-		if b, err := openBroker(ctx, o); err != nil {
+		if b, err := OpenBroker(ctx, o); err != nil {
 			starts("broker", err, began)
 		} else {
 			runOnOne(b, alone, begin)
@@ -34,42 +34,42 @@ func runSuites(ctx context.Context, o options, t *tools, rep *checks.Report, lis
 		return
 	}
 	began := time.Now()
-	c, err := openCluster(ctx, o, nil)
+	c, err := StartCluster(ctx, o, nil)
 	if err != nil {
 		starts("three nodes", err, began)
 		return
 	}
-	defer c.Close(o.keep)
-	if err := awaitBrokers(ctx, c); err != nil {
+	defer c.Close(o.Keep)
+	if err := AwaitBrokers(ctx, c); err != nil {
 		starts("three nodes", err, began)
 		return
 	}
 	runOnThree(c, several, begin)
-	begin("three nodes", nil).stopsCleanly(c)
+	begin("three nodes", nil).StopsCleanly(c)
 }
 
-func runOnOne(b *broker, list []suite, begin func(string, *broker) *suiteRun) {
-	defer b.cleanUp()
-	forEachLimited(suitesAtOnce, inStages(list, oneNode), func(_ int, s suite) { s.run(begin(s.name, b)) })
+func runOnOne(b *Broker, list []suite, begin func(string, *Broker) *Suite) {
+	defer b.Close()
+	ForEachLimited(SuitesAtOnce, inStages(list, oneNode), func(_ int, s suite) { s.run(begin(s.name, b)) })
 	for _, s := range inStages(list, stoppedNode) {
 		s.run(begin(s.name, b))
 	}
-	if b.owned() {
-		begin("broker", b).check("stops cleanly and logs no ERROR", func(c *check) {
-			c.NoError(b.stop())
-			c.NoError(b.loggedErrors())
+	if b.Owned() {
+		begin("broker", b).Check("stops cleanly and logs no ERROR", func(c *Check) {
+			c.NoError(b.Stop())
+			c.NoError(b.LoggedErrors())
 		})
 	}
 }
 
 // runOnThree gives each suite a different bootstrap node. Suites that start their own nodes ignore it.
-func runOnThree(c *cluster.Cluster, list []suite, begin func(string, *broker) *suiteRun) {
-	id := newRunID()
-	forEachLimited(suitesAtOnce, list, func(i int, s suite) {
-		b := &broker{brokers: cluster.Size, runID: id}
+func runOnThree(c *cluster.Cluster, list []suite, begin func(string, *Broker) *Suite) {
+	id := NewRunID()
+	ForEachLimited(SuitesAtOnce, list, func(i int, s suite) {
+		b := &Broker{Brokers: cluster.Size, RunID: id}
 		suite := begin(s.name, b)
 		if c != nil {
-			b.addr, suite.Explain = c.Nodes[i%cluster.Size].Addr, c.UnexpectedExits
+			b.Addr, suite.Explain = c.Nodes[i%cluster.Size].Addr, c.UnexpectedExits
 		}
 		s.run(suite)
 	})

@@ -8,46 +8,46 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// runStreams has an application of Kafka Streams count records by key, with exactly_once_v2,
+// RunStreams has an application of Kafka Streams count records by key, with exactly_once_v2,
 // in two instances that take over from each other.
-func runStreams(s *suiteRun) {
-	s.onTarget(func(own *ownCluster) {
+func RunStreams(s *Suite) {
+	s.OnTarget(func(own *OwnCluster) {
 		kills := 1
-		if own.options.long {
+		if own.Options.Long {
 			kills = 10
 		}
-		own.withPrograms(func(programs *cluster.Cluster) {
-			own.check("Kafka Streams counts each record once, instances killed", func(c *check) { counts(own, c, programs, kills) })
+		own.WithPrograms(func(programs *cluster.Cluster) {
+			own.Check("Kafka Streams counts each record once, instances killed", func(c *Check) { counts(own, c, programs, kills) })
 		})
 	})
 }
 
-func counts(o *ownCluster, c *check, programs *cluster.Cluster, kills int) {
-	from, to := c.topic("from"), c.topic("to")
-	o.createTopics(c, partitionsOfEach, from, to)
+func counts(o *OwnCluster, c *Check, programs *cluster.Cluster, kills int) {
+	from, to := c.Topic("from"), c.Topic("to")
+	o.CreateTopics(c, Partitions, from, to)
 	var instances []*cluster.Node
 	for _, name := range []string{"a", "b"} {
-		args := append(o.tools.streams.Java("256m", o.tools.built.streams), "Counts", o.broker.addr, c.topic("counts"), from, to,
+		args := append(o.Tools.Streams.Java("256m", o.Tools.Built.Streams), "Counts", o.Broker.Addr, c.Topic("counts"), from, to,
 			filepath.Join(programs.Dir, name))
 		instances = append(instances, programs.AddProgram("", nil, args...))
 		c.NoError(instances[len(instances)-1].Start())
 	}
-	records := startFeed(func(first, last int) error { return o.kcatSend(from, byKey(first, last), "-K:") })
-	defer records.stop()
-	c.awaitCommittedRecords(to, records.later())
+	records := StartFeed(func(first, last int) error { return o.KcatSend(from, byKey(first, last), "-K:") })
+	defer records.Stop()
+	c.AwaitCommittedRecords(to, records.FutureCount())
 	for kill := range kills {
 		victim := instances[kill%2]
 		c.NoError(victim.Kill())
-		c.awaitCommittedRecords(to, records.later())
+		c.AwaitCommittedRecords(to, records.FutureCount())
 		if kill < kills-1 {
 			c.NoError(victim.Start())
-			c.awaitCommittedRecords(to, records.later())
+			c.AwaitCommittedRecords(to, records.FutureCount())
 		}
 	}
-	total, err := records.end()
+	total, err := records.Finish()
 	c.NoError(err)
-	c.awaitCommittedRecords(to, total)
-	c.NoError(countedOnce(c.readCommitted(to, "%k:%s"), total))
+	c.AwaitCommittedRecords(to, total)
+	c.NoError(CountedOnce(c.ReadCommitted(to, "%k:%s"), total))
 }
 
 // byKey returns lines of key:number, with ten keys in rotation.

@@ -30,15 +30,15 @@ var taskCostNames = [taskCostsEnd]string{
 	"spread of all tasks", "spread of active tasks with state",
 }
 
-// runStreamsTasks gives the same groups to our task assignor and to Kafka's. It needs no broker.
-func runStreamsTasks(s *suiteRun) {
+// RunStreamsTasks gives the same groups to our task assignor and to Kafka's. It needs no broker.
+func RunStreamsTasks(s *Suite) {
 	lives := 100
-	if s.options.long {
+	if s.Options.Long {
 		lives = 1000
 	}
 	groups := drawTaskGroups(lives)
 	var ours, theirs taskCosts
-	s.check(fmt.Sprintf("none of %d groups is less even or sticky than with Kafka's StickyTaskAssignor", len(groups)), func(c *check) {
+	s.Check(fmt.Sprintf("none of %d groups is less even or sticky than with Kafka's StickyTaskAssignor", len(groups)), func(c *Check) {
 		for i, answer := range askKafkasTaskAssignor(c, groups) {
 			our, their := costsOfTasks(groups[i], tasks.Assign(groups[i])), costsOfTasks(groups[i], answer)
 			for cost, name := range taskCostNames {
@@ -52,7 +52,7 @@ func runStreamsTasks(s *suiteRun) {
 		}
 	})
 	for cost, name := range taskCostNames {
-		s.check(fmt.Sprintf("%s: %d, Kafka %d", name, ours[cost], theirs[cost]), func(c *check) {
+		s.Check(fmt.Sprintf("%s: %d, Kafka %d", name, ours[cost], theirs[cost]), func(c *Check) {
 			c.Equal("worse than Kafka", ours[cost] > theirs[cost], false)
 		})
 	}
@@ -147,14 +147,14 @@ func taskQuestion(g tasks.Group) string {
 	return b.String()
 }
 
-func askKafkasTaskAssignor(c *check, groups []tasks.Group) (answers [][]tasks.Assignment) {
-	classes, err := c.tools.kafka.Compile(c.Ctx, c.tools.Place, filepath.Join(c.tools.Sources, "streams", "assignor"), "tasks-classes")
+func askKafkasTaskAssignor(c *Check, groups []tasks.Group) (answers [][]tasks.Assignment) {
+	classes, err := c.Tools.Kafka.Compile(c.Ctx, c.Tools.Place, filepath.Join(c.Tools.Sources, "streams", "assignor"), "tasks-classes")
 	c.NoError(err)
 	var questions []string
 	for _, g := range groups {
 		questions = append(questions, taskQuestion(g))
 	}
-	for answer := range strings.Lines(c.Exec(line{Name: "Tasks", Args: append(c.tools.kafka.Java("256m", classes), "Tasks"),
+	for answer := range strings.Lines(c.Exec(line{Name: "Tasks", Args: append(c.Tools.Kafka.Java("256m", classes), "Tasks"),
 		Stdin: text(questions)})) {
 		var result []tasks.Assignment
 		for member := range strings.SplitSeq(answer, ";") {

@@ -10,34 +10,34 @@ import (
 // line is a command line; there are many.
 type line = command.Line
 
-// suiteRun is one suite while it runs.
-type suiteRun struct {
+// Suite is one suite while it runs.
+type Suite struct {
 	*checks.Suite
-	tools   *tools
-	broker  *broker
-	options options
+	Tools   *Tools
+	Broker  *Broker
+	Options Options
 }
 
-// clone returns a copy of the suite whose options, broker and Explain function can be changed independently.
-func (s *suiteRun) clone() *suiteRun {
-	return &suiteRun{Suite: new(*s.Suite), tools: s.tools, broker: new(*s.broker), options: s.options}
+// Clone returns a copy of the suite whose options, broker and Explain function can be changed independently.
+func (s *Suite) Clone() *Suite {
+	return &Suite{Suite: new(*s.Suite), Tools: s.Tools, Broker: new(*s.Broker), Options: s.Options}
 }
 
-// topic returns a name that this suite alone uses in this run.
-func (s *suiteRun) topic(name string) string {
-	return "interop-" + s.broker.runID + "-" + s.Name + "-" + name
+// Topic returns a name that this suite alone uses in this run.
+func (s *Suite) Topic(name string) string {
+	return "interop-" + s.Broker.RunID + "-" + s.Name + "-" + name
 }
 
-// check is one check of a suite while it runs.
-type check struct {
+// Check is one check of a suite while it runs.
+type Check struct {
 	*checks.Check
-	*suiteRun
+	*Suite
 }
 
-// check runs f, records its result, and reports whether it passed.
-func (s *suiteRun) check(name string, f func(c *check)) (passed bool) {
+// Check runs f, records its result, and reports whether it passed.
+func (s *Suite) Check(name string, f func(c *Check)) (passed bool) {
 	s.Suite.Check(name, func(c *checks.Check) {
-		f(&check{Check: c, suiteRun: s})
+		f(&Check{Check: c, Suite: s})
 		passed = true
 	})
 	return passed
@@ -47,8 +47,8 @@ func (s *suiteRun) check(name string, f func(c *check)) (passed bool) {
 func numbers(first, last int) []string { return checks.Numbers(first, last) }
 func text(lines []string) string       { return checks.Text(lines) }
 
-// arguments returns a client program's arguments: the bootstrap server, the prefix of its topics, and the number of
+// ClientArguments returns a client program's arguments: the bootstrap server, the prefix of its topics, and the number of
 // brokers.
-func (s *suiteRun) arguments() []string {
-	return []string{s.broker.addr, s.topic(""), strconv.Itoa(s.broker.brokers)}
+func (s *Suite) ClientArguments() []string {
+	return []string{s.Broker.Addr, s.Topic(""), strconv.Itoa(s.Broker.Brokers)}
 }

@@ -13,39 +13,39 @@ import (
 	"github.com/chronik/chronik/internal/testkit/minio"
 )
 
-// runTiering starts each object store, checks its contract and the messages about wrong settings, and then tiers a topic
+// RunTiering starts each object store, checks its contract and the messages about wrong settings, and then tiers a topic
 // of three nodes into it.
-func runTiering(s *suiteRun) {
+func RunTiering(s *Suite) {
 	var dir string
-	var box *toolbox
-	if !s.check("Kafka's tools start", func(c *check) {
+	var box *Toolbox
+	if !s.Check("Kafka's tools start", func(c *Check) {
 		var err error
 		dir, err = os.MkdirTemp("", "chronik-stores-")
 		c.NoError(err)
-		box = startToolbox(c, dir)
+		box = StartToolbox(c, dir)
 	}) {
 		return
 	}
-	if !s.options.keep {
+	if !s.Options.Keep {
 		defer os.RemoveAll(dir)
 	}
-	defer box.kill()
+	defer box.Kill()
 	tiersInto(s, "minio", dir, box, (*objectStore).startMinIO, (*objectStore).refusesAsMinIO)
 	tiersInto(s, "garage", dir, box, (*objectStore).startGarage, (*objectStore).refusesAsGarage)
 	tiersInto(s, "azurite", dir, box, (*objectStore).startAzurite, (*objectStore).refusesAsAzurite)
 }
 
-func tiersInto(s *suiteRun, name, dir string, box *toolbox, start, refuses func(*objectStore, *check)) {
-	s = s.clone()
+func tiersInto(s *Suite, name, dir string, box *Toolbox, start, refuses func(*objectStore, *Check)) {
+	s = s.Clone()
 	s.Name += "-" + name
 	server := &objectStore{dir: filepath.Join(dir, name)}
 	defer func() {
 		if server.process != nil {
-			s.check("the store has run to the end", func(c *check) { c.NoError(server.process.Kill()) })
+			s.Check("the store has run to the end", func(c *Check) { c.NoError(server.process.Kill()) })
 		}
 	}()
 	var store objstore.Store
-	if !s.check("the store starts", func(c *check) {
+	if !s.Check("the store starts", func(c *Check) {
 		c.NoError(os.Mkdir(server.dir, 0o700))
 		start(server, c)
 		c.NoError(minio.Await(c.Ctx, server.config))
@@ -56,17 +56,17 @@ func tiersInto(s *suiteRun, name, dir string, box *toolbox, start, refuses func(
 		return
 	}
 	many := 40
-	if s.options.long || name == "garage" { // the others take long to fill two pages of a listing
+	if s.Options.Long || name == "garage" { // the others take long to fill two pages of a listing
 		many = objstore.PageKeys + 1
 	}
-	s.check("the contract of a store", func(c *check) { c.NoError(storetest.Check(c.Ctx, store, many)) })
-	s.check("wrong settings are reported in one sentence", func(c *check) { refuses(server, c) })
+	s.Check("the contract of a store", func(c *Check) { c.NoError(storetest.Check(c.Ctx, store, many)) })
+	s.Check("wrong settings are reported in one sentence", func(c *Check) { refuses(server, c) })
 	flags := asFlags(append(minio.Settings(server.config), "remote.storage.object.bytes=500000", "log.retention.check.interval.ms=100",
 		"remote.log.copy.interval.ms=500", "remote.storage.lag.max.ms=1000", "remote.restore.retention.ms=0", "remote.sweep.interval.ms=500",
 		"offsets.topic.num.partitions=1"))
 	topic := tieredTopic{box: box, store: store, url: server.config.URL, flags: func(int) []string { return flags }}
-	s.onOwnNodes(topic.flags, func(o *ownCluster) {
-		topic.ownCluster = o
+	s.OnOwnNodes(topic.flags, func(o *OwnCluster) {
+		topic.OwnCluster = o
 		topic.run()
 	})
 }
@@ -79,25 +79,25 @@ func asFlags(settings []string) (flags []string) {
 }
 
 // server returns a command line of chronik-server with the store's settings, and others that override them.
-func (s *objectStore) server(c *check, command string, settings ...string) line {
+func (s *objectStore) server(c *Check, command string, settings ...string) line {
 	all := minio.Settings(s.config)
 	for _, setting := range settings {
 		name, _, _ := strings.Cut(setting, "=")
 		all = slices.DeleteFunc(all, func(old string) bool { return strings.HasPrefix(old, "remote.storage."+name+"=") })
 		all = append(all, "remote.storage."+setting)
 	}
-	return line{Args: slices.Concat([]string{c.options.server}, strings.Fields(command), asFlags(all),
+	return line{Args: slices.Concat([]string{c.Options.Server}, strings.Fields(command), asFlags(all),
 		[]string{"--data-dir", filepath.Join(s.dir, "refused"), "-o", "listeners=PLAINTEXT://127.0.0.1:0", "--admin-addr", "none"})}
 }
 
-func (s *objectStore) accepts(c *check, settings ...string) {
+func (s *objectStore) accepts(c *Check, settings ...string) {
 	out := c.AnyCode(s.server(c, "config check", settings...))
 	c.Matches(out.Stdout, `^The settings are valid\.$`)
 	c.Lacks(out.Stderr, "object store")
 }
 
 // refuses expects the same sentence from a node that starts and from its check.
-func (s *objectStore) refuses(c *check, sentence string, settings ...string) {
+func (s *objectStore) refuses(c *Check, sentence string, settings ...string) {
 	for _, command := range []string{"config check", ""} {
 		out := c.Fails(s.server(c, command, settings...))
 		c.Matches(out, `^chronik-server: .*the object store \S+ cannot be used: `+sentence)
@@ -108,15 +108,15 @@ func (s *objectStore) refuses(c *check, sentence string, settings ...string) {
 const wrongSecret = "d3JvbmdzZWNyZXQ="
 
 // credentials returns the setting for a file with other credentials.
-func (s *objectStore) credentials(c *check, content string) string {
-	return "credentials.file=" + c.writeFile(filepath.Join(s.dir, "other-credentials"), content)
+func (s *objectStore) credentials(c *Check, content string) string {
+	return "credentials.file=" + c.WriteFile(filepath.Join(s.dir, "other-credentials"), content)
 }
 
-func (s *objectStore) keys(c *check, accessKey string) string {
+func (s *objectStore) keys(c *Check, accessKey string) string {
 	return s.credentials(c, fmt.Sprintf("[default]\naws_access_key_id=%s\naws_secret_access_key=%s\n", accessKey, wrongSecret))
 }
 
-func (s *objectStore) refusesAsMinIO(c *check) {
+func (s *objectStore) refusesAsMinIO(c *Check) {
 	s.accepts(c, "encryption=aws:kms", "encryption.key.id=test")
 	s.refuses(c, "the bucket other does not exist; create it", "url=s3://other")
 	s.refuses(c, "the store does not know the access key; correct the profile default in ", s.keys(c, "nobody"))
@@ -129,19 +129,19 @@ func (s *objectStore) refusesAsMinIO(c *check) {
 	store, err := open.Open(s.config)
 	c.NoError(err)
 	c.NoError(store.Put(c.Ctx, "encrypted", []byte("plain text")))
-	stored := c.readFile(filepath.Join(s.dir, "data", "chronik", "test", "encrypted", "xl.meta"))
+	stored := c.ReadFile(filepath.Join(s.dir, "data", "chronik", "test", "encrypted", "xl.meta"))
 	c.Equal("the text is on MinIO's disk", strings.Contains(stored, "plain text"), false)
 	c.NoError(store.Delete(c.Ctx, []string{"encrypted"}))
 }
 
-func (s *objectStore) refusesAsGarage(c *check) {
+func (s *objectStore) refusesAsGarage(c *Check) {
 	s.refuses(c, "the bucket other does not exist; create it", "url=s3://other")
 	s.refuses(c, "access is denied .*; correct the profile default in ", s.keys(c, "GK"+strings.Repeat("0", 24)))
 	s.refuses(c, "the bucket is in another region.*remote.storage.region", "region=eu-west-1")
 	s.refuses(c, `\S+ does not speak TLS; write http://`, "endpoint="+strings.Replace(s.config.Endpoint, "http", "https", 1))
 }
 
-func (s *objectStore) refusesAsAzurite(c *check) {
+func (s *objectStore) refusesAsAzurite(c *Check) {
 	s.accepts(c, s.credentials(c, "SharedAccessSignature="+azureSignature("rwdl")))
 	s.refuses(c, "access is denied .*; correct the connection string in ", s.credentials(c, "SharedAccessSignature="+azureSignature("rl")))
 	s.refuses(c, "access is denied .*; correct the connection string in ", s.credentials(c, "AccountName="+azureAccount+";AccountKey="+wrongSecret))

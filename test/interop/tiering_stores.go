@@ -21,12 +21,13 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes"
 )
 
-func installTiering(ctx context.Context, t *tools) error {
+// InstallTiering installs MinIO, Garage, Azurite and Kafka's tools.
+func InstallTiering(ctx context.Context, t *Tools) error {
 	program, minioErr := minio.Install(ctx, t.Place)
 	bin, garageErr := t.Conda(ctx, "garage", filepath.Join(t.Sources, "stores", "garage.txt"))
 	modules, azuriteErr := t.Npm(ctx, "azurite")
-	t.stores = storePrograms{minio: program, garage: filepath.Join(bin, "garage"), azurite: filepath.Join(modules, "azurite", "dist", "src", "blob", "main.js")}
-	return errors.Join(minioErr, garageErr, azuriteErr, installToolbox(ctx, t))
+	t.Stores = StorePrograms{MinIO: program, Garage: filepath.Join(bin, "garage"), Azurite: filepath.Join(modules, "azurite", "dist", "src", "blob", "main.js")}
+	return errors.Join(minioErr, garageErr, azuriteErr, InstallToolbox(ctx, t))
 }
 
 // objectStore is a server on loopback, with its files in dir.
@@ -37,11 +38,11 @@ type objectStore struct {
 }
 
 // startMinIO starts a MinIO with TLS and a key for server-side encryption.
-func (s *objectStore) startMinIO(c *check) {
+func (s *objectStore) startMinIO(c *Check) {
 	certs := filepath.Join(s.dir, "certs")
 	c.NoError(os.Mkdir(certs, 0o700))
 	ca := writeLoopbackCertificate(c, filepath.Join(certs, "public.crt"), filepath.Join(certs, "private.key"))
-	server, err := minio.Start(c.Ctx, c.tools.stores.minio, s.dir, ca,
+	server, err := minio.Start(c.Ctx, c.Tools.Stores.MinIO, s.dir, ca,
 		"MINIO_KMS_SECRET_KEY=test:"+base64.StdEncoding.EncodeToString(make([]byte, 32)))
 	c.NoError(err)
 	s.process, s.config = server.Process, server.Config
@@ -49,16 +50,16 @@ func (s *objectStore) startMinIO(c *check) {
 }
 
 // writeLoopbackCertificate writes the certificate of Go's test servers, which is its own CA, and returns its path.
-func writeLoopbackCertificate(c *check, certificate, key string) string {
+func writeLoopbackCertificate(c *Check, certificate, key string) string {
 	server := httptest.NewTLSServer(nil)
 	server.Close()
 	private, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
 	c.NoError(err)
-	c.writeFile(key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
-	return c.writeFile(certificate, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	c.WriteFile(key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
+	return c.WriteFile(certificate, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
 }
 
-func (s *objectStore) start(c *check, program nodes.Program, addr string) {
+func (s *objectStore) start(c *Check, program nodes.Program, addr string) {
 	program.Dir, program.Log = s.dir, filepath.Join(s.dir, "server.log")
 	var err error
 	s.process, err = program.Start()
@@ -67,10 +68,10 @@ func (s *objectStore) start(c *check, program nodes.Program, addr string) {
 }
 
 // startGarage starts a Garage, which ignores conditions, and has a region of its own.
-func (s *objectStore) startGarage(c *check) {
-	addr, rpc := c.freeAddress("127.0.0.1"), c.freeAddress("127.0.0.1")
+func (s *objectStore) startGarage(c *Check) {
+	addr, rpc := c.FreeAddress("127.0.0.1"), c.FreeAddress("127.0.0.1")
 	secret, key := strings.Repeat("5e", 32), "GK"+strings.Repeat("0", 24)
-	file := c.writeFile(filepath.Join(s.dir, "garage.toml"), fmt.Sprintf(`metadata_dir = %q
+	file := c.WriteFile(filepath.Join(s.dir, "garage.toml"), fmt.Sprintf(`metadata_dir = %q
 data_dir = %q
 replication_factor = 1
 rpc_bind_addr = %q
@@ -81,16 +82,16 @@ s3_region = "garage"
 api_bind_addr = %q
 `, filepath.Join(s.dir, "meta"), filepath.Join(s.dir, "data"), rpc, secret, addr))
 	garage := func(args string) []string {
-		return append([]string{c.tools.stores.garage, "-c", file}, strings.Fields(args)...)
+		return append([]string{c.Tools.Stores.Garage, "-c", file}, strings.Fields(args)...)
 	}
 	s.start(c, nodes.Program{Name: "Garage", Args: garage("server"), Env: []string{"RUST_LOG=garage=warn"}}, addr)
 	c.NoError(s.process.AwaitListening(c.Ctx, rpc))
 	node, _, _ := strings.Cut(c.Exec(line{Args: garage("node id --quiet")}), "@")
 	for _, args := range []string{"layout assign -z here -c 1G " + node, "layout apply --version 1", "bucket create chronik",
 		"key import --yes " + key + " " + secret, "bucket allow --read --write chronik --key " + key} {
-		c.eventually(func() error { // the node learns of itself a moment after it listens
+		c.Eventually(func() error { // the node learns of itself a moment after it listens
 			out := c.AnyCode(line{Args: garage(args)})
-			return errorUnless(out.Code == 0, "%s", out.All())
+			return ErrorUnless(out.Code == 0, "%s", out.All())
 		})
 	}
 	credentials, err := minio.WriteCredentials(s.dir, key, secret)
@@ -103,17 +104,17 @@ const (
 	azureKey     = "the key of the test account"
 )
 
-func (s *objectStore) startAzurite(c *check) {
-	addr := c.freeAddress("127.0.0.1")
+func (s *objectStore) startAzurite(c *Check) {
+	addr := c.FreeAddress("127.0.0.1")
 	host, port, _ := strings.Cut(addr, ":")
 	key := base64.StdEncoding.EncodeToString([]byte(azureKey))
 	s.start(c, nodes.Program{Name: "Azurite",
-		Args: []string{"node", c.tools.stores.azurite, "--disableTelemetry", "--silent", "--inMemoryPersistence",
+		Args: []string{"node", c.Tools.Stores.Azurite, "--disableTelemetry", "--silent", "--inMemoryPersistence",
 			"--blobHost", host, "--blobPort", port},
 		Env: []string{"AZURITE_ACCOUNTS=" + azureAccount + ":" + key},
 	}, addr)
 	s.config = objstore.Config{URL: "azblob://chronik/test", Endpoint: "http://" + addr + "/" + azureAccount,
-		CredentialsFile: c.writeFile(filepath.Join(s.dir, "credentials"), "AccountName="+azureAccount+";AccountKey="+key+"\n")}
+		CredentialsFile: c.WriteFile(filepath.Join(s.dir, "credentials"), "AccountName="+azureAccount+";AccountKey="+key+"\n")}
 	request, err := http.NewRequestWithContext(c.Ctx, http.MethodPut, s.config.Endpoint+"/chronik?restype=container&"+azureSignature("rwdlc"), nil)
 	c.NoError(err)
 	response, err := http.DefaultClient.Do(request)

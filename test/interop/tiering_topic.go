@@ -22,8 +22,8 @@ import (
 
 // tieredTopic takes one partition through its life in an object store, with Kafka's tools.
 type tieredTopic struct {
-	*ownCluster
-	box   *toolbox
+	*OwnCluster
+	box   *Toolbox
 	store objstore.Store
 	url   string
 	flags func(id int) []string // of the nodes
@@ -36,7 +36,7 @@ const tieredName = "tiered"
 func (t *tieredTopic) run() {
 	for _, step := range []struct {
 		name string
-		do   func(*check)
+		do   func(*Check)
 	}{
 		{"kafka-configs turns tiering on under load", t.turnsOn},
 		{"get-offsets: the special times, and a time in the store", t.getsOffsets},
@@ -46,39 +46,39 @@ func (t *tieredTopic) run() {
 		{"delete-records moves the start within the store", t.deletesRecords},
 		{"kafka-configs turns tiering off under load, and the objects go", t.turnsOff},
 	} {
-		if !t.check(step.name, step.do) {
+		if !t.Check(step.name, step.do) {
 			return
 		}
 	}
 }
 
-func (t *tieredTopic) tool(c *check, format string, args ...any) toolResult {
-	return t.box.tool(c, strings.ReplaceAll(fmt.Sprintf(format, args...), "@", tieredName), "--bootstrap-server", t.Bootstrap())
+func (t *tieredTopic) tool(c *Check, format string, args ...any) ToolResult {
+	return t.box.Tool(c, strings.ReplaceAll(fmt.Sprintf(format, args...), "@", tieredName), "--bootstrap-server", t.Bootstrap())
 }
 
-func (t *tieredTopic) configure(c *check, settings string) toolResult {
+func (t *tieredTopic) configure(c *Check, settings string) ToolResult {
 	return t.tool(c, "configs --alter --topic @ --add-config %s", settings)
 }
 
 var listedOffset = regexp.MustCompile(`(?m)^` + tieredName + `:0:(\d+)$`)
 
 // offset returns -1 if there is none.
-func (t *tieredTopic) offset(c *check, time string) int {
-	if found := listedOffset.FindStringSubmatch(t.tool(c, "get-offsets --topic @ --time %s", time).succeeds()); found != nil {
+func (t *tieredTopic) offset(c *Check, time string) int {
+	if found := listedOffset.FindStringSubmatch(t.tool(c, "get-offsets --topic @ --time %s", time).Succeeds()); found != nil {
 		return c.Number(found[1])
 	}
 	return -1
 }
 
-func (t *tieredTopic) awaitOffset(c *check, when string, holds func(int) bool) {
-	c.within(2*propagationMax, 200*time.Millisecond, func() error {
+func (t *tieredTopic) awaitOffset(c *Check, when string, holds func(int) bool) {
+	c.Within(2*PropagationTimeout, 200*time.Millisecond, func() error {
 		offset := t.offset(c, when)
-		return errorUnless(holds(offset), "the offset %s is %d", when, offset)
+		return ErrorUnless(holds(offset), "the offset %s is %d", when, offset)
 	})
 }
 
 // underLoad runs do while a producer writes transactions of 100 KB, and aborts every third.
-func (t *tieredTopic) underLoad(c *check, do func()) {
+func (t *tieredTopic) underLoad(c *Check, do func()) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(t.Addrs()...), kgo.TransactionalID("load"), kgo.DefaultProduceTopic(tieredName),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0))
 	c.NoError(err)
@@ -100,7 +100,7 @@ func (t *tieredTopic) underLoad(c *check, do func()) {
 }
 
 func (t *tieredTopic) transact(ctx context.Context, client *kgo.Client, commit bool) error {
-	ctx, cancel := context.WithTimeout(ctx, propagationMax)
+	ctx, cancel := context.WithTimeout(ctx, PropagationTimeout)
 	defer cancel()
 	records := make([]*kgo.Record, 10)
 	for i := range records {
@@ -116,17 +116,17 @@ func (t *tieredTopic) transact(ctx context.Context, client *kgo.Client, commit b
 	return err
 }
 
-func (t *tieredTopic) turnsOn(c *check) {
-	t.tool(c, "topics --create --topic @ --replication-factor 3 --config segment.bytes=1048576").succeeds()
-	t.awaitFullISR(c, tieredName)
+func (t *tieredTopic) turnsOn(c *Check) {
+	t.tool(c, "topics --create --topic @ --replication-factor 3 --config segment.bytes=1048576").Succeeds()
+	t.AwaitFullISR(c, tieredName)
 	t.underLoad(c, func() {
 		t.awaitOffset(c, "latest", func(offset int) bool { return offset > 50 })
-		t.configure(c, "remote.storage.enable=true,local.retention.bytes=1").succeeds()
+		t.configure(c, "remote.storage.enable=true,local.retention.bytes=1").Succeeds()
 		t.awaitOffset(c, "earliest-local", func(offset int) bool { return offset > 200 })
 	})
 }
 
-func (t *tieredTopic) getsOffsets(c *check) {
+func (t *tieredTopic) getsOffsets(c *Check) {
 	end := t.offset(c, "latest")
 	t.awaitOffset(c, "earliest-pending-upload", func(offset int) bool { return offset >= end })
 	end = t.offset(c, "latest") // with the last marker
@@ -136,44 +136,44 @@ func (t *tieredTopic) getsOffsets(c *check) {
 }
 
 // reads checks the committed records from the log's start on.
-func (t *tieredTopic) reads(c *check, want []string) {
+func (t *tieredTopic) reads(c *Check, want []string) {
 	out := t.tool(c, "console-consumer --topic @ --partition 0 --offset earliest --isolation-level read_committed --max-messages %d "+
-		"--timeout-ms 30000 --formatter-property print.offset=true", len(want)).succeeds()
+		"--timeout-ms 30000 --formatter-property print.offset=true", len(want)).Succeeds()
 	got := slices.DeleteFunc(strings.Split(out, "\n"), func(line string) bool { return !strings.HasPrefix(line, "Offset:") })
 	c.Equal("the records", text(got), text(want))
 }
 
-func (t *tieredTopic) consumes(c *check) { t.reads(c, t.committed) }
+func (t *tieredTopic) consumes(c *Check) { t.reads(c, t.committed) }
 
-func (t *tieredTopic) shares(c *check) {
-	t.tool(c, "configs --alter --group @ --add-config share.auto.offset.reset=earliest,share.isolation.level=read_committed").succeeds()
+func (t *tieredTopic) shares(c *Check) {
+	t.tool(c, "configs --alter --group @ --add-config share.auto.offset.reset=earliest,share.isolation.level=read_committed").Succeeds()
 	out := t.tool(c, "console-share-consumer --group @ --topic @ --max-messages 100 --timeout-ms 60000 "+
-		"--formatter-property print.offset=true").succeeds()
+		"--formatter-property print.offset=true").Succeeds()
 	c.Equal("the first records are read", strings.Contains(out, text(t.committed[:100])), true)
 }
 
 // restores brings the cluster back beside itself, from the store alone.
-func (t *tieredTopic) restores(c *check) {
+func (t *tieredTopic) restores(c *Check) {
 	const keepPoints = "configs --alter --entity-type brokers --entity-default --%s-config remote.restore.retention.ms%s"
 	chronik := func(on *cluster.Cluster, args ...string) string {
-		program := filepath.Join(filepath.Dir(c.options.server), "chronik")
+		program := filepath.Join(filepath.Dir(c.Options.Server), "chronik")
 		return c.Exec(line{Args: slices.Concat([]string{program, "--brokers", on.Bootstrap(), "cluster"}, args)})
 	}
 	began := time.Now().Truncate(time.Millisecond)
-	t.tool(c, keepPoints, "add", "=3600000").succeeds() // this change is followed by a restore point
-	empty, err := openCluster(c.Ctx, c.options, t.flags)
+	t.tool(c, keepPoints, "add", "=3600000").Succeeds() // this change is followed by a restore point
+	empty, err := StartCluster(c.Ctx, c.Options, t.flags)
 	c.NoError(err)
-	defer empty.Close(c.options.keep)
-	c.NoError(awaitBrokers(c.Ctx, empty))
-	c.within(2*propagationMax, 200*time.Millisecond, func() error {
+	defer empty.Close(c.Options.Keep)
+	c.NoError(AwaitBrokers(c.Ctx, empty))
+	c.Within(2*PropagationTimeout, 200*time.Millisecond, func() error {
 		var points []bucketjob.Point
 		c.NoError(json.Unmarshal([]byte(chronik(empty, "restore", "--from", t.url, "--list", "--format", "json")), &points))
-		return errorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }), "no new restore point")
+		return ErrorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }), "no new restore point")
 	})
 	chronik(empty, "restore", "--from", t.url)
 	chronik(empty, "verify", "--read-all")
-	(&tieredTopic{ownCluster: &ownCluster{Cluster: empty}, box: t.box}).reads(c, t.committed)
-	t.tool(c, keepPoints, "delete", "").succeeds()
+	(&tieredTopic{OwnCluster: &OwnCluster{Cluster: empty}, box: t.box}).reads(c, t.committed)
+	t.tool(c, keepPoints, "delete", "").Succeeds()
 }
 
 // from returns the committed records from an offset on.
@@ -184,16 +184,16 @@ func (t *tieredTopic) from(start int) []string {
 	})
 }
 
-func (t *tieredTopic) deletesRecords(c *check) {
+func (t *tieredTopic) deletesRecords(c *Check) {
 	const start = 115 // inside a transaction
-	request := c.writeFile(filepath.Join(t.Dir, "delete.json"),
+	request := c.WriteFile(filepath.Join(t.Dir, "delete.json"),
 		fmt.Sprintf(`{"version":1,"partitions":[{"topic":%q,"partition":0,"offset":%d}]}`, tieredName, start))
-	t.tool(c, "delete-records --offset-json-file %s", request).succeeds(fmt.Sprintf(`low_watermark: %d$`, start))
+	t.tool(c, "delete-records --offset-json-file %s", request).Succeeds(fmt.Sprintf(`low_watermark: %d$`, start))
 	c.Equal("the earliest offset", t.offset(c, "earliest"), start)
 	t.reads(c, t.from(start))
 }
 
-func (t *tieredTopic) turnsOff(c *check) {
+func (t *tieredTopic) turnsOff(c *Check) {
 	// Only this topic has large objects among the logs.
 	large := func() (count int) {
 		for e, err := range t.store.List(c.Ctx, "") {
@@ -207,13 +207,13 @@ func (t *tieredTopic) turnsOff(c *check) {
 	c.Equal("the store has objects", large() > 0, true)
 	local := t.offset(c, "earliest-local")
 	t.underLoad(c, func() {
-		t.configure(c, "remote.storage.enable=false").fails("remote.log.delete.on.disable")
-		t.configure(c, "remote.storage.enable=false,remote.log.delete.on.disable=true").succeeds()
+		t.configure(c, "remote.storage.enable=false").Fails("remote.log.delete.on.disable")
+		t.configure(c, "remote.storage.enable=false,remote.log.delete.on.disable=true").Succeeds()
 		t.awaitOffset(c, "latest-tiered", func(offset int) bool { return offset == -1 })
 		t.awaitOffset(c, "earliest", func(offset int) bool { return offset >= local })
 		end := t.offset(c, "latest")
 		t.awaitOffset(c, "latest", func(offset int) bool { return offset > end+30 })
 	})
 	t.reads(c, t.from(t.offset(c, "earliest")))
-	c.within(2*propagationMax, 200*time.Millisecond, func() error { return errorUnless(large() == 0, "objects of the topic are left") })
+	c.Within(2*PropagationTimeout, 200*time.Millisecond, func() error { return ErrorUnless(large() == 0, "objects of the topic are left") })
 }

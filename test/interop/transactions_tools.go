@@ -13,84 +13,84 @@ import (
 
 // usesTransactionTools runs every subcommand of kafka-transactions.
 func (x *exactlyOnce) usesTransactionTools() {
-	topic, id := x.topic("tools"), x.topic("open")
-	var open *clientProcess
-	x.check("a transaction is open", func(c *check) {
-		c.NoError(c.tools.kafka.MakeArchive(c.Ctx, c.broker.addr))
-		x.createTopics(c, 1, topic)
+	topic, id := x.Topic("tools"), x.Topic("open")
+	var open *Process
+	x.Check("a transaction is open", func(c *Check) {
+		c.NoError(c.Tools.Kafka.MakeArchive(c.Ctx, c.Broker.Addr))
+		x.CreateTopics(c, 1, topic)
 		var err error
-		open, err = startClientProcess(x.Ctx, "franz-go", transactionalClients(x.suiteRun)["franz-go"], filepath.Join(x.dir, "open.log"))
+		open, err = Start(x.Ctx, "franz-go", transactionalClients(x.Suite)["franz-go"], filepath.Join(x.dir, "open.log"))
 		c.NoError(err)
-		_, err = open.ask("open %s 600000", id)
+		_, err = open.Ask("open %s 600000", id)
 		c.NoError(err)
-		c.NoError(beginWrites(open, []write{{topic: topic, partition: 0, first: 1, last: 3}}))
+		c.NoError(beginWrites(open, []Write{{Topic: topic, Partition: 0, First: 1, Last: 3}}))
 	})
 	if open == nil {
 		return
 	}
-	defer open.kill()
-	x.check("kafka-transactions: list, with filters", func(c *check) {
+	defer open.Kill()
+	x.Check("kafka-transactions: list, with filters", func(c *Check) {
 		row := `^` + id + `\s+\d+\s+\d+\s+Ongoing\s*$`
-		c.Matches(c.kafka("transactions", "list"), `^TransactionalId\s+Coordinator\s+ProducerId\s+TransactionState\s*$`, row)
-		c.Matches(c.kafka("transactions", "list", "--transactional-id-pattern", id+".*", "--duration-filter", "0"), row)
-		c.Lacks(c.kafka("transactions", "list", "--transactional-id-pattern", "nobody.*"), id)
-		c.Lacks(c.kafka("transactions", "list", "--duration-filter", "3600000"), id)
+		c.Matches(c.Kafka("transactions", "list"), `^TransactionalId\s+Coordinator\s+ProducerId\s+TransactionState\s*$`, row)
+		c.Matches(c.Kafka("transactions", "list", "--transactional-id-pattern", id+".*", "--duration-filter", "0"), row)
+		c.Lacks(c.Kafka("transactions", "list", "--transactional-id-pattern", "nobody.*"), id)
+		c.Lacks(c.Kafka("transactions", "list", "--duration-filter", "3600000"), id)
 	})
-	x.check("kafka-transactions: describe, describe-producers", func(c *check) {
-		c.Matches(c.kafka("transactions", "describe", "--transactional-id", id),
+	x.Check("kafka-transactions: describe, describe-producers", func(c *Check) {
+		c.Matches(c.Kafka("transactions", "describe", "--transactional-id", id),
 			`^\d+\s+`+id+`\s+\d+\s+\d+\s+Ongoing\s+600000\s+\d+\s+\d+\s+`+topic+`-0\s*$`)
-		c.Matches(c.kafkaFails("transactions", "describe", "--transactional-id", "nobody"), `the ID could not be found`)
-		c.Matches(c.kafka("transactions", "describe-producers", "--topic", topic, "--partition", "0"),
+		c.Matches(c.KafkaFails("transactions", "describe", "--transactional-id", "nobody"), `the ID could not be found`)
+		c.Matches(c.Kafka("transactions", "describe-producers", "--topic", topic, "--partition", "0"),
 			`^\d+\s+\d+\s+-?\d+\s+2\s+\d+\s+0\s*$`)
 	})
-	x.check("kafka-transactions: forceTerminateTransaction", func(c *check) {
-		c.kafka("transactions", "forceTerminateTransaction", "--transactionalId", id)
-		c.Matches(c.kafka("transactions", "describe", "--transactional-id", id), `^\d+\s+`+id+`\s+\d+\s+\d+\s+(CompleteAbort|Empty)\s`)
-		if _, err := open.ask("commit"); err == nil {
+	x.Check("kafka-transactions: forceTerminateTransaction", func(c *Check) {
+		c.Kafka("transactions", "forceTerminateTransaction", "--transactionalId", id)
+		c.Matches(c.Kafka("transactions", "describe", "--transactional-id", id), `^\d+\s+`+id+`\s+\d+\s+\d+\s+(CompleteAbort|Empty)\s`)
+		if _, err := open.Ask("commit"); err == nil {
 			c.Failf("a transaction is committed that was ended by force")
 		}
 	})
-	x.check("kafka-transactions: find-hanging, abort", func(c *check) { x.abortsHanging(c, topic) })
+	x.Check("kafka-transactions: find-hanging, abort", func(c *Check) { x.abortsHanging(c, topic) })
 }
 
 // abortsHanging finds and aborts a transaction that no coordinator knows. Leaders accept one only with verification
 // disabled.
-func (x *exactlyOnce) abortsHanging(c *check, topic string) {
+func (x *exactlyOnce) abortsHanging(c *Check, topic string) {
 	defaults := []string{"--entity-type", "brokers", "--entity-default", "--alter"}
-	c.kafka("configs", append(defaults, "--add-config", "transaction.partition.verification.enable=false")...)
-	of, err := x.view.Topic(c.Ctx, x.Nodes[0].ID, topic)
+	c.Kafka("configs", append(defaults, "--add-config", "transaction.partition.verification.enable=false")...)
+	of, err := x.View.Topic(c.Ctx, x.Nodes[0].ID, topic)
 	c.NoError(err)
 	conn, err := net.Dial("tcp", x.Node(of[0].Leader).Addr)
 	c.NoError(err)
 	defer conn.Close()
 	var offset int64
-	c.eventually(func() error { // the setting reaches the leader a moment later
+	c.Eventually(func() error { // the setting reaches the leader a moment later
 		offset, err = produceHanging(conn, topic)
 		return err
 	})
-	c.kafka("configs", append(defaults, "--delete-config", "transaction.partition.verification.enable")...)
+	c.Kafka("configs", append(defaults, "--delete-config", "transaction.partition.verification.enable")...)
 
 	row := fmt.Sprintf(`^%s\s+0\s+\d+\s+0\s+-?\d+\s+%d\s+\d+\s+\d+\s*$`, topic, offset)
-	c.Matches(c.kafka("transactions", "find-hanging", "--topic", topic), row)
-	c.Lacks(c.kafka("transactions", "find-hanging", "--topic", topic, "--max-transaction-timeout", "600"), row)
-	c.kafka("transactions", "abort", "--topic", topic, "--partition", "0", "--start-offset", fmt.Sprint(offset))
-	c.Lacks(c.kafka("transactions", "find-hanging", "--topic", topic), row)
-	c.Equal("records that are committed", c.readCommitted(topic, "%s"), "")
+	c.Matches(c.Kafka("transactions", "find-hanging", "--topic", topic), row)
+	c.Lacks(c.Kafka("transactions", "find-hanging", "--topic", topic, "--max-transaction-timeout", "600"), row)
+	c.Kafka("transactions", "abort", "--topic", topic, "--partition", "0", "--start-offset", fmt.Sprint(offset))
+	c.Lacks(c.Kafka("transactions", "find-hanging", "--topic", topic), row)
+	c.Equal("records that are committed", c.ReadCommitted(topic, "%s"), "")
 }
 
 // produceHanging writes a transactional batch, dated an hour ago, for a producer that has begun no transaction.
 func produceHanging(conn net.Conn, topic string) (offset int64, err error) {
 	const transactional, hour = 1 << 4, int64(time.Hour / time.Millisecond)
-	b, then := emptyBatch(), time.Now().UnixMilli()-hour
+	b, then := EmptyBatch(), time.Now().UnixMilli()-hour
 	b.FirstTimestamp, b.MaxTimestamp, b.NumRecords, b.Attributes = then, then, 1, transactional
 	b.ProducerID, b.ProducerEpoch, b.FirstSequence = 1<<40, 0, 0
 	request := kmsg.ProduceRequest{TransactionID: new("nobody's"), TimeoutMillis: 5000}
-	written, err := produceBatch(conn, request, topic, encodeBatch(b, []byte("hangs")))
+	written, err := ProduceBatch(conn, request, topic, EncodeBatch(b, []byte("hangs")))
 	if err != nil {
 		return 0, err
 	}
 	if written.ErrorCode != 0 {
-		return 0, fmt.Errorf("the batch of a hanging transaction: %s", errorName(written.ErrorCode))
+		return 0, fmt.Errorf("the batch of a hanging transaction: %s", ErrorName(written.ErrorCode))
 	}
 	return written.BaseOffset, nil
 }
@@ -98,14 +98,14 @@ func produceHanging(conn net.Conn, topic string) (offset int64, err error) {
 // dumpsState decodes a node's records of the transactional id that usesTransactionTools has used. It stops the node
 // first, because a running node's segment may end with preallocated space.
 func (x *exactlyOnce) dumpsState() {
-	x.check("dump-log --transaction-log-decoder", func(c *check) {
-		node, id := x.Nodes[0], x.topic("open")
-		c.stop(node)
+	x.Check("dump-log --transaction-log-decoder", func(c *Check) {
+		node, id := x.Nodes[0], x.Topic("open")
+		c.StopNodes(node)
 		files, err := filepath.Glob(filepath.Join(node.DataDir, "__transaction_state-*", "*.log"))
 		c.NoError(err)
-		files = slices.DeleteFunc(files, func(file string) bool { return !strings.Contains(c.readFile(file), id) })
+		files = slices.DeleteFunc(files, func(file string) bool { return !strings.Contains(c.ReadFile(file), id) })
 		c.Equal("segments with "+id, len(files), 1)
-		out := c.dumpLog("--transaction-log-decoder", "--files", files[0])
+		out := c.DumpLog("--transaction-log-decoder", "--files", files[0])
 		c.Lacks(out, `isvalid: false`)
 		for _, state := range []string{"Empty", "Ongoing", "PrepareAbort"} {
 			c.Matches(out, `"transactionalId":"`+id+`"\}\} payload: .*"transactionStatus":"`+state+`"`)
@@ -115,18 +115,18 @@ func (x *exactlyOnce) dumpsState() {
 
 // runsCopier has Kafka's own copier copy a partition, with aborts at random.
 func (x *exactlyOnce) runsCopier() {
-	x.check("Kafka's TransactionalMessageCopier, with random aborts", func(c *check) {
-		from, to, count := c.topic("copier-from"), c.topic("copier-to"), 500
-		if x.options.long {
+	x.Check("Kafka's TransactionalMessageCopier, with random aborts", func(c *Check) {
+		from, to, count := c.Topic("copier-from"), c.Topic("copier-to"), 500
+		if x.Options.Long {
 			count = 50_000
 		}
-		x.createTopics(c, 1, from, to)
-		c.kcatProduce(from, text(numbers(1, count)))
-		copier := append(x.tools.kafka.Java("128m"), "org.apache.kafka.tools.TransactionalMessageCopier",
-			"--broker-list", x.broker.addr, "--input-topic", from, "--input-partition", "0", "--output-topic", to,
+		x.CreateTopics(c, 1, from, to)
+		c.KcatProduce(from, text(numbers(1, count)))
+		copier := append(x.Tools.Kafka.Java("128m"), "org.apache.kafka.tools.TransactionalMessageCopier",
+			"--broker-list", x.Broker.Addr, "--input-topic", from, "--input-partition", "0", "--output-topic", to,
 			"--transactional-id", to, "--consumer-group", to, "--transaction-size", "25", "--enable-random-aborts", "--use-group-metadata")
 		c.Matches(c.Exec(line{Name: "copier", Args: copier, Limit: 5 * time.Minute}),
 			fmt.Sprintf(`"stage":"ShutdownComplete".*"totalProcessed":%d\b`, count))
-		c.NoError(diffLines(c.readCommitted(to, "%s"), text(numbers(1, count))))
+		c.NoError(diffLines(c.ReadCommitted(to, "%s"), text(numbers(1, count))))
 	})
 }

@@ -35,7 +35,7 @@ const recordsMin = 1000
 
 // upgrade is a cluster that runs a mix of an earlier release and this build.
 type upgrade struct {
-	*ownCluster
+	*OwnCluster
 	from   release
 	old    string       // the build of that release
 	now    string       // this build
@@ -45,116 +45,116 @@ type upgrade struct {
 	load   *steady.Load
 	loaded string // the topic that it produces to
 	step   int
-	group  *testGroup   // nil if the upgrade goes straight on
+	group  *Group       // nil if the upgrade goes straight on
 	data   *upgradeData // nil if the release has no transactions
 }
 
-// runUpgrade upgrades three nodes of each earlier release.
-func runUpgrade(s *suiteRun) {
-	if s.tools.previous == nil {
-		s.check("left out: these sources have no history, of which the builds to upgrade from are made", func(*check) {})
+// RunUpgrade upgrades three nodes of each earlier release.
+func RunUpgrade(s *Suite) {
+	if s.Tools.EarlierServers == nil {
+		s.Check("left out: these sources have no history, of which the builds to upgrade from are made", func(*Check) {})
 		return
 	}
-	for i, from := range releasesToTest(s.tools) {
-		upgradeFrom(s, from, s.tools.previous[i])
+	for i, from := range releasesToTest(s.Tools) {
+		upgradeFrom(s, from, s.Tools.EarlierServers[i])
 	}
 }
 
 // upgradeFrom upgrades three nodes one by one under load, rolls them back, upgrades them again, and raises
 // metadata.version. No acknowledged record may be lost. There is no rollback to the first release.
-func upgradeFrom(s *suiteRun, from release, server string) {
-	old := s.clone()
-	old.options.server = server
-	u := &upgrade{from: from, old: server, now: s.options.server, runs: make(map[int]bool), flags: fastCleaner()}
+func upgradeFrom(s *Suite, from release, server string) {
+	old := s.Clone()
+	old.Options.Server = server
+	u := &upgrade{from: from, old: server, now: s.Options.Server, runs: make(map[int]bool), flags: fastCleaner()}
 	if from.hasBuckets() {
 		dir, err := os.MkdirTemp("", "chronik-bucket-")
 		if err != nil {
-			s.check("make a bucket", func(c *check) { c.NoError(err) })
+			s.Check("make a bucket", func(c *Check) { c.NoError(err) })
 			return
 		}
 		defer os.RemoveAll(dir)
 		u.bucket = "file://" + dir
 		u.flags = append(u.flags, bucketFlags(u.bucket)...)
 	}
-	old.onOwnNodes(func(int) []string { return u.flags }, func(own *ownCluster) {
-		u.ownCluster = own
-		own.check("release "+from.release+": produce all the time, with acks=all", u.begins)
+	old.OnOwnNodes(func(int) []string { return u.flags }, func(own *OwnCluster) {
+		u.OwnCluster = own
+		own.Check("release "+from.release+": produce all the time, with acks=all", u.begins)
 		if u.load == nil {
 			return
 		}
 		defer u.load.Close()
 		if from.hasTransactions() {
-			own.check("the old release gets transactions, a queue, a backup, and compacted, trimmed and deleted topics", u.beginsData)
+			own.Check("the old release gets transactions, a queue, a backup, and compacted, trimmed and deleted topics", u.beginsData)
 			if u.data == nil {
 				return
 			}
 			defer u.data.close()
 		}
 		if from.hasBuckets() {
-			own.check("this build restores a cluster from the old release's bucket", u.data.restoresBucket)
+			own.Check("this build restores a cluster from the old release's bucket", u.data.restoresBucket)
 		}
-		own.check("a new node among old ones, of which one is the active controller", u.underAnOldController)
+		own.Check("a new node among old ones, of which one is the active controller", u.underAnOldController)
 		if from.goesBack {
-			own.check("a new node takes an old controller's snapshot", u.snapshotOfOld)
-			own.check("a new node is the active controller of old ones", u.overOldNodes)
-			own.check("an old node takes a new controller's snapshot", u.snapshotOfNew)
-			own.check("all nodes are new, at the version before", u.allNew)
+			own.Check("a new node takes an old controller's snapshot", u.snapshotOfOld)
+			own.Check("a new node is the active controller of old ones", u.overOldNodes)
+			own.Check("an old node takes a new controller's snapshot", u.snapshotOfNew)
+			own.Check("all nodes are new, at the version before", u.allNew)
 			if !from.hasBuckets() {
-				own.check("schemas are refused until the version is raised", u.refusesSchemas)
+				own.Check("schemas are refused until the version is raised", u.refusesSchemas)
 			}
-			own.check("roll back, node by node", u.rollsBack)
+			own.Check("roll back, node by node", u.rollsBack)
 			u.withOldGroup(u.completes)
 		} else {
 			u.completes()
 		}
-		own.check("features downgrade is refused, safe and unsafe", u.refusesToLower)
-		own.check("a node of the release before is refused", u.refusesOld)
-		own.check("every record that was acknowledged is there", u.readsBack)
+		own.Check("features downgrade is refused, safe and unsafe", u.refusesToLower)
+		own.Check("a node of the release before is refused", u.refusesOld)
+		own.Check("every record that was acknowledged is there", u.readsBack)
 	})
 }
 
 // completes upgrades the nodes that are old, and raises the version.
 func (u *upgrade) completes() {
 	if u.from.getsStuck {
-		u.check("old replicas are stuck behind a start inside a batch", u.data.getsStuck)
+		u.Check("old replicas are stuck behind a start inside a batch", u.data.getsStuck)
 	}
-	u.check("all nodes are new, and nobody has raised the version", u.allNew)
+	u.Check("all nodes are new, and nobody has raised the version", u.allNew)
 	if u.from.getsStuck {
-		u.check("the stuck replicas have recovered", u.data.recovers)
+		u.Check("the stuck replicas have recovered", u.data.recovers)
 	}
 	if u.data != nil {
-		u.check("a topic that the old release has deleted comes back", func(c *check) { u.data.undeletes(c, undeletedEarly) })
-		u.check("the old chronik's backup is restored by the new", u.data.restores)
+		u.Check("a topic that the old release has deleted comes back", func(c *Check) { u.data.undeletes(c, undeletedEarly) })
+		u.Check("the old chronik's backup is restored by the new", u.data.restores)
 	} else {
-		u.check("transactions are refused until then", u.refusesTransactions)
+		u.Check("transactions are refused until then", u.refusesTransactions)
 	}
 	if u.from.goesBack && !u.from.hasTransactions() {
-		u.check("users, ACLs and quotas are refused until then", u.refusesSecurity)
+		u.Check("users, ACLs and quotas are refused until then", u.refusesSecurity)
 		if u.group != nil {
-			u.check("the new kinds of groups are refused until then", u.refusesGroups)
+			u.Check("the new kinds of groups are refused until then", u.refusesGroups)
 		}
 	}
-	u.check("features upgrade: metadata.version", u.raises)
+	u.Check("features upgrade: metadata.version", u.raises)
 	if u.data != nil {
-		u.check("another deleted topic comes back after it", func(c *check) { u.data.undeletes(c, undeletedLate) })
+		u.Check("another deleted topic comes back after it", func(c *Check) { u.data.undeletes(c, undeletedLate) })
 	}
 	if u.from.hasBuckets() {
-		u.check("the mirror that the old release has begun is promoted", u.data.promotes)
+		u.Check("the mirror that the old release has begun is promoted", u.data.promotes)
 	}
 	if u.from.goesBack {
-		u.check("users and quotas are kept, and ACLs enforced", u.keepsSecurity)
+		u.Check("users and quotas are kept, and ACLs enforced", u.keepsSecurity)
 	}
 	if u.group != nil {
-		u.check("a share group works, and the classic group converts", u.servesGroups)
+		u.Check("a share group works, and the classic group converts", u.servesGroups)
 	}
-	u.check("schemas are registered, and read from every node", u.keepsSchemas)
-	u.check("transactions are committed, and read", u.commits)
+	u.Check("schemas are registered, and read from every node", u.keepsSchemas)
+	u.Check("transactions are committed, and read", u.commits)
 }
 
-func (u *upgrade) begins(c *check) {
-	topic := c.topic("load")
-	c.createTopic(topic, "--partitions", "3", "--replication-factor", "3")
-	u.awaitFullISR(c, topic)
+func (u *upgrade) begins(c *Check) {
+	topic := c.Topic("load")
+	c.CreateTopic(topic, "--partitions", "3", "--replication-factor", "3")
+	u.AwaitFullISR(c, topic)
 	u.loaded = topic
 	var err error
 	u.load, err = steady.Start(c.Ctx, u.Addrs(), topic)
@@ -169,7 +169,7 @@ func fastCleaner() []string { return []string{"-o", "log.cleaner.backoff.ms=200"
 func (u *upgrade) selectBuild(n *cluster.Node, now bool) {
 	if now {
 		n.Use(u.now)
-		n.Configure(append(slices.Clone(u.flags), "-o", "authorizer.class.name="+standardAuthorizer, "-o",
+		n.Configure(append(slices.Clone(u.flags), "-o", "authorizer.class.name="+StandardAuthorizer, "-o",
 			"allow.everyone.if.no.acl.found=true")...)
 	} else {
 		n.Use(u.old)
@@ -178,50 +178,50 @@ func (u *upgrade) selectBuild(n *cluster.Node, now bool) {
 }
 
 // restarts stops a node gracefully, and starts it with this build or the old one.
-func (u *upgrade) restarts(c *check, id int, now bool) {
-	c.stop(u.Node(id))
+func (u *upgrade) restarts(c *Check, id int, now bool) {
+	c.StopNodes(u.Node(id))
 	u.selectBuild(u.Node(id), now)
 	c.NoError(u.Start(c.Ctx, id))
 	u.runs[id] = now
-	u.awaitFullISR(c, u.loaded)
+	u.AwaitFullISR(c, u.loaded)
 	c.NoError(u.load.AwaitProgress())
 }
 
 // controller returns the active controller, once all nodes agree on it.
-func (u *upgrade) controller(c *check) int {
-	id, err := u.view.AwaitController(c.Ctx, 1, 2, 3)
+func (u *upgrade) controller(c *Check) int {
+	id, err := u.View.AwaitController(c.Ctx, 1, 2, 3)
 	c.NoError(err)
 	return id
 }
 
 // exercise creates a topic, produces, consumes, changes a setting and reassigns partitions. All of that must work with
 // mixed builds.
-func (u *upgrade) exercise(c *check) {
+func (u *upgrade) exercise(c *Check) {
 	if u.data != nil {
 		u.data.nextRound(c)
 	}
 	u.step++
-	topic := c.topic("step-" + strconv.Itoa(u.step))
-	c.createTopic(topic, "--partitions", "3", "--replication-factor", "2", "--config", "retention.ms=3600000")
-	u.awaitFullISR(c, topic)
-	c.produce(topic, text(numbers(1, 500)), "--command-property", "acks=all")
-	c.SameLines(c.consume(topic, "500", "--group", topic), numbers(1, 500)...)
-	c.kafka("configs", "--alter", "--entity-type", "topics", "--entity-name", topic, "--add-config", "retention.ms=7200000")
+	topic := c.Topic("step-" + strconv.Itoa(u.step))
+	c.CreateTopic(topic, "--partitions", "3", "--replication-factor", "2", "--config", "retention.ms=3600000")
+	u.AwaitFullISR(c, topic)
+	c.Produce(topic, text(numbers(1, 500)), "--command-property", "acks=all")
+	c.SameLines(c.Consume(topic, "500", "--group", topic), numbers(1, 500)...)
+	c.Kafka("configs", "--alter", "--entity-type", "topics", "--entity-name", topic, "--add-config", "retention.ms=7200000")
 
 	// Replace the first replica of each partition with the third node.
-	parts, err := u.view.Topic(c.Ctx, 1, topic)
+	parts, err := u.View.Topic(c.Ctx, 1, topic)
 	c.NoError(err)
-	target := assignment{Version: 1}
+	target := Assignment{Version: 1}
 	for p, now := range parts {
 		target.Partitions = append(target.Partitions,
-			assigned{Topic: topic, Partition: p, Replicas: []int{now.Replicas[1], 6 - now.Replicas[0] - now.Replicas[1]}})
+			PartitionAssignment{Topic: topic, Partition: p, Replicas: []int{now.Replicas[1], 6 - now.Replicas[0] - now.Replicas[1]}})
 	}
 	data, err := json.Marshal(target)
 	c.NoError(err)
 	file := filepath.Join(u.Dir, topic+".json")
 	c.NoError(os.WriteFile(file, data, 0o600))
-	c.kafka("reassign-partitions", "--execute", "--reassignment-json-file", file)
-	_, err = u.view.AwaitTopic(c.Ctx, topic, []int{1, 2, 3}, func(now []cluster.Partition) error {
+	c.Kafka("reassign-partitions", "--execute", "--reassignment-json-file", file)
+	_, err = u.View.AwaitTopic(c.Ctx, topic, []int{1, 2, 3}, func(now []cluster.Partition) error {
 		for p, to := range target.Partitions {
 			if fmt.Sprint(now[p].Replicas) != fmt.Sprint(to.Replicas) {
 				return fmt.Errorf("partition %d is on %v, and was to be on %v", p, now[p].Replicas, to.Replicas)
@@ -234,9 +234,9 @@ func (u *upgrade) exercise(c *check) {
 }
 
 // underAnOldController upgrades a node that is not the active controller.
-func (u *upgrade) underAnOldController(c *check) {
+func (u *upgrade) underAnOldController(c *Check) {
 	active := u.controller(c)
-	node := otherNodes(active)[0]
+	node := OtherNodes(active)[0]
 	u.restarts(c, node, true)
 	c.Equal("active controller", u.controller(c), active)
 	u.exercise(c)
@@ -248,10 +248,10 @@ func (u *upgrade) underAnOldController(c *check) {
 const snapshotChanges, snapshotBytes = 2300, 4000
 
 // snapshotOfOld makes the new node install a snapshot from an old controller.
-func (u *upgrade) snapshotOfOld(c *check) {
+func (u *upgrade) snapshotOfOld(c *Check) {
 	active := u.controller(c)
 	c.Equal("the controller runs this build", u.runs[active], false)
-	for _, id := range otherNodes(active) {
+	for _, id := range OtherNodes(active) {
 		if u.runs[id] {
 			u.takesSnapshot(c, id)
 		}
@@ -259,10 +259,10 @@ func (u *upgrade) snapshotOfOld(c *check) {
 }
 
 // snapshotOfNew makes an old node install a snapshot from a new controller.
-func (u *upgrade) snapshotOfNew(c *check) {
+func (u *upgrade) snapshotOfNew(c *Check) {
 	active := u.controller(c)
 	c.Equal("the controller runs this build", u.runs[active], true)
-	for _, id := range otherNodes(active) {
+	for _, id := range OtherNodes(active) {
 		if !u.runs[id] {
 			u.takesSnapshot(c, id)
 			return
@@ -272,39 +272,39 @@ func (u *upgrade) snapshotOfNew(c *check) {
 }
 
 // takesSnapshot keeps a node down until the others have deleted the metadata log entries that it needs.
-func (u *upgrade) takesSnapshot(c *check, id int) {
-	taken := func() int { return strings.Count(c.log(u.Node(id)), "Metadata snapshot taken from the leader") }
+func (u *upgrade) takesSnapshot(c *Check, id int) {
+	taken := func() int { return strings.Count(c.ReadLog(u.Node(id)), "Metadata snapshot taken from the leader") }
 	before := taken()
-	c.stop(u.Node(id))
+	c.StopNodes(u.Node(id))
 	const setting, week = "retention.ms", 604800000
 	zeros := strings.Repeat("0", snapshotBytes) // before a number they mean nothing
 	for change := range snapshotChanges {
-		c.NoError(u.view.SetTopic(c.Ctx, otherNodes(id)[0], u.loaded, setting, zeros+strconv.Itoa(week+change)))
+		c.NoError(u.View.SetTopic(c.Ctx, OtherNodes(id)[0], u.loaded, setting, zeros+strconv.Itoa(week+change)))
 	}
-	c.NoError(u.view.SetTopic(c.Ctx, otherNodes(id)[0], u.loaded, setting, strconv.Itoa(week)))
+	c.NoError(u.View.SetTopic(c.Ctx, OtherNodes(id)[0], u.loaded, setting, strconv.Itoa(week)))
 	c.NoError(u.Start(c.Ctx, id))
-	c.eventually(func() error {
-		return errorUnless(taken() != before, "node %d has not taken a snapshot", id)
+	c.Eventually(func() error {
+		return ErrorUnless(taken() != before, "node %d has not taken a snapshot", id)
 	})
-	u.awaitFullISR(c, u.loaded)
+	u.AwaitFullISR(c, u.loaded)
 	u.exercise(c)
 }
 
 // refusesToRaise checks the error for raising metadata.version: from one node, and from Kafka's tool, which may reach
 // an old node.
-func (u *upgrade) refusesToRaise(c *check, node int, code error, words string) {
-	got, message, err := u.view.UpdateFeature(c.Ctx, node, "metadata.version", int16(c.Number(levelNow)))
+func (u *upgrade) refusesToRaise(c *Check, node int, code error, words string) {
+	got, message, err := u.View.UpdateFeature(c.Ctx, node, "metadata.version", int16(c.Number(levelNow)))
 	c.NoError(err)
 	if !errors.Is(got, code) || !strings.Contains(message, words) {
 		c.Failf("raised by way of node %d: %v, %s", node, got, message)
 	}
-	out := c.kafkaFails("features", "upgrade", "--feature", "metadata.version="+levelNow)
+	out := c.KafkaFails("features", "upgrade", "--feature", "metadata.version="+levelNow)
 	c.Matches(out, `^Could not upgrade metadata\.version to `+levelNow+`\. .*(`+regexp.QuoteMeta(words)+
 		`|The node does not support UPDATE_FEATURES)`)
 }
 
 // overOldNodes restarts old nodes until the new one is the active controller.
-func (u *upgrade) overOldNodes(c *check) {
+func (u *upgrade) overOldNodes(c *Check) {
 	for range 10 {
 		active := u.controller(c)
 		if u.runs[active] {
@@ -319,10 +319,10 @@ func (u *upgrade) overOldNodes(c *check) {
 }
 
 // described returns the output of kafka-features describe from a new node.
-func (u *upgrade) described(c *check) string {
+func (u *upgrade) described(c *Check) string {
 	for id, now := range u.runs {
 		if now {
-			return c.Exec(c.tools.kafka.Line(u.Node(id).Addr, kafka.Tool{Name: "features", Args: []string{"describe"}}))
+			return c.Exec(c.Tools.Kafka.Line(u.Node(id).Addr, kafka.Tool{Name: "features", Args: []string{"describe"}}))
 		}
 	}
 	c.Failf("no node runs this build")
@@ -330,7 +330,7 @@ func (u *upgrade) described(c *check) string {
 }
 
 // isAt checks the level of metadata.version, and of the features that depend on it.
-func (u *upgrade) isAt(c *check, level string) {
+func (u *upgrade) isAt(c *Check, level string) {
 	line := func(feature, least, most, level string) string {
 		return `^Feature: ` + regexp.QuoteMeta(feature) + `\s+SupportedMinVersion: ` + regexp.QuoteMeta(least) +
 			`\s+SupportedMaxVersion: ` + regexp.QuoteMeta(most) +
@@ -349,7 +349,7 @@ func (u *upgrade) isAt(c *check, level string) {
 }
 
 // allNew upgrades the remaining nodes, which must not change metadata.version.
-func (u *upgrade) allNew(c *check) {
+func (u *upgrade) allNew(c *Check) {
 	for id := 1; id <= cluster.Size; id++ {
 		if !u.runs[id] {
 			u.restarts(c, id, true)
@@ -361,7 +361,7 @@ func (u *upgrade) allNew(c *check) {
 }
 
 // usesJournals checks whether the nodes have written a journal, which a release before 0.4 would not replay after a crash.
-func (u *upgrade) usesJournals(c *check, want bool) {
+func (u *upgrade) usesJournals(c *Check, want bool) {
 	for _, n := range u.Nodes {
 		c.Equal(fmt.Sprintf("node %d has a journal", n.ID), install.Exists(filepath.Join(n.DataDir, ".journal")), want)
 	}
@@ -369,15 +369,15 @@ func (u *upgrade) usesJournals(c *check, want bool) {
 
 // refusesTransactions checks that transactions are refused while a rollback is possible: old nodes do not know
 // markers.
-func (u *upgrade) refusesTransactions(c *check) {
+func (u *upgrade) refusesTransactions(c *Check) {
 	const raise = "kafka-features upgrade --feature metadata.version=" + levelTransactions
-	out := c.kafkaFails("producer-perf-test", u.transactions(u.loaded)...)
+	out := c.KafkaFails("producer-perf-test", u.transactions(u.loaded)...)
 	c.Matches(out, `TransactionalIdAuthorizationException`)
-	c.Matches(c.kafkaFails("features", "upgrade", "--feature", "transaction.version=2"),
+	c.Matches(c.KafkaFails("features", "upgrade", "--feature", "transaction.version=2"),
 		`^Could not upgrade transaction\.version to 2\. .*`+regexp.QuoteMeta(raise))
 	told := 0
 	for _, n := range u.Nodes {
-		told += len(regexp.MustCompile(`uses transactions.*`+regexp.QuoteMeta(raise)).FindAllString(c.log(n), -1))
+		told += len(regexp.MustCompile(`uses transactions.*`+regexp.QuoteMeta(raise)).FindAllString(c.ReadLog(n), -1))
 	}
 	if told < 1 || told > cluster.Size {
 		c.Failf("the nodes' logs say %d times what to do", told)
@@ -385,11 +385,11 @@ func (u *upgrade) refusesTransactions(c *check) {
 }
 
 // commits checks that transactions work as soon as metadata.version is raised.
-func (u *upgrade) commits(c *check) {
-	topic := c.topic("committed")
-	c.createTopic(topic, "--partitions", "3", "--replication-factor", "3")
-	c.Matches(c.kafka("producer-perf-test", u.transactions(topic)...), `^1000 records sent`)
-	out := c.consume(topic, "1000", "--isolation-level", "read_committed")
+func (u *upgrade) commits(c *Check) {
+	topic := c.Topic("committed")
+	c.CreateTopic(topic, "--partitions", "3", "--replication-factor", "3")
+	c.Matches(c.Kafka("producer-perf-test", u.transactions(topic)...), `^1000 records sent`)
+	out := c.Consume(topic, "1000", "--isolation-level", "read_committed")
 	c.Equal("records", len(strings.Fields(out)), 1000)
 	c.NoError(u.load.AwaitProgress())
 }
@@ -397,22 +397,22 @@ func (u *upgrade) commits(c *check) {
 // transactions are the arguments of a producer that commits one after another.
 func (u *upgrade) transactions(topic string) []string {
 	return []string{"--topic", topic, "--num-records", "1000", "--record-size", "100", "--throughput", "2000",
-		"--transactional-id", "upgrade", "--transaction-duration-ms", "50", "--bootstrap-server", u.broker.addr}
+		"--transactional-id", "upgrade", "--transaction-duration-ms", "50", "--bootstrap-server", u.Broker.Addr}
 }
 
 // rollsBack returns all nodes to the old release, which must understand everything on disk.
-func (u *upgrade) rollsBack(c *check) {
+func (u *upgrade) rollsBack(c *Check) {
 	for id := 1; id <= cluster.Size; id++ {
 		u.restarts(c, id, false)
 	}
 	u.exercise(c)
 }
 
-func (u *upgrade) raises(c *check) {
+func (u *upgrade) raises(c *Check) {
 	to := []string{"upgrade", "--feature", "metadata.version=" + levelNow}
 	// The active controller must first hear from every node.
-	c.eventually(func() error {
-		out := c.AnyCode(c.kafkaLine("features", append(to, "--dry-run")...))
+	c.Eventually(func() error {
+		out := c.AnyCode(c.KafkaLine("features", append(to, "--dry-run")...))
 		if out.Code != 0 {
 			return errors.New(out.All())
 		}
@@ -421,35 +421,35 @@ func (u *upgrade) raises(c *check) {
 	u.isAt(c, u.from.levelName)
 	// --release-version also raises features that chronik lacks, and an update is all or nothing.
 	for _, release := range []string{"4.3", "4.4"} {
-		c.Matches(c.kafkaFails("features", "upgrade", "--release-version", release),
+		c.Matches(c.KafkaFails("features", "upgrade", "--release-version", release),
 			`It is not served, and kafka-features upgrade --feature metadata\.version=`+levelNow+` raises all that is\.`)
 	}
-	c.Matches(c.kafka("features", to...), `^metadata\.version was upgraded to `+levelNow+`\.$`)
-	c.eventually(func() error {
+	c.Matches(c.Kafka("features", to...), `^metadata\.version was upgraded to `+levelNow+`\.$`)
+	c.Eventually(func() error {
 		if out := u.described(c); !strings.Contains(out, "FinalizedVersionLevel: "+nameNow) {
 			return errors.New(out)
 		}
 		return nil
 	})
 	u.isAt(c, nameNow)
-	c.Matches(c.kafka("features", "upgrade", "--feature", "transaction.version=2"), `^transaction\.version was upgraded to 2\.$`)
+	c.Matches(c.Kafka("features", "upgrade", "--feature", "transaction.version=2"), `^transaction\.version was upgraded to 2\.$`)
 	u.exercise(c)
 	u.usesJournals(c, true)
 }
 
-func (u *upgrade) refusesToLower(c *check) {
+func (u *upgrade) refusesToLower(c *Check) {
 	down := []string{"downgrade", "--feature", "metadata.version=" + u.from.level}
 	for _, args := range [][]string{down, append(down, "--unsafe")} {
-		c.Matches(c.kafkaFails("features", args...), `Unsupported metadata\.version downgrade from `+levelNow+` to `+u.from.level)
+		c.Matches(c.KafkaFails("features", args...), `Unsupported metadata\.version downgrade from `+levelNow+` to `+u.from.level)
 	}
 	u.isAt(c, nameNow)
 }
 
 // refusesOld starts the old release on an upgraded directory. It must exit and say why, and this build must start
 // there afterwards.
-func (u *upgrade) refusesOld(c *check) {
+func (u *upgrade) refusesOld(c *Check) {
 	n := u.Node(2)
-	c.stop(n)
+	c.StopNodes(n)
 	log := n.LogPath
 	n.LogPath = filepath.Join(u.Dir, "refused.log")
 	u.selectBuild(n, false)
@@ -459,12 +459,12 @@ func (u *upgrade) refusesOld(c *check) {
 	u.selectBuild(n, true)
 	c.Matches(fmt.Sprint(ended), regexp.QuoteMeta(u.from.ends))
 	c.NoError(u.Start(c.Ctx, n.ID))
-	u.awaitFullISR(c, u.loaded)
+	u.AwaitFullISR(c, u.loaded)
 	c.NoError(u.load.AwaitProgress())
 }
 
-func (u *upgrade) readsBack(c *check) {
-	ctx, cancel := context.WithTimeout(c.Ctx, propagationMax)
+func (u *upgrade) readsBack(c *Check) {
+	ctx, cancel := context.WithTimeout(c.Ctx, PropagationTimeout)
 	defer cancel()
 	count, err := u.load.ReadBack(ctx)
 	c.NoError(err)

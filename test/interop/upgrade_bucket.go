@@ -18,21 +18,21 @@ func bucketFlags(url string) []string {
 		"-o", "log.retention.check.interval.ms=200"}
 }
 
-func (d *upgradeData) beginsBucket(c *check) {
+func (d *upgradeData) beginsBucket(c *Check) {
 	d.create(c, carriedTiered, cluster.Size, "remote.storage.enable=true", "segment.ms=100", "local.retention.ms=100")
 }
 
 // extendsBucket has one node copy a batch, and all serve what the nodes before have copied.
-func (d *upgradeData) extendsBucket(c *check) {
+func (d *upgradeData) extendsBucket(c *Check) {
 	d.leads(c, 1+d.round%cluster.Size, carriedTiered)
 	d.writeBatch(c, d.plain, carriedTiered, d.round-1)
-	c.eventually(func() error {
+	c.Eventually(func() error {
 		starts, err := d.admin.ListLocalLogStartOffsets(c.Ctx, carriedTiered)
 		if err != nil {
 			return err
 		}
 		start := starts[carriedTiered][0].Offset
-		return errorUnless(start >= int64(d.round*batchRecords), "the leader's disk has %s from %d on", carriedTiered, start)
+		return ErrorUnless(start >= int64(d.round*batchRecords), "the leader's disk has %s from %d on", carriedTiered, start)
 	})
 	for node := 1; node <= cluster.Size; node++ {
 		d.leads(c, node, carriedTiered)
@@ -42,24 +42,24 @@ func (d *upgradeData) extendsBucket(c *check) {
 }
 
 // restoresBucket has an empty cluster of this build restore the newest restore point, which the old release has written.
-func (d *upgradeData) restoresBucket(c *check) {
+func (d *upgradeData) restoresBucket(c *Check) {
 	began := time.Now().Truncate(time.Millisecond)
 	d.create(c, "before-the-point", cluster.Size) // a change is followed by a restore point
-	o := c.options
-	o.server = d.now
-	empty, err := openCluster(c.Ctx, o, func(int) []string { return d.flags })
+	o := c.Options
+	o.Server = d.now
+	empty, err := StartCluster(c.Ctx, o, func(int) []string { return d.flags })
 	c.NoError(err)
-	defer empty.Close(o.keep)
-	c.NoError(awaitBrokers(c.Ctx, empty))
+	defer empty.Close(o.Keep)
+	c.NoError(AwaitBrokers(c.Ctx, empty))
 	restore := func(args ...string) string {
-		return c.Exec(chronikLine(d.now, empty.Bootstrap(), slices.Concat([]string{"cluster", "restore", "--from", d.bucket}, args)...))
+		return c.Exec(ChronikLine(d.now, empty.Bootstrap(), slices.Concat([]string{"cluster", "restore", "--from", d.bucket}, args)...))
 	}
-	c.within(2*propagationMax, 200*time.Millisecond, func() error {
+	c.Within(2*PropagationTimeout, 200*time.Millisecond, func() error {
 		var points []bucketjob.Point
 		c.NoError(json.Unmarshal([]byte(restore("--list", "--format", "json")), &points))
-		return errorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }), "no new restore point")
+		return ErrorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }), "no new restore point")
 	})
 	restore()
-	restored := upgradeData{upgrade: &upgrade{ownCluster: &ownCluster{Cluster: empty}}}
+	restored := upgradeData{upgrade: &upgrade{OwnCluster: &OwnCluster{Cluster: empty}}}
 	restored.counts(c, carriedTiered, 0, d.round*batchRecords)
 }

@@ -43,7 +43,7 @@ type upgradeData struct {
 	saved map[string]string // the same, at the backup
 }
 
-func (u *upgrade) beginsData(c *check) {
+func (u *upgrade) beginsData(c *Check) {
 	d := &upgradeData{upgrade: u, keys: map[string]string{}}
 	d.plain, d.transactor = d.client(c), d.client(c, kgo.TransactionalID("carried"))
 	d.pending = d.client(c, kgo.TransactionalID("carried-pending"), kgo.TransactionTimeout(15*time.Minute))
@@ -60,7 +60,7 @@ func (u *upgrade) beginsData(c *check) {
 		d.writeBatch(c, d.plain, topic, 1)
 		d.chronik(c, d.old, "topic", "delete", topic, "--yes")
 	}
-	c.kafka("configs", "--alter", "--group", queueTopic, "--add-config", "share.auto.offset.reset=earliest")
+	c.Kafka("configs", "--alter", "--group", queueTopic, "--add-config", "share.auto.offset.reset=earliest")
 	if d.from.hasBuckets() {
 		d.beginsBucket(c)
 		d.beginsMirrors(c)
@@ -68,10 +68,10 @@ func (u *upgrade) beginsData(c *check) {
 	}
 	d.nextRound(c)
 	d.nextRound(c)
-	c.eventually(func() error {
+	c.Eventually(func() error {
 		d.changesKeys(c, kgo.TryAbort) // ends the segment: the last one is not compacted
 		first := d.read(c, compactedTopic)[0]
-		return errorUnless(first.Offset > 0, "%s is not compacted", compactedTopic)
+		return ErrorUnless(first.Offset > 0, "%s is not compacted", compactedTopic)
 	})
 	d.chronik(c, d.old, "backup", filepath.Join(d.Dir, "backup"), compactedTopic, trimmedTopic)
 	d.saved = maps.Clone(d.keys)
@@ -84,7 +84,7 @@ func (d *upgradeData) close() {
 	d.closeMirrors()
 }
 
-func (d *upgradeData) client(c *check, more ...kgo.Opt) *kgo.Client {
+func (d *upgradeData) client(c *Check, more ...kgo.Opt) *kgo.Client {
 	more = append(more, kgo.SeedBrokers(d.Addrs()...), kgo.MetadataMinAge(100*time.Millisecond), kgo.ManualFlushing())
 	client, err := kgo.NewClient(more...)
 	c.NoError(err)
@@ -92,14 +92,14 @@ func (d *upgradeData) client(c *check, more ...kgo.Opt) *kgo.Client {
 }
 
 // chronik runs the chronik command from the same directory as server.
-func (d *upgradeData) chronik(c *check, server string, args ...string) {
+func (d *upgradeData) chronik(c *Check, server string, args ...string) {
 	c.Exec(line{Args: slices.Concat([]string{filepath.Join(filepath.Dir(server), "chronik"), "--brokers", d.Bootstrap()}, args)})
 }
 
 // operators returns the build whose chronik command is used in this round. Old and new take turns.
 func (d *upgradeData) operators() string { return []string{d.now, d.old}[d.round%2] }
 
-func (d *upgradeData) create(c *check, topic string, replicas int16, settings ...string) {
+func (d *upgradeData) create(c *Check, topic string, replicas int16, settings ...string) {
 	configs := map[string]*string{}
 	for _, setting := range settings {
 		name, value, _ := strings.Cut(setting, "=")
@@ -107,17 +107,17 @@ func (d *upgradeData) create(c *check, topic string, replicas int16, settings ..
 	}
 	_, err := d.admin.CreateTopic(c.Ctx, 1, replicas, configs, topic)
 	c.NoError(err)
-	d.awaitFullISR(c, topic)
+	d.AwaitFullISR(c, topic)
 }
 
 // write sends records as one batch.
-func (d *upgradeData) write(c *check, by *kgo.Client, records ...*kgo.Record) {
+func (d *upgradeData) write(c *Check, by *kgo.Client, records ...*kgo.Record) {
 	c.NoError(d.send(c, by, records...))
 }
 
 // send is write for a batch that may be refused.
-func (d *upgradeData) send(c *check, by *kgo.Client, records ...*kgo.Record) error {
-	ctx, cancel := context.WithTimeout(c.Ctx, answerLimit)
+func (d *upgradeData) send(c *Check, by *kgo.Client, records ...*kgo.Record) error {
+	ctx, cancel := context.WithTimeout(c.Ctx, AnswerTimeout)
 	defer cancel()
 	var first kgo.FirstErrPromise
 	for _, r := range records {
@@ -128,7 +128,7 @@ func (d *upgradeData) send(c *check, by *kgo.Client, records ...*kgo.Record) err
 }
 
 // writeBatch writes a topic's nth batch, from 0, whose values count the topic's records from 0.
-func (d *upgradeData) writeBatch(c *check, by *kgo.Client, topic string, n int) {
+func (d *upgradeData) writeBatch(c *Check, by *kgo.Client, topic string, n int) {
 	var records []*kgo.Record
 	for _, value := range numbers(n*batchRecords, (n+1)*batchRecords-1) {
 		records = append(records, &kgo.Record{Topic: topic, Value: []byte(value)})
@@ -136,7 +136,7 @@ func (d *upgradeData) writeBatch(c *check, by *kgo.Client, topic string, n int) 
 	d.write(c, by, records...)
 }
 
-func (d *upgradeData) trim(c *check, topic string, start int) {
+func (d *upgradeData) trim(c *Check, topic string, start int) {
 	var to kadm.Offsets
 	to.AddOffset(topic, 0, int64(start), -1)
 	deleted, err := d.admin.DeleteRecords(c.Ctx, to)
@@ -145,11 +145,11 @@ func (d *upgradeData) trim(c *check, topic string, start int) {
 }
 
 // read returns all committed records of a topic, with a new client.
-func (d *upgradeData) read(c *check, topic string) (records []*kgo.Record) {
+func (d *upgradeData) read(c *Check, topic string) (records []*kgo.Record) {
 	client := d.client(c, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
 	defer client.Close()
 	var end int64
-	c.eventually(func() error {
+	c.Eventually(func() error {
 		ends, err := kadm.NewClient(client).ListEndOffsets(c.Ctx, topic)
 		if err != nil {
 			return err
@@ -157,7 +157,7 @@ func (d *upgradeData) read(c *check, topic string) (records []*kgo.Record) {
 		end = ends[topic][0].Offset
 		return ends.Error()
 	})
-	ctx, cancel := context.WithTimeout(c.Ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(c.Ctx, AnswerTimeout)
 	defer cancel()
 	for next := int64(0); next < end; {
 		fetches := client.PollFetches(ctx)
@@ -173,7 +173,7 @@ func (d *upgradeData) read(c *check, topic string) (records []*kgo.Record) {
 }
 
 // counts checks that a topic has exactly the values from first to end-1.
-func (d *upgradeData) counts(c *check, topic string, first, end int) {
+func (d *upgradeData) counts(c *Check, topic string, first, end int) {
 	var values []string
 	for _, r := range d.read(c, topic) {
 		values = append(values, string(r.Value))
@@ -181,7 +181,7 @@ func (d *upgradeData) counts(c *check, topic string, first, end int) {
 	c.Equal(topic, values, numbers(first, end-1))
 }
 
-func (d *upgradeData) hasKeys(c *check, topic string, want map[string]string) {
+func (d *upgradeData) hasKeys(c *Check, topic string, want map[string]string) {
 	got := map[string]string{}
 	for _, r := range d.read(c, topic) {
 		got[string(r.Key)] = string(r.Value)
@@ -196,10 +196,10 @@ func (d *upgradeData) hasKeys(c *check, topic string, want map[string]string) {
 func trimmedTo(round int) int { return round*batchRecords - batchRecords/2 }
 
 // nextRound writes to all topics, and checks that each node serves the same data when it is the leader.
-func (d *upgradeData) nextRound(c *check) {
+func (d *upgradeData) nextRound(c *Check) {
 	d.round++
 	for _, topic := range []string{compactedTopic, trimmedTopic, pendingTopic, queueTopic} {
-		d.awaitFullISR(c, topic)
+		d.AwaitFullISR(c, topic)
 	}
 	d.trim(c, trimmedTopic, trimmedTo(d.round))
 	d.writeBatch(c, d.plain, trimmedTopic, d.round)
@@ -226,7 +226,7 @@ func (d *upgradeData) nextRound(c *check) {
 
 // changesKeys overwrites a common key, writes a key for this round, and deletes an earlier round's key. An aborted
 // transaction deletes a key that must stay.
-func (d *upgradeData) changesKeys(c *check, end kgo.TransactionEndTry) {
+func (d *upgradeData) changesKeys(c *Check, end kgo.TransactionEndTry) {
 	value, own, gone := fmt.Sprint(d.round, end), strconv.Itoa(d.round), strconv.Itoa(d.round-2)
 	if end == kgo.TryCommit {
 		d.keys["all"], d.keys[own] = value, value
@@ -243,11 +243,11 @@ func (d *upgradeData) changesKeys(c *check, end kgo.TransactionEndTry) {
 }
 
 // shares has a new member of a share group get just the records that earlier ones have not accepted.
-func (d *upgradeData) shares(c *check) {
+func (d *upgradeData) shares(c *Check) {
 	d.writeBatch(c, d.plain, queueTopic, d.round-1)
 	member := d.client(c, kgo.ShareGroup(queueTopic), kgo.ConsumeTopics(queueTopic), kgo.FetchMaxWait(200*time.Millisecond))
 	defer member.Close()
-	ctx, cancel := context.WithTimeout(c.Ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(c.Ctx, AnswerTimeout)
 	defer cancel()
 	var values []string
 	for len(values) < batchRecords {
@@ -263,8 +263,8 @@ func (d *upgradeData) shares(c *check) {
 }
 
 // move asks for a replica of a topic on each node, with one of them first.
-func (d *upgradeData) move(c *check, topic string, first int) {
-	rest := otherNodes(first)
+func (d *upgradeData) move(c *Check, topic string, first int) {
+	rest := OtherNodes(first)
 	var to kadm.AlterPartitionAssignmentsReq
 	to.Assign(topic, 0, []int32{int32(first), int32(rest[0]), int32(rest[1])})
 	moved, err := d.admin.AlterPartitionAssignments(c.Ctx, to)
@@ -273,57 +273,57 @@ func (d *upgradeData) move(c *check, topic string, first int) {
 }
 
 // leads has a node lead topics.
-func (d *upgradeData) leads(c *check, node int, topics ...string) {
+func (d *upgradeData) leads(c *Check, node int, topics ...string) {
 	for _, topic := range topics {
 		d.move(c, topic, node)
-		c.eventually(func() error {
+		c.Eventually(func() error {
 			if _, err := d.admin.ElectLeaders(c.Ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}}); err != nil {
 				return err
 			}
-			p := d.awaitFullISR(c, topic)
-			return errorUnless(p.Leader == node, "%s: %+v, want node %d to lead", topic, p, node)
+			p := d.AwaitFullISR(c, topic)
+			return ErrorUnless(p.Leader == node, "%s: %+v, want node %d to lead", topic, p, node)
 		})
 	}
 }
 
 // getsStuck gives a partition whose start is inside a batch two more replicas, which the old release cannot fill.
-func (d *upgradeData) getsStuck(c *check) {
+func (d *upgradeData) getsStuck(c *Check) {
 	d.create(c, stuckTopic, 1)
 	d.writeBatch(c, d.plain, stuckTopic, 0)
 	d.writeBatch(c, d.plain, stuckTopic, 1)
 	d.trim(c, stuckTopic, batchRecords/2)
-	leader := d.awaitFullISR(c, stuckTopic).Leader
+	leader := d.AwaitFullISR(c, stuckTopic).Leader
 	d.move(c, stuckTopic, leader)
-	for _, id := range otherNodes(leader) {
-		c.eventually(func() error {
+	for _, id := range OtherNodes(leader) {
+		c.Eventually(func() error {
 			refusals := 0
-			for line := range strings.Lines(c.log(d.Node(id))) {
+			for line := range strings.Lines(c.ReadLog(d.Node(id))) {
 				if strings.Contains(line, "cannot be used") && strings.Contains(line, stuckTopic) {
 					refusals++
 				}
 			}
-			return errorUnless(refusals > 1, "node %d has refused the leader's batch %d times", id, refusals)
+			return ErrorUnless(refusals > 1, "node %d has refused the leader's batch %d times", id, refusals)
 		})
 	}
-	d.awaitShrunkISR(c, stuckTopic, leader)
+	d.AwaitShrunkISR(c, stuckTopic, leader)
 }
 
 // recovers checks that the stuck replicas catch up by themselves, without a new metadata.version.
-func (d *upgradeData) recovers(c *check) {
-	c.Equal("replicas in sync", len(d.awaitFullISR(c, stuckTopic).ISR), cluster.Size)
+func (d *upgradeData) recovers(c *Check) {
+	c.Equal("replicas in sync", len(d.AwaitFullISR(c, stuckTopic).ISR), cluster.Size)
 	for node := 1; node <= cluster.Size; node++ {
 		d.leads(c, node, stuckTopic)
 		d.counts(c, stuckTopic, batchRecords/2, 2*batchRecords)
 	}
 }
 
-func (d *upgradeData) undeletes(c *check, topic string) {
+func (d *upgradeData) undeletes(c *Check, topic string) {
 	d.chronik(c, d.now, "topic", "undelete", topic)
 	d.counts(c, topic, batchRecords/2, 2*batchRecords)
 }
 
 // restores the backup, which was made after the second round.
-func (d *upgradeData) restores(c *check) {
+func (d *upgradeData) restores(c *Check) {
 	d.chronik(c, d.now, "restore", filepath.Join(d.Dir, "backup"),
 		"--rename", compactedTopic+"=restored-keys,"+trimmedTopic+"=restored-counts")
 	d.hasKeys(c, "restored-keys", d.saved)

@@ -11,37 +11,37 @@ import (
 // the name of its topic.
 const carriedIn, carriedOut = "carried-in", "carried-out"
 
-func (d *upgradeData) beginsMirrors(c *check) {
+func (d *upgradeData) beginsMirrors(c *Check) {
 	var err error
 	d.other, err = cluster.OneChronik(d.old)
 	c.NoError(err)
 	c.NoError(d.other.Start(c.Ctx, 1))
-	c.NoError(awaitBrokers(c.Ctx, d.other))
+	c.NoError(AwaitBrokers(c.Ctx, d.other))
 	d.atOther, err = kgo.NewClient(kgo.SeedBrokers(d.other.Addrs()...), kgo.ManualFlushing())
 	c.NoError(err)
 	_, err = kadm.NewClient(d.atOther).CreateTopic(c.Ctx, 1, 1, nil, carriedIn)
 	c.NoError(err)
 	d.create(c, carriedOut, cluster.Size)
 	d.chronik(c, d.old, "mirror", "create", carriedIn, "--source", d.other.Bootstrap(), "--topics", carriedIn, "--replication-factor", "3")
-	c.Exec(chronikLine(d.old, d.other.Bootstrap(),
+	c.Exec(ChronikLine(d.old, d.other.Bootstrap(),
 		"mirror", "create", carriedOut, "--source", d.Bootstrap(), "--topics", carriedOut, "--replication-factor", "1"))
-	d.awaitFullISR(c, carriedIn)
+	d.AwaitFullISR(c, carriedIn)
 }
 
 // extendsMirrors has a batch mirrored each way, by another node in each round.
-func (d *upgradeData) extendsMirrors(c *check) {
+func (d *upgradeData) extendsMirrors(c *Check) {
 	d.leads(c, 1+d.round%cluster.Size, carriedIn, carriedOut)
 	d.writeBatch(c, d.atOther, carriedIn, d.round-1)
 	d.writeBatch(c, d.plain, carriedOut, d.round-1)
 	for mirror, at := range map[string]string{carriedIn: d.Bootstrap(), carriedOut: d.other.Bootstrap()} {
-		c.Exec(chronikLine(d.operators(), at, "mirror", "status", mirror, "--wait"))
-		c.Exec(chronikLine(d.operators(), at, "mirror", "verify", mirror))
+		c.Exec(ChronikLine(d.operators(), at, "mirror", "status", mirror, "--wait"))
+		c.Exec(ChronikLine(d.operators(), at, "mirror", "verify", mirror))
 	}
 	d.counts(c, carriedIn, 0, d.round*batchRecords)
 }
 
 // promotes the cluster's mirror, and writes on where the source has ended.
-func (d *upgradeData) promotes(c *check) {
+func (d *upgradeData) promotes(c *Check) {
 	d.chronik(c, d.now, "mirror", "promote", carriedIn)
 	d.writeBatch(c, d.plain, carriedIn, d.round)
 	d.counts(c, carriedIn, 0, (d.round+1)*batchRecords)
@@ -52,6 +52,6 @@ func (d *upgradeData) closeMirrors() {
 		d.atOther.Close()
 	}
 	if d.other != nil {
-		d.other.Close(d.options.keep)
+		d.other.Close(d.Options.Keep)
 	}
 }

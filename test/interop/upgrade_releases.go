@@ -62,9 +62,9 @@ func earlierReleases() []release {
 }
 
 // releasesToTest returns the releases that this run upgrades from, the oldest first.
-func releasesToTest(t *tools) []release {
+func releasesToTest(t *Tools) []release {
 	all := earlierReleases()
-	if t.newestReleaseOnly {
+	if t.NewestReleaseOnly {
 		return all[len(all)-1:]
 	}
 	return all
@@ -77,16 +77,16 @@ func (e release) hasTransactions() bool { return e.level >= levelTransactions }
 // hasBuckets reports whether the release has tiered storage, and with it mirrors, schemas and the journal.
 func (e release) hasBuckets() bool { return e.level >= levelBuckets }
 
-// installPrevious builds the earlier releases from the git history, if there is one.
-func installPrevious(ctx context.Context, t *tools) error {
-	if err := installMembers(ctx, t); err != nil {
+// InstallPrevious builds the earlier releases from the git history, if there is one.
+func InstallPrevious(ctx context.Context, t *Tools) error {
+	if err := InstallMembers(ctx, t); err != nil {
 		return err
 	}
-	root := t.checkout()
+	root := t.Checkout()
 	if !install.Exists(filepath.Join(root, ".git")) {
 		return nil
 	}
-	t.previous = nil
+	t.EarlierServers = nil
 	for _, e := range releasesToTest(t) {
 		commit, err := e.find(ctx, root)
 		if err != nil {
@@ -102,7 +102,7 @@ func installPrevious(ctx context.Context, t *tools) error {
 				return err
 			}
 		}
-		t.previous = append(t.previous, filepath.Join(dir, programs[0]))
+		t.EarlierServers = append(t.EarlierServers, filepath.Join(dir, programs[0]))
 	}
 	return nil
 }

@@ -13,48 +13,48 @@ import (
 )
 
 // schemaChanges are command lines of chronik that register a schema, and that have a topic check records.
-func (u *upgrade) schemaChanges(c *check) []line {
-	file := c.writeFile(filepath.Join(u.Dir, "name.avsc"), `"string"`)
+func (u *upgrade) schemaChanges(c *Check) []line {
+	file := c.WriteFile(filepath.Join(u.Dir, "name.avsc"), `"string"`)
 	return []line{
-		chronikLine(u.now, u.Bootstrap(), "schema", "register", "names-value", file),
-		chronikLine(u.now, u.Bootstrap(), "topic", "create", "names", "-c", "value.schema.validation=payload"),
+		ChronikLine(u.now, u.Bootstrap(), "schema", "register", "names-value", file),
+		ChronikLine(u.now, u.Bootstrap(), "topic", "create", "names", "-c", "value.schema.validation=payload"),
 	}
 }
 
 // refusesSchemas checks that nothing is stored that an old node would not understand, and that the error has the remedy.
-func (u *upgrade) refusesSchemas(c *check) {
+func (u *upgrade) refusesSchemas(c *Check) {
 	for _, change := range u.schemaChanges(c) {
 		c.Matches(c.Fails(change), `metadata\.version.`+levelBuckets, `upgrade`)
 	}
-	c.Lacks(c.kafka("topics", "--list"), schemasTopic)
+	c.Lacks(c.Kafka("topics", "--list"), SchemasTopic)
 }
 
 // keepsSchemas checks that the registry works without a restart.
-func (u *upgrade) keepsSchemas(c *check) {
+func (u *upgrade) keepsSchemas(c *Check) {
 	for _, change := range u.schemaChanges(c) {
 		c.Exec(change)
 	}
 	for _, n := range u.Nodes {
-		c.Matches(c.Exec(chronikLine(u.now, n.Addr, "schema", "list")), `names-value`)
+		c.Matches(c.Exec(ChronikLine(u.now, n.Addr, "schema", "list")), `names-value`)
 	}
 }
 
 // carriedChecked accepts only records with the id of one of its subject's schemas.
 const carriedChecked = "carried-checked"
 
-func (d *upgradeData) beginsSchemas(c *check) {
+func (d *upgradeData) beginsSchemas(c *Check) {
 	d.create(c, carriedChecked, cluster.Size, "value.schema.validation=id")
 }
 
 // extendsSchemas registers a version, whose id is the round. Every node must know it and the first, and the topic's leader
 // must refuse the next id.
-func (d *upgradeData) extendsSchemas(c *check) {
+func (d *upgradeData) extendsSchemas(c *Check) {
 	const schema = `{"type":"record","name":"Carried","fields":[{"name":"round%d","type":"int","default":0}]}`
-	file := c.writeFile(filepath.Join(d.Dir, "carried.avsc"), fmt.Sprintf(schema, d.round))
+	file := c.WriteFile(filepath.Join(d.Dir, "carried.avsc"), fmt.Sprintf(schema, d.round))
 	d.chronik(c, d.operators(), "schema", "register", carriedChecked+"-value", file)
 	for _, n := range d.Nodes {
 		for _, id := range []string{"1", strconv.Itoa(d.round)} {
-			c.Matches(c.Exec(chronikLine(d.operators(), n.Addr, "schema", "show", id, "--text")), `"round`+id+`"`)
+			c.Matches(c.Exec(ChronikLine(d.operators(), n.Addr, "schema", "show", id, "--text")), `"round`+id+`"`)
 		}
 	}
 	d.leads(c, 1+d.round%cluster.Size, carriedChecked)

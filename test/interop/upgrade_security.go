@@ -10,26 +10,26 @@ func securityChanges() []string {
 }
 
 // refusesSecurity checks that users, quotas and ACLs are refused while old nodes could not read their records.
-func (u *upgrade) refusesSecurity(c *check) {
-	java := startToolbox(c, u.Dir)
-	defer java.kill()
+func (u *upgrade) refusesSecurity(c *Check) {
+	java := StartToolbox(c, u.Dir)
+	defer java.Kill()
 	for _, change := range securityChanges() {
-		java.tool(c, change, "--bootstrap-server", u.broker.addr).fails(`Exception: .*metadata\.version.` + levelTransactions)
+		java.Tool(c, change, "--bootstrap-server", u.Broker.Addr).Fails(`Exception: .*metadata\.version.` + levelTransactions)
 	}
 }
 
 // keepsSecurity checks that users, quotas and ACLs work without a restart.
-func (u *upgrade) keepsSecurity(c *check) {
-	java := startToolbox(c, u.Dir)
-	defer java.kill()
-	tool := func(commandLine string) toolResult {
-		return java.tool(c, commandLine, "--bootstrap-server", u.broker.addr)
+func (u *upgrade) keepsSecurity(c *Check) {
+	java := StartToolbox(c, u.Dir)
+	defer java.Kill()
+	tool := func(commandLine string) ToolResult {
+		return java.Tool(c, commandLine, "--bootstrap-server", u.Broker.Addr)
 	}
 	for _, change := range securityChanges() {
-		tool(change).succeeds()
+		tool(change).Succeeds()
 	}
-	u.createTopics(c, 1, "anybodys") // A node that knows it knows the changes before it.
-	tool("configs --describe --user alice").succeeds(`producer_byte_rate=1000\.0`, `SCRAM-SHA-512=iterations=4096`)
-	tool("configs --alter --topic hers --add-config retention.ms=1").fails(`TopicAuthorizationException`)
+	u.CreateTopics(c, 1, "anybodys") // A node that knows it knows the changes before it.
+	tool("configs --describe --user alice").Succeeds(`producer_byte_rate=1000\.0`, `SCRAM-SHA-512=iterations=4096`)
+	tool("configs --alter --topic hers --add-config retention.ms=1").Fails(`TopicAuthorizationException`)
 	c.NoError(u.load.AwaitProgress())
 }
