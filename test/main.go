@@ -8,7 +8,6 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/chronik/chronik/test/acceptance"
 	"github.com/chronik/chronik/test/catchup"
 	"github.com/chronik/chronik/test/console"
 	"github.com/chronik/chronik/test/failover"
@@ -18,6 +17,7 @@ import (
 	"github.com/chronik/chronik/test/figures/metadata"
 	"github.com/chronik/chronik/test/guard"
 	"github.com/chronik/chronik/test/interop"
+	"github.com/chronik/chronik/test/interop/acceptance"
 	"github.com/chronik/chronik/test/mirroring"
 	"github.com/chronik/chronik/test/operator"
 	"github.com/chronik/chronik/test/profile"

@@ -10,6 +10,8 @@ import (
 
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/test/checks"
+	"github.com/chronik/chronik/test/interop/harness"
+	"github.com/chronik/chronik/test/interop/harness/toolchain"
 )
 
 // Run runs the suites of a command line. It returns the exit code: 1 where a check has failed, 2 where
@@ -26,8 +28,8 @@ func Run(ctx context.Context, args []string) int {
 	return 0
 }
 
-func parseOptions(args []string) Options {
-	var o Options
+func parseOptions(args []string) harness.Options {
+	var o harness.Options
 	set := flag.NewFlagSet("interop", flag.ExitOnError)
 	var suite string
 	set.StringVar(&o.Broker, "broker", "", "host:port of a running broker (empty: start -server)")
@@ -49,7 +51,7 @@ func parseOptions(args []string) Options {
 }
 
 // run installs, starts, checks and reports; it returns how many checks failed.
-func run(ctx context.Context, o Options) (failed int, err error) {
+func run(ctx context.Context, o harness.Options) (failed int, err error) {
 	list, err := chosen(o)
 	if err != nil {
 		return 0, err
@@ -60,7 +62,7 @@ func run(ctx context.Context, o Options) (failed int, err error) {
 	}
 	started := time.Now()
 	rep := checks.NewReport(os.Stdout)
-	t := &Tools{Place: place, NewestReleaseOnly: o.CI}
+	t := &toolchain.Tools{Place: place, NewestReleaseOnly: o.CI}
 	list = installAll(ctx, t, rep, list)
 	fmt.Printf("installed in %.0f s\n", time.Since(started).Seconds())
 
@@ -70,7 +72,7 @@ func run(ctx context.Context, o Options) (failed int, err error) {
 
 // installAll prepares the tools of each suite in order and returns the suites whose
 // tools are there; the others count as failed.
-func installAll(ctx context.Context, t *Tools, rep *checks.Report, list []suite) []suite {
+func installAll(ctx context.Context, t *toolchain.Tools, rep *checks.Report, list []suite) []suite {
 	var ready []suite
 	for _, s := range list {
 		if err := s.install(ctx, t); err != nil {

@@ -5,13 +5,34 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/chronik/chronik/test/interop/adoption"
+	"github.com/chronik/chronik/test/interop/clients"
+	"github.com/chronik/chronik/test/interop/decisions"
+	"github.com/chronik/chronik/test/interop/differential"
+	"github.com/chronik/chronik/test/interop/dropin"
+	"github.com/chronik/chronik/test/interop/groups"
+	"github.com/chronik/chronik/test/interop/harness"
+	"github.com/chronik/chronik/test/interop/harness/sites"
+	"github.com/chronik/chronik/test/interop/harness/toolchain"
+	"github.com/chronik/chronik/test/interop/kafkatools"
+	"github.com/chronik/chronik/test/interop/manual"
+	"github.com/chronik/chronik/test/interop/mirroring"
+	"github.com/chronik/chronik/test/interop/monitoring"
+	"github.com/chronik/chronik/test/interop/operations"
+	"github.com/chronik/chronik/test/interop/schemas"
+	"github.com/chronik/chronik/test/interop/security"
+	"github.com/chronik/chronik/test/interop/streams"
+	"github.com/chronik/chronik/test/interop/tiering"
+	"github.com/chronik/chronik/test/interop/transactions"
+	"github.com/chronik/chronik/test/interop/upgrade"
 )
 
 // suite is a named list of checks.
 type suite struct {
 	name    string
-	install func(context.Context, *Tools) error
-	run     func(*Suite)
+	install func(context.Context, *toolchain.Tools) error
+	run     func(*harness.Suite)
 	stage   stage
 	nightly bool // left out with -ci, because what it covers rarely changes
 }
@@ -33,57 +54,57 @@ const (
 // suites lists all suites. Within a stage the slowest come first, so that the others run beside them.
 func suites() []suite {
 	return []suite{
-		{name: "kafka-tools", install: InstallKafka, run: RunKafkaTools},
-		{name: "java", install: InstallJavaClient, run: RunJavaClient},
-		{name: "python", install: InstallPython, run: RunPython},
-		{name: "kafka-3.9", install: InstallOlderKafka(Kafka39), run: RunOlderKafka(Kafka39, "none", "gzip", "snappy", "lz4", "zstd"),
+		{name: "kafka-tools", install: toolchain.InstallKafka, run: kafkatools.Run},
+		{name: "java", install: toolchain.InstallJavaClient, run: clients.RunJavaClient},
+		{name: "python", install: toolchain.InstallPython, run: clients.RunPython},
+		{name: "kafka-3.9", install: toolchain.InstallOlderKafka(toolchain.Kafka39), run: kafkatools.RunOlderKafka(toolchain.Kafka39, "none", "gzip", "snappy", "lz4", "zstd"),
 			nightly: true},
-		{name: "kafka-4.3", install: InstallOlderKafka(Kafka43), run: RunOlderKafka(Kafka43, "zstd"), nightly: true},
-		{name: "kcat", install: InstallKcat, run: RunKcat},
-		{name: "kafkajs", install: InstallKafkaJS, run: RunKafkaJS},
-		{name: "dump-log", install: InstallKafka, run: RunDumpLog, stage: stoppedNode},
-		{name: "restart", install: InstallKafka, run: RunRestart, stage: stoppedNode},
-		{name: "three-python", install: InstallPython, run: RunPython, stage: threeNodes, nightly: true},
-		{name: "three-java", install: InstallJavaClient, run: RunJavaClient, stage: threeNodes, nightly: true},
-		{name: "three-kcat", install: InstallKcat, run: RunKcat, stage: threeNodes, nightly: true},
-		{name: "three-kafkajs", install: InstallKafkaJS, run: RunKafkaJS, stage: threeNodes, nightly: true},
-		{name: "adopt", install: InstallAdopt, run: RunAdopt, stage: ownNodes},
-		{name: "transactions", install: InstallTransactions, run: RunTransactions, stage: ownNodes},
-		{name: "connect", install: InstallConnect, run: RunConnect, stage: ownNodes, nightly: true},
-		{name: "streams", install: InstallStreams, run: RunStreams, stage: ownNodes},
-		{name: "streams-groups", install: InstallGroups, run: RunGroups, stage: ownNodes, nightly: true},
-		{name: "upgrade", install: InstallPrevious, run: RunUpgrade, stage: ownNodes},
-		{name: "consumers", install: InstallMembers, run: RunConsumers, stage: ownNodes},
-		{name: "shares", install: InstallMembers, run: RunShares, stage: ownNodes, nightly: true},
-		{name: "security", install: InstallSecurity, run: RunSecurity, stage: ownNodes},
-		{name: "kerberos", install: InstallKerberos, run: RunKerberos, stage: ownNodes},
-		{name: "tiering", install: InstallTiering, run: RunTiering, stage: ownNodes},
-		{name: "mirror", install: InstallMovers, run: RunMirror(NewestKafka()), stage: ownNodes},
-		{name: "mirror-3.9", install: Source39().Install, run: RunMirror(Source39()), stage: ownNodes, nightly: true},
-		{name: "mirror-2.1", install: Kafka21().Install, run: RunMirror(Kafka21()), stage: ownNodes, nightly: true},
-		{name: "move", install: InstallStreams, run: RunMove, stage: ownNodes, nightly: true},
-		{name: "move-guide", install: InstallKafka, run: RunMoveGuide, stage: ownNodes},
-		{name: "client-metrics", install: InstallClientMetrics, run: RunClientMetrics, stage: ownNodes},
-		{name: "differential", install: InstallTelemetry, run: RunDifferential, stage: ownNodes},
-		{name: "access", install: InstallKafka, run: RunAccess, stage: ownNodes, nightly: true},
-		{name: "authorizer", install: InstallKafka, run: RunAuthorizer, stage: ownNodes, nightly: true},
-		{name: "streams-tasks", install: InstallKafka, run: RunStreamsTasks, stage: ownNodes, nightly: true},
-		{name: "assignors", install: InstallKafka, run: RunAssignors, stage: ownNodes, nightly: true},
-		{name: "bring", install: InstallBring, run: RunBring, stage: ownNodes, nightly: true},
-		{name: "pages", install: InstallPages, run: RunPages, stage: ownNodes},
-		{name: "dashboards", install: InstallPrometheus, run: RunDashboards, stage: ownNodes, nightly: true},
-		{name: "moves", install: InstallKafkaAndKcat, run: RunMoves, stage: ownNodes, nightly: true},
-		{name: "membership", install: InstallKafkaAndKcat, run: RunMembership, stage: ownNodes, nightly: true},
-		{name: "leaders", install: InstallKafkaAndKcat, run: RunLeaders, stage: ownNodes, nightly: true},
-		{name: "logdirs", install: InstallKafkaAndKcat, run: RunLogDirs, stage: ownNodes, nightly: true},
-		{name: "securing", install: InstallSecuring, run: RunSecuring, stage: ownNodes, nightly: true},
-		{name: "racks", install: InstallRacks, run: RunRacks, stage: ownNodes},
-		{name: "cluster-tls", install: InstallClusterTLS, run: RunClusterTLS, stage: ownNodes},
-		{name: "client-tls", install: InstallClusterTLS, run: RunClientTLS, stage: ownNodes, nightly: true},
-		{name: "auto-address", install: InstallAutoAddress, run: RunAutoAddress, stage: ownNodes},
-		{name: "schemas", install: InstallSchemas, run: RunSchemas, stage: ownNodes},
-		{name: "avro", install: InstallAvro, run: RunAvro, stage: ownNodes, nightly: true},
-		{name: "go-test", install: InstallNothing, run: RunGoTest, stage: ownNodes, nightly: true},
+		{name: "kafka-4.3", install: toolchain.InstallOlderKafka(toolchain.Kafka43), run: kafkatools.RunOlderKafka(toolchain.Kafka43, "zstd"), nightly: true},
+		{name: "kcat", install: toolchain.InstallKcat, run: clients.RunKcat},
+		{name: "kafkajs", install: toolchain.InstallKafkaJS, run: clients.RunKafkaJS},
+		{name: "dump-log", install: toolchain.InstallKafka, run: kafkatools.RunDumpLog, stage: stoppedNode},
+		{name: "restart", install: toolchain.InstallKafka, run: kafkatools.RunRestart, stage: stoppedNode},
+		{name: "three-python", install: toolchain.InstallPython, run: clients.RunPython, stage: threeNodes, nightly: true},
+		{name: "three-java", install: toolchain.InstallJavaClient, run: clients.RunJavaClient, stage: threeNodes, nightly: true},
+		{name: "three-kcat", install: toolchain.InstallKcat, run: clients.RunKcat, stage: threeNodes, nightly: true},
+		{name: "three-kafkajs", install: toolchain.InstallKafkaJS, run: clients.RunKafkaJS, stage: threeNodes, nightly: true},
+		{name: "adopt", install: adoption.Install, run: adoption.Run, stage: ownNodes},
+		{name: "transactions", install: transactions.Install, run: transactions.Run, stage: ownNodes},
+		{name: "connect", install: transactions.InstallConnect, run: transactions.RunConnect, stage: ownNodes, nightly: true},
+		{name: "streams", install: toolchain.InstallStreams, run: streams.Run, stage: ownNodes},
+		{name: "streams-groups", install: streams.InstallGroups, run: streams.RunGroups, stage: ownNodes, nightly: true},
+		{name: "upgrade", install: upgrade.Install, run: upgrade.Run, stage: ownNodes},
+		{name: "consumers", install: groups.Install, run: groups.RunConsumers, stage: ownNodes},
+		{name: "shares", install: groups.Install, run: groups.RunShares, stage: ownNodes, nightly: true},
+		{name: "security", install: security.Install, run: security.Run, stage: ownNodes},
+		{name: "kerberos", install: security.InstallKerberos, run: security.RunKerberos, stage: ownNodes},
+		{name: "tiering", install: tiering.Install, run: tiering.Run, stage: ownNodes},
+		{name: "mirror", install: toolchain.InstallMovers, run: mirroring.RunMirror(sites.NewestKafka()), stage: ownNodes},
+		{name: "mirror-3.9", install: sites.Kafka39().Install, run: mirroring.RunMirror(sites.Kafka39()), stage: ownNodes, nightly: true},
+		{name: "mirror-2.1", install: sites.Kafka21().Install, run: mirroring.RunMirror(sites.Kafka21()), stage: ownNodes, nightly: true},
+		{name: "move", install: toolchain.InstallStreams, run: mirroring.RunMove, stage: ownNodes, nightly: true},
+		{name: "move-guide", install: toolchain.InstallKafka, run: mirroring.RunMoveGuide, stage: ownNodes},
+		{name: "client-metrics", install: monitoring.InstallClientMetrics, run: monitoring.RunClientMetrics, stage: ownNodes},
+		{name: "differential", install: toolchain.InstallTelemetry, run: differential.Run, stage: ownNodes},
+		{name: "access", install: toolchain.InstallKafka, run: differential.RunAccess, stage: ownNodes, nightly: true},
+		{name: "authorizer", install: toolchain.InstallKafka, run: decisions.RunAuthorizer, stage: ownNodes, nightly: true},
+		{name: "streams-tasks", install: toolchain.InstallKafka, run: decisions.RunStreamsTasks, stage: ownNodes, nightly: true},
+		{name: "assignors", install: toolchain.InstallKafka, run: decisions.RunAssignors, stage: ownNodes, nightly: true},
+		{name: "bring", install: dropin.Install, run: dropin.Run, stage: ownNodes, nightly: true},
+		{name: "pages", install: manual.InstallPages, run: manual.RunPages, stage: ownNodes},
+		{name: "dashboards", install: monitoring.InstallPrometheus, run: monitoring.RunDashboards, stage: ownNodes, nightly: true},
+		{name: "moves", install: toolchain.InstallKafkaAndKcat, run: operations.RunMoves, stage: ownNodes, nightly: true},
+		{name: "membership", install: toolchain.InstallKafkaAndKcat, run: operations.RunMembership, stage: ownNodes, nightly: true},
+		{name: "leaders", install: toolchain.InstallKafkaAndKcat, run: operations.RunLeaders, stage: ownNodes, nightly: true},
+		{name: "logdirs", install: toolchain.InstallKafkaAndKcat, run: operations.RunLogDirs, stage: ownNodes, nightly: true},
+		{name: "securing", install: security.InstallSecuring, run: security.RunSecuring, stage: ownNodes, nightly: true},
+		{name: "racks", install: operations.InstallRacks, run: operations.RunRacks, stage: ownNodes},
+		{name: "cluster-tls", install: security.InstallClusterTLS, run: security.RunClusterTLS, stage: ownNodes},
+		{name: "client-tls", install: security.InstallClusterTLS, run: security.RunClientTLS, stage: ownNodes, nightly: true},
+		{name: "auto-address", install: operations.InstallAutoAddress, run: operations.RunAutoAddress, stage: ownNodes},
+		{name: "schemas", install: schemas.Install, run: schemas.Run, stage: ownNodes},
+		{name: "avro", install: schemas.InstallAvro, run: schemas.RunAvro, stage: ownNodes, nightly: true},
+		{name: "go-test", install: toolchain.InstallNothing, run: manual.RunGoTest, stage: ownNodes, nightly: true},
 	}
 }
 
@@ -97,7 +118,7 @@ func suiteNames() []string {
 
 // chosen returns the suites to run. An external broker has no known data directory and must not be stopped, so with
 // one the later stages run only if they are named.
-func chosen(o Options) ([]suite, error) {
+func chosen(o harness.Options) ([]suite, error) {
 	for _, name := range o.Suites {
 		if !slices.Contains(suiteNames(), name) {
 			return nil, fmt.Errorf("no suite %q; there are: %s", name, suiteNames())

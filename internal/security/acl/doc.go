@@ -13,5 +13,5 @@
 // as "*a", never returns for "!a" if "!b" has a binding, and throws for a user who is called "*".
 //
 // The package is pure: its values are immutable, and any goroutine may use them. The suite "authorizer" of
-// test/interop compares its decisions with those of Kafka's own classes.
+// test/interop/decisions compares its decisions with those of Kafka's own classes.
 package acl

@@ -28,7 +28,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 
 /**
  * Has one of Kafka's assignors assign the group in each line of its input, and answers with a line.
- * Both are JSON; test/interop/assignors.go has their form.
+ * Both are JSON; test/interop/decisions/assignors.go has their form.
  */
 public final class Assignments {
     private static final Map<String, PartitionAssignor> ASSIGNORS =

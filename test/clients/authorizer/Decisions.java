@@ -32,7 +32,7 @@ import org.apache.kafka.server.authorizer.AuthorizableRequestContext;
 
 /**
  * Answers each line of its input with a line, by Kafka's StandardAuthorizer and by the checks of
- * Kafka's controller. test/interop/authorizer_cases.go writes the lines: a verb and its fields,
+ * Kafka's controller. test/interop/decisions/authorizer_cases.go writes the lines: a verb and its fields,
  * with tabs between them.
  */
 public final class Decisions {

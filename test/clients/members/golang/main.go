@@ -1,5 +1,5 @@
-// Command golang runs franz-go's consumers as the lines of its input say; members.go in
-// test/interop has the list, of which it takes consume and leave.
+// Command golang runs franz-go's consumers as the lines of its input say;
+// test/interop/groups/members.go has the list, of which it takes consume and leave.
 package main
 
 import (

@@ -4,7 +4,7 @@ import java.io.InputStreamReader;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Runs members of groups as the lines of its input say; members.go in test/interop has the list. */
+/** Runs members of groups as the lines of its input say; test/interop/groups/members.go has the list. */
 public final class Members {
     public static void main(String[] args) throws IOException {
         Map<String, Member> members = new HashMap<>();

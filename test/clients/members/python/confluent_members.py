@@ -1,4 +1,4 @@
-"""librdkafka: runs members of groups as the lines of its input say; members.go in test/interop has the list."""
+"""librdkafka: runs members of groups as the lines of its input say; test/interop/groups/members.go has the list."""
 
 import os
 import sys

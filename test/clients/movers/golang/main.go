@@ -1,5 +1,5 @@
 // Command golang is an idempotent producer and a member of a group, of franz-go, which do what the lines of the input say;
-// mirror_clients.go in test/interop has the list.
+// test/interop/mirroring/clients.go has the list.
 //
 //	golang HOST:PORT,... TOPIC-AND-GROUP
 package main

@@ -16,7 +16,7 @@ import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** An idempotent producer and a member of a group, which do what the lines of the input say; mirror_clients.go in test/interop has the list. */
+/** An idempotent producer and a member of a group, which do what the lines of the input say; test/interop/mirroring/clients.go has the list. */
 public final class Mover {
     private final String topic;
     private final KafkaProducer<String, String> producer;

@@ -1,6 +1,6 @@
 """An idempotent producer and a member of a group, of librdkafka, which do what the lines of the input say.
 
-mirror_clients.go in test/interop has the list. Arguments: bootstrap servers, and the name of topic and group.
+test/interop/mirroring/clients.go has the list. Arguments: bootstrap servers, and the name of topic and group.
 """
 
 import sys

@@ -1,5 +1,5 @@
-// Command golang is four applications of franz-go that run without a break and report what they do; adopt_clients.go in
-// test/interop describes them.
+// Command golang is four applications of franz-go that run without a break and report what they do;
+// test/interop/adoption/clients.go describes them.
 //
 //	golang HOST:PORT,... USER NAME classic|consumer
 package main

@@ -14,7 +14,7 @@ import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Four applications that run without a break and report what they do; adopt_clients.go in test/interop describes them. */
+/** Four applications that run without a break and report what they do; test/interop/adoption/clients.go describes them. */
 public final class Runner {
     private static final int PARTITIONS = 3;
     private static final int PATIENCE_MS = 900_000;

@@ -1,4 +1,4 @@
-"""Four applications of librdkafka that run without a break and report what they do; adopt_clients.go in test/interop describes them."""
+"""Four applications of librdkafka that run without a break and report what they do; test/interop/adoption/clients.go describes them."""
 
 import os
 import sys

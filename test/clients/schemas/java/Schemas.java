@@ -28,7 +28,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Confluent's Java client with Flink's Avro coder, and Kafka's producer. test/interop/schemas_clients.go lists the commands. */
+/** Confluent's Java client with Flink's Avro coder, and Kafka's producer. test/interop/schemas/clients.go lists the commands. */
 public final class Schemas {
     private static final HexFormat HEX = HexFormat.of();
     private static final Map<String, Callable<?>> CHECKS = Map.of(

@@ -1,4 +1,4 @@
-// Confluent's JavaScript serializers. test/interop/schemas_clients.go lists the commands.
+// Confluent's JavaScript serializers. test/interop/schemas/clients.go lists the commands.
 // The package's index is not used, since it loads the libraries of the clouds' key services.
 'use strict';
 

@@ -1,4 +1,4 @@
-"""Confluent's Python serializers and producer. test/interop/schemas_clients.go lists the commands."""
+"""Confluent's Python serializers and producer. test/interop/schemas/clients.go lists the commands."""
 
 import json
 import os

@@ -1,5 +1,5 @@
-// Command golang runs the Go clients with a login by SCRAM over TLS; security_clients.go in
-// test/interop describes the errand.
+// Command golang runs the Go clients with a login by SCRAM over TLS;
+// test/interop/security/clients.go describes the errand.
 //
 //	golang franz-go|Sarama|kafka-go ERRAND
 package main

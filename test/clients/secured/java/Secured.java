@@ -18,7 +18,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.common.utils.Utils;
 
 /**
- * The Java client with a login: TASK SETTINGS-FILE TOPIC GROUP COUNT. security_clients.go in test/interop says what
+ * The Java client with a login: TASK SETTINGS-FILE TOPIC GROUP COUNT. test/interop/security/clients.go says what
  * produce and consume do.
  */
 public final class Secured {

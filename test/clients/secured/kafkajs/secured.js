@@ -1,5 +1,5 @@
 'use strict'
-// KafkaJS with a login; security_clients.go in test/interop describes its command line.
+// KafkaJS with a login; test/interop/security/clients.go describes its command line.
 
 const fs = require('node:fs')
 const { Kafka, logLevel } = require('kafkajs')

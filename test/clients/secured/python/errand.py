@@ -1,4 +1,4 @@
-"""What a client is to do, from its command line; security_clients.go in test/interop describes it."""
+"""What a client is to do, from its command line; test/interop/security/clients.go describes it."""
 
 import json
 import sys

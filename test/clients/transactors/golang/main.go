@@ -1,5 +1,5 @@
 // Command golang is the transactional clients of Go, franz-go and Sarama, each of which does
-// what the lines of its input say; client_process.go in test/interop has the list.
+// what the lines of its input say; test/interop/harness/clientproc/process.go has the list.
 //
 //	golang franz|sarama HOST:PORT,...
 package main

@@ -20,7 +20,7 @@ import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** A transactional client that does what the lines of its input say; client_process.go in test/interop has the list. */
+/** A transactional client that does what the lines of its input say; test/interop/harness/clientproc/process.go has the list. */
 public final class Transactor {
     private static final int RECORDS = 10; // the maximum per transaction of copy
 

@@ -1,6 +1,6 @@
 'use strict'
-// KafkaJS: a transactional client that does what the lines of its input say; client_process.go in
-// test/interop has the list.
+// KafkaJS: a transactional client that does what the lines of its input say;
+// test/interop/harness/clientproc/process.go has the list.
 
 const readline = require('node:readline')
 const { Kafka, logLevel } = require('kafkajs')

@@ -1,4 +1,4 @@
-"""Has a transactional client do what the lines of its input say; client_process.go in test/interop has the list."""
+"""Has a transactional client do what the lines of its input say; test/interop/harness/clientproc/process.go has the list."""
 
 import asyncio
 import select

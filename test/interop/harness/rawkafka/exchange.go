@@ -1,0 +1,80 @@
+package rawkafka
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ResponseTimeout bounds the wait for a response. It is far above the time that a request without a wait takes.
+const ResponseTimeout = 5 * time.Second
+
+// The errors of Receive for a broker that disconnects, and for one that does not respond in time.
+var (
+	ErrClosed     = errors.New("connection closed")
+	errNoResponse = errors.New("no answer")
+)
+
+// Exchange sends a request, and returns its response.
+func Exchange(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
+	if err := Send(conn, request); err != nil {
+		return nil, err
+	}
+	return Receive(conn, request)
+}
+
+// Send writes a request in the version that is set in it.
+func Send(conn net.Conn, request kmsg.Request) error {
+	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("differential")).AppendRequest(nil, request, 1)
+	_, err := conn.Write(frame)
+	return err
+}
+
+// Receive reads the response to a request. It waits for at most ResponseTimeout.
+func Receive(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
+	if err := conn.SetReadDeadline(time.Now().Add(ResponseTimeout)); err != nil {
+		return nil, err
+	}
+	var size [4]byte
+	if _, err := io.ReadFull(conn, size[:]); err != nil {
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			return nil, errNoResponse
+		}
+		return nil, ErrClosed
+	}
+	body := make([]byte, binary.BigEndian.Uint32(size[:]))
+	if _, err := io.ReadFull(conn, body); err != nil {
+		return nil, err
+	}
+	response := request.ResponseKind()
+	body = body[4:] // the correlation id
+	if response.IsFlexible() && response.Key() != kmsg.ApiVersions.Int16() {
+		body = body[1:] // no tags in the header
+	}
+	return response, response.ReadFrom(body)
+}
+
+// ErrorName returns Kafka's name of an error code, such as UNKNOWN_MEMBER_ID.
+func ErrorName(code int16) string {
+	err := kerr.ErrorForCode(code)
+	var known *kerr.Error
+	if errors.As(err, &known) {
+		return known.Message
+	}
+	return "NONE"
+}
+
+// APIVersionsRequest returns a request for the APIs that a broker serves.
+func APIVersionsRequest() *kmsg.ApiVersionsRequest {
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.Version = 3
+	request.ClientSoftwareName = "chronik-interop"
+	request.ClientSoftwareVersion = "1"
+	return request
+}

@@ -1,0 +1,58 @@
+package upgrade
+
+import (
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/test/interop/harness"
+)
+
+// The cluster mirrors carriedIn from a node that stays at the old release, and that node mirrors carriedOut. Each mirror has
+// the name of its topic.
+const carriedIn, carriedOut = "carried-in", "carried-out"
+
+func (d *upgradeData) beginsMirrors(c *harness.Check) {
+	var err error
+	d.other, err = cluster.OneChronik(d.old)
+	c.NoError(err)
+	c.NoError(d.other.Start(c.Ctx, 1))
+	c.NoError(harness.AwaitBrokers(c.Ctx, d.other))
+	d.atOther, err = kgo.NewClient(kgo.SeedBrokers(d.other.Addrs()...), kgo.ManualFlushing())
+	c.NoError(err)
+	_, err = kadm.NewClient(d.atOther).CreateTopic(c.Ctx, 1, 1, nil, carriedIn)
+	c.NoError(err)
+	d.create(c, carriedOut, cluster.Size)
+	d.chronik(c, d.old, "mirror", "create", carriedIn, "--source", d.other.Bootstrap(), "--topics", carriedIn, "--replication-factor", "3")
+	c.Exec(harness.ChronikLine(d.old, d.other.Bootstrap(),
+		"mirror", "create", carriedOut, "--source", d.Bootstrap(), "--topics", carriedOut, "--replication-factor", "1"))
+	d.AwaitFullISR(c, carriedIn)
+}
+
+// extendsMirrors has a batch mirrored each way, by another node in each round.
+func (d *upgradeData) extendsMirrors(c *harness.Check) {
+	d.leads(c, 1+d.round%cluster.Size, carriedIn, carriedOut)
+	d.writeBatch(c, d.atOther, carriedIn, d.round-1)
+	d.writeBatch(c, d.plain, carriedOut, d.round-1)
+	for mirror, at := range map[string]string{carriedIn: d.Bootstrap(), carriedOut: d.other.Bootstrap()} {
+		c.Exec(harness.ChronikLine(d.operators(), at, "mirror", "status", mirror, "--wait"))
+		c.Exec(harness.ChronikLine(d.operators(), at, "mirror", "verify", mirror))
+	}
+	d.counts(c, carriedIn, 0, d.round*batchRecords)
+}
+
+// promotes the cluster's mirror, and writes on where the source has ended.
+func (d *upgradeData) promotes(c *harness.Check) {
+	d.chronik(c, d.now, "mirror", "promote", carriedIn)
+	d.writeBatch(c, d.plain, carriedIn, d.round)
+	d.counts(c, carriedIn, 0, (d.round+1)*batchRecords)
+}
+
+func (d *upgradeData) closeMirrors() {
+	if d.atOther != nil {
+		d.atOther.Close()
+	}
+	if d.other != nil {
+		d.other.Close(d.Options.Keep)
+	}
+}
