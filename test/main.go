@@ -17,7 +17,6 @@ import (
 	"github.com/chronik/chronik/test/figures/metadata"
 	"github.com/chronik/chronik/test/guard"
 	"github.com/chronik/chronik/test/interop"
-	"github.com/chronik/chronik/test/interop/acceptance"
 	"github.com/chronik/chronik/test/mirroring"
 	"github.com/chronik/chronik/test/operator"
 	"github.com/chronik/chronik/test/profile"
@@ -35,7 +34,7 @@ type program struct {
 func programs() []program {
 	return []program{
 		{"interop", "runs Kafka's tools and other clients against chronik", interop.Run},
-		{"acceptance", "goes through what three nodes must do, step by step", acceptance.Run},
+		{"acceptance", "goes through what three nodes must do, step by step", interop.RunAcceptance},
 		{"console", "clicks through the console in a browser; takes its screenshots and figures", console.Run},
 		{"faults", "injects faults into clusters of real processes, and checks their guarantees", faults.Run},
 		{"stress", "puts three nodes under extreme loads, and verifies their records", stress.Run},

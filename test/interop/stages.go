@@ -10,69 +10,96 @@ import (
 	"github.com/chronik/chronik/test/interop/harness/toolchain"
 )
 
-// runSuites runs the suites against one broker, and then those that want three.
-func runSuites(ctx context.Context, o harness.Options, t *toolchain.Tools, rep *checks.Report, list []suite) {
-	begin := func(name string, b *harness.Broker) *harness.Suite {
-		suite := &checks.Suite{Ctx: ctx, Name: name, Report: rep}
-		if b != nil {
-			suite.Explain = b.UnexpectedExit
-		}
-		return &harness.Suite{Suite: suite, Tools: t, Broker: b, Options: o}
-	}
-	starts := func(name string, err error, began time.Time) {
-		rep.Add(checks.Result{Suite: name, Check: "starts", Err: err, Took: time.Since(began)})
-	}
-	if alone := inStages(list, oneNode, stoppedNode); len(alone) > 0 {
-		began := time.Now()
-		if b, err := harness.OpenBroker(ctx, o); err != nil {
-			starts("broker", err, began)
-		} else {
-			runOnOne(b, alone, begin)
-		}
-	}
-	several := inStages(list, threeNodes, ownNodes)
-	if len(inStages(list, threeNodes)) == 0 {
-		runOnThree(nil, several, begin)
-		return
-	}
-	began := time.Now()
-	c, err := harness.StartCluster(ctx, o, nil)
-	if err != nil {
-		starts("three nodes", err, began)
-		return
-	}
-	defer c.Close(o.Keep)
-	if err := harness.AwaitBrokers(ctx, c); err != nil {
-		starts("three nodes", err, began)
-		return
-	}
-	runOnThree(c, several, begin)
-	begin("three nodes", nil).StopsCleanly(c)
+// runner runs suites, stage by stage.
+type runner struct {
+	options harness.Options
+	tools   *toolchain.Tools
+	report  *checks.Report
 }
 
-func runOnOne(b *harness.Broker, list []suite, begin func(string, *harness.Broker) *harness.Suite) {
+func (r runner) runStages(ctx context.Context, list []suite) {
+	if single := inStages(list, oneNode, stoppedNode); len(single) > 0 {
+		r.runOnOneNode(ctx, single)
+	}
+	if len(inStages(list, threeNodes)) > 0 {
+		r.runWithSharedCluster(ctx, inStages(list, threeNodes, ownNodes))
+	} else {
+		r.runConcurrently(ctx, nil, inStages(list, ownNodes))
+	}
+	for _, s := range inStages(list, exclusive) {
+		s.run(r.newSuite(ctx, s.name, clusterBroker(harness.NewRunID())))
+	}
+}
+
+// runOnOneNode runs the oneNode suites, and then the stoppedNode suites, against the same broker.
+func (r runner) runOnOneNode(ctx context.Context, list []suite) {
+	began := time.Now()
+	b, err := harness.OpenBroker(ctx, r.options)
+	if err != nil {
+		r.reportFailedStart("broker", err, began)
+		return
+	}
 	defer b.Close()
-	harness.ForEachLimited(harness.SuitesAtOnce, inStages(list, oneNode), func(_ int, s suite) { s.run(begin(s.name, b)) })
+	harness.ForEachLimited(harness.SuitesAtOnce, inStages(list, oneNode), func(_ int, s suite) {
+		s.run(r.newSuite(ctx, s.name, b))
+	})
 	for _, s := range inStages(list, stoppedNode) {
-		s.run(begin(s.name, b))
+		s.run(r.newSuite(ctx, s.name, b))
 	}
 	if b.Owned() {
-		begin("broker", b).Check("stops cleanly and logs no ERROR", func(c *harness.Check) {
+		r.newSuite(ctx, "broker", b).Check("stops cleanly and logs no ERROR", func(c *harness.Check) {
 			c.NoError(b.Stop())
 			c.NoError(b.LoggedErrors())
 		})
 	}
 }
 
-// runOnThree gives each suite a different bootstrap node. Suites that start their own nodes ignore it.
-func runOnThree(c *cluster.Cluster, list []suite, begin func(string, *harness.Broker) *harness.Suite) {
-	id := harness.NewRunID()
+// runWithSharedCluster starts three nodes, runs the suites, and checks that the nodes stop cleanly.
+func (r runner) runWithSharedCluster(ctx context.Context, list []suite) {
+	const name = "three nodes"
+	began := time.Now()
+	shared, err := harness.StartCluster(ctx, r.options, nil)
+	if err != nil {
+		r.reportFailedStart(name, err, began)
+		return
+	}
+	defer shared.Close(r.options.Keep)
+	if err := harness.AwaitBrokers(ctx, shared); err != nil {
+		r.reportFailedStart(name, err, began)
+		return
+	}
+	r.runConcurrently(ctx, shared, list)
+	r.newSuite(ctx, name, nil).StopsCleanly(shared)
+}
+
+// runConcurrently runs suites, and gives them the nodes of shared as bootstrap servers in rotation. shared is nil if all the
+// suites start their own nodes.
+func (r runner) runConcurrently(ctx context.Context, shared *cluster.Cluster, list []suite) {
+	runID := harness.NewRunID()
 	harness.ForEachLimited(harness.SuitesAtOnce, list, func(i int, s suite) {
-		b := &harness.Broker{Brokers: cluster.Size, RunID: id}
-		suite := begin(s.name, b)
-		if c != nil {
-			b.Addr, suite.Explain = c.Nodes[i%cluster.Size].Addr, c.UnexpectedExits
+		running := r.newSuite(ctx, s.name, clusterBroker(runID))
+		if shared != nil {
+			running.Broker.Addr = shared.Nodes[i%cluster.Size].Addr
+			running.Explain = shared.UnexpectedExits
 		}
-		s.run(suite)
+		s.run(running)
 	})
+}
+
+// clusterBroker describes a cluster of three nodes whose address is not known yet.
+func clusterBroker(runID string) *harness.Broker {
+	return &harness.Broker{Brokers: cluster.Size, RunID: runID}
+}
+
+// newSuite returns a suite that reports under name. b is nil if its checks need no broker.
+func (r runner) newSuite(ctx context.Context, name string, b *harness.Broker) *harness.Suite {
+	suite := &checks.Suite{Ctx: ctx, Name: name, Report: r.report}
+	if b != nil {
+		suite.Explain = b.UnexpectedExit
+	}
+	return &harness.Suite{Suite: suite, Tools: r.tools, Broker: b, Options: r.options}
+}
+
+func (r runner) reportFailedStart(name string, err error, began time.Time) {
+	r.report.Add(checks.Result{Suite: name, Check: "starts", Err: err, Took: time.Since(began)})
 }

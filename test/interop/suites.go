@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/chronik/chronik/test/interop/acceptance"
 	"github.com/chronik/chronik/test/interop/adoption"
 	"github.com/chronik/chronik/test/interop/clients"
 	"github.com/chronik/chronik/test/interop/decisions"
@@ -30,11 +31,12 @@ import (
 
 // suite is a named list of checks.
 type suite struct {
-	name    string
-	install func(context.Context, *toolchain.Tools) error
-	run     func(*harness.Suite)
-	stage   stage
-	nightly bool // left out with -ci, because what it covers rarely changes
+	name      string
+	install   func(context.Context, *toolchain.Tools) error
+	run       func(*harness.Suite)
+	stage     stage
+	nightly   bool // left out with -ci, because what it covers rarely changes
+	ownCIStep bool // left out with -ci, because .ci/run has a separate step for it
 }
 
 // stage is when a suite runs, and against what.
@@ -49,6 +51,8 @@ const (
 	threeNodes
 	// ownNodes suites start the nodes that they need.
 	ownNodes
+	// exclusive suites start their own nodes too, and run last, one at a time.
+	exclusive
 )
 
 // suites lists all suites. Within a stage the slowest come first, so that the others run beside them.
@@ -105,6 +109,7 @@ func suites() []suite {
 		{name: "schemas", install: schemas.Install, run: schemas.Run, stage: ownNodes},
 		{name: "avro", install: schemas.InstallAvro, run: schemas.RunAvro, stage: ownNodes, nightly: true},
 		{name: "go-test", install: toolchain.InstallNothing, run: manual.RunGoTest, stage: ownNodes, nightly: true},
+		{name: "acceptance", install: toolchain.InstallKafka, run: acceptance.Run, stage: exclusive, ownCIStep: true},
 	}
 }
 
@@ -125,7 +130,8 @@ func chosen(o harness.Options) ([]suite, error) {
 		}
 	}
 	// dump-log and restart examine the data that kafka-tools leaves.
-	if o.DataDir == "" && (slices.Contains(o.Suites, "dump-log") || slices.Contains(o.Suites, "restart")) {
+	needsData := slices.Contains(o.Suites, "dump-log") || slices.Contains(o.Suites, "restart")
+	if o.DataDir == "" && needsData {
 		o.Suites = append(o.Suites, "kafka-tools")
 	}
 	var list []suite
@@ -133,6 +139,7 @@ func chosen(o harness.Options) ([]suite, error) {
 		switch {
 		case len(o.Suites) > 0 && !slices.Contains(o.Suites, s.name):
 		case len(o.Suites) == 0 && o.CI && s.nightly:
+		case len(o.Suites) == 0 && o.CI && s.ownCIStep:
 		case len(o.Suites) == 0 && s.stage != oneNode && o.Broker != "":
 		case len(o.Suites) > 0 && s.name == "dump-log" && o.DataDir == "" && o.Broker != "":
 			return nil, errors.New("-suite dump-log of a foreign broker needs its -data-dir")
