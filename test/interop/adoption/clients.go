@@ -70,7 +70,8 @@ func (e *runnerEvents) add(text string) error {
 	case "counted":
 		e.counted = n
 	case "committed", "aborted", "unknown":
-		e.outcomes = append(e.outcomes, map[string]workload.Outcome{"committed": workload.Committed, "aborted": workload.Aborted, "unknown": workload.Unknown}[event])
+		e.outcomes = append(e.outcomes, map[string]workload.Outcome{"committed": workload.Committed,
+			"aborted": workload.Aborted, "unknown": workload.Unknown}[event])
 	case "transacted":
 		e.transacted = true
 	case "read":
@@ -198,7 +199,8 @@ func (a *adoption) awaitProgress(c *harness.Check, runners ...*runnerProcess) {
 		c.Await(func() error {
 			return r.look(c, func(e *runnerEvents) (err error) {
 				for topic, goal := range goals[i] {
-					err = errors.Join(err, harness.ErrorUnless(e.lastRead(topic) >= goal, "has read %s up to %d of %d", topic, e.lastRead(topic), goal))
+					err = errors.Join(err, harness.ErrorUnless(e.lastRead(topic) >= goal, "has read %s up to %d of %d",
+						topic, e.lastRead(topic), goal))
 				}
 				return err
 			})
@@ -239,7 +241,10 @@ func (e *runnerEvents) check(name string, logs workload.Contents) error {
 	var l workload.Ledger
 	for n := 1; n <= e.counted; n++ {
 		p := n % workload.Partitions
-		l.Transactions = append(l.Transactions, workload.Transaction{Outcome: workload.Committed, Writes: []workload.Write{{Topic: name + "-plain", Partition: p, First: n, Last: n}, {Topic: name + "-copy", Partition: p, First: n, Last: n}}})
+		l.Transactions = append(l.Transactions,
+			workload.Transaction{Outcome: workload.Committed,
+				Writes: []workload.Write{{Topic: name + "-plain", Partition: p, First: n, Last: n},
+					{Topic: name + "-copy", Partition: p, First: n, Last: n}}})
 	}
 	for i, outcome := range e.outcomes {
 		t := workload.Transaction{Outcome: outcome}

@@ -211,7 +211,8 @@ func refusesZooKeeper(s *harness.Suite) (segment string) {
 		m.CloseLater(m.Programs)
 		m.StartKafka(c, sites.Kafka39(), 1)
 		m.Kafka.CreateTopic(c, "old", 1, "message.format.version=0.10.2")
-		sites.WriteNumbers(c, m.NewClient(c, m.Kafka.Site, kgo.DisableIdempotentWrite()), workload.Write{Topic: "old", Partition: 0, First: 1, Last: 10}, time.Time{})
+		sites.WriteNumbers(c, m.NewClient(c, m.Kafka.Site, kgo.DisableIdempotentWrite()),
+			workload.Write{Topic: "old", Partition: 0, First: 1, Last: 10}, time.Time{})
 		c.NoError(m.Kafka.Nodes[0].Interrupt())
 		c.Matches(fmt.Sprint(m.Kafka.Nodes[0].AwaitExit()), "exit status 130") // a JVM's after its shutdown hooks
 		home := filepath.Join(m.Kafka.Dir, harness.NodeName(1))

@@ -35,7 +35,9 @@ func measuresAdoption(s *harness.Suite, oldSegment string) {
 			a.fill(c, 100)
 			a.stopKafka(c, a.Chronik.IDs()...)
 		}},
-		{Name: "a segment of format v1 among them is refused", Run: func(c *harness.Check) { a.refusesOldFormat(c, manyTopic+"-0", oldSegment) }},
+		{Name: "a segment of format v1 among them is refused", Run: func(c *harness.Check) {
+			a.refusesOldFormat(c, manyTopic+"-0", oldSegment)
+		}},
 		{Name: "they are adopted", Run: func(c *harness.Check) { few = a.measure(c, "100 bytes", 1) }},
 		{Name: "Kafka has 1 MiB in each", Run: func(c *harness.Check) {
 			a.stopChronik(c)

@@ -215,7 +215,8 @@ func (a *adoption) keepsState(c *harness.Check) {
 		c.NoError(harness.ErrorUnless(after > before, "%s had the leader epoch %d, and has %d", partition, before, after))
 	}
 	id := a.newProducerID(c)
-	c.NoError(harness.ErrorUnless(id > a.run.producerID, "a new producer has the id %d, and Kafka has given out %d", id, a.run.producerID))
+	c.NoError(harness.ErrorUnless(id > a.run.producerID, "a new producer has the id %d, and Kafka has given out %d", id,
+		a.run.producerID))
 	describe := func(password string) (kadm.TopicDetails, error) {
 		client := a.NewClient(c, a.Chronik, kgo.SeedBrokers(a.Chronik.SecureAddrs()...),
 			kgo.SASL(scram.Auth{User: stranger, Pass: password}.AsSha256Mechanism()))

@@ -184,7 +184,8 @@ func (a *adoption) heldTopic() string { return fmt.Sprint("held-", a.run.number)
 // startLoad starts the runners, and opens three transactions of the checks' own, with the numbers 1 to 3.
 func (a *adoption) startLoad(c *harness.Check) {
 	a.startRunners(c)
-	_, err := a.Chronik.Admin.CreateTopic(c.Ctx, workload.Partitions, 1, map[string]*string{"min.insync.replicas": new("1")}, a.heldTopic())
+	_, err := a.Chronik.Admin.CreateTopic(c.Ctx, workload.Partitions, 1,
+		map[string]*string{"min.insync.replicas": new("1")}, a.heldTopic())
 	c.NoError(err)
 	for n := 1; n <= 3; n++ {
 		client := a.NewClient(c, a.Chronik, kgo.TransactionalID(fmt.Sprint(a.heldTopic(), "-", n)), kgo.TransactionTimeout(15*time.Minute),
@@ -234,7 +235,9 @@ func (a *adoption) stopUnderLoad(c *harness.Check) {
 			return nil
 		}))
 		a.run.atStop = append(a.run.atStop, seen)
-		a.run.missing += a.missingMarkers(c, r.name+"-txn", func(n int) bool { return n <= len(seen.outcomes) && seen.outcomes[n-1] == workload.Committed })
+		a.run.missing += a.missingMarkers(c, r.name+"-txn", func(n int) bool {
+			return n <= len(seen.outcomes) && seen.outcomes[n-1] == workload.Committed
+		})
 	}
 	a.run.forced = a.missingMarkers(c, a.heldTopic(), func(n int) bool { return n == 1 })
 	c.NoError(harness.ErrorUnless(a.run.forced > 0 || a.run.stop != oneByOne, "the node that was down has the marker"))

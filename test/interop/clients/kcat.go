@@ -96,7 +96,8 @@ func kcatGroup(c *harness.Check, strategy string) {
 	var got []string
 	c.Eventually(func() error {
 		got = append(first.records(c), second.records(c)...)
-		return harness.ErrorUnless(len(got) >= 80, "%d of 80 records came; first: %.300s\nsecond: %.300s", len(got), first.log(c), second.log(c))
+		return harness.ErrorUnless(len(got) >= 80, "%d of 80 records came; first: %.300s\nsecond: %.300s", len(got),
+			first.log(c), second.log(c))
 	})
 	c.SameLines(strings.Join(got, "\n"), checks.Numbers(1, 80)...)
 	if len(first.records(c)) != 40 || len(second.records(c)) != 40 {

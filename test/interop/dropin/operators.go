@@ -68,7 +68,8 @@ func memberArgs(id, count, port int, more ...string) []string {
 func (d *workspace) startThreeNodes(port int) []*cluster.Node {
 	var nodes []*cluster.Node
 	for id := 1; id <= cluster.Size; id++ {
-		n := d.AddProgram(harness.LocalAddress(port+id-1), nil, append([]string{d.server}, memberArgs(id, cluster.Size, port, "--bootstrap")...)...)
+		n := d.AddProgram(harness.LocalAddress(port+id-1), nil,
+			append([]string{d.server}, memberArgs(id, cluster.Size, port, "--bootstrap")...)...)
 		d.NoError(n.Start())
 		nodes = append(nodes, n)
 	}
@@ -116,7 +117,8 @@ func oneNodeGrown(d *workspace) {
 		harness.LocalAddress(port+cluster.Size))
 	for id := 2; id <= cluster.Size; id++ {
 		d.startServer(port+id-1, "--node-id", strconv.Itoa(id), "--kafka-port", strconv.Itoa(port+id-1), "--data-dir", fmt.Sprint("n", id),
-			"raft-cluster", "--raft-addr", harness.LocalAddress(port+cluster.Size+id-1), "--peers", "1@"+harness.LocalAddress(port+cluster.Size))
+			"raft-cluster", "--raft-addr", harness.LocalAddress(port+cluster.Size+id-1), "--peers",
+			"1@"+harness.LocalAddress(port+cluster.Size))
 		d.awaitBrokers(port, id)
 		d.admin(port, "quorum", "add-controller", "--controller-id", strconv.Itoa(id))
 	}
@@ -156,7 +158,8 @@ func silentVoter(d *workspace) {
 	port := d.freePorts(2 * cluster.Size)
 	nodes := d.startThreeNodes(port)
 	get := func(n int, page string) string {
-		return d.Exec(command.Line{Args: []string{"curl", "-sS", "--max-time", "5", "http://" + harness.LocalAddress(port+n+adminPortOffset) + page}})
+		return d.Exec(command.Line{Args: []string{"curl", "-sS", "--max-time", "5",
+			"http://" + harness.LocalAddress(port+n+adminPortOffset) + page}})
 	}
 	leader := func(n int) int {
 		m := regexp.MustCompile(`"leader": (\d)`).FindStringSubmatch(get(n, "/debug/raft"))

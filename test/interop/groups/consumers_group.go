@@ -93,7 +93,8 @@ func (t *Group) awaitStable(kind string, partitions int) {
 			owned[name]++
 		}
 		counts := slices.Collect(maps.Values(owned))
-		return harness.ErrorUnless(len(owned) == len(t.present) && slices.Max(counts)-slices.Min(counts) <= 1, "partitions by member: %v", owned)
+		return harness.ErrorUnless(len(owned) == len(t.present) && slices.Max(counts)-slices.Min(counts) <= 1,
+			"partitions by member: %v", owned)
 	})
 }
 

@@ -91,7 +91,8 @@ func (o *OwnCluster) CreateTopics(c *Check, partitions int, names ...string) {
 	c.NoError(err)
 	defer conn.Close()
 	create := kmsg.NewPtrCreateTopicsRequest()
-	create.Version, create.TimeoutMillis = 7, int32(rawkafka.ResponseTimeout.Milliseconds())
+	create.Version = 7
+	create.TimeoutMillis = int32(rawkafka.ResponseTimeout.Milliseconds())
 	for _, name := range names {
 		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: int32(partitions), ReplicationFactor: int16(o.Broker.Replicas())}
 		create.Topics = append(create.Topics, topic)

@@ -38,9 +38,11 @@ func (s *Suite) OnTarget(do func(*OwnCluster), settings ...string) {
 func startKafka(ctx context.Context, s *Suite, settings []string) (*cluster.Cluster, error) {
 	// By default, Kafka looks for timed-out transactions only every ten seconds.
 	settings = append(settings, "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")
-	ids, start := []int{1, 2, 3}, cluster.Kafka
+	ids := []int{1, 2, 3}
+	start := cluster.Kafka
 	if s.Options.Kafka == 1 {
-		ids, start = ids[:1], cluster.OneKafka
+		ids = ids[:1]
+		start = cluster.OneKafka
 		settings = append(settings, "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1",
 			"transaction.state.log.min.isr=1",
 			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")

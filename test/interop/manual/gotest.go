@@ -31,7 +31,8 @@ func RunGoTest(s *harness.Suite) {
 		c.NoError(harness.ErrorUnless(test != nil, "the page has no test"))
 		c.WriteFile(filepath.Join(module, "page_test.go"), "package chroniktest\n"+test[1])
 
-		out := c.Exec(command.Line{Args: []string{"go", "test", "-mod=mod", "-vet=off", "-v", "."}, Dir: module, Limit: 10 * time.Minute})
+		out := c.Exec(command.Line{Args: []string{"go", "test", "-mod=mod", "-vet=off", "-v", "."}, Dir: module,
+			Limit: 10 * time.Minute})
 		for _, name := range []string{"Example_franzGo", "Example_sarama", "Example_kafkaGo", "ExampleCluster_Kill", "TestOrders"} {
 			c.Matches(out, "^--- PASS: "+name)
 		}

@@ -12,7 +12,8 @@ import (
 
 // InstallPages installs the commands that the manual's examples use.
 func InstallPages(ctx context.Context, t *toolchain.Tools) error {
-	return errors.Join(toolchain.InstallKcat(ctx, t), t.Need(ctx, "curl", "curl"), t.Need(ctx, "openssl", "openssl"), t.Need(ctx, "ip", "iproute2"))
+	return errors.Join(toolchain.InstallKcat(ctx, t), t.Need(ctx, "curl", "curl"), t.Need(ctx, "openssl", "openssl"),
+		t.Need(ctx, "ip", "iproute2"))
 }
 
 // RunPages runs the examples of README and of the pages in docs.

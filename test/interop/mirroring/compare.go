@@ -24,7 +24,8 @@ func (m *twoSites) sameLogs(ctx context.Context, topic string) error {
 			got.Batches = got.Batches[max(0, len(got.Batches)-len(want.Batches)):]
 		}
 		if err := errors.Join(
-			harness.ErrorUnless(got.Start == want.Start && got.End == want.End, "offsets %d to %d, want %d to %d", got.Start, got.End, want.Start, want.End),
+			harness.ErrorUnless(got.Start == want.Start && got.End == want.End, "offsets %d to %d, want %d to %d",
+				got.Start, got.End, want.Start, want.End),
 			harness.ErrorUnless(len(got.Formats) == 0 || slices.Equal(got.Formats, []byte{2}), "formats %v", got.Formats),
 			sites.FirstDifference("batch", got.Batches, want.Batches), sites.FirstDifference("record", got.Records, want.Records),
 			sites.FirstDifference("committed record", got.Committed, want.Committed),

@@ -58,7 +58,8 @@ func RunMoveGuide(s *harness.Suite) {
 		}),
 		section("Finish", func(c *harness.Check) {
 			c.Await(func() error {
-				return harness.ErrorUnless(!strings.Contains(m.mirror(c, "list"), m.Kafka.Nodes[0].SecureAddr), "the mirror is still listed")
+				return harness.ErrorUnless(!strings.Contains(m.mirror(c, "list"), m.Kafka.Nodes[0].SecureAddr),
+					"the mirror is still listed")
 			})
 		}),
 	})
@@ -72,8 +73,9 @@ func (m *twoSites) runSection(c *harness.Check, title string) {
 	c.NoError(harness.ErrorUnless(len(blocks) > 0, "the section has no commands"))
 	path := "PATH=" + filepath.Dir(c.ServerPath()) + string(filepath.ListSeparator) + os.Getenv("PATH")
 	for _, block := range blocks {
-		c.Exec(command.Line{Name: block[1], Args: []string{"sh", "-ec", block[1]}, Dir: m.Programs.Dir, Limit: 2 * harness.SettleTimeout,
-			Env: append(m.environment(), path, "KAFKA="+m.Kafka.Nodes[0].SecureAddr)})
+		c.Exec(command.Line{Name: block[1], Args: []string{"sh", "-ec", block[1]}, Dir: m.Programs.Dir,
+			Limit: 2 * harness.SettleTimeout,
+			Env:   append(m.environment(), path, "KAFKA="+m.Kafka.Nodes[0].SecureAddr)})
 	}
 }
 

@@ -82,8 +82,9 @@ func (m *mirrored) fillsRest(c *harness.Check) {
 	if !k.HasUsers {
 		return
 	}
-	altered, err := k.Admin.AlterClientQuotas(c.Ctx, []kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: kadm.StringPtr("shop")}},
-		Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 20}}}})
+	altered, err := k.Admin.AlterClientQuotas(c.Ctx,
+		[]kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: kadm.StringPtr("shop")}},
+			Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 20}}}})
 	c.NoError(err)
 	c.NoError(altered[0].Err)
 	m.flags = []string{"--exclude-topics", leftOutTopic, "--source", k.Nodes[0].SecureAddr, "--source-config", addMirrorUser(k, c, m.Programs.Dir)}
@@ -214,7 +215,8 @@ func (m *mirrored) changesFollow(c *harness.Check) {
 	// Kafka writes markers after it has acknowledged the commit.
 	c.Await(func() error {
 		logs, err := k.Logs(c.Ctx, "transactions")
-		return errors.Join(err, harness.ErrorUnless(err != nil || len(logs[0].Committed)+len(logs[1].Committed) == 60, "the commit is not complete"))
+		return errors.Join(err, harness.ErrorUnless(err != nil || len(logs[0].Committed)+len(logs[1].Committed) == 60,
+			"the commit is not complete"))
 	})
 	m.awaitCopies(c, m.topics...)
 	m.awaitSetting(c, "plain", "retention.ms", "987654321")

@@ -36,7 +36,9 @@ type wholeMove struct {
 func RunMove(s *harness.Suite) {
 	m := &wholeMove{twoSites: twoSites{sites.Pair{Suite: s}}, orders: newSink(ordersTopic), counts: newSink(countsTopic)}
 	m.RunSteps([]sites.Step{
-		{Name: "three nodes of Kafka and three of chronik start", Run: func(c *harness.Check) { m.start(c, sites.NewestKafka(), cluster.Size) }},
+		{Name: "three nodes of Kafka and three of chronik start", Run: func(c *harness.Check) {
+			m.start(c, sites.NewestKafka(), cluster.Size)
+		}},
 		{Name: "the applications run on Kafka", Run: func(c *harness.Check) {
 			m.Kafka.CreateTopic(c, ordersTopic, workload.Partitions)
 			m.Kafka.CreateTopic(c, countsTopic, workload.Partitions)

@@ -39,7 +39,8 @@ func (m *twoSites) start(c *harness.Check, r sites.Release, size int) {
 // mirrorLine returns a command of chronik mirror. The words have no quotes.
 func (m *twoSites) mirrorLine(c *harness.Check, words string, more ...string) command.Line {
 	args := slices.Concat([]string{filepath.Join(filepath.Dir(c.ServerPath()), "chronik"), "mirror"}, strings.Fields(words), more)
-	return command.Line{Name: "chronik " + strings.Join(args[1:], " "), Args: args, Env: m.environment(), Limit: 2 * harness.SettleTimeout}
+	return command.Line{Name: "chronik " + strings.Join(args[1:], " "), Args: args, Env: m.environment(),
+		Limit: 2 * harness.SettleTimeout}
 }
 
 // environment points the command line at the chronik cluster, and away from the profiles of whoever runs the test.

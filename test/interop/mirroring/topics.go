@@ -25,7 +25,8 @@ func (m *mirrored) fillsTopics(c *harness.Check) {
 	m.create(c, "plain", 3, "retention.ms=123456789", "max.message.bytes=2000000")
 	for i, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(),
 		kgo.Lz4Compression(), kgo.ZstdCompression()} {
-		sites.WriteNumbers(c, m.NewClient(c, k.Site, kgo.ProducerBatchCompression(codec)), workload.Write{Topic: "plain", Partition: i % 3, First: 1, Last: 20}, time.Time{})
+		sites.WriteNumbers(c, m.NewClient(c, k.Site, kgo.ProducerBatchCompression(codec)),
+			workload.Write{Topic: "plain", Partition: i % 3, First: 1, Last: 20}, time.Time{})
 	}
 	m.create(c, "stamped", 1, "message.timestamp.type=LogAppendTime")
 	sites.WriteNumbers(c, k.Client, workload.Write{Topic: "stamped", Partition: 0, First: 1, Last: 20}, time.Time{})
@@ -62,7 +63,8 @@ func (m *mirrored) fillsTransactions(c *harness.Check) {
 		}
 		c.NoError(m.transactor.BeginTransaction())
 		for p := range 2 {
-			sites.WriteNumbers(c, m.transactor, workload.Write{Topic: "transactions", Partition: p, First: 10*i + 1, Last: 10*i + 10}, time.Time{})
+			sites.WriteNumbers(c, m.transactor,
+				workload.Write{Topic: "transactions", Partition: p, First: 10*i + 1, Last: 10*i + 10}, time.Time{})
 		}
 	}
 }
@@ -70,7 +72,8 @@ func (m *mirrored) fillsTransactions(c *harness.Check) {
 // fillsCompacted returns when the cleaner has nothing left to remove, so that both sites' logs stay equal.
 func (m *mirrored) fillsCompacted(c *harness.Check) {
 	m.create(c, "compacted", 1, "cleanup.policy=compact", "segment.ms=600000", "min.cleanable.dirty.ratio=0.01")
-	sites.WriteNumbers(c, m.Kafka.Client, workload.Write{Topic: "compacted", Partition: 0, First: 1, Last: 53}, time.Now().Add(-time.Hour))
+	sites.WriteNumbers(c, m.Kafka.Client, workload.Write{Topic: "compacted", Partition: 0, First: 1, Last: 53},
+		time.Now().Add(-time.Hour))
 	// Its time begins a new segment.
 	c.NoError(m.Kafka.Client.ProduceSync(c.Ctx, &kgo.Record{Topic: "compacted", Key: []byte("tombstone"),
 		Headers: []kgo.RecordHeader{{Key: "header", Value: []byte("value")}}}).FirstErr())
@@ -105,7 +108,8 @@ func (m *mirrored) fillsOldFormats(c *harness.Check) {
 				if err != nil {
 					return err
 				}
-				return harness.ErrorUnless(fmt.Sprint(logs[0].Formats) == fmt.Sprint(formats[:i+1]), "%s has the formats %v", topic, logs[0].Formats)
+				return harness.ErrorUnless(fmt.Sprint(logs[0].Formats) == fmt.Sprint(formats[:i+1]),
+					"%s has the formats %v", topic, logs[0].Formats)
 			})
 		}
 	}

@@ -35,7 +35,9 @@ const pushTimeout = 90 * time.Second
 // RunClientMetrics subscribes with Kafka's tools, and looks for the metrics of real clients on /metrics (KIP-714).
 func RunClientMetrics(s *harness.Suite) {
 	s.OnOwnNodes(func(int) []string { return []string{"-o", "offsets.topic.num.partitions=1"} }, func(own *harness.OwnCluster) {
-		own.Check("kafka-client-metrics and kafka-configs manage subscriptions", func(c *harness.Check) { managesSubscriptions(c, own) })
+		own.Check("kafka-client-metrics and kafka-configs manage subscriptions", func(c *harness.Check) {
+			managesSubscriptions(c, own)
+		})
 		own.Check("Java, librdkafka and franz-go push their metrics, and are listed", func(c *harness.Check) { showsClients(c, own) })
 	})
 }
@@ -48,7 +50,8 @@ func managesSubscriptions(c *harness.Check, own *harness.OwnCluster) {
 	shows := func(commandLine, pattern string) { // any node may be asked, and may lag
 		c.Eventually(func() error {
 			out := box.Tool(c, commandLine)
-			return harness.ErrorUnless(out.Code == 0 && regexp.MustCompile(pattern).MatchString(out.Stdout), "%s prints %s", commandLine, out.Stdout)
+			return harness.ErrorUnless(out.Code == 0 && regexp.MustCompile(pattern).MatchString(out.Stdout), "%s prints %s",
+				commandLine, out.Stdout)
 		})
 	}
 	box.Tool(c, metrics+" --alter --name watched --metrics * --interval 200 --match client_id=watched.*").Succeeds("Altered")
@@ -107,7 +110,8 @@ func showsClients(c *harness.Check, own *harness.OwnCluster) {
 	} {
 		c.Within(pushTimeout, 200*time.Millisecond, func() error {
 			c.NoError(franz.ProduceSync(c.Ctx, &kgo.Record{Topic: topic}).FirstErr())
-			return harness.ErrorUnless(regexp.MustCompile(pattern).MatchString(clientMetricsOf(c, own)), "no series matches %s", pattern)
+			return harness.ErrorUnless(regexp.MustCompile(pattern).MatchString(clientMetricsOf(c, own)),
+				"no series matches %s", pattern)
 		})
 	}
 	unwanted := regexp.MustCompile(`client_id="other|outcome="(invalid|too_large)"\} [1-9]|reason="\w+"\} [1-9]`)

@@ -50,8 +50,10 @@ func RunAutoAddress(s *harness.Suite) {
 	s.Check("what a client on one network produces, one on the other reads", func(c *harness.Check) {
 		for i := range cluster.Size { // their leaders differ
 			topic := c.Topic(fmt.Sprint("crossing-", i))
-			nets.kcat(c, "client-a", checks.Text(checks.Numbers(1, 50)), nets.addr("a", 1), "-P", "-t", topic, "-X", "topic.request.required.acks=-1")
-			nets.kcat(c, "client-b", checks.Text(checks.Numbers(51, 100)), nets.addr("b", 2), "-P", "-t", topic, "-X", "topic.request.required.acks=-1")
+			nets.kcat(c, "client-a", checks.Text(checks.Numbers(1, 50)), nets.addr("a", 1), "-P", "-t", topic, "-X",
+				"topic.request.required.acks=-1")
+			nets.kcat(c, "client-b", checks.Text(checks.Numbers(51, 100)), nets.addr("b", 2), "-P", "-t", topic, "-X",
+				"topic.request.required.acks=-1")
 			for _, reader := range []struct{ space, addr string }{
 				{"client-a", nets.addr("a", 3)}, {"client-b", nets.addr("b", 1)}, {"node-2", "127.0.0.1"},
 			} {
@@ -151,7 +153,8 @@ func (n *twoNetworks) startNodes(c *harness.Check) *cluster.Cluster {
 	}
 	for _, node := range nodes.Nodes {
 		c.Eventually(func() error {
-			return harness.ErrorUnless(strings.Contains(c.ReadLog(node), "chronik is ready"), "node %d is not ready:\n%s", node.ID, c.ReadLog(node))
+			return harness.ErrorUnless(strings.Contains(c.ReadLog(node), "chronik is ready"), "node %d is not ready:\n%s",
+				node.ID, c.ReadLog(node))
 		})
 	}
 	return nodes

@@ -48,7 +48,8 @@ func (n *membership) joins(c *harness.Check, id int, dir string) *cluster.Node {
 	c.Eventually(func() error { return n.hasRole(c, id, "Observer") })
 	c.Eventually(func() error { // its port is bound before it serves
 		out := c.Kafka("cluster", "list-endpoints")
-		return harness.ErrorUnless(regexp.MustCompile(fmt.Sprintf(`(?m)^%d\s+\S+\s+\d+\s+\S+\s+unfenced\s+broker\s*$`, id)).MatchString(out),
+		return harness.ErrorUnless(regexp.MustCompile(fmt.Sprintf(`(?m)^%d\s+\S+\s+\d+\s+\S+\s+unfenced\s+broker\s*$`,
+			id)).MatchString(out),
 			"broker %d does not serve:\n%s", id, out)
 	})
 	return node

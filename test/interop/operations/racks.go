@@ -27,7 +27,9 @@ func RunRacks(s *harness.Suite) {
 	}
 	s.OnOwnNodes(flags, func(own *harness.OwnCluster) {
 		own.Program("Racks", own.Tools.Kafka.Program("Racks", own.ClientArguments()...))
-		own.Check("a Kafka client at the cluster port is turned away", func(c *harness.Check) { harness.RefusesKafkaClient(c, own.Node(1)) })
+		own.Check("a Kafka client at the cluster port is turned away", func(c *harness.Check) {
+			harness.RefusesKafkaClient(c, own.Node(1))
+		})
 		own.Check("a follower serves nothing above the high watermark", func(c *harness.Check) { belowHighWatermark(c, own) })
 	})
 }

@@ -53,7 +53,8 @@ func Install(ctx context.Context, t *toolchain.Tools) error {
 	// The files of google/type come with Python's package of them.
 	const script = `"$1" -m grpc_tools.protoc -I . -I "${1%/bin/*}"/lib/*/site-packages --python_out="$2" \
 		--descriptor_set_out="$2/shop.pb" --include_imports shop/*.proto`
-	return command.Succeed(ctx, command.Line{Dir: sources, Limit: command.InstallMax, Args: []string{"sh", "-c", script, "sh", p.Python, p.Generated}})
+	return command.Succeed(ctx, command.Line{Dir: sources, Limit: command.InstallMax,
+		Args: []string{"sh", "-c", script, "sh", p.Python, p.Generated}})
 }
 
 // startClients starts the programs, each of which prefers another node.

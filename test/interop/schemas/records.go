@@ -52,7 +52,8 @@ func (r *registryCluster) exchangeRecords() {
 		}
 		r.Check(t.name+": every client reads every record", func(c *harness.Check) { r.readsOrders(c, t) })
 		r.Check(t.name+": chronik topic consume --decode", func(c *harness.Check) {
-			out := c.Exec(harness.ChronikLine(c.ServerPath(), r.Bootstrap(), "topic", "consume", t.name, "-e", "--decode", "-f", `%v\n`))
+			out := c.Exec(harness.ChronikLine(c.ServerPath(), r.Bootstrap(), "topic", "consume", t.name, "-e", "--decode",
+				"-f", `%v\n`))
 			lines := strings.Split(strings.TrimSpace(out), "\n")
 			c.Equal("records", len(lines), len(t.sent))
 			for i, got := range lines {

@@ -97,7 +97,8 @@ func (r *registryCluster) logsIn(c *harness.Check) {
 	}
 	c.NoError(r.Start(c.Ctx, r.IDs()...))
 	r.AwaitFullISR(c, harness.SchemasTopic)
-	c.Exec(harness.ChronikLine(c.ServerPath(), r.Bootstrap(), "acl", "create", "--principal", "ann", "--operation", "write", "--topic", "hers"))
+	c.Exec(harness.ChronikLine(c.ServerPath(), r.Bootstrap(), "acl", "create", "--principal", "ann", "--operation", "write",
+		"--topic", "hers"))
 
 	for _, url := range r.urls {
 		register := func(user, subject string) error {

@@ -123,5 +123,6 @@ func (s *sampleApp) verify(c *harness.Check, kcat []string) {
 	for _, o := range acknowledged {
 		want = append(want, fmt.Sprintf("%d %d %s", o.Partition, o.Offset, o.Value))
 	}
-	c.SameLines(c.Exec(command.Line{Args: append(kcat, "-C", "-t", appTopic, "-o", "beginning", "-e", "-q", "-f", `%p %o %s\n`)}), want...)
+	c.SameLines(c.Exec(command.Line{Args: append(kcat, "-C", "-t", appTopic, "-o", "beginning", "-e", "-q", "-f",
+		`%p %o %s\n`)}), want...)
 }

@@ -84,8 +84,9 @@ func (g *securedCluster) byProgram(args ...string) runner {
 	return func(c *harness.Check, e clientTask) harness.ToolResult {
 		encoded, err := json.Marshal(e)
 		c.NoError(err)
-		return harness.ToolResult{C: c, Output: c.AnyCode(command.Line{Name: string(encoded), Args: append(slices.Clip(args), string(encoded)),
-			Env: []string{"NODE_PATH=" + g.Tools.NodeModules}})}
+		return harness.ToolResult{C: c, Output: c.AnyCode(command.Line{Name: string(encoded),
+			Args: append(slices.Clip(args), string(encoded)),
+			Env:  []string{"NODE_PATH=" + g.Tools.NodeModules}})}
 	}
 }
 
@@ -107,7 +108,8 @@ func byKcat(c *harness.Check, e clientTask) harness.ToolResult {
 		args = append(args, "-G", e.Group, "-e", "-f", `record %s\n`, "-X", "auto.offset.reset=earliest", "-X", "fetch.wait.max.ms=50",
 			e.Topic)
 	}
-	return harness.ToolResult{C: c, Output: c.AnyCode(command.Line{Name: "kcat " + e.Task, Args: args, Stdin: checks.Text(checks.Numbers(1, e.Count))})}
+	return harness.ToolResult{C: c, Output: c.AnyCode(command.Line{Name: "kcat " + e.Task, Args: args,
+		Stdin: checks.Text(checks.Numbers(1, e.Count))})}
 }
 
 // clientChecks have the clients take turns at the two kinds of SCRAM. With -long each takes both.

@@ -79,7 +79,8 @@ func (g *kerberosSite) start(c *harness.Check) {
 	}
 	open, secured := c.FreeAddress(harness.Loopback), c.FreeAddress("localhost")
 	c.WriteSettings(filepath.Join(g.nodes.Dir, "server.properties"), []string{
-		"log.dirs=data", "listeners=PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + secured, "admin.addr=" + c.FreeAddress(harness.Loopback),
+		"log.dirs=data", "listeners=PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + secured,
+		"admin.addr=" + c.FreeAddress(harness.Loopback),
 		"sasl.enabled.mechanisms=GSSAPI", "sasl.kerberos.service.name=kafka",
 		`sasl.kerberos.principal.to.local.rules=RULE:[2:$1-$2](.*\\.test)s/\\./-/g,RULE:[1:$1@$0](.*@FAR.*)s/@.*//L,DEFAULT`,
 		"authorizer.class.name=" + harness.StandardAuthorizer, "super.users=User:ANONYMOUS", "mirror.secret.key=" + tokenSecret,
@@ -195,7 +196,8 @@ func (g *kerberosSite) rotates(c *harness.Check) {
 }
 
 func (g *kerberosSite) diagnoses(c *harness.Check) {
-	checkConfig := command.Line{Args: []string{c.ServerPath(), "config", "check", "--config", "server.properties"}, Dir: g.nodes.Dir, Env: g.nodeEnv()}
+	checkConfig := command.Line{Args: []string{c.ServerPath(), "config", "check", "--config", "server.properties"},
+		Dir: g.nodes.Dir, Env: g.nodeEnv()}
 	c.Exec(checkConfig)
 	c.NoError(os.Remove(g.keytabs[brokerPrincipal]))
 	c.Matches(c.Fails(checkConfig), `GSSAPI: the keytab: open `)

@@ -51,11 +51,15 @@ func RunSecuring(s *harness.Suite) {
 	}{
 		{"three open nodes, a producer and a group", r.begins},
 		{"1. certificates", r.makesCertificates},
-		{"2. a secure listener, an authorizer and TLS between nodes, node by node", func(c *harness.Check) { r.rolls(c, exampleFirstRoll) }},
+		{"2. a secure listener, an authorizer and TLS between nodes, node by node", func(c *harness.Check) {
+			r.rolls(c, exampleFirstRoll)
+		}},
 		{"3. users and ACLs", r.makesUsers},
 		{"4. the clients move", func(c *harness.Check) { r.app.restartWith(c, r.example(exampleClient, 1)) }},
 		{"5. the plaintext ports close, node by node", func(c *harness.Check) { r.rolls(c, exampleSecondRoll) }},
-		{"every record that was acknowledged is there, and the group has read it", func(c *harness.Check) { r.app.verify(c, r.kcatLogin()) }},
+		{"every record that was acknowledged is there, and the group has read it", func(c *harness.Check) {
+			r.app.verify(c, r.kcatLogin())
+		}},
 		{"the open listener is gone, and ACLs hold", r.isClosed},
 	} {
 		if !r.Check(step.name, step.take) {

@@ -87,7 +87,8 @@ func (g *securedCluster) start(c *harness.Check) {
 		}
 	}
 	for i, addr := range g.listeners["PLAINTEXT"] {
-		file := c.WriteSettings(filepath.Join(g.Dir, harness.NodeName(i+1)+".properties"), append(g.nodeSettings(i+1), g.securitySettings(i+1)...))
+		file := c.WriteSettings(filepath.Join(g.Dir, harness.NodeName(i+1)+".properties"),
+			append(g.nodeSettings(i+1), g.securitySettings(i+1)...))
 		args := []string{c.ServerPath(), "--config", file}
 		if o.Kafka > 0 {
 			c.Exec(c.Tools.Kafka.Format("c2VjdXJpdHktaW50ZXJvcA", file))

@@ -19,7 +19,9 @@ func Run(s *harness.Suite) {
 			kills = 10
 		}
 		own.WithPrograms(func(programs *cluster.Cluster) {
-			own.Check("Kafka Streams counts each record once, instances killed", func(c *harness.Check) { counts(own, c, programs, kills) })
+			own.Check("Kafka Streams counts each record once, instances killed", func(c *harness.Check) {
+				counts(own, c, programs, kills)
+			})
 		})
 	})
 }

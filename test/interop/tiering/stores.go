@@ -29,7 +29,8 @@ func Install(ctx context.Context, t *toolchain.Tools) error {
 	program, minioErr := minio.Install(ctx, t.Place)
 	bin, garageErr := t.Conda(ctx, "garage", filepath.Join(t.Sources, "stores", "garage.txt"))
 	modules, azuriteErr := t.Npm(ctx, "azurite")
-	t.Stores = toolchain.StorePrograms{MinIO: program, Garage: filepath.Join(bin, "garage"), Azurite: filepath.Join(modules, "azurite", "dist", "src", "blob", "main.js")}
+	t.Stores = toolchain.StorePrograms{MinIO: program, Garage: filepath.Join(bin, "garage"),
+		Azurite: filepath.Join(modules, "azurite", "dist", "src", "blob", "main.js")}
 	return errors.Join(minioErr, garageErr, azuriteErr, toolchain.InstallToolbox(ctx, t))
 }
 

@@ -171,7 +171,8 @@ func (t *tieredTopic) restores(c *harness.Check) {
 	c.Within(2*harness.PropagationTimeout, 200*time.Millisecond, func() error {
 		var points []bucketjob.Point
 		c.NoError(json.Unmarshal([]byte(chronik(empty, "restore", "--from", t.url, "--list", "--format", "json")), &points))
-		return harness.ErrorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }), "no new restore point")
+		return harness.ErrorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }),
+			"no new restore point")
 	})
 	chronik(empty, "restore", "--from", t.url)
 	chronik(empty, "verify", "--read-all")
@@ -218,5 +219,7 @@ func (t *tieredTopic) turnsOff(c *harness.Check) {
 		t.awaitOffset(c, "latest", func(offset int) bool { return offset > end+30 })
 	})
 	t.reads(c, t.from(t.offset(c, "earliest")))
-	c.Within(2*harness.PropagationTimeout, 200*time.Millisecond, func() error { return harness.ErrorUnless(large() == 0, "objects of the topic are left") })
+	c.Within(2*harness.PropagationTimeout, 200*time.Millisecond, func() error {
+		return harness.ErrorUnless(large() == 0, "objects of the topic are left")
+	})
 }

@@ -35,7 +35,9 @@ func RunConnect(s *harness.Suite) {
 			kills = 10
 		}
 		own.WithPrograms(func(programs *cluster.Cluster) {
-			own.Check("Kafka Connect copies each line once, the worker killed", func(c *harness.Check) { copiesLines(own, c, programs, kills) })
+			own.Check("Kafka Connect copies each line once, the worker killed", func(c *harness.Check) {
+				copiesLines(own, c, programs, kills)
+			})
 		})
 	})
 }
@@ -57,7 +59,8 @@ func copiesLines(o *harness.OwnCluster, c *harness.Check, programs *cluster.Clus
 	settings := fmt.Sprintf(`{"connector.class": "Lines", "tasks.max": "1", "file": %q, "topic": %q, "transaction.boundary": `+
 		`"interval", "transaction.boundary.interval.ms": "100"}`,
 		source.Name(), topic)
-	ask := command.Line{Args: []string{"curl", "-sS", "--fail-with-body", "-X", "PUT", "-H", "Content-Type: application/json", "-d", settings,
+	ask := command.Line{Args: []string{"curl", "-sS", "--fail-with-body", "-X", "PUT", "-H",
+		"Content-Type: application/json", "-d", settings,
 		rest + "/connectors/lines/config"}}
 	c.Within(2*time.Minute, 500*time.Millisecond, func() error {
 		if out := c.AnyCode(ask); out.Code != 0 {

@@ -88,7 +88,8 @@ func (x *exactlyOnce) start(c *harness.Check) {
 	all := transactionalClients(x.Suite)
 	var topics []string
 	for client, run := range all {
-		x.participants = append(x.participants, &participant{client: client, run: run, dir: x.dir, ctx: x.Ctx, read: workload.Contents{}})
+		x.participants = append(x.participants,
+			&participant{client: client, run: run, dir: x.dir, ctx: x.Ctx, read: workload.Contents{}})
 		for _, name := range []string{"one", "two", "odd", "copy"} {
 			topics = append(topics, c.Topic(client+"-"+name))
 		}

@@ -53,12 +53,14 @@ func (d *upgradeData) restoresBucket(c *harness.Check) {
 	defer empty.Close(o.Keep)
 	c.NoError(harness.AwaitBrokers(c.Ctx, empty))
 	restore := func(args ...string) string {
-		return c.Exec(harness.ChronikLine(d.now, empty.Bootstrap(), slices.Concat([]string{"cluster", "restore", "--from", d.bucket}, args)...))
+		return c.Exec(harness.ChronikLine(d.now, empty.Bootstrap(),
+			slices.Concat([]string{"cluster", "restore", "--from", d.bucket}, args)...))
 	}
 	c.Within(2*harness.PropagationTimeout, 200*time.Millisecond, func() error {
 		var points []bucketjob.Point
 		c.NoError(json.Unmarshal([]byte(restore("--list", "--format", "json")), &points))
-		return harness.ErrorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }), "no new restore point")
+		return harness.ErrorUnless(slices.ContainsFunc(points, func(p bucketjob.Point) bool { return p.Time.After(began) }),
+			"no new restore point")
 	})
 	restore()
 	restored := upgradeData{upgrade: &upgrade{OwnCluster: &harness.OwnCluster{Cluster: empty}}}

@@ -97,7 +97,8 @@ func (d *upgradeData) client(c *harness.Check, more ...kgo.Opt) *kgo.Client {
 
 // chronik runs the chronik command from the same directory as server.
 func (d *upgradeData) chronik(c *harness.Check, server string, args ...string) {
-	c.Exec(command.Line{Args: slices.Concat([]string{filepath.Join(filepath.Dir(server), "chronik"), "--brokers", d.Bootstrap()}, args)})
+	c.Exec(command.Line{Args: slices.Concat([]string{filepath.Join(filepath.Dir(server), "chronik"), "--brokers",
+		d.Bootstrap()}, args)})
 }
 
 // operators returns the build whose chronik command is used in this round. Old and new take turns.

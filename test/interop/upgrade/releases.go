@@ -112,7 +112,8 @@ func Install(ctx context.Context, t *toolchain.Tools) error {
 // find is the release's commit in a clone.
 func (e release) find(ctx context.Context, root string) (string, error) {
 	for _, name := range []string{e.tag, e.commit} {
-		out, err := command.Run(ctx, command.Line{Dir: root, Args: []string{"git", "rev-parse", "--verify", "--quiet", name + "^{commit}"}})
+		out, err := command.Run(ctx, command.Line{Dir: root,
+			Args: []string{"git", "rev-parse", "--verify", "--quiet", name + "^{commit}"}})
 		if err != nil {
 			return "", err
 		}

@@ -217,7 +217,8 @@ func (u *upgrade) exercise(c *harness.Check) {
 	target := harness.Assignment{Version: 1}
 	for p, now := range parts {
 		target.Partitions = append(target.Partitions,
-			harness.PartitionAssignment{Topic: topic, Partition: p, Replicas: []int{now.Replicas[1], 6 - now.Replicas[0] - now.Replicas[1]}})
+			harness.PartitionAssignment{Topic: topic, Partition: p,
+				Replicas: []int{now.Replicas[1], 6 - now.Replicas[0] - now.Replicas[1]}})
 	}
 	data, err := json.Marshal(target)
 	c.NoError(err)

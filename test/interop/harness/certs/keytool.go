@@ -46,9 +46,13 @@ func MakeStores(c *harness.Check, dir string) {
 
 // StoreSettings returns the ssl.* settings with which a broker or a client uses the stores of MakeStores.
 func StoreSettings(dir string, jks bool) []string {
-	kind, extension, password := "PKCS12", ".p12", StorePassword
+	kind := "PKCS12"
+	extension := ".p12"
+	password := StorePassword
 	if jks {
-		kind, extension, password = "JKS", ".jks", KeyPassword
+		kind = "JKS"
+		extension = ".jks"
+		password = KeyPassword
 	}
 	return []string{
 		"ssl.keystore.type=" + kind, "ssl.keystore.location=" + filepath.Join(dir, "key"+extension),

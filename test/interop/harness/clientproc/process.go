@@ -50,7 +50,8 @@ func Start(ctx context.Context, client string, run command.Line, log string) (*P
 	defer file.Close()
 	t := &Process{Client: client, process: exec.Command(run.Args[0], run.Args[1:]...), Answers: make(chan string, 1), LogPath: log,
 		canceled: ctx.Done()}
-	t.process.Stderr, t.process.Env = file, append(os.Environ(), run.Env...)
+	t.process.Stderr = file
+	t.process.Env = append(os.Environ(), run.Env...)
 	// The client exits when its input closes, so it does not outlive this process.
 	t.process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if t.in, err = t.process.StdinPipe(); err != nil {

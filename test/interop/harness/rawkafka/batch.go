@@ -42,7 +42,8 @@ func EncodeBatch(b kmsg.RecordBatch, value []byte) []byte {
 
 // ProduceBatch sends one batch to partition 0 with acks=all, and returns the partition's response.
 func ProduceBatch(conn net.Conn, request kmsg.ProduceRequest, topic string, batch []byte) (kmsg.ProduceResponseTopicPartition, error) {
-	request.Version, request.Acks = 9, -1
+	request.Version = 9
+	request.Acks = -1
 	request.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
 	response, err := Exchange(conn, &request)
 	if err != nil {

@@ -66,7 +66,8 @@ func (f *Forwarder) PointTo(target string) {
 	for _, conn := range f.conns {
 		conn.Close()
 	}
-	f.target, f.conns = target, nil
+	f.target = target
+	f.conns = nil
 	f.muted.Store(false)
 }
 

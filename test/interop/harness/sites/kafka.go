@@ -82,7 +82,8 @@ func (m *Pair) StartKafka(c *harness.Check, r Release, size int) {
 	c.NoError(err)
 	m.CloseLater(nodes)
 	k := &Kafka{Site: &Site{Cluster: nodes}, Release: r}
-	shared := slices.Concat(r.settings, []string{harness.NoRebalanceDelay, "allow.everyone.if.no.acl.found=true", "auto.create.topics.enable=false",
+	shared := slices.Concat(r.settings, []string{harness.NoRebalanceDelay, "allow.everyone.if.no.acl.found=true",
+		"auto.create.topics.enable=false",
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FORWARDED:PLAINTEXT,LOGIN:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
 		"sasl.enabled.mechanisms=SCRAM-SHA-512",
 		"listener.name.login.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
@@ -93,8 +94,10 @@ func (m *Pair) StartKafka(c *harness.Check, r Release, size int) {
 		fmt.Sprint("default.replication.factor=", size), fmt.Sprint("min.insync.replicas=", size/2+1)})
 	var voters []string
 	for id := 1; id <= size; id++ {
-		n := nodes.AddProgram(c.FreeAddress(harness.Loopback), nil, r.java(c.Tools, "kafka.Kafka", harness.NodeName(id)+".properties")...)
-		n.SecureAddr, n.ClusterAddr = c.FreeAddress(harness.Loopback), c.FreeAddress(harness.Loopback)
+		n := nodes.AddProgram(c.FreeAddress(harness.Loopback), nil,
+			r.java(c.Tools, "kafka.Kafka", harness.NodeName(id)+".properties")...)
+		n.SecureAddr = c.FreeAddress(harness.Loopback)
+		n.ClusterAddr = c.FreeAddress(harness.Loopback)
 		voters = append(voters, fmt.Sprint(id, "@", n.ClusterAddr))
 	}
 	if r.ZooKeeper == "" {

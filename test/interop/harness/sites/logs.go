@@ -53,14 +53,19 @@ func (s *Site) Logs(ctx context.Context, topic string) ([]FetchedLog, error) {
 // Read fetches the offsets from Start to End. It fills Committed if committed is set, and otherwise Formats, Batches and
 // Records.
 func (l *FetchedLog) Read(ctx context.Context, leader *kgo.Broker, topic string, p int32, committed bool) error {
-	request, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	request := kmsg.NewPtrFetchRequest()
+	partition := kmsg.NewFetchRequestTopicPartition()
 	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: !committed, Offset: l.Start, Topic: topic, Partition: p}
 	into := &l.Records
 	if committed {
-		request.IsolationLevel, options.IsolationLevel, into = 1, kgo.ReadCommitted(), &l.Committed
+		request.IsolationLevel = 1
+		options.IsolationLevel = kgo.ReadCommitted()
+		into = &l.Committed
 	}
 	for options.Offset < l.End {
-		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p, options.Offset, 1<<20
+		partition.Partition = p
+		partition.FetchOffset = options.Offset
+		partition.PartitionMaxBytes = 1 << 20
 		request.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 		response, err := request.RequestWith(ctx, leader)
 		if err != nil {

@@ -9,7 +9,8 @@ import (
 
 // CountedOnce checks that each key's counts are 1, 2, 3 and so on, and that there are total counts.
 func CountedOnce(text string, total int) error {
-	last, lines := map[string]int{}, 0
+	last := map[string]int{}
+	lines := 0
 	for line := range strings.Lines(text) {
 		key, count, _ := strings.Cut(strings.TrimSpace(line), ":")
 		last[key]++
