@@ -1,5 +1,6 @@
-// Package check says what a mirror would need, before there is one. It sends the source only requests that read, and
-// submits no command. Only Metadata must be answered: whatever else the source lacks or refuses becomes a finding.
+// Package check implements "chronik mirror check": it examines a source before a mirror is created, and reports what
+// would fail or be left out. It only reads from the source, and changes nothing in this cluster. Only Metadata and
+// ApiVersions must succeed: any other request that the source denies or does not support becomes a finding.
 //
 // Its goroutines end with the call that started them.
 package check
@@ -23,17 +24,17 @@ import (
 
 // The kinds of findings.
 const (
-	ofCluster  = "cluster"
-	ofSize     = "size"
-	ofRights   = "rights"
-	ofFormat   = "format"
-	ofSettings = "settings"
-	ofWriters  = "writers"
-	ofSchemas  = "schemas"
-	leftOut    = "left-out"
+	kindCluster  = "cluster"
+	kindSize     = "size"
+	kindRights   = "rights"
+	kindFormat   = "format"
+	kindSettings = "settings"
+	kindWriters  = "writers"
+	kindSchemas  = "schemas"
+	kindLeftOut  = "left-out"
 )
 
-// Disks returns how many bytes a node of this cluster has for new replicas; negative if it does not know.
+// Disks returns the free bytes that a node of this cluster has for new replicas, or a negative number if unknown.
 type Disks func(context.Context, model.NodeID) (int64, error)
 
 // checker is the state of one check.
@@ -44,31 +45,31 @@ type checker struct {
 	progress func(mirrorjob.Progress)
 	admin    *kadm.Client
 	result   mirrorjob.CheckResult
-	// found has the index in result.Findings for each text.
-	found map[string]int
+	// findingIndex maps a finding's text to its index in result.Findings.
+	findingIndex map[string]int
 
 	// apis has the newest version of each API that the source serves.
 	apis map[int16]int16
-	// broker is one of the source's.
+	// broker is the id of the source's broker whose settings are compared.
 	broker int32
-	// topics are those that would be copied, by name.
+	// topics are the topics that would be copied, sorted by name.
 	topics []*topic
 	// hasSchemasTopic is set if the source has usualSchemasTopic.
 	hasSchemasTopic bool
-	// began is when the partitions' ends were read.
-	began time.Time
-	acls  []kmsg.DescribeACLsResponseResource
+	// endsReadAt is when the partitions' end offsets were first read. The write rate is measured from then on.
+	endsReadAt time.Time
+	acls       []kmsg.DescribeACLsResponseResource
 }
 
-// topic is a topic of the source, with what the check has learned of it.
+// topic is a topic of the source, with the results of the check so far.
 type topic struct {
 	mirrorjob.CheckedTopic
 	partitions []*partition
-	// tieredThere and tieredHere say where its old records are in an object store.
-	tieredThere, tieredHere bool
+	// Whether the topic uses tiered storage at the source, and whether it would in this cluster.
+	tieredAtSource, tieredHere bool
 }
 
-// partition is a partition of the source. Its offsets are equal if they are not known.
+// partition is a partition of the source. start and end are both NoOffset if either is unknown.
 type partition struct {
 	model.TopicPartition
 	leader     int32
@@ -77,11 +78,17 @@ type partition struct {
 	sample
 }
 
-// Run checks a mirror, which need not exist.
-func Run(ctx context.Context, m *site.Mirror, q mirrorjob.Check, disks Disks, progress func(mirrorjob.Progress)) (*mirrorjob.CheckResult, error) {
-	c := &checker{Mirror: m, spec: q.Spec, disks: disks, progress: progress, admin: kadm.NewClient(m.Source), found: map[string]int{}}
-	c.result.Topics, c.result.Findings = []mirrorjob.CheckedTopic{}, []mirrorjob.Finding{}
-	progress(mirrorjob.Progress{Step: "asking the source for its topics"})
+// Run checks the source of m, a mirror that need not exist in the metadata. The findings are sorted by severity.
+func Run(
+	ctx context.Context, m *site.Mirror, request mirrorjob.Check, disks Disks, progress func(mirrorjob.Progress),
+) (*mirrorjob.CheckResult, error) {
+	c := &checker{
+		Mirror: m, spec: request.Spec, disks: disks, progress: progress, admin: kadm.NewClient(m.Source),
+		findingIndex: map[string]int{},
+	}
+	c.result.Topics = []mirrorjob.CheckedTopic{}
+	c.result.Findings = []mirrorjob.Finding{}
+	progress(mirrorjob.Progress{Step: "listing the source's topics"})
 	if err := c.describe(ctx); err != nil {
 		return nil, err
 	}
@@ -89,10 +96,16 @@ func Run(ctx context.Context, m *site.Mirror, q mirrorjob.Check, disks Disks, pr
 		name string
 		run  func(context.Context)
 	}{
-		{"asking for offsets", c.readOffsets}, {"comparing settings", c.compareTopics}, {"comparing settings", c.compareBrokers},
-		{"asking for groups", c.checkGroups}, {"asking for ACLs, quotas and users", c.checkAccess}, {"reading records", c.readSamples},
+		{"listing offsets", c.readOffsets},
+		{"comparing settings", c.compareTopics},
+		{"comparing settings", c.compareBrokers},
+		{"listing groups", c.checkGroups},
+		{"reading ACLs, quotas and users", c.checkAccess},
+		{"reading records", c.readSamples},
 		{"reading schemas", c.compareSchemas},
-		{"asking for sizes", c.readSizes}, {"looking for writers", c.findWriters}, {"asking this cluster's nodes", c.compareDisks},
+		{"reading partition sizes", c.readSizes},
+		{"looking for producers", c.findWriters},
+		{"checking free disk space", c.compareDisks},
 	} {
 		progress(mirrorjob.Progress{Step: step.name})
 		step.run(ctx)
@@ -116,27 +129,31 @@ func Run(ctx context.Context, m *site.Mirror, q mirrorjob.Check, disks Disks, pr
 	return &c.result, nil
 }
 
-// add adds a finding, or adds the names to the one with the same text.
+// add adds a finding about names. If a finding with the same text exists, the names are added to that finding.
 func (c *checker) add(severity mirrorjob.Severity, kind, text, remedy string, names ...string) {
-	i, ok := c.found[text]
+	i, ok := c.findingIndex[text]
 	if !ok {
-		i, c.found[text] = len(c.result.Findings), len(c.result.Findings)
-		c.result.Findings = append(c.result.Findings, mirrorjob.Finding{Severity: severity, Kind: kind, Text: text, Remedy: remedy})
+		i = len(c.result.Findings)
+		c.findingIndex[text] = i
+		c.result.Findings = append(c.result.Findings, mirrorjob.Finding{
+			Severity: severity, Kind: kind, Text: text, Remedy: remedy,
+		})
 	}
 	c.result.Findings[i].Names = append(c.result.Findings[i].Names, names...)
 }
 
-// need is something that the check or the mirror asks the source for.
-type need struct {
-	what, right string
-	// severity is that of a missing right.
+// requirement describes information that is read from the source, in the words for a finding if that fails.
+type requirement struct {
+	// subject is what is read, such as "quotas". permission is what that takes, such as "DESCRIBE on the cluster".
+	subject, permission string
+	// severity is the finding's severity if the permission is missing.
 	severity mirrorjob.Severity
-	// otherwise says what happens without it.
-	otherwise string
+	// consequence says what happens without the information, such as "they are not copied".
+	consequence string
 }
 
-// failed reports whether there is an error, and adds a finding for it.
-func (c *checker) failed(err error, n need, names ...string) bool {
+// reportFailure adds a finding for the error of a request to the source, and returns true. For nil it returns false.
+func (c *checker) reportFailure(err error, n requirement, names ...string) bool {
 	is := func(codes ...error) bool {
 		return slices.ContainsFunc(codes, func(code error) bool { return errors.Is(err, code) })
 	}
@@ -147,21 +164,23 @@ func (c *checker) failed(err error, n need, names ...string) bool {
 	case err == nil:
 		return false
 	case is(kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed):
-		c.add(n.severity, ofRights, fmt.Sprintf("The login may not read %s, so %s", n.what, n.otherwise), "grant it "+n.right+" at the source", names...)
+		c.add(n.severity, kindRights, fmt.Sprintf("The login may not read %s, so %s", n.subject, n.consequence),
+			"grant it "+n.permission+" at the source", names...)
 	case is(kerr.UnsupportedVersion):
 		severity := n.severity
-		if severity == mirrorjob.Problem { // nothing can be done about it
+		if severity == mirrorjob.Problem { // the operator cannot fix a missing API
 			severity = mirrorjob.Warning
 		}
-		c.add(severity, ofCluster, fmt.Sprintf("The source has no API for %s, so %s", n.what, n.otherwise), "", names...)
+		c.add(severity, kindCluster, fmt.Sprintf("The source has no API for %s, so %s", n.subject, n.consequence), "", names...)
 	default:
-		c.add(mirrorjob.Warning, ofCluster, fmt.Sprintf("The source has not told %s (%.300s)", n.what, err), "run the check again", names...)
+		c.add(mirrorjob.Warning, kindCluster, fmt.Sprintf("Cannot read %s from the source (%.300s)", n.subject, err),
+			"run the check again", names...)
 	}
 	return true
 }
 
-// serves returns kerr.UnsupportedVersion if the source lacks an API.
-func (c *checker) serves(key kmsg.Key) error {
+// requireAPI returns kerr.UnsupportedVersion if the source lacks an API.
+func (c *checker) requireAPI(key kmsg.Key) error {
 	if _, ok := c.apis[key.Int16()]; !ok {
 		return kerr.UnsupportedVersion
 	}
@@ -182,27 +201,32 @@ func (c *checker) partitions() (all []*partition) {
 	return all
 }
 
-// offsets returns a bound of all partitions whose leaders tell it.
+// offsets lists the log start, log end or last stable offset of every partition. Partitions that fail are missing from
+// the result, and reported.
 func (c *checker) offsets(ctx context.Context, bound site.Bound) site.Offsets {
 	var names []model.TopicPartition
 	for _, p := range c.partitions() {
 		names = append(names, p.TopicPartition)
 	}
 	found, err := c.Offsets(ctx, names, bound)
-	c.failed(err, need{"offsets", "DESCRIBE on the topics", mirrorjob.Problem, "sizes and writers are not known"})
+	c.reportFailure(err, requirement{"offsets", "DESCRIBE on the topics", mirrorjob.Problem, "sizes and writers are not known"})
 	return found
 }
 
+// readOffsets sets each partition's start and end offsets.
 func (c *checker) readOffsets(ctx context.Context) {
-	starts, ends := c.offsets(ctx, site.Start), c.offsets(ctx, site.End)
-	c.began = time.Now()
+	starts := c.offsets(ctx, site.Start)
+	ends := c.offsets(ctx, site.End)
+	c.endsReadAt = time.Now()
 	for _, t := range c.topics {
 		for _, p := range t.partitions {
 			start, hasStart := starts[p.TopicPartition]
 			if end, hasEnd := ends[p.TopicPartition]; hasStart && hasEnd {
-				p.start, p.end = start, max(start, end)
+				p.start = start
+				p.end = max(start, end)
 			} else {
-				p.start, p.end = model.NoOffset, model.NoOffset
+				p.start = model.NoOffset
+				p.end = model.NoOffset
 			}
 			t.Offsets += int64(p.end - p.start)
 		}

@@ -91,7 +91,7 @@ func TestSizesSettingsAndWriters(t *testing.T) {
 		target: target, source: client.Options{Servers: []string{source.Addr}}, free: 100_000,
 		spec: model.MirrorSpec{Topics: []string{".*", "order"}, ExcludedTopics: []string{"test-.*"}, Rate: 1},
 		step: func(name string) {
-			if name == "looking for writers" {
+			if name == "looking for producers" {
 				fill(t, writer, "orders", 3)
 			}
 		},
@@ -106,7 +106,7 @@ func TestSizesSettingsAndWriters(t *testing.T) {
 	expect(t, r, mirrorjob.Problem, "faster than --rate")
 	expect(t, r, mirrorjob.Warning, "Brokers' settings", "num.partitions (7 there, 1 here)")
 	expect(t, r, mirrorjob.Warning, "unclean.leader.election.enable is true", "both", "nightly", "orders")
-	expect(t, r, mirrorjob.Warning, "min.insync.replicas does not come along", "safe")
+	expect(t, r, mirrorjob.Warning, "min.insync.replicas is not copied", "safe")
 	expect(t, r, mirrorjob.Warning, "Transactions were open", "pending-0")
 	expect(t, r, mirrorjob.Note, "being written to", "orders")
 	expect(t, r, mirrorjob.Note, "quiet now", "nightly", "pending")

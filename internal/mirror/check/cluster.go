@@ -20,19 +20,21 @@ import (
 // fetchOfKafka21 is the newest version of Fetch in the oldest release that can be a source.
 const fetchOfKafka21 = 10
 
-// describe learns the source's APIs and topics, and compares them with this cluster's.
+// describe reads the source's API versions and topics, and compares them with this cluster's.
 func (c *checker) describe(ctx context.Context) error {
 	described, err := c.admin.Metadata(ctx)
 	if err != nil {
-		return fmt.Errorf("ask the source for its topics: %w", err)
+		return fmt.Errorf("list the source's topics: %w", err)
 	}
 	r := kmsg.NewPtrApiVersionsRequest()
-	r.ClientSoftwareName, r.ClientSoftwareVersion = "chronik", "unknown"
+	r.ClientSoftwareName = "chronik"
+	r.ClientSoftwareVersion = "unknown"
 	served, err := r.RequestWith(ctx, c.Source)
 	if err != nil {
-		return fmt.Errorf("ask the source for its APIs: %w", err)
+		return fmt.Errorf("read the source's API versions: %w", err)
 	}
-	c.result.SourceID, c.result.Brokers = described.Cluster, len(described.Brokers)
+	c.result.SourceID = described.Cluster
+	c.result.Brokers = len(described.Brokers)
 	if len(described.Brokers) > 0 {
 		c.broker = described.Brokers[0].NodeID
 	}
@@ -42,6 +44,7 @@ func (c *checker) describe(ctx context.Context) error {
 	return nil
 }
 
+// compareAPIs guesses the source's release, and reports identity, version and feature problems of the two clusters.
 func (c *checker) compareAPIs(served *kmsg.ApiVersionsResponse) {
 	c.apis = map[int16]int16{}
 	for _, k := range served.ApiKeys {
@@ -52,75 +55,87 @@ func (c *checker) compareAPIs(served *kmsg.ApiVersionsResponse) {
 	c.result.Release = strings.Replace(c.result.Release, "Kafka v", "Kafka ", 1)
 	image := c.Image()
 	if c.result.SourceID == image.ClusterID {
-		c.add(mirrorjob.Problem, ofCluster, "The source has this cluster's own id", "give the address of the other cluster")
+		c.add(mirrorjob.Problem, kindCluster, "The source has this cluster's own id", "give the address of the other cluster")
 	}
 	if !image.Version.HasMirrors() {
-		c.add(mirrorjob.Problem, ofCluster, fmt.Sprintf("Mirrors need metadata.version %d in this cluster", meta.Version4.Level()),
+		c.add(mirrorjob.Problem, kindCluster,
+			fmt.Sprintf("Mirrors need metadata.version %d in this cluster", meta.Version4.Level()),
 			"upgrade all nodes, and run chronik cluster upgrade")
 	}
 	if c.apis[kmsg.Fetch.Int16()] < fetchOfKafka21 {
-		c.add(mirrorjob.Warning, ofCluster, "The source is older than Kafka 2.1, the oldest that a mirror is made for", "upgrade it first")
+		c.add(mirrorjob.Warning, kindCluster, "The source is older than Kafka 2.1, the oldest supported version",
+			"upgrade it first")
 	}
-	if c.serves(kmsg.OffsetForLeaderEpoch) != nil {
-		c.add(mirrorjob.Note, ofCluster, "The source has no API for leader epochs, so a truncation is noticed only by comparing records", "")
+	if c.requireAPI(kmsg.OffsetForLeaderEpoch) != nil {
+		c.add(mirrorjob.Note, kindCluster,
+			"The source has no API for leader epochs, so a truncation is noticed only by comparing records", "")
 	}
 	for _, f := range served.FinalizedFeatures {
 		if ours, ok := meta.LookupDerivedFeature(f.Name); ok && ours.LevelAt(image.Version) < f.MaxVersionLevel {
-			c.add(mirrorjob.Warning, ofCluster, "Features have a higher level at the source", "see whether clients need it",
+			c.add(mirrorjob.Warning, kindCluster, "Features have a higher level at the source", "see whether clients need it",
 				fmt.Sprintf("%s (%d there, %d here)", f.Name, f.MaxVersionLevel, ours.LevelAt(image.Version)))
 		}
 	}
 }
 
-// selectTopics sets c.topics.
+// selectTopics fills c.topics with the topics that the mirror would copy, and reports patterns that match nothing.
 func (c *checker) selectTopics(all kadm.TopicDetails) {
 	everything, _ := site.NewFilter(model.MirrorSpec{})
 	for _, d := range all.Sorted() {
-		switch there := (site.Topic{Name: d.Topic, Internal: d.IsInternal}); {
-		case !everything.Topic(there):
-		case !c.Filter.Topic(there):
-			c.add(mirrorjob.Note, leftOut, "The patterns leave out topics", "", d.Topic)
-		case !c.failed(d.Err, need{"topics", "DESCRIBE on them", mirrorjob.Problem, "they are not copied"}, d.Topic):
+		switch candidate := (site.Topic{Name: d.Topic, Internal: d.IsInternal}); {
+		case !everything.Topic(candidate): // an internal topic, which no mirror copies
+		case !c.Filter.Topic(candidate):
+			c.add(mirrorjob.Note, kindLeftOut, "The patterns leave out topics", "", d.Topic)
+		case !c.reportFailure(d.Err, requirement{"topics", "DESCRIBE on them", mirrorjob.Problem, "they are not copied"}, d.Topic):
 			c.addTopic(d)
 		}
 	}
 	for _, pattern := range c.spec.Topics {
 		one, err := site.NewFilter(model.MirrorSpec{Topics: []string{pattern}})
 		if err == nil && !slices.ContainsFunc(all.Names(), func(name string) bool { return one.Topic(site.Topic{Name: name}) }) {
-			c.add(mirrorjob.Warning, ofRights, "Patterns match no topic that the login may describe",
+			c.add(mirrorjob.Warning, kindRights, "Patterns match no topic that the login may describe",
 				"a pattern must match a whole name; grant the login DESCRIBE on the topics", pattern)
 		}
 	}
 	if len(c.topics) == 0 {
-		c.add(mirrorjob.Warning, ofCluster, "No topic would be copied", "look at the patterns, and at the login's rights")
+		c.add(mirrorjob.Warning, kindCluster, "No topic would be copied", "check the patterns, and the login's permissions")
 	}
 }
 
+// addTopic adds a topic to c.topics, and reports offline partitions, lost replicas and conflicts with local topics.
 func (c *checker) addTopic(d kadm.TopicDetail) {
-	t, image, replicas := &topic{}, c.Image(), 0
+	t := &topic{}
+	image := c.Image()
+	replicas := 0
 	for _, p := range d.Partitions.Sorted() {
 		name := model.TopicPartition{Topic: d.Topic, Partition: model.Partition(p.Partition)}
 		t.partitions = append(t.partitions, &partition{TopicPartition: name, leader: p.Leader})
 		replicas = min(cmp.Or(replicas, len(p.Replicas)), len(p.Replicas))
 		if p.Leader < 0 {
-			c.add(mirrorjob.Warning, ofCluster, "Partitions have no leader at the source", "bring their brokers back", name.String())
+			c.add(mirrorjob.Warning, kindCluster, "Partitions have no leader at the source", "bring their brokers back",
+				name.String())
 		}
 	}
 	nodes := image.Brokers.Len()
-	t.Name, t.Partitions, t.ReplicationFactor = d.Topic, len(t.partitions), cmp.Or(int(c.spec.ReplicationFactor), max(min(replicas, nodes), 1))
+	t.Name = d.Topic
+	t.Partitions = len(t.partitions)
+	t.ReplicationFactor = cmp.Or(int(c.spec.ReplicationFactor), max(min(replicas, nodes), 1))
 	c.topics = append(c.topics, t)
 	if t.ReplicationFactor < replicas {
-		c.add(mirrorjob.Warning, ofSettings, fmt.Sprintf("Topics with %d replicas get %d here", replicas, t.ReplicationFactor), "", d.Topic)
+		c.add(mirrorjob.Warning, kindSettings,
+			fmt.Sprintf("Topics with %d replicas get %d here", replicas, t.ReplicationFactor), "", d.Topic)
 	}
 	switch here := image.Topics.ByName(d.Topic); {
 	case here != nil && here.ReadOnly():
-		c.add(mirrorjob.Warning, ofCluster, "Topics belong to a mirror already, and a second one would leave them out", "", d.Topic)
+		c.add(mirrorjob.Warning, kindCluster, "Topics belong to a mirror already, and a second one would leave them out", "",
+			d.Topic)
 	case here != nil || image.Topics.Colliding(d.Topic) != nil:
-		c.add(mirrorjob.Problem, ofCluster, "Topics exist here already, and would not be copied",
+		c.add(mirrorjob.Problem, kindCluster, "Topics exist here already, and would not be copied",
 			"delete them here, or name them in --exclude-topics", d.Topic)
 	case d.ID == kadm.TopicID{}:
-		c.add(mirrorjob.Note, ofCluster, "The source has no topic ids, so topics get new ones", "")
+		c.add(mirrorjob.Note, kindCluster, "The source has no topic ids, so topics get new ones", "")
 	case image.Holds(model.TopicID(d.ID)):
-		c.add(mirrorjob.Problem, ofCluster, "Deleted topics here still have the ids of the source's", "purge them with chronik topic delete", d.Topic)
+		c.add(mirrorjob.Problem, kindCluster, "Deleted topics here still have the ids of the source's",
+			"purge them with chronik topic delete", d.Topic)
 	}
 }

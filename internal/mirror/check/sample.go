@@ -20,29 +20,32 @@ import (
 
 // The limits of the load that a check puts on the source.
 const (
-	// firstReadMax bounds the reading of each partition's first batch.
+	// firstReadMax bounds the total time for reading the first batch of every partition.
 	firstReadMax = 20 * time.Second
 	// The rate is measured for rateReadMax, or until rateBytesMax are read.
 	rateReadMax  = 2 * time.Second
 	rateBytesMax = 256 << 20
 	// The limits of one Fetch.
-	fetchBytes, fetchPartitions = 8 << 20, 256
-	firstBytes, partitionBytes  = 64 << 10, 1 << 20
+	fetchBytes      = 8 << 20
+	fetchPartitions = 256
+	firstBytes      = 64 << 10 // per partition, when reading first batches
+	partitionBytes  = 1 << 20  // per partition, when measuring the rate
 )
 
-// sample is what has been read of a partition, from its start.
+// sample summarizes the records that were read from the start of a partition.
 type sample struct {
-	// asked is set once the source has given records, an error, or the answer that there are none.
-	asked bool
-	err   error
-	// old is set if there is a message in format v0 or v1.
-	old bool
-	// The first offsets of the partition take size bytes.
+	// answered is set once the source has returned records or an error, or has shown that there are no records.
+	answered bool
+	err      error
+	// legacyFormat is set if the sample has a message in format v0 or v1.
+	legacyFormat bool
+	// The sample covers the offsets [start, start+offsets) of the partition, which take size bytes.
 	offsets, size int64
 }
 
-// take adds what a Fetch has returned. All formats begin with an offset, a length and, at the same place, their number.
-func (p *partition) take(batches []byte) {
+// addToSample adds the complete batches of a Fetch response to the partition's sample. All message formats have the
+// offset, the length and the magic byte at the same positions.
+func (p *partition) addToSample(batches []byte) {
 	const magicAt, lengthAt, prefixBytes = 16, 8, 12
 	for len(batches) > magicAt {
 		size := prefixBytes + int64(binary.BigEndian.Uint32(batches[lengthAt:]))
@@ -51,44 +54,53 @@ func (p *partition) take(batches []byte) {
 		}
 		last := model.Offset(binary.BigEndian.Uint64(batches))
 		if batches[magicAt] < 2 {
-			p.old = true
+			p.legacyFormat = true
 		} else if size >= record.HeaderSize {
 			last = record.Batch(batches).LastOffset()
 		}
-		p.asked, p.offsets, p.size = true, max(p.offsets, int64(last+1-p.start)), p.size+size
+		p.answered = true
+		p.offsets = max(p.offsets, int64(last+1-p.start))
+		p.size += size
 		batches = batches[size:]
 	}
 }
 
-// readSamples reads the first batch of each partition, for rights and formats, and then reads on to measure the rate.
+// readSamples reads the first batch of each partition, to check READ permission and the message format. Then it
+// continues to read for a short time, to measure the read rate.
 func (c *checker) readSamples(ctx context.Context) {
 	all := slices.DeleteFunc(c.partitions(), func(p *partition) bool { return p.leader < 0 || p.start < 0 })
-	// If time runs out, each topic has had its turn.
+	// Partition 0 of every topic comes first, so that as many topics as possible are sampled before time runs out.
 	slices.SortStableFunc(all, func(a, b *partition) int { return cmp.Compare(a.Partition, b.Partition) })
 	began := time.Now()
-	read := c.read(ctx, all, firstReadMax, firstBytes, func(p *partition, _ int64) bool { return !p.asked })
-	again := time.Now()
+	read := c.read(ctx, all, firstReadMax, firstBytes, func(p *partition, _ int64) bool { return !p.answered })
+	rateBegan := time.Now()
 	more := c.read(ctx, all, rateReadMax, partitionBytes, func(p *partition, read int64) bool {
 		return read < rateBytesMax && p.err == nil && p.offsets < int64(p.end-p.start)
 	})
-	if more > read { // the first requests were small, and have opened the connections
-		read, began = more, again
+	if more > read { // prefer the second phase: the first had small requests, and had to open the connections
+		read = more
+		began = rateBegan
 	}
 	c.result.ReadRate = int64(float64(read) / max(time.Since(began), time.Microsecond).Seconds())
 	for _, p := range all {
 		switch {
-		case p.old:
-			c.add(mirrorjob.Warning, ofFormat, "Topics have records in message format v0 or v1. They are converted, and keep their offsets", "", p.Topic)
-		case p.size > 0, c.failed(p.err, need{"records", "READ on the topics", mirrorjob.Problem, "they are not copied"}, p.Topic):
-		case !p.asked:
-			c.add(mirrorjob.Warning, ofFormat, fmt.Sprintf("Some partitions were not read within %s, so their format is not known", firstReadMax),
+		case p.legacyFormat:
+			c.add(mirrorjob.Warning, kindFormat,
+				"Topics have records in message format v0 or v1. They are converted, and keep their offsets", "", p.Topic)
+		case p.size > 0, c.reportFailure(p.err, requirement{"records", "READ on the topics", mirrorjob.Problem, "they are not copied"}, p.Topic):
+		case !p.answered:
+			c.add(mirrorjob.Warning, kindFormat,
+				fmt.Sprintf("Some partitions were not read within %s, so their format is not known", firstReadMax),
 				"check fewer topics at a time", p.Topic)
 		}
 	}
 }
 
-// read fetches from all leaders at once, for as long as it wants a partition, and returns the number of bytes.
-func (c *checker) read(ctx context.Context, all []*partition, limit time.Duration, each int32, wants func(p *partition, read int64) bool) int64 {
+// read fetches from all leaders concurrently, until wants is false for every partition or limit has passed. wants gets
+// the number of bytes read so far, and read returns the total.
+func (c *checker) read(
+	ctx context.Context, all []*partition, limit time.Duration, maxBytes int32, wants func(p *partition, read int64) bool,
+) int64 {
 	byLeader := map[int32][]*partition{}
 	for _, p := range all {
 		byLeader[p.leader] = append(byLeader[p.leader], p)
@@ -103,11 +115,15 @@ func (c *checker) read(ctx context.Context, all []*partition, limit time.Duratio
 				if len(todo) == 0 {
 					return
 				}
-				some := todo[:min(len(todo), fetchPartitions)]
-				first, had := some[0], some[0].offsets
-				read.Add(c.fetch(ctx, leader, some, each))
-				if first.offsets == had { // a broker gives the first partition a batch of any size, if it has one
-					first.asked, todo = true, todo[1:]
+				inRequest := todo[:min(len(todo), fetchPartitions)]
+				first := inRequest[0]
+				offsetsBefore := inRequest[0].offsets
+				read.Add(c.fetch(ctx, leader, inRequest, maxBytes))
+				// A broker returns at least one batch for a request's first partition. So no progress there means that
+				// the partition has no more to read.
+				if first.offsets == offsetsBefore {
+					first.answered = true
+					todo = todo[1:]
 				}
 			}
 		})
@@ -116,36 +132,45 @@ func (c *checker) read(ctx context.Context, all []*partition, limit time.Duratio
 	return read.Load()
 }
 
-// fetchByName is a Fetch of a version that names topics, since not every source has their ids.
+// fetchByName limits Fetch to the versions that identify topics by name, since not every source has topic ids.
 type fetchByName struct{ *kmsg.FetchRequest }
 
 func (fetchByName) MaxVersion() int16 { return 12 }
 
-// fetch continues the samples of partitions with one request, and returns the number of bytes.
-func (c *checker) fetch(ctx context.Context, leader int32, partitions []*partition, each int32) (bytes int64) {
-	r, byName, index := kmsg.NewPtrFetchRequest(), map[model.TopicPartition]*partition{}, map[string]int{}
-	r.MaxBytes, r.SessionEpoch = fetchBytes, -1
+// fetch extends the partitions' samples with one Fetch of up to maxBytes per partition, and returns the bytes received.
+func (c *checker) fetch(ctx context.Context, leader int32, partitions []*partition, maxBytes int32) (bytes int64) {
+	r := kmsg.NewPtrFetchRequest()
+	byName := map[model.TopicPartition]*partition{}
+	index := map[string]int{}
+	r.MaxBytes = fetchBytes
+	r.SessionEpoch = -1
 	for _, p := range partitions {
 		i, ok := index[p.Topic]
 		if !ok {
-			i, index[p.Topic] = len(r.Topics), len(r.Topics)
+			i = len(r.Topics)
+			index[p.Topic] = i
 			r.Topics = append(r.Topics, kmsg.FetchRequestTopic{Topic: p.Topic})
 		}
 		one := kmsg.NewFetchRequestTopicPartition()
-		one.Partition, one.FetchOffset, one.PartitionMaxBytes = int32(p.Partition), int64(p.start)+p.offsets, each
-		r.Topics[i].Partitions, byName[p.TopicPartition] = append(r.Topics[i].Partitions, one), p
-		if p.start < p.end { // records in a source's object store take a while
-			r.MinBytes, r.MaxWaitMillis = 1, 500
+		one.Partition = int32(p.Partition)
+		one.FetchOffset = int64(p.start) + p.offsets
+		one.PartitionMaxBytes = maxBytes
+		r.Topics[i].Partitions = append(r.Topics[i].Partitions, one)
+		byName[p.TopicPartition] = p
+		if p.start < p.end { // records in the source's tiered storage may not be available at once
+			r.MinBytes = 1
+			r.MaxWaitMillis = 500
 		}
 	}
-	answer, err := c.Source.Broker(int(leader)).RetriableRequest(ctx, fetchByName{r})
-	resp, ok := answer.(*kmsg.FetchResponse)
+	response, err := c.Source.Broker(int(leader)).RetriableRequest(ctx, fetchByName{r})
+	resp, ok := response.(*kmsg.FetchResponse)
 	if err == nil && ok {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil || !ok {
 		for _, p := range partitions {
-			p.asked, p.err = true, err
+			p.answered = true
+			p.err = err
 		}
 		return 0
 	}
@@ -153,8 +178,8 @@ func (c *checker) fetch(ctx context.Context, leader int32, partitions []*partiti
 		for _, one := range t.Partitions {
 			if p := byName[model.TopicPartition{Topic: t.Topic, Partition: model.Partition(one.Partition)}]; p != nil {
 				p.err = kerr.ErrorForCode(one.ErrorCode)
-				p.asked = p.asked || p.err != nil || p.start == p.end
-				p.take(one.RecordBatches)
+				p.answered = p.answered || p.err != nil || p.start == p.end
+				p.addToSample(one.RecordBatches)
 				bytes += int64(len(one.RecordBatches))
 			}
 		}

@@ -13,8 +13,8 @@ func TestSamplesOfOldFormats(t *testing.T) {
 	}
 	for cut := range messages { // a Fetch may end anywhere
 		p := partition{start: 10}
-		p.take(messages[:cut])
-		if want := []int64{0, 1, 5}[cut/34]; p.offsets != want || p.old != (want > 0) || p.size != int64(cut/34*34) {
+		p.addToSample(messages[:cut])
+		if want := []int64{0, 1, 5}[cut/34]; p.offsets != want || p.legacyFormat != (want > 0) || p.size != int64(cut/34*34) {
 			t.Errorf("%d bytes: %+v", cut, p.sample)
 		}
 	}

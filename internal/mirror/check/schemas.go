@@ -17,7 +17,7 @@ const (
 	problemsMax = 1000
 )
 
-// compareSchemas compares the source's registry with this cluster's.
+// compareSchemas reads both schema registries, and reports the schemas that conflict or cannot be copied.
 func (c *checker) compareSchemas(ctx context.Context) {
 	if c.spec.NoSchemas {
 		return
@@ -26,53 +26,59 @@ func (c *checker) compareSchemas(ctx context.Context) {
 	from.Progress = func(step string, done, total int64) {
 		c.progress(mirrorjob.Progress{Step: "schemas: " + step, Done: done, Total: total})
 	}
-	theirs, err := schemacopy.Read(ctx, from)
+	atSource, err := schemacopy.Read(ctx, from)
 	switch {
 	case from.OnlyExport && schemacopy.Denied(err):
-		c.add(mirrorjob.Warning, ofRights, "The login may not read schemas, so they do not come along",
+		c.add(mirrorjob.Warning, kindRights, "The login may not read schemas, so they are not copied",
 			"grant it DESCRIBE_CONFIGS on the cluster at the source")
 		return
 	case err != nil && !errors.Is(err, schemaclient.ErrUnsupported):
 		severity := mirrorjob.Problem
-		if from.OnlyExport { // it may have none
+		if from.OnlyExport { // the user has named no registry, and the source may have none
 			severity = mirrorjob.Warning
 		}
-		c.add(severity, ofSchemas, fmt.Sprintf("The source's schemas cannot be read (%.300s)", err),
+		c.add(severity, kindSchemas, fmt.Sprintf("The source's schemas cannot be read (%.300s)", err),
 			"check --schema-registry or --schema-topic, and the login in --source-config")
 		return
-	case err != nil || theirs.Versions() == 0:
+	case err != nil || atSource.Versions() == 0:
 		if c.hasSchemasTopic && c.spec.SchemaTopic != usualSchemasTopic {
-			c.add(mirrorjob.Warning, ofSchemas, "The source has the topic of a schema registry, whose schemas would not be in this cluster's registry",
-				"give --schema-topic "+usualSchemasTopic+" or --schema-registry URL; to keep that registry, give --no-schemas")
+			c.add(mirrorjob.Warning, kindSchemas,
+				"The source has the topic of a schema registry, whose schemas would not be in this cluster's registry",
+				"use --schema-topic "+usualSchemasTopic+" or --schema-registry URL; to keep that registry, use --no-schemas")
 		}
 		return
 	}
-	c.result.Schemas = theirs.Versions()
-	for _, note := range theirs.Notes {
-		c.add(mirrorjob.Warning, ofSchemas, "Not all of the source's registry can be read", "", note)
+	c.result.Schemas = atSource.Versions()
+	for _, note := range atSource.Notes {
+		c.add(mirrorjob.Warning, kindSchemas, "Not all of the source's registry can be read", "", note)
 	}
-	ours, err := schemacopy.Read(ctx, schemacopy.From{Registry: c.Registry, OnlyExport: true})
+	local, err := schemacopy.Read(ctx, schemacopy.From{Registry: c.Registry, OnlyExport: true})
 	if err != nil {
-		c.add(mirrorjob.Warning, ofSchemas, fmt.Sprintf("This cluster's schemas cannot be read (%.300s)", err), "run the check again")
+		c.add(mirrorjob.Warning, kindSchemas, fmt.Sprintf("This cluster's schemas cannot be read (%.300s)", err),
+			"run the check again")
 		return
 	}
-	if ours.Followed != "" {
-		c.add(mirrorjob.Warning, ofSchemas, "This cluster's schema registry follows a mirror already, and can follow only one", "give --no-schemas")
+	if local.Followed != "" {
+		c.add(mirrorjob.Warning, kindSchemas,
+			"This cluster's schema registry follows a mirror already, and can follow only one", "use --no-schemas")
 		return
 	}
-	plan := schemacopy.Compare(theirs.Entries, ours.Entries, schemacopy.Import)
+	plan := schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Import)
 	if len(plan.Conflicts()) == 0 {
-		c.add(mirrorjob.Note, ofSchemas, "This cluster's schema registry would follow the source's, and refuse writes until the promotion", "")
+		c.add(mirrorjob.Note, kindSchemas,
+			"This cluster's schema registry would follow the source's, and refuse writes until the promotion", "")
 	}
 	if err := plan.Write(ctx, schemacopy.Writing{Target: c.Registry, DryRun: true}); err != nil {
-		c.add(mirrorjob.Problem, ofSchemas, fmt.Sprintf("This cluster's registry would not take the schemas (%.300s)", err), "")
+		c.add(mirrorjob.Problem, kindSchemas,
+			fmt.Sprintf("This cluster's registry would not accept the schemas (%.300s)", err), "")
 	}
 	for _, p := range plan.Problems[:min(len(plan.Problems), problemsMax)] {
 		if p.Conflict {
-			c.add(mirrorjob.Problem, ofSchemas, "This cluster's registry has other schemas with the source's ids or versions, so none would be copied",
-				"delete those here permanently, or give --no-schemas", p.String())
+			c.add(mirrorjob.Problem, kindSchemas,
+				"This cluster's registry has other schemas with the source's ids or versions, so none would be copied",
+				"delete those here permanently, or use --no-schemas", p.String())
 		} else {
-			c.add(mirrorjob.Problem, ofSchemas, "Some schemas cannot be copied", "correct them at the source", p.String())
+			c.add(mirrorjob.Problem, kindSchemas, "Some schemas cannot be copied", "correct them at the source", p.String())
 		}
 	}
 }

@@ -18,14 +18,15 @@ import (
 const (
 	// diskTimeout bounds the wait for one of this cluster's nodes.
 	diskTimeout = 5 * time.Second
-	// tightShare is how much of the free space a copy may take without a warning.
-	tightShare = 0.8
+	// diskWarningRatio is the share of the free space that the replicas may use without a warning.
+	diskWarningRatio = 0.8
 )
 
-// readSizes takes each partition's size from its largest replica, or else from the sample. A tiered source tells only what
-// its disks hold.
+// readSizes sets each partition's size to that of its largest replica, or estimates it from the sample if the source
+// reports none. For a tiered topic it takes the larger of the two, since DescribeLogDirs counts only local segments.
 func (c *checker) readSizes(ctx context.Context) {
-	sizes, err := map[model.TopicPartition]int64{}, c.serves(kmsg.DescribeLogDirs)
+	sizes := map[model.TopicPartition]int64{}
+	err := c.requireAPI(kmsg.DescribeLogDirs)
 	if err == nil {
 		for _, shard := range c.Source.RequestSharded(ctx, kmsg.NewPtrDescribeLogDirsRequest()) {
 			if shard.Err != nil {
@@ -35,12 +36,16 @@ func (c *checker) readSizes(ctx context.Context) {
 			}
 		}
 	}
-	c.failed(err, need{"sizes", "DESCRIBE on the cluster", mirrorjob.Note, "they are estimated from the first records"})
+	c.reportFailure(err,
+		requirement{"sizes", "DESCRIBE on the cluster", mirrorjob.Note, "they are estimated from the first records"})
 	for _, t := range c.topics {
 		for _, p := range t.partitions {
-			size, told := sizes[p.TopicPartition]
-			if estimate := p.bytesOf(int64(p.end - p.start)); !told || t.tieredThere && estimate > size {
-				size, t.Estimated = estimate, true
+			size, reported := sizes[p.TopicPartition]
+			estimate := p.estimateBytes(int64(p.end - p.start))
+			partlyRemote := t.tieredAtSource && estimate > size
+			if !reported || partlyRemote {
+				size = estimate
+				t.Estimated = true
 			}
 			p.bytes = size
 			t.Bytes += size
@@ -49,6 +54,7 @@ func (c *checker) readSizes(ctx context.Context) {
 	}
 }
 
+// addSizes merges one broker's replica sizes into sizes, keeping the largest for each partition.
 func addSizes(sizes map[model.TopicPartition]int64, resp *kmsg.DescribeLogDirsResponse) error {
 	for _, dir := range resp.Dirs {
 		for _, t := range dir.Topics {
@@ -58,63 +64,68 @@ func addSizes(sizes map[model.TopicPartition]int64, resp *kmsg.DescribeLogDirsRe
 			}
 		}
 	}
-	if len(resp.Dirs) == 0 && resp.ErrorCode == 0 { // before v3, a denial is an empty answer
+	if len(resp.Dirs) == 0 && resp.ErrorCode == 0 { // before v3, a denied request gets an empty response
 		return &kadm.AuthError{Err: kerr.ClusterAuthorizationFailed}
 	}
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// bytesOf estimates the size of a number of offsets.
-func (s sample) bytesOf(offsets int64) int64 {
+// estimateBytes estimates the size of a number of offsets from the sample's average.
+func (s sample) estimateBytes(offsets int64) int64 {
 	const petabyte = 1 << 50 // so that sums cannot overflow
 	return int64(min(math.Round(float64(offsets)*float64(s.size)/float64(max(s.offsets, 1))), petabyte))
 }
 
-// compareDisks compares the sizes with the room on this cluster's nodes.
+// compareDisks compares the size of all replicas with the free space on this cluster's nodes that are not cordoned.
 func (c *checker) compareDisks(ctx context.Context) {
-	r, image := &c.result, c.Image()
-	var most int64
+	r := &c.result
+	image := c.Image()
+	var largestFree int64
 	for _, b := range image.Brokers.Sorted() {
 		if image.Cordoned(b.ID) {
 			continue
 		}
-		asking, cancel := context.WithTimeout(ctx, diskTimeout)
-		free, err := c.disks(asking, b.ID)
+		timeoutCtx, cancel := context.WithTimeout(ctx, diskTimeout)
+		free, err := c.disks(timeoutCtx, b.ID)
 		cancel()
 		if err != nil || free < 0 {
-			c.add(mirrorjob.Warning, ofSize, "Nodes of this cluster have not told their free space", "run chronik doctor", fmt.Sprint(b.ID))
+			c.add(mirrorjob.Warning, kindSize, "Nodes of this cluster have not reported their free space",
+				"run chronik doctor", fmt.Sprint(b.ID))
 			r.FreeBytes = -1
 		} else if r.FreeBytes >= 0 {
-			r.FreeBytes, most = r.FreeBytes+free, max(most, free)
+			r.FreeBytes += free
+			largestFree = max(largestFree, free)
 		}
 	}
 	if c.Static["log.dirs"] != "" {
-		c.add(mirrorjob.Note, ofSize, "The free space is that of the nodes' data directories; other disks in log.dirs are not counted", "")
+		c.add(mirrorjob.Note, kindSize,
+			"The free space is that of the nodes' data directories; other disks in log.dirs are not counted", "")
 	}
 	const remedy = "add disks or nodes, copy fewer topics, or tier them with --set remote.storage.enable=true"
 	for _, t := range c.topics {
 		if t.tieredHere {
-			c.add(mirrorjob.Note, ofSize, "Topics that are tiered here do not count against the disks", "", t.Name)
+			c.add(mirrorjob.Note, kindSize, "Topics that are tiered here do not count against the disks", "", t.Name)
 			continue
 		}
 		r.NeededBytes += t.Bytes * int64(t.ReplicationFactor)
 		for _, p := range t.partitions {
-			if r.FreeBytes >= 0 && p.bytes > most {
-				c.add(mirrorjob.Problem, ofSize, "Partitions are larger than the free space of any node", remedy, p.String())
+			if r.FreeBytes >= 0 && p.bytes > largestFree {
+				c.add(mirrorjob.Problem, kindSize, "Partitions are larger than the free space of any node", remedy, p.String())
 			}
 		}
 	}
-	text := fmt.Sprintf("The replicas need %s, and the disks have %s free", printable.Bytes(r.NeededBytes), printable.Bytes(r.FreeBytes))
+	text := fmt.Sprintf("The replicas need %s, and the disks have %s free", printable.Bytes(r.NeededBytes),
+		printable.Bytes(r.FreeBytes))
 	switch {
 	case r.FreeBytes < 0:
 	case r.NeededBytes > r.FreeBytes:
-		c.add(mirrorjob.Problem, ofSize, text, remedy)
-	case float64(r.NeededBytes) > tightShare*float64(r.FreeBytes):
-		c.add(mirrorjob.Warning, ofSize, text, remedy)
+		c.add(mirrorjob.Problem, kindSize, text, remedy)
+	case float64(r.NeededBytes) > diskWarningRatio*float64(r.FreeBytes):
+		c.add(mirrorjob.Warning, kindSize, text, remedy)
 	}
 }
 
-// estimateTime divides the size by what the mirror gains on the producers.
+// estimateTime estimates how long the initial copy takes: the size, divided by the copy rate minus the producers' rate.
 func (c *checker) estimateTime() {
 	r := &c.result
 	rate := r.ReadRate
@@ -124,13 +135,13 @@ func (c *checker) estimateTime() {
 	r.Seconds = -1
 	switch {
 	case c.spec.Rate > 0 && r.WriteRate >= c.spec.Rate:
-		c.add(mirrorjob.Problem, ofSize, "Producers write faster than --rate lets the mirror copy", "raise --rate")
+		c.add(mirrorjob.Problem, kindSize, "Producers write faster than --rate lets the mirror copy", "raise --rate")
 	case r.Bytes == 0:
 		r.Seconds = 0
 	case rate > r.WriteRate:
 		r.Seconds = int64(math.Ceil(float64(r.Bytes) / float64(rate-r.WriteRate)))
-	case r.Bytes > fetchBytes && rate > 0: // the rate of less is that of a round trip
-		c.add(mirrorjob.Warning, ofSize, "Producers write faster than one node has read",
+	case r.Bytes > fetchBytes && rate > 0: // with less data, the measured rate only reflects the latency
+		c.add(mirrorjob.Warning, kindSize, "Producers write faster than one node has read",
 			"all nodes copy at once; see whether the link and the source's quotas allow that")
 	}
 }

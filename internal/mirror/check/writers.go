@@ -14,44 +14,48 @@ import (
 )
 
 const (
-	// watchMin is the least time over which the rate of writing is measured.
-	watchMin = time.Second
-	// lookBack finds writers that run rarely, such as nightly jobs.
+	// measureMin is the shortest time over which the write rate is measured.
+	measureMin = time.Second
+	// lookBack is how old a record may be for its topic to count as in use. It catches producers such as nightly jobs.
 	lookBack = 7 * 24 * time.Hour
 )
 
-const repoint = "stop or repoint each writer at the promotion; chronik mirror promote --fence keeps out those that are forgotten"
+const repointAdvice = "stop or repoint each producer at the promotion; chronik mirror promote --fence blocks any that are missed"
 
-// findWriters names the topics that are written to. The protocol does not name a topic's producers, so it adds what it
-// does name: transactional ids, and the principals that may write.
+// findWriters reports the topics that are being produced to, and measures the write rate. No API lists all producers of
+// a topic, so it reports two hints instead: the principals that may write, and the transactional ids.
 func (c *checker) findWriters(ctx context.Context) {
-	if len(c.topics) == 0 || retry.Sleep(ctx, time.Until(c.began.Add(watchMin))) != nil {
+	if len(c.topics) == 0 || retry.Sleep(ctx, time.Until(c.endsReadAt.Add(measureMin))) != nil {
 		return
 	}
 	ends := c.offsets(ctx, site.End)
-	took, stable := time.Since(c.began), c.offsets(ctx, site.Stable)
-	recent, _ := c.admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-lookBack).UnixMilli(), c.topicNames()...) // a part is of use too
+	took := time.Since(c.endsReadAt)
+	stable := c.offsets(ctx, site.Stable)
+	// The error is ignored, since a partial result is still useful.
+	recent, _ := c.admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-lookBack).UnixMilli(), c.topicNames()...)
 	var bytes int64
 	for _, t := range c.topics {
-		lately := false
+		writtenRecently := false
 		for _, p := range t.partitions {
 			if end, ok := ends[p.TopicPartition]; ok && p.end >= 0 && end > p.end {
 				t.Written += int64(end - p.end)
-				bytes += p.bytesOf(int64(end - p.end))
+				bytes += p.estimateBytes(int64(end - p.end))
 			}
 			if at, ok := recent.Lookup(p.Topic, int32(p.Partition)); ok && at.Err == nil && at.Offset >= 0 && at.Offset < int64(p.end) {
-				lately = true
+				writtenRecently = true
 			}
 			if at, ok := stable[p.TopicPartition]; ok && at < p.end {
-				c.add(mirrorjob.Warning, ofWriters, "Transactions were open throughout the check, and a promotion waits for them",
+				c.add(mirrorjob.Warning, kindWriters,
+					"Transactions were open throughout the check, and a promotion waits for them",
 					"chronik txn hanging, run against the source, finds those that never end", p.String())
 			}
 		}
 		switch {
 		case t.Written > 0:
-			c.add(mirrorjob.Note, ofWriters, "Topics are being written to", repoint, t.Name)
-		case lately:
-			c.add(mirrorjob.Note, ofWriters, "Topics are quiet now, and have records from the last 7 days", repoint, t.Name)
+			c.add(mirrorjob.Note, kindWriters, "Topics are being written to", repointAdvice, t.Name)
+		case writtenRecently:
+			c.add(mirrorjob.Note, kindWriters, "Topics are quiet now, and have records from the last 7 days", repointAdvice,
+				t.Name)
 		default:
 			continue
 		}
@@ -61,29 +65,33 @@ func (c *checker) findWriters(ctx context.Context) {
 	c.addTransactionalIDs(ctx)
 }
 
-// addPrincipals names those whom the source's ACLs allow to write to a topic.
+// addPrincipals reports the principals that the source's ACLs allow to write to a topic.
 func (c *checker) addPrincipals(topic string) {
 	for _, r := range c.acls {
 		prefixed := r.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed
-		if r.ResourceType != kmsg.ACLResourceTypeTopic ||
-			!(r.ResourceName == topic || r.ResourceName == "*" && !prefixed || prefixed && strings.HasPrefix(topic, r.ResourceName)) {
+		matchesWildcard := !prefixed && r.ResourceName == "*"
+		matchesPrefix := prefixed && strings.HasPrefix(topic, r.ResourceName)
+		matches := r.ResourceName == topic || matchesWildcard || matchesPrefix
+		if r.ResourceType != kmsg.ACLResourceTypeTopic || !matches {
 			continue
 		}
 		for _, a := range r.ACLs {
-			if a.PermissionType == kmsg.ACLPermissionTypeAllow && (a.Operation == kmsg.ACLOperationWrite || a.Operation == kmsg.ACLOperationAll) {
-				c.add(mirrorjob.Note, ofWriters, "ACLs allow these principals to write to such topics", "", a.Principal)
+			includesWrite := a.Operation == kmsg.ACLOperationWrite || a.Operation == kmsg.ACLOperationAll
+			if a.PermissionType == kmsg.ACLPermissionTypeAllow && includesWrite {
+				c.add(mirrorjob.Note, kindWriters, "ACLs allow these principals to write to such topics", "", a.Principal)
 			}
 		}
 	}
 }
 
+// addTransactionalIDs reports the source's transactional ids.
 func (c *checker) addTransactionalIDs(ctx context.Context) {
-	if c.serves(kmsg.ListTransactions) != nil {
+	if c.requireAPI(kmsg.ListTransactions) != nil {
 		return
 	}
-	all, _ := c.admin.ListTransactions(ctx, nil, nil) // it has those that the login may describe
+	all, _ := c.admin.ListTransactions(ctx, nil, nil) // lists only the ids that the mirror's user may describe
 	for _, t := range all {
-		c.add(mirrorjob.Note, ofWriters, "The source has transactional producers, whose coordinators' state does not come along",
+		c.add(mirrorjob.Note, kindWriters, "The source has transactional producers, whose coordinators' state is not copied",
 			"restart them against this cluster after the promotion", fmt.Sprintf("%s (%s)", t.TxnID, t.State))
 	}
 }

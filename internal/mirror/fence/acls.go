@@ -9,9 +9,17 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
-// Binding returns the ACL of a topic's fence.
+// Binding returns the ACL that fences a topic: it denies WRITE to all users.
 func Binding(topic string) acl.Binding {
-	return acl.Binding{Type: acl.Topic, Name: topic, Pattern: acl.Literal, Principal: "User:*", Host: "*", Operation: acl.Write, Permission: acl.Deny}
+	return acl.Binding{
+		Type:       acl.Topic,
+		Name:       topic,
+		Pattern:    acl.Literal,
+		Principal:  "User:*",
+		Host:       "*",
+		Operation:  acl.Write,
+		Permission: acl.Deny,
+	}
 }
 
 // ACLs returns all ACLs of a cluster.
@@ -28,42 +36,57 @@ func ACLs(ctx context.Context, cluster kmsg.Requestor) (acl.Set, error) {
 	for _, resource := range resp.Resources {
 		for _, a := range resource.ACLs {
 			all = append(all, acl.Binding{
-				Type: acl.ResourceType(resource.ResourceType), Name: resource.ResourceName, Pattern: acl.Pattern(resource.ResourcePatternType),
-				Principal: a.Principal, Host: a.Host, Operation: acl.Operation(a.Operation), Permission: acl.Permission(a.PermissionType),
+				Type:       acl.ResourceType(resource.ResourceType),
+				Name:       resource.ResourceName,
+				Pattern:    acl.Pattern(resource.ResourcePatternType),
+				Principal:  a.Principal,
+				Host:       a.Host,
+				Operation:  acl.Operation(a.Operation),
+				Permission: acl.Permission(a.PermissionType),
 			})
 		}
 	}
 	return acl.Set{}.With(all, nil), client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// deny creates the ACLs of the topics' fences, and returns the errors by topic.
-func deny(ctx context.Context, cluster kmsg.Requestor, topics []string) map[string]error {
+// createDenyACLs creates the fence ACL of each topic, and returns the errors by topic.
+func createDenyACLs(ctx context.Context, cluster kmsg.Requestor, topics []string) map[string]error {
 	var r kmsg.CreateACLsRequest
 	for _, topic := range topics {
 		b := Binding(topic)
 		r.Creations = append(r.Creations, kmsg.CreateACLsRequestCreation{
-			ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: topic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
-			Principal: b.Principal, Host: b.Host, Operation: kmsg.ACLOperationWrite, PermissionType: kmsg.ACLPermissionTypeDeny,
+			ResourceType:        kmsg.ACLResourceTypeTopic,
+			ResourceName:        topic,
+			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal:           b.Principal,
+			Host:                b.Host,
+			Operation:           kmsg.ACLOperationWrite,
+			PermissionType:      kmsg.ACLPermissionTypeDeny,
 		})
 	}
-	return each(ctx, cluster, &r, topics, func(resp *kmsg.CreateACLsResponse, failed map[string]error) {
+	return requestForTopics(ctx, cluster, &r, topics, func(resp *kmsg.CreateACLsResponse, failed map[string]error) {
 		for i, result := range resp.Results[:min(len(resp.Results), len(topics))] {
 			failed[topics[i]] = client.ResponseError(result.ErrorCode, result.ErrorMessage)
 		}
 	})
 }
 
-// allow undoes deny.
-func allow(ctx context.Context, cluster kmsg.Requestor, topics []string) map[string]error {
+// deleteDenyACLs deletes the fence ACL of each topic, and returns the errors by topic.
+func deleteDenyACLs(ctx context.Context, cluster kmsg.Requestor, topics []string) map[string]error {
 	var r kmsg.DeleteACLsRequest
 	for _, topic := range topics {
 		b := Binding(topic)
 		r.Filters = append(r.Filters, kmsg.DeleteACLsRequestFilter{
-			ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: &topic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
-			Principal: &b.Principal, Host: &b.Host, Operation: kmsg.ACLOperationWrite, PermissionType: kmsg.ACLPermissionTypeDeny,
+			ResourceType:        kmsg.ACLResourceTypeTopic,
+			ResourceName:        &topic,
+			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal:           &b.Principal,
+			Host:                &b.Host,
+			Operation:           kmsg.ACLOperationWrite,
+			PermissionType:      kmsg.ACLPermissionTypeDeny,
 		})
 	}
-	return each(ctx, cluster, &r, topics, func(resp *kmsg.DeleteACLsResponse, failed map[string]error) {
+	return requestForTopics(ctx, cluster, &r, topics, func(resp *kmsg.DeleteACLsResponse, failed map[string]error) {
 		for i, result := range resp.Results[:min(len(resp.Results), len(topics))] {
 			failed[topics[i]] = client.ResponseError(result.ErrorCode, result.ErrorMessage)
 		}

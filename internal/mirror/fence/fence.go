@@ -1,8 +1,11 @@
-// Package fence makes topics of a Kafka cluster refuse writes, while readers go on and open transactions can still end.
+// Package fence makes topics of a Kafka cluster reject writes, while consumers continue and open transactions can still
+// end. A promotion uses it to stop producers at a mirror's source.
 //
-// A fence has up to two parts. An ACL denies WRITE to all users. It is used only where the topic has ACLs already, since
-// with allow.everyone.if.no.acl.found a topic's first ACL would lock its readers out. A low max.message.bytes also stops
-// super users, and works without an authorizer.
+// A fence has up to two parts:
+//
+//   - An ACL that denies WRITE to all users. It is used only if the topic has ACLs already: with
+//     allow.everyone.if.no.acl.found, a topic's first ACL would lock its consumers out.
+//   - A very low max.message.bytes. It also stops super users, and works without an authorizer.
 //
 // The Requestor must fail with kerr.UnsupportedVersion if the cluster lacks an API.
 package fence
@@ -21,31 +24,35 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
-// Plan returns the fences for topics, and changes nothing. The caller stores them before Raise, since they have the values
-// that Lift restores. A part that is there already belongs to somebody else, and is left out.
+// Plan returns the fences for topics, and changes nothing. The caller must store the fences before Apply, since they
+// hold the original values that Lift restores. A part that already exists was set by someone else, and is omitted, so
+// that Lift does not remove it.
 func Plan(ctx context.Context, cluster kmsg.Requestor, topics []string) ([]mirrorjob.Fence, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	acls, _ := ACLs(ctx, cluster) // without them the setting has to do
-	own, failed := ownSettings(ctx, cluster, topics)
+	acls, _ := ACLs(ctx, cluster) // if the ACLs cannot be read, the fence uses only the setting
+	overrides, failed := topicOverrides(ctx, cluster, topics)
 	var fences []mirrorjob.Fence
 	for _, topic := range topics {
-		f := mirrorjob.Fence{Topic: topic, ACL: !acls.Has(Binding(topic)) && governs(acls, topic)}
-		if failed[topic] == nil && own[topic][Setting] != Value {
-			f.Setting, f.Previous = true, own[topic][Setting]
+		f := mirrorjob.Fence{Topic: topic, ACL: !acls.Has(Binding(topic)) && hasACLs(acls, topic)}
+		if failed[topic] == nil && overrides[topic][Setting] != Value {
+			f.Setting = true
+			f.Previous = overrides[topic][Setting]
 		}
 		if failed[topic] != nil && !f.ACL && !acls.Has(Binding(topic)) {
-			return nil, cannot(topic, failed[topic])
+			return nil, fenceError(topic, failed[topic])
 		}
 		fences = append(fences, f)
 	}
 	return fences, nil
 }
 
-// governs reports whether any ACL applies to a topic.
-func governs(acls acl.Set, topic string) bool {
-	filter := acl.Filter{Type: acl.Topic, Name: &topic, Pattern: acl.Match, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
+// hasACLs reports whether any ACL applies to a topic.
+func hasACLs(acls acl.Set, topic string) bool {
+	filter := acl.Filter{
+		Type: acl.Topic, Name: &topic, Pattern: acl.Match, Operation: acl.AnyOperation, Permission: acl.AnyPermission,
+	}
 	for b := range acls.Candidates(filter) {
 		if filter.Matches(b) {
 			return true
@@ -54,47 +61,54 @@ func governs(acls acl.Set, topic string) bool {
 	return false
 }
 
-func cannot(topic string, err error) error {
-	return fmt.Errorf("cannot fence %s at the source: %w; the mirror's login needs ALTER on the cluster, or DESCRIBE_CONFIGS and "+
+func fenceError(topic string, err error) error {
+	return fmt.Errorf("cannot fence %s at the source: %w; the mirror's user needs ALTER on the cluster, or DESCRIBE_CONFIGS and "+
 		"ALTER_CONFIGS on the topic", topic, err)
 }
 
-// Raise puts fences up, and fails unless each has at least one of its parts. It may be repeated. Also with an error, it
-// returns the fences without the parts that the cluster has refused.
-func Raise(ctx context.Context, cluster kmsg.Requestor, fences []mirrorjob.Fence) (raised []mirrorjob.Fence, failure error) {
-	denied, values := parts(fences, func(mirrorjob.Fence) string { return Value })
-	notDenied, notSet := deny(ctx, cluster, denied), set(ctx, cluster, values)
+// Apply creates the fences' ACLs and settings. It fails if all parts of some fence have failed. It is idempotent. Even
+// with an error it returns the fences, minus the parts that the cluster has definitely rejected.
+func Apply(ctx context.Context, cluster kmsg.Requestor, fences []mirrorjob.Fence) (applied []mirrorjob.Fence, failure error) {
+	denied, values := splitParts(fences, func(mirrorjob.Fence) string { return Value })
+	aclErrs := createDenyACLs(ctx, cluster, denied)
+	settingErrs := setSizeLimits(ctx, cluster, values)
 	for _, f := range fences {
-		acl, setting := notDenied[f.Topic], notSet[f.Topic]
-		if err := cmp.Or(setting, acl); err != nil && (!f.ACL || acl != nil) && (!f.Setting || setting != nil) {
-			failure = cannot(f.Topic, err)
+		aclErr := aclErrs[f.Topic]
+		settingErr := settingErrs[f.Topic]
+		aclApplied := f.ACL && aclErr == nil
+		settingApplied := f.Setting && settingErr == nil
+		if err := cmp.Or(settingErr, aclErr); err != nil && !aclApplied && !settingApplied {
+			failure = fenceError(f.Topic, err)
 		}
-		f.ACL, f.Setting = f.ACL && !refused(acl), f.Setting && !refused(setting)
-		raised = append(raised, f)
+		f.ACL = f.ACL && !rejected(aclErr)
+		f.Setting = f.Setting && !rejected(settingErr)
+		applied = append(applied, f)
 	}
-	return raised, failure
+	return applied, failure
 }
 
-// refused reports whether a request has certainly had no effect.
-func refused(err error) bool {
+// rejected reports whether err proves that the request had no effect. A timeout, for example, does not.
+func rejected(err error) bool {
 	code, ok := errors.AsType[*kerr.Error](err)
 	return ok && !code.Retriable && code != kerr.UnknownServerError
 }
 
-// Lift removes fences. It may be repeated.
+// Lift deletes the fences' ACLs and restores max.message.bytes. It is idempotent, and ignores deleted topics.
 func Lift(ctx context.Context, cluster kmsg.Requestor, fences []mirrorjob.Fence) error {
-	denied, values := parts(fences, func(f mirrorjob.Fence) string { return f.Previous })
-	notAllowed, notSet := allow(ctx, cluster, denied), set(ctx, cluster, values)
+	denied, values := splitParts(fences, func(f mirrorjob.Fence) string { return f.Previous })
+	aclErrs := deleteDenyACLs(ctx, cluster, denied)
+	settingErrs := setSizeLimits(ctx, cluster, values)
 	for _, f := range fences {
-		if err := cmp.Or(notAllowed[f.Topic], notSet[f.Topic]); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		if err := cmp.Or(aclErrs[f.Topic], settingErrs[f.Topic]); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return fmt.Errorf("lift the fence of %s at the source: %w", f.Topic, err)
 		}
 	}
 	return nil
 }
 
-// parts returns the topics whose fences have an ACL, and a value for each whose fence has the setting.
-func parts(fences []mirrorjob.Fence, value func(mirrorjob.Fence) string) (denied []string, values map[string]string) {
+// splitParts returns the topics whose fences include the ACL, and value(f) by topic for the fences that include the
+// setting.
+func splitParts(fences []mirrorjob.Fence, value func(mirrorjob.Fence) string) (denied []string, values map[string]string) {
 	values = make(map[string]string)
 	for _, f := range fences {
 		if f.ACL {
@@ -107,8 +121,9 @@ func parts(fences []mirrorjob.Fence, value func(mirrorjob.Fence) string) (denied
 	return denied, values
 }
 
-// each sends a request about topics, if there are any, and returns the errors by topic. read sets those of the response.
-func each[R kmsg.Response](
+// requestForTopics sends a request about topics, unless there are none, and returns the errors by topic. read must
+// store each topic's error from the response, or nil. A topic that read skips counts as failed.
+func requestForTopics[R kmsg.Response](
 	ctx context.Context, cluster kmsg.Requestor, r kmsg.Request, topics []string, read func(R, map[string]error),
 ) map[string]error {
 	failed := make(map[string]error)
@@ -117,7 +132,7 @@ func each[R kmsg.Response](
 	}
 	resp, err := cluster.Request(ctx, r)
 	for _, topic := range topics {
-		failed[topic] = cmp.Or(err, errors.New("the answer lacks the topic"))
+		failed[topic] = cmp.Or(err, errors.New("the topic is missing from the response"))
 	}
 	if err == nil {
 		read(resp.(R), failed)

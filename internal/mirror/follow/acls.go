@@ -21,14 +21,16 @@ import (
 )
 
 const (
-	// aclNote begins the key of the note for an ACL that the mirror has copied.
+	// aclNote is the key prefix of the notes that mark ACLs as copied by the mirror.
 	aclNote = "acl/"
 	// changesPerCommand keeps a command below the controller's limit.
 	changesPerCommand = 1000
 )
 
-func noteOf(b acl.Binding) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %q %q %d %d", b.Type, b.Name, b.Pattern, b.Principal, b.Host, b.Operation, b.Permission))
+// aclNoteKey returns the key of the note for an ACL. The key is stored, so its format must not change.
+func aclNoteKey(b acl.Binding) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %q %q %d %d", b.Type, b.Name, b.Pattern, b.Principal, b.Host,
+		b.Operation, b.Permission))
 	return aclNote + base64.RawURLEncoding.EncodeToString(sum[:15])
 }
 
@@ -37,21 +39,23 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 	if m.Meta().Spec.NoACLs {
 		return nil, nil
 	}
-	fences := site.Fences(m.Meta()) // one that is lifted meanwhile may be in the answer
-	theirs, err := fence.ACLs(ctx, m.Optional())
+	// A promotion's fence ACLs must not be copied. The fences are read before and after the request, because the
+	// response may include one that is lifted or applied meanwhile.
+	fences := site.Fences(m.Meta())
+	atSource, err := fence.ACLs(ctx, m.Optional())
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
 		return nil, nil
 	case err != nil:
-		return refusal("acl", fmt.Errorf("ask for the source's ACLs: %w", err))
+		return leftOutIfRefused("acl", fmt.Errorf("describe the source's ACLs: %w", err))
 	}
 	for _, f := range append(fences, site.Fences(m.Meta())...) {
 		if f.ACL {
-			theirs = theirs.With(nil, []acl.Binding{fence.Binding(f.Topic)})
+			atSource = atSource.With(nil, []acl.Binding{fence.Binding(f.Topic)})
 		}
 	}
-	plan := planACLs(m.Image(), m.Meta(), aclScope{m.Filter, m.Static}, theirs)
-	if err := m.Note(ctx, plan.noted); err != nil {
+	plan := planACLs(m.Image(), m.Meta(), aclScope{m.Filter, m.Static}, atSource)
+	if err := m.Note(ctx, plan.addNotes); err != nil {
 		return nil, err
 	}
 	for bindings := range slices.Chunk(plan.create, changesPerCommand) {
@@ -61,7 +65,7 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 		}
 		for i, refused := range result.(controller.ACLsCreated).Errs {
 			if refused != nil {
-				plan.leave(bindings[i], refused.Message)
+				plan.skip(bindings[i], refused.Message)
 			}
 		}
 	}
@@ -70,91 +74,99 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 			return nil, fmt.Errorf("delete ACLs: %w", err)
 		}
 	}
-	return plan.left, m.Note(ctx, plan.forgotten)
+	return plan.skipped, m.Note(ctx, plan.removeNotes)
 }
 
-// aclPlan has the changes in the order in which they are made.
+// aclPlan has the changes that bring this cluster's ACLs up to date, in the order in which they are applied.
 type aclPlan struct {
-	noted     map[string]string
-	create    []acl.Binding
-	remove    []acl.Filter
-	forgotten map[string]string
-	left      leftOut
+	addNotes    map[string]string
+	create      []acl.Binding
+	remove      []acl.Filter
+	removeNotes map[string]string
+	skipped     leftOut
 }
 
-func (p *aclPlan) leave(b acl.Binding, reason string) {
-	p.left = append(p.left, mirrorjob.LeftOut{Kind: "acl", Name: b.String(), Reason: reason})
+func (p *aclPlan) skip(b acl.Binding, reason string) {
+	p.skipped = append(p.skipped, mirrorjob.LeftOut{Kind: "acl", Name: b.String(), Reason: reason})
 }
 
-// aclScope decides which ACLs concern a mirror, and which are safe to copy.
+// aclScope decides which ACLs are relevant to a mirror, and which are safe to copy.
 type aclScope struct {
 	filter *site.Filter
-	static map[string]string
+	static map[string]string // this node's static settings
 }
 
-func planACLs(image *meta.Image, mirror *meta.Mirror, scope aclScope, theirs acl.Set) aclPlan {
-	p := aclPlan{noted: make(map[string]string), forgotten: make(map[string]string)}
+// planACLs compares the source's ACLs with this cluster's. It removes only ACLs that the mirror has copied. Without
+// super.users, it never removes the last ACL that allows ALTER on the cluster.
+func planACLs(image *meta.Image, mirror *meta.Mirror, scope aclScope, atSource acl.Set) aclPlan {
+	p := aclPlan{addNotes: make(map[string]string), removeNotes: make(map[string]string)}
+	// Every ACL note starts out as one to remove. The loops below keep the notes of the ACLs that will exist.
 	for key := range mirror.Notes {
 		if strings.HasPrefix(key, aclNote) {
-			p.forgotten[key] = ""
+			p.removeNotes[key] = ""
 		}
 	}
-	var admins int // the ACLs that let somebody change ACLs here
-	var gone []acl.Binding
+	var admins int // counts the ACLs that will still allow someone to change ACLs here
+	var obsolete []acl.Binding
 	for b := range image.ACLs.All() {
-		key := noteOf(b)
-		if mirror.Notes[key] != "" && !theirs.Has(b) && !ofOwnTopic(image, mirror.Name, b) {
-			gone = append(gone, b)
+		key := aclNoteKey(b)
+		if mirror.Notes[key] != "" && !atSource.Has(b) && !namesLocalTopic(image, mirror.Name, b) {
+			obsolete = append(obsolete, b)
 			continue
 		}
-		delete(p.forgotten, key)
-		if administers(b) {
+		delete(p.removeNotes, key)
+		if allowsClusterAlter(b) {
 			admins++
 		}
 	}
-	for b := range theirs.All() {
-		if image.ACLs.Has(b) || !scope.concerns(image, mirror, b) {
+	for b := range atSource.All() {
+		if image.ACLs.Has(b) || !scope.relevant(image, mirror, b) {
 			continue
 		}
-		if reason := scope.whyNot(image, b); reason != "" {
-			p.leave(b, reason)
+		if reason := scope.skipReason(image, b); reason != "" {
+			p.skip(b, reason)
 			continue
 		}
-		p.noted[noteOf(b)], p.create = "1", append(p.create, b)
-		delete(p.forgotten, noteOf(b))
-		if administers(b) {
+		p.addNotes[aclNoteKey(b)] = "1"
+		p.create = append(p.create, b)
+		delete(p.removeNotes, aclNoteKey(b))
+		if allowsClusterAlter(b) {
 			admins++
 		}
 	}
-	for _, b := range gone {
-		if administers(b) && admins == 0 && scope.static["super.users"] == "" {
-			p.leave(b, "the source has removed it, but without it nobody could administer this cluster")
-			delete(p.forgotten, noteOf(b))
+	for _, b := range obsolete {
+		if allowsClusterAlter(b) && admins == 0 && scope.static["super.users"] == "" {
+			p.skip(b, "the source has removed it, but without it nobody could administer this cluster")
+			delete(p.removeNotes, aclNoteKey(b))
 			continue
 		}
 		p.remove = append(p.remove, acl.Filter{
-			Type: b.Type, Name: &b.Name, Pattern: b.Pattern, Principal: &b.Principal, Host: &b.Host, Operation: b.Operation, Permission: b.Permission,
+			Type: b.Type, Name: &b.Name, Pattern: b.Pattern, Principal: &b.Principal, Host: &b.Host, Operation: b.Operation,
+			Permission: b.Permission,
 		})
 	}
 	return p
 }
 
-func administers(b acl.Binding) bool {
-	return b.Type == acl.Cluster && b.Permission == acl.Allow && (b.Operation == acl.Alter || b.Operation == acl.All)
+// allowsClusterAlter reports whether an ACL grants ALTER on the cluster, which is the permission to change ACLs.
+func allowsClusterAlter(b acl.Binding) bool {
+	includesAlter := b.Operation == acl.Alter || b.Operation == acl.All
+	return b.Type == acl.Cluster && b.Permission == acl.Allow && includesAlter
 }
 
-// ofOwnTopic reports whether an ACL names a topic that is promoted, or is not the mirror's. The source has no say in it.
-func ofOwnTopic(image *meta.Image, mirror string, b acl.Binding) bool {
+// namesLocalTopic reports whether an ACL names a topic that exists here, but does not follow this mirror's source, such
+// as a promoted topic. The mirror neither creates nor removes such ACLs.
+func namesLocalTopic(image *meta.Image, mirror string, b acl.Binding) bool {
 	t := image.Topics.ByName(b.Name)
 	return b.Type == acl.Topic && b.Pattern == acl.Literal && t != nil && !site.In(t, mirror, model.MirrorFollowing)
 }
 
-// concerns reports whether an ACL may apply to something that the mirror copies.
-func (s aclScope) concerns(image *meta.Image, mirror *meta.Mirror, b acl.Binding) bool {
+// relevant reports whether an ACL may apply to something that the mirror copies.
+func (s aclScope) relevant(image *meta.Image, mirror *meta.Mirror, b acl.Binding) bool {
 	named := b.Pattern == acl.Literal && b.Name != "*"
 	switch {
 	case b.Type == acl.Topic && named:
-		return s.filter.Topic(site.Topic{Name: b.Name}) && !ofOwnTopic(image, mirror.Name, b)
+		return s.filter.Topic(site.Topic{Name: b.Name}) && !namesLocalTopic(image, mirror.Name, b)
 	case b.Type == acl.Topic && b.Pattern == acl.Prefixed && len(mirror.Spec.Topics) > 0:
 		for t := range image.Topics.All() {
 			if t.MirroredBy(mirror.Name) && strings.HasPrefix(t.Name, b.Name) {
@@ -168,9 +180,9 @@ func (s aclScope) concerns(image *meta.Image, mirror *meta.Mirror, b acl.Binding
 	return true
 }
 
-// whyNot says why an ACL is not copied, or returns "". Nobody loses a right on the cluster itself, so that its operator
-// can always correct the rest.
-func (s aclScope) whyNot(image *meta.Image, b acl.Binding) string {
+// skipReason returns why an ACL must not be copied, or "". A copied ACL must never take away a permission on the
+// cluster resource, so that the operator can always correct the other ACLs.
+func (s aclScope) skipReason(image *meta.Image, b acl.Binding) string {
 	if err := b.Validate(); err != nil {
 		return err.Error()
 	}

@@ -1,9 +1,13 @@
-// Package follow copies what a mirror's source has besides records: topics and partitions, their settings, ACLs, quotas,
-// and groups' offsets. After a promotion it watches whether anybody still writes at the source.
+// Package follow copies everything but records and schemas from a mirror's source: topics and partitions, their
+// settings, ACLs, quotas, and groups' offsets. It runs on the active controller. After a promotion it detects writes at
+// the source.
 //
-// Each step compares the source with the metadata, and so may be repeated at any time. A step that the source refuses is
-// listed as left out, and the others go on. An ACL or a quota is noted in the mirror before it is created, and the note is
-// removed after it: so the mirror removes all that it has copied, and nothing else.
+// Each step compares the source with this cluster's metadata, so it can be repeated at any time. If the source denies
+// or does not support a step's request, the status lists that subject as left out, and the other steps continue.
 //
-// Goroutines: two in Follower.Run. Lock order: a turn → Follower.mu.
+// The mirror's notes, key-value pairs in the metadata, mark the ACLs and quotas that it has copied. A note is added
+// before the copy is created, and removed after the copy is deleted. So even after a crash the mirror can delete all of
+// its copies, and nothing else.
+//
+// Goroutines: two in Follower.Run. Lock order: one of Follower.stepLocks → Follower.mu.
 package follow

@@ -18,13 +18,13 @@ import (
 const (
 	// slowFactor is how many of the mirror's intervals pass between comparisons of settings, ACLs and quotas.
 	slowFactor = 10
-	// stepTimeout bounds a step whose requests get no answer.
+	// stepTimeout bounds one run of a step, in case the source does not respond.
 	stepTimeout = time.Minute
-	// leftOutMax is how many things a step lists.
+	// leftOutMax bounds the items that one step reports as left out.
 	leftOutMax = 10_000
 )
 
-// step is a part of the work, with findings of its own.
+// step identifies one subject that is copied. Each step has its own lock, error, and list of left-out items.
 type step int
 
 const (
@@ -33,57 +33,61 @@ const (
 	settingsStep
 	aclsStep
 	quotasStep
-	stepsEnd
+	stepCount
 )
 
 func (s step) String() string {
 	return [...]string{"topics", "groups", "settings", "ACLs", "quotas"}[s]
 }
 
+// leftOut lists items of the source that are not copied, with the reasons.
 type leftOut = []mirrorjob.LeftOut
 
-// Follower follows one mirror's source. Its methods may be called concurrently.
+// Follower keeps this cluster's metadata and group offsets in sync with one mirror's source. Its methods may be called
+// concurrently.
 type Follower struct {
-	// turns has a lock for each step. That of topicsStep guards missing.
-	turns [stepsEnd]chan struct{}
-	// missing counts the consecutive answers of the source that lack a topic.
+	// stepLocks has a lock for each step. They are channels of capacity 1, so that a waiter can be cancelled.
+	stepLocks [stepCount]chan struct{}
+	// missing counts, by topic, the consecutive Metadata responses of the source that lack the topic. The lock of
+	// topicsStep guards it.
 	missing map[model.TopicID]int
 
+	// mu guards the fields below, which Findings returns.
 	mu      sync.Mutex
-	leftOut [stepsEnd]leftOut
-	errors  [stepsEnd]string
+	leftOut [stepCount]leftOut
+	errors  [stepCount]string
 	synced  time.Time
 	groups  int
-	written map[model.TopicPartition]int64 // never changed, only replaced
+	written map[model.TopicPartition]int64 // immutable: an update replaces the map
 }
 
-// New returns a follower that has found nothing yet.
+// New returns a Follower. Run starts it.
 func New() *Follower {
 	f := new(Follower)
-	for i := range f.turns {
-		f.turns[i] = make(chan struct{}, 1)
+	for i := range f.stepLocks {
+		f.stepLocks[i] = make(chan struct{}, 1)
 	}
 	return f
 }
 
-// Findings are the results of the last steps.
+// Findings are the latest results of all steps, for the mirror's status.
 type Findings struct {
-	// Synced is when the last comparison of topics and groups began that has succeeded.
+	// Synced is the start time of the last successful sync of topics and groups.
 	Synced time.Time
-	// Groups counts those whose offsets are copied.
+	// Groups counts the groups whose offsets are copied.
 	Groups                 int
 	LeftOut, LeftOutGroups []mirrorjob.LeftOut
 	Errors                 []string
-	// Written counts, for promoted partitions, the offsets that the source has beyond the promotion.
+	// Written counts, for promoted partitions, the offsets that the source has above the promotion offset.
 	Written map[model.TopicPartition]int64
 }
 
-// Findings returns what the follower has found.
+// Findings returns the latest results.
 func (f *Follower) Findings() Findings {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	found := Findings{Synced: f.synced, Groups: f.groups, LeftOutGroups: f.leftOut[groupsStep], Written: f.written}
-	for s := range stepsEnd {
+	for s := range stepCount {
 		if s != groupsStep {
 			found.LeftOut = append(found.LeftOut, f.leftOut[s]...)
 		}
@@ -94,14 +98,15 @@ func (f *Follower) Findings() Findings {
 	return found
 }
 
-// Run follows the source until ctx ends. What is asked rarely has its own goroutine, so that it delays no offsets.
+// Run syncs with the source until ctx ends. Settings, ACLs and quotas are synced less often, and on a separate
+// goroutine, so that they never delay the groups' offsets.
 func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 	var slow sync.WaitGroup
 	defer slow.Wait()
 	slow.Go(func() {
 		for err := ctx.Err(); err == nil; err = retry.Sleep(ctx, slowFactor*m.Interval()) {
-			if !finished(m) {
-				_ = f.copyConfiguration(ctx, m) // the findings have the error
+			if !fullyPromoted(m) {
+				_ = f.copyConfiguration(ctx, m) // Findings reports failed steps
 			}
 		}
 	})
@@ -111,99 +116,111 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 	return ctx.Err()
 }
 
-// finished reports whether all of the mirror's topics have left it. Nothing is copied from then on.
-func finished(m *site.Mirror) bool {
+// fullyPromoted reports whether the mirror was promoted, and has no following or held topic left. Such a mirror copies
+// nothing.
+func fullyPromoted(m *site.Mirror) bool {
 	return len(m.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0 && site.AnyPromoted(m.Meta())
 }
 
+// round does the work of one interval: it syncs topics and groups, and checks promoted topics for writes at the source.
 func (f *Follower) round(ctx context.Context, m *site.Mirror) {
-	defer f.watch(ctx, m)
-	if finished(m) {
+	defer f.detectSourceWrites(ctx, m)
+	if fullyPromoted(m) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		clear(f.errors[:])
 		return
 	}
 	began := time.Now()
-	if f.do(ctx, m, topicsStep, f.topics(false)) == nil && f.do(ctx, m, groupsStep, f.copyGroups) == nil {
+	if f.runStep(ctx, m, topicsStep, f.syncTopics(false)) == nil && f.runStep(ctx, m, groupsStep, f.copyGroups) == nil {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.synced = began.UTC()
 	}
 }
 
-// AddTopics creates the topics and partitions that are missing, also if all others are promoted. It returns those that
+// AddTopics creates the missing topics and partitions, even if the mirror is fully promoted. It returns the topics that
 // are left out.
 func (f *Follower) AddTopics(ctx context.Context, m *site.Mirror) ([]mirrorjob.LeftOut, error) {
-	err := f.do(ctx, m, topicsStep, f.topics(true))
+	err := f.runStep(ctx, m, topicsStep, f.syncTopics(true))
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.leftOut[topicsStep], err
 }
 
-// Sync copies all but records and groups' offsets, once.
+// Sync copies topics, settings, ACLs and quotas once.
 func (f *Follower) Sync(ctx context.Context, m *site.Mirror) error {
-	if err := f.do(ctx, m, topicsStep, f.topics(false)); err != nil {
+	if err := f.runStep(ctx, m, topicsStep, f.syncTopics(false)); err != nil {
 		return err
 	}
 	return f.copyConfiguration(ctx, m)
 }
 
+// copyConfiguration copies settings, ACLs and quotas. All three steps run even if one fails.
 func (f *Follower) copyConfiguration(ctx context.Context, m *site.Mirror) error {
-	if _, err := m.DescribeOwn(ctx); err != nil { // nothing is taken from another cluster
+	if _, err := m.DescribeOwn(ctx); err != nil { // fails if a different cluster is now at the source's address
 		return err
 	}
-	return cmp.Or(f.do(ctx, m, settingsStep, copySettings), f.do(ctx, m, aclsStep, copyACLs), f.do(ctx, m, quotasStep, copyQuotas))
+	return cmp.Or(f.runStep(ctx, m, settingsStep, copySettings), f.runStep(ctx, m, aclsStep, copyACLs),
+		f.runStep(ctx, m, quotasStep, copyQuotas))
 }
 
-// do runs a step in its turn, and keeps its findings. It logs when a step begins to fail, and when it works again.
-func (f *Follower) do(ctx context.Context, m *site.Mirror, s step, run func(context.Context, *site.Mirror) (leftOut, error)) error {
+// runStep runs a step under its lock, and stores the result for Findings. It logs only when a step begins to fail, and
+// when it recovers.
+func (f *Follower) runStep(ctx context.Context, m *site.Mirror, s step, run func(context.Context, *site.Mirror) (leftOut, error)) error {
 	select {
-	case f.turns[s] <- struct{}{}:
-		defer func() { <-f.turns[s] }()
+	case f.stepLocks[s] <- struct{}{}:
+		defer func() { <-f.stepLocks[s] }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	limited, cancel := context.WithTimeout(ctx, stepTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	left, err := run(limited, m)
+	skipped, err := run(timeoutCtx, m)
 	if ctx.Err() != nil {
 		return cmp.Or(err, ctx.Err())
 	}
-	slices.SortFunc(left, func(a, b mirrorjob.LeftOut) int {
+	slices.SortFunc(skipped, func(a, b mirrorjob.LeftOut) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Reason, b.Reason))
 	})
-	if more := len(left) - leftOutMax; more > 0 {
-		left = append(left[:leftOutMax:leftOutMax], mirrorjob.LeftOut{Kind: left[0].Kind, Name: fmt.Sprint(more, " more"), Reason: "too many to list"})
+	if more := len(skipped) - leftOutMax; more > 0 {
+		skipped = append(skipped[:leftOutMax:leftOutMax], mirrorjob.LeftOut{
+			Kind: skipped[0].Kind, Name: fmt.Sprint(more, " more"), Reason: "too many to list",
+		})
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	failed := f.errors[s] != ""
+	failedBefore := f.errors[s] != ""
 	if err != nil {
 		f.errors[s] = err.Error()
-		if !failed {
+		if !failedBefore {
 			m.Logger.Warn("A mirror cannot follow its source, and keeps trying", "what", s.String(), "error", err)
 		}
 		return err
 	}
-	if failed {
+	if failedBefore {
 		m.Logger.Info("A mirror follows its source again", "what", s.String())
 	}
-	f.errors[s], f.leftOut[s] = "", left
+	f.errors[s] = ""
+	f.leftOut[s] = skipped
 	return nil
 }
 
-// refusal turns the error of an optional request into a finding, if the source refuses the request.
-func refusal(kind string, err error) (leftOut, error) {
+// leftOutIfRefused reports all items of a kind as left out if the source denies or does not support the request for
+// them. It returns any other error unchanged.
+func leftOutIfRefused(kind string, err error) (leftOut, error) {
 	if site.Refused(err) {
-		return leftOut{{Kind: kind, Name: "all", Reason: "the source does not tell them: " + err.Error()}}, nil
+		return leftOut{{Kind: kind, Name: "all", Reason: "cannot read them from the source: " + err.Error()}}, nil
 	}
 	return nil, err
 }
 
-// watch compares the source's ends with those at the promotion. A source that is gone by then is no error.
-func (f *Follower) watch(ctx context.Context, m *site.Mirror) {
-	promoted, written := m.Topics(model.MirrorPromoted), make(map[model.TopicPartition]int64)
+// detectSourceWrites counts the offsets that the source has appended to promoted partitions, and warns when a topic
+// first has any. For example, a partition that was promoted at 100 and ends at 103 at the source counts 3. An
+// unreachable source is not an error, since it may have been shut down after the promotion.
+func (f *Follower) detectSourceWrites(ctx context.Context, m *site.Mirror) {
+	promoted := m.Topics(model.MirrorPromoted)
+	written := make(map[model.TopicPartition]int64)
 	f.mu.Lock()
 	before := f.written
 	f.mu.Unlock()
@@ -213,23 +230,25 @@ func (f *Follower) watch(ctx context.Context, m *site.Mirror) {
 			known := slices.DeleteFunc(site.Partitions(promoted), func(p model.TopicPartition) bool {
 				return int(p.Partition) >= d.Topics[p.Topic].Partitions
 			})
-			ends, _ = m.Offsets(ctx, known, site.End) // those that are missing keep their counts
+			ends, _ = m.Offsets(ctx, known, site.End) // a partition without a result keeps its previous count
 		}
 	}
 	for _, t := range promoted {
-		var was, is int64
+		var previousTotal, total int64
 		for p := range model.Partition(len(t.Partitions)) {
 			name := model.TopicPartition{Topic: t.Name, Partition: p}
 			n := before[name]
-			was += n
+			previousTotal += n
 			if end, ok := ends[name]; ok {
 				n = max(int64(end-t.MirroredOf(p).End), 0)
 			}
-			written[name], is = n, is+n
+			written[name] = n
+			total += n
 		}
-		if was == 0 && is > 0 {
-			m.Logger.Warn("The source has records beyond the promotion of a topic, which are not copied", "topic", t.Name, "offsets", is,
-				"advice", "stop the topic's writers at the source, and point them to this cluster")
+		if previousTotal == 0 && total > 0 {
+			m.Logger.Warn("The source has records beyond the promotion of a topic, which are not copied", "topic", t.Name,
+				"offsets", total,
+				"advice", "stop the topic's producers at the source, and point them to this cluster")
 		}
 	}
 	maps.DeleteFunc(written, func(_ model.TopicPartition, n int64) bool { return n == 0 })

@@ -5,7 +5,8 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// Preview returns the settings that a new topic would get, and the reasons for those of the source that it would not get.
-func Preview(theirs []site.Setting, ours settings.Layers, overrides map[string]string) (wanted, left map[string]string) {
-	return settingsFor(theirs, ours, overrides)
+// Preview returns the settings that a new mirrored topic would get and, by name, the reasons for skipping other
+// settings of the source. local has this cluster's defaults, and overrides the mirror's --set values.
+func Preview(atSource []site.Setting, local settings.Layers, overrides map[string]string) (wanted, skipped map[string]string) {
+	return settingsFor(atSource, local, overrides)
 }

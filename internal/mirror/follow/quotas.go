@@ -19,17 +19,17 @@ import (
 	"github.com/chronik/chronik/internal/security/quota"
 )
 
-// quotaNote begins the key of the note for a quota that the mirror has copied. The rest is a quotaID in JSON.
+// quotaNote is the key prefix of the notes that mark quotas as copied by the mirror. A quotaID in JSON follows it.
 const quotaNote = "quota/"
 
-// quotaID is one quota of an entity.
+// quotaID identifies one quota, such as the producer_byte_rate of a user. Its field names are stored in note keys.
 type quotaID struct {
 	Entity []controller.EntityPart
 	Key    string
 }
 
-func (q quotaID) note() string {
-	text, _ := json.Marshal(q) // it has only texts
+func (q quotaID) noteKey() string {
+	text, _ := json.Marshal(q) // strings always encode
 	return quotaNote + string(text)
 }
 
@@ -41,8 +41,8 @@ func (q quotaID) String() string {
 	return strings.Join(parts, ",") + ": " + q.Key
 }
 
-// in returns the quota's value in a table.
-func (q quotaID) in(table quota.Table) quota.Limit {
+// lookup returns the quota's value in a table. The value is unset if chronik does not know the key or an entity type.
+func (q quotaID) lookup(table quota.Table) quota.Limit {
 	var e quota.Entity
 	names := map[string]*quota.Name{"user": &e.User, "client-id": &e.Client, "ip": &e.IP}
 	key, known := quota.KeyOf(q.Key)
@@ -53,7 +53,8 @@ func (q quotaID) in(table quota.Table) quota.Limit {
 		case p.Name == nil:
 			name.Kind = quota.Default
 		default:
-			name.Kind, name.Text = quota.Named, *p.Name
+			name.Kind = quota.Named
+			name.Text = *p.Name
 		}
 	}
 	if !known {
@@ -63,61 +64,73 @@ func (q quotaID) in(table quota.Table) quota.Limit {
 }
 
 // copyQuotas sets the source's quotas here, and removes the copies of those that the source has removed.
-func copyQuotas(ctx context.Context, m *site.Mirror) (left leftOut, err error) {
+func copyQuotas(ctx context.Context, m *site.Mirror) (skipped leftOut, err error) {
 	if m.Meta().Spec.NoQuotas {
 		return nil, nil
 	}
-	theirs, err := sourceQuotas(ctx, m)
+	atSource, err := sourceQuotas(ctx, m)
 	if err != nil {
-		return refusal("quota", fmt.Errorf("ask for the source's quotas: %w", err))
+		return leftOutIfRefused("quota", fmt.Errorf("describe the source's quotas: %w", err))
 	}
-	table, notes := m.Image().Quotas, m.Meta().Notes
-	noted, forgotten, changes := make(map[string]string), make(map[string]string), make(map[string]sourceQuota)
-	for key, q := range theirs {
-		switch ours := q.in(table); {
-		case ours.Set && ours.Rate == q.rate:
-		case ours.Set && notes[key] == "":
-			left = append(left, mirrorjob.LeftOut{Kind: "quota", Name: q.String(), Reason: "this cluster has a value of its own"})
+	table := m.Image().Quotas
+	notes := m.Meta().Notes
+	addNotes := make(map[string]string)
+	removeNotes := make(map[string]string)
+	changes := make(map[string]sourceQuota)
+	for key, q := range atSource {
+		switch local := q.lookup(table); {
+		case local.Set && local.Rate == q.rate:
+		case local.Set && notes[key] == "":
+			skipped = append(skipped, mirrorjob.LeftOut{
+				Kind: "quota", Name: q.String(), Reason: "this cluster has a value of its own",
+			})
 		case q.Key == quota.ConnectionCreationRate.String() && q.rate == 0:
-			left = append(left, mirrorjob.LeftOut{Kind: "quota", Name: q.String(), Reason: "it could lock this cluster's operator out"})
+			skipped = append(skipped, mirrorjob.LeftOut{
+				Kind: "quota", Name: q.String(), Reason: "it could lock this cluster's operator out",
+			})
 		default:
-			noted[key], changes[key] = "1", q
+			addNotes[key] = "1"
+			changes[key] = q
 		}
 	}
 	for key := range notes {
 		var q sourceQuota
 		text, ok := strings.CutPrefix(key, quotaNote)
-		if _, wanted := theirs[key]; ok && !wanted && json.Unmarshal([]byte(text), &q.quotaID) == nil {
+		if _, wanted := atSource[key]; ok && !wanted && json.Unmarshal([]byte(text), &q.quotaID) == nil {
 			q.removed = true
-			forgotten[key], changes[key] = "", q
+			removeNotes[key] = ""
+			changes[key] = q
 		}
 	}
-	if err := m.Note(ctx, noted); err != nil {
+	if err := m.Note(ctx, addNotes); err != nil {
 		return nil, err
 	}
 	refused, err := alterQuotas(ctx, m, changes)
 	if err != nil {
 		return nil, fmt.Errorf("change quotas: %w", err)
 	}
-	return append(left, refused...), m.Note(ctx, forgotten)
+	return append(skipped, refused...), m.Note(ctx, removeNotes)
 }
 
+// sourceQuota is a quota with its value at the source. removed is set if the source no longer has the quota.
 type sourceQuota struct {
 	quotaID
 	rate    float64
 	removed bool
 }
 
-// sourceQuotas returns the source's quotas, by the keys of their notes. Kafka tells those of addresses only separately.
+// sourceQuotas returns the source's quotas, by note key. Kafka returns quotas of IP addresses only to a separate
+// request.
 func sourceQuotas(ctx context.Context, m *site.Mirror) (map[string]sourceQuota, error) {
 	all := make(map[string]sourceQuota)
 	for _, components := range [][]kmsg.DescribeClientQuotasRequestComponent{nil, {{EntityType: "ip", MatchType: kmsg.QuotasMatchTypeAny}}} {
-		resp, err := site.Ask[*kmsg.DescribeClientQuotasResponse](ctx, m, &kmsg.DescribeClientQuotasRequest{Components: components})
+		resp, err := site.Ask[*kmsg.DescribeClientQuotasResponse](ctx, m,
+			&kmsg.DescribeClientQuotasRequest{Components: components})
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		if components != nil && site.Refused(err) {
-			break // before Kafka 2.8
+			break // Kafka before 2.8 has no IP quotas
 		} else if err != nil {
 			return nil, err
 		}
@@ -128,15 +141,17 @@ func sourceQuotas(ctx context.Context, m *site.Mirror) (map[string]sourceQuota, 
 			}
 			slices.SortFunc(q.Entity, func(a, b controller.EntityPart) int { return cmp.Compare(b.Type, a.Type) })
 			for _, v := range entry.Values {
-				q.Key, q.rate = v.Key, v.Value
-				all[q.note()] = q
+				q.Key = v.Key
+				q.rate = v.Value
+				all[q.noteKey()] = q
 			}
 		}
 	}
 	return all, nil
 }
 
-// alterQuotas makes the changes, and returns those that are refused. A command has one key, since it may name an entity once.
+// alterQuotas applies changes, and returns those that the controller rejects. A command may name an entity only once,
+// so each quota key gets its own commands.
 func alterQuotas(ctx context.Context, m *site.Mirror, changes map[string]sourceQuota) (refused leftOut, err error) {
 	byKey := make(map[string][]sourceQuota)
 	for _, note := range slices.Sorted(maps.Keys(changes)) {

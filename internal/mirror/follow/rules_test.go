@@ -46,14 +46,14 @@ func TestTheOperatorIsNotLockedOut(t *testing.T) {
 	filter, err := site.NewFilter(model.MirrorSpec{})
 	require.NoError(t, err)
 	image := &meta.Image{ACLs: acl.Set{}.With([]acl.Binding{admin}, nil)}
-	mirror := &meta.Mirror{Name: "m", Notes: map[string]string{noteOf(admin): "1"}}
+	mirror := &meta.Mirror{Name: "m", Notes: map[string]string{aclNoteKey(admin): "1"}}
 
 	plan := planACLs(image, mirror, aclScope{filter: filter}, acl.Set{}.With([]acl.Binding{denial}, nil))
-	if len(plan.create)+len(plan.remove)+len(plan.forgotten) > 0 || len(plan.left) != 2 {
+	if len(plan.create)+len(plan.remove)+len(plan.removeNotes) > 0 || len(plan.skipped) != 2 {
 		t.Errorf("a denial is copied, or the last administrator removed: %+v", plan)
 	}
 	plan = planACLs(image, mirror, aclScope{filter: filter}, acl.Set{}.With([]acl.Binding{successor}, nil))
-	if len(plan.create) != 1 || len(plan.remove) != 1 || len(plan.forgotten) != 1 {
+	if len(plan.create) != 1 || len(plan.remove) != 1 || len(plan.removeNotes) != 1 {
 		t.Errorf("the administrator is not replaced: %+v", plan)
 	}
 }

@@ -15,34 +15,42 @@ import (
 )
 
 const (
-	// missingMax is how many answers in a row must lack a topic before it counts as deleted: a broker's metadata may lag.
+	// missingMax is how many consecutive Metadata responses must lack a topic before it counts as deleted. One is not
+	// enough, because a broker's metadata may lag.
 	missingMax = 3
 	// partitionsPerCommand keeps a command below the controller's limit.
 	partitionsPerCommand = 2000
 )
 
-// The reasons for which this package halts partitions.
+// The reasons for which this package halts partitions. The texts are stored in the metadata, and haltChanges recognizes
+// its own halts by them, so they must not change.
 const (
 	haltDeleted = "the topic is deleted at the source, or the mirror's login may no longer describe it; the copy is kept: " +
 		"delete it, or make it writable with chronik mirror failover --keep-all"
 	haltRecreated = "the source has deleted the topic and created another with its name; the copy is kept: delete it to copy the new one"
 )
 
-// topics returns the step that compares the topics. Unless always is set, it creates none while topics change sides, or
-// once all have.
-func (f *Follower) topics(always bool) func(context.Context, *site.Mirror) (leftOut, error) {
+// syncTopics returns the step that halts topics which the source has deleted, and creates missing topics and
+// partitions. Unless force is set, the step creates nothing while any topic is held, or once the mirror is fully
+// promoted.
+func (f *Follower) syncTopics(force bool) func(context.Context, *site.Mirror) (leftOut, error) {
 	return func(ctx context.Context, m *site.Mirror) (leftOut, error) {
 		d, err := m.DescribeOwn(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if err := m.AlterLogs(ctx, f.halts(m, d)); err != nil {
+		if err := m.AlterLogs(ctx, f.haltChanges(m, d)); err != nil {
 			return nil, fmt.Errorf("halt topics that the source has deleted: %w", err)
 		}
-		wanted, left := missingTopics(m, d)
-		configure(ctx, m, wanted)
-		for len(wanted) > 0 && (always || !finished(m) && len(m.Topics(model.MirrorHeld)) == 0) {
-			n, partitions := 1, wanted[0].Partitions
+		wanted, skipped := missingTopics(m, d)
+		addInitialSettings(ctx, m, wanted)
+		following := func() bool { return !fullyPromoted(m) && len(m.Topics(model.MirrorHeld)) == 0 }
+		for len(wanted) > 0 {
+			if !force && !following() {
+				break
+			}
+			n := 1
+			partitions := wanted[0].Partitions
 			for ; n < len(wanted) && partitions+wanted[n].Partitions <= partitionsPerCommand; n++ {
 				partitions += wanted[n].Partitions
 			}
@@ -52,21 +60,24 @@ func (f *Follower) topics(always bool) func(context.Context, *site.Mirror) (left
 			}
 			for i, refused := range result.(controller.TopicsMirrored).Errors {
 				if refused != nil {
-					left = append(left, mirrorjob.LeftOut{Kind: "topic", Name: wanted[i].Name, Reason: refused.Message})
+					skipped = append(skipped, mirrorjob.LeftOut{Kind: "topic", Name: wanted[i].Name, Reason: refused.Message})
 				}
 			}
 			wanted = wanted[n:]
 		}
-		return left, nil
+		return skipped, nil
 	}
 }
 
-// halts halts the partitions of topics that the source no longer has, and lets them go on if the same topic is back.
-func (f *Follower) halts(m *site.Mirror, d *site.Description) (changes []controller.MirroredLogChange) {
+// haltChanges returns the changes that halt the partitions of topics which the source has deleted or recreated, and
+// that resume them if the topic reappears with its old id. A partition that is halted for another reason stays as it
+// is.
+func (f *Follower) haltChanges(m *site.Mirror, d *site.Description) (changes []controller.MirroredLogChange) {
 	missing := make(map[model.TopicID]int)
 	for _, t := range m.Topics(model.MirrorFollowing) {
-		theirs, exists := d.Topics[t.Name]
-		halt, identified := "", !theirs.ID.IsZero() && !t.Mirror.SourceID.IsZero()
+		atSource, exists := d.Topics[t.Name]
+		halt := ""
+		idsKnown := !atSource.ID.IsZero() && !t.Mirror.SourceID.IsZero()
 		switch {
 		case !exists:
 			missing[t.ID] = f.missing[t.ID] + 1
@@ -74,14 +85,16 @@ func (f *Follower) halts(m *site.Mirror, d *site.Description) (changes []control
 				continue
 			}
 			halt = haltDeleted
-		case !identified:
+		case !idsKnown:
 			continue
-		case theirs.ID != t.Mirror.SourceID:
+		case atSource.ID != t.Mirror.SourceID:
 			halt = haltRecreated
 		}
 		before := len(changes)
 		for p := range model.Partition(len(t.Partitions)) {
-			if was := t.MirroredOf(p).Halt; was != halt && (was == "" || was == haltDeleted || was == haltRecreated) {
+			current := t.MirroredOf(p).Halt
+			replaceable := current == "" || current == haltDeleted || current == haltRecreated
+			if current != halt && replaceable {
 				changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: p, Halt: &halt})
 			}
 		}
@@ -93,41 +106,48 @@ func (f *Follower) halts(m *site.Mirror, d *site.Description) (changes []control
 	return changes
 }
 
-// missingTopics returns the topics that are missing here, or lack partitions.
-func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.MirrorTopic, left leftOut) {
-	image, mirror := m.Image(), m.Meta()
+// missingTopics returns the source's topics that must be created or given more partitions here, and the matching topics
+// that cannot be mirrored.
+func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.MirrorTopic, skipped leftOut) {
+	image := m.Image()
+	mirror := m.Meta()
 	for _, name := range slices.Sorted(maps.Keys(d.Topics)) {
-		theirs, ours := d.Topics[name], image.Topics.ByName(name)
+		atSource := d.Topics[name]
+		local := image.Topics.ByName(name)
 		switch {
-		case ours != nil && ours.MirroredBy(m.Name):
-			if !copied(ours, m.Name) || theirs.Partitions <= len(ours.Partitions) || !ours.Mirror.SourceID.IsZero() && theirs.ID != ours.Mirror.SourceID {
+		case local != nil && local.MirroredBy(m.Name):
+			recreated := !local.Mirror.SourceID.IsZero() && atSource.ID != local.Mirror.SourceID
+			if !isCopying(local, m.Name) || atSource.Partitions <= len(local.Partitions) || recreated {
 				continue
 			}
-		case !m.Filter.Topic(theirs):
+		case !m.Filter.Topic(atSource):
 			continue
-		case ours != nil:
-			left = append(left, mirrorjob.LeftOut{Kind: "topic", Name: name,
+		case local != nil:
+			skipped = append(skipped, mirrorjob.LeftOut{Kind: "topic", Name: name,
 				Reason: "this cluster has another topic with this name: delete it, or exclude it from the mirror"})
 			continue
 		case site.WasPromoted(mirror, name):
-			left = append(left, mirrorjob.LeftOut{Kind: "topic", Name: name,
+			skipped = append(skipped, mirrorjob.LeftOut{Kind: "topic", Name: name,
 				Reason: "it was promoted, and then deleted here; only a new mirror copies it again"})
 			continue
-		case theirs.Err != nil:
-			left = append(left, mirrorjob.LeftOut{Kind: "topic", Name: name, Reason: "the source cannot describe it: " + theirs.Err.Error()})
+		case atSource.Err != nil:
+			skipped = append(skipped, mirrorjob.LeftOut{
+				Kind: "topic", Name: name, Reason: "the source cannot describe it: " + atSource.Err.Error(),
+			})
 			continue
 		}
-		factor := cmp.Or(int(mirror.Spec.ReplicationFactor), min(theirs.Replicas, image.Brokers.Len()), -1)
+		factor := cmp.Or(int(mirror.Spec.ReplicationFactor), min(atSource.Replicas, image.Brokers.Len()), -1)
 		wanted = append(wanted, controller.MirrorTopic{
-			Name: name, ID: theirs.ID, Partitions: int32(theirs.Partitions), ReplicationFactor: int16(factor), SourceEpoch: theirs.Epoch,
+			Name: name, ID: atSource.ID, Partitions: int32(atSource.Partitions), ReplicationFactor: int16(factor),
+			SourceEpoch: atSource.Epoch,
 		})
 	}
-	return wanted, left
+	return wanted, skipped
 }
 
-// copied reports whether a topic, which may be nil, follows its source in at least one partition. The source may have
-// another topic under the name of one that does not.
-func copied(t *meta.Topic, mirror string) bool {
+// isCopying reports whether a topic, which may be nil, follows its source and has a partition that is not halted. If
+// all partitions are halted, the source's topic of that name may be a different one.
+func isCopying(t *meta.Topic, mirror string) bool {
 	if !site.In(t, mirror, model.MirrorFollowing) {
 		return false
 	}

@@ -1,18 +1,21 @@
-// Package promote makes mirrored topics writable without losing a record or a commit, and moves groups before that.
+// Package promote implements the planned switch from a mirror's source to this cluster: it makes mirrored topics
+// writable once their last records and committed offsets are copied. It can also move consumer groups ahead of their
+// topics.
 //
 // The steps of a promotion:
 //
-//  1. Copy settings, ACLs, quotas and schemas, and wait until the logs have caught up. Writers do not pause yet.
-//  2. If asked to, note the fence in the mirror, and then put it up.
-//  3. Wait until the source is idle: no write, no commit and no open transaction.
-//  4. Note the topics, and hold them. Once no leader fetches any more, look at the source again; if it has changed, let
-//     the topics follow, and go back to step 3.
+//  1. Copy settings, ACLs, quotas and schemas, and wait until the logs have caught up. Producers still run.
+//  2. If requested, fence the source, so that it rejects writes. The fence is first stored in the mirror's notes, which
+//     are key-value pairs in the metadata.
+//  3. Wait until the source is idle: no write, no offset commit and no open transaction.
+//  4. Store the topics' ids in a note, and put the topics into the held phase, in which they neither fetch nor accept
+//     writes. Then check the source again. If it has changed, resume mirroring, and go back to step 3.
 //  5. Copy the last schemas, and commit the groups' last offsets.
-//  6. Promote the topics, in one command, and wait until their leaders have applied it.
+//  6. Promote the topics with one controller command, and wait until their leaders have applied it.
 //
-// Until step 6 the logs have nothing but the source's records. So a promotion that fails lets the topics follow again and
-// lifts the fence, and one that a change of controller has interrupted starts over. The note of step 4 tells its held
-// topics from those of a failover or a reversal, which it must not touch.
+// Until step 6 the logs contain only the source's records. So a failed promotion can resume mirroring and lift the
+// fence, and a promotion that a change of controller has interrupted can start over. The note of step 4 distinguishes
+// its held topics from those of a failover or a reversal, which a promotion must not touch.
 //
-// It starts no goroutines. The caller runs one job at a time for a mirror.
+// The package starts no goroutines. The caller runs one job at a time for a mirror.
 package promote

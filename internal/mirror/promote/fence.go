@@ -13,16 +13,16 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// fence makes the source refuse writes to topics, if the question asks for that. A fence that is noted already is put up
-// again as it is, since the source no longer has the values that it replaces.
+// fence makes the source reject writes to topics, if the request asks for that. A fence that an earlier attempt has
+// stored is reused, not planned again: only the stored fence still has the topic's original max.message.bytes.
 func (p *promotion) fence(ctx context.Context, topics []*meta.Topic) error {
-	if !p.question.Fence || len(topics) == 0 {
+	if !p.request.Fence || len(topics) == 0 {
 		return nil
 	}
-	p.progress(mirrorjob.Progress{Step: "fencing the source's writers"})
+	p.progress(mirrorjob.Progress{Step: "fencing the source's producers"})
 	source, err := p.DescribeOwn(ctx)
 	if err != nil {
-		return passing(err)
+		return retriable(err)
 	}
 	unplanned := namesOf(topics)
 	maps.DeleteFunc(unplanned, func(name string, _ bool) bool { return source.Topics[name].Name == "" })
@@ -32,33 +32,34 @@ func (p *promotion) fence(ctx context.Context, topics []*meta.Topic) error {
 	}
 	planned, err := fence.Plan(ctx, p.Optional(), slices.Sorted(maps.Keys(unplanned)))
 	if err != nil {
-		return passing(err)
+		return retriable(err)
 	}
 	if err := p.NoteFences(ctx, planned); err != nil {
 		return err
 	}
-	if p.paused.IsZero() {
-		p.paused = time.Now()
+	if p.pausedSince.IsZero() {
+		p.pausedSince = time.Now()
 	}
-	ctx = p.unlimited // a request that the timeout abandons could take effect after the fence is lifted
-	raised, failure := fence.Raise(ctx, p.Optional(), append(fences, planned...))
-	// What an earlier attempt may have put up stays noted, even if the source refuses it now.
-	if err := p.NoteFences(ctx, raised[len(fences):]); err != nil {
+	ctx = p.jobContext // a request that is abandoned at the timeout could take effect after the rollback has lifted the fence
+	applied, failure := fence.Apply(ctx, p.Optional(), append(fences, planned...))
+	// Only the new fences are updated. An earlier attempt's fence may be in effect even if the source rejects it now.
+	if err := p.NoteFences(ctx, applied[len(fences):]); err != nil {
 		return errors.Join(failure, err)
 	}
-	return passing(failure)
+	return retriable(failure)
 }
 
-// fencesOf returns the noted fences of some topics, or of all if topics is nil.
+// fencesOf returns the fences that the mirror's notes have for topics, or all fences if topics is nil.
 func fencesOf(m *site.Mirror, topics map[string]bool) []mirrorjob.Fence {
 	return slices.DeleteFunc(site.Fences(m.Meta()), func(f mirrorjob.Fence) bool { return topics != nil && !topics[f.Topic] })
 }
 
-// Unfence lifts all fences that the mirror has put up at its source. It may be repeated, and without a fence it does not
-// ask the source.
-func Unfence(ctx context.Context, m *site.Mirror) error { return lift(ctx, m, nil) }
+// Unfence lifts all write fences that the mirror has applied at its source. It is idempotent, and does not contact the
+// source if there is no fence.
+func Unfence(ctx context.Context, m *site.Mirror) error { return liftFences(ctx, m, nil) }
 
-func lift(ctx context.Context, m *site.Mirror, topics map[string]bool) error {
+// liftFences lifts the fences of topics, or all fences if topics is nil, and then removes their notes.
+func liftFences(ctx context.Context, m *site.Mirror, topics map[string]bool) error {
 	fences := fencesOf(m, topics)
 	if len(fences) == 0 {
 		return nil

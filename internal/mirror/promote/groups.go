@@ -14,19 +14,20 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// moveGroups waits until groups have left the source, copies their last offsets, and records that they have moved.
+// moveGroups moves the requested groups to this cluster, with retries. The mirror never writes the offsets of a moved
+// group again.
 func (p *promotion) moveGroups(ctx context.Context) error {
-	for _, id := range p.question.Groups {
+	for _, id := range p.request.Groups {
 		if !p.Filter.Group(id) {
 			return fmt.Errorf("the mirror does not copy group %.250q; change its patterns with chronik mirror update", id)
 		}
 	}
 	err := p.retry(ctx, func() error {
-		ids := slices.DeleteFunc(slices.Clone(p.question.Groups), func(id string) bool { return site.HasMoved(p.Meta(), id) })
+		ids := slices.DeleteFunc(slices.Clone(p.request.Groups), func(id string) bool { return site.HasMoved(p.Meta(), id) })
 		if len(ids) == 0 {
 			return nil
 		}
-		if err := p.move(ctx, ids); err != nil {
+		if err := p.tryMoveGroups(ctx, ids); err != nil {
 			return err
 		}
 		for _, id := range ids {
@@ -36,23 +37,25 @@ func (p *promotion) moveGroups(ctx context.Context) error {
 		}
 		return nil
 	})
-	p.result.Groups = slices.Compact(slices.Sorted(slices.Values(p.question.Groups)))
+	p.result.Groups = slices.Compact(slices.Sorted(slices.Values(p.request.Groups)))
 	return err
 }
 
-func (p *promotion) move(ctx context.Context, ids []string) error {
+// tryMoveGroups waits until the groups have no members at the source and the mirrored logs have reached their offsets.
+// Then it commits those offsets here, and marks the groups as moved.
+func (p *promotion) tryMoveGroups(ctx context.Context, ids []string) error {
 	if _, err := p.DescribeOwn(ctx); err != nil {
-		return passing(err)
+		return retriable(err)
 	}
 	topics := p.Topics(model.MirrorFollowing)
 	last, err := p.awaitIdle(ctx, func() (*snapshot, error) { return p.observeGroups(ctx, ids, namesOf(topics)) })
 	if err != nil {
 		return err
 	}
-	wanted := make(site.Offsets)
+	wanted := make(site.Offsets) // the highest offset of any group in each partition
 	for _, id := range ids {
 		if err := last.groups.Refused[id]; err != nil {
-			return fmt.Errorf("the source does not tell the offsets of group %q: %w", id, err)
+			return fmt.Errorf("fetch offsets of group %q from the source: %w", id, err)
 		}
 		if last.groups.Offsets[id] == nil && last.groups.ShareStarts[id] == nil {
 			return fmt.Errorf("the source has no group %.250q with offsets in the topics that the mirror copies", id)
@@ -66,7 +69,7 @@ func (p *promotion) move(ctx context.Context, ids []string) error {
 	p.progress(mirrorjob.Progress{Step: "waiting until the logs have reached the groups' offsets"})
 	ends, err := p.Positions(ctx, slices.Collect(maps.Keys(wanted)), site.End)
 	if err != nil {
-		return passing(err)
+		return retriable(err)
 	}
 	for name, end := range ends {
 		wanted[name] = min(wanted[name], end.Offset)
@@ -78,7 +81,7 @@ func (p *promotion) move(ctx context.Context, ids []string) error {
 	return p.commit(ctx, model.MirrorFollowing, last.groups, wanted)
 }
 
-// observeGroups is observe for groups alone. They must have no members, as far as the source tells.
+// observeGroups returns a snapshot of the groups' offsets in topics. It fails if the source reports members in a group.
 func (p *promotion) observeGroups(ctx context.Context, ids []string, topics map[string]bool) (*snapshot, error) {
 	listed, err := p.ListGroups(ctx)
 	if err != nil && !site.Refused(err) {
@@ -90,16 +93,17 @@ func (p *promotion) observeGroups(ctx context.Context, ids []string, topics map[
 		if at := slices.IndexFunc(listed, func(g site.Group) bool { return g.ID == id }); at >= 0 {
 			groups[i] = listed[at]
 		}
-		if state := p.stateOf(ctx, groups[i]); state != "" && state != "Empty" && state != "Dead" {
+		if state := p.groupState(ctx, groups[i]); state != "" && state != "Empty" && state != "Dead" {
 			return nil, fmt.Errorf("group %q has members at the source; stop them", id)
 		}
 	}
 	s := &snapshot{groups: follow.FetchGroups(ctx, p.Mirror, groups, func(topic string) bool { return topics[topic] })}
-	return s, firstFailure(s.groups)
+	return s, anyFetchError(s.groups)
 }
 
-// stateOf returns a group's state, which Kafka lists only since 2.6; "" if the source does not tell it.
-func (p *promotion) stateOf(ctx context.Context, g site.Group) string {
+// groupState returns a group's state at the source, or "" if it is unknown. ListGroups includes the state only since
+// Kafka 2.6, so DescribeGroups is the fallback.
+func (p *promotion) groupState(ctx context.Context, g site.Group) string {
 	if g.State != "" {
 		return g.State
 	}

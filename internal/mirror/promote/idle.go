@@ -17,49 +17,47 @@ import (
 )
 
 const (
-	// looksPerIdle is how often the source is asked within the time that it must be idle.
-	looksPerIdle = 5
+	// pollsPerIdle is how often the source is polled within the time for which it must be idle.
+	pollsPerIdle = 5
 	retryPause   = 50 * time.Millisecond
 )
 
-// passingError is an obstacle that may go away before the timeout.
-type passingError struct{ error }
+// retriableError wraps an error whose cause may go away before the promotion times out.
+type retriableError struct{ error }
 
-// passing marks an error, which may be nil, as worth another attempt, unless it certainly is not.
-func passing(err error) error {
+// retriable wraps err in a retriableError. It returns nil, and errors that no retry can cure, unchanged.
+func retriable(err error) error {
 	if err == nil || site.Refused(err) || errors.Is(err, site.ErrOtherCluster) || errors.Is(err, schemas.ErrIncomplete) {
 		return err
 	}
-	return passingError{err}
+	return retriableError{err}
 }
 
-// retry calls try until it no longer returns a passingError, or ctx ends.
-func (p *promotion) retry(ctx context.Context, try func() error) error {
-	for {
-		err := try()
-		obstacle, ok := errors.AsType[passingError](err)
-		if !ok {
-			if ctx.Err() == nil {
-				p.obstacle = nil
-			}
-			return err
+// retry calls try until its result is not a retriableError, or ctx ends. It keeps waitReason up to date.
+func (p *promotion) retry(ctx context.Context, try func() error) (err error) {
+	// If ctx ends, the last attempt's error is more useful than the context's.
+	_ = retry.Every(retryPause).Until(ctx, func() bool {
+		err = try()
+		wrapped, isRetriable := errors.AsType[retriableError](err)
+		if isRetriable {
+			err = wrapped.error
 		}
 		if ctx.Err() == nil {
-			p.obstacle = obstacle.error
+			p.waitReason = wrapped.error // nil unless isRetriable
 		}
-		if retry.Sleep(ctx, retryPause) != nil {
-			return obstacle.error
-		}
-	}
+		return !isRetriable
+	})
+	return err
 }
 
-// snapshot is a state of the source in which no transaction is open.
+// snapshot has the source's log end offsets and committed offsets, read while no transaction was open in those logs.
 type snapshot struct {
 	ends   map[model.TopicPartition]site.Position
 	groups follow.SourceGroups
 }
 
-// observe returns the state of topics and of their groups, or says why it cannot be the last.
+// observe returns a snapshot of topics and their groups at the source. It fails if a partition's last stable offset
+// differs from its log end offset, which means an open transaction, or a write between the two requests.
 func (p *promotion) observe(ctx context.Context, topics []*meta.Topic) (*snapshot, error) {
 	partitions := site.Partitions(topics)
 	stable, err := p.Offsets(ctx, partitions, site.Stable)
@@ -72,7 +70,8 @@ func (p *promotion) observe(ctx context.Context, topics []*meta.Topic) (*snapsho
 	}
 	for _, name := range partitions {
 		if stable[name] != s.ends[name].Offset {
-			return nil, fmt.Errorf("%s is being written at the source, or has an open transaction from offset %d on; %s", name, stable[name], stopWriters)
+			return nil, fmt.Errorf("%s is being written at the source, or has an open transaction from offset %d on; %s",
+				name, stable[name], stopProducersAdvice)
 		}
 	}
 	groups, err := p.ListGroups(ctx)
@@ -81,23 +80,24 @@ func (p *promotion) observe(ctx context.Context, topics []*meta.Topic) (*snapsho
 	}
 	names := namesOf(topics)
 	s.groups = follow.FetchGroups(ctx, p.Mirror, groups, func(topic string) bool { return names[topic] })
-	return s, firstFailure(s.groups)
+	return s, anyFetchError(s.groups)
 }
 
-const stopWriters = "stop its writers, or use --fence"
+const stopProducersAdvice = "stop its producers, or use --fence"
 
-func firstFailure(groups follow.SourceGroups) error {
+// anyFetchError returns the error of one group whose offsets could not be fetched, or nil if there is no such group.
+func anyFetchError(groups follow.SourceGroups) error {
 	for id, err := range groups.Failed {
-		return fmt.Errorf("the source cannot tell the last offsets of group %q: %w", id, err)
+		return fmt.Errorf("fetch the last offsets of group %q from the source: %w", id, err)
 	}
 	return nil
 }
 
-// compare says how a later snapshot differs, or returns nil.
+// compare returns an error that describes a difference between s and a later snapshot, or nil if the source was idle.
 func (s *snapshot) compare(later *snapshot) error {
 	for name, at := range later.ends {
 		if was := s.ends[name]; at.Offset != was.Offset {
-			return fmt.Errorf("%s is being written at the source; %s", name, stopWriters)
+			return fmt.Errorf("%s is being written at the source; %s", name, stopProducersAdvice)
 		} else if at.Epoch != was.Epoch {
 			return fmt.Errorf("%s keeps changing its leader at the source", name)
 		}
@@ -112,47 +112,53 @@ func (s *snapshot) compare(later *snapshot) error {
 	return nil
 }
 
-// awaitIdle returns the source's state once that has stayed the same for the idle time.
+// awaitIdle polls observe until the snapshot has stayed the same for p.idle, and returns that snapshot. Any change or
+// error restarts the idle period.
 func (p *promotion) awaitIdle(ctx context.Context, observe func() (*snapshot, error)) (*snapshot, error) {
 	p.progress(mirrorjob.Progress{Step: "waiting until the source is idle"})
-	var first *snapshot
+	var baseline *snapshot
 	var since time.Time
 	for {
-		asked := time.Now()
-		now, err := observe()
-		if err == nil && first != nil {
-			if err = first.compare(now); err == nil && asked.Sub(since) >= p.idle {
-				p.obstacle = nil
-				return now, nil
+		polled := time.Now()
+		current, err := observe()
+		if err == nil && baseline != nil {
+			if err = baseline.compare(current); err == nil && polled.Sub(since) >= p.idle {
+				p.waitReason = nil
+				return current, nil
 			}
 		}
 		if site.Refused(err) {
 			return nil, err
 		}
 		if err != nil && ctx.Err() == nil {
-			p.obstacle = err
+			p.waitReason = err
 		}
-		if err != nil || first == nil {
-			first, since = now, time.Now()
-			if !p.question.Fence {
-				p.paused = since
+		if err != nil || baseline == nil {
+			baseline = current
+			since = time.Now()
+			if !p.request.Fence {
+				p.pausedSince = since
 			}
 		}
-		if retry.Sleep(ctx, min(p.idle/looksPerIdle, p.idle-time.Since(since))) != nil {
+		if retry.Sleep(ctx, min(p.idle/pollsPerIdle, p.idle-time.Since(since))) != nil {
 			return nil, fmt.Errorf("the source has not been idle for %s yet", p.idle)
 		}
 	}
 }
 
-// compareTopics says if the source has topics or partitions by now that the promotion would leave behind.
+// compareTopics fails if the promotion would miss data: if one of topics has another partition count or id at the
+// source, or if the source has a matching topic that before lacks.
 func (p *promotion) compareTopics(ctx context.Context, before *site.Description, topics []*meta.Topic) error {
 	now, err := p.DescribeOwn(ctx)
 	if err != nil {
 		return err
 	}
 	for _, t := range topics {
-		if theirs := now.Topics[t.Name]; theirs.Partitions != len(t.Partitions) || !t.Mirror.SourceID.IsZero() && theirs.ID != t.Mirror.SourceID {
-			return fmt.Errorf("topic %s has other partitions at the source than here; chronik mirror status %s may say why", t.Name, p.Name)
+		atSource := now.Topics[t.Name]
+		recreated := !t.Mirror.SourceID.IsZero() && atSource.ID != t.Mirror.SourceID
+		if atSource.Partitions != len(t.Partitions) || recreated {
+			return fmt.Errorf("topic %s has a different partition count or id at the source; see chronik mirror status %s",
+				t.Name, p.Name)
 		}
 	}
 	for name, t := range now.Topics {

@@ -23,15 +23,17 @@ const (
 	defaultTimeout = time.Minute
 	timeoutMax     = 24 * time.Hour
 	defaultIdle    = time.Second
-	// endTimeout bounds what has to be done also after the timeout: the rollback, or the wait for the leaders.
-	endTimeout = 30 * time.Second
-	// caughtUp is how quickly the logs must reach the source's ends before the writers are stopped.
-	caughtUp = 500 * time.Millisecond
-	// heldNote is the key of the note with the ids of the topics that a promotion may have held.
+	// finishTimeout bounds each step that must run even after the job's timeout: the command that promotes, the wait
+	// for the leaders, and the rollback.
+	finishTimeout = 30 * time.Second
+	// caughtUpTime is how quickly the logs must reach the source's end offsets before the promotion stops producers.
+	caughtUpTime = 500 * time.Millisecond
+	// heldNote is the key of the mirror's note that lists, separated by spaces, the ids of topics that a promotion may
+	// have put into the held phase.
 	heldNote = "promoting"
 )
 
-// Job is a promotion. Its functions return the followers of its mirror.
+// Job runs promotions of one mirror. Its fields return the followers that copy the mirror's metadata and schemas.
 type Job struct {
 	Follower func() *follow.Follower
 	Schemas  func() *schemas.Follower
@@ -40,42 +42,49 @@ type Job struct {
 // promotion is the state of one job.
 type promotion struct {
 	*site.Mirror
-	// unlimited is the job's context without the timeout.
-	unlimited context.Context
-	question  mirrorjob.Promote
-	follower  *follow.Follower
-	schemas   *schemas.Follower
-	progress  func(mirrorjob.Progress)
-	idle      time.Duration
-	// obstacle is the last reason why the source was not idle.
-	obstacle error
-	paused   time.Time // since when writers wait
-	result   mirrorjob.PromoteResult
+	// jobContext is the job's context without the promotion's timeout.
+	jobContext context.Context
+	request    mirrorjob.Promote
+	follower   *follow.Follower
+	schemas    *schemas.Follower
+	progress   func(mirrorjob.Progress)
+	idle       time.Duration // how long the source must stay unchanged
+	// waitReason is why the promotion is currently waiting, or nil. After a timeout it is reported to the user in place
+	// of "deadline exceeded".
+	waitReason error
+	// pausedSince is when producers stopped: the time of the fence or, without a fence, the start of the idle period.
+	pausedSince time.Time
+	result      mirrorjob.PromoteResult
 }
 
 // Run promotes topics, or moves groups.
-func (j Job) Run(ctx context.Context, m *site.Mirror, q mirrorjob.Promote, progress func(mirrorjob.Progress)) (*mirrorjob.PromoteResult, error) {
-	p := &promotion{Mirror: m, unlimited: ctx, question: q, follower: j.Follower(), schemas: j.Schemas(), progress: progress}
-	p.result.Topics, p.result.Groups = []mirrorjob.PromotedTopic{}, []string{}
-	timeout, err := p.check()
+func (j Job) Run(
+	ctx context.Context, m *site.Mirror, request mirrorjob.Promote, progress func(mirrorjob.Progress),
+) (*mirrorjob.PromoteResult, error) {
+	p := &promotion{
+		Mirror: m, jobContext: ctx, request: request, follower: j.Follower(), schemas: j.Schemas(), progress: progress,
+	}
+	p.result.Topics = []mirrorjob.PromotedTopic{}
+	p.result.Groups = []string{}
+	timeout, err := p.validate()
 	if err != nil {
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, timeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if len(q.Groups) > 0 {
-		err = p.moveGroups(limited)
+	if len(request.Groups) > 0 {
+		err = p.moveGroups(timeoutCtx)
 	} else {
-		err = p.promote(limited)
+		err = p.promote(timeoutCtx)
 	}
-	if err != nil && limited.Err() != nil {
-		if p.obstacle != nil {
-			err = p.obstacle
+	if err != nil && timeoutCtx.Err() != nil {
+		if p.waitReason != nil {
+			err = p.waitReason
 		}
 		err = fmt.Errorf("gave up after %s: %w", timeout, err)
 	}
 	switch {
-	case len(q.Groups) > 0:
+	case len(request.Groups) > 0:
 	case err != nil:
 		err = p.rollBack(ctx, err)
 	default:
@@ -88,30 +97,32 @@ func (j Job) Run(ctx context.Context, m *site.Mirror, q mirrorjob.Promote, progr
 	return &p.result, nil
 }
 
-// check checks the question, and applies its defaults.
-func (p *promotion) check() (timeout time.Duration, err error) {
-	q := p.question
-	timeout, p.idle = defaultTimeout, defaultIdle
-	if q.Fence {
-		p.idle /= 2 // it only has to cover the fence's way to all brokers
+// validate checks the request and applies its defaults. It sets p.idle, and returns the promotion's timeout.
+func (p *promotion) validate() (timeout time.Duration, err error) {
+	request := p.request
+	timeout = defaultTimeout
+	p.idle = defaultIdle
+	if request.Fence {
+		p.idle /= 2 // the wait only has to cover the propagation of the fence to all brokers
 	}
-	if q.TimeoutMs != 0 {
-		timeout = time.Duration(min(q.TimeoutMs, timeoutMax.Milliseconds())) * time.Millisecond
+	if request.TimeoutMs != 0 {
+		timeout = time.Duration(min(request.TimeoutMs, timeoutMax.Milliseconds())) * time.Millisecond
 	}
-	if q.IdleMs != 0 {
-		p.idle = time.Duration(min(q.IdleMs, timeoutMax.Milliseconds())) * time.Millisecond
+	if request.IdleMs != 0 {
+		p.idle = time.Duration(min(request.IdleMs, timeoutMax.Milliseconds())) * time.Millisecond
 	}
+	affectsTopics := len(request.Topics) > 0 || request.Fence
 	switch {
-	case q.TimeoutMs < 0 || q.IdleMs < 0:
+	case request.TimeoutMs < 0 || request.IdleMs < 0:
 		return 0, errors.New("--timeout and --idle cannot be negative")
-	case q.IdleMs != 0 && p.idle >= timeout:
+	case request.IdleMs != 0 && p.idle >= timeout:
 		return 0, errors.New("--idle must be shorter than --timeout")
-	case len(q.Groups) > 0 && (len(q.Topics) > 0 || q.Fence):
+	case len(request.Groups) > 0 && affectsTopics:
 		return 0, errors.New("--groups moves only groups, and cannot be combined with --topics or --fence")
-	case len(q.Groups) > 0:
+	case len(request.Groups) > 0:
 		return timeout, nil
 	}
-	for _, name := range q.Topics {
+	for _, name := range request.Topics {
 		if t := p.Image().Topics.ByName(name); t == nil || !t.MirroredBy(p.Name) {
 			return 0, fmt.Errorf("mirror %s has no topic %.250q; chronik mirror status %[1]s lists its topics", p.Name, name)
 		}
@@ -119,18 +130,20 @@ func (p *promotion) check() (timeout time.Duration, err error) {
 	interrupted := Interrupted(p.Image(), p.Meta())
 	for _, t := range p.selected(model.MirrorHeld) {
 		if !slices.Contains(interrupted, t.Name) {
-			return 0, fmt.Errorf("topic %s is held by a failover or a reversal that has not ended: run that command again", t.Name)
+			return 0, fmt.Errorf("topic %s is held by a failover or a reversal that has not ended: run that command again",
+				t.Name)
 		}
 	}
 	return timeout, nil
 }
 
-// Interrupted returns the topics that a promotion holds. Unless one runs, it has been interrupted.
+// Interrupted returns the topics that a promotion has put into the held phase, and that are still held. If no promotion
+// is running, they were left by an interrupted one.
 func Interrupted(image *meta.Image, mirror *meta.Mirror) (topics []string) {
 	for text := range strings.FieldsSeq(mirror.Notes[heldNote]) {
-		// An end shows that the topic was promoted after the note was written, and that something else holds it now.
+		// A topic with promotion offsets was promoted after the note was written, so another kind of job holds it now.
 		if id, err := model.ParseUUID(text); err == nil && site.In(image.Topics.ByID(id), mirror.Name, model.MirrorHeld) {
-			if t := image.Topics.ByID(id); !slices.ContainsFunc(endsOf(t), func(end model.Offset) bool { return end > 0 }) {
+			if t := image.Topics.ByID(id); !slices.ContainsFunc(promotionOffsets(t), func(end model.Offset) bool { return end > 0 }) {
 				topics = append(topics, t.Name)
 			}
 		}
@@ -138,32 +151,33 @@ func Interrupted(image *meta.Image, mirror *meta.Mirror) (topics []string) {
 	return topics
 }
 
-func endsOf(t *meta.Topic) (ends []model.Offset) {
+// promotionOffsets returns, for each partition of a promoted topic, the offset at which the source's records end.
+func promotionOffsets(t *meta.Topic) (ends []model.Offset) {
 	for p := range model.Partition(len(t.Partitions)) {
 		ends = append(ends, t.MirroredOf(p).End)
 	}
 	return ends
 }
 
-// selected returns the topics of the question that are in one of the phases.
+// selected returns the requested topics that are in one of the phases.
 func (p *promotion) selected(phases ...model.MirrorPhase) []*meta.Topic {
 	return slices.DeleteFunc(p.Topics(phases...), func(t *meta.Topic) bool { return !p.selects(t.Name) })
 }
 
 func (p *promotion) selects(topic string) bool {
-	return len(p.question.Topics) == 0 || slices.Contains(p.question.Topics, topic)
+	return len(p.request.Topics) == 0 || slices.Contains(p.request.Topics, topic)
 }
 
-// promote does the steps up to the command that promotes.
+// promote runs the steps of the package comment, except for the final wait for the leaders.
 func (p *promotion) promote(ctx context.Context) error {
-	if err := p.release(ctx); err != nil {
+	if err := p.releaseHeld(ctx); err != nil {
 		return err
 	}
-	// Writers may have turned up at the source after an earlier promotion.
+	// Topics that are promoted already are fenced too: producers may have appeared at the source since their promotion.
 	if err := p.retry(ctx, func() error { return p.fence(ctx, p.selected(model.MirrorPromoted)) }); err != nil {
 		return err
 	}
-	p.paused = time.Time{}
+	p.pausedSince = time.Time{}
 	if len(p.selected(model.MirrorFollowing)) == 0 && site.AnyPromoted(p.Meta()) {
 		return nil
 	}
@@ -171,11 +185,11 @@ func (p *promotion) promote(ctx context.Context) error {
 		return err
 	}
 	p.progress(mirrorjob.Progress{Step: "copying settings, ACLs and quotas"})
-	if err := p.retry(ctx, func() error { return passing(p.follower.Sync(ctx, p.Mirror)) }); err != nil {
+	if err := p.retry(ctx, func() error { return retriable(p.follower.Sync(ctx, p.Mirror)) }); err != nil {
 		return err
 	}
 	p.progress(mirrorjob.Progress{Step: "copying schemas"})
-	if err := p.retry(ctx, func() error { return passing(p.schemas.Copy(ctx, p.Mirror, true)) }); err != nil {
+	if err := p.retry(ctx, func() error { return retriable(p.schemas.Copy(ctx, p.Mirror, true)) }); err != nil {
 		return err
 	}
 	if err := p.retry(ctx, func() error { return p.catchUp(ctx) }); err != nil {
@@ -184,7 +198,7 @@ func (p *promotion) promote(ctx context.Context) error {
 	return p.retry(ctx, func() error { return p.attempt(ctx) })
 }
 
-// checkCopying fails if one of the topics would never catch up.
+// checkCopying fails if the topics cannot catch up, because the mirror is paused or a partition is halted.
 func (p *promotion) checkCopying(topics []*meta.Topic) error {
 	if p.Meta().Spec.Paused {
 		return fmt.Errorf("the mirror is paused: run chronik mirror resume %s", p.Name)
@@ -199,24 +213,26 @@ func (p *promotion) checkCopying(topics []*meta.Topic) error {
 	return nil
 }
 
-// catchUp waits until the logs are close behind the source's.
+// catchUp waits until the logs have reached the source's current end offsets. If that takes longer than caughtUpTime,
+// the source may be far ahead again, and catchUp returns a retriable error.
 func (p *promotion) catchUp(ctx context.Context) error {
 	p.progress(mirrorjob.Progress{Step: "waiting until the logs have caught up"})
 	topics := p.selected(model.MirrorFollowing)
 	ends, err := p.Positions(ctx, site.Partitions(topics), site.End)
 	if err != nil {
-		return cmp.Or(p.checkCopying(topics), passing(err))
+		return cmp.Or(p.checkCopying(topics), retriable(err))
 	}
 	began := time.Now()
 	if err := p.Leaders.Await(ctx, goalsOf(topics, ends)); err != nil {
 		return err
 	}
-	if time.Since(began) > caughtUp {
-		return passing(errors.New("the logs have not caught up with the source's"))
+	if time.Since(began) > caughtUpTime {
+		return retriable(errors.New("the logs have not caught up with the source's"))
 	}
 	return nil
 }
 
+// goalsOf converts the source's positions in topics into the goals that Leaders.Await waits for.
 func goalsOf(topics []*meta.Topic, ends map[model.TopicPartition]site.Position) map[fetch.ID]fetch.Goal {
 	goals := make(map[fetch.ID]fetch.Goal, len(ends))
 	for _, t := range topics {
@@ -229,17 +245,17 @@ func goalsOf(topics []*meta.Topic, ends map[model.TopicPartition]site.Position) 
 	return goals
 }
 
-// attempt does steps 2 to 6.
+// attempt tries steps 2 to 6 of the package comment once. It returns a retriable error if the source changes meanwhile.
 func (p *promotion) attempt(ctx context.Context) error {
-	if err := p.release(ctx); err != nil {
+	if err := p.releaseHeld(ctx); err != nil {
 		return err
 	}
-	described, err := p.Describe(ctx) // first, so that the next call creates all that it has
+	described, err := p.Describe(ctx) // before AddTopics, so that AddTopics sees every topic in this description
 	if err == nil {
 		_, err = p.follower.AddTopics(ctx, p.Mirror)
 	}
 	if err != nil {
-		return passing(err)
+		return retriable(err)
 	}
 	topics := p.selected(model.MirrorFollowing)
 	if err := p.checkCopying(topics); err != nil {
@@ -264,12 +280,12 @@ func (p *promotion) attempt(ctx context.Context) error {
 		err = p.schemas.Copy(ctx, p.Mirror, false)
 	}
 	if err != nil {
-		return passing(err)
+		return retriable(err)
 	}
 	return p.finish(ctx, topics, last)
 }
 
-// hold returns once the topics have the source's records, and no leader fetches any more.
+// hold waits until the topics have reached goals, puts them into the held phase, and waits until no leader fetches.
 func (p *promotion) hold(ctx context.Context, topics []*meta.Topic, goals map[fetch.ID]fetch.Goal) error {
 	if err := p.Leaders.Await(ctx, goals); err != nil {
 		return err
@@ -285,14 +301,15 @@ func (p *promotion) hold(ctx context.Context, topics []*meta.Topic, goals map[fe
 	if err := p.SetPhase(ctx, model.MirrorHeld, topics, nil); err != nil {
 		return err
 	}
-	return passing(p.Leaders.Await(ctx, goals)) // a leader answers only once it has applied the phase
+	return retriable(p.Leaders.Await(ctx, goals)) // a leader answers only once it has applied the phase
 }
 
-// finish commits the last offsets, and promotes the held topics.
+// finish checks that the held logs end where the source's do, commits the groups' last offsets, and promotes the
+// topics.
 func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snapshot) error {
 	copied, err := p.Leaders.Ends(ctx, maps.Keys(goalsOf(topics, last.ends)))
 	if err != nil {
-		return passing(err)
+		return retriable(err)
 	}
 	ends := make(site.Offsets, len(copied))
 	for _, t := range topics {
@@ -300,77 +317,85 @@ func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snap
 			name := model.TopicPartition{Topic: t.Name, Partition: n}
 			ends[name] = copied[fetch.ID{Topic: t.ID, Partition: n}]
 			if ends[name] != last.ends[name].Offset {
-				return passing(fmt.Errorf("%s ends at offset %d here, and at %d at the source", name, ends[name], last.ends[name].Offset))
+				return retriable(fmt.Errorf("%s ends at offset %d here, and at %d at the source", name, ends[name],
+					last.ends[name].Offset))
 			}
 		}
 	}
 	if err := p.commit(ctx, model.MirrorHeld, last.groups, ends); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endTimeout) // the outcome has to be known
+	// The job's timeout must not interrupt this command, because its outcome would then be unknown.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
 	if err := p.SetPhase(ctx, model.MirrorPromoted, topics, ends); err != nil {
 		return err
 	}
-	p.Logger.Info("Promoted mirrored topics", "topics", len(topics), "partitions", len(ends), "fenced", p.question.Fence)
+	p.Logger.Info("Promoted mirrored topics", "topics", len(topics), "partitions", len(ends), "fenced", p.request.Fence)
 	return nil
 }
 
-// commit writes groups' offsets, and adds the groups to the result.
+// commit commits the source's group offsets here, lowered to ends, and lists the groups in the result.
 func (p *promotion) commit(ctx context.Context, phase model.MirrorPhase, groups follow.SourceGroups, ends site.Offsets) error {
-	groups.Clamp(func(name model.TopicPartition) (model.Offset, bool) { end, ok := ends[name]; return end, ok })
-	left, err := p.Commit(ctx, site.Commits{
-		Phase: phase, Offsets: groups.Offsets, ShareStarts: groups.ShareStarts, Move: len(p.question.Groups) > 0,
+	groups.Clamp(func(name model.TopicPartition) (model.Offset, bool) {
+		end, ok := ends[name]
+		return end, ok
+	})
+	skipped, err := p.Commit(ctx, site.Commits{
+		Phase: phase, Offsets: groups.Offsets, ShareStarts: groups.ShareStarts, Move: len(p.request.Groups) > 0,
 	})
 	if err != nil {
-		return passing(err)
+		return retriable(err)
 	}
 	for id, err := range groups.Refused {
-		left[id] = "the source does not tell its offsets: " + err.Error()
+		skipped[id] = "cannot fetch its offsets from the source: " + err.Error()
 	}
 	ids := slices.AppendSeq(slices.AppendSeq([]string{}, maps.Keys(groups.Offsets)), maps.Keys(groups.ShareStarts))
 	slices.Sort(ids)
-	p.result.Groups, p.result.LeftOutGroups = slices.DeleteFunc(ids, func(id string) bool { return left[id] != "" }), left
+	p.result.Groups = slices.DeleteFunc(ids, func(id string) bool { return skipped[id] != "" })
+	p.result.LeftOutGroups = skipped
 	return nil
 }
 
-// release lets the question's held topics follow again. check has made sure that they are a promotion's.
-func (p *promotion) release(ctx context.Context) error {
+// releaseHeld resumes mirroring of the requested topics that an earlier attempt has left held. validate has checked
+// that no failover or reversal holds them.
+func (p *promotion) releaseHeld(ctx context.Context) error {
 	if held := p.selected(model.MirrorHeld); len(held) > 0 {
 		if err := p.SetPhase(ctx, model.MirrorFollowing, held, nil); err != nil {
 			return err
 		}
 	}
-	return p.forgetHeld(ctx)
+	return p.clearHeldNote(ctx)
 }
 
-func (p *promotion) forgetHeld(ctx context.Context) error {
+// clearHeldNote removes heldNote, unless one of its topics is still held.
+func (p *promotion) clearHeldNote(ctx context.Context) error {
 	if len(Interrupted(p.Image(), p.Meta())) > 0 {
 		return nil
 	}
 	return p.Note(ctx, map[string]string{heldNote: ""})
 }
 
-// rollBack lets the topics follow again and lifts their fences, and returns the error for the client. After a change of
-// controller it does nothing, since the next one may be promoting already.
+// rollBack resumes mirroring of the topics, lifts their fences, and returns the error for the client. It does nothing
+// if this node is no longer the active controller, since the new controller may be promoting already.
 func (p *promotion) rollBack(ctx context.Context, cause error) error {
 	if errors.Is(context.Cause(ctx), site.ErrResigned) {
 		return cause
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
-	p.progress(mirrorjob.Progress{Step: "going back"})
+	p.progress(mirrorjob.Progress{Step: "rolling back"})
 	topics := p.selected(model.MirrorFollowing, model.MirrorHeld)
 	if len(topics) == 0 {
 		return cause
 	}
-	// This is refused if the command that promotes has taken effect after all.
+	// The controller rejects this change if the command that promotes has taken effect after all.
 	err := p.SetPhase(ctx, model.MirrorFollowing, topics, nil)
 	if err == nil {
-		err = errors.Join(p.forgetHeld(ctx), lift(ctx, p.Mirror, namesOf(topics)))
+		err = errors.Join(p.clearHeldNote(ctx), liftFences(ctx, p.Mirror, namesOf(topics)))
 	}
 	if err != nil {
-		return fmt.Errorf("%w; going back has failed too, so run the command again: %w", cause, err)
+		return fmt.Errorf("%w; the rollback has failed too, so run the command again: %w", cause, err)
 	}
 	return fmt.Errorf("nothing is promoted, and the topics follow the source as before: %w", cause)
 }
@@ -385,23 +410,24 @@ func namesOf(topics []*meta.Topic) map[string]bool {
 
 // awaitWritable waits until the leaders have applied the promotion, and completes the result.
 func (p *promotion) awaitWritable(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
-	p.progress(mirrorjob.Progress{Step: "waiting until all leaders take writes"})
-	topics, goals := p.selected(model.MirrorPromoted), make(map[fetch.ID]fetch.Goal)
+	p.progress(mirrorjob.Progress{Step: "waiting until all leaders accept writes"})
+	topics := p.selected(model.MirrorPromoted)
+	goals := make(map[fetch.ID]fetch.Goal)
 	for _, t := range topics {
-		p.result.Topics = append(p.result.Topics, mirrorjob.PromotedTopic{Name: t.Name, Ends: endsOf(t)})
+		p.result.Topics = append(p.result.Topics, mirrorjob.PromotedTopic{Name: t.Name, Ends: promotionOffsets(t)})
 		for n := range model.Partition(len(t.Partitions)) {
 			goals[fetch.ID{Topic: t.ID, Partition: n}] = fetch.Goal{SourceEpoch: model.NoLeaderEpoch}
 		}
 	}
 	if err := p.Leaders.Await(ctx, goals); err != nil {
-		return fmt.Errorf("the topics are promoted, but not all partitions take writes yet: %w", err)
+		return fmt.Errorf("the topics are promoted, but not all partitions accept writes yet: %w", err)
 	}
-	if !p.paused.IsZero() {
-		p.result.PauseMs = time.Since(p.paused).Milliseconds()
+	if !p.pausedSince.IsZero() {
+		p.result.PauseMs = time.Since(p.pausedSince).Milliseconds()
 	}
 	promoted := namesOf(topics)
 	p.result.Fences = slices.DeleteFunc(site.Fences(p.Meta()), func(f mirrorjob.Fence) bool { return !promoted[f.Topic] })
-	return p.forgetHeld(ctx)
+	return p.clearHeldNote(ctx)
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -16,58 +14,78 @@ import (
 )
 
 const (
-	// retryTimeout is how long a partition may have no leader.
+	// retryTimeout is how long a read waits for a partition that has no leader.
 	retryTimeout = 30 * time.Second
-	// windowsMax bounds the offsets of all partitions whose batches are in memory for a comparison.
+	// windowsMax bounds the total size of all partitions' comparison windows, in offsets, and so the memory for
+	// headers.
 	windowsMax = 1 << 20
 )
 
-// header is what identifies a batch.
-type header struct {
+// batchHeader holds the fields that identify a record batch. The batch covers the offsets [base, next).
+type batchHeader struct {
 	base, next int64
 	producer   record.Producer
 	epoch      model.LeaderEpoch
 	crc        uint32
-	rewritten  bool // by compaction, which changes the CRC
+	rewritten  bool // compaction has rewritten the batch, which changes its CRC
 }
 
-func headerOf(b record.Batch) header {
-	return header{
+func headerOf(b record.Batch) batchHeader {
+	return batchHeader{
 		base: int64(b.BaseOffset()), next: int64(b.NextOffset()), epoch: b.LeaderEpoch(), crc: b.CRC(),
 		producer:  record.Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence()},
 		rewritten: b.Count() <= b.LastOffsetDelta() || b.Attributes().DeleteHorizon(),
 	}
 }
 
-// search looks for the offset below which a partition's logs are equal. That is the end at the promotion, unless the old
-// side has truncated since, or the failover has written markers. It compares batches backwards, in growing windows.
-type search struct {
+// commonPointSearch finds a partition's common point: the offset below which the logs of the promoted cluster and of
+// the old side are equal. Usually that is the log end offset at the promotion. It is lower if the old side has
+// truncated its log since, or if the failover has written transaction markers. The search compares batch headers
+// backwards, in windows of growing size, until it finds an equal batch.
+//
+// Example: the partition was promoted at offset 100. After an unclean election the old side truncated to 97, and
+// appended other batches of one record each. The window [99, 100) differs. In the next window, [95, 99), the batches at
+// 95 and 96 are equal, so the common point is 97.
+type commonPointSearch struct {
 	topic     string
 	partition int32
-	copied    model.MirroredLog // End and Epochs
-	// oldStart and oldEnd are the bounds of the old side's log, and floor is the lowest offset that both have.
+	// atPromotion has the log end offset at the promotion (End), and the old side's leader epochs below it (Epochs).
+	atPromotion model.MirroredLog
+	// oldStart and oldEnd are the old side's log start and end offsets. floor is the higher of the two clusters' log
+	// start offsets: nothing below it can be compared.
 	oldStart, oldEnd, floor int64
-	top                     int64 // where the next window ends
-	common                  int64
-	differs, found          bool
-	ours, theirs            []header
+	// windowEnd is the exclusive end of the next window. It moves down towards floor.
+	windowEnd int64
+	// common is an upper bound for the common point. It never rises, and is the result once the search has ended.
+	common int64
+	// differs is set once any batch has differed. done is set once a window had an equal batch, or reached floor.
+	differs, done bool
+	// promotedBatches and oldBatches are the two clusters' batches in the current window, in offset order.
+	promotedBatches, oldBatches []batchHeader
 }
 
-// compare looks at the batches of a window that begins at from.
-func (s *search) compare(from int64) {
-	equalTo, ours := int64(-1), s.ours
-	for _, old := range s.theirs {
-		for len(ours) > 0 && ours[0].next <= old.base {
-			ours = ours[1:]
+// compare compares the batches of the window [from, windowEnd), lowers common to the first difference, and moves the
+// window down. An old batch that compaction has removed from the promoted cluster is judged by its leader epoch alone.
+func (s *commonPointSearch) compare(from int64) {
+	equalTo := int64(-1) // the end of the last equal batch in this window
+	promoted := s.promotedBatches
+	for _, old := range s.oldBatches {
+		for len(promoted) > 0 && promoted[0].next <= old.base {
+			promoted = promoted[1:]
 		}
-		epoch, overlap := s.copied.SourceEpochAt(model.Offset(old.base)), len(ours) > 0 && ours[0].base < old.next
+		epoch := s.atPromotion.SourceEpochAt(model.Offset(old.base))
+		overlap := len(promoted) > 0 && promoted[0].base < old.next
+		spansPromotion := old.next > int64(s.atPromotion.End)
+		epochDiffers := epoch != model.NoLeaderEpoch && epoch != old.epoch
+		batchDiffers := overlap && !sameBatch(promoted[0], old)
 		switch {
-		case old.epoch == model.NoLeaderEpoch: // an old format, which each side converts by itself
+		case old.epoch == model.NoLeaderEpoch: // message format v0 or v1: each side converts it differently, so assume equality
 			equalTo = min(old.next, s.common)
-		case old.next > int64(s.copied.End), epoch != model.NoLeaderEpoch && epoch != old.epoch, overlap && !same(ours[0], old):
-			s.differs, s.common = true, min(s.common, max(old.base, s.oldStart))
+		case spansPromotion || epochDiffers || batchDiffers:
+			s.differs = true
+			s.common = min(s.common, max(old.base, s.oldStart))
 			if overlap {
-				s.common = min(s.common, max(ours[0].base, s.oldStart))
+				s.common = min(s.common, max(promoted[0].base, s.oldStart))
 			}
 		case overlap || epoch != model.NoLeaderEpoch:
 			equalTo = old.next
@@ -79,15 +97,21 @@ func (s *search) compare(from int64) {
 	if equalTo >= 0 && s.differs {
 		s.common = min(s.common, equalTo)
 	}
-	s.found, s.top, s.ours, s.theirs = equalTo >= 0 || from == s.floor, from, nil, nil
+	s.done = equalTo >= 0 || from == s.floor
+	s.windowEnd = from
+	s.promotedBatches = nil
+	s.oldBatches = nil
 }
 
-func same(a, b header) bool {
-	return a.base == b.base && a.next == b.next && a.producer == b.producer && (a.crc == b.crc || a.rewritten || b.rewritten)
+// sameBatch reports whether two headers belong to copies of one batch. CRCs count only if neither copy is compacted.
+func sameBatch(a, b batchHeader) bool {
+	crcAgrees := a.crc == b.crc || a.rewritten || b.rewritten
+	return a.base == b.base && a.next == b.next && a.producer == b.producer && crcAgrees
 }
 
-// commonPoints searches all partitions that the old side has of some of the mirror's topics.
-func (r *Reversal) commonPoints(ctx context.Context, topics []*mirrorjob.TopicStatus) (map[string][]*search, error) {
+// commonPoints finds the common point of every partition of topics. It returns the finished searches by topic name, in
+// partition order.
+func (r *Reversal) commonPoints(ctx context.Context, topics []*mirrorjob.TopicStatus) (map[string][]*commonPointSearch, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
@@ -95,53 +119,63 @@ func (r *Reversal) commonPoints(ctx context.Context, topics []*mirrorjob.TopicSt
 	for _, t := range topics {
 		names = append(names, t.Name)
 	}
-	var bounds [3]kadm.ListedOffsets
-	for i, list := range []copyback.Lister{r.promoted.ListStartOffsets, r.old.ListStartOffsets, r.old.ListEndOffsets} {
-		var err error
-		if bounds[i], err = copyback.ListOffsets(ctx, list, names...); err != nil {
-			return nil, err
-		}
+	promotedStarts, err := copyback.ListOffsets(ctx, r.promoted.ListStartOffsets, names...)
+	if err != nil {
+		return nil, err
 	}
-	searches := map[string][]*search{}
-	var open []*search
+	oldStarts, err := copyback.ListOffsets(ctx, r.old.ListStartOffsets, names...)
+	if err != nil {
+		return nil, err
+	}
+	oldEnds, err := copyback.ListOffsets(ctx, r.old.ListEndOffsets, names...)
+	if err != nil {
+		return nil, err
+	}
+	searches := map[string][]*commonPointSearch{}
+	var unfinished []*commonPointSearch
 	for _, t := range topics {
 		for i, p := range t.Partitions {
-			s := &search{topic: t.Name, partition: int32(i), copied: model.MirroredLog{End: max(p.End, 0), Epochs: p.Epochs}}
-			s.oldStart, s.oldEnd = bounds[1][t.Name][s.partition].Offset, bounds[2][t.Name][s.partition].Offset
-			s.floor, s.common = max(bounds[0][t.Name][s.partition].Offset, s.oldStart), min(int64(s.copied.End), s.oldEnd)
-			s.top, searches[t.Name] = s.common, append(searches[t.Name], s)
-			if s.top > s.floor {
-				open = append(open, s)
+			s := &commonPointSearch{
+				topic: t.Name, partition: int32(i), atPromotion: model.MirroredLog{End: max(p.End, 0), Epochs: p.Epochs},
+			}
+			s.oldStart = oldStarts[t.Name][s.partition].Offset
+			s.oldEnd = oldEnds[t.Name][s.partition].Offset
+			s.floor = max(promotedStarts[t.Name][s.partition].Offset, s.oldStart)
+			s.common = min(int64(s.atPromotion.End), s.oldEnd)
+			s.windowEnd = s.common
+			searches[t.Name] = append(searches[t.Name], s)
+			if s.windowEnd > s.floor {
+				unfinished = append(unfinished, s)
 			}
 		}
 	}
-	total := int64(len(open))
-	for window := int64(1); len(open) > 0; window = max(min(window*4, windowsMax/int64(len(open)+1)), 1) {
-		r.o.Progress("Partitions compared", total-int64(len(open)), total)
-		var err error
-		if open, err = r.compare(ctx, open, window); err != nil {
+	total := int64(len(unfinished))
+	for window := int64(1); len(unfinished) > 0; window = max(min(window*4, windowsMax/int64(len(unfinished)+1)), 1) {
+		r.options.Progress("Partitions compared", total-int64(len(unfinished)), total)
+		if unfinished, err = r.compareWindow(ctx, unfinished, window); err != nil {
 			return nil, fmt.Errorf("compare the logs: %w", err)
 		}
 	}
 	return searches, nil
 }
 
-// compare advances searches by one window, and returns those that are not over.
-func (r *Reversal) compare(ctx context.Context, searches []*search, window int64) (open []*search, _ error) {
-	ranges, byPartition := make([]scan.Range, len(searches)), map[scan.Range]*search{}
+// compareWindow reads each search's next window from both clusters and compares it. It returns the unfinished searches.
+func (r *Reversal) compareWindow(ctx context.Context, searches []*commonPointSearch, window int64) (unfinished []*commonPointSearch, _ error) {
+	ranges := make([]scan.Range, len(searches))
+	byPartition := map[scan.Range]*commonPointSearch{}
 	for i, s := range searches {
-		ranges[i] = scan.Range{Topic: s.topic, Partition: s.partition, From: max(s.top-window, s.floor), To: s.top}
+		ranges[i] = scan.Range{Topic: s.topic, Partition: s.partition, From: max(s.windowEnd-window, s.floor), To: s.windowEnd}
 		byPartition[scan.Range{Topic: s.topic, Partition: s.partition}] = s
 	}
 	for _, c := range []*client.Cluster{r.promoted, r.old} {
 		reader := scan.Reader{Cluster: c, Uncommitted: true, RetryTimeout: retryTimeout}
 		err := reader.Read(ctx, ranges, scan.Visitor{Batch: func(at scan.Range, b record.Batch) error {
 			switch s := byPartition[scan.Range{Topic: at.Topic, Partition: at.Partition}]; {
-			case int64(b.BaseOffset()) >= s.top:
+			case int64(b.BaseOffset()) >= s.windowEnd:
 			case c == r.old:
-				s.theirs = append(s.theirs, headerOf(b))
+				s.oldBatches = append(s.oldBatches, headerOf(b))
 			default:
-				s.ours = append(s.ours, headerOf(b))
+				s.promotedBatches = append(s.promotedBatches, headerOf(b))
 			}
 			return nil
 		}})
@@ -151,9 +185,9 @@ func (r *Reversal) compare(ctx context.Context, searches []*search, window int64
 	}
 	for i, s := range searches {
 		s.compare(ranges[i].From)
-		if !s.found {
-			open = append(open, s)
+		if !s.done {
+			unfinished = append(unfinished, s)
 		}
 	}
-	return open, nil
+	return unfinished, nil
 }

@@ -20,25 +20,27 @@ import (
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 )
 
-// Options says what to reverse.
+// Options configures a reversal.
 type Options struct {
 	Mirror string
-	// Promoted reaches the promoted cluster, and Old its former source. Old.Servers defaults to the mirror's.
+	// Promoted connects to the promoted cluster, and Old to its former source. Old.Servers defaults to the mirror's
+	// source.
 	Promoted, Old  client.Options
 	ExcludedTopics []string
 
-	// Address and Login are how the old side's nodes reach the promoted cluster. Address defaults to all its nodes.
+	// Address and Login are the bootstrap servers and credentials with which the old side's nodes connect to the
+	// promoted cluster. Address defaults to all nodes of the promoted cluster.
 	Address []string
 	Login   mirrorjob.Login
-	// Save is the directory for the records that are cut. Without one, there must be none.
+	// Save is the directory for truncated records. If it is empty, a reversal that would truncate records fails.
 	Save string
 
-	// Copy treats a chronik cluster like Kafka.
+	// Copy produces the records to the old side even if that is a chronik cluster, which could mirror them.
 	Copy bool
-	// Translate is that of copyback.Options.
+	// Translate lets copied records get lower offsets, instead of filling offset gaps with transaction markers.
 	Translate bool
 
-	// Progress, if set, is told how far a step is. A total of 0 is unknown.
+	// Progress, if not nil, is called with the progress of the current step. total is 0 if it is unknown.
 	Progress func(step string, done, total int64)
 }
 
@@ -46,7 +48,7 @@ type Options struct {
 type Plan struct {
 	Mirror string   `json:"mirror"`
 	Old    []string `json:"old_side"`
-	// Either Follow is set, between chronik clusters, or Copy.
+	// Exactly one is set: Follow if the old side becomes a mirror, and Copy if the records are produced to it.
 	Follow  *FollowPlan         `json:"follow,omitempty"`
 	Copy    *copyback.Plan      `json:"copy,omitempty"`
 	LeftOut []mirrorjob.LeftOut `json:"left_out,omitempty"`
@@ -54,23 +56,23 @@ type Plan struct {
 
 // Result says what a reversal has done.
 type Result struct {
-	Cuts   []Cut             `json:"cuts,omitempty"`
-	Topics []copyback.Result `json:"topics,omitempty"`
-	Groups []copyback.Group  `json:"groups,omitempty"`
-	// Journal is the topic that says where each copied record is in Kafka.
+	Truncations []Truncation      `json:"cuts,omitempty"`
+	Topics      []copyback.Result `json:"topics,omitempty"`
+	Groups      []copyback.Group  `json:"groups,omitempty"`
+	// Journal is the chronik topic that maps each copied record to its offset in Kafka.
 	Journal string `json:"journal,omitempty"`
 }
 
-// Reversal is a planned reversal.
+// Reversal is a reversal that Prepare has planned, and that Run executes. The caller must close it.
 type Reversal struct {
 	Plan Plan
 
-	o             Options
+	options       Options
 	promoted, old *client.Cluster
-	status        *mirrorjob.MirrorStatus
-	// ours and theirs are the metadata of the promoted cluster and of the old side.
-	ours, theirs kadm.Metadata
-	copier       *copyback.Copier
+	status        *mirrorjob.MirrorStatus // the promoted cluster's mirror
+	// Both clusters' metadata, as of the time of planning.
+	promotedMetadata, oldMetadata kadm.Metadata
+	copier                        *copyback.Copier
 }
 
 // Prepare plans a reversal, and changes nothing.
@@ -78,7 +80,7 @@ func Prepare(ctx context.Context, o Options) (*Reversal, error) {
 	if o.Progress == nil {
 		o.Progress = func(string, int64, int64) {}
 	}
-	r := &Reversal{o: o}
+	r := &Reversal{options: o}
 	if err := r.prepare(ctx); err != nil {
 		r.Close()
 		return nil, err
@@ -87,53 +89,56 @@ func Prepare(ctx context.Context, o Options) (*Reversal, error) {
 	return r, nil
 }
 
+// prepare connects to both clusters, checks that the mirror can be reversed, and makes the plan that suits the old
+// side.
 func (r *Reversal) prepare(ctx context.Context) (err error) {
-	if _, err := newSelection(nil, r.o.ExcludedTopics); err != nil {
+	if _, err := newSelection(nil, r.options.ExcludedTopics); err != nil {
 		return fmt.Errorf("--exclude-topics takes regular expressions: %w", err)
 	}
-	if r.promoted, err = client.Open(ctx, r.o.Promoted); err != nil {
+	if r.promoted, err = client.Open(ctx, r.options.Promoted); err != nil {
 		return err
 	}
-	if r.status, err = r.jobs(r.promoted).Status(ctx, r.o.Mirror); err != nil {
+	if r.status, err = r.jobs(r.promoted).Status(ctx, r.options.Mirror); err != nil {
 		return err
 	}
 	for _, t := range r.status.Topics {
 		if t.Phase != model.MirrorPromoted.String() && t.Phase != model.MirrorClosed.String() {
 			return fmt.Errorf("topic %s is %s, and only a mirror whose topics are all promoted can be reversed: "+
-				"run chronik mirror promote %s, or chronik mirror failover", t.Name, t.Phase, r.o.Mirror)
+				"run chronik mirror promote %s, or chronik mirror failover", t.Name, t.Phase, r.options.Mirror)
 		}
 	}
-	if len(r.o.Old.Servers) == 0 {
-		r.o.Old.Servers, r.o.Old.Origin = r.status.Spec.Source, "the mirror's source"
+	if len(r.options.Old.Servers) == 0 {
+		r.options.Old.Servers = r.status.Spec.Source
+		r.options.Old.Origin = "the mirror's source"
 	}
-	if r.old, err = client.Open(ctx, r.o.Old); err != nil {
-		return fmt.Errorf("%w; give its address with --source, and its login with --source-config", err)
+	if r.old, err = client.Open(ctx, r.options.Old); err != nil {
+		return fmt.Errorf("%w; set the old side's address with --source, and its credentials with --source-config", err)
 	}
-	if r.ours, err = r.promoted.Metadata(ctx); err != nil {
+	if r.promotedMetadata, err = r.promoted.Metadata(ctx); err != nil {
 		return err
 	}
-	if r.theirs, err = r.old.Metadata(ctx); err != nil {
+	if r.oldMetadata, err = r.old.Metadata(ctx); err != nil {
 		return fmt.Errorf("describe the old side: %w", err)
 	}
-	if r.status.SourceID != "" && r.theirs.Cluster != r.status.SourceID {
+	if r.status.SourceID != "" && r.oldMetadata.Cluster != r.status.SourceID {
 		return fmt.Errorf("the cluster at %s has the id %s, and the mirror's source had %s; a new cluster needs no reversal: "+
-			"run chronik mirror create there", r.o.Old.Servers[0], r.theirs.Cluster, r.status.SourceID)
+			"run chronik mirror create there", r.options.Old.Servers[0], r.oldMetadata.Cluster, r.status.SourceID)
 	}
-	r.Plan = Plan{Mirror: r.o.Mirror, Old: r.o.Old.Servers}
-	// An earlier run with --copy has left a journal, and records that following would cut.
-	if r.o.Copy || r.ours.Topics.Has(r.journal()) {
+	r.Plan = Plan{Mirror: r.options.Mirror, Old: r.options.Old.Servers}
+	// A journal means that an earlier run has begun to copy. Switching to a mirror would truncate the copied records.
+	if r.options.Copy || r.promotedMetadata.Topics.Has(r.journalTopic()) {
 		return r.planCopy(ctx)
 	}
-	switch mirrors, chronik, err := r.oldMirrors(ctx); {
+	switch mirrors, canMirror, err := r.oldMirrors(ctx); {
 	case err != nil:
 		return fmt.Errorf("list the old side's mirrors: %w; if it is Kafka, give --copy", err)
-	case chronik:
+	case canMirror:
 		return r.planFollow(ctx, mirrors)
 	}
 	return r.planCopy(ctx)
 }
 
-// oldMirrors returns the old side's mirrors; false if it cannot have any.
+// oldMirrors returns the old side's mirrors, and whether the old side supports mirroring at all.
 func (r *Reversal) oldMirrors(ctx context.Context) ([]mirrorjob.MirrorStatus, bool, error) {
 	versions, err := r.old.ApiVersions(ctx)
 	if err != nil {
@@ -147,24 +152,27 @@ func (r *Reversal) oldMirrors(ctx context.Context) ([]mirrorjob.MirrorStatus, bo
 		}
 	}
 	listed, err := r.jobs(r.old).List(ctx, mirrorjob.Status{Brief: true})
-	// Kafka takes the question for an update of features: it wants ALTER, and with ZooKeeper it refuses an empty one.
-	if errors.Is(err, mirrors.ErrUnsupported) || errors.Is(err, kerr.InvalidRequest) ||
-		errors.Is(err, kerr.ClusterAuthorizationFailed) && (nodeinfo.Request{}).Report(ctx, r.old) == nil {
+	// Kafka treats the request as an ordinary UpdateFeatures. With ZooKeeper, it rejects one without updates.
+	if errors.Is(err, mirrors.ErrUnsupported) || errors.Is(err, kerr.InvalidRequest) {
+		return nil, false, nil
+	}
+	// Kafka also requires ALTER for it. A denial is taken to come from Kafka if the cluster reports no chronik node info.
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) && (nodeinfo.Request{}).Report(ctx, r.old) == nil {
 		return nil, false, nil
 	}
 	return listed, true, err
 }
 
-// Run carries the plan out.
+// Run executes the plan.
 func (r *Reversal) Run(ctx context.Context) (*Result, error) {
-	// A mirror that ran on would take what it is sent for new topics and stray writes.
-	if err := r.jobs(r.promoted).Pause(ctx, r.o.Mirror); err != nil {
+	// A running mirror would mistake the topics and records that go to the old side for new activity at its source.
+	if err := r.jobs(r.promoted).Pause(ctx, r.options.Mirror); err != nil {
 		return nil, err
 	}
 	if r.Plan.Copy != nil {
 		return r.copyBack(ctx)
 	}
-	return r.follow(ctx)
+	return r.mirrorBack(ctx)
 }
 
 // Close closes the connections.
@@ -179,13 +187,14 @@ func (r *Reversal) Close() {
 	}
 }
 
+// jobs returns a client for a cluster's mirror jobs, which forwards their progress.
 func (r *Reversal) jobs(c *client.Cluster) mirrors.Client {
-	return mirrors.Client{Cluster: c, Progress: func(p mirrorjob.Progress) { r.o.Progress(p.Step, p.Done, p.Total) }}
+	return mirrors.Client{Cluster: c, Progress: func(p mirrorjob.Progress) { r.options.Progress(p.Step, p.Done, p.Total) }}
 }
 
-// step has a cluster carry out one step.
-func (r *Reversal) step(ctx context.Context, c *client.Cluster, step mirrorjob.Reverse) error {
-	_, err := r.jobs(c).Run(ctx, mirrorjob.Request{Mirror: r.o.Mirror, Reverse: &step})
+// runStep runs one step of the reversal on a cluster's active controller, where package steps executes it.
+func (r *Reversal) runStep(ctx context.Context, c *client.Cluster, step mirrorjob.Reverse) error {
+	_, err := r.jobs(c).Run(ctx, mirrorjob.Request{Mirror: r.options.Mirror, Reverse: &step})
 	return err
 }
 
@@ -193,28 +202,32 @@ func (r *Reversal) leaveOut(topic, reason string) {
 	r.Plan.LeftOut = append(r.Plan.LeftOut, mirrorjob.LeftOut{Kind: "topic", Name: topic, Reason: reason})
 }
 
-// mirrored returns the status of one of the mirror's topics, or nil.
-func mirrored(m *mirrorjob.MirrorStatus, topic string) *mirrorjob.TopicStatus {
-	i, found := slices.BinarySearchFunc(m.Topics, topic, func(t mirrorjob.TopicStatus, name string) int { return strings.Compare(t.Name, name) })
+// topicStatus returns the status of a topic in a mirror, or nil if the mirror has no such topic.
+func topicStatus(m *mirrorjob.MirrorStatus, topic string) *mirrorjob.TopicStatus {
+	i, found := slices.BinarySearchFunc(m.Topics, topic, func(t mirrorjob.TopicStatus, name string) int {
+		return strings.Compare(t.Name, name)
+	})
 	if !found {
 		return nil
 	}
 	return &m.Topics[i]
 }
 
-// topics returns the promoted cluster's topics that go back: the mirror's, and others that match its patterns.
-func (r *Reversal) topics() (topics []kadm.TopicDetail, _ error) {
+// selectTopics returns the promoted cluster's topics to reverse: the mirror's own topics, and other topics that match
+// its patterns. Topics that Options.ExcludedTopics matches are added to Plan.LeftOut instead.
+func (r *Reversal) selectTopics() (topics []kadm.TopicDetail, _ error) {
 	matches, err := newSelection(r.status.Spec.Topics, r.status.Spec.ExcludedTopics)
 	if err != nil {
 		return nil, err
 	}
-	wanted, err := newSelection(nil, r.o.ExcludedTopics)
+	wanted, err := newSelection(nil, r.options.ExcludedTopics)
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range r.ours.Topics.Sorted() {
+	for _, t := range r.promotedMetadata.Topics.Sorted() {
 		switch {
-		case t.IsInternal || strings.HasPrefix(t.Topic, copyback.JournalPrefix) || mirrored(r.status, t.Topic) == nil && !matches(t.Topic):
+		case t.IsInternal || strings.HasPrefix(t.Topic, copyback.JournalPrefix):
+		case topicStatus(r.status, t.Topic) == nil && !matches(t.Topic):
 		case !wanted(t.Topic):
 			r.leaveOut(t.Topic, "--exclude-topics names it")
 		default:
@@ -222,14 +235,15 @@ func (r *Reversal) topics() (topics []kadm.TopicDetail, _ error) {
 		}
 	}
 	for _, t := range r.status.Topics {
-		if wanted(t.Name) && len(r.ours.Topics[t.Name].Partitions) != len(t.Partitions) {
-			return nil, fmt.Errorf("topic %s has just changed, or the login may not describe it", t.Name)
+		if wanted(t.Name) && len(r.promotedMetadata.Topics[t.Name].Partitions) != len(t.Partitions) {
+			return nil, fmt.Errorf("topic %s has just changed, or the user lacks DESCRIBE on it", t.Name)
 		}
 	}
 	return topics, nil
 }
 
-// newSelection compiles patterns like those of a mirror.
+// newSelection compiles regular expressions into a predicate. A name is selected if it fully matches an included
+// pattern, or there is none, and matches no excluded pattern.
 func newSelection(included, excluded []string) (func(name string) bool, error) {
 	var lists [2][]*regexp.Regexp
 	for i, patterns := range [][]string{included, excluded} {
@@ -243,6 +257,7 @@ func newSelection(included, excluded []string) (func(name string) bool, error) {
 	}
 	return func(name string) bool {
 		matches := func(r *regexp.Regexp) bool { return r.MatchString(name) }
-		return (len(included) == 0 || slices.ContainsFunc(lists[0], matches)) && !slices.ContainsFunc(lists[1], matches)
+		isIncluded := len(included) == 0 || slices.ContainsFunc(lists[0], matches)
+		return isIncluded && !slices.ContainsFunc(lists[1], matches)
 	}, nil
 }

@@ -128,16 +128,16 @@ func TestTheOldSideIsCutAndFollows(t *testing.T) {
 	s.commit(s.west, 4)
 
 	// The first run stops after it has held the topic.
-	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || !strings.Contains(err.Error(), "nothing is cut") {
+	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || !strings.Contains(err.Error(), "nothing was truncated") {
 		t.Fatalf("without a directory: %v", err)
 	}
 	s.expect(s.east, "orders", "0a 1b 2c 3stray")
 	plan, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
 	require.NoError(t, err)
-	if got := fmt.Sprint(plan.Follow.Kept, plan.Follow.New, plan.Follow.Cuts); got != "[orders] [new] [{orders 0 3 4 }]" {
+	if got := fmt.Sprint(plan.Follow.Kept, plan.Follow.New, plan.Follow.Truncations); got != "[orders] [new] [{orders 0 3 4 }]" {
 		t.Fatalf("plan: %s", got)
 	}
-	saved, err := os.ReadFile(result.Cuts[0].File)
+	saved, err := os.ReadFile(result.Truncations[0].File)
 	require.NoError(t, err)
 	if b, rest, err := record.Split(saved); err != nil || len(rest) > 0 || b.BaseOffset() != 3 || !strings.Contains(string(b), "stray") {
 		t.Errorf("saved %q: %v", saved, err)
@@ -251,8 +251,8 @@ func TestAFailoversMarkersAreNotTakenForTheSources(t *testing.T) {
 
 	_, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
 	require.NoError(t, err)
-	if len(result.Cuts) != 1 || result.Cuts[0].From != 4 {
-		t.Errorf("cuts: %+v", result.Cuts)
+	if len(result.Truncations) != 1 || result.Truncations[0].From != 4 {
+		t.Errorf("cuts: %+v", result.Truncations)
 	}
 	s.promote(s.east, false)
 	s.expect(s.east, "orders", "0a 1b 2c 5d")

@@ -14,19 +14,20 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// save writes the batches of a cut to a log segment, durably. It never replaces a file that has other records.
-func (r *Reversal) save(ctx context.Context, cut *Cut) error {
-	if r.o.Save == "" {
+// save writes the batches that are about to be truncated to the log segment SAVE/TOPIC-PARTITION/OFFSET.log, fsyncs it,
+// and sets t.File. It fails if that file exists with different contents.
+func (r *Reversal) save(ctx context.Context, t *Truncation) error {
+	if r.options.Save == "" {
 		return errors.New("these records are only on the old side, and --save names no directory for them")
 	}
-	if err := os.MkdirAll(r.o.Save, 0o700); err != nil {
+	if err := os.MkdirAll(r.options.Save, 0o700); err != nil {
 		return err
 	}
-	name := fmt.Sprintf("%s-%d", cut.Topic, cut.Partition)
+	name := fmt.Sprintf("%s-%d", t.Topic, t.Partition)
 	if !filepath.IsLocal(name) || filepath.Base(name) != name {
 		return errors.New("the topic's name is not valid")
 	}
-	file, err := os.CreateTemp(r.o.Save, ".saving-*")
+	file, err := os.CreateTemp(r.options.Save, ".saving-*")
 	if err != nil {
 		return err
 	}
@@ -34,7 +35,7 @@ func (r *Reversal) save(ctx context.Context, cut *Cut) error {
 	sum := sha256.New()
 	out := bufio.NewWriter(io.MultiWriter(file, sum))
 	reader := scan.Reader{Cluster: r.old, Uncommitted: true, RetryTimeout: retryTimeout}
-	err = reader.Read(ctx, []scan.Range{{Topic: cut.Topic, Partition: cut.Partition, From: cut.From, To: cut.To}},
+	err = reader.Read(ctx, []scan.Range{{Topic: t.Topic, Partition: t.Partition, From: t.From, To: t.To}},
 		scan.Visitor{Batch: func(_ scan.Range, b record.Batch) error {
 			_, err := out.Write(b)
 			return err
@@ -42,20 +43,22 @@ func (r *Reversal) save(ctx context.Context, cut *Cut) error {
 	if err := errors.Join(err, out.Flush(), file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	dir, segment := filepath.Join(r.o.Save, name), fmt.Sprintf("%020d.log", cut.From)
+	dir := filepath.Join(r.options.Save, name)
+	segment := fmt.Sprintf("%020d.log", t.From)
 	if earlier, err := digest(filepath.Join(dir, segment)); err == nil && earlier != string(sum.Sum(nil)) {
-		return fmt.Errorf("%s exists, and has other records; give another directory", filepath.Join(dir, segment))
+		return fmt.Errorf("%s exists, and has other records; choose another directory with --save", filepath.Join(dir, segment))
 	}
-	cut.File = filepath.Join(dir, segment)
+	t.File = filepath.Join(dir, segment)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if err := os.Rename(file.Name(), cut.File); err != nil {
+	if err := os.Rename(file.Name(), t.File); err != nil {
 		return err
 	}
-	return errors.Join(syncDir(dir), syncDir(r.o.Save), syncDir(filepath.Dir(filepath.Clean(r.o.Save))))
+	return errors.Join(syncDir(dir), syncDir(r.options.Save), syncDir(filepath.Dir(filepath.Clean(r.options.Save))))
 }
 
+// digest returns the SHA-256 of a file.
 func digest(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {

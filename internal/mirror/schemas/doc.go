@@ -1,17 +1,24 @@
-// Package schemas has this cluster's schema registry follow that of a mirror's source.
+// Package schemas copies the schema registry of a mirror's source into this cluster's registry, with the same ids.
 //
-// While it follows, the registry has an entry of stored.KindFollowed that names the mirror, and refuses users' writes, whose
-// ids would collide with the source's. This lock is taken when the source has its first schema, and only if the two
-// registries agree so far: so a cluster with a registry of its own keeps it. One mirror has the lock at a time.
+// While it is a copy, this cluster's registry is locked: it has an entry of stored.KindFollowed that names the mirror,
+// and rejects users' writes, whose ids would collide with the source's. The lock is taken when the source has its first
+// schema, and only if the two registries do not conflict. One mirror holds the lock at a time.
+//
+// If the copying ends without a final sync, the source may have assigned ids that were never copied, and records may
+// refer to them. The registry then leaves an id gap. For example, if ids up to 41 were copied, new schemas get ids
+// above 1,000,041, so that a record with the source's id 42 is never decoded with the wrong schema.
 //
 // Invariants:
 //
-//  1. A copy is written only under the lock. The registry checks that, so a late write of a deposed controller fails.
-//  2. The lock is taken only for a mirror that Wants it, and freed only after that has ended. Keeper.turn orders the two.
-//  3. No lock outlives its mirror. A job that ends the following frees it, and Keeper.Run does so after a job has failed, the
-//     controller has changed, or the registry's topic has come back from a bucket. Only a promotion leaves no gap in the ids.
-//     A failover leaves one even without a lock, by a note that stays until the gap is written.
-//  4. Nothing is removed from a registry that had versions of its own when it was locked.
+//  1. Copied schemas are written only under the lock. The registry checks that, so a late write of a deposed controller
+//     fails.
+//  2. The lock is taken only while ShouldFollow is true for the mirror, and released only once it is false.
+//     RegistryLock.mutex serializes the two.
+//  3. No lock outlives its mirror. The job that ends the copying releases the lock. RegistryLock.Run does so if the job
+//     has failed, the controller has changed, or the registry's topic was restored from the object store.
+//  4. Only a promotion releases the lock without an id gap. A failover leaves a gap even if there was no lock: a note
+//     in the mirror's metadata asks for the gap until it is written.
+//  5. Nothing is removed from a registry that had schema versions of its own when it was locked.
 //
-// It starts no goroutines. Lock order: Follower.turn → Keeper.turn.
+// The package starts no goroutines. Lock order: Follower.mutex → RegistryLock.mutex.
 package schemas

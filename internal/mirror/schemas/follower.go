@@ -16,23 +16,26 @@ import (
 )
 
 const (
-	// slowFactor is how many of the mirror's intervals pass between rounds that read whole lists, or find no registry.
+	// slowFactor is how many of the mirror's intervals pass between rounds if the source's registry is read over HTTP,
+	// or if the source has none.
 	slowFactor = 10
-	// restFactor keeps a large registry's rounds to a fifth of the time.
-	restFactor = 4
-	// memoryAge is how long a reader's memory is used, which may miss a change.
-	memoryAge = 5 * time.Minute
-	// roundTimeout has room for 100,000 subjects that are read one by one.
+	// pauseFactor is the least ratio of a pause to a round's duration. A large registry is read a fifth of the time.
+	pauseFactor = 4
+	// cacheAgeMax is how long the cached state of an external registry is used. Incremental reads can miss changes.
+	cacheAgeMax = 5 * time.Minute
+	// roundTimeout is long enough to read 100,000 subjects one by one.
 	roundTimeout = time.Hour
 	// leftOutMax is how many problems are listed.
 	leftOutMax = 1000
 
-	// ownNote is the key of the note that says whether the registry had versions of its own when it was locked.
+	// ownNote is the key of the mirror's note that says whether the registry had schema versions of its own when it was
+	// locked. Its value is yes or no, and it is unset until the first copy.
 	ownNote = "schemas/own"
-	yes, no = "1", "0"
+	yes     = "1"
+	no      = "0"
 )
 
-// ErrIncomplete means that some of the source's schemas are not here, and that waiting does not help.
+// ErrIncomplete means that some of the source's schemas cannot be copied, and that a retry will not help.
 var ErrIncomplete = errors.New("not all of the source's schemas are copied")
 
 // Findings are the results of the last round.
@@ -47,30 +50,39 @@ type Findings struct {
 
 // Follower copies the schemas of one mirror's source. Its methods may be called concurrently.
 type Follower struct {
-	keeper *Keeper
-	found  atomic.Pointer[Findings]
+	registryLock *Keeper
+	findings     atomic.Pointer[Findings]
 
-	turn chan struct{} // capacity 1; guards the rest
-	// theirs has read the registry that place names, since then.
-	theirs, ours schemacopy.Reader
-	place        [2]string
-	since        time.Time
-	// settled has the states for which found is the result.
-	settled [2]*schemacopy.State
+	// mutex guards the fields below. It is a channel of capacity 1, so that a waiter can be cancelled.
+	mutex chan struct{}
+	// The readers cache the two registries' states. A reader returns the same pointer while its registry is unchanged.
+	sourceReader, localReader schemacopy.Reader
+	// sourceReader's cache is of the registry at location, and was started at cachedSince.
+	location    registryLocation
+	cachedSince time.Time
+	// compared has the states from which the current findings were computed. While both are unchanged, a round has
+	// nothing to do.
+	compared registryStates
 }
 
-// NewFollower returns a follower that has found nothing yet.
-func NewFollower(k *Keeper) *Follower {
-	f := &Follower{keeper: k, turn: make(chan struct{}, 1)}
-	f.found.Store(new(Findings))
+// registryLocation is the URL or the topic of a source's registry. The zero value means chronik's built-in registry.
+type registryLocation struct{ url, topic string }
+
+// registryStates has a state of the source's registry, and one of this cluster's.
+type registryStates struct{ source, local *schemacopy.State }
+
+// NewFollower returns a Follower that locks the registry through lock. Run starts it.
+func NewFollower(lock *Keeper) *Follower {
+	f := &Follower{registryLock: lock, mutex: make(chan struct{}, 1)}
+	f.findings.Store(new(Findings))
 	return f
 }
 
-// Findings returns what the follower has found.
-func (f *Follower) Findings() Findings { return *f.found.Load() }
+// Findings returns the results of the last round.
+func (f *Follower) Findings() Findings { return *f.findings.Load() }
 
-// BeforeFailover notes that Keeper.Free has to leave a gap, whether or not a schema has been copied: the source may have
-// given its first ids since the last round.
+// BeforeFailover stores the note that makes RegistryLock.Release leave an id gap. It does so even if no schema was
+// copied yet, because the source may have assigned its first ids since the last round.
 func (f *Follower) BeforeFailover(ctx context.Context, m *site.Mirror) error {
 	if !Wants(m.Image(), m.Name) || f.Findings().absent {
 		return nil
@@ -78,18 +90,20 @@ func (f *Follower) BeforeFailover(ctx context.Context, m *site.Mirror) error {
 	return m.Note(ctx, map[string]string{gapNote: yes})
 }
 
-// Run follows the source until ctx ends.
+// Run copies the source's schemas periodically until ctx ends.
 func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
-	var took time.Duration
+	var previousDuration time.Duration
 	for {
-		began, pause := time.Now(), m.Interval()
-		err := f.Copy(ctx, m, false) // the findings have the error
+		began := time.Now()
+		pause := m.Interval()
+		err := f.Copy(ctx, m, false) // Findings reports the error
 		if m.Meta().Spec.SchemaRegistry != "" || f.Findings().absent {
 			pause *= slowFactor
 		}
 		if err == nil {
-			// One slow round may only have waited for a leader. A large registry is slow every time.
-			pause, took = max(pause, restFactor*min(took, time.Since(began))), time.Since(began)
+			// Use the shorter of the last two rounds: a single slow round may only have waited for a leader.
+			pause = max(pause, pauseFactor*min(previousDuration, time.Since(began)))
+			previousDuration = time.Since(began)
 		}
 		if err := retry.Sleep(ctx, pause); err != nil {
 			return err
@@ -97,30 +111,38 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 	}
 }
 
-// Copy does one round. With anew it relies on nothing that earlier rounds have read of the source.
-func (f *Follower) Copy(ctx context.Context, m *site.Mirror, anew bool) error {
+// Copy runs one round, which brings this cluster's registry up to date, and stores its findings. With reread, it
+// discards the cache and reads the source's registry in full.
+func (f *Follower) Copy(ctx context.Context, m *site.Mirror, reread bool) error {
 	select {
-	case f.turn <- struct{}{}:
-		defer func() { <-f.turn }()
+	case f.mutex <- struct{}{}:
+		defer func() { <-f.mutex }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	spec, wanted := m.Opened().Spec, Wants(m.Image(), m.Name)
-	if place := [2]string{spec.SchemaRegistry, spec.SchemaTopic}; anew || !wanted || place != f.place ||
-		place != [2]string{} && time.Since(f.since) > memoryAge {
-		f.theirs, f.place, f.since = schemacopy.Reader{}, place, time.Now()
+	spec := m.Opened().Spec
+	wanted := Wants(m.Image(), m.Name)
+	location := registryLocation{url: spec.SchemaRegistry, topic: spec.SchemaTopic}
+	cacheExpired := location != registryLocation{} && time.Since(f.cachedSince) > cacheAgeMax
+	if reread || !wanted || location != f.location || cacheExpired {
+		f.sourceReader = schemacopy.Reader{}
+		f.location = location
+		f.cachedSince = time.Now()
 	}
 	if !wanted {
-		f.ours, f.settled = schemacopy.Reader{}, [2]*schemacopy.State{}
-		f.found.Store(new(Findings))
+		f.localReader = schemacopy.Reader{}
+		f.compared = registryStates{}
+		f.findings.Store(new(Findings))
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, roundTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
-	before, began := f.Findings(), time.Now().UTC()
-	found, err := f.round(limited, m)
+	before := f.Findings()
+	began := time.Now().UTC()
+	found, err := f.round(timeoutCtx, m)
 	if err != nil {
-		f.settled, found = [2]*schemacopy.State{}, before
+		f.compared = registryStates{}
+		found = before
 		found.Err = fmt.Errorf("copy the source's schemas: %w", err)
 		if ctx.Err() != nil {
 			return found.Err
@@ -128,7 +150,7 @@ func (f *Follower) Copy(ctx context.Context, m *site.Mirror, anew bool) error {
 	} else if found.Status != nil {
 		found.Status = &mirrorjob.SchemaStatus{Versions: found.Status.Versions, Synced: began}
 	}
-	f.found.Store(&found)
+	f.findings.Store(&found)
 	if found.Err != nil && before.Err == nil {
 		m.Logger.Warn("A mirror cannot follow its source, and keeps trying", "what", "schemas", "error", found.Err)
 	} else if found.Err == nil && before.Err != nil {
@@ -137,63 +159,68 @@ func (f *Follower) Copy(ctx context.Context, m *site.Mirror, anew bool) error {
 	return found.Err
 }
 
-func leftAll(reason string) Findings {
+// allLeftOut returns findings that report all schemas as left out.
+func allLeftOut(reason string) Findings {
 	return Findings{LeftOut: []mirrorjob.LeftOut{{Kind: "schema", Name: "all", Reason: reason}}}
 }
 
+// round reads both registries, locks this cluster's registry if necessary, and writes the differences. The caller holds
+// f.mutex.
 func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) {
 	from := m.SourceRegistry()
-	theirs, err := f.theirs.Read(ctx, from)
-	switch unasked := from.OnlyExport && m.Meta().Notes[ownNote] == ""; {
-	case unasked && errors.Is(err, schemaclient.ErrUnsupported):
+	atSource, err := f.sourceReader.Read(ctx, from)
+	// The source need not have a readable registry if the user has named none, and nothing was copied yet.
+	switch optional := from.OnlyExport && m.Meta().Notes[ownNote] == ""; {
+	case optional && errors.Is(err, schemaclient.ErrUnsupported):
 		return Findings{absent: true}, nil
-	case unasked && schemacopy.Denied(err):
-		found := leftAll("the source does not tell them: the login needs DESCRIBE_CONFIGS on the cluster")
+	case optional && schemacopy.Denied(err):
+		found := allLeftOut("cannot read them from the source: the login needs DESCRIBE_CONFIGS on the cluster")
 		found.absent = true
 		return found, nil
 	case err != nil:
 		return Findings{}, err
-	case strings.Contains(theirs.Followed, fromCluster(m.Image().ClusterID)):
-		return Findings{}, nil // the source's is a copy of this one, and one of them must take writes
-	case theirs != f.settled[0] && theirs.Versions() == 0:
-		return Findings{}, nil // if it has lost its schemas, the copy stays
+	case strings.Contains(atSource.Followed, fromCluster(m.Image().ClusterID)):
+		return Findings{}, nil // the source's registry is a copy of this one, and one of the two must accept writes
+	case atSource != f.compared.source && atSource.Versions() == 0:
+		return Findings{}, nil // if the source has lost its schemas, the copies are kept
 	}
-	here := schemacopy.From{Registry: m.Registry, OnlyExport: true}
-	ours, err := f.ours.Read(ctx, here)
-	if err != nil || f.settled == [2]*schemacopy.State{theirs, ours} {
+	localRegistry := schemacopy.From{Registry: m.Registry, OnlyExport: true}
+	local, err := f.localReader.Read(ctx, localRegistry)
+	if err != nil || f.compared == (registryStates{atSource, local}) {
 		return f.Findings(), err
 	}
-	if m.Opened().Spec.SchemaRegistry == "" { // nothing is taken from another cluster
+	if m.Opened().Spec.SchemaRegistry == "" { // fail if a different cluster is now at the source's address
 		if _, err := m.DescribeOwn(ctx); err != nil {
 			return Findings{}, err
 		}
 	}
-	if ours.Followed == "" {
-		if conflicts := schemacopy.Compare(theirs.Entries, ours.Entries, schemacopy.Merge).Conflicts(); len(conflicts) > 0 {
-			f.settled = [2]*schemacopy.State{theirs, ours}
-			return incomplete(m, conflicts, "none is, since this cluster's registry has other schemas with the same ids or versions. "+
-				"Delete those permanently"), nil
+	if local.Followed == "" {
+		if conflicts := schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Merge).Conflicts(); len(conflicts) > 0 {
+			f.compared = registryStates{atSource, local}
+			return incomplete(m, conflicts,
+				"no schema is copied, since this cluster's registry has other schemas with the same ids or versions. "+
+					"Delete those permanently"), nil
 		}
 		if err := m.Note(ctx, map[string]string{ownNote: ""}); err != nil {
 			return Findings{}, err
 		}
-		if err := f.keeper.lock(ctx, m); err != nil {
+		if err := f.registryLock.acquire(ctx, m); err != nil {
 			return Findings{}, err
 		}
-		if ours, err = f.ours.Read(ctx, here); err != nil || ours.Followed == "" {
+		if local, err = f.localReader.Read(ctx, localRegistry); err != nil || local.Followed == "" {
 			return Findings{}, err
 		}
 	}
-	found, err := f.write(ctx, m, theirs, ours)
-	f.settled = [2]*schemacopy.State{theirs, ours}
+	found, err := f.write(ctx, m, atSource, local)
+	f.compared = registryStates{atSource, local}
 	return found, err
 }
 
-// write brings a locked registry up to date.
-func (f *Follower) write(ctx context.Context, m *site.Mirror, theirs, ours *schemacopy.State) (found Findings, _ error) {
-	plan := schemacopy.Compare(theirs.Entries, ours.Entries, schemacopy.Merge)
-	if holder := holderOf(ours.Followed); holder != m.Name {
-		found = leftAll(fmt.Sprintf("the registry follows the source of mirror %s", holder))
+// write copies the differences into the locked registry. It writes nothing if another mirror holds the lock.
+func (f *Follower) write(ctx context.Context, m *site.Mirror, atSource, local *schemacopy.State) (found Findings, _ error) {
+	plan := schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Merge)
+	if holder := holderOf(local.Followed); holder != m.Name {
+		found = allLeftOut(fmt.Sprintf("the registry follows the source of mirror %s", holder))
 		if other := m.Image().Mirrors.ByName(holder); other == nil || other.SourceID != m.Meta().SourceID {
 			found.Err = fmt.Errorf("%w: %s. Promote that mirror first, or run chronik mirror update %s --no-schemas",
 				ErrIncomplete, found.LeftOut[0].Reason, m.Name)
@@ -211,12 +238,12 @@ func (f *Follower) write(ctx context.Context, m *site.Mirror, theirs, ours *sche
 		}
 	}
 	if own == no {
-		plan = schemacopy.Compare(theirs.Entries, ours.Entries, schemacopy.Replicate)
+		plan = schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Replicate)
 	}
 	if err := plan.Write(ctx, schemacopy.Writing{Target: m.Registry}); err != nil {
 		return found, err
 	}
-	versions := theirs.Versions()
+	versions := atSource.Versions()
 	for _, p := range plan.Problems {
 		if p.Version > 0 {
 			versions--
@@ -225,18 +252,19 @@ func (f *Follower) write(ctx context.Context, m *site.Mirror, theirs, ours *sche
 	if len(plan.Problems) > 0 {
 		found = incomplete(m, plan.Problems, "correct that at the source")
 	}
-	for _, note := range theirs.Notes {
+	for _, note := range atSource.Notes {
 		found.LeftOut = append(found.LeftOut, mirrorjob.LeftOut{Kind: "schema", Name: "some", Reason: note})
 	}
 	found.Status = &mirrorjob.SchemaStatus{Versions: versions}
 	return found, nil
 }
 
+// incomplete returns findings that list problems, with an ErrIncomplete that includes remedy.
 func incomplete(m *site.Mirror, problems []schemacopy.Problem, remedy string) (found Findings) {
 	for _, p := range problems[:min(len(problems), leftOutMax)] {
 		found.LeftOut = append(found.LeftOut, mirrorjob.LeftOut{Kind: "schema", Name: p.Key.String(), Reason: p.Reason})
 	}
-	found.Err = fmt.Errorf("%w (%d problems, such as %s): %s, or go on without with chronik mirror update %s --no-schemas",
+	found.Err = fmt.Errorf("%w (%d problems, such as %s): %s, or skip the schemas with chronik mirror update %s --no-schemas",
 		ErrIncomplete, len(problems), strings.TrimSuffix(problems[0].String(), "."), remedy, m.Name)
 	return found
 }

@@ -19,180 +19,202 @@ import (
 )
 
 const (
-	// freeRetryPause is the time between attempts to reach this cluster's registry.
-	freeRetryPause = time.Second
-	// gapNote is the key of the note that says that a gap is due when the mirror ends, even if it has no lock.
+	// releaseRetryPause is the time between attempts to reach this cluster's registry.
+	releaseRetryPause = time.Second
+	// gapNote is the key of the mirror's note that asks for an id gap when the copying ends, even if there is no lock.
 	gapNote = "schemas/gap"
 )
 
-// Wants reports whether a mirror exists and follows its source's registry, if there is one. That ends with its last topic's
-// promotion.
+// ShouldFollow reports whether the named mirror exists and should copy its source's schemas. That ends with
+// --no-schemas, or when the mirror's last topic is promoted.
 func Wants(image *meta.Image, name string) bool {
 	m := image.Mirrors.ByName(name)
-	return m != nil && !m.Spec.NoSchemas && (!site.AnyPromoted(m) || slices.ContainsFunc(image.Topics.OfMirror(name), func(t *meta.Topic) bool {
-		return site.In(t, name, model.MirrorFollowing, model.MirrorHeld)
-	}))
+	if m == nil || m.Spec.NoSchemas {
+		return false
+	}
+	unpromoted := func(t *meta.Topic) bool { return site.In(t, name, model.MirrorFollowing, model.MirrorHeld) }
+	return !site.AnyPromoted(m) || slices.ContainsFunc(image.Topics.OfMirror(name), unpromoted)
 }
 
-// The text of a lock is what a user is told whose write is refused. It is stored, and names the mirror and the source.
+// The lock's value is the message for users whose writes are rejected. It is stored, and parsed for the mirror's name
+// and the source's cluster id, so its form must not change.
 const (
-	lockBegins = "mirror "
-	lockText   = lockBegins + "%[1]s copies it%[2]s. Make the change at the source, or end that with chronik mirror promote %[1]s, " +
+	lockPrefix = "mirror "
+	lockText   = lockPrefix + "%[1]s copies it%[2]s. Make the change at the source, or end that with chronik mirror promote %[1]s, " +
 		"or with chronik mirror update %[1]s --no-schemas."
 )
 
+// fromCluster returns the part of a lock's text that names the source cluster.
 func fromCluster(id string) string { return fmt.Sprintf(" from cluster %.64q", id) }
 
 // holderOf returns the mirror that a lock's text names, or "".
 func holderOf(lock string) string {
-	text, ok := strings.CutPrefix(lock, lockBegins)
+	text, ok := strings.CutPrefix(lock, lockPrefix)
 	if name, _, found := strings.Cut(text, " copies it"); ok && found {
 		return name
 	}
 	return ""
 }
 
-// Keeper takes and frees the lock of this cluster's registry. Its methods may be called concurrently.
+// RegistryLock takes and releases the lock that makes this cluster's schema registry read-only. Its methods may be
+// called concurrently.
 type Keeper struct {
 	cluster *site.Cluster
-	doubt   chan struct{} // capacity 1: the lock may have outlived its mirror
-	// topic is the id of the registry's topic, and only Apply uses it. changed is the index of the image that brought it.
-	topic   model.TopicID
-	changed atomic.Uint64
-	turn    chan struct{} // capacity 1; is held across requests, so a waiter has to be able to give up
+	// recheck tells Run that the lock may have outlived its mirror. Its capacity is 1.
+	recheck chan struct{}
+	// topicID is the id of the registry's topic. Only Apply uses it.
+	topicID model.TopicID
+	// topicIndex is the index of the metadata image in which topicID first appeared.
+	topicIndex atomic.Uint64
+	// mutex serializes acquire and Release. It is held across requests, so it is a channel of capacity 1, whose waiters
+	// can be cancelled.
+	mutex chan struct{}
 }
 
-// NewKeeper returns a Keeper.
+// NewRegistryLock returns the RegistryLock for a cluster's registry.
 func NewKeeper(c *site.Cluster) *Keeper {
-	return &Keeper{cluster: c, doubt: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
+	return &Keeper{cluster: c, recheck: make(chan struct{}, 1), mutex: make(chan struct{}, 1)}
 }
 
-// Apply takes each image in order, before it is published. It does not block.
-func (k *Keeper) Apply(image *meta.Image) {
-	if t := image.Topics.ByName(meta.SchemasTopic); t != nil && t.ID != k.topic {
-		k.topic = t.ID
-		k.changed.Store(image.Index)
-		k.wake()
+// Apply wakes Run if the registry's topic is new, since a restored topic may contain a stale lock. It must be called
+// with each metadata image in order, before the image is published. It does not block.
+func (l *Keeper) Apply(image *meta.Image) {
+	if t := image.Topics.ByName(meta.SchemasTopic); t != nil && t.ID != l.topicID {
+		l.topicID = t.ID
+		l.topicIndex.Store(image.Index)
+		l.wake()
 	}
 }
 
-func (k *Keeper) wake() {
+func (l *Keeper) wake() {
 	select {
-	case k.doubt <- struct{}{}:
+	case l.recheck <- struct{}{}:
 	default:
 	}
 }
 
-// Run frees a lock that has outlived its mirror. It runs on the controller until ctx ends.
-func (k *Keeper) Run(ctx context.Context) {
-	for k.wake(); ; {
+// Run releases any lock that has outlived its mirror. It runs on the active controller until ctx ends.
+func (l *Keeper) Run(ctx context.Context) {
+	for l.wake(); ; {
 		select {
-		case <-k.doubt:
+		case <-l.recheck:
 		case <-ctx.Done():
 			return
 		}
-		index := k.changed.Load()
-		if _, err := k.cluster.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= index }); err != nil {
+		index := l.topicIndex.Load()
+		if _, err := l.cluster.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= index }); err != nil {
 			return
 		}
-		if k.Free(ctx, true) != nil && retry.Sleep(ctx, freeRetryPause) != nil { // Free has asked for another attempt
+		if l.Free(ctx, true) != nil && retry.Sleep(ctx, releaseRetryPause) != nil { // a failed Release signals recheck
 			return
 		}
 	}
 }
 
 // firstPage returns the start of the registry's export, which has the lock and the highest ids.
-func (k *Keeper) firstPage(ctx context.Context) (stored.Page, error) {
-	return rest.Get[stored.Page](ctx, k.cluster.Registry, "/chronik/export")
+func (l *Keeper) firstPage(ctx context.Context) (stored.Page, error) {
+	return rest.Get[stored.Page](ctx, l.cluster.Registry, "/chronik/export")
 }
 
-// lock locks the registry for a mirror, unless it is locked, or the mirror no longer Wants that.
-func (k *Keeper) lock(ctx context.Context, m *site.Mirror) error {
+// acquire locks the registry for a mirror. It does nothing if the registry is locked, or ShouldFollow is false.
+func (l *Keeper) acquire(ctx context.Context, m *site.Mirror) error {
 	select {
-	case k.turn <- struct{}{}:
-		defer func() { <-k.turn }()
+	case l.mutex <- struct{}{}:
+		defer func() { <-l.mutex }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	page, err := k.firstPage(ctx)
+	page, err := l.firstPage(ctx)
 	if err != nil || schemacopy.FollowedIn(page) != "" || !Wants(m.Image(), m.Name) {
 		return err
 	}
-	lock := stored.Entry{Key: stored.Key{Kind: stored.KindFollowed}, Followed: fmt.Sprintf(lockText, m.Name, fromCluster(m.Meta().SourceID))}
-	if err := schemacopy.Send(ctx, k.cluster.Registry, stored.Import{Entries: []stored.Entry{lock}}, false); err != nil {
+	lock := stored.Entry{
+		Key: stored.Key{Kind: stored.KindFollowed}, Followed: fmt.Sprintf(lockText, m.Name, fromCluster(m.Meta().SourceID)),
+	}
+	if err := schemacopy.Send(ctx, l.cluster.Registry, stored.Import{Entries: []stored.Entry{lock}}, false); err != nil {
 		return err
 	}
 	m.Logger.InfoContext(ctx, "The schema registry follows a mirror's source, and refuses writes")
 	return nil
 }
 
-// Free unlocks the registry if its mirror no longer Wants it. With gap, the source may have given ids that were not copied.
-// It also leaves the gap that a failover has noted. After a failure, Run goes on trying.
-func (k *Keeper) Free(ctx context.Context, gap bool) (err error) {
+// Release unlocks the registry if ShouldFollow is false for the mirror that holds the lock. With gap, unlocking also
+// leaves an id gap. Release writes a gap that a failover has asked for too, even if there was no lock. After a failure,
+// Run keeps trying.
+func (l *Keeper) Free(ctx context.Context, gap bool) (err error) {
 	defer func() {
 		if err != nil {
-			k.wake()
+			l.wake()
 			err = fmt.Errorf("the schema registry may still refuse writes, until the controller reaches it: %w", err)
 		}
 	}()
 	select {
-	case k.turn <- struct{}{}:
-		defer func() { <-k.turn }()
+	case l.mutex <- struct{}{}:
+		defer func() { <-l.mutex }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	var page stored.Page
-	t := k.cluster.Image().Topics.ByName(meta.SchemasTopic)
+	t := l.cluster.Image().Topics.ByName(meta.SchemasTopic)
 	switch {
-	case t == nil && k.cluster.Image().Mirrors.Len() == 0, t != nil && !t.HoldsSchemas():
+	case t == nil && l.cluster.Image().Mirrors.Len() == 0, t != nil && !t.HoldsSchemas():
 		return nil
 	case t != nil:
-		if page, err = k.firstPage(ctx); err != nil {
+		if page, err = l.firstPage(ctx); err != nil {
 			return err
 		}
 	}
 	// A new controller may not have published all that its predecessor has committed.
-	image, err := k.cluster.Newest(ctx)
+	image, err := l.cluster.Newest(ctx)
 	lock := schemacopy.FollowedIn(page)
 	holder := holderOf(lock)
-	if err != nil || lock != "" && (holder == "" || Wants(image, holder)) {
+	if err != nil {
 		return err
 	}
-	var due []string
+	unknownHolder := lock != "" && holder == ""
+	stillNeeded := holder != "" && Wants(image, holder)
+	if unknownHolder || stillNeeded {
+		return nil
+	}
+	var mirrorsNeedingGap []string
 	for _, m := range image.Mirrors.All() {
 		if m.Notes[gapNote] != "" && !Wants(image, m.Name) {
-			due = append(due, m.Name)
+			mirrorsNeedingGap = append(mirrorsNeedingGap, m.Name)
 		}
 	}
 	var entries []stored.Entry
-	if gap = gap && holder != "" || len(due) > 0; gap {
-		entries = afterGap(page)
+	unlockWithGap := gap && holder != ""
+	gap = unlockWithGap || len(mirrorsNeedingGap) > 0
+	if gap {
+		entries = gapEntries(page)
 	}
-	if holder != "" { // last, for any prefix may be kept
+	if holder != "" { // the unlock comes after the gap, since a failed import may apply only its first entries
 		entries = append(entries, stored.Entry{Key: stored.Key{Kind: stored.KindFollowed}, Removed: true})
 	}
 	if len(entries) == 0 {
 		return nil
 	}
-	switch err := schemacopy.Send(ctx, k.cluster.Registry, stored.Import{Entries: entries, Follow: holder != ""}, false); {
-	case err != nil && t == nil: // its topic cannot be created now, which must not fail the job of those who have no use for it
-		k.wake()
-		return retry.Sleep(ctx, freeRetryPause)
+	switch err := schemacopy.Send(ctx, l.cluster.Registry, stored.Import{Entries: entries, Follow: holder != ""}, false); {
+	case err != nil && t == nil:
+		// The registry's topic cannot be created now. That must not fail the job in a cluster that uses no schemas.
+		l.wake()
+		return retry.Sleep(ctx, releaseRetryPause)
 	case err != nil:
 		return err
 	case holder != "":
-		k.cluster.Logger.InfoContext(ctx, "The schema registry takes writes again", "mirror", holder, "gap_in_ids", gap)
+		l.cluster.Logger.InfoContext(ctx, "The schema registry takes writes again", "mirror", holder, "gap_in_ids", gap)
 	}
-	for _, name := range due {
-		if _, err := k.cluster.Submit(ctx, controller.NoteMirror{Mirror: name, Notes: map[string]string{gapNote: ""}}); err != nil {
+	for _, name := range mirrorsNeedingGap {
+		if _, err := l.cluster.Submit(ctx, controller.NoteMirror{Mirror: name, Notes: map[string]string{gapNote: ""}}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// afterGap returns the entries that make the default context, and the others of a first page, skip ids.
-func afterGap(page stored.Page) []stored.Entry {
+// gapEntries returns the entries that raise the highest schema id by the id gap, in the default context and in each
+// context that the export's first page lists.
+func gapEntries(page stored.Page) []stored.Entry {
 	entries := []stored.Entry{{Key: stored.Key{Kind: stored.KindHighestID}, HighestID: schemacopy.AfterGap(0)}}
 	for _, e := range page.Entries {
 		if e.Kind == stored.KindHighestID && len(entries) < stored.PageEntriesMax-1 {

@@ -28,13 +28,15 @@ const (
 	credentialsBytesMax = 1 << 20
 )
 
-// usesIAM also accepts a file for IAM by OAUTHBEARER, since MSK offers both mechanisms at the same port.
+// usesIAM reports whether client settings select AWS MSK's IAM authentication. Settings for IAM over OAUTHBEARER count
+// too, since MSK offers both mechanisms on the same port.
 func usesIAM(values map[string]string) bool {
 	return strings.EqualFold(strings.TrimSpace(values[mechanism]), iamMechanism) ||
 		strings.Contains(values["sasl.login.callback.handler.class"], "IAMOAuthBearerLoginCallbackHandler")
 }
 
-// withoutIAM returns the settings of the connection alone. A signature can be replayed, so it needs TLS.
+// withoutIAM returns a copy of the settings for a TLS connection without the IAM mechanism and keys. It requires
+// SASL_SSL, because an IAM signature that is sent in plaintext could be replayed.
 func withoutIAM(values map[string]string) (map[string]string, error) {
 	if !strings.EqualFold(strings.TrimSpace(values[protocol]), "SASL_SSL") {
 		return nil, fmt.Errorf("%s needs %s=SASL_SSL", iamMechanism, protocol)
@@ -47,6 +49,7 @@ func withoutIAM(values map[string]string) (map[string]string, error) {
 	return rest, nil
 }
 
+// inlineIAM turns client settings for IAM into a login that contains the AWS keys, and refers to no file.
 func inlineIAM(values map[string]string, getenv func(string) string) (mirrorjob.Login, error) {
 	rest, err := withoutIAM(values)
 	if err != nil {
@@ -63,18 +66,22 @@ func inlineIAM(values map[string]string, getenv func(string) string) (mirrorjob.
 		}
 	}
 	if module.Options["awsRoleArn"] != "" {
-		return nil, errors.New("a mirror assumes no role: leave awsRoleArn out, and use the keys of a user that may read the source")
+		return nil, errors.New("a mirror cannot assume an IAM role: remove awsRoleArn, and use the keys of a user that may read the source")
 	}
 	keys, err := findKeys(module.Options["awsProfileName"], getenv)
 	if err != nil {
 		return nil, err
 	}
-	login[protocol], login[mechanism] = "SASL_SSL", iamMechanism
-	login[accessKey], login[secretKey], login[sessionToken] = keys[accessKey], keys[secretKey], keys[sessionToken]
+	login[protocol] = "SASL_SSL"
+	login[mechanism] = iamMechanism
+	login[accessKey] = keys[accessKey]
+	login[secretKey] = keys[secretKey]
+	login[sessionToken] = keys[sessionToken]
 	return login, nil
 }
 
-// findKeys looks where AWS's tools do, but only in the environment and the credentials file. A named profile comes first.
+// findKeys returns the AWS keys of profile in the credentials file. If profile is empty, it tries the environment
+// variables, and then the profile AWS_PROFILE or "default".
 func findKeys(profile string, getenv func(string) string) (map[string]string, error) {
 	keys := map[string]string{}
 	for _, name := range []string{accessKey, secretKey, sessionToken} {
@@ -84,18 +91,20 @@ func findKeys(profile string, getenv func(string) string) (map[string]string, er
 		return keys, nil
 	}
 	profile = cmp.Or(profile, getenv("AWS_PROFILE"), "default")
-	path := cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(cmp.Or(getenv("HOME"), getenv("USERPROFILE")), ".aws", "credentials"))
+	path := cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"),
+		filepath.Join(cmp.Or(getenv("HOME"), getenv("USERPROFILE")), ".aws", "credentials"))
 	text, err := bounded.ReadFile(path, credentialsBytesMax)
-	if keys = section(string(text), profile); err == nil && keys[accessKey] != "" && keys[secretKey] != "" {
+	if keys = iniSection(string(text), profile); err == nil && keys[accessKey] != "" && keys[secretKey] != "" {
 		return keys, nil
 	}
 	return nil, fmt.Errorf("%s needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write them into the profile %q of %s (%w)",
 		iamMechanism, profile, path, cmp.Or(err, errors.New("it has none")))
 }
 
-// section returns the values in one section of an INI file.
-func section(text, wanted string) map[string]string {
-	values, inside := map[string]string{}, false
+// iniSection returns the values in one section of an INI file.
+func iniSection(text, wanted string) map[string]string {
+	values := map[string]string{}
+	inside := false
 	for line := range strings.Lines(text) {
 		if header, ok := strings.CutPrefix(strings.TrimSpace(line), "["); ok {
 			name, _, _ := strings.Cut(header, "]")
@@ -107,6 +116,7 @@ func section(text, wanted string) map[string]string {
 	return values
 }
 
+// iamOptions returns the client options for a login that inlineIAM has made.
 func iamOptions(login mirrorjob.Login) (client.Options, error) {
 	rest, err := withoutIAM(login)
 	if err != nil {
@@ -116,7 +126,9 @@ func iamOptions(login mirrorjob.Login) (client.Options, error) {
 		return client.Options{}, fmt.Errorf("%s needs %s and %s", iamMechanism, accessKey, secretKey)
 	}
 	o, err := client.InlinedOptions(rest)
-	keys := aws.Auth{AccessKey: login[accessKey], SecretKey: login[secretKey], SessionToken: login[sessionToken], UserAgent: ClientID}
+	keys := aws.Auth{
+		AccessKey: login[accessKey], SecretKey: login[secretKey], SessionToken: login[sessionToken], UserAgent: ClientID,
+	}
 	o.SASL = keys.AsManagedStreamingIAMMechanism()
 	return o, err
 }

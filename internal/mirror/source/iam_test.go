@@ -124,6 +124,6 @@ func TestLoginByIAM(t *testing.T) {
 
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-"+secret)
 	refused(t, logIn("C", ""), "Access denied")
-	refused(t, logIn("C", module+` awsRoleArn="arn:aws:iam::1:role/r";`), "assumes no role")
+	refused(t, logIn("C", module+` awsRoleArn="arn:aws:iam::1:role/r";`), "cannot assume an IAM role")
 	refused(t, logIn("C", "security.protocol=SASL_PLAINTEXT"), "needs security.protocol=SASL_SSL")
 }

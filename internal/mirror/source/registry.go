@@ -13,7 +13,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
-// A login's settings for the source's schema registry begin with registryPrefix. They are these three, and those of TLS.
+// In a login, the settings for the source's schema registry begin with registryPrefix: these three, and the TLS
+// settings.
 const (
 	registryPrefix   = "schema.registry."
 	registryUser     = registryPrefix + "user"
@@ -21,20 +22,21 @@ const (
 	registryToken    = registryPrefix + "token"
 )
 
-// ResolveRegistry returns the URL of a source's registry, which is the given one or else the client file's, and the settings
-// that a login needs for it. The URL has no secret. Both are empty if there is no URL.
-func ResolveRegistry(path, given string) (address string, login mirrorjob.Login, err error) {
+// ResolveRegistry returns the URL of a source's schema registry, and its credentials and TLS settings as a login. The
+// URL is flagURL, or else that in the client properties file at path. A user and password in the URL are moved into the
+// login. Both results are empty if there is no URL.
+func ResolveRegistry(path, flagURL string) (address string, login mirrorjob.Login, err error) {
 	var values map[string]string
 	if path != "" {
 		if values, err = client.ReadSettings(path); err != nil {
 			return "", nil, err
 		}
 	}
-	named := strings.TrimSpace(values[schemaclient.URLSetting])
-	if address = cmp.Or(given, named); address == "" {
+	fileURL := strings.TrimSpace(values[schemaclient.URLSetting])
+	if address = cmp.Or(flagURL, fileURL); address == "" {
 		return "", nil, nil
-	} else if named != "" && strings.TrimSuffix(named, "/") != strings.TrimSuffix(address, "/") {
-		values = nil // their secrets are for another registry
+	} else if fileURL != "" && strings.TrimSuffix(fileURL, "/") != strings.TrimSuffix(address, "/") {
+		values = nil // the file's credentials belong to a different registry
 	}
 	e, err := schemaclient.ExternalOf(values)
 	if err != nil {
@@ -55,7 +57,7 @@ func ResolveRegistry(path, given string) (address string, login mirrorjob.Login,
 	}
 	login = mirrorjob.Login{registryUser: e.User, registryPassword: e.Password, registryToken: e.Token}
 	maps.DeleteFunc(login, func(_, value string) bool { return value == "" })
-	_, tls := split(values)
+	_, tls := splitLogin(values)
 	maps.DeleteFunc(tls, func(name, _ string) bool { return !strings.HasPrefix(name, "ssl.") })
 	if len(tls) > 0 {
 		tls["security.protocol"] = "SSL"
@@ -71,15 +73,17 @@ func ResolveRegistry(path, given string) (address string, login mirrorjob.Login,
 
 var errRegistryURL = errors.New("the schema registry's URL must look like http://host:8081 or https://host/path")
 
-// Registry says how to reach a source's registry. It reads no file, whatever the login says.
+// Registry returns the connection settings for a source's schema registry. It never reads a file that login names.
 func Registry(address string, login mirrorjob.Login) (schemaclient.External, error) {
-	e := schemaclient.External{URL: address, User: login[registryUser], Password: login[registryPassword], Token: login[registryToken]}
+	e := schemaclient.External{
+		URL: address, User: login[registryUser], Password: login[registryPassword], Token: login[registryToken],
+	}
 	for text := range strings.SplitSeq(address, ",") {
-		if u, err := url.Parse(strings.TrimSpace(text)); err != nil || u.User != nil { // the URL is stored in clear
+		if u, err := url.Parse(strings.TrimSpace(text)); err != nil || u.User != nil { // the URL is stored unencrypted
 			return e, errRegistryURL
 		}
 	}
-	_, tls := split(login)
+	_, tls := splitLogin(login)
 	for _, name := range []string{registryUser, registryPassword, registryToken} {
 		delete(tls, strings.TrimPrefix(name, registryPrefix))
 	}
@@ -91,9 +95,10 @@ func Registry(address string, login mirrorjob.Login) (schemaclient.External, err
 	return e, nil
 }
 
-// split returns the settings for the brokers, and those for the registry without their prefix.
-func split(login mirrorjob.Login) (brokers, registry map[string]string) {
-	brokers, registry = map[string]string{}, map[string]string{}
+// splitLogin returns the settings for the brokers, and the settings for the schema registry without their prefix.
+func splitLogin(login mirrorjob.Login) (brokers, registry map[string]string) {
+	brokers = map[string]string{}
+	registry = map[string]string{}
 	for name, value := range login {
 		if short, ok := strings.CutPrefix(name, registryPrefix); ok {
 			registry[short] = value

@@ -9,7 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/security/sealing"
 )
 
-// purpose is that of the key. A stored login is empty, or its JSON, sealed.
+// purpose separates the key for mirror logins from other keys that are derived from the same secret.
 const purpose = "chronik mirror login"
 
 // The errors of Seal and Open.
@@ -21,13 +21,14 @@ var (
 	errDamaged = errors.New("the source's stored login cannot be read: give it again with chronik mirror update NAME --source-config FILE")
 )
 
-// Seal returns a login as the metadata stores it. key is mirror.secret.key, which only a login with a secret needs.
+// Seal encodes a login as JSON for the metadata. If the login contains a secret, Seal encrypts it with key, the value
+// of mirror.secret.key. An empty login becomes nil.
 func Seal(key string, login mirrorjob.Login) ([]byte, error) {
 	if len(login) == 0 {
 		return nil, nil
 	}
 	text, err := json.Marshal(login)
-	switch brokers, registry := split(login); {
+	switch brokers, registry := splitLogin(login); {
 	case err != nil:
 		return nil, err
 	case !client.HasSecrets(brokers) && !client.HasSecrets(registry):
@@ -38,7 +39,7 @@ func Seal(key string, login mirrorjob.Login) ([]byte, error) {
 	return sealing.Key{Secret: key, Purpose: purpose}.Seal(text)
 }
 
-// Open is the inverse of Seal.
+// Open decodes a login from the metadata, and decrypts it with key if it is encrypted.
 func Open(key string, sealed []byte) (login mirrorjob.Login, err error) {
 	if len(sealed) == 0 {
 		return nil, nil

@@ -1,6 +1,10 @@
-// Package source has the login to a mirror's source. The command line resolves the source's client file into settings
-// that name no file, a node seals them for the metadata, and whoever connects turns them into options. A node never reads
-// a file or a variable that a request names. The package starts no goroutines.
+// Package source handles the login for a mirror's source: the client settings for TLS and SASL, including credentials.
+//
+//  1. The command line reads a client properties file, and inlines the files that it refers to (Resolve).
+//  2. The controller encrypts the login, and stores it in the metadata (Seal).
+//  3. Each node that connects to the source decrypts the login, and turns it into client options (Open, Options).
+//
+// So a node never reads a file or an environment variable that a request names. The package starts no goroutines.
 package source
 
 import (
@@ -14,8 +18,8 @@ import (
 // ClientID is the client id at the source, for its quotas and logs.
 const ClientID = "chronik-mirror"
 
-// Resolve reads a client file, and the keystores, tokens and AWS keys that it refers to. It also returns the file's
-// bootstrap servers, if any. Without a path there is no login.
+// Resolve reads a client properties file, and the keystores, tokens and AWS keys that it refers to. It also returns the
+// file's bootstrap servers, if any. For an empty path, it returns an empty login.
 func Resolve(path string) (login mirrorjob.Login, servers []string, err error) {
 	if path == "" {
 		return nil, nil, nil
@@ -37,7 +41,7 @@ func Resolve(path string) (login mirrorjob.Login, servers []string, err error) {
 
 // Options returns the options for connections to a source.
 func Options(servers []string, login mirrorjob.Login) (o client.Options, err error) {
-	login, _ = split(login)
+	login, _ = splitLogin(login)
 	if usesIAM(login) {
 		o, err = iamOptions(login)
 	} else {
@@ -46,6 +50,8 @@ func Options(servers []string, login mirrorjob.Login) (o client.Options, err err
 	if err != nil {
 		return client.Options{}, fmt.Errorf("the source's login: %w", err)
 	}
-	o.Servers, o.ID, o.Origin = servers, ClientID, "--source"
+	o.Servers = servers
+	o.ID = ClientID
+	o.Origin = "--source"
 	return o, o.Check()
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 
-// mirrorLagSecondsMax is the limit of the alert rule.
+// mirrorLagSecondsMax is the lag above which a mirror is reported. The Prometheus alert rule has the same threshold.
 const mirrorLagSecondsMax = 60
 
 func (e *examination) checkMirrors() {
@@ -19,29 +19,32 @@ func (e *examination) checkMirrors() {
 	}
 }
 
-// checkMirror reports a mirror that does not copy, and a source that takes writes after a promotion.
+// checkMirror reports a mirror that is halted, held, paused, failing or lagging, records that it has truncated or
+// skipped, and writes at its source after a promotion.
 func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 	add := func(f Finding) {
-		f.What, f.Commands = "mirror "+m.Name+f.What, append(f.Commands, printable.Command("chronik mirror status %s", m.Name))
+		f.What = "mirror " + m.Name + f.What
+		f.Commands = append(f.Commands, printable.Command("chronik mirror status %s", m.Name))
 		e.add(f)
 	}
 	if topics, first := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.Halt != "" }); len(topics) > 0 {
 		add(Finding{
 			Kind: MirrorHalted, What: " has halted in " + some("topic", topics), Detail: first.Halt,
-			Meaning: "Going on would diverge from the source. What has been copied is kept.",
+			Meaning: "Continuing would diverge from the source. What has been copied is kept.",
 			Remedy:  "The status has the cause and its remedy for each partition.",
 		})
 	}
 	if topics, _ := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.WrittenAtSource > 0 }); len(topics) > 0 {
 		add(Finding{
-			Kind: SourceWritten, What: " is promoted, and its source has taken writes to " + some("topic", topics),
+			Kind: SourceWritten, What: " is promoted, and its source has accepted writes to " + some("topic", topics),
 			Meaning: "Those records are not copied.", Remedy: "Move their producers to this cluster.",
 		})
 	}
 	if topics, _ := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.Notice != "" }); len(topics) > 0 {
 		add(Finding{
-			Kind: MirrorSkipped, What: " has cut or skipped records of " + some("topic", topics),
-			Meaning: "Consumers may have read what is gone, or have missed records.", Remedy: "The status has the offsets.",
+			Kind: MirrorSkipped, What: " has truncated or skipped records of " + some("topic", topics),
+			Meaning: "Consumers may have read records that no longer exist, or have missed records.",
+			Remedy:  "The status has the offsets.",
 		})
 	}
 	var held []string
@@ -78,10 +81,10 @@ func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 	}
 }
 
-// mirroredWhere returns a mirror's topics that have a partition which meets a condition, and the first such partition.
-func mirroredWhere(m *mirrorjob.MirrorStatus, is func(mirrorjob.PartitionStatus) bool) (topics []string, first mirrorjob.PartitionStatus) {
+// mirroredWhere returns a mirror's topics that have a matching partition, and the first matching partition.
+func mirroredWhere(m *mirrorjob.MirrorStatus, matches func(mirrorjob.PartitionStatus) bool) (topics []string, first mirrorjob.PartitionStatus) {
 	for _, t := range m.Topics {
-		if i := slices.IndexFunc(t.Partitions, is); i >= 0 {
+		if i := slices.IndexFunc(t.Partitions, matches); i >= 0 {
 			if topics = append(topics, t.Name); len(topics) == 1 {
 				first = t.Partitions[i]
 			}

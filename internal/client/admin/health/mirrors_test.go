@@ -22,8 +22,8 @@ func TestMirrors(t *testing.T) {
 	expect(t, Degraded, with("following", false, partition{Error: "refused"}), "cannot copy", ": refused")
 	expect(t, Healthy, with("following", false, partition{LagRecords: 7, LagSeconds: 90}), "warning", "7 offsets and 90 s behind")
 	expect(t, Healthy, with("following", true, partition{LagSeconds: 90}), "note", "paused", "!behind")
-	expect(t, Healthy, with("following", false, partition{Notice: "skipped"}), "cut or skipped")
+	expect(t, Healthy, with("following", false, partition{Notice: "skipped"}), "truncated or skipped")
 	expect(t, Healthy, with("held", false, partition{}), "holds topic orders")
-	expect(t, Degraded, with("promoted", false, partition{WrittenAtSource: 1}), "has taken writes")
+	expect(t, Degraded, with("promoted", false, partition{WrittenAtSource: 1}), "has accepted writes")
 	expect(t, Healthy, with("closed", true, partition{}), "!mirror")
 }

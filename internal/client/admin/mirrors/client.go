@@ -1,4 +1,5 @@
-// Package mirrors asks a chronik cluster about its mirrors, and changes them. It starts no goroutines.
+// Package mirrors is the admin client for a chronik cluster's mirrors. It starts the jobs of package mirrorjob on the
+// active controller, and polls them. It starts no goroutines.
 package mirrors
 
 import (
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	// controllerWaitMax is how long Run goes on without an answer from a controller. It covers an election.
+	// controllerWaitMax is how long Run retries without a response from a controller. It covers an election.
 	controllerWaitMax = 30 * time.Second
 	retryBackoff      = 100 * time.Millisecond
 	// restartsMax bounds how often a job that a controller has lost is started again.
@@ -26,35 +27,39 @@ const (
 
 // ErrUnsupported means that the cluster is Kafka, or an older release.
 var ErrUnsupported = errors.New("this needs a chronik cluster that has mirroring, and the cluster is Kafka or an older release; " +
-	"the source belongs in --source")
+	"put the chronik cluster in --brokers, and the source in --source")
 
 // ErrNoMirror matches the error for a mirror that does not exist.
 var ErrNoMirror error = kerr.ResourceNotFound
 
 // Client runs jobs on the active controller.
 type Client struct {
-	// Cluster reaches any node. Only a *client.Cluster can go on from there to the active controller.
+	// Cluster sends requests to any node. Only with a *client.Cluster are they routed to the active controller.
 	Cluster kmsg.Requestor
 	// Progress, if not nil, is called about twice a second.
 	Progress func(mirrorjob.Progress)
 }
 
-// Run starts a job, and polls it until it is done. If the controller changes, it asks the question again.
-func (c Client) Run(ctx context.Context, q mirrorjob.Request) (mirrorjob.Response, error) {
-	to, next, heard, restarts := c.controller(ctx), q, time.Now(), 0
+// Run starts a job, and polls it until it is done. If the controller changes, Run starts the job again there.
+func (c Client) Run(ctx context.Context, request mirrorjob.Request) (mirrorjob.Response, error) {
+	controller := c.controller(ctx)
+	next := request
+	lastResponse := time.Now()
+	restarts := 0
 	for failures := 0; ; {
-		resp, err := next.Encode().RequestWith(ctx, to)
+		resp, err := next.Encode().RequestWith(ctx, controller)
 		if err == nil && resp.ErrorCode == 0 {
-			a, answered := mirrorjob.ParseResponse(resp)
+			r, ok := mirrorjob.ParseResponse(resp)
 			switch {
-			case !answered:
-				return a, ErrUnsupported
-			case a.Done:
-				return a, nil
+			case !ok:
+				return r, ErrUnsupported
+			case r.Done:
+				return r, nil
 			case c.Progress != nil:
-				c.Progress(a.Progress)
+				c.Progress(r.Progress)
 			}
-			next, heard = mirrorjob.Request{Job: a.Job}, time.Now()
+			next = mirrorjob.Request{Job: r.Job}
+			lastResponse = time.Now()
 			continue
 		}
 		switch {
@@ -63,20 +68,22 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Request) (mirrorjob.Respons
 		case err != nil:
 			err = fmt.Errorf("the controller has not answered: %w", err)
 		case resp.ErrorCode == kerr.ResourceNotFound.Code && next.Job != "" && restarts < restartsMax:
-			next, err = q, client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
+			next = request
+			err = client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 			restarts++
 		case resp.ErrorCode == kerr.NotController.Code:
 			err = client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 		default:
 			return mirrorjob.Response{}, client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 		}
-		if time.Since(heard) > controllerWaitMax {
+		if time.Since(lastResponse) > controllerWaitMax {
 			return mirrorjob.Response{}, err
 		}
+		// The first retry is immediate.
 		if retry.Sleep(ctx, time.Duration(min(failures, 1))*retryBackoff) != nil {
 			return mirrorjob.Response{}, errors.Join(context.Cause(ctx), err)
 		}
-		to = c.controller(ctx)
+		controller = c.controller(ctx)
 		failures++
 	}
 }
@@ -84,13 +91,17 @@ func (c Client) Run(ctx context.Context, q mirrorjob.Request) (mirrorjob.Respons
 // lacksAPI reports whether the cluster is a Kafka too old for the request. kgo does not export its error for that.
 func (c Client) lacksAPI(ctx context.Context) bool {
 	r := kmsg.NewPtrApiVersionsRequest()
-	r.ClientSoftwareName, r.ClientSoftwareVersion = "chronik", "unknown"
+	r.ClientSoftwareName = "chronik"
+	r.ClientSoftwareVersion = "unknown"
 	resp, err := r.RequestWith(ctx, c.Cluster)
 	return err == nil && resp.ErrorCode == 0 &&
-		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.UpdateFeatures.Int16() })
+		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+			return k.ApiKey == kmsg.UpdateFeatures.Int16()
+		})
 }
 
-// controller returns the active controller, or any node if that is not known. Metadata names another node on purpose.
+// controller returns the active controller, or any node if that is unknown. It asks for the quorum's leader, because
+// the controller id in a Metadata response is deliberately that of another node.
 func (c Client) controller(ctx context.Context) kmsg.Requestor {
 	if cluster, ok := c.Cluster.(*client.Cluster); ok {
 		if quorum, err := cluster.Quorum(ctx); err == nil && quorum.LeaderID >= 0 {
@@ -100,27 +111,28 @@ func (c Client) controller(ctx context.Context) kmsg.Requestor {
 	return c.Cluster
 }
 
-// Result runs a job, and returns the field of the answer that pick selects.
-func Result[R any](ctx context.Context, c Client, q mirrorjob.Request, pick func(mirrorjob.Response) *R) (*R, error) {
-	a, err := c.Run(ctx, q)
-	if err == nil && pick(a) == nil {
+// Result runs a job, and returns the field of the response that pick selects.
+func Result[R any](ctx context.Context, c Client, request mirrorjob.Request, pick func(mirrorjob.Response) *R) (*R, error) {
+	r, err := c.Run(ctx, request)
+	if err == nil && pick(r) == nil {
 		err = ErrUnsupported
 	}
-	return pick(a), err
+	return pick(r), err
 }
 
-// Check says what a mirror would need.
+// Check examines whether a source can be mirrored. It changes nothing.
 func (c Client) Check(ctx context.Context, check mirrorjob.Check, login mirrorjob.Login) (*mirrorjob.CheckResult, error) {
-	return Result(ctx, c, mirrorjob.Request{Check: &check, Login: login}, func(a mirrorjob.Response) *mirrorjob.CheckResult { return a.Check })
+	request := mirrorjob.Request{Check: &check, Login: login}
+	return Result(ctx, c, request, func(r mirrorjob.Response) *mirrorjob.CheckResult { return r.Check })
 }
 
 // Create creates a mirror.
 func (c Client) Create(ctx context.Context, name string, create mirrorjob.Create, login mirrorjob.Login) (*mirrorjob.CreateResult, error) {
-	q := mirrorjob.Request{Mirror: name, Create: &create, Login: login}
-	return Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.CreateResult { return a.Create })
+	request := mirrorjob.Request{Mirror: name, Create: &create, Login: login}
+	return Result(ctx, c, request, func(r mirrorjob.Response) *mirrorjob.CreateResult { return r.Create })
 }
 
-// Update changes a mirror. The login counts only if the update replaces it.
+// Update changes a mirror. login is ignored unless u.ReplacesLogin is true.
 func (c Client) Update(ctx context.Context, name string, u mirrorjob.Update, login mirrorjob.Login) error {
 	return c.change(ctx, mirrorjob.Request{Mirror: name, Update: &u, Login: login})
 }
@@ -130,7 +142,7 @@ func (c Client) Pause(ctx context.Context, name string) error {
 	return c.Update(ctx, name, mirrorjob.Update{Paused: new(true)}, nil)
 }
 
-// Resume ends a pause, and lets halted partitions try again.
+// Resume resumes a paused mirror, and retries its halted partitions.
 func (c Client) Resume(ctx context.Context, name string, r mirrorjob.Resume) error {
 	return c.change(ctx, mirrorjob.Request{Mirror: name, Resume: &r})
 }
@@ -140,8 +152,8 @@ func (c Client) Delete(ctx context.Context, name string, d mirrorjob.Delete) err
 	return c.change(ctx, mirrorjob.Request{Mirror: name, Delete: &d})
 }
 
-func (c Client) change(ctx context.Context, q mirrorjob.Request) error {
-	_, err := c.Run(ctx, q)
+func (c Client) change(ctx context.Context, request mirrorjob.Request) error {
+	_, err := c.Run(ctx, request)
 	return err
 }
 
@@ -162,8 +174,8 @@ func (c Client) Status(ctx context.Context, name string) (*mirrorjob.MirrorStatu
 	return &all[0], nil
 }
 
-func (c Client) status(ctx context.Context, q mirrorjob.Request) ([]mirrorjob.MirrorStatus, error) {
-	result, err := Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.StatusResult { return a.Status })
+func (c Client) status(ctx context.Context, request mirrorjob.Request) ([]mirrorjob.MirrorStatus, error) {
+	result, err := Result(ctx, c, request, func(r mirrorjob.Response) *mirrorjob.StatusResult { return r.Status })
 	if err != nil {
 		return nil, err
 	}

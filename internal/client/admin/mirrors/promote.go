@@ -8,6 +8,6 @@ import (
 
 // Promote makes a mirror's topics writable, or moves groups. It returns when that is done.
 func (c Client) Promote(ctx context.Context, name string, p mirrorjob.Promote) (*mirrorjob.PromoteResult, error) {
-	q := mirrorjob.Request{Mirror: name, Promote: &p}
-	return Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.PromoteResult { return a.Promote })
+	request := mirrorjob.Request{Mirror: name, Promote: &p}
+	return Result(ctx, c, request, func(r mirrorjob.Response) *mirrorjob.PromoteResult { return r.Promote })
 }

@@ -8,6 +8,6 @@ import (
 
 // Verify compares a mirror's logs with the source's.
 func (c Client) Verify(ctx context.Context, name string, v mirrorjob.Verify) (*mirrorjob.VerifyResult, error) {
-	q := mirrorjob.Request{Mirror: name, Verify: &v}
-	return Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.VerifyResult { return a.Verify })
+	request := mirrorjob.Request{Mirror: name, Verify: &v}
+	return Result(ctx, c, request, func(r mirrorjob.Response) *mirrorjob.VerifyResult { return r.Verify })
 }

@@ -1,4 +1,4 @@
-// Package mirrors serves the console's pages for mirrors. It changes nothing, and starts no goroutines.
+// Package mirrors serves the read-only JSON API behind the console's pages for mirrors. It starts no goroutines.
 package mirrors
 
 import (
@@ -20,8 +20,9 @@ func Routes() []endpoint.Route {
 	return []endpoint.Route{endpoint.Get("mirrors", list), endpoint.Get("mirror", describe)}
 }
 
-// figures adds up partitions. The lag is nil if none is following, or that of one is not known.
-type figures struct {
+// totals sums up a set of partitions. The lag is nil if no partition is following, or if any partition's lag is
+// unknown.
+type totals struct {
 	Partitions      int      `json:"partitions"`
 	Following       int      `json:"following"`
 	Halted          int      `json:"halted"`
@@ -31,17 +32,22 @@ type figures struct {
 	LagMs           *float64 `json:"lag_ms"`
 }
 
-func figuresOf(topics ...mirrorjob.TopicStatus) figures {
+func totalsOf(topics ...mirrorjob.TopicStatus) totals {
 	s := mirrorjob.Summarize(topics...)
-	f := figures{Partitions: s.Partitions, Following: s.Following, Halted: s.Halted, Failing: s.Failing, WrittenAtSource: s.WrittenAtSource}
+	f := totals{
+		Partitions: s.Partitions, Following: s.Following, Halted: s.Halted, Failing: s.Failing,
+		WrittenAtSource: s.WrittenAtSource,
+	}
 	if s.Following > 0 && s.Unknown == 0 {
-		f.LagRecords, f.LagMs = &s.LagRecords, new(1000*s.LagSeconds)
+		f.LagRecords = &s.LagRecords
+		f.LagMs = new(1000 * s.LagSeconds)
 	}
 	return f
 }
 
+// mirror is one row of the list of mirrors.
 type mirror struct {
-	figures
+	totals
 	Name   string   `json:"name"`
 	Source []string `json:"source"`
 	Paused bool     `json:"paused"`
@@ -54,7 +60,8 @@ type mirror struct {
 
 func mirrorOf(s *mirrorjob.MirrorStatus) mirror {
 	m := mirror{
-		figures: figuresOf(s.Topics...), Name: s.Name, Source: s.Spec.Source, Paused: s.Spec.Paused, Phases: []string{}, Groups: s.Groups,
+		totals: totalsOf(s.Topics...), Name: s.Name, Source: s.Spec.Source, Paused: s.Spec.Paused, Phases: []string{},
+		Groups: s.Groups,
 		Errors: append([]string{}, s.Errors...),
 	}
 	for _, t := range s.Topics {
@@ -77,6 +84,7 @@ func list(ctx context.Context, c endpoint.Call) ([]mirror, error) {
 	return mirrors, err
 }
 
+// description is the content of one mirror's page.
 type description struct {
 	mirror
 	Topics   []topic             `json:"topics"`
@@ -87,18 +95,19 @@ type description struct {
 }
 
 type topic struct {
-	figures
+	totals
 	Name  string `json:"name"`
 	Phase string `json:"phase"`
 }
 
-// problem is a text about a partition. Kind is halted, failing or notice.
+// problem is a message about a partition. Kind is halted, failing or notice.
 type problem struct {
 	Partition string `json:"partition"`
 	Kind      string `json:"kind"`
 	Text      string `json:"text"`
 }
 
+// describe returns the mirror that the query names. Its problems are ordered by kind, the most severe first.
 func describe(ctx context.Context, c endpoint.Call) (none description, _ error) {
 	name := c.Query.Get("name")
 	if name == "" {
@@ -111,13 +120,18 @@ func describe(ctx context.Context, c endpoint.Call) (none description, _ error) 
 	if err != nil {
 		return none, err
 	}
-	d := description{mirrorOf(s), []topic{}, []problem{}, append(append([]mirrorjob.LeftOut{}, s.LeftOut...), s.LeftOutGroups...), nil}
+	d := description{
+		mirror:   mirrorOf(s),
+		Topics:   []topic{},
+		Problems: []problem{},
+		LeftOut:  append(append([]mirrorjob.LeftOut{}, s.LeftOut...), s.LeftOutGroups...),
+	}
 	if s.Schemas != nil {
 		d.Schemas = &s.Schemas.Versions
 	}
 	var halted, failing, notices []problem
 	for _, t := range s.Topics {
-		d.Topics = append(d.Topics, topic{figuresOf(t), t.Name, t.Phase})
+		d.Topics = append(d.Topics, topic{totalsOf(t), t.Name, t.Phase})
 		for _, p := range t.Partitions {
 			partition := fmt.Sprintf("%s-%d", t.Name, p.Partition)
 			if p.Halt != "" {

@@ -11,7 +11,7 @@ type Create struct {
 	Spec model.MirrorSpec `json:"spec"`
 }
 
-// CreateResult says what a new mirror has begun with.
+// CreateResult counts the topics and partitions that a new mirror has started to copy.
 type CreateResult struct {
 	SourceID   string `json:"source_cluster_id"`
 	Topics     int    `json:"topics"`
@@ -41,14 +41,15 @@ type Update struct {
 	SchemaRegistry *string `json:"schema_registry,omitempty"`
 	SchemaTopic    *string `json:"schema_topic,omitempty"`
 	NoSchemas      *bool   `json:"no_schemas,omitempty"`
-	// NewLogin replaces the login with the question's.
+	// NewLogin replaces the stored login with Request.Login.
 	NewLogin bool `json:"new_login,omitempty"`
 }
 
-// ReplacesLogin reports whether the question's login replaces the stored one. New servers always do that, so that nobody
-// can have a stored secret sent to a server of their choice.
+// ReplacesLogin reports whether Request.Login replaces the stored login. A new address always replaces it: otherwise a
+// user could make the cluster send the stored credentials to a server of their choice.
 func (u Update) ReplacesLogin() bool {
-	return u.NewLogin || len(u.Source) > 0 || u.SchemaRegistry != nil && *u.SchemaRegistry != ""
+	newRegistry := u.SchemaRegistry != nil && *u.SchemaRegistry != ""
+	return u.NewLogin || len(u.Source) > 0 || newRegistry
 }
 
 // Apply returns the spec with the changes.
@@ -64,7 +65,8 @@ func (u Update) Apply(s model.MirrorSpec) model.MirrorSpec {
 	replace(&s.NoACLs, u.NoACLs)
 	replace(&s.NoQuotas, u.NoQuotas)
 	if u.SchemaRegistry != nil || u.SchemaTopic != nil {
-		s.SchemaRegistry, s.SchemaTopic = "", ""
+		s.SchemaRegistry = ""
+		s.SchemaTopic = ""
 	}
 	replace(&s.SchemaRegistry, u.SchemaRegistry)
 	replace(&s.SchemaTopic, u.SchemaTopic)
@@ -91,9 +93,9 @@ func replace[T any](field, with *T) {
 	}
 }
 
-// Resume ends a pause, and lets halted partitions try again.
+// Resume resumes a paused mirror, and retries its halted partitions.
 type Resume struct {
-	// SkipGaps lets each halted partition pass one gap.
+	// SkipGaps lets each halted partition skip, once, records that the source has deleted before they were copied.
 	SkipGaps bool `json:"skip_gaps,omitempty"`
 }
 

@@ -2,12 +2,12 @@ package mirrorjob
 
 import "github.com/chronik/chronik/internal/kafka/model"
 
-// Check asks what a mirror with a spec would need. It changes nothing on either side.
+// Check examines whether a source can be mirrored with Spec. It changes nothing in either cluster.
 type Check struct {
 	Spec model.MirrorSpec `json:"spec"`
 }
 
-// CheckResult says what a move needs.
+// CheckResult describes a source, the space and time needed to mirror it, and the problems found.
 type CheckResult struct {
 	SourceID string `json:"source_cluster_id"`
 	// Release is guessed from the versions of the source's APIs.
@@ -17,15 +17,15 @@ type CheckResult struct {
 	Groups  int            `json:"groups"`
 	// Schemas counts the versions in the source's registry.
 	Schemas int `json:"schemas,omitempty"`
-	// Bytes is the size of one copy of the topics. NeededBytes is what all replicas take here, and FreeBytes what the
-	// disks have; -1 if that is not known.
+	// Bytes is the size of the topics without replication. NeededBytes is the size of all their replicas in this
+	// cluster. FreeBytes is this cluster's free disk space, or -1 if unknown.
 	Bytes       int64 `json:"bytes"`
 	NeededBytes int64 `json:"needed_bytes"`
 	FreeBytes   int64 `json:"free_bytes"`
 	// ReadRate is the measured rate of one node, and WriteRate that of the source's producers, in bytes per second.
 	ReadRate  int64 `json:"read_rate"`
 	WriteRate int64 `json:"write_rate"`
-	// Seconds is how long the first copy takes at these rates; -1 if that is not known, or it would not end.
+	// Seconds is the duration of the initial copy at these rates; -1 if unknown, or if the mirror would never catch up.
 	Seconds  int64     `json:"seconds"`
 	Findings []Finding `json:"findings"`
 }
@@ -43,7 +43,7 @@ type CheckedTopic struct {
 	Written int64 `json:"written"`
 }
 
-// Severity says how a finding bears on the move.
+// Severity says how much a finding affects the migration.
 type Severity string
 
 // The severities.

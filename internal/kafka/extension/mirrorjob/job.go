@@ -1,9 +1,9 @@
-// Package mirrorjob defines what a client can ask a cluster about its mirrors. Each request starts a job on the active
+// Package mirrorjob defines chronik's protocol extension for managing mirrors. Each request starts a job on the active
 // controller, which the client polls. Requests and responses are JSON, in a tagged field of an UpdateFeatures request
 // without updates, which changes nothing in Kafka and in older nodes.
 //
-// Another node answers NOT_CONTROLLER, and a node that does not know a job RESOURCE_NOT_FOUND. The client then sends its
-// request again, so every job must be safe to repeat.
+// A node that is not the active controller responds with NOT_CONTROLLER, and a controller that does not know the polled
+// job with RESOURCE_NOT_FOUND. The client then sends its request again, so every job must be safe to repeat.
 package mirrorjob
 
 import (
@@ -20,7 +20,7 @@ import (
 const (
 	// RequestBytesMax has room for a truststore, and for the offsets of 100,000 partitions.
 	RequestBytesMax = 8 << 20
-	// describeBytesMax bounds what is decoded for a client that may lack all rights.
+	// describeBytesMax bounds the request that OnlyDescribes decodes, since the client is not authorized yet.
 	describeBytesMax = 4 << 10
 )
 
@@ -29,11 +29,11 @@ const PollWait = 500 * time.Millisecond
 
 // Request starts a job or polls one.
 type Request struct {
-	// Job is the id of a job to poll. It is random, and the other fields are then ignored.
+	// Job is the random id of a job to poll. If it is set, the other fields are ignored.
 	Job string `json:"job,omitempty"`
 	// Mirror is the mirror's name. Check has none, and Status may have none.
 	Mirror string `json:"mirror,omitempty"`
-	// Login goes with Check, Create and Update. No other field may hold a secret, since all others are audited.
+	// Login is for Check, Create and Update. No other field may hold a secret, since all others go to the audit log.
 	Login Login `json:"login,omitempty"`
 
 	// Exactly one of these is set.
@@ -51,7 +51,7 @@ type Request struct {
 	Reverse *Reverse `json:"reverse,omitempty"`
 }
 
-// Response is the state of a job. A job that has failed is answered with the response's error instead.
+// Response is the state of a job. A failed job is reported by the error code and message of the Kafka response instead.
 type Response struct {
 	Job      string   `json:"job"`
 	Progress Progress `json:"progress"`
@@ -69,10 +69,11 @@ type Response struct {
 // Progress is how far a job is in its current step.
 type Progress = jobs.Progress
 
-// Login has the client settings for the source, as source.Resolve returns them. Without any, there is no TLS and no SASL.
+// Login has the TLS and SASL client settings for the source, including credentials, as source.Resolve returns them. An
+// empty Login means plaintext without authentication.
 type Login map[string]string
 
-// String leaves the settings out.
+// String hides the settings, so that formatting a request reveals no credentials.
 func (Login) String() string { return "(login)" }
 
 // Encode returns the Kafka request that carries q.
@@ -83,7 +84,8 @@ func (q Request) Encode() *kmsg.UpdateFeaturesRequest {
 	return r
 }
 
-// ParseRequest returns the Request that a Kafka request carries. ok is false if there is none. A malformed request is the zero value.
+// ParseRequest returns the Request that a Kafka request carries. ok is false if there is none. A malformed request is
+// returned as the zero value.
 func ParseRequest(r *kmsg.UpdateFeaturesRequest) (q Request, ok bool) {
 	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, extension.MirrorJobTag, RequestBytesMax)
 	return q, ok && len(r.FeatureUpdates) == 0
@@ -93,16 +95,17 @@ func ParseRequest(r *kmsg.UpdateFeaturesRequest) (q Request, ok bool) {
 func OnlyDescribes(r *kmsg.UpdateFeaturesRequest) bool {
 	q, _, _ := wire.TaggedJSON[Request](&r.UnknownTags, extension.MirrorJobTag, describeBytesMax)
 	verb, _ := q.Verb()
-	return len(r.FeatureUpdates) == 0 && (q.Job != "" || verb == "status")
+	readOnly := q.Job != "" || verb == "status"
+	return len(r.FeatureUpdates) == 0 && readOnly
 }
 
-// Put puts the result into a Kafka response.
-func (a Response) Put(resp *kmsg.UpdateFeaturesResponse) {
-	wire.PutJSON(&resp.UnknownTags, extension.MirrorJobTag, a)
+// Put stores r in a tagged field of a Kafka response.
+func (r Response) Put(resp *kmsg.UpdateFeaturesResponse) {
+	wire.PutJSON(&resp.UnknownTags, extension.MirrorJobTag, r)
 }
 
 // ParseResponse returns the result in a Kafka response. ok is false if there is none, or it is malformed.
-func ParseResponse(resp *kmsg.UpdateFeaturesResponse) (a Response, ok bool) {
-	a, _, ok = wire.TaggedJSON[Response](&resp.UnknownTags, extension.MirrorJobTag, math.MaxInt)
-	return a, ok
+func ParseResponse(resp *kmsg.UpdateFeaturesResponse) (r Response, ok bool) {
+	r, _, ok = wire.TaggedJSON[Response](&resp.UnknownTags, extension.MirrorJobTag, math.MaxInt)
+	return r, ok
 }

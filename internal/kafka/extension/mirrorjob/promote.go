@@ -4,32 +4,33 @@ import "github.com/chronik/chronik/internal/kafka/model"
 
 // Promote makes mirrored topics writable, or moves groups. Repeating it continues an interrupted promotion.
 type Promote struct {
-	// Topics has names. Without Topics and Groups, all topics are promoted.
+	// Topics names the topics to promote. If Topics and Groups are both empty, all topics are promoted.
 	Topics []string `json:"topics,omitempty"`
-	// Groups has the ids of groups that move, while no topic is promoted.
+	// Groups names groups to move to this cluster: their offsets are copied one last time. No topic is promoted then.
 	Groups []string `json:"groups,omitempty"`
 	// Fence makes the source refuse writes to the topics.
 	Fence bool `json:"fence,omitempty"`
-	// IdleMs is how long the source must have had no write and no commit; 0 is a second, or half of one with Fence.
+	// IdleMs is how long the source must have had no write and no offset commit. 0 means 1 s, or 500 ms with Fence.
 	IdleMs int64 `json:"idle_ms,omitempty"`
-	// TimeoutMs is when the promotion gives up, and the topics follow again; 0 is a minute.
+	// TimeoutMs is the time after which the promotion is rolled back, and mirroring resumes. 0 means one minute.
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
 }
 
-// PromoteResult says what has moved.
+// PromoteResult lists the promoted topics, or the moved groups.
 type PromoteResult struct {
 	Topics []PromotedTopic `json:"topics"`
-	// Groups has those whose last commits were copied. LeftOutGroups has the reasons for the others, by id.
+	// Groups has the groups whose last offsets were copied. LeftOutGroups has the reason for each other group, by id.
 	Groups        []string          `json:"groups"`
 	LeftOutGroups map[string]string `json:"left_out_groups,omitempty"`
 	Fences        []Fence           `json:"fences,omitempty"`
-	// PauseMs is the time from the fence, or from the start of the source's silence, until all leaders took writes.
+	// PauseMs is the producers' downtime: from the fence, or from when the source became idle, until all leaders
+	// accepted writes.
 	PauseMs int64 `json:"pause_ms"`
 	// Following counts the mirror's topics that are still copied.
 	Following int `json:"following"`
 }
 
-// PromotedTopic is a topic that takes writes.
+// PromotedTopic is a topic that has become writable.
 type PromotedTopic struct {
 	Name string `json:"name"`
 	// Ends has the offset of each partition at which the source's records end.

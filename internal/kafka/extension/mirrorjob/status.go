@@ -6,11 +6,11 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// Status asks for the state of one mirror, or of all if the question names none.
+// Status requests the state of one mirror, or of all mirrors if Request.Mirror is empty.
 type Status struct {
-	// Brief asks only for what the metadata has: no node and no source is asked, and offsets are NoOffset.
+	// Brief returns only what the metadata has, without contacting leaders or the source. Their offsets are NoOffset.
 	Brief bool `json:"brief,omitempty"`
-	// Fresh asks the source for its ends. Otherwise they are those of the last fetches.
+	// Fresh lists the source's current end offsets, instead of using those from the last Fetch responses.
 	Fresh bool `json:"fresh,omitempty"`
 }
 
@@ -25,33 +25,34 @@ type MirrorStatus struct {
 	Spec     model.MirrorSpec `json:"spec"`
 	SourceID string           `json:"source_cluster_id"`
 	Created  time.Time        `json:"created"`
-	// Topics is in the order of their names.
+	// Topics is sorted by name.
 	Topics []TopicStatus `json:"topics"`
 	// Synced is when topics and groups were last compared with the source's; zero if this controller has not done so yet.
 	Synced time.Time `json:"synced,omitzero"`
-	// Checkpoint is when the source had the state that a failover goes back to; zero if there is none.
+	// Checkpoint is the time of the source's consistent cut to which a failover would truncate; zero if there is none.
 	Checkpoint           time.Time `json:"checkpoint,omitzero"`
 	CheckpointAgeSeconds float64   `json:"checkpoint_age_seconds,omitempty"`
-	// Groups counts those whose offsets are copied. MovedGroups have moved here for good.
+	// Groups counts the groups whose offsets are copied. MovedGroups now commit in this cluster, and are no longer
+	// copied.
 	Groups        int       `json:"groups"`
 	MovedGroups   []string  `json:"moved_groups,omitempty"`
 	LeftOutGroups []LeftOut `json:"left_out_groups,omitempty"`
 	// Schemas is set while this cluster's registry follows the source's.
 	Schemas *SchemaStatus `json:"schemas,omitempty"`
-	// LeftOut is what else does not come along.
+	// LeftOut lists the items other than groups that are not copied.
 	LeftOut []LeftOut `json:"left_out,omitempty"`
-	// Errors has what fails at present, apart from single partitions.
+	// Errors has the current errors that do not belong to a single partition.
 	Errors []string `json:"errors,omitempty"`
 }
 
 // SchemaStatus is the state of a registry that follows a source's.
 type SchemaStatus struct {
-	// Versions counts those of the source that are here, and Synced is when the source had them.
+	// Versions counts the source's schema versions that are copied. Synced is when the last successful sync began.
 	Versions int       `json:"versions"`
 	Synced   time.Time `json:"synced"`
 }
 
-// LeftOut is something of the source that is not copied.
+// LeftOut is an item of the source that is not copied, with the reason.
 type LeftOut struct {
 	// Kind is a noun, such as topic, group, setting, acl, quota, schema or user.
 	Kind   string `json:"kind"`
@@ -62,7 +63,7 @@ type LeftOut struct {
 // TopicStatus is the state of a topic that is or was mirrored.
 type TopicStatus struct {
 	Name string `json:"name"`
-	// Phase is the text of a model.MirrorPhase. All partitions have the same.
+	// Phase is the name of the topic's model.MirrorPhase, such as "following".
 	Phase      string            `json:"phase"`
 	Since      time.Time         `json:"since,omitzero"`
 	Partitions []PartitionStatus `json:"partitions"`
@@ -77,7 +78,8 @@ type PartitionStatus struct {
 	// LagRecords is -1 if it is not known.
 	LagRecords int64   `json:"lag_records"`
 	LagSeconds float64 `json:"lag_seconds"`
-	// Halt and Notice are those of model.MirroredLog. Error is a failure that is retried.
+	// Halt is why copying has stopped until an operator acts. Notice reports records that were truncated or skipped.
+	// Error is a failure that is being retried.
 	Halt   string `json:"halt,omitempty"`
 	Notice string `json:"notice,omitempty"`
 	Error  string `json:"error,omitempty"`
@@ -88,13 +90,14 @@ type PartitionStatus struct {
 	WrittenAtSource int64 `json:"written_at_source,omitempty"`
 }
 
-// Summary adds up partitions.
+// Summary has totals over a set of partitions.
 type Summary struct {
 	Partitions int
-	// Following counts the partitions that are copied, and Unknown those of them whose lag is not known.
+	// Following counts the partitions of following topics. Of those, Unknown counts the partitions with unknown lag,
+	// Halted the halted ones, and Failing the ones that have an error but are not halted.
 	Following, Unknown, Halted, Failing int
 	LagRecords, WrittenAtSource         int64
-	// LagSeconds is the greatest.
+	// LagSeconds is the highest lag of any partition.
 	LagSeconds float64
 }
 

@@ -2,10 +2,12 @@ package mirrorjob
 
 import "encoding/json"
 
-// Verb returns the JSON name of the job that a request asks for, and the job's arguments by their JSON names. They hold
-// no secret. The verb is "" unless there is exactly one job.
+// Verb returns the JSON name of the requested job, such as "promote", and its arguments by JSON name. The arguments
+// hold no secret. The verb is "" unless the request names exactly one job.
 func (q Request) Verb() (verb string, arguments map[string]json.RawMessage) {
-	q.Job, q.Mirror, q.Login = "", "", nil
+	q.Job = ""
+	q.Mirror = ""
+	q.Login = nil
 	var jobs map[string]map[string]json.RawMessage
 	text, err := json.Marshal(q)
 	if err != nil || json.Unmarshal(text, &jobs) != nil || len(jobs) != 1 {

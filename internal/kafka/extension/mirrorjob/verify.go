@@ -4,11 +4,11 @@ import "github.com/chronik/chronik/internal/kafka/model"
 
 // Verify compares mirrored logs with the source's. It changes nothing.
 type Verify struct {
-	// Topics has names. Without any, all topics of the mirror are compared.
+	// Topics names the topics to compare. If it is empty, all topics of the mirror are compared.
 	Topics []string `json:"topics,omitempty"`
 }
 
-// VerifyResult has the partitions in the order of their topics' names and their numbers.
+// VerifyResult has the compared partitions, sorted by topic and partition.
 type VerifyResult struct {
 	Partitions []VerifiedPartition `json:"partitions"`
 }
@@ -17,7 +17,7 @@ type VerifyResult struct {
 type VerifiedPartition struct {
 	Topic     string          `json:"topic"`
 	Partition model.Partition `json:"partition"`
-	// The logs are equal in [From, To). Without a Difference or an Error, that is all that both have.
+	// The logs are equal in [From, To). Without a Difference or an Error, this range covers all offsets that both have.
 	From model.Offset `json:"from"`
 	To   model.Offset `json:"to"`
 	// Bytes counts what was read from the source.

@@ -20,42 +20,48 @@ import (
 const (
 	// retryTimeout is how long one operation may keep failing. It covers a broker's restart.
 	retryTimeout = 2 * time.Minute
-	// fenceLinger is how long Kafka's brokers may still apply a fence that has been lifted.
-	fenceLinger = 10 * time.Second
-	// endTxnVersionMax and the next stay with the transactions before KIP-890, which may have a partition and no record.
+	// fencePropagationMax is how long Kafka's brokers may still enforce a write fence after it was lifted.
+	fencePropagationMax = 10 * time.Second
+	// These versions select the transaction protocol from before KIP-890, in which a client can add a partition to a
+	// transaction without producing to it. Fillers depend on that.
 	endTxnVersionMax        = 3
 	addPartitionsVersionMax = 3
-	// produceVersionMax has topics' names, which every Kafka knows.
+	// produceVersionMax keeps Produce at a version that identifies topics by name, since not every Kafka has topic ids.
 	produceVersionMax = 11
 )
 
-// Options says what to copy.
+// Options configures a Copier.
 type Options struct {
+	// From connects to the promoted chronik cluster, and To to Kafka.
 	From, To client.Options
-	// Journal is the topic on chronik that records the progress. Its name also begins the transactional ids at Kafka.
+	// Journal is the topic on chronik that records the progress. It is also the prefix of the transactional ids at
+	// Kafka.
 	Journal string
-	// Translate fills no offsets.
+	// Translate turns the filling of offset gaps off. Records after a gap get lower offsets at Kafka, and the groups'
+	// offsets are translated.
 	Translate bool
-	// Progress, which must be set, is told how many offsets of a step are done.
+	// Progress is called with the number of offsets that a step has processed. It must not be nil.
 	Progress func(step string, done, total int64)
 }
 
-// Copier copies topics back. Plan comes first. After an error it cannot be used again; a new one goes on from the journal.
+// Copier copies topics from chronik to Kafka. Call Plan, CatchUp, Finish and CommitGroups, in that order. After an
+// error a Copier cannot be used again; a new one resumes from the journal.
 type Copier struct {
 	Options
-	from, to   *client.Cluster
-	journal    *kgo.Client
-	journalEnd int64
-	histories  map[partitionKey]*history
+	chronik, kafka *client.Cluster
+	journal        *kgo.Client // produces to the journal topic
+	journalEnd     int64       // the offset that the next journal entry must get
+	// histories has the partitions that were in the journal when Open read it.
+	histories map[partitionKey]*history
 
 	plan       *Plan
-	began      time.Time // of the first write
+	began      time.Time // when this run began to produce
 	partitions map[partitionKey]*partition
-	leaders    kadm.TopicDetails // Kafka's metadata
-	producer   producer
+	leaders    kadm.TopicDetails // cached metadata of Kafka; nil after a failed Produce request
+	producer   producer          // the newest idempotent producer id from Kafka, with sequence number 0
 	fillers    []*filler
-	// fillersBefore is how many fillers the journal knows of.
-	fillersBefore int
+	// journaledFillers is how many transactional ids the journal lists as used, by this run or an earlier one.
+	journaledFillers int
 }
 
 type partitionKey struct {
@@ -69,17 +75,25 @@ func (k partitionKey) String() string { return fmt.Sprintf("%s-%d", k.topic, k.i
 type partition struct {
 	partitionKey
 	*history
-	fills         bool
+	// fillsGaps is set if offsets without a committed record are filled at Kafka, so that records keep their offsets.
+	fillsGaps bool
+	// batchBytesMax bounds a batch, so that it passes the topic's max.message.bytes at Kafka.
 	batchBytesMax int
-	producer      producer // of the next batch
-	finished      bool     // an earlier run has copied all, so clients may be at Kafka already
-	forgotten     bool     // Kafka has refused producer, whose state it has dropped
-	read          int64    // chronik's offset up to which records are copied or queued
-	queue         []*batch
-	end           int64 // of Kafka's log, as last seen
+	// producer has the id, epoch and sequence number for the next batch.
+	producer producer
+	// finishedEarlier is set if an earlier run had copied every record. Consumers may then be at Kafka already.
+	finishedEarlier bool
+	// producerExpired is set if Kafka has dropped its state for producer. The next attempt needs a new producer id.
+	producerExpired bool
+	// readOffset is the next offset to read from chronik. Every committed record below it is at Kafka, or in queue.
+	readOffset int64
+	// queue has the batches to send, in offset order. Only queue[0] can be in flight.
+	queue []*batch
+	// kafkaEnd is the log end offset at Kafka, as last seen.
+	kafkaEnd int64
 }
 
-// Open reads the journal of earlier runs. It changes nothing.
+// Open returns a Copier that has read the journal of earlier runs. It changes nothing in either cluster.
 func Open(ctx context.Context, o Options) (_ *Copier, err error) {
 	c := &Copier{Options: o, histories: map[partitionKey]*history{}, partitions: map[partitionKey]*partition{}}
 	defer func() {
@@ -92,10 +106,10 @@ func Open(ctx context.Context, o Options) (_ *Copier, err error) {
 	versions.SetMaxKeyVersion(kmsg.AddPartitionsToTxn.Int16(), addPartitionsVersionMax)
 	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), produceVersionMax)
 	o.To.Tuning = append(slices.Clip(o.To.Tuning), kgo.MaxVersions(versions))
-	if c.to, err = client.New(o.To); err != nil {
+	if c.kafka, err = client.New(o.To); err != nil {
 		return nil, err
 	}
-	if c.from, err = client.New(o.From); err != nil {
+	if c.chronik, err = client.New(o.From); err != nil {
 		return nil, err
 	}
 	c.journal, err = kgo.NewClient(append(o.From.Kafka(), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
@@ -103,7 +117,7 @@ func Open(ctx context.Context, o Options) (_ *Copier, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.load(ctx); err != nil {
+	if err := c.loadJournal(ctx); err != nil {
 		return nil, fmt.Errorf("read the progress of earlier runs from topic %s: %w", o.Journal, err)
 	}
 	return c, nil
@@ -114,7 +128,7 @@ func (c *Copier) Close() {
 	if c.journal != nil {
 		c.journal.Close()
 	}
-	for _, cluster := range []*client.Cluster{c.from, c.to} {
+	for _, cluster := range []*client.Cluster{c.chronik, c.kafka} {
 		if cluster != nil {
 			cluster.Close()
 		}
@@ -131,23 +145,26 @@ func (c *Copier) topicNames() (names []string) {
 	return names
 }
 
-// unlessFenced hides the code of a refusal that may come from a fence, so that the request is repeated.
-func (c *Copier) unlessFenced(err error) error {
-	if time.Since(c.began) < fenceLinger && (errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.TopicAuthorizationFailed)) {
+// retriableIfFenced strips the Kafka error code from an error that the recently lifted write fence may have caused, so
+// that withRetries repeats the request. It returns other errors unchanged.
+func (c *Copier) retriableIfFenced(err error) error {
+	typicalOfFence := errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.TopicAuthorizationFailed)
+	if time.Since(c.began) < fencePropagationMax && typicalOfFence {
 		return errors.New(err.Error())
 	}
 	return err
 }
 
-// withRetries repeats an operation until it succeeds, a broker refuses it for good, or retryTimeout has passed.
+// withRetries repeats an operation until it succeeds, fails with a permanent or non-retriable error, retryTimeout has
+// passed, or ctx ends.
 func withRetries(ctx context.Context, do func() error) error {
 	began := time.Now()
 	var err error
 	interrupted := retry.Backoff{Min: time.Millisecond, Max: 500 * time.Millisecond, Factor: 1.5}.Until(ctx, func() bool {
 		err = do()
-		refusal, refused := errors.AsType[*kerr.Error](err)
-		refusedForGood := refused && !refusal.Retriable && !errors.Is(err, kerr.ConcurrentTransactions)
-		return err == nil || refusedForGood || retry.IsPermanent(err) || time.Since(began) > retryTimeout
+		code, hasCode := errors.AsType[*kerr.Error](err)
+		nonRetriable := hasCode && !code.Retriable && !errors.Is(err, kerr.ConcurrentTransactions)
+		return err == nil || nonRetriable || retry.IsPermanent(err) || time.Since(began) > retryTimeout
 	})
 	if interrupted != nil {
 		return fmt.Errorf("%w (%w)", context.Cause(ctx), err)
@@ -155,10 +172,10 @@ func withRetries(ctx context.Context, do func() error) error {
 	return err
 }
 
-// Lister is one of kadm's List…Offsets.
+// Lister lists offsets of topics, as kadm's ListStartOffsets, ListEndOffsets and ListCommittedOffsets do.
 type Lister func(context.Context, ...string) (kadm.ListedOffsets, error)
 
-// ListOffsets calls a Lister until it has answered for all partitions.
+// ListOffsets calls list, with retries, until it returns an offset for every partition of topics.
 func ListOffsets(ctx context.Context, list Lister, topics ...string) (all kadm.ListedOffsets, _ error) {
 	if len(topics) == 0 {
 		return nil, nil
@@ -182,14 +199,14 @@ func ListOffsets(ctx context.Context, list Lister, topics ...string) (all kadm.L
 	return all, err
 }
 
-// refreshEnds asks Kafka where its logs end.
+// refreshEnds sets each partition's kafkaEnd to its current log end offset at Kafka.
 func (c *Copier) refreshEnds(ctx context.Context, partitions []*partition) error {
 	var names []string
 	for _, p := range partitions {
 		names = append(names, p.topic)
 	}
 	slices.Sort(names)
-	ends, err := ListOffsets(ctx, c.to.ListEndOffsets, slices.Compact(names)...)
+	ends, err := ListOffsets(ctx, c.kafka.ListEndOffsets, slices.Compact(names)...)
 	if err != nil {
 		return err
 	}
@@ -198,7 +215,7 @@ func (c *Copier) refreshEnds(ctx context.Context, partitions []*partition) error
 		if !ok {
 			return fmt.Errorf("%s: %w", p, kerr.UnknownTopicOrPartition)
 		}
-		p.end = end.Offset
+		p.kafkaEnd = end.Offset
 	}
 	return nil
 }

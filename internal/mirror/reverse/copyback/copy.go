@@ -17,52 +17,54 @@ import (
 )
 
 const (
-	// batchBytesMax is half of Kafka's default limit. A larger record is a batch by itself.
+	// batchBytesMax is half of Kafka's default max.message.bytes. A larger record gets a batch of its own.
 	batchBytesMax = 512 << 10
-	// runsMax keeps an entry of the journal small.
+	// runsMax bounds the offset runs of one batch, which keeps its journal entry small.
 	runsMax = 2000
-	// queuedBytesMax bounds the records in memory. Each takes recordMemory besides its bytes.
+	// queuedBytesMax bounds the memory of all queued records. A record counts as its size plus recordMemory.
 	queuedBytesMax = 64 << 20
 	recordMemory   = 256
-	// caughtUp is how short a pass has to be for the writers to wait for the next.
-	caughtUp = 500 * time.Millisecond
+	// caughtUpTime is the duration of a pass below which the copy has caught up. Producers are stopped during the final
+	// pass, so that pass should be short.
+	caughtUpTime = 500 * time.Millisecond
 )
 
-// batch is records on their way to Kafka.
+// batch holds records that were read from chronik, and will be produced to Kafka as one record batch.
 type batch struct {
 	codec   record.Codec
 	records []*kgo.Record
-	runs    []run // their offsets in Kafka count from 0
-	bytes   int
+	runs    []offsetRun // the Kafka offsets in these runs are relative to the batch's first record
+	bytes   int         // an upper bound for the uncompressed size
 }
 
-// Result says how a topic's records have arrived.
+// Result is the outcome of copying one topic.
 type Result struct {
 	Topic string `json:"topic"`
-	// Records counts those of earlier runs too.
+	// Records counts the copied records, including those of earlier runs.
 	Records     int64 `json:"records"`
 	SameOffsets bool  `json:"same_offsets"`
 }
 
-// CatchUp copies while clients still write to chronik. It returns when little is left, or the rest no longer shrinks.
+// CatchUp copies in repeated passes while clients still produce to chronik. It returns once a pass is shorter than
+// caughtUpTime, or is not at least 10 % shorter than the previous pass.
 func (c *Copier) CatchUp(ctx context.Context) error {
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
-	for before := time.Duration(1<<63 - 1); ; {
+	for previous := time.Duration(1<<63 - 1); ; {
 		began := time.Now()
-		if err := c.pass(ctx); err != nil {
+		if err := c.copyPass(ctx); err != nil {
 			return err
 		}
 		took := time.Since(began)
-		if took < caughtUp || took > before*9/10 {
+		if took < caughtUpTime || took > previous*9/10 {
 			return nil
 		}
-		before = took
+		previous = took
 	}
 }
 
-// Finish copies the rest, after CatchUp. The topics must take no more writes, and have no open transactions.
+// Finish copies the records that CatchUp has left. The topics must be closed to writes, and have no open transactions.
 func (c *Copier) Finish(ctx context.Context) ([]Result, error) {
 	if err := c.drain(ctx); err != nil {
 		return nil, err
@@ -82,27 +84,29 @@ func (c *Copier) Finish(ctx context.Context) ([]Result, error) {
 	return results, nil
 }
 
+// drain runs the final pass, checks that no record is left, fills the gap after each partition's last record, and
+// writes both clusters' log end offsets to the journal.
 func (c *Copier) drain(ctx context.Context) error {
-	if err := c.pass(ctx); err != nil {
+	if err := c.copyPass(ctx); err != nil {
 		return err
 	}
-	ends, err := ListOffsets(ctx, c.from.ListEndOffsets, c.topicNames()...)
+	ends, err := ListOffsets(ctx, c.chronik.ListEndOffsets, c.topicNames()...)
 	if err != nil {
 		return err
 	}
 	for _, t := range c.plan.Topics {
 		if len(ends[t.Topic]) != int(t.Partitions) {
-			return fmt.Errorf("topic %s has got new partitions", t.Topic)
+			return fmt.Errorf("topic %s has got new partitions during the copy", t.Topic)
 		}
 	}
 	targets := map[*partition]int64{}
 	for _, p := range c.partitions {
-		targets[p] = p.read
-		if ends[p.topic][p.index].Offset > p.read {
+		targets[p] = p.readOffset
+		if ends[p.topic][p.index].Offset > p.readOffset {
 			return fmt.Errorf("%s has grown, or has an open transaction", p)
 		}
 	}
-	if err := c.fill(ctx, targets); err != nil {
+	if err := c.fillGaps(ctx, targets); err != nil {
 		return err
 	}
 	all := slices.Collect(maps.Values(c.partitions))
@@ -111,21 +115,24 @@ func (c *Copier) drain(ctx context.Context) error {
 	}
 	var entries []entry
 	for _, p := range all {
-		if p.doubt != nil { // chronik has deleted its records meanwhile
-			entries, p.doubt = append(entries, entry{Topic: p.topic, Partition: p.index, Step: &step{After: p.doubt.After}}), nil
+		if p.unconfirmedBatch != nil { // the batch was never sent again, because chronik has deleted its records: cancel its entry
+			entries = append(entries, entry{
+				Topic: p.topic, Partition: p.index, Batch: &journaledBatch{After: p.unconfirmedBatch.After},
+			})
+			p.unconfirmedBatch = nil
 		}
-		p.finished = p.final != nil && p.final.From == p.read
-		if !p.finished {
-			p.final = &run{From: p.read, To: p.end}
-			entries = append(entries, entry{Topic: p.topic, Partition: p.index, End: p.final})
+		p.finishedEarlier = p.finalEnds != nil && p.finalEnds.Chronik == p.readOffset
+		if !p.finishedEarlier {
+			p.finalEnds = &offsetRun{Chronik: p.readOffset, Kafka: p.kafkaEnd}
+			entries = append(entries, entry{Topic: p.topic, Partition: p.index, End: p.finalEnds})
 		}
 	}
-	return c.record(ctx, entries...)
+	return c.appendJournal(ctx, entries...)
 }
 
-// pass copies all up to the last stable offsets that chronik has now.
-func (c *Copier) pass(ctx context.Context) error {
-	ends, err := ListOffsets(ctx, c.from.ListCommittedOffsets, c.topicNames()...)
+// copyPass copies every partition up to its current last stable offset in chronik.
+func (c *Copier) copyPass(ctx context.Context) error {
+	ends, err := ListOffsets(ctx, c.chronik.ListCommittedOffsets, c.topicNames()...)
 	if err != nil {
 		return err
 	}
@@ -137,89 +144,101 @@ func (c *Copier) pass(ctx context.Context) error {
 		if left == 0 {
 			return nil
 		}
-		if err := c.read(ctx, ranges); err != nil {
+		if err := c.readIntoQueues(ctx, ranges); err != nil {
 			return err
 		}
-		for due := c.due(); len(due) > 0; due = c.due() {
-			if err := c.send(ctx, due); err != nil {
+		for pending := c.pendingPartitions(); len(pending) > 0; pending = c.pendingPartitions() {
+			if err := c.send(ctx, pending); err != nil {
 				return err
 			}
-			for _, p := range due {
+			for _, p := range pending {
 				left -= int64(len(p.queue[0].records))
-				p.queue[0], p.queue = nil, p.queue[1:]
+				p.queue[0] = nil // lets the garbage collector free the batch
+				p.queue = p.queue[1:]
 			}
 			c.Progress("Offsets copied", total-left, total)
 		}
 	}
 }
 
+// unread returns the ranges between each partition's readOffset and ends, and their total number of offsets.
 func (c *Copier) unread(ends kadm.ListedOffsets) (ranges []scan.Range, offsets int64) {
 	for _, p := range c.partitions {
-		if end := ends[p.topic][p.index].Offset; end > p.read {
-			ranges, offsets = append(ranges, scan.Range{Topic: p.topic, Partition: p.index, From: p.read, To: end}), offsets+end-p.read
+		if end := ends[p.topic][p.index].Offset; end > p.readOffset {
+			ranges = append(ranges, scan.Range{Topic: p.topic, Partition: p.index, From: p.readOffset, To: end})
+			offsets += end - p.readOffset
 		}
 	}
 	return ranges, offsets
 }
 
-// due returns the partitions that have a batch to send.
-func (c *Copier) due() (due []*partition) {
+// pendingPartitions returns the partitions that have a batch to send.
+func (c *Copier) pendingPartitions() (pending []*partition) {
 	for _, p := range c.partitions {
 		if len(p.queue) > 0 {
-			due = append(due, p)
+			pending = append(pending, p)
 		}
 	}
-	return due
+	return pending
 }
 
-// read queues committed records, up to queuedBytesMax.
-func (c *Copier) read(ctx context.Context, ranges []scan.Range) error {
-	queued, full := 0, errors.New("enough is queued")
-	reader := scan.Reader{Cluster: c.from, RetryTimeout: retryTimeout}
+// readIntoQueues reads the committed records of ranges into the partitions' queues. It stops early at queuedBytesMax.
+func (c *Copier) readIntoQueues(ctx context.Context, ranges []scan.Range) error {
+	queued := 0
+	errFull := errors.New("the queues are full")
+	reader := scan.Reader{Cluster: c.chronik, RetryTimeout: retryTimeout}
 	err := reader.Read(ctx, ranges, scan.Visitor{
 		Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
 			queued += c.partitions[partitionKey{r.Topic, r.Partition}].enqueue(r)
 			if queued > queuedBytesMax {
-				return full
+				return errFull
 			}
 			return nil
 		},
 		Step: func(s scan.Step) error {
-			c.partitions[partitionKey{s.Topic, s.Partition}].read = s.To
+			c.partitions[partitionKey{s.Topic, s.Partition}].readOffset = s.To
 			return nil
 		},
 	})
-	if errors.Is(err, full) {
+	if errors.Is(err, errFull) {
 		return nil
 	}
 	return err
 }
 
-// enqueue adds a copy of a record to the last batch, or to a new one. It returns the memory that this takes.
+// enqueue adds a copy of a record to the last queued batch, or to a new batch. It returns the memory that the copy
+// uses.
 func (p *partition) enqueue(r *kgo.Record) (bytes int) {
-	const recordOverhead, headerOverhead = 32, 10 // the most that their numbers take in a batch
-	kept := &kgo.Record{Timestamp: r.Timestamp, Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)}
+	const recordOverhead, headerOverhead = 32, 10 // upper bounds for the encoded lengths and deltas
+	clone := &kgo.Record{Timestamp: r.Timestamp, Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)}
 	size := recordOverhead + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
-		kept.Headers, size = append(kept.Headers, kgo.RecordHeader{Key: h.Key, Value: slices.Clone(h.Value)}), size+headerOverhead+len(h.Key)+len(h.Value)
+		clone.Headers = append(clone.Headers, kgo.RecordHeader{Key: h.Key, Value: slices.Clone(h.Value)})
+		size += headerOverhead + len(h.Key) + len(h.Value)
 	}
-	if len(p.queue) == 0 || !p.takes(p.queue[len(p.queue)-1], r.Offset, size) {
+	if len(p.queue) == 0 || !p.fitsBatch(p.queue[len(p.queue)-1], r.Offset, size) {
 		p.queue = append(p.queue, &batch{codec: record.Codec(r.Attrs.CompressionType()), bytes: record.HeaderSize})
 	}
 	b := p.queue[len(p.queue)-1]
-	b.runs = appendRun(b.runs, run{From: r.Offset, To: int64(len(b.records)), Count: 1})
-	b.records, b.bytes, p.read = append(b.records, kept), b.bytes+size, r.Offset+1
+	b.runs = appendRun(b.runs, offsetRun{Chronik: r.Offset, Kafka: int64(len(b.records)), Count: 1})
+	b.records = append(b.records, clone)
+	b.bytes += size
+	p.readOffset = r.Offset + 1
 	return size + recordMemory
 }
 
-// takes reports whether a record may join a batch. A batch that is sent again must end where it did.
-func (p *partition) takes(b *batch, offset int64, size int) bool {
+// fitsBatch reports whether the record at a chronik offset may be added to b. If b repeats the unconfirmed batch of an
+// earlier run, b must end at the same record, so that Kafka can recognize a duplicate.
+func (p *partition) fitsBatch(b *batch, offset int64, size int) bool {
 	last := b.runs[len(b.runs)-1]
-	if p.doubt != nil && b == p.queue[0] {
-		sent := p.doubt.Runs[len(p.doubt.Runs)-1]
-		return offset < sent.From+sent.Count
+	if p.unconfirmedBatch != nil && b == p.queue[0] {
+		sent := p.unconfirmedBatch.Runs[len(p.unconfirmedBatch.Runs)-1]
+		return offset < sent.Chronik+sent.Count
 	}
-	return b.bytes+size <= p.batchBytesMax && (offset == last.From+last.Count || !p.fills && len(b.runs) < runsMax)
+	contiguous := offset == last.Chronik+last.Count
+	maySpanGap := !p.fillsGaps && len(b.runs) < runsMax // a gap can be filled only between batches
+	offsetFits := contiguous || maySpanGap
+	return b.bytes+size <= p.batchBytesMax && offsetFits
 }
 
 // encode returns a batch in Kafka's format.

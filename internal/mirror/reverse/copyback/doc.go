@@ -1,18 +1,25 @@
-// Package copyback copies what was written to chronik since a promotion back to Apache Kafka, by Produce requests.
+// Package copyback copies the records that were produced to chronik since a promotion back to Apache Kafka, with
+// ordinary Produce requests. It keeps their offsets where it can.
 //
-// Kafka assigns offsets itself, and takes neither markers nor batches with gaps. So committed records are written as
-// plain ones, and each offset between them (a marker, an aborted or a compacted record) is filled with the marker of an
-// empty transaction, which no consumer sees. No transaction ever holds a record, so none can lose one by timing out.
-// Where Kafka's log is too long already, or too much would have to be filled, records get other offsets, and groups'
-// offsets are translated.
+// Kafka assigns offsets itself, and accepts neither transaction markers nor batches with offset gaps from a client. So
+// committed records are produced as non-transactional records. Each offset between them (in chronik a marker, or an
+// aborted or compacted record) is filled with the marker of an empty transaction, which consumers never see:
 //
+//	offset   100     101     102     103      104    105
+//	chronik  record  record  commit  aborted  abort  record
+//	Kafka    record  record  marker  marker   marker record
+//
+// These transactions hold no records, so their timeout cannot lose one. If Kafka's log is too long already, or too many
+// offsets would have to be filled, records get other offsets, and the groups' offsets are translated.
+//
+// Progress is stored in the journal, a topic on chronik, so an interrupted copy resumes without loss or duplicates.
 // Invariants, for each partition:
 //
-//  1. A batch is in the journal, a topic on chronik, before it is sent. The next one is entered only after Kafka's
-//     answer, so only the last entry is in doubt.
-//  2. That doubt is settled by looking for the batch's producer id and sequence number in Kafka's log. If it is not there,
-//     it is sent again with the same ones, so that Kafka drops it should the first attempt still arrive.
-//  3. The journal has the offset that Kafka has assigned to each record. Translation uses nothing else.
+//  1. A batch is described in the journal before it is sent. The next batch is entered only when the previous one is
+//     known to be at Kafka. So at most the last batch is unconfirmed: Kafka may or may not have it.
+//  2. An unconfirmed batch is resolved by searching Kafka's log for its producer id and sequence number. A missing
+//     batch is sent again with the same id and number, so Kafka drops one copy if the first attempt still arrives.
+//  3. The journal has the offset that Kafka has assigned to each record. Offset translation uses nothing else.
 //
 // A Copier belongs to one goroutine. No goroutine outlives the call that starts it.
 package copyback

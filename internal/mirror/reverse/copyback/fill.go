@@ -18,14 +18,14 @@ const (
 	fillerTimeoutMs = 60_000
 )
 
-// filler is a transactional producer that writes no records. Each of its transactions leaves one marker in each partition
-// that it names, whether it commits or aborts.
+// filler is a transactional producer that uses up offsets at Kafka without writing records. Each of its transactions
+// appends one marker to every partition that was added to it, whether it commits or aborts.
 type filler struct {
-	name string
+	name string // the transactional id
 	producer
 }
 
-// addFillers registers fillers until there are n. Kafka first ends any transaction that has the same id.
+// addFillers initializes fillers until there are n. InitProducerId first ends any open transaction of the same id.
 func (c *Copier) addFillers(ctx context.Context, n int) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for len(c.fillers) < n {
@@ -37,80 +37,88 @@ func (c *Copier) addFillers(ctx context.Context, n int) error {
 		})
 	}
 	if err := group.Wait(); err != nil {
-		return fmt.Errorf("use the transactional ids %s.* at Kafka, to keep the offsets: %w; allow that, or give --translate", c.Journal, err)
+		return fmt.Errorf("initialize the transactional ids %s.* at Kafka, which are needed to keep offsets: %w; "+
+			"grant WRITE on them, or use --translate", c.Journal, err)
 	}
 	return nil
 }
 
-// settleFillers ends the transactions that an interrupted run or a failed request has left, if there may be any. Their
-// markers would otherwise come at any time.
-func (c *Copier) settleFillers(ctx context.Context) error {
+// resetFillers initializes all journaled fillers again. That ends the transactions which an interrupted run or a failed
+// request has left open, and whose markers would otherwise take an offset at an unpredictable time.
+func (c *Copier) resetFillers(ctx context.Context) error {
 	c.fillers = nil
-	return c.addFillers(ctx, c.fillersBefore)
+	return c.addFillers(ctx, c.journaledFillers)
 }
 
-// fill writes markers until Kafka's logs end at the given offsets, or beyond.
-func (c *Copier) fill(ctx context.Context, targets map[*partition]int64) error {
-	var short []*partition
+// fillGaps appends markers until each partition's log end offset at Kafka has reached its target. It skips partitions
+// that do not fill gaps, and gaps of more than gapsMax offsets.
+func (c *Copier) fillGaps(ctx context.Context, targets map[*partition]int64) error {
+	var behind []*partition
 	for p, target := range targets {
-		if p.fills && p.end < target && target-p.end <= gapsMax {
-			short = append(short, p)
+		if p.fillsGaps && p.kafkaEnd < target && target-p.kafkaEnd <= gapsMax {
+			behind = append(behind, p)
 		}
 	}
-	for failures := 0; len(short) > 0; {
-		failure := c.fillOnce(ctx, short, targets)
+	for failures := 0; len(behind) > 0; {
+		failure := c.fillOnce(ctx, behind, targets)
 		if failure != nil {
 			failures++
 			if failures > fillersMax || errors.Is(failure, kerr.TopicAuthorizationFailed) || ctx.Err() != nil {
-				return fmt.Errorf("write transaction markers to %s at Kafka: %w", short[0], failure)
+				return fmt.Errorf("write transaction markers to %s at Kafka: %w", behind[0], failure)
 			}
-			if err := c.settleFillers(ctx); err != nil {
+			if err := c.resetFillers(ctx); err != nil {
 				return err
 			}
-			if err := c.refreshEnds(ctx, short); err != nil {
+			if err := c.refreshEnds(ctx, behind); err != nil {
 				return err
 			}
 		}
-		short = slices.DeleteFunc(short, func(p *partition) bool { return p.end >= targets[p] })
+		behind = slices.DeleteFunc(behind, func(p *partition) bool { return p.kafkaEnd >= targets[p] })
 	}
 	return nil
 }
 
-// fillOnce runs one transaction on each filler that is needed, and waits for the markers.
-func (c *Copier) fillOnce(ctx context.Context, short []*partition, targets map[*partition]int64) error {
-	expected, needed := map[*partition]int64{}, 0
-	for _, p := range short {
-		expected[p] = min(targets[p], p.end+fillersMax)
-		needed = max(needed, int(expected[p]-p.end))
+// fillOnce fills up to fillersMax offsets in each partition, with one transaction per filler, and waits for the
+// markers. Filler i writes to the partitions that lack more than i offsets. For example, if A must grow from 102 to 105
+// and B from 40 to 41, filler 0 writes to A and B, and fillers 1 and 2 only to A.
+func (c *Copier) fillOnce(ctx context.Context, behind []*partition, targets map[*partition]int64) error {
+	expected := map[*partition]int64{}
+	needed := 0
+	for _, p := range behind {
+		expected[p] = min(targets[p], p.kafkaEnd+fillersMax)
+		needed = max(needed, int(expected[p]-p.kafkaEnd))
 	}
-	if needed > c.fillersBefore {
-		if err := c.record(ctx, entry{Fillers: needed}); err != nil {
+	if needed > c.journaledFillers {
+		if err := c.appendJournal(ctx, entry{Fillers: needed}); err != nil {
 			return err
 		}
-		c.fillersBefore = needed
+		c.journaledFillers = needed
 	}
 	if err := c.addFillers(ctx, needed); err != nil {
 		return err
 	}
 	var group errgroup.Group
 	for i, f := range c.fillers[:needed] {
-		mine := slices.DeleteFunc(slices.Clone(short), func(p *partition) bool { return p.end+int64(i) >= expected[p] })
-		group.Go(func() error { return c.mark(ctx, f, mine) })
+		partitions := slices.DeleteFunc(slices.Clone(behind), func(p *partition) bool {
+			return p.kafkaEnd+int64(i) >= expected[p]
+		})
+		group.Go(func() error { return c.commitEmptyTransaction(ctx, f, partitions) })
 	}
 	if err := group.Wait(); err != nil {
 		return err
 	}
 	return withRetries(ctx, func() error {
-		err := c.refreshEnds(ctx, short)
-		if err == nil && slices.ContainsFunc(short, func(p *partition) bool { return p.end < expected[p] }) {
-			return errors.New("the markers of committed transactions do not arrive")
+		err := c.refreshEnds(ctx, behind)
+		if err == nil && slices.ContainsFunc(behind, func(p *partition) bool { return p.kafkaEnd < expected[p] }) {
+			return errors.New("the markers of committed transactions have not appeared in the log")
 		}
 		return err
 	})
 }
 
-// mark commits an empty transaction in some partitions. Kafka writes the markers after it has answered.
-func (c *Copier) mark(ctx context.Context, f *filler, partitions []*partition) error {
+// commitEmptyTransaction commits a transaction that includes partitions, but no records. Kafka writes the markers
+// asynchronously, after it has responded.
+func (c *Copier) commitEmptyTransaction(ctx context.Context, f *filler, partitions []*partition) error {
 	byTopic := map[string][]int32{}
 	for _, p := range partitions {
 		byTopic[p.topic] = append(byTopic[p.topic], p.index)
@@ -120,28 +128,28 @@ func (c *Copier) mark(ctx context.Context, f *filler, partitions []*partition) e
 		for topic, indexes := range byTopic {
 			add.Topics = append(add.Topics, kmsg.AddPartitionsToTxnRequestTopic{Topic: topic, Partitions: indexes})
 		}
-		answer, err := add.RequestWith(ctx, c.to)
+		response, err := add.RequestWith(ctx, c.kafka)
 		if err != nil {
 			return err
 		}
-		for _, t := range answer.Topics {
+		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode != 0 && p.ErrorCode != kerr.OperationNotAttempted.Code {
-					return c.unlessFenced(kerr.ErrorForCode(p.ErrorCode))
+					return c.retriableIfFenced(kerr.ErrorForCode(p.ErrorCode))
 				}
 			}
 		}
-		return kerr.ErrorForCode(answer.ErrorCode)
+		return kerr.ErrorForCode(response.ErrorCode)
 	})
 	if err != nil {
 		return err
 	}
 	return withRetries(ctx, func() error {
 		end := &kmsg.EndTxnRequest{TransactionalID: f.name, ProducerID: f.ID, ProducerEpoch: f.Epoch, Commit: true}
-		answer, err := end.RequestWith(ctx, c.to)
+		response, err := end.RequestWith(ctx, c.kafka)
 		if err != nil {
 			return err
 		}
-		return kerr.ErrorForCode(answer.ErrorCode)
+		return kerr.ErrorForCode(response.ErrorCode)
 	})
 }

@@ -15,20 +15,21 @@ import (
 // groupsAtOnce is how many groups are copied at the same time.
 const groupsAtOnce = 16
 
-// Group says what has become of a group's offsets.
+// Group is the outcome of copying one group's offsets.
 type Group struct {
 	Group   string `json:"group"`
 	Offsets int    `json:"offsets"` // how many were committed at Kafka
-	// Problem says why the group may not go on at Kafka from where it is in chronik.
+	// Problem, if not empty, says why the group might not resume at Kafka from its position in chronik.
 	Problem string `json:"problem,omitempty"`
 }
 
-// CommitGroups commits the selected groups' offsets at Kafka, after Finish. Groups that have none in the topics are left
-// out. An offset that a consumer has moved forward at Kafka since an earlier run stays.
+// CommitGroups translates the selected groups' offsets and commits them at Kafka. Call it after Finish. Groups without
+// offsets in the copied topics are omitted. If an earlier run had finished a partition, a higher offset at Kafka is
+// kept, since a consumer may have advanced there.
 func (c *Copier) CommitGroups(ctx context.Context, selected func(group string) bool) ([]Group, error) {
 	var listed kadm.ListedGroups
 	err := withRetries(ctx, func() (err error) {
-		listed, err = c.from.ListGroups(ctx)
+		listed, err = c.chronik.ListGroups(ctx)
 		return err
 	})
 	if err != nil {
@@ -48,7 +49,8 @@ func (c *Copier) CommitGroups(ctx context.Context, selected func(group string) b
 				return err
 			})
 			if refusal, ok := errors.AsType[*kerr.Error](err); ok && !refusal.Retriable {
-				results[i], err = &Group{Group: g.Group, Problem: err.Error()}, nil
+				results[i] = &Group{Group: g.Group, Problem: err.Error()}
+				err = nil
 			}
 			return err
 		})
@@ -65,31 +67,35 @@ func (c *Copier) CommitGroups(ctx context.Context, selected func(group string) b
 	return groups, nil
 }
 
+// commitGroup copies one group's offsets. It returns nil if the group has no offset in the copied partitions.
 func (c *Copier) commitGroup(ctx context.Context, g kadm.ListedGroup) (*Group, error) {
 	if g.ProtocolType == "share" {
 		return &Group{Group: g.Group, Problem: "a share group's state is not copied"}, nil
 	}
-	ours, err := fetchOffsets(kadm.RequireStable(ctx), c.from, g.Group)
+	atChronik, err := fetchOffsets(kadm.RequireStable(ctx), c.chronik, g.Group)
 	if err != nil {
 		return nil, err
 	}
-	ours.KeepFunc(func(o kadm.OffsetResponse) bool {
+	atChronik.KeepFunc(func(o kadm.OffsetResponse) bool {
 		return o.At >= 0 && c.partitions[partitionKey{o.Topic, o.Partition}] != nil
 	})
-	if len(ours) == 0 {
+	if len(atChronik) == 0 {
 		return nil, nil
 	}
-	theirs, err := fetchOffsets(ctx, c.to, g.Group)
+	atKafka, err := fetchOffsets(ctx, c.kafka, g.Group)
 	if err != nil {
 		return nil, err
 	}
-	result, offsets := &Group{Group: g.Group}, kadm.Offsets{}
-	ours.Each(func(o kadm.OffsetResponse) {
+	result := &Group{Group: g.Group}
+	offsets := kadm.Offsets{}
+	atChronik.Each(func(o kadm.OffsetResponse) {
 		p := c.partitions[partitionKey{o.Topic, o.Partition}]
-		at := p.offsets.translate(o.At, p.final.To)
-		if there, ok := theirs.Lookup(o.Topic, o.Partition); !ok || !p.finished || there.At < at {
+		translated := p.offsets.translate(o.At, p.finalEnds.Kafka)
+		if existing, ok := atKafka.Lookup(o.Topic, o.Partition); !ok || !p.finishedEarlier || existing.At < translated {
 			// Kafka knows none of chronik's leader epochs.
-			offsets.Add(kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: at, LeaderEpoch: -1, Metadata: o.Metadata})
+			offsets.Add(kadm.Offset{
+				Topic: o.Topic, Partition: o.Partition, At: translated, LeaderEpoch: -1, Metadata: o.Metadata,
+			})
 			result.Offsets++
 		}
 	})
@@ -99,7 +105,7 @@ func (c *Copier) commitGroup(ctx context.Context, g kadm.ListedGroup) (*Group, e
 	if len(offsets) == 0 {
 		return result, nil
 	}
-	committed, err := c.to.CommitOffsets(ctx, g.Group, offsets)
+	committed, err := c.kafka.CommitOffsets(ctx, g.Group, offsets)
 	if err == nil {
 		err = committed.Error()
 	}
@@ -109,6 +115,7 @@ func (c *Copier) commitGroup(ctx context.Context, g kadm.ListedGroup) (*Group, e
 	return result, err
 }
 
+// fetchOffsets returns a group's committed offsets. An unknown group has none.
 func fetchOffsets(ctx context.Context, c *client.Cluster, group string) (kadm.OffsetResponses, error) {
 	offsets, err := c.FetchOffsets(ctx, group)
 	if errors.Is(err, kerr.GroupIDNotFound) {

@@ -14,84 +14,97 @@ import (
 	"github.com/chronik/chronik/internal/client/scan"
 )
 
-// entry is a record of the journal. It has Begin, Step or End, or is about all partitions and has Fillers.
+// entry is one record of the journal, stored as JSON. Exactly one of Begin, Batch, End and Fillers is set.
 type entry struct {
-	Topic     string `json:"topic,omitempty"`
-	Partition int32  `json:"partition"`
-	Begin     *begin `json:"begin,omitempty"`
-	// Step replaces the partition's previous one if both have the same After, and else confirms it.
-	Step *step `json:"step,omitempty"`
-	// End has the ends of both logs once all is copied. It confirms the last step.
-	End *run `json:"end,omitempty"`
-	// Fillers says how many transactional ids are in use.
+	Topic     string      `json:"topic,omitempty"`
+	Partition int32       `json:"partition"`
+	Begin     *beginEntry `json:"begin,omitempty"`
+	// Batch describes a batch for Kafka. If the partition's previous Batch has the same After, this entry replaces it
+	// (a retry, or a correction of its offsets). Otherwise this entry confirms that Kafka has the previous batch.
+	Batch *journaledBatch `json:"step,omitempty"`
+	// End has both clusters' log end offsets once the partition is copied completely. It confirms the last Batch.
+	End *offsetRun `json:"end,omitempty"`
+	// Fillers is the number of transactional ids in use. Such an entry belongs to no partition.
 	Fillers int `json:"fillers,omitempty"`
 }
 
-// begin is a partition's first entry.
-type begin struct {
+// beginEntry is a partition's first entry in the journal.
+type beginEntry struct {
 	TopicID string `json:"topic_id"` // in chronik
-	Common  int64  `json:"common"`
+	Common  int64  `json:"common"`   // both logs are equal below this offset
 }
 
-// step is one batch for Kafka.
-type step struct {
+// journaledBatch describes one batch for Kafka: who produces it, and which offsets its records have in both clusters.
+type journaledBatch struct {
 	producer
-	// After is chronik's offset after the previous step. Runs is empty if nothing was left to send again.
+	// After is the chronik offset that follows the previous batch's last record. It identifies the batch across
+	// retries.
 	After int64 `json:"after"`
-	Runs  []run `json:"runs"`
+	// Runs maps the records' offsets. The Kafka offsets are a prediction until inKafka is set. An entry without runs
+	// cancels the unconfirmed batch.
+	Runs []offsetRun `json:"runs"`
 
-	found bool // in Kafka's log, where Runs says
-	moved bool // that is not where the journal says
+	inKafka      bool // Kafka is known to have the batch, at the offsets in Runs
+	mispredicted bool // those offsets are not the predicted ones, so the journal needs a correction
 }
 
-// producer identifies a batch to Kafka.
+// producer holds the fields by which Kafka recognizes a duplicate batch of an idempotent producer.
 type producer struct {
 	ID       int64 `json:"producer_id"`
 	Epoch    int16 `json:"producer_epoch"`
 	Sequence int32 `json:"sequence"`
 }
 
-// moveTo sets the offsets in Kafka, given that of the first record.
-func (s *step) moveTo(base int64) {
-	for i := range s.Runs {
-		s.Runs[i].To, base = base, base+s.Runs[i].Count
+// setKafkaBase gives the records consecutive Kafka offsets, starting at base.
+func (b *journaledBatch) setKafkaBase(base int64) {
+	for i := range b.Runs {
+		b.Runs[i].Kafka = base
+		base += b.Runs[i].Count
 	}
 }
 
-// history is what the journal says about a partition.
+// history is the part of a partition's state that can be rebuilt from the journal.
 type history struct {
 	topicID string
+	// offsets maps the records of all confirmed batches.
 	offsets offsetMap
-	doubt   *step // the last step, until it is known to be in Kafka
-	final   *run  // the last End
+	// unconfirmedBatch is the last journaled batch until it is confirmed, and nil otherwise. Its records are not in
+	// offsets yet, and its After equals the chronik offset of offsets.next().
+	//
+	// Example: the journal has batches for the offsets 100 to 149 and 150 to 179, and the command is killed. The second
+	// entry proves that Kafka has the first batch. The next run must search Kafka's log for the second batch.
+	unconfirmedBatch *journaledBatch
+	// finalEnds is the last End entry, or nil if no run has finished the partition.
+	finalEnds *offsetRun
 }
 
+// confirm moves the unconfirmed batch into the offset map.
 func (h *history) confirm() {
-	for _, r := range h.doubt.Runs {
+	for _, r := range h.unconfirmedBatch.Runs {
 		h.offsets.runs = appendRun(h.offsets.runs, r)
 	}
-	h.doubt = nil
+	h.unconfirmedBatch = nil
 }
 
-// JournalPrefix begins the names of the journals' topics.
+// JournalPrefix is the prefix of every journal topic's name.
 const JournalPrefix = "__chronik_reverse."
 
-// load reads the journal, if there is one.
-func (c *Copier) load(ctx context.Context) error {
-	topics, err := c.from.ListTopics(ctx, c.Journal)
+// loadJournal replays the journal topic, if it exists.
+func (c *Copier) loadJournal(ctx context.Context) error {
+	topics, err := c.chronik.ListTopics(ctx, c.Journal)
 	if err != nil || errors.Is(topics[c.Journal].Err, kerr.UnknownTopicOrPartition) {
 		return err
 	}
-	ends, err := ListOffsets(ctx, c.from.ListEndOffsets, c.Journal)
+	ends, err := ListOffsets(ctx, c.chronik.ListEndOffsets, c.Journal)
 	if err != nil {
 		return err
 	}
 	c.journalEnd = ends[c.Journal][0].Offset
-	reader := scan.Reader{Cluster: c.from, RetryTimeout: retryTimeout}
+	reader := scan.Reader{Cluster: c.chronik, RetryTimeout: retryTimeout}
 	return reader.Read(ctx, []scan.Range{{Topic: c.Journal, To: c.journalEnd}}, scan.Visitor{
 		Step: func(s scan.Step) error {
 			if s.Deleted {
-				return errors.New("its first records were deleted")
+				return errors.New("the topic's first records were deleted")
 			}
 			return nil
 		},
@@ -106,44 +119,51 @@ func (c *Copier) load(ctx context.Context) error {
 	})
 }
 
+// replay applies one journal entry to the Copier's state.
 func (c *Copier) replay(e entry) {
 	key := partitionKey{e.Topic, e.Partition}
 	switch h := c.histories[key]; {
 	case e.Fillers > 0:
-		c.fillersBefore = min(e.Fillers, fillersMax)
+		c.journaledFillers = min(e.Fillers, fillersMax)
 	case e.End != nil && h != nil:
-		h.final = e.End
-		if h.doubt != nil {
+		h.finalEnds = e.End
+		if h.unconfirmedBatch != nil {
 			h.confirm()
 		}
 	case e.Begin != nil:
 		c.histories[key] = &history{topicID: e.Begin.TopicID, offsets: offsetMap{common: e.Begin.Common}}
-	case e.Step != nil && h != nil:
-		if h.doubt != nil && h.doubt.After != e.Step.After {
+	case e.Batch != nil && h != nil:
+		if h.unconfirmedBatch != nil && h.unconfirmedBatch.After != e.Batch.After {
 			h.confirm()
 		}
-		h.doubt = e.Step
-		if len(e.Step.Runs) == 0 {
-			h.doubt = nil
+		h.unconfirmedBatch = e.Batch
+		if len(e.Batch.Runs) == 0 {
+			h.unconfirmedBatch = nil
 		}
 	}
 }
 
+// createJournal creates the journal topic, with one partition and unlimited retention, unless it exists.
 func (c *Copier) createJournal(ctx context.Context) error {
-	brokers, err := c.from.ListBrokers(ctx)
+	brokers, err := c.chronik.ListBrokers(ctx)
 	if err != nil {
 		return err
 	}
-	settings := map[string]*string{"cleanup.policy": kadm.StringPtr("delete"), "retention.ms": kadm.StringPtr("-1"), "retention.bytes": kadm.StringPtr("-1")}
-	made, err := c.from.CreateTopic(ctx, 1, int16(min(len(brokers), 3)), settings, c.Journal)
+	settings := map[string]*string{
+		"cleanup.policy":  kadm.StringPtr("delete"),
+		"retention.ms":    kadm.StringPtr("-1"),
+		"retention.bytes": kadm.StringPtr("-1"),
+	}
+	made, err := c.chronik.CreateTopic(ctx, 1, int16(min(len(brokers), 3)), settings, c.Journal)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("create topic %s, which records the progress: %w %s", c.Journal, err, made.ErrMessage)
 	}
 	return nil
 }
 
-// record appends entries to the journal. The offsets that they get reveal another run at the same time.
-func (c *Copier) record(ctx context.Context, entries ...entry) error {
+// appendJournal appends entries to the journal, and waits for their acknowledgement. It fails if they get higher
+// offsets than expected, which means that another run of the command is writing to the same journal.
+func (c *Copier) appendJournal(ctx context.Context, entries ...entry) error {
 	var records []*kgo.Record
 	for _, e := range entries {
 		value, err := json.Marshal(e)
@@ -152,7 +172,7 @@ func (c *Copier) record(ctx context.Context, entries ...entry) error {
 		}
 		records = append(records, &kgo.Record{Topic: c.Journal, Value: value})
 	}
-	// An idempotent producer ignores the context of records that it has sent.
+	// ProduceSync could outlast ctx: an idempotent producer ignores the context of records that are in flight.
 	written := make(chan error, len(records))
 	for _, r := range records {
 		c.journal.Produce(ctx, r, func(_ *kgo.Record, err error) { written <- err })

@@ -5,22 +5,23 @@ import (
 	"slices"
 )
 
-// run is a sequence of records whose offsets are consecutive in both clusters.
-type run struct {
-	From  int64 `json:"chronik"`
-	To    int64 `json:"kafka"`
-	Count int64 `json:"count,omitempty"`
+// offsetRun maps Count records with consecutive offsets in both clusters. Chronik and Kafka are the first record's
+// offsets.
+type offsetRun struct {
+	Chronik int64 `json:"chronik"`
+	Kafka   int64 `json:"kafka"`
+	Count   int64 `json:"count,omitempty"`
 }
 
-// offsetMap says where a partition's records are in Kafka.
+// offsetMap maps the chronik offsets of a partition's copied records to their Kafka offsets.
 type offsetMap struct {
-	common int64 // below it both logs are equal
-	runs   []run // ascending in both offsets
+	common int64       // both logs are equal below this offset
+	runs   []offsetRun // ascending in both offsets
 }
 
-// appendRun adds a run to a list, or extends the list's last one.
-func appendRun(runs []run, r run) []run {
-	if n := len(runs) - 1; n >= 0 && runs[n].From+runs[n].Count == r.From && runs[n].To+runs[n].Count == r.To {
+// appendRun appends r to runs. If r continues the last run in both clusters, the two are merged.
+func appendRun(runs []offsetRun, r offsetRun) []offsetRun {
+	if n := len(runs) - 1; n >= 0 && runs[n].Chronik+runs[n].Count == r.Chronik && runs[n].Kafka+runs[n].Count == r.Kafka {
 		runs[n].Count += r.Count
 		return runs
 	}
@@ -28,36 +29,42 @@ func appendRun(runs []run, r run) []run {
 }
 
 // next returns the offsets that follow the last copied record, in chronik and in Kafka.
-func (m *offsetMap) next() (from, to int64) {
+func (m *offsetMap) next() (chronik, kafka int64) {
 	if len(m.runs) == 0 {
 		return m.common, m.common
 	}
 	last := m.runs[len(m.runs)-1]
-	return last.From + last.Count, last.To + last.Count
+	return last.Chronik + last.Count, last.Kafka + last.Count
 }
 
-// shifted reports whether any record has another offset in Kafka.
+// shifted reports whether any record has a different offset in Kafka than in chronik.
 func (m *offsetMap) shifted() bool {
-	return slices.ContainsFunc(m.runs, func(r run) bool { return r.From != r.To })
+	return slices.ContainsFunc(m.runs, func(r offsetRun) bool { return r.Chronik != r.Kafka })
 }
 
-// translate returns the position in Kafka's log, which ends at end, that has the same copied records before and after
-// it as a position in chronik's. Of several such positions it takes the nearest.
+// translate converts a consumer's offset in chronik to an offset in Kafka, whose log ends at end. The same copied
+// records lie before both offsets, so the consumer neither skips nor repeats one. If several Kafka offsets qualify,
+// translate returns the one nearest to offset.
+//
+// Example: the records 100 and 101 have kept their offsets, and 105 and 106 have become 102 and 103. Then 101
+// translates to 101, all of 102 to 105 translate to 102, and 106 to 103.
 func (m *offsetMap) translate(offset, end int64) int64 {
 	if offset <= m.common {
 		return offset
 	}
-	i, _ := slices.BinarySearchFunc(m.runs, offset, func(r run, o int64) int { return cmp.Compare(r.From, o) })
-	low, high := m.common, end
+	i, _ := slices.BinarySearchFunc(m.runs, offset, func(r offsetRun, o int64) int { return cmp.Compare(r.Chronik, o) })
+	// For an offset between two runs, every Kafka offset in [low, high] qualifies.
+	low := m.common
+	high := end
 	if i < len(m.runs) {
-		high = m.runs[i].To
+		high = m.runs[i].Kafka
 	}
 	if i > 0 {
 		before := m.runs[i-1]
-		if offset < before.From+before.Count {
-			return before.To + offset - before.From
+		if offset < before.Chronik+before.Count {
+			return before.Kafka + offset - before.Chronik
 		}
-		low = before.To + before.Count
+		low = before.Kafka + before.Count
 	}
 	return min(max(offset, low), high)
 }

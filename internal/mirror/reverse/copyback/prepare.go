@@ -16,7 +16,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
 
-// prepare enters the partitions into the journal, creates those that Kafka lacks, and settles what an earlier run has left.
+// prepare does the setup before the first batch is sent. It enters new partitions into the journal, creates the topics
+// and partitions that Kafka lacks, and resolves the open transactions and unconfirmed batches of an earlier run.
 func (c *Copier) prepare(ctx context.Context) error {
 	if err := withRetries(ctx, func() error { return c.createJournal(ctx) }); err != nil {
 		return err
@@ -26,19 +27,21 @@ func (c *Copier) prepare(ctx context.Context) error {
 	for _, t := range c.plan.Topics {
 		for index := range t.Partitions {
 			if p := c.partitions[partitionKey{t.Topic, index}]; c.histories[p.partitionKey] == nil {
-				entries = append(entries, entry{Topic: p.topic, Partition: index, Begin: &begin{TopicID: t.id, Common: p.offsets.common}})
+				entries = append(entries, entry{
+					Topic: p.topic, Partition: index, Begin: &beginEntry{TopicID: t.id, Common: p.offsets.common},
+				})
 			}
 		}
 	}
-	if err := c.record(ctx, entries...); err != nil {
+	if err := c.appendJournal(ctx, entries...); err != nil {
 		return err
 	}
 	for _, t := range c.plan.Topics {
-		if err := withRetries(ctx, func() error { return c.create(ctx, t) }); err != nil {
+		if err := withRetries(ctx, func() error { return c.createAtKafka(ctx, t) }); err != nil {
 			return fmt.Errorf("create topic %s or its new partitions at Kafka: %w; create them there, and run the command again", t.Topic, err)
 		}
 	}
-	if err := c.settleFillers(ctx); err != nil {
+	if err := c.resetFillers(ctx); err != nil {
 		return err
 	}
 	if err := withRetries(ctx, func() error { return c.refreshEnds(ctx, all) }); err != nil {
@@ -47,64 +50,67 @@ func (c *Copier) prepare(ctx context.Context) error {
 	if err := c.newProducer(ctx); err != nil {
 		return err
 	}
-	if err := c.settle(ctx, all); err != nil {
+	if err := c.resolveUnconfirmed(ctx, all); err != nil {
 		return err
 	}
 	for _, p := range all {
-		p.read, _ = p.offsets.next()
+		p.readOffset, _ = p.offsets.next()
 		p.producer = c.producer
-		if p.doubt != nil {
-			p.producer = p.doubt.producer
+		if p.unconfirmedBatch != nil {
+			p.producer = p.unconfirmedBatch.producer
 		}
 	}
 	c.began = time.Now()
 	return c.readSettings(ctx)
 }
 
-// create creates a topic at Kafka, or the partitions that it lacks.
-func (c *Copier) create(ctx context.Context, t TopicPlan) error {
+// createAtKafka creates a topic at Kafka with its settings from chronik, or adds the partitions that Kafka lacks.
+func (c *Copier) createAtKafka(ctx context.Context, t TopicPlan) error {
 	if t.NewPartitions == 0 {
 		return nil
 	}
 	if t.NewPartitions < t.Partitions {
-		grown, err := c.to.UpdatePartitions(ctx, int(t.Partitions), t.Topic)
+		grown, err := c.kafka.UpdatePartitions(ctx, int(t.Partitions), t.Topic)
 		if err != nil || errors.Is(grown[t.Topic].Err, kerr.InvalidPartitions) { // an earlier attempt has added them
 			return err
 		}
 		return client.Explain(grown[t.Topic].Err, grown[t.Topic].ErrMessage)
 	}
-	ours, err := c.from.ExistingTopics(ctx, t.Topic)
+	described, err := c.chronik.ExistingTopics(ctx, t.Topic)
 	if err != nil {
 		return err
 	}
-	brokers, err := c.to.ListBrokers(ctx)
+	brokers, err := c.kafka.ListBrokers(ctx)
 	if err != nil {
 		return err
 	}
-	all, err := c.from.TopicSettings(ctx, t.Topic)
+	all, err := c.chronik.TopicSettings(ctx, t.Topic)
 	if err != nil {
 		return err
 	}
 	copied := map[string]*string{}
 	for _, s := range all {
-		if d, _ := settings.LookupTopic(s.Key); d.Own { // Kafka would refuse the topic
+		if d, _ := settings.LookupTopic(s.Key); d.Own { // only chronik has this setting, and Kafka would reject it
 			continue
 		}
-		// Tiered storage is each cluster's own affair.
+		// Tiered storage is configured for each cluster separately.
 		tiering := strings.HasPrefix(s.Key, "remote.") || strings.HasPrefix(s.Key, "local.")
-		if s.Source == kmsg.ConfigSourceDynamicTopicConfig && !tiering || s.Key == "cleanup.policy" || s.Key == "retention.ms" {
+		topicOverride := s.Source == kmsg.ConfigSourceDynamicTopicConfig && !tiering
+		// Kafka's defaults for these two could delete records that chronik keeps.
+		alwaysCopied := s.Key == "cleanup.policy" || s.Key == "retention.ms"
+		if topicOverride || alwaysCopied {
 			copied[s.Key] = s.Value
 		}
 	}
-	replicas := min(len(ours[t.Topic].Partitions[0].Replicas), len(brokers))
-	made, err := c.to.CreateTopic(ctx, t.Partitions, int16(replicas), copied, t.Topic)
+	replicas := min(len(described[t.Topic].Partitions[0].Replicas), len(brokers))
+	created, err := c.kafka.CreateTopic(ctx, t.Partitions, int16(replicas), copied, t.Topic)
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil
 	}
-	return client.Explain(err, made.ErrMessage)
+	return client.Explain(err, created.ErrMessage)
 }
 
-// newProducer gets a producer id from Kafka.
+// newProducer replaces c.producer with a new idempotent producer id from Kafka.
 func (c *Copier) newProducer(ctx context.Context) (err error) {
 	if c.producer, err = c.initProducer(ctx, nil); err != nil {
 		return fmt.Errorf("get a producer id from Kafka: %w", err)
@@ -112,16 +118,18 @@ func (c *Copier) newProducer(ctx context.Context) (err error) {
 	return nil
 }
 
+// initProducer sends InitProducerId to Kafka. transactionalID is nil for a producer that is only idempotent.
 func (c *Copier) initProducer(ctx context.Context, transactionalID *string) (p producer, _ error) {
 	err := withRetries(ctx, func() error {
 		request := kmsg.NewPtrInitProducerIDRequest()
-		request.TransactionalID, request.TransactionTimeoutMillis = transactionalID, fillerTimeoutMs
-		answer, err := request.RequestWith(ctx, c.to)
+		request.TransactionalID = transactionalID
+		request.TransactionTimeoutMillis = fillerTimeoutMs
+		response, err := request.RequestWith(ctx, c.kafka)
 		if err != nil {
 			return err
 		}
-		p = producer{ID: answer.ProducerID, Epoch: answer.ProducerEpoch}
-		return kerr.ErrorForCode(answer.ErrorCode)
+		p = producer{ID: response.ProducerID, Epoch: response.ProducerEpoch}
+		return kerr.ErrorForCode(response.ErrorCode)
 	})
 	return p, err
 }

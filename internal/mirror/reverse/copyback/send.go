@@ -21,68 +21,84 @@ import (
 // requestBytesMax bounds the batches of one Produce request, well below what brokers and hosted services accept.
 const requestBytesMax = 1 << 20
 
-// send writes the first queued batch of each partition to Kafka, after filling the offsets before it.
-func (c *Copier) send(ctx context.Context, due []*partition) error {
+// send writes the first queued batch of each partition to Kafka exactly once. It fills the offset gap before each
+// batch, and then repeats these steps until every batch is confirmed:
+//
+//  1. Describe the batches in the journal, with the offsets that Kafka is expected to assign.
+//  2. Produce the batches.
+//  3. Confirm the batches that Kafka has acknowledged.
+//
+// A request that fails may still have been appended. So a retry first searches Kafka's log, and sends only the batches
+// that are missing there. For example, a batch for the offsets 150 to 179 times out, and Kafka's log now ends at 180.
+// The retry finds the batch's producer id and sequence number at offset 150, and confirms it without sending it again.
+func (c *Copier) send(ctx context.Context, partitions []*partition) error {
 	targets := map[*partition]int64{}
-	for _, p := range due {
-		targets[p] = p.queue[0].runs[0].From
+	for _, p := range partitions {
+		targets[p] = p.queue[0].runs[0].Chronik
 	}
-	if err := c.fill(ctx, targets); err != nil {
+	if err := c.fillGaps(ctx, targets); err != nil {
 		return err
 	}
-	left, again := slices.Clone(due), false
+	confirmed := func(p *partition) bool { return p.unconfirmedBatch == nil }
+	pending := slices.Clone(partitions)
+	isRetry := false
 	return withRetries(ctx, func() error {
-		if again {
-			if err := c.settle(ctx, left); err != nil {
+		if isRetry {
+			if err := c.resolveUnconfirmed(ctx, pending); err != nil {
 				return err
 			}
-			left = slices.DeleteFunc(left, func(p *partition) bool { return p.doubt == nil })
+			pending = slices.DeleteFunc(pending, confirmed)
 		}
-		again = true
-		if err := c.announce(ctx, left); err != nil {
+		isRetry = true
+		if err := c.journalBatches(ctx, pending); err != nil {
 			return retry.Permanent(err)
 		}
-		failure := c.produce(ctx, left)
-		if err := c.confirm(ctx, left); err != nil {
+		produceErr := c.produce(ctx, pending)
+		if err := c.confirmBatches(ctx, pending); err != nil {
 			return err
 		}
-		left = slices.DeleteFunc(left, func(p *partition) bool { return p.doubt == nil })
-		return failure
+		pending = slices.DeleteFunc(pending, confirmed)
+		return produceErr
 	})
 }
 
-// announce enters the next batch of each partition into the journal.
-func (c *Copier) announce(ctx context.Context, partitions []*partition) error {
+// journalBatches describes each partition's first queued batch in the journal, and makes it the partition's unconfirmed
+// batch. The entry predicts that Kafka will append the batch at its current log end offset.
+func (c *Copier) journalBatches(ctx context.Context, partitions []*partition) error {
 	var entries []entry
 	for _, p := range partitions {
-		if p.forgotten {
+		if p.producerExpired {
 			if err := c.renewProducer(ctx, p); err != nil {
 				return err
 			}
 		}
-		s := &step{producer: p.producer, Runs: slices.Clone(p.queue[0].runs)}
-		s.After, _ = p.offsets.next()
-		s.moveTo(p.end)
-		p.doubt, entries = s, append(entries, entry{Topic: p.topic, Partition: p.index, Step: s})
+		b := &journaledBatch{producer: p.producer, Runs: slices.Clone(p.queue[0].runs)}
+		b.After, _ = p.offsets.next()
+		b.setKafkaBase(p.kafkaEnd)
+		p.unconfirmedBatch = b
+		entries = append(entries, entry{Topic: p.topic, Partition: p.index, Batch: b})
 	}
-	return c.record(ctx, entries...)
+	return c.appendJournal(ctx, entries...)
 }
 
-// renewProducer gives a partition a producer id that it has not used yet.
+// renewProducer replaces a partition's expired producer id, and restarts its sequence at 0. Partitions share ids, so a
+// new id is requested only if this partition already uses the newest one.
 func (c *Copier) renewProducer(ctx context.Context, p *partition) error {
 	if p.producer.ID == c.producer.ID {
 		if err := c.newProducer(ctx); err != nil {
 			return err
 		}
 	}
-	p.producer, p.forgotten = c.producer, false
+	p.producer = c.producer
+	p.producerExpired = false
 	return nil
 }
 
-// produce sends the announced batches to their leaders, and marks those as found that Kafka acknowledges.
+// produce sends the unconfirmed batches to their leaders, in concurrent requests of up to requestBytesMax. It returns
+// the first error. After an error, the next call looks the leaders up again.
 func (c *Copier) produce(ctx context.Context, partitions []*partition) (err error) {
 	if c.leaders == nil {
-		if c.leaders, err = c.to.ListTopics(ctx, c.topicNames()...); err != nil {
+		if c.leaders, err = c.kafka.ListTopics(ctx, c.topicNames()...); err != nil {
 			return err
 		}
 	}
@@ -96,32 +112,36 @@ func (c *Copier) produce(ctx context.Context, partitions []*partition) (err erro
 	}
 	var sending sync.WaitGroup
 	failures := make(chan error, len(partitions))
-	for leader, led := range byLeader {
-		for len(led) > 0 {
+	for leader, unsent := range byLeader {
+		for len(unsent) > 0 {
 			n := 1
-			for bytes := led[0].queue[0].bytes; n < len(led) && bytes+led[n].queue[0].bytes <= requestBytesMax; n++ {
-				bytes += led[n].queue[0].bytes
+			for bytes := unsent[0].queue[0].bytes; n < len(unsent) && bytes+unsent[n].queue[0].bytes <= requestBytesMax; n++ {
+				bytes += unsent[n].queue[0].bytes
 			}
-			some := led[:n]
-			sending.Go(func() { failures <- c.produceAt(ctx, leader, some) })
-			led = led[n:]
+			inRequest := unsent[:n]
+			sending.Go(func() { failures <- c.produceToLeader(ctx, leader, inRequest) })
+			unsent = unsent[n:]
 		}
 	}
 	sending.Wait()
 	close(failures)
 	for failure := range failures {
 		if failure != nil {
-			err, c.leaders = cmp.Or(err, failure), nil
+			err = cmp.Or(err, failure)
+			c.leaders = nil
 		}
 	}
 	return err
 }
 
-func (c *Copier) produceAt(ctx context.Context, leader int32, partitions []*partition) error {
+// produceToLeader sends the partitions' unconfirmed batches in one Produce request, and sets inKafka on each batch that
+// the leader acknowledges with an offset. If any batch fails, it returns the last such error.
+func (c *Copier) produceToLeader(ctx context.Context, leader int32, partitions []*partition) error {
 	if leader < 0 {
 		return fmt.Errorf("write %s to Kafka: %w", partitions[0], kerr.LeaderNotAvailable)
 	}
-	request, indexes := kmsg.NewPtrProduceRequest(), map[string]int{}
+	request := kmsg.NewPtrProduceRequest()
+	indexes := map[string]int{}
 	request.Acks = -1
 	for _, p := range partitions {
 		if _, ok := indexes[p.topic]; !ok {
@@ -129,116 +149,136 @@ func (c *Copier) produceAt(ctx context.Context, leader int32, partitions []*part
 			request.Topics = append(request.Topics, kmsg.ProduceRequestTopic{Topic: p.topic})
 		}
 		t := &request.Topics[indexes[p.topic]]
-		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p.index, Records: p.queue[0].encode(p.doubt.producer)})
+		records := p.queue[0].encode(p.unconfirmedBatch.producer)
+		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p.index, Records: records})
 	}
-	response, failure := request.RequestWith(ctx, c.to.Broker(leader))
+	response, failure := request.RequestWith(ctx, c.kafka.Broker(leader))
 	if failure != nil {
 		return fmt.Errorf("write to Kafka's node %d: %w", leader, failure)
 	}
-	answers := map[partitionKey]kmsg.ProduceResponseTopicPartition{}
+	results := map[partitionKey]kmsg.ProduceResponseTopicPartition{}
 	for _, t := range response.Topics {
-		for _, answer := range t.Partitions {
-			answers[partitionKey{t.Topic, answer.Partition}] = answer
+		for _, result := range t.Partitions {
+			results[partitionKey{t.Topic, result.Partition}] = result
 		}
 	}
 	for _, p := range partitions {
-		answer, ok := answers[p.partitionKey]
-		switch err := client.ResponseError(answer.ErrorCode, answer.ErrorMessage); {
-		case !ok || errors.Is(err, kerr.DuplicateSequenceNumber) || err == nil && answer.BaseOffset < 0:
-			failure = fmt.Errorf("write %s to Kafka: the answer has no offset", p)
+		result, ok := results[p.partitionKey]
+		err := client.ResponseError(result.ErrorCode, result.ErrorMessage)
+		ackedWithoutOffset := err == nil && result.BaseOffset < 0
+		// The errors of the first and third case omit Kafka's error code, so that send retries.
+		switch {
+		case !ok || errors.Is(err, kerr.DuplicateSequenceNumber) || ackedWithoutOffset:
+			failure = fmt.Errorf("write %s to Kafka: the Produce response has no offset", p)
 		case err == nil:
-			p.doubt.locate(answer.BaseOffset)
+			p.unconfirmedBatch.markInKafka(result.BaseOffset)
 		case errors.Is(err, kerr.UnknownProducerID) || errors.Is(err, kerr.OutOfOrderSequenceNumber):
-			p.forgotten, failure = true, fmt.Errorf("write %s to Kafka: it has forgotten the producer", p)
+			p.producerExpired = true
+			failure = fmt.Errorf("write %s to Kafka: unknown producer id, or out of order sequence number", p)
 		default:
-			failure = fmt.Errorf("write %s from offset %d on to Kafka: %w%s", p, p.doubt.Runs[0].From, c.unlessFenced(err), remedy(err))
+			failure = fmt.Errorf("write %s from offset %d on to Kafka: %w%s", p, p.unconfirmedBatch.Runs[0].Chronik,
+				c.retriableIfFenced(err), remedy(err))
 		}
 	}
 	return failure
 }
 
+// remedy returns advice to append to the text of a Produce error, or "" if there is none.
 func remedy(err error) string {
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
-		return "; raise the topic's max.message.bytes and segment.bytes there"
+		return "; raise the topic's max.message.bytes and segment.bytes at Kafka"
 	case errors.Is(err, kerr.InvalidTimestamp):
-		return "; raise the topic's limits for message.timestamp there"
+		return "; raise the topic's limits for message.timestamp at Kafka"
 	case errors.Is(err, kerr.UnsupportedForMessageFormat):
-		return "; raise the topic's message.format.version there to 0.11.0 or later"
+		return "; raise the topic's message.format.version at Kafka to 0.11.0 or later"
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return "; the login of --source-config needs WRITE on the topic"
+		return "; the user in --source-config needs WRITE on the topic"
 	}
 	return ""
 }
 
-// locate notes the offset at which Kafka has a step's first record.
-func (s *step) locate(base int64) {
-	s.found, s.moved = true, s.moved || s.Runs[0].To != base
-	s.moveTo(base)
+// markInKafka records that Kafka has the batch, with its first record at the offset base.
+func (b *journaledBatch) markInKafka(base int64) {
+	b.inKafka = true
+	b.mispredicted = b.mispredicted || b.Runs[0].Kafka != base
+	b.setKafkaBase(base)
 }
 
-// settle finds out whether the steps in doubt have reached Kafka, and confirms those that have.
-func (c *Copier) settle(ctx context.Context, partitions []*partition) error {
+// resolveUnconfirmed searches Kafka's logs for the partitions' unconfirmed batches, and confirms those that it finds.
+// The other batches stay unconfirmed, and must be sent again.
+func (c *Copier) resolveUnconfirmed(ctx context.Context, partitions []*partition) error {
 	if err := c.refreshEnds(ctx, partitions); err != nil {
 		return err
 	}
-	if err := c.findDoubtful(ctx, partitions); err != nil {
+	if err := c.findUnconfirmed(ctx, partitions); err != nil {
 		return err
 	}
-	return c.confirm(ctx, partitions)
+	return c.confirmBatches(ctx, partitions)
 }
 
-// findDoubtful looks for the steps in doubt in Kafka's logs. Compaction keeps the header of a producer's last batch.
-func (c *Copier) findDoubtful(ctx context.Context, partitions []*partition) error {
+// findUnconfirmed reads Kafka's logs from the last confirmed record to kafkaEnd, and sets inKafka on each unconfirmed
+// batch whose producer id and sequence number it finds. That works in compacted topics too, because compaction keeps
+// the header of a producer's last batch.
+func (c *Copier) findUnconfirmed(ctx context.Context, partitions []*partition) error {
 	var ranges []scan.Range
 	for _, p := range partitions {
-		if _, from := p.offsets.next(); p.doubt != nil && !p.doubt.found {
-			ranges = append(ranges, scan.Range{Topic: p.topic, Partition: p.index, From: from, To: p.end})
+		if _, from := p.offsets.next(); p.unconfirmedBatch != nil && !p.unconfirmedBatch.inKafka {
+			ranges = append(ranges, scan.Range{Topic: p.topic, Partition: p.index, From: from, To: p.kafkaEnd})
 		}
 	}
-	reader := scan.Reader{Cluster: c.to, Uncommitted: true, RetryTimeout: retryTimeout}
+	reader := scan.Reader{Cluster: c.kafka, Uncommitted: true, RetryTimeout: retryTimeout}
 	return reader.Read(ctx, ranges, scan.Visitor{Batch: func(r scan.Range, b record.Batch) error {
-		s := c.partitions[partitionKey{r.Topic, r.Partition}].doubt
-		if int64(b.ProducerID()) != s.ID || int32(b.BaseSequence()) != s.Sequence {
+		wanted := c.partitions[partitionKey{r.Topic, r.Partition}].unconfirmedBatch
+		if int64(b.ProducerID()) != wanted.ID || int32(b.BaseSequence()) != wanted.Sequence {
 			return nil
 		}
-		if int64(b.LastOffsetDelta())+1 != s.count() {
-			return retry.Permanent(fmt.Errorf("at Kafka, %s-%d has a batch at offset %d that another run has sent; leave the topic out with --exclude-topics",
+		if int64(b.LastOffsetDelta())+1 != wanted.recordCount() {
+			return retry.Permanent(fmt.Errorf("at Kafka, %s-%d has a batch at offset %d that another run has sent; "+
+				"leave the topic out with --exclude-topics",
 				r.Topic, r.Partition, b.BaseOffset()))
 		}
-		s.locate(int64(b.BaseOffset()))
+		wanted.markInKafka(int64(b.BaseOffset()))
 		return nil
 	}})
 }
 
-// confirm adds the steps that were found to the offset maps. It first corrects the journal where Kafka has assigned other
-// offsets than expected.
-func (c *Copier) confirm(ctx context.Context, partitions []*partition) error {
-	found := slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool { return p.doubt == nil || !p.doubt.found })
+// confirmBatches confirms each unconfirmed batch that is known to be in Kafka: it adds the batch to the partition's
+// offset map, and advances the sequence number.
+//
+// If Kafka has assigned other offsets than predicted, the journal is corrected first. For example, a batch was
+// journaled for offset 150, but another producer appended two records before it. A second entry with the same After
+// then says 152.
+func (c *Copier) confirmBatches(ctx context.Context, partitions []*partition) error {
+	found := slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool {
+		return p.unconfirmedBatch == nil || !p.unconfirmedBatch.inKafka
+	})
 	var corrections []entry
 	for _, p := range found {
-		if _, to := p.offsets.next(); p.doubt.Runs[0].To < to {
-			return retry.Permanent(fmt.Errorf("at Kafka, %s has lost the records from offset %d on, which it had acknowledged", p, p.doubt.Runs[0].To))
+		if _, confirmedEnd := p.offsets.next(); p.unconfirmedBatch.Runs[0].Kafka < confirmedEnd {
+			return retry.Permanent(fmt.Errorf("at Kafka, %s has lost the records from offset %d on, which it had acknowledged",
+				p, p.unconfirmedBatch.Runs[0].Kafka))
 		}
-		if p.doubt.moved {
-			corrections = append(corrections, entry{Topic: p.topic, Partition: p.index, Step: p.doubt})
+		if p.unconfirmedBatch.mispredicted {
+			corrections = append(corrections, entry{Topic: p.topic, Partition: p.index, Batch: p.unconfirmedBatch})
 		}
 	}
-	if err := c.record(ctx, corrections...); err != nil {
+	if err := c.appendJournal(ctx, corrections...); err != nil {
 		return retry.Permanent(err)
 	}
 	for _, p := range found {
-		p.producer, p.forgotten = p.doubt.producer, false
-		p.producer.Sequence = int32((int64(p.producer.Sequence) + p.doubt.count()) & math.MaxInt32)
+		p.producer = p.unconfirmedBatch.producer
+		p.producerExpired = false
+		p.producer.Sequence = int32((int64(p.producer.Sequence) + p.unconfirmedBatch.recordCount()) & math.MaxInt32)
 		p.confirm()
-		_, to := p.offsets.next()
-		p.end = max(p.end, to)
+		_, confirmedEnd := p.offsets.next()
+		p.kafkaEnd = max(p.kafkaEnd, confirmedEnd)
 	}
 	return nil
 }
 
-func (s *step) count() (records int64) {
-	for _, r := range s.Runs {
+func (b *journaledBatch) recordCount() (records int64) {
+	for _, r := range b.Runs {
 		records += r.Count
 	}
 	return records

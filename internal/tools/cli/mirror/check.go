@@ -12,16 +12,16 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const checkDescription = `Say what a mirror with these flags would need: the sizes against this cluster's disks, the time
-of the first copy, missing rights, old message formats, settings and features that differ, who
-is writing, and what will not come along.
+const checkDescription = `Check whether a cluster can be migrated by a mirror with these flags. The report shows the disk
+space needed, the duration of the initial copy, missing permissions, old message formats,
+settings and features that differ, active producers, and what would not be copied.
 
-It changes nothing. This cluster's controller asks the source, and reads its records for a few
-seconds to measure the rate. The exit code is 1 if it finds a problem.`
+The check changes nothing. This cluster's controller connects to the source, and reads records
+for a few seconds to measure the throughput. The exit code is 1 if the check finds a problem.`
 
 func checkCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "check", Short: "Say what a move from another cluster needs", Long: checkDescription,
+		Use: "check", Short: "Check whether a cluster can be migrated", Long: checkDescription,
 		Example: "  chronik mirror check --source $KAFKA\n  chronik mirror check --source-config cloud.properties --topics 'invoices.*'",
 		Args:    cobra.NoArgs,
 	}
@@ -31,7 +31,7 @@ func checkCommand(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		r, err := run(cmd, env, func(c mirrors.Client) (*mirrorjob.CheckResult, error) {
+		r, err := runWithProgress(cmd, env, func(c mirrors.Client) (*mirrorjob.CheckResult, error) {
 			return c.Check(cmd.Context(), mirrorjob.Check{Spec: spec}, login)
 		})
 		if err != nil {
@@ -70,7 +70,7 @@ func checkPage(p *cli.Page, r *mirrorjob.CheckResult) {
 	if r.Seconds < 0 {
 		p.Field("First copy", "unknown")
 	} else {
-		p.Field("First copy", "about "+seconds(float64(max(r.Seconds, 1))))
+		p.Field("First copy", "about "+formatSeconds(float64(max(r.Seconds, 1))))
 	}
 	p.Field("Rates", fmt.Sprintf("one node reads %s/s, producers write %s/s", size(r.ReadRate), size(r.WriteRate)))
 	rows := p.Table("topic", "partitions", "replicas", "offsets", "size", "written")
@@ -81,9 +81,10 @@ func checkPage(p *cli.Page, r *mirrorjob.CheckResult) {
 		}
 		rows.Row(t.Name, t.Partitions, t.ReplicationFactor, t.Offsets, bytes, t.Written)
 	}
-	labels := map[mirrorjob.Severity]any{mirrorjob.Problem: cli.Bad("Problem:"), mirrorjob.Warning: cli.Warn("Warning:"), mirrorjob.Note: "Note:"}
+	labels := map[mirrorjob.Severity]any{mirrorjob.Problem: cli.Bad("Problem:"), mirrorjob.Warning: cli.Warn("Warning:"),
+		mirrorjob.Note: "Note:"}
 	for _, f := range r.Findings {
-		p.Line("%s %s", labels[f.Severity], strings.TrimSuffix(f.Text+": "+some(f.Names), ": "))
+		p.Line("%s %s", labels[f.Severity], strings.TrimSuffix(f.Text+": "+joinNames(f.Names), ": "))
 		if f.Remedy != "" {
 			p.Line("  Remedy: %s", f.Remedy)
 		}
@@ -92,5 +93,6 @@ func checkPage(p *cli.Page, r *mirrorjob.CheckResult) {
 	if countOf(r, mirrorjob.Problem) > 0 {
 		summary = cli.Bad
 	}
-	p.Line("%s", summary(fmt.Sprintf("Problems: %d, warnings: %d. Nothing was changed.", countOf(r, mirrorjob.Problem), countOf(r, mirrorjob.Warning))))
+	p.Line("%s", summary(fmt.Sprintf("Problems: %d, warnings: %d. Nothing was changed.", countOf(r, mirrorjob.Problem),
+		countOf(r, mirrorjob.Warning))))
 }

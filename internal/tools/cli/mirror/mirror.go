@@ -1,5 +1,6 @@
-// Package mirror implements "chronik mirror": the commands that copy another cluster into this one, and that move its
-// clients here. The nodes do the work; these commands ask them through package mirrorclient, and show the answers.
+// Package mirror implements "chronik mirror": the commands that copy another cluster into this one, and switch over to
+// the copy. Most commands start a job on the cluster through package client/admin/mirrors, and print its result. Only
+// "reverse" does its work in this process.
 package mirror
 
 import (
@@ -16,39 +17,41 @@ import (
 )
 
 const description = `A mirror copies topics from a Kafka or chronik cluster, the source, with the same offsets.
-Groups' offsets, settings, ACLs and quotas follow. The nodes of this cluster do the copying.
+Groups' offsets, settings, ACLs and quotas are copied too. This cluster's nodes do the copying.
 
 --brokers names this cluster, and --source the other one. list and status need DESCRIBE on
 this cluster, and all other commands ALTER.`
 
 // Command returns "chronik mirror".
 func Command(env *cli.Env) *cobra.Command {
-	c := &cobra.Command{Use: "mirror", Short: "Copy another cluster with the same offsets, and take over from it", Long: description}
+	c := &cobra.Command{Use: "mirror", Short: "Replicate another cluster, for migration or disaster recovery", Long: description}
 	c.AddCommand(checkCommand(env), createCommand(env), listCommand(env), statusCommand(env), verifyCommand(env))
 	c.AddCommand(updateCommand(env), pauseCommand(env), resumeCommand(env), deleteCommand(env))
 	c.AddCommand(promoteCommand(env), failoverCommand(env), reverseCommand(env))
 	return c
 }
 
-// run connects to the cluster, and shows the progress of the jobs that do runs.
-func run[R any](cmd *cobra.Command, env *cli.Env, do func(mirrors.Client) (R, error)) (none R, _ error) {
+// runWithProgress connects to the cluster, and calls do with a client that displays the progress of its jobs.
+func runWithProgress[R any](cmd *cobra.Command, env *cli.Env, do func(mirrors.Client) (R, error)) (none R, _ error) {
 	c, err := env.Connect(cmd.Context())
 	if err != nil {
 		return none, err
 	}
-	step, shown := "", env.Progress("waiting for the controller", 0)
+	step := ""
+	shown := env.Progress("waiting for the controller", 0)
 	defer func() { shown.Done() }()
 	return do(mirrors.Client{Cluster: c, Progress: func(p mirrorjob.Progress) {
 		if p.Step != step {
 			shown.Done()
-			step, shown = p.Step, env.Progress(p.Step, p.Total)
+			step = p.Step
+			shown = env.Progress(p.Step, p.Total)
 		}
 		shown.Set(p.Done, p.Total)
 	}})
 }
 
-// named checks for one argument, a mirror's name.
-func named(cmd *cobra.Command, args []string) error {
+// oneMirrorName checks that a command has exactly one argument, a mirror's name, and that it is not empty.
+func oneMirrorName(cmd *cobra.Command, args []string) error {
 	if len(args) == 1 && args[0] == "" {
 		return cli.Usagef("the mirror's name is empty")
 	}
@@ -65,18 +68,18 @@ func completeMirrors(env *cli.Env) cobra.CompletionFunc {
 	})
 }
 
-// namesShown is how many names a line of the table format has; JSON has all.
+// namesShown is how many names the table format prints on one line. The JSON format has all names.
 const namesShown = 10
 
-// some joins the first few of some names.
-func some(names []string) string {
+// joinNames joins up to namesShown names with commas, and says how many more there are.
+func joinNames(names []string) string {
 	if len(names) > namesShown {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:namesShown], ", "), len(names)-namesShown)
 	}
 	return strings.Join(names, ", ")
 }
 
-// leftOutLines adds a line for each kind and reason.
+// leftOutLines prints the items that are not copied. Items with the same kind and reason share a line.
 func leftOutLines(p *cli.Page, all []mirrorjob.LeftOut) {
 	var reasons []mirrorjob.LeftOut
 	names := map[mirrorjob.LeftOut][]string{}
@@ -88,6 +91,6 @@ func leftOutLines(p *cli.Page, all []mirrorjob.LeftOut) {
 		names[key] = append(names[key], l.Name)
 	}
 	for _, key := range reasons {
-		p.Line("%s %s: %s", cli.Warn("Left out:"), strings.TrimSpace(key.Kind+" "+some(names[key])), key.Reason)
+		p.Line("%s %s: %s", cli.Warn("Left out:"), strings.TrimSpace(key.Kind+" "+joinNames(names[key])), key.Reason)
 	}
 }

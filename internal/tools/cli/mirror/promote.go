@@ -12,60 +12,61 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const promoteDescription = `Make mirrored topics writable. It waits until the source is idle: no write, no new commit
-and no open transaction. It then copies the last records and commits, and answers when all
-leaders take writes. Point the clients to this cluster after that.
+const promoteDescription = `Make mirrored topics writable. The command waits until the source is idle: no writes, no new
+offset commits and no open transactions. It then copies the last records and offsets, and returns
+when all leaders accept writes. Point the clients to this cluster after that.
 
-Stop the source's writers first, or let --fence stop them. It lowers the topics' max.message.bytes
-at the source to the size of a transaction's marker, which only a record of up to 10 bytes passes.
-Where the topics have ACLs, it also denies WRITE to all users. Readers are not affected.
+Stop the source's producers first, or block them with --fence. The fence lowers the topics'
+max.message.bytes at the source to the size of a transaction marker, so only a single record of up
+to 10 bytes is still accepted. On topics that have ACLs, it also denies WRITE to all users.
+Consumers are not affected.
 
-After a minute, or after --timeout if that is given, it gives up: the fence is lifted, and the
-topics follow the source as before. If it is interrupted, run it again.
+After --timeout (one minute by default), the promotion is rolled back: the fence is lifted, and
+mirroring continues. If the command is interrupted, run it again.
 
-With --groups no topic is promoted. It waits until these groups have no members at the source, and
-copies their offsets for the last time. Their consumers can then read from this cluster.`
+With --groups, no topic is promoted. The command waits until these groups have no members at the
+source, and copies their offsets one last time. Their consumers can then read from this cluster.`
 
 func promoteCommand(env *cli.Env) *cobra.Command {
-	var q mirrorjob.Promote
+	var request mirrorjob.Promote
 	var idle time.Duration
 	c := &cobra.Command{
 		Use: "promote NAME", Short: "Make a mirror's topics writable, once the source is idle", Long: promoteDescription,
 		Example: "  chronik mirror promote old --fence\n  chronik mirror promote old --topics orders,payments\n" +
 			"  chronik mirror promote old --groups billing",
-		Args: named, ValidArgsFunction: completeMirrors(env),
+		Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
 	}
-	c.Flags().StringSliceVar(&q.Topics, "topics", nil, "promote only the topics with these `names`")
-	c.Flags().StringSliceVar(&q.Groups, "groups", nil, "move only the groups with these `ids`, and no topic")
-	c.Flags().BoolVar(&q.Fence, "fence", false, "make the source refuse writes to the topics")
+	c.Flags().StringSliceVar(&request.Topics, "topics", nil, "promote only the topics with these `names`")
+	c.Flags().StringSliceVar(&request.Groups, "groups", nil, "move only the groups with these `ids`, and no topic")
+	c.Flags().BoolVar(&request.Fence, "fence", false, "make the source refuse writes to the topics")
 	c.Flags().DurationVar(&idle, "idle", 0, "how long the source must be idle (default 1s, or 500ms with --fence)")
 	c.MarkFlagsMutuallyExclusive("groups", "topics")
 	c.MarkFlagsMutuallyExclusive("groups", "fence")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		given := cmd.Flags().Changed
 		switch {
-		case given("topics") && len(q.Topics) == 0, given("groups") && len(q.Groups) == 0:
+		case given("topics") && len(request.Topics) == 0, given("groups") && len(request.Groups) == 0:
 			return cli.Usagef("--topics or --groups is empty; leave it out to promote all topics")
 		case given("idle") && idle < time.Millisecond:
 			return cli.Usagef("--idle must be at least 1ms")
 		case given("timeout"):
-			q.TimeoutMs = max(env.Timeout().Milliseconds(), 1)
+			request.TimeoutMs = max(env.Timeout().Milliseconds(), 1)
 		}
-		q.IdleMs = idle.Milliseconds()
-		r, err := run(cmd, env, func(c mirrors.Client) (*mirrorjob.PromoteResult, error) {
-			return c.Promote(cmd.Context(), args[0], q)
+		request.IdleMs = idle.Milliseconds()
+		r, err := runWithProgress(cmd, env, func(c mirrors.Client) (*mirrorjob.PromoteResult, error) {
+			return c.Promote(cmd.Context(), args[0], request)
 		})
 		if err != nil {
 			return err
 		}
-		return env.Print(r, func(p *cli.Page) { promotePage(p, args[0], q, r) })
+		return env.Print(r, func(p *cli.Page) { promotePage(p, args[0], request, r) })
 	}
 	return c
 }
 
-func promotePage(p *cli.Page, name string, q mirrorjob.Promote, r *mirrorjob.PromoteResult) {
-	if len(q.Groups) > 0 {
-		p.Line("%s %s. Point their consumers to this cluster.", cli.Good("Moved groups:"), some(r.Groups))
+func promotePage(p *cli.Page, name string, request mirrorjob.Promote, r *mirrorjob.PromoteResult) {
+	if len(request.Groups) > 0 {
+		p.Line("%s %s. Point their consumers to this cluster.", cli.Good("Moved groups:"), joinNames(r.Groups))
 		return
 	}
 	if len(r.Topics) == 0 {
@@ -76,9 +77,9 @@ func promotePage(p *cli.Page, name string, q mirrorjob.Promote, r *mirrorjob.Pro
 	for _, t := range r.Topics {
 		topics = append(topics, t.Name)
 	}
-	p.Line("%s %s. Point their clients to this cluster.", cli.Good("Promoted topics:"), some(topics))
+	p.Line("%s %s. Point their clients to this cluster.", cli.Good("Promoted topics:"), joinNames(topics))
 	if len(r.Groups) > 0 {
-		p.Line("Copied the last offsets of groups: %s.", some(r.Groups))
+		p.Line("Copied the last offsets of groups: %s.", joinNames(r.Groups))
 	}
 	var left []mirrorjob.LeftOut
 	for _, id := range slices.Sorted(maps.Keys(r.LeftOutGroups)) {
@@ -91,7 +92,7 @@ func promotePage(p *cli.Page, name string, q mirrorjob.Promote, r *mirrorjob.Pro
 	if len(r.Fences) == len(r.Topics) {
 		p.Line("The source refuses writes to the promoted topics.")
 	} else {
-		p.Line("%s the source still takes writes, which are not copied. chronik mirror status %s shows any, and --fence stops them.",
+		p.Line("%s the source still accepts writes, which are not copied. chronik mirror status %s shows any, and --fence stops them.",
 			cli.Warn("Not fenced:"), name)
 	}
 }

@@ -16,19 +16,21 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const reverseDescription = `Bring what this cluster has taken since the promotion to the mirror's source, the old side. The
-command shows its plan, and asks. After an interruption, run it again; it goes on where it was.
-It connects to both clusters, and needs ALTER on those that are chronik.
+const reverseDescription = `Copy records produced since the promotion back to the source cluster, called the old side. The
+command shows its plan, and asks for confirmation. If it is interrupted, run it again to resume.
+It connects to both clusters, and needs ALTER on each chronik cluster.
 
 If the old side is chronik, it becomes a mirror of this cluster with the same name, and this
-cluster's mirror is deleted. Records that only the old side has are saved to --save, where
-chronik log dump reads them, and then cut. Clients stay here until you promote the old side.
+cluster's mirror is deleted. Records that only the old side has are saved to --save, and then
+truncated; chronik log dump reads the saved files. Clients stay here until you promote the old side.
 
-If it is Kafka, the new records are copied there while clients still write. Then the topics here
-are closed to writes, the rest is copied, and the groups' offsets are committed at Kafka. Stop the
-consumers first, and restart all clients with Kafka's address afterwards. Records keep their offsets,
-unless others have written to Kafka meanwhile, or over 10,000 offsets of a partition are compacted,
-deleted or aborted. Groups' offsets are then translated exactly. Only committed records are copied.`
+If the old side is Kafka, the new committed records are copied while clients still produce. Then the
+topics here are closed to writes, the remaining records are copied, and the groups' offsets are
+committed at Kafka. Stop the consumers first, and restart all clients with Kafka's address afterwards.
+
+Records keep their offsets at Kafka, unless other producers have written there since the promotion,
+or over 10,000 offsets of a partition are compacted, deleted or aborted. In those cases the groups'
+offsets are translated, so that consumers resume at the same record.`
 
 // reverseFlags holds the flags of "chronik mirror reverse".
 type reverseFlags struct {
@@ -38,8 +40,8 @@ type reverseFlags struct {
 	dryRun, reopen              bool
 }
 
-// reversed is the command's JSON. Result is missing after --dry-run.
-type reversed struct {
+// reverseOutput is the command's JSON output. Result is omitted with --dry-run.
+type reverseOutput struct {
 	Plan   reverse.Plan    `json:"plan"`
 	Result *reverse.Result `json:"result,omitempty"`
 }
@@ -47,17 +49,19 @@ type reversed struct {
 func reverseCommand(env *cli.Env) *cobra.Command {
 	var o reverseFlags
 	c := &cobra.Command{
-		Use: "reverse NAME", Short: "Go back after a promotion: bring the new records to the old side", Long: reverseDescription,
+		Use: "reverse NAME", Short: "Copy records produced since the promotion back to the source", Long: reverseDescription,
 		Example: "  chronik mirror reverse old --dry-run\n  chronik mirror reverse old --source-config old.properties --yes",
-		Args:    named, ValidArgsFunction: completeMirrors(env),
+		Args:    oneMirrorName, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Mirror = args[0]
 			if !o.reopen {
 				return o.run(cmd.Context(), env)
 			}
-			names, err := run(cmd, env, func(c mirrors.Client) ([]string, error) { return reverse.Reopen(cmd.Context(), c, o.Mirror) })
+			names, err := runWithProgress(cmd, env, func(c mirrors.Client) ([]string, error) {
+				return reverse.Reopen(cmd.Context(), c, o.Mirror)
+			})
 			if err == nil {
-				env.Notef("These topics take writes again: %s.", some(names))
+				env.Notef("These topics accept writes again: %s.", joinNames(names))
 			}
 			return err
 		},
@@ -66,12 +70,15 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 	f.StringSliceVar(&o.source, "source", nil, "`host:port,...` of the old side (default: the mirror's source)")
 	f.StringVar(&o.sourceConfig, "source-config", "", "`file` of Kafka client properties for the old side")
 	f.StringSliceVar(&o.ExcludedTopics, "exclude-topics", nil, "leave out the topics that match these regular `expressions`")
-	f.StringSliceVar(&o.Address, "address", nil, "`host:port,...` at which a chronik old side reaches this cluster (default: its nodes')")
-	f.StringVar(&o.addressConfig, "address-config", "", "`file` of Kafka client properties with which it logs in here")
-	f.StringVar(&o.Save, "save", "", "`directory` for the records that are cut from it (default: NAME-cut)")
-	f.BoolVar(&o.Copy, "copy", false, "copy the records as to Kafka, even if the old side is chronik")
-	f.BoolVar(&o.Translate, "translate", false, "write no transaction markers to Kafka to keep offsets; faster for transactional topics")
-	f.BoolVar(&o.reopen, "reopen", false, "only make the topics writable again that a copy to Kafka has closed")
+	f.StringSliceVar(&o.Address, "address", nil,
+		"`host:port,...` at which a chronik old side reaches this cluster (default: all nodes)")
+	f.StringVar(&o.addressConfig, "address-config", "",
+		"`file` of Kafka client properties with which a chronik old side connects to this cluster")
+	f.StringVar(&o.Save, "save", "", "`directory` for the records that are truncated from a chronik old side (default: NAME-cut)")
+	f.BoolVar(&o.Copy, "copy", false, "produce the records to the old side as if it were Kafka, even if it is chronik")
+	f.BoolVar(&o.Translate, "translate", false,
+		"translate offsets instead of preserving them at Kafka; faster for transactional topics")
+	f.BoolVar(&o.reopen, "reopen", false, "copy nothing, and reopen the topics that a copy to Kafka has closed to writes")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the plan, and change nothing")
 	c.MarkFlagsMutuallyExclusive("reopen", "dry-run")
 	return c
@@ -94,7 +101,9 @@ func (o *reverseFlags) resolve(ctx context.Context, env *cli.Env) error {
 	if err != nil {
 		return fmt.Errorf("--source-config: %w", err)
 	}
-	o.Old.Origin, o.Old.Timeout, o.Save = "the old side at", env.Timeout(), cmp.Or(o.Save, o.Mirror+"-cut")
+	o.Old.Origin = "the old side at"
+	o.Old.Timeout = env.Timeout()
+	o.Save = cmp.Or(o.Save, o.Mirror+"-cut")
 	if o.Login, servers, err = source.Resolve(o.addressConfig); err != nil {
 		return fmt.Errorf("--address-config: %w", err)
 	}
@@ -105,6 +114,7 @@ func (o *reverseFlags) resolve(ctx context.Context, env *cli.Env) error {
 	return err
 }
 
+// storedSource returns the source's bootstrap servers from the mirror's spec.
 func storedSource(ctx context.Context, env *cli.Env, mirror string) ([]string, error) {
 	c, err := env.Connect(ctx)
 	if err != nil {
@@ -117,17 +127,23 @@ func storedSource(ctx context.Context, env *cli.Env, mirror string) ([]string, e
 	return status.Spec.Source, nil
 }
 
+// run plans the reversal, prints the plan, asks for confirmation, and executes the plan.
 func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
 	if err := o.resolve(ctx, env); err != nil {
 		return err
 	}
-	step, shown := "", env.Progress("connecting", 0)
-	stop := func() { shown.Done(); step = "" }
+	step := ""
+	shown := env.Progress("connecting", 0)
+	stop := func() {
+		shown.Done()
+		step = ""
+	}
 	defer stop()
 	o.Progress = func(next string, done, total int64) {
 		if next != step {
 			shown.Done()
-			step, shown = next, env.Progress(next, total)
+			step = next
+			shown = env.Progress(next, total)
 		}
 		shown.Set(done, total)
 	}
@@ -138,13 +154,14 @@ func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
 	}
 	defer r.Close()
 	if o.dryRun || env.Format() == cli.Table {
-		if err := env.Print(reversed{Plan: r.Plan}, func(p *cli.Page) { o.planPage(p, r.Plan) }); err != nil || o.dryRun {
+		if err := env.Print(reverseOutput{Plan: r.Plan}, func(p *cli.Page) { o.planPage(p, r.Plan) }); err != nil || o.dryRun {
 			return err
 		}
 	}
-	question := fmt.Sprintf("Make %s a read-only mirror of this cluster?", some(r.Plan.Old))
+	question := fmt.Sprintf("Make %s a read-only mirror of this cluster?", joinNames(r.Plan.Old))
 	if r.Plan.Copy != nil {
-		question = fmt.Sprintf("Copy the new records to %s, and close %d topics here to writes?", some(r.Plan.Old), len(r.Plan.Copy.Topics))
+		question = fmt.Sprintf("Copy the new records to %s, and close %d topics here to writes?", joinNames(r.Plan.Old),
+			len(r.Plan.Copy.Topics))
 	}
 	if err := env.Confirm(question); err != nil {
 		return err
@@ -154,7 +171,7 @@ func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
 	if err != nil {
 		return err
 	}
-	if err := env.Print(reversed{r.Plan, result}, func(p *cli.Page) { resultPage(p, r.Plan, result) }); err != nil {
+	if err := env.Print(reverseOutput{r.Plan, result}, func(p *cli.Page) { resultPage(p, r.Plan, result) }); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(result.Groups, func(g copyback.Group) bool { return g.Problem != "" }) {
@@ -169,16 +186,16 @@ func (o *reverseFlags) planPage(p *cli.Page, plan reverse.Plan) {
 	} else {
 		f := plan.Follow
 		p.Field("New source", f.Address)
-		p.Field("Topics that go on", some(f.Kept))
-		p.Field("New topics", some(f.New))
-		if len(f.Cuts) == 0 {
+		p.Field("Existing topics", joinNames(f.Kept))
+		p.Field("New topics", joinNames(f.New))
+		if len(f.Truncations) == 0 {
 			p.Line("The old side has no records that this cluster lacks.")
 		} else {
-			rows := p.Table("topic", "partition", "cut from", "offsets")
-			for _, c := range f.Cuts {
+			rows := p.Table("topic", "partition", "truncate from", "offsets")
+			for _, c := range f.Truncations {
 				rows.Row(c.Topic, c.Partition, c.From, c.To-c.From)
 			}
-			p.Line("Only the old side has these records. They are saved to %s, and then cut.", o.Save)
+			p.Line("Only the old side has these records. They are saved to %s, and then truncated.", o.Save)
 		}
 	}
 	leftOutLines(p, plan.LeftOut)
@@ -212,10 +229,11 @@ func offsetsCell(same bool) cli.Cell {
 
 func resultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
 	if plan.Copy == nil {
-		for _, c := range r.Cuts {
+		for _, c := range r.Truncations {
 			p.Line("Saved offsets %d to %d of %s-%d in %s", c.From, c.To-1, c.Topic, c.Partition, c.File)
 		}
-		p.Line("The old side follows this cluster. Watch it with: chronik mirror status %s --brokers %s", plan.Mirror, plan.Old[0])
+		p.Line("The old side follows this cluster. Watch it with: chronik mirror status %s --brokers %s", plan.Mirror,
+			plan.Old[0])
 		return
 	}
 	p.Line("")
@@ -230,7 +248,7 @@ func resultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
 		rows.Row(g.Group, g.Offsets, cli.Warn(g.Problem))
 	}
 	if slices.ContainsFunc(r.Topics, func(t copyback.Result) bool { return !t.SameOffsets }) {
-		p.Line("For offsets that are kept outside Kafka, topic %s says where each record has gone.", r.Journal)
+		p.Line("For offsets that are kept outside Kafka, topic %s maps each record to its new offset.", r.Journal)
 	}
-	p.Line("The topics here are closed. Restart the clients with the address %s.", some(plan.Old))
+	p.Line("The topics here are closed. Restart the clients with the address %s.", joinNames(plan.Old))
 }

@@ -36,35 +36,41 @@ func addSpecFlags(c *cobra.Command) *specFlags {
 	f.set.StringVar(&f.file, "source-config", "", "`file` of Kafka client properties, for the source's brokers, TLS and SASL")
 	f.set.StringSliceVar(&s.Topics, "topics", nil, "copy the topics that match these regular `expressions` (default: all)")
 	f.set.StringSliceVar(&s.ExcludedTopics, "exclude-topics", nil, "leave out the topics that match these regular `expressions`")
-	f.set.StringSliceVar(&s.Groups, "groups", nil, "copy the offsets of the groups that match these regular `expressions` (default: all)")
+	f.set.StringSliceVar(&s.Groups, "groups", nil,
+		"copy the offsets of the groups that match these regular `expressions` (default: all)")
 	f.set.StringSliceVar(&s.ExcludedGroups, "exclude-groups", nil, "leave out the groups that match these regular `expressions`")
-	f.set.Int16Var(&s.ReplicationFactor, "replication-factor", 0, "`number` of replicas of new topics (default: the source's, if nodes allow)")
+	f.set.Int16Var(&s.ReplicationFactor, "replication-factor", 0,
+		"`number` of replicas of new topics (default: the source's, if nodes allow)")
 	f.set.StringArrayVar(&f.settings, "set", nil, "`name=value` of a topic setting that overrides the source's; may be repeated")
-	f.set.Int64Var(&s.Rate, "rate", 0, "limit the whole cluster's copying, in `bytes` per second (0: no limit)")
+	f.set.Int64Var(&s.Rate, "rate", 0, "throttle the mirror across all nodes, in `bytes` per second (0: no limit)")
 	f.set.BoolVar(&s.NoACLs, "no-acls", false, "do not copy ACLs")
 	f.set.BoolVar(&s.NoQuotas, "no-quotas", false, "do not copy quotas")
-	f.set.StringVar(&s.SchemaRegistry, "schema-registry", "", "`URL` of the source's schema registry (default: --source-config's, or a chronik source's own)")
-	f.set.StringVar(&s.SchemaTopic, "schema-topic", "", "the source's `topic` that has its schema registry's state, such as _schemas")
-	f.set.BoolVar(&s.NoSchemas, "no-schemas", false, "do not follow the source's schema registry")
+	f.set.StringVar(&s.SchemaRegistry, "schema-registry", "",
+		"`URL` of the source's schema registry (default: --source-config's, or a chronik source's own)")
+	f.set.StringVar(&s.SchemaTopic, "schema-topic", "",
+		"the source's `topic` that has its schema registry's state, such as _schemas")
+	f.set.BoolVar(&s.NoSchemas, "no-schemas", false, "do not copy the source's schema registry")
 	c.MarkFlagsMutuallyExclusive("schema-registry", "schema-topic")
 	return f
 }
 
-// addRunning adds the flags that do not bear on a check.
-func (f *specFlags) addRunning() *specFlags {
-	f.set.BoolVar(&f.spec.SkipGaps, "skip-gaps", false, "go on after records that the source has deleted before they were copied")
+// addRuntimeFlags adds the flags that only matter for a running mirror, and that check therefore lacks.
+func (f *specFlags) addRuntimeFlags() *specFlags {
+	f.set.BoolVar(&f.spec.SkipGaps, "skip-gaps", false,
+		"skip records that the source has deleted before they were copied, instead of halting")
 	f.set.DurationVar(&f.interval, "interval", time.Second, "how often groups' offsets are copied and a checkpoint is taken")
 	return f
 }
 
-// parse checks the flags, and reads the source's client file.
+// parse validates the flags, and returns the spec and the login, which it reads from --source-config.
 func (f *specFlags) parse() (s model.MirrorSpec, login mirrorjob.Login, err error) {
 	s = f.spec
 	s.Source = client.SplitServers(strings.Join(s.Source, ","))
+	intervalInRange := f.interval >= intervalMin && f.interval <= intervalMax
 	switch {
 	case s.Rate < 0, s.ReplicationFactor < 0:
 		return s, nil, cli.Usagef("--rate and --replication-factor cannot be negative")
-	case f.set.Changed("interval") && (f.interval < intervalMin || f.interval > intervalMax):
+	case f.set.Changed("interval") && !intervalInRange:
 		return s, nil, cli.Usagef("--interval must be from %s to %s", intervalMin, intervalMax)
 	case f.set.Changed("source") && len(s.Source) == 0:
 		return s, nil, cli.Usagef("--source is empty")
@@ -88,20 +94,23 @@ func (f *specFlags) parse() (s model.MirrorSpec, login mirrorjob.Login, err erro
 	if len(s.Source) == 0 {
 		s.Source = servers
 	}
-	if f.set.Changed("schema-topic") || s.SchemaRegistry == "" && (s.NoSchemas || f.set.Changed("schema-registry")) {
+	// --no-schemas and an empty --schema-registry both override a registry URL in the file.
+	ignoreFileURL := s.NoSchemas || f.set.Changed("schema-registry")
+	noRegistryURL := s.SchemaRegistry == "" && ignoreFileURL
+	if f.set.Changed("schema-topic") || noRegistryURL {
 		return s, login, nil
 	}
-	var ofRegistry mirrorjob.Login
-	if s.SchemaRegistry, ofRegistry, err = source.ResolveRegistry(f.file, s.SchemaRegistry); err != nil {
+	var registryLogin mirrorjob.Login
+	if s.SchemaRegistry, registryLogin, err = source.ResolveRegistry(f.file, s.SchemaRegistry); err != nil {
 		return s, nil, fmt.Errorf("the source's schema registry: %w", err)
 	}
 	all := mirrorjob.Login{}
 	maps.Copy(all, login)
-	maps.Copy(all, ofRegistry)
+	maps.Copy(all, registryLogin)
 	return s, all, nil
 }
 
-// parseNew is parse for a mirror that does not exist yet.
+// parseNew returns the spec and the login for a new mirror. It requires a source, and rejects empty lists of patterns.
 func (f *specFlags) parseNew() (model.MirrorSpec, mirrorjob.Login, error) {
 	s, login, err := f.parse()
 	switch {
@@ -114,17 +123,18 @@ func (f *specFlags) parseNew() (model.MirrorSpec, mirrorjob.Login, error) {
 	return s, login, err
 }
 
-// parseUpdate is parse for the flags that are given.
+// parseUpdate returns an update that changes only what the command line and --source-config specify, and the login.
 func (f *specFlags) parseUpdate() (mirrorjob.Update, mirrorjob.Login, error) {
 	s, login, err := f.parse()
 	list := func(flag string, patterns []string) *[]string { return given(f, flag, append([]string{}, patterns...)) }
 	registry := given(f, "schema-registry", s.SchemaRegistry)
-	if s.SchemaRegistry != "" { // also that of the file
+	if s.SchemaRegistry != "" { // the URL may come from --source-config, without the flag
 		registry = &s.SchemaRegistry
 	}
 	return mirrorjob.Update{
-		SchemaRegistry: registry, SchemaTopic: given(f, "schema-topic", s.SchemaTopic), NoSchemas: given(f, "no-schemas", s.NoSchemas),
-		Source: s.Source, NewLogin: f.file != "", Set: s.Settings,
+		SchemaRegistry: registry, SchemaTopic: given(f, "schema-topic", s.SchemaTopic),
+		NoSchemas: given(f, "no-schemas", s.NoSchemas),
+		Source:    s.Source, NewLogin: f.file != "", Set: s.Settings,
 		Topics: list("topics", s.Topics), ExcludedTopics: list("exclude-topics", s.ExcludedTopics),
 		Groups: list("groups", s.Groups), ExcludedGroups: list("exclude-groups", s.ExcludedGroups),
 		ReplicationFactor: given(f, "replication-factor", s.ReplicationFactor),
@@ -136,7 +146,7 @@ func (f *specFlags) parseUpdate() (mirrorjob.Update, mirrorjob.Login, error) {
 	}, login, err
 }
 
-// given returns nil unless a flag is on the command line.
+// given returns a pointer to value if the flag is on the command line, and nil otherwise.
 func given[T any](f *specFlags, flag string, value T) *T {
 	if !f.set.Changed(flag) {
 		return nil
@@ -144,7 +154,7 @@ func given[T any](f *specFlags, flag string, value T) *T {
 	return &value
 }
 
-// optionsOf returns the flags that stand for a spec, apart from its source.
+// optionsOf formats a spec as command-line flags, without --source.
 func optionsOf(s model.MirrorSpec) string {
 	var words []string
 	add := func(wanted bool, word string) {

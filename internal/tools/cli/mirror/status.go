@@ -19,7 +19,7 @@ func listCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List mirrors with their state and lag", Example: "  chronik mirror list", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := run(cmd, env, func(c mirrors.Client) ([]mirrorjob.MirrorStatus, error) {
+			all, err := runWithProgress(cmd, env, func(c mirrors.Client) ([]mirrorjob.MirrorStatus, error) {
 				return c.List(cmd.Context(), mirrorjob.Status{})
 			})
 			if err != nil {
@@ -37,7 +37,8 @@ func listCommand(env *cli.Env) *cobra.Command {
 			list := []listed{}
 			for _, m := range all {
 				s := mirrorjob.Summarize(m.Topics...)
-				list = append(list, listed{m.Name, m.Spec.Source, stateOf(m).String(), len(m.Topics), s.Partitions, s.LagRecords, s.LagSeconds})
+				list = append(list,
+					listed{m.Name, m.Spec.Source, stateOf(m).String(), len(m.Topics), s.Partitions, s.LagRecords, s.LagSeconds})
 			}
 			return env.Print(list, func(p *cli.Page) {
 				rows := p.Table("mirror", "source", "state", "topics", "partitions", "lag", "behind")
@@ -52,7 +53,7 @@ func listCommand(env *cli.Env) *cobra.Command {
 }
 
 const statusDescription = `Show how far each topic is behind the source, in records (LAG) and in time (BEHIND), which
-partitions are halted and why, and what does not come along.
+partitions are halted and why, and what is not copied.
 
 --wait returns once everything that the source has now is copied. It fails if the mirror is
 paused, or a partition is halted.`
@@ -60,7 +61,7 @@ paused, or a partition is halted.`
 func statusCommand(env *cli.Env) *cobra.Command {
 	var wait, partitions bool
 	c := &cobra.Command{
-		Use: "status [NAME]", Short: "Show a mirror's lag, and what keeps it from following", Long: statusDescription,
+		Use: "status [NAME]", Short: "Show a mirror's lag, errors and halted partitions", Long: statusDescription,
 		Example: "  chronik mirror status old --wait\n  chronik mirror status old --partitions",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -69,7 +70,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			q := mirrorjob.Request{Mirror: strings.Join(args, ""), Status: &mirrorjob.Status{Fresh: wait}}
-			all, err := await(cmd.Context(), env, mirrors.Client{Cluster: c}, q)
+			all, err := pollStatus(cmd.Context(), env, mirrors.Client{Cluster: c}, q)
 			if all == nil && err != nil {
 				return err
 			}
@@ -91,7 +92,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 	return c
 }
 
-// stateOf sums up a mirror in one word, the worst that applies.
+// stateOf returns a mirror's state as one word. If several states apply, the first case below wins.
 func stateOf(m mirrorjob.MirrorStatus) cli.Cell {
 	in := func(phase model.MirrorPhase) bool {
 		return slices.ContainsFunc(m.Topics, func(t mirrorjob.TopicStatus) bool { return t.Phase == phase.String() })
@@ -119,14 +120,15 @@ func lagOf(s mirrorjob.Summary) (records, behind string) {
 	case s.Following == 0:
 		return "", ""
 	case s.Unknown == s.Following:
-		return "?", seconds(s.LagSeconds)
+		return "?", formatSeconds(s.LagSeconds)
 	case s.Unknown > 0:
-		return fmt.Sprint(s.LagRecords, "+?"), seconds(s.LagSeconds)
+		return fmt.Sprint(s.LagRecords, "+?"), formatSeconds(s.LagSeconds)
 	}
-	return fmt.Sprint(s.LagRecords), seconds(s.LagSeconds)
+	return fmt.Sprint(s.LagRecords), formatSeconds(s.LagSeconds)
 }
 
-func seconds(s float64) string {
+// formatSeconds formats a duration, rounded to 100 ms, or to seconds from one minute on.
+func formatSeconds(s float64) string {
 	d := time.Duration(s * float64(time.Second))
 	if d >= time.Minute {
 		return d.Round(time.Second).String()
@@ -143,13 +145,14 @@ func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
 	}
 	p.Field("Groups", fmt.Sprintf("%d copied, %d moved, %d left out", m.Groups, len(m.MovedGroups), len(m.LeftOutGroups)))
 	if len(m.MovedGroups) > 0 {
-		p.Field("Moved", some(m.MovedGroups))
+		p.Field("Moved", joinNames(m.MovedGroups))
 	}
 	if m.Schemas != nil {
-		p.Field("Schemas", fmt.Sprintf("%d versions copied; the registry here refuses writes until the promotion", m.Schemas.Versions))
+		p.Field("Schemas", fmt.Sprintf("%d versions copied; the registry here refuses writes until the promotion",
+			m.Schemas.Versions))
 	}
 	if !m.Checkpoint.IsZero() {
-		p.Field("Checkpoint", seconds(m.CheckpointAgeSeconds)+" old")
+		p.Field("Checkpoint", formatSeconds(m.CheckpointAgeSeconds)+" old")
 	} else if mirrorjob.Summarize(m.Topics...).Following > 0 {
 		p.Field("Checkpoint", cli.Warn("none yet"))
 	}
@@ -172,7 +175,7 @@ func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
 		if s.WrittenAtSource == 0 {
 			return ""
 		}
-		return fmt.Sprintf("offsets written at the source since the promotion: %d. They are not copied: repoint or stop the writer",
+		return fmt.Sprintf("offsets written at the source since the promotion: %d. They are not copied: repoint or stop the producer",
 			s.WrittenAtSource)
 	})
 	partitionLines(p, m.Topics, cli.Warn("Notice:"), func(s mirrorjob.PartitionStatus) string { return s.Notice })
@@ -189,13 +192,15 @@ func partitionTable(p *cli.Page, topics []mirrorjob.TopicStatus) {
 	rows := p.Table("topic", "partition", "phase", "start", "end", "source-end", "lag", "behind")
 	for _, t := range topics {
 		for i, s := range t.Partitions {
-			records, behind := lagOf(mirrorjob.Summarize(mirrorjob.TopicStatus{Phase: t.Phase, Partitions: t.Partitions[i : i+1]}))
+			records, behind := lagOf(mirrorjob.Summarize(mirrorjob.TopicStatus{
+				Phase: t.Phase, Partitions: t.Partitions[i : i+1],
+			}))
 			rows.Row(t.Name, s.Partition, t.Phase, offset(s.Start), offset(s.HighWatermark), offset(s.SourceEnd), records, behind)
 		}
 	}
 }
 
-// partitionLines adds a line for each text that partitions have, with their names.
+// partitionLines prints one line for each distinct message that textOf returns, with the partitions that have it.
 func partitionLines(p *cli.Page, topics []mirrorjob.TopicStatus, label cli.Cell, textOf func(mirrorjob.PartitionStatus) string) {
 	var texts []string
 	names := map[string][]string{}
@@ -212,7 +217,7 @@ func partitionLines(p *cli.Page, topics []mirrorjob.TopicStatus, label cli.Cell,
 		}
 	}
 	for _, text := range texts[:min(len(texts), namesShown)] {
-		p.Line("%s %s: %s", label, some(names[text]), text)
+		p.Line("%s %s: %s", label, joinNames(names[text]), text)
 	}
 	if len(texts) > namesShown {
 		p.Line("%s %d more, which --format json shows", label, len(texts)-namesShown)

@@ -12,25 +12,25 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const verifyDescription = `Prove that the mirrored logs equal the source's, over the offsets that both have. After a
-promotion that is up to where the source's records end.
+const verifyDescription = `Verify that the mirrored logs equal the source's, over the offsets that both clusters have. In a
+promoted topic, the comparison ends at the offset of the promotion.
 
-Each partition's leader reads both logs completely, at most at the mirror's --rate. It checks
-every batch's checksum, and compares the bytes. Where a side has compacted a batch, it compares
-the records; those that only one side still has are counted.
+Each partition's leader reads both logs completely, throttled by the mirror's --rate. It checks
+every batch's checksum, and compares the bytes. If either cluster has compacted a batch, the leader
+compares the records instead, and counts those that only one cluster still has.
 
-It changes nothing. The exit code is 1 if a partition differs or could not be compared.`
+The command changes nothing. The exit code is 1 if a partition differs or could not be compared.`
 
 func verifyCommand(env *cli.Env) *cobra.Command {
 	var v mirrorjob.Verify
 	c := &cobra.Command{
-		Use: "verify NAME", Short: "Prove that a mirror's logs equal the source's", Long: verifyDescription,
+		Use: "verify NAME", Short: "Verify that a mirror's logs equal the source's", Long: verifyDescription,
 		Example: "  chronik mirror verify old",
-		Args:    named, ValidArgsFunction: completeMirrors(env),
+		Args:    oneMirrorName, ValidArgsFunction: completeMirrors(env),
 	}
 	c.Flags().StringSliceVar(&v.Topics, "topics", nil, "compare only the topics with these `names`")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		r, err := run(cmd, env, func(c mirrors.Client) (*mirrorjob.VerifyResult, error) {
+		r, err := runWithProgress(cmd, env, func(c mirrors.Client) (*mirrorjob.VerifyResult, error) {
 			return c.Verify(cmd.Context(), args[0], v)
 		})
 		if err != nil {
@@ -45,15 +45,19 @@ func verifyCommand(env *cli.Env) *cobra.Command {
 	return c
 }
 
+// verifyPage prints a row for each topic, and a line for each partition that differs or could not be compared.
 func verifyPage(page *cli.Page, r *mirrorjob.VerifyResult) {
 	var differ, unknown, compacted int64
 	rows := page.Table("topic", "partitions", "equal offsets", "read", "result")
 	for rest := r.Partitions; len(rest) > 0; {
 		var offsets, read int64
-		n, result := 0, any(cli.Good("equal"))
+		n := 0
+		result := any(cli.Good("equal"))
 		for ; n < len(rest) && rest[n].Topic == rest[0].Topic; n++ {
 			p := rest[n]
-			offsets, read, compacted = offsets+int64(p.To-p.From), read+p.Bytes, compacted+p.OnlyHere+p.OnlyAtSource
+			offsets += int64(p.To - p.From)
+			read += p.Bytes
+			compacted += p.OnlyHere + p.OnlyAtSource
 			if !p.Equal() {
 				result = cli.Bad("see below")
 			}

@@ -11,20 +11,21 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/cluster"
 )
 
-// await asks for the status once or, if the question is for fresh ends, until the mirrors have caught up. If they
-// cannot, it returns the status with the error.
-func await(ctx context.Context, env *cli.Env, c mirrors.Client, q mirrorjob.Request) (all []mirrorjob.MirrorStatus, err error) {
-	wait := q.Status.Fresh
+// pollStatus requests the mirrors' status. With Status.Fresh, which --wait sets, it polls until the mirrors have caught
+// up. If they cannot catch up, it returns the last status together with the error.
+func pollStatus(ctx context.Context, env *cli.Env, c mirrors.Client, request mirrorjob.Request) (all []mirrorjob.MirrorStatus, err error) {
+	wait := request.Status.Fresh
 	label := "asking the nodes"
 	if wait {
 		label = "copying offsets"
 	}
 	shown := env.Progress(label, 0)
 	defer shown.Done()
-	g, told := goals{}, ""
-	var most int64
+	targets := targetOffsets{}
+	reportedError := ""
+	var total int64
 	err = cluster.Await(ctx, func() (done bool, err error) {
-		result, err := mirrors.Result(ctx, c, q, func(a mirrorjob.Response) *mirrorjob.StatusResult { return a.Status })
+		result, err := mirrors.Result(ctx, c, request, func(a mirrorjob.Response) *mirrorjob.StatusResult { return a.Status })
 		if err != nil {
 			return true, err
 		}
@@ -32,13 +33,13 @@ func await(ctx context.Context, env *cli.Env, c mirrors.Client, q mirrorjob.Requ
 		if !wait {
 			return true, nil
 		}
-		left, done, err := g.left(all)
-		most = max(most, left)
-		shown.Set(most-left, most)
+		left, done, err := targets.remaining(all)
+		total = max(total, left)
+		shown.Set(total-left, total)
 		for _, m := range all {
-			if !done && len(m.Errors) > 0 && told == "" {
-				told = m.Errors[0]
-				env.Notef("Still waiting, although mirror %s has an error: %s", m.Name, told)
+			if !done && len(m.Errors) > 0 && reportedError == "" {
+				reportedError = m.Errors[0]
+				env.Notef("Still waiting, although mirror %s has an error: %s", m.Name, reportedError)
 			}
 		}
 		return done, err
@@ -46,11 +47,13 @@ func await(ctx context.Context, env *cli.Env, c mirrors.Client, q mirrorjob.Requ
 	return all, err
 }
 
-// goals has the source's end of each partition as it was first seen, since a source that is written to has no last one.
-type goals map[model.TopicPartition]model.Offset
+// targetOffsets has each partition's end offset at the source when it was first seen. --wait waits for these offsets,
+// since the current end keeps moving while producers run.
+type targetOffsets map[model.TopicPartition]model.Offset
 
-// left returns how many offsets are still to be copied.
-func (g goals) left(all []mirrorjob.MirrorStatus) (left int64, done bool, _ error) {
+// remaining adds new partitions to the targets, and returns how many offsets are still to be copied. done is false
+// while any partition's lag is unknown.
+func (targets targetOffsets) remaining(all []mirrorjob.MirrorStatus) (left int64, done bool, _ error) {
 	done = true
 	for _, m := range all {
 		switch s := mirrorjob.Summarize(m.Topics...); {
@@ -69,10 +72,10 @@ func (g goals) left(all []mirrorjob.MirrorStatus) (left int64, done bool, _ erro
 					done = false
 					continue
 				}
-				if goal, seen := g[name]; !seen || p.SourceEnd < goal { // the source may truncate
-					g[name] = p.SourceEnd
+				if goal, seen := targets[name]; !seen || p.SourceEnd < goal { // the source may truncate
+					targets[name] = p.SourceEnd
 				}
-				left += min(p.LagRecords, int64(max(g[name]-p.HighWatermark, 0)))
+				left += min(p.LagRecords, int64(max(targets[name]-p.HighWatermark, 0)))
 			}
 		}
 	}
