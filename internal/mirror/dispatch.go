@@ -56,8 +56,8 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 	}
 	// Even a job that has failed may have ended the following of the source's registry.
 	ends := j.Promote != nil || j.Failover != nil && !j.Failover.DryRun || j.Update != nil && j.Update.NoSchemas != nil || j.Delete != nil
-	if ends && !schemas.Wants(s.Image(), j.Mirror) {
-		if failure := s.keeper.Free(ctx, j.Promote == nil); err == nil && failure != nil {
+	if ends && !schemas.ShouldFollow(s.Image(), j.Mirror) {
+		if failure := s.registryLock.Release(ctx, j.Promote == nil); err == nil && failure != nil {
 			return fmt.Errorf("the command is carried out, but %w", failure)
 		}
 	}

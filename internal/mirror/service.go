@@ -55,10 +55,10 @@ type Options struct {
 // Service is a node's part in mirroring. Its methods may be called concurrently.
 type Service struct {
 	*site.Cluster
-	Verifier *verify.Service
-	options  Options
-	keeper   *schemas.Keeper
-	changed  chan struct{} // capacity 1: the term or the mirrors have changed
+	Verifier     *verify.Service
+	options      Options
+	registryLock *schemas.RegistryLock
+	changed      chan struct{} // capacity 1: the term or the mirrors have changed
 
 	mu      sync.Mutex
 	term    uint64      // in which this node is the controller, or 0
@@ -96,7 +96,7 @@ func New(o Options) *Service {
 		Newest: o.Relay.Newest, Registry: o.Registry, ConnectRegistry: s.connectRegistry,
 		Leaders: fetch.New(fetch.Options{Relay: o.Relay, Submit: o.Submit, Connect: s.connect, Dir: o.Dir, FS: o.FS, Logger: o.Logger}),
 	}
-	s.keeper = schemas.NewKeeper(s.Cluster)
+	s.registryLock = schemas.NewRegistryLock(s.Cluster)
 	s.Verifier = &verify.Service{Relay: o.Relay, Connect: s.connect}
 	return s
 }
@@ -162,7 +162,7 @@ func (s *Service) Lead(term uint64) {
 // Apply takes a new image, after the partitions have. It does not block.
 func (s *Service) Apply(delta meta.Delta, image *meta.Image) {
 	s.Leaders.Apply(delta, image)
-	s.keeper.Apply(image)
+	s.registryLock.Apply(image)
 	if delta.Mirrors {
 		s.mu.Lock()
 		s.applied = image
@@ -212,7 +212,7 @@ func (s *Service) reconcile(ctx context.Context) {
 		s.mu.Lock()
 		s.current = t
 		s.mu.Unlock()
-		t.running.Go(func() { s.keeper.Run(t.ctx) })
+		t.running.Go(func() { s.registryLock.Run(t.ctx) })
 	}
 	// Apply is called before its image is published.
 	if image, err := s.AwaitImage(ctx, func(i *meta.Image) bool { return applied == nil || i.Index >= applied.Index }); err == nil {
@@ -238,7 +238,7 @@ func (s *Service) stateOf(t *term, name string) *state {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if t.states[name] == nil {
-		t.states[name] = &state{follower: follow.New(), schemas: schemas.NewFollower(s.keeper), exclusive: make(chan struct{}, 1)}
+		t.states[name] = &state{follower: follow.New(), schemas: schemas.NewFollower(s.registryLock), exclusive: make(chan struct{}, 1)}
 	}
 	return t.states[name]
 }

@@ -53,7 +53,7 @@ func (st *state) status(image *meta.Image, m *meta.Mirror, states map[fetch.ID]f
 	if !m.Spec.Paused {
 		status.Errors = found.Errors
 	}
-	if registry := st.schemas.Findings(); schemas.Wants(image, m.Name) {
+	if registry := st.schemas.Findings(); schemas.ShouldFollow(image, m.Name) {
 		status.Schemas, status.LeftOut = registry.Status, slices.Concat(status.LeftOut, registry.LeftOut)
 		if registry.Err != nil && !m.Spec.Paused {
 			status.Errors = append(status.Errors, registry.Err.Error())

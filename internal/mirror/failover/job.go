@@ -124,7 +124,7 @@ func (j *journal) replan(ctx context.Context, m *site.Mirror, topics []*meta.Top
 	if j.continues(topics) {
 		for i, before := range j.Result.Partitions {
 			if p := &r.Partitions[i]; p.End == before.End {
-				p.CutOff = max(p.CutOff, before.CutOff)
+				p.Truncated = max(p.Truncated, before.Truncated)
 			}
 		}
 	}
@@ -216,7 +216,7 @@ func (j *journal) cut(ctx context.Context, m *site.Mirror, ids map[string]model.
 	image := m.Image()
 	for i := range j.Result.Partitions {
 		p := &j.Result.Partitions[i]
-		if topic := image.Topics.ByID(ids[p.Topic]); topic != nil && p.CutOff > 0 {
+		if topic := image.Topics.ByID(ids[p.Topic]); topic != nil && p.Truncated > 0 {
 			p.Saved = topic.MirroredOf(p.Partition).Notice
 		}
 	}

@@ -83,7 +83,7 @@ func (s *sites) diverge(t *testing.T) {
 	target.await(func() error {
 		return unless(target.committed("g", "t", 0).At == 2 && target.committed("late", "t", 0).At == 1, "the offsets are not copied")
 	})
-	if r := target.mustFailover(mirrorjob.Failover{DryRun: true}); len(r.Partitions) != 3 || r.Partitions[1].CutOff != 2 ||
+	if r := target.mustFailover(mirrorjob.Failover{DryRun: true}); len(r.Partitions) != 3 || r.Partitions[1].Truncated != 2 ||
 		s.targetNode.Image().Topics.ByName("t").Mirror.Phase != model.MirrorFollowing {
 		t.Errorf("a dry run returns %+v", r)
 	}
@@ -161,7 +161,7 @@ func (s *sites) checkRewound(t *testing.T, r *mirrorjob.FailoverResult) {
 		}
 		r.Partitions[i].Saved = ""
 	}
-	want := []mirrorjob.FailoverPartition{{Topic: "late", CutOff: 1}, {Topic: "t", End: 2, CutOff: 2}, {Topic: "t", Partition: 1, CutOff: 1}}
+	want := []mirrorjob.FailoverPartition{{Topic: "late", Truncated: 1}, {Topic: "t", End: 2, Truncated: 2}, {Topic: "t", Partition: 1, Truncated: 1}}
 	if !slices.Equal(r.Partitions, want) || r.Checkpoint.IsZero() || r.Groups != 1 || len(r.LeftOutGroups) > 0 {
 		t.Errorf("the result is %+v", r)
 	}

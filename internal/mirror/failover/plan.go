@@ -86,8 +86,8 @@ func plan(ctx context.Context, m *site.Mirror, topics []*meta.Topic, to *target)
 				}
 				p := mirrorjob.FailoverPartition{Topic: topic.Name, Partition: id.Partition}
 				p.End, p.Inconsistent = to.endOf(topic, id.Partition, states[id])
-				p.CutOff = int64(states[id].End - p.End)
-				if p.CutOff > 0 {
+				p.Truncated = int64(states[id].End - p.End)
+				if p.Truncated > 0 {
 					cuts[id] = p.End
 				}
 				r.Partitions = append(r.Partitions, p)

@@ -50,7 +50,7 @@ type Findings struct {
 
 // Follower copies the schemas of one mirror's source. Its methods may be called concurrently.
 type Follower struct {
-	registryLock *Keeper
+	registryLock *RegistryLock
 	findings     atomic.Pointer[Findings]
 
 	// mutex guards the fields below. It is a channel of capacity 1, so that a waiter can be cancelled.
@@ -72,7 +72,7 @@ type registryLocation struct{ url, topic string }
 type registryStates struct{ source, local *schemacopy.State }
 
 // NewFollower returns a Follower that locks the registry through lock. Run starts it.
-func NewFollower(lock *Keeper) *Follower {
+func NewFollower(lock *RegistryLock) *Follower {
 	f := &Follower{registryLock: lock, mutex: make(chan struct{}, 1)}
 	f.findings.Store(new(Findings))
 	return f
@@ -84,7 +84,7 @@ func (f *Follower) Findings() Findings { return *f.findings.Load() }
 // BeforeFailover stores the note that makes RegistryLock.Release leave an id gap. It does so even if no schema was
 // copied yet, because the source may have assigned its first ids since the last round.
 func (f *Follower) BeforeFailover(ctx context.Context, m *site.Mirror) error {
-	if !Wants(m.Image(), m.Name) || f.Findings().absent {
+	if !ShouldFollow(m.Image(), m.Name) || f.Findings().absent {
 		return nil
 	}
 	return m.Note(ctx, map[string]string{gapNote: yes})
@@ -121,7 +121,7 @@ func (f *Follower) Copy(ctx context.Context, m *site.Mirror, reread bool) error 
 		return ctx.Err()
 	}
 	spec := m.Opened().Spec
-	wanted := Wants(m.Image(), m.Name)
+	wanted := ShouldFollow(m.Image(), m.Name)
 	location := registryLocation{url: spec.SchemaRegistry, topic: spec.SchemaTopic}
 	cacheExpired := location != registryLocation{} && time.Since(f.cachedSince) > cacheAgeMax
 	if reread || !wanted || location != f.location || cacheExpired {

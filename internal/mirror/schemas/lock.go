@@ -27,7 +27,7 @@ const (
 
 // ShouldFollow reports whether the named mirror exists and should copy its source's schemas. That ends with
 // --no-schemas, or when the mirror's last topic is promoted.
-func Wants(image *meta.Image, name string) bool {
+func ShouldFollow(image *meta.Image, name string) bool {
 	m := image.Mirrors.ByName(name)
 	if m == nil || m.Spec.NoSchemas {
 		return false
@@ -58,7 +58,7 @@ func holderOf(lock string) string {
 
 // RegistryLock takes and releases the lock that makes this cluster's schema registry read-only. Its methods may be
 // called concurrently.
-type Keeper struct {
+type RegistryLock struct {
 	cluster *site.Cluster
 	// recheck tells Run that the lock may have outlived its mirror. Its capacity is 1.
 	recheck chan struct{}
@@ -72,13 +72,13 @@ type Keeper struct {
 }
 
 // NewRegistryLock returns the RegistryLock for a cluster's registry.
-func NewKeeper(c *site.Cluster) *Keeper {
-	return &Keeper{cluster: c, recheck: make(chan struct{}, 1), mutex: make(chan struct{}, 1)}
+func NewRegistryLock(c *site.Cluster) *RegistryLock {
+	return &RegistryLock{cluster: c, recheck: make(chan struct{}, 1), mutex: make(chan struct{}, 1)}
 }
 
 // Apply wakes Run if the registry's topic is new, since a restored topic may contain a stale lock. It must be called
 // with each metadata image in order, before the image is published. It does not block.
-func (l *Keeper) Apply(image *meta.Image) {
+func (l *RegistryLock) Apply(image *meta.Image) {
 	if t := image.Topics.ByName(meta.SchemasTopic); t != nil && t.ID != l.topicID {
 		l.topicID = t.ID
 		l.topicIndex.Store(image.Index)
@@ -86,7 +86,7 @@ func (l *Keeper) Apply(image *meta.Image) {
 	}
 }
 
-func (l *Keeper) wake() {
+func (l *RegistryLock) wake() {
 	select {
 	case l.recheck <- struct{}{}:
 	default:
@@ -94,7 +94,7 @@ func (l *Keeper) wake() {
 }
 
 // Run releases any lock that has outlived its mirror. It runs on the active controller until ctx ends.
-func (l *Keeper) Run(ctx context.Context) {
+func (l *RegistryLock) Run(ctx context.Context) {
 	for l.wake(); ; {
 		select {
 		case <-l.recheck:
@@ -105,19 +105,19 @@ func (l *Keeper) Run(ctx context.Context) {
 		if _, err := l.cluster.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= index }); err != nil {
 			return
 		}
-		if l.Free(ctx, true) != nil && retry.Sleep(ctx, releaseRetryPause) != nil { // a failed Release signals recheck
+		if l.Release(ctx, true) != nil && retry.Sleep(ctx, releaseRetryPause) != nil { // a failed Release signals recheck
 			return
 		}
 	}
 }
 
 // firstPage returns the start of the registry's export, which has the lock and the highest ids.
-func (l *Keeper) firstPage(ctx context.Context) (stored.Page, error) {
+func (l *RegistryLock) firstPage(ctx context.Context) (stored.Page, error) {
 	return rest.Get[stored.Page](ctx, l.cluster.Registry, "/chronik/export")
 }
 
 // acquire locks the registry for a mirror. It does nothing if the registry is locked, or ShouldFollow is false.
-func (l *Keeper) acquire(ctx context.Context, m *site.Mirror) error {
+func (l *RegistryLock) acquire(ctx context.Context, m *site.Mirror) error {
 	select {
 	case l.mutex <- struct{}{}:
 		defer func() { <-l.mutex }()
@@ -125,7 +125,7 @@ func (l *Keeper) acquire(ctx context.Context, m *site.Mirror) error {
 		return ctx.Err()
 	}
 	page, err := l.firstPage(ctx)
-	if err != nil || schemacopy.FollowedIn(page) != "" || !Wants(m.Image(), m.Name) {
+	if err != nil || schemacopy.FollowedIn(page) != "" || !ShouldFollow(m.Image(), m.Name) {
 		return err
 	}
 	lock := stored.Entry{
@@ -141,7 +141,7 @@ func (l *Keeper) acquire(ctx context.Context, m *site.Mirror) error {
 // Release unlocks the registry if ShouldFollow is false for the mirror that holds the lock. With gap, unlocking also
 // leaves an id gap. Release writes a gap that a failover has asked for too, even if there was no lock. After a failure,
 // Run keeps trying.
-func (l *Keeper) Free(ctx context.Context, gap bool) (err error) {
+func (l *RegistryLock) Release(ctx context.Context, gap bool) (err error) {
 	defer func() {
 		if err != nil {
 			l.wake()
@@ -172,13 +172,13 @@ func (l *Keeper) Free(ctx context.Context, gap bool) (err error) {
 		return err
 	}
 	unknownHolder := lock != "" && holder == ""
-	stillNeeded := holder != "" && Wants(image, holder)
+	stillNeeded := holder != "" && ShouldFollow(image, holder)
 	if unknownHolder || stillNeeded {
 		return nil
 	}
 	var mirrorsNeedingGap []string
 	for _, m := range image.Mirrors.All() {
-		if m.Notes[gapNote] != "" && !Wants(image, m.Name) {
+		if m.Notes[gapNote] != "" && !ShouldFollow(image, m.Name) {
 			mirrorsNeedingGap = append(mirrorsNeedingGap, m.Name)
 		}
 	}

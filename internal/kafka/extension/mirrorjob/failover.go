@@ -38,8 +38,8 @@ type FailoverPartition struct {
 	Partition model.Partition `json:"partition"`
 	// End is the offset at which the source's records end. Truncated counts the copied offsets from End on, which the
 	// failover removes.
-	End    model.Offset `json:"end"`
-	CutOff int64        `json:"cut_off"`
+	End       model.Offset `json:"end"`
+	Truncated int64        `json:"cut_off"`
 	// Saved says where the truncated records are saved.
 	Saved string `json:"saved,omitempty"`
 	// Inconsistent says why the partition keeps all its records, and may not match the checkpoint.

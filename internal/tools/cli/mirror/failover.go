@@ -59,7 +59,7 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 
 func truncatedOffsets(r *mirrorjob.FailoverResult) (offsets int64) {
 	for _, p := range r.Partitions {
-		offsets += p.CutOff
+		offsets += p.Truncated
 	}
 	return offsets
 }
@@ -86,8 +86,8 @@ func failoverPage(p *cli.Page, name string, r *mirrorjob.FailoverResult, planned
 	if truncatedOffsets(r) > 0 {
 		rows := p.Table("topic", "partition", "end", "truncated")
 		for _, one := range r.Partitions {
-			if one.CutOff > 0 {
-				rows.Row(one.Topic, one.Partition, one.End, one.CutOff)
+			if one.Truncated > 0 {
+				rows.Row(one.Topic, one.Partition, one.End, one.Truncated)
 			}
 		}
 	}
