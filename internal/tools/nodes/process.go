@@ -7,13 +7,19 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // lastLines is how many lines of a process's output an error quotes.
 const lastLines = 60
+
+// pollInterval is the time between two checks of a process's port or log file.
+const pollInterval = 5 * time.Millisecond
 
 // Process is one run of a program.
 type Process struct {
@@ -115,18 +121,24 @@ func (p *Process) Stop(limit time.Duration) error {
 // AwaitEnd waits for a process that was asked to stop, and checks that its exit code is that of a clean shutdown. After
 // limit, it kills the process.
 func (p *Process) AwaitEnd(limit time.Duration) error {
-	late := time.NewTimer(limit)
-	defer late.Stop()
-	select {
-	case <-p.ended:
-		if p.command.ProcessState.ExitCode() != p.program.CleanExitCode {
-			return p.failed(fmt.Sprintf("has ended with %s, in order it is exit status %d",
-				p.command.ProcessState, p.program.CleanExitCode))
-		}
-		return p.outputErr
-	case <-late.C:
+	if !p.EndsWithin(limit) {
 		err := p.failed(fmt.Sprintf("runs on %s after it was asked to stop", limit))
 		return errors.Join(err, p.Kill())
+	}
+	if p.command.ProcessState.ExitCode() != p.program.CleanExitCode {
+		return p.failed(fmt.Sprintf("has ended with %s, in order it is exit status %d",
+			p.command.ProcessState, p.program.CleanExitCode))
+	}
+	return p.outputErr
+}
+
+// EndsWithin waits at most limit for the process to exit, and reports whether it did.
+func (p *Process) EndsWithin(limit time.Duration) bool {
+	select {
+	case <-p.ended:
+		return true
+	case <-time.After(limit):
+		return false
 	}
 }
 
@@ -153,9 +165,32 @@ func (p *Process) Dial(ctx context.Context, addr string, interval time.Duration)
 
 // AwaitListening returns when the process accepts connections.
 func (p *Process) AwaitListening(ctx context.Context, addr string) error {
-	conn, err := p.Dial(ctx, addr, 5*time.Millisecond)
+	conn, err := p.Dial(ctx, addr, pollInterval)
 	if err != nil {
 		return err
 	}
 	return conn.Close()
+}
+
+// Log returns what this run has written to Program.Log, without the output of earlier runs.
+func (p *Process) Log() (string, error) {
+	text, err := os.ReadFile(p.program.Log)
+	return string(text[min(p.output.from, int64(len(text))):]), err
+}
+
+// AwaitLog waits until this run has written text to Program.Log. It fails if the process or ctx ends first.
+func (p *Process) AwaitLog(ctx context.Context, text string) error {
+	for {
+		exited := !p.Running() // checked before the read, which then includes the last line
+		log, err := p.Log()
+		if err != nil || strings.Contains(log, text) {
+			return err
+		}
+		if exited {
+			return p.failed(fmt.Sprintf("has ended with %s, and has not logged %q", p.command.ProcessState, text))
+		}
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
+			return fmt.Errorf("%w: %w", p.failed(fmt.Sprintf("has not logged %q", text)), err)
+		}
+	}
 }

@@ -3,12 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/nodes"
@@ -29,69 +24,42 @@ type Place struct {
 	Inside []string
 }
 
-// Chronik prepares three chronik-server nodes with the command lines that a user would type, without starting them. env is
-// added to their environment.
-func Chronik(server string, env ...string) (*Cluster, error) {
-	return ChronikIn(server, func(int) Place { return Place{Host: "localhost"} }, env...)
-}
+// localhost places every node in the caller's network namespace.
+func localhost(int) Place { return Place{Host: "localhost"} }
 
-// ChronikIn is Chronik with each node in a place of its own.
-func ChronikIn(server string, place func(id int) Place, env ...string) (*Cluster, error) {
-	c, ports, err := newCluster("chronik", Size, 3*Size)
-	if err != nil {
-		return nil, err
-	}
-	clients, raft, secure := ports[:Size], ports[Size:2*Size], ports[2*Size:]
-	for i, n := range c.Nodes {
-		var peers []string
-		for j := range Size {
-			if j != i {
-				peers = append(peers, fmt.Sprintf("%d@%s:%d", j+1, place(j+1).Host, raft[j]))
-			}
-		}
-		at := place(n.ID)
-		n.Addr = net.JoinHostPort(at.Host, strconv.Itoa(clients[i]))
-		n.SecureAddr = net.JoinHostPort(at.Host, strconv.Itoa(secure[i]))
-		n.ClusterAddr = net.JoinHostPort(at.Host, strconv.Itoa(raft[i]))
-		n.DataDir, n.program.Env, n.serverArg = filepath.Join(c.Dir, fmt.Sprint("node", n.ID)), env, len(at.Inside)
-		n.program.Args = append(slices.Clone(at.Inside), server, "--node-id", strconv.Itoa(n.ID),
-			"--advertised-addr", at.Host, "--kafka-port", strconv.Itoa(clients[i]),
-			"--data-dir", n.DataDir, "raft-cluster", "--raft-addr", n.ClusterAddr,
-			"--peers", strings.Join(peers, ","), "--bootstrap")
-		n.secure = n.secureChronik
-	}
-	return c, nil
-}
-
-// Custom prepares three nodes with the given command lines, without starting them. The nodes have no addresses.
-func Custom(commandLine func(id int, dataDir string) []string) (*Cluster, error) {
-	c, _, err := newCluster("custom", Size, 0)
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range c.Nodes {
-		n.DataDir = filepath.Join(c.Dir, fmt.Sprint("node", n.ID))
-		n.program.Args = commandLine(n.ID, n.DataDir)
-	}
-	return c, nil
-}
-
-// newCluster creates the directory and nodes that have only an id and a log path. It also returns the given number of free
-// ports.
-func newCluster(name string, size, ports int) (*Cluster, []int, error) {
-	free, err := freePorts(ports)
-	if err != nil {
-		return nil, nil, err
-	}
+// newCluster creates a temporary directory, and calls prepare for each node of a new cluster on free ports.
+func newCluster(name string, size int, place func(id int) Place, prepare func(Spec) (*Node, error)) (_ *Cluster, err error) {
 	dir, err := os.MkdirTemp("", name+"-cluster-")
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
+	defer func() {
+		if err != nil { // the caller gets no cluster to close
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+	}()
+	specs, err := NewSpecs(size, dir)
+	if err != nil {
+		return nil, err
+	}
+	securePorts, err := freePorts(size)
+	if err != nil {
+		return nil, err
+	}
+	for i := range specs {
+		specs[i].Place = place(specs[i].ID)
+	}
+	Connect(specs)
 	c := &Cluster{Dir: dir}
-	for id := 1; id <= size; id++ {
-		c.Nodes = append(c.Nodes, &Node{ID: id, LogPath: filepath.Join(dir, fmt.Sprintf("node%d.log", id))})
+	for i, s := range specs {
+		n, err := prepare(s)
+		if err != nil {
+			return nil, err
+		}
+		n.SecureAddr = s.addr(securePorts[i])
+		c.Nodes = append(c.Nodes, n)
 	}
-	return c, free, nil
+	return c, nil
 }
 
 func freePorts(count int) ([]int, error) {

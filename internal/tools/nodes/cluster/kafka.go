@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/nodes/command"
@@ -32,46 +31,60 @@ func OneKafka(ctx context.Context, tools *kafka.Tools, more ...string) (c *Clust
 	return kafkaNodes(ctx, tools, 1, more...)
 }
 
-func kafkaNodes(ctx context.Context, tools *kafka.Tools, size int, more ...string) (c *Cluster, err error) {
-	c, ports, err := newCluster("kafka", size, 3*size)
-	if err != nil {
+func kafkaNodes(ctx context.Context, tools *kafka.Tools, size int, more ...string) (*Cluster, error) {
+	return newCluster("kafka", size, localhost, func(s Spec) (*Node, error) {
+		home := s.DataDir
+		s.DataDir = filepath.Join(home, "data")
+		s.Settings = more
+		n, err := KafkaNode(tools, s, home)
+		if err != nil {
+			return nil, err
+		}
+		return n, n.Format(ctx)
+	})
+}
+
+// KafkaCommands builds the command lines of Kafka's programs. *kafka.Tools and kafka.JVM implement it.
+type KafkaCommands interface {
+	Format(clusterID, properties string) command.Line
+	Broker(properties string) []string
+}
+
+// KafkaNode prepares one Kafka node, both broker and controller, and writes its server.properties to configDir. The voters
+// are the node and its peers. Call Format before Start.
+func KafkaNode(commands KafkaCommands, s Spec, configDir string) (*Node, error) {
+	voters := append([]string{s.AsPeer()}, s.Peers...)
+	slices.Sort(voters)
+	controller := "CONTROLLER://" + s.ClusterAddr()
+	properties := append([]string{
+		"process.roles=broker,controller",
+		fmt.Sprint("node.id=", s.ID),
+		"controller.quorum.voters=" + strings.Join(voters, ","),
+		fmt.Sprintf("listeners=PLAINTEXT://%s,%s", s.Addr(), controller),
+		"controller.listener.names=CONTROLLER",
+		"log.dirs=" + s.DataDir,
+	}, s.Settings...)
+	path := filepath.Join(configDir, "server.properties")
+	if err := os.MkdirAll(configDir, 0o755); err != nil {
 		return nil, err
 	}
-	defer func() {
-		if err != nil { // the caller gets no cluster to close
-			c, err = nil, errors.Join(err, os.RemoveAll(c.Dir))
-		}
-	}()
-	clients, controllers, secure := ports[:size], ports[size:2*size], ports[2*size:]
-	var voters []string
-	for i := range size {
-		voters = append(voters, fmt.Sprintf("%d@localhost:%d", i+1, controllers[i]))
+	if err := os.WriteFile(path, []byte(strings.Join(properties, "\n")+"\n"), 0o600); err != nil {
+		return nil, err
 	}
-	for i, n := range c.Nodes {
-		home := filepath.Join(c.Dir, fmt.Sprint("node", n.ID))
-		n.Addr, n.DataDir = net.JoinHostPort("localhost", strconv.Itoa(clients[i])), filepath.Join(home, "data")
-		n.SecureAddr = net.JoinHostPort("localhost", strconv.Itoa(secure[i]))
-		controller := fmt.Sprint("CONTROLLER://localhost:", controllers[i])
-		properties := append([]string{
-			"process.roles=broker,controller",
-			fmt.Sprint("node.id=", n.ID),
-			"controller.quorum.voters=" + strings.Join(voters, ","),
-			fmt.Sprintf("listeners=PLAINTEXT://%s,%s", n.Addr, controller),
-			"controller.listener.names=CONTROLLER",
-			"log.dirs=" + n.DataDir,
-		}, more...)
-		path := filepath.Join(home, "server.properties")
-		if err := os.MkdirAll(home, 0o755); err != nil {
-			return c, err
-		}
-		if err := os.WriteFile(path, []byte(strings.Join(properties, "\n")+"\n"), 0o600); err != nil {
-			return c, err
-		}
-		if err := command.Succeed(ctx, tools.Format(clusterID, path)); err != nil {
-			return c, err
-		}
-		n.program.Args, n.program.CleanExitCode = tools.Broker(path), interruptedJVM
-		n.secure = func(protocol, keystore string) error { return n.secureKafka(path, controller, protocol, keystore) }
+	n := ProgramNode(s, commands.Broker(path)...)
+	n.program.CleanExitCode = interruptedJVM
+	n.format = new(commands.Format(clusterID, path))
+	n.secure = func(protocol, keystore string) error { return n.secureKafka(path, controller, protocol, keystore) }
+	return n, nil
+}
+
+// Format formats a Kafka node's data directory, unless it has a meta.properties. For other nodes, it does nothing.
+func (n *Node) Format(ctx context.Context) error {
+	if n.format == nil {
+		return nil
 	}
-	return c, nil
+	if _, err := os.Stat(filepath.Join(n.DataDir, "meta.properties")); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return command.Succeed(ctx, *n.format)
 }

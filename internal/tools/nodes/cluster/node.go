@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/nodes"
+	"github.com/chronik/chronik/internal/tools/nodes/command"
 )
 
 const (
@@ -25,7 +26,7 @@ type Node struct {
 	Addr string // host and port of the plaintext listener
 	// SecureAddr is the address of the TLS listener, once the cluster is secured.
 	SecureAddr string
-	// ClusterAddr is where chronik's nodes connect to each other.
+	// ClusterAddr is where the other nodes connect to this one.
 	ClusterAddr string
 	DataDir     string
 	LogPath     string // the output of all its runs
@@ -34,6 +35,7 @@ type Node struct {
 	serverArg int                                   // index of the chronik-server executable in program.Args
 	flags     []string                              // inserted before the other arguments
 	secure    func(protocol, keystore string) error // adds a listener at SecureAddr, from the next start on
+	format    *command.Line                         // formats the data directory; only Kafka needs that
 	process   *nodes.Process                        // nil if the node was not started, or was stopped
 }
 
@@ -50,7 +52,7 @@ func (n *Node) CommandLine() string {
 }
 
 func (n *Node) arguments() []string {
-	return slices.Concat(n.program.Args[:1], n.flags, n.program.Args[1:])
+	return slices.Concat(n.program.Args[:n.serverArg+1], n.flags, n.program.Args[n.serverArg+1:])
 }
 
 // Configure sets extra flags for a chronik node's next start. They replace those of an earlier call.
@@ -58,6 +60,10 @@ func (n *Node) Configure(flags ...string) { n.flags = flags }
 
 // Use makes a chronik node run another executable, from its next start on.
 func (n *Node) Use(server string) { n.program.Args[n.serverArg] = server }
+
+// Process returns the node's current run: nil before Start, and after Kill or Stop. The result stays valid after the node
+// has ended or restarted, so a caller can send any signal, and read that run's log and exit status.
+func (n *Node) Process() *nodes.Process { return n.process }
 
 // PID returns the process id of a running node.
 func (n *Node) PID() int { return n.process.PID() }
@@ -76,7 +82,12 @@ func (n *Node) UnexpectedExit() error {
 // Start runs the node's process, and does not wait for it.
 func (n *Node) Start() (err error) {
 	p := n.program
-	p.Name, p.Args, p.Log = fmt.Sprint("node ", n.ID), n.arguments(), n.LogPath
+	p.Name = fmt.Sprint("node ", n.ID)
+	if n.ID == 0 { // a literal command line, whose node id is unknown
+		p.Name = "the node"
+	}
+	p.Args = n.arguments()
+	p.Log = n.LogPath
 	n.process, err = p.Start()
 	return err
 }
@@ -90,6 +101,13 @@ func (n *Node) AwaitListening(ctx context.Context) error {
 		n.process = nil
 	}
 	return err
+}
+
+// AwaitReady returns when a chronik node has logged that it serves clients, for which it needs a quorum.
+func (n *Node) AwaitReady(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, listenTimeout)
+	defer cancel()
+	return n.process.AwaitLog(ctx, ReadyMessage)
 }
 
 // Kill sends SIGKILL and waits for the exit. It returns an error if the node had exited unexpectedly.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -89,4 +90,15 @@ func TestAClusterLeavesNothing(t *testing.T) {
 			t.Errorf("process %d runs", p.PID())
 		}
 	}
+}
+
+// All runs of a node share one log file, but only the current run counts.
+func TestAnEarlierRunDoesNotMakeANodeReady(t *testing.T) {
+	dir := t.TempDir()
+	n := ProgramNode(Spec{ID: 1, WorkDir: dir, LogPath: filepath.Join(dir, "log")}, "sh", "-c", "mkdir once && echo "+ReadyMessage)
+	require.NoError(t, n.Start())
+	require.NoError(t, n.AwaitReady(t.Context()))
+	<-n.Process().Ended()
+	require.NoError(t, n.Start())
+	wantError(t, n.AwaitReady(t.Context()), "node 1 has ended with exit status 1, and has not logged", "mkdir")
 }

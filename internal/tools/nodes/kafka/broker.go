@@ -2,23 +2,36 @@ package kafka
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 )
 
+// JVM is a java command line up to the main class, with Kafka's jars on its class path. Tools.Java returns one.
+type JVM []string
+
 // Format returns the command that formats a broker's log directories. properties is the path of its configuration.
-func (t *Tools) Format(clusterID, properties string) command.Line {
-	args := append(t.java(), "-cp", filepath.Join(t.jars, "*"), "kafka.tools.StorageTool",
-		"format", "--ignore-formatted", "-t", clusterID, "-c", properties)
+func (j JVM) Format(clusterID, properties string) command.Line {
+	args := append(slices.Clone(j), "kafka.tools.StorageTool", "format", "--ignore-formatted", "-t", clusterID, "-c", properties)
 	return command.Line{Name: "storage format", Args: args}
+}
+
+// Broker returns the command line of a broker.
+func (j JVM) Broker(properties string) []string {
+	return append(slices.Clone(j), "kafka.Kafka", properties)
+}
+
+// Format returns the command that formats a broker's log directories, in a JVM that starts fast.
+func (t *Tools) Format(clusterID, properties string) command.Line {
+	return JVM(append(t.java(), "-cp", filepath.Join(t.jars, "*"))).Format(clusterID, properties)
 }
 
 // Broker returns the command line of a broker, with the heap size that Kafka's start script uses.
 func (t *Tools) Broker(properties string) []string {
-	return []string{"java", "-Xmx1g", "-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+	return JVM{"java", "-Xmx1g", "-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
 		"-Dlog4j2.configurationFile=" + filepath.Join(t.sources, "kafka", "log4j2.properties"),
-		"-cp", strings.Join(append([]string{filepath.Join(t.jars, "*")}, t.plugins...), string(filepath.ListSeparator)), "kafka.Kafka", properties}
+		"-cp", strings.Join(append([]string{filepath.Join(t.jars, "*")}, t.plugins...), string(filepath.ListSeparator))}.Broker(properties)
 }
 
 // WithPlugins returns a copy whose brokers also have the classes in these directories.
