@@ -1,10 +1,10 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,11 +30,8 @@ type testCluster struct {
 }
 
 type testNode struct {
-	id          int
-	kafka, raft string
-	args        []string
-	process     *nodes.Process
-	logBefore   int // bytes of earlier runs in its log
+	*cluster.Node // nil before the first start
+	spec          cluster.Spec
 }
 
 // scriptCluster is "cluster N [name=value...]". It starts nodes, and waits until each knows all. It sets
@@ -47,10 +44,10 @@ func scriptCluster(ts *testscript.TestScript, args []string) {
 	var brokers []string
 	for i := range scriptNumber(ts, args[0]) {
 		all = append(all, c.addNode(ts, i+1))
-		brokers = append(brokers, all[i].kafka)
+		brokers = append(brokers, all[i].spec.Addr())
 	}
 	for _, n := range all {
-		c.start(ts, n, append(c.clusterArgs(n), "--bootstrap"))
+		c.start(ts, n, append(c.args(n), "--bootstrap"))
 	}
 	for _, n := range all {
 		n.awaitReady(ts)
@@ -72,95 +69,74 @@ func scriptNode(ts *testscript.TestScript, args []string) {
 	}
 	switch args[0] {
 	case "stop":
-		ts.Check(n.process.Stop(waitMax))
+		ts.Check(n.Process().Stop(waitMax))
 	case "kill":
-		ts.Check(n.process.Kill())
+		ts.Check(n.Kill())
 	case "start", "add":
-		c.start(ts, n, append(overrides(args[2:]), c.clusterArgs(n)...))
+		c.start(ts, n, c.args(n, args[2:]...))
 		n.awaitReady(ts)
 	case "launch":
-		c.start(ts, n, append(overrides(args[2:]), c.clusterArgs(n)...))
+		c.start(ts, n, c.args(n, args[2:]...))
 	case "recover":
-		ts.Check(ts.Exec(c.server, slices.Concat(n.args, []string{"recover", "--yes"}, c.clusterArgs(n)[1:])...))
+		line := c.args(n)
+		subcommand := slices.Index(line, "raft-cluster")
+		ts.Check(ts.Exec(c.server, slices.Replace(line, subcommand, subcommand+1, "recover", "--yes")...))
 	default:
 		ts.Fatalf("a node can stop, kill, start, launch, add or recover")
 	}
 }
 
-func overrides(settings []string) (args []string) {
-	for _, s := range settings {
-		args = append(args, "-o", s)
-	}
-	return args
-}
-
 // addNode gives a node its ports and its directory.
 func (c *testCluster) addNode(ts *testscript.TestScript, id int) *testNode {
-	port, err := nodes.FreePort()
+	spec, err := cluster.NewSpec(id, ts.MkAbs("."))
 	ts.Check(err)
-	raft, err := nodes.FreePort()
-	ts.Check(err)
-	n := &testNode{id: id, kafka: fmt.Sprint("localhost:", port), raft: fmt.Sprint("localhost:", raft)}
-	data := ts.MkAbs(fmt.Sprintf("data%d-%d", id, port))
-	n.args = append([]string{"--node-id", strconv.Itoa(id), "--kafka-port", strconv.Itoa(port), "--data-dir", data},
-		overrides(c.settings)...)
+	spec.Host = "" // so that a script may set advertised.listeners
+	spec.DataDir = ts.MkAbs(fmt.Sprintf("data%d-%d", id, spec.Port))
+	spec.WorkDir = ts.MkAbs(".")
 	for name, value := range map[string]string{
-		"NODE": n.kafka, "RAFT": n.raft, "ADMIN": fmt.Sprint("localhost:", port+10_000), "DATA": data,
+		"NODE": spec.Addr(), "RAFT": spec.ClusterAddr(), "DATA": spec.DataDir,
+		"ADMIN": fmt.Sprint("localhost:", spec.Port+nodes.AdminPortOffset),
 	} {
 		ts.Setenv(fmt.Sprint(name, id), value)
 	}
-	c.nodes[id] = n
-	return n
+	c.nodes[id] = &testNode{spec: spec}
+	return c.nodes[id]
 }
 
-// clusterArgs are the arguments by which a node finds the others.
-func (c *testCluster) clusterArgs(n *testNode) []string {
-	var peers []string
+// args returns a node's arguments, with all other nodes as its peers, and with settings added to the cluster's.
+func (c *testCluster) args(n *testNode, settings ...string) []string {
+	spec := n.spec
+	spec.Settings = slices.Concat(c.settings, settings)
 	for _, id := range slices.Sorted(maps.Keys(c.nodes)) {
-		if id != n.id {
-			peers = append(peers, fmt.Sprintf("%d@%s", id, c.nodes[id].raft))
+		if id != spec.ID {
+			spec.Peers = append(spec.Peers, c.nodes[id].spec.AsPeer())
 		}
 	}
-	args := []string{"raft-cluster", "--raft-addr", n.raft}
-	if len(peers) > 0 {
-		args = append(args, "--peers", strings.Join(peers, ","))
-	}
-	return args
+	return spec.ChronikArgs()
 }
 
-func (c *testCluster) start(ts *testscript.TestScript, n *testNode, more []string) {
-	before, _ := os.ReadFile(ts.MkAbs(n.log())) // there is none at the first start
-	n.logBefore = len(before)
-	process, err := nodes.Program{
-		Name: fmt.Sprint("node ", n.id), Args: slices.Concat([]string{c.server}, n.args, more), Dir: ts.MkAbs("."), Log: ts.MkAbs(n.log()),
-	}.Start()
-	ts.Check(err)
-	ts.Defer(func() { process.Kill() })
-	n.process = process
+func (c *testCluster) start(ts *testscript.TestScript, n *testNode, args []string) {
+	node := cluster.ProgramNode(n.spec, append([]string{c.server}, args...)...)
+	ts.Check(node.Start())
+	ts.Defer(func() { _ = node.Kill() }) // a script may expect the node to exit by itself
+	n.Node = node
 }
-
-func (n *testNode) log() string { return fmt.Sprintf("node%d.log", n.id) }
 
 func (n *testNode) awaitReady(ts *testscript.TestScript) {
-	await(ts, func() error {
-		ts.Check(n.process.UnexpectedExit())
-		if said := ts.ReadFile(n.log())[n.logBefore:]; !strings.Contains(said, "chronik is ready") {
-			return fmt.Errorf("node %d is not ready:\n%s", n.id, said)
-		}
-		return nil
-	})
+	ts.Check(n.AwaitReady(context.Background()))
+	ts.Check(n.UnexpectedExit())
 }
 
 func (n *testNode) awaitBrokers(ts *testscript.TestScript, want int) {
 	await(ts, func() error {
-		conn, err := net.Dial("tcp", n.kafka)
+		conn, err := net.Dial("tcp", n.Addr)
 		if err != nil {
 			return err
 		}
 		defer conn.Close()
 		known, err := client.Ask[*kmsg.MetadataResponse](conn, &kmsg.MetadataRequest{Version: 9})
 		if err == nil && len(known.Brokers) != want {
-			err = fmt.Errorf("node %d knows %d brokers", n.id, len(known.Brokers))
+			err = fmt.Errorf("node %d knows %d brokers", n.ID, len(known.Brokers))
 		}
 		return err
 	})
@@ -170,10 +146,9 @@ func (n *testNode) awaitBrokers(ts *testscript.TestScript, want int) {
 func scriptStandalone(ts *testscript.TestScript, args []string) {
 	c := ts.Value(clusterKey{}).(*testCluster)
 	n := c.addNode(ts, 1)
-	n.args = []string{"--kafka-port", strings.TrimPrefix(n.kafka, "localhost:")}
-	c.start(ts, n, args)
+	c.start(ts, n, append([]string{"--kafka-port", strconv.Itoa(n.spec.Port)}, args...))
 	n.awaitReady(ts)
-	ts.Setenv("CHRONIK_BROKERS", n.kafka)
+	ts.Setenv("CHRONIK_BROKERS", n.Addr)
 }
 
 // scriptSecured is "secured DIR". It runs chronik-server init, and starts its one node.
@@ -183,7 +158,7 @@ func scriptSecured(ts *testscript.TestScript, args []string) {
 	port, err := cluster.FreePorts(int(setup.SASLPort) + 1)
 	ts.Check(err)
 	ts.Check(ts.Exec(c.server, "init", "--dir", args[0], "--kafka-port", strconv.Itoa(port)))
-	n := &testNode{id: 1}
+	n := &testNode{spec: cluster.Spec{ID: 1, WorkDir: ts.MkAbs("."), LogPath: ts.MkAbs("node1.log")}}
 	c.start(ts, n, []string{"--config", args[0] + "/node1/" + setup.ServerFile})
 	n.awaitReady(ts)
 	ts.Setenv("NODE1", fmt.Sprint("localhost:", port))

@@ -192,13 +192,13 @@ func TestUnsupportedSettingsStopNewNodes(t *testing.T) {
 func TestDuplicateOfAHealthyVoterIsRefused(t *testing.T) {
 	t.Parallel()
 	c, others := NewProcesses(t), NewProcesses(t)
+	others.specs[2].Peers = c.specs[2].Peers
 	c.Start(1, 2, 3)
 	for range 2 {
-		expectRefusedStart(t, c.binary, withOption(others.Arguments(3), "--peers", c.layout.peers(3)),
-			"if they name nodes of another cluster by mistake")
+		expectRefusedStart(t, c.binary, others.Arguments(3), "if they name nodes of another cluster by mistake")
 	}
 	c.Kill(3)
-	expectRefusedStart(t, c.binary, withOption(others.Arguments(3), "--peers", c.layout.peers(3)), "remove-controller --controller-id 3")
+	expectRefusedStart(t, c.binary, others.Arguments(3), "remove-controller --controller-id 3")
 }
 
 // A node that was started with --bootstrap beside an existing cluster can join it later, whether it was refused or
@@ -209,7 +209,7 @@ func TestRefusedNodesJoinAfterwards(t *testing.T) {
 	c.Start(1, 2, 3)
 	newcomer := func(dir string) []string {
 		return []string{"--node-id", "4", "--kafka-port", "0", "--admin-addr", "none", "--log-format", "text", "--data-dir", dir,
-			"raft-cluster", "--raft-addr", "127.0.0.1:" + FreePort(t), "--peers", "1@127.0.0.1:" + c.layout.raft[0]}
+			"raft-cluster", "--raft-addr", "127.0.0.1:" + FreePort(t), "--peers", c.specs[0].AsPeer()}
 	}
 	dir := filepath.Join(t.TempDir(), "node4")
 	expectRefusedStart(t, c.binary, append(newcomer(dir), "--bootstrap"), "start it without --bootstrap to have it join")

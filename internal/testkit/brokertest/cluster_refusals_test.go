@@ -2,6 +2,7 @@ package brokertest
 
 import (
 	"errors"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -64,12 +65,12 @@ func TestForeignNodesAreRefused(t *testing.T) {
 		}
 	})
 	t.Run("another cluster's directory", func(t *testing.T) {
-		expectRefusedStart(t, c.binary, withOption(right, "--data-dir", others.layout.dirs[2]), "data directory is of cluster")
+		expectRefusedStart(t, c.binary, withOption(right, "--data-dir", others.specs[2].DataDir), "data directory is of cluster")
 	})
 	t.Run("another cluster's directory when all start", func(t *testing.T) {
 		c.Kill(1, 2)
 		c.Launch(1, 2)
-		expectRefusedStart(t, c.binary, withOption(right, "--data-dir", others.layout.dirs[2]), "data directory is of cluster")
+		expectRefusedStart(t, c.binary, withOption(right, "--data-dir", others.specs[2].DataDir), "data directory is of cluster")
 		c.Await(1, 2)
 	})
 	t.Run("a voter with an emptied directory when all start", func(t *testing.T) {
@@ -93,11 +94,11 @@ func TestForeignNodeAtARegisteredAddressDoesNotStopAStart(t *testing.T) {
 	foreign := c.Arguments(1)
 	foreign = slices.Delete(foreign, slices.Index(foreign, "--peers"), slices.Index(foreign, "--peers")+2)
 	StartProcess(t, c.binary, withOption(foreign, "--data-dir", filepath.Join(t.TempDir(), "foreign"))...)
-	third := Launch(t, c.binary, withOption(c.Arguments(3), "--peers", "2@127.0.0.1:"+c.layout.raft[1])...)
+	third := Launch(t, c.binary, withOption(c.Arguments(3), "--peers", c.specs[1].AsPeer())...)
 	third.Await("A node does not accept this one")
-	Launch(t, c.binary, withOption(c.Arguments(2), "--peers", "3@127.0.0.1:"+c.layout.raft[2])...).Await(readyMessage)
+	Launch(t, c.binary, withOption(c.Arguments(2), "--peers", c.specs[2].AsPeer())...).Await(readyMessage)
 	third.Await(readyMessage)
-	if at := "address=127.0.0.1:" + c.layout.raft[0]; !strings.Contains(third.Log(), at) {
+	if at := fmt.Sprint("address=127.0.0.1:", c.specs[0].ClusterPort); !strings.Contains(third.Log(), at) {
 		t.Errorf("it has not said %s:\n%s", at, third.Log())
 	}
 }

@@ -1,7 +1,6 @@
 package brokertest
 
 import (
-	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -14,59 +13,53 @@ import (
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
 // growingCluster is a cluster of processes that starts as one node and grows.
 type growingCluster struct {
 	*testing.T
-	layout layout
-	kafka  [clusterSize]string
-	nodes  [clusterSize]*Process
+	*Processes
 }
 
 func newGrowingCluster(t *testing.T) *growingCluster {
-	return &growingCluster{T: t, layout: newLayout(t), kafka: [clusterSize]string{FreePort(t), FreePort(t), FreePort(t)}}
+	return &growingCluster{T: t, Processes: NewProcesses(t, "offsets.topic.num.partitions=3")}
 }
 
-func (g *growingCluster) start(id int, more ...string) {
+// startStandalone starts node 1 without a Raft listener.
+func (g *growingCluster) startStandalone() {
 	g.Helper()
-	args := append([]string{
-		"--node-id", fmt.Sprint(id), "--advertised-addr", "localhost", "--kafka-port", g.kafka[id-1], "--admin-addr", "none",
-		"--data-dir", g.layout.dirs[id-1], "--log-format", "text", "--override", longSessionTimeout, "--override",
-		"offsets.topic.num.partitions=3",
-	}, more...)
-	g.nodes[id-1] = StartProcess(g, Build(g), args...)
+	spec := g.specs[0]
+	spec.ClusterPort = 0
+	g.Nodes[0] = StartProcess(g, g.binary, spec.ChronikArgs()...)
 }
 
-// joined returns the arguments that make a node part of a cluster.
-func (g *growingCluster) joined(id int, peers ...string) []string {
-	return append([]string{"raft-cluster", "--raft-addr", "localhost:" + g.layout.raft[id-1]}, peers...)
+// startMember starts a node with a Raft listener and the given peers, but without --bootstrap.
+func (g *growingCluster) startMember(id int, peers ...string) {
+	g.Helper()
+	g.specs[id-1].Peers = peers
+	g.specs[id-1].Bootstrap = false
+	g.Start(id)
 }
 
-func (g *growingCluster) servers() []string {
-	var all []string
-	for _, port := range g.kafka {
-		all = append(all, "localhost:"+port)
-	}
-	return all
-}
+func (g *growingCluster) servers() []string { return []string{g.Addr(1), g.Addr(2), g.Addr(3)} }
 
 // grow starts one node, fills it, and has two others join and vote.
 func grow(t *testing.T) *growingCluster {
 	t.Helper()
 	g := newGrowingCluster(t)
-	g.start(1)
+	g.startStandalone()
 	one := kadm.NewClient(Client(t, g.servers()[0], kgo.AllowAutoTopicCreation()))
 	makeTopic(t, one, "old", 2, -1)
 	must(t, Client(t, g.servers()[0]).ProduceSync(Context(t), &kgo.Record{Topic: "old", Value: []byte("v")}).FirstErr())
 	must(t, one.CommitAllOffsets(Context(t), "readers", kadm.OffsetsFromRecords(kgo.Record{Topic: "old", Offset: 0})))
-	must(t, g.nodes[0].Interrupt(Context(t)))
-	g.start(1, g.joined(1)...)
+	must(t, g.Nodes[0].Interrupt(Context(t)))
+	g.startMember(1)
 	cluster, err := client.Open(Context(t), client.Options{Servers: g.servers()[:1]})
 	must(t, err)
 	defer cluster.Close()
 	for id := 2; id <= clusterSize; id++ {
-		g.start(id, g.joined(id, "--peers", "1@localhost:"+g.layout.raft[0])...)
+		g.startMember(id, g.specs[0].AsPeer())
 		must(t, cluster.AddVoter(Context(t), model.NodeID(id)))
 	}
 	return g
@@ -85,7 +78,7 @@ func (g *growingCluster) balance(o rebalance.Options) string {
 func TestAClusterThatGrewOutlivesItsFirstNode(t *testing.T) {
 	t.Parallel()
 	g := grow(t)
-	for _, p := range g.nodes {
+	for _, p := range g.Nodes {
 		p.Await(`chronik-server balance makes more partitions=5 topics="[__consumer_offsets old]"`)
 	}
 	planned := g.balance(rebalance.Options{DryRun: true})
@@ -96,8 +89,8 @@ func TestAClusterThatGrewOutlivesItsFirstNode(t *testing.T) {
 	if again := g.balance(rebalance.Options{}); !strings.Contains(again, "Nothing is to be done") {
 		t.Errorf("another run plans\n%s", again)
 	}
-	g.nodes[1].Await("All partitions have several replicas")
-	g.nodes[0].Kill()
+	g.Nodes[1].Await("All partitions have several replicas")
+	g.Nodes[0].Kill()
 
 	client := Client(t, "", kgo.SeedBrokers(g.servers()[1:]...), kgo.ConsumeTopics("old"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -145,24 +138,17 @@ func TestBalanceKeepsAChosenReplicationFactor(t *testing.T) {
 func TestAClusterOfTwoSaysWhatItCannotDo(t *testing.T) {
 	t.Parallel()
 	g := newGrowingCluster(t)
-	binary := Build(t)
-	for id := 1; id <= 2; id++ {
-		other := 3 - id
-		g.nodes[id-1] = Launch(t, binary, "--node-id", fmt.Sprint(id), "--advertised-addr", "localhost", "--kafka-port", g.kafka[id-1],
-			"--admin-addr", "none",
-			"--data-dir", g.layout.dirs[id-1], "--log-format", "text", "--override", longSessionTimeout,
-			"raft-cluster", "--raft-addr", "127.0.0.1:"+g.layout.raft[id-1], "--peers", fmt.Sprintf("%d@127.0.0.1:%s", other,
-				g.layout.raft[other-1]), "--bootstrap")
-	}
-	for _, p := range g.nodes[:2] {
+	cluster.Connect(g.specs[:2])
+	g.Launch(1, 2)
+	for _, p := range g.Nodes[:2] {
 		p.Await("A cluster of two nodes cannot lose one")
 	}
 	topics := []string{"a", "b"} // the leader of one of them has to change
 	if _, err := kadm.NewClient(Client(t, g.servers()[0])).CreateTopics(Context(t), 1, -1, nil, topics...); err != nil {
 		t.Fatal(err)
 	}
-	must(t, g.nodes[1].Interrupt(Context(t)))
-	g.nodes[0].Await("nothing is served until it is")
+	must(t, g.Nodes[1].Interrupt(Context(t)))
+	g.Nodes[0].Await("nothing is served until it is")
 	for _, topic := range topics {
 		answer := produceTo((&Broker{Addr: g.servers()[0]}).Raw(t), topic, goodBatch(record.CodecNone, []byte("v")))
 		if answer.ErrorCode != kerr.NotEnoughReplicas.Code || answer.ErrorMessage == nil ||
@@ -177,9 +163,10 @@ func TestAClusterOfTwoSaysWhatItCannotDo(t *testing.T) {
 func TestTheOnlyVoterWaitsForNoSuccessor(t *testing.T) {
 	t.Parallel()
 	g := newGrowingCluster(t)
-	g.start(1, g.joined(1, "--bootstrap")...)
-	must(t, g.nodes[0].Interrupt(Context(t)))
-	if log := g.nodes[0].Log(); strings.Contains(log, "No other voter") || !strings.Contains(log, "Handed leadership over") {
+	cluster.Connect(g.specs[:1])
+	g.Start(1)
+	must(t, g.Nodes[0].Interrupt(Context(t)))
+	if log := g.Nodes[0].Log(); strings.Contains(log, "No other voter") || !strings.Contains(log, "Handed leadership over") {
 		t.Error(log)
 	}
 }

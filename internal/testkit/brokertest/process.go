@@ -10,10 +10,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/nodes"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
 // Build is the path of chronik-server, compiled once for the package's tests.
@@ -53,47 +53,22 @@ func FreePort(t testing.TB) string {
 	return strconv.Itoa(port)
 }
 
-// Process is a chronik-server process.
+// Process is one run of chronik-server, which is killed when the test ends.
 type Process struct {
 	t       testing.TB
-	command []string
+	command string
 	process *nodes.Process
-	read    chan struct{} // closed when its output has ended
-
-	mu   sync.Mutex
-	more *sync.Cond
-	log  []string
-	over bool // the output has ended
 }
 
-// Launch starts a process. It is killed when the test ends.
+// Launch starts a process with a literal command line, and does not wait for it.
 func Launch(t testing.TB, binary string, args ...string) *Process {
 	t.Helper()
-	p := &Process{t: t, command: append([]string{binary}, args...), read: make(chan struct{})}
-	p.more = sync.NewCond(&p.mu)
-	var err error
-	if p.process, err = (nodes.Program{Name: "the process", Args: p.command, Line: p.hear}).Start(); err != nil {
-		t.Fatal(err)
-	}
+	spec := cluster.Spec{LogPath: filepath.Join(t.TempDir(), "node.log")}
+	node := cluster.ProgramNode(spec, append([]string{binary}, args...)...)
+	must(t, node.Start())
+	p := &Process{t: t, command: node.CommandLine(), process: node.Process()}
 	t.Cleanup(p.Kill)
-	go p.watch()
 	return p
-}
-
-func (p *Process) hear(line []byte) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.log = append(p.log, string(line))
-	p.more.Broadcast()
-}
-
-func (p *Process) watch() {
-	defer close(p.read)
-	<-p.process.Ended()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.over = true
-	p.more.Broadcast()
 }
 
 // StartProcess starts a process and waits until it says that it is ready.
@@ -104,47 +79,29 @@ func StartProcess(t testing.TB, binary string, args ...string) *Process {
 	return p
 }
 
-const readyMessage = "chronik is ready"
+const readyMessage = cluster.ReadyMessage
 
 // Await waits until the process has logged a line that contains text.
 func (p *Process) Await(text string) {
 	p.t.Helper()
-	late := false
-	timer := time.AfterFunc(startMax, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		late = true
-		p.more.Broadcast()
-	})
-	defer timer.Stop()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for seen := 0; ; p.more.Wait() {
-		for ; seen < len(p.log); seen++ {
-			if strings.Contains(p.log[seen], text) {
-				return
-			}
-		}
-		switch {
-		case p.over:
-			p.t.Fatalf("the process ended and has not said %q:\n%s", text, strings.Join(p.log, "\n"))
-		case late:
-			p.t.Fatalf("the process has not said %q in time:\n%s", text, strings.Join(p.log, "\n"))
-		}
+	ctx, cancel := context.WithTimeout(context.Background(), startMax)
+	defer cancel()
+	if err := p.process.AwaitLog(ctx, text); err != nil {
+		p.t.Fatalf("%s: %v", p.command, err)
 	}
 }
 
 // Log is what the process has written.
 func (p *Process) Log() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return strings.Join(p.log, "\n")
+	p.t.Helper()
+	log, err := p.process.Log()
+	must(p.t, err)
+	return strings.TrimSuffix(log, "\n")
 }
 
 // Kill is kill -9; it returns when the process is gone.
 func (p *Process) Kill() {
 	_ = p.process.Kill() // it may have ended by itself
-	<-p.read
 }
 
 // Interrupt is Ctrl+C; it returns the process's exit error once it is gone.
@@ -158,7 +115,7 @@ func (p *Process) Interrupt(ctx context.Context) error {
 // Ended waits until the process is gone, and returns its exit error.
 func (p *Process) Ended(ctx context.Context) error {
 	select {
-	case <-p.read:
+	case <-p.process.Ended():
 		if state := p.process.State(); !state.Success() {
 			return &exec.ExitError{ProcessState: state}
 		}

@@ -1,10 +1,11 @@
 package brokertest
 
 import (
-	"strconv"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
 // Processes is a cluster of three chronik-server processes, with the command line that
@@ -12,36 +13,28 @@ import (
 type Processes struct {
 	Nodes [clusterSize]*Process // nil: not started
 
-	t        testing.TB
-	binary   string
-	layout   layout
-	kafka    [clusterSize]string // ports
-	settings []string
-	all      []*Process // that were ever started
+	t      testing.TB
+	binary string
+	specs  []cluster.Spec // by id - 1; a change applies from the next start on
+	all    []*Process     // that were ever started
 }
 
 // NewProcesses makes a cluster of processes that are not started yet. Settings are
 // name=value, as for --override.
 func NewProcesses(t testing.TB, settings ...string) *Processes {
 	t.Helper()
-	c := &Processes{t: t, binary: Build(t), layout: newLayout(t), settings: settings}
-	for i := range c.kafka {
-		c.kafka[i] = FreePort(t)
+	binary := Build(t)
+	specs, err := cluster.NewSpecs(clusterSize, t.TempDir())
+	must(t, err)
+	for i := range specs {
+		specs[i].Flags = []string{"--admin-addr", "none", "--log-format", "text"}
+		specs[i].Settings = append([]string{longSessionTimeout}, settings...)
 	}
-	return c
+	return &Processes{t: t, binary: binary, specs: specs}
 }
 
 // Arguments is a node's command line.
-func (c *Processes) Arguments(id int) []string {
-	args := []string{
-		"--node-id", strconv.Itoa(id), "--advertised-addr", "localhost", "--kafka-port", c.kafka[id-1],
-		"--admin-addr", "none", "--data-dir", c.layout.dirs[id-1], "--log-format", "text", "--override", longSessionTimeout,
-	}
-	for _, s := range c.settings {
-		args = append(args, "--override", s)
-	}
-	return append(args, "raft-cluster", "--raft-addr", "127.0.0.1:"+c.layout.raft[id-1], "--peers", c.layout.peers(id), "--bootstrap")
-}
+func (c *Processes) Arguments(id int) []string { return c.specs[id-1].ChronikArgs() }
 
 // Launch starts nodes, one right after the other.
 func (c *Processes) Launch(ids ...int) {
@@ -60,7 +53,7 @@ func (c *Processes) Await(ids ...int) {
 	}
 }
 
-// Start is Launch and Await.
+// Start starts nodes, and waits until they serve clients.
 func (c *Processes) Start(ids ...int) {
 	c.t.Helper()
 	c.Launch(ids...)
@@ -75,7 +68,7 @@ func (c *Processes) Kill(ids ...int) {
 }
 
 // Addr is where clients find a node.
-func (c *Processes) Addr(id int) string { return "localhost:" + c.kafka[id-1] }
+func (c *Processes) Addr(id int) string { return c.specs[id-1].Addr() }
 
 // Client is a franz-go client that knows all nodes; closed with the test.
 func (c *Processes) Client(opts ...kgo.Opt) *kgo.Client {

@@ -7,13 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
+	launcher "github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/nets"
 	"github.com/chronik/chronik/test/faults/mount"
 )
@@ -36,9 +35,15 @@ type Options struct {
 	Work string
 	// Disk is the command that serves a disk; its store and its directory are appended.
 	Disk []string
-	// Settings are added to those of each chronik node, as name=value.
+	// Settings are added to those of each node, as name=value.
 	Settings []string
 }
+
+// Each node has its own network namespace, so all use the same ports.
+const (
+	clientPort = 9092
+	peerPort   = 9192
+)
 
 // stopMax is how long a node may take to shut down cleanly.
 const stopMax = 30 * time.Second
@@ -50,13 +55,17 @@ func New(o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{net: network}
-	var addrs []string
+	var specs []launcher.Spec
 	for id := 1; id <= o.Nodes; id++ {
-		addrs = append(addrs, network.Addr(id))
+		specs = append(specs, launcher.Spec{
+			ID: id, Place: c.place(id), Port: clientPort, ClusterPort: peerPort, Settings: o.Settings,
+			DataDir: filepath.Join(DiskDir(o.Work, id), "data"), LogPath: NodeDir(o.Work, id) + ".log",
+		})
 	}
-	for id := 1; id <= o.Nodes; id++ {
-		if err := c.add(o, id, addrs); err != nil {
-			return nil, errors.Join(fmt.Errorf("node %d: %w", id, err), c.Close())
+	launcher.Connect(specs)
+	for _, s := range specs {
+		if err := c.add(o, s); err != nil {
+			return nil, errors.Join(fmt.Errorf("node %d: %w", s.ID, err), c.Close())
 		}
 	}
 	return c, nil
@@ -68,18 +77,27 @@ func NodeDir(work string, id int) string { return filepath.Join(work, fmt.Sprint
 // DiskDir is where a node's disk is mounted.
 func DiskDir(work string, id int) string { return filepath.Join(NodeDir(work, id), "disk") }
 
-func (c *Cluster) add(o Options, id int, addrs []string) error {
-	work, dir := NodeDir(o.Work, id), DiskDir(o.Work, id)
+// place returns a node's network namespace.
+func (c *Cluster) place(id int) launcher.Place {
+	return launcher.Place{Host: c.net.Addr(id), Inside: c.net.Inside(id)}
+}
+
+// add prepares a node, and mounts its disk.
+func (c *Cluster) add(o Options, s launcher.Spec) error {
+	work := NodeDir(o.Work, s.ID)
+	dir := DiskDir(o.Work, s.ID)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	server, err := o.Target.Prepare(s, work)
+	if err != nil {
 		return err
 	}
 	d, err := mount.Start(append(o.Disk, filepath.Join(work, "store"), dir), dir)
 	if err != nil {
 		return err
 	}
-	c.Nodes = append(c.Nodes, &Node{ID: id, Addr: addrs[id-1], Log: filepath.Join(o.Work, fmt.Sprintf("node%d.log", id)),
-		target: o.Target, place: Place{ID: id, Addrs: addrs, Dir: dir, Work: work, Settings: o.Settings},
-		inside: c.net.Inside(id), disk: d})
+	c.Nodes = append(c.Nodes, &Node{ID: s.ID, Log: s.LogPath, work: work, server: server, disk: d})
 	return nil
 }
 
@@ -115,7 +133,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 // awaitListening waits until the node accepts connections, or ctx ends.
 func (n *Node) awaitListening(ctx context.Context) error {
 	n.mu.Lock()
-	p := n.process
+	p := n.server.Process()
 	n.mu.Unlock()
 	return p.AwaitListening(ctx, n.Client())
 }
@@ -178,10 +196,4 @@ func (c *Cluster) StopAll() error {
 		}
 	}
 	return err
-}
-
-// runJava runs a tool of Kafka's to its end.
-func runJava(command []string) (string, error) {
-	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
-	return strings.TrimSpace(string(out)), err
 }

@@ -15,7 +15,7 @@ import (
 // cluster instead of bootstrapping.
 func (n *Node) Empty() error {
 	n.mu.Lock()
-	n.place.Joins = true
+	n.server.DisableBootstrap()
 	n.mu.Unlock()
 	return n.ChangeFiles(func(dir string) error { return errors.Join(removeContent(dir), syncTree(dir)) })
 }
@@ -24,7 +24,7 @@ func (n *Node) Empty() error {
 func (n *Node) ChangeFiles(change func(dir string) error) error {
 	n.diskMu.Lock()
 	defer n.diskMu.Unlock()
-	return change(n.place.Dir)
+	return change(n.Dir())
 }
 
 // SaveCopy copies everything on the disk, like a snapshot of a volume. A running node is paused meanwhile.
@@ -33,11 +33,11 @@ func (n *Node) SaveCopy() error {
 		n.mu.Lock() // so that nobody starts or resumes the node
 		defer n.mu.Unlock()
 		if n.runsLocked() {
-			if err := n.process.Pause(); err != nil {
+			if err := n.server.Pause(); err != nil {
 				return err
 			}
 			if n.pauses == 0 {
-				defer func() { err = errors.Join(err, n.process.Resume()) }()
+				defer func() { err = errors.Join(err, n.server.Resume()) }()
 			}
 		}
 		// SIGSTOP lets a rename or a removal finish, which the first attempt may stumble over.
@@ -57,7 +57,7 @@ func (n *Node) RestoreCopy() error {
 	})
 }
 
-func (n *Node) copyDir() string { return filepath.Join(n.place.Work, "copy") }
+func (n *Node) copyDir() string { return filepath.Join(n.work, "copy") }
 
 // copyTree keeps modes and times, unlike os.CopyFS.
 func copyTree(from, to string) error {

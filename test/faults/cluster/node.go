@@ -3,64 +3,61 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/nodes"
+	launcher "github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/faults/disk"
 	"github.com/chronik/chronik/test/faults/mount"
 )
 
 // Node is one node. Its disk outlives its processes.
 type Node struct {
-	ID   int
-	Addr string
-	Log  string // file with what the processes have written
+	ID  int
+	Log string // file with what the processes have written
 
-	target Target
-	place  Place
-	inside []string // the command prefix that runs a program in the node's network namespace
+	work string // a directory outside the node's disk
 
-	mu      sync.Mutex
-	process *nodes.Process
-	downs   int // the number of faults that keep it down
-	pauses  int // the number of faults that keep it paused
-	starts  int
-	ended   []string // the statuses of unexpected exits
+	mu     sync.Mutex
+	server *launcher.Node
+	downs  int // the number of faults that keep it down
+	pauses int // the number of faults that keep it paused
+	starts int
+	ended  []string // the statuses of unexpected exits
 
 	diskMu sync.Mutex // taken before mu
 	disk   *mount.Process
 }
 
 // Client is where clients find the node.
-func (n *Node) Client() string { return fmt.Sprintf("%s:%d", n.Addr, clientPort) }
+func (n *Node) Client() string { return n.server.Addr }
 
 // Dir is where the node's files are, on its disk.
-func (n *Node) Dir() string { return n.place.Dir }
+func (n *Node) Dir() string { return n.disk.Dir }
 
 // startLocked starts the server unless it runs.
 func (n *Node) startLocked() error {
 	if n.runsLocked() {
 		return nil
 	}
-	command, err := n.target.Command(n.place)
-	if err != nil {
+	// Checked before every start, because a power loss can undo the formatting.
+	if err := n.server.Format(context.Background()); err != nil {
 		return fmt.Errorf("node %d: %w", n.ID, err)
 	}
 	n.starts++
 	if err := n.mark(fmt.Sprint("--- start ", n.starts)); err != nil {
 		return err
 	}
-	program := nodes.Program{Name: fmt.Sprint("node ", n.ID), Args: append(slices.Clone(n.inside), command...), Log: n.Log}
-	if n.process, err = program.Start(); err != nil {
+	if err := n.server.Start(); err != nil {
 		return err
 	}
-	go n.watch(n.process)
+	go n.restartAfterCrash(n.server.Process())
 	return nil
 }
 
@@ -77,11 +74,11 @@ func (n *Node) mark(line string) error {
 	return errors.Join(err, log.Close())
 }
 
-// restartAfter is the delay before a crashed server is restarted, as by a service manager.
-const restartAfter = 2 * time.Second
+// restartDelay is the delay before a crashed server is restarted, as by a service manager.
+const restartDelay = 2 * time.Second
 
-// watch waits for a process to exit. If the exit was unexpected, it records that and restarts the server.
-func (n *Node) watch(p *nodes.Process) {
+// restartAfterCrash waits for a process to exit. If the exit was unexpected, it records that and restarts the server.
+func (n *Node) restartAfterCrash(p *nodes.Process) {
 	<-p.Ended()
 	n.mu.Lock()
 	gone := p.UnexpectedExit() != nil
@@ -92,7 +89,7 @@ func (n *Node) watch(p *nodes.Process) {
 	if !gone {
 		return
 	}
-	time.Sleep(restartAfter)
+	time.Sleep(restartDelay)
 	if err := n.Start(); err != nil {
 		n.mu.Lock()
 		n.ended = append(n.ended, err.Error())
@@ -100,7 +97,7 @@ func (n *Node) watch(p *nodes.Process) {
 	}
 }
 
-func (n *Node) runsLocked() bool { return n.process != nil && n.process.Running() }
+func (n *Node) runsLocked() bool { return n.server.Running() && n.server.Process().Running() }
 
 // Runs reports whether the node has a process, which may be paused.
 func (n *Node) Runs() bool {
@@ -127,10 +124,10 @@ func (n *Node) Signal(signal syscall.Signal) (*Ending, error) {
 	if !n.runsLocked() {
 		return &Ending{}, nil
 	}
-	if err := n.process.Signal(signal); err != nil && n.process.Running() { // it may have ended just now
+	if err := n.server.Process().Signal(signal); err != nil && n.runsLocked() { // it may have ended just now
 		return nil, fmt.Errorf("node %d: %w", n.ID, err)
 	}
-	return &Ending{process: n.process}, nil
+	return &Ending{process: n.server.Process()}, nil
 }
 
 // Ending is a process that was asked to end.
@@ -146,13 +143,11 @@ func (e *Ending) Wait(limit time.Duration) Stopped {
 	if e.process == nil {
 		return Stopped{}
 	}
-	select {
-	case <-e.process.Ended():
-		return Stopped{InTime: true, Code: e.process.State().ExitCode()}
-	case <-time.After(limit):
+	if !e.process.EndsWithin(limit) {
 		_ = e.process.Kill() // if it has not ended just now
 		return Stopped{Code: -1}
 	}
+	return Stopped{InTime: true, Code: e.process.State().ExitCode()}
 }
 
 // Stopped describes the exit of a signalled process.
@@ -180,7 +175,7 @@ func (n *Node) Pause() (bool, error) {
 	if !n.runsLocked() {
 		return false, nil
 	}
-	return true, n.process.Pause()
+	return true, n.server.Pause()
 }
 
 // Resume undoes one call of Pause, and resumes the process if that was the last.
@@ -191,7 +186,7 @@ func (n *Node) Resume() error {
 	if n.pauses > 0 || !n.runsLocked() {
 		return nil
 	}
-	return n.process.Resume()
+	return n.server.Resume()
 }
 
 // Ended returns the statuses of the unexpected exits since it was last called.

@@ -13,26 +13,13 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/testkit/require"
+	launcher "github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
-
-// idleTarget is a target that does nothing.
-type idleTarget struct{}
-
-func (idleTarget) Name() string         { return "endless" }
-func (idleTarget) SyncsFirst() bool     { return true }
-func (idleTarget) CanUndelete() bool    { return false }
-func (idleTarget) RepairsDisks() bool   { return false }
-func (idleTarget) HasStore() bool       { return false }
-func (idleTarget) HasRegistry() bool    { return false }
-func (idleTarget) StopsClean() bool     { return false }
-func (idleTarget) ChangesMembers() bool { return true }
-func (idleTarget) Command(Place) ([]string, error) {
-	return []string{"sleep", "1000"}, nil
-}
 
 func startNode(t *testing.T) *Node {
 	t.Helper()
-	n := &Node{ID: 1, Log: filepath.Join(t.TempDir(), "log"), target: idleTarget{}}
+	log := filepath.Join(t.TempDir(), "log")
+	n := &Node{ID: 1, Log: log, server: launcher.ProgramNode(launcher.Spec{ID: 1, LogPath: log}, "sleep", "1000")}
 	require.NoError(t, n.Start())
 	t.Cleanup(func() {
 		if e, err := n.Signal(syscall.SIGKILL); err == nil {
@@ -99,7 +86,7 @@ func TestAPausedNodeCanBeKilled(t *testing.T) {
 func (n *Node) await(t *testing.T, state string, want bool) {
 	t.Helper()
 	for {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.process.PID()))
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.server.PID()))
 		require.NoError(t, err)
 		_, rest, _ := strings.Cut(string(text), ") ")
 		if is := strings.Fields(rest)[0] == state; is == want {

@@ -3,24 +3,17 @@
 package cluster
 
 import (
-	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
-)
 
-const (
-	clientPort = 9092
-	peerPort   = 9192
+	launcher "github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
 
 // Target is a broker that can be run as a cluster.
 type Target interface {
 	Name() string
-	// Command returns the command line of a node. It is called before every start.
-	Command(p Place) ([]string, error)
+	// Prepare returns a node that is not started yet. work is a directory outside the node's disk.
+	Prepare(s launcher.Spec, work string) (*launcher.Node, error)
 	// SyncsFirst reports whether records are fsynced before they are acknowledged, which chronik does in its journal.
 	SyncsFirst() bool
 	// ChangesMembers reports whether voters can be added and removed, and a node can join with an empty disk.
@@ -35,16 +28,6 @@ type Target interface {
 	HasRegistry() bool
 	// StopsClean reports whether a node that is asked to stop exits with code 0, even if the others are down.
 	StopsClean() bool
-}
-
-// Place is a node's identity, addresses and directories.
-type Place struct {
-	ID       int
-	Addrs    []string // of all nodes; the first is node 1's
-	Dir      string   // on the node's disk
-	Work     string   // outside the node's disk
-	Settings []string // of this run, as name=value
-	Joins    bool     // its disk was emptied, so it must not bootstrap a cluster
 }
 
 // shortSettings returns short timeouts for both targets. With the defaults, no session or lock would expire within a run,
@@ -91,32 +74,15 @@ func (Chronik) HasRegistry() bool { return true }
 // StopsClean implements Target.
 func (Chronik) StopsClean() bool { return true }
 
-// Command implements Target. Beyond a minimal command line, it sets several transaction coordinators and shortSettings.
-func (c Chronik) Command(p Place) ([]string, error) {
-	var peers []string
-	for i, addr := range p.Addrs {
-		if i+1 != p.ID {
-			peers = append(peers, fmt.Sprintf("%d@%s:%d", i+1, addr, peerPort))
-		}
-	}
-	addr := p.Addrs[p.ID-1]
-	command := []string{c.Server, "--node-id", fmt.Sprint(p.ID), "--advertised-addr", addr, "--kafka-port", fmt.Sprint(clientPort),
-		"--data-dir", filepath.Join(p.Dir, "data"),
-		"raft-cluster", "--raft-addr", fmt.Sprintf("%s:%d", addr, peerPort), "--peers", strings.Join(peers, ","),
-		"--override", "transaction.state.log.num.partitions=5"}
-	for _, setting := range append(shortSettings(), p.Settings...) {
-		command = append(command, "--override", setting)
-	}
-	if !p.Joins {
-		command = append(command, "--bootstrap")
-	}
-	return command, nil
+// Prepare implements Target. It adds several transaction coordinators and shortSettings.
+func (c Chronik) Prepare(s launcher.Spec, _ string) (*launcher.Node, error) {
+	s.Settings = slices.Concat([]string{"transaction.state.log.num.partitions=5"}, shortSettings(), s.Settings)
+	return launcher.ChronikNode(c.Server, s), nil
 }
 
 // Kafka is Apache Kafka: a broker and controller each.
 type Kafka struct {
-	// Java is the start of a command line that runs one of Kafka's classes.
-	Java []string
+	Java kafka.JVM
 }
 
 // Name implements Target.
@@ -144,47 +110,18 @@ func (Kafka) HasRegistry() bool { return false }
 // whose controllers are gone waits for them.
 func (Kafka) StopsClean() bool { return false }
 
-// Command implements Target. It formats the directory if necessary.
-func (k Kafka) Command(p Place) ([]string, error) {
-	var voters []string
-	for i, addr := range p.Addrs {
-		voters = append(voters, fmt.Sprintf("%d@%s:%d", i+1, addr, peerPort))
-	}
-	addr := p.Addrs[p.ID-1]
-	// Besides the cluster's layout, these are the minimum settings that protect acknowledged records, and no delay before a
-	// group's first rebalance.
-	properties := fmt.Sprintf(`process.roles=broker,controller
-node.id=%d
-controller.quorum.voters=%s
-listeners=PLAINTEXT://%s:%d,CONTROLLER://%s:%d
-controller.listener.names=CONTROLLER
-log.dirs=%s
-min.insync.replicas=2
-default.replication.factor=3
-offsets.topic.replication.factor=3
-offsets.topic.num.partitions=5
-transaction.state.log.replication.factor=3
-transaction.state.log.min.isr=2
-transaction.state.log.num.partitions=5
-group.initial.rebalance.delay.ms=0
-`, p.ID, strings.Join(voters, ","), addr, clientPort, addr, peerPort, filepath.Join(p.Dir, "data"))
-	properties += strings.Join(shortSettings(), "\n") + "\n"
-	file := filepath.Join(p.Work, "server.properties")
-	if err := os.WriteFile(file, []byte(properties), 0o644); err != nil {
-		return nil, err
-	}
-	return append(slices.Clone(k.Java), "kafka.Kafka", file), k.format(p, file)
-}
-
-func (k Kafka) format(p Place, properties string) error {
-	if _, err := os.Stat(filepath.Join(p.Dir, "data", "meta.properties")); !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	const clusterID = "4L6g3nShT-eMCtK--X86sw"
-	out, err := runJava(append(slices.Clone(k.Java), "kafka.tools.StorageTool", "format",
-		"--ignore-formatted", "-t", clusterID, "-c", properties))
-	if err != nil {
-		return fmt.Errorf("format: %w\n%s", err, out)
-	}
-	return nil
+// Prepare implements Target. It adds the minimum settings that protect acknowledged records, no delay before a group's first
+// rebalance, and shortSettings.
+func (k Kafka) Prepare(s launcher.Spec, work string) (*launcher.Node, error) {
+	s.Settings = slices.Concat([]string{
+		"min.insync.replicas=2",
+		"default.replication.factor=3",
+		"offsets.topic.replication.factor=3",
+		"offsets.topic.num.partitions=5",
+		"transaction.state.log.replication.factor=3",
+		"transaction.state.log.min.isr=2",
+		"transaction.state.log.num.partitions=5",
+		"group.initial.rebalance.delay.ms=0",
+	}, shortSettings(), s.Settings)
+	return launcher.KafkaNode(k.Java, s, work)
 }
