@@ -8,7 +8,8 @@
 //   - modeltest runs whole nodes in virtual time, and compares each replica with a model (docs/internals/model-test.md).
 //   - brokertest runs real brokers, in the test's process or as processes.
 //   - archtest checks the rules of the source tree, such as the order of these folders.
-//   - require ends a test on an error.
+//   - require ends a test on an error, and polls for a condition.
+//   - logtest captures log output.
 //
 // The package itself has no code.
 package testkit

@@ -27,7 +27,7 @@ func layers() [][]string {
 		folder("gateway", "body forward oidc", "login", "console records"),
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "doctor kubernetes nodes setup", "bench cli localcluster"),
-		folder("testkit", "inprocess minio require", "kafkadir", "archtest brokertest modeltest sim sweep", "explore"),
+		folder("testkit", "inprocess logtest minio require", "kafkadir", "archtest brokertest modeltest sim sweep", "explore"),
 		[][]string{{"chroniktest", "cmd", "packaging", "test"}},
 	)
 }
