@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/chronik/chronik/chroniktest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // orders writes numbered records to one partition, and reads them back.
@@ -120,10 +121,7 @@ func TestALeaderThatIsCutOffAcknowledgesNothing(t *testing.T) {
 	if stale.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("lost")}).FirstErr() == nil && o.cluster.Leader("orders", 0) == old {
 		t.Fatal("a leader without followers has acknowledged a record")
 	}
-	for o.cluster.Leader("orders", 0) == old {
-		must(t, ctx.Err())
-		<-time.After(10 * time.Millisecond)
-	}
+	require.Until(t, "a new leader", func() bool { return o.cluster.Leader("orders", 0) != old })
 
 	// After Heal the old leader makes a majority with one other node.
 	o.cluster.Heal()

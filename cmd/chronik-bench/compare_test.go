@@ -9,11 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/load"
@@ -53,22 +53,10 @@ func (s testSystem) DropCaches(context.Context) error                  { return 
 func (s testSystem) KillLeader(context.Context) (time.Duration, error) { return time.Second / 4, nil }
 func (s testSystem) Close() error                                      { return nil }
 
-// syncBuffer is a buffer that is safe for concurrent writes.
-type syncBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (s *syncBuffer) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.Write(p)
-}
-
 // runCompare runs the compare command on the given systems.
 func runCompare(ctx context.Context, all []comparison.System, line ...string) (code int, stdout, stderr string) {
 	var out bytes.Buffer
-	var errs syncBuffer
+	var errs logtest.Buffer
 	c := newCommand()
 	for _, sub := range c.Commands() {
 		if sub.Name() == "compare" {
@@ -79,7 +67,7 @@ func runCompare(ctx context.Context, all []comparison.System, line ...string) (c
 		return all, nil, nil
 	}))
 	code = execute(ctx, c, append([]string{"compare", "--limits=false", "--settle", "0"}, line...), &out, &errs)
-	return code, out.String(), errs.text.String()
+	return code, out.String(), errs.String()
 }
 
 // Two systems are loaded with real records, and the results are written in every format.

@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -144,18 +143,6 @@ func wantText(t *testing.T, got string, texts ...string) {
 	}
 }
 
-func (s *site) eventually(attempt func() error) {
-	s.t.Helper()
-	ctx, tick := brokertest.Context(s.t), time.Tick(20*time.Millisecond)
-	for err := attempt(); err != nil; err = attempt() {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			s.t.Fatal(err)
-		}
-	}
-}
-
 // create creates a topic with one partition on the given nodes.
 func (s *site) create(topic string, replicas ...int32) {
 	s.t.Helper()
@@ -225,7 +212,7 @@ func TestRecoverAfterTwoOfThreeAreLost(t *testing.T) {
 	s.wantOutput("", recovery("--yes"), "has to be recovered: start this node as usual")
 	one = founder(1)
 	s.awaitReady(one)
-	s.eventually(func() error {
+	require.Eventually(s.t, func() error {
 		if p := one.Image().Topics.ByName("followed").Partitions[0]; len(p.ISR) < 3 || s.segments("old1")["followed-0"] == "" {
 			return fmt.Errorf("followed is %+v", p)
 		}
@@ -280,13 +267,13 @@ func (s *site) growToThree(one *runningNode) {
 	s.t.Helper()
 	s.awaitReady(s.start(s.line(2, "new2", "raft-cluster")), s.start(s.line(3, "new3", "raft-cluster")))
 	for _, id := range []string{"2", "3"} {
-		s.eventually(func() error {
+		require.Eventually(s.t, func() error {
 			_, err := s.command("", "quorum", "add-controller", "--controller-id", id, "--bootstrap-servers", s.address(1))
 			return err
 		})
 	}
 	s.wantOutput("", []string{"balance", "--bootstrap-servers", s.address(1)}, "error: <nil>")
-	s.eventually(func() error {
+	require.Eventually(s.t, func() error {
 		if p := one.Image().Topics.ByName("followed").Partitions[0]; len(p.ISR) < 3 || p.Leader == model.NoNode {
 			return fmt.Errorf("followed is %+v", p)
 		}

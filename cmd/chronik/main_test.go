@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -93,18 +95,13 @@ func scriptNumber(ts *testscript.TestScript, text string) int {
 	return n
 }
 
-// await repeats try until it succeeds.
+// await repeats try until it succeeds. The pauses grow long, because an attempt may run a program.
 func await(ts *testscript.TestScript, try func() error) {
-	began := time.Now()
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 400*time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > waitMax {
-			ts.Fatalf("after %s: %v", waitMax, err)
-		}
-		<-time.After(pause)
+	ctx, cancel := context.WithTimeout(context.Background(), waitMax)
+	defer cancel()
+	backoff := retry.Backoff{Min: 5 * time.Millisecond, Max: 400 * time.Millisecond}
+	if err := backoff.Do(ctx, func(error) bool { return true }, try); err != nil {
+		ts.Fatalf("after %s: %v", waitMax, err)
 	}
 }
 

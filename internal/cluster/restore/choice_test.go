@@ -52,7 +52,7 @@ func TestAPointWithImpossibleMetadataIsRefused(t *testing.T) {
 	}
 
 	c.create("own", 1)
-	until(t, "the cluster has a folder", func() bool { return c.Image().Bucket.ID != "" })
+	require.Until(t, "the cluster has a folder", func() bool { return c.Image().Bucket.ID != "" })
 	c.writePoint("child", 1, "t", 1, restoredFrom(c.Image().Bucket.ID, meta.RestorePoint{}, 0))
 	_, err := c.tryRestore(bucketjob.Restore{Folder: "child", DryRun: true})
 	wantError(t, err, "was restored from this one")

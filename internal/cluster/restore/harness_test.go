@@ -64,28 +64,6 @@ func through(t *testing.T, b *brokertest.Broker, store objstore.Store) *cluster 
 
 func (c *cluster) ctx() context.Context { return brokertest.Context(c.t) }
 
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	ctx := brokertest.Context(t)
-	for err := try(); err != nil; err = try() {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			t.Fatal(err)
-		}
-	}
-}
-
-func until(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	eventually(t, func() error {
-		if !done() {
-			return errors.New("timed out waiting until " + what)
-		}
-		return nil
-	})
-}
-
 func wantError(t *testing.T, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
@@ -151,7 +129,7 @@ func (c *cluster) want(topic, want string) {
 func (c *cluster) awaitPoint() (at time.Time) {
 	c.t.Helper()
 	since := model.TimestampOf(time.Now())
-	eventually(c.t, func() error {
+	require.Eventually(c.t, func() error {
 		newest := c.Image().Bucket.Newest
 		if newest.Time > since {
 			p, err := point.Read(c.ctx(), c.store, newest.Key)
@@ -180,7 +158,7 @@ func isSettled(p *point.Point) bool {
 // awaitObjects waits until partition 0 has so many objects.
 func (c *cluster) awaitObjects(topic string, n int64) {
 	c.t.Helper()
-	until(c.t, topic+" is copied", func() bool {
+	require.Until(c.t, topic+" is copied", func() bool {
 		t := c.Image().Topics.ByName(topic)
 		return t != nil && t.RemoteOf(0).Objects >= n
 	})

@@ -46,7 +46,7 @@ func TestARegistryThatFollowedComesBackWritable(t *testing.T) {
 	source.registerType("int")
 	old.create("t", 1)
 	old.Mirror("m", source.Broker, model.MirrorSpec{})
-	until(t, "the schema is copied", func() bool {
+	require.Until(t, "the schema is copied", func() bool {
 		_, err := rest.Get[rest.Schema](old.ctx(), schemaclient.Over(old.kafka), "/schemas/ids/1")
 		return err == nil
 	})

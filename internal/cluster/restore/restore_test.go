@@ -133,7 +133,7 @@ func TestACompactedTopicComesBackAsItWasCleaned(t *testing.T) {
 	old := startNode(t, store, "log.cleaner.backoff.ms=20", "remote.log.copy.interval.ms=1000")
 	old.create("prices", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=1")
 	old.write("prices", "a1", "b1", "a2", "c1", "b2")
-	until(t, "the topic is cleaned", func() bool {
+	require.Until(t, "the topic is cleaned", func() bool {
 		return !slices.ContainsFunc(old.read("prices"), func(r string) bool { return r == "0=a1" || r == "1=b1" })
 	})
 	old.awaitPoint()
@@ -142,7 +142,7 @@ func TestACompactedTopicComesBackAsItWasCleaned(t *testing.T) {
 	c := startNode(t, store, "log.cleaner.backoff.ms=20")
 	c.restore(bucketjob.Restore{})
 	c.write("prices", "a3")
-	until(t, "the restored topic is cleaned", func() bool {
+	require.Until(t, "the restored topic is cleaned", func() bool {
 		values := slices.DeleteFunc(c.read("prices"), func(r string) bool { return !strings.ContainsAny(r, "abc") })
 		return len(values) == 3 && values[0] == "3=c1" && values[1] == "4=b2" && strings.HasSuffix(values[2], "=a3")
 	})
@@ -163,7 +163,7 @@ func restoreCoordinators(t *testing.T, oldSetting, newSetting string) {
 	old := startNode(t, store, oldSetting)
 	old.create("t", 1)
 	require.NoError(t, old.transact("done", "t", "committed").EndTransaction(old.ctx(), kgo.TryCommit))
-	until(t, "the marker is written", func() bool {
+	require.Until(t, "the marker is written", func() bool {
 		ends, _ := old.admin.ListEndOffsets(old.ctx(), "t")
 		return ends["t"][0].Offset == 2
 	})
@@ -171,7 +171,7 @@ func restoreCoordinators(t *testing.T, oldSetting, newSetting string) {
 	require.NoError(t, err)
 	old.write("t", "after")
 	old.commitOffset("g", "t", 1)
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		resp, err := (&kmsg.AlterShareGroupOffsetsRequest{GroupID: "queue", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
 			Topic: "t", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 3}},
 		}}}).RequestWith(old.ctx(), old.kafka)
@@ -194,7 +194,7 @@ func restoreCoordinators(t *testing.T, oldSetting, newSetting string) {
 		t.Errorf("the notes are %q", r.Notes)
 	}
 	c = through(t, c.Broker, store)
-	until(t, "the open transaction is aborted", func() bool {
+	require.Until(t, "the open transaction is aborted", func() bool {
 		ends, _ := c.admin.ListCommittedOffsets(c.ctx(), "t")
 		return ends["t"][0].Offset > 4
 	})
@@ -202,7 +202,7 @@ func restoreCoordinators(t *testing.T, oldSetting, newSetting string) {
 		t.Errorf("the topic has %q", got)
 	}
 	c.wantOffset("g", "t", 1)
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		resp, err := (&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "queue"}}}).
 			RequestWith(c.ctx(), c.kafka)
 		if err != nil || len(resp.Groups[0].Topics) != 1 || resp.Groups[0].Topics[0].Partitions[0].StartOffset != 3 {
@@ -281,7 +281,7 @@ func TestAccessComesBackAndKeepsTheOperatorIn(t *testing.T) {
 		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "metrics", Value: new("*")}},
 	}}})
 	require.NoError(t, err)
-	until(t, "events are audited", func() bool { return old.Image().Topics.ByName("__audit") != nil })
+	require.Until(t, "events are audited", func() bool { return old.Image().Topics.ByName("__audit") != nil })
 	old.awaitPoint()
 	was := old.Image()
 	old.Stop()
@@ -364,7 +364,7 @@ func TestARestoreBesideARunningClusterChangesNothingOfIt(t *testing.T) {
 	for range 3 {
 		c.awaitPoint()
 	}
-	until(t, "the restored cluster has swept", swept.Load)
+	require.Until(t, "the restored cluster has swept", swept.Load)
 	c.Stop()
 	running.wantSound()
 
@@ -391,7 +391,7 @@ func TestARestoredClusterIsRestoredAgain(t *testing.T) {
 	first.Stop()
 
 	second := startNode(t, store, "delete.topic.grace.ms=0")
-	eventually(t, func() error { _, err := second.tryRestore(bucketjob.Restore{TakeOver: true}); return err })
+	require.Eventually(t, func() error { _, err := second.tryRestore(bucketjob.Restore{TakeOver: true}); return err })
 	second.write("t", long(4)...)
 	_, err := second.admin.DeleteTopic(second.ctx(), "gone")
 	require.NoError(t, err)
@@ -399,11 +399,11 @@ func TestARestoredClusterIsRestoredAgain(t *testing.T) {
 	second.Stop()
 
 	third := startNode(t, store, "remote.restore.retention.ms=1", "remote.sweep.interval.ms=100")
-	eventually(t, func() error { _, err := third.tryRestore(bucketjob.Restore{TakeOver: true}); return err })
+	require.Eventually(t, func() error { _, err := third.tryRestore(bucketjob.Restore{TakeOver: true}); return err })
 	if sources := third.Image().Bucket.Sources; len(sources) != 2 || !sources[0].Owned || !sources[1].Owned {
 		t.Errorf("the sources are %+v", sources)
 	}
-	until(t, "the first cluster's folder is swept", func() bool {
+	require.Until(t, "the first cluster's folder is swept", func() bool {
 		third.awaitPoint()
 		return !slices.Contains(store.Keys(), gone)
 	})
@@ -432,7 +432,7 @@ func TestAnInterruptedRestoreIsCancelledOrRunAgain(t *testing.T) {
 	store := memstore.New()
 	old := brokertest.StartTieredCluster(t, logger(t), store, withDefaults(nil)...)
 	source := through(t, old.Nodes[0], store)
-	until(t, "all nodes are up", func() bool { return source.Image().Brokers.Len() == 3 })
+	require.Until(t, "all nodes are up", func() bool { return source.Image().Brokers.Len() == 3 })
 	_, err := source.admin.CreateTopic(source.ctx(), 1, 3, map[string]*string{"cleanup.policy": new("compact")}, "t")
 	require.NoError(t, err)
 	source.write("t", long(4)...)
@@ -450,10 +450,10 @@ func TestAnInterruptedRestoreIsCancelledOrRunAgain(t *testing.T) {
 	interrupt := func(do func()) (err error) {
 		var running sync.WaitGroup
 		running.Go(func() { _, err = c.tryRestore(bucketjob.Restore{}) })
-		until(t, "node 3 downloads", func() bool { return g.waiting.Load() > 0 })
+		require.Until(t, "node 3 downloads", func() bool { return g.waiting.Load() > 0 })
 		do()
 		running.Wait()
-		until(t, "node 3 has given up", func() bool { return g.waiting.Load() == 0 })
+		require.Until(t, "node 3 has given up", func() bool { return g.waiting.Load() == 0 })
 		return err
 	}
 
@@ -465,7 +465,7 @@ func TestAnInterruptedRestoreIsCancelledOrRunAgain(t *testing.T) {
 		require.NoError(t, c.jobs.CancelRestore(c.ctx()))
 	}), "cancelled")
 	for _, node := range nodes.Nodes {
-		until(t, "the logs are discarded", func() bool { _, err := os.Stat(filepath.Join(node.Dir, "t-0")); return err != nil })
+		require.Until(t, "the logs are discarded", func() bool { _, err := os.Stat(filepath.Join(node.Dir, "t-0")); return err != nil })
 	}
 	c.create("early", 1)
 
@@ -520,7 +520,7 @@ func TestAPartlyRestoredClusterIsCompleted(t *testing.T) {
 	}))
 	failed := make(chan error, 1)
 	go func() { _, err := c.tryRestore(bucketjob.Restore{}); failed <- err }()
-	until(t, "the node downloads", func() bool {
+	require.Until(t, "the node downloads", func() bool {
 		select {
 		case <-reached:
 			return true

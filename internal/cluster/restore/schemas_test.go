@@ -17,7 +17,7 @@ import (
 // registerType registers a primitive type of Avro under its name, and returns its id.
 func (c *cluster) registerType(name string) (id int32) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	require.Eventually(c.t, func() error {
 		got, err := rest.Call[rest.Schema](c.ctx(), schemaclient.Over(c.kafka.SeedBrokers()[0]), "POST", rest.SubjectPath(name)+"/versions",
 			rest.Schema{Text: fmt.Sprintf("%q", name)})
 		id = got.ID

@@ -48,7 +48,7 @@ func TestVerifyFindsEachKindOfDamage(t *testing.T) {
 	// f changes objects, and expects a finding for each. A nil result removes the object.
 	f := func(readAll bool, want string, change func([]byte) []byte, choose func() []string) {
 		t.Helper()
-		eventually(t, func() error { // a commit that was under way may replace what is chosen
+		require.Eventually(t, func() error { // a commit that was under way may replace what is chosen
 			keys := choose()
 			for _, key := range keys {
 				was, err := direct.GetAll(c.ctx(), key, 1<<30)
@@ -129,10 +129,10 @@ func TestVerifyIsNotConfusedByASweep(t *testing.T) {
 		}
 		result <- err
 	}()
-	until(t, "the object is about to be checked", reached.Load)
+	require.Until(t, "the object is about to be checked", reached.Load)
 	_, err := c.admin.DeleteTopic(c.ctx(), "t")
 	require.NoError(t, err)
-	until(t, "the object is swept", func() bool {
+	require.Until(t, "the object is swept", func() bool {
 		c.awaitPoint()
 		return !slices.Contains(store.Keys(), object)
 	})

@@ -2,11 +2,12 @@ package restorepoint_test
 
 import (
 	"context"
-	"log/slog"
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -33,7 +35,7 @@ func TestNoPointLacksWhatCompactionHasRemoved(t *testing.T) {
 			logger, log := newLog(t)
 			var armed atomic.Bool
 			cut, goOn := make(chan struct{}, 1), make(chan struct{})
-			logger = slog.New(logHook{logger.Handler(), "coordinators are released", func() {
+			logger = logtest.OnMessage(logger, "coordinators are released", func() {
 				if armed.CompareAndSwap(true, false) {
 					cut <- struct{}{}
 					select {
@@ -41,11 +43,12 @@ func TestNoPointLacksWhatCompactionHasRemoved(t *testing.T) {
 					case <-t.Context().Done():
 					}
 				}
-			}})
+			})
 			b := brokertest.StartWith(t, t.TempDir(), broker.Options{Logger: logger, Store: store}, settings(never, "log.cleaner.backoff.ms=20")...)
 			client := b.Client(producing()...)
 			write := func(r *kgo.Record) { require.NoError(t, client.ProduceSync(t.Context(), r).FirstErr()) }
-			createTopic(t, client, "t", 1, 1, "cleanup.policy=compact", "segment.ms=1", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0")
+			brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1, "cleanup.policy=compact",
+				"segment.ms=1", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0")
 			write(&kgo.Record{Topic: "t", Key: []byte("first"), Value: []byte("v")})
 			awaitEach(t, store, "t", func(p point.Partition) bool { return p.From == 1 })
 			store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
@@ -57,19 +60,19 @@ func TestNoPointLacksWhatCompactionHasRemoved(t *testing.T) {
 			armed.Store(true)
 			write(second)
 			<-cut
-			eventually(t, func() string {
+			require.Eventually(t, func() error {
 				write(&kgo.Record{Topic: "t", Key: []byte("later"), Value: []byte("new")})
 				if hasOffset(t, client, 1) {
-					return "the record is not removed"
+					return errors.New("the record is not removed")
 				}
-				return ""
+				return nil
 			})
 			close(goOn)
-			eventually(t, func() string {
+			require.Eventually(t, func() error {
 				if name == "tombstone" && !strings.Contains(log.String(), "has to be copied anew first") {
-					return "no round waits for the copier"
+					return errors.New("no round waits for the copier")
 				}
-				return ""
+				return nil
 			})
 			store.SetHook(nil)
 			awaitPoint(t, store, "after the cleaning", func(p *point.Point) bool { return partitionOf(p, "t", 0).Cut > 2 })

@@ -2,8 +2,11 @@ package restorepoint_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/node/broker"
@@ -19,7 +22,7 @@ func TestACopyOfTheDisksWritesNoPoints(t *testing.T) {
 	store, dir := memstore.New(), t.TempDir()
 	b := brokertest.StartTiered(t, dir, store, settings(never)...)
 	client := b.Client(producing()...)
-	createTopic(t, client, "t", 1, 1)
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
 	fillFirstObjects(t, store, client, "t", 1)
 	b.Stop()
 	later := newest(t, store)
@@ -36,11 +39,11 @@ func TestACopyOfTheDisksWritesNoPoints(t *testing.T) {
 	logger, log := newLog(t)
 	b = brokertest.StartWith(t, dir, broker.Options{Logger: logger, Store: view}, settings(never)...)
 	produce(t, b.Client(producing()...), "t", 1, "second")
-	eventually(t, func() string {
+	require.Eventually(t, func() error {
 		if !t.Failed() && !strings.Contains(log.String(), "a copy of the other's disks") {
-			return "no line says why there is no point"
+			return errors.New("no line says why there is no point")
 		}
-		return ""
+		return nil
 	})
 
 	view.SetHook(nil)

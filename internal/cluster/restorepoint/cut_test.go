@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net"
 	"os"
@@ -25,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -54,15 +54,16 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 	// Some cuts are slow, and a few take longer than a hold lasts. Otherwise hardly any transaction would get far enough between
 	// two steps to do harm.
 	var cuts atomic.Int64
-	logger = slog.New(logHook{logger.Handler(), "coordinators are held", func() {
-		<-time.After(time.Millisecond * time.Duration([]int{0, 30, 0, 60, 0, 30, 0, 350}[cuts.Add(1)%8]))
-	}})
+	logger = logtest.OnMessage(logger, "coordinators are held", func() {
+		time.Sleep(time.Millisecond * time.Duration([]int{0, 30, 0, 60, 0, 30, 0, 350}[cuts.Add(1)%8]))
+	})
 	cluster := brokertest.StartTieredCluster(t, logger, store, settings("remote.storage.object.bytes=4096", "remote.restore.retention.ms=0",
 		"remote.sweep.interval.ms=100", "log.retention.check.interval.ms=100", "log.cleaner.backoff.ms=100")...)
 	client := cluster.Client(producing()...)
-	createTopic(t, client, "transactions", transactionPartitions, 3, "segment.ms=100", "local.retention.bytes=1")
-	createTopic(t, client, "consumed", 1, 3)
-	createTopic(t, client, "compacted", 1, 3, "segment.ms=50", "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0")
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "transactions", transactionPartitions, 3, "segment.ms=100", "local.retention.bytes=1")
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "consumed", 1, 3)
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "compacted", 1, 3, "segment.ms=50", "cleanup.policy=compact",
+		"delete.retention.ms=0", "min.cleanable.dirty.ratio=0")
 
 	ctx, stop := context.WithCancel(t.Context())
 	var load sync.WaitGroup
@@ -75,16 +76,16 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 	load.Go(func() { overwrite(ctx, client) })
 	goOn := func() {
 		points, transactions := -1, committed.Load()
-		eventually(t, func() string {
+		require.Eventually(t, func() error {
 			mu.Lock()
 			defer mu.Unlock()
 			if points < 0 {
 				points = len(written)
 			}
 			if len(written) < points+5 || committed.Load() < transactions+5 {
-				return fmt.Sprintf("only %d more points and %d more transactions", len(written)-points, committed.Load()-transactions)
+				return fmt.Errorf("only %d more points and %d more transactions", len(written)-points, committed.Load()-transactions)
 			}
-			return ""
+			return nil
 		})
 	}
 	restarts := 3

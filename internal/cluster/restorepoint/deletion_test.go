@@ -33,11 +33,11 @@ func holder(t *testing.T, store *memstore.Store, text string) string {
 
 func awaitHeld(t *testing.T, store *memstore.Store, text string, held bool) {
 	t.Helper()
-	eventually(t, func() string {
+	require.Eventually(t, func() error {
 		if key := holder(t, store, text); (key != "") != held {
-			return fmt.Sprintf("the object with %q is %q", text, key)
+			return fmt.Errorf("the object with %q is %q", text, key)
 		}
-		return ""
+		return nil
 	})
 }
 
@@ -54,7 +54,7 @@ func TestDeletedRecordsLeaveTheStore(t *testing.T) {
 			client := b.Client(producing(kgo.TransactionalID("open"), kgo.TransactionTimeout(900e9))...)
 			plain := b.Client(producing()...)
 			for _, topic := range []string{"trimmed", "purged", "open"} {
-				createTopic(t, plain, topic, 1, 1)
+				brokertest.EnsureTopic(t, kadm.NewClient(plain), topic, 1, 1)
 			}
 			require.NoError(t, client.BeginTransaction())
 			produce(t, client, "open", 1, "undecided")
@@ -109,7 +109,7 @@ func TestTopicThatIsDeletedBeforeTheFirstPointLeavesTheStore(t *testing.T) {
 	})
 	b := brokertest.StartTiered(t, t.TempDir(), store, settings("remote.restore.retention.ms=0", "remote.sweep.interval.ms=30", "delete.topic.grace.ms=0")...)
 	client := b.Client(producing()...)
-	createTopic(t, client, "t", 1, 1)
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
 	produce(t, client, "t", 1, "v")
 	awaitHeld(t, store, ".root", true)
 	_, err := kadm.NewClient(client).DeleteTopic(t.Context(), "t")
@@ -123,7 +123,7 @@ func TestLastPointExpiresOnceNoMoreAreWritten(t *testing.T) {
 	store := memstore.New()
 	b := brokertest.StartTiered(t, t.TempDir(), store, settings(never, "remote.restore.retention.ms=0", "remote.sweep.interval.ms=30")...)
 	client := b.Client(producing()...)
-	createTopic(t, client, "t", 1, 1)
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
 	fillFirstObjects(t, store, client, "t", 1)
 	produce(t, client, "t", 1, "second")
 	setLag := func(value string) {

@@ -6,12 +6,9 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
@@ -20,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -31,41 +29,9 @@ func settings(more ...string) []string {
 	}, more...)
 }
 
-// eventually waits until check has no complaint.
-func eventually(t *testing.T, check func() (complaint string)) {
-	t.Helper()
-	tick, timeout := time.NewTicker(10*time.Millisecond), time.After(90*time.Second)
-	defer tick.Stop()
-	for complaint := check(); complaint != ""; complaint = check() {
-		select {
-		case <-tick.C:
-		case <-timeout:
-			t.Fatal(complaint)
-		}
-	}
-}
-
-// logLines collects what brokers log.
-type logLines struct {
-	mu    sync.Mutex
-	lines bytes.Buffer
-}
-
-func (l *logLines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.lines.Write(b)
-}
-
-func (l *logLines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.lines.String()
-}
-
 // newLog returns a logger whose lines about restore points and the sweep are shown if the test fails.
-func newLog(t *testing.T) (*slog.Logger, *logLines) {
-	lines := new(logLines)
+func newLog(t *testing.T) (*slog.Logger, *logtest.Buffer) {
+	lines := new(logtest.Buffer)
 	t.Cleanup(func() {
 		for line := range strings.Lines(lines.String()) {
 			if t.Failed() && (strings.Contains(line, "estore point") || strings.Contains(line, "sweep")) {
@@ -73,25 +39,7 @@ func newLog(t *testing.T) (*slog.Logger, *logLines) {
 			}
 		}
 	})
-	return slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelDebug})), lines
-}
-
-// logHook is a log that runs a function whenever a message begins with a text, and so holds up whoever logs it.
-type logHook struct {
-	slog.Handler
-	text string
-	run  func()
-}
-
-func (h logHook) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return logHook{h.Handler.WithAttrs(attrs), h.text, h.run}
-}
-
-func (h logHook) Handle(ctx context.Context, r slog.Record) error {
-	if strings.HasPrefix(r.Message, h.text) {
-		h.run()
-	}
-	return h.Handler.Handle(ctx, r)
+	return lines.Logger(slog.LevelDebug), lines
 }
 
 // newest returns the newest point of the store's one cluster, or nil.
@@ -112,11 +60,11 @@ func newest(t *testing.T, store objstore.Store) *point.Point {
 // awaitPoint waits until the newest point is as wanted, and returns it.
 func awaitPoint(t *testing.T, store *memstore.Store, what string, wanted func(*point.Point) bool) (p *point.Point) {
 	t.Helper()
-	eventually(t, func() string {
+	require.Eventually(t, func() error {
 		if p = newest(t, store.Clone()); p == nil || !wanted(p) {
-			return "there is no restore point " + what
+			return errors.New("there is no restore point " + what)
 		}
-		return ""
+		return nil
 	})
 	return p
 }
@@ -183,23 +131,6 @@ func contents(t *testing.T, store objstore.Store, p *point.Point) map[model.Topi
 		return nil
 	}))
 	return all
-}
-
-// createTopic creates a topic. Settings are name=value.
-func createTopic(t *testing.T, client *kgo.Client, name string, partitions int32, replicas int16, settings ...string) {
-	t.Helper()
-	configs := make(map[string]*string)
-	for _, setting := range settings {
-		name, value, _ := strings.Cut(setting, "=")
-		configs[name] = &value
-	}
-	eventually(t, func() string { // until the controller has heard from all nodes
-		_, err := kadm.NewClient(client).CreateTopic(t.Context(), partitions, replicas, configs, name)
-		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-			return err.Error()
-		}
-		return ""
-	})
 }
 
 // producing has the options of a client that names its partitions, and whose records can be seen in the store.

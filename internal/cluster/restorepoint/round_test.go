@@ -2,6 +2,7 @@ package restorepoint_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,12 +37,12 @@ func createOn(t *testing.T, client *kgo.Client, name string, replicas []int32, s
 		name, value, _ := strings.Cut(setting, "=")
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
-	eventually(t, func() string {
+	require.Eventually(t, func() error {
 		answer, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, TimeoutMillis: 60_000}).RequestWith(t.Context(), client)
 		if err != nil || answer.Topics[0].ErrorCode != 0 && answer.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
-			return fmt.Sprint(answer, err)
+			return errors.Join(err, fmt.Errorf("the response is %v", answer))
 		}
-		return ""
+		return nil
 	})
 }
 
@@ -92,7 +94,7 @@ func TestQuietPartitionsShareObjectsAndAnIdleNodeWritesNothing(t *testing.T) {
 	})
 	b := brokertest.StartTiered(t, t.TempDir(), store, settings(never, "remote.sweep.interval.ms=30", "remote.restore.retention.ms=0")...)
 	client := b.Client(producing()...)
-	createTopic(t, client, "quiet", partitions, 1)
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "quiet", partitions, 1)
 	fillFirstObjects(t, store, client, "quiet", partitions)
 	var p *point.Point
 	for cut := model.Offset(2); cut <= 5; cut++ {
@@ -102,11 +104,11 @@ func TestQuietPartitionsShareObjectsAndAnIdleNodeWritesNothing(t *testing.T) {
 	if got := values(contents(t, store.Clone(), p)[model.TopicPartition{Topic: "quiet", Partition: 7}]); got != "first 2 3 4 5" {
 		t.Errorf("got %q", got)
 	}
-	eventually(t, func() string {
+	require.Eventually(t, func() error {
 		if idleListings.Load() < 30 {
-			return "the node goes on writing, deleting, or reading manifests"
+			return errors.New("the node goes on writing, deleting, or reading manifests")
 		}
-		return ""
+		return nil
 	})
 	t.Logf("%d tail objects for %d points", tails.Load(), points.Load())
 	if tails.Load() > points.Load() {
@@ -121,7 +123,7 @@ func TestTailsAreUploadedOnceAndOnlyCoveredPartitionsNeedLeaders(t *testing.T) {
 	logger, log := newLog(t)
 	cluster := brokertest.StartTieredCluster(t, logger, store, settings(never)...)
 	client := cluster.Client(producing()...)
-	createTopic(t, client, "quiet", 3, 3)
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "quiet", 3, 3)
 	createOn(t, client, "untiered", []int32{2}, "remote.storage.enable=false")
 	createOn(t, client, "delayed", []int32{2}, "remote.copy.lag.ms=3600000", "remote.copy.lag.bytes=-1")
 	produce(t, client, "untiered", 1, "gone")
@@ -129,11 +131,11 @@ func TestTailsAreUploadedOnceAndOnlyCoveredPartitionsNeedLeaders(t *testing.T) {
 	fillFirstObjects(t, store, client, "quiet", 3)
 	produce(t, client, "quiet", 3, "second")
 	before := awaitEach(t, store, "quiet", func(p point.Partition) bool { return p.Cut == 2 })
-	eventually(t, func() string {
+	require.Eventually(t, func() error {
 		if cluster.Nodes[0].Image().Bucket.Newest.Time < before.Time {
-			return "the point is not committed"
+			return errors.New("the point is not committed")
 		}
-		return ""
+		return nil
 	})
 
 	for node := 1; node <= 3; node++ {
@@ -142,11 +144,11 @@ func TestTailsAreUploadedOnceAndOnlyCoveredPartitionsNeedLeaders(t *testing.T) {
 		}
 		cluster.Stop(node)
 		if node == 3 {
-			eventually(t, func() string {
+			require.Eventually(t, func() error {
 				if !strings.Contains(log.String(), "alone-0") || !strings.Contains(log.String(), "No restore point can be written") {
-					return "no line says what waits"
+					return errors.New("no line says what waits")
 				}
-				return ""
+				return nil
 			})
 			cluster.Start(node)
 		}
@@ -209,7 +211,7 @@ func TestPointsGoOnAfterTheNewestIsLost(t *testing.T) {
 	store, dir := memstore.New(), t.TempDir()
 	b := brokertest.StartTiered(t, dir, store, settings(never)...)
 	client := b.Client(producing()...)
-	createTopic(t, client, "t", 1, 1)
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
 	fillFirstObjects(t, store, client, "t", 1)
 	produce(t, client, "t", 1, "second")
 	awaitCut(t, store, "t", 2)

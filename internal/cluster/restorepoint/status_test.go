@@ -2,13 +2,17 @@ package restorepoint_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func TestEveryNodeKnowsWhatWouldBeLost(t *testing.T) {
@@ -19,28 +23,28 @@ func TestEveryNodeKnowsWhatWouldBeLost(t *testing.T) {
 	client := cluster.Client(producing()...)
 	await := func(records int64, failure string) {
 		t.Helper()
-		eventually(t, func() string {
+		require.Eventually(t, func() error {
 			var lost int64
 			for node := 1; node <= 3; node++ {
 				r := nodeinfo.Request{Store: true}.Report(t.Context(), client.Broker(node))
 				if r == nil || r.Store == nil {
-					return "no report"
+					return errors.New("no report")
 				}
 				s := r.Store
 				failing := s.PointFailure != nil
 				if failing != (failure != "") || failing != (s.LostMillis > 0) || failing && !strings.Contains(s.PointFailure.Error, failure) {
-					return fmt.Sprintf("node %d reports %+v, %+v", node, s, s.PointFailure)
+					return fmt.Errorf("node %d reports %+v, %+v", node, s, s.PointFailure)
 				}
 				lost += s.LostRecords
 			}
 			if lost != records {
-				return fmt.Sprintf("%d records would be lost", lost)
+				return fmt.Errorf("%d records would be lost", lost)
 			}
-			return ""
+			return nil
 		})
 	}
-	createTopic(t, client, "t", 2, 3)
-	createTopic(t, client, "untiered", 1, 3, "remote.storage.enable=false")
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 2, 3)
+	brokertest.EnsureTopic(t, kadm.NewClient(client), "untiered", 1, 3, "remote.storage.enable=false")
 	produce(t, client, "t", 2, "first")
 	await(0, "")
 	store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return memstore.Fail })

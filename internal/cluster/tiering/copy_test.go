@@ -218,7 +218,7 @@ func TestANodeWithAnotherStoreCopiesNothing(t *testing.T) {
 	f.store = memstore.New()
 	f.start(f.node.Dir, nil)
 	f.produce(12)
-	f.await("the warning", func() bool { return f.log.count("it is not the one that this cluster uses") > 0 })
+	f.await("the warning", func() bool { return f.log.Count("it is not the one that this cluster uses") > 0 })
 	if keys := f.store.Keys(); len(keys) > 0 || f.remote().End != 1 {
 		t.Fatalf("wrote %v", keys)
 	}

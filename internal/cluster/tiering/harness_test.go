@@ -8,9 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,6 +22,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -45,7 +44,7 @@ func nodeSettings(more ...string) []string {
 type fixture struct {
 	t        *testing.T
 	store    *memstore.Store
-	log      logBuffer
+	log      logtest.Buffer
 	node     *brokertest.Broker // whose metadata the test looks at
 	client   *kgo.Client
 	admin    *kadm.Client
@@ -154,16 +153,15 @@ func (f *fixture) logStart() model.Offset   { return f.topic().StartOf(0) }
 
 func (f *fixture) await(what string, done func() bool) {
 	f.t.Helper()
-	for ctx := f.ctx(); !done(); {
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
-			if t := f.topic(); t != nil {
-				f.t.Logf("start %d, remote log %+v", t.StartOf(0), t.RemoteOf(0))
-			}
-			f.t.Fatalf("still waiting for %s", what)
+	require.Eventually(f.t, func() error {
+		if done() {
+			return nil
 		}
-	}
+		if t := f.topic(); t != nil {
+			return fmt.Errorf("still waiting for %s: start %d, remote log %+v", what, t.StartOf(0), t.RemoteOf(0))
+		}
+		return fmt.Errorf("still waiting for %s", what)
+	})
 }
 
 // awaitEvicted waits until all that was produced is only in the store.
@@ -250,21 +248,4 @@ func (f *fixture) breakStore(fault memstore.Fault) {
 func isLogWrite(call memstore.Call) bool {
 	_, ok := tier.ParseKey(call.Key)
 	return ok && call.Op == objstore.OpPut
-}
-
-type logBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (b *logBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *logBuffer) count(text string) int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return strings.Count(b.text.String(), text)
 }

@@ -39,7 +39,7 @@ func TestTotalRetentionGoesOnWithoutTheStore(t *testing.T) {
 	f.await("an empty log", func() bool { return slices.Equal(f.segments(f.node), []int{4}) && f.remote().LocalStart == 4 })
 	f.breakStore(memstore.LoseAnswer)
 	f.produce(25)
-	f.await("the warning", func() bool { return f.log.count("Copying to the object store fails") > 0 })
+	f.await("the warning", func() bool { return f.log.Count("Copying to the object store fails") > 0 })
 	if remote := f.remote(); remote.LocalStart != 4 || remote.End != 4 {
 		t.Fatalf("the remote log is %+v", remote)
 	}
@@ -52,8 +52,8 @@ func TestTotalRetentionGoesOnWithoutTheStore(t *testing.T) {
 	f.breakStore(memstore.None)
 	f.awaitEvicted()
 	f.checkRemote(14)
-	f.await("the recovery", func() bool { return f.log.count("Copying to the object store works again") == 1 })
-	if n := f.log.count("Copying to the object store fails"); n != 1 {
+	f.await("the recovery", func() bool { return f.log.Count("Copying to the object store works again") == 1 })
+	if n := f.log.Count("Copying to the object store fails"); n != 1 {
 		t.Errorf("the outage was logged %d times", n)
 	}
 }
@@ -136,7 +136,7 @@ func TestAFullDiskEvictsBeforeItPurges(t *testing.T) {
 	disk.short.Store(true)
 	f.await("the eviction", func() bool {
 		f.produce(1) // a write has the space checked
-		return f.log.count("leave it before their local retention is over") == 1
+		return f.log.Count("leave it before their local retention is over") == 1
 	})
 	if f.remote().LocalStart < 10 || f.node.Image().SoftDeleted.Len() != 1 {
 		t.Fatalf("the local start is %d, and %d topics are soft-deleted", f.remote().LocalStart, f.node.Image().SoftDeleted.Len())
@@ -155,7 +155,7 @@ func TestAHoleAfterTheRemoteLogIsReported(t *testing.T) {
 	startAtThreeAsAnOldRelease(t, f.node.Dir)
 	f.breakStore(memstore.None)
 	f.start(f.node.Dir, nil)
-	f.await("the warning", func() bool { return f.log.count("delete the records below 3") > 0 })
+	f.await("the warning", func() bool { return f.log.Count("delete the records below 3") > 0 })
 	f.deleteRecords(3)
 	f.await("a new copy", func() bool { return f.remote().Start == 3 && f.remote().End >= 10 })
 }

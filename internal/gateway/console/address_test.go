@@ -16,7 +16,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -106,12 +105,12 @@ func TestHostACLsSeeTheBrowserOnEveryNode(t *testing.T) {
 		onEachNode.ReplicaAssignment = append(onEachNode.ReplicaAssignment,
 			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: []int32{p + 1}})
 	}
-	for tick, created := time.Tick(10*time.Millisecond), false; !created; <-tick { // the controller may not know all nodes yet
+	require.Until(t, "the topic", func() bool { // the controller may not know all nodes yet
 		request := kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{onEachNode}}
 		response, err := request.RequestWith(ctx, root)
 		require.NoError(t, err)
-		created = response.Topics[0].ErrorCode == 0 || response.Topics[0].ErrorCode == kerr.TopicAlreadyExists.Code
-	}
+		return response.Topics[0].ErrorCode == 0 || response.Topics[0].ErrorCode == kerr.TopicAlreadyExists.Code
+	})
 	for host, op := range map[string]kadm.ACLOperation{"*": kadm.OpDescribe, office: kadm.OpWrite} {
 		_, err := kadm.NewClient(root).CreateACLs(ctx, kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral).
 			Allow("User:ann").AllowHosts(host).Operations(op))
@@ -123,7 +122,8 @@ func TestHostACLsSeeTheBrowserOnEveryNode(t *testing.T) {
 	defer proxy.CloseIdleConnections()
 	await := func(want int, from, path, body string) {
 		t.Helper()
-		for tick, last := time.Tick(10*time.Millisecond), ""; ; <-tick {
+		last := ""
+		require.Until(t, fmt.Sprint("status ", want), func() bool {
 			r, _ := http.NewRequestWithContext(ctx, http.MethodPost, cluster.Nodes[0].ConsoleURL()+"console/api/"+path, strings.NewReader(body))
 			r.Header = http.Header{"X-Chronik-Console": {"1"}, "X-Forwarded-For": {office + ", " + from}}
 			response, err := proxy.Do(r)
@@ -133,10 +133,8 @@ func TestHostACLsSeeTheBrowserOnEveryNode(t *testing.T) {
 			text, _ := io.ReadAll(response.Body)
 			response.Body.Close()
 			last = string(text)
-			if response.StatusCode == want {
-				return
-			}
-		}
+			return response.StatusCode == want
+		})
 	}
 	await(200, office, "login", `{"user":"ann","password":"secret"}`)
 	await(503, banned, "login", `{"user":"ann","password":"secret"}`)

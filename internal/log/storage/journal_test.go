@@ -235,7 +235,7 @@ func TestTheJournalIsRecycledUnderLoadAndRemovedWhenIdle(t *testing.T) {
 // The last append fills a file, which is recycled. It has to go all the same: its records may have been erased from the log.
 func TestAJournalThatHasJustBeenRecycledIsRemovedToo(t *testing.T) {
 	for name, wait := range map[string]func(*Disk){
-		"idle":      func(*Disk) { <-time.After(2*testInterval + time.Second) },
+		"idle":      func(*Disk) { time.Sleep(2*testInterval + time.Second); synctest.Wait() },
 		"full disk": func(d *Disk) { d.MarkFull(testDir); synctest.Wait() },
 	} {
 		synctest.Test(t, func(t *testing.T) {

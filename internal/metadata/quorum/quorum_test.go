@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -202,32 +202,8 @@ func TestSnapshotsBoundTheLog(t *testing.T) {
 	}
 }
 
-// lines collects log lines.
-type lines struct {
-	mu  sync.Mutex
-	all []string
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.all = append(l.all, string(p))
-	return len(p), nil
-}
-
-func (l *lines) has(words ...string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, line := range l.all {
-		if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(line, w) }) {
-			return true
-		}
-	}
-	return false
-}
-
 func TestOperatorsCanFollowTheLog(t *testing.T) {
-	var out lines
+	var out logtest.Buffer
 	n := mustStart(t, nodeOptions{id: 1, fs: vfs.NewMem(), logger: slog.New(slog.NewTextHandler(&out, nil))})
 	n.register()
 	n.mustCreate("a")
@@ -237,11 +213,11 @@ func TestOperatorsCanFollowTheLog(t *testing.T) {
 		{"INFO", "Applying command", "type=RegisterBroker"},
 		{"INFO", "Applying command", "type=CreateTopics"},
 	} {
-		if !out.has(want...) {
-			t.Errorf("no line with %v in %q", want, out.all)
+		if !out.Has(want...) {
+			t.Errorf("no line with %v in %q", want, out.Entries())
 		}
 	}
-	if out.has("WARN") || out.has("ERROR") {
-		t.Errorf("a warning in %q", out.all)
+	if out.Has("WARN") || out.Has("ERROR") {
+		t.Errorf("a warning in %q", out.Entries())
 	}
 }

@@ -61,7 +61,7 @@ func TestTheGuide(t *testing.T) {
 	has := func(s *side, offset int64, want ...string) {
 		t.Helper()
 		s.awaitEnd("t", 0, int64(len(want)))
-		s.await(func() error { return unless(s.committed("g", "t", 0).At == offset, "the group's offset is not copied") })
+		require.Eventually(s.t, func() error { return unless(s.committed("g", "t", 0).At == offset, "the group's offset is not copied") })
 		if got := valuesOf(s.read("t")[0]); !slices.Equal(got, want) {
 			t.Fatalf("t has %q", got)
 		}

@@ -43,18 +43,6 @@ func sideOf(t *testing.T, addr string, opts ...kgo.Opt) *side {
 	return &side{Cluster: admin, t: t, ctx: brokertest.Context(t), kafka: c}
 }
 
-// await repeats a check until it passes.
-func (s *side) await(check func() error) {
-	s.t.Helper()
-	for err := check(); err != nil; err = check() {
-		select {
-		case <-s.ctx.Done():
-			s.t.Fatal(err)
-		case <-time.After(2 * time.Millisecond):
-		}
-	}
-}
-
 func unless(ok bool, problem string) error {
 	if ok {
 		return nil
@@ -77,7 +65,7 @@ func (s *side) write(topic string, partition int32, values ...string) {
 
 func (s *side) commit(group, topic string, offset int64) {
 	s.t.Helper()
-	s.await(func() error {
+	require.Eventually(s.t, func() error {
 		return s.CommitAllOffsets(s.ctx, group, kadm.Offsets{topic: {0: {Topic: topic, At: offset, LeaderEpoch: -1, Metadata: "\xff" + group}}})
 	})
 }
@@ -85,7 +73,7 @@ func (s *side) commit(group, topic string, offset int64) {
 // committed returns a group's offset, or -1.
 func (s *side) committed(group, topic string, partition int32) (o kadm.Offset) {
 	s.t.Helper()
-	s.await(func() error {
+	require.Eventually(s.t, func() error {
 		all, err := s.FetchOffsets(s.ctx, group)
 		found, ok := all.Lookup(topic, partition)
 		o = found.Offset
@@ -100,7 +88,7 @@ func (s *side) committed(group, topic string, partition int32) (o kadm.Offset) {
 // read returns the committed records of a topic by partition. It fails while a transaction is open.
 func (s *side) read(topic string) (found map[int32][]kgo.Record) {
 	s.t.Helper()
-	s.await(func() error {
+	require.Eventually(s.t, func() error {
 		ranges, withheld, err := scan.Selection{Topics: []string{topic}, To: new(position.End())}.Ranges(s.ctx, s.Client)
 		found = map[int32][]kgo.Record{}
 		return errors.Join(err, unless(withheld == 0, "a transaction is open"), (&scan.Reader{Cluster: s.Cluster}).Read(s.ctx, ranges, scan.Visitor{
@@ -122,7 +110,7 @@ func valuesOf(records []kgo.Record) (values []string) {
 
 func (s *side) awaitEnd(topic string, partition int32, end int64) {
 	s.t.Helper()
-	s.await(func() error {
+	require.Eventually(s.t, func() error {
 		ends, err := s.ListEndOffsets(s.ctx, topic)
 		return errors.Join(err, unless(ends[topic][partition].Offset >= end, topic+" is not copied"))
 	})
@@ -150,7 +138,7 @@ func (s *side) mustFailover(f mirrorjob.Failover) *mirrorjob.FailoverResult {
 // awaitCheckpoint waits until the checkpoint has partition 0 of a topic up to an offset.
 func (s *side) awaitCheckpoint(node *brokertest.Broker, topic string, at model.Offset) {
 	s.t.Helper()
-	s.await(func() error {
+	require.Eventually(s.t, func() error {
 		image, end := node.Image(), model.NoOffset
 		if t, m := image.Topics.ByName(topic), image.Mirrors.ByName(mirrorName); t != nil && m != nil {
 			_, end, _ = m.Checkpoint.Bounds(t.ID, 0)

@@ -80,7 +80,7 @@ func (s *sites) diverge(t *testing.T) {
 	target.awaitEnd("t", 0, 4)
 	target.awaitEnd("t", 1, 1)
 	target.awaitEnd("late", 0, 1)
-	target.await(func() error {
+	require.Eventually(target.t, func() error {
 		return unless(target.committed("g", "t", 0).At == 2 && target.committed("late", "t", 0).At == 1, "the offsets are not copied")
 	})
 	if r := target.mustFailover(mirrorjob.Failover{DryRun: true}); len(r.Partitions) != 3 || r.Partitions[1].Truncated != 2 ||
@@ -175,7 +175,7 @@ func (s *sites) checkRewound(t *testing.T, r *mirrorjob.FailoverResult) {
 	if again := s.target.mustFailover(mirrorjob.Failover{}); !again.Finished || len(s.target.read("t")[0]) != 3 {
 		t.Errorf("a repetition returns %+v", again)
 	}
-	s.target.await(func() error {
+	require.Eventually(s.target.t, func() error {
 		return unless(s.targetNode.Image().Mirrors.ByName(mirrorName).Checkpoint == nil, "the checkpoint stays")
 	})
 }

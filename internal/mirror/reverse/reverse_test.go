@@ -35,7 +35,7 @@ func mirrored(t *testing.T) *sites {
 	t.Parallel()
 	settings := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
 	s := &sites{t, brokertest.Context(t), brokertest.Start(t, t.TempDir(), settings...), brokertest.Start(t, t.TempDir(), settings...)}
-	s.create(s.east, "orders")
+	s.east.CreateTopic(s, "orders", 1)
 	s.write(s.east.Client(), "orders", "a", "b", "c")
 	s.commit(s.east, 1)
 	s.west.Mirror("m", s.east, model.MirrorSpec{})
@@ -54,12 +54,6 @@ func (s *sites) promote(b *brokertest.Broker, fence bool) {
 	require.NoError(s, err)
 }
 
-func (s *sites) create(b *brokertest.Broker, topic string) {
-	s.Helper()
-	_, err := kadm.NewClient(b.Client()).CreateTopic(s.ctx, 1, 1, nil, topic)
-	require.NoError(s, err)
-}
-
 func (s *sites) write(c *kgo.Client, topic string, values ...string) {
 	s.Helper()
 	for _, v := range values {
@@ -74,21 +68,10 @@ func (s *sites) commit(b *brokertest.Broker, offset int64) {
 	require.NoError(s, kadm.NewClient(b.Client()).CommitAllOffsets(s.ctx, "g", offsets))
 }
 
-func (s *sites) until(what string, done func() bool) {
-	s.Helper()
-	for !done() {
-		select {
-		case <-s.ctx.Done():
-			s.Fatalf("waited in vain until %s", what)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-}
-
 // expect waits for a topic's first committed records, given as offset and value.
 func (s *sites) expect(b *brokertest.Broker, topic, want string) {
 	s.Helper()
-	s.until(topic+" exists", func() bool { return b.Image().Topics.ByName(topic) != nil })
+	require.Until(s, topic+" exists", func() bool { return b.Image().Topics.ByName(topic) != nil })
 	consumer := b.Client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.MetadataMinAge(10*time.Millisecond))
 	var got []string
 	for len(got) < len(strings.Fields(want)) && s.ctx.Err() == nil {
@@ -102,7 +85,7 @@ func (s *sites) expect(b *brokertest.Broker, topic, want string) {
 func (s *sites) expectOffset(b *brokertest.Broker, want int64) {
 	s.Helper()
 	admin := kadm.NewClient(b.Client())
-	s.until(fmt.Sprint("the group is at ", want), func() bool {
+	require.Until(s, fmt.Sprint("the group is at ", want), func() bool {
 		offsets, _ := admin.FetchOffsets(s.ctx, "g")
 		return offsets["orders"][0].At == want
 	})
@@ -123,7 +106,7 @@ func TestTheOldSideIsCutAndFollows(t *testing.T) {
 	s := promoted(t, false)
 	s.write(s.east.Client(), "orders", "stray")
 	s.write(s.west.Client(), "orders", "d", "e")
-	s.create(s.west, "new")
+	s.west.CreateTopic(s, "new", 1)
 	s.write(s.west.Client(), "new", "n")
 	s.commit(s.west, 4)
 
@@ -181,7 +164,7 @@ func TestACutBelowTheLogStartIsRefused(t *testing.T) {
 
 func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
 	s := promoted(t, true)
-	s.create(s.west, "new")
+	s.west.CreateTopic(s, "new", 1)
 	producer := s.west.Client(kgo.TransactionalID("t"))
 	require.NoError(t, producer.BeginTransaction())
 	s.write(producer, "orders", "d")
@@ -194,7 +177,7 @@ func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
 		_, _, err := s.reverse(s.west, reverse.Options{Copy: true})
 		ended <- err
 	}()
-	s.until("the topic is closed", func() bool { return s.west.Image().Topics.ByName("orders").ReadOnly() || len(ended) > 0 })
+	require.Until(s, "the topic is closed", func() bool { return s.west.Image().Topics.ByName("orders").ReadOnly() || len(ended) > 0 })
 	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
 	require.NoError(t, <-ended)
 	s.write(s.east.Client(), "orders", "f")
@@ -239,7 +222,7 @@ func TestAFailoversMarkersAreNotTakenForTheSources(t *testing.T) {
 	require.NoError(t, producer.BeginTransaction())
 	s.write(producer, "orders", "open")
 	jobs := brokertest.Mirrors(t, s.west.Addr)
-	s.until("the open transaction is copied", func() bool {
+	require.Until(s, "the open transaction is copied", func() bool {
 		status, err := jobs.Status(s.ctx, "m")
 		return err == nil && status.Topics[0].Partitions[0].HighWatermark == 4
 	})

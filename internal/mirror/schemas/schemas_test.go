@@ -41,13 +41,8 @@ func sides(t *testing.T, ofTarget ...string) (east, west side) {
 		return side{b, t, brokertest.Context(t), schemaclient.Over(b.Client()), brokertest.Mirrors(t, b.Addr)}
 	}
 	east = start()
-	east.create("orders")
+	east.CreateTopic(t, "orders", 1)
 	return east, start(ofTarget...)
-}
-
-func (s side) create(topic string) {
-	_, err := kadm.NewClient(s.Client()).CreateTopic(s.ctx, 1, 1, nil, topic)
-	require.NoError(s.t, err)
 }
 
 func fixed(name string) string { return `{"type":"fixed","name":"` + name + `","size":1}` }
@@ -72,20 +67,9 @@ func (s side) remove(subject string) {
 	}
 }
 
-func (s side) until(what string, done func() bool) {
-	s.t.Helper()
-	for !done() {
-		select {
-		case <-s.ctx.Done():
-			s.t.Fatalf("waited in vain until %s", what)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-}
-
 func (s side) awaitSubjects(want string) {
 	s.t.Helper()
-	s.until("the subjects are "+want, func() bool {
+	require.Until(s.t, "the subjects are "+want, func() bool {
 		got, _ := rest.Get[[]string](s.ctx, s.registry, "/subjects?deleted=true")
 		return strings.Join(got, " ") == want
 	})
@@ -93,7 +77,7 @@ func (s side) awaitSubjects(want string) {
 
 func (s side) awaitStatus(what string, is func(*mirrorjob.MirrorStatus) bool) {
 	s.t.Helper()
-	s.until(what, func() bool { status, err := s.mirrors.Status(s.ctx, "m"); return err == nil && is(status) })
+	require.Until(s.t, what, func() bool { status, err := s.mirrors.Status(s.ctx, "m"); return err == nil && is(status) })
 }
 
 func (s side) run(q mirrorjob.Request) {
@@ -223,7 +207,7 @@ func TestAConflictIsShownAndHaltsNoRecord(t *testing.T) {
 
 func TestARegistryIsFollowedByItsTopic(t *testing.T) {
 	east, west := sides(t)
-	east.create("_schemas")
+	east.CreateTopic(t, "_schemas", 1)
 	producer := east.Client()
 	write := func(subject string, id int) {
 		require.NoError(t, producer.ProduceSync(east.ctx, &kgo.Record{

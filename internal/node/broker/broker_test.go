@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -40,10 +41,14 @@ func build(t *testing.T, fs vfs.FS, until string, args ...string) (*Broker, <-ch
 	require.NoError(t, set.Parse(append([]string{"--data-dir", "data", "--kafka-port", "0"}, args...)))
 	cfg, err := config.Load(flags, config.Surroundings{Hostname: os.Hostname, Root: os.DirFS("/")})
 	require.NoError(t, err)
-	watcher := &logWatcher{Handler: slog.NewTextHandler(t.Output(), nil), until: until, heard: make(chan struct{})}
-	b, err := New(Options{Config: cfg, FS: fs, Logger: slog.New(watcher)})
+	heard := make(chan struct{})
+	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
+	if until != "" {
+		logger = logtest.OnMessage(logger, until, sync.OnceFunc(func() { close(heard) }))
+	}
+	b, err := New(Options{Config: cfg, FS: fs, Logger: logger})
 	require.NoError(t, err)
-	return b, watcher.heard
+	return b, heard
 }
 
 // start runs a broker with a command line. It returns when the broker logs a line that
@@ -63,22 +68,6 @@ func start(t *testing.T, fs vfs.FS, until string, args ...string) run {
 		t.Fatalf("the broker ended: %v", err)
 	}
 	return run{b, stop}
-}
-
-// logWatcher closes heard at the first line that begins with until.
-type logWatcher struct {
-	slog.Handler
-	until string
-	heard chan struct{}
-	once  sync.Once
-}
-
-// Handle implements slog.Handler.
-func (l *logWatcher) Handle(ctx context.Context, r slog.Record) error {
-	if l.until != "" && strings.HasPrefix(r.Message, l.until) {
-		l.once.Do(func() { close(l.heard) })
-	}
-	return l.Handler.Handle(ctx, r)
 }
 
 // refused returns the error that startup fails with.

@@ -200,10 +200,10 @@ func TestCertificates(t *testing.T) {
 	showing(certtest.NewAuthority(t, "other"), "root").expect(subjects, "", 401)
 
 	issue("renewed")
-	for tick, served := time.Tick(100*time.Millisecond), ""; served != "renewed"; <-tick {
+	require.Until(t, "the renewed certificate", func() bool {
 		response, err := showing(nil, "").send(subjects, nil)
 		require.NoError(t, err)
 		response.Body.Close()
-		served = response.TLS.PeerCertificates[0].Subject.CommonName
-	}
+		return response.TLS.PeerCertificates[0].Subject.CommonName == "renewed"
+	})
 }

@@ -3,13 +3,11 @@ package httpapi_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -35,13 +33,8 @@ func callerOf(t *testing.T, b *brokertest.Broker) caller {
 // start starts a node with a topic t of three partitions.
 func start(t *testing.T, settings ...string) (caller, *brokertest.Broker) {
 	b := brokertest.Start(t, t.TempDir(), append(settings, listening, "admin.addr=127.0.0.1:0")...)
-	createTopic(t, b, "t", 3, nil)
+	b.CreateTopic(t, "t", 3)
 	return callerOf(t, b), b
-}
-
-func createTopic(t *testing.T, b *brokertest.Broker, name string, partitions int32, configs map[string]*string) {
-	_, err := kadm.NewClient(b.Client()).CreateTopic(brokertest.Context(t), partitions, 1, configs, name)
-	require.NoError(t, err)
 }
 
 func (c caller) with(name, value string) caller {
@@ -93,17 +86,19 @@ func (c caller) expect(line, body string, status int, parts ...string) string {
 }
 
 // await repeats a request until it has the status.
-func (c caller) await(line, body string, status int) string {
+func (c caller) await(line, body string, status int) (last string) {
 	c.t.Helper()
-	for tick, last := time.Tick(10*time.Millisecond), ""; ; <-tick {
+	require.Eventually(c.t, func() error {
 		got, text, _ := c.ask(line, body)
-		if got == status {
-			return text
-		} else if c.ctx.Err() != nil {
-			c.t.Fatalf("%s %s: no status %d, but %s", line, body, status, last)
+		if got == status || c.ctx.Err() == nil {
+			last = text
 		}
-		last = text
-	}
+		if got != status {
+			return fmt.Errorf("%s %s: no status %d, but %s", line, body, status, last)
+		}
+		return nil
+	})
+	return last
 }
 
 func hasInOrder(text string, parts []string) (found bool) {

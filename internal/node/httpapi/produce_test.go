@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -68,7 +67,7 @@ func TestV2(t *testing.T) {
 func TestKeysArePartitionedAsInJava(t *testing.T) {
 	t.Parallel()
 	c, b := start(t)
-	createTopic(t, b, "seven", 7, nil)
+	b.CreateTopic(t, "seven", 7)
 	for key, hash := range map[string]int32{"21": -973932308, "foobar": -790332482, "abc": 479470107} {
 		c.expect("POST /v3/clusters/x/topics/seven/records", `{"key":{"type":"STRING","data":"`+key+`"}}`, 200,
 			fmt.Sprintf(`"partition_id":%d`, hash&0x7fffffff%7))
@@ -117,7 +116,7 @@ func TestV3(t *testing.T) {
 func TestARefusedRecordFailsAlone(t *testing.T) {
 	t.Parallel()
 	c, b := start(t)
-	createTopic(t, b, "keyed", 1, map[string]*string{"cleanup.policy": new("compact"), "max.message.bytes": new("500")})
+	b.CreateTopic(t, "keyed", 1, "cleanup.policy=compact", "max.message.bytes=500")
 	large := `{"key":1,"value":"` + strings.Repeat("x", 300) + `"}`
 	c.v2("json").expect("POST /topics/keyed", `{"records":[`+large+`,{"value":1},`+large+`,`+large+`]}`, 422, "records[1]", "key",
 		`"offset":0`, `"offset":null,"error_code":1`, `"offset":1`, `"offset":2`)
@@ -127,7 +126,7 @@ func TestARefusedRecordFailsAlone(t *testing.T) {
 func TestATopicsValidationNamesTheField(t *testing.T) {
 	t.Parallel()
 	c, b := start(t)
-	createTopic(t, b, "checked", 1, map[string]*string{"value.schema.validation": new("payload")})
+	b.CreateTopic(t, "checked", 1, "value.schema.validation=payload")
 	const checked = "POST /v3/clusters/x/topics/checked/records"
 	c.expect(checked, `{"value":{"type":"AVRO","schema":`+quoted(user)+`,"data":{"name":"x"}}}`, 200)
 	c.expect(checked, plain, 422, "no schema id")
@@ -197,10 +196,8 @@ func TestEachAcknowledgedRecordIsThereOnceAfterItsLeaderStops(t *testing.T) {
 	t.Parallel()
 	cluster := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, listening, "admin.addr=none")
 	c := callerOf(t, cluster.Nodes[0])
-	for tick := time.Tick(10 * time.Millisecond); cluster.Nodes[0].Image().Topics.ByName("t") == nil; <-tick {
-		require.NoError(t, c.ctx.Err())
-		_, _ = kadm.NewClient(cluster.Client()).CreateTopic(c.ctx, 1, 3, nil, "t") // the controller may not know all nodes yet
-	}
+	brokertest.EnsureTopic(t, kadm.NewClient(cluster.Client()), "t", 1, 3)
+	require.Until(t, "the topic on node 1", func() bool { return cluster.Nodes[0].Image().Topics.ByName("t") != nil })
 	c.await(v3, plain, 200)
 	leader := int(cluster.Nodes[0].Image().Topics.ByName("t").Partitions[0].Leader)
 	c = callerOf(t, cluster.Nodes[leader%3])

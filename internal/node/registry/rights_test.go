@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -161,17 +160,17 @@ func TestChangesAndDenialsAreRecordedOnce(t *testing.T) {
 	ann.fails("DELETE /subjects/x-value", rest.Forbidden)
 
 	var lines []string
-	for ctx := brokertest.Context(t); !strings.Contains(strings.Join(lines, ""), `"denial"`); {
+	require.Until(t, "the denial in the audit log", func() bool {
 		text, err := os.ReadFile(file)
 		if errors.Is(err, os.ErrNotExist) {
 			err = nil
 		}
-		require.NoError(t, errors.Join(err, ctx.Err()))
+		require.NoError(t, err)
 		lines = slices.DeleteFunc(strings.SplitAfter(string(text), "\n"), func(line string) bool {
 			return !strings.Contains(line, `"principal":"User:ann"`) || !strings.Contains(line, "/subjects") || !strings.HasSuffix(line, "\n")
 		})
-		<-time.After(10 * time.Millisecond)
-	}
+		return strings.Contains(strings.Join(lines, ""), `"denial"`)
+	})
 	if len(lines) != 2 || !strings.Contains(lines[0], `"address":"127.0.0.1:`) ||
 		!strings.Contains(lines[0], `"Schema registered","resource":"SUBJECT:x-value","details":{"format":"AVRO","id":"4","version":"1"}`) ||
 		!strings.Contains(lines[1], `"request":"DELETE /subjects/{subject}","operation":"DELETE","resource":"TOPIC:x"`) {

@@ -29,7 +29,7 @@ func TestStopAnswersRequestsInFlight(t *testing.T) {
 		<-started
 	}
 	mustWrite(t, half, claimOnly(1000, testVersion))
-	waitFor(t, func() bool { return f.Stats().RequestMemoryBytes > 3*bufferBytesMin }) // half's has begun
+	require.Until(t, "reserved memory", func() bool { return f.Stats().RequestMemoryBytes > 3*bufferBytesMin }) // half's has begun
 	f.stop()
 	awaitClose(t, idle)
 	awaitClose(t, half)

@@ -132,7 +132,7 @@ func TestClientThatDoesNotKnowTheAuthorityHangsUp(t *testing.T) {
 	if err := c.Handshake(); err == nil || !strings.Contains(err.Error(), "unknown authority") {
 		t.Errorf("handshake: %v", err)
 	}
-	waitFor(t, func() bool { return s.Stats().Closed[ClosedHandshake] == 1 })
+	require.Until(t, "closed connections", func() bool { return s.Stats().Closed[ClosedHandshake] == 1 })
 	s.wantClosed(t, ClosedHandshake, 1)
 	s.wantLog(t, "level=INFO", "bad certificate")
 }
@@ -168,7 +168,7 @@ func TestHangingUpInTheHandshakeIsNotLogged(t *testing.T) {
 		mustWrite(t, conn, []byte(sent))
 		_ = conn.Close()
 	}
-	waitFor(t, func() bool { return s.Stats().Closed[ClosedByPeer] == 3 })
+	require.Until(t, "closed connections", func() bool { return s.Stats().Closed[ClosedByPeer] == 3 })
 	if strings.Contains(s.log.String(), "level=INFO") {
 		t.Errorf("was logged:\n%s", s.log)
 	}
@@ -206,7 +206,7 @@ func TestTricklingHandshakeIsClosed(t *testing.T) {
 func TestStopEndsHandshakes(t *testing.T) {
 	s := startTLS(t, handlerFunc(echo), tls.NoClientCert)
 	conn := s.dial(t)
-	waitFor(t, func() bool { return s.Stats().Connections == 1 })
+	require.Until(t, "the connection count", func() bool { return s.Stats().Connections == 1 })
 	s.stop()
 	awaitClose(t, conn)
 	s.wantClosed(t, ClosedDrained, 1)
@@ -238,7 +238,7 @@ func TestConnectionsEndInOrder(t *testing.T) {
 		mustWrite(t, c, frame(testVersion, 1, nil))
 		<-started
 		s.stop()
-		waitFor(t, s.draining.Load)
+		require.Until(t, "the drain", s.draining.Load)
 		mustWrite(t, c, frame(testVersion, 2, nil)) // not read any more
 		close(release)
 		mustRead(t, c, 1)

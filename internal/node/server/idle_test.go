@@ -50,7 +50,7 @@ func TestTenThousandIdleConnections(t *testing.T) {
 			t.Fatalf("connect %d: %v", len(fds), err)
 		}
 	}
-	waitFor(t, func() bool { return f.Stats().Connections == n })
+	require.Until(t, "the connection count", func() bool { return f.Stats().Connections == n })
 	check := func(what string) {
 		t.Helper()
 		each := (inUse() - before) / int64(n)
@@ -77,7 +77,7 @@ func TestTenThousandIdleConnections(t *testing.T) {
 			got += k
 		}
 	}
-	waitFor(t, func() bool { return f.Stats().RequestMemoryBytes == 0 })
+	require.Until(t, "released memory", func() bool { return f.Stats().RequestMemoryBytes == 0 })
 	check("idle after a request")
 
 	var usage syscall.Rusage
@@ -119,8 +119,8 @@ func TestClosedConnectionsLeaveNoGoroutine(t *testing.T) {
 		roundTrip(t, c, 1)
 		require.NoError(t, c.Close())
 	}
-	waitFor(t, func() bool { return f.Stats().Connections == 0 })
-	waitFor(t, func() bool { return serverGoroutines() <= 2 }) // Run and accept
+	require.Until(t, "no connections", func() bool { return f.Stats().Connections == 0 })
+	require.Until(t, "the end of the goroutines", func() bool { return serverGoroutines() <= 2 }) // Run and accept
 	f.wantClosed(t, ClosedByPeer, 200)
 }
 

@@ -157,7 +157,7 @@ func TestClaimedLengthAllocatesNothing(t *testing.T) {
 	for range n {
 		mustWrite(t, f.dial(t), head)
 	}
-	waitFor(t, func() bool { return f.Stats().RequestMemoryBytes == n*firstBufferBytesMax })
+	require.Until(t, "reserved memory", func() bool { return f.Stats().RequestMemoryBytes == n*firstBufferBytesMax })
 	runtime.ReadMemStats(&after)
 	grown := after.TotalAlloc - before.TotalAlloc
 	t.Logf("%d bytes allocated for each claim of 100 MiB, client included", grown/n)
@@ -196,7 +196,7 @@ func TestFullBudgetHoldsBackLargeFramesAndNoSmallOnes(t *testing.T) {
 		large = append(large, c)
 		go func() { _, _ = c.Write(frame(testVersion, int32(i), make([]byte, 2<<20-100))) }()
 	}
-	waitFor(t, func() bool { return f.Stats().RequestMemoryWaiting > 0 })
+	require.Until(t, "a request that waits for memory", func() bool { return f.Stats().RequestMemoryWaiting > 0 })
 	small := f.dial(t)
 	roundTrip(t, small, 100)
 	if used := f.Stats().RequestMemoryBytes; used > 10<<20+4<<20 {
@@ -268,7 +268,7 @@ func TestConnectionLimits(t *testing.T) {
 			awaitClose(t, f.dial(t))
 			f.wantLog(t, "level=INFO", "refused a connection", c.want.String())
 			require.NoError(t, a.Close())
-			waitFor(t, func() bool { return f.Stats().Connections == 1 })
+			require.Until(t, "the connection count", func() bool { return f.Stats().Connections == 1 })
 			again := f.dial(t)
 			roundTrip(t, again, 9)
 			f.wantClosed(t, c.want, 1)

@@ -204,7 +204,7 @@ func TestAHalfClosedConnectionIsAnswered(t *testing.T) {
 	writeRequests(t, c, 3)
 	mustWrite(t, c, frame(testVersion, 3, nil)[:9])
 	require.NoError(t, c.(*net.TCPConn).CloseWrite())
-	waitFor(t, func() bool { return f.Stats().Requests == 3 })
+	require.Until(t, "all requests", func() bool { return f.Stats().Requests == 3 })
 	close(release)
 	readResponses(t, c, 3)
 	if rest := awaitClose(t, c); len(rest) > 0 {

@@ -20,10 +20,10 @@ func TestStatsByListener(t *testing.T) {
 	// In this order, so that the fourth is the one that is refused.
 	for i := range 3 {
 		dialAddr(t, f.listeners[i].bound.Addr())
-		waitFor(t, func() bool { return f.Stats().Connections == i+1 })
+		require.Until(t, "the connection count", func() bool { return f.Stats().Connections == i+1 })
 	}
 	dialAddr(t, f.listeners[2].bound.Addr())
-	waitFor(t, func() bool { return f.Stats().Closed[RefusedConnections] == 1 })
+	require.Until(t, "a refused connection", func() bool { return f.Stats().Closed[RefusedConnections] == 1 })
 	want := []ListenerStats{{Name: "PLAINTEXT", Connections: 1, Accepted: 1}, {Name: "INTERNAL", Connections: 2, Accepted: 2}}
 	if got := f.Stats().Listeners; !slices.Equal(got, want) {
 		t.Errorf("listeners %v, want %v", got, want)
@@ -33,9 +33,9 @@ func TestStatsByListener(t *testing.T) {
 func TestConnectionsThatEndAreNotCounted(t *testing.T) {
 	f := start(t, handlerFunc(echo), nil)
 	c := f.dial(t)
-	waitFor(t, func() bool { return f.Stats().Listeners[0].Connections == 1 })
+	require.Until(t, "the connection count", func() bool { return f.Stats().Listeners[0].Connections == 1 })
 	_ = c.Close()
-	waitFor(t, func() bool { return f.Stats().Listeners[0].Connections == 0 })
+	require.Until(t, "no connections", func() bool { return f.Stats().Listeners[0].Connections == 0 })
 	if n := f.Stats().Listeners[0].Accepted; n != 1 {
 		t.Errorf("%d were accepted", n)
 	}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"io"
@@ -10,10 +9,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -75,28 +74,10 @@ func readResponse(r io.Reader) (response, error) {
 	return response{int32(binary.BigEndian.Uint32(b)), b[4:]}, nil
 }
 
-// lockedBuffer is a log's destination that a test reads.
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
 // fixture is a running server.
 type fixture struct {
 	*Server
-	log  *lockedBuffer
+	log  *logtest.Buffer
 	stop context.CancelFunc
 	done chan struct{} // closed when Run has returned
 	dial func(testing.TB) net.Conn
@@ -131,7 +112,7 @@ func startPipe(t testing.TB, h Handler, change func(*Options)) *fixture {
 
 func run(t testing.TB, h Handler, l Listen, change func(*Options)) *fixture {
 	t.Helper()
-	f := &fixture{log: &lockedBuffer{}, done: make(chan struct{})}
+	f := &fixture{log: &logtest.Buffer{}, done: make(chan struct{})}
 	o := Options{
 		Listeners: []Listen{l}, Handler: h, Limits: DefaultLimits(),
 		Logger: slog.New(slog.NewTextHandler(f.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
@@ -243,21 +224,6 @@ func (f *fixture) wantLog(t testing.TB, parts ...string) {
 }
 
 func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
-
-// waitFor polls cond, for changes on the other side of a socket that have no event to wait on.
-func waitFor(t testing.TB, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	giveUp := time.After(20 * time.Second)
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-giveUp:
-			t.Fatal("the condition did not hold within 20 s")
-		}
-	}
-}
 
 // replyFunc returns a handler that does all its work in the Reply.
 func replyFunc(reply func(ctx context.Context, r *Request, dst []byte) ([]byte, error)) Handler {

@@ -28,7 +28,7 @@ func TestOnWrittenIsCalledOnceTheClientHasTheResponse(t *testing.T) {
 		mustWrite(t, c, frame(testVersion, i, make([]byte, 1<<i)))
 	}
 	readResponses(t, c, 3)
-	waitFor(t, func() bool { return held.Load() == 0 })
+	require.Until(t, "released responses", func() bool { return held.Load() == 0 })
 }
 
 // What a client does not read counts as held until the connection ends.
@@ -48,7 +48,7 @@ func TestOnWrittenWaitsForSlowReader(t *testing.T) {
 		t.Fatal("a response that is being written is not held any more")
 	}
 	require.NoError(t, c.Close())
-	waitFor(t, func() bool { return held.Load() == 0 })
+	require.Until(t, "released responses", func() bool { return held.Load() == 0 })
 }
 
 // Before a reply waits, the earlier responses are written and released, because it may be waiting for their memory.
@@ -94,5 +94,5 @@ func TestOnWrittenIsCalledWhereThereIsNoResponse(t *testing.T) {
 	c := f.dial(t)
 	mustWrite(t, c, append(frame(testVersion, 1, nil), frame(testVersion, 2, nil)...))
 	awaitClose(t, c)
-	waitFor(t, func() bool { return held.Load() == 0 })
+	require.Until(t, "released responses", func() bool { return held.Load() == 0 })
 }

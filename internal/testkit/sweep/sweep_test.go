@@ -1,17 +1,16 @@
 package sweep
 
 import (
-	"bytes"
 	"errors"
 	"flag"
 	"io"
 	"os"
 	"regexp"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -29,25 +28,13 @@ func defaultEvery() uint64 {
 	return 100
 }
 
-// lockedBuffer collects the logs of all nodes.
-type lockedBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
 // inBubble runs nodes in virtual time.
 func inBubble(t *testing.T, run func(log io.Writer) error) (err error) {
 	t.Helper()
-	var log lockedBuffer
+	var log logtest.Buffer
 	synctest.Test(t, func(*testing.T) { err = run(&log) })
 	if err != nil && !errors.Is(err, ErrNoTarget) && *showLog {
-		t.Log(log.text.String())
+		t.Log(log.String())
 	}
 	return err
 }

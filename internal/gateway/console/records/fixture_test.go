@@ -37,15 +37,8 @@ func newFixture(t *testing.T, partitions int32, settings ...string) *fixture {
 	_, err = s.cluster.CreateTopic(s.ctx, partitions, 1, nil, "t")
 	require.NoError(s, err)
 	s.writer = s.producer()
-	s.await(func() bool { return len(s.page("").Gaps.Unavailable) == 0 })
+	require.Until(s, "all partitions", func() bool { return len(s.page("").Gaps.Unavailable) == 0 })
 	return s
-}
-
-func (s *fixture) await(condition func() bool) {
-	s.Helper()
-	for tick := time.Tick(5 * time.Millisecond); !condition(); <-tick {
-		require.NoError(s, s.ctx.Err())
-	}
 }
 
 func (s *fixture) producer(opts ...kgo.Opt) *kgo.Client {

@@ -78,7 +78,7 @@ func TestAbortedAndDeletedRecordsAreSkipped(t *testing.T) {
 		t.Errorf("%+v, from %d", p.Gaps, p.Records[0].Offset)
 	}
 	require.NoError(s, writer.EndTransaction(s.ctx, kgo.TryAbort))
-	s.await(func() bool { return s.page("").Gaps.Withheld == 0 })
+	require.Until(s, "the abort marker", func() bool { return s.page("").Gaps.Withheld == 0 })
 	s.equal(s.pages("", ""), reversed(kept))
 	kept = append(kept, s.write(s.writer, 170, place)...)
 	s.equal(s.pages("from=oldest", ""), kept)
@@ -94,7 +94,7 @@ func TestCompactedRecordsAreSkipped(t *testing.T) {
 	require.NoError(s, s.writer.ProduceSync(s.ctx, &kgo.Record{Key: []byte("first"), Timestamp: time.UnixMilli(1000)}).FirstErr())
 	s.write(s.writer, 900, func(int) (int, int) { return 0, 1000 })
 	require.NoError(s, s.writer.ProduceSync(s.ctx, &kgo.Record{Key: []byte("last")}).FirstErr())
-	s.await(func() bool { return s.lookUp(899).Missing == "compacted" })
+	require.Until(s, "compaction", func() bool { return s.lookUp(899).Missing == "compacted" })
 	s.equal(s.pages("", ""), []string{"0/901", "0/900", "0/0"})
 	if got := s.produceError(`{"topic": "t"}`); !strings.Contains(got, "without a key") {
 		t.Error(got)

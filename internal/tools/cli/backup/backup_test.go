@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -17,7 +18,6 @@ import (
 	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/client/scan"
-	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -129,16 +129,15 @@ func TestAnOfflinePartitionIsNamed(t *testing.T) {
 	}}, TimeoutMillis: 60_000}
 	s.must(create.RequestWith(s.ctx, s.admin))
 	c.Stop(3)
-	for node := c.Nodes[0].Client().SeedBrokers()[0]; ; { // Save does the same until --timeout
+	node := c.Nodes[0].Client().SeedBrokers()[0]
+	require.Eventually(t, func() error { // Save does the same until --timeout
 		l, err := new(search.Searcher).FetchLayout(s.ctx, node)
 		if err == nil {
 			err = l.CheckLeaders()
 		}
 		if err != nil && strings.Contains(err.Error(), "partition 0 of topic single is offline: node 3 is down") {
-			return
+			return nil
 		}
-		if retry.Sleep(s.ctx, retryPause) != nil {
-			t.Fatalf("the backup would end with %v", err)
-		}
-	}
+		return errors.Join(errors.New("the backup would not name the offline partition"), err)
+	})
 }

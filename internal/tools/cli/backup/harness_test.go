@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
@@ -122,7 +122,7 @@ func (s *source) save(o Options) (saved, error) {
 		return saved{}, err
 	}
 	defer cluster.Close()
-	var notes lockedText
+	var notes logtest.Buffer
 	dir := archive.Dir(s.t.TempDir())
 	if _, err := Save(s.ctx, &cli.Env{Err: &notes}, cluster, dir, o); err != nil {
 		if _, finished := dir.Manifest(); finished == nil {
@@ -130,7 +130,7 @@ func (s *source) save(o Options) (saved, error) {
 		}
 		return saved{}, err
 	}
-	return s.read(dir, notes.text.String()), nil
+	return s.read(dir, notes.String()), nil
 }
 
 func (s *source) mustSave(topics ...string) saved {
@@ -166,15 +166,4 @@ func (s *source) read(dir archive.Dir, notes string) saved {
 		}
 	}
 	return b
-}
-
-type lockedText struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *lockedText) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
 }
