@@ -184,6 +184,39 @@ func plain(f func()) { time.Sleep(1) }
 	finds(t, Sleeps(tree), "a_test.go:3", "a_test.go:4")
 }
 
+func TestSleepsAreFoundInEverySpelling(t *testing.T) {
+	tree := load(t, "a_test.go", `package a
+func TestA(t *testing.T) {
+	<-time.After(1)
+	<-time.NewTimer(1).C
+	_ = retry.Sleep(ctx, 1)
+	select { case <-time.After(1): }
+	select { case <-done: <-time.After(1); default: }
+	select { case <-done: case <-time.After(1): }
+}`)
+	finds(t, Sleeps(tree), "go:3", "go:4", "go:5", "go:6", "go:7")
+}
+
+func TestHelpersMaySleepIfOnlyBubblesReachThem(t *testing.T) {
+	tree := load(t, "a_test.go", `package a
+func shared() { time.Sleep(1) }
+func (realDisk) Sync() { time.Sleep(1) }
+func (realDisk) flush() { time.Sleep(1) }
+func (log) pause() { time.Sleep(1) }
+func TestLeak(t *testing.T) { both(func() { time.Sleep(1) }) }
+func (virtualDisk) Sync() { time.Sleep(1) }
+func advance() { time.Sleep(1); synctest.Wait() }
+`, "b_test.go", `package a
+type (realDisk struct{}; virtualDisk struct{})
+func outer(f func()) { inner(f) }
+func inner(f func()) { synctest.Test(t, f) }
+func both(f func()) { inner(f); f() }
+func TestReal(t *testing.T) { shared(); open(realDisk{}).pause(); steps = append(steps, advance) }
+func TestVirtual(t *testing.T) { outer(func() { shared(); open(virtualDisk{}) }) }
+`, "a.go", "package a\ntype log struct{ disk interface{ flush() } }\n")
+	finds(t, Sleeps(tree), "a_test.go:2", "a_test.go:3", "a_test.go:4", "a_test.go:5", "a_test.go:6")
+}
+
 func TestLinksLeadSomewhere(t *testing.T) {
 	text := "# A: the top\n[ok](docs/b.md) [ok](docs/b.md#some-heading) [out](https://example.com/x) [self](#a-the-top) [dir](docs)\n" +
 		"[bad](docs/none.md) [bad](docs/b.md#none) [bad](#gone)\n```\n[code](nowhere.md)\n```\n"

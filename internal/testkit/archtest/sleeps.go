@@ -2,61 +2,77 @@ package archtest
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"slices"
-	"strings"
 )
 
-// Sleeps finds tests that wait for real time to pass. Sleeping is allowed where time is virtual:
-//   - in the arguments of synctest.Test, or of a helper of the package that calls it;
-//   - in the helpers of a file whose tests all call synctest.Test.
+// delayInjectors lists the tests that sleep to make the code under test slow, not to wait for it, and that need real time
+// because they use real sockets.
+var delayInjectors = []string{"internal/cluster/restorepoint.TestEveryPointIsAConsistentCut"}
+
+// Sleeps finds tests that wait for real time to pass: with time.Sleep, with retry.Sleep, or by receiving from a new timer other
+// than as one of several cases of a select. Sleeping is allowed where time is virtual; realTime says how that is recognised.
 func Sleeps(t *Tree) []Problem {
-	wrappers := map[string][]string{} // by directory, the helpers that call synctest.Test
+	byDir := map[string][]GoFile{}
 	for _, f := range t.Go {
-		_, helpers := functions(f.Syntax)
-		for _, h := range helpers {
-			if f.Test && calls(h, "synctest.Test") {
-				wrappers[f.Dir()] = append(wrappers[f.Dir()], h.Name.Name)
-			}
-		}
+		byDir[f.Dir()] = append(byDir[f.Dir()], f)
 	}
-	var found []Problem
-	for _, f := range t.Go {
-		if !f.Test {
-			continue
-		}
-		tests, helpers := functions(f.Syntax)
-		allVirtual := len(tests) > 0 && !slices.ContainsFunc(tests, func(test *ast.FuncDecl) bool { return !calls(test, "synctest.Test") })
-		ast.Inspect(f.Syntax, func(n ast.Node) bool {
-			if h, ok := n.(*ast.FuncDecl); ok && slices.Contains(helpers, h) {
-				return !allVirtual
+	var sleeps []token.Pos
+	for _, files := range byDir {
+		timeouts := map[ast.Node]bool{}
+		realTime(files, func(n ast.Node) {
+			if s, ok := n.(*ast.SelectStmt); ok && len(s.Body.List) > 1 {
+				markCases(s, timeouts)
 			}
-			name := callee(n)
-			if name == "time.Sleep" {
-				const what = "time.Sleep in a test: wait for the event, or use testing/synctest"
-				found = append(found, Problem{Path: f.Path, Line: t.line(n.Pos()), What: what})
+			if isSleep(n) && !timeouts[n] && !injectsDelay(files, n) {
+				sleeps = append(sleeps, n.Pos())
 			}
-			return name != "synctest.Test" && !slices.Contains(wrappers[f.Dir()], name)
 		})
+	}
+	slices.Sort(sleeps)
+	var found []Problem
+	for _, at := range sleeps {
+		const what = "a test sleeps in real time: wait for the event, poll with require.Eventually, or use testing/synctest"
+		found = append(found, Problem{Path: t.positions.Position(at).Filename, Line: t.line(at), What: what})
 	}
 	return found
 }
 
-// functions returns a file's test functions, and its other functions.
-func functions(file *ast.File) (tests, helpers []*ast.FuncDecl) {
-	for _, d := range file.Decls {
-		if f, ok := d.(*ast.FuncDecl); ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Test") {
-			tests = append(tests, f)
-		} else if ok {
-			helpers = append(helpers, f)
+// markCases adds the channel operations of a select's cases to a set, but not the cases' bodies.
+func markCases(s *ast.SelectStmt, set map[ast.Node]bool) {
+	for _, clause := range s.Body.List {
+		if operation := clause.(*ast.CommClause).Comm; operation != nil {
+			for n := range ast.Preorder(operation) {
+				set[n] = true
+			}
 		}
 	}
-	return tests, helpers
 }
 
-// calls reports whether a function contains a call of another, such as "time.Sleep".
-func calls(f *ast.FuncDecl, name string) bool {
-	return slices.ContainsFunc(slices.Collect(ast.Preorder(f)), func(n ast.Node) bool { return callee(n) == name })
+// isSleep reports whether a node calls a sleep function, or receives from a timer that it creates.
+func isSleep(n ast.Node) bool {
+	receive, ok := n.(*ast.UnaryExpr)
+	if !ok || receive.Op != token.ARROW {
+		return slices.Contains([]string{"time.Sleep", "retry.Sleep"}, callee(n))
+	}
+	timer := ast.Unparen(receive.X)
+	if field, ok := timer.(*ast.SelectorExpr); ok {
+		timer = field.X
+	}
+	return slices.Contains([]string{"time.After", "time.Tick", "time.NewTimer", "time.NewTicker"}, callee(timer))
+}
+
+// injectsDelay reports whether a node is inside one of delayInjectors.
+func injectsDelay(files []GoFile, n ast.Node) bool {
+	for _, f := range files {
+		for _, d := range f.Syntax.Decls {
+			if test, ok := d.(*ast.FuncDecl); ok && test.Pos() <= n.Pos() && n.End() <= test.End() {
+				return slices.Contains(delayInjectors, f.Dir()+"."+test.Name.Name)
+			}
+		}
+	}
+	return false
 }
 
 // callee returns the name of what a call calls, or "" for any other node.
