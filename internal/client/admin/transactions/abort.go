@@ -29,7 +29,8 @@ func Fence(ctx context.Context, c *client.Cluster, id string, startMillis int64)
 		return StateError("the transaction has ended meanwhile")
 	}
 	request := kmsg.NewPtrInitProducerIDRequest()
-	request.TransactionalID, request.TransactionTimeoutMillis = &id, d.TimeoutMillis
+	request.TransactionalID = &id
+	request.TransactionTimeoutMillis = d.TimeoutMillis
 	response, err := request.RequestWith(ctx, c)
 	// CONCURRENT_TRANSACTIONS means that the outcome is decided, and the markers are being written.
 	if err == nil && response.ErrorCode != kerr.ConcurrentTransactions.Code {
@@ -47,13 +48,13 @@ func HangingAt(ctx context.Context, c *client.Cluster, at Place, start int64) (n
 	if all = slices.DeleteFunc(all, func(o Open) bool { return o.StartOffset != start }); len(all) == 0 {
 		return none, StateError(fmt.Sprintf("no open transaction begins at offset %d of %s", start, at))
 	}
-	hanging, known, err := HangingOf(ctx, c, all)
+	hanging, known, err := FilterHanging(ctx, c, all)
 	switch {
-	case known.Ends(all[0]):
+	case known.WillEnd(all[0]):
 		return none, StateError(fmt.Sprintf("the transaction does not hang, and may still be committed; "+
 			"chronik txn abort with its id, %q, aborts all of it", known[all[0].ProducerID].TxnID))
 	case len(hanging) == 0:
-		return none, cmp.Or[error](err, StateError("the transaction has just ended or gone on"))
+		return none, cmp.Or[error](err, StateError("the transaction has just ended, or written more records"))
 	}
 	return hanging[0], nil
 }

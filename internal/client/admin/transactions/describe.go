@@ -44,7 +44,7 @@ type Described struct {
 	Partitions    []Place `json:"partitions"`
 }
 
-// Describe asks the coordinator of a transactional id.
+// Describe fetches the state of a transactional id from its coordinator.
 func Describe(ctx context.Context, c *client.Cluster, id string) (d Described, _ error) {
 	all, err := c.DescribeTransactions(ctx, id)
 	t, ok := all[id]

@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 )
 
-// Open is an open transaction as one partition knows it.
+// Open is an open transaction as a partition's leader reports it in a DescribeProducers response.
 type Open struct {
 	Place
 	StartOffset      int64 `json:"start_offset"`
@@ -24,7 +24,8 @@ type Open struct {
 	LastMillis       int64 `json:"last_timestamp_ms"`
 }
 
-// FindOpen lists the open transactions of some partitions. It fails if any does not answer, which must not look like "none".
+// FindOpen lists the open transactions of the given partitions. It fails if any partition cannot be queried, so that a
+// missing response is not mistaken for "no open transaction".
 func FindOpen(ctx context.Context, c *client.Cluster, in kadm.TopicsSet) (all []Open, _ error) {
 	if len(in) == 0 {
 		return nil, nil
@@ -50,10 +51,12 @@ func FindOpen(ctx context.Context, c *client.Cluster, in kadm.TopicsSet) (all []
 // Coordinated holds the transactions that coordinators know, by producer id.
 type Coordinated map[int64]kadm.DescribedTransaction
 
-// Ends reports whether a coordinator will end the transaction.
-func (c Coordinated) Ends(o Open) bool { return c[o.ProducerID].Topics.Lookup(o.Topic, o.Partition) }
+// WillEnd reports whether a coordinator will commit or abort o: the producer's current transaction includes o's
+// partition.
+func (c Coordinated) WillEnd(o Open) bool { return c[o.ProducerID].Topics.Lookup(o.Topic, o.Partition) }
 
-func askCoordinators(ctx context.Context, c *client.Cluster, about []Open) (Coordinated, error) {
+// describeAtCoordinators returns the current transactions of the given producers, as their coordinators know them.
+func describeAtCoordinators(ctx context.Context, c *client.Cluster, about []Open) (Coordinated, error) {
 	var producers []int64
 	for _, o := range about {
 		producers = append(producers, o.ProducerID)
@@ -66,7 +69,8 @@ func askCoordinators(ctx context.Context, c *client.Cluster, about []Open) (Coor
 	}
 	for _, p := range topics[stateTopic].Partitions.Sorted() {
 		if p.Leader < 0 {
-			return nil, fmt.Errorf("%s has no leader, so nobody can tell which transactions hang", Place{stateTopic, p.Partition})
+			return nil, fmt.Errorf("%s has no leader, so hanging transactions cannot be identified",
+				Place{stateTopic, p.Partition})
 		}
 	}
 	ids, err := c.ListTransactions(ctx, producers, nil)
@@ -77,26 +81,27 @@ func askCoordinators(ctx context.Context, c *client.Cluster, about []Open) (Coor
 	known := Coordinated{}
 	for _, t := range all.Sorted() {
 		if !errors.Is(t.Err, kerr.TransactionalIDNotFound) {
-			known[t.ProducerID], err = t, cmp.Or(err, t.Err)
+			known[t.ProducerID] = t
+			err = cmp.Or(err, t.Err)
 		}
 	}
 	return known, err
 }
 
-// HangingOf returns the suspects that no coordinator will end. It asks their partitions again, because a transaction
-// that has just ended is also unknown to its coordinator.
-func HangingOf(ctx context.Context, c *client.Cluster, suspects []Open) ([]Open, Coordinated, error) {
+// FilterHanging returns the suspects that no coordinator will end, and what the coordinators know. It queries the
+// suspects' partitions a second time, because a transaction that has just ended is also unknown to its coordinator.
+func FilterHanging(ctx context.Context, c *client.Cluster, suspects []Open) ([]Open, Coordinated, error) {
 	if len(suspects) == 0 {
 		return nil, nil, nil
 	}
-	known, err := askCoordinators(ctx, c, suspects)
+	known, err := describeAtCoordinators(ctx, c, suspects)
 	if err != nil {
 		return nil, nil, err
 	}
 	var in kadm.TopicsSet
 	unknown := map[Open]bool{}
 	for _, o := range suspects {
-		if !known.Ends(o) {
+		if !known.WillEnd(o) {
 			unknown[o] = true
 			in.Add(o.Topic, o.Partition)
 		}
@@ -121,6 +126,6 @@ func FindHanging(ctx context.Context, c *client.Cluster, names []string, idle ti
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(o Open) bool { return idle > 0 && time.Since(time.UnixMilli(o.LastMillis)) < idle })
-	all, _, err = HangingOf(ctx, c, all)
+	all, _, err = FilterHanging(ctx, c, all)
 	return all, err
 }

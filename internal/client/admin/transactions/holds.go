@@ -13,89 +13,109 @@ import (
 	"github.com/chronik/chronik/internal/client"
 )
 
-// OpenTransaction is an open transaction in one partition. It blocks read_committed consumers at its first record.
+// OpenTransaction is a transaction that has records, but no marker yet, in one partition. Consumers with read_committed
+// cannot read its first record, or anything after that, until the transaction ends.
+//
+// Finding such transactions takes two steps. FindBlocked cheaply finds the affected partitions, and sets only Place,
+// StartOffset and Waiting. Identify then looks up the producers and their coordinators.
 type OpenTransaction struct {
 	Place
+	// StartOffset is the offset of the transaction's first record in the partition.
 	StartOffset int64 `json:"start_offset"`
-	// Waiting is the number of offsets from StartOffset to the end of the log.
+	// Waiting is the number of offsets that the transaction blocks. If StartOffset is 100 and the high watermark is
+	// 130, Waiting is 30.
 	Waiting    int64  `json:"waiting"`
 	ProducerID *int64 `json:"producer_id"`
-	// ID, AgeMs and TimeoutMs are set if a coordinator will end the transaction, and Hangs if none will. If neither is
-	// set, that is unknown.
+	// ID (the transactional id), AgeMs and TimeoutMs are set if a coordinator knows the transaction, and will therefore
+	// commit or abort it.
 	ID        *string `json:"transactional_id"`
 	AgeMs     *int64  `json:"age_ms"`
 	TimeoutMs *int32  `json:"timeout_ms"`
-	Hangs     bool    `json:"hangs"`
+	// Hangs is set if no coordinator knows the transaction, so that an operator has to abort it (KIP-664). If ID is nil
+	// and Hangs is false, the transaction has not been identified.
+	Hangs bool `json:"hangs"`
 }
 
-// AbortArguments returns the arguments with which "chronik txn abort" ends an identified transaction.
-func (h OpenTransaction) AbortArguments() []string {
+// AbortArguments returns the arguments for "chronik txn abort" that abort a transaction returned by Identify.
+func (t OpenTransaction) AbortArguments() []string {
 	switch {
-	case h.ID == nil:
-		return []string{"--topic", h.Topic, "--partition", strconv.Itoa(int(h.Partition)),
-			"--start-offset", strconv.FormatInt(h.StartOffset, 10)}
-	case strings.HasPrefix(*h.ID, "-"):
-		return []string{"--", *h.ID}
+	case t.ID == nil:
+		return []string{"--topic", t.Topic, "--partition", strconv.Itoa(int(t.Partition)),
+			"--start-offset", strconv.FormatInt(t.StartOffset, 10)}
+	case strings.HasPrefix(*t.ID, "-"):
+		return []string{"--", *t.ID}
 	}
-	return []string{*h.ID}
+	return []string{*t.ID}
 }
 
-// FindHeld finds the partitions whose last stable offset is below their end. That costs far less than DescribeProducers
-// for every partition, and needs no READ ACL. It lists the ends first, so that records which arrive meanwhile do not
-// look held. timeout bounds each of the two steps. An error says why partitions may be missing.
+// FindBlocked returns an entry for each partition in which an open transaction blocks read_committed consumers: the
+// last stable offset is below the high watermark. Two rounds of ListOffsets, each limited by timeout, cost far less
+// than DescribeProducers for every partition, and need no READ ACL.
+//
+// If some partitions cannot be queried, FindBlocked returns the entries for the others, and the first error.
 func FindHeld(ctx context.Context, c *client.Cluster, timeout time.Duration) ([]OpenTransaction, error) {
-	var failed error
-	ask := func(list func(context.Context, ...string) (kadm.ListedOffsets, error)) kadm.ListedOffsets {
+	var firstErr error
+	listOffsets := func(list func(context.Context, ...string) (kadm.ListedOffsets, error)) kadm.ListedOffsets {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		offsets, err := list(ctx)
-		failed = cmp.Or(failed, err, offsets.Error())
+		firstErr = cmp.Or(firstErr, err, offsets.Error())
 		return offsets
 	}
-	held, ends := []OpenTransaction{}, ask(c.ListEndOffsets)
-	ask(c.ListCommittedOffsets).Each(func(stable kadm.ListedOffset) {
-		if end, ok := ends.Lookup(stable.Topic, stable.Partition); ok && end.Err == nil && stable.Err == nil && stable.Offset < end.Offset {
+	// In the opposite order, records that arrive between the two requests would look blocked.
+	highWatermarks := listOffsets(c.ListEndOffsets)
+	lastStableOffsets := listOffsets(c.ListCommittedOffsets)
+	blocked := []OpenTransaction{}
+	lastStableOffsets.Each(func(stable kadm.ListedOffset) {
+		end, ok := highWatermarks.Lookup(stable.Topic, stable.Partition)
+		bothKnown := ok && end.Err == nil && stable.Err == nil
+		if bothKnown && stable.Offset < end.Offset {
 			at := Place{Topic: stable.Topic, Partition: stable.Partition}
-			held = append(held, OpenTransaction{Place: at, StartOffset: stable.Offset, Waiting: end.Offset - stable.Offset})
+			blocked = append(blocked, OpenTransaction{Place: at, StartOffset: stable.Offset, Waiting: end.Offset - stable.Offset})
 		}
 	})
-	slices.SortFunc(held, compareHolds)
-	return held, failed
+	slices.SortFunc(blocked, compareByPartitionAndOffset)
+	return blocked, firstErr
 }
 
-func compareHolds(a, b OpenTransaction) int {
+func compareByPartitionAndOffset(a, b OpenTransaction) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.StartOffset, b.StartOffset))
 }
 
-// Identify returns the transactions that are open in the held partitions, sorted by partition and offset. It omits those
-// that have ended or begun meanwhile.
-func Identify(ctx context.Context, c *client.Cluster, held []OpenTransaction) ([]OpenTransaction, error) {
+// Identify takes blocked partitions, such as FindBlocked returns, and describes each of their open transactions: its
+// producer, and either its transactional id or that it hangs. The result is sorted by partition and offset. It omits
+// transactions that have ended or begun since the partitions were listed.
+func Identify(ctx context.Context, c *client.Cluster, blocked []OpenTransaction) ([]OpenTransaction, error) {
 	var in kadm.TopicsSet
 	ends := make(map[Place]int64)
-	for _, h := range held {
-		in.Add(h.Topic, h.Partition)
-		ends[h.Place] = h.StartOffset + h.Waiting
+	for _, t := range blocked {
+		in.Add(t.Topic, t.Partition)
+		ends[t.Place] = t.StartOffset + t.Waiting
 	}
 	open, err := FindOpen(ctx, c, in)
 	if err != nil {
 		return nil, err
 	}
-	hanging, known, err := HangingOf(ctx, c, open)
+	hanging, known, err := FilterHanging(ctx, c, open)
 	identified := []OpenTransaction{}
 	for _, o := range open {
-		h := OpenTransaction{Place: o.Place, StartOffset: o.StartOffset, Waiting: ends[o.Place] - o.StartOffset, ProducerID: &o.ProducerID}
-		if t := known[o.ProducerID]; known.Ends(o) {
-			h.ID, h.TimeoutMs = &t.TxnID, &t.TimeoutMillis
-			if t.StartTimestamp >= 0 {
-				h.AgeMs = new(max(time.Now().UnixMilli()-t.StartTimestamp, 0))
+		t := OpenTransaction{
+			Place: o.Place, StartOffset: o.StartOffset, Waiting: ends[o.Place] - o.StartOffset, ProducerID: &o.ProducerID,
+		}
+		if described := known[o.ProducerID]; known.WillEnd(o) {
+			t.ID = &described.TxnID
+			t.TimeoutMs = &described.TimeoutMillis
+			if described.StartTimestamp >= 0 {
+				t.AgeMs = new(max(time.Now().UnixMilli()-described.StartTimestamp, 0))
 			}
 		} else {
-			h.Hangs = slices.Contains(hanging, o)
+			t.Hangs = slices.Contains(hanging, o)
 		}
-		if h.Waiting > 0 && (h.Hangs || h.ID != nil) {
-			identified = append(identified, h)
+		stillOpen := t.Hangs || t.ID != nil
+		if t.Waiting > 0 && stillOpen {
+			identified = append(identified, t)
 		}
 	}
-	slices.SortFunc(identified, compareHolds)
+	slices.SortFunc(identified, compareByPartitionAndOffset)
 	return identified, err
 }
