@@ -32,7 +32,7 @@ type group struct {
 
 func newGroup(m *Manager, id string) *group {
 	g := &group{manager: m, id: id, sessions: make(map[string]*session), partitions: make(map[sharestate.Key]*sharePartition)}
-	g.storing.round, g.deadLettering.round = g.store, g.writeDeadLetters
+	g.storing.round, g.deadLettering.round = g.syncState, g.writeDeadLetters
 	return g
 }
 

@@ -13,22 +13,30 @@ import (
 	"github.com/chronik/chronik/internal/kafka/wire"
 )
 
+// This file loads and persists the delivery state of share partitions: which records are available, acknowledged or
+// archived. In memory that state is an inflight.Window; package sharestate keeps the durable copy. A share partition
+// that needs a read or a write is queued for the group's storing worker, which calls syncState.
+
 const (
-	// storeWaitMax bounds one attempt to read or write state, and a request's wait for it. It is
-	// the default of Kafka's share.coordinator.write.timeout.ms.
+	// storeWaitMax is the timeout of one read or write of state, and limits how long a client's request waits for one.
+	// It is the default of Kafka's share.coordinator.write.timeout.ms.
 	storeWaitMax = 5 * time.Second
-	// searchWaitMax bounds a round's wait for the object store, which holds up the group's other partitions. Clients ask
-	// again for those that are left, and find what has been downloaded meanwhile.
-	searchWaitMax = time.Second
-	// writeBatchesMax bounds a write, which is one append. Further partitions go into the next one.
+	// offsetLookupWaitMax limits how long loadState looks up initial offsets. A lookup may download from the object
+	// store, and delays the group's other partitions. A partition whose lookup times out is loaded again by a later
+	// fetch, which finds what has been downloaded meanwhile.
+	offsetLookupWaitMax = time.Second
+	// writeBatchesMax limits the size of a write, which is a single log append. Each partition counts as one, plus its
+	// state batches (ranges of offsets with the same state). Further partitions wait for the next write.
 	writeBatchesMax = 8192
 )
 
-// errReplaced is the reason for dropping a share partition that a fetch may load again.
+// errReplaced marks a share partition that was dropped because it is unused, or its state is stale. A later fetch may
+// load the state again.
 var errReplaced = fmt.Errorf("the share partition is being reloaded: %w", partition.ErrNotLeader)
 
-// store is one round of the worker that reads and writes the group's state. It returns false if it must be retried.
-func (g *group) store(due []*sharePartition) bool {
+// syncState processes the queued share partitions: it writes the unsaved changes of those that are loaded, and loads
+// the state of the others. It returns false if a read or write has failed and must be retried.
+func (g *group) syncState(queued []*sharePartition) bool {
 	var (
 		loading, changed []*sharePartition
 		writes           []inflight.Write
@@ -36,28 +44,31 @@ func (g *group) store(due []*sharePartition) bool {
 	)
 	g.mu.Lock()
 	now := time.Now()
-	for _, sp := range due {
+	for _, sp := range queued {
 		switch {
-		case sp.dropped != nil:
-		case batches >= writeBatchesMax:
+		case sp.dropped != nil: // no longer in use
+		case batches >= writeBatchesMax: // left for the next round
 			g.storing.addLocked(sp)
-		case sp.window == nil:
+		case sp.window == nil: // not loaded yet
 			loading = append(loading, sp)
 			batches++
 		default:
 			if w, ok := sp.window.Unwritten(now); ok {
-				changed, writes = append(changed, sp), append(writes, w)
+				changed = append(changed, sp)
+				writes = append(writes, w)
 				batches += 1 + len(w.State.Batches)
 			}
 		}
 	}
 	g.mu.Unlock()
-	written := len(changed) == 0 || g.write(changed, writes)
-	return (len(loading) == 0 || g.load(loading)) && written
+	written := len(changed) == 0 || g.writeState(changed, writes)
+	loaded := len(loading) == 0 || g.loadState(loading)
+	return written && loaded
 }
 
-// write stores the changes of partitions in one request. It returns false if it must be retried.
-func (g *group) write(partitions []*sharePartition, writes []inflight.Write) bool {
+// writeState persists the changes of several partitions in one request; writes[i] belongs to partitions[i]. It returns
+// false if the write must be retried for any partition.
+func (g *group) writeState(partitions []*sharePartition, writes []inflight.Write) bool {
 	updates := make([]sharestate.State, len(writes))
 	for i := range writes {
 		updates[i] = writes[i].State
@@ -76,7 +87,7 @@ func (g *group) write(partitions []*sharePartition, writes []inflight.Write) boo
 		}
 		sp.changeLocked(func(w *inflight.Window) {
 			w.Written(writes[i])
-			if len(w.Letters()) > 0 {
+			if len(w.Letters()) > 0 { // records are waiting for the dead-letter topic
 				g.deadLettering.addLocked(sp)
 			}
 		})
@@ -91,11 +102,12 @@ func (g *group) write(partitions []*sharePartition, writes []inflight.Write) boo
 	return ok
 }
 
-// load reads the stored state of partitions in one request. It returns false if it must be retried.
-func (g *group) load(partitions []*sharePartition) bool {
+// loadState reads the stored state of several partitions in one request. It returns false if the read must be retried
+// for any partition.
+func (g *group) loadState(partitions []*sharePartition) bool {
 	var (
-		asking []*sharePartition
-		asked  []sharestate.State
+		loading  []*sharePartition
+		requests []sharestate.State // requests[i] belongs to loading[i]
 	)
 	for _, sp := range partitions {
 		ends, err := epochEnds(sp.log, sp.epoch)
@@ -105,28 +117,29 @@ func (g *group) load(partitions []*sharePartition) bool {
 			g.unlock()
 			continue
 		}
-		asking, asked = append(asking, sp), append(asked, sharestate.State{Key: sp.key, LeaderEpoch: sp.epoch, Ends: ends})
+		loading = append(loading, sp)
+		requests = append(requests, sharestate.State{Key: sp.key, LeaderEpoch: sp.epoch, Ends: ends})
 	}
 	ctx, cancel := context.WithTimeout(g.manager.ctx, storeWaitMax)
 	defer cancel()
-	results := g.manager.options.States.Read(ctx, g.id, asked)
-	searching, stop := context.WithTimeout(g.manager.ctx, searchWaitMax)
-	defer stop()
+	results := g.manager.options.States.Read(ctx, g.id, requests)
+	lookupCtx, cancelLookups := context.WithTimeout(g.manager.ctx, offsetLookupWaitMax)
+	defer cancelLookups()
 	ok := true
 	for i, result := range results {
 		if result.Err == nil {
-			asking[i].finishLoad(searching, result.State)
+			loading[i].finishLoad(lookupCtx, result.State)
 			continue
 		}
 		g.mu.Lock()
-		ok = asking[i].handleErrorLocked(result.Err) && ok
+		ok = loading[i].handleErrorLocked(result.Err) && ok
 		g.unlock()
 	}
 	return ok
 }
 
-// finishLoad creates the window from the stored state. Fetches still wait for the first write, which stores the start
-// offset.
+// finishLoad creates the partition's in-flight window from the stored state. If no start offset is stored,
+// share.auto.offset.reset determines one. Fetches keep waiting until the first write has persisted the start offset.
 func (sp *sharePartition) finishLoad(ctx context.Context, stored sharestate.State) {
 	g := sp.group
 	g.mu.Lock()
@@ -148,7 +161,8 @@ func (sp *sharePartition) finishLoad(ctx context.Context, stored sharestate.Stat
 	g.storing.addLocked(sp)
 }
 
-// handleErrorLocked handles the error of a read or write, and reports whether it is final.
+// handleErrorLocked handles a failed read or write of the partition's state. For a permanent error it drops the share
+// partition from memory and returns true. For any other error it arranges a retry and returns false.
 func (sp *sharePartition) handleErrorLocked(err *kerr.Error) (final bool) {
 	switch err {
 	case kerr.FencedStateEpoch:
