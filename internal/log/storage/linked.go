@@ -7,20 +7,27 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Invariant: a segment's file that has a second link is never written. After an adoption, the other name is Kafka's.
+// This file implements copy-on-write for adopted segments. After an adoption (ADR 38), a segment's files are hard links
+// to Kafka's original files, which must stay unchanged so that the adoption can be undone.
 //
-// Only the active segment is written, and indexes that recovery does not trust. So a segment gets copies of its files
-// before it becomes the active one, by truncation or recovery, and before recovery cuts it or its indexes. Appends and the
-// journal, which has only what was appended, need not check. Everything else reads, syncs, renames or removes, and
-// small files are replaced as a whole.
+// Invariant: a segment file that has a second hard link is never written.
 //
-// A copy has the same bytes, and is durable before it takes the name. A crash leaves either file.
+// The log writes only to its active segment, and to indexes that recovery rebuilds. A linked segment is therefore
+// copied before truncation or recovery makes it the active segment, and before recovery truncates the segment or its
+// indexes. For example, with linked segments at offsets 0 and 100 and a new active segment at 200, a truncation to 150
+// first copies segment 100; segment 0 stays linked.
+//
+// Appends need no check, and neither does the journal, which contains only appended batches. All other operations read,
+// sync, rename or remove files, or replace a small file as a whole.
+//
+// A copy is durable before it is renamed over the link. A crash leaves either the link or the copy, with the same
+// bytes.
 
 // copyBufferBytes is how much of a file is copied at a time.
 const copyBufferBytes = 1 << 20
 
-// unshare replaces those files of a segment that have a second link by copies. The caller holds maintenance and write,
-// or is recovery, which alone may have such a segment open.
+// unshare replaces the hard-linked files of a segment by private copies, so that the segment may be written. The caller
+// either holds the maintenance and write locks, or is recovery. Only during recovery can the segment be open.
 func (l *Log) unshare(s *logSegment) error {
 	if !s.linked {
 		return nil
@@ -40,7 +47,7 @@ func (l *Log) unshare(s *logSegment) error {
 	return nil
 }
 
-// unshareIndexes is unshare without the .log.
+// unshareIndexes replaces the hard-linked index files of a segment by private copies. The .log file stays linked.
 func (l *Log) unshareIndexes(s *logSegment) error {
 	if !s.linked {
 		return nil
@@ -65,13 +72,13 @@ func (l *Log) unshareFiles(paths []string) error {
 		}
 		l.disk.handles.forget(path)
 	}
-	if err := l.fs.SyncDir(l.dir); err != nil { // otherwise the old file could come back after the copy was written
+	if err := l.fs.SyncDir(l.dir); err != nil { // otherwise a crash could restore the link, and lose later writes
 		return l.disk.fail("sync "+l.dir, err)
 	}
 	return nil
 }
 
-// copySynced copies size bytes to a new file, and syncs it, but not its name.
+// copySynced copies size bytes to a new file, and syncs that file. It does not sync the directory.
 func copySynced(fs vfs.FS, from, to string, size int64) (err error) {
 	source, err := fs.Open(from)
 	if err != nil {

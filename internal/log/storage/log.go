@@ -48,7 +48,7 @@ type Log struct {
 	// their indexes, producer snapshots, and the leader epoch checkpoint. Appends do not take it, so it may be held
 	// during a sync.
 	maintenance sync.Mutex
-	past        pastProducers // guarded by maintenance
+	stableCache stableAtCache // guarded by maintenance
 	manifest    manifestState // likewise
 
 	// cleaning is held during a pass of the cleaner, so that there is one at a time. Order:

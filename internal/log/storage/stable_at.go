@@ -7,42 +7,63 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// pastProducers has the producers with an open transaction as of an offset. Log.maintenance guards it.
-type pastProducers struct {
-	table       *producerTable // nil until StableAt is called
-	end         model.Offset
-	truncations uint64 // of the log
+// stableAtCache is the producer state that the last call of StableAt has computed. Callers mostly ask for rising
+// offsets, so the next call can continue from here and need not go back to a snapshot. Log.maintenance guards it.
+//
+// Invariant: table has exactly the producers whose transaction was open at end, provided that the log has not been
+// truncated since.
+type stableAtCache struct {
+	table       *producerTable // nil if nothing is cached
+	end         model.Offset   // the batches below this offset have been replayed into table
+	truncations uint64         // Log.truncations at that time
 }
 
-// StableAt returns the last stable offset that the log would have if it ended at an offset. Whatever its marker says, a
-// transaction that is open there may be aborted after a cut.
+// StableAt returns the last stable offset that the log would have after a truncation to end: the first offset of the
+// oldest transaction that is open at end, or end itself if there is none. An end beyond the log counts as the log end
+// offset, and an end below the log start offset is returned unchanged.
 //
-// It reads the batches from the previous call's offset on, or from the last producer snapshot.
+// For example, a transaction has records at offsets 10 and 11, and its commit marker at 14:
+//
+//	StableAt(10) = 10   the transaction has not begun
+//	StableAt(13) = 10   the marker would be removed, so the transaction would be open again
+//	StableAt(15) = 15   the marker stays
+//
+// Mirrors need this, because a failover truncates their logs and may then abort the reopened transactions. The outcome
+// of a transaction is therefore final only below the returned offset.
+//
+// StableAt reads the log from the previous call's end, or else from the newest producer snapshot at or below end.
 func (l *Log) StableAt(end model.Offset) (model.Offset, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	l.write.Lock()
-	err, s, truncations := l.checkUsable(), l.listSegments(), l.truncations
+	err := l.checkUsable()
+	s := l.listSegments()
+	truncations := l.truncations
 	l.write.Unlock()
 	if err != nil || end < s.start {
 		return end, err
 	}
 	end = min(end, s.end)
-	first, past := s.segments[0].base, l.past
-	l.past = pastProducers{}
-	if past.table == nil || past.truncations != truncations || past.end > end || past.end < max(first, s.cleanedTo) {
-		past.table, past.end, err = l.readSnapshot(first, end)
+	firstOffset := s.segments[0].base
+	cache := l.stableCache
+	l.stableCache = stableAtCache{} // a failed replay leaves the table half updated
+	cacheValid := cache.table != nil && cache.truncations == truncations
+	// A replay only goes forward, and needs batches that neither retention nor compaction has touched.
+	canReplay := cache.end <= end && cache.end >= max(firstOffset, s.cleanedTo)
+	if !cacheValid || !canReplay {
+		cache.table, cache.end, err = l.readSnapshot(firstOffset, end)
 	}
 	if err == nil {
-		err = l.replayRange(past.table, past.end, end)
+		err = l.replayRange(cache.table, cache.end, end)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("read the transactions of %s at %d: %w", l.tp, end, err)
 	}
-	past.table.dropEndedBelow(end)
-	maps.DeleteFunc(past.table.byID, func(_ model.ProducerID, p *producer) bool { return p.txnFirst == model.NoOffset })
-	l.past = pastProducers{past.table, end, truncations}
-	if open, ok := past.table.firstUnstable(); ok {
+	// Keep only the open transactions and their producers.
+	cache.table.dropEndedBelow(end)
+	maps.DeleteFunc(cache.table.byID, func(_ model.ProducerID, p *producer) bool { return p.txnFirst == model.NoOffset })
+	l.stableCache = stableAtCache{table: cache.table, end: end, truncations: truncations}
+	if open, ok := cache.table.firstUnstable(); ok {
 		return open, nil
 	}
 	return end, nil
