@@ -149,7 +149,7 @@ type fetch struct {
 	handler     *Handler
 	request     *kmsg.FetchRequest
 	partitions  *fetchSet
-	results     []fetchResult // of the partitions that are due
+	results     []fetchResult // of the partitions that are active
 	cold        *storage.ColdReader
 	bytes       int
 	share       int                      // how much of the record budget it may still take
@@ -212,7 +212,7 @@ func (f *fetch) releaseLent() {
 
 // count adds the fetch to the topics' counters. Every partition of the session counts as a request.
 func (f *fetch) count() {
-	for c, partitions := range f.partitions.notDue {
+	for c, partitions := range f.partitions.idleByTopic {
 		c.fetchRequests.Add(int64(partitions))
 	}
 	for i := range f.results {
@@ -236,17 +236,17 @@ func (f *fetch) discard() {
 	f.results, f.bytes, f.urgent, f.awaitsStore = f.results[:0], 0, false, false
 }
 
-// read makes one pass over the partitions that are due.
+// read makes one pass over the partitions that are active.
 func (f *fetch) read(ctx context.Context) error {
 	f.discard()
 	left := min(int(f.request.MaxBytes), f.handler.FetchBytesMax)
 	f.share = f.handler.memory.share()
 	if !f.handler.Partitions.Serving() {
-		f.partitions.makeAllDue()
+		f.partitions.activateAll()
 	}
 	f.partitions.collectChanges()
-	f.results = slices.Grow(f.results, len(f.partitions.due))
-	for _, p := range f.partitions.due {
+	f.results = slices.Grow(f.results, len(f.partitions.active))
+	for _, p := range f.partitions.active {
 		if f.cold.PausedEnough() && f.bytes >= max(int(f.request.MinBytes), 1) {
 			left = f.bytes
 		}

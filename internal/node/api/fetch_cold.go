@@ -24,9 +24,9 @@ func endColdReads(req *server.Request, r *storage.ColdReader) {
 	}
 }
 
-// Growth implements storage.Growing. Every partition in which the consumer is behind is due.
+// Growth implements storage.Growing. Every partition in which the consumer is behind is active.
 func (f *fetch) Growth() (bytesPerSecond float64) {
-	for _, p := range f.partitions.due {
+	for _, p := range f.partitions.active {
 		if p.err == nil {
 			bytesPerSecond += p.local.Growth()
 		}

@@ -139,7 +139,7 @@ func (s *fetchSessions) begin(r *kmsg.FetchRequest, user model.Principal, now ti
 // end gives back the session of a fetch that begin has let start.
 func (s *fetchSessions) end(plan fetchPlan) {
 	if plan.sessionID != noSession {
-		for _, p := range plan.session.partitions.due {
+		for _, p := range plan.session.partitions.active {
 			p.err = nil // it may be large, and the next fetch looks the partition up again
 		}
 		s.mu.Lock()
@@ -232,7 +232,7 @@ func (s *fetchSessions) finish(plan fetchPlan, results []fetchResult) {
 		}
 	}
 	s.mu.Unlock()
-	set.dropCaughtUp()
+	set.deactivateCaughtUp()
 }
 
 // mustRespond reports whether an incremental response has to include the partition.

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// fetchKey names a partition as the requests of a session name it.
+// fetchKey identifies a partition in Fetch requests: by topic name or by topic id, depending on the request's version.
 type fetchKey struct {
 	topic     string        // v0–v12
 	id        model.TopicID // v13+
@@ -20,17 +20,22 @@ type fetchKey struct {
 // fetchPartition is one partition of a fetchSet.
 type fetchPartition struct {
 	key fetchKey
-	// These change only under fetchSessions.mu, so that clone can read them while a fetch uses the set.
-	params   kmsg.FetchRequestTopicPartition
+	// The next three fields change only under fetchSessions.mu, so that clone can read them while a fetch uses the set.
+	params   kmsg.FetchRequestTopicPartition // the client's latest entry for the partition: fetch offset and limits
 	lastSent sentOffsets
-	rank     uint64 // partitions are read in the order of their ranks
+	rank     uint64 // partitions are read in ascending order of rank
 
 	fetchTarget
-	due     bool // it is in fetchSet.due
-	watched bool // local reports its next change, or has reported one that collectChanges has not seen yet
-	// caughtUp means that the last read has found nothing but offsets, and that another would find the same.
+	// active is set while the partition is in fetchSet.active.
+	active bool
+	// watched is set if no change of the local replica can be missed: the replica will report its next change to
+	// fetchSet.watch, or has reported a change that collectChanges has not processed yet.
+	watched bool
+	// caughtUp is set if the last read found no records for the client, and no change has been seen since. The fetch
+	// then answers from offsets, without reading the replica again. It implies watched.
 	caughtUp bool
-	offsets  partition.Offsets
+	// offsets are the replica's offsets as of the last read.
+	offsets partition.Offsets
 }
 
 // sentOffsets is what the client was last sent, so that an incremental response can leave out partitions that have not
@@ -41,37 +46,46 @@ type sentOffsets struct {
 	logStart      int64
 }
 
-// fetchSet has the partitions of a session, or of a fetch without one. A fetch looks only at those that are due, so
-// that its cost follows the number of partitions with news, and not the size of the session.
+// fetchSet holds the partitions of a fetch session (KIP-227), or of a single fetch without a session. Each partition is
+// either active or idle. A fetch visits only the active partitions, so its cost depends on how many partitions have
+// changed, and not on the size of the session.
 //
-// Invariant: a partition that is not due is caught up and watched, and the client has been sent its offsets.
+// Invariant: an idle partition is caught up and watched, and the client has been sent its offsets.
+//
+// For example, a client fetches a partition at offset 50, which is the high watermark. The response has no records, and
+// the partition becomes idle. When the high watermark advances to 53, the watch reports the change and the partition
+// becomes active. It stays active until the client has fetched at offset 53 and found nothing new.
 type fetchSet struct {
-	byKey    map[fetchKey]*fetchPartition
-	due      []*fetchPartition
-	nextRank uint64
-	spare    []fetchPartition // allocated at once, for add
-	// notDue counts the other partitions by topic, for the metrics.
-	notDue map[*topicCounts]int
-	// conditions are those of the last fetch. Under others, what is caught up may have another answer.
+	byKey        map[fetchKey]*fetchPartition // all partitions, active or idle
+	active       []*fetchPartition            // the partitions that a fetch visits
+	nextRank     uint64                       // above the ranks of all partitions
+	preallocated []fetchPartition             // unused entries for add, allocated in one block
+	// idleByTopic counts the idle partitions of each topic, which the fetch metrics include.
+	idleByTopic map[*topicCounts]int
+	// conditions are the metadata, connection and request options of the last fetch. If they change, caught-up
+	// partitions must be read again.
 	conditions fetchConditions
 
-	watch   *partition.Watch // nil before startWatching
-	byLocal map[*partition.Partition]*fetchPartition
-	changed []*partition.Partition // for reuse by watch.Changed
+	watch   *partition.Watch                         // collects the changes of local replicas; nil before startWatching
+	byLocal map[*partition.Partition]*fetchPartition // finds the entry of a watched replica
+	changed []*partition.Partition                   // a buffer that collectChanges reuses
 }
 
 func (s *fetchSet) len() int { return len(s.byKey) }
 
-// newFetchSet returns the partitions of a full fetch.
+// newFetchSet returns a set with the partitions of a full (not incremental) fetch request. All are active.
 func newFetchSet(r *kmsg.FetchRequest) fetchSet {
 	var s fetchSet
-	if r.SessionEpoch == finalSessionEpoch { // a session would keep the room of partitions that it has forgotten
+	// Only a fetch without a session preallocates its entries. In a session, the block would keep the memory of
+	// partitions that the client has removed.
+	if r.SessionEpoch == finalSessionEpoch {
 		named := 0
 		for i := range r.Topics {
 			named += len(r.Topics[i].Partitions)
 		}
 		s.byKey = make(map[fetchKey]*fetchPartition, named)
-		s.due, s.spare = make([]*fetchPartition, 0, named), make([]fetchPartition, named)
+		s.active = make([]*fetchPartition, 0, named)
+		s.preallocated = make([]fetchPartition, named)
 	} else {
 		s.byKey = make(map[fetchKey]*fetchPartition)
 	}
@@ -79,7 +93,8 @@ func newFetchSet(r *kmsg.FetchRequest) fetchSet {
 	return s
 }
 
-// update applies a request. If it names a partition twice, the last entry counts.
+// update removes a request's forgotten partitions, and adds or updates and activates those that the request names. If a
+// partition is named twice, the last entry counts.
 func (s *fetchSet) update(r *kmsg.FetchRequest) {
 	s.forget(r.ForgottenTopics)
 	for i := range r.Topics {
@@ -92,117 +107,127 @@ func (s *fetchSet) update(r *kmsg.FetchRequest) {
 				s.moveToEnd(p)
 			}
 			p.params = t.Partitions[j]
-			s.makeDue(p)
+			s.activate(p)
 		}
 	}
 }
 
+// add inserts a new, active partition.
 func (s *fetchSet) add(key fetchKey) *fetchPartition {
-	if len(s.spare) == 0 {
-		s.spare = make([]fetchPartition, 1)
+	if len(s.preallocated) == 0 {
+		s.preallocated = make([]fetchPartition, 1)
 	}
-	p := &s.spare[0]
-	p.key, p.due, s.spare = key, true, s.spare[1:]
+	p := &s.preallocated[0]
+	p.key = key
+	p.active = true
+	s.preallocated = s.preallocated[1:]
 	s.byKey[key] = p
-	s.due = append(s.due, p)
+	s.active = append(s.active, p)
 	return p
 }
 
+// forget removes partitions from the set.
 func (s *fetchSet) forget(topics []kmsg.FetchRequestForgottenTopic) {
 	before := s.len()
 	for i := range topics {
 		for _, number := range topics[i].Partitions {
 			key := fetchKey{topic: topics[i].Topic, id: topics[i].TopicID, partition: number}
 			if p := s.byKey[key]; p != nil {
-				s.makeDue(p) // which takes it out of notDue
+				s.activate(p) // so that it is no longer counted as idle
 				s.unwatch(p)
-				p.due = false
+				p.active = false
 				delete(s.byKey, key)
 			}
 		}
 	}
 	if s.len() < before {
-		s.due = slices.DeleteFunc(s.due, func(p *fetchPartition) bool { return !p.due })
+		s.active = slices.DeleteFunc(s.active, func(p *fetchPartition) bool { return !p.active })
 	}
 }
 
-// clone returns a set with the same partitions, which are all due.
+// clone returns a set with the same partitions, all of them active and unwatched.
 func (s *fetchSet) clone() fetchSet {
 	c := fetchSet{byKey: make(map[fetchKey]*fetchPartition, s.len()), nextRank: s.nextRank}
 	for key, p := range s.byKey {
 		copied := c.add(key)
-		copied.params, copied.lastSent, copied.rank = p.params, p.lastSent, p.rank
+		copied.params = p.params
+		copied.lastSent = p.lastSent
+		copied.rank = p.rank
 	}
 	return c
 }
 
-// moveToEnd has a partition read after all others. Those that have returned records move there, so that one busy
-// partition does not starve the others.
+// moveToEnd puts a partition last in the read order. A partition that has returned records is moved there, so that one
+// busy partition does not starve the others.
 func (s *fetchSet) moveToEnd(p *fetchPartition) {
 	p.rank = s.nextRank
 	s.nextRank++
 }
 
-// makeDue has a partition read again.
-func (s *fetchSet) makeDue(p *fetchPartition) {
+// activate marks a partition to be read again.
+func (s *fetchSet) activate(p *fetchPartition) {
 	p.caughtUp = false
-	if p.due {
+	if p.active {
 		return
 	}
-	p.due = true
-	s.due = append(s.due, p)
-	s.notDue[p.counts]--
-	if s.notDue[p.counts] == 0 {
-		delete(s.notDue, p.counts)
+	p.active = true
+	s.active = append(s.active, p)
+	s.idleByTopic[p.counts]--
+	if s.idleByTopic[p.counts] == 0 {
+		delete(s.idleByTopic, p.counts)
 	}
 }
 
-func (s *fetchSet) makeAllDue() {
+func (s *fetchSet) activateAll() {
 	for _, p := range s.byKey {
-		s.makeDue(p)
+		s.activate(p)
 	}
 }
 
-// dropCaughtUp ends the turn of the partitions that are caught up, once the client has been sent their offsets.
-func (s *fetchSet) dropCaughtUp() {
-	if s.notDue == nil {
-		s.notDue = make(map[*topicCounts]int)
+// deactivateCaughtUp makes the caught-up partitions idle. It is called once the client has been sent their offsets.
+func (s *fetchSet) deactivateCaughtUp() {
+	if s.idleByTopic == nil {
+		s.idleByTopic = make(map[*topicCounts]int)
 	}
-	s.due = slices.DeleteFunc(s.due, func(p *fetchPartition) bool {
+	s.active = slices.DeleteFunc(s.active, func(p *fetchPartition) bool {
 		if p.caughtUp {
-			p.due = false
-			s.notDue[p.counts]++
+			p.active = false
+			s.idleByTopic[p.counts]++
 		}
 		return p.caughtUp
 	})
 }
 
-// collectChanges makes the partitions due that have reported a change, and sorts all that are due by rank.
+// collectChanges activates the partitions whose replicas have reported a change, and sorts the active ones by rank.
 func (s *fetchSet) collectChanges() {
 	if s.watch == nil {
-		return // a fetch without a session that has not waited yet: all are due, in order
+		return // a fetch without a session that has not waited yet: all are active, in order
 	}
 	s.changed = s.watch.Changed(s.changed)
 	for _, local := range s.changed {
 		if p := s.byLocal[local]; p != nil {
 			p.watched = false
-			s.makeDue(p)
+			s.activate(p)
 		}
 	}
-	slices.SortFunc(s.due, func(a, b *fetchPartition) int { return cmp.Compare(a.rank, b.rank) })
+	slices.SortFunc(s.active, func(a, b *fetchPartition) int { return cmp.Compare(a.rank, b.rank) })
 }
 
-// startWatching has partitions watched from their next read on. A fetch without a session needs that only if it waits.
+// startWatching enables change notifications. Each partition subscribes at its next read. A fetch without a session
+// needs notifications only if it waits for records.
 func (s *fetchSet) startWatching() {
 	if s.watch == nil {
-		s.watch, s.byLocal = partition.NewWatch(), make(map[*partition.Partition]*fetchPartition, s.len())
+		s.watch = partition.NewWatch()
+		s.byLocal = make(map[*partition.Partition]*fetchPartition, s.len())
 	}
 }
 
-// maybeWatch is called before a partition is read.
+// maybeWatch subscribes to the next change of a partition's replica, if notifications are enabled. It must be called
+// before the replica is read, or a change right after the read could be missed.
 func (s *fetchSet) maybeWatch(p *fetchPartition) {
 	if s.watch != nil && !p.watched {
-		p.watched, s.byLocal[p.local] = true, p
+		p.watched = true
+		s.byLocal[p.local] = p
 		p.local.Watch(s.watch)
 	}
 }
@@ -215,7 +240,7 @@ func (s *fetchSet) unwatch(p *fetchPartition) {
 	}
 }
 
-// unwatchAll ends the use of the set.
+// unwatchAll cancels all subscriptions. The set must not be used afterwards.
 func (s *fetchSet) unwatchAll() {
 	for local := range s.byLocal {
 		local.Unwatch(s.watch)

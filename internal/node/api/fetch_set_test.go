@@ -205,12 +205,12 @@ func TestFetchSessionReadsOnlyPartitionsWithNews(t *testing.T) {
 	var turns []int32
 	for c.fetch(t) > 0 {
 		turns = append(turns, c.moved...)
-		if due := len(h.sessions.mu.byID[c.id].partitions.due); due > 2 {
-			t.Errorf("%d partitions are due, and two have records", due)
+		if due := len(h.sessions.mu.byID[c.id].partitions.active); due > 2 {
+			t.Errorf("%d partitions are active, and two have records", due)
 		}
 	}
-	if due := len(h.sessions.mu.byID[c.id].partitions.due); due > 0 || !slices.Equal(turns, []int32{2, 5, 2, 5}) {
-		t.Errorf("records came from %v, and %d partitions are still due", turns, due)
+	if due := len(h.sessions.mu.byID[c.id].partitions.active); due > 0 || !slices.Equal(turns, []int32{2, 5, 2, 5}) {
+		t.Errorf("records came from %v, and %d partitions are still active", turns, due)
 	}
 }
 

@@ -29,17 +29,17 @@ type fetchConditions struct {
 	rack      string
 }
 
-// lookUpTargets looks up the partitions of a plan that are due. It evicts a session that exceeds refusedBytesMax.
+// lookUpTargets looks up the partitions of a plan that are active. It evicts a session that exceeds refusedBytesMax.
 func (c call) lookUpTargets(plan fetchPlan, r *kmsg.FetchRequest) {
 	set := &plan.session.partitions
 	conditions := fetchConditions{image: c.image.Index, conn: c.Conn, version: r.Version, isolation: r.IsolationLevel, rack: r.Rack}
 	if plan.incremental && conditions != set.conditions {
-		set.makeAllDue()
+		set.activateAll()
 	}
 	set.conditions = conditions
 	set.collectChanges()
 	refused := 0
-	for _, p := range set.due {
+	for _, p := range set.active {
 		t := c.fetchTarget(p.key)
 		if t.local != p.local {
 			set.unwatch(p)
