@@ -23,10 +23,10 @@ type Kind int8
 
 // The kinds of batches.
 const (
-	Records Kind = iota // of a transaction
+	Records Kind = iota // records of a transaction
 	CommitMarker
 	AbortMarker
-	Plain // records outside a transaction
+	NonTransactional // records outside a transaction
 )
 
 // Batch is a batch with the offsets [First, Last].
@@ -57,26 +57,27 @@ type Commit struct {
 	Value    GroupOffset
 }
 
-// Finder collects samples and batches. The samples are numbered from 1, and the round of an offset is the number of the
-// first sample that lies above it.
+// Finder collects samples of high watermarks and the batches below them, and computes a consistent cut from both. The
+// package comment defines sample, round and part.
 type Finder struct {
-	bytesLeft  int
-	rounds     int
-	partitions map[model.TopicPartition]*partition
-	order      []*partition // those with parts, so that answers do not depend on the order of a map
-	producers  map[model.ProducerID]*producer
-	plain      map[GroupPartition]Commit // the last commit of round 1 outside a transaction
-	committer  map[GroupPartition]*part  // the last committed part with an offset for the key
+	bytesLeft        int // the remaining memory budget
+	rounds           int // the number of samples so far
+	partitions       map[model.TopicPartition]*partition
+	order            []*partition // the partitions that have parts, in a deterministic order
+	producers        map[model.ProducerID]*producer
+	nonTransactional map[GroupPartition]Commit // each key's last non-transactional commit of round 1
+	lastCommitter    map[GroupPartition]*part  // the last committed part that has set each key's offset
 }
 
+// partition is what a Finder knows about one partition.
 type partition struct {
 	name      model.TopicPartition
-	firstEnd  model.Offset // in the first sample
-	lastEnd   model.Offset // in the last sample
-	unread    []sample     // the samples that the added batches have not passed yet
-	parts     []*part      // by first offset
-	committed []*part      // by marker, without those that commit group offsets
-	batches   []span       // those of several offsets above the first sample
+	firstEnd  model.Offset // the high watermark in the first sample
+	lastEnd   model.Offset // the highest high watermark in any sample
+	samples   []sample     // the samples above the last added batch's first offset, ascending
+	parts     []*part      // all parts, ordered by first offset
+	committed []*part      // the committed parts without group offsets, ordered by their markers
+	batches   []span       // the batches above the first sample that have more than one offset
 	sequences map[model.ProducerID]*sequence
 }
 
@@ -89,6 +90,7 @@ func (p *partition) batchEnd(offset model.Offset) model.Offset {
 	return offset
 }
 
+// sample is a partition's high watermark in one round.
 type sample struct {
 	round int
 	end   model.Offset
@@ -100,7 +102,8 @@ type producer struct {
 	undecided []int // the rounds after which its coordinator reported an ongoing transaction, ascending
 }
 
-// sequence is the parts of one producer in one partition, without the aborted ones. Only the last can be open.
+// sequence lists the parts of one producer in one partition, oldest first, without the aborted ones. Only the last part
+// can be open.
 type sequence struct {
 	producer  *producer
 	partition *partition
@@ -108,18 +111,21 @@ type sequence struct {
 }
 
 // part is what one transaction has written to one partition.
+//
+// For example, take records at offsets 8, 9 and 12, a marker at 15, and the samples 10, 14 and 16. Then first is 8,
+// lastRecord 12, last 15, firstRound 1, markerRound 3, and inFirstSample 2.
 type part struct {
-	sequence    *sequence
-	index       int // in the sequence
-	epoch       model.ProducerEpoch
-	first, last model.Offset // last is the marker's, if there is one
-	lastRecord  model.Offset
-	firstRound  int
-	markerRound int // 0: it is open
-	aborted     bool
-	early       int64 // how many of its offsets are of round 1
-	commits     []Commit
-	follows     []*part // those that committed the previous offsets for the keys of its commits
+	sequence      *sequence
+	index         int // the position in sequence.parts, unless the part is aborted
+	epoch         model.ProducerEpoch
+	first, last   model.Offset // last is the marker's offset, or lastRecord while the part is open
+	lastRecord    model.Offset
+	firstRound    int // the round of first
+	markerRound   int // the round of the marker, or 0 while the part is open
+	aborted       bool
+	inFirstSample int64    // the number of the part's records in round 1
+	commits       []Commit // the group offsets, if the partition belongs to __consumer_offsets
+	predecessors  []*part  // the parts that have committed the previous offsets for the keys in commits
 }
 
 func (p *part) open() bool { return p.markerRound == 0 }
@@ -128,12 +134,12 @@ func (p *part) open() bool { return p.markerRound == 0 }
 func NewFinder(bytesMax int) *Finder {
 	return &Finder{
 		bytesLeft: bytesMax, partitions: map[model.TopicPartition]*partition{}, producers: map[model.ProducerID]*producer{},
-		plain: map[GroupPartition]Commit{}, committer: map[GroupPartition]*part{},
+		nonTransactional: map[GroupPartition]Commit{}, lastCommitter: map[GroupPartition]*part{},
 	}
 }
 
-// Sample adds a sample: the high watermarks of all partitions, which must be the same partitions each time. None of them
-// may have been requested before the previous sample was complete.
+// Sample adds a sample: the high watermarks of all partitions. Every sample must have the same partitions. Samples must
+// not overlap in time: no request of this sample may have been sent before the previous sample was complete.
 func (f *Finder) Sample(ends map[model.TopicPartition]model.Offset) {
 	f.rounds++
 	for name, end := range ends {
@@ -143,7 +149,8 @@ func (f *Finder) Sample(ends map[model.TopicPartition]model.Offset) {
 			f.partitions[name] = p
 		}
 		if end > p.lastEnd {
-			p.lastEnd, p.unread = end, append(p.unread, sample{f.rounds, end})
+			p.lastEnd = end
+			p.samples = append(p.samples, sample{f.rounds, end})
 			f.bytesLeft -= roundBytes
 		}
 	}
@@ -164,56 +171,66 @@ func (f *Finder) producer(id model.ProducerID) *producer {
 	return f.producers[id]
 }
 
-// AddBatch adds a partition's next batch, which must lie below the last sample. Feeding starts at a last
-// stable offset from before the first sample.
+// AddBatch adds a partition's next batch, which must lie below the last sample. A partition's first batch must be at a
+// last stable offset that was obtained before the first sample, so that every open transaction is seen from its start.
 func (f *Finder) AddBatch(in model.TopicPartition, b Batch) error {
 	p := f.partitions[in]
-	round, current := f.roundOf(p, b.First), p.openPart(b.Producer)
+	round := f.roundOf(p, b.First)
+	current := p.openPart(b.Producer)
 	if round > 1 && b.First < b.Last {
 		p.batches = append(p.batches, span{b.First, b.Last})
 		f.bytesLeft -= spanBytes
 	}
 	switch {
-	case b.Kind == Plain:
+	case b.Kind == NonTransactional:
 	case b.Kind == Records:
 		if current == nil {
-			current = f.begin(p, b, round)
+			current = f.beginPart(p, b, round)
 		}
-		current.epoch, current.last, current.lastRecord = b.Epoch, b.Last, b.Last
+		current.epoch = b.Epoch
+		current.last = b.Last
+		current.lastRecord = b.Last
 		if round == 1 {
-			current.early += int64(b.Last - b.First + 1)
+			current.inFirstSample += int64(b.Last - b.First + 1)
 		}
 	case current == nil: // a repeated marker, or one of a transaction that has no records here
 	case b.Kind == AbortMarker:
-		current.last, current.markerRound, current.aborted, current.commits = b.Last, round, true, nil
+		current.last = b.Last
+		current.markerRound = round
+		current.aborted = true
+		current.commits = nil
 		current.sequence.parts = current.sequence.parts[:current.index]
 	default:
-		current.last, current.markerRound = b.Last, round
+		current.last = b.Last
+		current.markerRound = round
 		if len(current.commits) == 0 {
 			p.committed = append(p.committed, current)
 		}
 		for _, c := range current.commits {
-			if previous := f.committer[c.Key]; previous != nil && previous != current {
-				current.follows = append(current.follows, previous)
+			if previous := f.lastCommitter[c.Key]; previous != nil && previous != current {
+				current.predecessors = append(current.predecessors, previous)
 			}
-			f.committer[c.Key] = current
+			f.lastCommitter[c.Key] = current
 		}
 	}
 	return f.checkSize()
 }
 
-// AddCommit adds the next record of a partition of __consumer_offsets. A transactional one must follow its AddBatch.
+// AddCommit adds the next offset commit in a partition of __consumer_offsets. For a transactional commit, AddBatch must
+// have been called first.
 func (f *Finder) AddCommit(in model.TopicPartition, c Commit) error {
-	p, size := f.partitions[in], commitBytes+len(c.Key.Group)+len(c.Key.Topic)
+	p := f.partitions[in]
+	size := commitBytes + len(c.Key.Group) + len(c.Key.Topic)
 	if current := p.openPart(c.Producer); current != nil {
 		current.commits = append(current.commits, c)
 		f.bytesLeft -= size + len(c.Value.Metadata)
 	} else if c.At < p.firstEnd {
-		// A later commit is ignored, because what its consumer produced before it may lie above the cut.
-		if replaced, ok := f.plain[c.Key]; ok {
+		// Non-transactional commits above the first sample are ignored: the records that the application produced
+		// before such a commit may lie above the cut.
+		if replaced, ok := f.nonTransactional[c.Key]; ok {
 			f.bytesLeft += size + len(replaced.Value.Metadata)
 		}
-		f.plain[c.Key] = c
+		f.nonTransactional[c.Key] = c
 		f.bytesLeft -= size + len(c.Value.Metadata)
 	}
 	return f.checkSize()
@@ -226,30 +243,35 @@ func (f *Finder) checkSize() error {
 	return nil
 }
 
-func (f *Finder) begin(p *partition, b Batch, round int) *part {
+// beginPart creates the part that starts with the batch b.
+func (f *Finder) beginPart(p *partition, b Batch, round int) *part {
 	if p.sequences == nil {
-		p.sequences, f.order = map[model.ProducerID]*sequence{}, append(f.order, p)
+		p.sequences = map[model.ProducerID]*sequence{}
+		f.order = append(f.order, p)
 	}
 	s := p.sequences[b.Producer]
 	if s == nil {
 		s = &sequence{producer: f.producer(b.Producer), partition: p}
-		p.sequences[b.Producer], s.producer.sequences = s, append(s.producer.sequences, s)
+		p.sequences[b.Producer] = s
+		s.producer.sequences = append(s.producer.sequences, s)
 	}
 	begun := &part{sequence: s, index: len(s.parts), first: b.First, firstRound: round}
-	s.parts, p.parts = append(s.parts, begun), append(p.parts, begun)
+	s.parts = append(s.parts, begun)
+	p.parts = append(p.parts, begun)
 	f.bytesLeft -= partBytes
 	return begun
 }
 
-// roundOf returns the round of an offset, and drops the samples below it.
+// roundOf returns the round of an offset. Offsets are added in ascending order, so it drops the earlier samples.
 func (f *Finder) roundOf(p *partition, offset model.Offset) int {
-	for p.unread[0].end <= offset {
-		p.unread = p.unread[1:]
+	for p.samples[0].end <= offset {
+		p.samples = p.samples[1:]
 		f.bytesLeft += roundBytes
 	}
-	return p.unread[0].round
+	return p.samples[0].round
 }
 
+// openPart returns a producer's part that has no marker yet, or nil.
 func (p *partition) openPart(id model.ProducerID) *part {
 	if s := p.sequences[id]; s != nil && len(s.parts) > 0 && s.parts[len(s.parts)-1].open() {
 		return s.parts[len(s.parts)-1]

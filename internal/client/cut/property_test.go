@@ -97,7 +97,7 @@ func (w *world) stable(in model.TopicPartition) model.Offset {
 }
 
 func (w *world) step() {
-	p, plain := w.producers[w.random.IntN(len(w.producers))], Batch{Kind: Plain, Producer: model.NoProducerID}
+	p, plain := w.producers[w.random.IntN(len(w.producers))], Batch{Kind: NonTransactional, Producer: model.NoProducerID}
 	switch dice := w.random.IntN(20); {
 	case dice == 0:
 		in := w.anyTopic(len(w.names) - 2)
@@ -215,7 +215,7 @@ func (w *world) search(t *testing.T, from map[model.TopicPartition]model.Offset,
 				}
 			}
 		}
-		if found, pending := f.close(w.physical); pending == nil {
+		if found, pending := f.computeCut(w.physical); pending == nil {
 			return found, first
 		}
 		from = to
@@ -315,7 +315,7 @@ func (w *world) checkCauses(t *testing.T, saved map[*transaction]bool, has func(
 		}
 		in := x.input.Key.TopicPartition
 		for _, e := range w.logs[in][:x.input.Value.Offset] {
-			if (e.Kind == Plain || e.Kind == Records && e.txn.committed) && !has(in, e) {
+			if (e.Kind == NonTransactional || e.Kind == Records && e.txn.committed) && !has(in, e) {
 				t.Fatalf("record %d of %s is missing, which producer %d has read", e.First, in, x.producer)
 			}
 		}
@@ -341,7 +341,7 @@ func (w *world) checkTruncation(t *testing.T, found Cut, has func(model.TopicPar
 		for _, e := range slices.Backward(w.logs[in][:bound.End]) {
 			if e.Kind == CommitMarker || e.Kind == AbortMarker {
 				commits[e.Producer] = e.Kind == CommitMarker
-			} else if visible := e.Kind == Plain || commits[e.Producer]; visible != has(in, e) {
+			} else if visible := e.Kind == NonTransactional || commits[e.Producer]; visible != has(in, e) {
 				t.Fatalf("record %d of %s: visible is %t, unlike in the cut", e.First, in, visible)
 			}
 		}

@@ -19,13 +19,15 @@ const offsetKeyMax = 1
 // readsCommits reports whether the search reads __consumer_offsets.
 func (s *Searcher) readsCommits() bool { return s.Layout.Topics.Has(offsetsTopic) }
 
-// addCommit passes a record of __consumer_offsets to the finder, if it commits an offset for a covered partition.
-func (s *Searcher) addCommit(finder *cut.Finder, r *kgo.Record, plainEnds Offsets) error {
+// addCommit passes a record of __consumer_offsets to the finder, if the record commits an offset of a selected group
+// for a covered partition. A non-transactional commit counts only below commitEnds.
+func (s *Searcher) addCommit(finder *cut.Finder, r *kgo.Record, commitEnds Offsets) error {
 	if len(r.Key) < 2 || binary.BigEndian.Uint16(r.Key) > offsetKeyMax {
 		return nil
 	}
 	in := model.TopicPartition{Topic: r.Topic, Partition: model.Partition(r.Partition)}
-	key, value := kmsg.NewOffsetCommitKey(), kmsg.OffsetCommitValue{Offset: int64(model.NoOffset)}
+	key := kmsg.NewOffsetCommitKey()
+	value := kmsg.OffsetCommitValue{Offset: int64(model.NoOffset)}
 	err := key.ReadFrom(r.Key)
 	if err == nil && r.Value != nil {
 		err = value.ReadFrom(r.Value)
@@ -34,8 +36,12 @@ func (s *Searcher) addCommit(finder *cut.Finder, r *kgo.Record, plainEnds Offset
 		return fmt.Errorf("%w: read %s, offset %d: %w", ErrGroups, in, r.Offset, err)
 	}
 	name := model.TopicPartition{Topic: key.Topic, Partition: model.Partition(key.Partition)}
-	at, producer := model.Offset(r.Offset), model.ProducerID(r.ProducerID)
-	if !s.hasOffsets(name) || !s.Groups(key.Group) || !r.Attrs.IsTransactional() && at >= plainEnds[in] {
+	at := model.Offset(r.Offset)
+	producer := model.ProducerID(r.ProducerID)
+	if !s.tracksOffsets(name) || !s.Groups(key.Group) {
+		return nil
+	}
+	if !r.Attrs.IsTransactional() && at >= commitEnds[in] {
 		return nil
 	}
 	if r.Attrs.IsTransactional() {
@@ -59,7 +65,8 @@ func (s *Searcher) applyCommits(ctx context.Context, g *Groups, commits map[cut.
 	for key, o := range commits {
 		_, before := slices.BinarySearch(g.names, key.Group)
 		_, after := slices.BinarySearch(now.names, key.Group)
-		if o.Offset >= 0 && (before || after) && !slices.Contains(g.Refused, key.Group) {
+		visible := before || after
+		if o.Offset >= 0 && visible && !slices.Contains(g.Refused, key.Group) {
 			g.Offsets[key] = o
 		} else {
 			delete(g.Offsets, key)

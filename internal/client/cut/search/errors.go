@@ -17,7 +17,7 @@ var (
 	ErrRemoved     = errors.New("compaction or deletion removes the newest records before they are read")
 )
 
-// TransientError fails one attempt at a consistent cut. The next attempt may succeed.
+// TransientError is the failure of one attempt to find a consistent cut. The next attempt may succeed.
 type TransientError struct{ Err error }
 
 func (e TransientError) Error() string { return e.Err.Error() }
@@ -35,7 +35,7 @@ type PendingError struct{ cut.Pending }
 
 func (e *PendingError) Error() string {
 	if e.Open {
-		return e.String() + ", and no coordinator says that it is undecided"
+		return e.String() + ", and no coordinator reports it as ongoing"
 	}
 	return e.String()
 }

@@ -14,11 +14,11 @@ import (
 
 // Continuity checks a log's batches for gaps, which mean that compaction or deletion has removed offsets.
 type Continuity struct {
-	Next model.Offset
-	Gap  bool
+	Next model.Offset // the offset at which the next batch should begin
+	Gap  bool         // an offset is missing, between batches or within one
 }
 
-// Add notes the next batch.
+// Add checks the next batch.
 func (c *Continuity) Add(b record.Batch) {
 	c.Gap = c.Gap || b.BaseOffset() > c.Next || b.Count() != b.LastOffsetDelta()+1
 	c.Next = b.NextOffset()
@@ -32,8 +32,9 @@ func RangeOf(name model.TopicPartition, from, to model.Offset) scan.Range {
 	return scan.Range{Topic: name.Topic, Partition: int32(name.Partition), From: int64(from), To: int64(to)}
 }
 
-// feed passes the finder the batches and the offset commits in [from, to) of each partition.
-func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, plainEnds Offsets) error {
+// feed reads the offsets [from, to) of each partition, and passes the batches and offset commits to the finder. It
+// fails with ErrRemoved if any offset is missing.
+func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, commitEnds Offsets) error {
 	var covered, commits []scan.Range
 	seen := map[model.TopicPartition]*Continuity{}
 	for name := range from {
@@ -52,17 +53,21 @@ func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, plain
 		}
 		// Commits for topics that are not covered must not delay the cut, so addCommit adds only the batches that matter.
 		a := b.Attributes()
-		if name.Topic == offsetsTopic && !a.Control() || !a.Transactional() && !s.Physical {
+		leftToAddCommit := name.Topic == offsetsTopic && !a.Control()
+		affectsCut := a.Transactional() || s.Physical
+		if leftToAddCommit || !affectsCut {
 			return nil
 		}
-		s.Transactional = s.Transactional || a.Transactional() && name.Topic != offsetsTopic
+		if a.Transactional() && name.Topic != offsetsTopic {
+			s.Transactional = true
+		}
 		return addBatch(finder, name, b)
 	}}
 	err := s.Reader.Read(ctx, covered, visitor)
 	if err == nil {
-		visitor.Record = func(_ *kgo.FetchPartition, r *kgo.Record) error { return s.addCommit(finder, r, plainEnds) }
+		visitor.Record = func(_ *kgo.FetchPartition, r *kgo.Record) error { return s.addCommit(finder, r, commitEnds) }
 		err = s.Reader.Read(ctx, commits, visitor)
-		if s.noteRefusal(offsetsTopic, err) {
+		if s.recordOffsetsDenied(offsetsTopic, err) {
 			return TransientError{ErrOffsetsMove}
 		}
 	}
@@ -80,7 +85,7 @@ func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, plain
 func addBatch(finder *cut.Finder, name model.TopicPartition, b record.Batch) error {
 	batch := cut.Batch{Producer: b.ProducerID(), Epoch: b.ProducerEpoch(), First: b.BaseOffset(), Last: b.LastOffset()}
 	if !b.Attributes().Transactional() {
-		batch.Kind = cut.Plain
+		batch.Kind = cut.NonTransactional
 	} else if b.Attributes().Control() {
 		kind, err := controlType(b)
 		if err != nil {

@@ -20,7 +20,9 @@ import (
 const (
 	// At most requestsMax OffsetFetch requests are in flight, each for up to groupsPerRequest groups, and fewer if it would
 	// name more than partitionsPerRequest partitions.
-	requestsMax, groupsPerRequest, partitionsPerRequest = 8, 64, 16 << 10
+	requestsMax          = 8
+	groupsPerRequest     = 64
+	partitionsPerRequest = 16 << 10
 )
 
 // Groups holds the offsets that consumer groups have committed for the covered partitions.
@@ -29,14 +31,16 @@ type Groups struct {
 	// Behind has the groups whose offsets may lack commits of the cut's transactions, because __consumer_offsets cannot be
 	// read. Their offsets are never ahead of the cut.
 	Behind map[string]bool
-	// Shared has the share groups, and Refused the groups that the user may list, but not describe. Offsets has neither.
+	// Shared lists the share groups, and Refused the groups that the user may list but not describe. Neither kind
+	// appears in Offsets.
 	Shared, Refused []string
 
-	names []string // sorted, without the share groups
-	named bool     // the requests have named the partitions
+	names              []string // the selected groups, sorted, without share groups
+	explicitPartitions bool     // the OffsetFetch requests have listed the partitions, instead of asking for all
 }
 
-func (s *Searcher) hasOffsets(name model.TopicPartition) bool {
+// tracksOffsets reports whether the search collects group offsets for a partition.
+func (s *Searcher) tracksOffsets(name model.TopicPartition) bool {
 	return name.Topic != offsetsTopic && s.Layout.Has(name)
 }
 
@@ -57,8 +61,9 @@ func (s *Searcher) listGroups(ctx context.Context) (g Groups, _ error) {
 	return g, nil
 }
 
-// fetchGroups fetches the groups' offsets from their coordinators. It requires stable offsets if they may have to match
-// transactions and __consumer_offsets, which would show how, is not read.
+// fetchGroups fetches the groups' offsets from their coordinators. If there may be transactions, and the search cannot
+// read their commits from __consumer_offsets, it requires stable offsets (KIP-447). A group with a pending
+// transactional commit is then marked as Behind, and fetched again without that requirement.
 func (s *Searcher) fetchGroups(ctx context.Context) (Groups, error) {
 	if s.Groups == nil {
 		return Groups{}, nil
@@ -67,21 +72,27 @@ func (s *Searcher) fetchGroups(ctx context.Context) (Groups, error) {
 	if err != nil {
 		return g, err
 	}
-	g.Offsets, g.Behind = map[cut.GroupPartition]cut.GroupOffset{}, map[string]bool{}
-	g.named = s.Transactional && !s.readsCommits()
+	g.Offsets = map[cut.GroupPartition]cut.GroupOffset{}
+	g.Behind = map[string]bool{}
+	g.explicitPartitions = s.Transactional && !s.readsCommits()
 	// Unlike a backup, a mirror has not read the logs, and may not know that they have transactions.
-	if err := s.fetchInto(ctx, &g, g.names, g.named || s.Physical && !s.readsCommits()); err != nil {
+	mayHaveTransactions := s.Transactional || s.Physical
+	requireStable := mayHaveTransactions && !s.readsCommits()
+	if err := s.fetchInto(ctx, &g, g.names, requireStable); err != nil {
 		return g, err
 	}
 	return g, s.fetchInto(ctx, &g, slices.Collect(maps.Keys(g.Behind)), false)
 }
 
+// fetchInto fetches the offsets of the given groups into g, with concurrent OffsetFetch requests.
 func (s *Searcher) fetchInto(ctx context.Context, g *Groups, groups []string, stable bool) error {
 	var topics []kmsg.OffsetFetchRequestGroupTopic
-	names, partitions := map[[16]byte]string{}, 1
+	names := map[[16]byte]string{}
+	partitions := 1
 	for name, t := range s.Layout.Topics {
 		names[t.ID] = name
-		if g.named { // a group's first offset for a partition is reported as unstable only if the request names the partition
+		// A group's first offset for a partition is reported as unstable only if the request names the partition.
+		if g.explicitPartitions {
 			topics = append(topics, kmsg.OffsetFetchRequestGroupTopic{Topic: name, TopicID: t.ID, Partitions: t.Partitions.Numbers()})
 			partitions += len(t.Partitions)
 		}
@@ -94,20 +105,21 @@ func (s *Searcher) fetchInto(ctx context.Context, g *Groups, groups []string, st
 			request := kmsg.NewPtrOffsetFetchRequest()
 			request.RequireStable = stable
 			for _, group := range some {
-				asked := kmsg.NewOffsetFetchRequestGroup()
-				asked.Group, asked.Topics = group, slices.Clone(topics)
-				request.Groups = append(request.Groups, asked)
+				requested := kmsg.NewOffsetFetchRequestGroup()
+				requested.Group = group
+				requested.Topics = slices.Clone(topics)
+				request.Groups = append(request.Groups, requested)
 			}
-			answer, err := request.RequestWith(ctx, s.Cluster)
+			response, err := request.RequestWith(ctx, s.Cluster)
 			if err != nil {
 				return err
 			}
-			if len(answer.Groups) != len(some) {
-				return fmt.Errorf("the answer is about %d groups instead of %d", len(answer.Groups), len(some))
+			if len(response.Groups) != len(some) {
+				return fmt.Errorf("the OffsetFetch response has %d groups instead of %d", len(response.Groups), len(some))
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			for _, one := range answer.Groups {
+			for _, one := range response.Groups {
 				if err := s.addGroup(g, one, names); err != nil {
 					return fmt.Errorf("group %q: %w", one.Group, err)
 				}
@@ -121,25 +133,26 @@ func (s *Searcher) fetchInto(ctx context.Context, g *Groups, groups []string, st
 	return nil
 }
 
-func (s *Searcher) addGroup(g *Groups, answer kmsg.OffsetFetchResponseGroup, names map[[16]byte]string) error {
-	switch err := kerr.ErrorForCode(answer.ErrorCode); {
+// addGroup adds one group's part of an OffsetFetch response to g. names maps topic ids to topic names.
+func (s *Searcher) addGroup(g *Groups, response kmsg.OffsetFetchResponseGroup, names map[[16]byte]string) error {
+	switch err := kerr.ErrorForCode(response.ErrorCode); {
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
-		g.Refused = append(g.Refused, answer.Group)
+		g.Refused = append(g.Refused, response.Group)
 		return nil
 	case err != nil && !errors.Is(err, kerr.GroupIDNotFound):
 		return err
 	}
-	for _, t := range answer.Topics {
+	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			name := model.TopicPartition{Topic: cmp.Or(t.Topic, names[t.TopicID]), Partition: model.Partition(p.Partition)}
 			switch err := kerr.ErrorForCode(p.ErrorCode); {
-			case !s.hasOffsets(name), errors.Is(err, kerr.GroupIDNotFound):
+			case !s.tracksOffsets(name), errors.Is(err, kerr.GroupIDNotFound):
 			case errors.Is(err, kerr.UnstableOffsetCommit):
-				g.Behind[answer.Group] = true
+				g.Behind[response.Group] = true
 			case err != nil:
 				return err
 			case p.Offset >= 0:
-				g.Offsets[cut.GroupPartition{Group: answer.Group, TopicPartition: name}] = cut.GroupOffset{
+				g.Offsets[cut.GroupPartition{Group: response.Group, TopicPartition: name}] = cut.GroupOffset{
 					Offset: model.Offset(p.Offset), Metadata: *cmp.Or(p.Metadata, new("")),
 				}
 			}
@@ -155,12 +168,13 @@ func (s *Searcher) advanceGroups(ctx context.Context, g *Groups, to cut.Cut) err
 		return nil
 	case s.readsCommits():
 		return s.applyCommits(ctx, g, to.Offsets)
-	case s.Transactional && !g.named:
+	case s.Transactional && !g.explicitPartitions:
 		return TransientError{ErrOffsetsMove} // the first transaction has only just been seen; the next attempt names the partitions
 	case !to.HasRecentTransactions:
 		return nil
 	}
-	// The cut's transactions have not changed the offsets of a group if they are stable, and the same as before.
+	// Fetch the offsets again. If a group's offsets are stable and unchanged, the cut's transactions have not touched
+	// them.
 	now, err := s.fetchGroups(ctx)
 	maps.Copy(g.Behind, now.Behind)
 	for _, either := range []*Groups{g, &now} {

@@ -19,17 +19,20 @@ import (
 
 const offsetsTopic = "__consumer_offsets"
 
-// WholeTopic stands for a partition when Searcher.Covers is asked about a topic.
+// WholeTopic is the partition number with which Searcher.Covers is called to ask about a topic as a whole.
 const WholeTopic model.Partition = -1
 
 // Special timestamps and isolation levels of ListOffsets.
 const (
-	latest, earliest               = -1, -2
-	readUncommitted, readCommitted = 0, 1
+	latest   = -1
+	earliest = -2
+
+	readUncommitted = 0
+	readCommitted   = 1
 )
 
-// Layout is the metadata of the partitions that a Searcher samples: those that it covers, and those of __consumer_offsets
-// if it needs them and may read them.
+// Layout lists the partitions that a Searcher samples, with their leaders. These are the covered partitions, and those
+// of __consumer_offsets if group offsets are wanted and the user may read that topic.
 type Layout struct {
 	ClusterID string
 	Topics    kadm.TopicDetails
@@ -45,31 +48,34 @@ func (l Layout) Has(name model.TopicPartition) bool {
 // Offsets has an offset for each partition of a Layout.
 type Offsets = map[model.TopicPartition]model.Offset
 
-// FetchLayout sends its own Metadata request, because the client's cached metadata may be older than a sample.
+// FetchLayout gets the current Layout from a node. It bypasses the client's metadata cache, which may be older than a
+// sample.
 func (s *Searcher) FetchLayout(ctx context.Context, node kmsg.Requestor) (Layout, error) {
-	request, watchesOffsets := kmsg.NewPtrMetadataRequest(), s.Groups != nil && time.Now().After(s.offsetsDeniedUntil)
+	request := kmsg.NewPtrMetadataRequest()
+	watchesOffsets := s.Groups != nil && time.Now().After(s.offsetsDeniedUntil)
 	for _, name := range s.Topics {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
 	if len(s.Topics) > 0 && watchesOffsets {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: new(offsetsTopic)})
 	}
-	answer, err := request.RequestWith(ctx, node)
+	response, err := request.RequestWith(ctx, node)
 	if err != nil {
 		return Layout{}, Transientf("look up topics: %w", err)
 	}
 	l := Layout{Topics: kadm.TopicDetails{}}
-	if answer.ClusterID != nil {
-		l.ClusterID = *answer.ClusterID
+	if response.ClusterID != nil {
+		l.ClusterID = *response.ClusterID
 	}
-	for _, b := range answer.Brokers {
+	for _, b := range response.Brokers {
 		l.brokers = append(l.brokers, b.NodeID)
 	}
-	for _, t := range answer.Topics {
+	for _, t := range response.Topics {
 		switch err := kerr.ErrorForCode(t.ErrorCode); {
 		case t.Topic == nil, errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.TopicAuthorizationFailed):
 		case *t.Topic == offsetsTopic && !watchesOffsets:
-		case *t.Topic != offsetsTopic && (t.IsInternal || !s.covers(*t.Topic, WholeTopic)):
+		case *t.Topic != offsetsTopic && t.IsInternal:
+		case *t.Topic != offsetsTopic && !s.covers(*t.Topic, WholeTopic):
 		case err != nil:
 			return Layout{}, Transientf("topic %s: %w", *t.Topic, err)
 		default:
@@ -103,55 +109,60 @@ func (l Layout) CheckLeaders() error {
 
 // byLeader groups the partitions by leader, in the form of a ListOffsets request.
 func (l Layout) byLeader(timestamp int64) map[int32][]kmsg.ListOffsetsRequestTopic {
-	asked := map[int32][]kmsg.ListOffsetsRequestTopic{}
+	requested := map[int32][]kmsg.ListOffsetsRequestTopic{}
 	for name, t := range l.Topics {
 		partitions := map[int32][]kmsg.ListOffsetsRequestTopicPartition{}
 		for _, p := range t.Partitions {
 			one := kmsg.NewListOffsetsRequestTopicPartition()
-			one.Partition, one.CurrentLeaderEpoch, one.Timestamp = p.Partition, p.LeaderEpoch, timestamp
+			one.Partition = p.Partition
+			one.CurrentLeaderEpoch = p.LeaderEpoch
+			one.Timestamp = timestamp
 			partitions[p.Leader] = append(partitions[p.Leader], one)
 		}
 		for leader, some := range partitions {
-			asked[leader] = append(asked[leader], kmsg.ListOffsetsRequestTopic{Topic: name, Partitions: some})
+			requested[leader] = append(requested[leader], kmsg.ListOffsetsRequestTopic{Topic: name, Partitions: some})
 		}
 	}
-	return asked
+	return requested
 }
 
-// askEach calls ask for all nodes concurrently, and returns the results in the order of nodes. Its errors are transient.
-func askEach[T any](nodes []int32, ask func(node int32) (T, error)) ([]T, error) {
-	answers, failures := make([]T, len(nodes)), make([]error, len(nodes))
-	var asking sync.WaitGroup
+// queryNodes calls query for all nodes concurrently, and returns the results in the order of nodes. Its errors are transient.
+func queryNodes[T any](nodes []int32, query func(node int32) (T, error)) ([]T, error) {
+	responses := make([]T, len(nodes))
+	failures := make([]error, len(nodes))
+	var requests sync.WaitGroup
 	for i, node := range nodes {
-		asking.Go(func() { answers[i], failures[i] = ask(node) })
+		requests.Go(func() { responses[i], failures[i] = query(node) })
 	}
-	asking.Wait()
+	requests.Wait()
 	for i, err := range failures {
 		if err != nil {
 			return nil, Transientf("node %d: %w", nodes[i], err)
 		}
 	}
-	return answers, nil
+	return responses, nil
 }
 
 // listOffsets sends ListOffsets to the leaders in a layout. It fails if a leader has changed.
 func (s *Searcher) listOffsets(ctx context.Context, l Layout, timestamp int64, isolation int8) (Offsets, error) {
-	asked := l.byLeader(timestamp)
-	answers, err := askEach(slices.Sorted(maps.Keys(asked)), func(node int32) (*kmsg.ListOffsetsResponse, error) {
+	requested := l.byLeader(timestamp)
+	responses, err := queryNodes(slices.Sorted(maps.Keys(requested)), func(node int32) (*kmsg.ListOffsetsResponse, error) {
 		request := kmsg.NewPtrListOffsetsRequest()
-		request.ReplicaID, request.IsolationLevel, request.Topics = -1, isolation, asked[node]
+		request.ReplicaID = -1
+		request.IsolationLevel = isolation
+		request.Topics = requested[node]
 		return request.RequestWith(ctx, s.Cluster.Broker(node))
 	})
 	if err != nil {
 		return nil, err
 	}
 	found := Offsets{}
-	for _, answer := range answers {
-		for _, t := range answer.Topics {
+	for _, response := range responses {
+		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
 				name := model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p.Partition)}
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					s.noteRefusal(name.Topic, err)
+					s.recordOffsetsDenied(name.Topic, err)
 					return nil, Transientf("list offsets of %s: %w", name, err)
 				}
 				found[name] = model.Offset(p.Offset)
@@ -162,7 +173,7 @@ func (s *Searcher) listOffsets(ctx context.Context, l Layout, timestamp int64, i
 		for p := range t.Partitions {
 			name := model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p)}
 			if _, ok := found[name]; !ok {
-				return nil, Transientf("the leader of %s leaves it out of its answer", name)
+				return nil, Transientf("partition %s is missing from its leader's ListOffsets response", name)
 			}
 		}
 	}
@@ -181,22 +192,22 @@ func (s *Searcher) StableOffsets(ctx context.Context) (starts, stable Offsets, e
 	return starts, stable, err
 }
 
-// undecided returns the producers with an ongoing transaction. It returns none if the cluster does not say: the user may
-// not describe the transactional ids, a node does not answer, or Kafka is older than 3.0.
-func (s *Searcher) undecided(ctx context.Context) (producers []model.ProducerID) {
+// ongoingProducers returns the producers with an ongoing transaction. It returns none if that cannot be determined: the
+// user may not describe the transactional ids, a node does not respond, or Kafka is older than 3.0.
+func (s *Searcher) ongoingProducers(ctx context.Context) (producers []model.ProducerID) {
 	const ongoing = "Ongoing"
-	answers, _ := askEach(s.Layout.brokers, func(node int32) ([]kmsg.ListTransactionsResponseTransactionState, error) {
+	responses, _ := queryNodes(s.Layout.brokers, func(node int32) ([]kmsg.ListTransactionsResponseTransactionState, error) {
 		request := kmsg.NewPtrListTransactionsRequest()
 		request.StateFilters = []string{ongoing, "PrepareCommit"}
-		answer, err := request.RequestWith(ctx, s.Cluster.Broker(node))
+		response, err := request.RequestWith(ctx, s.Cluster.Broker(node))
 		if err != nil {
 			return nil, err
 		}
-		return answer.TransactionStates, kerr.ErrorForCode(answer.ErrorCode)
+		return response.TransactionStates, kerr.ErrorForCode(response.ErrorCode)
 	})
 	open := map[int64]bool{}
-	for _, t := range slices.Concat(answers...) {
-		_, twice := open[t.ProducerID] // a deposed coordinator may still list it
+	for _, t := range slices.Concat(responses...) {
+		_, twice := open[t.ProducerID] // one of two entries is from a deposed coordinator, so trust neither
 		open[t.ProducerID] = t.TransactionState == ongoing && !twice
 	}
 	for id, ok := range open {
@@ -214,7 +225,7 @@ func (s *Searcher) checkLayout(ctx context.Context) error {
 	sameTopic := func(a, b kadm.TopicDetail) bool {
 		return a.ID == b.ID && maps.EqualFunc(a.Partitions, b.Partitions, sameLeader)
 	}
-	_, err := askEach(slices.Sorted(maps.Keys(s.Layout.byLeader(latest))), func(node int32) (Layout, error) {
+	_, err := queryNodes(slices.Sorted(maps.Keys(s.Layout.byLeader(latest))), func(node int32) (Layout, error) {
 		now, err := s.FetchLayout(ctx, s.Cluster.Broker(node))
 		if err == nil && !maps.EqualFunc(now.Topics, s.Layout.Topics, sameTopic) {
 			err = errors.New("topics, partitions or their leaders keep changing")
@@ -227,11 +238,13 @@ func (s *Searcher) checkLayout(ctx context.Context) error {
 	return nil
 }
 
-// noteRefusal reports whether an error says that __consumer_offsets may not be read. Layouts then omit it for a while.
-func (s *Searcher) noteRefusal(topic string, err error) bool {
-	refused := topic == offsetsTopic && (errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.InvalidTopicException))
+// recordOffsetsDenied reports whether an error denies access to __consumer_offsets. If so, FetchLayout omits that topic
+// for the next deniedRetryInterval.
+func (s *Searcher) recordOffsetsDenied(topic string, err error) bool {
+	denied := errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.InvalidTopicException)
+	refused := topic == offsetsTopic && denied
 	if refused {
-		s.offsetsDeniedUntil = time.Now().Add(refusalAgeMax)
+		s.offsetsDeniedUntil = time.Now().Add(deniedRetryInterval)
 	}
 	return refused
 }

@@ -14,37 +14,42 @@ import (
 )
 
 const (
-	// finderBytesMax has room for about a million transactions in one partition each.
+	// finderBytesMax is the memory limit of a search. It suffices for about a million single-partition transactions.
 	finderBytesMax = 256 << 20
-	// The first unthrottledBytes of each attempt are exempt from the reader's rate: the longer it takes, the more often
-	// compaction spoils it.
+	// unthrottledBytes is how much each attempt may read without the reader's rate limit. The longer an attempt takes,
+	// the more likely compaction removes a record that the attempt needs.
 	unthrottledBytes = 64 << 20
-	// Samples are taken in bursts without a pause, and the logs are read after each. Every burst is twice as long as the last.
-	burstMin, burstMax = 2, 64
+	// burstMin and burstMax limit the number of samples in a burst. A burst's samples are taken without a pause, and
+	// the logs are read after each burst. Every burst is twice as long as the previous one.
+	burstMin = 2
+	burstMax = 64
 	// pauseMax caps the exponential backoff between bursts.
 	pauseMax = 250 * time.Millisecond
 	// The transaction coordinators are asked once every samplesPerListing samples.
 	samplesPerListing = 8
-	// refusalAgeMax is how long a refusal of __consumer_offsets is remembered. The user may have got the right meanwhile.
-	refusalAgeMax = 10 * time.Minute
+	// deniedRetryInterval is how long to wait before trying __consumer_offsets again after access was denied.
+	deniedRetryInterval = 10 * time.Minute
 )
 
-// Searcher looks for cuts of one cluster. Its fields may be changed between calls.
+// Searcher finds consistent cuts of one cluster. Its fields may be changed between calls.
 type Searcher struct {
 	Cluster *client.Cluster
-	Reader  *scan.Reader // Find makes it read uncommitted
+	Reader  *scan.Reader // Find sets Reader.Uncommitted
 	Topics  []string     // empty means all non-internal topics
-	// Covers, if set, narrows Topics. It is asked about a topic with WholeTopic, and then about each partition.
+	// Covers, if set, selects among Topics the partitions that the cut covers. It is called for each topic with the
+	// partition WholeTopic, and if that returns true, for each of the topic's partitions.
 	Covers func(model.TopicPartition) bool
-	Groups func(name string) bool // nil: none
-	// Physical asks for cut.Finder.PhysicalCut. Since a mirror repeats it, it also reads as little of the logs as it can.
+	Groups func(name string) bool // selects the groups whose offsets are wanted; nil selects none
+	// Physical requests a cut that can be reached by truncation (cut.Finder.PhysicalCut). Mirrors search for such cuts
+	// repeatedly, so this mode also reads as little of the logs as possible.
 	Physical bool
 	// Deadline is when Find gives up waiting for a transaction. Waiting, if set, is called again and again during a long wait.
 	Deadline time.Time
 	Waiting  func(*cut.Pending)
-	// Layout is what is sampled. The caller sets it from FetchLayout before each attempt.
+	// Layout lists the partitions to sample. The caller sets it to a result of FetchLayout before each attempt.
 	Layout Layout
-	// Transactional is set, also by the caller, once a covered partition is seen to have a transactional batch.
+	// Transactional records that a covered partition has a transactional batch. Find sets it on seeing one, and the
+	// caller may set it in advance.
 	Transactional bool
 
 	offsetsDeniedUntil time.Time
@@ -69,12 +74,13 @@ func (s *Searcher) Find(ctx context.Context) (r Result, err error) {
 	if r.Groups, err = s.fetchGroups(ctx); err != nil {
 		return r, err
 	}
-	var plainEnds Offsets
+	var commitEnds Offsets
 	if s.readsCommits() {
-		// A sample is not one moment. So a commit outside a transaction counts only if it precedes the whole first sample,
-		// which then has what its consumer has produced.
+		// A sample is not atomic. So a non-transactional offset commit counts only if it is below commitEnds, and thus
+		// precedes the whole first sample. That sample then includes all that the application produced before the
+		// commit.
 		commits := Layout{Topics: kadm.TopicDetails{offsetsTopic: s.Layout.Topics[offsetsTopic]}}
-		if plainEnds, err = s.listOffsets(ctx, commits, latest, readUncommitted); err != nil {
+		if commitEnds, err = s.listOffsets(ctx, commits, latest, readUncommitted); err != nil {
 			return r, err
 		}
 		if s.Physical {
@@ -84,7 +90,7 @@ func (s *Searcher) Find(ctx context.Context) (r Result, err error) {
 		}
 	}
 	r.Time = time.Now()
-	if r.Cut, err = s.search(ctx, r.Stable, plainEnds); err != nil {
+	if r.Cut, err = s.search(ctx, r.Stable, commitEnds); err != nil {
 		return r, err
 	}
 	if err := s.advanceGroups(ctx, &r.Groups, r.Cut); err != nil {
@@ -93,8 +99,9 @@ func (s *Searcher) Find(ctx context.Context) (r Result, err error) {
 	return r, s.checkLayout(ctx)
 }
 
-// advanceStable skips what was written to the covered partitions while the groups' offsets were fetched. The offsets that
-// those transactions have committed are still read from __consumer_offsets.
+// advanceStable raises stable to the current last stable offsets, so that the search need not read what was written
+// while the groups' offsets were fetched. __consumer_offsets keeps its older offsets, because the offset commits from
+// that period are still needed.
 func (s *Searcher) advanceStable(ctx context.Context, stable Offsets) error {
 	now, err := s.listOffsets(ctx, s.Layout, latest, readCommitted)
 	for name, offset := range now {
@@ -106,13 +113,14 @@ func (s *Searcher) advanceStable(ctx context.Context, stable Offsets) error {
 }
 
 // search samples the high watermarks and reads the logs up to them, until the samples show a consistent cut.
-func (s *Searcher) search(ctx context.Context, from, plainEnds Offsets) (cut.Cut, error) {
+func (s *Searcher) search(ctx context.Context, from, commitEnds Offsets) (cut.Cut, error) {
 	finder := cut.NewFinder(finderBytesMax)
-	find, burst := finder.Cut, burstMin
+	find := finder.Cut
+	burst := burstMin
 	if s.Physical {
 		find = finder.PhysicalCut
 		if !s.Transactional {
-			burst = 1 // which is enough unless a transaction shows
+			burst = 1 // one sample is enough unless it shows a transaction
 		}
 	}
 	for pause := time.Duration(0); ; burst = min(2*burst, burstMax) {
@@ -120,7 +128,7 @@ func (s *Searcher) search(ctx context.Context, from, plainEnds Offsets) (cut.Cut
 		if err != nil {
 			return cut.Cut{}, err
 		}
-		if err := s.feed(ctx, finder, from, to, plainEnds); err != nil {
+		if err := s.feed(ctx, finder, from, to, commitEnds); err != nil {
 			return cut.Cut{}, err
 		}
 		found, pending := find()
@@ -147,7 +155,7 @@ func (s *Searcher) search(ctx context.Context, from, plainEnds Offsets) (cut.Cut
 func (s *Searcher) sample(ctx context.Context, finder *cut.Finder, count int) (ends Offsets, err error) {
 	for i := range count {
 		if i%samplesPerListing == 1 {
-			for _, producer := range s.undecided(ctx) {
+			for _, producer := range s.ongoingProducers(ctx) {
 				finder.Undecided(producer)
 			}
 		}
