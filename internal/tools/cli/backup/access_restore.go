@@ -15,12 +15,15 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
 
-// changesMax is how many ACLs or credentials one request has. Brokers take 10,000 changes, and one may be their own.
+// changesMax limits the ACLs or credentials in one request. Brokers accept 10,000 metadata changes in a request, and
+// may add one of their own.
 const changesMax = 5000
 
-// readAccess returns the chosen parts of the backup, or for --verify all that it has.
+// readAccess reads the users, ACLs and quotas that the flags select from the backup. With --verify it returns all of
+// them.
 func (r *restorer) readAccess(m archive.Manifest) (a archive.Access, err error) {
-	if m.Access != nil && (r.hasAccess() || r.verifyOnly) {
+	wanted := r.hasAccess() || r.verifyOnly
+	if m.Access != nil && wanted {
 		if a, err = r.dir.ReadAccess(*m.Access); err != nil {
 			return a, err
 		}
@@ -40,7 +43,8 @@ func (r *restorer) readAccess(m archive.Manifest) (a archive.Access, err error) 
 		r.env.Notef("The backup also has users, ACLs or quotas, which --users, --acls and --quotas restore.")
 	}
 	if !r.Users {
-		a.Users, a.Keys = nil, nil
+		a.Users = nil
+		a.Keys = nil
 	}
 	if !r.ACLs {
 		a.ACLs = nil
@@ -51,7 +55,8 @@ func (r *restorer) readAccess(m archive.Manifest) (a archive.Access, err error) 
 	return a, nil
 }
 
-// checkAccess checks that the cluster would take r.access, and reduces that to what the cluster lacks.
+// checkAccess removes from r.access the users, quotas and ACLs that the cluster already has, and checks as far as
+// possible that the cluster will accept the rest.
 func (r *restorer) checkAccess(ctx context.Context) error {
 	if err := r.checkUsers(ctx); err != nil {
 		return fmt.Errorf("--users: %w", err)
@@ -65,7 +70,8 @@ func (r *restorer) checkAccess(ctx context.Context) error {
 	return nil
 }
 
-// checkUsers leaves out a user who exists with any mechanism: another one would bring an old password back.
+// checkUsers removes existing users from r.access, and checks that the cluster can import the others. A user who exists
+// with any SCRAM mechanism is skipped entirely: restoring another mechanism would make an old password valid again.
 func (r *restorer) checkUsers(ctx context.Context) error {
 	a := &r.access
 	if len(a.Users) == 0 {
@@ -88,14 +94,16 @@ func (r *restorer) checkUsers(ctx context.Context) error {
 		a.Users = a.Users[:0]
 		return nil
 	}
-	nobody, err := access.ExportUsers(ctx, r.cluster, "") // needs the same right as the import
-	if err == nil && nobody.Keys == nil {
-		return errors.New("a node takes no saved credentials, as it is Apache Kafka or an older chronik; " +
+	// Exporting the empty user name shows whether the cluster supports imports, and needs the same permission.
+	probe, err := access.ExportUsers(ctx, r.cluster, "")
+	if err == nil && probe.Keys == nil {
+		return errors.New("a node cannot import saved credentials, because it is Apache Kafka or an older chronik; " +
 			"upgrade it, or leave out this flag and run chronik user create")
 	}
 	return err
 }
 
+// checkQuotas removes existing quotas from r.access, and lets the cluster validate the others.
 func (r *restorer) checkQuotas(ctx context.Context) error {
 	if len(r.access.Quotas) == 0 {
 		return nil
@@ -123,6 +131,7 @@ func (r *restorer) checkQuotas(ctx context.Context) error {
 	return r.sendQuotas(ctx, true)
 }
 
+// checkACLs removes existing ACLs from r.access.
 func (r *restorer) checkACLs(ctx context.Context) error {
 	if len(r.access.ACLs) == 0 {
 		return nil
@@ -157,8 +166,9 @@ func (r *restorer) sendQuotas(ctx context.Context, validateOnly bool) error {
 	return nil
 }
 
-// restoreAccess creates r.access. ACLs come before the users whom they limit, except those on the cluster: the first of
-// these may take this client's rights away.
+// restoreAccess creates the ACLs, quotas and users in r.access. ACLs come before users, so that a restored user is
+// restricted from the start. Only the ACLs on the cluster resource come last, because the first of them may revoke this
+// client's own permissions.
 func (r *restorer) restoreAccess(ctx context.Context) error {
 	var onCluster, others []access.Binding
 	for _, b := range r.access.ACLs {
@@ -188,7 +198,8 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 	return r.createACLs(ctx, onCluster)
 }
 
-// createACLs begins with those that deny, so that an interrupted restore allows nothing that the backup denies.
+// createACLs creates the DENY bindings before the ALLOW bindings, so that an interrupted restore allows nothing that
+// the backup denies.
 func (r *restorer) createACLs(ctx context.Context, all []access.Binding) error {
 	slices.SortStableFunc(all, func(a, b access.Binding) int { return cmp.Compare(a.Permission, b.Permission) })
 	for some := range slices.Chunk(all, changesMax) {

@@ -37,7 +37,8 @@ func (p *Parts) addFlags(cmd *cobra.Command, verb string) {
 func (p Parts) hasAccess() bool { return p.Users || p.ACLs || p.Quotas }
 
 func (p Parts) check(topics []string) error {
-	if p.NoTopics && (len(topics) > 0 || !p.hasAccess()) {
+	accessOnly := len(topics) == 0 && p.hasAccess()
+	if p.NoTopics && !accessOnly {
 		return cli.Usagef("--no-topics takes no topic, and needs --users, --acls or --quotas")
 	}
 	return nil
@@ -73,7 +74,8 @@ func (s *saver) fetchAccess(ctx context.Context) (a archive.Access, _ error) {
 		if err != nil {
 			return a, fmt.Errorf("--users: %w", err)
 		}
-		a.Users, a.Keys = append([]string{}, found.Names...), found.Keys
+		a.Users = append([]string{}, found.Names...)
+		a.Keys = found.Keys
 	}
 	return a, nil
 }

@@ -29,11 +29,11 @@ func TestGroupsGoOnAtTheSameRecord(t *testing.T) {
 	for _, offset := range []int64{99, 10, 9, 7, 6, 5, 5, 0} {
 		commits = append(commits, archive.Commit{Group: fmt.Sprint(offset), Offset: offset})
 	}
-	offsets := newTranslation(commits)
+	offsets := newOffsetTranslator(commits)
 	for _, offset := range []int64{5, 6, 9} {
-		offsets.pass(offset)
+		offsets.addRecord(offset)
 	}
-	offsets.end()
+	offsets.finish()
 	want := map[string]int64{"0": 0, "5": 0, "6": 1, "7": 2, "9": 2, "10": 3, "99": 3}
 	for _, c := range commits {
 		if c.Offset != want[c.Group] {

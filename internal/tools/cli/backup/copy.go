@@ -46,7 +46,10 @@ func (c *partitionCopy) append(_ *kgo.FetchPartition, r *kgo.Record) error {
 
 // startOver empties the file, and restarts the copy at the given offset.
 func (c *partitionCopy) startOver(at model.Offset) error {
-	c.start, c.copied, c.mark, c.began = at, at, archive.Mark{}, time.Now()
+	c.start = at
+	c.copied = at
+	c.mark = archive.Mark{}
+	c.began = time.Now()
 	return c.file.Rewind(c.mark)
 }
 
@@ -62,7 +65,8 @@ func (s *saver) catchUp(ctx context.Context) error {
 		var left int64
 		for _, c := range s.copies {
 			if c.start == model.NoOffset {
-				c.start, c.copied = starts[c.name], starts[c.name]
+				c.start = starts[c.name]
+				c.copied = starts[c.name]
 			}
 			if stable[c.name] < c.copied {
 				return fmt.Errorf("%s has lost records during the backup: it now ends at %d", c.name, stable[c.name])
@@ -126,7 +130,8 @@ func (s *saver) copyStable(ctx context.Context, c *partitionCopy, end model.Offs
 				return nil
 			}
 			// The records saved so far have been deleted in the cluster too. Keeping them would leave a hole in the partition.
-			step.From, seen = int64(c.start), search.Continuity{Next: model.Offset(step.To)}
+			step.From = int64(c.start)
+			seen = search.Continuity{Next: model.Offset(step.To)}
 			s.env.Notef("%s were deleted during the backup, and are not saved.", step.Describe())
 			return c.startOver(model.Offset(step.To))
 		},
@@ -135,7 +140,8 @@ func (s *saver) copyStable(ctx context.Context, c *partitionCopy, end model.Offs
 	if err = cmp.Or(failure, err); err != nil {
 		return err
 	}
-	c.mark, c.copied = mark, end
+	c.mark = mark
+	c.copied = end
 	// The log cleaner counts delete.retention.ms from the start of its pass, which may be before our first read.
 	if c.topic.compacted && !seen.Reaches(end) && time.Since(c.began) >= c.topic.deleteRetention/2 {
 		return s.checkTombstones(ctx, c)
@@ -162,7 +168,8 @@ func (s *saver) checkTombstones(ctx context.Context, c *partitionCopy) error {
 	if err := c.startOver(model.NoOffset); err != nil {
 		return err
 	}
-	return search.Transientf("tombstones of %s may expire before they are read; raise --rate, or the topic's delete.retention.ms", c.name)
+	return search.Transientf("tombstones of %s may expire before they are read; "+
+		"raise --rate, or the topic's delete.retention.ms", c.name)
 }
 
 // copyRest copies from where catchUp stopped up to the cut. If an offset in between is missing, it rewinds the files and
@@ -203,7 +210,9 @@ func (s *saver) rewind() error {
 
 // copyToCut appends the records of one partition that lie between its mark and the cut.
 func (s *saver) copyToCut(ctx context.Context, c *partitionCopy, end search.Result, progress *cli.Progress) error {
-	stable, bound, seen := end.Stable[c.name], end.Cut.Partitions[c.name], search.Continuity{Next: c.copied}
+	stable := end.Stable[c.name]
+	bound := end.Cut.Partitions[c.name]
+	seen := search.Continuity{Next: c.copied}
 	if stable < c.copied {
 		return search.Transientf("the last stable offset of %s has gone back", c.name)
 	}

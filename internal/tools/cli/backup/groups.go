@@ -17,29 +17,34 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
 
-// translation maps saved group offsets to offsets after a restore. The new offset is the number of saved records below the old.
-type translation struct {
+// offsetTranslator maps the saved group offsets of one partition to offsets in the restored partition. Restored records
+// are numbered from 0 without gaps, so the new offset is the number of saved records below the old offset.
+//
+// For example, the backup has records at offsets 100, 101 and 105. The group offsets 100, 103 and 106 become 0, 2 and
+// 3.
+type offsetTranslator struct {
 	commits []archive.Commit // sorted by offset; commits[:done] are translated
 	done    int
-	records int64
+	records int64 // the number of records seen so far
 }
 
-// newTranslation starts a translation, which modifies commits in place.
-func newTranslation(commits []archive.Commit) *translation {
+// newOffsetTranslator returns a translator that sorts and rewrites commits in place.
+func newOffsetTranslator(commits []archive.Commit) *offsetTranslator {
 	slices.SortStableFunc(commits, func(a, b archive.Commit) int { return cmp.Compare(a.Offset, b.Offset) })
-	return &translation{commits: commits}
+	return &offsetTranslator{commits: commits}
 }
 
-// pass must be called with the original offset of each record, in order.
-func (t *translation) pass(offset int64) {
+// addRecord counts a saved record, and translates the group offsets up to its original offset. It must be called for
+// each record, in order.
+func (t *offsetTranslator) addRecord(offset int64) {
 	for ; t.done < len(t.commits) && t.commits[t.done].Offset <= offset; t.done++ {
 		t.commits[t.done].Offset = t.records
 	}
 	t.records++
 }
 
-// end must be called after the last record.
-func (t *translation) end() { t.pass(math.MaxInt64) }
+// finish translates the group offsets that lie beyond the last record.
+func (t *offsetTranslator) finish() { t.addRecord(math.MaxInt64) }
 
 func listGroups(ctx context.Context, c *client.Cluster, timeout time.Duration) (groups kadm.ListedGroups, err error) {
 	err = withRetries(ctx, timeout, func(ctx context.Context) (err error) {

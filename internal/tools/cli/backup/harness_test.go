@@ -153,13 +153,13 @@ func (s *source) read(dir archive.Dir, notes string) saved {
 			for _, c := range p.Commits {
 				b.raw[c.Group+" "+name] = c.Offset
 			}
-			offsets := newTranslation(p.Commits)
+			offsets := newOffsetTranslator(p.Commits)
 			s.must(nil, dir.Read(i, j, p.Content, func(r record.Record) error {
-				offsets.pass(int64(r.Offset))
+				offsets.addRecord(int64(r.Offset))
 				b.values[name] = append(b.values[name], string(r.Value))
 				return nil
 			}))
-			offsets.end()
+			offsets.finish()
 			for _, c := range p.Commits {
 				b.offsets[c.Group+" "+name] = c.Offset
 			}

@@ -40,6 +40,7 @@ type loader struct {
 	next     int64 // the expected base offset of batch
 }
 
+// load produces the saved records of one partition.
 func (r *restorer) load(ctx context.Context, t *target, p int, progress *cli.Progress) error {
 	if t.Partitions[p].Records == 0 {
 		return nil
@@ -75,12 +76,12 @@ func (l *loader) copyRecords(ctx context.Context) error {
 
 // initProducerID gets a producer id, which makes it safe to retry a batch.
 func (l *loader) initProducerID(ctx context.Context) error {
-	answer, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, l.cluster)
+	response, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, l.cluster)
 	if err != nil {
 		return err
 	}
-	l.producer = record.Producer{ID: model.ProducerID(answer.ProducerID), Epoch: model.ProducerEpoch(answer.ProducerEpoch)}
-	return kerr.ErrorForCode(answer.ErrorCode)
+	l.producer = record.Producer{ID: model.ProducerID(response.ProducerID), Epoch: model.ProducerEpoch(response.ProducerEpoch)}
+	return kerr.ErrorForCode(response.ErrorCode)
 }
 
 // begin starts a new batch. It uses LZ4, which clients too old for zstd can read.
@@ -103,7 +104,8 @@ func (l *loader) flush(ctx context.Context) error {
 		return err
 	}
 	if offset != l.next {
-		return fmt.Errorf("record %d got offset %d; another producer writes to the topic, and must wait for the restore", l.next, offset)
+		return fmt.Errorf("record %d got offset %d; another producer writes to the topic, and must wait for the restore",
+			l.next, offset)
 	}
 	l.next += int64(batch.Count())
 	l.progress.Add(int64(batch.Count()))
@@ -111,6 +113,7 @@ func (l *loader) flush(ctx context.Context) error {
 	return nil
 }
 
+// send produces a batch with acks=all, and returns its base offset. It looks the leader up if that is unknown.
 func (l *loader) send(ctx context.Context, batch record.Batch) (offset int64, err error) {
 	if l.leader < 0 {
 		topics, err := l.cluster.ExistingTopics(ctx, l.target.Name)
@@ -126,14 +129,14 @@ func (l *loader) send(ctx context.Context, batch record.Batch) (offset int64, er
 		Topic: l.target.Name, TopicID: l.target.id,
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: l.partition, Records: batch}},
 	}}
-	answer, err := request.RequestWith(ctx, l.cluster.Broker(l.leader))
+	response, err := request.RequestWith(ctx, l.cluster.Broker(l.leader))
 	if err != nil {
 		return 0, err
 	}
-	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return 0, errors.New("the leader leaves the partition out of its answer")
+	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return 0, errors.New("the partition is missing from the leader's Produce response")
 	}
-	p := answer.Topics[0].Partitions[0]
+	p := response.Topics[0].Partitions[0]
 	return p.BaseOffset, kerr.ErrorForCode(p.ErrorCode)
 }
 

@@ -27,19 +27,21 @@ const workersMax = 8
 type restorer struct {
 	env *cli.Env
 	dir archive.Dir
-	choices
+	overrides
 	Parts
 	verifyOnly, dryRun bool
 
 	cluster *client.Cluster
 	targets []*target
-	access  archive.Access // what is to be restored of it
-	schemas []stored.Entry // of the backup
-	uses    *schemaUses    // nil if all of them are restored
-	records int64          // of all targets
+	access  archive.Access // the users, ACLs and quotas to restore
+	schemas []stored.Entry // all registry entries in the backup
+	usage   *schemaUsage   // selects the schemas that the targets need; nil if all are restored
+	records int64          // the number of records in all targets
 	created []string       // the topics created so far
 }
 
+// run restores the named topics, or all topics. It checks the backup and the cluster before it changes anything, and
+// then restores schemas, topics, group offsets, and finally users, ACLs and quotas.
 func (r *restorer) run(ctx context.Context, names []string) error {
 	if err := r.check(names); err != nil {
 		return err
@@ -54,7 +56,7 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 	if r.NoTopics {
 		m.Topics = nil
 	}
-	if r.targets, err = r.choose(m, names); err != nil {
+	if r.targets, err = r.selectTargets(m, names); err != nil {
 		return err
 	}
 	if err := r.readSchemas(m, len(names) > 0); err != nil {
@@ -87,9 +89,10 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 		if err := r.restoreSchemas(ctx, schemas); err != nil {
 			return err
 		}
-		if err := r.restore(ctx); err != nil {
+		if err := r.restoreTopics(ctx); err != nil {
 			if len(r.created) > 0 {
-				r.env.Notef("The restore is unfinished. Before the next try: chronik topic delete %s", strings.Join(r.created, " "))
+				r.env.Notef("The restore is unfinished. Before the next try: chronik topic delete %s",
+					strings.Join(r.created, " "))
 			}
 			return err
 		}
@@ -97,7 +100,8 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 			err = fmt.Errorf("the topics are restored, but not all groups; chronik group seek sets their offsets: %w", err)
 		}
 		if failure := r.restoreAccess(ctx); failure != nil { // last, since ACLs and quotas also limit this client
-			err = errors.Join(err, fmt.Errorf("not all users, ACLs and quotas are restored; --no-topics adds the rest: %w", failure))
+			err = errors.Join(err, fmt.Errorf("not all users, ACLs and quotas are restored; --no-topics adds the rest: %w",
+				failure))
 		}
 		if err != nil {
 			return err
@@ -116,11 +120,12 @@ func (r *restorer) checkCluster(ctx context.Context) (err error) {
 		return err
 	}
 	for _, t := range r.targets {
-		answers, err := r.cluster.ValidateCreateTopics(ctx, int32(len(t.Partitions)), t.Replicas, t.finalSettings(), t.Name)
-		a := answers[t.Name]
+		responses, err := r.cluster.ValidateCreateTopics(ctx, int32(len(t.Partitions)), t.Replicas, t.finalSettings(), t.Name)
+		a := responses[t.Name]
 		switch err = cmp.Or(err, client.Explain(a.Err, a.ErrMessage)); {
 		case errors.Is(a.Err, kerr.TopicAlreadyExists):
-			return fmt.Errorf("topic %[1]s exists, and restore overwrites nothing; delete it, or give --rename %[1]s=NAME", t.Name)
+			return fmt.Errorf("topic %[1]s exists, and restore overwrites nothing; delete it, or give --rename %[1]s=NAME",
+				t.Name)
 		case errors.Is(a.Err, kerr.InvalidReplicationFactor):
 			return fmt.Errorf("topic %s needs other --replicas: %w", t.Name, err)
 		case errors.Is(a.Err, kerr.InvalidConfig):
@@ -128,7 +133,7 @@ func (r *restorer) checkCluster(ctx context.Context) (err error) {
 		case err != nil:
 			return fmt.Errorf("topic %s: %w", t.Name, err)
 		case len(a.Configs) == 0:
-			return fmt.Errorf("topic %s: the cluster does not tell its settings; "+
+			return fmt.Errorf("topic %s: the cluster did not return the topic's settings; "+
 				"restore needs the DescribeConfigs ACL, and Kafka 2.4 or later", t.Name)
 		}
 		t.effective = a.Configs
@@ -161,11 +166,11 @@ func (r *restorer) eachPartition(ctx context.Context, label string, do func(cont
 
 // checkAndTranslate verifies a partition's file, and translates its group offsets.
 func (r *restorer) checkAndTranslate(ctx context.Context, t *target, p int, progress *cli.Progress) error {
-	offsets := newTranslation(t.Partitions[p].Commits)
+	offsets := newOffsetTranslator(t.Partitions[p].Commits)
 	err := r.dir.Read(t.index, p, t.Partitions[p].Content, func(saved record.Record) error {
-		offsets.pass(int64(saved.Offset))
-		if r.uses != nil {
-			r.uses.note(t.saved, saved)
+		offsets.addRecord(int64(saved.Offset))
+		if r.usage != nil {
+			r.usage.addRecord(t.savedName, saved)
 		}
 		progress.Add(1)
 		return ctx.Err()
@@ -173,24 +178,25 @@ func (r *restorer) checkAndTranslate(ctx context.Context, t *target, p int, prog
 	if err != nil {
 		return fmt.Errorf("topic %s: %w", t.Name, err)
 	}
-	offsets.end()
+	offsets.finish()
 	return nil
 }
 
-// restore creates the topics with loadingSettings, produces their records, and then applies their own settings.
-func (r *restorer) restore(ctx context.Context) error {
+// restoreTopics creates the topics with loadingSettings, produces their records, and then applies their own settings.
+func (r *restorer) restoreTopics(ctx context.Context) error {
 	if len(r.targets) == 0 {
 		return nil
 	}
 	partitions := map[string]int32{}
 	for _, t := range r.targets {
-		settings, _ := t.loading()
+		settings, _ := t.creationSettings()
 		partitions[t.Name] = int32(len(t.Partitions))
 		a, err := r.cluster.CreateTopic(ctx, partitions[t.Name], t.Replicas, settings, t.Name)
 		if err != nil {
 			return fmt.Errorf("create topic %s: %w", t.Name, client.Explain(err, a.ErrMessage))
 		}
-		t.id, r.created = a.ID, append(r.created, t.Name)
+		t.id = a.ID
+		r.created = append(r.created, t.Name)
 	}
 	r.cluster.AwaitPartitions(ctx, partitions)
 	if err := r.finishSettings(ctx, r.cluster.ValidateAlterTopicConfigs); err != nil { // fail early if an ACL is missing
@@ -207,13 +213,13 @@ func (r *restorer) finishSettings(
 	ctx context.Context, alter func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error),
 ) error {
 	for _, t := range r.targets {
-		_, changes := t.loading()
-		answers, err := alter(ctx, changes, t.Name)
-		for _, a := range answers {
+		_, changes := t.creationSettings()
+		responses, err := alter(ctx, changes, t.Name)
+		for _, a := range responses {
 			err = cmp.Or(err, client.Explain(a.Err, a.ErrMessage))
 		}
 		if err != nil {
-			return fmt.Errorf("give topic %s its settings: %w", t.Name, err)
+			return fmt.Errorf("alter the settings of topic %s: %w", t.Name, err)
 		}
 	}
 	return nil

@@ -115,7 +115,8 @@ func (s *saver) checkTopics(ctx context.Context) error {
 	}
 	for _, t := range topics.Sorted() {
 		if t.IsInternal {
-			return fmt.Errorf("topic %s is internal, and could not be restored; groups' offsets are saved with their topics", t.Topic)
+			return fmt.Errorf("topic %s is internal, and could not be restored; "+
+				"groups' offsets are saved with their topics", t.Topic)
 		}
 		if err := s.addTopic(ctx, t); err != nil {
 			return err
@@ -148,7 +149,8 @@ func (s *saver) addTopic(ctx context.Context, t kadm.TopicDetail) error {
 			topic.deleteRetention = time.Duration(min(millis, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 		}
 	}
-	s.manifest.Topics, s.topics[t.Topic] = append(s.manifest.Topics, saved), topic
+	s.manifest.Topics = append(s.manifest.Topics, saved)
+	s.topics[t.Topic] = topic
 	return nil
 }
 
@@ -219,7 +221,8 @@ func (s *saver) save(ctx context.Context) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, pauseMax) {
 		err := s.catchUp(ctx)
 		if waiting == nil {
-			s.search.Deadline, waiting = time.Now().Add(s.Wait), s.env.Progress("waiting for a consistent cut", 0)
+			s.search.Deadline = time.Now().Add(s.Wait)
+			waiting = s.env.Progress("waiting for a consistent cut", 0)
 			defer waiting.Done()
 		}
 		var end search.Result
@@ -251,7 +254,8 @@ func (s *saver) save(ctx context.Context) error {
 func (s *saver) finish(end search.Result) error {
 	byGroup := func(a, b cut.GroupPartition) int { return strings.Compare(a.Group, b.Group) }
 	for _, key := range slices.SortedFunc(maps.Keys(end.Groups.Offsets), byGroup) {
-		p, o := s.partition(key.TopicPartition), end.Groups.Offsets[key]
+		p := s.partition(key.TopicPartition)
+		o := end.Groups.Offsets[key]
 		p.Commits = append(p.Commits, archive.Commit{Group: key.Group, Offset: int64(o.Offset), Metadata: []byte(o.Metadata)})
 	}
 	progress := s.env.Progress("syncing", int64(len(s.copies)))
@@ -262,8 +266,11 @@ func (s *saver) finish(end search.Result) error {
 		if err != nil {
 			return err
 		}
-		p, bound := s.partition(c.name), end.Cut.Partitions[c.name]
-		p.StartOffset, p.EndOffset, p.Content = int64(c.start), int64(bound.End), content
+		p := s.partition(c.name)
+		bound := end.Cut.Partitions[c.name]
+		p.StartOffset = int64(c.start)
+		p.EndOffset = int64(bound.End)
+		p.Content = content
 		withheld += bound.Withheld
 		progress.Add(1)
 	}

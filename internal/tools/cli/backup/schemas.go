@@ -19,7 +19,8 @@ import (
 
 const withoutSchemas = "--no-schemas leaves the schemas out"
 
-// saveSchemas saves the cluster's registry. It runs after the cut, so the registry has each id that is in a saved record.
+// saveSchemas saves the cluster's schema registry. It runs after the consistent cut is found, so the registry contains
+// every schema id that a saved record uses.
 func (s *saver) saveSchemas(ctx context.Context) error {
 	if s.NoSchemas {
 		return nil
@@ -47,19 +48,22 @@ func (s *saver) saveSchemas(ctx context.Context) error {
 	return err
 }
 
-// schemaUses finds out which of the saved schemas some topics need. Records of any topic may name any schema.
-type schemaUses struct {
+// schemaUsage determines which saved schemas are needed when only some topics are restored. The subjects' names do not
+// suffice for that, because a record may refer to a schema of any subject.
+type schemaUsage struct {
 	entries []stored.Entry
-	// byID and byGUID do not change once note is called.
+	// byID and byGUID find the schema versions with an id. They are read-only after construction.
 	byID   map[int32][]stored.Key
 	byGUID map[stored.GUID][]stored.Key
 
 	mu   sync.Mutex
-	used map[stored.Key]bool
+	used map[stored.Key]bool // the versions that must be restored
 }
 
-func newSchemaUses(entries []stored.Entry) *schemaUses {
-	u := &schemaUses{entries: entries, byID: map[int32][]stored.Key{}, byGUID: map[stored.GUID][]stored.Key{}, used: map[stored.Key]bool{}}
+func newSchemaUsage(entries []stored.Entry) *schemaUsage {
+	u := &schemaUsage{
+		entries: entries, byID: map[int32][]stored.Key{}, byGUID: map[stored.GUID][]stored.Key{}, used: map[stored.Key]bool{},
+	}
 	for _, e := range entries {
 		if s := e.Schema; s != nil {
 			u.byID[s.ID] = append(u.byID[s.ID], e.Key)
@@ -71,18 +75,20 @@ func newSchemaUses(entries []stored.Entry) *schemaUses {
 	return u
 }
 
-// note notes the schemas that a topic's record names, in Confluent's format. It may be called concurrently.
-func (u *schemaUses) note(topic string, r record.Record) {
-	u.noteID(topic, r.Key)
-	u.noteID(topic, r.Value)
+// addRecord marks the schemas that a record's key, value and headers refer to. It may be called concurrently.
+func (u *schemaUsage) addRecord(topic string, r record.Record) {
+	u.addID(topic, r.Key)
+	u.addID(topic, r.Value)
 	for _, h := range r.Headers {
 		if h.Key == serde.HeaderName(true) || h.Key == serde.HeaderName(false) {
-			u.noteID(topic, h.Value)
+			u.addID(topic, h.Value)
 		}
 	}
 }
 
-func (u *schemaUses) noteID(topic string, data []byte) {
+// addID marks the schema that data refers to in Confluent's wire format: the byte 0 and a 4-byte id, or the byte 1 and
+// a GUID. Other data is ignored.
+func (u *schemaUsage) addID(topic string, data []byte) {
 	var keys []stored.Key
 	switch {
 	case len(data) > 4 && data[0] == 0:
@@ -111,41 +117,51 @@ func topicOf(subject string) string {
 	return ""
 }
 
-// needed returns the topics' subjects, the versions that their records name, all that those refer to, and the highest ids.
-func (u *schemaUses) needed(topics map[string]string) []stored.Entry {
+// needed returns the registry entries to restore: the topics' own subjects, the versions that their records use, all
+// versions that those refer to, and the highest allocated ids. topics maps saved topic names to restored names.
+func (u *schemaUsage) needed(topics map[string]string) []stored.Entry {
 	subjects := map[string]bool{}
-	for _, e := range slices.Backward(u.entries) { // a version before those that it refers to
-		if s := e.Schema; s != nil && (u.used[e.Key] || topics[topicOf(e.Subject)] != "") {
-			u.used[e.Key], subjects[e.Subject] = true, true
+	for _, e := range slices.Backward(u.entries) { // visits a version before the versions that it refers to
+		s := e.Schema
+		if s == nil {
+			continue
+		}
+		if u.used[e.Key] || topics[topicOf(e.Subject)] != "" {
+			u.used[e.Key] = true
+			subjects[e.Subject] = true
 			for _, r := range s.References {
 				u.used[stored.Target(e.Subject, r)] = true
 			}
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(u.entries), func(e stored.Entry) bool {
-		return e.Kind != stored.KindHighestID && !u.used[e.Key] && (e.Schema != nil || !subjects[e.Subject])
+		describesUsedSubject := e.Schema == nil && subjects[e.Subject]
+		keep := e.Kind == stored.KindHighestID || u.used[e.Key] || describesUsedSubject
+		return !keep
 	})
 }
 
-// readSchemas reads the backup's schemas, if they are wanted. some says that only named topics are restored.
-func (r *restorer) readSchemas(m archive.Manifest, some bool) (err error) {
+// readSchemas reads the backup's schemas, unless a flag excludes them. topicsNamed is set if the command names topics.
+func (r *restorer) readSchemas(m archive.Manifest, topicsNamed bool) (err error) {
 	if m.Schemas == nil || r.NoSchemas || r.NoTopics {
 		return nil
 	}
-	if r.schemas, err = r.dir.ReadSchemas(*m.Schemas); err == nil && (some || m.Schemas.SomeTopics) {
-		r.uses = newSchemaUses(r.schemas)
+	onlySomeTopics := topicsNamed || m.Schemas.SomeTopics
+	if r.schemas, err = r.dir.ReadSchemas(*m.Schemas); err == nil && onlySomeTopics {
+		r.usage = newSchemaUsage(r.schemas)
 	}
 	return err
 }
 
-// chosenSchemas returns the entries for the targets. A topic with a new name also gets its subjects under that name.
+// chosenSchemas returns the registry entries to restore. The subjects of a renamed topic are restored under both names.
 func (r *restorer) chosenSchemas() []stored.Entry {
-	topics, entries := map[string]string{}, r.schemas
+	topics := map[string]string{}
+	entries := r.schemas
 	for _, t := range r.targets {
-		topics[t.saved] = t.Name
+		topics[t.savedName] = t.Name
 	}
-	if r.uses != nil {
-		entries = r.uses.needed(topics)
+	if r.usage != nil {
+		entries = r.usage.needed(topics)
 	}
 	for _, e := range slices.Clone(entries) {
 		if old := topicOf(e.Subject); topics[old] != "" && topics[old] != old {
@@ -162,7 +178,8 @@ func (r *restorer) chosenSchemas() []stored.Entry {
 	return entries
 }
 
-// planSchemas checks that the cluster would take the schemas, and returns what it lacks; nil if there is nothing to restore.
+// planSchemas returns a plan that adds the missing schemas to the cluster's registry, after a dry run of that plan. It
+// returns nil if there are no saved schemas to restore, or the cluster has no registry.
 func (r *restorer) planSchemas(ctx context.Context) (*schemacopy.Plan, error) {
 	if r.schemas == nil {
 		return nil, nil
@@ -170,14 +187,14 @@ func (r *restorer) planSchemas(ctx context.Context) (*schemacopy.Plan, error) {
 	progress := r.env.Progress("comparing schemas", 0)
 	defer progress.Done()
 	registry := schemacopy.OfCluster(r.cluster)
-	ours, err := schemacopy.Read(ctx, schemacopy.From{Registry: registry, OnlyExport: true})
+	existing, err := schemacopy.Read(ctx, schemacopy.From{Registry: registry, OnlyExport: true})
 	if errors.Is(err, schemaclient.ErrUnsupported) {
 		r.env.Notef("The cluster has no schema registry of its own, so the backup's schemas are not restored.")
 		return nil, nil
 	}
 	var plan *schemacopy.Plan
 	if err == nil {
-		plan = schemacopy.Compare(r.chosenSchemas(), ours.Entries, schemacopy.Restore)
+		plan = schemacopy.Compare(r.chosenSchemas(), existing.Entries, schemacopy.Restore)
 		err = plan.Write(ctx, schemacopy.Writing{Target: registry, DryRun: true, Progress: progress.Set})
 	}
 	if err == nil {
@@ -189,7 +206,8 @@ func (r *restorer) planSchemas(ctx context.Context) (*schemacopy.Plan, error) {
 	return plan, nil
 }
 
-// restoreSchemas carries a plan out. It comes before the records, which cannot be read without.
+// restoreSchemas writes the planned schemas. It runs before the records are restored, since consumers need the schemas
+// to decode them.
 func (r *restorer) restoreSchemas(ctx context.Context, plan *schemacopy.Plan) error {
 	if plan == nil {
 		return nil

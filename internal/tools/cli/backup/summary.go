@@ -18,8 +18,8 @@ type summary struct {
 	Users   *int `json:"users,omitempty"`
 	ACLs    *int `json:"acls,omitempty"`
 	Quotas  *int `json:"quotas,omitempty"`
-	Secrets bool `json:"secrets,omitempty"` // the users have their keys
-	// Schemas counts versions likewise. It is nil if the backup has none.
+	Secrets bool `json:"secrets,omitempty"` // the users' SCRAM keys are included
+	// Schemas counts the schema versions that were saved, or that a restore adds. It is nil if the backup has none.
 	Schemas *int `json:"schemas,omitempty"`
 }
 
@@ -46,7 +46,10 @@ func summaryOf(t archive.Topic) topicSummary {
 }
 
 func (s *summary) count(a archive.Access) {
-	s.Users, s.ACLs, s.Quotas, s.Secrets = lengthOf(a.Users), lengthOf(a.ACLs), lengthOf(a.Quotas), len(a.Keys) > 0
+	s.Users = lengthOf(a.Users)
+	s.ACLs = lengthOf(a.ACLs)
+	s.Quotas = lengthOf(a.Quotas)
+	s.Secrets = len(a.Keys) > 0
 }
 
 func lengthOf[T any](list []T) *int {

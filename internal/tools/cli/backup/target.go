@@ -27,44 +27,47 @@ var loadingSettings = map[string]string{
 	"key.schema.validation":               "none", "value.schema.validation": "none",
 }
 
-// target is a saved topic as it is to be restored.
+// target is a topic to restore. The embedded Topic has the name, replication factor and settings after overrides.
 type target struct {
 	archive.Topic
-	index     int                    // in the manifest
-	saved     string                 // the name in the manifest
+	index     int                    // the topic's position in the manifest
+	savedName string                 // the name in the manifest
 	effective map[string]kadm.Config // all settings that the restored topic will have, including defaults
 	id        kadm.TopicID           // once it is created
 }
 
-// choices holds the flags that say how the restored topics differ from the backup.
-type choices struct {
+// overrides holds the flags that make the restored topics differ from the backup.
+type overrides struct {
 	renames    map[string]string
 	replicas   int16
 	set, unset []string
 	noGroups   bool
 }
 
-// choose returns the named topics of a manifest, or all of them, with the choices applied.
-func (c choices) choose(m archive.Manifest, names []string) ([]*target, error) {
+// selectTargets returns the named topics of a manifest, or all of them, with the overrides applied.
+func (c overrides) selectTargets(m archive.Manifest, names []string) ([]*target, error) {
 	set, err := cli.ParseSettings(c.set)
 	if err != nil {
 		return nil, err
 	}
 	var targets []*target
-	chosen, taken := map[string]bool{}, map[string]bool{}
+	chosen := map[string]bool{}
+	taken := map[string]bool{}
 	for i, saved := range m.Topics {
 		if len(names) > 0 && !slices.Contains(names, saved.Name) {
 			continue
 		}
-		t := &target{Topic: saved, index: i, saved: saved.Name}
+		t := &target{Topic: saved, index: i, savedName: saved.Name}
 		if name, ok := c.renames[t.Name]; ok {
 			t.Name = name
 		}
 		if taken[t.Name] {
 			return nil, cli.Usagef("two topics would be named %s", t.Name)
 		}
-		chosen[saved.Name], taken[t.Name] = true, true
-		t.Replicas, t.Settings = cmp.Or(c.replicas, t.Replicas), map[string]string{}
+		chosen[saved.Name] = true
+		taken[t.Name] = true
+		t.Replicas = cmp.Or(c.replicas, t.Replicas)
+		t.Settings = map[string]string{}
 		maps.Copy(t.Settings, saved.Settings)
 		for _, name := range c.unset {
 			delete(t.Settings, name)
@@ -95,8 +98,9 @@ func (t *target) finalSettings() map[string]*string {
 	return settings
 }
 
-// loading returns the settings to create the topic with, and the changes that restore its own settings afterwards.
-func (t *target) loading() (settings map[string]*string, afterwards []kadm.AlterConfig) {
+// creationSettings returns the settings to create the topic with, which include loadingSettings, and the changes that
+// apply the topic's final settings once the records are produced.
+func (t *target) creationSettings() (settings map[string]*string, afterwards []kadm.AlterConfig) {
 	settings = t.finalSettings()
 	for _, name := range slices.Sorted(maps.Keys(loadingSettings)) {
 		if _, known := t.effective[name]; !known {
@@ -106,7 +110,8 @@ func (t *target) loading() (settings map[string]*string, afterwards []kadm.Alter
 		if change.Value == nil {
 			change.Op = kadm.DeleteConfig
 		}
-		settings[name], afterwards = new(loadingSettings[name]), append(afterwards, change)
+		settings[name] = new(loadingSettings[name])
+		afterwards = append(afterwards, change)
 	}
 	return settings, afterwards
 }

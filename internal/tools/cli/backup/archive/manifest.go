@@ -143,7 +143,8 @@ func (d Dir) Manifest() (m Manifest, err error) {
 	if err != nil {
 		return m, damaged(path, err)
 	}
-	if m.Version != version || len(m.Topics) == 0 && m.Access == nil {
+	empty := len(m.Topics) == 0 && m.Access == nil
+	if m.Version != version || empty {
 		return m, damaged(path, errors.New("it has no version or no topics"))
 	}
 	return m, nil

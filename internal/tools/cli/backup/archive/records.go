@@ -86,7 +86,9 @@ func (w *Writer) Append(r record.Record) error {
 	}
 	w.batch.AppendAt(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers...)
 	w.content.Records++
-	if t := int64(r.Timestamp); t >= 0 && (w.content.OldestTimestamp < 0 || t < w.content.OldestTimestamp) {
+	t := int64(r.Timestamp)
+	isOldest := w.content.OldestTimestamp < 0 || t < w.content.OldestTimestamp
+	if t >= 0 && isOldest {
 		w.content.OldestTimestamp = t
 	}
 	return nil
@@ -111,7 +113,8 @@ func (w *Writer) Pause() (Mark, error) {
 	if w.file != nil {
 		err = errors.Join(err, w.file.Close())
 	}
-	w.file, w.batch = nil, record.Builder{}
+	w.file = nil
+	w.batch = record.Builder{}
 	sum, failure := w.sum.Clone()
 	return Mark{sum, w.content}, errors.Join(err, failure)
 }
@@ -130,7 +133,8 @@ func (w *Writer) Close() (Content, error) {
 		return Content{}, err
 	}
 	err := errors.Join(w.flush(), w.file.Sync(), w.file.Close())
-	w.file, w.batch = nil, record.Builder{}
+	w.file = nil
+	w.batch = record.Builder{}
 	w.content.SHA256 = hex.EncodeToString(w.sum.Sum(nil))
 	return w.content, err
 }
