@@ -16,8 +16,8 @@ import (
 // batchBytesMax is twice the size of the largest batch that KRaft writes.
 const batchBytesMax = 16 << 20
 
-// eachBatch visits the batches of a file, each valid during the call. After them the file may have zeros, and before
-// those the beginning of a batch, which is reported as torn.
+// eachBatch calls visit for each batch of a file. A batch's memory is valid only during the call. The file may end with
+// zeros, or with an incomplete batch that only zeros follow. torn reports such an incomplete batch.
 func eachBatch(fsys vfs.FS, path string, visit func(record.Batch) error) (torn bool, err error) {
 	f, err := fsys.Open(path)
 	if err != nil {
@@ -56,8 +56,9 @@ func eachBatch(fsys vfs.FS, path string, visit func(record.Batch) error) (torn b
 	return false, nil
 }
 
-// checkTail decides whether an invalid batch b is the end of what was written, or damage that would hide metadata. whole
-// says that the file ends exactly where the batch claims to.
+// checkTail classifies the invalid batch b at byte position at. Zeros and a torn last write are harmless. Anything else
+// is corruption and an error, since stopping there would lose metadata. rest is the file after b. whole is set if the
+// file ends exactly where b's length field says that b ends.
 func checkTail(b []byte, rest io.Reader, at int64, whole bool) (torn bool, err error) {
 	buffer := make([]byte, 32<<10)
 	for err == nil {
@@ -66,19 +67,22 @@ func checkTail(b []byte, rest io.Reader, at int64, whole bool) (torn bool, err e
 			return false, damaged("byte %d: an invalid batch is followed by more data", at)
 		}
 	}
-	switch {
-	case !errors.Is(err, io.EOF):
+	if !errors.Is(err, io.EOF) {
 		return false, err
-	case len(b) >= record.HeaderSize && (whole || record.Batch(b).CheckCRC() == nil || containsNext(b)):
-		return false, damaged("byte %d: a batch has the wrong checksum or length", at)
+	}
+	if len(b) >= record.HeaderSize {
+		fullyWritten := whole || record.Batch(b).CheckCRC() == nil || containsNext(b)
+		if fullyWritten {
+			return false, damaged("byte %d: a batch has the wrong checksum or length", at)
+		}
 	}
 	return !allZero(b), nil
 }
 
 func allZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 
-// containsNext reports whether the header of the following batch is within b. Then b is not torn: its length, which
-// the checksum does not cover, is wrong.
+// containsNext reports whether b contains the header of the following batch. If so, b is not torn, but has a corrupt
+// length field, which the checksum does not cover.
 func containsNext(b record.Batch) bool {
 	offset := binary.BigEndian.AppendUint64(nil, uint64(b.NextOffset()))
 	for rest := b[record.HeaderSize:]; len(rest) >= record.HeaderSize; rest = rest[1:] {

@@ -17,9 +17,10 @@ import (
 
 // The levels of metadata.version that are understood: 3.3-IV0 to 4.4-IV2.
 const (
-	metadataVersion        = "metadata.version"
-	versionMin, versionMax = 4, 33
-	releases               = "3.3 to 4.4"
+	metadataVersion = "metadata.version"
+	versionMin      = 4
+	versionMax      = 33
+	releases        = "3.3 to 4.4"
 )
 
 // knownFeatures lists the features of Kafka 4.4.
@@ -43,7 +44,8 @@ func (s *state) checkVersion() error {
 	return nil
 }
 
-// convert returns the state in chronik's terms. What the controller's commands would reject is refused.
+// convert turns the replayed state into a Cluster. Settings, ACLs, users and quotas are validated as chronik's admin
+// API would validate them, and each invalid one becomes an entry of Cluster.Refusals.
 func (s *state) convert() (*Cluster, error) {
 	if err := s.checkVersion(); err != nil {
 		return nil, err
@@ -76,7 +78,8 @@ func (s *state) convert() (*Cluster, error) {
 		}
 	}
 	c.Records = slices.Concat(s.settingRecords(empty), s.aclRecords(), s.credentialRecords(empty), s.quotaRecords(empty), s.tokenRecords())
-	c.Refusals, c.LeftBehind = s.refusals.lines(), s.leftBehind.lines()
+	c.Refusals = s.refusals.lines()
+	c.LeftBehind = s.leftBehind.lines()
 	return c, nil
 }
 
@@ -92,8 +95,10 @@ func (s *state) aclRecords() (records []meta.Record) {
 	return records
 }
 
+// credentialRecords converts the SCRAM credentials. It validates each by running the controller's command on an empty
+// image.
 func (s *state) credentialRecords(empty *meta.Image) (records []meta.Record) {
-	env := controller.Env{NewID: func() model.UUID { return model.UUID{} }} // for the seed, which is not kept
+	env := controller.Env{NewID: func() model.UUID { return model.UUID{} }} // the command's records are discarded
 	for _, key := range slices.SortedFunc(maps.Keys(s.credentials), func(a, b credentialKey) int {
 		return cmp.Or(cmp.Compare(a.user, b.user), cmp.Compare(a.mechanism, b.mechanism))
 	}) {
@@ -112,6 +117,7 @@ func (s *state) credentialRecords(empty *meta.Image) (records []meta.Record) {
 	return records
 }
 
+// quotaRecords converts and validates the client quotas, by running the controller's command on an empty image.
 func (s *state) quotaRecords(empty *meta.Image) (records []meta.Record) {
 	for _, name := range slices.Sorted(maps.Keys(s.quotas)) {
 		q := s.quotas[name]

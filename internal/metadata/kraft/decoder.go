@@ -16,9 +16,10 @@ type decoder struct {
 	version uint32
 }
 
+// fail puts the decoder into its error state, in which Ok returns false.
 func (d *decoder) fail() { d.Span(-1) }
 
-// length reads a length, which is never more than the bytes that are left. Null is -1.
+// length reads the length of a compact string or array; null is -1. A length beyond the remaining bytes is an error.
 func (d *decoder) length() int {
 	n := int64(d.Uvarint()) - 1
 	if n > int64(len(d.Src)) {
@@ -51,8 +52,8 @@ func (d *decoder) principal() model.Principal {
 	return model.Principal{Type: kind, Name: name}
 }
 
-// each calls read for each element of an array, and reports whether the array is not null.
-func (d *decoder) each(read func()) bool {
+// array calls read for each element of an array. It returns false if the array is null.
+func (d *decoder) array(read func()) bool {
 	n := d.length()
 	for i := 0; i < n && d.Ok(); i++ {
 		read()
@@ -60,23 +61,24 @@ func (d *decoder) each(read func()) bool {
 	return n >= 0
 }
 
-// structs is each for an array of structures.
-func (d *decoder) structs(read func()) {
-	d.each(func() {
+// structArray calls read for each element of an array of structures, and skips each element's tagged fields.
+func (d *decoder) structArray(read func()) {
+	d.array(func() {
 		read()
 		d.tags(nil)
 	})
 }
 
-// nodes replaces a list with an array of ids, unless that is null.
+// nodes reads an array of node ids into list. A null array leaves list unchanged.
 func (d *decoder) nodes(list *[]model.NodeID) {
 	var read []model.NodeID
-	if d.each(func() { read = append(read, d.node()) }) {
+	if d.array(func() { read = append(read, d.node()) }) {
 		*list = read
 	}
 }
 
-// tags reads the tagged fields that end a structure. As in Kafka, those that read ignores are skipped.
+// tags reads the tagged fields at the end of a structure, and calls read, unless it is nil, for each. As in Kafka,
+// unknown tags are no error.
 func (d *decoder) tags(read func(tag uint32, field *decoder)) {
 	for n := d.Uvarint(); n > 0 && d.Ok(); n-- {
 		tag := d.Uvarint()

@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// notesMax bounds the lines of a list, and namesMax the names in a line. The rest is counted.
+	// notesMax limits the number of lines, and namesMax the names in one line. The excess appears as "and N more".
 	notesMax = 200
 	namesMax = 5
 )
 
-// notes collects lines for the operator. What is said of many things of one kind takes one line.
+// notes collects messages for the operator. Resources of one kind with the same message share a line, as in "topic a,
+// b, c: message".
 type notes struct {
 	all     []note
 	omitted int
@@ -26,6 +27,7 @@ type note struct {
 	count      int
 }
 
+// add records the message text for a resource, such as the kind "topic" with the name "orders".
 func (n *notes) add(kind, name, text string) {
 	i := slices.IndexFunc(n.all, func(o note) bool { return o.kind == kind && o.text == text })
 	if i < 0 {
@@ -33,7 +35,8 @@ func (n *notes) add(kind, name, text string) {
 			n.omitted++
 			return
 		}
-		i, n.all = len(n.all), append(n.all, note{kind: kind, text: text})
+		i = len(n.all)
+		n.all = append(n.all, note{kind: kind, text: text})
 	}
 	o := &n.all[i]
 	o.count++

@@ -13,7 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// ErrDamaged reports files that Kafka cannot have left behind like that.
+// ErrDamaged reports metadata files that are corrupt or incomplete.
 var ErrDamaged = errors.New("the metadata is damaged; start Kafka, let it recover or fetch the metadata again, and stop it cleanly")
 
 // ErrUnsupported reports metadata of a Kafka that is too old or too new, or beyond a limit.
@@ -36,10 +36,10 @@ type file struct {
 	Position
 }
 
-// Read reads the newest snapshot in dir, which is a DirName, and the log after it. An error means that the metadata
-// cannot be understood. What is understood and cannot be adopted is in Cluster.Refusals.
+// Read replays the newest snapshot in dir, a __cluster_metadata-0 directory, and the log after that snapshot. An error
+// means that the metadata cannot be read. Readable metadata that cannot be adopted is listed in Cluster.Refusals.
 //
-// The end of the log may not be committed. It counts, as it would if this node won the next election.
+// The last records of the log may be uncommitted. They are applied too, as if this node had won the next election.
 func Read(fsys vfs.FS, dir string) (*Cluster, error) {
 	snapshot, segments, err := listFiles(fsys, dir)
 	if err != nil {
@@ -48,7 +48,7 @@ func Read(fsys vfs.FS, dir string) (*Cluster, error) {
 	s := newState()
 	if snapshot.path != "" {
 		if err := s.readSnapshot(fsys, snapshot); err != nil {
-			return nil, s.explain(snapshot.path, err)
+			return nil, s.wrapError(snapshot.path, err)
 		}
 	}
 	for i, segment := range segments {
@@ -57,18 +57,18 @@ func Read(fsys vfs.FS, dir string) (*Cluster, error) {
 			continue
 		}
 		if err := s.readSegment(fsys, segment, snapshot.Position, last); err != nil {
-			return nil, s.explain(segment.path, err)
+			return nil, s.wrapError(segment.path, err)
 		}
 	}
 	c, err := s.convert()
 	if err != nil {
-		return nil, s.explain(dir, err)
+		return nil, s.wrapError(dir, err)
 	}
 	return c, nil
 }
 
-// explain adds the place to an error. A version that is too new is the likely cause of any other error.
-func (s *state) explain(path string, err error) error {
+// wrapError adds the path to an error. If metadata.version is too new, it reports that instead, as the likely cause.
+func (s *state) wrapError(path string, err error) error {
 	if s.features[metadataVersion] > versionMax {
 		err = s.checkVersion()
 	}
@@ -124,6 +124,8 @@ func (s *state) readSnapshot(fsys vfs.FS, f file) error {
 	return nil
 }
 
+// readSegment replays the batches of a segment that follow the snapshot. Only the last segment may end with a torn
+// batch.
 func (s *state) readSegment(fsys vfs.FS, f file, snapshot Position, last bool) error {
 	if f.Offset > s.position.Offset {
 		return damaged("offsets %d to %d are missing", s.position.Offset, f.Offset-1)
@@ -131,11 +133,12 @@ func (s *state) readSegment(fsys vfs.FS, f file, snapshot Position, last bool) e
 	torn, err := eachBatch(fsys, f.path, func(b record.Batch) error {
 		epoch := int32(b.LeaderEpoch())
 		// A node that has fetched a snapshot may still have a longer log of an earlier epoch, which is obsolete.
-		if s.position == snapshot && (b.NextOffset() <= snapshot.Offset || epoch < snapshot.Epoch) {
+		superseded := b.NextOffset() <= snapshot.Offset || epoch < snapshot.Epoch
+		if s.position == snapshot && superseded {
 			return nil
 		}
 		if b.BaseOffset() != s.position.Offset || epoch < s.position.Epoch || b.NextOffset() <= b.BaseOffset() {
-			return damaged("offset %d of epoch %d is due, and the batch has offsets %d to %d of epoch %d",
+			return damaged("expected offset %d of epoch %d, but the batch has offsets %d to %d of epoch %d",
 				s.position.Offset, s.position.Epoch, b.BaseOffset(), b.LastOffset(), epoch)
 		}
 		s.position = Position{Epoch: epoch, Offset: b.NextOffset()}

@@ -68,7 +68,7 @@ func TestLogContinuesTheNewestSnapshot(t *testing.T) {
 	f(Position{3, 10}, 0, files{segmentAt(9): append(batchOf(9, 2, elect), batchOf(10, 2, elect)...)}) // a fetched snapshot
 
 	expectError(t, files{snapshotAt(10, 3): snapshot, segmentAt(12): nil}, ErrDamaged, "offsets 10 to 11 are missing")
-	expectError(t, files{snapshotAt(10, 3): snapshot, segmentAt(10): batchOf(11, 3, elect)}, ErrDamaged, "offset 10 of epoch 3 is due")
+	expectError(t, files{snapshotAt(10, 3): snapshot, segmentAt(10): batchOf(11, 3, elect)}, ErrDamaged, "expected offset 10 of epoch 3")
 	expectError(t, files{snapshotAt(10, 3): snapshot}, ErrDamaged, "no segment")
 	expectError(t, files{snapshotAt(10, 3): batchOf(0, 0, version(7)), segmentAt(10): nil}, ErrDamaged, "incomplete")
 	expectError(t, files{snapshotAt(0, 0): snapshot, segmentAt(0): nil}, nil, "start Kafka once")

@@ -24,14 +24,15 @@ const (
 type recordType struct {
 	name       string
 	versionMax uint32
-	// replay reads the fields and changes the state, which is discarded if they turn out to be malformed. It is nil if
-	// nothing in the record outlasts Kafka's processes.
+	// replay decodes the record's fields and applies them to the state. It need not check for decoding errors: the
+	// caller does, and then discards the whole state. replay is nil for records that an adoption does not need, such as
+	// the fencing of a broker.
 	replay func(*state, *decoder) error
 	// tagged is set if replay reads the tagged fields too.
 	tagged bool
 }
 
-// recordTypes is indexed by Kafka's number. No release has written 6, 13 or 16.
+// recordTypes is indexed by the apiKey of Kafka's schema. No release has written 6, 13 or 16.
 var recordTypes = [...]recordType{
 	0:         {name: "RegisterBrokerRecord", versionMax: 4, replay: (*state).registerBroker},
 	1:         {name: "UnregisterBrokerRecord", replay: (*state).unregisterBroker},
@@ -62,7 +63,7 @@ var recordTypes = [...]recordType{
 	29:        {name: "UnregisterControllerRecord"},
 }
 
-// securityProtocols is indexed by Kafka's number.
+// securityProtocols is indexed by Kafka's id of the protocol.
 var securityProtocols = [...]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 
 func (s *state) registerBroker(d *decoder) error {
@@ -70,7 +71,7 @@ func (s *state) registerBroker(d *decoder) error {
 	b.inZooKeeper = d.version >= 2 && d.Bool()
 	d.Uuid() // the incarnation
 	b.Epoch = model.BrokerEpoch(d.Int64())
-	d.structs(func() {
+	d.structArray(func() {
 		e := meta.Endpoint{Listener: d.text(), Host: d.text(), Port: d.Uint16()}
 		if protocol := int(d.Uint16()); protocol < len(securityProtocols) {
 			e.Protocol = securityProtocols[protocol]
@@ -79,7 +80,11 @@ func (s *state) registerBroker(d *decoder) error {
 		}
 		b.Endpoints = append(b.Endpoints, e)
 	})
-	d.structs(func() { _, _, _ = d.text(), d.Int16(), d.Int16() }) // the features that it supports
+	d.structArray(func() { // the supported features
+		d.text()  // name
+		d.Int16() // lowest version
+		d.Int16() // highest version
+	})
 	if rack := d.nullableText(); rack != nil {
 		b.Rack = *rack
 	}
@@ -96,13 +101,14 @@ func (s *state) registerBroker(d *decoder) error {
 
 func (s *state) unregisterBroker(d *decoder) error {
 	delete(s.brokers, d.node())
-	d.Int64() // its epoch
+	d.Int64() // the broker epoch
 	return nil
 }
 
 func (s *state) changeSetting(d *decoder) error {
 	r := meta.Resource{Type: meta.ResourceType(d.Int8()), Name: d.text()}
-	if name, value := d.text(), d.nullableText(); value == nil {
+	name := d.text()
+	if value := d.nullableText(); value == nil {
 		delete(s.settings[r], name)
 	} else {
 		setIn(s.settings, r, name, *value)
@@ -130,7 +136,8 @@ func (s *state) setMigration(d *decoder) error {
 }
 
 func (s *state) allocateProducerIDs(d *decoder) error {
-	_, _ = d.node(), d.Int64() // the broker and its epoch
+	d.node()  // the broker that got the block of ids
+	d.Int64() // the broker epoch
 	s.nextProducerID = max(s.nextProducerID, model.ProducerID(d.Int64()))
 	return nil
 }
@@ -164,8 +171,10 @@ func (s *state) removeCredential(d *decoder) error {
 
 func (s *state) setToken(d *decoder) error {
 	t := credential.Token{Owner: d.principal(), Requester: d.principal()}
-	d.each(func() { t.Renewers = append(t.Renewers, d.principal()) })
-	t.Issued, t.Max, t.Expiry = model.Timestamp(d.Int64()), model.Timestamp(d.Int64()), model.Timestamp(d.Int64())
+	d.array(func() { t.Renewers = append(t.Renewers, d.principal()) })
+	t.Issued = model.Timestamp(d.Int64())
+	t.Max = model.Timestamp(d.Int64())
+	t.Expiry = model.Timestamp(d.Int64())
 	t.ID = d.text()
 	s.tokens[t.ID] = t
 	return nil
@@ -186,7 +195,7 @@ type quotaValue struct {
 func (s *state) changeQuota(d *decoder) error {
 	var q quotaValue
 	var parts []string
-	d.structs(func() {
+	d.structArray(func() {
 		part := controller.EntityPart{Type: d.text(), Name: d.nullableText()}
 		q.entity = append(q.entity, part)
 		if part.Name == nil {
@@ -195,7 +204,8 @@ func (s *state) changeQuota(d *decoder) error {
 			parts = append(parts, fmt.Sprintf("%s %q", part.Type, *part.Name))
 		}
 	})
-	q.key, q.rate = d.text(), d.Float64()
+	q.key = d.text()
+	q.rate = d.Float64()
 	slices.Sort(parts) // Kafka writes them in any order
 	name := q.key + " of " + strings.Join(parts, " and ")
 	if remove := d.Bool(); remove {

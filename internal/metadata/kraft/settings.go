@@ -13,9 +13,9 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-const changeSetting = "; change or delete it with kafka-configs"
+const settingRemedy = "; change or delete it with kafka-configs"
 
-// describe returns what messages call a resource, and the scope of its settings, which is 0 if the type is unknown.
+// describe returns a resource's kind as messages name it, and the scope of its settings: 0 for an unknown type.
 func describe(r meta.Resource) (kind string, scope settings.Scope) {
 	switch {
 	case r.Type == meta.TopicResource:
@@ -32,6 +32,7 @@ func describe(r meta.Resource) (kind string, scope settings.Scope) {
 	return "resource of type " + strconv.Itoa(int(r.Type)), 0
 }
 
+// settingRecords converts the dynamic settings of all resources. empty is an empty image, for validation.
 func (s *state) settingRecords(empty *meta.Image) (records []meta.Record) {
 	exists := map[meta.Resource]bool{{Type: meta.BrokerResource}: true}
 	for _, t := range s.topics {
@@ -50,23 +51,25 @@ func (s *state) settingRecords(empty *meta.Image) (records []meta.Record) {
 		case mustExist(r) && !exists[r]:
 			s.leftBehind.add(kind, r.Name, "it has settings, and does not exist")
 		default:
-			records = append(records, s.recordsOf(r, empty)...)
+			records = append(records, s.convertSettings(r, empty)...)
 		}
 	}
 	return records
 }
 
-// mustExist reports whether a resource is more than its settings.
+// mustExist reports whether a resource's settings are valid only while the resource exists in the metadata. That is
+// true for topics and brokers. Of groups and subscriptions, the metadata has nothing but the settings.
 func mustExist(r meta.Resource) bool {
 	return r.Type == meta.TopicResource || r.Type == meta.BrokerResource
 }
 
-// recordsOf converts the settings of a resource. It checks each, so as to report all problems, and then all together.
-func (s *state) recordsOf(r meta.Resource, empty *meta.Image) (records []meta.Record) {
+// convertSettings converts the settings of one resource. It validates each setting alone, in order to report all
+// problems, and then their combination.
+func (s *state) convertSettings(r meta.Resource, empty *meta.Image) (records []meta.Record) {
 	change := controller.AlterResource{Resource: r}
-	s.upgrade(r)
+	s.upgradeSettings(r)
 	for _, name := range slices.Sorted(maps.Keys(s.settings[r])) {
-		if value := s.settings[r][name]; s.admit(r, name, value) {
+		if value := s.settings[r][name]; s.checkSetting(r, name, value) {
 			change.Ops = append(change.Ops, controller.ConfigOp{Name: name, Op: controller.SetConfig, Value: &value})
 			records = append(records, &meta.ConfigRecord{Resource: r, Name: name, Value: value})
 		}
@@ -79,18 +82,19 @@ func (s *state) recordsOf(r meta.Resource, empty *meta.Image) (records []meta.Re
 	}
 	if problem != nil {
 		kind, _ := describe(r)
-		s.refusals.add(kind, r.Name, strings.TrimSuffix(problem.Message, ".")+changeSetting)
+		s.refusals.add(kind, r.Name, strings.TrimSuffix(problem.Message, ".")+settingRemedy)
 		return nil
 	}
 	return records
 }
 
-// segmentBytesMin is the least segment.bytes, here and since Kafka 4.
+// segmentBytesMin is the minimum of segment.bytes, in chronik and since Kafka 4.
 const segmentBytesMin = 1 << 20
 
-// upgrade rewrites the settings of a resource that only Kafka 3 accepts.
-func (s *state) upgrade(r meta.Resource) {
-	values, prefix := s.settings[r], ""
+// upgradeSettings replaces a resource's settings that only Kafka 3 accepts by their nearest equivalents.
+func (s *state) upgradeSettings(r meta.Resource) {
+	values := s.settings[r]
+	prefix := ""
 	kind, scope := describe(r)
 	if scope == settings.BrokerScope {
 		prefix = "log."
@@ -113,9 +117,10 @@ func (s *state) upgrade(r meta.Resource) {
 	}
 }
 
-// admit reports whether a setting is kept, and otherwise notes why not. One that has no meaning here is left behind.
-// One that has a meaning, and cannot be stored, is refused: the cluster would behave differently without it.
-func (s *state) admit(r meta.Resource, name, value string) bool {
+// checkSetting reports whether a setting is adopted, and otherwise records the reason. A setting that chronik does not
+// have is left behind. A setting that chronik has but cannot store causes a refusal, because the cluster would behave
+// differently without it.
+func (s *state) checkSetting(r meta.Resource, name, value string) bool {
 	kind, scope := describe(r)
 	if scope == settings.TopicScope && name == "remote.storage.enable" && strings.EqualFold(strings.TrimSpace(value), "true") {
 		s.refusals.add(kind, r.Name, "remote.storage.enable is true, and Kafka's remote segments cannot be read here; "+
@@ -132,11 +137,12 @@ func (s *state) admit(r meta.Resource, name, value string) bool {
 	case isUnknown:
 		s.leftBehind.add(kind, r.Name, name+": "+cmp.Or(unknown.Reason, "there is no such setting"))
 	case isReadOnly:
-		s.refusals.add(kind, r.Name, name+" cannot be set at run time here; put it into server.properties, and delete it with kafka-configs")
+		s.refusals.add(kind, r.Name, name+" cannot be set at run time here; "+
+			"put it into server.properties, and delete it with kafka-configs")
 	case !found || d.Sensitive || d.Type == settings.Password: // the error may quote the value
-		s.refusals.add(kind, r.Name, name+" has a value that is invalid here"+changeSetting)
+		s.refusals.add(kind, r.Name, name+" has a value that is invalid here"+settingRemedy)
 	default:
-		s.refusals.add(kind, r.Name, err.Error()+changeSetting)
+		s.refusals.add(kind, r.Name, err.Error()+settingRemedy)
 	}
 	return false
 }

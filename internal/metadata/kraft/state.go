@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// replayedBytesMax bounds the records that can add to the state, and so the memory. A million partitions take half
-	// of it. Kafka writes a snapshot after each 20 MiB of log.
+	// replayedBytesMax limits the total size of the replayed records, and thereby the memory of the state. A million
+	// partitions take half of the limit. The log adds little, since Kafka writes a snapshot after each 20 MiB.
 	replayedBytesMax = 256 << 20
-	// recordOverhead is added to the bytes of each record.
+	// recordOverhead is counted toward replayedBytesMax for each record, in addition to its size.
 	recordOverhead = 32
 )
 
@@ -38,8 +38,9 @@ type state struct {
 	nextProducerID model.ProducerID
 	brokers        map[model.NodeID]broker
 	topics         map[model.TopicID]*topic
-	// eligible holds, by the topic's name, at least the partitions with an ELR, so that clearing those takes no scan.
-	eligible    map[string]map[*Partition]bool
+	// withELR indexes, by topic name, the partitions that have eligible leader replicas, so that clearELR need not scan
+	// all partitions. It may also contain partitions whose ELR has become empty.
+	withELR     map[string]map[*Partition]bool
 	settings    map[meta.Resource]map[string]string
 	acls        map[model.UUID]acl.Binding
 	credentials map[credentialKey]credential.SCRAM
@@ -69,7 +70,7 @@ func newState() *state {
 		features:    make(map[string]int16),
 		brokers:     make(map[model.NodeID]broker),
 		topics:      make(map[model.TopicID]*topic),
-		eligible:    make(map[string]map[*Partition]bool),
+		withELR:     make(map[string]map[*Partition]bool),
 		settings:    make(map[meta.Resource]map[string]string),
 		acls:        make(map[model.UUID]acl.Binding),
 		credentials: make(map[credentialKey]credential.SCRAM),
@@ -118,7 +119,9 @@ func (s *state) replayControl(r record.Record) error {
 	case record.ControlSnapshotFooter:
 		s.snapshotEnded = true
 	case record.ControlKRaftVersion:
-		if version, level := d.Int16(), d.Int16(); version != 0 || level > 1 {
+		version := d.Int16()
+		level := d.Int16()
+		if version != 0 || level > 1 {
 			return unsupported("kraft.version %d is unknown", level)
 		}
 	case record.ControlKRaftVoters:
@@ -135,14 +138,20 @@ func (s *state) replayControl(r record.Record) error {
 	return nil
 }
 
+// readVoters decodes a VotersRecord into the format of controller.quorum.voters, with each voter's first endpoint.
 func readVoters(d *decoder) string {
 	var voters []string
-	d.structs(func() {
-		id, _, first := d.node(), d.Uuid(), true
-		d.structs(func() {
-			_, host, port := d.text(), d.text(), d.Uint16()
+	d.structArray(func() {
+		id := d.node()
+		d.Uuid() // the directory id
+		first := true
+		d.structArray(func() {
+			d.text() // the listener's name
+			host := d.text()
+			port := d.Uint16()
 			if first {
-				voters, first = append(voters, fmt.Sprintf("%d@%s", id, net.JoinHostPort(host, strconv.Itoa(int(port))))), false
+				voters = append(voters, fmt.Sprintf("%d@%s", id, net.JoinHostPort(host, strconv.Itoa(int(port)))))
+				first = false
 			}
 		})
 		d.Span(4) // the range of kraft.version
@@ -151,14 +160,14 @@ func readVoters(d *decoder) string {
 	return strings.Join(voters, ",")
 }
 
-// replay replays a metadata record, or keeps it until its transaction ends. One that is still open at the end of the log
-// has no effect: the next controller would abort it.
+// replay applies a metadata record, or buffers the record until its metadata transaction ends. A transaction that is
+// still open at the end of the log has no effect, since the next controller would abort it. A record's layout is:
 //
 //	┌──────────────────┬──────────────┬─────────────────┬────────┐
 //	│ frame uvarint, 1 │ type uvarint │ version uvarint │ fields │
 //	└──────────────────┴──────────────┴─────────────────┴────────┘
 func (s *state) replay(value []byte) error {
-	kind, d, err := openRecord(value)
+	kind, d, err := parseHeader(value)
 	if err != nil || kind == noOpType {
 		return err
 	}
@@ -184,9 +193,10 @@ func (s *state) replay(value []byte) error {
 	return nil
 }
 
+// commit applies the buffered records of the metadata transaction that has just ended.
 func (s *state) commit() error {
 	for _, value := range s.pending {
-		kind, d, _ := openRecord(value) // replay has checked it
+		kind, d, _ := parseHeader(value) // replay has checked it
 		if err := s.apply(kind, d); err != nil {
 			return err
 		}
@@ -195,10 +205,11 @@ func (s *state) commit() error {
 	return nil
 }
 
-// openRecord returns a record's type, which is known, and a decoder of its fields.
-func openRecord(value []byte) (uint32, *decoder, error) {
+// parseHeader returns a record's type, and a decoder for its fields. An unknown type or version is an error.
+func parseHeader(value []byte) (uint32, *decoder, error) {
 	d := &decoder{Reader: kbin.Reader{Src: value}}
-	frame, kind := d.Uvarint(), d.Uvarint()
+	frame := d.Uvarint()
+	kind := d.Uvarint()
 	d.version = d.Uvarint()
 	switch {
 	case !d.Ok():
@@ -208,7 +219,8 @@ func openRecord(value []byte) (uint32, *decoder, error) {
 	case kind >= uint32(len(recordTypes)) || recordTypes[kind].name == "":
 		return 0, nil, unsupported("records of type %d are unknown; Apache Kafka %s writes none", kind, releases)
 	case d.version > recordTypes[kind].versionMax:
-		return 0, nil, unsupported("version %d of %s is unknown; Apache Kafka %s writes none", d.version, recordTypes[kind].name, releases)
+		return 0, nil, unsupported("version %d of %s is unknown; Apache Kafka %s writes none",
+			d.version, recordTypes[kind].name, releases)
 	}
 	return kind, d, nil
 }
@@ -222,7 +234,8 @@ func (s *state) apply(kind uint32, d *decoder) error {
 	if !t.tagged {
 		d.tags(nil)
 	}
-	if !d.Ok() || err == nil && len(d.Src) > 0 {
+	trailingBytes := err == nil && len(d.Src) > 0
+	if !d.Ok() || trailingBytes {
 		return damaged("a %s of version %d is malformed", t.name, d.version)
 	}
 	return err

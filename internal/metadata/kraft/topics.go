@@ -10,20 +10,21 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// noLeaderChange is the default of the leader in a PartitionChangeRecord.
+// noLeaderChange is the leader in a PartitionChangeRecord that leaves the leader unchanged.
 const noLeaderChange model.NodeID = -2
 
 func (s *state) addTopic(d *decoder) error {
-	name, id := d.text(), model.TopicID(d.Uuid())
+	name := d.text()
+	id := model.TopicID(d.Uuid())
 	if !controller.ValidTopicName(name) || id == (model.TopicID{}) || s.topics[id] != nil {
-		return damaged("topic %.300q has an invalid name, or an id that is not its own", name)
+		return damaged("topic %.300q has an invalid name, or a missing or duplicate id", name)
 	}
 	s.topics[id] = &topic{name: name, partitions: make(map[int32]*Partition)}
 	return nil
 }
 
-// topicOf reads an id, and returns its topic.
-func (s *state) topicOf(d *decoder) (model.TopicID, *topic, error) {
+// readTopic reads a topic id, and looks the topic up.
+func (s *state) readTopic(d *decoder) (model.TopicID, *topic, error) {
 	id := model.TopicID(d.Uuid())
 	if t := s.topics[id]; t != nil {
 		return id, t, nil
@@ -32,7 +33,7 @@ func (s *state) topicOf(d *decoder) (model.TopicID, *topic, error) {
 }
 
 func (s *state) removeTopic(d *decoder) error {
-	id, t, err := s.topicOf(d)
+	id, t, err := s.readTopic(d)
 	if err != nil {
 		return err
 	}
@@ -43,7 +44,7 @@ func (s *state) removeTopic(d *decoder) error {
 
 func (s *state) addPartition(d *decoder) error {
 	index := d.Int32()
-	_, t, err := s.topicOf(d)
+	_, t, err := s.readTopic(d)
 	if err != nil {
 		return err
 	}
@@ -51,9 +52,11 @@ func (s *state) addPartition(d *decoder) error {
 	for _, list := range [...]*[]model.NodeID{&p.Replicas, &p.ISR, &p.Removing, &p.Adding} {
 		d.nodes(list)
 	}
-	p.Leader, p.LeaderEpoch, p.PartitionEpoch = d.node(), model.LeaderEpoch(d.Int32()), model.PartitionEpoch(d.Int32())
+	p.Leader = d.node()
+	p.LeaderEpoch = model.LeaderEpoch(d.Int32())
+	p.PartitionEpoch = model.PartitionEpoch(d.Int32())
 	if d.version >= 1 {
-		d.each(func() { d.Uuid() }) // the replicas' directories
+		d.array(func() { d.Uuid() }) // the replicas' directories
 	}
 	d.tags(func(tag uint32, field *decoder) {
 		switch tag {
@@ -64,15 +67,15 @@ func (s *state) addPartition(d *decoder) error {
 		}
 	})
 	t.partitions[index] = p
-	s.noteEligible(t, p)
+	s.indexELR(t, p)
 	return nil
 }
 
-// changePartition follows Kafka's PartitionRegistration.merge. The epochs are not in the record: naming a leader, even
-// the same one, raises the leader epoch.
+// changePartition applies a PartitionChangeRecord, as Kafka's PartitionRegistration.merge does. The record contains no
+// epochs. Every change raises the partition epoch, and naming a leader, even the same one, raises the leader epoch.
 func (s *state) changePartition(d *decoder) error {
 	index := d.Int32()
-	_, t, err := s.topicOf(d)
+	_, t, err := s.readTopic(d)
 	if err != nil {
 		return err
 	}
@@ -95,31 +98,32 @@ func (s *state) changePartition(d *decoder) error {
 		p.LeaderEpoch++
 	}
 	p.PartitionEpoch++
-	s.noteEligible(t, p)
+	s.indexELR(t, p)
 	return nil
 }
 
 func (p *Partition) hasELR() bool { return len(p.ELR)+len(p.LastKnownELR) > 0 }
 
-func (s *state) noteEligible(t *topic, p *Partition) {
+func (s *state) indexELR(t *topic, p *Partition) {
 	if p.hasELR() {
-		setIn(s.eligible, t.name, p, true)
+		setIn(s.withELR, t.name, p, true)
 	}
 }
 
 // clearELR empties the ELRs of a topic, or of all if none is named. Kafka does so when min.insync.replicas changes.
 func (s *state) clearELR(d *decoder) error {
-	cleared := s.eligible
+	cleared := s.withELR
 	if name := d.text(); name != "" {
-		cleared = map[string]map[*Partition]bool{name: s.eligible[name]}
-		delete(s.eligible, name)
+		cleared = map[string]map[*Partition]bool{name: s.withELR[name]}
+		delete(s.withELR, name)
 	} else {
-		s.eligible = make(map[string]map[*Partition]bool)
+		s.withELR = make(map[string]map[*Partition]bool)
 	}
 	for _, partitions := range cleared {
 		for p := range partitions {
 			if p.hasELR() {
-				p.ELR, p.LastKnownELR = nil, nil
+				p.ELR = nil
+				p.LastKnownELR = nil
 				p.PartitionEpoch++
 			}
 		}
@@ -127,7 +131,7 @@ func (s *state) clearELR(d *decoder) error {
 	return nil
 }
 
-// sortedTopics returns the topics with the invariants of Topic and Partition.
+// sortedTopics returns the topics sorted by name, and checks the invariants that Topic and Partition document.
 func (s *state) sortedTopics() ([]Topic, error) {
 	topics := make([]Topic, 0, len(s.topics))
 	for id, t := range s.topics {
@@ -138,7 +142,8 @@ func (s *state) sortedTopics() ([]Topic, error) {
 				return nil, damaged("%s-%d is missing", t.name, i)
 			}
 			if len(p.Replicas) > meta.ReplicasMax {
-				return nil, unsupported("%s-%d has %d replicas, and the limit is %d", t.name, i, len(p.Replicas), meta.ReplicasMax)
+				return nil, unsupported("%s-%d has %d replicas, and the limit is %d",
+					t.name, i, len(p.Replicas), meta.ReplicasMax)
 			}
 			if !p.normalize() {
 				return nil, damaged("%s-%d has replicas %v in leader epoch %d", t.name, i, p.Replicas, p.LeaderEpoch)
@@ -148,6 +153,7 @@ func (s *state) sortedTopics() ([]Topic, error) {
 		topics = append(topics, Topic{ID: id, Name: t.name, Partitions: partitions})
 	}
 	slices.SortFunc(topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
+	// Names that differ only in . and _ collide in the names of metrics.
 	byMetric := make(map[string]string, len(topics))
 	for _, t := range topics {
 		metric := strings.ReplaceAll(t.Name, ".", "_")
@@ -161,9 +167,10 @@ func (s *state) sortedTopics() ([]Topic, error) {
 	return topics, nil
 }
 
-// normalize drops former replicas from the other lists, and reports whether the partition is valid.
+// normalize removes duplicates and nodes that are not in Replicas from the other lists, and clears a leader that is no
+// replica. It reports whether the partition is valid.
 func (p *Partition) normalize() bool {
-	among := func(list []model.NodeID) (kept []model.NodeID) {
+	validReplicas := func(list []model.NodeID) (kept []model.NodeID) {
 		for _, n := range list {
 			if n >= 0 && slices.Contains(p.Replicas, n) && !slices.Contains(kept, n) {
 				kept = append(kept, n)
@@ -172,10 +179,10 @@ func (p *Partition) normalize() bool {
 		return kept
 	}
 	for _, list := range [...]*[]model.NodeID{&p.ISR, &p.ELR, &p.LastKnownELR, &p.Adding, &p.Removing} {
-		*list = among(*list)
+		*list = validReplicas(*list)
 	}
 	if !slices.Contains(p.Replicas, p.Leader) {
 		p.Leader = model.NoNode
 	}
-	return len(p.Replicas) > 0 && slices.Equal(among(p.Replicas), p.Replicas) && p.LeaderEpoch >= 0 && p.PartitionEpoch >= 0
+	return len(p.Replicas) > 0 && slices.Equal(validReplicas(p.Replicas), p.Replicas) && p.LeaderEpoch >= 0 && p.PartitionEpoch >= 0
 }
