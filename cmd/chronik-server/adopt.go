@@ -27,7 +27,7 @@ topics, offsets, transactions, settings, ACLs, quotas and users, and clients go 
 It reads the settings as a node does, and checks everything before it changes anything. After an
 interruption, run it again, or run --undo.
 
-Kafka's files stay intact in .kafka in each directory, so that --undo can give them back. They keep
+Kafka's files stay intact in .kafka in each directory, so that --undo can roll back. They keep
 their disk space, whatever retention deletes, until --finish.`
 
 const adoptExamples = `  # what would be adopted, left behind or refused; Kafka may still be running
@@ -53,14 +53,15 @@ func newAdoptCommand() *cobra.Command {
 		Use: "adopt", Short: "Take over the data directories of a stopped Kafka, in place",
 		Long: adoptDescription, Example: adoptExamples, Args: noArguments,
 	}
-	a, f := new(adoptFlags), c.Flags()
+	a := new(adoptFlags)
+	f := c.Flags()
 	f.SortFlags = false
 	f.BoolVar(&a.dryRun, "dry-run", false, "check and report, and change nothing")
-	f.StringVar(&a.Metadata, "metadata", "", "a copy of a dedicated controller's `directory`, in case its metadata is newer")
-	f.BoolVar(&a.DropShareGroups, "drop-share-groups", false, "adopt although the progress of share groups is left behind")
-	f.BoolVar(&a.undo, "undo", false, "give the directories back to Kafka")
+	f.StringVar(&a.Metadata, "metadata", "", "a copy of a dedicated controller's `directory`, used if its metadata is newer")
+	f.BoolVar(&a.DropShareGroups, "drop-share-groups", false, "discard the state of share groups, which cannot be adopted")
+	f.BoolVar(&a.undo, "undo", false, "roll back: return the directories to Kafka")
 	f.BoolVar(&a.DiscardWrites, "discard-writes", false, "with --undo: delete all that was written since the adoption")
-	f.BoolVar(&a.finish, "finish", false, "delete Kafka's files, which ends the way back")
+	f.BoolVar(&a.finish, "finish", false, "delete Kafka's files, after which --undo is impossible")
 	flags := config.NewFlags(f)
 	c.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if err := a.check(); err != nil {
@@ -77,17 +78,20 @@ func newAdoptCommand() *cobra.Command {
 		if _, refused := errors.AsType[adopt.Refusals](err); err != nil && !refused {
 			err = fmt.Errorf("%w\nRemove the cause, and run the same command again", err)
 		}
-		_, written := io.WriteString(cmd.OutOrStdout(), text)
-		return errors.Join(err, written)
+		_, writeErr := io.WriteString(cmd.OutOrStdout(), text)
+		return errors.Join(err, writeErr)
 	}
 	return c
 }
 
+// check rejects flags that contradict each other.
 func (a *adoptFlags) check() error {
+	undoOrFinish := a.undo || a.finish
+	hasAdoptionFlags := a.dryRun || a.Metadata != "" || a.DropShareGroups
 	switch {
 	case a.undo && a.finish:
 		return errors.New("--undo gives Kafka's files back, and --finish deletes them: give one of the two")
-	case (a.undo || a.finish) && (a.dryRun || a.Metadata != "" || a.DropShareGroups):
+	case undoOrFinish && hasAdoptionFlags:
 		return errors.New("--dry-run, --metadata and --drop-share-groups are for the adoption itself, not for --undo or --finish")
 	case a.DiscardWrites && !a.undo:
 		return errors.New("--discard-writes is for --undo")
@@ -95,28 +99,29 @@ func (a *adoptFlags) check() error {
 	return nil
 }
 
-// run does the work, and returns what to print. flags is the command line's part of the settings.
+// run performs the operation that the flags select, and returns the text to print. flags are the configuration flags of
+// the command line, which the suggested start command repeats.
 func (a *adoptFlags) run(flags string) (string, error) {
-	either := func(changed bool, err error, done, needless string) (string, error) {
+	message := func(changed bool, err error, ifChanged, ifUnchanged string) (string, error) {
 		switch {
 		case err != nil:
 			return "", err
 		case changed:
-			return done + "\n", nil
+			return ifChanged + "\n", nil
 		}
-		return needless + "\n", nil
+		return ifUnchanged + "\n", nil
 	}
 	switch {
 	case a.undo:
 		changed, err := adopt.Undo(a.Options)
-		return either(changed, err, "The directories are Kafka's again. Undo the other brokers too, before you start Kafka anywhere.",
+		return message(changed, err, "The directories are Kafka's again. Undo the other brokers too, before you start Kafka anywhere.",
 			"The directories are Kafka's already.")
 	case a.finish:
 		changed, err := adopt.Finish(a.Options)
-		return either(changed, err, "Kafka's files are deleted.", "Kafka's files are deleted already.")
+		return message(changed, err, "Kafka's files are deleted.", "Kafka's files are deleted already.")
 	case a.dryRun:
 		r, err := adopt.Check(a.Options)
-		next, err := either(!r.Adopted, err, "Nothing is refused, and nothing was changed. Run this without --dry-run to adopt.", adoptedAlready)
+		next, err := message(!r.Adopted, err, "Nothing is refused, and nothing was changed. Run this without --dry-run to adopt.", adoptedAlready)
 		return a.describe(r) + next, err
 	}
 	r, err := adopt.Run(a.Options)
@@ -124,13 +129,14 @@ func (a *adoptFlags) run(flags string) (string, error) {
 	if a.Config.InImage {
 		start = "start the container without the command adopt."
 	}
-	next, err := either(!r.Adopted, err, "Adopted. Kafka's files are kept in "+datadir.KafkaDir+" in each directory, until --finish.\n"+
+	next, err := message(!r.Adopted, err, "Adopted. Kafka's files are kept in "+datadir.KafkaDir+" in each directory, until --finish.\n"+
 		"Adopt the other brokers too, and "+start, adoptedAlready)
 	return a.describe(r) + next, err
 }
 
 const adoptedAlready = "The directories are adopted already."
 
+// describe formats a report for the operator. It returns "" if Kafka's metadata was not read.
 func (a *adoptFlags) describe(r *adopt.Report) string {
 	if r.Metadata == nil {
 		return ""
@@ -150,14 +156,16 @@ func (a *adoptFlags) describe(r *adopt.Report) string {
 	return b.String() + "\n"
 }
 
-// progressEvery is how often a long adoption says how far it is.
+// progressEvery is the interval between progress lines.
 const progressEvery = 2 * time.Second
 
-// showProgress returns a function that takes the state of some work, which is printed from time to time until stop.
+// showProgress starts a goroutine that periodically prints the latest progress passed to report. stop ends the
+// goroutine.
 func showProgress(w io.Writer) (report func(step string, done, total int), stop func()) {
 	var line atomic.Pointer[string]
 	var showing sync.WaitGroup
-	stopped, tick := make(chan struct{}), time.NewTicker(progressEvery)
+	stopped := make(chan struct{})
+	tick := time.NewTicker(progressEvery)
 	showing.Go(func() {
 		for {
 			select {
@@ -176,11 +184,16 @@ func showProgress(w io.Writer) (report func(step string, done, total int), stop 
 		}
 		line.Store(&step)
 	}
-	return report, func() { tick.Stop(); close(stopped); showing.Wait() }
+	stop = func() {
+		tick.Stop()
+		close(stopped)
+		showing.Wait()
+	}
+	return report, stop
 }
 
-// settingsFlags returns those of the given flags that are settings, each after a space, as a shell takes them. It
-// leaves out the values of --override, which may be secrets.
+// settingsFlags formats the configuration flags that the user has given, quoted for a shell and each with a leading
+// space. It leaves out the values of --override, which may be secrets.
 func settingsFlags(f *pflag.FlagSet) string {
 	settings := pflag.NewFlagSet("", pflag.ContinueOnError)
 	config.NewFlags(settings)
@@ -200,7 +213,7 @@ func settingsFlags(f *pflag.FlagSet) string {
 	return b.String()
 }
 
-// refuseKafkas returns an error that names the command to run, if one of a node's directories has to be adopted first.
+// refuseUnadopted returns an error that names the command to run, if one of a node's directories has to be adopted first.
 func refuseKafkas(cfg *config.Config, f *pflag.FlagSet) error {
 	err := datadir.RefuseKafkas(vfs.OS(), append([]string{cfg.DataDir}, cfg.LogDirs...))
 	if !errors.Is(err, datadir.ErrKafkas) {

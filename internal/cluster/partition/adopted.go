@@ -9,10 +9,11 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// The first start on Kafka's directories changes logs with these methods, after Load and before the first Apply. They may
-// be called concurrently for different partitions.
+// The methods in this file let a node carry out the adoption plan at its first start on Kafka's directories (ADR 38).
+// They must be called after Load and before the first Apply, and may run concurrently for different partitions.
 
-// ChangeLog opens an existing log, passes it to change, and closes it. The change is durable if it returns nil.
+// ChangeLog opens an existing log, calls change with it, and closes the log. If the result is nil, the change is
+// durable.
 func (s *Set) ChangeLog(name model.TopicPartition, topic model.TopicID, change func(*storage.Log) error) error {
 	at := s.directoryOf(name, topic)
 	if at == nil {
@@ -29,7 +30,8 @@ func (s *Set) ChangeLog(name model.TopicPartition, topic model.TopicID, change f
 	return errors.Join(change(log), log.Close())
 }
 
-// SetAside sets a log aside, if this node has it.
+// SetAside takes a partition's log out of use by renaming its directory, and logs the reason why. It does nothing if
+// this node does not have the log.
 func (s *Set) SetAside(name model.TopicPartition, topic model.TopicID, why string) error {
 	at := s.directoryOf(name, topic)
 	if at == nil {

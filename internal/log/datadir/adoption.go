@@ -13,24 +13,25 @@ import (
 // KafkaDir is the subdirectory in which an adoption keeps Kafka's files.
 const KafkaDir = ".kafka"
 
-// Stage says whose a directory is, according to its MetaFile. Kafka refuses that file at Moving and all later stages.
+// Stage says whether a directory belongs to Kafka or to chronik, or how far its adoption has progressed. The stage is
+// recorded in the MetaFile. From Moving on, that file has a version that Kafka rejects, so Kafka cannot start.
 type Stage string
 
 // The stages. An adoption goes from Kafka through Moving and Building to Adopted, and is undone in the opposite order.
 const (
 	Unformatted Stage = "unformatted" // there is no MetaFile
-	ZooKeeper   Stage = "zookeeper"   // Kafka's, in ZooKeeper mode
-	Kafka       Stage = "kafka"       // Kafka's, in KRaft mode
-	Moving      Stage = "moving"      // all logs are Kafka's, and some may be in KafkaDir
-	Building    Stage = "building"    // Kafka's logs are in KafkaDir; those beside it are chronik's, and count for nothing
-	Adopted     Stage = "adopted"     // chronik's
-	Native      Stage = ""            // chronik's, and never Kafka's
+	ZooKeeper   Stage = "zookeeper"   // belongs to Kafka in ZooKeeper mode
+	Kafka       Stage = "kafka"       // belongs to Kafka in KRaft mode
+	Moving      Stage = "moving"      // Kafka's files are being moved into or out of KafkaDir; chronik has no logs
+	Building    Stage = "building"    // Kafka's files are in KafkaDir; chronik's are incomplete, and may be discarded
+	Adopted     Stage = "adopted"     // belongs to chronik, after an adoption
+	Native      Stage = ""            // was created by chronik
 )
 
-// ErrKafkas reports a directory that a node cannot use until it has been adopted.
+// ErrNotAdopted reports a directory that a node cannot use until it has been adopted.
 var ErrKafkas = errors.New("a node cannot use it yet")
 
-// Owner is what a directory's MetaFile says.
+// Owner says which program, node and cluster a directory belongs to, according to its MetaFile.
 type Owner struct {
 	Stage   Stage
 	Node    model.NodeID
@@ -41,7 +42,7 @@ type Owner struct {
 	LogOnly bool
 }
 
-// ReadOwner reads a directory's MetaFile, which may be Kafka's.
+// ReadOwner reads a directory's MetaFile, whether Kafka or chronik has written it.
 func ReadOwner(fsys vfs.FS, dir string) (Owner, error) {
 	path := filepath.Join(dir, MetaFile)
 	text, err := readMeta(fsys, dir)
@@ -58,11 +59,11 @@ func ReadOwner(fsys vfs.FS, dir string) (Owner, error) {
 	return Owner{Stage: i.stage, Node: i.node, Cluster: i.cluster, Directories: i.adopted, LogOnly: i.log}, nil
 }
 
-// RefuseKafkas returns an error if one of the directories is Kafka's, or is being adopted. It changes nothing, and
-// leaves all other faults to Open.
+// RefuseUnadopted returns an error if one of the directories belongs to Kafka, or is only partly adopted. It changes
+// nothing, and leaves all other problems for Open to report.
 func RefuseKafkas(fsys vfs.FS, dirs []string) error {
 	for _, dir := range dirs {
-		owner, _ := ReadOwner(fsys, dir) // Open reports it
+		owner, _ := ReadOwner(fsys, dir) // Open reports the error
 		if err := owner.Stage.refusal(dir); err != nil {
 			return err
 		}
@@ -85,14 +86,15 @@ func (s Stage) refusal(dir string) error {
 	}
 }
 
-// SetStage durably replaces a directory's MetaFile by one at Moving or Building.
+// SetStage durably replaces a directory's MetaFile by one that records the stage, which is Moving or Building.
 func SetStage(fsys vfs.FS, dir string, stage Stage, node model.NodeID, directories int) error {
 	d := Directory{fs: fsys, Path: dir}
 	return d.write(func(i *identity) { *i = identity{stage: stage, node: node, adopted: directories} })
 }
 
-// CompleteAdoption gives a node's log directories new identities, without a cluster id, and marks them as shut down
-// cleanly. The first is the data directory. It is written last, so that a node starts on all of them or on none.
+// CompleteAdoption takes a node's log directories to the stage Adopted. Each gets a new directory id, no cluster id
+// yet, and the marker of a clean shutdown. logs[0] is the data directory. Its MetaFile is written last, so that a node
+// cannot start before all directories are complete.
 func CompleteAdoption(fsys vfs.FS, logs []string, node model.NodeID, directories int) error {
 	known := make(map[model.DirectoryID]string)
 	for at := len(logs) - 1; at >= 0; at-- {
@@ -113,7 +115,8 @@ func CompleteAdoption(fsys vfs.FS, logs []string, node model.NodeID, directories
 	return nil
 }
 
-// KeepsKafkaFiles reports whether the directory still has Kafka's files, and so frees no space of adopted records.
+// KeepsKafkaFiles reports whether an adopted directory still contains KafkaDir. While it does, deleting adopted
+// segments frees no disk space.
 func (d *Directory) KeepsKafkaFiles() bool {
 	if d.identity().stage != Adopted {
 		return false

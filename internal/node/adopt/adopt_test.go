@@ -283,7 +283,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		w.write("/a", "orders-0/"+segment0+".log", batchAt(0)[:16]+"\x01 an old message")
 		w.write("/b", "orders-1/"+segment0+".log.swap", "")
 		w.write("/a", "orders-1.e21c0494c65c488c958affebdba8f4ae-future/a", "")
-	}, "did not shut down cleanly", "v0 or v1", "compaction is unfinished", "a move between log directories")
+	}, "did not shut down cleanly", "v0 or v1", "compaction is unfinished", "an unfinished move between log directories")
 }
 
 func TestTheInventoryHasEveryLog(t *testing.T) {

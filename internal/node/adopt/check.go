@@ -21,36 +21,37 @@ import (
 
 // Report describes what is adopted on this machine.
 type Report struct {
-	// Adopted is set if an earlier run has done everything. The other fields are then empty.
+	// Adopted is set if an earlier run has completed the adoption. The other fields are then empty.
 	Adopted bool
-	// Interrupted is set if an earlier run, or an Undo, has done a part.
+	// Interrupted is set if an earlier Run or Undo has stopped halfway.
 	Interrupted bool
 	ClusterID   string
 	Metadata    *kraft.Cluster // nil if it cannot be read
 	Directories []string
 	Replicas    int
 	Bytes       int64
-	// LeftBehind lists what is not taken over, as printable lines.
+	// LeftBehind lists what is not adopted, or will behave differently, as lines for the operator.
 	LeftBehind []string
 }
 
-// survey is what the checks have found.
-type survey struct {
+// inspection is the result of the checks: the operator's report, and the replicas to link.
+type inspection struct {
 	Report
 	replicas []*replica
 }
 
-// Check finds out what Run would do, and changes nothing. If Run would refuse, the error is Refusals, and the report has
-// what could be found out nevertheless.
+// Check is a dry run: it reports what Run would do, and changes nothing. If Run would refuse, the error has the type
+// Refusals, and the report contains as much as could be determined.
 func Check(o Options) (*Report, error) {
 	m := newMachine(o)
 	defer m.unlock()
-	return &m.survey().Report, m.refused()
+	return &m.runChecks().Report, m.refused()
 }
 
-// survey makes all checks. It goes on after a refusal where it can, so that the operator gets all at once.
-func (m *machine) survey() *survey {
-	s := new(survey)
+// runChecks inspects the directories, Kafka's metadata and the configuration, and adds each problem to m.refusals. It
+// continues after a problem where possible, so that the operator sees all problems at once.
+func (m *machine) runChecks() *inspection {
+	s := new(inspection)
 	if runtime.GOOS == "windows" {
 		m.refuse("Kafka's directories cannot be adopted on Windows: copy the topics with `chronik mirror`")
 	}
@@ -61,28 +62,29 @@ func (m *machine) survey() *survey {
 	if !m.readStages() {
 		return s
 	}
-	if m.data().Stage == datadir.Adopted {
-		s.Adopted, m.refusals = true, nil // a node may be running
+	if m.dataDir().Stage == datadir.Adopted {
+		s.Adopted = true
+		m.refusals = nil // the directories may be locked by the running node
 		return s
 	}
 	m.checkUser()
 	listings := make(map[*directory]listing)
-	for _, d := range m.all {
+	for _, d := range m.allDirs {
 		s.Directories = append(s.Directories, absolute(d.path))
 		s.Interrupted = s.Interrupted || d.Stage != datadir.Kafka
 		var err error
-		if listings[d], err = m.list(d); err != nil {
+		if listings[d], err = m.listKafkaEntries(d); err != nil {
 			m.refuseError(err)
 			return s
 		}
-		m.checkCluster(s, d)
+		m.checkClusterID(s, d)
 	}
-	m.readMetadata(s, listings[m.all[0]])
-	if m.isController(s, listings[m.data()]) {
+	m.readMetadata(s, listings[m.allDirs[0]])
+	if m.refuseIfController(s, listings[m.dataDir()]) {
 		return s
 	}
 	m.checkConfig(s)
-	for _, d := range m.logs {
+	for _, d := range m.logDirs {
 		m.findReplicas(s, d, listings[d])
 	}
 	m.checkMissing(s)
@@ -90,7 +92,8 @@ func (m *machine) survey() *survey {
 	return s
 }
 
-// listing has Kafka's entries of a directory by name, wherever they are at its stage.
+// listing holds Kafka's files and subdirectories of one directory, by name. Depending on the stage, each is in the
+// directory itself or in .kafka.
 type listing map[string]entry
 
 type entry struct {
@@ -100,13 +103,14 @@ type entry struct {
 
 func (e entry) path() string { return filepath.Join(e.parent, e.Name) }
 
-func (m *machine) list(d *directory) (listing, error) {
-	parents := []string{d.kept("")}
+// listKafkaEntries finds Kafka's entries of a directory, and adds a refusal if one of them cannot be moved.
+func (m *machine) listKafkaEntries(d *directory) (listing, error) {
+	parents := []string{d.kafkaPath("")}
 	switch d.Stage {
 	case datadir.Kafka:
 		parents[0] = d.path
-		if m.hasLogs(d.kept("")) {
-			return nil, fmt.Errorf("%s has the logs of an earlier adoption: move it elsewhere", d.kept(""))
+		if m.hasLogs(d.kafkaPath("")) {
+			return nil, fmt.Errorf("%s has the logs of an earlier adoption: move it elsewhere", d.kafkaPath(""))
 		}
 	case datadir.Moving:
 		parents = append(parents, d.path)
@@ -114,7 +118,7 @@ func (m *machine) list(d *directory) (listing, error) {
 	}
 	found := make(listing)
 	for _, parent := range parents {
-		entries, err := m.entries(parent)
+		entries, err := m.brokerEntries(parent)
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, errFinished(d)
 		}
@@ -128,17 +132,20 @@ func (m *machine) list(d *directory) (listing, error) {
 	for _, e := range found {
 		if err := m.checkMovable(e); err != nil {
 			m.refuseError(err)
-			break // the others have the same cause
+			break // other entries probably fail for the same reason
 		}
 	}
 	return found, nil
 }
 
 func errFinished(d *directory) error {
-	return fmt.Errorf("Kafka's files are gone from %s: the adoption was finished, and the way back is `chronik mirror`", d.kept("")) //nolint:staticcheck // a name
+	//nolint:staticcheck // the message begins with a name
+	return fmt.Errorf("Kafka's files are gone from %s: the adoption was finished and cannot be undone; "+
+		"to return to Kafka, use `chronik mirror`", d.kafkaPath(""))
 }
 
-// checkMovable returns an error if an entry cannot be renamed into .kafka, or its files cannot be linked from beside that.
+// checkMovable returns an error if an entry cannot be renamed into .kafka, or its files cannot be hard-linked from
+// there.
 func (m *machine) checkMovable(e entry) error {
 	if !e.IsDir && !e.Symlink {
 		return nil
@@ -150,11 +157,12 @@ func (m *machine) checkMovable(e entry) error {
 	return vfs.CheckAccess(m.FS, e.path())
 }
 
-// checkCluster reads the cluster id from Kafka's meta.properties.
-func (m *machine) checkCluster(s *survey, d *directory) {
-	owner, err := d.Owner, error(nil)
+// checkClusterID reads the cluster id from Kafka's meta.properties, and checks that all directories have the same id.
+func (m *machine) checkClusterID(s *inspection, d *directory) {
+	var err error
+	owner := d.Owner
 	if d.Stage != datadir.Kafka {
-		owner, err = datadir.ReadOwner(m.FS, d.kept(""))
+		owner, err = datadir.ReadOwner(m.FS, d.kafkaPath(""))
 	}
 	switch {
 	case err != nil:
@@ -164,16 +172,19 @@ func (m *machine) checkCluster(s *survey, d *directory) {
 	case s.ClusterID == "":
 		s.ClusterID = owner.Cluster
 	case s.ClusterID != owner.Cluster:
-		m.refuse("%s belongs to cluster %s, and %s to cluster %s: correct log.dirs", m.all[0].path, s.ClusterID, d.path, owner.Cluster)
+		m.refuse("%s belongs to cluster %s, and %s to cluster %s: correct log.dirs",
+			m.allDirs[0].path, s.ClusterID, d.path, owner.Cluster)
 	}
 }
 
-// readMetadata reads this node's copy of KRaft's log, and takes the controller's instead if that is newer.
-func (m *machine) readMetadata(s *survey, found listing) {
+// readMetadata reads this broker's copy of KRaft's metadata log into s.Metadata. If Options.Metadata names a
+// controller's copy that is newer, it uses that copy.
+func (m *machine) readMetadata(s *inspection, found listing) {
 	m.progress("reading Kafka's metadata", 0, 0)
 	e, ok := found[kraft.DirName]
 	if !ok {
-		m.refuse("%s has no %s: give metadata.log.dir as Kafka had it, and log.dirs in the same order", m.all[0].path, kraft.DirName)
+		m.refuse("%s has no %s: set metadata.log.dir and log.dirs as in Kafka's configuration, in the same order",
+			m.allDirs[0].path, kraft.DirName)
 		return
 	}
 	var err error
@@ -182,7 +193,7 @@ func (m *machine) readMetadata(s *survey, found listing) {
 		return
 	}
 	if m.Metadata != "" {
-		if other, err := m.readController(s.ClusterID); err != nil {
+		if other, err := m.readControllerMetadata(s.ClusterID); err != nil {
 			m.refuseError(fmt.Errorf("--metadata: %w", err))
 		} else if other.Position.Compare(s.Metadata.Position) > 0 {
 			s.Metadata = other
@@ -192,7 +203,8 @@ func (m *machine) readMetadata(s *survey, found listing) {
 	s.LeftBehind = append(s.LeftBehind, s.Metadata.LeftBehind...)
 }
 
-func (m *machine) readController(cluster string) (*kraft.Cluster, error) {
+// readControllerMetadata reads the metadata log in Options.Metadata, which must belong to the given cluster.
+func (m *machine) readControllerMetadata(cluster string) (*kraft.Cluster, error) {
 	owner, err := datadir.ReadOwner(m.FS, m.Metadata)
 	switch {
 	case err != nil:
@@ -201,13 +213,15 @@ func (m *machine) readController(cluster string) (*kraft.Cluster, error) {
 		return nil, fmt.Errorf("%s is not a controller's directory: give the one that has Kafka's %s and %s",
 			m.Metadata, datadir.MetaFile, kraft.DirName)
 	case owner.Cluster != cluster:
-		return nil, fmt.Errorf("%s belongs to cluster %s, and this broker to %s: give a controller of this cluster", m.Metadata, owner.Cluster, cluster)
+		return nil, fmt.Errorf("%s belongs to cluster %s, and this broker to %s: give a controller of this cluster",
+			m.Metadata, owner.Cluster, cluster)
 	}
 	return kraft.Read(m.FS, filepath.Join(m.Metadata, kraft.DirName))
 }
 
-// isController refuses the directory of a dedicated controller. Only brokers write checkpoints.
-func (m *machine) isController(s *survey, found listing) bool {
+// refuseIfController reports whether the node was a dedicated controller, and adds a refusal if so. Such a node is not
+// registered as a broker, and has no recovery point checkpoint, which only brokers write.
+func (m *machine) refuseIfController(s *inspection, found listing) bool {
 	_, isBroker := found[storage.RecoveryPointCheckpoint]
 	isSelf := func(b kraft.Broker) bool { return b.ID == m.Config.NodeID }
 	if isBroker || s.Metadata == nil || slices.ContainsFunc(s.Metadata.Brokers, isSelf) {
@@ -219,7 +233,7 @@ func (m *machine) isController(s *survey, found listing) bool {
 }
 
 // checkConfig refuses settings with which the node would not start.
-func (m *machine) checkConfig(s *survey) {
+func (m *machine) checkConfig(s *inspection) {
 	c := m.Config
 	if s.Metadata != nil {
 		var err error
@@ -236,18 +250,19 @@ func (m *machine) checkConfig(s *survey) {
 		s.LeftBehind = append(s.LeftBehind, fmt.Sprintf("settings %s: %s", strings.Join(i.Names, ", "), i.Reason))
 	}
 	s.LeftBehind = append(s.LeftBehind, c.Warnings...)
-	// A node only warns of this if an earlier release could run with its settings.
+	// At start-up an unknown authorizer can be a mere warning, for compatibility with earlier releases. An adoption
+	// must not silently turn authorization off.
 	if class := c.Static["authorizer.class.name"]; class != "" && c.Authorizer == nil {
 		m.refuse("authorizer.class.name is %s, and chronik runs no Java classes, so every client could do everything: "+
-			"write %s to have ACLs enforced, or leave the setting out", class, settings.StandardAuthorizer)
+			"set it to %s to enforce ACLs, or remove the setting", class, settings.StandardAuthorizer)
 	}
 	if s.Metadata != nil {
 		s.LeftBehind = append(s.LeftBehind, differences(c, s.Metadata)...)
 	}
 }
 
-// topicID returns the id that the metadata has for a partition's topic.
-func (s *survey) topicID(tp model.TopicPartition) (id model.TopicID, ok bool) {
+// topicID looks up the id of a partition's topic in Kafka's metadata.
+func (s *inspection) topicID(tp model.TopicPartition) (id model.TopicID, ok bool) {
 	if s.Metadata == nil {
 		return id, false
 	}

@@ -14,7 +14,7 @@ import (
 // kafka4 is the level of metadata.version 4.0-IV0.
 const kafka4 = 22
 
-// changedDefaults has the topic settings whose default rejects records that Kafka has accepted.
+// changedDefaults lists the topic settings whose default in chronik rejects records that Kafka's default accepts.
 var changedDefaults = [...]struct {
 	name    string
 	applies func(*kraft.Cluster, *kraft.Topic) bool
@@ -34,7 +34,8 @@ var changedDefaults = [...]struct {
 	},
 }
 
-// differences says what the cluster will do differently because a setting is not given.
+// differences returns a line for each way in which the adopted cluster will behave differently from Kafka because a
+// setting is left at its default.
 func differences(c *config.Config, kafka *kraft.Cluster) (lines []string) {
 	stored := make(map[meta.Resource]map[string]string)
 	for _, r := range kafka.Records {
@@ -59,11 +60,12 @@ func differences(c *config.Config, kafka *kraft.Cluster) (lines []string) {
 			}
 		}
 		if len(topics) > 0 {
-			lines = append(lines, fmt.Sprintf("topics without %s, such as %s: %d. %s", d.name, topics[len(topics)-1], len(topics), d.text))
+			lines = append(lines, fmt.Sprintf("topics without %s, such as %s: %d. %s",
+				d.name, topics[len(topics)-1], len(topics), d.text))
 		}
 	}
 	if c.Authorizer == nil && slices.ContainsFunc(kafka.Records, func(r meta.Record) bool { return r.Type() == meta.ACLType }) {
-		lines = append(lines, "the ACLs are kept, and not enforced: write authorizer.class.name="+settings.StandardAuthorizer)
+		lines = append(lines, "the ACLs are kept, but not enforced: set authorizer.class.name="+settings.StandardAuthorizer)
 	}
 	return lines
 }

@@ -1,24 +1,31 @@
-// Package adopt turns the directories of a stopped Kafka broker into those of a node, without copying the logs, and
-// gives them back (docs/adr/0038). It works on one machine, while no node runs. What takes all brokers is decided at
-// their first start, from the inventory that Run writes.
+// Package adopt converts the directories of a stopped Kafka broker into those of a chronik node, without copying the
+// logs (ADR 38). Check is a dry run, Run adopts, Undo rolls back, and Finish deletes Kafka's original files.
+//
+// The package works on one machine, and except for Finish while no node runs. Run ends by writing an inventory of the
+// machine. Decisions that need the inventories of all brokers are made later: see package firststart.
 //
 // # Order of effects
 //
-// Each directory's meta.properties has its datadir.Stage. Run takes all directories through a step, durably, before it
-// begins the next:
+// Each directory's meta.properties records its datadir.Stage. Run completes each step durably in all directories before
+// it begins the next:
 //
-//  1. Kafka's meta.properties gets a second link in .kafka, and is replaced (Moving). The directory of KRaft's log comes
-//     first: without that one Kafka neither starts nor formats.
-//  2. Kafka's other entries are renamed into .kafka (Building).
-//  3. Whatever is beside .kafka is removed, and the partitions, checkpoints and inventory are made. One sync of the file
-//     system makes them durable.
-//  4. The log directories get chronik's identities, the data directory last (Adopted). Only now does a node start.
+//  1. Kafka's meta.properties is hard-linked into .kafka, and replaced by one with the stage Moving. The directory
+//     with KRaft's metadata log comes first, because without that directory Kafka neither starts nor formats.
+//  2. Kafka's other entries are renamed into .kafka. The stage becomes Building.
+//  3. chronik's files from an interrupted run are removed. The partition directories, with hard links to Kafka's
+//     segments, and the checkpoints are created, and one sync of the file system makes them durable. The inventory
+//     is written.
+//  4. The log directories get new ids and the stage Adopted, the data directory last. Only now can a node start.
 //
-// Undo goes through the same stages backwards. A stage says what the files are, not in which direction the work went,
-// so after a crash either Run or Undo may follow.
+// Undo goes through the same stages backwards. A stage describes the state of the files, and not the direction of the
+// work, so either Run or Undo can continue after a crash.
 //
-// Invariants: no file of Kafka's is written, and none is removed before Finish. Finish begins with one rename, after which
-// Undo refuses, and a lock in .kafka keeps the two apart. Entries that belong to neither program, such as lost+found, stay where they are.
+// Invariants:
+//
+//   - Kafka's files are never written, and only Finish removes them.
+//   - Undo never sees a partly deleted .kafka. Finish renames that directory first, and a lock file in it keeps Undo
+//     and Finish from running concurrently.
+//   - Entries that belong to neither program, such as lost+found, stay where they are.
 //
 // Run inspects and links several partitions at a time, and waits for those goroutines.
 package adopt

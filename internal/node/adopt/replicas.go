@@ -27,10 +27,10 @@ import (
 type replica struct {
 	inventory.Replica
 	dir            *directory
-	path           string       // during the checks
-	start, cleaned model.Offset // from Kafka's checkpoints
+	path           string       // where the directory is during the checks, before Run moves it
+	start, cleaned model.Offset // the log start offset and the cleaner offset, from Kafka's checkpoints
 
-	// inspect sets the rest. log stays nil for a directory that is not adopted.
+	// The remaining fields are the results of inspectReplica. log stays nil if the directory is not adopted.
 	log           *storage.KafkaLog
 	producerIDMax model.ProducerID
 	leftBehind    []string
@@ -38,19 +38,21 @@ type replica struct {
 }
 
 const (
-	// replicasAtOnce hides the latency of a disk whose files are not cached.
-	replicasAtOnce = 16
-	// faultsShownMax is how many partitions a refusal names. Often all have the same fault.
+	// replicaConcurrency is how many replicas are processed at a time, to hide the latency of uncached disk reads.
+	replicaConcurrency = 16
+	// faultsShownMax limits how many faulty partitions are named. Often all have the same fault.
 	faultsShownMax = 10
 )
 
-// findReplicas adds the partitions of a log directory to the survey.
-func (m *machine) findReplicas(s *survey, d *directory, found listing) {
+// findReplicas adds the partition directories of a log directory to s.replicas.
+func (m *machine) findReplicas(s *inspection, d *directory, found listing) {
 	if _, clean := found[datadir.CleanFile]; !clean && !d.inUse {
-		m.refuse("Kafka did not shut down cleanly on %s, so its logs may be torn: start it, let it recover, and stop it with SIGTERM", d.path)
+		m.refuse("Kafka did not shut down cleanly on %s, so its logs may be torn: "+
+			"start it, let it recover, and stop it with SIGTERM", d.path)
 	}
-	starts, cleaned := m.readCheckpoint(found, storage.LogStartCheckpoint), m.readCheckpoint(found, storage.CleanerCheckpoint)
-	aside := 0
+	starts := m.readCheckpoint(found, storage.LogStartCheckpoint)
+	cleaned := m.readCheckpoint(found, storage.CleanerCheckpoint)
+	obsolete := 0
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		e := found[name]
 		switch tp, ok := storage.ParsePartitionDir(name); {
@@ -60,13 +62,14 @@ func (m *machine) findReplicas(s *survey, d *directory, found listing) {
 				Replica: inventory.Replica{Name: tp}, dir: d, path: e.path(), start: starts[tp], cleaned: cleaned[tp],
 			})
 		case strings.HasSuffix(name, futureSuffix):
-			m.refuse("%s is a move between log directories: start Kafka, and let it complete", e.path())
+			m.refuse("%s is an unfinished move between log directories: start Kafka, and let it complete", e.path())
 		case strings.HasSuffix(name, "-delete"), strings.HasSuffix(name, "-stray"):
-			aside++
+			obsolete++
 		}
 	}
-	if aside > 0 {
-		s.LeftBehind = append(s.LeftBehind, fmt.Sprintf("directories in %s that Kafka has marked as deleted or stray: %d", d.path, aside))
+	if obsolete > 0 {
+		s.LeftBehind = append(s.LeftBehind, fmt.Sprintf("directories in %s that Kafka has marked as deleted or stray: %d",
+			d.path, obsolete))
 	}
 }
 
@@ -88,7 +91,7 @@ func (m *machine) readCheckpoint(found listing, name string) map[model.TopicPart
 func (m *machine) inParallel(step string, all []*replica, do func(*replica) error) error {
 	var g errgroup.Group
 	var done atomic.Int64
-	g.SetLimit(replicasAtOnce)
+	g.SetLimit(replicaConcurrency)
 	for _, r := range all {
 		g.Go(func() error {
 			err := do(r)
@@ -99,10 +102,11 @@ func (m *machine) inParallel(step string, all []*replica, do func(*replica) erro
 	return g.Wait()
 }
 
-// inspectReplicas inspects the survey's replicas, and keeps those that are adopted.
-func (m *machine) inspectReplicas(s *survey) {
-	_ = m.inParallel("checking partitions", s.replicas, func(r *replica) error { // each keeps its error
-		r.err = m.inspect(s, r)
+// inspectReplicas reads all replicas in s, adds refusals for the faulty ones, and removes from s those that are not
+// adopted.
+func (m *machine) inspectReplicas(s *inspection) {
+	_ = m.inParallel("checking partitions", s.replicas, func(r *replica) error { // the errors are in replica.err
+		r.err = m.inspectReplica(s, r)
 		return nil
 	})
 	var faults []error
@@ -115,12 +119,13 @@ func (m *machine) inspectReplicas(s *survey) {
 		}
 		switch other := seen[r.Name]; {
 		case r.dir.inUse && r.err != nil && !errors.Is(r.err, storage.ErrOldFormat) && !errors.Is(r.err, errShareState):
-			// Kafka is changing the files.
+			// Kafka is still running, so the error may only mean that it has changed a file during the read.
 		case r.err != nil:
 			faults = append(faults, fmt.Errorf("%s: %w", r.path, withRemedy(r.err)))
 		case r.log == nil:
 		case other != nil:
-			faults = append(faults, fmt.Errorf("%s is in both %s and %s: move the older one elsewhere", r.Name, other.dir.path, r.dir.path))
+			faults = append(faults, fmt.Errorf("%s is in both %s and %s: move the older one elsewhere",
+				r.Name, other.dir.path, r.dir.path))
 		default:
 			seen[r.Name] = r
 			s.Replicas++
@@ -136,9 +141,10 @@ func (m *machine) inspectReplicas(s *survey) {
 	s.replicas = slices.DeleteFunc(s.replicas, func(r *replica) bool { return r.log == nil })
 }
 
-// checkMissing reports replicas that the metadata has on this broker, and the directories lack. One without another replica
-// is refused: it would begin empty, and its disk could not be added afterwards.
-func (m *machine) checkMissing(s *survey) {
+// checkMissing looks for replicas that Kafka's metadata assigns to this broker, but that are in none of its
+// directories. A partition's only replica causes a refusal: the partition would start empty, and a forgotten disk
+// cannot be added later. Other missing replicas are only reported.
+func (m *machine) checkMissing(s *inspection) {
 	if s.Metadata == nil {
 		return
 	}
@@ -159,8 +165,10 @@ func (m *machine) checkMissing(s *survey) {
 		}
 	}
 	if len(only) > 0 {
-		m.refuse("partitions whose only replica is on this broker are in none of its directories, such as %s: %d. List every disk in "+
-			"log.dirs. If they are new or lost, make empty directories of their names, or start Kafka and stop it again", only[0], len(only))
+		m.refuse("partitions whose only replica is on this broker are in none of its directories, such as %s: "+
+			"%d. List every disk in "+
+			"log.dirs. If they are new or lost, make empty directories of their names, or start Kafka and stop it again",
+			only[0], len(only))
 	}
 	if len(replicated) > 0 {
 		s.LeftBehind = append(s.LeftBehind, fmt.Sprintf("replicas of this broker that are in none of its directories, such as %s: %d. "+
@@ -171,6 +179,7 @@ func (m *machine) checkMissing(s *survey) {
 var errShareState = errors.New("it has the progress of share groups, which chronik stores differently: " +
 	"let the groups acknowledge all records, and add --drop-share-groups. They then start by share.auto.offset.reset")
 
+// withRemedy adds to an error of inspectReplica what the operator can do about it.
 func withRemedy(err error) error {
 	switch c, corrupt := errors.AsType[*storage.CorruptError](err); {
 	case errors.Is(err, storage.ErrOldFormat):
@@ -184,8 +193,8 @@ func withRemedy(err error) error {
 	return err
 }
 
-// inspect reads what the inventory says about a replica.
-func (m *machine) inspect(s *survey, r *replica) error {
+// inspectReplica reads a replica's topic id, offsets, producers and open transactions into r, for the inventory.
+func (m *machine) inspectReplica(s *inspection, r *replica) error {
 	log, err := storage.InspectKafkaLog(m.FS, r.path, r.start, r.cleaned)
 	if err != nil {
 		return err
@@ -208,7 +217,7 @@ func (m *machine) inspect(s *survey, r *replica) error {
 	} else if err != nil {
 		return err
 	}
-	if err := m.checkFiles(r.path); err != nil {
+	if err := m.checkLinkable(r.path); err != nil {
 		return err
 	}
 	producers := log.Producers()
@@ -226,12 +235,16 @@ func (m *machine) inspect(s *survey, r *replica) error {
 			return err
 		}
 	}
-	r.Start, r.End, r.LastEpoch, r.log = log.Start, log.End, log.LastEpoch, log
+	r.Start = log.Start
+	r.End = log.End
+	r.LastEpoch = log.LastEpoch
+	r.log = log
 	return nil
 }
 
-// checkFiles returns an error if a partition has a file that cannot be linked. Linux links only what one may write.
-func (m *machine) checkFiles(dir string) error {
+// checkLinkable returns an error if a partition directory has a segment file that cannot be hard-linked. Linux
+// (fs.protected_hardlinks) refuses links to another user's files without write access.
+func (m *machine) checkLinkable(dir string) error {
 	files, err := m.FS.ReadDir(dir)
 	if err != nil {
 		return err
@@ -250,7 +263,7 @@ func (m *machine) checkFiles(dir string) error {
 	return nil
 }
 
-func (s *survey) inventory(node model.NodeID) *inventory.Inventory {
+func (s *inspection) inventory(node model.NodeID) *inventory.Inventory {
 	i := &inventory.Inventory{Node: node, ClusterID: s.ClusterID, Metadata: s.Metadata}
 	for _, r := range s.replicas {
 		i.Replicas = append(i.Replicas, r.Replica)

@@ -11,19 +11,19 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Run adopts the directories, or continues an adoption or an Undo that was interrupted. It begins like Check.
+// Run makes all checks, and then adopts the directories. It can continue from an interrupted Run or Undo.
 func Run(o Options) (*Report, error) {
 	m := newMachine(o)
 	defer m.unlock()
-	s := m.survey()
+	s := m.runChecks()
 	if s.Adopted {
-		return &s.Report, m.syncStage(m.data())
+		return &s.Report, m.syncStage(m.dataDir())
 	}
 	if err := m.refused(); err != nil {
 		return &s.Report, err
 	}
 	m.lock(true)
-	for _, d := range m.logs {
+	for _, d := range m.logDirs {
 		if d.Stage == datadir.Kafka && !m.exists(d.join(datadir.CleanFile)) {
 			m.refuse("Kafka was started on %s during the checks: stop it, and run this again", d.path)
 		}
@@ -31,14 +31,14 @@ func Run(o Options) (*Report, error) {
 	if err := m.refused(); err != nil {
 		return &s.Report, err
 	}
-	if err := forEach(m.all, m.syncStage, m.lockOutKafka, m.moveKafkas, m.discard); err != nil {
+	if err := runSteps(m.allDirs, m.syncStage, m.lockOutKafka, m.moveKafkaFiles, m.removeChronikFiles); err != nil {
 		return &s.Report, err
 	}
 	return &s.Report, m.build(s)
 }
 
-// forEach takes all directories through each step before the next.
-func forEach(dirs []*directory, steps ...func(*directory) error) error {
+// runSteps applies each step to all directories before it begins the next step. It stops at the first error.
+func runSteps(dirs []*directory, steps ...func(*directory) error) error {
 	for _, step := range steps {
 		for _, d := range dirs {
 			if err := step(d); err != nil {
@@ -49,36 +49,38 @@ func forEach(dirs []*directory, steps ...func(*directory) error) error {
 	return nil
 }
 
-// syncStage makes a stage durable that a killed run may have set.
+// syncStage makes a directory's stage durable. A killed run may have replaced meta.properties without syncing.
 func (m *machine) syncStage(d *directory) error { return m.FS.SyncDir(d.path) }
 
-// lockOutKafka takes a directory from Kafka to Moving. Its first link shows whether the file system has links at all.
+// lockOutKafka saves Kafka's meta.properties in .kafka, and sets the stage Moving, at which Kafka cannot start. The
+// file is saved as a hard link, so a file system without hard links fails before anything is moved.
 func (m *machine) lockOutKafka(d *directory) error {
 	if d.Stage != datadir.Kafka {
 		return nil
 	}
-	kept := d.kept(datadir.MetaFile)
-	if err := m.FS.RemoveAll(kept); err != nil { // of an interrupted run
+	kept := d.kafkaPath(datadir.MetaFile)
+	if err := m.FS.RemoveAll(kept); err != nil { // left by an interrupted run
 		return err
 	}
-	if err := m.FS.MkdirAll(d.kept("")); err != nil {
+	if err := m.FS.MkdirAll(d.kafkaPath("")); err != nil {
 		return err
 	}
 	if err := m.FS.Link(d.join(datadir.MetaFile), kept); err != nil {
-		return errors.Join(err, errors.New("an adoption needs hard links; without them, use `chronik mirror`"), m.FS.Remove(d.kept("")))
+		return errors.Join(err, errors.New("an adoption needs hard links; without them, use `chronik mirror`"),
+			m.FS.Remove(d.kafkaPath("")))
 	}
-	if err := m.syncBoth(d); err != nil {
+	if err := m.syncBothDirs(d); err != nil {
 		return err
 	}
 	return m.setStage(d, datadir.Moving)
 }
 
-// moveKafkas takes a directory from Moving to Building.
-func (m *machine) moveKafkas(d *directory) error {
+// moveKafkaFiles moves Kafka's entries into .kafka, and advances the stage from Moving to Building.
+func (m *machine) moveKafkaFiles(d *directory) error {
 	if d.Stage != datadir.Moving {
 		return nil
 	}
-	if err := m.moveEntries(d, d.path, d.kept("")); err != nil {
+	if err := m.moveEntries(d, d.path, d.kafkaPath("")); err != nil {
 		return err
 	}
 	return m.setStage(d, datadir.Building)
@@ -86,7 +88,7 @@ func (m *machine) moveKafkas(d *directory) error {
 
 // moveEntries durably renames Kafka's entries into or out of .kafka.
 func (m *machine) moveEntries(d *directory, from, to string) error {
-	entries, err := m.entries(from)
+	entries, err := m.brokerEntries(from)
 	if err != nil {
 		return err
 	}
@@ -96,15 +98,17 @@ func (m *machine) moveEntries(d *directory, from, to string) error {
 			return err
 		}
 	}
-	return m.syncBoth(d)
+	return m.syncBothDirs(d)
 }
 
-func (m *machine) syncBoth(d *directory) error {
-	return errors.Join(m.FS.SyncDir(d.kept("")), m.FS.SyncDir(d.path))
+// syncBothDirs syncs a directory and its .kafka subdirectory.
+func (m *machine) syncBothDirs(d *directory) error {
+	return errors.Join(m.FS.SyncDir(d.kafkaPath("")), m.FS.SyncDir(d.path))
 }
 
-// discard durably removes chronik's entries from a directory, and leaves it at Building.
-func (m *machine) discard(d *directory) error {
+// removeChronikFiles durably removes chronik's entries from a directory at the stage Adopted or Building, and leaves
+// the directory at Building. At earlier stages the entries belong to Kafka, and stay.
+func (m *machine) removeChronikFiles(d *directory) error {
 	if d.Stage != datadir.Adopted && d.Stage != datadir.Building {
 		return nil
 	}
@@ -113,7 +117,7 @@ func (m *machine) discard(d *directory) error {
 			return err
 		}
 	}
-	entries, err := m.entries(d.path)
+	entries, err := m.brokerEntries(d.path)
 	if err != nil {
 		return err
 	}
@@ -126,24 +130,25 @@ func (m *machine) discard(d *directory) error {
 	return m.FS.SyncDir(d.path)
 }
 
-// build takes the log directories from Building to Adopted.
-func (m *machine) build(s *survey) error {
+// build creates chronik's logs and the inventory, and advances the log directories from Building to Adopted.
+func (m *machine) build(s *inspection) error {
 	var paths []string
-	for _, d := range m.logs {
-		if err := m.link(d, s.replicas); err != nil {
+	for _, d := range m.logDirs {
+		if err := m.linkReplicas(d, s.replicas); err != nil {
 			return err
 		}
 		paths = append(paths, d.path)
 	}
-	if err := inventory.Write(m.FS, m.data().path, s.inventory(m.Config.NodeID)); err != nil {
+	if err := inventory.Write(m.FS, m.dataDir().path, s.inventory(m.Config.NodeID)); err != nil {
 		return err
 	}
-	return datadir.CompleteAdoption(m.FS, paths, m.Config.NodeID, len(m.all))
+	return datadir.CompleteAdoption(m.FS, paths, m.Config.NodeID, len(m.allDirs))
 }
 
-// link durably makes the partitions and checkpoints of a log directory.
-func (m *machine) link(d *directory, all []*replica) (err error) {
-	volume, err := m.FS.Volume(d.path) // it reports only the errors of later writes
+// linkReplicas durably creates the partition directories and checkpoints of one log directory. It syncs the whole file
+// system once where that is supported, and otherwise each new file.
+func (m *machine) linkReplicas(d *directory, all []*replica) (err error) {
+	volume, err := m.FS.Volume(d.path) // opened first, because Sync reports only the errors of later writes
 	if err == nil {
 		defer func() { err = errors.Join(err, volume.Close()) }()
 	} else if !errors.Is(err, errors.ErrUnsupported) {
@@ -153,12 +158,13 @@ func (m *machine) link(d *directory, all []*replica) (err error) {
 	logs := make(map[model.TopicPartition]*storage.KafkaLog)
 	for _, r := range all {
 		if r.dir == d {
-			here, logs[r.Name] = append(here, r), r.log
+			here = append(here, r)
+			logs[r.Name] = r.log
 		}
 	}
 	err = m.inParallel("linking partitions in "+d.path, here, func(r *replica) error {
 		to := d.join(r.Name.String())
-		if err := r.log.Link(d.kept(r.Name.String()), to, r.Topic); err != nil || volume != nil {
+		if err := r.log.Link(d.kafkaPath(r.Name.String()), to, r.Topic); err != nil || volume != nil {
 			return err
 		}
 		return m.syncFiles(to)
@@ -183,7 +189,7 @@ func (m *machine) syncFiles(dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		if !isNew(e) {
+		if !needsSync(e) {
 			continue
 		}
 		f, err := m.FS.Open(filepath.Join(dir, e.Name))
@@ -197,7 +203,8 @@ func (m *machine) syncFiles(dir string) error {
 	return m.FS.SyncDir(dir)
 }
 
-// isNew reports whether an entry may be a file that link has written. The lock file is empty, and closing it would release the lock.
-func isNew(e vfs.Info) bool {
+// needsSync reports whether an entry may be a file that linkReplicas has written. Skipping empty files also skips the
+// lock file, which must not be opened: closing it would release the lock.
+func needsSync(e vfs.Info) bool {
 	return !e.IsDir && !e.Symlink && !e.Linked && e.Size > 0
 }

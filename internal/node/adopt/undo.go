@@ -15,25 +15,25 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Undo gives the directories back to Kafka as it left them, also after an interrupted Run or Undo. It reports whether
-// they were not Kafka's already.
+// Undo restores the directories to the state in which Kafka left them. It can continue from an interrupted Run or Undo.
+// changed is false if the directories already belong to Kafka.
 func Undo(o Options) (changed bool, err error) {
 	m := newMachine(o)
 	defer m.unlock()
 	if m.refused() != nil || !m.readStages() {
 		return false, m.refused()
 	}
-	changed = slices.ContainsFunc(m.all, func(d *directory) bool { return d.Stage != datadir.Kafka })
+	changed = slices.ContainsFunc(m.allDirs, func(d *directory) bool { return d.Stage != datadir.Kafka })
 	if !changed {
-		return false, forEach(m.all, m.removeKept)
+		return false, runSteps(m.allDirs, m.removeKafkaDir)
 	}
 	m.checkUser()
 	m.lock(m.refused() == nil)
-	if m.refused() != nil || !m.lockKept() || !m.readStages() { // a node may have run until now
+	if m.refused() != nil || !m.lockKafkaDir() || !m.readStages() { // the stages are read again, now under the locks
 		return false, m.refused()
 	}
-	for _, d := range m.all {
-		m.checkKept(d)
+	for _, d := range m.allDirs {
+		m.checkKafkaFiles(d)
 	}
 	if m.refused() != nil {
 		return false, m.refused()
@@ -43,97 +43,105 @@ func Undo(o Options) (changed bool, err error) {
 			"without the records, offsets, topics and settings written since: save what you need, " +
 			"check that this is the only refusal on every machine, and add --discard-writes"}
 	}
-	backwards := slices.Clone(m.all)
+	backwards := slices.Clone(m.allDirs)
 	slices.Reverse(backwards)
-	if err := forEach(m.all, m.syncStage); err != nil {
+	if err := runSteps(m.allDirs, m.syncStage); err != nil {
 		return false, err
 	}
-	if err := m.discard(m.data()); err != nil { // first, so that no node starts
+	if err := m.removeChronikFiles(m.dataDir()); err != nil { // the data directory first, so that no node can start
 		return true, err
 	}
-	return true, forEach(backwards, m.discard, m.moveBack, m.letKafkaIn, m.removeKept)
+	return true, runSteps(backwards, m.removeChronikFiles, m.restoreKafkaFiles, m.restoreKafkaMetaFile, m.removeKafkaDir)
 }
 
-// lockKept keeps Undo and Finish apart: together they would remove both programs' files. Finish cannot take the
-// directories' own locks, which the node holds. Without .kafka there is nothing to lock, and Undo refuses.
-func (m *machine) lockKept() bool {
-	lock, err := m.FS.Lock(m.data().kept(datadir.LockFile))
+// lockKafkaDir takes the lock in .kafka, and reports whether there is no refusal so far. The lock keeps Undo and Finish
+// from running concurrently, which would delete both chronik's and Kafka's files. The directories' own locks cannot do
+// that, because a running node holds them during Finish. If .kafka is gone, no lock is needed: Undo refuses.
+func (m *machine) lockKafkaDir() bool {
+	lock, err := m.FS.Lock(m.dataDir().kafkaPath(datadir.LockFile))
 	switch {
 	case err == nil:
 		m.locks = append(m.locks, lock)
 	case errors.Is(err, vfs.ErrLocked):
-		m.refuse("another --undo or --finish is at work in %s: wait until it has ended", m.data().path)
+		m.refuse("another --undo or --finish is running in %s: wait until it has ended", m.dataDir().path)
 	case !errors.Is(err, fs.ErrNotExist):
 		m.refuseError(err)
 	}
 	return m.refused() == nil
 }
 
-// checkKept refuses a directory that has lost files of Kafka's, perhaps to somebody who needed space. chronik's may be
-// the only copy then.
-func (m *machine) checkKept(d *directory) {
+// checkKafkaFiles refuses an Undo if files are missing from .kafka, for example because somebody needed disk space.
+// chronik's files, which Undo deletes, may then be the only copy of the data.
+func (m *machine) checkKafkaFiles(d *directory) {
 	switch {
 	case d.Stage == datadir.Kafka:
 		return
-	case !m.exists(d.kept(datadir.MetaFile)):
+	case !m.exists(d.kafkaPath(datadir.MetaFile)):
 		m.refuseError(errFinished(d))
 		return
 	case d.Stage == datadir.Moving:
 		return
-	case d == m.all[0] && !m.exists(d.kept(kraft.DirName)):
-		m.refuse("%s is gone, and Kafka needs it: put it back, or go back with `chronik mirror`", d.kept(kraft.DirName))
+	case d == m.allDirs[0] && !m.exists(d.kafkaPath(kraft.DirName)):
+		m.refuse("%s is gone, and Kafka needs it: put it back, or go back with `chronik mirror`", d.kafkaPath(kraft.DirName))
 	}
-	// Kafka lists all its logs there when it shuts down.
-	logs, _ := storage.ReadOffsetCheckpoint(m.FS, d.kept(""), storage.RecoveryPointCheckpoint) // without it nothing is known
+	// Kafka lists all its logs in this checkpoint when it shuts down. If the file is unreadable, nothing can be
+	// checked.
+	logs, _ := storage.ReadOffsetCheckpoint(m.FS, d.kafkaPath(""), storage.RecoveryPointCheckpoint)
 	var gone []string
 	for tp := range logs {
 		isAdopted := func(in *directory) bool { return in.Stage == datadir.Adopted && m.exists(in.join(tp.String())) }
-		isKept := func(in *directory) bool { return m.exists(in.kept(tp.String())) }
-		if !isKept(d) && !slices.ContainsFunc(m.logs, isKept) && slices.ContainsFunc(m.logs, isAdopted) {
+		isKept := func(in *directory) bool { return m.exists(in.kafkaPath(tp.String())) }
+		if !isKept(d) && !slices.ContainsFunc(m.logDirs, isKept) && slices.ContainsFunc(m.logDirs, isAdopted) {
 			gone = append(gone, tp.String())
 		}
 	}
 	if len(gone) > 0 {
-		m.refuse("partitions are gone from %s, such as %s: %d. Undoing would delete chronik's copies too: put Kafka's back, or go back "+
-			"with `chronik mirror`. To give a partition up, make an empty directory of its name there", d.kept(""), slices.Min(gone), len(gone))
+		m.refuse("partitions are gone from %s, such as %s: %d. Undoing would delete chronik's copies too: "+
+			"put Kafka's back, or go back "+
+			"with `chronik mirror`. To give a partition up, make an empty directory of its name there",
+			d.kafkaPath(""), slices.Min(gone), len(gone))
 	}
 }
 
-// hasServed reports whether a node has got through its first start, which removes the inventory.
+// hasServed reports whether the node may have accepted writes: its first start has removed the inventory.
 func (m *machine) hasServed() bool {
-	return m.data().Stage == datadir.Adopted && !m.exists(inventory.File.Path(m.data().path))
+	return m.dataDir().Stage == datadir.Adopted && !m.exists(inventory.File.Path(m.dataDir().path))
 }
 
-// moveBack takes a directory without entries of chronik's to Moving, with nothing in .kafka but meta.properties.
-func (m *machine) moveBack(d *directory) error {
+// restoreKafkaFiles sets the stage Moving, and moves Kafka's entries except meta.properties out of .kafka. chronik's
+// entries must have been removed.
+func (m *machine) restoreKafkaFiles(d *directory) error {
 	if d.Stage == datadir.Kafka {
 		return nil
 	}
 	if err := m.setStage(d, datadir.Moving); err != nil {
 		return err
 	}
-	return m.moveEntries(d, d.kept(""), d.path)
+	return m.moveEntries(d, d.kafkaPath(""), d.path)
 }
 
-// letKafkaIn takes a directory from Moving to Kafka.
-func (m *machine) letKafkaIn(d *directory) error {
+// restoreKafkaMetaFile puts Kafka's meta.properties back, which changes the stage from Moving to Kafka.
+func (m *machine) restoreKafkaMetaFile(d *directory) error {
 	if d.Stage == datadir.Kafka {
 		return nil
 	}
-	if err := m.FS.Rename(d.kept(datadir.MetaFile), d.join(datadir.MetaFile)); err != nil {
+	if err := m.FS.Rename(d.kafkaPath(datadir.MetaFile), d.join(datadir.MetaFile)); err != nil {
 		return err
 	}
 	d.Stage = datadir.Kafka
-	return m.syncBoth(d)
+	return m.syncBothDirs(d)
 }
 
-// removeKept removes what is left of an adoption in a directory of Kafka's, which does not start with a subdirectory that
-// it does not know.
-func (m *machine) removeKept(d *directory) error {
-	if m.hasLogs(d.kept("")) { // of an earlier adoption, from which this directory was not restored
+// removeKafkaDir removes the emptied .kafka and temporary files from a directory that belongs to Kafka again. Kafka
+// does not start if a log directory has an unknown subdirectory.
+func (m *machine) removeKafkaDir(d *directory) error {
+	if m.hasLogs(d.kafkaPath("")) { // the logs of an earlier adoption, which must not be deleted
 		return nil
 	}
-	for _, path := range []string{d.join(datadir.MetaFile + ".tmp"), d.kept(datadir.MetaFile), d.kept(datadir.LockFile), d.kept("")} {
+	leftovers := []string{
+		d.join(datadir.MetaFile + ".tmp"), d.kafkaPath(datadir.MetaFile), d.kafkaPath(datadir.LockFile), d.kafkaPath(""),
+	}
+	for _, path := range leftovers {
 		if err := m.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -142,45 +150,53 @@ func (m *machine) removeKept(d *directory) error {
 }
 
 func (m *machine) hasLogs(dir string) bool {
-	entries, _ := m.entries(dir) // usually there is no such directory
+	entries, _ := m.brokerEntries(dir) // usually there is no such directory
 	return len(entries) > 0
 }
 
-// finishedDir is the name of .kafka while it is removed. A node's start removes directories with such names too.
+// finishedDir is the name of .kafka while Finish deletes it. A starting node also deletes directories with this suffix.
 const finishedDir = datadir.KafkaDir + "-delete"
 
-// Finish removes Kafka's files, after which there is no Undo. The node may be running. It reports whether there were any.
+// Finish deletes Kafka's original files, after which Undo is impossible. The node may be running. changed is false if
+// the files were already deleted.
 func Finish(o Options) (changed bool, err error) {
 	m := newMachine(o)
 	defer m.unlock()
-	if m.refused() != nil || !m.lockKept() {
+	if m.refused() != nil || !m.lockKafkaDir() {
 		return false, m.refused()
 	}
-	// Directories may have been added since, and Kafka's metadata.log.dir may be gone.
-	for _, d := range m.all {
+	// readStages would be too strict: log directories may have been added, and Kafka's metadata.log.dir may be gone.
+	for _, d := range m.allDirs {
 		if d.Owner, err = datadir.ReadOwner(m.FS, d.path); err != nil {
 			return false, err
 		}
 	}
-	node, err := founding.Open(m.FS, m.data().path, slog.New(slog.DiscardHandler))
+	node, err := founding.Open(m.FS, m.dataDir().path, slog.New(slog.DiscardHandler))
 	switch {
 	case err != nil:
 		return false, err
-	case m.data().Stage != datadir.Adopted || m.data().LogOnly:
-		return false, Refusals{absolute(m.data().path) + " is not the data directory of an adopted node: give that node's settings"}
-	case node != nil && !node.Founded():
-		return false, Refusals{"the node has not completed its first start, and Kafka's files are the only way back: start all nodes first"}
+	case m.dataDir().Stage != datadir.Adopted || m.dataDir().LogOnly:
+		return false, Refusals{absolute(m.dataDir().path) + " is not the data directory of an adopted node: " +
+			"use that node's configuration"}
+	case node != nil && !node.Completed():
+		return false, Refusals{"the node has not completed its first start, and --undo needs Kafka's files: " +
+			"start all nodes first"}
 	}
-	dirs := slices.DeleteFunc(slices.Clone(m.all), func(d *directory) bool {
-		return d.Node != m.data().Node || d.Stage != datadir.Adopted && (d.isLog || d.Stage != datadir.Building)
+	dirs := slices.DeleteFunc(slices.Clone(m.allDirs), func(d *directory) bool {
+		// A separate metadata.log.dir stays at Building, because chronik does not use it.
+		metadataOnly := !d.isLog && d.Stage == datadir.Building
+		adopted := d.Stage == datadir.Adopted || metadataOnly
+		return d.Node != m.dataDir().Node || !adopted
 	})
-	changed = slices.ContainsFunc(dirs, func(d *directory) bool { return m.exists(d.kept("")) || m.exists(d.join(finishedDir)) })
-	return changed, forEach(dirs, m.condemn, m.removeFinished)
+	changed = slices.ContainsFunc(dirs, func(d *directory) bool {
+		return m.exists(d.kafkaPath("")) || m.exists(d.join(finishedDir))
+	})
+	return changed, runSteps(dirs, m.markForDeletion, m.removeFinished)
 }
 
-// condemn durably renames .kafka, so that Undo never finds a part of it.
-func (m *machine) condemn(d *directory) error {
-	if err := m.FS.Rename(d.kept(""), d.join(finishedDir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+// markForDeletion durably renames .kafka to finishedDir, so that Undo never finds a partly deleted .kafka.
+func (m *machine) markForDeletion(d *directory) error {
+	if err := m.FS.Rename(d.kafkaPath(""), d.join(finishedDir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return m.FS.SyncDir(d.path)

@@ -8,7 +8,8 @@ import (
 	"github.com/chronik/chronik/internal/node/adopt/founding"
 )
 
-// openAdoption finds out whether the data directory was Kafka's, and completes the configuration from Kafka's metadata if so.
+// openAdoption sets b.adoption if the data directory was adopted from Kafka. It then also completes the configuration
+// with the voters from Kafka's metadata, where necessary.
 func (b *Broker) openAdoption() (err error) {
 	if b.adoption, err = founding.Open(b.fs, b.config.DataDir, b.logger); err != nil || b.adoption == nil {
 		return err
@@ -27,9 +28,12 @@ func (b *Broker) openAdoption() (err error) {
 	return nil
 }
 
-// registerAdopted calls register, after a node whose directory was Kafka's has done its part of the adoption.
+// registerAdopted is the start-up sequence of an adopted node. It carries out the node's part of the adoption plan,
+// unless an earlier start has done so, and then calls register to register the node with the controller.
 func (b *Broker) registerAdopted(ctx context.Context, o founding.Options, register func() error) error {
-	o.Quorum, o.Partitions, o.Waiting = b.quorum, b.partitions, b.signalWaiting
+	o.Quorum = b.quorum
+	o.Partitions = b.partitions
+	o.Waiting = b.signalWaiting
 	select {
 	case <-b.quorum.Recovered():
 	case <-ctx.Done():
@@ -44,6 +48,7 @@ func (b *Broker) registerAdopted(ctx context.Context, o founding.Options, regist
 	return b.adoption.Registered()
 }
 
+// joinAdopted registers an adopted single node, which is its own only voter.
 func (b standalone) joinAdopted(ctx context.Context) error {
 	o := founding.Options{Registration: b.registration(), Voters: []model.NodeID{b.config.NodeID}}
 	return b.registerAdopted(ctx, o, func() error {
@@ -54,6 +59,7 @@ func (b standalone) joinAdopted(ctx context.Context) error {
 	})
 }
 
+// joinAdopted registers an adopted node of a cluster.
 func (b *clustered) joinAdopted(ctx context.Context) error {
 	c := b.config.Cluster
 	o := founding.Options{Registration: b.registration(), Absent: c.Absent, Network: b.network}

@@ -25,7 +25,11 @@ func absentBrokers(g given) ([]model.NodeID, error) {
 	return nodes, nil
 }
 
-// withVoters returns Config.WithVoters for a single node's settings.
+// withVoters builds Config.WithVoters: a function that evaluates a single node's settings again, as those of a cluster
+// member. An adopted node calls that function if Kafka's metadata shows a cluster, and passes the voters of Kafka's
+// dynamic quorum. A configured controller.quorum.voters takes precedence over those voters.
+//
+// withVoters returns nil if the settings name neither voters nor bootstrap servers.
 func withVoters(g given, from sources, flags *Flags, s Surroundings) func(string) (*Config, error) {
 	if !g.hasAny(votersSetting, bootstrapServers) {
 		return nil
@@ -41,7 +45,8 @@ func withVoters(g given, from sources, flags *Flags, s Surroundings) func(string
 		}
 		added := layer{votersSetting: v}
 		if len(nodes) == 1 && nodes[0].node == nodeID(g) {
-			// The only voter opens its cluster port only if it is told to.
+			// A sole voter would run as a single node. These settings make it open its cluster port for the other
+			// brokers.
 			added = layer{"peers": v, "bootstrap": {Text: "true", Origin: v.Origin, Rank: v.Rank}}
 		}
 		more := from

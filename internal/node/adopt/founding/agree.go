@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// roundBackoff is the pause between rounds of requests.
-	roundBackoff = 50 * time.Millisecond
-	// waitingLogInterval is how often a node says what it waits for.
+	// pollInterval is the pause between rounds of status requests.
+	pollInterval = 50 * time.Millisecond
+	// waitingLogInterval is how often a node logs what it is waiting for.
 	waitingLogInterval = 2 * time.Second
 )
 
-// statuses are those of the peers that have answered in one round.
+// statuses holds the responses of one round of polling. A peer that has not responded has no entry.
 type statuses map[model.NodeID]status
 
-// agree returns once this node has stored the chosen plan.
-func (n *Node) agree(ctx context.Context, o *Options) error {
+// agreeOnPlan polls the peers until this node has stored a plan, and knows that the plan is chosen.
+func (n *Node) agreeOnPlan(ctx context.Context, o *Options) error {
 	if p := n.stored().plan; p != nil {
 		if err := n.checkPlan(o, p); err != nil {
 			return err
@@ -35,11 +35,11 @@ func (n *Node) agree(ctx context.Context, o *Options) error {
 	}
 	logged := time.Now()
 	for {
-		all := n.askPeers(ctx, o)
-		if err := n.step(ctx, o, all); err != nil {
+		all := n.pollPeers(ctx, o)
+		if err := n.fetchOrMakePlan(ctx, o, all); err != nil {
 			return err
 		}
-		if s := n.stored(); s.plan != nil && (s.chosen || isChosen(s.plan, o.Registration.Node, all)) {
+		if n.stored().isChosen(o.Registration.Node, all) {
 			n.mu.Lock()
 			n.mu.stored.chosen = true
 			n.mu.Unlock()
@@ -50,24 +50,25 @@ func (n *Node) agree(ctx context.Context, o *Options) error {
 			n.logger.Info("Waiting for other nodes, to take over from Kafka together", "reason", n.waitingFor(o, all))
 			o.Waiting()
 		}
-		if err := retry.Sleep(ctx, roundBackoff); err != nil {
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
 }
 
-func (n *Node) askPeers(ctx context.Context, o *Options) statuses {
+// pollPeers requests the status of all peers concurrently, and sends this node's inventory to a peer that asks for it.
+func (n *Node) pollPeers(ctx context.Context, o *Options) statuses {
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var requests sync.WaitGroup
 	all := make(statuses)
 	for _, node := range o.Peers {
-		asking.Go(func() {
-			s, err := ask(ctx, o, node, request{})
+		requests.Go(func() {
+			s, err := sendRequest(ctx, o, node, request{})
 			if err == nil && s.WantsInventory && s.ClusterID == n.clusterID {
-				s, err = ask(ctx, o, node, request{Inventory: n.encoded})
+				s, err = sendRequest(ctx, o, node, request{Inventory: n.encodedInventory})
 			}
 			if err != nil {
-				n.logger.Debug("a node has not reported on the adoption", "asked", node, "error", err)
+				n.logger.Debug("a request for a node's adoption status has failed", "asked", node, "error", err)
 				return
 			}
 			mu.Lock()
@@ -75,31 +76,39 @@ func (n *Node) askPeers(ctx context.Context, o *Options) statuses {
 			all[node] = s
 		})
 	}
-	asking.Wait()
+	requests.Wait()
 	return all
 }
 
-// step fetches a plan, or else makes one if that is up to this node.
-func (n *Node) step(ctx context.Context, o *Options, all statuses) error {
-	own, offered := n.stored().plan, false
+// fetchOrMakePlan acts on one round of statuses. It fetches a peer's plan if this node has none, or if the peer has a
+// different plan that is chosen. If no plan is known, and this node is the founder and has all inventories, it makes
+// the plan.
+func (n *Node) fetchOrMakePlan(ctx context.Context, o *Options, all statuses) error {
+	own := n.stored().plan
+	peerHasPlan := false
 	for _, node := range o.Peers {
 		s := all[node]
 		if s.ClusterID != "" && s.ClusterID != n.clusterID {
-			return fmt.Errorf("this node was a broker of Kafka's cluster %s, and node %d of cluster %s: correct the list of voters",
+			return fmt.Errorf("this node was a broker of Kafka's cluster %s, and node %d of cluster %s: "+
+				"correct the list of voters",
 				n.clusterID, node, s.ClusterID)
 		}
-		if s.PlanID.IsZero() || own != nil && (own.ID == s.PlanID || !s.Chosen) {
+		if s.PlanID.IsZero() {
 			continue
 		}
-		offered = true
+		supersedesOwn := own != nil && own.ID != s.PlanID && s.Chosen
+		if own != nil && !supersedesOwn {
+			continue
+		}
+		peerHasPlan = true
 		if fetched, err := n.fetchPlan(ctx, o, node); fetched || err != nil {
 			return err
 		}
 	}
-	if own != nil || offered {
+	if own != nil || peerHasPlan {
 		return nil
 	}
-	brokers := n.collect(o, isFounder(o, all))
+	brokers := n.collectInventories(o, isFounder(o, all))
 	if brokers == nil {
 		return nil
 	}
@@ -107,14 +116,16 @@ func (n *Node) step(ctx context.Context, o *Options, all statuses) error {
 	if err != nil {
 		return fmt.Errorf("%w; go back to Kafka with chronik-server adopt --undo", err)
 	}
-	n.logger.Info("Planned the adoption from the brokers' inventories", "brokers", slices.Sorted(maps.Keys(p.Members)), "voters", p.Voters)
-	return n.store(p, false)
+	n.logger.Info("Planned the adoption from the brokers' inventories",
+		"brokers", slices.Sorted(maps.Keys(p.Members)), "voters", p.Voters)
+	return n.storePlan(p, false)
 }
 
-// fetchPlan stores another node's plan. A request that fails is no error.
+// fetchPlan downloads, checks and stores another node's plan. A failed request is no error: the next round retries it.
 func (n *Node) fetchPlan(ctx context.Context, o *Options, node model.NodeID) (fetched bool, _ error) {
-	s, err := ask(ctx, o, node, request{WantsPlan: true})
-	if err != nil || len(s.Plan) == 0 || n.stored().plan != nil && !s.Chosen {
+	s, err := sendRequest(ctx, o, node, request{WantsPlan: true})
+	received := err == nil && len(s.Plan) > 0
+	if !received || !n.mayStore(s) {
 		n.logger.Debug("a node has not sent its plan", "asked", node, "error", err)
 		return false, nil
 	}
@@ -125,23 +136,30 @@ func (n *Node) fetchPlan(ctx context.Context, o *Options, node model.NodeID) (fe
 	if err := n.checkPlan(o, p); err != nil {
 		return false, err
 	}
-	return true, n.store(p, s.Chosen)
+	return true, n.storePlan(p, s.Chosen)
 }
 
-// checkPlan refuses a plan that was made for another state of this node.
+// mayStore reports whether this node may store the plan in a peer's status. Only a chosen plan replaces a stored one.
+func (n *Node) mayStore(s status) bool { return n.stored().plan == nil || s.Chosen }
+
+// checkPlan rejects a plan that was made for an earlier adoption of this node's directory, or for other voters.
 func (n *Node) checkPlan(o *Options, p *plan.Plan) error {
 	self := o.Registration.Node
 	switch m := p.Members[self]; {
 	case m != nil && m.Directory != o.Registration.Directory:
-		return fmt.Errorf("the other nodes have taken over with an earlier adoption of %s: run chronik-server adopt --undo and adopt "+
-			"on all of them. Or give this node empty directories, to have it copy its replicas from them; it then lacks what only it has", n.dir)
+		return fmt.Errorf("the other nodes have taken over with an earlier adoption of %s: "+
+			"run chronik-server adopt --undo and adopt "+
+			"on all of them. Or start this node on empty directories, so that it replicates from the others; "+
+			"records that only this node has are then lost", n.dir)
 	case m != nil && slices.Contains(p.Voters, self) && !slices.Equal(p.Voters, o.Voters):
-		return fmt.Errorf("the adoption has begun with the voters %v, and this node's configuration differs: name those voters", p.Voters)
+		return fmt.Errorf("the adoption has begun with the voters %v, and this node's configuration differs: "+
+			"name those voters", p.Voters)
 	}
 	return nil
 }
 
-// isFounder reports whether every voter with a lower id is absent. One that answers with an inventory is not.
+// isFounder reports whether this node has to make the plan: it is a voter, and every voter with a lower id is absent. A
+// voter that responds from an adopted directory is present, even if it was declared absent.
 func isFounder(o *Options, all statuses) bool {
 	self := slices.Index(o.Voters, o.Registration.Node)
 	return self >= 0 && !slices.ContainsFunc(o.Voters[:self], func(node model.NodeID) bool {
@@ -149,8 +167,16 @@ func isFounder(o *Options, all statuses) bool {
 	})
 }
 
-// isChosen reports whether the plan that this node has stored is known to be chosen.
-func isChosen(p *plan.Plan, self model.NodeID, all statuses) bool {
+// isChosen reports whether there is a stored plan that is known to be chosen: this node or a peer has learned so
+// before, or a majority of the plan's voters has stored the plan.
+func (own storedPlan) isChosen(self model.NodeID, all statuses) bool {
+	p := own.plan
+	if p == nil {
+		return false
+	}
+	if own.chosen {
+		return true
+	}
 	stored := 0
 	for _, node := range p.Quorum() {
 		if node == self || all[node].PlanID == p.ID {
@@ -165,63 +191,73 @@ func isChosen(p *plan.Plan, self model.NodeID, all statuses) bool {
 	return stored >= isr.Majority(len(p.Voters))
 }
 
-// collect makes this node ask for inventories, or stop that. It returns them once they suffice for a plan.
-func (n *Node) collect(o *Options, founder bool) []plan.Broker {
+// collectInventories turns the collection of inventories on or off, depending on whether this node is the founder.
+// While it is on, Handle asks each polling node for its inventory. The result is nil until the inventories suffice for
+// a plan.
+func (n *Node) collectInventories(o *Options, founder bool) []plan.Broker {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !founder {
-		n.mu.offers = nil
+		n.mu.submissions = nil
 		return nil
 	}
-	if n.mu.offers == nil {
-		n.mu.offers = map[model.NodeID]*offered{
+	if n.mu.submissions == nil {
+		n.mu.submissions = map[model.NodeID]*submission{
 			o.Registration.Node: {plan.Broker{Inventory: n.inventory, Registration: o.Registration}, o.Voters},
 		}
 	}
 	var brokers []plan.Broker
-	for _, offer := range n.mu.offers {
-		brokers = append(brokers, offer.Broker)
+	for _, submitted := range n.mu.submissions {
+		brokers = append(brokers, submitted.Broker)
 	}
-	n.mu.blocked = blocker(o, n.mu.offers, plan.Needed(plan.Newest(brokers), o.Voters))
+	n.mu.blocked = blockedReason(o, n.mu.submissions, plan.RequiredNodes(plan.NewestMetadata(brokers), o.Voters))
 	if n.mu.blocked != "" {
 		return nil
 	}
 	return brokers
 }
 
-// blocker says why the founder cannot make a plan from these offers, or returns "".
-func blocker(o *Options, offers map[model.NodeID]*offered, needed []model.NodeID) string {
-	founder, voting := o.Registration.Node, 0
-	for _, node := range slices.Sorted(maps.Keys(offers)) {
-		isVoter, its := slices.Contains(o.Voters, node), offers[node].voters
-		if (isVoter || len(its) > 0) && !slices.Equal(its, o.Voters) {
-			return fmt.Sprintf("node %d was given the voters %v, and node %d %v: give all nodes the same controller.quorum.voters",
-				founder, o.Voters, node, its)
+// blockedReason explains why the founder cannot make a plan from these submissions yet. It returns "" if it can.
+func blockedReason(o *Options, submissions map[model.NodeID]*submission, needed []model.NodeID) string {
+	founder := o.Registration.Node
+	votersPresent := 0
+	for _, node := range slices.Sorted(maps.Keys(submissions)) {
+		isVoter := slices.Contains(o.Voters, node)
+		nodeVoters := submissions[node].voters
+		mustMatch := isVoter || len(nodeVoters) > 0
+		if mustMatch && !slices.Equal(nodeVoters, o.Voters) {
+			return fmt.Sprintf("node %d was given the voters %v, and node %d %v: "+
+				"give all nodes the same controller.quorum.voters",
+				founder, o.Voters, node, nodeVoters)
 		}
 		if isVoter {
-			voting++
+			votersPresent++
 		}
 	}
-	missing := slices.DeleteFunc(needed, func(node model.NodeID) bool { return offers[node] != nil || slices.Contains(o.Absent, node) })
+	missing := slices.DeleteFunc(needed, func(node model.NodeID) bool {
+		return submissions[node] != nil || slices.Contains(o.Absent, node)
+	})
 	switch {
 	case len(missing) > 0:
 		return fmt.Sprintf("node %d lacks the inventories of the brokers %v: %s", founder, missing, missingAdvice)
-	case voting < isr.Majority(len(o.Voters)):
-		return fmt.Sprintf("a majority of the voters %v is needed, and too many are absent: name other brokers in controller.quorum.voters", o.Voters)
+	case votersPresent < isr.Majority(len(o.Voters)):
+		return fmt.Sprintf("a majority of the voters %v is needed, and too many are absent: "+
+			"name other brokers in controller.quorum.voters", o.Voters)
 	}
 	return ""
 }
 
-const missingAdvice = "run chronik-server adopt there and start them; name those that are gone for good in the voters' adopt.absent.brokers"
+const missingAdvice = "run chronik-server adopt there and start them; " +
+	"name those that are gone for good in the voters' adopt.absent.brokers"
 
-// waitingFor says why this node has no chosen plan yet.
+// waitingFor explains to the operator why this node has no chosen plan yet.
 func (n *Node) waitingFor(o *Options, all statuses) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
 	case n.mu.stored.plan != nil:
 		return fmt.Sprintf("the plan is made, and a majority of the voters %v has to be up", n.mu.stored.plan.Voters)
-	case n.mu.offers != nil:
+	case n.mu.submissions != nil:
 		return n.mu.blocked
 	}
 	var missing []model.NodeID

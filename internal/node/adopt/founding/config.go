@@ -13,13 +13,18 @@ import (
 	"github.com/chronik/chronik/internal/node/config"
 )
 
-// CheckConfig returns the configuration with which a Kafka broker continues, or says what the operator has to change.
-// That is c, unless c describes a single node and Kafka's metadata a cluster.
+// CheckConfig compares a broker's configuration with Kafka's metadata, and returns the configuration to run with. That
+// is usually c. If c describes a single node but the metadata shows a cluster, as with a dynamic quorum (KIP-853), the
+// result is c with the voters added. An error tells the operator which settings to change.
 func CheckConfig(c *config.Config, kafka *kraft.Cluster) (*config.Config, error) {
-	needed, voters := plan.Needed(kafka, []model.NodeID{c.NodeID}), dynamicVoters(kafka)
-	clustered := len(needed) > 1 || len(voters) > 1 && slices.Contains(voters, c.NodeID)
+	needed := plan.RequiredNodes(kafka, []model.NodeID{c.NodeID})
+	voters := dynamicVoters(kafka)
+	oneOfSeveralVoters := len(voters) > 1 && slices.Contains(voters, c.NodeID)
+	clustered := len(needed) > 1 || oneOfSeveralVoters
 	isBroker := func(node model.NodeID) bool {
-		return slices.Contains(needed, node) || slices.ContainsFunc(kafka.Brokers, func(b kraft.Broker) bool { return b.ID == node })
+		return slices.Contains(needed, node) || slices.ContainsFunc(kafka.Brokers, func(b kraft.Broker) bool {
+			return b.ID == node
+		})
 	}
 	refuse := func(cause string, args ...any) (*config.Config, error) {
 		return nil, fmt.Errorf("%s: %s", fmt.Sprintf(cause, args...), votersAdvice(kafka, needed))
@@ -50,7 +55,7 @@ func CheckConfig(c *config.Config, kafka *kraft.Cluster) (*config.Config, error)
 	return c, nil
 }
 
-// dynamicVoters returns the voters of a dynamic quorum.
+// dynamicVoters returns the voters' ids if Kafka had a dynamic quorum, and nil otherwise.
 func dynamicVoters(kafka *kraft.Cluster) (voters []model.NodeID) {
 	for item := range strings.SplitSeq(kafka.QuorumVoters, ",") {
 		id, _, _ := strings.Cut(item, "@")
@@ -61,13 +66,16 @@ func dynamicVoters(kafka *kraft.Cluster) (voters []model.NodeID) {
 	return voters
 }
 
-// votersAdvice says how to make some of the brokers the voters.
+// votersAdvice suggests settings that make up to three of the brokers the voters.
 func votersAdvice(kafka *kraft.Cluster, brokers []model.NodeID) string {
 	if len(brokers) == 1 {
 		return "for a single node, write process.roles=broker,controller, and leave controller.quorum.voters and " +
 			"controller.quorum.bootstrap.servers out"
 	}
-	const voters, port = 3, 9192
+	const (
+		voters = 3
+		port   = 9192
+	)
 	var items []string
 	for _, node := range brokers[:min(len(brokers), voters)] {
 		host := "HOST"
@@ -84,13 +92,16 @@ func votersAdvice(kafka *kraft.Cluster, brokers []model.NodeID) string {
 	return advice
 }
 
-// Config returns the configuration with which this node runs: see CheckConfig.
+// Config returns the configuration with which this node runs: c, completed with Kafka's voters if c describes a single
+// node although the node is part of a cluster. The voters come from the inventory at the first start, and from the plan
+// afterwards.
 func (n *Node) Config(c *config.Config) (*config.Config, error) {
 	if n.inventory != nil {
 		return CheckConfig(c, n.inventory.Metadata)
 	}
 	p := n.stored().plan
-	if c.Cluster != nil || c.WithVoters == nil || len(p.Members) == 1 && len(p.Voters) == 1 {
+	singleNode := len(p.Members) == 1 && len(p.Voters) == 1
+	if c.Cluster != nil || c.WithVoters == nil || singleNode {
 		return c, nil
 	}
 	return c.WithVoters(p.KafkaVoters)

@@ -23,8 +23,8 @@ const (
 // request asks a node for its status. Its field names, and those of status, are sent as JSON.
 type request struct {
 	Registration controller.RegisterBroker
-	Voters       []model.NodeID `json:",omitempty"` // as in Options
-	// Inventory is the sender's file, if the receiver wants it.
+	Voters       []model.NodeID `json:",omitempty"` // the sender's Options.Voters
+	// Inventory is the sender's encoded inventory. It is sent only after a status with WantsInventory.
 	Inventory []byte `json:",omitempty"`
 	// WantsPlan asks for status.Plan.
 	WantsPlan bool `json:",omitempty"`
@@ -32,25 +32,27 @@ type request struct {
 
 // status is the response to a request.
 type status struct {
-	// ClusterID is "" if the node's directory was never Kafka's.
+	// ClusterID is the id of the Kafka cluster, or "" if the responding node was not adopted.
 	ClusterID string
-	// PlanID is that of the stored plan, or zero. Plan is its file.
+	// PlanID identifies the node's stored plan, and is zero if there is none. Plan is the encoded plan, if it was
+	// requested. Chosen is set if the node knows that a majority of the voters has stored the plan.
 	PlanID model.UUID
 	Plan   []byte `json:",omitempty"`
 	Chosen bool   `json:",omitempty"`
-	// WantsInventory is set by the founder, until it has the inventory of the sender's process.
+	// WantsInventory is set by the founder until it has an inventory from the requesting node's current incarnation.
 	WantsInventory bool `json:",omitempty"`
-	// Blocked says what the founder waits for.
+	// Blocked is the founder's explanation of why it cannot make the plan yet.
 	Blocked string `json:",omitempty"`
 }
 
-// offered is what the founder has of one broker. It is immutable.
-type offered struct {
+// submission is what one broker has sent to the founder: its inventory, registration and configured voters. It is
+// immutable.
+type submission struct {
 	plan.Broker
 	voters []model.NodeID
 }
 
-// Handle serves membership.KindAdoption. n may be nil.
+// Handle answers a peer's request of the kind membership.KindAdoption. n is nil on a node that was not adopted.
 func (n *Node) Handle(from model.NodeID, body []byte) ([]byte, error) {
 	if n == nil {
 		return json.Marshal(status{})
@@ -59,21 +61,22 @@ func (n *Node) Handle(from model.NodeID, body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, &r); err != nil {
 		return nil, fmt.Errorf("decode a request about the adoption: %w", err)
 	}
-	var offer *offered
+	var submitted *submission
 	if len(r.Inventory) > 0 {
 		i, err := inventory.Decode[inventory.Inventory](r.Inventory)
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("the inventory of node %d: %w", from, err)
 		case i.Node != from || r.Registration.Node != from || i.ClusterID != n.clusterID || i.Metadata == nil:
-			return nil, errors.New("the inventory is of another node or cluster")
+			return nil, errors.New("the inventory belongs to another node or cluster")
 		}
-		offer = &offered{plan.Broker{Inventory: i, Registration: r.Registration}, r.Voters}
+		submitted = &submission{plan.Broker{Inventory: i, Registration: r.Registration}, r.Voters}
 	}
-	return json.Marshal(n.respond(from, &r, offer))
+	return json.Marshal(n.respond(from, &r, submitted))
 }
 
-func (n *Node) respond(from model.NodeID, r *request, offer *offered) status {
+// respond returns this node's status. On the founder it also records the sender's submission, which may be nil.
+func (n *Node) respond(from model.NodeID, r *request, submitted *submission) status {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := status{ClusterID: n.clusterID, Chosen: n.mu.stored.chosen}
@@ -83,37 +86,39 @@ func (n *Node) respond(from model.NodeID, r *request, offer *offered) status {
 			s.Plan = stored.encoded
 		}
 	}
-	if n.mu.offers == nil {
+	if n.mu.submissions == nil {
 		return s
 	}
-	if offer != nil {
-		n.addOfferLocked(offer)
+	if submitted != nil {
+		n.addSubmissionLocked(submitted)
 	}
-	have := n.mu.offers[from]
-	s.WantsInventory, s.Blocked = have == nil || have.Registration.Incarnation != r.Registration.Incarnation, n.mu.blocked
+	have := n.mu.submissions[from]
+	s.WantsInventory = have == nil || have.Registration.Incarnation != r.Registration.Incarnation
+	s.Blocked = n.mu.blocked
 	return s
 }
 
-// addOfferLocked adds an offer. Brokers whose metadata ends at the same position share one copy of it, which is by far
-// the largest part.
-func (n *Node) addOfferLocked(offer *offered) {
-	for _, other := range n.mu.offers {
-		if kafka := other.Inventory.Metadata; kafka.Position == offer.Inventory.Metadata.Position {
-			offer.Inventory.Metadata = kafka
+// addSubmissionLocked records a submission. To save memory, inventories whose metadata ends at the same position share
+// one copy of the metadata, which is by far their largest part.
+func (n *Node) addSubmissionLocked(submitted *submission) {
+	for _, other := range n.mu.submissions {
+		if kafka := other.Inventory.Metadata; kafka.Position == submitted.Inventory.Metadata.Position {
+			submitted.Inventory.Metadata = kafka
 		}
 	}
-	n.mu.offers[offer.Inventory.Node] = offer
+	n.mu.submissions[submitted.Inventory.Node] = submitted
 }
 
-// ask sends a request as this node.
-func ask(ctx context.Context, o *Options, node model.NodeID, r request) (s status, err error) {
+// sendRequest adds this node's registration and voters to r, sends r to a peer, and returns the peer's status.
+func sendRequest(ctx context.Context, o *Options, node model.NodeID, r request) (s status, err error) {
 	timeout := statusTimeout
 	if r.WantsPlan || len(r.Inventory) > 0 {
 		timeout = transferTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r.Registration, r.Voters = o.Registration, o.Voters
+	r.Registration = o.Registration
+	r.Voters = o.Voters
 	body, err := json.Marshal(r)
 	if err == nil {
 		body, err = o.Network.RequestSince(ctx, model.Protocol4, node, membership.KindAdoption, body)

@@ -25,14 +25,14 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Options is what Run needs.
+// Options are the arguments of Run.
 type Options struct {
-	// Registration is this node's.
+	// Registration is the command with which this node will register with the controller.
 	Registration controller.RegisterBroker
-	// Peers are the other nodes in the configuration. Voters are those and this node, sorted, if it is one of the first
-	// voters, and nil otherwise.
+	// Peers are the other nodes that the configuration names. If this node is one of the initial voters, Voters lists
+	// the peers and this node, sorted. Otherwise Voters is nil.
 	Peers, Voters []model.NodeID
-	// Absent are the brokers that the founder does not wait for.
+	// Absent lists the brokers that the founder does not wait for (adopt.absent.brokers).
 	Absent []model.NodeID
 	// Network is nil on a single node.
 	Network    membership.Network
@@ -42,39 +42,41 @@ type Options struct {
 	Waiting func()
 }
 
-// Node is the adoption's state on one node. Handle may be called concurrently with everything.
+// Node is the state of the adoption on one node. Handle may be called concurrently with all other methods.
 type Node struct {
 	fs        vfs.FS
 	dir       string
 	logger    *slog.Logger
 	clusterID string
-	// inventory is nil once this node has done its part. Handle does not use it, nor encoded, which is its file.
-	inventory *inventory.Inventory
-	encoded   []byte
+	// inventory is this node's inventory, and encodedInventory the content of its file. Both are nil once the node has
+	// applied the plan. Handle uses neither, so they need no lock.
+	inventory        *inventory.Inventory
+	encodedInventory []byte
 
 	mu struct {
 		sync.Mutex
 		stored storedPlan
-		// offers is nil unless this node is the founder, and has no plan yet.
-		offers map[model.NodeID]*offered
+		// submissions has the inventories received so far. It is nil unless this node is the founder and has no plan
+		// yet.
+		submissions map[model.NodeID]*submission
 		// blocked says why the founder has made no plan yet.
 		blocked string
 	}
 }
 
-// storedPlan is the plan in a node's directory; the zero value is none.
+// storedPlan is the plan in a node's data directory. The zero value means that there is none.
 type storedPlan struct {
 	plan    *plan.Plan
-	encoded []byte
-	chosen  bool
+	encoded []byte // the content of the file
+	chosen  bool   // a majority of the voters is known to have stored the plan
 }
 
-// Open reads the adoption's files in a data directory. It returns nil if the directory was never Kafka's.
+// Open reads the inventory and the plan in a data directory. It returns nil if the directory was not adopted.
 func Open(fsys vfs.FS, dataDir string, logger *slog.Logger) (*Node, error) {
 	n := &Node{fs: fsys, dir: dataDir, logger: logger}
 	s := &n.mu.stored
 	var err error
-	if n.inventory, n.encoded, err = read[inventory.Inventory](n, inventory.File); err != nil {
+	if n.inventory, n.encodedInventory, err = read[inventory.Inventory](n, inventory.File); err != nil {
 		return nil, err
 	}
 	if s.plan, s.encoded, err = read[plan.Plan](n, inventory.PlanFile); err != nil {
@@ -83,8 +85,9 @@ func Open(fsys vfs.FS, dataDir string, logger *slog.Logger) (*Node, error) {
 	switch {
 	case n.inventory != nil:
 		n.clusterID = n.inventory.ClusterID
-	case s.plan != nil:
-		n.clusterID, s.chosen = s.plan.ClusterID, true
+	case s.plan != nil: // the inventory is removed only after the plan is chosen
+		n.clusterID = s.plan.ClusterID
+		s.chosen = true
 	default:
 		return nil, nil
 	}
@@ -101,12 +104,12 @@ func read[T any](n *Node, name inventory.Name) (v *T, encoded []byte, err error)
 	return v, encoded, nil
 }
 
-// ClusterID returns Kafka's.
+// ClusterID returns the id of the Kafka cluster, which the adopted cluster keeps.
 func (n *Node) ClusterID() string { return n.clusterID }
 
-// Founded reports whether this node has done its part, and some node has registered with the new cluster. It must not be
-// called while Run runs.
-func (n *Node) Founded() bool { return n.inventory == nil && len(n.stored().plan.Image) == 0 }
+// Completed reports whether the first start is over: this node has applied the plan, and some node has registered with
+// the new cluster. It must not be called concurrently with Run.
+func (n *Node) Completed() bool { return n.inventory == nil && len(n.stored().plan.Image) == 0 }
 
 func (n *Node) stored() storedPlan {
 	n.mu.Lock()
@@ -114,8 +117,9 @@ func (n *Node) stored() storedPlan {
 	return n.mu.stored
 }
 
-// store makes a plan durable, and then tells other nodes of it.
-func (n *Node) store(p *plan.Plan, chosen bool) error {
+// storePlan writes a plan durably. Only then does the plan appear in this node's status, where peers count it as a
+// vote.
+func (n *Node) storePlan(p *plan.Plan, chosen bool) error {
 	encoded, err := inventory.Encode(p)
 	if err == nil {
 		err = inventory.PlanFile.Write(n.fs, n.dir, encoded)
@@ -125,36 +129,40 @@ func (n *Node) store(p *plan.Plan, chosen bool) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.mu.stored, n.mu.offers = storedPlan{p, encoded, chosen}, nil
+	n.mu.stored = storedPlan{p, encoded, chosen}
+	n.mu.submissions = nil
 	return nil
 }
 
-// Run returns once this node may register. The disks, the quorum and the network must be running. It does nothing on a
-// node that has registered before.
+// Run agrees on the plan with the other nodes, applies it, and initializes the metadata quorum. Afterwards the node may
+// register. The disks, the quorum and the network must be running. Run does nothing on a node that has registered
+// before.
 func (n *Node) Run(ctx context.Context, o Options) error {
 	if n.inventory != nil {
-		if err := n.agree(ctx, &o); err != nil {
+		if err := n.agreeOnPlan(ctx, &o); err != nil {
 			return err
 		}
-		if err := n.carryOut(&o); err != nil {
+		if err := n.applyPlan(&o); err != nil {
 			return err
 		}
 	}
-	return n.begin(ctx, &o)
+	return n.initQuorum(ctx, &o)
 }
 
-// logsAtOnce is how many logs get their markers at the same time. Each waits for syncs.
-const logsAtOnce = 16
+// appendConcurrency is how many logs get their markers at a time. Each append mostly waits for fsync.
+const appendConcurrency = 16
 
-// carryOut does this node's part of the chosen plan.
-func (n *Node) carryOut(o *Options) error {
+// applyPlan does this node's part of the chosen plan: it sets stray logs aside, and appends the missing transaction
+// markers. It then removes the inventory, which marks this work as done.
+func (n *Node) applyPlan(o *Options) error {
 	p := n.stored().plan
 	for _, warning := range p.Warnings {
 		n.logger.Warn("The adoption needs attention", "detail", warning)
 	}
 	m := p.Members[o.Registration.Node]
 	if m == nil {
-		n.logger.Warn("The cluster was adopted without this node, which joins it now; its replicas count once they have caught up")
+		n.logger.Warn("The cluster was adopted without this node, which joins it now; " +
+			"its replicas count once they have caught up")
 		m = new(plan.Member)
 	}
 	for _, stray := range m.Strays {
@@ -163,7 +171,7 @@ func (n *Node) carryOut(o *Options) error {
 		}
 	}
 	var g errgroup.Group
-	g.SetLimit(logsAtOnce)
+	g.SetLimit(appendConcurrency)
 	for _, a := range m.Appends {
 		g.Go(func() error { return n.appendMarkers(o.Partitions, &a) })
 	}
@@ -174,7 +182,8 @@ func (n *Node) carryOut(o *Options) error {
 		return err
 	}
 	n.logger.Info("This node has taken over from Kafka", "cluster", p.ClusterID, "logs", len(n.inventory.Replicas)-len(m.Strays))
-	n.inventory, n.encoded = nil, nil
+	n.inventory = nil
+	n.encodedInventory = nil
 	return nil
 }
 
@@ -190,22 +199,25 @@ func (n *Node) appendMarkers(partitions *partition.Set, a *plan.Append) error {
 	return nil
 }
 
-// beginPoll is how often begin looks whether the image is durable.
-const beginPoll = 5 * time.Millisecond
+// quorumPollInterval is how often initQuorum checks whether the image has become durable.
+const quorumPollInterval = 5 * time.Millisecond
 
-// begin gives a voter without metadata the plan's image.
-func (n *Node) begin(ctx context.Context, o *Options) error {
-	p, self := n.stored().plan, o.Registration.Node
-	begun := func() bool { return len(o.Quorum.Members().Voters) > 0 }
+// initQuorum initializes the metadata log with the plan's image, if this node is one of the plan's voters and has no
+// metadata yet. Other nodes get the metadata from the quorum's leader.
+func (n *Node) initQuorum(ctx context.Context, o *Options) error {
+	p := n.stored().plan
+	self := o.Registration.Node
+	initialized := func() bool { return len(o.Quorum.Members().Voters) > 0 }
 	m := p.Members[self]
-	begins := m != nil && m.Directory == o.Registration.Directory && slices.Contains(p.Voters, self) && len(p.Image) > 0
+	canInitialize := m != nil && m.Directory == o.Registration.Directory && slices.Contains(p.Voters, self) && len(p.Image) > 0
+	canRunAlone := canInitialize && len(p.Voters) <= 1
 	switch {
-	case begun():
+	case initialized():
 		return nil
-	case o.Network == nil && (!begins || len(p.Voters) > 1):
+	case o.Network == nil && !canRunAlone:
 		return fmt.Errorf("data directory %s has no metadata of a single node, and was adopted with the voters %v: "+
 			"give it the configuration that it had then, or restore its metadata log", n.dir, p.Voters)
-	case !begins:
+	case !canInitialize:
 		return nil
 	}
 	image, err := meta.DecodeSnapshot(p.Image)
@@ -213,10 +225,10 @@ func (n *Node) begin(ctx context.Context, o *Options) error {
 		err = o.Quorum.Begin(ctx, p.Quorum(), image)
 	}
 	if err != nil && !errors.Is(err, quorum.ErrBegun) {
-		return fmt.Errorf("begin with Kafka's metadata: %w", err)
+		return fmt.Errorf("initialize the quorum with Kafka's metadata: %w", err)
 	}
-	for !begun() {
-		if err := retry.Sleep(ctx, beginPoll); err != nil {
+	for !initialized() {
+		if err := retry.Sleep(ctx, quorumPollInterval); err != nil {
 			return err
 		}
 	}
@@ -226,12 +238,13 @@ func (n *Node) begin(ctx context.Context, o *Options) error {
 	return nil
 }
 
-// Registered drops the plan's image, which has keys that may be revoked later. A majority of the voters has it by now.
+// Registered must be called after the node has registered. It removes the metadata image from the stored plan, because
+// the image contains credentials that may be revoked later. A majority of the voters has the image by now.
 func (n *Node) Registered() error {
 	p := *n.stored().plan
 	if len(p.Image) == 0 {
 		return nil
 	}
 	p.Image = nil
-	return n.store(&p, true)
+	return n.storePlan(&p, true)
 }

@@ -13,25 +13,28 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Dir is the directory of these files, in the data directory. Only its owner may read it, since they have SCRAM keys.
+// Dir is the subdirectory of the data directory that holds the inventory and the plan. Only its owner may read it,
+// because both files contain SCRAM keys.
 const Dir = ".adoption"
 
-// Name is a file in Dir. Its content is that of Encode.
+// Name is the name of a file in Dir. Each file contains a result of Encode.
 type Name string
 
 const (
-	// File has the Inventory. The first start removes it before the node registers, so a node that has it has not served.
+	// File contains the Inventory. The first start removes the file before the node registers, so a node that still has
+	// the file has never served clients.
 	File Name = "inventory"
-	// PlanFile has the plan. It stays, since a node that starts late asks the others for it.
+	// PlanFile contains the plan. The file is kept, because a node that starts late fetches the plan from the others.
 	PlanFile Name = "plan"
 )
 
 const (
-	// format is the first line of what Encode returns. JSON follows, compressed by gzip, which has a checksum.
+	// format is the header line of an encoded value. Gzip-compressed JSON follows; gzip provides the checksum.
 	format = "chronik adoption 1\n"
-	// encodedBytesMax lets a file be sent between nodes in one request, in base64. 100,000 partitions take about 3 MB.
+	// encodedBytesMax limits a file so that it fits into one request between nodes, in base64. 100,000 partitions take
+	// about 3 MB.
 	encodedBytesMax = 40 << 20
-	// decodedBytesMax bounds the JSON.
+	// decodedBytesMax limits the size of the decompressed JSON.
 	decodedBytesMax = 1 << 30
 )
 
@@ -43,13 +46,14 @@ func Encode(v any) ([]byte, error) {
 		return nil, err
 	}
 	if b.Len() > encodedBytesMax {
-		return nil, fmt.Errorf("the cluster's description takes %d MiB, and an adoption allows %d: copy the cluster with chronik mirror",
+		return nil, fmt.Errorf("the cluster's metadata takes %d MiB, and an adoption allows %d: "+
+			"copy the cluster with chronik mirror",
 			b.Len()>>20, encodedBytesMax>>20)
 	}
 	return b.Bytes(), nil
 }
 
-// Decode reverses Encode.
+// Decode parses an encoded inventory or plan. The caller adds to an error which file or node it concerns.
 func Decode[T any](encoded []byte) (*T, error) {
 	compressed, ok := bytes.CutPrefix(encoded, []byte(format))
 	if !ok {
@@ -70,7 +74,7 @@ func Decode[T any](encoded []byte) (*T, error) {
 	return v, nil
 }
 
-// Path returns where the file is.
+// Path returns the file's path below a data directory.
 func (n Name) Path(dataDir string) string { return filepath.Join(dataDir, Dir, string(n)) }
 
 // Read returns the file's content, or nil if there is no such file.

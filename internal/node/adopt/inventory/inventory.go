@@ -1,5 +1,5 @@
-// Package inventory defines what the adoption has found on one broker, and the private files in which a node keeps that
-// and the plan that is made from all inventories (ADR 38).
+// Package inventory defines the inventory: the metadata and replicas that "chronik-server adopt" has found on one Kafka
+// broker (ADR 38). It also reads and writes the files in which a node keeps its inventory and the adoption plan.
 package inventory
 
 import (
@@ -13,9 +13,9 @@ import (
 type Inventory struct {
 	Node      model.NodeID
 	ClusterID string
-	// Metadata is the broker's copy, which may be older than those of other brokers.
+	// Metadata is this broker's copy of KRaft's metadata. Other brokers may have newer copies.
 	Metadata *kraft.Cluster
-	// Replicas has every log on the broker's disks, also those that Metadata lacks.
+	// Replicas lists every log on the broker's disks, including logs that Metadata does not assign to the broker.
 	Replicas []Replica
 	// ProducerIDMax is the greatest producer id in the replicas' state.
 	ProducerIDMax model.ProducerID
@@ -29,8 +29,8 @@ type Replica struct {
 	// LastEpoch is the leader epoch of the last record, or model.NoLeaderEpoch.
 	LastEpoch model.LeaderEpoch
 	// Open lists the transactions without a marker.
-	Open []settle.Open `json:",omitempty"`
-	// States is set for a replica of __transaction_state.
+	Open []settle.OpenTransaction `json:",omitempty"`
+	// States is the recent transaction history, if this is a replica of __transaction_state.
 	States settle.States `json:",omitzero"`
 }
 

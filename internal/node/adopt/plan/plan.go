@@ -1,12 +1,14 @@
-// Package plan decides how a stopped Kafka cluster continues, from the inventories of its brokers (ADR 38). It is pure.
+// Package plan computes the initial state of a cluster that is adopted from Kafka (ADR 38). From the brokers'
+// inventories it derives the metadata image, each partition's ISR, and the changes that each broker must make to its
+// logs. It is pure.
 //
 // Invariants of a plan:
 //
-//   - The members of a partition's ISR have the same records, before and after their markers. They have all that Kafka has
-//     committed, unless a warning says otherwise.
-//   - Leader epochs only rise: Kafka's, then that of the markers, then the image's.
-//   - No producer id that Kafka has given out is given out again.
-//   - Every broker is fenced, and no partition has a leader. The ordinary elections choose them.
+//   - The members of a partition's ISR have the same records, and get the same missing transaction markers. They have
+//     every record that Kafka has committed, unless a warning says otherwise.
+//   - Leader epochs only rise. If Kafka's last epoch was 7, the markers get 107 (see epochMargin), and the image 108.
+//   - No producer id that Kafka has allocated is allocated again.
+//   - Every broker is fenced, and no partition has a leader. Ordinary elections choose the leaders.
 package plan
 
 import (
@@ -28,17 +30,18 @@ import (
 )
 
 const (
-	// epochMargin covers elections that only Kafka's controllers or an absent broker know of.
+	// epochMargin is added to the highest known leader epoch of a partition. It skips the epochs of elections that only
+	// Kafka's controllers or an absent broker know of.
 	epochMargin = 100
-	// producerIDMargin does the same for blocks of producer ids. It is below 2³², from where on the bits of an id count
-	// restores and tell mirrors' ranges apart.
+	// producerIDMargin is added to the highest known producer id, to skip blocks of ids that no inventory shows. It is
+	// below 2³², because the higher bits of an id count restores and distinguish the ranges of mirrors.
 	producerIDMargin = 1 << 30
-	// producerIDMax is above every id that a cluster has given out. A client that has made up a greater one must not use
-	// up the range.
+	// producerIDMax is above every id that a cluster has allocated. A greater id in a log was invented by a client, and
+	// is ignored so that it cannot exhaust the range.
 	producerIDMax = 1 << 62
 )
 
-// Broker is a node that takes part.
+// Broker is a broker that has submitted its inventory.
 type Broker struct {
 	Inventory    *inventory.Inventory
 	Registration controller.RegisterBroker
@@ -46,41 +49,44 @@ type Broker struct {
 
 // Input is what a plan is made from.
 type Input struct {
-	// Brokers has at least one. Those that Needed names and that are not here count as absent.
+	// Brokers must not be empty. A node that RequiredNodes lists, and that is missing here, counts as absent.
 	Brokers []Broker
 	Voters  []model.NodeID
-	// Index is the metadata log's index for the image.
+	// Index is the index in the metadata log that the initial image gets.
 	Index uint64
 	NewID func() model.UUID
 }
 
-// Plan is how the cluster begins. Its field names are stored and sent as JSON.
+// Plan is the initial state of the adopted cluster. Its field names are stored and sent as JSON.
 type Plan struct {
 	ID        model.UUID
 	ClusterID string
-	// Voters are the configured ones, absent or not.
+	// Voters are the configured voters, including absent ones.
 	Voters []model.NodeID
-	// Members has the brokers whose inventories it was made from.
+	// Members has an entry for each broker whose inventory went into the plan.
 	Members map[model.NodeID]*Member
-	// KafkaVoters is kraft.Cluster.QuorumVoters.
+	// KafkaVoters lists the voters of Kafka's dynamic quorum in the format of controller.quorum.voters, or is "".
 	KafkaVoters string `json:",omitempty"`
 	// Warnings are for the operator.
 	Warnings []string `json:",omitempty"`
-	// Image is a snapshot of the initial metadata. A node drops it once the cluster has a leader, which sends newer ones.
+	// Image is a snapshot of the initial metadata. A node drops the snapshot after it has registered: from then on, the
+	// quorum's leader supplies the metadata.
 	Image []byte `json:",omitempty"`
 }
 
-// Quorum returns the first voters of the metadata quorum. An absent one has no vote, so that it may join like a new node.
+// Quorum returns the initial voters of the metadata quorum. Absent voters are left out, so that they can later join
+// like new nodes.
 func (p *Plan) Quorum() []model.NodeID {
 	return slices.DeleteFunc(slices.Clone(p.Voters), func(node model.NodeID) bool { return p.Members[node] == nil })
 }
 
-// Member is what one broker does before it registers.
+// Member lists the changes that one broker makes to its logs before it registers.
 type Member struct {
-	// Directory is the id of its data directory. Every adoption gives that a new one.
+	// Directory is the id of the broker's data directory. Every adoption assigns a new id, so a plan does not match a
+	// directory that was rolled back and adopted again.
 	Directory model.DirectoryID
 	Appends   []Append `json:",omitempty"`
-	// Strays are its logs that the metadata does not have there.
+	// Strays are logs on the broker's disks that the metadata does not assign to the broker. They are set aside.
 	Strays []Log `json:",omitempty"`
 }
 
@@ -90,23 +96,23 @@ type Log struct {
 	Topic model.TopicID
 }
 
-// Append is the markers that a log lacks.
+// Append lists the transaction markers to append to one log.
 type Append struct {
 	Log
-	End     model.Offset // before the markers
-	Epoch   model.LeaderEpoch
+	End     model.Offset      // the log end offset before the markers
+	Epoch   model.LeaderEpoch // the leader epoch of the markers
 	Markers []settle.Marker
 }
 
-// Newest returns the newest of the brokers' copies of Kafka's metadata.
-func Newest(brokers []Broker) *kraft.Cluster {
+// NewestMetadata returns the newest of the brokers' copies of Kafka's metadata.
+func NewestMetadata(brokers []Broker) *kraft.Cluster {
 	return slices.MaxFunc(brokers, func(a, b Broker) int {
 		return cmp.Or(a.Inventory.Metadata.Position.Compare(b.Inventory.Metadata.Position), cmp.Compare(b.Inventory.Node, a.Inventory.Node))
 	}).Inventory.Metadata
 }
 
-// Needed returns the nodes whose inventories a plan needs, sorted: the voters, and the brokers that have replicas.
-func Needed(kafka *kraft.Cluster, voters []model.NodeID) []model.NodeID {
+// RequiredNodes returns the nodes whose inventories a plan needs, sorted: the voters, and the brokers with replicas.
+func RequiredNodes(kafka *kraft.Cluster, voters []model.NodeID) []model.NodeID {
 	needed := make(map[model.NodeID]bool)
 	for _, node := range voters {
 		needed[node] = true
@@ -132,25 +138,28 @@ type planner struct {
 	Input
 	kafka *kraft.Cluster
 	plan  *Plan
-	// unclaimed has the logs that no partition has taken as its replica yet.
+	// unclaimed begins with all logs of all inventories. addPartition removes each assigned replica, so the stray logs
+	// remain.
 	unclaimed map[replicaKey]*inventory.Replica
 	records   []meta.Record
-	// open has the partitions with open transactions, and states the history that decides those.
+	// open lists the partitions with open transactions. states is the history from __transaction_state that determines
+	// their outcomes.
 	open   []openPartition
 	states []settle.States
-	// offline and unclean name the partitions with such a choice.
+	// offline and unclean list, for the warnings, the partitions whose selection has the flag of that name.
 	offline, unclean []model.TopicPartition
 }
 
+// openPartition is a partition with open transactions, and the leader epoch for its missing markers.
 type openPartition struct {
-	choice
+	selection
 	markerEpoch model.LeaderEpoch
 }
 
 // Make returns the plan. Its result does not depend on the order of the brokers.
 func Make(in Input) (*Plan, error) {
 	in.Brokers = slices.SortedFunc(slices.Values(in.Brokers), func(a, b Broker) int { return cmp.Compare(a.Inventory.Node, b.Inventory.Node) })
-	p := planner{Input: in, kafka: Newest(in.Brokers), unclaimed: make(map[replicaKey]*inventory.Replica)}
+	p := planner{Input: in, kafka: NewestMetadata(in.Brokers), unclaimed: make(map[replicaKey]*inventory.Replica)}
 	p.plan = &Plan{
 		ID: in.NewID(), ClusterID: in.Brokers[0].Inventory.ClusterID, Voters: in.Voters, KafkaVoters: p.kafka.QuorumVoters,
 		Members: make(map[model.NodeID]*Member),
@@ -172,7 +181,7 @@ func Make(in Input) (*Plan, error) {
 	p.warn(p.unclean, "have no replica that Kafka knew to be complete, and continue from the longest one. Records may be lost")
 	if voters := p.plan.Quorum(); len(voters) < len(p.Voters) {
 		p.plan.Warnings = append(p.plan.Warnings, fmt.Sprintf("of the voters %v only %v have a vote, since the others are absent: "+
-			"add as many with chronik-server quorum add-controller", p.Voters, voters))
+			"to replace them, run chronik-server quorum add-controller", p.Voters, voters))
 	}
 	p.addMarkers()
 	p.addStrays()
@@ -201,15 +210,15 @@ func (p *planner) addMembers() error {
 	return nil
 }
 
-// registerBrokers returns an image with the cluster's id and its brokers. A registration only records the data directory,
-// so that the running process is not taken for one that has lost its disk. An absent broker gets an id that no directory
-// has: if it ever joins, its replicas count as lost.
+// registerBrokers returns an image that contains the cluster id and all brokers, fenced. These registrations serve to
+// record each broker's data directory: when the process itself registers, the controller must not conclude that it has
+// lost its disk. An absent broker gets a random directory id, so if it ever joins, its replicas count as lost.
 func (p *planner) registerBrokers() (*meta.Image, error) {
 	var registrations []controller.RegisterBroker
 	for _, b := range p.Brokers {
 		registrations = append(registrations, b.Registration)
 	}
-	for _, node := range Needed(p.kafka, nil) {
+	for _, node := range RequiredNodes(p.kafka, nil) {
 		if p.plan.Members[node] != nil {
 			continue
 		}
@@ -224,7 +233,10 @@ func (p *planner) registerBrokers() (*meta.Image, error) {
 	}
 	commands := []controller.Command{controller.InitCluster{ID: p.plan.ClusterID}}
 	for _, r := range registrations {
-		r.Incarnation, r.ClusterID, r.Previous, r.Fenced = p.NewID(), "", 0, true
+		r.Incarnation = p.NewID()
+		r.ClusterID = ""
+		r.Previous = 0
+		r.Fenced = true
 		commands = append(commands, r)
 	}
 	image := new(meta.Image)
@@ -252,23 +264,26 @@ func (p *planner) addTopic(t *kraft.Topic) error {
 	return nil
 }
 
-func (p *planner) addPartition(id Log, was *kraft.Partition) error {
+// addPartition selects the log from which a partition continues, and adds the partition's metadata records.
+func (p *planner) addPartition(id Log, inKafka *kraft.Partition) error {
 	next := meta.Partition{Leader: model.NoNode}
-	next.Replicas, next.Adding, next.Removing = assignment(was)
-	replicas, epoch := make([]held, len(next.Replicas)), max(was.LeaderEpoch, 0)
+	next.Replicas, next.Adding, next.Removing = assignment(inKafka)
+	replicas := make([]replica, len(next.Replicas))
+	epoch := max(inKafka.LeaderEpoch, 0)
 	for i, node := range next.Replicas {
 		key := replicaKey{node, id}
-		replicas[i] = held{node: node, absent: p.plan.Members[node] == nil, log: p.unclaimed[key]}
+		replicas[i] = replica{node: node, absent: p.plan.Members[node] == nil, log: p.unclaimed[key]}
 		delete(p.unclaimed, key)
 		if log := replicas[i].log; log != nil {
 			epoch = max(epoch, log.LastEpoch)
 		}
 	}
 	if epoch > math.MaxInt32-2*epochMargin {
-		return errors.New("its leader epochs are used up")
+		return errors.New("the leader epoch would overflow")
 	}
-	c := choose(was, replicas)
-	next.ISR, next.LeaderEpoch = c.isr, epoch+epochMargin+1
+	c := selectLog(inKafka, replicas)
+	next.ISR = c.isr
+	next.LeaderEpoch = epoch + epochMargin + 1
 	p.records = append(p.records, &meta.PartitionRecord{Topic: id.Topic, Index: id.Name.Partition, Partition: next})
 	if c.offline {
 		p.offline = append(p.offline, id.Name)
@@ -295,17 +310,18 @@ func (p *planner) addPartition(id Log, was *kraft.Partition) error {
 func (p *planner) warn(partitions []model.TopicPartition, what string) {
 	const namedMax = 20
 	if n := len(partitions); n > 0 {
-		p.plan.Warnings = append(p.plan.Warnings, fmt.Sprintf("%d partitions, among them %v, %s", n, partitions[:min(n, namedMax)], what))
+		p.plan.Warnings = append(p.plan.Warnings, fmt.Sprintf("%d partitions, among them %v, %s",
+			n, partitions[:min(n, namedMax)], what))
 	}
 }
 
-// addMarkers gives the missing markers to the members of each ISR. The other replicas get them from their leader.
+// addMarkers assigns the missing transaction markers to each ISR's members. Other replicas get them by replication.
 func (p *planner) addMarkers() {
 	index := settle.NewIndex(p.states)
 	for _, o := range p.open {
 		decided := index.Decide(settle.Partition{Name: o.log.Name, LastEpoch: o.log.LastEpoch, Open: o.log.Open})
-		for _, doubt := range decided.Doubts {
-			p.plan.Warnings = append(p.plan.Warnings, fmt.Sprintf("partition %s: %s", o.log.Name, doubt))
+		for _, warning := range decided.Warnings {
+			p.plan.Warnings = append(p.plan.Warnings, fmt.Sprintf("partition %s: %s", o.log.Name, warning))
 		}
 		if len(decided.Markers) == 0 {
 			continue
@@ -329,17 +345,20 @@ func (p *planner) addStrays() {
 	}
 }
 
-// addSeed adds the seed if there are users or tokens. A cluster without one may still be given its first users.
+// addSeed adds the random meta.SeedRecord that SCRAM users and delegation tokens need, if Kafka has any. Otherwise the
+// seed is left out, because only a cluster without a seed can still be given its initial users.
 func (p *planner) addSeed() {
 	for _, r := range p.kafka.Records {
 		if t := r.Type(); t == meta.CredentialType || t == meta.TokenType {
-			a, b := p.NewID(), p.NewID()
+			a := p.NewID()
+			b := p.NewID()
 			p.records = append(p.records, &meta.SeedRecord{Seed: slices.Concat(a[:], b[:])})
 			return
 		}
 	}
 }
 
+// nextProducerID returns the first producer id that the adopted cluster allocates.
 func (p *planner) nextProducerID() model.ProducerID {
 	used := min(p.kafka.NextProducerID, producerIDMax)
 	for _, b := range p.Brokers {

@@ -155,7 +155,7 @@ func TestInvariantsHoldForAnyReplicas(t *testing.T) {
 			end := model.Offset(rapid.IntRange(0, 3).Draw(t, "end"))
 			l := logOf(model.Offset(rapid.IntRange(0, int(end)).Draw(t, "start")), end, model.NoLeaderEpoch)
 			if l.Start < l.End {
-				l.LastEpoch, l.Open = model.LeaderEpoch(rapid.IntRange(1, 3).Draw(t, "epoch")), []settle.Open{{Producer: 7}}
+				l.LastEpoch, l.Open = model.LeaderEpoch(rapid.IntRange(1, 3).Draw(t, "epoch")), []settle.OpenTransaction{{Producer: 7}}
 			}
 			all[node] = l
 		}

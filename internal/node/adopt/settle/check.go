@@ -14,21 +14,25 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// unreadableMax is how many keys may be unreadable at once before Check stops looking for their later records.
+// unreadableMax limits how many keys with an unreadable record Check tracks, in case a later record replaces that one.
 const unreadableMax = 10_000
 
-// Check reads the whole replica in dir if it is of a coordinator's topic. It fails if the coordinator cannot load the last
-// record of some key. leftBehind names the types of records that the coordinator will skip, for the operator.
+// Check verifies that chronik's coordinators can load the replica in dir, if topic is __consumer_offsets or
+// __transaction_state. It reads the whole replica, and fails if the last record of any key cannot be loaded. leftBehind
+// tells the operator about unknown record types, which the coordinator will skip.
 func Check(fsys vfs.FS, dir, topic string) (leftBehind []string, err error) {
-	check, remedy := group.CheckRecord, "delete that group or its offsets"
+	check := group.CheckRecord
+	remedy := "delete that group or its offsets"
 	switch topic {
 	case group.OffsetsTopic:
 	case transaction.StateTopic:
-		check, remedy = checkState, "end that transaction"
+		check = checkState
+		remedy = "end that transaction"
 	default:
 		return nil, nil
 	}
-	unknown, unreadable := make(map[int16]bool), make(map[string]error)
+	unknown := make(map[int16]bool)
+	unreadable := make(map[string]error)
 	err = eachRecord(fsys, dir, func(b record.Batch, r record.Record) error {
 		if b.Attributes().Control() {
 			return nil
@@ -52,11 +56,13 @@ func Check(fsys vfs.FS, dir, topic string) (leftBehind []string, err error) {
 			dir, len(unreadable), first, remedy)
 	}
 	for _, kind := range slices.Sorted(maps.Keys(unknown)) {
-		leftBehind = append(leftBehind, fmt.Sprintf("records of type %d in %s, which Apache Kafka 4.4 does not have", kind, topic))
+		leftBehind = append(leftBehind, fmt.Sprintf("records of type %d in %s, which Apache Kafka 4.4 does not have",
+			kind, topic))
 	}
 	return leftBehind, err
 }
 
+// checkState returns an error if a record of __transaction_state is malformed, or needs an unsupported feature.
 func checkState(r coordinator.Record) error {
 	id, v, err := readState(r.Key, r.Value)
 	if v == nil {

@@ -1,20 +1,25 @@
-// Package settle ends the transactions that a stopped Kafka has left open although it has decided them, and checks
-// that the coordinators can load what Kafka has written.
+// Package txnrecovery finds and writes the transaction markers that Kafka has skipped while it shut down. It also
+// checks that chronik's coordinators can load Kafka's internal topics. Both are steps of an adoption (ADR 38).
 //
-// Kafka 4's coordinator takes a partition without a leader for deleted, skips its marker, and logs the transaction as
-// complete (TransactionMarkerChannelManager, KRaftMetadataCache.getPartitionLeaderEndpoint). While a cluster stops,
-// partitions have no leader. So a transaction that is open in a partition is one of these:
+// While a cluster stops, partitions lose their leaders. Kafka 4's transaction coordinator treats a partition without a
+// leader as deleted: it skips that partition's marker, and still logs the transaction as complete (see
+// TransactionMarkerChannelManager and KRaftMetadataCache.getPartitionLeaderEndpoint). A transaction that is open in a
+// partition is therefore in one of three states at its coordinator:
 //
-//   - Ongoing or prepared: the coordinator will end it.
-//   - Complete: its marker is missing, and the marker of the producer's next transaction would decide its records.
-//   - Unknown to the coordinator: it was hanging before the stop.
+//   - Ongoing or prepared. chronik's coordinator will end the transaction, so nothing needs to be done.
+//   - Complete. The marker is missing, and must be written. Otherwise the marker of the producer's next transaction
+//     would commit or abort these records too.
+//   - Unknown. The transaction was hanging before the shutdown, and stays open.
 //
-// ReadOpen and ReadStates read one replica each, on its machine. Decide is pure, and gets what they have read from
-// all machines. Append writes its markers.
+// The work has three steps:
 //
-// From transaction version 2 on, a producer id and epoch name one transaction. Before that, an epoch has many, and
-// nothing in a record says which. The open one is then the one after the producer's last marker in the partition,
-// which is found in the history by its type, its epochs and its time (owner.go).
+//  1. On each machine, ReadOpen lists the open transactions of a replica, and ReadStates reads the recent history
+//     from a replica of __transaction_state.
+//  2. On one node, the pure function Index.Decide combines the results of all machines into the missing markers.
+//  3. On each in-sync replica, Append writes those markers.
 //
-// Invariant: a decision that the evidence does not settle comes with a Doubt.
+// Step 2 has to match open records to a transaction in the history. From transaction version 2 (KIP-890) on, the
+// producer id and epoch identify the transaction. For older producers, see owner.go.
+//
+// Invariant: whenever the evidence is not conclusive, the Decision contains a warning for the operator.
 package settle

@@ -16,11 +16,11 @@ import (
 
 // logFile is the .log file of a segment.
 type logFile struct {
-	fsys    vfs.FS
-	path    string // without the suffix
-	base    model.Offset
-	size    int64
-	written model.Timestamp
+	fsys     vfs.FS
+	path     string // without the suffix
+	base     model.Offset
+	size     int64
+	modified model.Timestamp // the file's modification time
 }
 
 // listLog returns the segments of a partition's directory that are not empty, in order.
@@ -28,15 +28,15 @@ func listLog(fsys vfs.FS, dir string) (files []logFile, err error) {
 	entries, err := fsys.ReadDir(dir)
 	for _, e := range entries {
 		name, isLog := strings.CutSuffix(e.Name, ".log")
-		base, notNumber := strconv.ParseInt(name, 10, 64)
-		if isLog && notNumber == nil && e.Size > 0 {
+		base, parseErr := strconv.ParseInt(name, 10, 64)
+		if isLog && parseErr == nil && e.Size > 0 {
 			files = append(files, logFile{fsys, filepath.Join(dir, name), model.Offset(base), e.Size, model.TimestampOf(e.ModTime)})
 		}
 	}
 	return files, err
 }
 
-// read opens the file for the duration of use.
+// read opens the file, calls use, and closes the file.
 func (f logFile) read(use func(segment.Log) error) error {
 	file, err := f.fsys.Open(f.path + ".log")
 	if err != nil {
@@ -45,8 +45,9 @@ func (f logFile) read(use func(segment.Log) error) error {
 	return errors.Join(use(segment.Log{Name: f.path + ".log", File: file, Size: f.size}), file.Close())
 }
 
-// search opens the segment's offset index, and returns the position that find finds in it; 0 if there is no index.
-func (f logFile) search(find func(segment.OffsetIndex) (int64, error)) (position int64, err error) {
+// searchIndex calls find with the segment's offset index, and returns the resulting byte position. If the segment has
+// no index file, the position is 0.
+func (f logFile) searchIndex(find func(segment.OffsetIndex) (int64, error)) (position int64, err error) {
 	file, err := f.fsys.Open(f.path + ".index")
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
@@ -61,7 +62,7 @@ func (f logFile) search(find func(segment.OffsetIndex) (int64, error)) (position
 	return position, errors.Join(err, file.Close())
 }
 
-// eachRecord calls visit for every record of a partition's directory, until that fails.
+// eachRecord calls visit for every record in a partition's directory, in order. It stops at the first error.
 func eachRecord(fsys vfs.FS, dir string, visit func(record.Batch, record.Record) error) error {
 	files, err := listLog(fsys, dir)
 	if err != nil || len(files) == 0 {

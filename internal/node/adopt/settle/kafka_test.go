@@ -185,7 +185,7 @@ func (k *kafka) decide() Decision {
 	writeLog(k.t, fsys, "state", k.states)
 	writeLog(k.t, fsys, "t-0", k.log)
 	var read, sent struct {
-		Open   []Open
+		Open   []OpenTransaction
 		States States
 	}
 	var err error

@@ -8,10 +8,11 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// Marker is a transaction marker that Kafka has not written.
+// Marker is a transaction marker that Kafka has skipped, and that the adoption writes. It is stored as JSON in the
+// plan.
 type Marker struct {
-	ID     string       // the transactional id, for the log
-	Offset model.Offset // of the first record that it decides, for the log
+	ID     string       // the transactional id; only for log messages
+	Offset model.Offset // the transaction's first offset; only for log messages
 
 	Commit           bool
 	Producer         model.ProducerID
@@ -28,8 +29,11 @@ func (m Marker) Outcome() string {
 	return "aborted"
 }
 
-// Append writes markers in a leader epoch to a log that Kafka has left with an end offset. Every replica gets the same
-// bytes. Markers at offsets that the log has already are skipped, so it may be repeated after a crash. The caller flushes the log.
+// Append writes markers[i] at offset end+i, in the given leader epoch. end is the log end offset that Kafka has left.
+// Every replica gets the same bytes. The caller flushes the log.
+//
+// Append may be repeated after a crash. With end 45 and three markers, a log that already ends at 46 gets only the
+// markers at 46 and 47.
 func Append(l *storage.Log, epoch model.LeaderEpoch, markers []Marker, end model.Offset) error {
 	have := l.EndOffset()
 	if have < end {
@@ -37,7 +41,8 @@ func Append(l *storage.Log, epoch model.LeaderEpoch, markers []Marker, end model
 	}
 	var batches []byte
 	for i, m := range markers {
-		offset, kind := end+model.Offset(i), record.ControlAbort
+		offset := end + model.Offset(i)
+		kind := record.ControlAbort
 		if m.Commit {
 			kind = record.ControlCommit
 		}

@@ -13,29 +13,32 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// Open is a transaction that is open in a replica: records of a producer that no marker follows.
-type Open struct {
+// OpenTransaction describes a producer's open records in one replica: transactional records that no marker follows. It
+// contains the evidence for finding their transaction (owner.go). The field names are stored and sent as JSON.
+type OpenTransaction struct {
 	Producer model.ProducerID
-	Epoch    model.ProducerEpoch // of its last batch
-	Offset   model.Offset        // of its first record
-	// CoordinatorEpoch is that of the producer's last marker here, or -1 if it has had none.
+	Epoch    model.ProducerEpoch // the producer epoch of the last open batch
+	Offset   model.Offset        // the offset of the first open record
+	// CoordinatorEpoch is the coordinator epoch of the producer's last marker in the replica, or -1 if there was none.
 	CoordinatorEpoch int32
 
-	// These describe its first batch. If that was deleted, they are Epoch, and none.
+	// FirstEpoch, LeaderEpoch and FirstTime are the producer epoch, leader epoch and timestamp of the first open batch.
+	// If that batch was deleted, they are Epoch, model.NoLeaderEpoch and model.NoTimestamp.
 	FirstEpoch  model.ProducerEpoch
 	LeaderEpoch model.LeaderEpoch
 	FirstTime   model.Timestamp
 
-	// LastTime is the timestamp of its last batch. Like FirstTime it is whatever the client has chosen.
+	// LastTime is the timestamp of the last open batch. As with FirstTime, the client may have chosen any value.
 	LastTime model.Timestamp
-	// Written is when the replica's last segment was last written, by the broker's clock.
+	// Written is the modification time of the replica's last non-empty segment, by the broker's clock.
 	Written model.Timestamp
-	// Before are the producer's last markers before Offset, the newest first; none if they are too far back.
-	Before []Written `json:",omitempty"`
+	// Before lists the producer's last markers below Offset, newest first. It is empty if ReadOpen has found none
+	// within its scan limit.
+	Before []LoggedMarker `json:",omitempty"`
 }
 
-// Written is a marker that Kafka has written.
-type Written struct {
+// LoggedMarker is a transaction marker that Kafka has written to the log.
+type LoggedMarker struct {
 	Commit           bool
 	Epoch            model.ProducerEpoch
 	CoordinatorEpoch int32
@@ -44,20 +47,21 @@ type Written struct {
 }
 
 const (
-	// nearBytes is how far before an open transaction its producer's markers are looked for, and farBytes how far if
-	// none is that near. So the time that ReadOpen takes does not depend on the size of the log.
-	nearBytes, farBytes = 1 << 20, 16 << 20
-	// beforeMax is how many of them are kept.
-	beforeMax = 4
+	// shortScanBytes is how much of the log before an open transaction is scanned for its producer's markers. If there
+	// is none, the scan is repeated with longScanBytes. So the cost of ReadOpen does not depend on the log's size.
+	shortScanBytes = 1 << 20
+	longScanBytes  = 16 << 20
+	// markersKeptMax limits the length of OpenTransaction.Before.
+	markersKeptMax = 4
 )
 
-// ReadOpen describes the open transactions of the replica in dir, the oldest first. producers are those of its snapshot at
-// the log's end. If none has a transaction, it reads nothing.
-func ReadOpen(fsys vfs.FS, dir string, producers []storage.ProducerState) ([]Open, error) {
-	var open []Open
+// ReadOpen describes the open transactions of the replica in dir, oldest first. producers is the replica's producer
+// state at the log end offset. If no producer has an open transaction, ReadOpen reads no file.
+func ReadOpen(fsys vfs.FS, dir string, producers []storage.ProducerState) ([]OpenTransaction, error) {
+	var open []OpenTransaction
 	for _, p := range producers {
 		if p.TxnStartOffset >= 0 {
-			open = append(open, Open{
+			open = append(open, OpenTransaction{
 				Producer: p.ProducerID, Epoch: p.ProducerEpoch, Offset: p.TxnStartOffset, CoordinatorEpoch: p.CoordinatorEpoch,
 				FirstEpoch: p.ProducerEpoch, LeaderEpoch: model.NoLeaderEpoch, FirstTime: model.NoTimestamp, LastTime: p.LastTimestamp,
 			})
@@ -66,74 +70,78 @@ func ReadOpen(fsys vfs.FS, dir string, producers []storage.ProducerState) ([]Ope
 	if len(open) == 0 {
 		return nil, nil
 	}
-	slices.SortFunc(open, func(a, b Open) int { return cmp.Compare(a.Offset, b.Offset) })
+	slices.SortFunc(open, func(a, b OpenTransaction) int { return cmp.Compare(a.Offset, b.Offset) })
 	files, err := listLog(fsys, dir)
 	if err != nil || len(files) == 0 {
 		return open, err
 	}
-	wanted := make([]*Open, len(open))
+	wanted := make([]*OpenTransaction, len(open))
 	for i := range open {
-		open[i].Written, wanted[i] = files[len(files)-1].written, &open[i]
+		open[i].Written = files[len(files)-1].modified
+		wanted[i] = &open[i]
 	}
-	for _, bytes := range []int64{nearBytes, farBytes} {
-		err := lookBack(files, wanted, bytes)
+	for _, bytes := range []int64{shortScanBytes, longScanBytes} {
+		err := scanPrecedingMarkers(files, wanted, bytes)
 		if err != nil {
 			return nil, fmt.Errorf("read the open transactions of %s: %w", dir, err)
 		}
-		wanted = slices.DeleteFunc(wanted, func(o *Open) bool { return len(o.Before) > 0 || o.CoordinatorEpoch < 0 })
+		wanted = slices.DeleteFunc(wanted, func(o *OpenTransaction) bool { return len(o.Before) > 0 || o.CoordinatorEpoch < 0 })
 	}
 	return open, nil
 }
 
-// place is where a batch begins.
-type place struct {
+// logPosition is the location of a batch: an index into the list of segment files, and a byte position in that file.
+type logPosition struct {
 	file     int
 	position int64
 }
 
-func (p place) after(q place) bool {
+func (p logPosition) after(q logPosition) bool {
 	return cmp.Or(cmp.Compare(p.file, q.file), cmp.Compare(p.position, q.position)) > 0
 }
 
-// lookBack reads the batch headers of some bytes before each transaction, and its first one. open is sorted by offset.
-// It reads no header twice.
-func lookBack(files []logFile, open []*Open, bytes int64) error {
-	s := markerScan{files: files, waiting: make(map[model.ProducerID][]Written)}
+// scanPrecedingMarkers fills in each open transaction's earlier markers and the fields of its first batch. It reads the
+// batch headers in about the given number of bytes before each transaction. open must be sorted by offset, so that one
+// forward pass serves all transactions.
+func scanPrecedingMarkers(files []logFile, open []*OpenTransaction, bytes int64) error {
+	s := markerScan{files: files, markers: make(map[model.ProducerID][]LoggedMarker)}
 	for _, o := range open {
-		s.waiting[o.Producer] = nil
+		s.markers[o.Producer] = nil
 	}
 	for _, o := range open {
-		from, err := placeBefore(files, o.Offset, bytes)
+		from, err := positionBefore(files, o.Offset, bytes)
 		if err != nil {
 			return err
 		}
 		if from.after(s.at) {
 			s.at = from
-			for id := range s.waiting {
-				s.waiting[id] = nil // later markers may be among the batches that are left out
+			for id := range s.markers {
+				s.markers[id] = nil // the skipped batches may contain newer markers
 			}
 		}
 		err = s.advanceTo(o)
 		if err != nil {
 			return err
 		}
-		o.Before = s.waiting[o.Producer]
-		delete(s.waiting, o.Producer)
+		o.Before = s.markers[o.Producer]
+		delete(s.markers, o.Producer)
 	}
 	return nil
 }
 
-// placeBefore returns a place about so many bytes before an offset.
-func placeBefore(files []logFile, offset model.Offset, bytes int64) (p place, err error) {
+// positionBefore returns the position of a batch that lies about the given number of bytes before an offset, or the
+// start of the log.
+func positionBefore(files []logFile, offset model.Offset, bytes int64) (p logPosition, err error) {
 	p.file = max(sort.Search(len(files), func(i int) bool { return files[i].base > offset })-1, 0)
-	p.position, err = files[p.file].search(func(x segment.OffsetIndex) (int64, error) { return x.Lookup(max(offset, x.Base)) })
+	p.position, err = files[p.file].searchIndex(func(x segment.OffsetIndex) (int64, error) { return x.Lookup(max(offset, x.Base)) })
 	if err != nil {
 		return p, err
 	}
 	for p.position -= bytes; p.position < 0 && p.file > 0; p.file-- {
 		p.position += files[p.file-1].size
 	}
-	p.position, err = files[p.file].search(func(x segment.OffsetIndex) (int64, error) {
+	// Round down to an entry of the offset index, where a batch is known to begin.
+	p.position, err = files[p.file].searchIndex(func(x segment.OffsetIndex) (int64, error) {
 		below, err := x.CountBelow(max(p.position, 0))
 		if err != nil || below == 0 {
 			return 0, err
@@ -145,27 +153,32 @@ func placeBefore(files []logFile, offset model.Offset, bytes int64) (p place, er
 	return p, err
 }
 
-// markerScan collects the markers of some producers on its way through a log.
+// markerScan is a forward scan of a log that collects the markers of selected producers.
 type markerScan struct {
-	files   []logFile
-	at      place
-	waiting map[model.ProducerID][]Written
+	files []logFile
+	at    logPosition // where the scan continues
+	// markers has an entry for each producer whose open transaction the scan has not reached yet: the producer's latest
+	// markers so far, newest first.
+	markers map[model.ProducerID][]LoggedMarker
 }
 
-// advanceTo reads up to the first batch of a transaction, and notes that in o.
-func (s *markerScan) advanceTo(o *Open) error {
-	for ; s.at.file < len(s.files); s.at = (place{file: s.at.file + 1}) {
+// advanceTo scans up to the first batch of o, and stores that batch's epochs and timestamp in o.
+func (s *markerScan) advanceTo(o *OpenTransaction) error {
+	for ; s.at.file < len(s.files); s.at = (logPosition{file: s.at.file + 1}) {
 		arrived := false
 		err := s.files[s.at.file].read(func(l segment.Log) error {
 			var failed error
 			err := l.Headers(s.at.position, func(b record.Batch, at segment.Span) bool {
-				s.at.position, arrived = at.Position, b.LastOffset() >= o.Offset
-				_, waits := s.waiting[b.ProducerID()]
+				s.at.position = at.Position
+				arrived = b.LastOffset() >= o.Offset
+				_, tracked := s.markers[b.ProducerID()]
 				switch {
 				case arrived && b.BaseOffset() <= o.Offset && b.ProducerID() == o.Producer:
-					o.FirstEpoch, o.LeaderEpoch, o.FirstTime = b.ProducerEpoch(), b.LeaderEpoch(), b.MaxTimestamp()
-				case !arrived && waits && b.Attributes().Control():
-					failed = s.noteMarker(l, at)
+					o.FirstEpoch = b.ProducerEpoch()
+					o.LeaderEpoch = b.LeaderEpoch()
+					o.FirstTime = b.MaxTimestamp()
+				case !arrived && tracked && b.Attributes().Control():
+					failed = s.addMarker(l, at)
 				}
 				return !arrived && failed == nil
 			})
@@ -178,7 +191,8 @@ func (s *markerScan) advanceTo(o *Open) error {
 	return nil
 }
 
-func (s *markerScan) noteMarker(l segment.Log, at segment.Span) error {
+// addMarker reads the control batch at the given span, and records it as its producer's newest marker.
+func (s *markerScan) addMarker(l segment.Log, at segment.Span) error {
 	batch, err := l.ReadVerified(make([]byte, record.HeaderSize), at.Position)
 	if err != nil {
 		return err
@@ -186,9 +200,11 @@ func (s *markerScan) noteMarker(l segment.Log, at segment.Span) error {
 	return visitBatches(batch, func(b record.Batch, r record.Record) error {
 		kind, coordinatorEpoch, err := record.ParseControl(r)
 		if err == nil && kind.EndsTransaction() {
-			m := Written{kind == record.ControlCommit, b.ProducerEpoch(), coordinatorEpoch, b.LeaderEpoch(), b.MaxTimestamp()}
-			older := s.waiting[b.ProducerID()]
-			s.waiting[b.ProducerID()] = append([]Written{m}, older[:min(len(older), beforeMax-1)]...)
+			m := LoggedMarker{
+				kind == record.ControlCommit, b.ProducerEpoch(), coordinatorEpoch, b.LeaderEpoch(), b.MaxTimestamp(),
+			}
+			older := s.markers[b.ProducerID()]
+			s.markers[b.ProducerID()] = append([]LoggedMarker{m}, older[:min(len(older), markersKeptMax-1)]...)
 		}
 		return err
 	})

@@ -31,11 +31,11 @@ func (k *kafka) wants(want string) {
 			k.t.Errorf("marker %+v", m)
 		}
 	}
-	for range d.Doubts {
+	for range d.Warnings {
 		got = append(got, "doubt")
 	}
 	if strings.Join(got, " ") != want {
-		k.t.Errorf("version %d: got %q, want %q; %q", k.version, got, want, d.Doubts)
+		k.t.Errorf("version %d: got %q, want %q; %q", k.version, got, want, d.Warnings)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestHangingTransactions(t *testing.T) {
 	for range historyMax {
 		k.begin("other").prepare(true).complete()
 	}
-	if d := k.decide(); len(d.Markers) > 0 || len(d.Doubts) != 1 || !strings.Contains(d.Doubts[0], "abort --topic t --partition 0 --start-offset 0") {
+	if d := k.decide(); len(d.Markers) > 0 || len(d.Warnings) != 1 || !strings.Contains(d.Warnings[0], "abort --topic t --partition 0 --start-offset 0") {
 		t.Errorf("%+v", d)
 	}
 }
@@ -133,7 +133,7 @@ func TestClocksThatDiffer(t *testing.T) {
 				t.Errorf("skews %d and %d: an ongoing transaction gets %+v", leaderSkew, clientSkew, d)
 			}
 			d := start().skipped(true).begin("t").decide()
-			if len(d.Markers) == 0 && (len(d.Doubts) == 0 || max(leaderSkew, -leaderSkew) <= 10) {
+			if len(d.Markers) == 0 && (len(d.Warnings) == 0 || max(leaderSkew, -leaderSkew) <= 10) {
 				t.Errorf("skews %d and %d: a committed transaction gets %+v", leaderSkew, clientSkew, d)
 			}
 		}
@@ -141,14 +141,14 @@ func TestClocksThatDiffer(t *testing.T) {
 }
 
 func TestMarkersThatAreFarBack(t *testing.T) {
-	newKafka(t, 0).whole(4).others(2 * nearBytes).skipped(true).begin("t").wants("committed 0")
+	newKafka(t, 0).whole(4).others(2 * shortScanBytes).skipped(true).begin("t").wants("committed 0")
 
 	// Beyond the search, a record's timestamp confirms the last transaction that began before the last write.
-	k := newKafka(t, 0).whole(4).others(farBytes + nearBytes).begin("t").write()
+	k := newKafka(t, 0).whole(4).others(longScanBytes + shortScanBytes).begin("t").write()
 	k.wants("")
 	written := k.now
 	k.prepare(true).complete()
-	k.now += 2 * slackMs
+	k.now += 2 * clockToleranceMs
 	k.begin("t").wants("doubt")
 	k.written = written
 	k.wants("committed 0")
