@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/node/adopt/founding"
+	"github.com/chronik/chronik/internal/node/adopt/firststart"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -31,7 +31,7 @@ In an object store (remote.storage.url) it writes, reads and deletes one small o
 		}
 		log := newLogger(cmd.ErrOrStderr(), cfg.Log)
 		// A node that was one of a dynamic quorum of Kafka's has the voters in its data directory.
-		if adopted, _ := founding.Open(vfs.OS(), cfg.DataDir, log); adopted != nil { // this user may not be allowed to look
+		if adopted, _ := firststart.Open(vfs.OS(), cfg.DataDir, log); adopted != nil { // this user may not be allowed to look
 			if cfg, err = adopted.Config(cfg); err != nil {
 				return err
 			}

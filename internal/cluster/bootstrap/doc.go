@@ -5,7 +5,7 @@
 //   - With controller.quorum.voters it founds one by agreement, once all voters are up and empty (found.go).
 //   - Otherwise it asks its peers to admit it to their cluster (join.go).
 //
-// A node whose directory was Kafka's gets its initial metadata from package node/adopt/founding (Options.Adopted).
+// A node whose directory was Kafka's gets its initial metadata from package node/adopt/firststart (Options.Adopted).
 //
 // The broker calls Open, builds the network and the metadata quorum, and then calls Attach and Register. From
 // then on package membership keeps the node in the cluster. AutoJoin, if enabled, replaces voters that have lost their

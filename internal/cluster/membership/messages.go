@@ -44,7 +44,7 @@ const (
 	KindMirrorGroups                          // since Protocol4: package mirror/site
 	KindMirrorVerify                          // since Protocol4: package mirror/verify
 	KindRegistry                              // since Protocol4: package node/registry
-	KindAdoption                              // since Protocol4: package adopt/founding
+	KindAdoption                              // since Protocol4: package adopt/firststart
 	KindCopy                                  // since Protocol5: see Copies
 )
 

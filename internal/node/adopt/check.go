@@ -15,7 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/kraft"
-	"github.com/chronik/chronik/internal/node/adopt/founding"
+	"github.com/chronik/chronik/internal/node/adopt/firststart"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -237,7 +237,7 @@ func (m *machine) checkConfig(s *inspection) {
 	c := m.Config
 	if s.Metadata != nil {
 		var err error
-		if c, err = founding.CheckConfig(c, s.Metadata); err != nil {
+		if c, err = firststart.CheckConfig(c, s.Metadata); err != nil {
 			m.refuseError(err)
 			return
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/kraft"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
-	"github.com/chronik/chronik/internal/node/adopt/settle"
+	"github.com/chronik/chronik/internal/node/adopt/txnrecovery"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -224,14 +224,14 @@ func (m *machine) inspectReplica(s *inspection, r *replica) error {
 	for _, p := range producers {
 		r.producerIDMax = max(r.producerIDMax, p.ProducerID)
 	}
-	if r.Open, err = settle.ReadOpen(m.FS, r.path, producers); err != nil {
+	if r.Open, err = txnrecovery.ReadOpen(m.FS, r.path, producers); err != nil {
 		return err
 	}
-	if r.leftBehind, err = settle.Check(m.FS, r.path, r.Name.Topic); err != nil {
+	if r.leftBehind, err = txnrecovery.Check(m.FS, r.path, r.Name.Topic); err != nil {
 		return err
 	}
 	if r.Name.Topic == transaction.StateTopic {
-		if r.States, err = settle.ReadStates(m.FS, r.path); err != nil {
+		if r.States, err = txnrecovery.ReadStates(m.FS, r.path); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/kraft"
-	"github.com/chronik/chronik/internal/node/adopt/founding"
+	"github.com/chronik/chronik/internal/node/adopt/firststart"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -171,7 +171,7 @@ func Finish(o Options) (changed bool, err error) {
 			return false, err
 		}
 	}
-	node, err := founding.Open(m.FS, m.dataDir().path, slog.New(slog.DiscardHandler))
+	node, err := firststart.Open(m.FS, m.dataDir().path, slog.New(slog.DiscardHandler))
 	switch {
 	case err != nil:
 		return false, err

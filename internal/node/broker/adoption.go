@@ -5,13 +5,13 @@ import (
 	"fmt"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/node/adopt/founding"
+	"github.com/chronik/chronik/internal/node/adopt/firststart"
 )
 
 // openAdoption sets b.adoption if the data directory was adopted from Kafka. It then also completes the configuration
 // with the voters from Kafka's metadata, where necessary.
 func (b *Broker) openAdoption() (err error) {
-	if b.adoption, err = founding.Open(b.fs, b.config.DataDir, b.logger); err != nil || b.adoption == nil {
+	if b.adoption, err = firststart.Open(b.fs, b.config.DataDir, b.logger); err != nil || b.adoption == nil {
 		return err
 	}
 	completed, err := b.adoption.Config(b.config)
@@ -30,7 +30,7 @@ func (b *Broker) openAdoption() (err error) {
 
 // registerAdopted is the start-up sequence of an adopted node. It carries out the node's part of the adoption plan,
 // unless an earlier start has done so, and then calls register to register the node with the controller.
-func (b *Broker) registerAdopted(ctx context.Context, o founding.Options, register func() error) error {
+func (b *Broker) registerAdopted(ctx context.Context, o firststart.Options, register func() error) error {
 	o.Quorum = b.quorum
 	o.Partitions = b.partitions
 	o.Waiting = b.signalWaiting
@@ -50,7 +50,7 @@ func (b *Broker) registerAdopted(ctx context.Context, o founding.Options, regist
 
 // joinAdopted registers an adopted single node, which is its own only voter.
 func (b standalone) joinAdopted(ctx context.Context) error {
-	o := founding.Options{Registration: b.registration(), Voters: []model.NodeID{b.config.NodeID}}
+	o := firststart.Options{Registration: b.registration(), Voters: []model.NodeID{b.config.NodeID}}
 	return b.registerAdopted(ctx, o, func() error {
 		if err := b.dirs.Joined(b.adoption.ClusterID()); err != nil {
 			return err
@@ -62,7 +62,7 @@ func (b standalone) joinAdopted(ctx context.Context) error {
 // joinAdopted registers an adopted node of a cluster.
 func (b *clustered) joinAdopted(ctx context.Context) error {
 	c := b.config.Cluster
-	o := founding.Options{Registration: b.registration(), Absent: c.Absent, Network: b.network}
+	o := firststart.Options{Registration: b.registration(), Absent: c.Absent, Network: b.network}
 	for _, p := range c.Peers {
 		o.Peers = append(o.Peers, p.Node)
 	}

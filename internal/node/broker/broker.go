@@ -26,7 +26,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/mirror"
-	"github.com/chronik/chronik/internal/node/adopt/founding"
+	"github.com/chronik/chronik/internal/node/adopt/firststart"
 	"github.com/chronik/chronik/internal/node/api"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/config"
@@ -56,7 +56,7 @@ type Broker struct {
 	snapshots  quorum.SnapshotLimits                                       // Options.Snapshots
 
 	// Built by Run, in this order.
-	adoption       *founding.Node // nil unless the data directory was Kafka's
+	adoption       *firststart.Node // nil unless the data directory was Kafka's
 	dirs           *datadir.Directories
 	dir            *datadir.Directory // the data directory
 	bound          []server.Listen

@@ -5,7 +5,7 @@ package inventory
 import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/kraft"
-	"github.com/chronik/chronik/internal/node/adopt/settle"
+	"github.com/chronik/chronik/internal/node/adopt/txnrecovery"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -29,9 +29,9 @@ type Replica struct {
 	// LastEpoch is the leader epoch of the last record, or model.NoLeaderEpoch.
 	LastEpoch model.LeaderEpoch
 	// Open lists the transactions without a marker.
-	Open []settle.OpenTransaction `json:",omitempty"`
+	Open []txnrecovery.OpenTransaction `json:",omitempty"`
 	// States is the recent transaction history, if this is a replica of __transaction_state.
-	States settle.States `json:",omitzero"`
+	States txnrecovery.States `json:",omitzero"`
 }
 
 // Write durably stores a node's inventory in its data directory.

@@ -26,7 +26,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/kraft"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
-	"github.com/chronik/chronik/internal/node/adopt/settle"
+	"github.com/chronik/chronik/internal/node/adopt/txnrecovery"
 )
 
 const (
@@ -101,7 +101,7 @@ type Append struct {
 	Log
 	End     model.Offset      // the log end offset before the markers
 	Epoch   model.LeaderEpoch // the leader epoch of the markers
-	Markers []settle.Marker
+	Markers []txnrecovery.Marker
 }
 
 // NewestMetadata returns the newest of the brokers' copies of Kafka's metadata.
@@ -145,7 +145,7 @@ type planner struct {
 	// open lists the partitions with open transactions. states is the history from __transaction_state that determines
 	// their outcomes.
 	open   []openPartition
-	states []settle.States
+	states []txnrecovery.States
 	// offline and unclean list, for the warnings, the partitions whose selection has the flag of that name.
 	offline, unclean []model.TopicPartition
 }
@@ -317,9 +317,9 @@ func (p *planner) warn(partitions []model.TopicPartition, what string) {
 
 // addMarkers assigns the missing transaction markers to each ISR's members. Other replicas get them by replication.
 func (p *planner) addMarkers() {
-	index := settle.NewIndex(p.states)
+	index := txnrecovery.NewIndex(p.states)
 	for _, o := range p.open {
-		decided := index.Decide(settle.Partition{Name: o.log.Name, LastEpoch: o.log.LastEpoch, Open: o.log.Open})
+		decided := index.Decide(txnrecovery.Partition{Name: o.log.Name, LastEpoch: o.log.LastEpoch, Open: o.log.Open})
 		for _, warning := range decided.Warnings {
 			p.plan.Warnings = append(p.plan.Warnings, fmt.Sprintf("partition %s: %s", o.log.Name, warning))
 		}

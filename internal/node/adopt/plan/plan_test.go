@@ -16,7 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/kraft"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
-	"github.com/chronik/chronik/internal/node/adopt/settle"
+	"github.com/chronik/chronik/internal/node/adopt/txnrecovery"
 	"github.com/chronik/chronik/internal/security/credential"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -155,7 +155,7 @@ func TestInvariantsHoldForAnyReplicas(t *testing.T) {
 			end := model.Offset(rapid.IntRange(0, 3).Draw(t, "end"))
 			l := logOf(model.Offset(rapid.IntRange(0, int(end)).Draw(t, "start")), end, model.NoLeaderEpoch)
 			if l.Start < l.End {
-				l.LastEpoch, l.Open = model.LeaderEpoch(rapid.IntRange(1, 3).Draw(t, "epoch")), []settle.OpenTransaction{{Producer: 7}}
+				l.LastEpoch, l.Open = model.LeaderEpoch(rapid.IntRange(1, 3).Draw(t, "epoch")), []txnrecovery.OpenTransaction{{Producer: 7}}
 			}
 			all[node] = l
 		}
@@ -173,13 +173,13 @@ func TestInvariantsHoldForAnyReplicas(t *testing.T) {
 // addCommitted gives broker 1 a __transaction_state in which a producer's transaction is complete.
 func addCommitted(brokers []Broker, producer model.ProducerID) {
 	states := kraft.Topic{ID: model.UUID{2}, Name: transaction.StateTopic, Partitions: []kraft.Partition{{Replicas: nodes{1}, ISR: nodes{1}}}}
-	history := settle.History{ID: "tx", Transactions: []settle.Transaction{{Producer: producer, State: transaction.CompleteCommit, First: true}}}
+	history := txnrecovery.History{ID: "tx", Transactions: []txnrecovery.Transaction{{Producer: producer, State: transaction.CompleteCommit, First: true}}}
 	for _, b := range brokers {
 		i := b.Inventory
 		i.Metadata.Topics = append(i.Metadata.Topics, states)
 		if i.Node == 1 {
 			i.Replicas = append(i.Replicas, inventory.Replica{
-				Name: model.TopicPartition{Topic: states.Name}, Topic: states.ID, End: 1, States: settle.States{IDs: []settle.History{history}},
+				Name: model.TopicPartition{Topic: states.Name}, Topic: states.ID, End: 1, States: txnrecovery.States{IDs: []txnrecovery.History{history}},
 			})
 		}
 	}

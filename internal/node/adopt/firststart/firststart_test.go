@@ -1,4 +1,4 @@
-package founding_test
+package firststart_test
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/kraft"
 	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/node/adopt/founding"
+	"github.com/chronik/chronik/internal/node/adopt/firststart"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
@@ -214,7 +214,7 @@ func TestDedicatedControllersAreRefusedWithARecipe(t *testing.T) {
 		settings["process.roles"] = "broker"
 		c, err := inprocess.Configure(1, nil, settings)
 		require.NoError(t, err)
-		_, err = founding.CheckConfig(c, kafka)
+		_, err = firststart.CheckConfig(c, kafka)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: got %v, want %q", settings, err, want)
 		}

@@ -1,4 +1,4 @@
-package founding_test
+package firststart_test
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/kraft"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
-	"github.com/chronik/chronik/internal/node/adopt/settle"
+	"github.com/chronik/chronik/internal/node/adopt/txnrecovery"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
@@ -126,7 +126,7 @@ func (c *cluster) adopt(id model.NodeID, cluster string) {
 		log, err := storage.InspectKafkaLog(fs, dir, 0, 0)
 		require.NoError(c.t, err)
 		require.NoError(c.t, log.Link(dir, filepath.Join(dataDir, name.String()), model.UUID{topicID}))
-		open, err := settle.ReadOpen(fs, dir, log.Producers())
+		open, err := txnrecovery.ReadOpen(fs, dir, log.Producers())
 		require.NoError(c.t, err)
 		linked[name] = log
 		inv.Replicas = append(inv.Replicas, inventory.Replica{
@@ -137,8 +137,8 @@ func (c *cluster) adopt(id model.NodeID, cluster string) {
 	add("t", 1, 0, committedEnd+map[model.NodeID]int{2: -1, 3: 1}[id])
 	add("t", 1, model.Partition(id), committedEnd)
 	add("deleted", 3, 0, 1)
-	add(transaction.StateTopic, 2, 0, 0).States.IDs = []settle.History{{
-		ID: "tx", Transactions: []settle.Transaction{{Producer: producer, State: transaction.CompleteCommit, First: true}},
+	add(transaction.StateTopic, 2, 0, 0).States.IDs = []txnrecovery.History{{
+		ID: "tx", Transactions: []txnrecovery.Transaction{{Producer: producer, State: transaction.CompleteCommit, First: true}},
 	}}
 	require.NoError(c.t, storage.WriteKafkaCheckpoints(fs, dataDir, linked))
 	require.NoError(c.t, inventory.Write(fs, dataDir, inv))

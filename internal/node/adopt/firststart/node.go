@@ -1,4 +1,4 @@
-package founding
+package firststart
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/adopt/inventory"
 	"github.com/chronik/chronik/internal/node/adopt/plan"
-	"github.com/chronik/chronik/internal/node/adopt/settle"
+	"github.com/chronik/chronik/internal/node/adopt/txnrecovery"
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -188,7 +188,7 @@ func (n *Node) applyPlan(o *Options) error {
 }
 
 func (n *Node) appendMarkers(partitions *partition.Set, a *plan.Append) error {
-	err := partitions.ChangeLog(a.Name, a.Topic, func(l *storage.Log) error { return settle.Append(l, a.Epoch, a.Markers, a.End) })
+	err := partitions.ChangeLog(a.Name, a.Topic, func(l *storage.Log) error { return txnrecovery.Append(l, a.Epoch, a.Markers, a.End) })
 	if err != nil {
 		return fmt.Errorf("complete the transactions of %s: %w", a.Name, err)
 	}

@@ -22,4 +22,4 @@
 // producer id and epoch identify the transaction. For older producers, see owner.go.
 //
 // Invariant: whenever the evidence is not conclusive, the Decision contains a warning for the operator.
-package settle
+package txnrecovery

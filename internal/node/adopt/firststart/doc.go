@@ -27,4 +27,4 @@
 // # Goroutines and locks
 //
 // Run waits for its goroutines. No other lock is taken while Node.mu is held.
-package founding
+package firststart
