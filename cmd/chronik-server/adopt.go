@@ -214,9 +214,9 @@ func settingsFlags(f *pflag.FlagSet) string {
 }
 
 // refuseUnadopted returns an error that names the command to run, if one of a node's directories has to be adopted first.
-func refuseKafkas(cfg *config.Config, f *pflag.FlagSet) error {
-	err := datadir.RefuseKafkas(vfs.OS(), append([]string{cfg.DataDir}, cfg.LogDirs...))
-	if !errors.Is(err, datadir.ErrKafkas) {
+func refuseUnadopted(cfg *config.Config, f *pflag.FlagSet) error {
+	err := datadir.RefuseUnadopted(vfs.OS(), append([]string{cfg.DataDir}, cfg.LogDirs...))
+	if !errors.Is(err, datadir.ErrNotAdopted) {
 		return err
 	}
 	command := "run `chronik-server adopt" + settingsFlags(f) + "`"

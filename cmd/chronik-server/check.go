@@ -26,7 +26,7 @@ In an object store (remote.storage.url) it writes, reads and deletes one small o
 		if err != nil {
 			return err
 		}
-		if err := refuseKafkas(cfg, cmd.Flags()); err != nil {
+		if err := refuseUnadopted(cfg, cmd.Flags()); err != nil {
 			return err
 		}
 		log := newLogger(cmd.ErrOrStderr(), cfg.Log)

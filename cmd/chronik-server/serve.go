@@ -56,7 +56,7 @@ func serve(cmd *cobra.Command, flags *config.Flags, p process) error {
 	surroundings := config.RealSurroundings()
 	cfg, err := config.Load(flags, surroundings)
 	if err == nil {
-		err = refuseKafkas(cfg, cmd.Flags())
+		err = refuseUnadopted(cfg, cmd.Flags())
 	}
 	if err != nil && surroundings.NotifySocket() != "" {
 		return serviceSettingsError{err}

@@ -29,7 +29,7 @@ const (
 )
 
 // ErrNotAdopted reports a directory that a node cannot use until it has been adopted.
-var ErrKafkas = errors.New("a node cannot use it yet")
+var ErrNotAdopted = errors.New("a node cannot use it yet")
 
 // Owner says which program, node and cluster a directory belongs to, according to its MetaFile.
 type Owner struct {
@@ -61,7 +61,7 @@ func ReadOwner(fsys vfs.FS, dir string) (Owner, error) {
 
 // RefuseUnadopted returns an error if one of the directories belongs to Kafka, or is only partly adopted. It changes
 // nothing, and leaves all other problems for Open to report.
-func RefuseKafkas(fsys vfs.FS, dirs []string) error {
+func RefuseUnadopted(fsys vfs.FS, dirs []string) error {
 	for _, dir := range dirs {
 		owner, _ := ReadOwner(fsys, dir) // Open reports the error
 		if err := owner.Stage.refusal(dir); err != nil {
@@ -78,9 +78,9 @@ func (s Stage) refusal(dir string) error {
 		return fmt.Errorf("directory %s holds the data of a Kafka that uses ZooKeeper, which cannot be adopted: "+
 			"choose an empty directory, and copy the topics with `chronik mirror`", dir)
 	case Kafka:
-		return fmt.Errorf("directory %s holds Kafka's data, and %w", dir, ErrKafkas)
+		return fmt.Errorf("directory %s holds Kafka's data, and %w", dir, ErrNotAdopted)
 	case Moving, Building:
-		return fmt.Errorf("the adoption of Kafka's directory %s, or its undoing, is incomplete, and %w", dir, ErrKafkas)
+		return fmt.Errorf("the adoption of Kafka's directory %s, or its undoing, is incomplete, and %w", dir, ErrNotAdopted)
 	default:
 		return nil
 	}

@@ -53,7 +53,7 @@ func (t OpenTransaction) AbortArguments() []string {
 // than DescribeProducers for every partition, and need no READ ACL.
 //
 // If some partitions cannot be queried, FindBlocked returns the entries for the others, and the first error.
-func FindHeld(ctx context.Context, c *client.Cluster, timeout time.Duration) ([]OpenTransaction, error) {
+func FindBlocked(ctx context.Context, c *client.Cluster, timeout time.Duration) ([]OpenTransaction, error) {
 	var firstErr error
 	listOffsets := func(list func(context.Context, ...string) (kadm.ListedOffsets, error)) kadm.ListedOffsets {
 		ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -13,7 +13,7 @@ type holding struct {
 }
 
 func holds(ctx context.Context, c endpoint.Call) (holding, error) {
-	held, err := transactions.FindHeld(ctx, c.Cluster, readTimeout)
+	held, err := transactions.FindBlocked(ctx, c.Cluster, readTimeout)
 	answer := holding{held, []string{}}
 	if err != nil {
 		answer.Problems = append(answer.Problems, "Some partitions could not be checked. "+endpoint.Explain(err))
