@@ -14,6 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
+	"github.com/chronik/chronik/internal/node/admin"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/tuning"
@@ -190,7 +193,8 @@ func stopOnSignals(ctx context.Context, log *slog.Logger, stops ...os.Signal) (s
 }
 
 func newBroker(c *config.Config, logger *slog.Logger) (node, error) {
-	b, err := broker.New(broker.Options{Config: c, Logger: logger})
+	newConsole := func(o consoleconfig.Options) (admin.Console, error) { return console.New(o) }
+	b, err := broker.New(broker.Options{Config: c, Logger: logger, Console: newConsole})
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
@@ -22,7 +23,7 @@ import (
 // Each change that a node lists is also an event of its audit log. A new route has to be added here.
 func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 	node := brokertest.Start(t, t.TempDir(), "authorizer.class.name="+settings.StandardAuthorizer, "super.users=User:ANONYMOUS")
-	b, ctx := open(t, anonymous(console.Anonymous{Changes: true}), node.Addr), brokertest.Context(t)
+	b, ctx := open(t, anonymous(consoleconfig.Anonymous{Changes: true}), node.Addr), brokertest.Context(t)
 	admin := kadm.NewClient(node.Client())
 	covered := []string{
 		"records/produce", // writes are not recorded

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/gateway/console"
-	"github.com/chronik/chronik/internal/gateway/console/session"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/gateway/forward"
 	"github.com/chronik/chronik/internal/gateway/login"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -32,12 +32,12 @@ const noBroker = "localhost:0"
 // boundToHosts is the user for whom the console believes that ACLs name hosts.
 const boundToHosts = "User:office"
 
-func open(t *testing.T, config console.Config, broker string) *browser {
+func open(t *testing.T, config consoleconfig.Config, broker string) *browser {
 	t.Helper()
 	ready, log := make(chan struct{}), new(bytes.Buffer)
 	close(ready)
-	config.Sessions = session.Lifetime{Idle: time.Hour, Max: time.Hour}
-	c, err := console.New(console.Options{
+	config.Sessions = consoleconfig.Lifetime{Idle: time.Hour, Max: time.Hour}
+	c, err := console.New(consoleconfig.Options{
 		Config: config, Node: 1, Self: login.Self{Advertised: broker, Bound: broker}, Ready: ready,
 		Tickets: new(forward.Tickets), HasHostACLs: func(principal string) bool { return principal == boundToHosts },
 		ClusterID: func() string { return "test" },
@@ -48,13 +48,15 @@ func open(t *testing.T, config console.Config, broker string) *browser {
 	return &browser{t: t, console: c, log: log, cookies: make(map[string]*http.Cookie)}
 }
 
-func anonymous(a console.Anonymous) console.Config { return console.Config{Anonymous: &a} }
-
-func withPasswords() console.Config {
-	return console.Config{Listener: login.Listener{Name: "SASL", Passwords: []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}}}
+func anonymous(a consoleconfig.Anonymous) consoleconfig.Config {
+	return consoleconfig.Config{Anonymous: &a}
 }
 
-func at(address string, c console.Config) console.Config {
+func withPasswords() consoleconfig.Config {
+	return consoleconfig.Config{Listener: login.Listener{Name: "SASL", Passwords: []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}}}
+}
+
+func at(address string, c consoleconfig.Config) consoleconfig.Config {
 	c.URL, _ = url.Parse(address)
 	return c
 }

@@ -2,21 +2,17 @@ package console
 
 import (
 	"fmt"
-	"log/slog"
 	"math"
 	"net/http"
-	"net/netip"
-	"net/url"
 	"strings"
 	"sync"
 
 	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/gateway/console/session"
-	"github.com/chronik/chronik/internal/gateway/forward"
 	"github.com/chronik/chronik/internal/gateway/login"
 	"github.com/chronik/chronik/internal/gateway/oidc"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
@@ -25,44 +21,9 @@ const (
 	apiPath   = filesPath + "api/"
 )
 
-// Config has the settings that begin with "console.".
-type Config struct {
-	// URL is console.url, the address that users open, with a trailing slash; nil if not set.
-	URL *url.URL
-	// Proxies is console.trusted.proxies.
-	Proxies []netip.Prefix
-	// Anonymous is nil if the cluster has authentication.
-	Anonymous *Anonymous
-	// Listener is the zero value if users have to log in, but no listener supports that.
-	Listener login.Listener
-	Sessions session.Lifetime
-	OIDC     *oidc.Config // nil: none
-	// Registry is nil if the console uses the cluster's own schema registry.
-	Registry *schemaclient.External
-}
-
-// Anonymous is what the console of a cluster without security allows.
-type Anonymous struct{ Changes, Remote bool }
-
-// Options is what a Console needs.
-type Options struct {
-	Config
-	Node model.NodeID
-	Self login.Self
-	// Tickets is where this node redeems the console's tickets.
-	Tickets *forward.Tickets
-	// HasHostACLs reports whether a principal's rights may depend on its address.
-	HasHostACLs func(principal string) bool
-	// ClusterID is called once the node is ready.
-	ClusterID func() string
-	// Ready is closed once the node serves clients.
-	Ready  <-chan struct{}
-	Logger *slog.Logger
-}
-
 // Console is the HTTP handler of the web console. Its methods may be called concurrently.
 type Console struct {
-	options  Options
+	options  consoleconfig.Options
 	gate     *login.Gate
 	attempts login.Attempts
 	provider *oidc.Provider // nil: none
@@ -77,9 +38,9 @@ type Console struct {
 }
 
 // New returns a Console. It starts no goroutine.
-func New(o Options) (*Console, error) {
+func New(o consoleconfig.Options) (*Console, error) {
 	c := &Console{
-		options: o, gate: login.NewGate(o.Listener, o.Self), sessions: session.NewStore(o.Sessions),
+		options: o, gate: login.NewGate(o.Listener, o.Self), sessions: session.NewStore(session.Lifetime(o.Sessions)),
 		requests: endpoint.NewSlots(math.MaxInt32, requestsPerUserMax), // the admin listener bounds their sum
 		streams:  endpoint.NewSlots(streamsMax, streamsPerUserMax), changes: endpoint.NewSlots(changesMax, changesPerUserMax),
 		routes: sync.OnceValue(routes), files: sync.OnceValue(listFiles),

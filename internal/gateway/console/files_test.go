@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func TestFilesAreCompressedAndRevalidated(t *testing.T) {
-	b := open(t, console.Config{}, noBroker)
+	b := open(t, consoleconfig.Config{}, noBroker)
 	plain := b.ask("GET /console/app.js", "")
 	z, err := gzip.NewReader(b.ask("GET /console/app.js", "", header("Accept-Encoding", "br, gzip")).Body)
 	require.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
@@ -38,7 +39,7 @@ func (b *browser) expectOfAllRoutes(status int, text string, changes ...change) 
 
 func TestNoRouteHidesAnother(t *testing.T) {
 	seen := map[string]bool{"GET session": true, "POST login": true, "POST logout": true}
-	for _, request := range open(t, console.Config{}, noBroker).stubRoutes() {
+	for _, request := range open(t, consoleconfig.Config{}, noBroker).stubRoutes() {
 		if seen[request] {
 			t.Errorf("%s is there twice", request)
 		}
@@ -47,7 +48,7 @@ func TestNoRouteHidesAnother(t *testing.T) {
 }
 
 func TestOtherSitesAreRefused(t *testing.T) {
-	b, secured := open(t, anonymous(console.Anonymous{Changes: true}), noBroker), open(t, withPasswords(), noBroker)
+	b, secured := open(t, anonymous(consoleconfig.Anonymous{Changes: true}), noBroker), open(t, withPasswords(), noBroker)
 	b.expectOfAllRoutes(200, "reached", header("Sec-Fetch-Site", "same-origin"))
 	b.expectOfAllRoutes(200, "reached", header("Origin", "http://localhost:19092"))
 	for _, foreign := range []change{
@@ -62,7 +63,7 @@ func TestOtherSitesAreRefused(t *testing.T) {
 }
 
 func TestWithoutSecurityOnlyThisMachineGetsIn(t *testing.T) {
-	b := open(t, at("https://kafka.example/", anonymous(console.Anonymous{Changes: true})), noBroker)
+	b := open(t, at("https://kafka.example/", anonymous(consoleconfig.Anonymous{Changes: true})), noBroker)
 	for _, name := range []string{"localhost", "127.0.0.1:1", "[::1]:1"} {
 		b.expectOfAllRoutes(200, "reached", host(name))
 	}
@@ -77,7 +78,7 @@ func TestWithoutSecurityOnlyThisMachineGetsIn(t *testing.T) {
 }
 
 func TestARemoteConsoleKnowsItsNames(t *testing.T) {
-	b := open(t, at("http://Kafka.example:80/one/", anonymous(console.Anonymous{Changes: true, Remote: true})), noBroker)
+	b := open(t, at("http://Kafka.example:80/one/", anonymous(consoleconfig.Anonymous{Changes: true, Remote: true})), noBroker)
 	for _, known := range []change{host("kafka.example"), host("192.0.2.1:19092"), header("Origin", "http://kafka.example")} {
 		b.expectOfAllRoutes(200, "reached", remote, known)
 	}
@@ -85,13 +86,13 @@ func TestARemoteConsoleKnowsItsNames(t *testing.T) {
 }
 
 func TestTheAnonymousConsoleAsksForTheAdminToken(t *testing.T) {
-	b := open(t, anonymous(console.Anonymous{Changes: true, Remote: true}), noBroker)
+	b := open(t, anonymous(consoleconfig.Anonymous{Changes: true, Remote: true}), noBroker)
 	b.noToken = true
 	b.expectOfAllRoutes(403, "admin.token.file")
 }
 
 func TestChangesNeedTheirSettingAndAreBounded(t *testing.T) {
-	reads, writes := open(t, anonymous(console.Anonymous{}), noBroker), open(t, anonymous(console.Anonymous{Changes: true}), noBroker)
+	reads, writes := open(t, anonymous(consoleconfig.Anonymous{}), noBroker), open(t, anonymous(consoleconfig.Anonymous{Changes: true}), noBroker)
 	writes.stubRoutes()
 	large := strings.Repeat(" ", 4<<20+1)
 	// These have a body, and change nothing.
@@ -114,13 +115,13 @@ func TestWithSecurityNothingIsAnonymous(t *testing.T) {
 	b.expectOfAllRoutes(401, "Log in")
 	b.expectOfAllRoutes(401, "Log in", header("Cookie", "chronik_session_19092=guess"))
 	b.expect(b.ask("GET session", ""), 200, `"version":"","bootstrap":""`)
-	open(t, console.Config{}, noBroker).expectOfAllRoutes(403, "sasl.enabled.mechanisms")
+	open(t, consoleconfig.Config{}, noBroker).expectOfAllRoutes(403, "sasl.enabled.mechanisms")
 }
 
 func overTLS(r *http.Request) { r.TLS = new(tls.ConnectionState) }
 
 func TestPasswordsCrossNoNetworkInTheClear(t *testing.T) {
-	f := func(config console.Config, allowed bool, changes ...change) {
+	f := func(config consoleconfig.Config, allowed bool, changes ...change) {
 		t.Helper()
 		if b := open(t, config, noBroker); allowed {
 			b.expect(b.ask("POST login", "{}", changes...), 400, "Enter a user name")

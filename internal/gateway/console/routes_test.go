@@ -7,13 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 )
 
 // Metadata and FindCoordinator can create topics. A link to a read-only console must not.
 func TestGETRoutesCreateNoTopic(t *testing.T) {
 	node := brokertest.Start(t, t.TempDir())
-	b := open(t, anonymous(console.Anonymous{}), node.Addr)
+	b := open(t, anonymous(consoleconfig.Anonymous{}), node.Addr)
 	b.expect(b.ask("GET group?group=x", ""), http.StatusNotFound, "no such group")
 	for _, route := range console.Routes() {
 		if route.Method != http.MethodGet {

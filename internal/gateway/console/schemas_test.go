@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client/schemaclient"
-	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -33,7 +33,7 @@ func draft(subject, text string) string {
 }
 
 // withTopic opens the console of a node that has the topic t with these values.
-func withTopic(t *testing.T, config console.Config, settings map[string]*string, values ...string) *browser {
+func withTopic(t *testing.T, config consoleconfig.Config, settings map[string]*string, values ...string) *browser {
 	t.Helper()
 	node, ctx := brokertest.Start(t, t.TempDir()), brokertest.Context(t)
 	writer := node.Client()
@@ -60,7 +60,7 @@ const (
 )
 
 func TestEachRecordIsDecodedByItsOwnSchema(t *testing.T) {
-	b := withTopic(t, anonymous(console.Anonymous{Changes: true}), nil, netThenTax, taxThenNet, "\x00\x00\x00\x00\x09x", `{"tax":19}`)
+	b := withTopic(t, anonymous(consoleconfig.Anonymous{Changes: true}), nil, netThenTax, taxThenNet, "\x00\x00\x00\x00\x09x", `{"tax":19}`)
 	b.has("POST subject/register", draft("t-value", price("net", "tax")), `{"id":1}`)
 	b.has("POST subject/register", draft("t-value", price("tax", "net")), `{"id":2}`)
 	first := `"value_decoded":{"json":"{'net':100,'tax':19}","format":"AVRO","type":"Price","id":1}`
@@ -91,7 +91,7 @@ func TestEachRecordIsDecodedByItsOwnSchema(t *testing.T) {
 }
 
 func TestARecordIsEncodedByASubjectOrRefusedWithTheReason(t *testing.T) {
-	b := withTopic(t, anonymous(console.Anonymous{Changes: true}), map[string]*string{"value.schema.validation": new("payload")})
+	b := withTopic(t, anonymous(consoleconfig.Anonymous{Changes: true}), map[string]*string{"value.schema.validation": new("payload")})
 	b.has("POST subject/register", draft("t-value", price("net", "tax")), `{"id":1}`)
 	produce := func(value, schema string) *httptest.ResponseRecorder {
 		return b.ask("POST records/produce",
@@ -105,7 +105,7 @@ func TestARecordIsEncodedByASubjectOrRefusedWithTheReason(t *testing.T) {
 }
 
 func TestSubjectsAreCheckedComparedAndDeleted(t *testing.T) {
-	b := withTopic(t, anonymous(console.Anonymous{Changes: true}), nil)
+	b := withTopic(t, anonymous(consoleconfig.Anonymous{Changes: true}), nil)
 	b.has("GET subjects", "", `{"subjects":[],"external":false}`)
 	b.has("POST subject/check", draft("t-value", price("net", "tax")), `{"compatible":true,"reasons":[],"registered":0}`)
 	b.expect(b.ask("POST subject/check", draft("t-value", "{")), http.StatusBadRequest, "")
@@ -147,7 +147,7 @@ func TestAnExternalRegistryIsOnlyRead(t *testing.T) {
 		fmt.Fprintf(w, `{"schema":%q}`, price("net", "tax"))
 	}))
 	defer registry.Close()
-	config := anonymous(console.Anonymous{Changes: true})
+	config := anonymous(consoleconfig.Anonymous{Changes: true})
 	config.Registry = &schemaclient.External{URL: registry.URL, Token: "secret"}
 	b := withTopic(t, config, nil, netThenTax)
 	b.has("GET records?topic=t", "", `{'net':100,'tax':19}`)

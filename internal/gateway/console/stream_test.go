@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
@@ -25,7 +25,7 @@ func endless(begun chan<- struct{}) endpoint.Route {
 func TestStreamsAreFewAndEndWithTheirReaderOrTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const most = 12
-		b, begun, ended := open(t, anonymous(console.Anonymous{}), noBroker), make(chan struct{}), make(chan *httptest.ResponseRecorder)
+		b, begun, ended := open(t, anonymous(consoleconfig.Anonymous{}), noBroker), make(chan struct{}), make(chan *httptest.ResponseRecorder)
 		b.console.SetRoutes(endless(begun))
 		start := func(ctx context.Context) {
 			go func() { ended <- b.ask("GET tail", "", func(r *http.Request) { *r = *r.WithContext(ctx) }) }()
@@ -49,7 +49,7 @@ func TestStreamsAreFewAndEndWithTheirReaderOrTheNode(t *testing.T) {
 }
 
 func TestAStreamThatFailsAtOnceHasAStatus(t *testing.T) {
-	b := open(t, anonymous(console.Anonymous{}), noBroker)
+	b := open(t, anonymous(consoleconfig.Anonymous{}), noBroker)
 	b.console.SetRoutes(endpoint.Stream("tail",
 		func(context.Context, endpoint.Call, func(any) error) error { return endpoint.NotFound("no topic") }))
 	b.expect(b.ask("GET tail", ""), 404, "No topic.")

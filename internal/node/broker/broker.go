@@ -55,6 +55,8 @@ type Broker struct {
 	givenStore objstore.Store                                              // Options.Store
 	snapshots  quorum.SnapshotLimits                                       // Options.Snapshots
 
+	consoleFactory ConsoleFactory // Options.Console
+
 	// Built by Run, in this order.
 	adoption       *firststart.Node // nil unless the data directory was Kafka's
 	dirs           *datadir.Directories
@@ -130,6 +132,8 @@ type Options struct {
 	Store objstore.Store
 	// Snapshots says how often the metadata is snapshotted; zero means quorum.DefaultSnapshotLimits.
 	Snapshots quorum.SnapshotLimits
+	// Console builds the web console if Config enables it; nil means that no console is served.
+	Console ConsoleFactory
 }
 
 // New returns a broker. It starts nothing and touches no file.
@@ -144,6 +148,7 @@ func New(o Options) (*Broker, error) {
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
 		full: make(chan struct{}, 1), purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
 		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
+		consoleFactory: o.Console,
 	}
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
 	b.diskWatch = diskwatch.New(o.FS, append([]string{o.Config.DataDir}, o.Config.LogDirs...))

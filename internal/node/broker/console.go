@@ -6,12 +6,15 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/gateway/login"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/admin"
 	"github.com/chronik/chronik/internal/node/server"
 )
+
+// ConsoleFactory builds the web console. The program supplies it, so that a program without a console does not link one.
+type ConsoleFactory func(consoleconfig.Options) (admin.Console, error)
 
 // newConsole returns the web console, or nil if it is off. The console is a client: it gets addresses, and none of
 // the node's components.
@@ -20,7 +23,11 @@ func (b *Broker) newConsole() (admin.Console, error) {
 	if c == nil {
 		return nil, nil
 	}
-	o := console.Options{Config: *c, Node: b.config.NodeID, Ready: b.ready, Logger: b.logger}
+	if b.consoleFactory == nil {
+		b.logger.Warn("console.enable has no effect: this program does not include the web console")
+		return nil, nil
+	}
+	o := consoleconfig.Options{Config: *c, Node: b.config.NodeID, Ready: b.ready, Logger: b.logger}
 	o.Tickets, o.HasHostACLs = &b.browsers.tickets, b.hasHostACLs
 	o.ClusterID = func() string { return b.quorum.Image().ClusterID }
 	if name := c.Listener.Name; name != "" {
@@ -30,7 +37,7 @@ func (b *Broker) newConsole() (admin.Console, error) {
 		trust, _ := own[0].Trust() // each connection reads it again, and reports the error
 		trust.LogDropped(b.logger)
 	}
-	return console.New(o)
+	return b.consoleFactory(o)
 }
 
 // selfAt returns how a gateway reaches a listener of this node.
@@ -60,7 +67,7 @@ func localAddress(l net.Listener) netip.AddrPort {
 // closed.
 func (b *Broker) ConsoleURL() string {
 	switch c := b.config.Console; {
-	case c == nil || b.adminListener == nil:
+	case c == nil || b.consoleFactory == nil || b.adminListener == nil:
 		return ""
 	case c.URL != nil:
 		return c.URL.String()

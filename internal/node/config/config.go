@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator/transaction"
-	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/server"
@@ -49,7 +49,7 @@ type Config struct {
 	// HTTP is nil unless http.addr is set.
 	HTTP *HTTP
 	// Console is nil if the console is disabled.
-	Console *console.Config
+	Console *consoleconfig.Config
 	// Authorizer is nil if ACLs are not enforced.
 	Authorizer *acl.Config
 	// SubjectRights means that subjects have ACLs of their own, and not those of their topics.

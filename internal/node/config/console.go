@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/gateway/console"
-	"github.com/chronik/chronik/internal/gateway/console/session"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/gateway/login"
 	"github.com/chronik/chronik/internal/gateway/oidc"
 	"github.com/chronik/chronik/internal/security/certificate"
@@ -33,15 +32,15 @@ func (c *Config) HasSecurity() bool {
 
 // decideConsole returns the console's configuration, or nil if it is disabled. Only the console's own settings can
 // make it fail.
-func (s *security) decideConsole(c *Config) (*console.Config, error) {
+func (s *security) decideConsole(c *Config) (*consoleconfig.Config, error) {
 	g := s.given
 	if c.Admin.Addr == "" || !boolean(g, "console.enable") {
 		return nil, nil
 	}
-	decided := &console.Config{Sessions: session.Lifetime{Idle: duration(g, "console.session.idle.ms"),
+	decided := &consoleconfig.Config{Sessions: consoleconfig.Lifetime{Idle: duration(g, "console.session.idle.ms"),
 		Max: duration(g, "console.session.max.ms")}}
 	if !c.HasSecurity() {
-		decided.Anonymous = &console.Anonymous{Changes: boolean(g, consoleChanges), Remote: boolean(g, consoleRemote)}
+		decided.Anonymous = &consoleconfig.Anonymous{Changes: boolean(g, consoleChanges), Remote: boolean(g, consoleRemote)}
 	}
 	l, err := chooseConsoleListener(g, c)
 	if err != nil {

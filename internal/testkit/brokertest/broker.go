@@ -16,7 +16,10 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/gateway/console"
+	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/admin"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -93,6 +96,7 @@ func launchWith(t testing.TB, dir string, o broker.Options, settings ...string) 
 	})
 	must(t, err)
 	o.Config = cfg
+	o.Console = func(c consoleconfig.Options) (admin.Console, error) { return console.New(c) }
 	running, err := broker.New(o)
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
