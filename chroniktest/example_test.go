@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/IBM/sarama"
-	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/chroniktest"
@@ -31,59 +29,6 @@ func Example_franzGo() {
 	for _, record := range client.PollRecords(ctx, 1).Records() {
 		fmt.Printf("%d %s\n", record.Offset, record.Value)
 	}
-	// Output: 0 paid
-}
-
-func Example_sarama() {
-	t := newT() // in a test, its *testing.T
-	defer t.end()
-
-	cluster := chroniktest.Start(t, chroniktest.OnDisk())
-
-	producer, err := sarama.NewSyncProducer(cluster.Addrs(), nil)
-	if err != nil {
-		t.Fatalf("%v", err)
-	}
-	defer producer.Close()
-	// sarama asks the broker to create the topic.
-	if _, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: "orders", Value: sarama.StringEncoder("paid")}); err != nil {
-		t.Fatalf("%v", err)
-	}
-	consumer, err := sarama.NewConsumer(cluster.Addrs(), nil)
-	if err != nil {
-		t.Fatalf("%v", err)
-	}
-	defer consumer.Close()
-	partition, err := consumer.ConsumePartition("orders", 0, sarama.OffsetOldest)
-	if err != nil {
-		t.Fatalf("%v", err)
-	}
-	defer partition.Close()
-	message := <-partition.Messages()
-	fmt.Printf("%d %s\n", message.Offset, message.Value)
-	// Output: 0 paid
-}
-
-func Example_kafkaGo() {
-	t := newT() // in a test, its *testing.T
-	defer t.end()
-
-	cluster := chroniktest.Start(t)
-	cluster.CreateTopic("orders", 1)
-
-	ctx := context.Background()
-	writer := &kafka.Writer{Addr: kafka.TCP(cluster.Addrs()...), Topic: "orders", RequiredAcks: kafka.RequireAll, BatchSize: 1}
-	defer writer.Close()
-	if err := writer.WriteMessages(ctx, kafka.Message{Value: []byte("paid")}); err != nil {
-		t.Fatalf("%v", err)
-	}
-	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: cluster.Addrs(), Topic: "orders", MaxWait: 200 * time.Millisecond})
-	defer reader.Close()
-	message, err := reader.ReadMessage(ctx)
-	if err != nil {
-		t.Fatalf("%v", err)
-	}
-	fmt.Printf("%d %s\n", message.Offset, message.Value)
 	// Output: 0 paid
 }
 

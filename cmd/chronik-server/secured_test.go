@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/ecdsa"
-	"crypto/tls"
-	"crypto/x509/pkix"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"os"
 	"strings"
@@ -18,8 +15,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
-	"software.sslmate.com/src/go-pkcs12"
 
+	"github.com/chronik/chronik/internal/security/certificate"
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -31,18 +28,17 @@ const canary = "canary"
 func writeSecrets(t *testing.T, dir string) {
 	t.Helper()
 	const password = "store-" + canary
-	authority := certtest.NewAuthority(t, "Shop")
-	pair := authority.Issue(t, pkix.Name{CommonName: "kafka"})
-	own, err := tls.X509KeyPair([]byte(pair.Certificate), []byte(pair.Key))
+	// The keystore has an ECDSA key for CN=kafka at localhost, its certificate, and the CA's. Both are valid from 1999 to 2200.
+	source := certificate.Source{File: "testdata/kafka.keystore.p12", StorePassword: password}
+	own, err := certificate.Identity{Chain: source, Key: source}.Load()
 	require.NoError(t, err)
-	keys, err := pkcs12.Modern.Encode(own.PrivateKey, own.Leaf, nil, password)
+	keys, err := os.ReadFile(source.File)
 	require.NoError(t, err)
 	certtest.Write(t, dir, "kafka.keystore.p12", string(keys))
 
-	root, _ := pem.Decode([]byte(authority.PEM))
 	store, trust := keystore.New(), new(bytes.Buffer)
 	require.NoError(t, store.SetTrustedCertificateEntry("root", keystore.TrustedCertificateEntry{
-		Certificate: keystore.Certificate{Type: "X.509", Content: root.Bytes},
+		Certificate: keystore.Certificate{Type: "X.509", Content: own.Certificate[1]},
 	}))
 	require.NoError(t, store.Store(trust, []byte(password)))
 	certtest.Write(t, dir, "kafka.truststore.jks", trust.String())

@@ -1,4 +1,4 @@
-package jsonschema
+package crosscheck
 
 import (
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/chronik/chronik/internal/schema"
+	"github.com/chronik/chronik/internal/schema/jsonschema"
 )
 
 // payloads are made of the few names and values that generated schemas speak of, so that many are valid.
@@ -27,6 +28,17 @@ func payloads() []string {
 	}
 	return all
 }
+
+// draft is a version of JSON Schema.
+type draft int
+
+const (
+	draft4 draft = iota
+	draft6
+	draft7
+	draft2019
+	draft2020
+)
 
 // generator draws schemas.
 type generator struct {
@@ -156,7 +168,11 @@ func (g *generator) parse(document any) *parsed {
 	if err != nil {
 		g.Fatal(err)
 	}
-	return mustParse(g, string(text))
+	s, err := jsonschema.Parse(g.Context(), schema.Source{Format: schema.JSON, Text: string(text)})
+	if err != nil {
+		g.Fatalf("%s: %v", text, err)
+	}
+	return withType(g.T, s)
 }
 
 func TestValidationAgreesWithALibrary(t *testing.T) {
@@ -187,7 +203,7 @@ func TestValidationAgreesWithALibrary(t *testing.T) {
 	})
 }
 
-// The package's documentation lists three cases in which the verdict is knowingly laxer than this property. They are not
+// Package jsonschema lists three cases in which the verdict is knowingly laxer than this property. They are not
 // generated: defaults of required properties, overlapping branches of oneOf, and unevaluated keywords beside conditional ones.
 func TestACompatibleReaderAcceptsWhatWasWritten(t *testing.T) {
 	all := payloads()
@@ -198,7 +214,7 @@ func TestACompatibleReaderAcceptsWhatWasWritten(t *testing.T) {
 			g.draft = pick(g, draft2020, draft7, draft2019, draft4)
 			document := g.document()
 			first, again := g.parse(document), g.parse(document)
-			if reasons, err := again.Incompatibilities(t.Context(), first); err != nil || len(reasons) > 0 {
+			if reasons, err := again.Incompatibilities(t.Context(), first.Schema); err != nil || len(reasons) > 0 {
 				t.Fatalf("%s differs from itself: %q, %v", first.Print(schema.Stored), reasons, err)
 			}
 			for range pick(g, 1, 2, 4) {
@@ -212,7 +228,7 @@ func TestACompatibleReaderAcceptsWhatWasWritten(t *testing.T) {
 }
 
 func checkCompatibility(t *rapid.T, reader, writer *parsed, payloads []string) {
-	reasons, err := reader.Incompatibilities(t.Context(), writer)
+	reasons, err := reader.Incompatibilities(t.Context(), writer.Schema)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,33 +1,42 @@
-package brokertest
+package metrics
 
 import (
 	"encoding/json"
-	"log/slog"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // What clients did stands in the metrics, under Kafka's names, and the other pages
 // know of it.
 func TestAdminListener(t *testing.T) {
 	t.Parallel()
-	served := adminAddresses{slog.DiscardHandler, make(chan string, 1)}
-	b := start(t, t.TempDir(), slog.New(served))
-	admin := "http://" + <-served.admin
+	b := brokertest.Start(t, t.TempDir())
+	admin := strings.TrimSuffix(b.ConsoleURL(), "/")
 
-	ctx := Context(t)
+	ctx := brokertest.Context(t)
 	c := b.Client(kgo.DefaultProduceTopic("orders"), kgo.AllowAutoTopicCreation(), kgo.ConsumeTopics("orders"))
-	produceCopies(t, c, 3, kgo.Record{Value: []byte("value")})
-	consume(ctx, t, c, 3)
+	for range 3 {
+		require.NoError(t, c.ProduceSync(ctx, kgo.StringRecord("value")).FirstErr())
+	}
+	for read := 0; read < 3; {
+		fetches := c.PollFetches(ctx)
+		require.NoError(t, fetches.Err())
+		read += fetches.NumRecords()
+	}
 	c.Close() // what is in flight is answered and counted
 
 	parser := expfmt.NewTextParser(model.LegacyValidation)
 	families, err := parser.TextToMetricFamilies(strings.NewReader(page(t, admin+"/metrics")))
-	must(t, err)
+	require.NoError(t, err)
 	value := func(name string, labels ...string) float64 {
 		for _, m := range families[name].GetMetric() {
 			var has []string
@@ -73,4 +82,17 @@ func TestAdminListener(t *testing.T) {
 	}
 	page(t, admin+"/healthz")
 	page(t, admin+"/readyz")
+}
+
+// page returns the body of a page that must answer with status 200.
+func page(t *testing.T, url string) string {
+	t.Helper()
+	response, err := http.Get(url)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("%s: %s, %v: %s", url, response.Status, err, body)
+	}
+	return string(body)
 }

@@ -1,11 +1,16 @@
 package metrics
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/chronik/chronik/internal/node/metrics"
+	"github.com/chronik/chronik/internal/node/metrics/metricstest"
+)
 
 func TestUncleanableLogsAreCountedByDirectory(t *testing.T) {
-	s := sources(t)
-	s.Partitions = func(yield func(*Partition) bool) {
-		for _, p := range []Partition{
+	s := metricstest.Sources(t)
+	s.Partitions = func(yield func(*metrics.Partition) bool) {
+		for _, p := range []metrics.Partition{
 			{Topic: "a", Directory: "/one", Uncleanable: true},
 			{Topic: "b", Directory: "/one"},
 			{Topic: "c", Directory: "/two"},
@@ -15,7 +20,7 @@ func TestUncleanableLogsAreCountedByDirectory(t *testing.T) {
 			}
 		}
 	}
-	f := parse(t, newMetrics(t, s))["kafka_log_logcleanermanager_uncleanable_partitions_count"]
+	f := parse(t, metricstest.New(t, s))["kafka_log_logcleanermanager_uncleanable_partitions_count"]
 	got := map[string]float64{}
 	for _, m := range f.GetMetric() {
 		got[m.GetLabel()[0].GetValue()] = m.GetGauge().GetValue()

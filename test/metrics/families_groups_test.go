@@ -10,19 +10,8 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/share"
 	"github.com/chronik/chronik/internal/coordinator/share/inflight"
 	"github.com/chronik/chronik/internal/kafka/history"
+	"github.com/chronik/chronik/internal/node/metrics/metricstest"
 )
-
-// has checks some series of some families.
-func (s scraped) has(t *testing.T, want map[string]map[string]float64) {
-	t.Helper()
-	for name, series := range want {
-		for labels, value := range series {
-			if got, ok := s.values(name)[labels]; !ok || got != value {
-				t.Errorf("%s{%s} is %v (written: %t), want %v", name, labels, got, ok, value)
-			}
-		}
-	}
-}
 
 func TestGroupsAreCountedByTypeStateAndCause(t *testing.T) {
 	stats := group.Stats{Groups: map[group.TypeState]int{
@@ -31,9 +20,9 @@ func TestGroupsAreCountedByTypeStateAndCause(t *testing.T) {
 	}}
 	left := &stats.Changes[group.Consumer][history.Left]
 	left.Count, left.Standstill = 5, 1500*time.Millisecond
-	s := sources(t)
+	s := metricstest.Sources(t)
 	s.Groups = func() group.Stats { return stats }
-	parse(t, newMetrics(t, s)).has(t, map[string]series{
+	parse(t, metricstest.New(t, s)).has(t, map[string]series{
 		"chronik_group_changes_total": {"cause=left,type=consumer": 5,
 			"cause=left,type=classic": 0},
 		"chronik_group_standstill_seconds_total": {"cause=left,type=consumer": 1.5,
@@ -47,14 +36,14 @@ func TestGroupsAreCountedByTypeStateAndCause(t *testing.T) {
 }
 
 func TestEachCountOfShareGroupsHasItsSeries(t *testing.T) {
-	s := sources(t)
+	s := metricstest.Sources(t)
 	s.Shares = func() share.Stats {
 		return share.Stats{Sessions: 1, Partitions: 2, Locked: 3, DeadLetters: 4, DeadLettersDropped: 5, Writes: 7, WriteFailures: 6,
 			Counts: inflight.Counts{
 				Delivered: 100, Redelivered: 8, Accepted: 9, Released: 10, Rejected: 11, Renewed: 12, Expired: 13, Exhausted: 14,
 			}}
 	}
-	parse(t, newMetrics(t, s)).has(t, map[string]series{
+	parse(t, metricstest.New(t, s)).has(t, map[string]series{
 		"kafka_server_sharesessioncache_sharesessionscount":               {"": 1},
 		"chronik_share_partitions":                                        {"": 2},
 		"chronik_share_locked_records":                                    {"": 3},
@@ -71,9 +60,9 @@ func TestEachCountOfShareGroupsHasItsSeries(t *testing.T) {
 }
 
 func TestTheCoordinatorsMemoryIsShownWithItsLimit(t *testing.T) {
-	s := sources(t)
+	s := metricstest.Sources(t)
 	s.Budget = coordinator.NewBudget(1000, slog.New(slog.DiscardHandler))
-	parse(t, newMetrics(t, s)).has(t, map[string]series{
+	parse(t, metricstest.New(t, s)).has(t, map[string]series{
 		"chronik_coordinator_memory_bytes":            {"": 0},
 		"chronik_coordinator_memory_user_limit_bytes": {"": 1000},
 		"chronik_coordinator_memory_refusals_total":   {"": 0},

@@ -5,24 +5,20 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
-	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/node/metrics/metricstest"
 )
 
-func lagging(topic string, p model.Partition, records int64, seconds float64) insight.PartitionLag {
-	return insight.PartitionLag{Topic: topic, Partition: p, Offset: 10, LagAmount: insight.LagAmount{Records: &records, Seconds: &seconds}}
-}
-
 func TestLagThatIsNotKnownHasNoSeries(t *testing.T) {
-	s := sources(t)
+	s := metricstest.Sources(t)
 	s.Groups = func() group.Stats {
 		return group.Stats{Lags: []group.LagSummary{
-			{Summary: group.Summary{ID: "a", Members: 2}, Lag: insight.Lag{lagging("t", 0, 1, 7), lagging("t", 1, 2, 3)}},
-			{Summary: group.Summary{ID: "b"}, Lag: insight.Lag{{Topic: "t", Offset: 5}, lagging("u", 0, 4, 1)}},
+			{Summary: group.Summary{ID: "a", Members: 2}, Lag: insight.Lag{metricstest.Lagging("t", 0, 1, 7), metricstest.Lagging("t", 1, 2, 3)}},
+			{Summary: group.Summary{ID: "b"}, Lag: insight.Lag{{Topic: "t", Offset: 5}, metricstest.Lagging("u", 0, 4, 1)}},
 			{Summary: group.Summary{ID: "c", Type: group.Share}},
 			{Summary: group.Summary{ID: "\xff"}, Lag: insight.Lag{}},
 		}}
 	}
-	got := parse(t, newMetrics(t, s))
+	got := parse(t, metricstest.New(t, s))
 	got.expect(t, map[string]series{
 		"kafka_consumergroup_members": {"consumergroup=a": 2, "consumergroup=b": 0, "consumergroup=c": 0},
 		"kafka_consumergroup_lag": {"consumergroup=a,partition=0,topic=t": 1, "consumergroup=a,partition=1,topic=t": 2,
@@ -37,18 +33,12 @@ func TestLagThatIsNotKnownHasNoSeries(t *testing.T) {
 	})
 }
 
-func lagWithCauses() insight.Lag {
-	lag := insight.Lag{lagging("t", 0, 1, 7), lagging("t", 1, 1000, 9)}
-	lag[0].Blocked, lag[0].Deleted, lag[1].Offset = true, 5, model.NoOffset
-	return lag
-}
-
 func TestTheCausesOfLagHaveSeries(t *testing.T) {
-	s, lag := sources(t), lagWithCauses()
+	s, lag := metricstest.Sources(t), metricstest.LagWithCauses()
 	s.Groups = func() group.Stats {
 		return group.Stats{Lags: []group.LagSummary{{Summary: group.Summary{ID: "a"}, Lag: lag}, {Summary: group.Summary{ID: "b"}}}}
 	}
-	parse(t, newMetrics(t, s)).expect(t, map[string]series{
+	parse(t, metricstest.New(t, s)).expect(t, map[string]series{
 		"chronik_group_lag_records":                {"group=a,type=classic": 1001},
 		"chronik_group_lag_uncommitted_partitions": {"group=a,type=classic": 1},
 		"chronik_group_lag_blocked_partitions":     {"group=a,type=classic": 1},

@@ -1,10 +1,14 @@
 package metrics
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/chronik/chronik/internal/node/metrics/metricstest"
+)
 
 func TestTieredStorage(t *testing.T) {
-	s := sources(t)
-	got := parse(t, newMetrics(t, s))
+	s := metricstest.Sources(t)
+	got := parse(t, metricstest.New(t, s))
 	got.expect(t, map[string]series{
 		"kafka_server_brokertopicmetrics_remotelogsizebytes":     {"": 9000, "topic=orders": 9000},
 		"kafka_server_brokertopicmetrics_remotecopylagbytes":     {"": 70, "topic=orders": 70},
@@ -18,12 +22,5 @@ func TestTieredStorage(t *testing.T) {
 	})
 	if lag := got.values("chronik_remote_copy_lag_seconds")["topic=orders"]; lag < 3600 {
 		t.Errorf("what has waited for an hour lags by %v s", lag)
-	}
-	s.Store = nil
-	got = parse(t, newMetrics(t, s))
-	for _, f := range remoteFamilies() {
-		if got[f.name] != nil {
-			t.Errorf("a node without a store has %s", f.name)
-		}
 	}
 }

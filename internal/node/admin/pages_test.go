@@ -11,14 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/common/expfmt"
-	prometheus "github.com/prometheus/common/model"
-
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/metrics"
-
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -52,10 +48,9 @@ func TestMetricsPage(t *testing.T) {
 	if w.Header().Get("Content-Type") != metrics.ContentType {
 		t.Errorf("content type %q", w.Header().Get("Content-Type"))
 	}
-	parser := expfmt.NewTextParser(prometheus.LegacyValidation)
-	all, err := parser.TextToMetricFamilies(w.Body)
-	if err != nil || all["kafka_server_replicamanager_partitioncount"] == nil {
-		t.Errorf("%d families, %v", len(all), err)
+	// TestAdminListener in test/metrics reads this page with Prometheus's parser.
+	if !strings.Contains(w.Body.String(), "\nkafka_server_replicamanager_partitioncount ") {
+		t.Errorf("the page is %q", w.Body)
 	}
 }
 

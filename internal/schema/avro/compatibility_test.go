@@ -2,19 +2,12 @@ package avro
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
-	other "github.com/twmb/avro"
-	"pgregory.net/rapid"
-
 	"github.com/chronik/chronik/internal/schema"
-	"github.com/chronik/chronik/internal/schema/avro/avrotest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -75,120 +68,5 @@ func TestComparisonsAreBounded(t *testing.T) {
 	_, err := union("a", `{"name":"a","type":"int"}`).Incompatibilities(t.Context(), union("b", ""))
 	if !errors.Is(err, schema.ErrTooLarge) {
 		t.Errorf("got %v", err)
-	}
-}
-
-// appendDrawn appends a value. It reports false if it gave up, deep in a recursive type.
-func appendDrawn(dst []byte, n *node, draw func(int) int, depth int) ([]byte, bool) {
-	var parts []*node
-	switch n.kind {
-	case kindNull:
-	case kindBoolean:
-		dst = append(dst, byte(draw(2)))
-	case kindInt, kindLong:
-		dst = binary.AppendVarint(dst, int64(draw(1<<20)-1<<19)<<draw(12))
-	case kindEnum:
-		dst = binary.AppendVarint(dst, int64(draw(len(n.symbols))))
-	case kindUnion:
-		i := draw(len(n.branches))
-		dst, parts = binary.AppendVarint(dst, int64(i)), n.branches[i:i+1]
-	case kindRecord:
-		for _, f := range n.fields {
-			parts = append(parts, f.typ)
-		}
-	case kindArray, kindMap:
-		for i := range draw(3) {
-			dst = append(dst, 2)
-			if n.kind == kindMap {
-				dst = append(dst, 2, 'a'+byte(i))
-			}
-			var ok bool
-			if dst, ok = appendDrawn(dst, n.items, draw, depth+1); !ok {
-				return nil, false
-			}
-		}
-		dst = append(dst, 0)
-	default:
-		size, fixed := map[kind]int{kindFloat: 4, kindDouble: 8, kindFixed: n.size}[n.kind]
-		if !fixed {
-			size = 1 + draw(4)
-			dst = binary.AppendVarint(dst, int64(size))
-		}
-		for range size {
-			dst = append(dst, byte(draw(127)))
-		}
-	}
-	ok := depth < 12
-	for _, part := range parts {
-		if ok {
-			dst, ok = appendDrawn(dst, part, draw, depth+1)
-		}
-	}
-	return dst, ok
-}
-
-// parseWithOther parses a schema with another implementation of Avro. Unlike Java, that refuses an alias which is
-// another field's name, and a decimal whose scale has changed.
-func parseWithOther(t *rapid.T, s *parsed) *other.Schema {
-	p := printer{known: map[name]bool{}}
-	p.node(s.root, "")
-	parsed, err := other.Parse(strings.ReplaceAll(string(p.out), `"decimal"`, `"unknown"`), other.WithLaxNames(nil))
-	if err != nil && strings.Contains(err.Error(), "collides with another field") {
-		t.Skip(err)
-	}
-	require.NoError(t, err)
-	return parsed
-}
-
-func TestDataIsReadableByACompatibleSchema(t *testing.T) {
-	if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" && os.Getenv("CHRONIK_LONG") == "" {
-		// The same cases each time, because the other implementation could differ from Java in a rare one.
-		require.NoError(t, seed.Set("1"))
-		defer seed.Set("0")
-	}
-	ctx := t.Context()
-	rapid.Check(t, func(t *rapid.T) {
-		for range 5 {
-			draw := func(n int) int { return int(rapid.Uint32().Draw(t, "choice")) % n }
-			older, newer := avrotest.Pair(draw)
-			w, werr := Parse(ctx, older)
-			r, rerr := Parse(ctx, newer)
-			if werr != nil || rerr != nil {
-				continue
-			}
-			writer, reader := w.(*parsed), r.(*parsed)
-			payload, ok := appendDrawn(nil, writer.root, draw, 0)
-			if !ok {
-				continue
-			}
-			checkRoundTrip(t, writer, payload)
-			reasons, err := reader.Incompatibilities(ctx, writer)
-			require.NoError(t, err)
-			if len(reasons) > 0 {
-				continue
-			}
-			resolved, err := other.Resolve(parseWithOther(t, writer), parseWithOther(t, reader))
-			var rest []byte
-			if err == nil {
-				rest, err = resolved.Decode(payload, new(any))
-			}
-			if err != nil || len(rest) > 0 {
-				t.Fatalf("%x of %s\nis not read by %s: %v", payload, writer.stored, reader.stored, err)
-			}
-		}
-	})
-}
-
-func checkRoundTrip(t *rapid.T, s *parsed, payload []byte) {
-	require.NoError(t, s.Validate(payload))
-	value, err := s.AppendJSON(nil, payload)
-	require.NoError(t, err)
-	encoded, err := s.AppendPayload(nil, value)
-	require.NoError(t, err)
-	if again, err := s.AppendJSON(nil, encoded); err != nil || string(again) != string(value) {
-		t.Fatalf("%s of %s became %s, %v", value, s.stored, again, err)
-	}
-	if rest, err := parseWithOther(t, s).Decode(encoded, new(any)); err != nil || len(rest) > 0 {
-		t.Fatalf("%x is no payload of %s: %v", encoded, s.stored, err)
 	}
 }

@@ -16,8 +16,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"software.sslmate.com/src/go-pkcs12"
-
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -75,21 +73,6 @@ func TestKeystoresGiveTheKeyWithItsChainAlone(t *testing.T) {
 	f("nss.p12", storeSecret, "", "broker", "ca")
 	f("key-password.p12", storeSecret, "key-secret", "broker", "ca")
 	f("negative-serial.p12", storeSecret, "", "negative")
-}
-
-// A second implementation covers what the tools here cannot write: PBMAC1, and passwords beyond ASCII in every scheme.
-func TestEverySchemeOfPKCS12Opens(t *testing.T) {
-	own, err := identityOf(stored("openssl.p12", storeSecret), "").Load()
-	require.NoError(t, err)
-	for i, encoder := range []*pkcs12.Encoder{pkcs12.LegacyRC2, pkcs12.LegacyDES, pkcs12.Modern2023, pkcs12.Modern2026} {
-		for _, password := range []string{"", "sécret-€", strings.Repeat("long", 40)} {
-			content, err := encoder.Encode(own.PrivateKey, own.Leaf, nil, password)
-			require.NoError(t, err)
-			if entry, err := identityOf(Source{StorePassword: password}, "").keyOfPKCS12(content); err != nil || len(entry.chain) != 1 {
-				t.Errorf("scheme %d, password %q: %v", i, password, err)
-			}
-		}
-	}
 }
 
 func TestTruststoresGiveWhatJavaTrusts(t *testing.T) {
@@ -239,13 +222,7 @@ func FuzzPKCS12(f *testing.F) {
 	f.Add([]byte(contentOf(f, "cacerts.p12")))
 	f.Add([]byte(contentOf(f, "bouncy-castle.p12")))
 	// A store in the clear lets damage reach the key and the chain.
-	pair, err := identityOf(stored("bouncy-castle.p12", storeSecret), "").Load()
-	require.NoError(f, err)
-	certificate, err := x509.ParseCertificate(pair.Certificate[0])
-	require.NoError(f, err)
-	unprotected, err := pkcs12.Passwordless.Encode(pair.PrivateKey, certificate, nil, "")
-	require.NoError(f, err)
-	f.Add(unprotected)
+	f.Add([]byte(contentOf(f, "unprotected.p12")))
 	f.Add([]byte(strings.Repeat("\x30\x80", 100_000)))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		if entry, err := identityOf(Source{}, storeSecret).keyOfPKCS12(content); err == nil && entry.key == nil {

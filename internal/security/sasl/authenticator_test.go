@@ -212,7 +212,7 @@ func TestSessionEndsWithTheCredentialOrTheMechanismsLimit(t *testing.T) {
 		}
 		in := time.Now().Add
 		f(say(c.begin(Plain), "\x00alice\x00hunter2"), time.Time{})
-		f(c.logIn(t, credential.SHA256, "alice", password, ""), in(time.Hour))
+		f(c.logIn(t, credential.SHA256, "alice", password), in(time.Hour))
 		f(c.logInByToken(t, credential.SHA256, c.issue("a", time.Minute)), in(time.Minute))
 		f(c.logInByToken(t, credential.SHA256, c.issue("b", 2*time.Hour)), in(time.Hour))
 		f(c.logInByToken(t, credential.SHA512, "b"), in(2*time.Hour))

@@ -33,7 +33,7 @@ func TestTokenSpeaksForItsOwnerWhileItLasts(t *testing.T) {
 		t.Error("the session does not say that it is a token's")
 	}
 	tokenScript(credential.TokenConfig{Secret: "other"}, "id").run(t, c, m).expect(t, wrongPassword)
-	c.logIn(t, m, "id", tokenScript(tokenConfig, "id").password, "").expect(t, unknownUser)
+	c.logIn(t, m, "id", tokenScript(tokenConfig, "id").password).expect(t, unknownUser)
 	c.logInByToken(t, m, c.issue("id", -time.Second)).expect(t, "the delegation token has expired")
 	clear(c.tokens)
 	c.logInByToken(t, m, "id").expect(t, "unknown delegation token")

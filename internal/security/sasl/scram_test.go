@@ -8,45 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	xdg "github.com/xdg-go/scram"
-
 	"github.com/chronik/chronik/internal/security/credential"
-	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// logIn logs in with an independent SCRAM client, which also checks the server's signature.
-func (c *cluster) logIn(t *testing.T, m credential.Mechanism, user, password, authzID string) outcome {
+// logIn logs in as an ordinary client does. test/crosscheck has the logins of an independent client.
+func (c *cluster) logIn(t *testing.T, m credential.Mechanism, user, password string) outcome {
 	t.Helper()
-	hash := map[string]xdg.HashGeneratorFcn{scram256: xdg.SHA256, scram512: xdg.SHA512}[m.String()]
-	client, err := hash.NewClientUnprepped(user, password, authzID)
-	require.NoError(t, err)
-	conversation, e := client.NewConversation(), c.begin(m.String())
-	var o outcome
-	for o.failure == nil {
-		message, err := conversation.Step(o.reply)
-		require.NoError(t, err)
-		if conversation.Valid() {
-			break
-		}
-		o = say(e, message)
-	}
-	return o
-}
-
-func TestSCRAMAgreesWithAnotherImplementation(t *testing.T) {
-	for _, m := range []credential.Mechanism{credential.SHA256, credential.SHA512} {
-		c := newCluster(t)
-		// SASLprep would make "IX" of the numeral.
-		for _, user := range []string{"bob", "CN=a,O==2C", "\u2168"} {
-			c.add(user, password, m, 4097)
-			c.logIn(t, m, user, password, user).expect(t, "User:"+user)
-		}
-		c.logIn(t, m, "bob", password, "").expect(t, "User:bob")
-		c.logIn(t, m, "bob", password, "admin").expect(t, "the authorization id")
-		c.logIn(t, m, "bob", "other", "").expect(t, wrongPassword)
-		c.logIn(t, m, "IX", password, "").expect(t, unknownUser)
-	}
-	newCluster(t).logIn(t, credential.SHA512, "alice", password, "").expect(t, unknownUser)
+	return script{"n,,n=" + user + ",r=abc", "c=biws,r=$", password}.run(t, c, m)
 }
 
 func readChallenge(t testing.TB, reply string) (nonce string, salt []byte, iterations int) {

@@ -8,10 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/IBM/sarama"
-	kafkago "github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,8 +27,6 @@ func TestThreeNodesAreOneCluster(t *testing.T) {
 	t.Run("a topic made through any node is on all", c.testTopics)
 	t.Run("any node is asked for any change", c.testChanges)
 	t.Run("franz-go", c.testFranzGo)
-	t.Run("sarama", c.testSarama)
-	t.Run("kafka-go", c.testKafkaGo)
 	before := c.describe(t, c.Nodes[0], "by-1", "by-2", "by-3")
 	c.Stop(1, 2, 3)
 	c.Start(order...)
@@ -191,75 +186,6 @@ func (c *Cluster) testFranzGo(t *testing.T) {
 		must(t, producer.Flush(ctx))
 		if got := consumeAll(t, c.Nodes[(i+1)%clusterSize], topic, len(want)); !slices.Equal(got, want) {
 			t.Errorf("through node %d: %v", i+1, got)
-		}
-	}
-}
-
-func (c *Cluster) testSarama(t *testing.T) {
-	cfg := sarama.NewConfig()
-	cfg.Version = sarama.V2_8_0_0
-	cfg.Producer.Return.Successes = true
-	cfg.Producer.RequiredAcks = sarama.WaitForAll
-	cfg.Producer.Partitioner = sarama.NewManualPartitioner
-	cfg.Consumer.MaxWaitTime = 50 * time.Millisecond // a close waits for it
-	for i, node := range c.Nodes {
-		topic := fmt.Sprint("sarama-", i+1)
-		c.mustCreate(t, node, topic, 3)
-		producer, err := sarama.NewSyncProducer([]string{node.Addr}, cfg)
-		must(t, err)
-		for n := range 30 {
-			message := &sarama.ProducerMessage{Topic: topic, Partition: int32(n % 3), Value: sarama.StringEncoder(fmt.Sprint(n))}
-			if partition, offset, err := producer.SendMessage(message); err != nil || offset != int64(n/3) {
-				t.Fatalf("record %d: partition %d, offset %d, %v", n, partition, offset, err)
-			}
-		}
-		consumer, err := sarama.NewConsumer([]string{c.Nodes[(i+1)%clusterSize].Addr}, cfg)
-		must(t, err)
-		for p := range int32(3) {
-			partition, err := consumer.ConsumePartition(topic, p, sarama.OffsetOldest)
-			must(t, err)
-			for n := range 10 {
-				if m := <-partition.Messages(); string(m.Value) != fmt.Sprint(n*3+int(p)) {
-					t.Errorf("partition %d, record %d is %q", p, n, m.Value)
-				}
-			}
-			if err := partition.Close(); err != nil {
-				t.Error(err)
-			}
-		}
-		if err := consumer.Close(); err != nil {
-			t.Error(err)
-		}
-		if err := producer.Close(); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-func (c *Cluster) testKafkaGo(t *testing.T) {
-	ctx := Context(t)
-	for i, node := range c.Nodes {
-		topic := fmt.Sprint("kafka-go-", i+1)
-		c.mustCreate(t, node, topic, 1)
-		writer := &kafkago.Writer{Addr: kafkago.TCP(node.Addr), Topic: topic, RequiredAcks: kafkago.RequireAll,
-			BatchTimeout: time.Millisecond}
-		for n := range 10 {
-			must(t, writer.WriteMessages(ctx, kafkago.Message{Value: fmt.Append(nil, n)}))
-		}
-		if err := writer.Close(); err != nil {
-			t.Error(err)
-		}
-		reader := kafkago.NewReader(kafkago.ReaderConfig{
-			Brokers: []string{c.Nodes[(i+1)%clusterSize].Addr}, Topic: topic, MinBytes: 1, MaxBytes: 1 << 20,
-			MaxWait: 100 * time.Millisecond,
-		})
-		for n := range 10 {
-			if m, err := reader.ReadMessage(ctx); err != nil || string(m.Value) != fmt.Sprint(n) {
-				t.Fatalf("record %d is %q, %v", n, m.Value, err)
-			}
-		}
-		if err := reader.Close(); err != nil {
-			t.Error(err)
 		}
 	}
 }

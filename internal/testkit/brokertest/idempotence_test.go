@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -140,32 +139,4 @@ func checkTopic(t *testing.T, b *Broker, want []string) {
 	if end, _ := ends.Lookup("t", 0); end.Offset != int64(len(want)) {
 		t.Errorf("the partition ends at %d, %d records were produced", end.Offset, len(want))
 	}
-}
-
-func TestSaramaProducesOnOverRestarts(t *testing.T) {
-	t.Parallel()
-	listener := "listeners=PLAINTEXT://127.0.0.1:" + FreePort(t)
-	b := Start(t, t.TempDir(), listener)
-	createTopic(t, b, 1, "t")
-	cfg := sarama.NewConfig()
-	cfg.Version = sarama.V2_8_0_0
-	cfg.Producer.Idempotent, cfg.Net.MaxOpenRequests = true, 1
-	cfg.Producer.RequiredAcks, cfg.Producer.Return.Successes = sarama.WaitForAll, true
-	cfg.Producer.Retry.Max = 100
-	producer, err := sarama.NewSyncProducer([]string{b.Addr}, cfg)
-	must(t, err)
-	defer producer.Close()
-	var want []string
-	for i := range 60 {
-		want = append(want, fmt.Sprint(i))
-		message := &sarama.ProducerMessage{Topic: "t", Value: sarama.StringEncoder(want[i])}
-		if _, offset, err := producer.SendMessage(message); err != nil || offset != int64(i) {
-			t.Fatalf("record %d: offset %d, %v", i, offset, err)
-		}
-		if i%20 == 10 {
-			b.Stop()
-			b = Start(t, b.Dir, listener)
-		}
-	}
-	checkTopic(t, b, want)
 }

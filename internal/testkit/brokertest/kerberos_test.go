@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -96,20 +95,5 @@ func TestKerberosTokensMayBeBare(t *testing.T) {
 		if !ok || !saslServed(c) {
 			t.Errorf("with a handshake %v: not served", handshake)
 		}
-	}
-}
-
-func TestSaramaLogsInByKerberos(t *testing.T) {
-	t.Parallel()
-	b := startKerberosBroker(t)
-	for _, version := range []int16{sarama.SASLHandshakeV0, sarama.SASLHandshakeV1} {
-		c := sarama.NewConfig()
-		c.ApiVersionsRequest = version == sarama.SASLHandshakeV1
-		c.Net.SASL.Enable, c.Net.SASL.Mechanism, c.Net.SASL.Version = true, sarama.SASLTypeGSSAPI, version
-		c.Net.SASL.GSSAPI = sarama.GSSAPIConfig{AuthType: sarama.KRB5_CCACHE_AUTH, CCachePath: b.service.Cache(t, "alice@"+kerberostest.Realm),
-			KerberosConfigPath: b.conf, ServiceName: "kafka", Username: "alice", Realm: kerberostest.Realm}
-		connected, err := sarama.NewClient([]string{b.Addr}, c)
-		must(t, err)
-		must(t, connected.Close())
 	}
 }

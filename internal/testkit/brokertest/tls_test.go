@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
-	kafkago "github.com/segmentio/kafka-go"
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -64,8 +62,8 @@ func (s tlsBroker) client(t testing.TB, by *certtest.Authority) *tls.Config {
 	return c
 }
 
-// The client libraries over TLS, with certificates of their own and without.
-func TestClientsProduceAndConsumeOverTLS(t *testing.T) {
+// With a client certificate, and without.
+func TestFranzGoProducesAndConsumesOverTLS(t *testing.T) {
 	t.Parallel()
 	for _, auth := range []string{"none", "requested", "required"} {
 		t.Run(auth, func(t *testing.T) {
@@ -74,9 +72,7 @@ func TestClientsProduceAndConsumeOverTLS(t *testing.T) {
 			if auth == "required" {
 				config = s.client(t, s.authority)
 			}
-			t.Run("franz-go", func(t *testing.T) { s.franz(t, config) })
-			t.Run("sarama", func(t *testing.T) { s.sarama(t, config) })
-			t.Run("kafka-go", func(t *testing.T) { s.kafkaGo(t, config) })
+			s.franz(t, config)
 		})
 	}
 }
@@ -93,36 +89,6 @@ func (s tlsBroker) franz(t *testing.T, config *tls.Config) {
 	must(t, c.Flush(ctx))
 	if got := consume(ctx, t, c, len(want)); !slices.Equal(got, want) {
 		t.Errorf("read back %d records that are not the %d produced", len(got), len(want))
-	}
-}
-
-func (s tlsBroker) sarama(t *testing.T, config *tls.Config) {
-	cfg := sarama.NewConfig()
-	cfg.Net.TLS.Enable, cfg.Net.TLS.Config = true, config
-	saramaRoundTrip(t, s.Addr, "sarama", cfg)
-}
-
-func (s tlsBroker) kafkaGo(t *testing.T, config *tls.Config) {
-	ctx := Context(t)
-	writer := &kafkago.Writer{
-		Addr: kafkago.TCP(s.Addr), Topic: "kafka-go", AllowAutoTopicCreation: true, RequiredAcks: kafkago.RequireAll, BatchSize: 10,
-		Transport: &kafkago.Transport{TLS: config},
-	}
-	defer writer.Close()
-	var messages []kafkago.Message
-	for i := range 50 {
-		messages = append(messages, kafkago.Message{Value: fmt.Append(nil, i)})
-	}
-	must(t, writer.WriteMessages(ctx, messages...))
-	reader := kafkago.NewReader(kafkago.ReaderConfig{
-		Brokers: []string{s.Addr}, Topic: "kafka-go", GroupID: "group", StartOffset: kafkago.FirstOffset, MaxWait: 100 * time.Millisecond,
-		Dialer: &kafkago.Dialer{TLS: config},
-	})
-	defer reader.Close()
-	for i := range 50 {
-		if m, err := reader.ReadMessage(ctx); err != nil || string(m.Value) != fmt.Sprint(i) {
-			t.Fatalf("record %d is %q, %v", i, m.Value, err)
-		}
 	}
 }
 

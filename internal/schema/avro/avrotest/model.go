@@ -12,6 +12,13 @@ import (
 // Pair returns a schema and a later version. Some have imports, and a few are invalid. All choices come from draw, which
 // returns a number below n.
 func Pair(draw func(n int) int) (older, newer schema.Source) {
+	older, newer, _ = PairWithPayloads(draw)
+	return older, newer
+}
+
+// PairWithPayloads returns two versions of a schema, and a function that draws a payload of the older one. That function
+// reports false if it gave up, deep in a recursive type.
+func PairWithPayloads(draw func(n int) int) (older, newer schema.Source, payload func() ([]byte, bool)) {
 	g := &generator{draw: draw, spaces: []string{""}, edited: map[*model]*model{}}
 	if g.oneIn(3) {
 		g.spaces = []string{"shop"}
@@ -25,7 +32,7 @@ func Pair(draw func(n int) int) (older, newer schema.Source) {
 	}
 	g.named = nil
 	second := g.edit(first)
-	return g.source(first), g.source(second)
+	return g.source(first), g.source(second), func() ([]byte, bool) { return g.appendValue(nil, first, 0) }
 }
 
 // model is a type, before it is spelled.

@@ -46,6 +46,7 @@ done
 
 openssl pkcs12 -in openssl.p12 -passin pass:store-secret -nodes -out "$work/all"
 openssl pkcs12 -export -in "$work/all" -passout pass:store-secret -legacy -certpbe PBE-SHA1-RC2-128 -macalg sha512 -out openssl-rc2-128.p12
+openssl pkcs12 -export -in "$work/all" -passout pass: -keypbe NONE -certpbe NONE -nomac -out unprotected.p12
 
 selfsigned() { openssl req -x509 -newkey ec -nodes -days 36500 -keyout "$work/key" "$@"; }
 selfsigned -pkeyopt ec_paramgen_curve:brainpoolP256r1 -subj /CN=brainpool -out brainpool.pem
