@@ -96,10 +96,10 @@ packages: ## build the packages twice, compare them, and run the chart on Kubern
 	packaging/check/run $(if $(LONG),-long)
 
 test: ## run the tests
-	go test ./...
+	go test ./... ./test/...
 
 race: ## run the tests with the race detector: PACKAGES=folder
-	CGO_ENABLED=1 go test -race -short ./$(PACKAGES)/...
+	CGO_ENABLED=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
 
 format: ## format the sources
 	gofmt -w chroniktest cmd internal packaging test
@@ -109,7 +109,7 @@ structure: ## check formatting, layers, sizes and links
 	go test ./internal/testkit/archtest
 
 lint: structure $(LINT) ## check the sources and the workflow (golangci-lint and actionlint, pinned; built on first use)
-	$(LINT) run ./...
+	$(LINT) run ./... ./test/...
 	cd packaging && CGO_ENABLED=0 GOFLAGS=-trimpath ../$(LINT) run ./...
 	GOFLAGS=-trimpath go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
 

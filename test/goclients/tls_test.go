@@ -10,7 +10,6 @@ import (
 	"github.com/IBM/sarama"
 	kafkago "github.com/segmentio/kafka-go"
 
-	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"

@@ -32,7 +32,7 @@ const (
 
 // NewBuild writes the changed sources below dir. It has to run within the module.
 func NewBuild(ctx context.Context, dir string) (*Build, error) {
-	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}").Output()
+	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/chronik/chronik").Output()
 	root := strings.TrimSpace(string(out))
 	if err != nil || root == "" {
 		return nil, errors.New("mistakes are planted in chronik's sources: run it there, with Go installed")
