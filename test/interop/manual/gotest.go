@@ -11,18 +11,34 @@ import (
 	"github.com/chronik/chronik/test/interop/harness"
 )
 
+// userSarama is older than the sarama of our tests. Importing chroniktest must not raise it.
+const userSarama = "github.com/IBM/sarama v1.45.2"
+
+// userModule is the format of a user's go.mod. It takes userSarama and the checkout's path.
+const userModule = `module example.com/shop
+
+go 1.26.0
+
+require (
+	%s
+	github.com/chronik/chronik v0.0.0
+	github.com/segmentio/kafka-go v0.4.51
+)
+
+replace github.com/chronik/chronik => %q
+`
+
 // RunGoTest uses the package chroniktest from another module, which cannot import ours below internal, and which our
 // go.mod's directives do not reach.
 func RunGoTest(s *harness.Suite) {
-	s.Check("the examples and the manual's test pass in another module", func(c *harness.Check) {
+	s.Check("the examples and the manual's test pass in another module, which keeps its sarama", func(c *harness.Check) {
 		root := c.Tools.Checkout()
 		module, err := os.MkdirTemp("", "go-test-")
 		c.NoError(err)
 		defer os.RemoveAll(module)
-		const ours = "github.com/chronik/chronik"
-		c.WriteFile(filepath.Join(module, "go.mod"),
-			fmt.Sprintf("module example.com/shop\n\ngo 1.26.0\n\nrequire %s v0.0.0\n\nreplace %[1]s => %q\n", ours, root))
-		c.WriteFile(filepath.Join(module, "go.sum"), c.ReadFile(filepath.Join(root, "go.sum")))
+		c.WriteFile(filepath.Join(module, "go.mod"), fmt.Sprintf(userModule, userSarama, root))
+		c.WriteFile(filepath.Join(module, "go.sum"), c.ReadFile(filepath.Join(root, "test", "go.sum")))
+		c.NoError(os.CopyFS(filepath.Join(module, "examples"), os.DirFS(filepath.Join(root, "test", "examples"))))
 		for _, name := range []string{"example_test.go", "standin_test.go"} {
 			c.WriteFile(filepath.Join(module, name), c.ReadFile(filepath.Join(root, "chroniktest", name)))
 		}
@@ -31,9 +47,13 @@ func RunGoTest(s *harness.Suite) {
 		c.NoError(harness.ErrorUnless(test != nil, "the page has no test"))
 		c.WriteFile(filepath.Join(module, "page_test.go"), "package chroniktest\n"+test[1])
 
-		out := c.Exec(command.Line{Args: []string{"go", "test", "-mod=mod", "-vet=off", "-v", "."}, Dir: module,
-			Limit: 10 * time.Minute})
-		for _, name := range []string{"Example_franzGo", "Example_sarama", "Example_kafkaGo", "ExampleCluster_Kill", "TestOrders"} {
+		goCommand := func(args ...string) command.Line {
+			return command.Line{Args: append([]string{"go"}, args...), Dir: module, Env: []string{"GOWORK=off"}, Limit: 10 * time.Minute}
+		}
+		c.Exec(goCommand("mod", "tidy"))
+		c.Matches(c.Exec(goCommand("list", "-m", "all")), "^"+regexp.QuoteMeta(userSarama)+"$")
+		out := c.Exec(goCommand("test", "-vet=off", "-v", "./..."))
+		for _, name := range []string{"Example_franzGo", "ExampleCluster_Kill", "TestSarama", "TestKafkaGo", "TestOrders"} {
 			c.Matches(out, "^--- PASS: "+name)
 		}
 	})
