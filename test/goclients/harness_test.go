@@ -1,28 +1,17 @@
 package goclients
 
 import (
-	"bytes"
 	"log/slog"
 	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
-
-// createTopic sends the request to this very node, which therefore knows the topic afterwards.
-func createTopic(t *testing.T, node *brokertest.Broker, name string, partitions int32, replicas int16) {
-	t.Helper()
-	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas}
-	request := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
-	created := node.Raw(t).Ask(request).(*kmsg.CreateTopicsResponse).Topics[0]
-	require.NoError(t, kerr.ErrorForCode(created.ErrorCode))
-}
 
 // expectValues checks with franz-go that the topic t has exactly these values.
 func expectValues(t *testing.T, b *brokertest.Broker, want []string, opts ...kgo.Opt) {
@@ -45,21 +34,18 @@ func expectValues(t *testing.T, b *brokertest.Broker, want []string, opts ...kgo
 	}
 }
 
-// logWithout returns a logger that fails the test for each line that contains one of the texts.
+// logWithout returns a logger at the debug level. The test fails if the log contains one of the texts at its end.
 func logWithout(t *testing.T, texts ...string) *slog.Logger {
-	return slog.New(slog.NewTextHandler(checkedLog{t, texts}, &slog.HandlerOptions{Level: slog.LevelDebug}))
-}
-
-type checkedLog struct {
-	t         *testing.T
-	forbidden []string
-}
-
-func (l checkedLog) Write(line []byte) (int, error) {
-	for _, text := range l.forbidden {
-		if bytes.Contains(line, []byte(text)) {
-			l.t.Errorf("the log has %q", text)
+	var log logtest.Buffer
+	t.Cleanup(func() {
+		for _, text := range texts {
+			if log.Has(text) {
+				t.Errorf("the log has %q", text)
+			}
 		}
-	}
-	return l.t.Output().Write(line)
+		if t.Failed() {
+			t.Log(log.String())
+		}
+	})
+	return log.Logger(slog.LevelDebug)
 }

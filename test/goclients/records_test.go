@@ -91,7 +91,7 @@ func TestSaramaProducesOnOverRestarts(t *testing.T) {
 	t.Parallel()
 	listener := "listeners=PLAINTEXT://127.0.0.1:" + brokertest.FreePort(t)
 	b := brokertest.Start(t, t.TempDir(), listener)
-	createTopic(t, b, "t", 1, 1)
+	b.CreateTopic(t, "t", 1)
 	cfg := sarama.NewConfig()
 	cfg.Version = sarama.V2_8_0_0
 	cfg.Producer.Idempotent, cfg.Net.MaxOpenRequests = true, 1

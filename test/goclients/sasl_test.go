@@ -44,8 +44,7 @@ func startSASLBroker(t *testing.T, provider *oauthtest.Server) *brokertest.Broke
 		altered, err := admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "alice", Mechanism: m, Iterations: 4096, Password: saslPassword}})
 		require.NoError(t, errors.Join(err, altered.Error()))
 	}
-	_, err := admin.CreateTopic(ctx, 1, 1, nil, "t")
-	require.NoError(t, err)
+	brokertest.CreateTopic(t, admin, "t", 1, 1)
 	return b
 }
 
