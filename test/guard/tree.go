@@ -44,7 +44,7 @@ func build(ctx context.Context, o options, base, dir string, out io.Writer) ([]p
 		return nil, err
 	}
 	// All of the base's packages, because -packages may name a path that the base does not have.
-	theirs, err := benchmarked(ctx, base, "./...", o.bench)
+	theirs, err := benchmarked(ctx, base, "work", o.bench)
 	if err != nil {
 		return nil, err
 	}
