@@ -71,7 +71,7 @@ func (n *Node) join(ctx context.Context, admitted chan struct{}) {
 	}
 }
 
-// awaitsAdmission reports whether this node began without metadata, and no join request has succeeded yet.
+// awaitsAdmission reports whether this node has to join (see Node.joins), and no join request has succeeded yet.
 //
 // Having metadata does not prove admission. A node with an emptied directory is still a learner, so it may get a snapshot and
 // register while its request is under way. That request removes the learner and adds it again. If the node gave up in between, it
