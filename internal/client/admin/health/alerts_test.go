@@ -19,7 +19,7 @@ func TestEachFaultHasAnAlert(t *testing.T) {
 		StoreMissing: "StoreMissing", StoreFails: "StoreFails", SweepFails: "StoreSweepFails", PointOld: "RestorePointOld",
 		MirrorHalted: "MirrorHalted", SourceWritten: "MirrorSourceWritten", MirrorFails: "MirrorFails",
 	}
-	text, err := os.ReadFile("../../../monitoring/alerts.yml")
+	text, err := os.ReadFile("../../../../monitoring/alerts.yml")
 	require.NoError(t, err)
 	wanted := make(map[Kind]string)
 	for kind, name := range alerts {
