@@ -22,33 +22,36 @@ import (
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
-// The limits of a spec.
+// Limits of a model.MirrorSpec.
 const (
 	specBytesMax = 256 << 10
 	intervalMin  = 10 * time.Millisecond
 	intervalMax  = time.Hour
 )
 
-// none is the result of a job that has none.
-type none struct{}
+// noResult is the result type of jobs that only succeed or fail.
+type noResult struct{}
 
+// find returns a mirror's metadata, or an error for the client.
 func (s *Service) find(name string) (*meta.Mirror, error) {
 	if m := s.Image().Mirrors.ByName(name); m != nil {
 		return m, nil
 	}
-	return nil, wire.Errorf(kerr.ResourceNotFound, "there is no mirror %.80q; chronik mirror list shows those that there are", name)
+	return nil, wire.Errorf(kerr.ResourceNotFound, "there is no mirror %.80q; chronik mirror list shows the existing mirrors", name)
 }
 
-func encoded(spec model.MirrorSpec) []byte {
-	text, _ := json.Marshal(spec) // it has only texts and numbers
+func specJSON(spec model.MirrorSpec) []byte {
+	text, _ := json.Marshal(spec) // cannot fail: a spec has only strings, numbers and bools
 	return text
 }
 
+// checkSpec validates a mirror's configuration. The errors name the flags of chronik mirror.
 func (s *Service) checkSpec(spec model.MirrorSpec) error {
+	intervalInRange := spec.IntervalMs >= intervalMin.Milliseconds() && spec.IntervalMs <= intervalMax.Milliseconds()
 	switch nodes := s.Image().Brokers.Len(); {
 	case len(spec.Source) == 0:
 		return errors.New("--source: give the address of a broker of the source")
-	case len(encoded(spec)) > specBytesMax:
+	case len(specJSON(spec)) > specBytesMax:
 		return fmt.Errorf("the addresses, patterns and settings have more than %d bytes: use fewer patterns", specBytesMax)
 	case spec.ReplicationFactor < 0 || int(spec.ReplicationFactor) > nodes:
 		return fmt.Errorf("--replication-factor must be from 1 to %d, the number of nodes", nodes)
@@ -56,7 +59,7 @@ func (s *Service) checkSpec(spec model.MirrorSpec) error {
 		return errors.New("give only one of --schema-registry and --schema-topic")
 	case spec.Rate < 0:
 		return errors.New("--rate cannot be negative")
-	case spec.IntervalMs != 0 && (spec.IntervalMs < intervalMin.Milliseconds() || spec.IntervalMs > intervalMax.Milliseconds()):
+	case spec.IntervalMs != 0 && !intervalInRange:
 		return fmt.Errorf("--interval must be from %s to %s", intervalMin, intervalMax)
 	}
 	if err := settings.ValidateTopic(spec.Settings); err != nil {
@@ -66,8 +69,9 @@ func (s *Service) checkSpec(spec model.MirrorSpec) error {
 	return err
 }
 
-// reach opens a mirror with a login from a client, and says what is wrong if the source does not answer.
-func (s *Service) reach(ctx context.Context, mirror *meta.Mirror, login mirrorjob.Login) (*site.Mirror, error) {
+// openWithLogin validates a mirror's spec, tests the connection to the source, and opens the mirror. It uses the
+// credentials from a client's request instead of stored ones. The caller closes the result.
+func (s *Service) openWithLogin(ctx context.Context, mirror *meta.Mirror, login mirrorjob.Login) (*site.Mirror, error) {
 	if err := s.checkSpec(mirror.Spec); err != nil {
 		return nil, err
 	}
@@ -91,13 +95,14 @@ func (s *Service) reach(ctx context.Context, mirror *meta.Mirror, login mirrorjo
 	return m, err
 }
 
-// probeRegistry says what is wrong if the registry that a spec names does not answer.
+// probeRegistry checks that the schema registry in the mirror's spec responds, or that the schema topic exists.
 func probeRegistry(ctx context.Context, m *site.Mirror) (err error) {
 	switch spec := m.Opened().Spec; {
 	case spec.NoSchemas:
 	case spec.SchemaRegistry != "":
 		if _, err = rest.Get[[]string](ctx, m.External, "/subjects?limit=1"); err != nil {
-			return fmt.Errorf("the source's schema registry: %w; its login belongs into --source-config, and --no-schemas leaves it out", err)
+			return fmt.Errorf("the source's schema registry: %w; "+
+				"put its credentials in --source-config, or skip schemas with --no-schemas", err)
 		}
 	case spec.SchemaTopic != "":
 		if _, err = m.Client.ExistingTopics(ctx, spec.SchemaTopic); err != nil {
@@ -107,14 +112,15 @@ func probeRegistry(ctx context.Context, m *site.Mirror) (err error) {
 	return nil
 }
 
-// create creates a mirror and its first topics.
+// create creates a mirror and, unless it is paused, its topics. It succeeds if a mirror with the same name, source and
+// spec exists, so that a client can retry.
 func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, error) {
 	spec := j.Create.Spec
 	login, err := source.Seal(s.options.SecretKey, j.Login)
 	if err != nil {
 		return nil, err
 	}
-	m, err := s.reach(ctx, &meta.Mirror{Name: j.Mirror, Spec: spec}, j.Login)
+	m, err := s.openWithLogin(ctx, &meta.Mirror{Name: j.Mirror, Spec: spec}, j.Login)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +132,9 @@ func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, 
 	if err != nil {
 		return nil, err
 	}
-	if had := s.Image().Mirrors.ByName(j.Mirror); had == nil || had.SourceID != d.ClusterID || !bytes.Equal(encoded(had.Spec), encoded(spec)) {
+	existing := s.Image().Mirrors.ByName(j.Mirror)
+	isRetry := existing != nil && existing.SourceID == d.ClusterID && bytes.Equal(specJSON(existing.Spec), specJSON(spec))
+	if !isRetry {
 		if _, err := s.Submit(ctx, controller.CreateMirror{Mirror: j.Mirror, Spec: spec, SourceID: d.ClusterID, Login: login}); err != nil {
 			return nil, err
 		}
@@ -140,12 +148,13 @@ func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, 
 		}
 	}
 	topics := s.Image().Topics.OfMirror(j.Mirror)
-	result.Topics, result.Partitions = len(topics), len(site.Partitions(topics))
+	result.Topics = len(topics)
+	result.Partitions = len(site.Partitions(topics))
 	return result, nil
 }
 
-// update changes a mirror. A new address or login is tried first.
-func (s *Service) update(ctx context.Context, m *site.Mirror, j *job, _ func(mirrorjob.Progress)) (*none, error) {
+// update changes a mirror's spec. A new address or new credentials are tested before they are stored.
+func (s *Service) update(ctx context.Context, m *site.Mirror, j *job, _ func(mirrorjob.Progress)) (*noResult, error) {
 	next := *m.Meta()
 	next.Spec = j.Update.Apply(next.Spec)
 	command := controller.AlterMirror{Mirror: m.Name, Spec: next.Spec, SetLogin: j.Update.ReplacesLogin()}
@@ -158,10 +167,12 @@ func (s *Service) update(ctx context.Context, m *site.Mirror, j *job, _ func(mir
 	if err == nil {
 		_, err = s.Submit(ctx, command)
 	}
-	if err != nil || next.Spec.Paused || j.Update.Topics == nil && j.Update.ExcludedTopics == nil {
+	samePatterns := j.Update.Topics == nil && j.Update.ExcludedTopics == nil
+	if err != nil || next.Spec.Paused || samePatterns {
 		return nil, err
 	}
-	// The loop creates no topics once all are promoted, but new patterns ask for more.
+	// Create the topics that the new patterns select. The background loop would not, if all existing topics are
+	// promoted.
 	updated, err := s.Open(m.Meta())
 	if err != nil {
 		return nil, err
@@ -173,9 +184,10 @@ func (s *Service) update(ctx context.Context, m *site.Mirror, j *job, _ func(mir
 	return nil, nil
 }
 
-// checkSource checks that a login works, and that the mirror's own source answers.
+// checkSource checks that credentials work for the source and its schema registry, and that the address still leads to
+// the cluster for which the mirror was created.
 func (s *Service) checkSource(ctx context.Context, mirror *meta.Mirror, login mirrorjob.Login) error {
-	m, err := s.reach(ctx, mirror, login)
+	m, err := s.openWithLogin(ctx, mirror, login)
 	if err != nil {
 		return err
 	}
@@ -186,8 +198,10 @@ func (s *Service) checkSource(ctx context.Context, mirror *meta.Mirror, login mi
 	return probeRegistry(ctx, m)
 }
 
-// failOver fails a mirror over.
-func (s *Service) failOver(ctx context.Context, m *site.Mirror, j *job, progress func(mirrorjob.Progress)) (*mirrorjob.FailoverResult, error) {
+// failOver prepares the schema registry for a failover, and then runs the failover.
+func (s *Service) failOver(
+	ctx context.Context, m *site.Mirror, j *job, progress func(mirrorjob.Progress),
+) (*mirrorjob.FailoverResult, error) {
 	if !j.Failover.DryRun {
 		if err := s.stateOf(j.term, m.Name).schemas.BeforeFailover(ctx, m); err != nil {
 			return nil, err
@@ -196,13 +210,15 @@ func (s *Service) failOver(ctx context.Context, m *site.Mirror, j *job, progress
 	return failover.Run(ctx, m, *j.Failover, progress)
 }
 
-// resume ends a pause, and lets halted partitions try again.
-func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, _ func(mirrorjob.Progress)) (*none, error) {
+// resume unpauses a mirror, and clears the halts of its partitions so that their leaders try again.
+func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, _ func(mirrorjob.Progress)) (*noResult, error) {
 	var changes []controller.MirroredLogChange
 	for _, t := range m.Topics(model.MirrorFollowing) {
 		for p := range model.Partition(len(t.Partitions)) {
 			if t.MirroredOf(p).Halt != "" {
-				changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: p, Halt: new(""), SkipGap: &r.SkipGaps})
+				changes = append(changes, controller.MirroredLogChange{
+					Topic: t.ID, Partition: p, Halt: new(""), SkipGap: &r.SkipGaps,
+				})
 			}
 		}
 	}
@@ -215,7 +231,7 @@ func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, _ func(mirr
 }
 
 // remove deletes a mirror.
-func remove(ctx context.Context, m *site.Mirror, _ mirrorjob.Delete, _ func(mirrorjob.Progress)) (*none, error) {
+func remove(ctx context.Context, m *site.Mirror, _ mirrorjob.Delete, _ func(mirrorjob.Progress)) (*noResult, error) {
 	_, err := m.Submit(ctx, controller.DeleteMirror{Mirror: m.Name})
 	return nil, err
 }

@@ -9,17 +9,20 @@ import (
 	"github.com/chronik/chronik/internal/mirror/source"
 )
 
-// check says what a mirror would need.
+// check runs chronik mirror check: it reports whether the source can be mirrored with the requested spec, and changes
+// nothing.
 func (s *Service) check(ctx context.Context, j *job) (*mirrorjob.CheckResult, error) {
 	j.report(mirrorjob.Progress{Step: "connecting to the source"})
-	m, err := s.reach(ctx, &meta.Mirror{Spec: j.Check.Spec}, j.Login)
+	m, err := s.openWithLogin(ctx, &meta.Mirror{Spec: j.Check.Spec}, j.Login)
 	if err != nil {
 		return nil, err
 	}
 	defer m.Close()
 	result, err := check.Run(ctx, m, *j.Check, s.options.FreeBytes, j.report)
-	if _, unsealed := source.Seal(s.options.SecretKey, j.Login); err == nil && unsealed != nil {
-		missing := mirrorjob.Finding{Severity: mirrorjob.Problem, Kind: "cluster", Text: "The login cannot be stored", Remedy: unsealed.Error()}
+	if _, sealErr := source.Seal(s.options.SecretKey, j.Login); err == nil && sealErr != nil {
+		missing := mirrorjob.Finding{
+			Severity: mirrorjob.Problem, Kind: "cluster", Text: "The login cannot be stored", Remedy: sealErr.Error(),
+		}
 		result.Findings = append([]mirrorjob.Finding{missing}, result.Findings...)
 	}
 	return result, err

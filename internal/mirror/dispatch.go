@@ -13,8 +13,8 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// loops returns what runs on the controller for each mirror that is not paused.
-func loops(st *state) []func(context.Context, *site.Mirror) error {
+// loops returns the background loops that the active controller runs for each mirror that is not paused.
+func loops(st *mirrorState) []func(context.Context, *site.Mirror) error {
 	return []func(context.Context, *site.Mirror) error{
 		st.follower.Run,
 		st.schemas.Run,
@@ -22,21 +22,22 @@ func loops(st *state) []func(context.Context, *site.Mirror) error {
 	}
 }
 
-// work does a job.
-func (s *Service) work(ctx context.Context, j *job) (err error) {
-	// A new controller may not have published all that its predecessor has committed.
+// runJob calls the handler for the job's command, and stores the result in j.response.
+func (s *Service) runJob(ctx context.Context, j *job) (err error) {
+	// Wait for the newest metadata: a new controller's image may still lack commits of its predecessor. Only a status
+	// request may continue with a stale image.
 	if _, err := s.options.Relay.Newest(ctx); err != nil && j.Status == nil {
 		return errNotController()
 	}
-	switch a := &j.response; {
+	switch response := &j.response; {
 	case j.Status != nil:
-		a.Status, err = s.status(ctx, j)
+		response.Status, err = s.status(ctx, j)
 	case j.Check != nil:
-		a.Check, err = s.check(ctx, j)
+		response.Check, err = s.check(ctx, j)
 	case j.Create != nil:
-		a.Create, err = s.create(ctx, j)
+		response.Create, err = s.create(ctx, j)
 	case j.Failover != nil:
-		a.Failover, err = runExclusive(ctx, s, j, &j, s.failOver)
+		response.Failover, err = runExclusive(ctx, s, j, &j, s.failOver)
 	case j.Update != nil:
 		_, err = runExclusive(ctx, s, j, &j, s.update)
 	case j.Resume != nil:
@@ -46,17 +47,20 @@ func (s *Service) work(ctx context.Context, j *job) (err error) {
 	case j.Reverse != nil:
 		_, err = runExclusive(ctx, s, j, j.Reverse, steps.Run)
 	case j.Verify != nil:
-		a.Verify, err = runOnMirror(ctx, s, j, j.Verify, s.Verifier.Run)
+		response.Verify, err = runOnMirror(ctx, s, j, j.Verify, s.Verifier.Run)
 	case j.Promote != nil:
 		follower := func() *follow.Follower { return s.stateOf(j.term, j.Mirror).follower }
 		registry := func() *schemas.Follower { return s.stateOf(j.term, j.Mirror).schemas }
-		a.Promote, err = runExclusive(ctx, s, j, j.Promote, promote.Job{Follower: follower, Schemas: registry}.Run)
+		response.Promote, err = runExclusive(ctx, s, j, j.Promote, promote.Job{Follower: follower, Schemas: registry}.Run)
 	default:
-		err = errors.New("this release does not know the command")
+		err = errors.New("this node's version does not support the command")
 	}
-	// Even a job that has failed may have ended the following of the source's registry.
-	ends := j.Promote != nil || j.Failover != nil && !j.Failover.DryRun || j.Update != nil && j.Update.NoSchemas != nil || j.Delete != nil
-	if ends && !schemas.ShouldFollow(s.Image(), j.Mirror) {
+	// Make the schema registry writable if the command has stopped the copying of schemas. Even a command that has
+	// failed may have got that far.
+	failsOver := j.Failover != nil && !j.Failover.DryRun
+	setsNoSchemas := j.Update != nil && j.Update.NoSchemas != nil
+	mayStopSchemas := j.Promote != nil || failsOver || setsNoSchemas || j.Delete != nil
+	if mayStopSchemas && !schemas.ShouldFollow(s.Image(), j.Mirror) {
 		if failure := s.registryLock.Release(ctx, j.Promote == nil); err == nil && failure != nil {
 			return fmt.Errorf("the command is carried out, but %w", failure)
 		}

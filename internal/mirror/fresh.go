@@ -9,8 +9,10 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// refreshEnds adds to a status what the source has taken since the last fetches. Where it does not tell, the lag is unknown.
-func (s *Service) refreshEnds(ctx context.Context, mirror *meta.Mirror, status *mirrorjob.MirrorStatus) {
+// refreshLag requests the source's current high watermarks, and adds the records that were produced since the leaders'
+// last fetches to the lag in status. A following partition for which the source returns no offset gets the lag -1, for
+// unknown.
+func (s *Service) refreshLag(ctx context.Context, mirror *meta.Mirror, status *mirrorjob.MirrorStatus) {
 	var ends site.Offsets
 	m, err := s.Open(mirror)
 	if err == nil {
@@ -23,12 +25,13 @@ func (s *Service) refreshEnds(ctx context.Context, mirror *meta.Mirror, status *
 	for _, t := range status.Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			switch end, told := ends[model.TopicPartition{Topic: t.Name, Partition: p.Partition}]; {
+			switch end, known := ends[model.TopicPartition{Topic: t.Name, Partition: p.Partition}]; {
 			case t.Phase != model.MirrorFollowing.String():
-			case !told:
+			case !known:
 				p.LagRecords = -1
 			case p.LagRecords >= 0 && end > p.SourceEnd:
-				p.LagRecords, p.SourceEnd = p.LagRecords+int64(end-p.SourceEnd), end
+				p.LagRecords += int64(end - p.SourceEnd)
+				p.SourceEnd = end
 			}
 		}
 	}

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// jobsMax is how many jobs the controller runs at a time, or keeps the results of. Half of them may ask for the status,
-	// which needs fewer rights.
+	// jobsMax limits the jobs that are running or whose results have not been collected. Status requests are admitted
+	// only up to half of the limit: they need fewer permissions, and must not crowd out the other commands.
 	jobsMax = 64
 	// abandonedAfter is how long a job outlives its client's last poll.
 	abandonedAfter = 10 * time.Second
@@ -53,9 +53,10 @@ func (s *Service) Start(request mirrorjob.Request) (id string, err error) {
 	}
 	j := &job{Request: request, term: t}
 	j.report(mirrorjob.Progress{Step: "asking the source"})
-	id, err = t.jobs.Start(j, limit, func(ctx context.Context) error { return s.work(ctx, j) })
+	id, err = t.jobs.Start(j, limit, func(ctx context.Context) error { return s.runJob(ctx, j) })
 	if full, ok := errors.AsType[jobs.FullError](err); ok {
-		return "", wire.Errorf(kerr.PolicyViolation, "the controller runs %d commands for mirrors already: wait until one ends", full.Jobs)
+		return "", wire.Errorf(kerr.PolicyViolation,
+			"the controller runs %d commands for mirrors already: wait until one ends", full.Jobs)
 	}
 	if err != nil {
 		return "", errNotController()
@@ -72,12 +73,13 @@ func (s *Service) Poll(ctx context.Context, id string) (mirrorjob.Response, erro
 	}
 	switch {
 	case !found:
-		return mirrorjob.Response{}, wire.Errorf(kerr.ResourceNotFound, "the controller has changed, or has not heard of the command for %s",
+		return mirrorjob.Response{}, wire.Errorf(kerr.ResourceNotFound,
+			"the controller has changed, or has not heard of the command for %s",
 			abandonedAfter)
 	case !status.Done:
 		return mirrorjob.Response{Job: id, Progress: status.Job.progress.Get()}, nil
 	case status.Err != nil:
-		return mirrorjob.Response{}, status.Job.failure(status.Err)
+		return mirrorjob.Response{}, status.Job.clientError(status.Err)
 	}
 	response := status.Job.response
 	response.Job = id
@@ -85,9 +87,9 @@ func (s *Service) Poll(ctx context.Context, id string) (mirrorjob.Response, erro
 	return response, nil
 }
 
-// failure returns the job's error for the client. The source's error codes are not passed on, since the client would take
-// them for this cluster's.
-func (j *job) failure(err error) error {
+// clientError converts a job's error into the error for the client. Error codes from the source become INVALID_REQUEST,
+// because the client would mistake them for this cluster's.
+func (j *job) clientError(err error) error {
 	_, notLeader := errors.AsType[*quorum.NotLeaderError](err)
 	if notLeader || j.term.ctx.Err() != nil {
 		return errNotController()
@@ -98,7 +100,7 @@ func (j *job) failure(err error) error {
 	return wire.Errorf(kerr.InvalidRequest, "%.4000s", err)
 }
 
-// runOnMirror runs a job on its mirror.
+// runOnMirror opens the mirror that a job names, calls run with the arguments q, and closes the mirror.
 func runOnMirror[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run mirrorFunc[Q, R]) (*R, error) {
 	mirror, err := s.find(j.Mirror)
 	if err != nil {
@@ -120,11 +122,11 @@ func runExclusive[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run m
 	if _, err := s.find(j.Mirror); err != nil {
 		return nil, err
 	}
-	turn := s.stateOf(j.term, j.Mirror).exclusive
+	lock := s.stateOf(j.term, j.Mirror).exclusive
 	j.report(mirrorjob.Progress{Step: "waiting for another command on this mirror"})
 	select {
-	case turn <- struct{}{}:
-		defer func() { <-turn }()
+	case lock <- struct{}{}:
+		defer func() { <-lock }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -34,10 +34,11 @@ type Submit = func(context.Context, controller.Command) (any, error)
 // Options configure a Service.
 type Options struct {
 	Relay *relay.Relay
-	// Submit reaches the controller on any node. SubmitHere fails unless this node is the controller.
+	// Submit forwards a command to the active controller, wherever it runs. SubmitHere fails unless this node is the
+	// active controller.
 	Submit, SubmitHere Submit
 	Groups             *site.Groups
-	// Registry reaches this cluster's schema registry, with all rights.
+	// Registry is the transport to this cluster's schema registry. Its requests have all permissions.
 	Registry rest.Transport
 	// Static has the node's settings, and SecretKey is mirror.secret.key.
 	Static    map[string]string
@@ -47,12 +48,13 @@ type Options struct {
 	// FS and Dir are the data directory.
 	FS  vfs.FS
 	Dir string
-	// Dial connects to sources, below TLS; nil means TCP.
+	// Dial opens the connections to sources. The service adds TLS on top. If Dial is nil, TCP is used.
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
 	Logger *slog.Logger
 }
 
-// Service is a node's part in mirroring. Its methods may be called concurrently.
+// Service runs mirroring in a node: the fetchers and, on the active controller, the background loops and jobs. Its
+// methods may be called concurrently.
 type Service struct {
 	*site.Cluster
 	Verifier     *verify.Service
@@ -61,30 +63,32 @@ type Service struct {
 	changed      chan struct{} // capacity 1: the term or the mirrors have changed
 
 	mu      sync.Mutex
-	term    uint64      // in which this node is the controller, or 0
+	term    uint64      // the Raft term in which this node is the active controller, or 0
 	current *term       // nil unless this node acts as the controller
 	applied *meta.Image // the last image in which a mirror has changed
 }
 
-// term has what runs while this node is the controller.
+// term owns the loops and jobs of one Raft term in which this node is the active controller.
 type term struct {
 	number  uint64
 	ctx     context.Context
 	end     context.CancelCauseFunc
 	running sync.WaitGroup // the loops
 	jobs    *jobs.Runner[*job]
-	states  map[string]*state // by the mirror's name; guarded by Service.mu
+	states  map[string]*mirrorState // by the mirror's name; guarded by Service.mu
 }
 
-// state is what the controller keeps for one mirror.
-type state struct {
+// mirrorState is the active controller's in-memory state of one mirror.
+type mirrorState struct {
 	follower *follow.Follower
 	schemas  *schemas.Follower
-	// exclusive is held by the one job that may change the mirror.
+	// exclusive is the lock that a job holds while it changes the mirror. It is a channel of capacity 1, so that the
+	// wait can be cancelled.
 	exclusive chan struct{}
-	// The loops run with the spec and the login of looping, which may be nil. Only Run uses these fields.
-	looping *meta.Mirror
-	stop    func()
+	// loopsConfig is the version of the mirror for which startLoops was last called, or nil. stopLoops ends those
+	// loops. Only Run's goroutine uses these fields.
+	loopsConfig *meta.Mirror
+	stopLoops   func()
 }
 
 // New returns a service. It starts nothing.
@@ -94,7 +98,9 @@ func New(o Options) *Service {
 		Node: o.Relay.Node, Image: o.Relay.Image, AwaitImage: o.Relay.AwaitImage, Submit: o.SubmitHere, Groups: o.Groups,
 		Static: o.Static, Connect: s.connect, Logger: o.Logger,
 		Newest: o.Relay.Newest, Registry: o.Registry, ConnectRegistry: s.connectRegistry,
-		Leaders: fetch.New(fetch.Options{Relay: o.Relay, Submit: o.Submit, Connect: s.connect, Dir: o.Dir, FS: o.FS, Logger: o.Logger}),
+		Leaders: fetch.New(fetch.Options{
+			Relay: o.Relay, Submit: o.Submit, Connect: s.connect, Dir: o.Dir, FS: o.FS, Logger: o.Logger,
+		}),
 	}
 	s.registryLock = schemas.NewRegistryLock(s.Cluster)
 	s.Verifier = &verify.Service{Relay: o.Relay, Connect: s.connect}
@@ -110,9 +116,11 @@ func (s *Service) connect(m *meta.Mirror) (client.Options, error) {
 	return s.optionsFor(m.Spec.Source, login)
 }
 
+// optionsFor returns the client options for a source with the given bootstrap servers and credentials.
 func (s *Service) optionsFor(servers []string, login mirrorjob.Login) (client.Options, error) {
 	o, err := source.Options(servers, login)
-	if dial, secured := s.options.Dial, o.TLS; dial != nil {
+	secured := o.TLS
+	if dial := s.options.Dial; dial != nil {
 		o.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
 			conn, err := dial(ctx, address)
 			if err != nil || secured == nil {
@@ -148,7 +156,8 @@ func (s *Service) registryAt(url string, login mirrorjob.Login) (rest.Transport,
 	return schemaclient.ToURL(e)
 }
 
-// Lead says in which term this node is the active controller, or with 0 that it is not. It does not block.
+// Lead tells the service that this node is the active controller in the given term, or with 0 that it no longer is. It
+// cancels the loops and jobs of any other term, and does not block.
 func (s *Service) Lead(term uint64) {
 	s.mu.Lock()
 	s.term = term
@@ -159,7 +168,8 @@ func (s *Service) Lead(term uint64) {
 	s.wake()
 }
 
-// Apply takes a new image, after the partitions have. It does not block.
+// Apply passes a new metadata image to the service. The partitions must have applied the image already. Apply does not
+// block.
 func (s *Service) Apply(delta meta.Delta, image *meta.Image) {
 	s.Leaders.Apply(delta, image)
 	s.registryLock.Apply(image)
@@ -178,7 +188,7 @@ func (s *Service) wake() {
 	}
 }
 
-// Run works until ctx ends.
+// Run runs the fetchers until ctx ends, and the mirrors' loops whenever this node is the active controller.
 func (s *Service) Run(ctx context.Context) error {
 	fetched := make(chan error, 1)
 	go func() { fetched <- s.Leaders.Run(ctx) }()
@@ -193,12 +203,15 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// reconcile makes the term and the loops match the metadata.
+// reconcile begins or ends a term as Lead has announced, and updates the loops to match the metadata.
 func (s *Service) reconcile(ctx context.Context) {
 	s.mu.Lock()
-	number, t, applied := s.term, s.current, s.applied
+	number := s.term
+	t := s.current
+	applied := s.applied
 	s.mu.Unlock()
-	if t != nil && (t.number != number || t.ctx.Err() != nil) {
+	stillCurrent := t != nil && t.number == number && t.ctx.Err() == nil
+	if t != nil && !stillCurrent {
 		s.resign()
 		t = nil
 	}
@@ -206,7 +219,7 @@ func (s *Service) reconcile(ctx context.Context) {
 		return
 	}
 	if t == nil {
-		t = &term{number: number, states: make(map[string]*state)}
+		t = &term{number: number, states: make(map[string]*mirrorState)}
 		t.ctx, t.end = context.WithCancelCause(context.WithoutCancel(ctx))
 		t.jobs = jobs.New(t.ctx, jobs.Options[*job]{AbandonAfter: abandonedAfter})
 		s.mu.Lock()
@@ -214,7 +227,7 @@ func (s *Service) reconcile(ctx context.Context) {
 		s.mu.Unlock()
 		t.running.Go(func() { s.registryLock.Run(t.ctx) })
 	}
-	// Apply is called before its image is published.
+	// Apply is called before its image is published. Wait for the image, because the loops read the published one.
 	if image, err := s.AwaitImage(ctx, func(i *meta.Image) bool { return applied == nil || i.Index >= applied.Index }); err == nil {
 		s.restartLoops(t, image)
 	}
@@ -233,17 +246,20 @@ func (s *Service) resign() {
 	}
 }
 
-// stateOf returns a mirror's state, which is created if need be.
-func (s *Service) stateOf(t *term, name string) *state {
+// stateOf returns a mirror's state in a term, and creates the state on first use.
+func (s *Service) stateOf(t *term, name string) *mirrorState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if t.states[name] == nil {
-		t.states[name] = &state{follower: follow.New(), schemas: schemas.NewFollower(s.registryLock), exclusive: make(chan struct{}, 1)}
+		t.states[name] = &mirrorState{
+			follower: follow.New(), schemas: schemas.NewFollower(s.registryLock), exclusive: make(chan struct{}, 1),
+		}
 	}
 	return t.states[name]
 }
 
-// restartLoops runs the loops of each mirror that is not paused, with its present spec and login.
+// restartLoops starts the loops of new mirrors, stops those of deleted mirrors, and restarts those of mirrors whose
+// spec or credentials have changed.
 func (s *Service) restartLoops(t *term, image *meta.Image) {
 	for _, m := range image.Mirrors.All() {
 		s.stateOf(t, m.Name)
@@ -252,13 +268,15 @@ func (s *Service) restartLoops(t *term, image *meta.Image) {
 	states := maps.Clone(t.states)
 	s.mu.Unlock()
 	for name, st := range states {
-		m, was := image.Mirrors.ByName(name), st.looping
-		if was != nil && m != nil && was.Created == m.Created && reflect.DeepEqual(was.Spec, m.Spec) && bytes.Equal(was.Login, m.Login) {
+		m := image.Mirrors.ByName(name)
+		was := st.loopsConfig
+		if was != nil && m != nil && was.Created == m.Created && reflect.DeepEqual(was.Spec, m.Spec) &&
+			bytes.Equal(was.Login, m.Login) {
 			continue
 		}
 		if was != nil {
-			st.stop()
-			st.looping = nil
+			st.stopLoops()
+			st.loopsConfig = nil
 		}
 		switch {
 		case m == nil && was != nil:
@@ -266,13 +284,15 @@ func (s *Service) restartLoops(t *term, image *meta.Image) {
 			delete(t.states, name)
 			s.mu.Unlock()
 		case m != nil:
-			st.looping, st.stop = m, s.startLoops(t, st, m)
+			st.loopsConfig = m
+			st.stopLoops = s.startLoops(t, st, m)
 		}
 	}
 }
 
-// startLoops starts a mirror's loops, and returns the function that ends them and waits.
-func (s *Service) startLoops(t *term, st *state, mirror *meta.Mirror) (stop func()) {
+// startLoops starts a mirror's loops, unless the mirror is paused. The returned function stops the loops and waits for
+// them.
+func (s *Service) startLoops(t *term, st *mirrorState, mirror *meta.Mirror) (stop func()) {
 	if mirror.Spec.Paused {
 		return func() {}
 	}
@@ -290,7 +310,7 @@ func (s *Service) startLoops(t *term, st *state, mirror *meta.Mirror) (stop func
 			running.Go(func() { _ = loop(ctx, m) }) // a loop reports its own failures, and returns only when ctx ends
 		}
 		<-ctx.Done()
-		m.Close() // first: a request that waits behind a connection attempt ignores its context
+		m.Close() // before Wait: a request that is queued behind a connection attempt ignores its context
 		running.Wait()
 	})
 	return func() {

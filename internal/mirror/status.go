@@ -16,7 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// status describes one mirror, or all.
+// status runs chronik mirror status for the mirror that the job names, or for all mirrors if it names none.
 func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, error) {
 	mirrors := s.Image().Mirrors.All()
 	if j.Mirror != "" {
@@ -35,7 +35,7 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 		}
 		status := s.stateOf(j.term, m.Name).status(s.Image(), m, states)
 		if j.Status.Fresh && !m.Spec.Paused {
-			s.refreshEnds(ctx, m, &status)
+			s.refreshLag(ctx, m, &status)
 		}
 		result.Mirrors = append(result.Mirrors, status)
 	}
@@ -44,17 +44,21 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 
 func timeOf(t model.Timestamp) time.Time { return time.UnixMilli(int64(t)).UTC() }
 
-func (st *state) status(image *meta.Image, m *meta.Mirror, states map[fetch.ID]fetch.State) mirrorjob.MirrorStatus {
+// status builds a mirror's status from the metadata, the findings of its loops, and the states that the leaders have
+// reported. If states is nil, offsets and lags are reported as unknown.
+func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetch.ID]fetch.State) mirrorjob.MirrorStatus {
 	found := st.follower.Findings()
 	status := mirrorjob.MirrorStatus{
 		Name: m.Name, Spec: m.Spec, SourceID: m.SourceID, Created: timeOf(m.Created), Topics: []mirrorjob.TopicStatus{},
-		Synced: found.Synced, Groups: found.Groups, MovedGroups: site.Moved(m), LeftOutGroups: found.LeftOutGroups, LeftOut: found.LeftOut,
+		Synced: found.Synced, Groups: found.Groups, MovedGroups: site.Moved(m), LeftOutGroups: found.LeftOutGroups,
+		LeftOut: found.LeftOut,
 	}
 	if !m.Spec.Paused {
 		status.Errors = found.Errors
 	}
 	if registry := st.schemas.Findings(); schemas.ShouldFollow(image, m.Name) {
-		status.Schemas, status.LeftOut = registry.Status, slices.Concat(status.LeftOut, registry.LeftOut)
+		status.Schemas = registry.Status
+		status.LeftOut = slices.Concat(status.LeftOut, registry.LeftOut)
 		if registry.Err != nil && !m.Spec.Paused {
 			status.Errors = append(status.Errors, registry.Err.Error())
 		}
@@ -68,7 +72,8 @@ func (st *state) status(image *meta.Image, m *meta.Mirror, states map[fetch.ID]f
 			len(held), held[0], m.Name))
 	}
 	if c := m.Checkpoint; c != nil {
-		status.Checkpoint, status.CheckpointAgeSeconds = timeOf(c.Time), time.Since(timeOf(c.Time)).Seconds()
+		status.Checkpoint = timeOf(c.Time)
+		status.CheckpointAgeSeconds = time.Since(timeOf(c.Time)).Seconds()
 	}
 	for _, t := range image.Topics.OfMirror(m.Name) {
 		topic := mirrorjob.TopicStatus{Name: t.Name, Phase: t.Mirror.Phase.String(), Since: timeOf(t.Mirror.Since)}
@@ -90,13 +95,17 @@ func partitionStatus(t *meta.Topic, p model.Partition, state fetch.State) mirror
 		Halt: log.Halt, Notice: log.Notice, Error: state.Error,
 	}
 	if state.Led {
-		status.Start, status.HighWatermark, status.SourceEnd, status.LagSeconds = state.Start, state.HighWatermark, state.SourceEnd, state.Lag.Seconds()
-		if state.Settled || state.Behind() > 0 {
+		status.Start = state.Start
+		status.HighWatermark = state.HighWatermark
+		status.SourceEnd = state.SourceEnd
+		status.LagSeconds = state.Lag.Seconds()
+		if state.Verified || state.Behind() > 0 {
 			status.LagRecords = state.Behind()
 		}
 	}
 	if t.Mirror.Phase != model.MirrorFollowing {
-		status.End, status.Epochs = log.End, log.Epochs
+		status.End = log.End
+		status.Epochs = log.Epochs
 	}
 	return status
 }

@@ -2,11 +2,10 @@ package mirror
 
 import "github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 
-// Watched returns the brief status of all mirrors on the active controller, and nothing on other nodes.
-func (s *Service) Watched() (all []mirrorjob.MirrorStatus) {
-	s.mu.Lock()
-	t := s.current
-	s.mu.Unlock()
+// Statuses returns the status of all mirrors for the node's metrics. It sends no requests, so offsets and lags are
+// unknown. It returns nil unless this node is the active controller.
+func (s *Service) Statuses() (all []mirrorjob.MirrorStatus) {
+	t := s.currentTerm()
 	if t == nil {
 		return nil
 	}

@@ -15,23 +15,25 @@ import (
 
 // Errors of mirrored topics (ADR 36).
 var (
-	// ErrMirrored: the topic follows its source, and only the mirror writes to it.
+	// ErrMirrored rejects a client's write to a topic that a mirror is copying from its source.
 	ErrMirrored = errors.New("topic is read-only")
-	// ErrHeld: the topic is changing sides, and nobody writes to it meanwhile.
+	// ErrHeld rejects a client's write while a promotion, a failover or a reversal of the topic is in progress.
 	ErrHeld = errors.New("topic is read-only for the moment")
-	// ErrWrongPhase: the mirror's operation does not fit the topic's phase on this node.
+	// ErrWrongPhase rejects a mirror's operation that is not allowed in the topic's phase, as this node knows it.
 	ErrWrongPhase = errors.New("topic is in another phase of mirroring")
-	// ErrUnsafeCut: the log cannot go back to an offset.
-	ErrUnsafeCut = errors.New("log cannot be cut there")
+	// ErrUnsafeTruncation means that truncating a log to an offset would not restore the state that the log had there.
+	ErrUnsafeTruncation = errors.New("log cannot be truncated safely")
 )
 
-// CheckWritable returns ErrMirrored or ErrHeld, with the remedy, unless a topic in this state takes writes. m may be nil.
+// CheckWritable returns nil if clients may write to a topic with the mirror state m, which is nil for an ordinary
+// topic. Otherwise it returns ErrMirrored or ErrHeld, wrapped with advice for the operator.
 func CheckWritable(topic string, m *meta.TopicMirror) error {
 	switch {
 	case m == nil || m.Phase == model.MirrorPromoted:
 		return nil
 	case m.Phase == model.MirrorHeld || m.Phase == model.MirrorClosed:
-		return fmt.Errorf("%w: the mirror %s is handing %s over; if that lasts, see chronik mirror status %s", ErrHeld, m.Name, topic, m.Name)
+		return fmt.Errorf("%w: the mirror %s is handing %s over; if that lasts, see chronik mirror status %s",
+			ErrHeld, m.Name, topic, m.Name)
 	}
 	return fmt.Errorf("%w: the mirror %s copies %s from another cluster; write there, or run chronik mirror promote %s",
 		ErrMirrored, m.Name, topic, m.Name)
@@ -40,7 +42,8 @@ func CheckWritable(topic string, m *meta.TopicMirror) error {
 // ReadOnly reports whether only a mirror may write to the partition.
 func (s *State) ReadOnly() bool { return s.Mirror != nil && s.Mirror.Phase != model.MirrorPromoted }
 
-// checkPhase checks a mirror's append: this node leads in the epoch, the topic is in the phase, and a quorum can commit.
+// checkPhase checks the preconditions of a mirror's append: this node leads in the given epoch, the topic is in the
+// given phase, and enough replicas are in sync to commit.
 func (p *Partition) checkPhase(state *State, epoch model.LeaderEpoch, phase model.MirrorPhase) error {
 	if err := state.checkLeader(epoch); err != nil {
 		return err
@@ -51,9 +54,11 @@ func (p *Partition) checkPhase(state *State, epoch model.LeaderEpoch, phase mode
 	return p.checkAccepting(state, AcksAll)
 }
 
-// AppendMirrored appends whole batches of the source's log, while the topic is following; see storage.Log.AppendMirrored. They
-// must begin at or after the log's end, unless the log is empty and the first one covers its start. Wait returns once they
-// are committed; it need not be called. push may be nil.
+// AppendMirrored appends complete batches from the source's log at their original offsets, and starts replicating them.
+// The topic must be in the following phase. The batches must begin at or after the log end, unless the log is empty and
+// the first batch contains its start offset.
+//
+// The caller may wait on the result until the batches are committed, but need not. push may be nil.
 func (p *Partition) AppendMirrored(batches []byte, epoch model.LeaderEpoch, push *Push) (Pending, error) {
 	pending, followers, err := p.appendMirrored(batches, epoch)
 	push.addOrSend(p.set, followers, len(batches))
@@ -77,8 +82,11 @@ func (p *Partition) appendMirrored(batches []byte, epoch model.LeaderEpoch) (_ P
 	return p.replicate(state, batches, appended, AcksAll)
 }
 
-// EndMirroredTransactions ends all open transactions, while the topic is held: it commits those of the given producers, and
-// aborts the others. Wait returns once the whole log is committed, which then ends at EndOffset. It may be repeated.
+// EndMirroredTransactions appends a marker for each open transaction of a held topic: a commit marker for the listed
+// producers, and an abort marker for all others. A failover needs this because the transactions' coordinators were in
+// the source cluster.
+//
+// The result's Wait returns once the whole log, up to EndOffset, is committed. The call is idempotent.
 func (p *Partition) EndMirroredTransactions(epoch model.LeaderEpoch, commit []model.ProducerID) (Pending, error) {
 	pending, followers, err := p.endMirroredTransactions(epoch, commit)
 	p.set.pushTo(followers)
@@ -90,15 +98,18 @@ func (p *Partition) endMirroredTransactions(
 ) (_ Pending, followers []model.NodeID, _ error) {
 	p.role.Lock() // two calls must not end the same transaction
 	defer p.role.Unlock()
-	state, log := p.state.Load(), p.log()
+	state := p.state.Load()
+	log := p.log()
 	if err := p.checkPhase(state, epoch, model.MirrorHeld); err != nil {
 		return Pending{}, nil, err
 	}
-	now, base := model.TimestampOf(time.Now()), log.EndOffset()
+	now := model.TimestampOf(time.Now())
+	base := log.EndOffset()
 	var failed error
 	for _, t := range log.OpenTransactions(nil) {
 		m := record.Marker{
-			Type: record.ControlAbort, Timestamp: now, ProducerID: t.Producer, ProducerEpoch: t.Epoch, CoordinatorEpoch: max(t.CoordinatorEpoch, 0),
+			Type: record.ControlAbort, Timestamp: now, ProducerID: t.Producer, ProducerEpoch: t.Epoch,
+			CoordinatorEpoch: max(t.CoordinatorEpoch, 0),
 		}
 		if slices.Contains(commit, t.Producer) {
 			m.Type = record.ControlCommit
@@ -110,52 +121,64 @@ func (p *Partition) endMirroredTransactions(
 	}
 	end := log.EndOffset()
 	pending, followers, err := p.replicate(state, nil, storage.Appended{
-		BaseOffset: base, EndOffset: end, LogAppendTime: model.NoTimestamp, StartOffset: log.StartOffset(), Duplicate: end == base, Rewritten: true,
+		BaseOffset: base, EndOffset: end, LogAppendTime: model.NoTimestamp, StartOffset: log.StartOffset(),
+		Duplicate: end == base, Rewritten: true,
 	}, AcksAll)
 	return pending, followers, errors.Join(failed, err)
 }
 
-// CheckCut returns ErrUnsafeCut, with the reason, if this replica would lack records below an offset after a cut there. It
-// waits for a pass of the cleaner over this log.
-func (p *Partition) CheckCut(offset model.Offset) error {
+// CheckTruncation returns ErrUnsafeTruncation, with the reason, if this replica's log cannot be truncated to offset.
+// Retention, tiering and compaction cannot be undone, so none of them may have passed the offset.
+//
+// Nor may tiering or compaction have passed the start of a transaction that is open at the offset. For example, a
+// transaction writes at 10 and commits at 30, and the log is compacted up to 15. Truncating to 20 would reopen the
+// transaction, which may then be aborted, although its record at 10 has already replaced older values.
+//
+// If the cleaner is compacting this log, CheckTruncation waits until that pass ends.
+func (p *Partition) CheckTruncation(offset model.Offset) error {
 	cleaned := p.log().CleanedTo()
-	o, remote := p.Offsets(), p.State().Remote
+	o := p.Offsets()
+	remote := p.State().Remote
 	switch {
 	case offset < o.Start:
-		return fmt.Errorf("%w: %s has deleted its records below %d, and so those at %d", ErrUnsafeCut, p.name, o.Start, offset)
+		return fmt.Errorf("%w: %s has deleted its records below %d, and so those at %d", ErrUnsafeTruncation, p.name, o.Start, offset)
 	case offset < remote.End:
-		return fmt.Errorf("%w: the records of %s from %d to %d are in the object store", ErrUnsafeCut, p.name, offset, remote.End)
+		return fmt.Errorf("%w: the records of %s from %d to %d are in the object store", ErrUnsafeTruncation, p.name, offset, remote.End)
 	case offset < cleaned:
-		return fmt.Errorf("%w: %s is compacted up to %d, so records below %d may be gone for the sake of later ones",
-			ErrUnsafeCut, p.name, cleaned, offset)
+		return fmt.Errorf("%w: %s is compacted up to %d, so records below %d may have been replaced by later ones",
+			ErrUnsafeTruncation, p.name, cleaned, offset)
 	case offset >= o.End || max(cleaned, remote.End) <= o.Start:
 		return nil
 	}
 	stable, err := p.log().StableAt(offset)
 	if err == nil && max(stable, o.Start) < max(cleaned, remote.End) {
-		return fmt.Errorf("%w: the transaction of %s from %d on is open at %d, and is compacted or in the object store as it has ended later",
-			ErrUnsafeCut, p.name, stable, offset)
+		return fmt.Errorf("%w: the transaction of %s from %d on is open at %d, but is already compacted or in the object store",
+			ErrUnsafeTruncation, p.name, stable, offset)
 	}
 	return err
 }
 
-// CheckReversal is CheckCut for a former source, which is to follow its promoted mirror from an offset on. That has no marker
-// for a transaction whose records were deleted before they were copied, so the transaction would stay open for ever.
+// CheckReversal returns ErrUnsafeTruncation unless this partition of a former source can be truncated to offset, and
+// then mirror the promoted cluster from there.
+//
+// Besides the conditions for any truncation, no transaction that is open at the offset may begin below the log start.
+// Its records may have been deleted before they were copied. The promoted cluster then has no marker for the
+// transaction, which would stay open here for ever.
 func (p *Partition) CheckReversal(offset model.Offset) error {
-	if err := p.CheckCut(offset); err != nil {
+	if err := p.CheckTruncation(offset); err != nil {
 		return err
 	}
 	stable, err := p.log().StableAt(offset)
 	if err == nil && stable < min(offset, p.Offsets().Start) {
 		return fmt.Errorf("%w: the transaction of %s from %d on is open at %d, and its first records are deleted, so the other "+
-			"cluster may never end it", ErrUnsafeCut, p.name, stable, offset)
+			"cluster may never end it", ErrUnsafeTruncation, p.name, stable, offset)
 	}
 	return err
 }
 
-// followCut truncates the records that the metadata voids, if this node is to lead; see replica.PlanCut. The caller holds role
-// exclusively.
-func (p *Partition) followCut(to *placement) error {
+// applyTruncation carries out a truncation that the metadata records (model.LogCut), if this node is the leader in the
+// new placement and still has the invalidated records. The caller holds p.role exclusively.
+func (p *Partition) applyTruncation(to *placement) error {
 	if !replica.PlanCut(p.set.node, &to.view, replicaLog{p}) {
 		return nil
 	}
@@ -172,7 +195,9 @@ func (p *Partition) followCut(to *placement) error {
 	return nil
 }
 
-// belowCheckpoint lowers an offset to where a failover would cut the log. Retention stays below that.
+// belowCheckpoint caps an offset at the partition's end in the mirror's checkpoint, to which a failover would truncate
+// the log. Retention must not pass that end. If the topic is writable or no checkpoint covers the partition, the offset
+// is returned unchanged.
 func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
 	if state := p.State(); state.ReadOnly() {
 		if m := p.set.image.Load().Mirrors.ByName(state.Mirror.Name); m != nil {
@@ -184,8 +209,12 @@ func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
 	return offset
 }
 
-// finalEnd lowers the last stable offset to what a failover would leave of it, since that may abort the transactions that are
-// open at the checkpoint. The cleaner and the copier stay below it: they rely on how a transaction has ended.
+// finalEnd returns the offset below which even a failover cannot change the outcome of a transaction. It is the lower
+// of stable, the current last stable offset, and the last stable offset that the log had at the checkpoint's end.
+// Compaction and tiering stay below it, because they depend on whether a transaction has committed.
+//
+// Example: a transaction writes at 10 and commits at 30, and the checkpoint ends at 20. A failover would remove the
+// marker and may abort the transaction, so finalEnd is 10.
 func (p *Partition) finalEnd(stable model.Offset) (model.Offset, error) {
 	end := p.belowCheckpoint(openEnd)
 	if end == openEnd {
@@ -195,7 +224,8 @@ func (p *Partition) finalEnd(stable model.Offset) (model.Offset, error) {
 	return min(stable, end), err
 }
 
-// notifyTieredMirrors wakes the copier, which a new checkpoint may let go on.
+// notifyTieredMirrors notifies the watchers of the mirrored, tiered partitions that this node leads. A new checkpoint
+// may allow more of their records to be copied to the object store.
 func (s *Set) notifyTieredMirrors() {
 	for p := range s.All() {
 		if state := p.State(); state.Leading && state.ReadOnly() && p.Values().Remote.Enable {
@@ -204,7 +234,8 @@ func (s *Set) notifyTieredMirrors() {
 	}
 }
 
-// sharedIDs returns the producer ids whose state in a promoted log may be that of the source's producers.
+// sharedIDs describes the producer ids that may stand for two producers in a promoted log: one of the source cluster,
+// and one that got the same id from this cluster before its first mirror.
 func (p *Partition) sharedIDs(state *State) storage.SharedIDs {
 	return storage.SharedIDs{Below: p.set.image.Load().Mirrors.Producers().Earlier, End: state.Mirrored.End}
 }

@@ -171,11 +171,11 @@ func TestWhatCannotBeUndoneStaysBelowTheCheckpoint(t *testing.T) {
 		n.set.compactRound(t.Context(), time.Now())
 	}
 	f(3, 3)
-	require.NoError(t, p.CheckCut(3))
-	wantError(t, "a cut into what is compacted", p.CheckCut(2), ErrUnsafeCut)
+	require.NoError(t, p.CheckTruncation(3))
+	wantError(t, "a cut into what is compacted", p.CheckTruncation(2), ErrUnsafeTruncation)
 	n.apply(phase(model.MirrorPromoted))
 	f(6, 6)
-	wantError(t, "a cut after the promotion", p.CheckCut(3), ErrUnsafeCut)
+	wantError(t, "a cut after the promotion", p.CheckTruncation(3), ErrUnsafeTruncation)
 }
 
 // The record at 2 would replace that at 1, but a failover cuts its commit marker off, and aborts it.
@@ -202,10 +202,10 @@ func TestATransactionThatIsOpenAtTheCheckpointIsNeitherCompactedNorCopied(t *tes
 		if b := record.Batch(read.Batches); (b.BaseOffset() == 1 && b.Count() == 1) != kept {
 			t.Errorf("the batch at %d has %d records", b.BaseOffset(), b.Count())
 		}
-		require.NoError(t, p.CheckCut(checkpoint))
+		require.NoError(t, p.CheckTruncation(checkpoint))
 	}
 	f(3, 2, true)
 	f(4, 2, true)
 	f(5, 5, false)
-	wantError(t, "a cut inside the transaction", p.CheckCut(4), ErrUnsafeCut)
+	wantError(t, "a cut inside the transaction", p.CheckTruncation(4), ErrUnsafeTruncation)
 }

@@ -169,7 +169,7 @@ func (p *Partition) applyRole(to *placement) error {
 	// the log's settings when it takes over.
 	p.log().SetConfig(logConfig(*to.values))
 	p.values.Store(to.values)
-	if err := p.followCut(to); err != nil {
+	if err := p.applyTruncation(to); err != nil {
 		return err
 	}
 	startedOver, err := p.followStart(to)

@@ -11,20 +11,23 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// MirroredOffset is an offset that a mirror copies from its source. model.NoOffset deletes the copy.
+// MirroredOffset is a group's committed offset that a mirror copies from its source. An Offset of model.NoOffset
+// deletes the stored offset.
 type MirroredOffset struct {
 	model.TopicPartition
 	Offset   model.Offset
 	Metadata string
 }
 
-// ErrCommittedHere means that a group has left the mirror's source for this cluster.
+// ErrCommittedHere means that a group's consumers have committed in this cluster, so the group has moved here from the
+// mirror's source.
 var ErrCommittedHere = errors.New("it has committed offsets in this cluster")
 
-// MirrorOffsets stores those of a mirror's offsets that differ from the group's. It never writes over a group that has
-// members, or has committed to one of the mirror's topics since the mirror was created. Nothing is saved for undo.
+// MirrorOffsets returns the records that store copied offsets for the group id, omitting unchanged offsets. It refuses
+// a group that has members or pending transactional offsets, or that has committed to one of the mirror's topics since
+// the mirror was created. The previous offsets are not saved for undo.
 //
-// The offsets get no leader epoch, since the source's epochs are not those of this cluster.
+// The offsets are stored without a leader epoch, because the source's epochs differ from this cluster's.
 func (s *Groups) MirrorOffsets(now time.Time, id string, mirror *meta.Mirror, copies []MirroredOffset) (outcome, error) {
 	var had offsets
 	switch g := s.groups[id]; {
@@ -47,16 +50,21 @@ func (s *Groups) MirrorOffsets(now time.Time, id string, mirror *meta.Mirror, co
 	return out, nil
 }
 
-func (s *Groups) appendMirrored(records []coordinator.Record, now time.Time, id string, had offsets, c MirroredOffset) []coordinator.Record {
+// appendMirrored appends the record or tombstone for one copied offset, if one is needed. had is the group's stored
+// offsets.
+func (s *Groups) appendMirrored(
+	records []coordinator.Record, now time.Time, id string, had offsets, c MirroredOffset,
+) []coordinator.Record {
 	t := s.image.Topics.ByName(c.Topic)
 	old, exists := had[c.Topic][c.Partition]
 	if len(c.Metadata) > stringBytesMax {
 		c.Metadata = ""
 	}
-	// An offset that does not change is written again before it expires.
+	// An unchanged offset is rewritten after half of the retention time, so that it does not expire.
 	fresh := model.TimestampOf(now.Add(-s.config.OffsetsRetention / 2))
+	nothingToDelete := c.Offset == model.NoOffset && !exists
 	switch {
-	case t == nil || c.Offset == model.NoOffset && !exists:
+	case t == nil || nothingToDelete:
 		return records
 	case c.Offset == model.NoOffset:
 		return append(records, offsetTombstone(id, c.Topic, c.Partition))
@@ -69,7 +77,8 @@ func (s *Groups) appendMirrored(records []coordinator.Record, now time.Time, id 
 	}))
 }
 
-// hasCommittedTo ignores what is older than the mirror: a cluster that follows its former mirror has its own old commits.
+// hasCommittedTo reports whether a client has committed an offset of the group for one of the mirror's topics. Commits
+// from before the mirror's creation do not count: after a reversal, the former source still has its own old commits.
 func (s *Groups) hasCommittedTo(g *group, mirror *meta.Mirror) bool {
 	for name, partitions := range g.offsets {
 		t := s.image.Topics.ByName(name)

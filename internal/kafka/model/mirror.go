@@ -7,27 +7,30 @@ import (
 	"slices"
 )
 
-// MirrorSpec is what an operator has asked of a mirror (ADR 36). The metadata stores it as JSON.
+// MirrorSpec is a mirror's configuration, as given by the operator (ADR 36). The metadata stores it as JSON.
 type MirrorSpec struct {
 	// Source has the source's bootstrap servers.
 	Source []string `json:"source"`
-	// The patterns are anchored regular expressions. Without any, Topics and Groups match all.
+	// These patterns are regular expressions that must match a whole name. An empty Topics or Groups matches all names.
 	Topics         []string `json:"topics,omitzero"`
 	ExcludedTopics []string `json:"excluded_topics,omitzero"`
 	Groups         []string `json:"groups,omitzero"`
 	ExcludedGroups []string `json:"excluded_groups,omitzero"`
-	// ReplicationFactor is that of new topics; 0 takes the source's, up to the number of nodes.
+	// ReplicationFactor applies to the topics that the mirror creates. 0 means the source's factor, capped at the
+	// number of nodes.
 	ReplicationFactor int16 `json:"replication_factor,omitzero"`
 	// Settings are topic settings that override the source's.
 	Settings map[string]string `json:"settings,omitzero"`
 	NoACLs   bool              `json:"no_acls,omitzero"`
 	NoQuotas bool              `json:"no_quotas,omitzero"`
-	// SchemaRegistry is the URL of the source's registry, and SchemaTopic the source's topic that has its state. Without
-	// either, a chronik source's own registry is followed, unless NoSchemas is set.
+	// SchemaRegistry is the URL of the source's schema registry. Alternatively, SchemaTopic is the source's topic in
+	// which that registry stores its schemas. If both are empty, the built-in registry of a chronik source is copied.
+	// NoSchemas turns off the copying of schemas.
 	SchemaRegistry string `json:"schema_registry,omitzero"`
 	SchemaTopic    string `json:"schema_topic,omitzero"`
 	NoSchemas      bool   `json:"no_schemas,omitzero"`
-	// SkipGaps lets a partition go on after records that the source has deleted before they were copied.
+	// SkipGaps lets a partition continue, instead of halting, if the source has deleted records before they were
+	// copied.
 	SkipGaps bool `json:"skip_gaps,omitzero"`
 	// Rate limits the whole cluster's fetching, in bytes per second; 0 is unlimited.
 	Rate int64 `json:"rate,omitzero"`
@@ -43,9 +46,10 @@ type MirrorPhase int8
 const (
 	// MirrorFollowing: the leaders copy the source, and clients cannot write.
 	MirrorFollowing MirrorPhase = iota + 1
-	// MirrorHeld: nothing is copied, and clients cannot write. The topic is about to change sides.
+	// MirrorHeld: nothing is copied, and clients cannot write. This keeps the logs still during a promotion, a failover
+	// or a reversal.
 	MirrorHeld
-	// MirrorPromoted: clients write.
+	// MirrorPromoted: copying has ended, and clients can write.
 	MirrorPromoted
 	// MirrorClosed: the promoted topic is copied back to Kafka. Clients cannot write, but their transactions still end.
 	MirrorClosed
@@ -65,23 +69,34 @@ func (p MirrorPhase) String() string {
 	return "none"
 }
 
-// MirroredLog relates a partition's log to that of its source. It is immutable.
+// MirroredLog is the metadata that relates a partition's log to the source's log. It is immutable.
 type MirroredLog struct {
-	// Epochs has the source's leader epochs of the copied records. Both fields ascend strictly.
+	// Epochs has the source's leader epochs of the copied records, each with its first offset. The batches themselves
+	// carry this cluster's epochs. Epochs and offsets both increase strictly. For example, with {3, 0} and {5, 40}, the
+	// offsets 0 to 39 were written in the source's epoch 3, and all later ones in epoch 5.
 	Epochs []EpochStart
-	// Floor is the leader epoch to which ours was last raised. A client that names a lower one may mean the source's.
+	// Floor is the value to which the local leader epoch was last raised, to stay above the source's. A client that
+	// sends a lower epoch may have learned it from the source.
 	Floor LeaderEpoch
-	Cut   LogCut
+	// Cut is the log's most recent truncation.
+	Cut LogCut
 	// End is set at the promotion: the records below it are the source's, and those from it on were written here.
 	End Offset
-	// Halt says why the partition is not copied, and what to do; "" if it is. SkipGap lets it pass one gap.
-	Halt    string
+	// Halt says why copying has stopped until an operator intervenes, and what to do. It is "" unless the partition is
+	// halted.
+	Halt string
+	// SkipGap allows the partition, once, to skip records that the source has deleted before they were copied.
 	SkipGap bool
-	// Notice describes the last truncation or gap that was followed.
+	// Notice describes the most recent truncation or skipped gap, for the operator.
 	Notice string
 }
 
-// LogCut voids the records from Offset on whose leader epoch is below Epoch. The zero value voids nothing.
+// LogCut records the truncation of a mirrored log: the records from Offset on are invalid if their local leader epoch
+// is below Epoch. Whichever replica leads removes them, so the truncation survives a crash. The zero value invalidates
+// nothing.
+//
+// Example: with Offset 90 and Epoch 1001, a record at offset 95 from epoch 1000 is removed. A record that is appended
+// at 95 afterwards has at least epoch 1001, and stays.
 type LogCut struct {
 	Offset Offset
 	Epoch  LeaderEpoch
@@ -89,7 +104,10 @@ type LogCut struct {
 
 // Equal reports whether all fields of two logs are equal.
 func (l *MirroredLog) Equal(m *MirroredLog) bool {
-	return l == m || l.Floor == m.Floor && l.Cut == m.Cut && l.End == m.End && l.Halt == m.Halt && l.SkipGap == m.SkipGap &&
+	if l == m {
+		return true
+	}
+	return l.Floor == m.Floor && l.Cut == m.Cut && l.End == m.End && l.Halt == m.Halt && l.SkipGap == m.SkipGap &&
 		l.Notice == m.Notice && slices.Equal(l.Epochs, m.Epochs)
 }
 
@@ -103,8 +121,8 @@ func (l *MirroredLog) SourceEpochAt(offset Offset) LeaderEpoch {
 	return NoLeaderEpoch
 }
 
-// MirrorCheckpoint is a consistent state of a mirror's partitions and groups that has been copied completely. A failover
-// goes back to it. It is immutable.
+// MirrorCheckpoint is a consistent cut of the source's partitions, with the matching group offsets, whose records have
+// all been copied. A failover restores this state. It is immutable.
 type MirrorCheckpoint struct {
 	// Time is when the source had this state.
 	Time   Timestamp
@@ -113,7 +131,8 @@ type MirrorCheckpoint struct {
 	Detail []byte
 }
 
-// CheckpointTopics has the topics of a checkpoint. In JSON it is a list, since an id cannot be a key there.
+// CheckpointTopics has the topics of a checkpoint. It is encoded as a JSON list, because a TopicID cannot be an object
+// key.
 type CheckpointTopics map[TopicID]CheckpointTopic
 
 type checkpointEntry struct {
@@ -155,7 +174,8 @@ func (c *CheckpointTopics) UnmarshalJSON(b []byte) error {
 // and NoOffset for a partition that the checkpoint leaves out.
 type CheckpointTopic struct{ Starts, Ends []Offset }
 
-// Bounds returns a partition's offsets; false if there is no checkpoint, or it leaves the partition out.
+// Bounds returns a partition's start and end offsets in the checkpoint. ok is false if c is nil or does not cover the
+// partition.
 func (c *MirrorCheckpoint) Bounds(topic TopicID, p Partition) (start, end Offset, ok bool) {
 	if c == nil {
 		return NoOffset, NoOffset, false

@@ -7,9 +7,11 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// AppendMirrored appends batches of another cluster's log as the partition's leader. They keep their offsets, gaps,
-// producers and markers, and get the given leader epoch, in place. They are checked like a follower's: for framing, CRCs
-// and order, but against no limit of size or time. Appended.Rewritten is set unless they begin exactly at the log's end.
+// AppendMirrored appends batches from another cluster's log on the partition's leader. The batches keep their offsets,
+// gaps, producer ids and markers. Only their leader epoch is overwritten, in the caller's slice.
+//
+// As on a follower, framing, CRCs and order are checked, but the limits on size and timestamps are not.
+// Appended.Rewritten is set unless the batches begin exactly at the log end.
 //
 // Crash points: those of Append and AppendFollower.
 func (l *Log) AppendMirrored(batches []byte, epoch model.LeaderEpoch) (Appended, error) {
@@ -27,9 +29,11 @@ func (l *Log) AppendMirrored(batches []byte, epoch model.LeaderEpoch) (Appended,
 		b.SetLeaderEpoch(epoch)
 		rest = after
 	}
-	base, before := record.Batch(batches).BaseOffset(), l.EndOffset()
+	base := record.Batch(batches).BaseOffset()
+	before := l.EndOffset()
 	if base > before {
-		// Recovery reads the epochs from the batches, and would let the previous one last through the gap.
+		// The batches begin after a gap. Recovery rebuilds the leader epochs from the batches, and would attribute the
+		// gap to the previous epoch. So if an epoch begins in the gap, MarkEpochs inserts an empty batch for it.
 		if err := checkCRCs(batches); err != nil { // first, since MarkEpochs may replace a batch
 			return Appended{}, fmt.Errorf("append to %s: %w", l.tp, err)
 		}
@@ -44,8 +48,8 @@ func (l *Log) AppendMirrored(batches []byte, epoch model.LeaderEpoch) (Appended,
 	}, nil
 }
 
-// CleanedTo returns the offset below which the cleaner has looked for newer records: it may have removed older ones for the
-// sake of any of these. It waits for a pass that is under way.
+// CleanedTo returns the offset up to which the log is compacted: any record below it may have replaced an older record
+// with the same key. If the cleaner is compacting the log, CleanedTo waits until that pass ends.
 func (l *Log) CleanedTo() model.Offset {
 	l.cleaning.Lock()
 	defer l.cleaning.Unlock()
@@ -54,15 +58,22 @@ func (l *Log) CleanedTo() model.Offset {
 	return l.cleanedTo
 }
 
-// SharedIDs describes producer ids that two clusters have handed out. The zero value describes none.
+// SharedIDs describes the producer ids that both this cluster and a mirror's source may have allocated, to different
+// producers. The zero value describes none.
 type SharedIDs struct {
-	// Below is above all such ids. Their batches below the offset End are of the other cluster's producers.
+	// Below is the exclusive upper bound of these ids.
 	Below model.ProducerID
-	End   model.Offset
+	// End is the log end at the promotion. Batches below it come from the source's producers, and later ones from this
+	// cluster's.
+	End model.Offset
 }
 
-// forgetShared removes what the table has from the other cluster's producer of the same id as the batch's. Otherwise that
-// one's epoch would fence the batch, or its sequence numbers make it a duplicate. Each leader does this for itself.
+// forgetShared removes the state that a producer of the source cluster has left under the producer id of batch b.
+// Otherwise the source producer's epoch could fence b, or its sequence numbers could make b look like a duplicate. The
+// removal is not replicated, so every new leader repeats it.
+//
+// Example: the source's producer 7 wrote sequence 0 at offset 40, and the topic was promoted at 50. When this cluster's
+// producer 7 sends its own sequence 0, the batch must be appended, and not acknowledged as a retry of offset 40.
 func (t *producerTable) forgetShared(b record.Batch, shared SharedIDs) {
 	p, ok := t.byID[b.ProducerID()]
 	if !ok || p.id >= shared.Below {

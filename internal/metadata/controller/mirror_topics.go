@@ -8,24 +8,27 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// MirrorTopics creates a mirror's topics or adds partitions to them, each independently.
+// MirrorTopics creates a mirror's topics, or adds partitions to them. Each topic succeeds or fails independently. The
+// result is a TopicsMirrored.
 type MirrorTopics struct {
 	Mirror string
 	Topics []MirrorTopic
 }
 
-// MirrorTopic is a topic as the source has it.
+// MirrorTopic describes a topic of the source.
 type MirrorTopic struct {
 	Name string
-	// ID is the source's. If that has no topic ids it is zero, and the topic gets a new one.
+	// ID is the topic's id at the source, which the local topic gets too. If ID is zero, because the source has no
+	// topic ids, the local topic gets a new id.
 	ID         model.TopicID
 	Partitions int32
 	// ReplicationFactor (-1 for the default) and Configs count only if the topic is created.
 	ReplicationFactor int16
 	Configs           map[string]*string
-	// SourceEpoch is the greatest leader epoch among the source's partitions. Ours begin above it.
+	// SourceEpoch is the highest leader epoch among the source's partitions. The local epochs begin above it.
 	SourceEpoch model.LeaderEpoch
-	// Adopt lets the mirror take an existing, writable topic with this name and id. It becomes held.
+	// Adopt lets the mirror take over an existing, writable topic with this name and id, as in a reversal. The topic
+	// enters the held phase.
 	Adopt bool
 }
 
@@ -49,8 +52,10 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	var records []meta.Record
 	for i := range c.Topics {
 		var of []meta.Record
-		switch t := &c.Topics[i]; {
-		case d.repeats[t.Name] || !t.ID.IsZero() && sameID[t.ID]:
+		t := &c.Topics[i]
+		duplicateID := !t.ID.IsZero() && sameID[t.ID]
+		switch {
+		case d.repeats[t.Name] || duplicateID:
 			result.Errors[i] = wire.Errorf(kerr.InvalidRequest, "the name or the id of topic %q occurs twice", t.Name)
 		case isInternal(t.Name, image.Version):
 			result.Errors[i] = wire.Errorf(kerr.InvalidTopicException, "%s is internal, and is not mirrored", t.Name)
@@ -64,6 +69,8 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	return records, result, nil
 }
 
+// createMirrored returns the records that create a topic in the following phase, with the source's topic id if there is
+// one.
 func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Record, *wire.Error) {
 	if d.image.Holds(t.ID) {
 		return nil, wire.Errorf(kerr.TopicAlreadyExists,
@@ -74,7 +81,9 @@ func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Re
 	if !t.ID.IsZero() {
 		d.env.NewID = func() model.UUID { return t.ID }
 	}
-	created, records := d.create(&CreateTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Configs: t.Configs})
+	created, records := d.create(&CreateTopic{
+		Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Configs: t.Configs,
+	})
 	if created.Err != nil {
 		return nil, created.Err
 	}
@@ -84,7 +93,8 @@ func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Re
 	return appendFloors(records, created.ID, 0, int(created.Partitions), t.SourceEpoch), nil
 }
 
-// extendMirrored adopts an existing topic if that is asked for, and adds the partitions that it lacks.
+// extendMirrored returns the records that add missing partitions to an existing topic. If t.Adopt is set, they first
+// attach a writable topic to the mirror.
 func (d *topicCreation) extendMirrored(mirror string, t *MirrorTopic) ([]meta.Record, *wire.Error) {
 	topic := d.image.Topics.ByName(t.Name)
 	var records []meta.Record
@@ -100,7 +110,8 @@ func (d *topicCreation) extendMirrored(mirror string, t *MirrorTopic) ([]meta.Re
 			records = append(records, &meta.MirroredLogRecord{Topic: topic.ID, Index: model.Partition(p), Log: log})
 		}
 	default:
-		return nil, wire.Errorf(kerr.TopicAlreadyExists, "this cluster has another topic %q: delete it, or exclude it from the mirror", t.Name)
+		return nil, wire.Errorf(kerr.TopicAlreadyExists,
+			"this cluster has another topic %q: delete it, or exclude it from the mirror", t.Name)
 	}
 	have := len(topic.Partitions)
 	if int(t.Partitions) <= have {
@@ -124,15 +135,17 @@ func appendFloors(records []meta.Record, topic model.TopicID, first, end int, so
 	return records
 }
 
-// SetMirrorPhase changes the phase of topics of a mirror, of all or none. Those that have the phase already stay as they
-// are. Only a held topic can be promoted, and a promoted one can only be held.
+// SetMirrorPhase atomically changes the phase of some of a mirror's topics. Topics that are in the phase already are
+// left unchanged. Every transition must lead into or out of the held phase: for example, a following topic is first
+// held, and then promoted.
 type SetMirrorPhase struct {
 	Mirror string
 	Phase  model.MirrorPhase
 	Topics []PhasedTopic
 }
 
-// PhasedTopic names a topic. At a promotion, Ends has the MirroredLog.End of each partition, or is nil to keep them.
+// PhasedTopic is a topic of a SetMirrorPhase command. For a promotion, Ends has each partition's new MirroredLog.End.
+// If Ends is nil, the stored values stay.
 type PhasedTopic struct {
 	ID   model.TopicID
 	Ends []model.Offset
@@ -153,16 +166,21 @@ func (c SetMirrorPhase) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 			continue
 		case c.Phase < model.MirrorFollowing || c.Phase > model.MirrorPromoted,
 			c.Phase != model.MirrorHeld && t.Mirror.Phase != model.MirrorHeld:
-			return nil, nil, wire.Errorf(kerr.InvalidRequest, "topic %q is %s, and cannot become %s", t.Name, t.Mirror.Phase, c.Phase)
+			return nil, nil, wire.Errorf(kerr.InvalidRequest, "topic %q is %s, and cannot become %s",
+				t.Name, t.Mirror.Phase, c.Phase)
 		case item.Ends != nil && len(item.Ends) != len(t.Partitions):
-			return nil, nil, wire.Errorf(kerr.InvalidPartitions, "topic %q has %d partitions by now; try again", t.Name, len(t.Partitions))
+			return nil, nil, wire.Errorf(kerr.InvalidPartitions, "topic %q has %d partitions by now; try again",
+				t.Name, len(t.Partitions))
 		}
 		record := t.Mirror.Record(t.ID)
-		record.Phase, record.Since = c.Phase, model.TimestampOf(env.Now)
+		record.Phase = c.Phase
+		record.Since = model.TimestampOf(env.Now)
 		records = append(records, record)
 		for p, end := range item.Ends {
 			log := *t.MirroredOf(model.Partition(p))
-			log.End, log.Halt, log.SkipGap = end, "", false
+			log.End = end
+			log.Halt = ""
+			log.SkipGap = false
 			records = append(records, &meta.MirroredLogRecord{Topic: t.ID, Index: model.Partition(p), Log: log})
 		}
 	}

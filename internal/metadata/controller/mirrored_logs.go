@@ -11,19 +11,21 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// A client ignores metadata with a lower leader epoch than it has seen. So a mirrored partition's epoch stays at least
-// EpochLead above its source's, which covers the elections that a lost source has had unseen. It rises by epochJump at a
-// time, so that this is rare.
 const (
+	// EpochLead is the minimum distance by which a mirrored partition's leader epoch exceeds the source's. A client
+	// ignores metadata with a lower epoch than it has seen, so it could not otherwise move here from the source. The
+	// margin covers elections at the source that the mirror did not observe before a failover.
 	EpochLead = 100
+	// epochJump is the distance after a raise. It is much larger than EpochLead, so that raises are rare.
 	epochJump = 1000
-	// sourceEpochMax leaves room for our own elections above a source's epoch.
+	// sourceEpochMax caps the source's epoch in this calculation, so that local elections cannot overflow an int32.
 	sourceEpochMax = math.MaxInt32 - 1<<24
 	// sourceEpochsMax is how many of its source's epochs a partition remembers.
 	sourceEpochsMax = 256
 )
 
-// stayAhead raises a log's Floor if our leader epoch is not far enough above the source's.
+// stayAhead raises log.Floor, and thereby the local leader epoch, if that epoch (ours) is less than EpochLead above the
+// source's. For example, the local epoch 1000 suffices up to the source's epoch 900. At 901, Floor becomes 1901.
 func stayAhead(log *model.MirroredLog, ours, source model.LeaderEpoch) {
 	source = min(max(source, 0), sourceEpochMax)
 	if ours < source+EpochLead {
@@ -31,9 +33,10 @@ func stayAhead(log *model.MirroredLog, ours, source model.LeaderEpoch) {
 	}
 }
 
-// AlterMirroredLogs changes partitions of read-only topics, each independently. The result is a TopicsMirrored.
+// AlterMirroredLogs changes the mirror metadata of partitions of read-only topics. Each change succeeds or fails
+// independently. The result is a TopicsMirrored.
 type AlterMirroredLogs struct {
-	// Node is the partitions' leader, in each change's LeaderEpoch. NoNode skips that check.
+	// Node is the sender, which must lead each partition in the change's LeaderEpoch. model.NoNode skips that check.
 	Node    model.NodeID
 	Changes []MirroredLogChange
 }
@@ -43,14 +46,17 @@ type MirroredLogChange struct {
 	Topic       model.TopicID
 	Partition   model.Partition
 	LeaderEpoch model.LeaderEpoch
-	// Cut voids the records from an offset on, and begins a new leader epoch.
+	// Cut truncates the log to this offset, and begins a new leader epoch; see model.LogCut.
 	Cut *model.Offset
-	// Start raises the log start offset. A log that ends below it starts over there. That uses up SkipGap.
+	// Start raises the log start offset, and clears the log's SkipGap. A log that ends below Start restarts there,
+	// empty.
 	Start model.Offset
-	// Epochs are added to the source's epochs, after the cut. Each replaces those that do not precede it.
+	// Epochs are added to the recorded source epochs, after any truncation. Each replaces the entries that contradict
+	// it.
 	Epochs []model.EpochStart
-	// SourceEpoch is the source's present leader epoch; ours stays ahead of it, and of Epochs.
-	SourceEpoch  model.LeaderEpoch
+	// SourceEpoch is the source's current leader epoch. The local epoch is kept ahead of SourceEpoch and of Epochs.
+	SourceEpoch model.LeaderEpoch
+	// Halt, Notice and SkipGap replace the fields of model.MirroredLog with the same names.
 	Halt, Notice *string
 	SkipGap      *bool
 }
@@ -66,23 +72,29 @@ func (c AlterMirroredLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any,
 	for i := range c.Changes {
 		change := &c.Changes[i]
 		key := partitionKey{change.Topic, change.Partition}
-		t, p := image.Topics.ByID(change.Topic), findPartition(image, key)
+		t := image.Topics.ByID(change.Topic)
+		p := findPartition(image, key)
+		fromLeader := p != nil && p.Leader == c.Node && p.LeaderEpoch == change.LeaderEpoch
 		switch {
 		case p == nil || !t.ReadOnly() || decided[key]:
 			result.Errors[i] = wire.Errorf(kerr.UnknownTopicOrPartition, "the partition is not mirrored, or is named twice")
-		case c.Node != model.NoNode && (p.Leader != c.Node || p.LeaderEpoch != change.LeaderEpoch):
-			result.Errors[i] = wire.Errorf(kerr.NotLeaderForPartition, "%s-%d has another leader or epoch", t.Name, change.Partition)
+		case c.Node != model.NoNode && !fromLeader:
+			result.Errors[i] = wire.Errorf(kerr.NotLeaderForPartition, "%s-%d has another leader or epoch",
+				t.Name, change.Partition)
 		default:
 			var of []meta.Record
 			of, result.Errors[i] = change.records(t, p)
-			records, decided[key] = append(records, of...), true
+			records = append(records, of...)
+			decided[key] = true
 		}
 	}
 	return records, result, nil
 }
 
+// records returns the metadata records that apply the change to partition p of topic t.
 func (c *MirroredLogChange) records(t *meta.Topic, p *meta.Partition) (records []meta.Record, _ *wire.Error) {
-	was, start := t.MirroredOf(c.Partition), t.StartOf(c.Partition)
+	was := t.MirroredOf(c.Partition)
+	start := t.StartOf(c.Partition)
 	log := *was
 	log.Epochs = slices.Clone(was.Epochs)
 	if c.Cut != nil {
@@ -91,21 +103,27 @@ func (c *MirroredLogChange) records(t *meta.Topic, p *meta.Partition) (records [
 			floor = max(floor, remote.End)
 		}
 		if *c.Cut < floor {
-			return nil, wire.Errorf(kerr.OffsetOutOfRange, "%s-%d cannot be cut at %d: its records below %d are deleted, or in the object store",
+			return nil, wire.Errorf(kerr.OffsetOutOfRange,
+				"%s-%d cannot be truncated to %d: its records below %d are deleted, or in the object store",
 				t.Name, c.Partition, *c.Cut, floor)
 		}
 		log.Cut = model.LogCut{Offset: *c.Cut, Epoch: p.LeaderEpoch + 1}
 		log.Epochs = slices.DeleteFunc(log.Epochs, func(e model.EpochStart) bool { return e.Start >= *c.Cut })
 	}
 	if c.Start > start {
-		start, log.SkipGap = c.Start, false
+		start = c.Start
+		log.SkipGap = false
 		records = append(records, &meta.LogStartRecord{Topic: t.ID, Index: c.Partition, Start: start})
 	}
 	source := c.SourceEpoch
 	for _, e := range c.Epochs {
-		log.Epochs, source = addSourceEpoch(log.Epochs, e), max(source, e.Epoch)
+		log.Epochs = addSourceEpoch(log.Epochs, e)
+		source = max(source, e.Epoch)
 	}
-	for len(log.Epochs) > sourceEpochsMax || len(log.Epochs) > 1 && log.Epochs[1].Start <= start {
+	for len(log.Epochs) > sourceEpochsMax {
+		log.Epochs = log.Epochs[1:]
+	}
+	for len(log.Epochs) > 1 && log.Epochs[1].Start <= start { // all records of the oldest epoch are deleted
 		log.Epochs = log.Epochs[1:]
 	}
 	stayAhead(&log, p.LeaderEpoch, source)
@@ -118,7 +136,8 @@ func (c *MirroredLogChange) records(t *meta.Topic, p *meta.Partition) (records [
 	return records, nil
 }
 
-// addSourceEpoch appends an epoch after removing those that contradict it. An epoch that is known keeps its earlier start.
+// addSourceEpoch appends e, after removing the entries that start at or after e.Start or have a higher epoch. If e's
+// epoch is recorded with an earlier start, that entry stays instead.
 func addSourceEpoch(epochs []model.EpochStart, e model.EpochStart) []model.EpochStart {
 	epochs = slices.DeleteFunc(epochs, func(old model.EpochStart) bool { return old.Start >= e.Start || old.Epoch > e.Epoch })
 	if n := len(epochs); n > 0 && epochs[n-1].Epoch == e.Epoch {

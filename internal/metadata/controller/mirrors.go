@@ -22,8 +22,9 @@ const (
 	CheckpointBytesMax  = 4 << 20
 )
 
-// A cluster that mirrors moves its producer ids up by a random distance, so that no source can reach them, not even one
-// that has done the same.
+// Mirrored batches keep the source's producer ids. To avoid collisions, a cluster that creates a mirror raises its own
+// producer ids by a distance between these bounds. The distance is random, because the source may be a chronik cluster
+// that has raised its ids too.
 const (
 	producerJumpMin = 1 << 40
 	producerJumpMax = 1 << 52
@@ -39,7 +40,7 @@ func findMirror(image *meta.Image, name string) (*meta.Mirror, error) {
 	if m := image.Mirrors.ByName(name); m != nil {
 		return m, nil
 	}
-	return nil, wire.Errorf(kerr.ResourceNotFound, "there is no mirror %q; chronik mirror list shows those that there are", name)
+	return nil, wire.Errorf(kerr.ResourceNotFound, "there is no mirror %q; chronik mirror list shows the existing mirrors", name)
 }
 
 // CreateMirror creates a mirror without topics.
@@ -63,19 +64,24 @@ func (c CreateMirror) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		return nil, nil, errRestoring()
 	case !mirrorName.MatchString(c.Mirror):
 		return nil, nil, wire.Errorf(kerr.InvalidRequest,
-			"%.80q cannot name a mirror: use up to 64 letters, digits, '.', '_' and '-', and begin with a letter or a digit", c.Mirror)
+			"%.80q cannot name a mirror: use up to 64 letters, digits, '.', '_' and '-', and begin with a letter or a digit",
+			c.Mirror)
 	case image.Mirrors.ByName(c.Mirror) != nil:
-		return nil, nil, wire.Errorf(kerr.DuplicateResource, "there is a mirror %q already; change it with chronik mirror update", c.Mirror)
+		return nil, nil, wire.Errorf(kerr.DuplicateResource,
+			"there is a mirror %q already; change it with chronik mirror update", c.Mirror)
 	case image.Mirrors.Len() >= mirrorsMax:
 		return nil, nil, wire.Errorf(kerr.PolicyViolation, "a cluster has at most %d mirrors; delete one", mirrorsMax)
 	case c.SourceID != "" && c.SourceID == image.ClusterID:
-		return nil, nil, wire.Errorf(kerr.InvalidRequest, "the source has this cluster's own id, %s: give the address of the other cluster", c.SourceID)
+		return nil, nil, wire.Errorf(kerr.InvalidRequest,
+			"the source has this cluster's own id, %s: give the address of the other cluster", c.SourceID)
 	}
 	records, err := jumpProducerIDs(image, env, 0)
 	if err != nil {
 		return nil, nil, err
 	}
-	created := &meta.MirrorRecord{Name: c.Mirror, Spec: c.Spec, SourceID: c.SourceID, Login: c.Login, Created: model.TimestampOf(env.Now)}
+	created := &meta.MirrorRecord{
+		Name: c.Mirror, Spec: c.Spec, SourceID: c.SourceID, Login: c.Login, Created: model.TimestampOf(env.Now),
+	}
 	return append(records, created), MirrorChanged{}, nil
 }
 
@@ -97,6 +103,8 @@ func (c RaiseProducerIDs) Decide(image *meta.Image, env Env) ([]meta.Record, any
 	return records, MirrorChanged{}, nil
 }
 
+// jumpProducerIDs returns the records that start a new range of producer ids, at a random distance beyond both the
+// allocated ids and above.
 func jumpProducerIDs(image *meta.Image, env Env, above model.ProducerID) ([]meta.Record, error) {
 	used := max(image.NextProducerID, above)
 	if used > math.MaxInt64-2*producerJumpMax {
@@ -107,7 +115,8 @@ func jumpProducerIDs(image *meta.Image, env Env, above model.ProducerID) ([]meta
 	if own.First == 0 {
 		own.Earlier = image.NextProducerID
 	}
-	// Keeping restoresBits moves it by less than producerJumpMin, either way.
+	// The bits that count restores must keep their value. Copying them changes first by less than producerJumpMin in
+	// either direction, so the random distance leaves that margin at both ends.
 	first := used + 2*producerJumpMin + model.ProducerID(binary.BigEndian.Uint64(random[8:])%(producerJumpMax-3*producerJumpMin))
 	own.First = first&^restoresBits | image.NextProducerID&restoresBits
 	return []meta.Record{&meta.ProducerRangeRecord{ProducerRange: own}, &meta.ProducerIDsRecord{Next: own.First, Node: model.NoNode}}, nil
@@ -138,7 +147,7 @@ func (c AlterMirror) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error
 	return []meta.Record{record}, MirrorChanged{}, nil
 }
 
-// NoteMirror sets notes of a mirror. An empty value removes a note.
+// NoteMirror sets entries in a mirror's key-value store, meta.Mirror.Notes. An empty value removes the entry.
 type NoteMirror struct {
 	Mirror string
 	Notes  map[string]string
@@ -171,13 +180,15 @@ func (c NoteMirror) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error)
 	}
 	if size > MirrorNotesBytesMax {
 		return nil, nil, wire.Errorf(kerr.PolicyViolation,
-			"mirror %q would have to remember more than %d bytes about groups, ACLs and quotas; split it into several", m.Name, MirrorNotesBytesMax)
+			"mirror %q would have to remember more than %d bytes about groups, ACLs and quotas; split it into several",
+			m.Name, MirrorNotesBytesMax)
 	}
 	return records, MirrorChanged{}, nil
 }
 
-// SetMirrorCheckpoint replaces a mirror's checkpoint, or removes it if Checkpoint is nil. A checkpoint never replaces a
-// newer one, and none is set while a topic is held: a failover that is repeated has to find the same.
+// SetMirrorCheckpoint replaces a mirror's checkpoint, or removes it if Checkpoint is nil. A checkpoint is rejected if
+// it is older than the stored one, or covers a topic that is no longer following. So a failover that has held the
+// topics finds the same checkpoint when it is repeated.
 type SetMirrorCheckpoint struct {
 	Mirror     string
 	Checkpoint *model.MirrorCheckpoint
@@ -193,13 +204,19 @@ func (c SetMirrorCheckpoint) Decide(image *meta.Image, _ Env) ([]meta.Record, an
 		return nil, nil, err
 	}
 	if next := c.Checkpoint; next != nil {
-		if len(next.Detail) > CheckpointBytesMax || m.Checkpoint != nil && next.Time < m.Checkpoint.Time {
-			return nil, nil, wire.Errorf(kerr.InvalidRequest, "the checkpoint is outdated, or has more than %d bytes", CheckpointBytesMax)
+		outdated := m.Checkpoint != nil && next.Time < m.Checkpoint.Time
+		if len(next.Detail) > CheckpointBytesMax || outdated {
+			return nil, nil, wire.Errorf(kerr.InvalidRequest, "the checkpoint is outdated, or has more than %d bytes",
+				CheckpointBytesMax)
 		}
 		for id, t := range next.Topics {
 			topic := image.Topics.ByID(id)
-			if len(t.Starts) != len(t.Ends) || topic != nil && (!topic.MirroredBy(m.Name) || topic.Mirror.Phase != model.MirrorFollowing) {
-				return nil, nil, wire.Errorf(kerr.InvalidRequest, "the checkpoint is malformed, or has a topic that is no longer copied")
+			deleted := topic == nil
+			following := !deleted && topic.MirroredBy(m.Name) && topic.Mirror.Phase == model.MirrorFollowing
+			noLongerCopied := !deleted && !following
+			if len(t.Starts) != len(t.Ends) || noLongerCopied {
+				return nil, nil, wire.Errorf(kerr.InvalidRequest,
+					"the checkpoint is malformed, or has a topic that is no longer copied")
 			}
 		}
 	}
@@ -221,8 +238,9 @@ func (c DeleteMirror) Decide(image *meta.Image, _ Env) ([]meta.Record, any, erro
 	var records []meta.Record
 	for _, t := range image.Topics.OfMirror(m.Name) {
 		if t.ReadOnly() {
-			return nil, nil, wire.Errorf(kerr.PolicyViolation, "topic %q still belongs to mirror %q: promote the mirror, fail it over, "+
-				"or pause it and delete its topics", t.Name, m.Name)
+			return nil, nil, wire.Errorf(kerr.PolicyViolation,
+				"topic %q still belongs to mirror %q: promote the mirror, fail it over, "+
+					"or pause it and delete its topics", t.Name, m.Name)
 		}
 		record := t.Mirror.Record(t.ID)
 		record.Mirror = ""

@@ -11,7 +11,7 @@ import (
 // HasMirrors reports whether the cluster can mirror another one (ADR 36).
 func (v Version) HasMirrors() bool { return v >= Version4 }
 
-// Mirrors is the set of mirrors. A nil *Mirrors is that of a cluster that never had one.
+// Mirrors is a cluster's set of mirrors. It is nil if the cluster has never had a mirror; all methods accept nil.
 type Mirrors struct {
 	byName    map[string]*Mirror
 	producers ProducerRange
@@ -19,21 +19,27 @@ type Mirrors struct {
 
 // ProducerRange says which producer ids are this cluster's own, as opposed to those in mirrored records.
 type ProducerRange struct {
-	// First is the lowest id that may still be handed out. Earlier is above all that were handed out before the first mirror.
-	First, Earlier model.ProducerID
+	// First is the start of the range from which the cluster now allocates ids. It is chosen far above the sources'
+	// ids.
+	First model.ProducerID
+	// Earlier is the exclusive upper bound of the ids that were allocated before the first mirror. A source may have
+	// allocated the same ids.
+	Earlier model.ProducerID
 }
 
-// Mirror copies topics and groups from another cluster.
+// Mirror is the metadata of a mirror, which copies topics and groups from another cluster, its source.
 type Mirror struct {
 	Name string
 	Spec model.MirrorSpec
-	// SourceID is the source's cluster id, or "" if it tells none.
+	// SourceID is the source's cluster id, or "" if the source reports none.
 	SourceID string
-	// Login has the client properties for the source, sealed.
+	// Login has the client properties for the source, as sealed by package mirror/source.
 	Login   []byte
 	Created model.Timestamp
-	// Notes has what the mirror must remember across changes of the controller, such as the groups that have moved.
-	Notes      map[string]string
+	// Notes is a key-value store for state that must survive a change of the active controller, such as which groups
+	// have moved to this cluster.
+	Notes map[string]string
+	// Checkpoint is the state that a failover would restore, or nil.
 	Checkpoint *model.MirrorCheckpoint
 }
 
@@ -72,14 +78,14 @@ func (m *Mirrors) Producers() ProducerRange {
 // TopicMirror is the state of a topic that is or was mirrored. It stays after the promotion, since clients may still
 // name the source's leader epochs.
 type TopicMirror struct {
-	// Name is that of the mirror, or "" once that is deleted.
+	// Name is the mirror's name, or "" after the mirror has been deleted.
 	Name  string
 	Phase model.MirrorPhase
 	// SourceID is the topic's id at the source, or zero if the source has no topic ids.
 	SourceID model.TopicID
 	// Since is when the phase began.
 	Since model.Timestamp
-	// logs may be shorter than the topic's partitions, and have nils.
+	// logs is indexed by partition. Entries may be nil or missing at the end, so read it with Topic.MirroredOf.
 	logs []*model.MirroredLog
 }
 
@@ -112,9 +118,10 @@ func (t Topics) OfMirror(name string) []*Topic {
 	return topics
 }
 
-// sameMirroring reports whether two states of a topic agree in all that a mirror stores for a partition.
+// sameMirroring reports whether a partition's mirror metadata is equal in two versions of a topic.
 func sameMirroring(was, is *Topic, p model.Partition) bool {
-	a, b := was.Mirror, is.Mirror
+	a := was.Mirror
+	b := is.Mirror
 	if a == nil || b == nil || a == b {
 		return a == b
 	}
@@ -122,6 +129,8 @@ func sameMirroring(was, is *Topic, p model.Partition) bool {
 		was.MirroredOf(p).Equal(is.MirroredOf(p))
 }
 
+// yieldMirrors yields the records that recreate the image's mirrors. It returns false if yield has stopped the
+// iteration.
 func (i *Image) yieldMirrors(yield func(Record) bool) bool {
 	if i.Mirrors == nil {
 		return true
@@ -145,6 +154,8 @@ func (i *Image) yieldMirrors(yield func(Record) bool) bool {
 	return true
 }
 
+// yieldMirror yields the records that recreate the topic's mirror state. It returns false if yield has stopped the
+// iteration.
 func (t *Topic) yieldMirror(yield func(Record) bool) bool {
 	if t.Mirror == nil {
 		return true

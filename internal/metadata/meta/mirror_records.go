@@ -16,7 +16,8 @@ func (e *editor) mirrors() *Mirrors {
 		if e.next.Mirrors != nil {
 			maps.Copy(own.byName, e.next.Mirrors.byName)
 		}
-		e.next.Mirrors, e.ownMirrors = own, true
+		e.next.Mirrors = own
+		e.ownMirrors = true
 	}
 	return e.next.Mirrors
 }
@@ -32,7 +33,8 @@ func (e *editor) mirror(name string) (*Mirror, error) {
 	return &own, nil
 }
 
-// MirrorRecord creates a mirror, or replaces all of it but its notes and its checkpoint. With Remove it deletes it.
+// MirrorRecord creates or updates a mirror, or deletes it if Remove is set. An update keeps the mirror's notes and
+// checkpoint.
 type MirrorRecord struct {
 	Name     string
 	Remove   bool
@@ -59,11 +61,14 @@ func (r *MirrorRecord) encode(b []byte, _ uint64) []byte {
 }
 
 func (r *MirrorRecord) decode(d *decoder) {
-	r.Name, r.Remove = d.text(), d.bool()
+	r.Name = d.text()
+	r.Remove = d.bool()
 	if json.Unmarshal(d.bytes(), &r.Spec) != nil {
 		d.fail()
 	}
-	r.SourceID, r.Login, r.Created = d.text(), d.copied(), model.Timestamp(d.int64())
+	r.SourceID = d.text()
+	r.Login = d.copied()
+	r.Created = model.Timestamp(d.int64())
 }
 
 func (r *MirrorRecord) apply(e *editor) error {
@@ -74,7 +79,8 @@ func (r *MirrorRecord) apply(e *editor) error {
 	}
 	next := &Mirror{Name: r.Name, Spec: r.Spec, SourceID: r.SourceID, Login: r.Login, Created: r.Created}
 	if was := all[r.Name]; was != nil {
-		next.Notes, next.Checkpoint = was.Notes, was.Checkpoint
+		next.Notes = was.Notes
+		next.Checkpoint = was.Checkpoint
 	}
 	all[r.Name] = next
 	return nil
@@ -93,7 +99,9 @@ func (r *MirrorNoteRecord) encode(b []byte, _ uint64) []byte {
 }
 
 func (r *MirrorNoteRecord) decode(d *decoder) {
-	r.Mirror, r.Key, r.Value = d.text(), d.text(), d.text()
+	r.Mirror = d.text()
+	r.Key = d.text()
+	r.Value = d.text()
 }
 
 func (r *MirrorNoteRecord) apply(e *editor) error {
@@ -104,7 +112,8 @@ func (r *MirrorNoteRecord) apply(e *editor) error {
 	if e.ownNotes != r.Mirror || m.Notes == nil {
 		own := make(map[string]string, len(m.Notes)+1)
 		maps.Copy(own, m.Notes)
-		m.Notes, e.ownNotes = own, r.Mirror
+		m.Notes = own
+		e.ownNotes = r.Mirror
 	}
 	if r.Value == "" {
 		delete(m.Notes, r.Key)
@@ -148,11 +157,15 @@ func (r *MirrorCheckpointRecord) decode(d *decoder) {
 	if !d.bool() {
 		return
 	}
-	c := &model.MirrorCheckpoint{Time: model.Timestamp(d.int64()), Detail: d.copied(), Topics: map[model.TopicID]model.CheckpointTopic{}}
+	c := &model.MirrorCheckpoint{
+		Time: model.Timestamp(d.int64()), Detail: d.copied(), Topics: map[model.TopicID]model.CheckpointTopic{},
+	}
 	for range d.count(len(model.TopicID{}) + 1) {
-		id, t := d.uuid(), model.CheckpointTopic{}
+		id := d.uuid()
+		t := model.CheckpointTopic{}
 		for range d.count(2) {
-			t.Starts, t.Ends = append(t.Starts, model.Offset(d.int64())), append(t.Ends, model.Offset(d.int64()))
+			t.Starts = append(t.Starts, model.Offset(d.int64()))
+			t.Ends = append(t.Ends, model.Offset(d.int64()))
 		}
 		c.Topics[id] = t
 	}
@@ -180,7 +193,8 @@ func (r *ProducerRangeRecord) encode(b []byte, _ uint64) []byte {
 }
 
 func (r *ProducerRangeRecord) decode(d *decoder) {
-	r.First, r.Earlier = model.ProducerID(d.int64()), model.ProducerID(d.int64())
+	r.First = model.ProducerID(d.int64())
+	r.Earlier = model.ProducerID(d.int64())
 }
 
 func (r *ProducerRangeRecord) apply(e *editor) error {
@@ -188,7 +202,7 @@ func (r *ProducerRangeRecord) apply(e *editor) error {
 	return nil
 }
 
-// TopicMirrorRecord sets a topic's mirror and phase. Its partitions' mirrored logs stay.
+// TopicMirrorRecord sets a topic's mirror and phase. It does not change the model.MirroredLog of any partition.
 type TopicMirrorRecord struct {
 	Topic    model.TopicID
 	Mirror   string
@@ -213,8 +227,11 @@ func (r *TopicMirrorRecord) encode(b []byte, _ uint64) []byte {
 }
 
 func (r *TopicMirrorRecord) decode(d *decoder) {
-	r.Topic, r.SourceID, r.Mirror = d.uuid(), d.uuid(), d.text()
-	r.Phase, r.Since = model.MirrorPhase(d.byte()), model.Timestamp(d.int64())
+	r.Topic = d.uuid()
+	r.SourceID = d.uuid()
+	r.Mirror = d.text()
+	r.Phase = model.MirrorPhase(d.byte())
+	r.Since = model.Timestamp(d.int64())
 }
 
 func (r *TopicMirrorRecord) apply(e *editor) error {
@@ -228,12 +245,15 @@ func (r *TopicMirrorRecord) apply(e *editor) error {
 	if t.Mirror == nil {
 		t.Mirror = new(TopicMirror)
 	}
-	t.Mirror.Name, t.Mirror.Phase, t.Mirror.SourceID, t.Mirror.Since = r.Mirror, r.Phase, r.SourceID, r.Since
+	t.Mirror.Name = r.Mirror
+	t.Mirror.Phase = r.Phase
+	t.Mirror.SourceID = r.SourceID
+	t.Mirror.Since = r.Since
 	return nil
 }
 
-// MirroredLogRecord replaces a partition's mirrored log. If the leader epoch is below the log's Floor or the epoch of its
-// Cut, it rises to that, and the leader stays.
+// MirroredLogRecord replaces a partition's model.MirroredLog. It also raises the partition's leader epoch to at least
+// Log.Floor and Log.Cut.Epoch, without changing the leader.
 type MirroredLogRecord struct {
 	Topic model.TopicID
 	Index model.Partition
@@ -247,7 +267,8 @@ func (*MirroredLogRecord) since() Version { return Version4 }
 
 func (r *MirroredLogRecord) encode(b []byte, _ uint64) []byte {
 	l := &r.Log
-	b = appendVarints(append(b, r.Topic[:]...), int64(r.Index), int64(l.Floor), int64(l.Cut.Offset), int64(l.Cut.Epoch), int64(l.End))
+	b = appendVarints(append(b, r.Topic[:]...), int64(r.Index), int64(l.Floor), int64(l.Cut.Offset), int64(l.Cut.Epoch),
+		int64(l.End))
 	b = appendText(appendBool(appendText(b, l.Halt), l.SkipGap), l.Notice)
 	b = binary.AppendUvarint(b, uint64(len(l.Epochs)))
 	for _, e := range l.Epochs {
@@ -258,9 +279,14 @@ func (r *MirroredLogRecord) encode(b []byte, _ uint64) []byte {
 
 func (r *MirroredLogRecord) decode(d *decoder) {
 	l := &r.Log
-	r.Topic, r.Index, l.Floor = d.uuid(), model.Partition(d.int32()), model.LeaderEpoch(d.int32())
-	l.Cut, l.End = model.LogCut{Offset: model.Offset(d.int64()), Epoch: model.LeaderEpoch(d.int32())}, model.Offset(d.int64())
-	l.Halt, l.SkipGap, l.Notice = d.text(), d.bool(), d.text()
+	r.Topic = d.uuid()
+	r.Index = model.Partition(d.int32())
+	l.Floor = model.LeaderEpoch(d.int32())
+	l.Cut = model.LogCut{Offset: model.Offset(d.int64()), Epoch: model.LeaderEpoch(d.int32())}
+	l.End = model.Offset(d.int64())
+	l.Halt = d.text()
+	l.SkipGap = d.bool()
+	l.Notice = d.text()
 	for range d.count(2) {
 		l.Epochs = append(l.Epochs, model.EpochStart{Epoch: model.LeaderEpoch(d.int32()), Start: model.Offset(d.int64())})
 	}
@@ -274,7 +300,8 @@ func (r *MirroredLogRecord) apply(e *editor) error {
 	if t.Mirror == nil {
 		return fmt.Errorf("topic %q is not mirrored", t.Name)
 	}
-	m, log := t.Mirror, r.Log
+	m := t.Mirror
+	log := r.Log
 	if missing := int(r.Index) + 1 - len(m.logs); missing > 0 {
 		m.logs = append(m.logs, make([]*model.MirroredLog, missing)...)
 	}

@@ -10,68 +10,77 @@ import (
 	"github.com/chronik/chronik/internal/mirror/fetch"
 )
 
-// progressWait is how long a cut is awaited while the copy gets no nearer to it.
+// progressWait is how long awaitCopy waits without any progress before it gives up.
 const progressWait = 10 * time.Second
 
 var errTopicDeleted = errors.New("a topic has been deleted")
 
-// awaitCopy returns once the logs have committed a checkpoint, and can be cut back to it. A mirror that lags is awaited for
-// as long as it makes progress: a newer cut would be further away.
-func (t *taker) awaitCopy(ctx context.Context, c *model.MirrorCheckpoint, d *detail) error {
-	image, goals, ends := t.Image(), map[fetch.ID]fetch.Goal{}, map[fetch.ID]model.Offset{}
-	for id, bounds := range c.Topics {
+// awaitCopy blocks until the local logs have committed all records of a candidate checkpoint, and then checks that they
+// could be truncated to it. It waits for a lagging mirror as long as copying makes progress, because a newer candidate
+// would be even further ahead.
+func (c *checkpointer) awaitCopy(ctx context.Context, checkpoint *model.MirrorCheckpoint, d *detail) error {
+	image := c.Image()
+	goals := map[fetch.ID]fetch.Goal{}
+	ends := map[fetch.ID]model.Offset{}
+	for id, bounds := range checkpoint.Topics {
 		topic := image.Topics.ByID(id)
 		if topic == nil {
 			return errTopicDeleted
 		}
 		for p, end := range bounds.Ends {
 			if one := (fetch.ID{Topic: id, Partition: model.Partition(p)}); end != model.NoOffset {
-				goals[one], ends[one] = fetch.Goal{End: end, SourceEpoch: d.Topics[topic.Name].Epochs[p]}, end
+				goals[one] = fetch.Goal{End: end, SourceEpoch: d.Topics[topic.Name].Epochs[p]}
+				ends[one] = end
 			}
 		}
 	}
 	for before := model.NoOffset; ; {
 		waiting, cancel := context.WithTimeout(ctx, progressWait)
-		err := t.Leaders.Await(waiting, goals)
+		err := c.Leaders.Await(waiting, goals)
 		cancel()
 		if err == nil {
 			break
 		}
-		err = fmt.Errorf("the copy has not reached it: %w", err)
+		err = fmt.Errorf("the mirror has not yet copied the next checkpoint's records: %w", err)
 		if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
 		var copied model.Offset
-		for id, state := range t.Leaders.Report(ctx, t.Name) {
+		for id, state := range c.Leaders.Report(ctx, c.Name) {
 			copied += max(0, min(state.HighWatermark, ends[id]))
 		}
 		if copied <= before {
 			return err
 		}
 		before = copied
-		t.review(ctx, time.Now(), err)
+		c.recordOutcome(ctx, time.Now(), err)
 	}
-	return t.checkCopy(ctx, goals, ends)
+	return c.checkCopy(ctx, goals, ends)
 }
 
-// checkCopy fails if a log that has reached its goal lacks records that the source had then.
-func (t *taker) checkCopy(ctx context.Context, goals map[fetch.ID]fetch.Goal, ends map[fetch.ID]model.Offset) error {
-	states, image := t.Leaders.Report(ctx, t.Name), t.Image()
+// checkCopy checks that truncating each log to its goal would restore the state that the source had there. An election
+// at the source, or compaction, retention or tiering, may have made that impossible while the records were copied.
+func (c *checkpointer) checkCopy(ctx context.Context, goals map[fetch.ID]fetch.Goal, ends map[fetch.ID]model.Offset) error {
+	states := c.Leaders.Report(ctx, c.Name)
+	image := c.Image()
 	for id, goal := range goals {
-		switch topic, state := image.Topics.ByID(id.Topic), states[id]; {
+		topic := image.Topics.ByID(id.Topic)
+		state := states[id]
+		switch {
 		case topic == nil:
 			return errTopicDeleted
-		case !state.Settled:
+		case !state.Verified:
 			return fmt.Errorf("%s-%d is changing its leader", topic.Name, id.Partition)
-		case replaced(topic.MirroredOf(id.Partition), goal.End, goal.SourceEpoch):
+		case divergedBelow(topic.MirroredOf(id.Partition), goal.End, goal.SourceEpoch):
 			return fmt.Errorf("the source has lost records of %s-%d", topic.Name, id.Partition)
-		case goal.End < state.CutMin:
-			return fmt.Errorf("%s-%d was compacted, deleted or tiered beyond the cut before that was copied", topic.Name, id.Partition)
+		case goal.End < state.TruncationFloor:
+			return fmt.Errorf("%s-%d was compacted, deleted or tiered beyond the next checkpoint before it was copied",
+				topic.Name, id.Partition)
 		}
 	}
 	checking, cancel := context.WithTimeout(ctx, progressWait)
 	defer cancel()
-	for _, reason := range t.Leaders.CheckCuts(checking, ends) {
+	for _, reason := range c.Leaders.CheckTruncations(checking, ends) {
 		return errors.New(reason)
 	}
 	return nil

@@ -11,26 +11,31 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// detailBytesMax bounds a detail before compression. That is room for millions of group offsets.
+// detailBytesMax limits the decompressed size of a detail. It leaves room for millions of group offsets.
 const detailBytesMax = 256 << 20
 
-// detail is what only a failover needs of a checkpoint. It is stored as JSON with DEFLATE, and equal states have equal bytes.
+// detail is the content of model.MirrorCheckpoint.Detail: the part of a checkpoint that only a failover reads. It is
+// stored as JSON, compressed with DEFLATE. The encoding is deterministic, so details can be compared as bytes.
 type detail struct {
-	// Patterns has those of the mirror's spec. A topic that matches them, and is neither in the checkpoint nor in Absent,
-	// was created after the checkpoint.
+	// Patterns has the mirror's topic and group patterns at the time of the checkpoint.
 	Patterns model.MirrorSpec `json:"patterns"`
-	Absent   []string         `json:"absent,omitempty"`
-	// Topics is by name.
+	// Absent lists the source's topics that matched the patterns, but were not being copied. So a matching topic that
+	// is neither in Topics nor in Absent was created after the checkpoint.
+	Absent []string `json:"absent,omitempty"`
+	// Topics has the covered topics, by name.
 	Topics map[string]topicDetail `json:"topics"`
-	// NoGroups is set if the source does not tell its groups. Behind is cutsearch.Groups.Behind, sorted.
-	NoGroups bool     `json:"no_groups,omitempty"`
-	Behind   []string `json:"behind,omitempty"`
+	// NoGroups is true if the source has refused the requests for group offsets.
+	NoGroups bool `json:"no_groups,omitempty"`
+	// Behind lists, sorted, the groups whose offsets may lack commits of transactions that the checkpoint includes.
+	Behind []string `json:"behind,omitempty"`
 }
 
+// topicDetail is one topic's part of a detail.
 type topicDetail struct {
-	// Epochs has the source's leader epoch of each partition. A record of a later one below the end has replaced the cut's.
+	// Epochs has each partition's leader epoch at the source when the checkpoint was taken; see divergedBelow.
 	Epochs []model.LeaderEpoch `json:"epochs"`
-	// Commit has cut.Bound.Commit.
+	// Commit lists the producers whose transaction belongs to the checkpoint, although its commit marker is not below
+	// the partition's end. A failover writes these markers itself.
 	Commit map[model.Partition][]model.ProducerID `json:"commit,omitempty"`
 	Groups map[string]groupDetail                 `json:"groups,omitempty"`
 }
@@ -51,6 +56,7 @@ func pack(value any) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
+// unpack decodes compressed JSON.
 func unpack(packed []byte, into any) error {
 	return json.NewDecoder(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), detailBytesMax)).Decode(into)
 }
@@ -63,7 +69,13 @@ func detailOf(c *model.MirrorCheckpoint) (*detail, error) {
 	return d, nil
 }
 
-// replaced reports whether a log has other records below a checkpoint's end than the source had in its leader epoch.
-func replaced(log *model.MirroredLog, end model.Offset, epoch model.LeaderEpoch) bool {
+// divergedBelow reports whether some of a checkpoint's records have since been replaced by others. end is the
+// partition's end in the checkpoint, and epoch is the source's leader epoch at that time, so no record of the
+// checkpoint has a higher epoch.
+//
+// Example: the checkpoint ends at 100 in epoch 4. After an unclean election the source continues from 90 in epoch 5,
+// and the mirror copies that. The log reaches 100 again, but epoch 5 at offset 99 shows that the records are different
+// ones.
+func divergedBelow(log *model.MirroredLog, end model.Offset, epoch model.LeaderEpoch) bool {
 	return epoch != model.NoLeaderEpoch && log.SourceEpochAt(end-1) > epoch
 }

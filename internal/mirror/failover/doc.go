@@ -1,15 +1,21 @@
-// Package failover takes a mirror's checkpoints, and makes its topics writable at the last one when the source is gone
-// (ADR 36). It runs on the active controller, and starts no goroutines of its own.
+// Package failover takes a mirror's checkpoints, and makes the mirror's topics writable at the last checkpoint when the
+// source is lost (ADR 36). It runs on the active controller, and starts no goroutines of its own.
 //
-// A checkpoint is a physical cut of the source (package cut) that this cluster's logs have committed. While it is stored,
-// nothing irreversible happens to the logs above its ends, and their starts do not pass its starts.
+// Partitions are copied independently, so at any moment the local logs may have only a part of a transaction. A
+// checkpoint is a state in which no transaction is split: a consistent cut of the source (a physical cut, in the terms
+// of package client/cut), with the matching group offsets, whose records this cluster has committed. Checkpoints are
+// taken continuously, because finding one needs the source.
 //
-// A failover has these steps. Each can be repeated, so running it again continues after a crash.
+// While a checkpoint is stored, retention, compaction and tiering stay below its end offsets, and deletions at the
+// source are copied only up to its start offsets.
 //
-//  1. The topics are held. The controller then accepts no newer checkpoint.
-//  2. The plan is stored in a note, so that a repetition can still report what is cut off.
-//  3. The leaders save and cut the records above the checkpoint. The note then says so: from here on the logs grow again.
-//  4. The leaders end the open transactions, committing those that the checkpoint includes.
-//  5. The groups get the checkpoint's offsets.
+// A failover has these steps. Each is idempotent, so running the command again continues an interrupted failover.
+//
+//  1. The topics enter the held phase. Copying stops, and the controller accepts no newer checkpoint.
+//  2. The plan is stored in the failover's journal, so that a repeated run can still report what was truncated.
+//  3. The leaders save the records above the checkpoint to files, and truncate the logs. The journal records that,
+//     because a repeated truncation would remove the markers of step 4.
+//  4. The leaders commit the open transactions that the checkpoint includes, and abort the others.
+//  5. The groups' offsets are reset to those of the checkpoint.
 //  6. The topics are promoted, all in one command.
 package failover

@@ -15,27 +15,30 @@ import (
 )
 
 const (
-	// searchWait is how long a search waits for a transaction. It is longer than Kafka's default transaction.timeout.ms.
+	// searchWait is how long the search for a consistent cut waits for open transactions to end. It is longer than
+	// Kafka's default transaction.timeout.ms.
 	searchWait = 90 * time.Second
-	// absentWait is how long checkpoints wait for a new topic or partition of the source to be created here. Without it they
-	// would split its transactions; but it may never come, as when its name is taken.
-	absentWait = 15 * time.Second
+	// creationWait is how long checkpoints are postponed until a new topic or partition of the source exists here. A
+	// checkpoint without that partition could split transactions. The wait is limited because the topic may never be
+	// created, for example if its name is in use here.
+	creationWait = 15 * time.Second
 )
 
-// scope is what a search covers: the partitions that are copied.
+// scope is the set of partitions that the search for a consistent cut covers.
 type scope struct {
 	source *site.Description
 	filter *site.Filter
-	topics map[string]*meta.Topic // those that follow a topic that the source still has
+	topics map[string]*meta.Topic // the following topics that still exist at the source, by name
 }
 
-// copies reports whether a partition is copied.
+// copies reports whether a partition exists here, follows the source, and is not halted.
 func (s *scope) copies(name model.TopicPartition) bool {
 	t := s.topics[name.Topic]
 	return t != nil && int(name.Partition) < len(t.Partitions) && t.MirroredOf(name.Partition).Halt == ""
 }
 
-// covers also accepts what the source has created since it was described, so that the search notices that.
+// covers reports whether the search includes a partition. Besides the copied partitions, it accepts those that the
+// source has created since s.source was read, so that checkComplete notices them.
 func (s *scope) covers(name model.TopicPartition) bool {
 	switch t, known := s.source.Topics[name.Topic]; {
 	case !known:
@@ -46,86 +49,95 @@ func (s *scope) covers(name model.TopicPartition) bool {
 	return s.copies(name)
 }
 
-// find returns a cut of the source as a checkpoint, and the detail that belongs into it.
-func (t *taker) find(ctx context.Context) (*model.MirrorCheckpoint, *detail, error) {
-	s, err := t.survey(ctx)
+// find searches the source for a consistent cut, and returns it as a candidate checkpoint whose detail is not yet
+// packed. If the source refuses the requests for group offsets, the checkpoint has none.
+func (c *checkpointer) find(ctx context.Context) (*model.MirrorCheckpoint, *detail, error) {
+	s, err := c.prepareSearch(ctx)
 	if err != nil {
-		t.answering = time.Time{}
+		c.reachableSince = time.Time{}
 		return nil, nil, err
 	}
-	if err := t.checkComplete(s, time.Now()); err != nil {
+	if err := c.checkComplete(s, time.Now()); err != nil {
 		return nil, nil, err
 	}
-	t.search.Deadline = time.Now().Add(searchWait)
-	found, err := t.search.Find(ctx)
+	c.search.Deadline = time.Now().Add(searchWait)
+	found, err := c.search.Find(ctx)
 	if errors.Is(err, search.ErrGroups) && site.Refused(err) {
-		t.search.Groups = nil
-		found, err = t.search.Find(ctx)
+		c.search.Groups = nil
+		found, err = c.search.Find(ctx)
 	}
-	t.noteAnswer(found.Stable != nil)
+	c.recordReachable(found.Stable != nil)
 	if err != nil {
 		return nil, nil, err
 	}
-	checkpoint, d := s.checkpoint(&found, t.search.Layout)
-	spec := t.Meta().Spec
+	checkpoint, d := s.checkpoint(&found, c.search.Layout)
+	spec := c.Meta().Spec
 	d.Patterns = model.MirrorSpec{
 		Topics: spec.Topics, ExcludedTopics: spec.ExcludedTopics, Groups: spec.Groups, ExcludedGroups: spec.ExcludedGroups,
 	}
-	d.NoGroups = t.search.Groups == nil
+	d.NoGroups = c.search.Groups == nil
 	return checkpoint, d, nil
 }
 
-func (t *taker) noteAnswer(answered bool) {
+// recordReachable updates reachableSince after a search.
+func (c *checkpointer) recordReachable(answered bool) {
 	if !answered {
-		t.answering = time.Time{}
-	} else if t.answering.IsZero() {
-		t.answering = time.Now()
+		c.reachableSince = time.Time{}
+	} else if c.reachableSince.IsZero() {
+		c.reachableSince = time.Now()
 	}
 }
 
-// survey asks the source for its topics and their leaders, and prepares the search.
-func (t *taker) survey(ctx context.Context) (*scope, error) {
-	source, err := t.Describe(ctx)
+// prepareSearch requests the source's topics and leaders, and configures c.search for the mirrored partitions and
+// groups.
+func (c *checkpointer) prepareSearch(ctx context.Context) (*scope, error) {
+	source, err := c.Describe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := t.CheckIdentity(source); err != nil {
+	if err := c.CheckIdentity(source); err != nil {
 		return nil, err
 	}
-	s := &scope{source: source, filter: t.Filter, topics: map[string]*meta.Topic{}}
-	for _, topic := range t.Topics(model.MirrorFollowing) {
-		if theirs, ok := source.Topics[topic.Name]; ok && (topic.Mirror.SourceID.IsZero() || theirs.ID == topic.Mirror.SourceID) {
+	s := &scope{source: source, filter: c.Filter, topics: map[string]*meta.Topic{}}
+	for _, topic := range c.Topics(model.MirrorFollowing) {
+		theirs, exists := source.Topics[topic.Name]
+		sameTopic := topic.Mirror.SourceID.IsZero() || theirs.ID == topic.Mirror.SourceID
+		if exists && sameTopic {
 			s.topics[topic.Name] = topic
 		}
 	}
-	mirror := t.Meta()
-	t.search.Covers = s.covers
-	t.search.Groups = func(id string) bool { return t.Filter.Group(id) && !site.HasMoved(mirror, id) }
-	if t.search.Layout, err = t.search.FetchLayout(ctx, t.Source); err != nil {
+	mirror := c.Meta()
+	c.search.Covers = s.covers
+	c.search.Groups = func(id string) bool { return c.Filter.Group(id) && !site.HasMoved(mirror, id) }
+	if c.search.Layout, err = c.search.FetchLayout(ctx, c.Source); err != nil {
 		return nil, err
 	}
-	t.search.Reader.Known = t.search.Layout.Topics
-	return s, t.search.Layout.CheckLeaders()
+	c.search.Reader.Known = c.search.Layout.Topics
+	return s, c.search.Layout.CheckLeaders()
 }
 
-// checkComplete fails while the source has a new topic or partition that is about to be created here.
-func (t *taker) checkComplete(s *scope, now time.Time) (err error) {
-	before, image := t.absent, t.Image()
-	t.absent = map[model.TopicPartition]time.Time{}
+// checkComplete fails if a checkpoint would omit a topic or partition that the source has created within about the last
+// creationWait, or if the source's topics have changed while the search was prepared.
+func (c *checkpointer) checkComplete(s *scope, now time.Time) (err error) {
+	before := c.missingSince
+	image := c.Image()
+	c.missingSince = map[model.TopicPartition]time.Time{}
 	for name, theirs := range s.source.Topics {
 		last := model.TopicPartition{Topic: name, Partition: model.Partition(theirs.Partitions - 1)}
 		ours := s.topics[name]
-		if ours != nil && len(ours.Partitions) < theirs.Partitions || s.filter.Topic(theirs) && image.Topics.ByName(name) == nil {
-			t.absent[last] = now
+		lacksPartitions := ours != nil && len(ours.Partitions) < theirs.Partitions
+		lacksTopic := !lacksPartitions && s.filter.Topic(theirs) && image.Topics.ByName(name) == nil
+		if lacksPartitions || lacksTopic {
+			c.missingSince[last] = now
 			if since, ok := before[last]; ok {
-				t.absent[last] = since
+				c.missingSince[last] = since
 			}
-			if now.Sub(t.absent[last]) < absentWait {
+			if now.Sub(c.missingSince[last]) < creationWait {
 				err = fmt.Errorf("%s does not exist here yet", last)
 			}
 		}
 	}
-	for name, sampled := range t.search.Layout.Topics {
+	for name, sampled := range c.search.Layout.Topics {
 		for p := range sampled.Partitions {
 			if one := (model.TopicPartition{Topic: name, Partition: model.Partition(p)}); !sampled.IsInternal && !s.copies(one) {
 				return fmt.Errorf("%s does not exist here yet", one)
@@ -133,14 +145,15 @@ func (t *taker) checkComplete(s *scope, now time.Time) (err error) {
 		}
 	}
 	for name, ours := range s.topics {
-		if !t.search.Layout.Topics.Has(name) || t.search.Layout.Topics[name].ID != [16]byte(s.source.Topics[name].ID) {
+		if !c.search.Layout.Topics.Has(name) || c.search.Layout.Topics[name].ID != [16]byte(s.source.Topics[name].ID) {
 			return fmt.Errorf("topic %s has just been deleted at the source", ours.Name)
 		}
 	}
 	return err
 }
 
-// checkpoint converts the result of a search. It names everything that the source had, so that the rest is known to be newer.
+// checkpoint converts a search result into a checkpoint. It also records the selected topics and partitions that were
+// not being copied, so that a failover can distinguish them from those that were created later.
 func (s *scope) checkpoint(found *search.Result, layout search.Layout) (*model.MirrorCheckpoint, *detail) {
 	c := &model.MirrorCheckpoint{Time: model.TimestampOf(found.Time), Topics: model.CheckpointTopics{}}
 	d := &detail{Topics: map[string]topicDetail{}, Behind: slices.Sorted(maps.Keys(found.Groups.Behind))}
@@ -160,12 +173,15 @@ func (s *scope) checkpoint(found *search.Result, layout search.Layout) (*model.M
 		for index, sampled := range layout.Topics[name].Partitions {
 			p := model.TopicPartition{Topic: name, Partition: model.Partition(index)}
 			bound := found.Cut.Partitions[p]
-			bounds.Starts[index], bounds.Ends[index], topic.Epochs[index] = found.Starts[p], bound.End, model.LeaderEpoch(sampled.LeaderEpoch)
+			bounds.Starts[index] = found.Starts[p]
+			bounds.Ends[index] = bound.End
+			topic.Epochs[index] = model.LeaderEpoch(sampled.LeaderEpoch)
 			if len(bound.Commit) > 0 {
 				topic.Commit[p.Partition] = bound.Commit
 			}
 		}
-		c.Topics[s.topics[name].ID], d.Topics[name] = bounds, topic
+		c.Topics[s.topics[name].ID] = bounds
+		d.Topics[name] = topic
 	}
 	slices.Sort(d.Absent)
 	for key, offset := range found.Groups.Offsets {

@@ -10,29 +10,34 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// rewindGroups makes the groups' offsets match the logs, and returns the groups that it has left as they are.
+// rewindGroups resets the groups' offsets to match the truncated logs. It returns the groups that it has not changed,
+// with the reasons.
 func rewindGroups(ctx context.Context, m *site.Mirror, to *target, all []mirrorjob.FailoverPartition) ([]mirrorjob.LeftOut, error) {
 	commits, err := m.Stored(ctx, model.MirrorHeld)
 	if err != nil {
 		return nil, err
 	}
 	to.rewind(commits, all)
-	left, err := m.Commit(ctx, commits)
+	skipped, err := m.Commit(ctx, commits)
 	if err != nil {
 		return nil, err
 	}
 	for _, id := range site.Moved(m.Meta()) {
-		left[id] = "it has moved here before, and may have read records that were cut off"
+		skipped[id] = "it has moved here before, and may have read records that were truncated"
 	}
 	var leftOut []mirrorjob.LeftOut
-	for _, id := range slices.Sorted(maps.Keys(left)) {
-		leftOut = append(leftOut, mirrorjob.LeftOut{Kind: "group", Name: id, Reason: left[id]})
+	for _, id := range slices.Sorted(maps.Keys(skipped)) {
+		leftOut = append(leftOut, mirrorjob.LeftOut{Kind: "group", Name: id, Reason: skipped[id]})
 	}
 	return leftOut, nil
 }
 
-// rewind changes offsets that were copied after the checkpoint into the checkpoint's, and deletes those that it does not
-// have. Where it says nothing, as about share groups, an offset only goes back to the end of its log.
+// rewind changes the stored offsets in c, in place, to those that the groups must have after the failover. If the
+// checkpoint covers the group and the partition, the offset becomes the checkpoint's, or is deleted if the checkpoint
+// has none. All offsets, including those of share groups, are then capped at the new log end.
+//
+// Example: a log is truncated to 100. A group at 120 that was at 95 in the checkpoint returns to 95. A group whose
+// first commit came after the checkpoint loses its offset. A share group at 120 moves to 100.
 func (t *target) rewind(c site.Commits, all []mirrorjob.FailoverPartition) {
 	partitions := make(map[model.TopicPartition]mirrorjob.FailoverPartition, len(all))
 	for _, p := range all {

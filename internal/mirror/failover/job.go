@@ -20,20 +20,23 @@ import (
 const (
 	// probeTimeout is how long a dry run waits for the source.
 	probeTimeout = time.Second
-	// runTimeout ends a failover that waits for a partition or a coordinator of this cluster.
+	// runTimeout limits a failover, which may have to wait for leaders and coordinators of this cluster.
 	runTimeout = 5 * time.Minute
 
+	// journalNote is the key of the journal in the mirror's notes.
 	journalNote = "failover"
 )
 
-// journal is the note of a failover that has begun. It stays, as the answer to a repetition.
+// journal is the persistent state of a failover, from which an interrupted run continues. It is kept after the failover
+// has finished, so that a repeated command returns the same result.
 type journal struct {
-	// Held is when the last of the topics was held. It tells this failover from one before the mirror was reversed.
+	// Held is when the last of the topics entered the held phase. It distinguishes this failover from an earlier one of
+	// the same topics, before the mirror was reversed.
 	Held    model.Timestamp `json:"held"`
 	KeepAll bool            `json:"keep_all"`
-	// Cut is set once all logs are cut at the ends in Result.
-	Cut    bool                      `json:"cut"`
-	Result *mirrorjob.FailoverResult `json:"result"`
+	// Truncated is true once all logs are truncated to the ends in Result. From then on the plan is final.
+	Truncated bool                      `json:"cut"`
+	Result    *mirrorjob.FailoverResult `json:"result"`
 }
 
 // journalOf returns the journal of a mirror's last failover; its Result is nil if there was none.
@@ -64,6 +67,7 @@ func (j *journal) continues(topics []*meta.Topic) bool {
 		})
 }
 
+// heldSince returns the time of the most recent phase change among the topics.
 func heldSince(topics []*meta.Topic) (last model.Timestamp) {
 	for _, t := range topics {
 		last = max(last, t.Mirror.Since)
@@ -71,8 +75,11 @@ func heldSince(topics []*meta.Topic) (last model.Timestamp) {
 	return last
 }
 
-// Run fails a mirror over. It needs nothing of the source.
-func Run(ctx context.Context, m *site.Mirror, f mirrorjob.Failover, progress func(mirrorjob.Progress)) (*mirrorjob.FailoverResult, error) {
+// Run fails a mirror over, or continues an interrupted failover. The source need not be reachable. A dry run only
+// returns the plan, and reports whether the source still responds.
+func Run(
+	ctx context.Context, m *site.Mirror, f mirrorjob.Failover, progress func(mirrorjob.Progress),
+) (*mirrorjob.FailoverResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	j, err := journalOf(m.Meta())
@@ -89,8 +96,8 @@ func Run(ctx context.Context, m *site.Mirror, f mirrorjob.Failover, progress fun
 	if !j.continues(topics) {
 		j = journal{}
 	}
-	if !j.Cut {
-		// Nothing is held unless the failover can succeed.
+	if !j.Truncated {
+		// Plan before holding the topics, so that a failover that cannot succeed does not stop the copying.
 		progress(mirrorjob.Progress{Step: "checking the logs"})
 		j.KeepAll = f.KeepAll
 		if err := j.replan(ctx, m, topics); err != nil {
@@ -111,7 +118,8 @@ func Run(ctx context.Context, m *site.Mirror, f mirrorjob.Failover, progress fun
 	return j.Result, nil
 }
 
-// replan replaces the plan. It goes on counting what an interrupted failover has cut off already.
+// replan computes j.Result from the current logs. The counts of truncated records include those that an interrupted run
+// has already removed.
 func (j *journal) replan(ctx context.Context, m *site.Mirror, topics []*meta.Topic) error {
 	to, err := targetOf(m.Meta(), j.KeepAll)
 	if err != nil {
@@ -132,13 +140,13 @@ func (j *journal) replan(ctx context.Context, m *site.Mirror, topics []*meta.Top
 	return nil
 }
 
-// finish takes the steps that are left.
+// finish runs the remaining steps of the failover, which the package comment lists.
 func (j *journal) finish(ctx context.Context, m *site.Mirror, topics []*meta.Topic, progress func(mirrorjob.Progress)) (err error) {
 	step := func(name string) {
 		m.Logger.InfoContext(ctx, "A mirror is failing over", "step", name)
 		progress(mirrorjob.Progress{Step: name})
 	}
-	if !j.Cut {
+	if !j.Truncated {
 		if topics, err = j.begin(ctx, m); err != nil {
 			return err
 		}
@@ -151,22 +159,24 @@ func (j *journal) finish(ctx context.Context, m *site.Mirror, topics []*meta.Top
 	for _, t := range topics {
 		ids[t.Name] = t.ID
 	}
-	if !j.Cut {
-		step("cutting the logs")
-		if err := j.cut(ctx, m, ids); err != nil {
+	if !j.Truncated {
+		step("truncating the logs")
+		if err := j.truncate(ctx, m, ids); err != nil {
 			return err
 		}
 	}
 	step("ending transactions")
-	commit, ends := map[fetch.ID][]model.ProducerID{}, site.Offsets{}
+	commit := map[fetch.ID][]model.ProducerID{}
+	ends := site.Offsets{}
 	for _, p := range j.Result.Partitions {
 		id := fetch.ID{Topic: ids[p.Topic], Partition: p.Partition}
-		commit[id], ends[model.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = nil, p.End
+		commit[id] = nil
+		ends[model.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p.End
 		if to != nil && p.Inconsistent == "" {
 			commit[id] = to.detail.Topics[p.Topic].Commit[p.Partition]
 		}
 	}
-	if err := m.Leaders.Finish(ctx, commit); err != nil {
+	if err := m.Leaders.EndTransactions(ctx, commit); err != nil {
 		return err
 	}
 	step("committing the groups' offsets")
@@ -180,11 +190,13 @@ func (j *journal) finish(ctx context.Context, m *site.Mirror, topics []*meta.Top
 	if err := m.SetPhase(ctx, model.MirrorPromoted, topics, ends); err != nil {
 		return err
 	}
-	m.Leaders.Report(ctx, m.Name) // a leader answers once it has this metadata, and so takes writes
+	// Wait until the leaders accept writes: a leader responds to Report only after it has applied the promotion.
+	m.Leaders.Report(ctx, m.Name)
 	return dropCheckpoint(ctx, m)
 }
 
-// begin holds the topics, and stores the plan for logs and a checkpoint that no longer change.
+// begin moves all following topics to the held phase, and returns the held topics. It then plans again and stores the
+// journal, because only now have the logs and the checkpoint stopped changing.
 func (j *journal) begin(ctx context.Context, m *site.Mirror) (topics []*meta.Topic, err error) {
 	for topics = m.Topics(model.MirrorFollowing); len(topics) > 0; topics = m.Topics(model.MirrorFollowing) {
 		if err := m.SetPhase(ctx, model.MirrorHeld, topics, nil); err != nil {
@@ -199,18 +211,22 @@ func (j *journal) begin(ctx context.Context, m *site.Mirror) (topics []*meta.Top
 	return topics, j.store(ctx, m)
 }
 
-// cut cuts every partition, also those that lose nothing: consumers that are ahead then notice it.
-func (j *journal) cut(ctx context.Context, m *site.Mirror, ids map[string]model.TopicID) error {
-	cuts, kept := map[fetch.ID]model.Offset{}, map[fetch.ID]fetch.Goal{}
+// truncate truncates all partitions to their planned ends, and records that in the journal. It includes partitions that
+// lose no records: their new leader epoch lets a consumer that has read further at the source detect the truncation.
+func (j *journal) truncate(ctx context.Context, m *site.Mirror, ids map[string]model.TopicID) error {
+	truncateTo := map[fetch.ID]model.Offset{}
+	kept := map[fetch.ID]fetch.Goal{}
 	for _, p := range j.Result.Partitions {
 		id := fetch.ID{Topic: ids[p.Topic], Partition: p.Partition}
-		cuts[id], kept[id] = p.End, fetch.Goal{End: p.End, SourceEpoch: model.NoLeaderEpoch}
+		truncateTo[id] = p.End
+		kept[id] = fetch.Goal{End: p.End, SourceEpoch: model.NoLeaderEpoch}
 	}
-	// What is kept beyond a checkpoint may not be committed yet, and the next leader must have it.
+	// Records that are kept beyond the checkpoint may not be committed yet. Wait for them, so that a leader change
+	// cannot leave a log shorter than planned.
 	if err := m.Leaders.Await(ctx, kept); err != nil {
 		return err
 	}
-	if _, err := m.Leaders.Cut(ctx, cuts); err != nil {
+	if _, err := m.Leaders.Truncate(ctx, truncateTo); err != nil {
 		return err
 	}
 	image := m.Image()
@@ -220,6 +236,6 @@ func (j *journal) cut(ctx context.Context, m *site.Mirror, ids map[string]model.
 			p.Saved = topic.MirroredOf(p.Partition).Notice
 		}
 	}
-	j.Cut = true
+	j.Truncated = true
 	return j.store(ctx, m)
 }

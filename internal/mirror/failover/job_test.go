@@ -112,7 +112,7 @@ func (s stall) Handle(ctx context.Context, r slog.Record) error {
 
 func TestAFailoverContinuesAfterARestartAtEachStep(t *testing.T) {
 	t.Parallel()
-	for _, step := range []string{"cutting the logs", "ending transactions", "committing the groups' offsets", "promoting the topics"} {
+	for _, step := range []string{"truncating the logs", "ending transactions", "committing the groups' offsets", "promoting the topics"} {
 		t.Run(step, func(t *testing.T) {
 			t.Parallel()
 			stalled := stall{slog.DiscardHandler, step, make(chan struct{})}

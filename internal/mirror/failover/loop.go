@@ -19,19 +19,25 @@ import (
 )
 
 const (
-	// The interval is stretched so that checkpoints add at most writtenPerSecond bytes to the metadata log, and searches read
-	// at most readPerSecond from the source. The latter never stretches it beyond readPauseMax.
-	writtenPerSecond, readPerSecond = 64 << 10, 8 << 20
-	readPauseMax                    = 30 * time.Second
-	// partitionBytes is about what a partition takes in a checkpoint, besides the detail.
+	// writtenPerSecond limits the bytes that checkpoints add to the metadata log. After a large checkpoint, the pause
+	// is longer than the mirror's interval.
+	writtenPerSecond = 64 << 10
+	// readPerSecond limits the bytes that searches read from the source in the same way, with a pause of at most
+	// readPauseMax. For example, a search that has read 80 MiB is followed by a pause of 10 s.
+	readPerSecond = 8 << 20
+	readPauseMax  = 30 * time.Second
+	// partitionBytes is the approximate encoded size of a partition in a checkpoint, without the detail.
 	partitionBytes = 12
 	// problemAfter is how long attempts may fail before the mirror's status says why.
 	problemAfter = 30 * time.Second
-	// dropAfter is how long a checkpoint that cannot be renewed holds back compaction and tiering.
+	// dropAfter is how long a checkpoint is kept if it cannot be renewed although the source responds. An old
+	// checkpoint blocks compaction and tiering.
 	dropAfter = 10 * time.Minute
-	// exactFor is how long a checkpoint with exact group offsets is preferred to newer ones with groups that are behind.
-	exactFor = 10 * time.Second
+	// preferExactFor is how long a checkpoint with exact group offsets is preferred to newer ones in which some groups'
+	// offsets may be too low (detail.Behind).
+	preferExactFor = 10 * time.Second
 
+	// problemNote is the key of Problem's text in the mirror's notes.
 	problemNote = "checkpoint/problem"
 )
 
@@ -39,74 +45,80 @@ const (
 // source has not changed.
 func Problem(m *meta.Mirror) string { return m.Notes[problemNote] }
 
-// taker takes the checkpoints of one mirror.
-type taker struct {
+// checkpointer takes the checkpoints of one mirror.
+type checkpointer struct {
 	*site.Mirror
 	search search.Searcher
-	// renewed is when the stored checkpoint was last known to be current, and exact when such a one had no group behind.
-	renewed, exact time.Time
-	// answering is since when the source's leaders have answered in every attempt; zero if they have not in the last.
-	answering time.Time
-	// absent has what the source has and this cluster lacks, with the time when that was first seen.
-	absent map[model.TopicPartition]time.Time
+	// renewed is when the stored checkpoint was last replaced, or confirmed to be current. lastExact is the last such
+	// time at which all group offsets were exact.
+	renewed, lastExact time.Time
+	// reachableSince is the start of the current series of attempts in which the source's leaders have responded. It is
+	// zero if they did not respond in the last attempt.
+	reachableSince time.Time
+	// missingSince has the source's topics that are missing here or lack partitions, with the time when that was first
+	// seen. The key is the topic's last partition at the source.
+	missingSince map[model.TopicPartition]time.Time
 }
 
 // Checkpoints keeps a mirror's checkpoint current, until ctx ends.
 func Checkpoints(ctx context.Context, m *site.Mirror) error {
-	t := newTaker(m, time.Now())
+	c := newCheckpointer(m, time.Now())
 	for {
-		if err := retry.Sleep(ctx, t.step(ctx)); err != nil {
+		if err := retry.Sleep(ctx, c.step(ctx)); err != nil {
 			return err
 		}
 	}
 }
 
-func newTaker(m *site.Mirror, now time.Time) *taker {
-	return &taker{Mirror: m, renewed: now, search: search.Searcher{
+func newCheckpointer(m *site.Mirror, now time.Time) *checkpointer {
+	return &checkpointer{Mirror: m, renewed: now, search: search.Searcher{
 		Cluster: m.Client, Reader: &scan.Reader{Cluster: m.Client, RetryTimeout: time.Second}, Physical: true,
 	}}
 }
 
-// step makes one attempt, and returns how long to wait before the next.
-func (t *taker) step(ctx context.Context) time.Duration {
+// step tries once to renew the checkpoint, and returns how long to wait before the next attempt.
+func (c *checkpointer) step(ctx context.Context) time.Duration {
 	switch {
-	case len(t.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0:
-		// If these topics are ever mirrored again, their logs have nothing to do with this checkpoint.
-		t.renewed = time.Now()
-		t.logFailure(errors.Join(dropCheckpoint(ctx, t.Mirror), t.Note(ctx, map[string]string{problemNote: ""})))
-		return t.Interval()
-	case len(t.Topics(model.MirrorFollowing)) == 0:
-		t.renewed = time.Now()
-		return t.Interval()
+	case len(c.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0:
+		// No topic is left to fail over. Drop the checkpoint, which would be wrong if the topics were ever mirrored
+		// again.
+		c.renewed = time.Now()
+		c.logFailure(errors.Join(dropCheckpoint(ctx, c.Mirror), c.Note(ctx, map[string]string{problemNote: ""})))
+		return c.Interval()
+	case len(c.Topics(model.MirrorFollowing)) == 0:
+		// The remaining topics are held, and a failover may be using the checkpoint.
+		c.renewed = time.Now()
+		return c.Interval()
 	}
-	fetched := t.search.Reader.Fetched()
-	written, err := t.renew(ctx)
-	t.review(ctx, time.Now(), err)
-	reading := min(time.Duration(t.search.Reader.Fetched()-fetched)*time.Second/readPerSecond, readPauseMax)
-	return max(t.Interval(), reading, time.Duration(written)*time.Second/writtenPerSecond)
+	fetched := c.search.Reader.Fetched()
+	written, err := c.renew(ctx)
+	c.recordOutcome(ctx, time.Now(), err)
+	reading := min(time.Duration(c.search.Reader.Fetched()-fetched)*time.Second/readPerSecond, readPauseMax)
+	return max(c.Interval(), reading, time.Duration(written)*time.Second/writtenPerSecond)
 }
 
-// renew finds a cut, waits until it is copied, and stores it if it is new. It returns about how many bytes it has written.
-func (t *taker) renew(ctx context.Context) (written int, _ error) {
-	next, d, err := t.find(ctx)
+// renew finds a consistent cut of the source. Unless it equals the stored checkpoint, renew waits until its records are
+// copied, and stores it. It returns the approximate number of bytes written to the metadata log.
+func (c *checkpointer) renew(ctx context.Context) (written int, _ error) {
+	next, d, err := c.find(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if len(d.Behind) > 0 && time.Since(t.exact) < exactFor {
+	if len(d.Behind) > 0 && time.Since(c.lastExact) < preferExactFor {
 		return 0, search.ErrOffsetsMove
 	}
 	if next.Detail, err = pack(d); err != nil {
 		return 0, err
 	}
-	if stored := t.Meta().Checkpoint; !sameState(stored, next) {
-		if err := t.awaitCopy(ctx, next, d); err != nil {
+	if stored := c.Meta().Checkpoint; !sameState(stored, next) {
+		if err := c.awaitCopy(ctx, next, d); err != nil {
 			return 0, err
 		}
 		if stored != nil {
 			next.Time = max(next.Time, stored.Time) // an earlier controller's clock may have been ahead
 		}
-		if _, err := t.Submit(ctx, controller.SetMirrorCheckpoint{Mirror: t.Name, Checkpoint: next}); err != nil {
-			return 0, fmt.Errorf("store it: %w", err)
+		if _, err := c.Submit(ctx, controller.SetMirrorCheckpoint{Mirror: c.Name, Checkpoint: next}); err != nil {
+			return 0, fmt.Errorf("store the checkpoint: %w", err)
 		}
 		written = len(next.Detail)
 		for _, topic := range next.Topics {
@@ -114,11 +126,12 @@ func (t *taker) renew(ctx context.Context) (written int, _ error) {
 		}
 	}
 	if len(d.Behind) == 0 {
-		t.exact = time.Now()
+		c.lastExact = time.Now()
 	}
 	return written, nil
 }
 
+// sameState reports whether two checkpoints are equal except for their time. stored may be nil.
 func sameState(stored, next *model.MirrorCheckpoint) bool {
 	return stored != nil && bytes.Equal(stored.Detail, next.Detail) && maps.EqualFunc(stored.Topics, next.Topics,
 		func(a, b model.CheckpointTopic) bool {
@@ -126,33 +139,36 @@ func sameState(stored, next *model.MirrorCheckpoint) bool {
 		})
 }
 
-// review notes the outcome of an attempt, and drops a checkpoint that has been outdated for too long. While the source does
-// not answer the checkpoint stays, however old: that is when it is needed.
-func (t *taker) review(ctx context.Context, now time.Time, failure error) {
+// recordOutcome updates the mirror's Problem after an attempt, and drops a checkpoint that has not been renewed for
+// dropAfter. While the source is unreachable the checkpoint is kept, however old, because that is when a failover needs
+// it.
+func (c *checkpointer) recordOutcome(ctx context.Context, now time.Time, failure error) {
 	if ctx.Err() != nil {
 		return
 	}
-	problem := Problem(t.Meta())
+	problem := Problem(c.Meta())
 	switch {
 	case failure == nil:
-		t.renewed, problem = now, ""
-	case problem == "" && now.Sub(t.renewed) >= problemAfter:
-		problem = fmt.Sprintf("no new checkpoint since %s: %.500s", t.renewed.UTC().Format(time.RFC3339), failure)
-		t.Logger.Warn("A mirror's checkpoint is not renewed", "error", failure)
+		c.renewed = now
+		problem = ""
+	case problem == "" && now.Sub(c.renewed) >= problemAfter:
+		problem = fmt.Sprintf("no new checkpoint since %s: %.500s", c.renewed.UTC().Format(time.RFC3339), failure)
+		c.Logger.Warn("A mirror's checkpoint is not renewed", "error", failure)
 	default:
-		t.logFailure(failure)
+		c.logFailure(failure)
 	}
-	outdated := now.Sub(t.renewed) >= dropAfter && !t.answering.IsZero() && now.Sub(t.answering) >= dropAfter
-	if outdated && t.Meta().Checkpoint != nil && len(t.Topics(model.MirrorHeld)) == 0 {
-		t.Logger.Error("Dropping a mirror's outdated checkpoint; until there is a new one, a failover is not consistent", "error", failure)
-		t.logFailure(dropCheckpoint(ctx, t.Mirror))
+	outdated := now.Sub(c.renewed) >= dropAfter && !c.reachableSince.IsZero() && now.Sub(c.reachableSince) >= dropAfter
+	if outdated && c.Meta().Checkpoint != nil && len(c.Topics(model.MirrorHeld)) == 0 {
+		c.Logger.Error("Dropping a mirror's outdated checkpoint; until there is a new one, a failover is not consistent",
+			"error", failure)
+		c.logFailure(dropCheckpoint(ctx, c.Mirror))
 	}
-	t.logFailure(t.Note(ctx, map[string]string{problemNote: problem}))
+	c.logFailure(c.Note(ctx, map[string]string{problemNote: problem}))
 }
 
-func (t *taker) logFailure(err error) {
+func (c *checkpointer) logFailure(err error) {
 	if err != nil {
-		t.Logger.Debug("A checkpoint has failed", "error", err)
+		c.Logger.Debug("A checkpoint has failed", "error", err)
 	}
 }
 

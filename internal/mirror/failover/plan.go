@@ -18,19 +18,22 @@ import (
 )
 
 const (
-	// leaderWait is how long a failover waits for partitions without a leader, and retryPause how often it asks for them.
-	leaderWait, retryPause = 30 * time.Second, 100 * time.Millisecond
+	// leaderWait is how long a failover waits for partitions without a leader. It polls them every retryPause.
+	leaderWait = 30 * time.Second
+	retryPause = 100 * time.Millisecond
 
 	keepAllRemedy = "--keep-all keeps every copied record instead, but may split transactions"
 )
 
-// target is the state that a failover goes back to. A nil *target keeps all records.
+// target is the decoded checkpoint that a failover restores. A nil *target stands for --keep-all, which keeps all
+// copied records.
 type target struct {
 	*model.MirrorCheckpoint
 	*detail
-	filter *site.Filter // of the time of the checkpoint
+	filter *site.Filter // the mirror's patterns at the time of the checkpoint
 }
 
+// targetOf decodes a mirror's checkpoint. It returns nil if keepAll is set.
 func targetOf(mirror *meta.Mirror, keepAll bool) (*target, error) {
 	if keepAll {
 		return nil, nil
@@ -50,7 +53,9 @@ func targetOf(mirror *meta.Mirror, keepAll bool) (*target, error) {
 	return &target{mirror.Checkpoint, d, filter}, err
 }
 
-// endOf returns where a partition is cut. If that is at its end although the checkpoint asks for something else, it says why.
+// endOf returns the offset to which a failover truncates a partition: its end in the checkpoint, or 0 if the partition
+// was created after the checkpoint. If the checkpoint cannot be applied, the partition keeps all its records, and
+// inconsistent gives the reason.
 func (t *target) endOf(topic *meta.Topic, p model.Partition, state fetch.State) (end model.Offset, inconsistent string) {
 	if t == nil {
 		return state.End, ""
@@ -59,43 +64,50 @@ func (t *target) endOf(topic *meta.Topic, p model.Partition, state fetch.State) 
 		return state.End, "it has been promoted before"
 	}
 	if _, end, ok := t.Bounds(topic.ID, p); ok {
-		if epochs := t.detail.Topics[topic.Name].Epochs; state.End < end || int(p) >= len(epochs) || replaced(topic.MirroredOf(p), end, epochs[p]) {
+		epochs := t.detail.Topics[topic.Name].Epochs
+		if state.End < end || int(p) >= len(epochs) || divergedBelow(topic.MirroredOf(p), end, epochs[p]) {
 			return state.End, "the source has lost some of the checkpoint's records since"
 		}
 		return end, ""
 	}
 	bounds, known := t.MirrorCheckpoint.Topics[topic.ID]
-	newer := int(p) >= len(bounds.Ends) && (known || t.filter.Topic(site.Topic{Name: topic.Name}) && !slices.Contains(t.Absent, topic.Name))
-	if newer && state.Start == 0 && topic.MirroredOf(p).Halt == "" {
+	newPartition := known && int(p) >= len(bounds.Ends)
+	newTopic := !known && t.filter.Topic(site.Topic{Name: topic.Name}) && !slices.Contains(t.Absent, topic.Name)
+	createdLater := newPartition || newTopic
+	if createdLater && state.Start == 0 && topic.MirroredOf(p).Halt == "" {
 		return 0, ""
 	}
 	return state.End, "the checkpoint does not cover it, since it was halted or not mirrored then"
 }
 
-// plan says what a failover would do to the logs as they are now. It fails if they cannot go back that far.
+// plan computes where a failover would truncate each log, and changes nothing. It fails if a partition has no leader
+// after leaderWait, or if a log cannot be truncated safely.
 func plan(ctx context.Context, m *site.Mirror, topics []*meta.Topic, to *target) (*mirrorjob.FailoverResult, error) {
 	for began := time.Now(); ; {
-		r, cuts, states := &mirrorjob.FailoverResult{Topics: len(topics)}, map[fetch.ID]model.Offset{}, m.Leaders.Report(ctx, m.Name)
+		r := &mirrorjob.FailoverResult{Topics: len(topics)}
+		truncateTo := map[fetch.ID]model.Offset{}
+		states := m.Leaders.Report(ctx, m.Name)
 		var err error
 		for _, topic := range topics {
 			for index := range topic.Partitions {
 				id := fetch.ID{Topic: topic.ID, Partition: model.Partition(index)}
 				if !states[id].Led {
-					err = wire.Errorf(kerr.LeaderNotAvailable, "%s-%d is offline in this cluster (%s); start its nodes, and repeat the command",
+					err = wire.Errorf(kerr.LeaderNotAvailable,
+						"%s-%d is offline in this cluster (%s); start its nodes, and repeat the command",
 						topic.Name, index, states[id].Error)
 				}
 				p := mirrorjob.FailoverPartition{Topic: topic.Name, Partition: id.Partition}
 				p.End, p.Inconsistent = to.endOf(topic, id.Partition, states[id])
 				p.Truncated = int64(states[id].End - p.End)
 				if p.Truncated > 0 {
-					cuts[id] = p.End
+					truncateTo[id] = p.End
 				}
 				r.Partitions = append(r.Partitions, p)
 			}
 		}
 		if err == nil {
 			to.describe(r)
-			return r, checkCuts(ctx, m, cuts)
+			return r, checkTruncations(ctx, m, truncateTo)
 		}
 		if time.Since(began) > leaderWait || retry.Sleep(ctx, retryPause) != nil {
 			return nil, err
@@ -103,8 +115,8 @@ func plan(ctx context.Context, m *site.Mirror, topics []*meta.Topic, to *target)
 	}
 }
 
-func checkCuts(ctx context.Context, m *site.Mirror, cuts map[fetch.ID]model.Offset) error {
-	for _, reason := range m.Leaders.CheckCuts(ctx, cuts) {
+func checkTruncations(ctx context.Context, m *site.Mirror, truncateTo map[fetch.ID]model.Offset) error {
+	for _, reason := range m.Leaders.CheckTruncations(ctx, truncateTo) {
 		return wire.Errorf(kerr.PolicyViolation, "go back to the checkpoint: %s; %s", reason, keepAllRemedy)
 	}
 	return nil
@@ -121,5 +133,7 @@ func (t *target) describe(r *mirrorjob.FailoverResult) {
 			groups[id] = true
 		}
 	}
-	r.Checkpoint, r.Groups, r.BehindGroups = time.UnixMilli(int64(t.Time)).UTC(), len(groups), t.Behind
+	r.Checkpoint = time.UnixMilli(int64(t.Time)).UTC()
+	r.Groups = len(groups)
+	r.BehindGroups = t.Behind
 }

@@ -50,7 +50,7 @@ func TestOnlyWhatIsNewerThanTheCheckpointIsEmptied(t *testing.T) {
 	f("absent", 2, 0, fetch.State{End: 20}, 20, false)
 	f("excluded", 2, 0, fetch.State{End: 20}, 20, false)
 	log := &model.MirroredLog{Epochs: []model.EpochStart{{Epoch: 3}, {Epoch: 4, Start: 10}}}
-	if replaced(log, 10, 3) || !replaced(log, 11, 3) || replaced(log, 11, model.NoLeaderEpoch) {
+	if divergedBelow(log, 10, 3) || !divergedBelow(log, 11, 3) || divergedBelow(log, 11, model.NoLeaderEpoch) {
 		t.Error("a later epoch replaces the cut's records only if it begins below the end")
 	}
 }
@@ -83,9 +83,9 @@ func TestACheckpointIsDroppedOnlyWhileTheSourceAnswers(t *testing.T) {
 	began := time.Now()
 	f := func(answering time.Time, after time.Duration, failure error, wantNote, wantDrop bool) {
 		t.Helper()
-		taker := newTaker(m, began)
-		dropped, noted, taker.answering = false, false, answering
-		taker.review(t.Context(), began.Add(after), failure)
+		loop := newCheckpointer(m, began)
+		dropped, noted, loop.reachableSince = false, false, answering
+		loop.recordOutcome(t.Context(), began.Add(after), failure)
 		if noted != wantNote || dropped != wantDrop {
 			t.Errorf("noted: %t, dropped: %t", noted, dropped)
 		}

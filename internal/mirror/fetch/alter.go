@@ -14,50 +14,55 @@ import (
 )
 
 const (
-	// changesAtOnce is how many changes one command has at most.
-	changesAtOnce = 2000
-	// SavedDir is the folder of the data directory that has the records that were cut, by topic id, partition and leader epoch.
+	// changesPerCommand is the maximum number of changes in one controller command.
+	changesPerCommand = 2000
+	// SavedDir is the folder in the data directory where truncated records are saved, by topic id, partition and leader
+	// epoch.
 	SavedDir = "mirror.truncated"
 )
 
-// alteration is a change of a task's partition in the metadata.
-type alteration struct {
-	t *task
+// logChange is a change to the metadata of a task's partition, such as a new source epoch, a truncation or a halt.
+type logChange struct {
+	task *task
 	controller.MirroredLogChange
-	err error // the result
+	err error // set by submitChanges; nil if the change is committed
 }
 
-func halting(t *task, reason string) alteration {
-	a := alteration{t: t, MirroredLogChange: t.change()}
-	a.Halt = &reason
-	return a
+// haltChange returns a change that stops copying the task's partition until an operator resumes the mirror.
+func haltChange(t *task, reason string) logChange {
+	change := logChange{task: t, MirroredLogChange: t.newChange()}
+	change.Halt = &reason
+	return change
 }
 
-// alter submits changes, sets their results, and logs what an operator has to know.
-func (s *Service) alter(ctx context.Context, all []alteration) {
-	for some := range slices.Chunk(all, changesAtOnce) {
+// submitChanges submits changes to the controller, and stores each result in the change's err field. It logs halts and
+// lost records.
+func (s *Service) submitChanges(ctx context.Context, changes []logChange) {
+	for chunk := range slices.Chunk(changes, changesPerCommand) {
 		command := controller.AlterMirroredLogs{Node: s.Relay.Node}
-		for i := range some {
-			command.Changes = append(command.Changes, some[i].MirroredLogChange)
+		for i := range chunk {
+			command.Changes = append(command.Changes, chunk[i].MirroredLogChange)
 		}
 		result, err := s.submit(ctx, command)
 		altered, _ := result.(controller.TopicsMirrored)
-		for i := range some {
-			switch a := &some[i]; {
+		for i := range chunk {
+			switch change := &chunk[i]; {
 			case err != nil:
-				a.err = err
+				change.err = err
 			case i < len(altered.Errors) && altered.Errors[i] != nil:
-				a.err = altered.Errors[i]
-			case a.Halt != nil:
-				s.Logger.Error("A mirrored partition has halted", "mirror", a.t.mirror, "partition", a.t.p.Name(), "reason", *a.Halt)
-			case a.Notice != nil:
-				s.Logger.Warn("A mirrored partition has lost records", "mirror", a.t.mirror, "partition", a.t.p.Name(),
-					"notice", *a.Notice)
+				change.err = altered.Errors[i]
+			case change.Halt != nil:
+				s.Logger.Error("A mirrored partition has halted",
+					"mirror", change.task.mirror, "partition", change.task.partition.Name(), "reason", *change.Halt)
+			case change.Notice != nil:
+				s.Logger.Warn("A mirrored partition has lost records",
+					"mirror", change.task.mirror, "partition", change.task.partition.Name(), "notice", *change.Notice)
 			}
 		}
 	}
 }
 
+// submit runs a command on the controller, with a timeout.
 func (s *Service) submit(ctx context.Context, command controller.Command) (any, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -68,26 +73,29 @@ func (s *Service) submit(ctx context.Context, command controller.Command) (any, 
 	return result, nil
 }
 
-// cutting saves a task's records from its common offset to end, and returns the change that cuts them, and the file if there are any.
-func (s *Service) cutting(t *task, end model.Offset, cause string) (_ alteration, file string, _ error) {
-	a := alteration{t: t, MirroredLogChange: t.change()}
-	a.Cut = new(t.common)
+// prepareTruncation saves the records in [t.common, end) to a file, and returns the change that truncates the log to
+// t.common. If the range is empty, no file is written and file is "". cause begins the notice for the operator.
+func (s *Service) prepareTruncation(t *task, end model.Offset, cause string) (_ logChange, file string, _ error) {
+	change := logChange{task: t, MirroredLogChange: t.newChange()}
+	change.Cut = new(t.common)
 	if end <= t.common {
-		return a, "", nil
+		return change, "", nil
 	}
-	// The leader epoch keeps a later cut at the same offset from replacing the file.
-	dir := filepath.Join(s.Dir, SavedDir, t.p.TopicID().String(), fmt.Sprintf("%d.%d", t.p.Name().Partition, t.epoch))
+	// The path includes the leader epoch, so that a later truncation at the same offset does not overwrite the file.
+	dir := filepath.Join(s.Dir, SavedDir, t.partition.TopicID().String(),
+		fmt.Sprintf("%d.%d", t.partition.Name().Partition, t.epoch))
 	file = filepath.Join(dir, fmt.Sprintf("%020d.log", t.common))
-	if err := s.save(t.p, t.common, end, file); err != nil {
-		return alteration{}, "", fmt.Errorf("%s; save the records from offset %d in %s: %w", cause, t.common, file, err)
+	if err := s.saveBatches(t.partition, t.common, end, file); err != nil {
+		return logChange{}, "", fmt.Errorf("%s; save the records from offset %d in %s: %w", cause, t.common, file, err)
 	}
-	a.Notice = new(fmt.Sprintf("%s; the records from offset %d to %d were cut, and node %d has them in %s",
+	change.Notice = new(fmt.Sprintf("%s; the records from offset %d to %d were truncated, and node %d has saved them in %s",
 		cause, t.common, end, s.Relay.Node, file))
-	return a, file, nil
+	return change, file, nil
 }
 
-// save durably writes the batches of a range as a segment file. It replaces what an earlier attempt has left.
-func (s *Service) save(p *partition.Partition, from, to model.Offset, path string) error {
+// saveBatches durably writes the batches in [from, to) to a file in segment format. It replaces a file that an earlier
+// attempt has left at the path.
+func (s *Service) saveBatches(p *partition.Partition, from, to model.Offset, path string) error {
 	if err := vfs.MkdirAllSynced(s.FS, filepath.Dir(path)); err != nil {
 		return err
 	}

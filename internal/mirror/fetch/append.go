@@ -17,212 +17,231 @@ import (
 )
 
 const (
-	// uncommittedBytesMax is how much a lane appends ahead of the high watermarks before it waits.
+	// uncommittedBytesMax is how many bytes a fetcher may append above its partitions' high watermarks before it waits
+	// for local replication.
 	uncommittedBytesMax = 32 << 20
-	// commitWaitMax is how long it waits for one partition. Then that goes back to the link, so that the others go on.
+	// commitWaitMax limits that wait. Partitions that still block the fetcher afterwards return to the manager, so that
+	// the other partitions can continue.
 	commitWaitMax = 2 * time.Second
 )
 
-// harvest is a fetch response, sorted by what to do with it.
-type harvest struct {
-	answers []answer
-	pieces  []piece
-	probes  []probe
-	bytes   int
+// fetchResults is the content of a Fetch response, grouped by what the fetcher has to do with it.
+type fetchResults struct {
+	partitions []partitionResponse // all partitions without an error code
+	appends    []pendingAppend     // batches to append
+	probes     []probeResult       // divergence checks that need resolveProbes
+	bytes      int                 // total size of the fetched batches
 }
 
-// answer is a partition's part of a response, without an error.
-type answer struct {
-	t *task
+// partitionResponse is the part of a Fetch response that belongs to one task.
+type partitionResponse struct {
+	task *task
 	*kmsg.FetchResponseTopicPartition
 }
 
-// piece is batches to append.
-type piece struct {
-	t *task
+// pendingAppend is one partition's batches that are fetched, but not yet appended.
+type pendingAppend struct {
+	task *task
 	rules.Scanned
 }
 
-// appended is a piece that is in the log.
-type appended struct {
-	t     *task
+// uncommittedAppend is an append to a local log that may not be replicated yet. It is committed once the high watermark
+// reaches end.
+type uncommittedAppend struct {
+	task  *task
 	end   model.Offset
 	bytes int
 }
 
-// read sorts a response, and moves each task's next offset past its batches.
-func (n *lane) read(r *kmsg.FetchResponse) *harvest {
-	h := new(harvest)
+// readResponse groups the partitions of a Fetch response, and advances each task's fetch offset past the returned
+// batches. It appends nothing. A partition's error is stored in its task.
+func (f *fetcher) readResponse(r *kmsg.FetchResponse) *fetchResults {
+	results := new(fetchResults)
 	for i := range r.Topics {
 		topic := &r.Topics[i]
 		for k := range topic.Partitions {
 			p := &topic.Partitions[k]
-			t := n.session.tasks[sessionKey{topic.TopicID, topic.Topic, p.Partition}]
+			t := f.session.tasks[sessionKey{topic.TopicID, topic.Topic, p.Partition}]
 			switch {
 			case t == nil || !t.fetchable():
 			case p.ErrorCode == kerr.OffsetOutOfRange.Code && t.stage == probing:
-				h.probes = append(h.probes, probe{t: t, outOfRange: true})
+				results.probes = append(results.probes, probeResult{task: t, outOfRange: true})
 			case p.ErrorCode != 0:
-				t.problem = sourceError(p.ErrorCode)
+				t.err = sourceError(p.ErrorCode)
 			default:
-				h.answers = append(h.answers, answer{t, p})
-				h.bytes += len(p.RecordBatches)
+				results.partitions = append(results.partitions, partitionResponse{t, p})
+				results.bytes += len(p.RecordBatches)
 			}
 		}
 	}
-	image := n.image.Load()
+	image := f.image.Load()
 	own := rules.OwnProducers{First: image.Mirrors.Producers().First, Next: image.NextProducerID}
-	for _, a := range h.answers {
-		if err := n.readPartition(h, a, own); err != nil {
-			a.t.problem = err
+	for _, a := range results.partitions {
+		if err := f.readPartition(results, a, own); err != nil {
+			a.task.err = err
 		}
 	}
-	return h
+	return results
 }
 
-func (n *lane) readPartition(h *harvest, a answer, own rules.OwnProducers) error {
-	t := a.t
+// readPartition adds one partition's batches to results. If the task is probing, the divergence check has to pass
+// first.
+func (f *fetcher) readPartition(results *fetchResults, a partitionResponse, own rules.OwnProducers) error {
+	t := a.task
 	batches, err := record.UpgradeFetched(a.RecordBatches, record.Limits{})
 	if err != nil {
 		return fmt.Errorf("read the source's records from offset %d: %w", t.next, err)
 	}
 	if t.stage == probing {
-		if t.p.Values().Compact && t.common > 0 && !t.probed {
-			t.replacedBelow.Store(a.HighWatermark)
+		if t.partition.Values().Compact && t.common > 0 && !t.probed {
+			t.compactionHorizon.Store(a.HighWatermark)
 		}
 		t.probed = true
-		p, goOn, err := n.compare(h, a, batches)
-		if p.t != nil {
-			h.probes = append(h.probes, p)
+		p, canCopy, err := f.checkProbe(results, a, batches)
+		if p.task != nil {
+			results.probes = append(results.probes, p)
 		}
-		if !goOn {
+		if !canCopy {
 			return err
 		}
 	}
-	scanned, err := rules.Scan(batches, t.next, t.p.State().Mirrored, own)
+	scanned, err := rules.Scan(batches, t.next, t.partition.State().Mirrored, own)
 	if err != nil {
 		return fmt.Errorf("read the source's records: %w", err)
 	}
-	if scanned.Thinned {
-		t.replacedBelow.Store(a.HighWatermark)
+	if scanned.HasGaps {
+		t.compactionHorizon.Store(a.HighWatermark)
 	}
 	if len(scanned.Batches) > 0 {
-		h.pieces, t.next = append(h.pieces, piece{t, scanned}), scanned.Next
+		results.appends = append(results.appends, pendingAppend{t, scanned})
+		t.next = scanned.Next
 	}
 	return nil
 }
 
-// appendAll commits what the metadata needs for the pieces, and then appends them.
-func (n *lane) appendAll(ctx context.Context, pieces []piece) {
-	var changes []alteration
+// appendAll appends fetched batches to the local logs. First it commits the metadata that the batches depend on: new
+// source epochs, and a new range of local producer ids if a batch's producer id collides with the current range. Errors
+// are stored in the tasks.
+func (f *fetcher) appendAll(ctx context.Context, appends []pendingAppend) {
+	var changes []logChange
 	collision := model.NoProducerID
-	for i := range pieces {
-		p := &pieces[i]
+	for i := range appends {
+		p := &appends[i]
 		collision = max(collision, p.Collision)
 		if len(p.Epochs) > 0 {
-			changes = append(changes, alteration{t: p.t, MirroredLogChange: p.t.change()})
+			changes = append(changes, logChange{task: p.task, MirroredLogChange: p.task.newChange()})
 			changes[len(changes)-1].Epochs = p.Epochs
 		}
 	}
-	n.alter(ctx, changes)
+	f.submitChanges(ctx, changes)
 	for _, a := range changes {
-		a.t.problem = a.err
+		a.task.err = a.err
 	}
-	var unraised error
+	var raiseErr error
 	if collision != model.NoProducerID {
-		_, unraised = n.submit(ctx, controller.RaiseProducerIDs{Above: collision})
+		_, raiseErr = f.submit(ctx, controller.RaiseProducerIDs{Above: collision})
 	}
 	var push partition.Push
 	defer push.Send()
-	for i := range pieces {
-		p, t := &pieces[i], pieces[i].t
-		if t.problem == nil && p.Collision != model.NoProducerID {
-			t.problem = unraised
+	for i := range appends {
+		p := &appends[i]
+		t := appends[i].task
+		if t.err == nil && p.Collision != model.NoProducerID {
+			t.err = raiseErr
 		}
-		if t.problem == nil {
-			_, t.problem = t.p.AppendMirrored(p.Batches, t.epoch, &push)
+		if t.err == nil {
+			_, t.err = t.partition.AppendMirrored(p.Batches, t.epoch, &push)
 		}
-		if t.problem == nil {
-			n.uncommitted = append(n.uncommitted, appended{t, p.Next, len(p.Batches)})
-			n.uncommittedBytes += len(p.Batches)
+		if t.err == nil {
+			f.uncommitted = append(f.uncommitted, uncommittedAppend{t, p.Next, len(p.Batches)})
+			f.uncommittedBytes += len(p.Batches)
 		}
 	}
 }
 
-// dropCommitted forgets the oldest appends while they are committed.
-func (n *lane) dropCommitted() {
-	for len(n.uncommitted) > 0 && n.uncommitted[0].t.p.Offsets().HighWatermark >= n.uncommitted[0].end {
-		n.uncommittedBytes -= n.uncommitted[0].bytes
-		n.uncommitted = n.uncommitted[1:]
+// dropCommitted removes entries from the front of f.uncommitted, up to the first one that is not committed yet.
+func (f *fetcher) dropCommitted() {
+	for len(f.uncommitted) > 0 && f.uncommitted[0].task.partition.Offsets().HighWatermark >= f.uncommitted[0].end {
+		f.uncommittedBytes -= f.uncommitted[0].bytes
+		f.uncommitted = f.uncommitted[1:]
 	}
 }
 
-// forget forgets the appends of tasks that leave the lane. They return to one only when all is committed.
-func (n *lane) forget(tasks []*task) {
-	n.uncommitted = slices.DeleteFunc(n.uncommitted, func(a appended) bool {
-		if !slices.Contains(tasks, a.t) {
+// dropAppendsOf removes the entries of f.uncommitted that belong to tasks which leave the fetcher. They need no further
+// tracking, because a task starts its next attempt only when its whole log is committed.
+func (f *fetcher) dropAppendsOf(tasks []*task) {
+	f.uncommitted = slices.DeleteFunc(f.uncommitted, func(a uncommittedAppend) bool {
+		if !slices.Contains(tasks, a.task) {
 			return false
 		}
-		n.uncommittedBytes -= a.bytes
+		f.uncommittedBytes -= a.bytes
 		return true
 	})
 }
 
-// awaitCommits waits while too much is uncommitted.
-func (n *lane) awaitCommits(ctx context.Context) {
-	n.dropCommitted()
-	if n.uncommittedBytes <= uncommittedBytesMax {
+// awaitCommits applies backpressure: it blocks while more than uncommittedBytesMax bytes await local replication. A
+// task that still blocks the fetcher after commitWaitMax fails with errUncommitted.
+func (f *fetcher) awaitCommits(ctx context.Context) {
+	f.dropCommitted()
+	if f.uncommittedBytes <= uncommittedBytesMax {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitWaitMax)
 	defer cancel()
-	for ; n.uncommittedBytes > uncommittedBytesMax; n.dropCommitted() {
-		if a := n.uncommitted[0]; !a.t.fetchable() || a.t.p.WaitCommitted(ctx, a.end) != nil {
-			a.t.problem = errUncommitted
-			n.forget([]*task{a.t})
+	for ; f.uncommittedBytes > uncommittedBytesMax; f.dropCommitted() {
+		if a := f.uncommitted[0]; !a.task.fetchable() || a.task.partition.WaitCommitted(ctx, a.end) != nil {
+			a.task.err = errUncommitted
+			f.dropAppendsOf([]*task{a.task})
 		}
 	}
 }
 
-// publish updates the tasks' progress after a response.
-func (n *lane) publish(h *harvest, now time.Time) {
-	var settled, trimmed bool
-	n.behind = 0
-	n.mu.Lock()
-	for _, a := range h.answers {
-		g := &a.t.progress
-		g.sourceStart, g.sourceEnd = model.Offset(a.LogStartOffset), model.Offset(a.HighWatermark)
-		g.sourceStable = model.Offset(a.LastStableOffset)
+// updateProgress records the tasks' progress after a response has been processed. It wakes the callers of Await if a
+// task has just passed its divergence check, and the manager if the source's log start is ahead of the local one.
+func (f *fetcher) updateProgress(results *fetchResults, now time.Time) {
+	var newlyVerified, sourceStartAhead bool
+	f.laggingTasks = 0
+	f.mu.Lock()
+	for _, a := range results.partitions {
+		progress := &a.task.progress
+		progress.sourceStart = model.Offset(a.LogStartOffset)
+		progress.sourceEnd = model.Offset(a.HighWatermark)
+		progress.sourceStable = model.Offset(a.LastStableOffset)
 	}
-	for _, p := range h.pieces {
-		if g := &p.t.progress; p.t.problem == nil {
-			g.bytes += int64(len(p.Batches))
-			if !g.measured && p.Time > 0 {
-				g.caughtUp = time.UnixMilli(int64(p.Time))
+	for _, p := range results.appends {
+		if progress := &p.task.progress; p.task.err == nil {
+			progress.bytes += int64(len(p.Batches))
+			if !progress.measured && p.Time > 0 {
+				progress.caughtUp = time.UnixMilli(int64(p.Time))
 			}
 		}
 	}
-	for _, t := range n.tasks {
-		g := &t.progress
-		if t.problem != nil {
-			g.settled = false
+	for _, t := range f.tasks {
+		progress := &t.progress
+		if t.err != nil {
+			progress.verified = false
 		}
-		if t.problem != nil || t.stage != copying || g.sourceEnd == model.NoOffset {
+		if t.err != nil || t.stage != copying || progress.sourceEnd == model.NoOffset {
 			continue
 		}
-		if t.next < g.sourceEnd {
-			n.behind++
+		if t.next < progress.sourceEnd {
+			f.laggingTasks++
 		}
-		settled, trimmed = settled || !g.settled, trimmed || g.sourceStart > t.p.State().Start
-		g.settled, g.epoch, g.sourceEpoch, g.problem, t.failures = true, t.epoch, t.sourceEpoch, "", 0
-		g.heardAt(now, t.next)
+		newlyVerified = newlyVerified || !progress.verified
+		sourceStartAhead = sourceStartAhead || progress.sourceStart > t.partition.State().Start
+		progress.verified = true
+		progress.epoch = t.epoch
+		progress.sourceEpoch = t.sourceEpoch
+		progress.lastError = ""
+		t.failures = 0
+		progress.recordResponse(now, t.next)
 	}
-	n.mu.Unlock()
-	if settled {
-		n.broadcast()
+	f.mu.Unlock()
+	if newlyVerified {
+		f.broadcast()
 	}
-	if trimmed && now.Sub(n.trimmed) >= longPoll/2 {
-		n.trimmed = now
-		signal(n.wake)
+	if sourceStartAhead && now.Sub(f.startsSignalled) >= longPoll/2 {
+		f.startsSignalled = now
+		signal(f.wake)
 	}
 }

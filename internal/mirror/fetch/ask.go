@@ -14,10 +14,14 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// callTimeout bounds a call to another node, or to the controller, that waits for no records.
+// This file is the sending side of the requests from the active controller to the leaders of mirrored partitions.
+// leader_server.go is the receiving side.
+
+// callTimeout limits a call to another node or to the controller, unless the call waits for records.
 const callTimeout = 5 * time.Second
 
-// Report asks the leaders, once, for the states of all partitions of a mirror's topics, including promoted ones.
+// Report returns the states of all partitions of a mirror, including promoted ones. It asks each leader once, and does
+// not retry.
 func (s *Service) Report(ctx context.Context, mirror string) map[ID]State {
 	image := s.Relay.Image()
 	var items []item
@@ -37,9 +41,11 @@ func (s *Service) Report(ctx context.Context, mirror string) map[ID]State {
 	return states
 }
 
-// Await returns once each partition has committed its goal's end and, if it is following, is settled in the goal's
-// epoch or a later one. It follows changes of leader. It fails if a partition that has not got there is halted, paused or
-// no longer following, and when ctx ends; the error names a partition and the cause.
+// Await blocks until each partition's high watermark has reached the goal's End. A following partition must also have
+// passed the divergence check in the goal's source epoch or a later one.
+//
+// Await retries across leader changes. It fails when ctx ends, or if a partition cannot reach its goal because it is
+// halted, paused or no longer following. The error names one partition and the cause.
 func (s *Service) Await(ctx context.Context, goals map[ID]Goal) error {
 	items := make([]item, 0, len(goals))
 	for id, goal := range goals {
@@ -49,19 +55,19 @@ func (s *Service) Await(ctx context.Context, goals map[ID]Goal) error {
 	return err
 }
 
-// Finish ends the open transactions of held partitions: it commits those of the listed producers, and aborts the others.
-// It returns once the markers are committed. It follows changes of leader, and may be repeated.
-func (s *Service) Finish(ctx context.Context, commit map[ID][]model.ProducerID) error {
+// EndTransactions ends the open transactions of held partitions: it commits those of the listed producers, and aborts
+// the others. It returns once the markers are committed. It retries across leader changes, and is idempotent.
+func (s *Service) EndTransactions(ctx context.Context, commit map[ID][]model.ProducerID) error {
 	items := make([]item, 0, len(commit))
 	for id, producers := range commit {
 		items = append(items, item{ID: id, commit: producers})
 	}
-	_, err := s.askUntilDone(ctx, opFinish, items)
+	_, err := s.askUntilDone(ctx, opEndTransactions, items)
 	return err
 }
 
-// Ends returns the ends of held partitions once they are committed, and writes nothing. It fails if one has an open
-// transaction. It follows changes of leader.
+// Ends returns the log end offsets of held partitions, once the logs are fully committed. It fails if a partition has
+// an open transaction. It writes nothing, and retries across leader changes.
 func (s *Service) Ends(ctx context.Context, partitions iter.Seq[ID]) (map[ID]model.Offset, error) {
 	var items []item
 	for id := range partitions {
@@ -78,65 +84,71 @@ func (s *Service) Ends(ctx context.Context, partitions iter.Seq[ID]) (map[ID]mod
 	return ends, nil
 }
 
-// Cut truncates held partitions at offsets, after their leaders have saved what lies beyond in files. It follows changes of
-// leader, and may be repeated. With an error it returns the cuts that were made.
-func (s *Service) Cut(ctx context.Context, cuts map[ID]model.Offset) (map[ID]Truncation, error) {
-	outcomes, err := s.askUntilDone(ctx, opCut, cutItems(cuts))
-	made := make(map[ID]Truncation, len(outcomes))
+// Truncate truncates held partitions to the given offsets. Each leader first saves the removed records to a file.
+// Truncate retries across leader changes, and is idempotent. On error, the result has the truncations that succeeded.
+func (s *Service) Truncate(ctx context.Context, offsets map[ID]model.Offset) (map[ID]Truncation, error) {
+	outcomes, err := s.askUntilDone(ctx, opTruncate, truncationItems(offsets))
+	truncations := make(map[ID]Truncation, len(outcomes))
 	for id, o := range outcomes {
-		made[id] = Truncation{From: cuts[id], To: max(o.End, cuts[id]), Node: o.node, File: o.file}
+		truncations[id] = Truncation{From: offsets[id], To: max(o.End, offsets[id]), Node: o.node, File: o.file}
 	}
-	return made, err
+	return truncations, err
 }
 
-func cutItems(cuts map[ID]model.Offset) []item {
-	items := make([]item, 0, len(cuts))
-	for id, offset := range cuts {
+func truncationItems(offsets map[ID]model.Offset) []item {
+	items := make([]item, 0, len(offsets))
+	for id, offset := range offsets {
 		items = append(items, item{ID: id, goal: Goal{End: offset}})
 	}
 	return items
 }
 
-// CheckCuts asks the leaders, once, whether their logs can be cut at the offsets. It returns the reasons of those that cannot,
-// or whose leader has not answered.
-func (s *Service) CheckCuts(ctx context.Context, cuts map[ID]model.Offset) map[ID]string {
-	return s.askOnce(ctx, opCheckCut, cuts)
+// CheckTruncations asks each leader once whether its logs can safely be truncated to the given offsets. It returns a
+// reason for each partition that cannot be truncated, or whose leader has not responded.
+func (s *Service) CheckTruncations(ctx context.Context, offsets map[ID]model.Offset) map[ID]string {
+	return s.askOnce(ctx, opCheckTruncation, offsets)
 }
 
-// CheckReversal is CheckCuts for logs that are to follow their promoted mirror from the offsets on.
-func (s *Service) CheckReversal(ctx context.Context, cuts map[ID]model.Offset) map[ID]string {
-	return s.askOnce(ctx, opCheckReversal, cuts)
+// CheckReversal asks each leader once whether its logs can be truncated to the given offsets, and then mirror the
+// promoted cluster from there. It returns a reason for each partition that cannot, or whose leader has not responded.
+func (s *Service) CheckReversal(ctx context.Context, offsets map[ID]model.Offset) map[ID]string {
+	return s.askOnce(ctx, opCheckReversal, offsets)
 }
 
-func (s *Service) askOnce(ctx context.Context, op operation, cuts map[ID]model.Offset) map[ID]string {
-	items, reasons := cutItems(cuts), make(map[ID]string)
+// askOnce sends a check to the leaders without retrying, and returns the errors of the partitions that have not passed.
+func (s *Service) askOnce(ctx context.Context, op operation, offsets map[ID]model.Offset) map[ID]string {
+	items := truncationItems(offsets)
+	reasons := make(map[ID]string)
 	for i, o := range s.askLeaders(ctx, s.Relay.Image(), op, items) {
-		if o.verdict != done {
+		if o.status != statusDone {
 			reasons[items[i].ID] = o.Error
 		}
 	}
 	return reasons
 }
 
-// askUntilDone repeats a request for the items that are not done, and returns the outcomes of those that are.
+// askUntilDone retries an operation until all items are done, a leader refuses one, or ctx ends. It returns the
+// outcomes of the items that are done. The error describes the first refused item, or else the first unfinished one.
 func (s *Service) askUntilDone(ctx context.Context, op operation, items []item) (outcomes map[ID]outcome, err error) {
 	outcomes = make(map[ID]outcome, len(items))
 	s.Relay.Retry(ctx, func(image *meta.Image) bool {
-		var open []item
-		hopeless := false
+		var pending []item
+		refused := false
 		err = nil
 		for i, o := range s.askLeaders(ctx, image, op, items) {
-			if o.verdict == done {
+			if o.status == statusDone {
 				outcomes[items[i].ID] = o
 				continue
 			}
-			if err == nil || o.verdict == refused && !hopeless {
-				err = fmt.Errorf("%s: %s", nameIn(image, items[i].ID), o.Error)
+			firstRefusal := o.status == statusRefused && !refused
+			if err == nil || firstRefusal {
+				err = fmt.Errorf("%s: %s", partitionName(image, items[i].ID), o.Error)
 			}
-			open, hopeless = append(open, items[i]), hopeless || o.verdict == refused
+			pending = append(pending, items[i])
+			refused = refused || firstRefusal
 		}
-		items = open
-		return err == nil || hopeless
+		items = pending
+		return err == nil || refused
 	})
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("%w: %w", err, ctx.Err())
@@ -144,38 +156,38 @@ func (s *Service) askUntilDone(ctx context.Context, op operation, items []item) 
 	return outcomes, err
 }
 
-func nameIn(image *meta.Image, id ID) string {
+func partitionName(image *meta.Image, id ID) string {
 	if topic := image.Topics.ByID(id.Topic); topic != nil {
 		return model.TopicPartition{Topic: topic.Name, Partition: id.Partition}.String()
 	}
 	return fmt.Sprintf("partition %d of the topic with the id %s", id.Partition, id.Topic)
 }
 
-// askLeaders asks all leaders at once, and returns an outcome for each item.
+// askLeaders sends one request to each leader concurrently, and returns the outcomes in the order of the items.
 func (s *Service) askLeaders(ctx context.Context, image *meta.Image, op operation, items []item) []outcome {
 	outcomes := make([]outcome, len(items))
-	places := make(map[model.NodeID][]int)
+	indexesByLeader := make(map[model.NodeID][]int)
 	for i, it := range items {
 		switch leader := relay.TargetIn(image, it.Topic, it.Partition).Leader; {
 		case image.Topics.ByID(it.Topic) == nil:
-			outcomes[i] = refusal("its topic does not exist here")
+			outcomes[i] = refusal("the topic does not exist in this cluster")
 		case leader == model.NoNode:
-			outcomes[i].State = unled("it has no leader")
+			outcomes[i].State = unknownState("the partition has no leader")
 		default:
-			places[leader] = append(places[leader], i)
+			indexesByLeader[leader] = append(indexesByLeader[leader], i)
 		}
 	}
 	var calls sync.WaitGroup
-	for node, own := range places {
+	for node, indexes := range indexesByLeader {
 		calls.Go(func() {
 			c := call{node, request{op: op, index: image.Index}}
-			for _, i := range own {
+			for _, i := range indexes {
 				c.items = append(c.items, items[i])
 			}
 			answer, err := s.ask(ctx, &c)
-			for n, i := range own {
+			for n, i := range indexes {
 				if err != nil {
-					outcomes[i].State = unled(fmt.Sprintf("its leader, node %d, has not answered: %v", node, err))
+					outcomes[i].State = unknownState(fmt.Sprintf("its leader, node %d, has not answered: %v", node, err))
 				} else {
 					outcomes[i] = answer[n]
 					outcomes[i].node = node
@@ -187,7 +199,7 @@ func (s *Service) askLeaders(ctx context.Context, image *meta.Image, op operatio
 	return outcomes
 }
 
-// call is a request and its receiver.
+// call is a request with the node that it is sent to.
 type call struct {
 	node model.NodeID
 	request
@@ -195,9 +207,13 @@ type call struct {
 
 // Replaced reports whether one of the partitions has another leader in image.
 func (c *call) Replaced(image *meta.Image) bool {
-	return slices.ContainsFunc(c.items, func(it item) bool { return relay.TargetIn(image, it.Topic, it.Partition).Leader != c.node })
+	return slices.ContainsFunc(c.items, func(it item) bool {
+		return relay.TargetIn(image, it.Topic, it.Partition).Leader != c.node
+	})
 }
 
+// ask sends a request, or serves it directly if this node is the leader. The call is cancelled as soon as one of its
+// partitions gets another leader.
 func (s *Service) ask(ctx context.Context, c *call) ([]outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -209,5 +225,5 @@ func (s *Service) ask(ctx context.Context, c *call) ([]outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	return decodeAnswer(body, len(c.items))
+	return decodeResponse(body, len(c.items))
 }

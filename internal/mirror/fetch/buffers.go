@@ -9,25 +9,29 @@ import (
 )
 
 const (
-	// bufferClassMin and bufferClassMax are the logarithms of the smallest and the largest buffer.
-	bufferClassMin, bufferClassMax = 16, 28
-	// bufferedBytesMax limits the responses that a node holds at a time, and so the size of a batch.
+	// A buffer of size class n has a capacity of 2^n bytes.
+	bufferClassMin = 16
+	bufferClassMax = 28
+	// bufferedBytesMax limits the memory that a node uses for Fetch responses. It therefore also limits the size of a
+	// batch that can be mirrored.
 	bufferedBytesMax = 1 << bufferClassMax
 )
 
-// buffers lends the memory for fetch responses, in powers of two.
-type buffers struct {
-	room  *semaphore.Weighted
-	pools [bufferClassMax + 1]sync.Pool
+// bufferPool provides reusable buffers for Fetch responses, within a memory budget that all fetchers of a node share.
+type bufferPool struct {
+	budget *semaphore.Weighted
+	pools  [bufferClassMax + 1]sync.Pool
 }
 
-func newBuffers() *buffers { return &buffers{room: semaphore.NewWeighted(bufferedBytesMax)} }
+func newBufferPool() *bufferPool { return &bufferPool{budget: semaphore.NewWeighted(bufferedBytesMax)} }
 
-// get returns a buffer of at most bufferedBytesMax. The smallest never waits, so that a backlog does not delay other partitions.
-func (b *buffers) get(ctx context.Context, size int) (*[]byte, error) {
+// get returns a buffer of length size, which must not exceed bufferedBytesMax. It blocks while the budget is used up.
+// Buffers of the smallest class are exempt from the budget, so that a backlog does not delay fetchers that are caught
+// up.
+func (b *bufferPool) get(ctx context.Context, size int) (*[]byte, error) {
 	class := max(bits.Len(uint(size-1)), bufferClassMin)
 	if class > bufferClassMin {
-		if err := b.room.Acquire(ctx, 1<<class); err != nil {
+		if err := b.budget.Acquire(ctx, 1<<class); err != nil {
 			return nil, err
 		}
 	}
@@ -39,10 +43,11 @@ func (b *buffers) get(ctx context.Context, size int) (*[]byte, error) {
 	return buf, nil
 }
 
-func (b *buffers) put(buf *[]byte) {
+// put returns a buffer to the pool.
+func (b *bufferPool) put(buf *[]byte) {
 	class := bits.Len(uint(cap(*buf) - 1))
 	b.pools[class].Put(buf)
 	if class > bufferClassMin {
-		b.room.Release(1 << class)
+		b.budget.Release(1 << class)
 	}
 }

@@ -15,49 +15,67 @@ import (
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 )
 
-// An attempt begins with a check of the copy against the source. narrow asks where their epochs part, and the lane's next fetch
-// probes the batch before that. Unless that shows that the copy can simply go on, conclude changes the metadata and ends the attempt.
+// This file has the divergence check, with which every attempt begins. The local log may have records that the source
+// no longer has, after an unclean election there or because the topic was recreated. The check has three steps:
+//
+//  1. findCommonOffsets compares the leader epochs of both logs, as a Kafka follower does (KIP-279). The result is the
+//     common offset: the logs can be equal only below it.
+//  2. The task's first fetch is a probe: it requests the batch just below the common offset, and checkProbe compares
+//     that batch with the local one. Epochs alone cannot detect a recreated topic, and some sources report none.
+//  3. If copying cannot simply continue at the local log end, resolveProbes truncates the log, skips a gap, or halts
+//     the partition.
+//
+// Example: the local log ends at 100, and all its records have the source's epoch 4. The source, now in epoch 5, reports
+// that epoch 4 ended at 90. So the common offset is 90, and the probe fetches offset 89. If that batch equals the local
+// one, the log is truncated to 90. If it differs, the partition halts.
 
-var errUnanswered = errors.New("the source's answer leaves it out")
+var errMissingInResponse = errors.New("the partition is missing from the source's response")
 
-// probe is the result of a task's first fetch.
-type probe struct {
-	t          *task
-	likeness   rules.Likeness
-	outOfRange bool
+// probeResult is the result of the first fetch of an attempt.
+type probeResult struct {
+	task       *task
+	comparison rules.Comparison
+	outOfRange bool // the source has responded with OFFSET_OUT_OF_RANGE
 }
 
 func byName(a, b *task) int {
-	x, y := a.p.Name(), b.p.Name()
+	x := a.partition.Name()
+	y := b.partition.Name()
 	return cmp.Or(cmp.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
 }
 
-// narrow lowers the tasks' common offsets by the source's epochs, if it tells them, and has the tasks probe.
-func (n *lane) narrow(tasks []*task) error {
+// findCommonOffsets lowers each task's common offset to where the source's leader epochs diverge from the copied ones,
+// and moves the task to the stage probing. If the source does not support OffsetForLeaderEpoch, the common offset stays
+// at the local log end.
+func (f *fetcher) findCommonOffsets(tasks []*task) error {
 	for asking := slices.Clone(tasks); len(asking) > 0; {
 		var err error
-		if asking, err = n.askEpochEnds(asking); errors.Is(err, errUnsupported) {
+		if asking, err = f.requestEpochEnds(asking); errors.Is(err, errUnsupported) {
 			break
 		} else if err != nil {
 			return err
 		}
 	}
 	for _, t := range tasks {
-		t.stage, t.next = probing, t.common
-		if t.common > t.p.Offsets().LocalStart {
+		t.stage = probing
+		t.next = t.common
+		if t.common > t.partition.Offsets().LocalStart {
 			t.next--
 		}
 	}
 	return nil
 }
 
-// askEpochEnds is one round of narrow. It returns the tasks that need another.
-func (n *lane) askEpochEnds(tasks []*task) (again []*task, _ error) {
-	request, asked := kmsg.NewPtrOffsetForLeaderEpochRequest(), make(map[model.TopicPartition]*task)
+// requestEpochEnds sends one OffsetForLeaderEpoch request, and lowers the tasks' common offsets accordingly. It returns
+// the tasks that need another request, for an earlier epoch.
+func (f *fetcher) requestEpochEnds(tasks []*task) (again []*task, _ error) {
+	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	asked := make(map[model.TopicPartition]*task)
 	request.ReplicaID = -1
 	slices.SortFunc(tasks, byName)
 	for _, t := range tasks {
-		name, epoch := t.p.Name(), t.p.State().Mirrored.SourceEpochAt(t.common-1)
+		name := t.partition.Name()
+		epoch := t.partition.State().Mirrored.SourceEpochAt(t.common - 1)
 		if epoch == model.NoLeaderEpoch {
 			continue
 		}
@@ -73,7 +91,7 @@ func (n *lane) askEpochEnds(tasks []*task) (again []*task, _ error) {
 	if len(asked) == 0 {
 		return nil, nil
 	}
-	r, err := roundTrip[*kmsg.OffsetForLeaderEpochResponse](n.conn, request, 2, 4)
+	r, err := roundTrip[*kmsg.OffsetForLeaderEpochResponse](f.conn, request, 2, 4)
 	if err != nil {
 		return nil, err
 	}
@@ -85,10 +103,10 @@ func (n *lane) askEpochEnds(tasks []*task) (again []*task, _ error) {
 			switch {
 			case t == nil, p.ErrorCode == kerr.ClusterAuthorizationFailed.Code: // before 2.3, Kafka answers only brokers
 			case p.ErrorCode != 0:
-				t.problem = sourceError(p.ErrorCode)
+				t.err = sourceError(p.ErrorCode)
 			default:
 				end := rules.EpochEnd{Epoch: model.LeaderEpoch(p.LeaderEpoch), End: model.Offset(p.EndOffset)}
-				common, more := rules.Narrow(t.p.State().Mirrored, t.common, end)
+				common, more := rules.LowerCommon(t.partition.State().Mirrored, t.common, end)
 				t.common = common
 				if more {
 					again = append(again, t)
@@ -97,105 +115,122 @@ func (n *lane) askEpochEnds(tasks []*task) (again []*task, _ error) {
 		}
 	}
 	for _, t := range asked {
-		t.problem = errUnanswered
+		t.err = errMissingInResponse
 	}
 	return again, nil
 }
 
-// compare reads the answer to a probe. If the copy can go on, the task does so with these batches. Otherwise there is a probe to
-// conclude, or an error, or neither if the next fetch has to tell.
-func (n *lane) compare(h *harvest, a answer, batches []byte) (_ probe, goOn bool, _ error) {
-	t, p := a.t, probe{t: a.t}
+// checkProbe compares the source's response to a probe with the local log. Unless it fails, there are three outcomes:
+//
+//   - canCopy is true: the check has passed, the task is in the stage copying, and the caller can append the batches.
+//   - The probeResult has a task: the caller has to pass the result to resolveProbes.
+//   - Neither: the response was inconclusive, and the next fetch repeats the probe.
+func (f *fetcher) checkProbe(results *fetchResults, a partitionResponse, batches []byte) (_ probeResult, canCopy bool, _ error) {
+	t := a.task
+	p := probeResult{task: a.task}
 	switch {
-	case t.next == t.common: // nothing is left here to compare
+	case t.next == t.common: // the local disk has no batch below the common offset
 	case len(batches) > 0:
-		local, _, _, err := t.p.ReadLocal(t.next, t.common, 1, nil)
+		local, _, _, err := t.partition.ReadLocal(t.next, t.common, 1, nil)
 		if err != nil {
-			return probe{}, false, err
+			return probeResult{}, false, err
 		}
 		ours, _, errOurs := record.Split(local)
 		theirs, _, errTheirs := record.Split(batches)
 		if errOurs == nil && errTheirs == nil {
-			p.likeness = rules.Compare(ours, theirs)
+			p.comparison = rules.Compare(ours, theirs)
 		}
 	case model.Offset(a.HighWatermark) < t.common:
-		return probe{}, false, fmt.Errorf("the source has committed only %d offsets, and %d are copied", a.HighWatermark, t.common)
-	case h.bytes > 0: // others may have taken all the room
-		n.session.renew()
-		return probe{}, false, nil
+		return probeResult{}, false, fmt.Errorf("the source has committed only %d offsets, and %d are copied",
+			a.HighWatermark, t.common)
+	case results.bytes > 0: // other partitions may have used up the response's size limit
+		f.session.reset()
+		return probeResult{}, false, nil
 	}
-	if action, _ := rules.Decide(n.findings(p, model.NoOffset)); action != rules.Copy {
+	if action, _ := rules.Decide(f.findings(p, model.NoOffset)); action != rules.Copy {
 		return p, false, nil
 	}
-	t.stage, t.next = copying, t.common
-	return probe{}, true, nil
+	t.stage = copying
+	t.next = t.common
+	return probeResult{}, true, nil
 }
 
-func (n *lane) findings(p probe, sourceStart model.Offset) *rules.Findings {
-	t, role, o := p.t, p.t.p.State(), p.t.p.Offsets()
-	m := n.image.Load().Mirrors.ByName(t.mirror)
+// findings collects the input of rules.Decide for a probed task.
+func (f *fetcher) findings(p probeResult, sourceStart model.Offset) *rules.Findings {
+	t := p.task
+	role := p.task.partition.State()
+	o := p.task.partition.Offsets()
+	mirror := f.image.Load().Mirrors.ByName(t.mirror)
 	return &rules.Findings{
-		Topic: t.p.Name().Topic, Log: role.Mirrored, Start: o.Start, Common: t.common, End: o.End, Likeness: p.likeness,
-		OutOfRange: p.outOfRange, SourceStart: sourceStart, SourceEpoch: t.sourceEpoch, SkipGaps: m != nil && m.Spec.SkipGaps,
+		Topic: t.partition.Name().Topic, Log: role.Mirrored, Start: o.Start, Common: t.common, End: o.End, Comparison: p.comparison,
+		OutOfRange: p.outOfRange, SourceStart: sourceStart, SourceEpoch: t.sourceEpoch,
+		SkipGaps:  mirror != nil && mirror.Spec.SkipGaps,
 		SameTopic: t.sourceID != model.TopicID{} && role.Mirror != nil && t.sourceID == role.Mirror.SourceID,
 	}
 }
 
-// conclude acts on the probes after which a copy cannot simply go on.
-func (n *lane) conclude(ctx context.Context, probes []probe) error {
-	starts, err := n.askStarts(probes)
+// resolveProbes handles the probes that did not allow copying to continue at once. It submits the truncation, the new
+// log start or the halt that rules.Decide asks for, and ends the attempts of the changed partitions.
+func (f *fetcher) resolveProbes(ctx context.Context, probes []probeResult) error {
+	starts, err := f.listStartOffsets(probes)
 	if err != nil {
 		return err
 	}
-	var changes []alteration
+	var changes []logChange
 	for _, p := range probes {
-		t := p.t
+		t := p.task
 		if !t.fetchable() {
 			continue
 		}
-		f, a := n.findings(p, starts[t]), alteration{t: t, MirroredLogChange: t.change()}
-		switch action, text := rules.Decide(f); action {
-		case rules.Copy: // the source has deleted just what was copied
-			t.stage, t.next = copying, t.common
-			n.session.renew()
+		findings := f.findings(p, starts[t])
+		change := logChange{task: t, MirroredLogChange: t.newChange()}
+		switch action, text := rules.Decide(findings); action {
+		case rules.Copy: // the probed batch is deleted at the source, but nothing after it is
+			t.stage = copying
+			t.next = t.common
+			f.session.reset()
 			continue
-		case rules.Cut:
+		case rules.Truncate:
 			const cause = "the source has lost records in an election"
-			if err := t.p.CheckCut(t.common); err != nil {
-				a = halting(t, cause+", and the "+err.Error()+rules.Remedy)
+			if err := t.partition.CheckTruncation(t.common); err != nil {
+				change = haltChange(t, cause+", and the "+err.Error()+rules.Remedy)
 			} else {
-				a, _, t.problem = n.cutting(t, f.End, cause)
+				change, _, t.err = f.prepareTruncation(t, findings.End, cause)
 			}
 		case rules.Skip:
-			a.Start = f.SourceStart
+			change.Start = findings.SourceStart
 			if text != "" {
-				a.Notice = &text
+				change.Notice = &text
 			}
 		case rules.Halt:
-			a = halting(t, text)
+			change = haltChange(t, text)
 		}
-		if t.problem == nil {
-			changes = append(changes, a)
+		if t.err == nil {
+			changes = append(changes, change)
 		}
 	}
-	n.alter(ctx, changes)
-	for _, a := range changes {
-		a.t.problem = a.err
-		if a.err == nil {
-			a.t.problem, a.t.failures = errNewEpoch, 0 // not shown: the next attempt begins with the changed log
+	f.submitChanges(ctx, changes)
+	for _, change := range changes {
+		change.task.err = change.err
+		if change.err == nil {
+			// End the attempt without reporting a failure. The next attempt starts from the changed log.
+			change.task.err = errNewEpoch
+			change.task.failures = 0
 		}
 	}
 	return nil
 }
 
-// askStarts returns the source's log starts for the probes that were out of range.
-func (n *lane) askStarts(probes []probe) (map[*task]model.Offset, error) {
+// listStartOffsets requests the source's log start offsets for the probes that were out of range. A task for which the
+// source returns no offset gets an error.
+func (f *fetcher) listStartOffsets(probes []probeResult) (map[*task]model.Offset, error) {
 	const earliest = -2
-	request, asked := kmsg.NewPtrListOffsetsRequest(), make(map[model.TopicPartition]*task)
+	request := kmsg.NewPtrListOffsetsRequest()
+	asked := make(map[model.TopicPartition]*task)
 	request.ReplicaID = -1
-	slices.SortFunc(probes, func(a, b probe) int { return byName(a.t, b.t) })
+	slices.SortFunc(probes, func(a, b probeResult) int { return byName(a.task, b.task) })
 	for _, p := range probes {
-		name := p.t.p.Name()
+		name := p.task.partition.Name()
 		if !p.outOfRange {
 			continue
 		}
@@ -204,14 +239,15 @@ func (n *lane) askStarts(probes []probe) (map[*task]model.Offset, error) {
 		}
 		last := &request.Topics[len(request.Topics)-1]
 		last.Partitions = append(last.Partitions, kmsg.ListOffsetsRequestTopicPartition{
-			Partition: int32(name.Partition), CurrentLeaderEpoch: int32(p.t.sourceEpoch), Timestamp: earliest,
+			Partition: int32(name.Partition), CurrentLeaderEpoch: int32(p.task.sourceEpoch), Timestamp: earliest,
 		})
-		asked[name], p.t.problem = p.t, errUnanswered
+		asked[name] = p.task
+		p.task.err = errMissingInResponse
 	}
 	if len(asked) == 0 {
 		return nil, nil
 	}
-	r, err := roundTrip[*kmsg.ListOffsetsResponse](n.conn, request, 1, 7)
+	r, err := roundTrip[*kmsg.ListOffsetsResponse](f.conn, request, 1, 7)
 	if err != nil {
 		return nil, err
 	}
@@ -221,9 +257,10 @@ func (n *lane) askStarts(probes []probe) (map[*task]model.Offset, error) {
 			switch t := asked[model.TopicPartition{Topic: topic.Topic, Partition: model.Partition(p.Partition)}]; {
 			case t == nil:
 			case p.ErrorCode != 0:
-				t.problem = sourceError(p.ErrorCode)
+				t.err = sourceError(p.ErrorCode)
 			case p.Offset >= 0:
-				starts[t], t.problem = model.Offset(p.Offset), nil
+				starts[t] = model.Offset(p.Offset)
+				t.err = nil
 			}
 		}
 	}

@@ -20,29 +20,30 @@ import (
 	"github.com/chronik/chronik/internal/client"
 )
 
-// silenceMax is how long a connection may make no progress.
-const silenceMax = 15 * time.Second
+// idleTimeout limits connecting, sending a request, and the wait for the next bytes of a response.
+const idleTimeout = 15 * time.Second
 
 var errUnsupported = errors.New("the source does not support the request")
 
-// conn is a connection to a broker of the source, with at most one request in flight. One goroutine uses it. It is closed
-// when the context of dial ends.
+// conn is a connection to a source broker, with at most one request in flight. It is not safe for concurrent use. It is
+// closed when the context that was passed to dial ends.
 type conn struct {
-	net     net.Conn
-	in      *bufio.Reader
-	buffers *buffers
-	format  *kmsg.RequestFormatter
-	out     []byte
-	id      int32
-	// versions has the broker's range for each request.
+	net           net.Conn
+	in            *bufio.Reader
+	buffers       *bufferPool
+	format        *kmsg.RequestFormatter
+	out           []byte
+	correlationID int32
+	// versions has the versions that the broker supports, by API key.
 	versions map[int16]kmsg.ApiVersionsResponseApiKey
-	// expires is when to replace the connection, before its login ends (KIP-368); zero if never.
-	expires time.Time
-	unhook  func() bool
+	// expires is when to reconnect, shortly before the SASL session expires (KIP-368). It is zero if the session has no
+	// lifetime.
+	expires           time.Time
+	stopCloseOnCancel func() bool
 }
 
-// dial connects and logs in.
-func dial(ctx context.Context, o *client.Options, address string, b *buffers) (*conn, error) {
+// dial connects to a broker, requests its API versions, and authenticates.
+func dial(ctx context.Context, o *client.Options, address string, b *bufferPool) (*conn, error) {
 	open := o.Dial
 	if open == nil {
 		open = new(net.Dialer).DialContext
@@ -50,17 +51,18 @@ func dial(ctx context.Context, o *client.Options, address string, b *buffers) (*
 			open = (&tls.Dialer{Config: o.TLS}).DialContext
 		}
 	}
-	opening, cancel := context.WithTimeout(ctx, silenceMax)
+	opening, cancel := context.WithTimeout(ctx, idleTimeout)
 	defer cancel()
 	n, err := open(opening, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
 	c := &conn{
-		net: n, in: bufio.NewReader(patientReader{n}), buffers: b, unhook: context.AfterFunc(ctx, func() { n.Close() }),
-		format: kmsg.NewRequestFormatter(kmsg.FormatterClientID(cmp.Or(o.ID, "chronik-mirror"))),
+		net: n, in: bufio.NewReader(idleTimeoutReader{n}), buffers: b,
+		stopCloseOnCancel: context.AfterFunc(ctx, func() { n.Close() }),
+		format:            kmsg.NewRequestFormatter(kmsg.FormatterClientID(cmp.Or(o.ID, "chronik-mirror"))),
 	}
-	if err = c.learnVersions(); err == nil && o.SASL != nil {
+	if err = c.requestVersions(); err == nil && o.SASL != nil {
 		if err = c.login(opening, o.SASL, address); err != nil {
 			err = fmt.Errorf("log in with %s: %w", o.SASL.Name(), err)
 		}
@@ -73,21 +75,22 @@ func dial(ctx context.Context, o *client.Options, address string, b *buffers) (*
 }
 
 func (c *conn) close() {
-	c.unhook()
+	c.stopCloseOnCancel()
 	c.net.Close()
 }
 
-// patientReader fails after silenceMax without a byte, however long a response takes.
-type patientReader struct{ net.Conn }
+// idleTimeoutReader fails a read when no byte arrives for idleTimeout. Unlike a deadline for the whole response, it
+// lets a large response arrive over a slow network.
+type idleTimeoutReader struct{ net.Conn }
 
-func (r patientReader) Read(p []byte) (int, error) {
-	if err := r.SetReadDeadline(time.Now().Add(silenceMax)); err != nil {
+func (r idleTimeoutReader) Read(p []byte) (int, error) {
+	if err := r.SetReadDeadline(time.Now().Add(idleTimeout)); err != nil {
 		return 0, err
 	}
 	return r.Conn.Read(p)
 }
 
-func (c *conn) learnVersions() error {
+func (c *conn) requestVersions() error {
 	c.versions = map[int16]kmsg.ApiVersionsResponseApiKey{kmsg.ApiVersions.Int16(): {}}
 	r, err := roundTrip[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest(), 0, 0)
 	if err != nil {
@@ -99,16 +102,20 @@ func (c *conn) learnVersions() error {
 	return kerr.ErrorForCode(r.ErrorCode)
 }
 
+// login runs the SASL exchange, and sets c.expires to 90 % of the session's lifetime.
 func (c *conn) login(ctx context.Context, mechanism sasl.Mechanism, address string) error {
-	shaken, err := roundTrip[*kmsg.SASLHandshakeResponse](c, &kmsg.SASLHandshakeRequest{Mechanism: mechanism.Name()}, 1, 1)
+	handshake, err := roundTrip[*kmsg.SASLHandshakeResponse](c, &kmsg.SASLHandshakeRequest{Mechanism: mechanism.Name()}, 1, 1)
 	if err != nil {
 		return err
 	}
-	if err := kerr.ErrorForCode(shaken.ErrorCode); err != nil {
+	if err := kerr.ErrorForCode(handshake.ErrorCode); err != nil {
 		return err
 	}
 	session, message, err := mechanism.Authenticate(ctx, address)
-	for finished := false; err == nil && (!finished || len(message) > 0); {
+	for finished := false; err == nil; {
+		if finished && len(message) == 0 { // a mechanism may finish with a last message to send
+			break
+		}
 		var r *kmsg.SASLAuthenticateResponse
 		if r, err = roundTrip[*kmsg.SASLAuthenticateResponse](c, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message}, 0, 2); err != nil {
 			return err
@@ -127,7 +134,7 @@ func (c *conn) login(ctx context.Context, mechanism sasl.Mechanism, address stri
 	return err
 }
 
-// version returns the highest version of a request within a range that the broker has too.
+// version returns the highest version of an API in [first, last] that the broker supports.
 func (c *conn) version(key kmsg.Key, first, last int16) (int16, error) {
 	has, ok := c.versions[key.Int16()]
 	if !ok || has.MaxVersion < first || has.MinVersion > last {
@@ -159,16 +166,17 @@ func roundTrip[R kmsg.Response](c *conn, request kmsg.Request, first, last int16
 }
 
 func (c *conn) send(request kmsg.Request) error {
-	c.id++
-	c.out = c.format.AppendRequest(c.out[:0], request, c.id)
-	if err := c.net.SetWriteDeadline(time.Now().Add(silenceMax)); err != nil {
+	c.correlationID++
+	c.out = c.format.AppendRequest(c.out[:0], request, c.correlationID)
+	if err := c.net.SetWriteDeadline(time.Now().Add(idleTimeout)); err != nil {
 		return err
 	}
 	_, err := c.net.Write(c.out)
 	return err
 }
 
-// receive reads a response into a lent buffer, to which it refers. The caller puts the buffer back, unless there is an error.
+// receive reads a response into a pooled buffer. The decoded response points into the buffer, so the caller returns the
+// buffer to the pool when it has finished with the response. On error there is no buffer to return.
 func (c *conn) receive(ctx context.Context, response kmsg.Response) (*[]byte, error) {
 	size, err := c.readSize()
 	if err != nil {
@@ -202,8 +210,8 @@ func (c *conn) readSize() (int, error) {
 
 func (c *conn) decode(frame []byte, response kmsg.Response) error {
 	r := kbin.Reader{Src: frame}
-	if id := r.Int32(); id != c.id {
-		return fmt.Errorf("the response to request %d has the id %d", c.id, id)
+	if id := r.Int32(); id != c.correlationID {
+		return fmt.Errorf("the response to request %d has the id %d", c.correlationID, id)
 	}
 	if response.IsFlexible() {
 		kmsg.SkipTags(&r)
@@ -214,21 +222,21 @@ func (c *conn) decode(frame []byte, response kmsg.Response) error {
 	return nil
 }
 
-// otherClusterError says that a broker is not one of the mirror's source.
-type otherClusterError struct{ is, was string }
+// otherClusterError reports that a broker's cluster id is not that of the mirror's source.
+type otherClusterError struct{ actual, expected string }
 
 func (e *otherClusterError) Error() string {
-	return fmt.Sprintf("it belongs to the cluster %q, and the mirror's source is %q", e.is, e.was)
+	return fmt.Sprintf("it belongs to the cluster %q, and the mirror's source is %q", e.actual, e.expected)
 }
 
-// metadata asks for topics, and checks the broker's cluster id unless cluster is "".
+// metadata requests the metadata of topics. Unless cluster is "", it fails if the broker reports another cluster id.
 func (c *conn) metadata(cluster string, topics []string) (*kmsg.MetadataResponse, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = make([]kmsg.MetadataRequestTopic, len(topics)) // nil would ask for all
 	for i := range topics {
 		request.Topics[i].Topic = &topics[i]
 	}
-	r, err := roundTrip[*kmsg.MetadataResponse](c, request, 4, 12) // an older one creates topics
+	r, err := roundTrip[*kmsg.MetadataResponse](c, request, 4, 12) // versions below 4 may auto-create topics
 	if err == nil && cluster != "" && r.ClusterID != nil && *r.ClusterID != "" && *r.ClusterID != cluster {
 		return nil, &otherClusterError{*r.ClusterID, cluster}
 	}

@@ -1,18 +1,38 @@
-// Package fetch copies the partitions of a mirror's source. It runs on every node, for the following partitions that the
-// node leads, and answers the controller's questions about them (Report, Await, Ends, Finish). Package rules has the decisions.
+// Package fetch copies records from a mirror's source cluster into the local logs, at the same offsets. It runs on
+// every node, for the partitions that the node leads and whose topics are in the phase model.MirrorFollowing. It also
+// carries the requests that the active controller sends to these leaders during a promotion or a failover.
 //
-// A link is one mirror's share of the node: it reads the source's metadata, and spreads the partitions over lanes. A lane
-// is one connection to a source broker, with one fetch session. It fetches as a consumer that reads uncommitted records.
-// It speaks the protocol itself, so that responses are read into reused buffers and appended from there.
+// # Structure
 //
-// Invariants:
+//	Service   one per node: starts and stops managers as the metadata changes
+//	manager   one per mirror: finds each partition's leader at the source, and assigns the partition to a fetcher
+//	fetcher   one per connection to a source broker: fetches its partitions in one fetch session, and appends them
+//	task      one per partition: the state that passes between the manager and a fetcher
 //
-//   - Nothing is appended before the log has been compared with the source's: on the same connection, and in the same leader
-//     epochs on both sides. Fetches name the source's epoch, so a new one fails them.
-//   - The metadata has a batch's source epoch, and producer ids beyond the batch's, before the log has the batch.
-//   - Records are saved to a file before the command that cuts them.
+// To the source, a fetcher is a consumer with the isolation level read_uncommitted. It uses its own connection instead
+// of a client library, so that responses are read into pooled buffers and appended from there. Package rules has the
+// decisions, as pure functions.
 //
-// A lane keeps nothing that the log and the metadata do not have, so a crash at any point only repeats the comparison.
+// # Copying a partition
 //
-// Goroutines: Run, and one for each link and lane. Service.mu is a leaf.
+//  1. The manager looks up the source's leader, and waits until the whole local log is committed (route.go).
+//  2. The fetcher checks whether the local log has diverged from the source's. If so, it truncates the log, or halts
+//     the partition until an operator intervenes (divergence.go).
+//  3. The fetcher fetches and appends in a loop (fetcher.go, append.go).
+//
+// One pass through these steps is an attempt. After any error, or a leader change in either cluster, the task returns
+// to the manager, which starts a new attempt after a backoff. An attempt starts from the log and the metadata alone, so
+// recovery from a crash is just another attempt.
+//
+// # Invariants
+//
+//   - Nothing is appended before the divergence check has passed on the same connection, and in the same leader epochs
+//     of both clusters. Fetch requests carry the source's leader epoch, so the source rejects them after an election.
+//   - Before a batch is appended, the metadata has the batch's source epoch, and this cluster's producer ids have been
+//     moved out of the way of the batch's producer id.
+//   - Records are saved to a file before the command that truncates them is submitted.
+//
+// # Concurrency
+//
+// Run, each manager and each fetcher have one goroutine. No other lock is taken while Service.mu is held.
 package fetch

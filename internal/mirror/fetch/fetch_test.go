@@ -25,7 +25,7 @@ var first = ID{Topic: topicID}
 
 func TestBatchesKeepTheirBytes(t *testing.T) {
 	for _, old := range []bool{false, true} {
-		run(t, 3*lanesMax, func(s *source) {
+		run(t, 3*fetchersPerBroker, func(s *source) {
 			s.old = old
 			trimmed, compacted, upgraded, large := s.logs[0], s.logs[1], s.logs[2], s.logs[3]
 			trimmed.write(record.BuildOptions{Codec: record.CodecZstd}, "a", "b", "c")
@@ -53,7 +53,7 @@ func TestBatchesKeepTheirBytes(t *testing.T) {
 	}
 }
 
-func TestAnIdleLaneNamesNoPartitionsAndARecordWaitsForNothing(t *testing.T) {
+func TestAnIdleFetcherNamesNoPartitionsAndARecordWaitsForNothing(t *testing.T) {
 	run(t, 1, abc, func(n *node) {
 		n.change(func() { n.source.fetches, n.source.named = 0, 0 })
 		n.source.change(func() {
@@ -81,7 +81,7 @@ func TestAnUncleanElectionIsFollowedAndSaved(t *testing.T) {
 		n.pause(false)
 		pass(time.Second)
 		n.wantCopy()
-		_, path, _ := strings.Cut(n.mirrored().Notice, "from offset 2 to 5 were cut, and node 1 has them in ")
+		_, path, _ := strings.Cut(n.mirrored().Notice, "from offset 2 to 5 were truncated, and node 1 has saved them in ")
 		saved, err := vfs.ReadFile(n.FS, path, 1<<20)
 		require.NoError(n.t, err)
 		if b, _, _ := record.Split(saved); b.BaseOffset() != 2 || len(saved) != 3*len(b) || filepath.Base(path) != "00000000000000000002.log" {
@@ -98,7 +98,7 @@ func TestWhatCannotBeFollowedHalts(t *testing.T) {
 		reason          string
 		prepare, change func(*source)
 	}{
-		{"created anew, with the id", abc, func(s *source) { s.id = model.TopicID{2} }},
+		{"recreated, with the id", abc, func(s *source) { s.id = model.TopicID{2} }},
 		{"has deleted the topic", abc, func(s *source) { s.logs = nil }},
 		{`belongs to the cluster "another"`, abc, func(s *source) { s.cluster = "another" }},
 		{"other records before offset 3", oldABC, anew("x", "y", "z", "w")},
@@ -108,7 +108,7 @@ func TestWhatCannotBeFollowedHalts(t *testing.T) {
 	} {
 		run(t, 1, c.prepare, func(n *node) {
 			n.source.restart(func() { c.change(n.source) })
-			pass(2 * missingMax)
+			pass(2 * deletedAfter)
 			n.wantHalt(c.reason, 3)
 			if err := n.Await(n.t.Context(), map[ID]Goal{first: {End: 3}}); err == nil || !strings.Contains(err.Error(), c.reason) {
 				t.Errorf("%s: %v", c.reason, err)
@@ -142,7 +142,7 @@ func TestTheStartFollowsAsFarAsTheCheckpointAllows(t *testing.T) {
 		n.change(func() { n.log.start = 3 })
 		n.source.restart(func() {}) // the batch to compare is gone there
 		pass(time.Second)
-		if state := n.state(); state.Start != 1 || !state.Settled {
+		if state := n.state(); state.Start != 1 || !state.Verified {
 			t.Errorf("%+v", state)
 		}
 		checkpoint(3)
@@ -188,7 +188,7 @@ func TestALostSourceShowsAsLag(t *testing.T) {
 	run(t, 1, abc, func(n *node) {
 		n.source.restart(func() { n.source.down = true })
 		pass(time.Minute)
-		if state := n.Local()[0]; state.Settled || state.Lag < time.Minute || !strings.Contains(state.Error, "source:9092: connection refused") {
+		if state := n.Local()[0]; state.Verified || state.Lag < time.Minute || !strings.Contains(state.Error, "source:9092: connection refused") {
 			t.Errorf("%+v", state)
 		}
 		n.change(func() { n.source.down = false; n.log.add("d") })
@@ -232,8 +232,8 @@ func TestRatePauseAndQuota(t *testing.T) {
 	})
 }
 
-func TestLanesShareALongRoundTrip(t *testing.T) {
-	run(t, lanesMax, func(s *source) { s.delay = 100 * time.Millisecond }, func(n *node) {
+func TestFetchersShareALongRoundTrip(t *testing.T) {
+	run(t, fetchersPerBroker, func(s *source) { s.delay = 100 * time.Millisecond }, func(n *node) {
 		n.source.change(func() {
 			for _, l := range n.source.logs {
 				l.add(strings.Repeat("x", 3<<20))
@@ -278,20 +278,20 @@ func TestAHeldPartitionIsCutAndFinished(t *testing.T) {
 		}
 	}, func(n *node) {
 		commit := map[ID][]model.ProducerID{first: {0}}
-		if err := n.Finish(n.t.Context(), commit); err == nil {
+		if err := n.EndTransactions(n.t.Context(), commit); err == nil {
 			t.Error("a following partition was finished")
 		}
 		n.do(controller.SetMirrorPhase{Mirror: mirror, Phase: model.MirrorHeld, Topics: []controller.PhasedTopic{{ID: topicID}}})
 		n.change(func() { n.log.add("late") })
-		cuts, err := n.Cut(n.t.Context(), map[ID]model.Offset{first: 2})
-		if c := cuts[first]; err != nil || c.From != 2 || c.To != 3 || c.Node != 1 || c.File == "" {
+		truncations, err := n.Truncate(n.t.Context(), map[ID]model.Offset{first: 2})
+		if c := truncations[first]; err != nil || c.From != 2 || c.To != 3 || c.Node != 1 || c.File == "" {
 			t.Errorf("%+v, %v", c, err)
 		}
 		if _, err := n.Ends(n.t.Context(), maps.Keys(commit)); err == nil || !strings.Contains(err.Error(), "open transaction") {
 			t.Errorf("the end of a log with open transactions: %v", err)
 		}
 		for range 2 {
-			if err := n.Finish(n.t.Context(), commit); err != nil {
+			if err := n.EndTransactions(n.t.Context(), commit); err != nil {
 				t.Error(err)
 			}
 			ends, err := n.Ends(n.t.Context(), maps.Keys(commit))
@@ -305,28 +305,28 @@ func TestAHeldPartitionIsCutAndFinished(t *testing.T) {
 func TestACompactedCopyCannotGoBackBeforeTheReplacingRecord(t *testing.T) {
 	run(t, 1, func(s *source) { abc(s); s.logs[0].entries = s.logs[0].entries[1:] }, func(n *node) {
 		n.change(func() { n.log.add("d") })
-		if state := n.state(); state.CutMin != 3 {
+		if state := n.state(); state.TruncationFloor != 3 {
 			t.Errorf("%+v", state)
 		}
 	})
 }
 
 func TestMessagesSurviveTheWire(t *testing.T) {
-	sent := &request{op: opFinish, index: 9, items: []item{{ID: ID{topicID, 3}, goal: Goal{7, -1}, commit: []model.ProducerID{1 << 50}}}}
-	answer := []outcome{{verdict: done, file: "f", State: State{
-		Led: true, Phase: 2, Start: 1, LastStable: 2, HighWatermark: 3, End: 4, CutMin: 5, SourceEnd: 6, SourceStable: -1, Settled: true,
+	sent := &request{op: opEndTransactions, index: 9, items: []item{{ID: ID{topicID, 3}, goal: Goal{7, -1}, commit: []model.ProducerID{1 << 50}}}}
+	answer := []outcome{{status: statusDone, file: "f", State: State{
+		Led: true, Phase: 2, Start: 1, LastStable: 2, HighWatermark: 3, End: 4, TruncationFloor: 5, SourceEnd: 6, SourceStable: -1, Verified: true,
 		SourceEpoch: 8, Lag: time.Second, Bytes: 9, Error: "e",
 	}}}
-	asked, answered := sent.encode(), encodeAnswer(answer)
+	asked, answered := sent.encode(), encodeResponse(answer)
 	if got, err := decodeRequest(asked); err != nil || !reflect.DeepEqual(got, sent) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if got, err := decodeAnswer(answered, 1); err != nil || !slices.Equal(got, answer) {
+	if got, err := decodeResponse(answered, 1); err != nil || !slices.Equal(got, answer) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	_, short := decodeRequest(asked[:len(asked)-1])
-	_, torn := decodeAnswer(answered[:len(answered)-1], 1)
-	if _, other := decodeAnswer(answered, 2); short == nil || torn == nil || other == nil {
+	_, torn := decodeResponse(answered[:len(answered)-1], 1)
+	if _, other := decodeResponse(answered, 2); short == nil || torn == nil || other == nil {
 		t.Error(short, torn, other)
 	}
 }

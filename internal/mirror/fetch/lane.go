@@ -15,94 +15,100 @@ import (
 )
 
 const (
-	// aheadBytesMin is the size of a response from which the next fetch is sent before the append.
-	aheadBytesMin = 256 << 10
-	// throttleMax limits the pause that a source's quota can ask for at a time.
+	// prefetchBytesMin is the response size from which the next fetch is sent before the batches are appended.
+	prefetchBytesMin = 256 << 10
+	// throttleMax caps the throttle time of a single response.
 	throttleMax = 5 * time.Minute
 )
 
 var (
-	errNewEpoch = errors.New("it has a new leader epoch here")
-	errExpired  = errors.New("the login has expired")
+	errNewEpoch = errors.New("the partition's leader epoch in this cluster has changed")
+	errExpired  = errors.New("the SASL session has expired")
 )
 
-// lane copies some partitions over one connection. A task that has a problem goes back to the link. The lane ends with its
-// last task, or with the connection.
-type lane struct {
-	*link
+// fetcher copies a set of partitions over one connection to a source broker. It returns a task that fails to the
+// manager, and exits when it has no task left or the connection fails.
+type fetcher struct {
+	*manager
 	address string
 	options *client.Options
-	// inbox has the tasks that are assigned and not yet collected, and load counts all. link.queue guards both.
-	inbox []*task
-	load  int
+	// inbox has the tasks that the manager has assigned and the fetcher has not yet taken. taskCount is the number of
+	// the fetcher's tasks, including those in inbox. The lock manager.queue guards both fields.
+	inbox     []*task
+	taskCount int
 
+	// The remaining fields belong to the fetcher's goroutine.
 	conn    *conn
 	tasks   []*task
 	session session
-	// inFlight is set while a fetch is unanswered. throttled is the end of the pause that the source has asked for (KIP-219).
-	inFlight  bool
-	throttled time.Time
-	// trimmed is when the lane last had the link follow the source's starts.
-	trimmed time.Time
-	// behind counts the tasks for which the source has more.
-	behind int
-	// uncommitted has the appends that may not be committed, oldest first, and uncommittedBytes their sum.
-	uncommitted      []appended
+	// inFlight is true between sending a Fetch request and reading its response.
+	inFlight bool
+	// throttledUntil is the end of the pause that the source's quota demands (KIP-219).
+	throttledUntil time.Time
+	// startsSignalled is when the fetcher last woke the manager to advance the log start offsets.
+	startsSignalled time.Time
+	// laggingTasks is the number of tasks that were behind the source's high watermark after the last response.
+	laggingTasks int
+	// uncommitted has the appends that may not be committed yet, oldest first. uncommittedBytes is their total size.
+	uncommitted      []uncommittedAppend
 	uncommittedBytes int
 }
 
-func (n *lane) run(ctx context.Context) {
-	err := n.copyAll(ctx)
-	tasks := append(n.tasks, n.collect(n, 0, true)...)
+// run is the fetcher's goroutine. If the connection fails, all tasks return to the manager.
+func (f *fetcher) run(ctx context.Context) {
+	err := f.fetchLoop(ctx)
+	tasks := append(f.tasks, f.takeAssigned(f, 0, true)...)
 	if err == nil || ctx.Err() != nil {
 		return
 	}
 	for _, t := range tasks {
-		if t.problem == nil {
-			t.problem = atBroker(n.address, err)
+		if t.err == nil {
+			t.err = atBroker(f.address, err)
 		}
 	}
-	n.giveBack(tasks)
+	f.retryLater(tasks)
 }
 
-// copyAll returns nil when no task is left.
-func (n *lane) copyAll(ctx context.Context) (err error) {
-	if n.conn, err = dial(ctx, n.options, n.address, n.buffers); err != nil {
+// fetchLoop connects, checks the broker's cluster id, and fetches until an error occurs. It returns nil when no task is
+// left.
+func (f *fetcher) fetchLoop(ctx context.Context) (err error) {
+	if f.conn, err = dial(ctx, f.options, f.address, f.buffers); err != nil {
 		return err
 	}
-	defer n.conn.close()
-	if _, err := n.conn.metadata(n.mirror.SourceID, nil); err != nil {
+	defer f.conn.close()
+	if _, err := f.conn.metadata(f.mirror.SourceID, nil); err != nil {
 		return err
 	}
 	for {
-		if !n.inFlight {
-			if err := n.prepare(ctx); err != nil || len(n.tasks) == 0 {
+		if !f.inFlight {
+			if err := f.prepare(ctx); err != nil || len(f.tasks) == 0 {
 				return err
 			}
-			if err := n.send(); err != nil {
+			if err := f.send(); err != nil {
 				return err
 			}
 		}
-		if err := n.receive(ctx); err != nil {
+		if err := f.receive(ctx); err != nil {
 			return err
 		}
 	}
 }
 
-// prepare waits until the next fetch may be sent, and brings the list of tasks up to date.
-func (n *lane) prepare(ctx context.Context) error {
-	n.awaitCommits(ctx)
-	for from, _ := n.pace.allowance(); later(from, n.throttled).After(time.Now()); from, _ = n.pace.allowance() {
-		if err := retry.Sleep(ctx, time.Until(later(from, n.throttled))); err != nil {
+// prepare waits until local replication, the rate limit and the source's quota allow the next fetch. Then it returns
+// failed tasks to the manager, and starts the divergence check of newly assigned tasks.
+func (f *fetcher) prepare(ctx context.Context) error {
+	f.awaitCommits(ctx)
+	for from, _ := f.limiter.allowance(); later(from, f.throttledUntil).After(time.Now()); from, _ = f.limiter.allowance() {
+		if err := retry.Sleep(ctx, time.Until(later(from, f.throttledUntil))); err != nil {
 			return err
 		}
 	}
-	if n.expired() {
+	if f.sessionExpired() {
 		return errExpired
 	}
 	for {
 		var failed []*task
-		n.tasks = slices.DeleteFunc(n.tasks, func(t *task) bool {
+		f.tasks = slices.DeleteFunc(f.tasks, func(t *task) bool {
 			if t.fetchable() {
 				return false
 			}
@@ -110,98 +116,106 @@ func (n *lane) prepare(ctx context.Context) error {
 			return true
 		})
 		if len(failed) > 0 {
-			n.forget(failed)
-			n.session.renew()
-			n.giveBack(failed)
+			f.dropAppendsOf(failed)
+			f.session.reset()
+			f.retryLater(failed)
 		}
-		fresh := n.collect(n, len(n.tasks), false)
-		if len(fresh) == 0 {
+		added := f.takeAssigned(f, len(f.tasks), false)
+		if len(added) == 0 {
 			return nil
 		}
-		n.tasks = append(n.tasks, fresh...)
-		slices.SortFunc(n.tasks, byName)
-		n.session.renew()
-		if err := n.narrow(fresh); err != nil {
+		f.tasks = append(f.tasks, added...)
+		slices.SortFunc(f.tasks, byName)
+		f.session.reset()
+		if err := f.findCommonOffsets(added); err != nil {
 			return err
 		}
 	}
 }
 
-func (n *lane) expired() bool { return !n.conn.expires.IsZero() && time.Now().After(n.conn.expires) }
+func (f *fetcher) sessionExpired() bool {
+	return !f.conn.expires.IsZero() && time.Now().After(f.conn.expires)
+}
 
-// fetchable reports whether a task's attempt goes on. If not, it has a problem afterwards.
+// fetchable reports whether the task's attempt can continue. If it cannot, t.err is set to the reason.
 func (t *task) fetchable() bool {
-	switch role := t.p.State(); {
-	case t.problem != nil:
+	switch role := t.partition.State(); {
+	case t.err != nil:
 	case role.LeaderEpoch != t.epoch || t.ended.Load():
-		t.problem = errNewEpoch
+		t.err = errNewEpoch
 	case role.Mirrored.Halt != "":
-		t.problem = errHalted
+		t.err = errHalted
 	}
-	return t.problem == nil
+	return t.err == nil
 }
 
-func (n *lane) send() error {
-	newest, err := n.conn.version(kmsg.Fetch, 4, fetchByID)
+// send sends the next Fetch request.
+func (f *fetcher) send() error {
+	newest, err := f.conn.version(kmsg.Fetch, 4, fetchByID)
 	if err != nil {
 		return err
 	}
-	_, bytes := n.pace.allowance()
-	n.inFlight = true
-	return n.conn.send(n.session.request(n.tasks, newest, bytes, n.behind))
+	_, bytes := f.limiter.allowance()
+	f.inFlight = true
+	return f.conn.send(f.session.request(f.tasks, newest, bytes, f.laggingTasks))
 }
 
-// receive reads a response and acts on it.
-func (n *lane) receive(ctx context.Context) error {
+// receive reads one Fetch response, resolves its probes, and appends its batches.
+func (f *fetcher) receive(ctx context.Context) error {
 	r := kmsg.NewPtrFetchResponse()
-	r.Version = n.session.version
-	buf, err := n.conn.receive(ctx, r)
+	r.Version = f.session.version
+	buf, err := f.conn.receive(ctx, r)
 	if err != nil {
 		return err
 	}
-	defer n.buffers.put(buf)
+	defer f.buffers.put(buf)
 	now := time.Now()
-	n.inFlight, n.throttled = false, now.Add(min(time.Duration(r.ThrottleMillis)*time.Millisecond, throttleMax))
+	f.inFlight = false
+	f.throttledUntil = now.Add(min(time.Duration(r.ThrottleMillis)*time.Millisecond, throttleMax))
+	sessionLost := r.ErrorCode == kerr.FetchSessionIDNotFound.Code || r.ErrorCode == kerr.InvalidFetchSessionEpoch.Code
 	switch code := r.ErrorCode; {
 	case code == 0:
-	case n.session.epoch != 0 && (code == kerr.FetchSessionIDNotFound.Code || code == kerr.InvalidFetchSessionEpoch.Code):
-		n.session.renew()
+	case f.session.epoch != 0 && sessionLost:
+		f.session.reset()
 		return nil
 	default:
 		return fmt.Errorf("fetch: %w", kerr.ErrorForCode(code))
 	}
-	n.session.answered(r.SessionID)
-	if r.ThrottleMillis > 0 && len(r.Topics) == 0 && n.probes() {
-		n.session.renew() // Kafka withholds all partitions from a throttled response
+	f.session.advance(r.SessionID)
+	if r.ThrottleMillis > 0 && len(r.Topics) == 0 && f.hasProbingTask() {
+		f.session.reset() // Kafka withholds all partitions from a throttled response
 	}
-	h := n.read(r)
-	n.pace.spend(h.bytes, now)
-	if h.bytes >= aheadBytesMin && n.mayFetchAhead(h) {
-		if err := n.send(); err != nil {
+	results := f.readResponse(r)
+	f.limiter.record(results.bytes, now)
+	if results.bytes >= prefetchBytesMin && f.mayPrefetch(results) {
+		if err := f.send(); err != nil {
 			return err
 		}
 	}
-	if err := n.conclude(ctx, h.probes); err != nil {
+	if err := f.resolveProbes(ctx, results.probes); err != nil {
 		return err
 	}
-	n.appendAll(ctx, h.pieces)
-	n.publish(h, now)
+	f.appendAll(ctx, results.appends)
+	f.updateProgress(results, now)
 	return nil
 }
 
-func (n *lane) probes() bool {
-	return slices.ContainsFunc(n.tasks, func(t *task) bool { return t.stage == probing })
+func (f *fetcher) hasProbingTask() bool {
+	return slices.ContainsFunc(f.tasks, func(t *task) bool { return t.stage == probing })
 }
 
-// mayFetchAhead reports whether prepare would change nothing, so that the source can work on the next fetch during the appends.
-func (n *lane) mayFetchAhead(h *harvest) bool {
-	from, _ := n.pace.allowance()
-	n.dropCommitted()
-	if n.uncommittedBytes+h.bytes > uncommittedBytesMax || later(from, n.throttled).After(time.Now()) || n.expired() ||
-		slices.ContainsFunc(n.tasks, func(t *task) bool { return t.stage != copying || !t.fetchable() }) {
+// mayPrefetch reports whether the next fetch can be sent before results are appended, so that the source works in
+// parallel with the appends. A prefetch bypasses prepare, so it is allowed only if there is nothing to wait for and the
+// set of tasks is unchanged.
+func (f *fetcher) mayPrefetch(results *fetchResults) bool {
+	from, _ := f.limiter.allowance()
+	f.dropCommitted()
+	mustWait := f.uncommittedBytes+results.bytes > uncommittedBytesMax || later(from, f.throttledUntil).After(time.Now())
+	if mustWait || f.sessionExpired() ||
+		slices.ContainsFunc(f.tasks, func(t *task) bool { return t.stage != copying || !t.fetchable() }) {
 		return false
 	}
-	n.queue.Lock()
-	defer n.queue.Unlock()
-	return len(n.inbox) == 0
+	f.queue.Lock()
+	defer f.queue.Unlock()
+	return len(f.inbox) == 0
 }

@@ -12,96 +12,101 @@ import (
 )
 
 const (
-	// lanesMax is how many connections a link has to one broker. Each has one fetch in flight, and on a long line the source's
-	// socket buffer limits each.
-	lanesMax = 8
-	// complainEvery is how often a link logs that partitions are not copied.
-	complainEvery = time.Minute
+	// fetchersPerBroker is the maximum number of a mirror's fetchers from this node to one source broker. Several are
+	// needed on a network with high latency: a connection has only one fetch in flight, and the source's socket buffer
+	// limits its throughput.
+	fetchersPerBroker = 8
+	// warnInterval is the minimum time between two warnings about partitions that keep failing.
+	warnInterval = time.Minute
 )
 
-// link is one mirror's share of a node. Its goroutine finds the source's leaders for the tasks that wait.
-type link struct {
+// manager runs the fetchers of one mirror on this node. New and failed tasks wait in its queue, until its goroutine has
+// looked up their leaders at the source and assigned them to fetchers.
+type manager struct {
 	*Service
-	mirror *meta.Mirror
-	pace   pace
-	wake   chan struct{}
-	cancel context.CancelFunc
-	group  sync.WaitGroup
+	mirror  *meta.Mirror
+	limiter rateLimiter
+	wake    chan struct{}
+	cancel  context.CancelFunc
+	group   sync.WaitGroup
 
-	// These belong to the link's goroutine. options is nil until the first connection.
-	options    *client.Options
-	control    *conn
-	brokers    []string // as the source has advertised them
-	dials      int
-	complained time.Time
+	// These fields belong to the manager's goroutine.
+	options      *client.Options // nil until the first connection
+	metadataConn *conn           // for Metadata requests; nil if not connected
+	brokers      []string        // the addresses in the source's last Metadata response
+	dials        int             // counts connection attempts, to rotate through the addresses
+	lastWarning  time.Time
 
 	queue struct {
-		sync.Mutex // a leaf
+		sync.Mutex // no other lock is taken while this one is held
 		waiting    []*task
-		lanes      map[string][]*lane // by the broker's address
+		fetchers   map[string][]*fetcher // by the broker's address
 	}
 }
 
-func newLink(s *Service, m *meta.Mirror) *link {
-	l := &link{Service: s, mirror: m, wake: make(chan struct{}, 1)}
-	l.queue.lanes = make(map[string][]*lane)
-	return l
+func newManager(s *Service, mirror *meta.Mirror) *manager {
+	m := &manager{Service: s, mirror: mirror, wake: make(chan struct{}, 1)}
+	m.queue.fetchers = make(map[string][]*fetcher)
+	return m
 }
 
-func (l *link) start(ctx context.Context) {
-	ctx, l.cancel = context.WithCancel(ctx)
-	l.group.Go(func() { l.run(ctx) })
+func (m *manager) start(ctx context.Context) {
+	ctx, m.cancel = context.WithCancel(ctx)
+	m.group.Go(func() { m.run(ctx) })
 }
 
-// stop returns when the link and its lanes have ended. Its tasks may go to another link then.
-func (l *link) stop() {
-	l.cancel()
-	l.group.Wait()
-	l.unsettle(l.mirror.Name)
+// stop ends the manager and its fetchers, and waits for them. Afterwards the tasks may be given to another manager.
+func (m *manager) stop() {
+	m.cancel()
+	m.group.Wait()
+	m.markStopped(m.mirror.Name)
 }
 
-// offer hands tasks to the link, and has it look at all that wait.
-func (l *link) offer(tasks ...*task) {
-	l.queue.Lock()
-	defer l.queue.Unlock()
-	l.queue.waiting = append(l.queue.waiting, tasks...)
-	signal(l.wake)
+// enqueue adds tasks to the queue, and wakes the manager. Without tasks, it only makes the manager examine the queue
+// again.
+func (m *manager) enqueue(tasks ...*task) {
+	m.queue.Lock()
+	defer m.queue.Unlock()
+	m.queue.waiting = append(m.queue.waiting, tasks...)
+	signal(m.wake)
 }
 
-func (l *link) run(ctx context.Context) {
-	defer l.hangUp()
+// run is the manager's goroutine.
+func (m *manager) run(ctx context.Context) {
+	defer m.closeMetadataConn()
 	retry := time.NewTimer(0)
 	defer retry.Stop()
 	for ctx.Err() == nil {
-		due, next := l.takeDue(time.Now())
+		due, next := m.takeDue(time.Now())
 		if len(due) > 0 {
-			l.route(ctx, due)
+			m.route(ctx, due)
 			continue
 		}
-		l.followStarts(ctx)
+		m.advanceLogStarts(ctx)
 		retry.Stop()
 		if !next.IsZero() {
 			retry.Reset(time.Until(next))
 		}
 		select {
-		case <-l.wake:
+		case <-m.wake:
 		case <-retry.C:
 		case <-ctx.Done():
 		}
 	}
 }
 
-// takeDue takes the waiting tasks whose time has come, and returns the time of the next; zero if there is none. A halted task waits
-// for new metadata.
-func (l *link) takeDue(now time.Time) (due []*task, next time.Time) {
-	l.queue.Lock()
-	defer l.queue.Unlock()
-	l.queue.waiting = slices.DeleteFunc(l.queue.waiting, func(t *task) bool {
+// takeDue removes the tasks whose backoff is over from the queue, and returns them. next is when the next of the
+// remaining tasks is due, or zero. Ended tasks are dropped, and halted tasks stay queued until the metadata clears the
+// halt.
+func (m *manager) takeDue(now time.Time) (due []*task, next time.Time) {
+	m.queue.Lock()
+	defer m.queue.Unlock()
+	m.queue.waiting = slices.DeleteFunc(m.queue.waiting, func(t *task) bool {
 		switch {
 		case t.ended.Load():
 			return true
-		case t.p.State().Mirrored.Halt != "":
-		case t.retryAt.Sub(now) < backoffMin/2: // those that failed together stay together
+		case t.partition.State().Mirrored.Halt != "":
+		case t.retryAt.Sub(now) < backoffMin/2: // the tolerance lets tasks that failed together retry together
 			due = append(due, t)
 			return true
 		case next.IsZero() || t.retryAt.Before(next):
@@ -112,67 +117,79 @@ func (l *link) takeDue(now time.Time) (due []*task, next time.Time) {
 	return due, next
 }
 
-// giveBack ends the attempts of tasks that have a problem, and lets them wait.
-func (l *link) giveBack(tasks []*task) {
+// retryLater records the errors of failed tasks, and queues the tasks for a new attempt after a backoff.
+func (m *manager) retryLater(tasks []*task) {
 	for _, t := range tasks {
-		l.fail(t, t.problem)
+		m.recordFailure(t, t.err)
 	}
-	l.offer(tasks...)
+	m.enqueue(tasks...)
 }
 
-// assign gives tasks to the lanes of a broker: each to a new lane, or to the one with the fewest.
-func (l *link) assign(ctx context.Context, address string, tasks []*task) {
-	l.queue.Lock()
-	defer l.queue.Unlock()
+// assign distributes tasks among the fetchers of the source broker at address. Each task gets a new fetcher until there
+// are fetchersPerBroker of them, and after that the fetcher with the fewest tasks.
+func (m *manager) assign(ctx context.Context, address string, tasks []*task) {
+	m.queue.Lock()
+	defer m.queue.Unlock()
 	for _, t := range tasks {
-		if len(l.queue.lanes[address]) < lanesMax {
-			n := &lane{link: l, address: address, options: l.options}
-			l.queue.lanes[address] = append(l.queue.lanes[address], n)
-			l.group.Go(func() { n.run(ctx) })
+		if len(m.queue.fetchers[address]) < fetchersPerBroker {
+			f := &fetcher{manager: m, address: address, options: m.options}
+			m.queue.fetchers[address] = append(m.queue.fetchers[address], f)
+			m.group.Go(func() { f.run(ctx) })
 		}
-		n := slices.MinFunc(l.queue.lanes[address], func(a, b *lane) int { return a.load - b.load })
-		n.inbox, n.load = append(n.inbox, t), n.load+1
+		f := slices.MinFunc(m.queue.fetchers[address], func(a, b *fetcher) int { return a.taskCount - b.taskCount })
+		f.inbox = append(f.inbox, t)
+		f.taskCount++
 	}
 }
 
-// collect returns the tasks that were assigned to a lane, which keeps so many others. A lane that has none then, or that ends, gets no more.
-func (l *link) collect(n *lane, kept int, ends bool) []*task {
-	l.queue.Lock()
-	defer l.queue.Unlock()
-	tasks := n.inbox
-	n.inbox, n.load = nil, kept+len(tasks)
-	if ends || n.load == 0 {
-		l.queue.lanes[n.address] = slices.DeleteFunc(l.queue.lanes[n.address], func(other *lane) bool { return other == n })
-		if len(l.queue.lanes[n.address]) == 0 {
-			delete(l.queue.lanes, n.address)
+// takeAssigned empties a fetcher's inbox, and returns the tasks. kept is the number of tasks that the fetcher has
+// already. A fetcher that is exiting, or has no task at all, is unregistered under the same lock, so that no task is
+// ever assigned to a fetcher that has exited.
+func (m *manager) takeAssigned(f *fetcher, kept int, exiting bool) []*task {
+	m.queue.Lock()
+	defer m.queue.Unlock()
+	tasks := f.inbox
+	f.inbox = nil
+	f.taskCount = kept + len(tasks)
+	if exiting || f.taskCount == 0 {
+		m.queue.fetchers[f.address] = slices.DeleteFunc(m.queue.fetchers[f.address], func(other *fetcher) bool {
+			return other == f
+		})
+		if len(m.queue.fetchers[f.address]) == 0 {
+			delete(m.queue.fetchers, f.address)
 		}
 	}
 	return tasks
 }
 
-// followStarts deletes the records that the source has deleted. Lanes wake the link while there are any, and so does new metadata.
-func (l *link) followStarts(ctx context.Context) {
-	m := l.image.Load().Mirrors.ByName(l.mirror.Name)
-	if m == nil {
+// advanceLogStarts raises the local log start offsets towards the source's, so that records which the source has
+// deleted are deleted here too; rules.LogStart has the limits. Failures are ignored, because the fetchers keep waking
+// the manager while a local log start is behind.
+func (m *manager) advanceLogStarts(ctx context.Context) {
+	mirror := m.image.Load().Mirrors.ByName(m.mirror.Name)
+	if mirror == nil {
 		return
 	}
-	var changes []alteration
-	l.mu.Lock()
-	for p, t := range l.mu.tasks {
-		if g := &t.progress; t.mirror == m.Name && g.settled && g.sourceStart > p.State().Start {
-			a := alteration{t: t}
-			a.Topic, a.Partition, a.LeaderEpoch, a.Start = p.TopicID(), p.Name().Partition, g.epoch, g.sourceStart
+	var changes []logChange
+	m.mu.Lock()
+	for p, t := range m.mu.tasks {
+		if progress := &t.progress; t.mirror == mirror.Name && progress.verified && progress.sourceStart > p.State().Start {
+			a := logChange{task: t}
+			a.Topic = p.TopicID()
+			a.Partition = p.Name().Partition
+			a.LeaderEpoch = progress.epoch
+			a.Start = progress.sourceStart
 			changes = append(changes, a)
 		}
 	}
-	l.mu.Unlock()
+	m.mu.Unlock()
 	needed := changes[:0]
 	for _, a := range changes {
-		kept, _, _ := m.Checkpoint.Bounds(a.Topic, a.Partition)
-		a.Start = rules.FollowStart(a.Start, a.t.p.Offsets().HighWatermark, kept)
-		if a.Start > a.t.p.State().Start {
+		kept, _, _ := mirror.Checkpoint.Bounds(a.Topic, a.Partition)
+		a.Start = rules.LogStart(a.Start, a.task.partition.Offsets().HighWatermark, kept)
+		if a.Start > a.task.partition.State().Start {
 			needed = append(needed, a)
 		}
 	}
-	l.alter(ctx, needed)
+	m.submitChanges(ctx, needed)
 }

@@ -9,54 +9,57 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// operation is a kind of request. The numbers are sent.
+// operation is the type of a request to a leader. The values are part of the wire format.
 type operation int8
 
 const (
 	opReport operation = iota + 1
 	opAwait
-	opFinish
-	opCheckCut
-	opCut
+	opEndTransactions
+	opCheckTruncation
+	opTruncate
 	opCheckReversal
 	opEnds
 )
 
-// request asks a node about partitions that it leads in the image with an index. The answer has an outcome for each item.
+// request asks a node to run an operation on partitions that it leads. The response has one outcome for each item.
 type request struct {
 	op    operation
-	index uint64
+	index uint64 // of the sender's metadata image; the receiver first waits for that image
 	items []item
 }
 
+// item is one partition of a request, with the operation's arguments.
 type item struct {
 	ID
-	goal   Goal               // for opAwait; the checks and opCut use End
-	commit []model.ProducerID // for opFinish
+	goal   Goal               // for opAwait; opTruncate and the checks use only End
+	commit []model.ProducerID // for opEndTransactions
 }
 
-// verdict says whether a leader has done what was asked. The numbers are sent.
-type verdict int8
+// status says whether a leader has completed an operation on a partition. The values are part of the wire format.
+type status int8
 
 const (
-	again   verdict = iota // not yet; State.Error says why
-	done                   // it has
-	refused                // asking again will not help; State.Error says why
+	statusRetry   status = iota // not completed yet; State.Error says why
+	statusDone                  // completed
+	statusRefused               // failed permanently; State.Error says why
 )
 
+// outcome is a leader's result for one item. After opTruncate, State describes the log before the truncation.
 type outcome struct {
 	State
-	verdict verdict
-	// node is the leader, and file is where opCut has saved records. End is the end before the cut then.
-	node model.NodeID
-	file string
+	status status
+	node   model.NodeID // the leader; filled in by the sender of the request
+	file   string       // where opTruncate has saved the removed records
 }
 
-// The encodings have varints, and texts with their lengths. A later release may append fields.
+// Numbers are encoded as varints, and strings with a length prefix. A later release may append fields.
 //
-//	request  int16 0 | operation | index | count | for each item: uuid topic | partition | end | epoch | count | producers
-//	answer   int16 0 | count | for each outcome: verdict | led | phase | start | last stable | high watermark | end | source's end
-//	         | source's last stable | settled | source's epoch | lag, ms | bytes | lowest cut | error | file
+//	request   int16 0 | operation | index | count
+//	          for each item: uuid topic | partition | end | epoch | count | producers
+//	response  int16 0 | count
+//	          for each outcome: status | led | phase | start | last stable | high watermark | end | source's end |
+//	          source's last stable | verified | source's epoch | lag in ms | bytes | truncation floor | error | file
 
 func (r *request) encode() []byte {
 	w := codec.Value().Varints(int64(r.op), int64(r.index), int64(len(r.items)))
@@ -73,7 +76,10 @@ func decodeRequest(body []byte) (*request, error) {
 	f := codec.ReadValue(body)
 	r := &request{op: operation(f.Varint()), index: uint64(f.Varint())}
 	for n := f.VarintCount(); n > 0 && f.Err() == nil; n-- {
-		it := item{ID: ID{f.UUID(), model.Partition(f.Varint())}, goal: Goal{model.Offset(f.Varint()), model.LeaderEpoch(f.Varint())}}
+		it := item{
+			ID:   ID{f.UUID(), model.Partition(f.Varint())},
+			goal: Goal{model.Offset(f.Varint()), model.LeaderEpoch(f.Varint())},
+		}
 		for n := f.VarintCount(); n > 0 && f.Err() == nil; n-- {
 			it.commit = append(it.commit, model.ProducerID(f.Varint()))
 		}
@@ -85,44 +91,45 @@ func decodeRequest(body []byte) (*request, error) {
 	return r, nil
 }
 
-func encodeAnswer(all []outcome) []byte {
+func encodeResponse(all []outcome) []byte {
 	w := codec.Value().Varints(int64(len(all)))
 	for i := range all {
 		o := &all[i]
-		w = w.Varints(int64(o.verdict), flag(o.Led), int64(o.Phase), int64(o.Start), int64(o.LastStable), int64(o.HighWatermark), int64(o.End),
-			int64(o.SourceEnd), int64(o.SourceStable), flag(o.Settled), int64(o.SourceEpoch), o.Lag.Milliseconds(), o.Bytes)
-		w = w.Varints(int64(o.CutMin)).VarintText(o.Error).VarintText(o.file)
+		w = w.Varints(int64(o.status), boolToInt(o.Led), int64(o.Phase),
+			int64(o.Start), int64(o.LastStable), int64(o.HighWatermark), int64(o.End),
+			int64(o.SourceEnd), int64(o.SourceStable), boolToInt(o.Verified), int64(o.SourceEpoch), o.Lag.Milliseconds(), o.Bytes)
+		w = w.Varints(int64(o.TruncationFloor)).VarintText(o.Error).VarintText(o.file)
 	}
 	return w
 }
 
-func flag(set bool) int64 {
+func boolToInt(set bool) int64 {
 	if set {
 		return 1
 	}
 	return 0
 }
 
-// decodeAnswer decodes the answer to a request with a number of items.
-func decodeAnswer(body []byte, items int) ([]outcome, error) {
+// decodeResponse decodes a response, which must have exactly one outcome for each of the request's items.
+func decodeResponse(body []byte, items int) ([]outcome, error) {
 	f := codec.ReadValue(body)
 	if f.VarintCount() != items {
-		f.Fail(errors.New("it is not about the partitions that were asked for"))
+		f.Fail(errors.New("the number of partitions differs from the request's"))
 	}
 	offset := func() model.Offset { return model.Offset(f.Varint()) }
 	all := make([]outcome, items)
 	for i := range all {
-		all[i].verdict = verdict(f.Varint())
+		all[i].status = status(f.Varint())
 		all[i].State = State{
 			Led: f.Varint() != 0, Phase: model.MirrorPhase(f.Varint()),
 			Start: offset(), LastStable: offset(), HighWatermark: offset(), End: offset(),
-			SourceEnd: offset(), SourceStable: offset(), Settled: f.Varint() != 0, SourceEpoch: model.LeaderEpoch(f.Varint()),
-			Lag: time.Duration(f.Varint()) * time.Millisecond, Bytes: f.Varint(), CutMin: offset(), Error: f.VarintText(),
+			SourceEnd: offset(), SourceStable: offset(), Verified: f.Varint() != 0, SourceEpoch: model.LeaderEpoch(f.Varint()),
+			Lag: time.Duration(f.Varint()) * time.Millisecond, Bytes: f.Varint(), TruncationFloor: offset(), Error: f.VarintText(),
 		}
 		all[i].file = f.VarintText()
 	}
 	if err := f.Err(); err != nil {
-		return nil, fmt.Errorf("read its answer: %w", err)
+		return nil, fmt.Errorf("decode the response: %w", err)
 	}
 	return all, nil
 }

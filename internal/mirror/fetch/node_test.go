@@ -196,7 +196,7 @@ func (n *node) wantCopy() {
 	states := n.Report(n.t.Context(), mirror)
 	for p, l := range logs {
 		state := states[ID{topicID, model.Partition(p)}]
-		if !state.Settled || state.Start != l.start || state.HighWatermark != l.end || state.SourceEnd != l.end || state.Lag != 0 || state.Error != "" {
+		if !state.Verified || state.Start != l.start || state.HighWatermark != l.end || state.SourceEnd != l.end || state.Lag != 0 || state.Error != "" {
 			n.t.Fatalf("partition %d should have %d to %d: %+v, %+v", p, l.start, l.end, state, n.mirrored())
 		}
 		for _, e := range l.entries {
@@ -215,7 +215,7 @@ func (n *node) wantCopy() {
 // wantHalt checks that partition 0 has halted, and still has its records up to an end.
 func (n *node) wantHalt(reason string, end model.Offset) {
 	n.t.Helper()
-	if state, halt := n.state(), n.mirrored().Halt; !strings.Contains(halt, reason) || state.End != end || state.Settled {
+	if state, halt := n.state(), n.mirrored().Halt; !strings.Contains(halt, reason) || state.End != end || state.Verified {
 		n.t.Fatalf("want a halt with %q at %d: %q, %+v", reason, end, halt, state)
 	}
 }

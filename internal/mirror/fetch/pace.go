@@ -6,43 +6,48 @@ import (
 )
 
 const (
-	// responseBytesMax is what a fetch asks for. With its headers the response fits a buffer of 16 MiB.
+	// responseBytesMax and responseBytesMin bound the MaxBytes of a Fetch request. With its headers, a response of the
+	// maximum size fits a buffer of 16 MiB.
 	responseBytesMax = 15 << 20
 	responseBytesMin = 16 << 10
-	// paceCredit is how much idle time a link may make up for, so that round trips do not lower the rate.
-	paceCredit = 250 * time.Millisecond
+	// burstWindow is how much unused time the fetchers may make up for. Without it, the time spent on round trips would
+	// keep them below the configured rate.
+	burstWindow = 250 * time.Millisecond
 )
 
-// pace holds a link's lanes to the node's share of the mirror's rate.
-type pace struct {
-	mu   sync.Mutex // a leaf
-	rate float64    // bytes a second; 0 is unlimited
-	paid time.Time  // when all that was fetched is paid for
+// rateLimiter limits a manager's fetchers to this node's share of the mirror's rate. The size of a response is not
+// known in advance, so each response delays the following requests: at 1 MB/s, a response of 2 MB adds 2 s to
+// nextFetch.
+type rateLimiter struct {
+	mu        sync.Mutex // no other lock is taken while this one is held
+	rate      float64    // bytes per second; 0 is unlimited
+	nextFetch time.Time  // the earliest time for the next request
 }
 
-// setRate takes the share of a rate that some of all partitions have.
-func (p *pace) setRate(rate int64, some, all int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.rate = float64(rate) * float64(some) / float64(all)
+// setRate sets this node's share of the cluster-wide rate, in proportion to the partitions that the node leads.
+func (l *rateLimiter) setRate(rate int64, ledPartitions, allPartitions int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rate = float64(rate) * float64(ledPartitions) / float64(allPartitions)
 }
 
 // allowance returns when the next fetch may be sent, and how many bytes it may ask for.
-func (p *pace) allowance() (from time.Time, bytes int32) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.rate == 0 {
+func (l *rateLimiter) allowance() (from time.Time, bytes int32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.rate == 0 {
 		return time.Time{}, responseBytesMax
 	}
-	return p.paid, int32(min(max(p.rate/lanesMax, responseBytesMin), responseBytesMax))
+	return l.nextFetch, int32(min(max(l.rate/fetchersPerBroker, responseBytesMin), responseBytesMax))
 }
 
-func (p *pace) spend(bytes int, now time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.rate > 0 && bytes > 0 {
-		seconds := min(float64(bytes)/p.rate, (24 * time.Hour).Seconds())
-		p.paid = later(p.paid, now.Add(-paceCredit)).Add(time.Duration(seconds * float64(time.Second)))
+// record charges the bytes of a response against the rate.
+func (l *rateLimiter) record(bytes int, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.rate > 0 && bytes > 0 {
+		seconds := min(float64(bytes)/l.rate, (24 * time.Hour).Seconds())
+		l.nextFetch = later(l.nextFetch, now.Add(-burstWindow)).Add(time.Duration(seconds * float64(time.Second)))
 	}
 }
 

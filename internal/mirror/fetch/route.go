@@ -19,147 +19,158 @@ import (
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 )
 
-// missingMax is how long the source has to deny a partition before that counts as deleted: a broker's metadata may lag.
-const missingMax = 10 * time.Second
+// deletedAfter is how long a partition must be missing from the source's metadata before it counts as deleted. One
+// response is not enough, because a broker's metadata may be stale.
+const deletedAfter = 10 * time.Second
 
 var (
-	errUncommitted = errors.New("its replicas here have not committed what was copied")
-	errHalted      = errors.New("it has halted")
+	errUncommitted = errors.New("the copied records are not yet replicated in this cluster")
+	errHalted      = errors.New("the partition has halted")
 )
 
-// route begins an attempt for each task, and gives it to a lane of the source's leader. Those that fail wait again.
-func (l *link) route(ctx context.Context, tasks []*task) {
+// route starts a new attempt for each task, and assigns the task to a fetcher for its leader at the source. Tasks that
+// cannot start return to the queue.
+func (m *manager) route(ctx context.Context, tasks []*task) {
 	for _, t := range tasks {
-		t.attempt = attempt{epoch: t.p.State().LeaderEpoch, sourceEpoch: model.NoLeaderEpoch, sent: model.NoOffset}
+		t.attempt = attempt{epoch: t.partition.State().LeaderEpoch, sourceEpoch: model.NoLeaderEpoch, sent: model.NoOffset}
 	}
-	addresses, changes := l.locate(ctx, tasks)
-	l.alter(ctx, changes)
+	addresses, changes := m.findLeaders(ctx, tasks)
+	m.submitChanges(ctx, changes)
 	for _, a := range changes {
-		a.t.problem = a.err
+		a.task.err = a.err
 		if a.err == nil && a.Halt != nil {
-			a.t.problem = errHalted
+			a.task.err = errHalted
 		}
 	}
 	var failed []*task
 	ready := make(map[string][]*task)
 	for _, t := range tasks {
-		if t.problem == nil {
-			t.problem = t.begin()
+		if t.err == nil {
+			t.err = t.begin()
 		}
-		if t.problem != nil {
+		if t.err != nil {
 			failed = append(failed, t)
 		} else {
 			ready[addresses[t]] = append(ready[addresses[t]], t)
 		}
 	}
-	l.complain(ctx, tasks)
+	m.warnAboutFailures(ctx, tasks)
 	for address, some := range ready {
-		l.assign(ctx, address, some)
+		m.assign(ctx, address, some)
 	}
-	l.giveBack(failed)
+	m.retryLater(failed)
 }
 
-// begin takes the leader epoch and the end for an attempt, once the whole log is committed.
+// begin records the local leader epoch and log end from which the attempt starts. It fails unless this node leads the
+// partition and the whole log is committed.
 func (t *task) begin() error {
-	role := t.p.State()
-	o, err := t.p.Visible(role.LeaderEpoch)
+	role := t.partition.State()
+	o, err := t.partition.Visible(role.LeaderEpoch)
 	switch {
 	case err != nil:
 		return err
 	case o.HighWatermark < o.End:
 		return errUncommitted
 	case role.LeaderEpoch != t.epoch && role.LeaderEpoch != role.Mirrored.Floor:
-		return errNewEpoch // other than by a raise
+		return errNewEpoch // a rise to Floor is expected: findLeaders may have just requested it
 	}
-	t.epoch, t.common = role.LeaderEpoch, o.End
+	t.epoch = role.LeaderEpoch
+	t.common = o.End
 	return nil
 }
 
-// complain logs a problem that has lasted for some seconds.
-func (l *link) complain(ctx context.Context, tasks []*task) {
+// warnAboutFailures logs a warning if any of the tasks has failed ten times in a row, which takes a few seconds. It
+// logs at most once per warnInterval.
+func (m *manager) warnAboutFailures(ctx context.Context, tasks []*task) {
 	lasting := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.failures < 10 })
-	if len(lasting) == 0 || time.Since(l.complained) < complainEvery || ctx.Err() != nil {
+	if len(lasting) == 0 || time.Since(m.lastWarning) < warnInterval || ctx.Err() != nil {
 		return
 	}
-	l.complained = time.Now()
-	l.mu.Lock()
-	problem := lasting[0].progress.problem
-	l.mu.Unlock()
-	l.Logger.Warn("Partitions of a mirror are not copied; the node keeps trying", "mirror", l.mirror.Name, "partitions", len(lasting),
-		"first", lasting[0].p.Name(), "error", problem)
+	m.lastWarning = time.Now()
+	m.mu.Lock()
+	problem := lasting[0].progress.lastError
+	m.mu.Unlock()
+	m.Logger.Warn("Partitions of a mirror are not copied; the node keeps trying",
+		"mirror", m.mirror.Name, "partitions", len(lasting), "first", lasting[0].partition.Name(), "error", problem)
 }
 
-// locate returns the addresses of the tasks' leaders at the source, and the changes that the metadata needs first. It sets
-// the problems of tasks that have neither.
-func (l *link) locate(ctx context.Context, tasks []*task) (addresses map[*task]string, changes []alteration) {
+// findLeaders returns the address of each task's leader at the source, and sets the error of tasks that have to retry.
+// It also returns the changes to submit before fetching: halts, and raises of local leader epochs that are less than
+// controller.EpochLead above the source's.
+func (m *manager) findLeaders(ctx context.Context, tasks []*task) (addresses map[*task]string, changes []logChange) {
 	names := make(map[string]bool)
 	for _, t := range tasks {
-		names[t.p.Name().Topic] = true
+		names[t.partition.Name().Topic] = true
 	}
-	r, err := l.askMetadata(ctx, slices.Sorted(maps.Keys(names)))
+	r, err := m.fetchMetadata(ctx, slices.Sorted(maps.Keys(names)))
 	if err != nil {
 		_, other := errors.AsType[*otherClusterError](err)
 		for _, t := range tasks {
-			t.problem = err
+			t.err = err
 			if other {
-				changes = append(changes, halting(t, err.Error()+"; give the right address with chronik mirror update, and resume"))
+				changes = append(changes, haltChange(t,
+					err.Error()+"; give the right address with chronik mirror update, and resume"))
 			}
 		}
 		return nil, changes
 	}
-	source := viewOf(r)
-	l.brokers = slices.Sorted(maps.Values(source.brokers))
+	source := indexMetadata(r)
+	m.brokers = slices.Sorted(maps.Values(source.brokers))
 	addresses = make(map[*task]string, len(tasks))
 	for _, t := range tasks {
 		var halt string
-		addresses[t], halt, t.problem = source.find(t)
+		addresses[t], halt, t.err = source.findLeader(t)
 		switch {
 		case halt != "":
-			changes = append(changes, halting(t, halt+rules.Remedy))
-		case t.problem == nil && int64(t.epoch) < int64(max(t.sourceEpoch, 0))+controller.EpochLead:
-			changes = append(changes, alteration{t: t, MirroredLogChange: t.change()})
+			changes = append(changes, haltChange(t, halt+rules.Remedy))
+		case t.err == nil && int64(t.epoch) < int64(max(t.sourceEpoch, 0))+controller.EpochLead:
+			// Even an empty change carries the source's epoch, and so makes the controller raise the local one.
+			changes = append(changes, logChange{task: t, MirroredLogChange: t.newChange()})
 		}
 	}
 	return addresses, changes
 }
 
-// askMetadata asks the broker of the last time, or else the next of the bootstrap servers and known brokers. Only a
-// bootstrap server yields an *otherClusterError, since another cluster may have got a former broker's address.
-func (l *link) askMetadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error) {
-	if l.control != nil {
-		if r, err := l.control.metadata(l.mirror.SourceID, topics); err == nil && len(r.Brokers) > 0 {
+// fetchMetadata requests the source's metadata for topics. It uses the open connection if that works, and otherwise
+// tries the next address among the bootstrap servers and the known brokers.
+//
+// An *otherClusterError halts partitions, so it is returned only for a bootstrap server. The address of a former broker
+// may legitimately belong to another cluster by now.
+func (m *manager) fetchMetadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error) {
+	if m.metadataConn != nil {
+		if r, err := m.metadataConn.metadata(m.mirror.SourceID, topics); err == nil && len(r.Brokers) > 0 {
 			return r, nil
 		}
-		l.hangUp()
+		m.closeMetadataConn()
 	}
-	if l.options == nil {
-		o, err := l.Connect(l.mirror)
+	if m.options == nil {
+		o, err := m.Connect(m.mirror)
 		if err != nil {
 			return nil, err
 		}
-		l.options = &o
+		m.options = &o
 	}
-	known := slices.Concat(l.options.Servers, l.brokers)
+	known := slices.Concat(m.options.Servers, m.brokers)
 	if len(known) == 0 {
 		return nil, errors.New("the mirror has no address of its source")
 	}
-	address := known[l.dials%len(known)]
-	l.dials++
+	address := known[m.dials%len(known)]
+	m.dials++
 	var r *kmsg.MetadataResponse
-	c, err := dial(ctx, l.options, address, l.buffers)
+	c, err := dial(ctx, m.options, address, m.buffers)
 	if err == nil {
-		l.control = c
-		r, err = c.metadata(l.mirror.SourceID, topics)
+		m.metadataConn = c
+		r, err = c.metadata(m.mirror.SourceID, topics)
 	}
 	if err == nil && len(r.Brokers) == 0 {
-		err = errors.New("it knows no brokers yet")
+		err = errors.New("the Metadata response lists no brokers yet")
 	}
 	if err == nil {
 		return r, nil
 	}
-	l.hangUp()
-	if !slices.Contains(l.options.Servers, address) {
-		err = errors.New(err.Error())
+	m.closeMetadataConn()
+	if !slices.Contains(m.options.Servers, address) {
+		err = errors.New(err.Error()) // keeps the text, but drops the type *otherClusterError
 	}
 	return nil, atBroker(address, err)
 }
@@ -168,23 +179,25 @@ func atBroker(address string, err error) error {
 	return fmt.Errorf("the source's broker at %s: %w", address, err)
 }
 
-func (l *link) hangUp() {
-	if l.control != nil {
-		l.control.close()
-		l.control = nil
+func (m *manager) closeMetadataConn() {
+	if m.metadataConn != nil {
+		m.metadataConn.close()
+		m.metadataConn = nil
 	}
 }
 
-// sourceView is a Metadata response, indexed.
-type sourceView struct {
+// sourceMetadata is a Metadata response of the source, indexed for lookups.
+type sourceMetadata struct {
 	brokers    map[int32]string
 	topics     map[string]*kmsg.MetadataResponseTopic
 	partitions map[model.TopicPartition]*kmsg.MetadataResponseTopicPartition
 }
 
-func viewOf(r *kmsg.MetadataResponse) *sourceView {
-	v := &sourceView{
-		make(map[int32]string), make(map[string]*kmsg.MetadataResponseTopic), make(map[model.TopicPartition]*kmsg.MetadataResponseTopicPartition),
+func indexMetadata(r *kmsg.MetadataResponse) *sourceMetadata {
+	v := &sourceMetadata{
+		brokers:    make(map[int32]string),
+		topics:     make(map[string]*kmsg.MetadataResponseTopic),
+		partitions: make(map[model.TopicPartition]*kmsg.MetadataResponseTopicPartition),
 	}
 	for _, b := range r.Brokers {
 		v.brokers[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
@@ -201,38 +214,44 @@ func viewOf(r *kmsg.MetadataResponse) *sourceView {
 	return v
 }
 
-// find sets a task's source id and epoch, and returns its leader's address, or why it has to halt, or why to wait.
-func (v *sourceView) find(t *task) (address, halt string, _ error) {
-	name, mirrored := t.p.Name(), t.p.State().Mirror
-	topic, p := v.topics[name.Topic], v.partitions[name]
+// findLeader returns the address of the task's leader at the source, and stores the source's topic id and leader epoch
+// in the task. If halt is not empty, the partition has to halt for that reason. Otherwise, an error means that the task
+// should retry.
+func (v *sourceMetadata) findLeader(t *task) (address, halt string, _ error) {
+	name := t.partition.Name()
+	mirrored := t.partition.State().Mirror
+	topic := v.topics[name.Topic]
+	p := v.partitions[name]
 	if topic == nil || mirrored == nil {
-		return "", "", errors.New("the source's metadata leaves its topic out")
+		return "", "", errors.New("the topic is missing from the source's Metadata response")
 	}
 	if code := topic.ErrorCode; code != 0 && code != kerr.UnknownTopicOrPartition.Code {
 		return "", "", sourceError(code)
 	}
 	t.sourceID = topic.TopicID
 	if none := (model.TopicID{}); t.sourceID != none && mirrored.SourceID != none && t.sourceID != mirrored.SourceID {
-		return "", fmt.Sprintf("the source's topic was deleted and created anew, with the id %s", t.sourceID), nil
+		return "", fmt.Sprintf("the source's topic was deleted and recreated, with the id %s", t.sourceID), nil
 	}
 	if p == nil {
-		t.missing = cmp.Or(t.missing, time.Now())
-		if time.Since(t.missing) >= missingMax {
-			t.missing, halt = time.Time{}, "the source has deleted the topic"
+		t.missingSince = cmp.Or(t.missingSince, time.Now())
+		if time.Since(t.missingSince) >= deletedAfter {
+			t.missingSince = time.Time{}
+			halt = "the source has deleted the topic"
 		}
-		return "", halt, errors.New("the source does not have it")
+		return "", halt, errors.New("the partition does not exist at the source")
 	}
-	t.missing, t.sourceEpoch = time.Time{}, model.LeaderEpoch(p.LeaderEpoch)
+	t.missingSince = time.Time{}
+	t.sourceEpoch = model.LeaderEpoch(p.LeaderEpoch)
 	if address = v.brokers[p.Leader]; address == "" {
-		return "", "", errors.New("it has no leader at the source")
+		return "", "", errors.New("the partition has no leader at the source")
 	}
 	return address, "", nil
 }
 
-// sourceError returns the error for a code in a response of the source.
+// sourceError converts an error code from the source into an error for the operator.
 func sourceError(code int16) error {
 	if code == kerr.TopicAuthorizationFailed.Code {
-		return errors.New("the source denies the mirror's user this topic; allow it READ and DESCRIBE there")
+		return errors.New("topic authorization failed at the source; grant the mirror's user READ and DESCRIBE there")
 	}
 	return fmt.Errorf("the source answers %w", kerr.ErrorForCode(code))
 }

@@ -12,58 +12,62 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// Handle serves membership.KindMirrorLeaders.
+// Handle serves a request of the kind membership.KindMirrorLeaders, which the active controller sends to the leaders of
+// mirrored partitions.
 func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
 	r, err := decodeRequest(body)
 	if err != nil {
 		return nil, err
 	}
 	outcomes, err := s.serve(ctx, r)
-	return encodeAnswer(outcomes), err
+	return encodeResponse(outcomes), err
 }
 
 // serve carries out a request for partitions that this node leads.
 func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 	if _, err := s.Relay.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= r.index }); err != nil {
-		return nil, fmt.Errorf("its metadata lags: %w", err)
+		return nil, fmt.Errorf("wait for the leader's metadata to catch up: %w", err)
 	}
 	switch r.op {
 	case opReport:
-		return s.each(r.items, func(p *partition.Partition, _ *item) outcome {
-			return outcome{State: s.stateOf(p, time.Now()), verdict: done}
+		return s.forEachPartition(r.items, func(p *partition.Partition, _ *item) outcome {
+			return outcome{State: s.stateOf(p, time.Now()), status: statusDone}
 		}), nil
 	case opAwait:
 		watch := partition.NewWatch()
-		return s.each(r.items, func(p *partition.Partition, it *item) outcome { return s.await(ctx, p, it.goal, watch) }), nil
-	case opFinish:
-		return s.finish(ctx, r.items), nil
+		return s.forEachPartition(r.items, func(p *partition.Partition, it *item) outcome {
+			return s.await(ctx, p, it.goal, watch)
+		}), nil
+	case opEndTransactions:
+		return s.endTransactions(ctx, r.items), nil
 	case opEnds:
-		return s.each(r.items, func(p *partition.Partition, _ *item) outcome { return s.end(p) }), nil
-	case opCut:
-		return s.cut(ctx, r.items), nil
-	case opCheckCut, opCheckReversal:
-		check := (*partition.Partition).CheckCut
+		return s.forEachPartition(r.items, func(p *partition.Partition, _ *item) outcome { return s.committedEnd(p) }), nil
+	case opTruncate:
+		return s.truncate(ctx, r.items), nil
+	case opCheckTruncation, opCheckReversal:
+		check := (*partition.Partition).CheckTruncation
 		if r.op == opCheckReversal {
 			check = (*partition.Partition).CheckReversal
 		}
-		return s.each(r.items, func(p *partition.Partition, it *item) outcome {
+		return s.forEachPartition(r.items, func(p *partition.Partition, it *item) outcome {
 			if err := cmp.Or(p.CheckLeader(model.NoLeaderEpoch), check(p, it.goal.End)); err != nil {
 				return refusal(err.Error())
 			}
-			return outcome{verdict: done}
+			return outcome{status: statusDone}
 		}), nil
 	}
 	return nil, fmt.Errorf("operation %d on mirrored partitions is not known", r.op)
 }
 
-// each runs a function on the items' partitions, in order.
-func (s *Service) each(items []item, do func(*partition.Partition, *item) outcome) []outcome {
+// forEachPartition calls do for each item's partition, in order, and returns the outcomes. A partition that is not open
+// on this node gets statusRetry.
+func (s *Service) forEachPartition(items []item, do func(*partition.Partition, *item) outcome) []outcome {
 	outcomes := make([]outcome, len(items))
 	for i := range items {
 		if p := s.Relay.Partitions.Find(items[i].Topic, items[i].Partition); p != nil {
 			outcomes[i] = do(p, &items[i])
 		} else {
-			outcomes[i].State = unled(fmt.Sprintf("it is not open on node %d", s.Relay.Node))
+			outcomes[i].State = unknownState(fmt.Sprintf("the partition is not open on node %d", s.Relay.Node))
 		}
 	}
 	return outcomes
@@ -74,11 +78,15 @@ func (s *Service) stateOf(p *partition.Partition, now time.Time) State {
 	role := p.State()
 	o, err := p.Visible(role.LeaderEpoch)
 	if err != nil {
-		return unled(fmt.Sprintf("node %d: %v", s.Relay.Node, err))
+		return unknownState(fmt.Sprintf("node %d: %v", s.Relay.Node, err))
 	}
-	state := unled("")
-	state.Led, state.Start, state.LastStable, state.HighWatermark, state.End = true, o.Start, o.LastStable, o.HighWatermark, o.End
-	state.CutMin = max(o.Start, role.Remote.End)
+	state := unknownState("")
+	state.Led = true
+	state.Start = o.Start
+	state.LastStable = o.LastStable
+	state.HighWatermark = o.HighWatermark
+	state.End = o.End
+	state.TruncationFloor = max(o.Start, role.Remote.End)
 	if role.Mirror != nil {
 		state.Phase = role.Mirror.Phase
 	}
@@ -86,7 +94,7 @@ func (s *Service) stateOf(p *partition.Partition, now time.Time) State {
 	return state
 }
 
-// await waits until a partition has reached a goal, or will not.
+// await blocks until a partition has reached its goal, cannot reach it, or has another leader, or until ctx ends.
 func (s *Service) await(ctx context.Context, p *partition.Partition, goal Goal, watch *partition.Watch) outcome {
 	defer p.Unwatch(watch)
 	for {
@@ -98,13 +106,17 @@ func (s *Service) await(ctx context.Context, p *partition.Partition, goal Goal, 
 			return o
 		}
 		following, stopped := s.whyStopped(p)
-		compared := o.Settled && (o.SourceEpoch >= goal.SourceEpoch || o.SourceEpoch == model.NoLeaderEpoch)
+		epochReached := o.SourceEpoch >= goal.SourceEpoch || o.SourceEpoch == model.NoLeaderEpoch
+		verified := o.Verified && epochReached
+		awaitsCheck := following && !verified
+		needsFetcher := following || o.End < goal.End // otherwise local replication alone reaches the goal
 		switch {
-		case o.HighWatermark >= goal.End && (compared || !following):
-			o.verdict = done
+		case o.HighWatermark >= goal.End && !awaitsCheck:
+			o.status = statusDone
 			return o
-		case stopped != "" && (following || o.End < goal.End):
-			o.verdict, o.Error = refused, stopped
+		case stopped != "" && needsFetcher:
+			o.status = statusRefused
+			o.Error = stopped
 			return o
 		}
 		select {
@@ -112,27 +124,29 @@ func (s *Service) await(ctx context.Context, p *partition.Partition, goal Goal, 
 		case <-changed:
 		case <-ctx.Done():
 			if o.Error == "" {
-				o.Error = fmt.Sprintf("it is committed up to offset %d of %d", o.HighWatermark, goal.End)
+				o.Error = fmt.Sprintf("the log is committed up to offset %d of %d", o.HighWatermark, goal.End)
 			}
 			return o
 		}
 	}
 }
 
-// whyStopped says whether a partition is following, and why nothing is fetched for it; "" if something is.
+// whyStopped reports whether the partition's topic is in the following phase, and why the partition is not being
+// fetched. why is "" if nothing prevents fetching.
 func (s *Service) whyStopped(p *partition.Partition) (following bool, why string) {
 	role := p.State()
 	if role.Mirror == nil || role.Mirror.Phase != model.MirrorFollowing {
-		return false, "its topic does not follow a source"
+		return false, "the topic does not follow a source"
 	}
 	if m := s.Relay.Image().Mirrors.ByName(role.Mirror.Name); m != nil && m.Spec.Paused {
-		return true, "its mirror is paused; run chronik mirror resume " + m.Name
+		return true, "the mirror is paused; run chronik mirror resume " + m.Name
 	}
 	return true, role.Mirrored.Halt
 }
 
-// finish ends the open transactions of all partitions first, so that their commits overlap.
-func (s *Service) finish(ctx context.Context, items []item) []outcome {
+// endTransactions serves opEndTransactions. It appends the markers to all partitions before it waits for any of them,
+// so that the markers are replicated in parallel.
+func (s *Service) endTransactions(ctx context.Context, items []item) []outcome {
 	type ending struct {
 		epoch model.LeaderEpoch
 		end   model.Offset
@@ -146,13 +160,13 @@ func (s *Service) finish(ctx context.Context, items []item) []outcome {
 			endings[p] = ending{epoch, p.Offsets().End, err}
 		}
 	}
-	return s.each(items, func(p *partition.Partition, _ *item) outcome {
-		if !held(p) {
+	return s.forEachPartition(items, func(p *partition.Partition, _ *item) outcome {
+		if !isHeld(p) {
 			return refusal(notHeld)
 		}
 		e, found := endings[p]
 		if !found {
-			e.err = errors.New("it has just been opened")
+			e.err = errors.New("the partition has just been opened")
 		}
 		if e.err == nil {
 			e.err = p.WaitCommitted(ctx, e.end)
@@ -163,18 +177,18 @@ func (s *Service) finish(ctx context.Context, items []item) []outcome {
 		}
 		switch {
 		case e.err != nil:
-			state.Error = fmt.Sprintf("end its transactions: %v", e.err)
+			state.Error = fmt.Sprintf("end the open transactions: %v", e.err)
 		case state.Led && state.HighWatermark == state.End:
-			return outcome{State: state, verdict: done}
+			return outcome{State: state, status: statusDone}
 		}
 		return outcome{State: state}
 	})
 }
 
-// end tells where a held partition ends. It asks the log for open transactions, since the last stable offset does not
-// show one whose records are deleted.
-func (s *Service) end(p *partition.Partition) outcome {
-	if !held(p) {
+// committedEnd serves opEnds for one partition. It asks the log for its open transactions, because the last stable
+// offset does not reveal a transaction whose records have been deleted.
+func (s *Service) committedEnd(p *partition.Partition) outcome {
+	if !isHeld(p) {
 		return refusal(notHeld)
 	}
 	open := p.OpenTransactions(nil)
@@ -182,52 +196,59 @@ func (s *Service) end(p *partition.Partition) outcome {
 	switch {
 	case !o.Led:
 	case len(open) > 0:
-		return refusal(fmt.Sprintf("producer %d has an open transaction; let it end at the source, or abort it there", open[0].Producer))
+		return refusal(fmt.Sprintf("producer %d has an open transaction; let it end at the source, or abort it there",
+			open[0].Producer))
 	case o.HighWatermark == o.End:
-		o.verdict = done
+		o.status = statusDone
 	default:
-		o.Error = fmt.Sprintf("it is committed up to offset %d of %d", o.HighWatermark, o.End)
+		o.Error = fmt.Sprintf("the log is committed up to offset %d of %d", o.HighWatermark, o.End)
 	}
 	return o
 }
 
-const notHeld = "its topic is not held"
+const notHeld = "the topic is not held"
 
-func held(p *partition.Partition) bool {
+func isHeld(p *partition.Partition) bool {
 	m := p.State().Mirror
 	return m != nil && m.Phase == model.MirrorHeld
 }
 
-func refusal(why string) outcome { return outcome{State: unled(why), verdict: refused} }
+func refusal(why string) outcome { return outcome{State: unknownState(why), status: statusRefused} }
 
-// cut saves the partitions' records beyond the items' ends, and then has them all cut by one command.
-func (s *Service) cut(ctx context.Context, items []item) []outcome {
-	var changes []alteration
-	outcomes := s.each(items, func(p *partition.Partition, it *item) outcome {
-		if !held(p) {
+// truncate serves opTruncate. It saves each partition's records from the item's End on to a file, and then submits all
+// truncations to the controller together. A log is truncated when its leader applies the resulting metadata.
+func (s *Service) truncate(ctx context.Context, items []item) []outcome {
+	var changes []logChange
+	outcomes := s.forEachPartition(items, func(p *partition.Partition, it *item) outcome {
+		if !isHeld(p) {
 			return refusal(notHeld)
 		}
 		t := newTask(p.State().Mirror.Name, p)
-		t.epoch, t.common = p.State().LeaderEpoch, it.goal.End
+		t.epoch = p.State().LeaderEpoch
+		t.common = it.goal.End
 		o := outcome{State: s.stateOf(p, time.Now())}
 		if !o.Led {
 			return o
 		}
-		if err := p.CheckCut(t.common); err != nil && t.common < o.End {
+		if err := p.CheckTruncation(t.common); err != nil && t.common < o.End {
 			return refusal(err.Error())
 		}
-		a, file, err := s.cutting(t, o.End, "the mirror has gone back to an earlier state")
+		a, file, err := s.prepareTruncation(t, o.End, "the mirror has gone back to an earlier state")
 		if err != nil {
 			return refusal(err.Error())
 		}
-		changes, o.verdict, o.file = append(changes, a), done, file
+		changes = append(changes, a)
+		o.status = statusDone
+		o.file = file
 		return o
 	})
-	s.alter(ctx, changes)
+	s.submitChanges(ctx, changes)
+	// changes has one entry for each outcome with statusDone, in the same order.
 	for i := range outcomes {
-		if o := &outcomes[i]; o.verdict == done {
+		if o := &outcomes[i]; o.status == statusDone {
 			if err := changes[0].err; err != nil {
-				o.verdict, o.Error = again, err.Error()
+				o.status = statusRetry
+				o.Error = err.Error()
 			}
 			changes = changes[1:]
 		}
@@ -237,11 +258,13 @@ func (s *Service) cut(ctx context.Context, items []item) []outcome {
 
 // Local returns the states of the following partitions that this node leads, in no particular order.
 func (s *Service) Local() []LocalState {
-	image, now := s.Relay.Image(), time.Now()
+	image := s.Relay.Image()
+	now := time.Now()
 	var all []LocalState
-	for topic, p := range s.led(image) {
+	for topic, p := range s.ledPartitions(image) {
 		all = append(all, LocalState{
-			State: s.stateOf(p, now), Mirror: topic.Mirror.Name, Name: p.Name(), Halted: topic.MirroredOf(p.Name().Partition).Halt != "",
+			State: s.stateOf(p, now), Mirror: topic.Mirror.Name, Name: p.Name(),
+			Halted: topic.MirroredOf(p.Name().Partition).Halt != "",
 		})
 	}
 	return all

@@ -22,22 +22,22 @@ import (
 type Options struct {
 	// Relay has the node's id, metadata, partitions and connections.
 	Relay *relay.Relay
-	// Submit has the controller run a command, and returns when this node has applied the result.
+	// Submit runs a command on the controller, and returns when this node has applied the result.
 	Submit func(ctx context.Context, command controller.Command) (any, error)
-	// Connect says how to reach a mirror's source. Servers, TLS, SASL, ID and Dial are used.
+	// Connect returns the client options for a mirror's source. Only Servers, TLS, SASL, ID and Dial are used.
 	Connect func(*meta.Mirror) (client.Options, error)
-	// Dir is the data directory. Records that are cut are saved below it.
+	// Dir is the data directory. Truncated records are saved in its folder SavedDir.
 	Dir    string
 	FS     vfs.FS
 	Logger *slog.Logger
 }
 
-// Service is a node's fetchers, and its end of the requests to the leaders of mirrored partitions. Its methods may be
-// called concurrently.
+// Service runs a node's fetchers. It also sends and serves the controller's requests to the leaders of mirrored
+// partitions. Its methods may be called concurrently.
 type Service struct {
 	Options
-	buffers *buffers
-	// image is the newest that the partitions have applied, and applied signals a new one to Run.
+	buffers *bufferPool
+	// image is the newest metadata image that the partitions have applied. applied wakes Run when image changes.
 	image   atomic.Pointer[meta.Image]
 	applied chan struct{}
 
@@ -45,17 +45,18 @@ type Service struct {
 		sync.Mutex
 		// tasks has the following partitions that this node leads. Only Run changes it.
 		tasks map[*partition.Partition]*task
-		// changed is closed when a task has settled or the metadata has changed; nil if nobody waits for that.
+		// changed is closed when a task passes its divergence check or the metadata changes. It is created on demand.
 		changed chan struct{}
 	}
 }
 
 // New returns a service. It starts nothing.
 func New(o Options) *Service {
-	return &Service{Options: o, buffers: newBuffers(), applied: make(chan struct{}, 1)}
+	return &Service{Options: o, buffers: newBufferPool(), applied: make(chan struct{}, 1)}
 }
 
-// Apply takes a new image, after the partitions have. It does not block.
+// Apply passes a new metadata image to the service. The partitions must have applied the image already. Apply does not
+// block.
 func (s *Service) Apply(_ meta.Delta, image *meta.Image) {
 	s.image.Store(image)
 	if image.Mirrors != nil {
@@ -65,61 +66,67 @@ func (s *Service) Apply(_ meta.Delta, image *meta.Image) {
 
 // Run fetches for the following partitions that this node leads, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	links := make(map[string]*link)
+	managers := make(map[string]*manager)
 	for {
 		select {
 		case <-s.applied:
-			s.reconcile(ctx, s.image.Load(), links)
+			s.reconcile(ctx, s.image.Load(), managers)
 		case <-ctx.Done():
-			for _, l := range links {
-				l.stop()
+			for _, m := range managers {
+				m.stop()
 			}
 			return nil
 		}
 	}
 }
 
-// reconcile brings the tasks and the links in line with an image.
-func (s *Service) reconcile(ctx context.Context, image *meta.Image, links map[string]*link) {
-	all, fresh := s.updateTasks(image)
-	for name, l := range links {
-		if m := image.Mirrors.ByName(name); m == nil || len(all[name]) == 0 || !sameLink(l.mirror, m) {
-			l.stop()
-			delete(links, name)
+// reconcile updates the tasks to match an image. It runs one manager for each mirror that has tasks on this node and is
+// not paused, and replaces a manager whose settings have changed.
+func (s *Service) reconcile(ctx context.Context, image *meta.Image, managers map[string]*manager) {
+	all, added := s.updateTasks(image)
+	for name, m := range managers {
+		if mirror := image.Mirrors.ByName(name); mirror == nil || len(all[name]) == 0 || !sameFetchSettings(m.mirror, mirror) {
+			m.stop()
+			delete(managers, name)
 		}
 	}
-	for _, m := range image.Mirrors.All() {
-		l, tasks := links[m.Name], fresh[m.Name]
-		if l == nil {
-			if tasks = all[m.Name]; m.Spec.Paused || len(tasks) == 0 {
+	for _, mirror := range image.Mirrors.All() {
+		m := managers[mirror.Name]
+		tasks := added[mirror.Name]
+		if m == nil {
+			if tasks = all[mirror.Name]; mirror.Spec.Paused || len(tasks) == 0 {
 				continue
 			}
-			l = newLink(s, m)
+			m = newManager(s, mirror)
 		}
-		if m.Spec.Rate > 0 {
-			l.pace.setRate(m.Spec.Rate, len(all[m.Name]), followingPartitions(image, m.Name))
+		if mirror.Spec.Rate > 0 {
+			m.limiter.setRate(mirror.Spec.Rate, len(all[mirror.Name]), followingPartitions(image, mirror.Name))
 		}
-		l.offer(tasks...)
-		if links[m.Name] == nil {
-			links[m.Name] = l
-			l.start(ctx)
+		m.enqueue(tasks...)
+		if managers[mirror.Name] == nil {
+			managers[mirror.Name] = m
+			m.start(ctx)
 		}
 	}
 	s.broadcast()
 }
 
-// updateTasks returns the tasks by mirror: all, and those that are new.
-func (s *Service) updateTasks(image *meta.Image) (all, fresh map[string][]*task) {
-	all, fresh = make(map[string][]*task), make(map[string][]*task)
-	old := s.mu.tasks // needs no lock in its only writer
+// updateTasks creates a task for each following partition that this node has begun to lead, and marks obsolete tasks as
+// ended. It returns all current tasks and the added ones, both by mirror name.
+func (s *Service) updateTasks(image *meta.Image) (all, added map[string][]*task) {
+	all = make(map[string][]*task)
+	added = make(map[string][]*task)
+	old := s.mu.tasks // no lock is needed, because this goroutine is the only writer
 	next := make(map[*partition.Partition]*task, len(old))
-	for topic, p := range s.led(image) {
-		name, t := topic.Mirror.Name, old[p]
+	for topic, p := range s.ledPartitions(image) {
+		name := topic.Mirror.Name
+		t := old[p]
 		if t == nil || t.mirror != name {
 			t = newTask(name, p)
-			fresh[name] = append(fresh[name], t)
+			added[name] = append(added[name], t)
 		}
-		next[p], all[name] = t, append(all[name], t)
+		next[p] = t
+		all[name] = append(all[name], t)
 	}
 	for p, t := range old {
 		t.ended.Store(next[p] != t)
@@ -127,11 +134,12 @@ func (s *Service) updateTasks(image *meta.Image) (all, fresh map[string][]*task)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.tasks = next
-	return all, fresh
+	return all, added
 }
 
-// sameLink reports whether a link that was made for one state of a mirror serves another.
-func sameLink(a, b *meta.Mirror) bool {
+// sameFetchSettings reports whether two versions of a mirror agree in the settings that a manager reads only at its
+// start.
+func sameFetchSettings(a, b *meta.Mirror) bool {
 	return slices.Equal(a.Spec.Source, b.Spec.Source) && bytes.Equal(a.Login, b.Login) && a.SourceID == b.SourceID &&
 		a.Spec.Paused == b.Spec.Paused && a.Spec.Rate == b.Spec.Rate
 }
@@ -165,6 +173,7 @@ func (s *Service) broadcast() {
 	}
 }
 
+// signal sends a wake-up on a channel of capacity 1, unless one is pending already.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -172,8 +181,8 @@ func signal(c chan struct{}) {
 	}
 }
 
-// led yields the open partitions of following topics that this node leads in an image.
-func (s *Service) led(image *meta.Image) iter.Seq2[*meta.Topic, *partition.Partition] {
+// ledPartitions yields the open partitions of following topics that this node leads in an image.
+func (s *Service) ledPartitions(image *meta.Image) iter.Seq2[*meta.Topic, *partition.Partition] {
 	return func(yield func(*meta.Topic, *partition.Partition) bool) {
 		if image.Mirrors.Len() == 0 {
 			return

@@ -10,25 +10,31 @@ import (
 )
 
 const (
-	// longPoll is how long the source may hold a fetch. A task that joins a lane waits as long at most.
+	// longPoll is the MaxWaitMillis of a Fetch request. It also bounds how long a newly assigned task waits for an idle
+	// fetcher.
 	longPoll = 500 * time.Millisecond
-	// partitionBytesMin is the least that a partition may take of a response.
+	// partitionBytesMin is the lowest PartitionMaxBytes of a Fetch request.
 	partitionBytesMin = 2 << 20
-	// fetchByName and fetchByID are the newest versions of Fetch that are used.
-	fetchByName, fetchByID = 12, 13
+	// fetchByName is the highest version of Fetch that identifies topics by name. fetchByID is the version that is used
+	// if the source has topic ids.
+	fetchByName = 12
+	fetchByID   = 13
 )
 
-// session is a lane's fetch session (KIP-227): a fetch names only the partitions whose offset has changed. It is replaced
-// whenever the lane's tasks change, which is rare.
+// session is the client side of an incremental fetch session (KIP-227), in which a request lists only the partitions
+// whose fetch offset has changed. A fetcher's set of tasks rarely changes, so the session is simply replaced when it
+// does.
 type session struct {
-	id, epoch int32
+	id, epoch int32 // with epoch 0, the next request is a full fetch
 	version   int16
-	// tasks has what the session fetches, by the names that responses use.
+	// tasks maps the partitions in a response to their tasks.
 	tasks map[sessionKey]*task
-	// turn rotates full fetches, so that no partition starves if the source grants no session.
-	turn int
+	// rotation is the index of the task that comes first in a request. It advances with each full fetch, so that no
+	// partition starves if the source grants no session.
+	rotation int
 }
 
+// sessionKey identifies a partition as a response does: by either the topic's id or its name, depending on the version.
 type sessionKey struct {
 	id        model.TopicID
 	name      string
@@ -36,25 +42,30 @@ type sessionKey struct {
 }
 
 func (s *session) keyOf(t *task) sessionKey {
-	if name := t.p.Name(); s.version < fetchByID {
+	if name := t.partition.Name(); s.version < fetchByID {
 		return sessionKey{name: name.Topic, partition: int32(name.Partition)}
 	}
-	return sessionKey{id: t.sourceID, partition: int32(t.p.Name().Partition)}
+	return sessionKey{id: t.sourceID, partition: int32(t.partition.Name().Partition)}
 }
 
-// renew makes the next fetch a full one, which closes the session and opens another.
-func (s *session) renew() { s.epoch = 0 }
+// reset makes the next request a full fetch, which closes the session at the source and opens a new one.
+func (s *session) reset() { s.epoch = 0 }
 
-// request returns the next fetch for tasks, of which some are behind. newest is the broker's newest version.
+// request builds the next Fetch request. newest is the highest usable version, and bytes limits the response. behind is
+// the number of lagging tasks, among which the largest possible response is divided.
 func (s *session) request(tasks []*task, newest int16, bytes int32, behind int) *kmsg.FetchRequest {
 	if s.epoch == 0 {
 		s.open(tasks, newest)
 	}
 	r := kmsg.NewPtrFetchRequest()
-	r.Version, r.SessionID, r.SessionEpoch = s.version, s.id, s.epoch
-	r.MaxWaitMillis, r.MinBytes, r.MaxBytes = int32(longPoll.Milliseconds()), 1, bytes
+	r.Version = s.version
+	r.SessionID = s.id
+	r.SessionEpoch = s.epoch
+	r.MaxWaitMillis = int32(longPoll.Milliseconds())
+	r.MinBytes = 1
+	r.MaxBytes = bytes
 	for i := range tasks {
-		t := tasks[(i+s.turn)%len(tasks)]
+		t := tasks[(i+s.rotation)%len(tasks)]
 		if t.stage == probing {
 			r.MaxWaitMillis = 0
 		}
@@ -63,10 +74,12 @@ func (s *session) request(tasks []*task, newest int16, bytes int32, behind int) 
 		}
 		t.sent = t.next
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.CurrentLeaderEpoch = int32(t.p.Name().Partition), int64(t.next), int32(t.sourceEpoch)
+		p.Partition = int32(t.partition.Name().Partition)
+		p.FetchOffset = int64(t.next)
+		p.CurrentLeaderEpoch = int32(t.sourceEpoch)
 		p.PartitionMaxBytes = max(responseBytesMax/int32(max(behind, 1)), partitionBytesMin)
-		if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != t.p.Name().Topic {
-			r.Topics = append(r.Topics, kmsg.FetchRequestTopic{Topic: t.p.Name().Topic, TopicID: t.sourceID})
+		if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != t.partition.Name().Topic {
+			r.Topics = append(r.Topics, kmsg.FetchRequestTopic{Topic: t.partition.Name().Topic, TopicID: t.sourceID})
 		}
 		last := &r.Topics[len(r.Topics)-1]
 		last.Partitions = append(last.Partitions, p)
@@ -74,8 +87,10 @@ func (s *session) request(tasks []*task, newest int16, bytes int32, behind int) 
 	return r
 }
 
+// open prepares a full fetch: it chooses the version, and indexes the tasks.
 func (s *session) open(tasks []*task, newest int16) {
-	s.version, s.turn = newest, (s.turn+1)%len(tasks)
+	s.version = newest
+	s.rotation = (s.rotation + 1) % len(tasks)
 	for _, t := range tasks {
 		if t.sourceID == (model.TopicID{}) {
 			s.version = min(newest, fetchByName)
@@ -87,8 +102,9 @@ func (s *session) open(tasks []*task, newest int16) {
 	}
 }
 
-// answered takes the session's id from a response. It is 0 if the source has granted none.
-func (s *session) answered(id int32) {
+// advance moves to the next session epoch after a response. id is the response's session id, or 0 if the source has
+// granted no session.
+func (s *session) advance(id int32) {
 	if s.epoch == 0 {
 		s.id = id
 	}

@@ -142,7 +142,7 @@ func (s *source) answer(request kmsg.Request, session map[int32]kmsg.FetchReques
 	switch r := response.(type) {
 	case *kmsg.ApiVersionsResponse:
 		for key, newest := range map[int16][2]int16{1: {10, 17}, 2: {4, 9}, 3: {7, 13}, 17: {1, 1}, 23: {2, 4}, 36: {1, 2}} {
-			r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: newest[flag(!s.old)]})
+			r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: newest[boolToInt(!s.old)]})
 		}
 	case *kmsg.SASLAuthenticateResponse:
 		s.logins++
@@ -203,7 +203,7 @@ func (s *source) fetch(q *kmsg.FetchRequest, r *kmsg.FetchResponse, session map[
 			s.named++
 		}
 	}
-	r.SessionID, r.ThrottleMillis = int32(flag(!s.old)), s.throttleMs
+	r.SessionID, r.ThrottleMillis = int32(boolToInt(!s.old)), s.throttleMs
 	late := time.After(time.Duration(q.MaxWaitMillis) * time.Millisecond)
 	for waits := true; ; {
 		r.Topics = []kmsg.FetchResponseTopic{{Topic: topic, TopicID: id}}

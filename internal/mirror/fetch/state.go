@@ -6,28 +6,35 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// ID names a partition by the id that its topic has here.
+// ID identifies a partition by its topic's id in this cluster.
 type ID struct {
 	Topic     model.TopicID
 	Partition model.Partition
 }
 
-// State is what a leader knows of a mirrored partition. Offsets that are not known are model.NoOffset.
+// State is a leader's view of a mirrored partition. Unknown offsets are model.NoOffset.
 type State struct {
-	// Led is false if no leader has answered. Only Error is set then.
+	// Led is true if the partition's leader has responded. Otherwise only Error is meaningful.
 	Led bool
-	// Phase is the one that the leader has applied.
-	Phase                                 model.MirrorPhase
+	// Phase is the topic's phase in the metadata that the leader has applied.
+	Phase model.MirrorPhase
+	// These are the offsets of the local log.
 	Start, LastStable, HighWatermark, End model.Offset
-	// CutMin is the lowest offset to which the log can go back without lacking a record that the source had then. The source's
-	// compaction counts only if Settled is set, and the node's own is left to CheckCuts.
-	CutMin model.Offset
-	// SourceEnd and SourceStable are the source's high watermark and last stable offset, as of its last answer.
+	// TruncationFloor is the lowest offset to which the log can be truncated and still have every record that the
+	// source had when its log ended there. It is the maximum of the log start, the end of the tiered records, and
+	// task.compactionHorizon.
+	//
+	// The source's compaction is reliably included only if Verified is true. Local compaction is not included;
+	// Service.CheckTruncations checks that.
+	TruncationFloor model.Offset
+	// SourceEnd and SourceStable are the source's high watermark and last stable offset, as of its last response.
 	SourceEnd, SourceStable model.Offset
-	// Settled is set while the log is known to be a prefix of the source's, as that was in its leader epoch SourceEpoch.
-	Settled     bool
+	// Verified is true while the local log is known to be a prefix of the source's log in the source's leader epoch
+	// SourceEpoch: the divergence check has passed, and fetching has not failed or stopped since.
+	Verified    bool
 	SourceEpoch model.LeaderEpoch
-	// Lag is how long ago the source had nothing that is missing here; 0 if it has nothing now.
+	// Lag is the time since the source last had no records beyond the current local log end. It is 0 while the log is
+	// caught up.
 	Lag time.Duration
 	// Bytes counts what this node has copied since it became the leader.
 	Bytes int64
@@ -35,11 +42,11 @@ type State struct {
 	Error string
 }
 
-// unled returns the state of a partition whose leader has not answered.
-func unled(why string) State {
+// unknownState returns the state of a partition for which no leader has reported offsets, with the reason as its Error.
+func unknownState(why string) State {
 	const none = model.NoOffset
 	return State{
-		Start: none, LastStable: none, HighWatermark: none, End: none, CutMin: none, SourceEnd: none, SourceStable: none,
+		Start: none, LastStable: none, HighWatermark: none, End: none, TruncationFloor: none, SourceEnd: none, SourceStable: none,
 		SourceEpoch: model.NoLeaderEpoch, Error: why,
 	}
 }
@@ -55,19 +62,19 @@ type LocalState struct {
 	Halted bool
 }
 
-// Truncation says what a leader has cut off.
+// Truncation describes the records that a leader has removed from the end of a log.
 type Truncation struct {
-	// From and To are equal if there was nothing, also because an earlier call has cut it.
+	// The removed offsets are [From, To). The range is empty if there was nothing to remove, as in a repeated call.
 	From, To model.Offset
-	// File has the batches, on Node; "" if there were none.
+	// File is the path on Node where the removed batches are saved, or "" if there were none.
 	Node model.NodeID
 	File string
 }
 
-// Goal is a state of a source's partition.
+// Goal is a position in the source's log that Service.Await waits for.
 type Goal struct {
 	End model.Offset
-	// SourceEpoch is the source's leader epoch when it had End, or model.NoLeaderEpoch. It keeps a log that has diverged,
-	// and is as long, from passing for a copy.
+	// SourceEpoch is the source's leader epoch at the time when End was read, or model.NoLeaderEpoch. Without it, a
+	// local log that is long enough but has diverged would satisfy the goal.
 	SourceEpoch model.LeaderEpoch
 }

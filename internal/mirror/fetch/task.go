@@ -10,97 +10,138 @@ import (
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
-// The pause before a task is tried again doubles with each failure in a row.
+// The backoff before a task's next attempt doubles with each consecutive failure.
 const (
 	backoffMin = 10 * time.Millisecond
 	backoffMax = time.Second
 )
 
-// task is the copying of one partition. It belongs to its link while it waits, and to one lane while it is fetched; only the
-// owner uses the fields that are neither constant nor guarded.
+// task is the state of copying one partition. It has one owner at a time: the manager while the task is queued, and a
+// fetcher while the task is assigned. Only the owner may use fields that are not constant, atomic or guarded by a lock.
 type task struct {
-	mirror string
-	p      *partition.Partition
-	// ended is set once this node no longer leads the partition, or that no longer follows. The owner drops the task.
+	mirror    string
+	partition *partition.Partition
+	// ended is set when this node stops leading the partition, or the topic leaves the following phase. The owner then
+	// drops the task.
 	ended atomic.Bool
 
-	// replacedBelow bounds the records for whose sake the source has compacted away some that the copy lacks.
-	// What an earlier leader has seen is not known, so in a compacted topic the first probe sets it to the source's end.
-	replacedBelow atomic.Int64
-	probed        bool
+	// compactionHorizon is the lowest offset to which the local log can be truncated without losing a key because of
+	// the source's compaction. It is 0 if no such compaction is known or assumed.
+	//
+	// Invariant: if the source compacted a record away before it was copied, the newer record with the same key has an
+	// offset below compactionHorizon. The fetcher does not know that offset. So whenever fetched batches have gaps, it
+	// stores an upper bound: the source's high watermark.
+	//
+	// Example: a key is written at offsets 10 and 50, and the source removes offset 10 before it is copied. The fetcher
+	// sees the gap in a response with the high watermark 60, and stores 60. Truncating the local log to 30 would leave
+	// no value for the key, although the source had one when its log ended at 30. So no new checkpoint may end below
+	// 60; see State.TruncationFloor.
+	//
+	// The value is not persisted, and a new task does not know which gaps earlier leaders saw. If the topic is
+	// compacted and the log is not new, the task's first probe therefore stores the source's high watermark too.
+	compactionHorizon atomic.Int64
+	// probed is true once the source has answered a probe of this task without an error, in any attempt.
+	probed bool
 
-	failures int
-	retryAt  time.Time
-	// missing is since when the source says that the partition does not exist; zero if it does not.
-	missing time.Time
+	failures int       // the number of consecutive failed attempts
+	retryAt  time.Time // when the next attempt is due
+	// missingSince is when the source began to report that the partition does not exist. It is zero while the partition
+	// exists.
+	missingSince time.Time
 	attempt
 
 	progress progress // guarded by Service.mu
 }
 
-// attempt is what holds from a task's assignment to a lane until the first failure.
+// attempt is the part of a task that is reset for each retry. An attempt lasts from the lookup of the source's leader
+// until the first error, and is bound to one leader epoch in each cluster.
 type attempt struct {
-	epoch       model.LeaderEpoch // ours
+	epoch       model.LeaderEpoch // the local leader epoch
 	sourceEpoch model.LeaderEpoch
 	sourceID    model.TopicID // zero if the source has no topic ids
 	stage       stage
-	// next is the offset to fetch. Before stage copying, common is where the logs may still agree.
-	next, common model.Offset
-	// sent is the offset that the fetch session has.
+	// common is the offset below which the local log may equal the source's. It starts at the local log end, and only
+	// the divergence check lowers it. It is not used in the stage copying.
+	common model.Offset
+	// next is the offset to fetch. In the stage probing it is common-1, or common if the local disk has no record below
+	// common. In the stage copying it is the offset after the last fetched batch, which may not be appended yet.
+	next model.Offset
+	// sent is the fetch offset that the source's fetch session remembers. An incremental request omits the partition
+	// while sent equals next.
 	sent model.Offset
-	// problem ends the attempt.
-	problem error
+	// err is the reason why the attempt has ended, or nil while it continues.
+	err error
 }
 
+// stage says how far an attempt has got.
 type stage int8
 
 const (
-	assigned stage = iota // nothing is checked
-	probing               // the batch before common is being fetched
-	copying
+	assigned stage = iota // the divergence check has not begun
+	probing               // the batch below common is being fetched for comparison
+	copying               // the check has passed, and fetched batches are appended
 )
 
-// progress is what a task tells about itself.
+// progress is the part of a task that other goroutines read, for the status, for metrics and in Await.
 type progress struct {
+	// The source's log start offset, last stable offset and high watermark, as of its last response.
 	sourceStart, sourceStable, sourceEnd model.Offset
-	// settled is set in stage copying. epoch and sourceEpoch are those of the attempt.
-	settled            bool
+	// verified is true while an attempt is in the stage copying. epoch and sourceEpoch are that attempt's leader
+	// epochs.
+	verified           bool
 	epoch, sourceEpoch model.LeaderEpoch
-	// heard is when the source last answered. At caughtUp it had nothing that is missing here; before the first such moment,
-	// that is estimated by the records' timestamps. markEnd is the source's end at markTime, and makes that the next caughtUp.
-	heard, caughtUp, markTime time.Time
-	markEnd                   model.Offset
-	measured                  bool
-	bytes                     int64
-	problem                   string
+	// lastResponse is when the source last responded in the stage copying.
+	lastResponse time.Time
+	// caughtUp is the latest known time at which the source had only records that are copied by now. The lag is the
+	// time since caughtUp. Until measured is true, caughtUp is estimated from the timestamp of the last copied batch.
+	caughtUp time.Time
+	measured bool
+	// sampleEnd is the source's high watermark at sampleTime, or model.NoOffset while the log is caught up. The sample
+	// lets caughtUp advance although the log never reaches the source's moving end. For example, if the source ended at
+	// 500 at 12:00:00, and the local log reaches 500 at 12:00:03, then caughtUp becomes 12:00:00 and the lag is 3 s.
+	sampleEnd  model.Offset
+	sampleTime time.Time
+
+	bytes     int64  // the total size of the appended batches
+	lastError string // see State.Error
 }
 
 func newTask(mirror string, p *partition.Partition) *task {
 	const none = model.NoOffset
-	return &task{mirror: mirror, p: p, progress: progress{
-		sourceStart: none, sourceStable: none, sourceEnd: none, markEnd: none, sourceEpoch: model.NoLeaderEpoch, caughtUp: time.Now(),
+	return &task{mirror: mirror, partition: p, progress: progress{
+		sourceStart: none, sourceStable: none, sourceEnd: none, sampleEnd: none, sourceEpoch: model.NoLeaderEpoch,
+		caughtUp: time.Now(),
 	}}
 }
 
-// change returns an empty change of the task's partition, in the attempt's epochs.
-func (t *task) change() controller.MirroredLogChange {
-	return controller.MirroredLogChange{Topic: t.p.TopicID(), Partition: t.p.Name().Partition, LeaderEpoch: t.epoch, SourceEpoch: t.sourceEpoch}
-}
-
-// heardAt notes an answer of the source, after which the copy ends at end.
-func (g *progress) heardAt(now time.Time, end model.Offset) {
-	g.heard = now
-	switch {
-	case end >= g.sourceEnd:
-		g.caughtUp, g.measured, g.markEnd = now, true, model.NoOffset
-	case g.markEnd == model.NoOffset:
-		g.markEnd, g.markTime = g.sourceEnd, now
-	case end >= g.markEnd:
-		g.caughtUp, g.measured, g.markEnd, g.markTime = g.markTime, true, g.sourceEnd, now
+// newChange returns a metadata change for the task's partition in which only the attempt's leader epochs are set.
+func (t *task) newChange() controller.MirroredLogChange {
+	return controller.MirroredLogChange{
+		Topic: t.partition.TopicID(), Partition: t.partition.Name().Partition, LeaderEpoch: t.epoch, SourceEpoch: t.sourceEpoch,
 	}
 }
 
-// addProgress completes the state of a partition that this node leads in an epoch.
+// recordResponse updates the lag measurement after a response of the source. end is the local log end after the append.
+func (p *progress) recordResponse(now time.Time, end model.Offset) {
+	p.lastResponse = now
+	switch {
+	case end >= p.sourceEnd:
+		p.caughtUp = now
+		p.measured = true
+		p.sampleEnd = model.NoOffset
+	case p.sampleEnd == model.NoOffset:
+		p.sampleEnd = p.sourceEnd
+		p.sampleTime = now
+	case end >= p.sampleEnd:
+		p.caughtUp = p.sampleTime
+		p.measured = true
+		p.sampleEnd = p.sourceEnd
+		p.sampleTime = now
+	}
+}
+
+// addProgress fills in the fields of state that come from the partition's task, if there is one. epoch is the current
+// local leader epoch.
 func (s *Service) addProgress(state *State, p *partition.Partition, epoch model.LeaderEpoch, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,35 +149,40 @@ func (s *Service) addProgress(state *State, p *partition.Partition, epoch model.
 	if t == nil {
 		return
 	}
-	g := &t.progress
-	state.CutMin = max(state.CutMin, model.Offset(t.replacedBelow.Load()))
-	state.SourceEnd, state.SourceStable, state.SourceEpoch = g.sourceEnd, g.sourceStable, g.sourceEpoch
-	state.Settled, state.Bytes, state.Error = g.settled && g.epoch == epoch, g.bytes, g.problem
-	if !state.Settled || state.End < g.sourceEnd || now.Sub(g.heard) > 4*longPoll {
-		state.Lag = max(now.Sub(g.caughtUp), 0)
+	progress := &t.progress
+	state.TruncationFloor = max(state.TruncationFloor, model.Offset(t.compactionHorizon.Load()))
+	state.SourceEnd = progress.sourceEnd
+	state.SourceStable = progress.sourceStable
+	state.SourceEpoch = progress.sourceEpoch
+	state.Verified = progress.verified && progress.epoch == epoch
+	state.Bytes = progress.bytes
+	state.Error = progress.lastError
+	if !state.Verified || state.End < progress.sourceEnd || now.Sub(progress.lastResponse) > 4*longPoll {
+		state.Lag = max(now.Sub(progress.caughtUp), 0)
 	}
 }
 
-// fail ends a task's attempt, and sets the time of the next. The error is shown from the second failure in a row on, since
-// one is the normal result of a change of leader.
-func (s *Service) fail(t *task, err error) {
+// recordFailure marks a task's attempt as failed, and schedules the next one. The error is reported only from the
+// second consecutive failure on, because every leader change causes one failure.
+func (s *Service) recordFailure(t *task, err error) {
 	t.retryAt = time.Now().Add(retry.Backoff{Min: backoffMin, Max: backoffMax}.Delay(t.failures))
 	t.failures++
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.progress.settled = false
+	t.progress.verified = false
 	if t.failures > 1 {
-		t.progress.problem = err.Error()
+		t.progress.lastError = err.Error()
 	}
 }
 
-// unsettle notes that a mirror's tasks are not fetched any more.
-func (s *Service) unsettle(mirror string) {
+// markStopped resets the reported state of a mirror's tasks after their manager has stopped.
+func (s *Service) markStopped(mirror string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.mu.tasks {
 		if t.mirror == mirror {
-			t.progress.settled, t.progress.problem = false, ""
+			t.progress.verified = false
+			t.progress.lastError = ""
 		}
 	}
 }

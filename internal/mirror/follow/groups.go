@@ -103,7 +103,7 @@ func (f *Follower) copyGroups(ctx context.Context, m *site.Mirror) (skipped left
 			t := image.Topics.ByName(p.Topic)
 			state := states[fetch.ID{Topic: t.ID, Partition: p.Partition}]
 			// Skip a log that may have diverged from the source's: the same offset could refer to a different record.
-			return state.HighWatermark, state.Led && state.Settled
+			return state.HighWatermark, state.Led && state.Verified
 		})
 	}
 	refused, err := m.Commit(ctx, site.Commits{

@@ -11,10 +11,11 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// movedNote begins the key of the note that says that a group has moved to this cluster.
+// movedNote is the key prefix of the mirror's notes that mark groups as moved to this cluster.
 const movedNote = "moved/"
 
-// HasMoved reports whether a group has moved to this cluster. That is final: the mirror never writes its offsets again.
+// HasMoved reports whether a group has moved to this cluster, by committing here or by being promoted. A move is final:
+// the mirror never writes the group's offsets again.
 func HasMoved(mirror *meta.Mirror, group string) bool {
 	return mirror.Notes[movedNote+url.PathEscape(group)] != ""
 }
@@ -33,44 +34,50 @@ func Moved(mirror *meta.Mirror) (groups []string) {
 
 // Commits are offsets for this cluster's groups.
 type Commits struct {
-	// Phase selects the topics: offsets of those in another phase are ignored.
+	// Phase restricts the write to topics in this phase. Offsets of other topics are ignored.
 	Phase model.MirrorPhase
-	// Offsets must not be beyond the ends of our logs. model.NoOffset deletes an offset.
+	// Offsets has the committed offsets of consumer groups, and ShareStarts the start offsets of share groups. No
+	// offset may exceed the local log end. In Offsets, model.NoOffset deletes an offset.
 	Offsets, ShareStarts GroupOffsets
-	// Move records that the groups which were written have moved.
+	// Move marks each group that is written successfully as moved.
 	Move bool
 }
 
-// Commit writes the offsets that differ, without leader epochs. It skips groups that have moved, and records the move of
-// those that have committed here. left has the other groups that were not written, each with the reason. After an error
-// some groups may be written, and it can be repeated.
-func (m *Mirror) Commit(ctx context.Context, c Commits) (left map[string]string, err error) {
+// Commit writes changed offsets to this cluster's group coordinators, without leader epochs. It ignores groups that
+// have moved, and marks a group as moved if its consumers have committed here. skipped has the reason for every other
+// group that was not written. After an error some groups may have been written, and the call can be repeated.
+func (m *Mirror) Commit(ctx context.Context, c Commits) (skipped map[string]string, err error) {
 	select {
-	case m.Groups.turn <- struct{}{}:
-		defer func() { <-m.Groups.turn }()
+	case m.Groups.lock <- struct{}{}:
+		defer func() { <-m.Groups.lock }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	left, moves, mirror := make(map[string]string), make(map[string]string), m.Meta()
+	skipped = make(map[string]string)
+	moves := make(map[string]string)
+	mirror := m.Meta()
 	for i, groups := range []GroupOffsets{c.Offsets, c.ShareStarts} {
 		if len(groups) == 0 {
 			continue
 		}
 		verdicts := m.Groups.send(ctx, commitRequest{Mirror: m.Name, Phase: c.Phase, Share: i == 1, Groups: groups})
 		for id := range groups {
-			switch v, refused := verdicts[id]; {
+			v, refused := verdicts[id]
+			movesNow := c.Move && !refused
+			switch {
 			case HasMoved(mirror, id):
-			case v.Moved || c.Move && !refused:
+			case v.Moved || movesNow:
 				moves[movedNote+url.PathEscape(id)] = "1"
 			case v.Retry:
-				left[id], err = v.Reason, fmt.Errorf("commit the offsets of group %q: %s", id, v.Reason)
+				skipped[id] = v.Reason
+				err = fmt.Errorf("commit the offsets of group %q: %s", id, v.Reason)
 			case refused:
-				left[id] = v.Reason
+				skipped[id] = v.Reason
 			}
 		}
 	}
 	if failure := m.Note(ctx, moves); failure != nil {
-		return left, failure
+		return skipped, failure
 	}
-	return left, err
+	return skipped, err
 }

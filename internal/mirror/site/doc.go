@@ -1,5 +1,9 @@
-// Package site gives a mirror's loops and jobs their two clusters: the source through a Kafka client, and this cluster
-// through its metadata, its partitions' leaders and its group coordinators.
+// Package site gives a mirror's background loops and jobs access to the mirror's two sites: the source cluster and this
+// cluster.
 //
-// Its goroutines end with the call that started them. Groups.turn is its only lock that outlasts a statement.
+// Cluster provides this cluster's metadata, partition leaders and group coordinators. Cluster.Open returns a Mirror,
+// which adds Kafka clients for one mirror's source. Groups carries group offsets between the active controller and the
+// coordinators.
+//
+// Goroutines end with the call that started them. Groups.lock is the only lock that is held across requests.
 package site

@@ -11,8 +11,9 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// fenceNote begins the key of the note for a topic's fence. Invariant: it is written before the fence is put up, and
-// removed after the fence is lifted.
+// fenceNote is the key prefix of the mirror's notes that record fences: the ACLs and settings that make the source
+// reject writes to a topic. Invariant: a note is written before its fence is installed, and removed only after the
+// fence is lifted. So a crash leaves no fence unrecorded.
 const fenceNote = "fence/"
 
 // Fences returns the fences that the mirror may have at its source, sorted by topic.
@@ -27,13 +28,13 @@ func Fences(mirror *meta.Mirror) (fences []mirrorjob.Fence) {
 	return fences
 }
 
-// NoteFences records fences. One with neither an ACL nor a setting is forgotten.
+// NoteFences records fences in the mirror's notes. A fence with neither an ACL nor a setting removes its topic's note.
 func (m *Mirror) NoteFences(ctx context.Context, fences []mirrorjob.Fence) error {
 	notes := make(map[string]string, len(fences))
 	for _, f := range fences {
 		var text []byte
 		if f.ACL || f.Setting {
-			text, _ = json.Marshal(f) // it has only texts and flags
+			text, _ = json.Marshal(f) // cannot fail: a fence has only strings and bools
 		}
 		notes[fenceNote+f.Topic] = string(text)
 	}

@@ -30,7 +30,8 @@ func NewFilter(spec model.MirrorSpec) (*Filter, error) {
 				compiled, err = regexp.Compile("^(?:" + pattern + ")$")
 			}
 			if err != nil {
-				return nil, wire.Errorf(kerr.InvalidRequest, "%s takes regular expressions, such as 'orders.*': %.200s", list.flag, err)
+				return nil, wire.Errorf(kerr.InvalidRequest, "%s takes regular expressions, such as 'orders.*': %.200s",
+					list.flag, err)
 			}
 			*list.into = append(*list.into, compiled)
 		}
@@ -38,14 +39,14 @@ func NewFilter(spec model.MirrorSpec) (*Filter, error) {
 	return f, nil
 }
 
-// brokersTopics are the brokers' own, although not every source marks them as internal.
-var brokersTopics = []string{
+// internalTopics belong to the source's brokers, although not every source marks them as internal.
+var internalTopics = []string{
 	"__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata", "__amazon_msk_canary",
 }
 
-// Topic reports whether a topic is copied. The brokers' own never are.
+// Topic reports whether a topic is copied. Internal topics never are.
 func (f *Filter) Topic(t Topic) bool {
-	return !t.Internal && !slices.Contains(brokersTopics, t.Name) && selects(f.topics, f.excludedTopics, t.Name)
+	return !t.Internal && !slices.Contains(internalTopics, t.Name) && selects(f.topics, f.excludedTopics, t.Name)
 }
 
 // Group reports whether a group's offsets are copied.
@@ -53,5 +54,6 @@ func (f *Filter) Group(id string) bool { return selects(f.groups, f.excludedGrou
 
 func selects(included, excluded []*regexp.Regexp, name string) bool {
 	matches := func(r *regexp.Regexp) bool { return r.MatchString(name) }
-	return (len(included) == 0 || slices.ContainsFunc(included, matches)) && !slices.ContainsFunc(excluded, matches)
+	isIncluded := len(included) == 0 || slices.ContainsFunc(included, matches)
+	return isIncluded && !slices.ContainsFunc(excluded, matches)
 }

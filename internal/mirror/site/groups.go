@@ -27,7 +27,8 @@ import (
 const (
 	// commitTimeout is how long a write waits for coordinators that are missing or loading.
 	commitTimeout = 10 * time.Second
-	// offsetsPerRequest bounds a request to a coordinator, unless one group has more.
+	// offsetsPerRequest is the number of offsets at which a request to a coordinator is full. A group is never split
+	// across requests.
 	offsetsPerRequest = 10_000
 	// groupsAtOnce is how many groups a coordinator writes concurrently, so that they share its flushes.
 	groupsAtOnce = 256
@@ -39,38 +40,48 @@ type Groups struct {
 	coordinator *groupservice.Coordinator
 	shares      *sharestate.Coordinator
 	createTopic func(context.Context) error
-	// turn is held during a write. Coordinators check a write against the metadata as of its turn, so offsets that were read
-	// before a change of phase or a group's move cannot overwrite those that were written after it.
-	turn chan struct{}
+	// lock serializes Mirror.Commit and Mirror.Stored. It is a channel of capacity 1, so that the wait can be
+	// cancelled.
+	//
+	// Coordinators check a write against metadata that is at least as new as the sender's when it took the lock. So
+	// offsets that were read from the source before a phase change, or before a group moved, cannot overwrite offsets
+	// that were written afterwards.
+	lock chan struct{}
 }
 
 // NewGroups returns a Groups. createTopic creates the offsets topic.
-func NewGroups(r *relay.Relay, c *groupservice.Coordinator, shares *sharestate.Coordinator, createTopic func(context.Context) error) *Groups {
-	return &Groups{relay: r, coordinator: c, shares: shares, createTopic: createTopic, turn: make(chan struct{}, 1)}
+func NewGroups(
+	r *relay.Relay, c *groupservice.Coordinator, shares *sharestate.Coordinator, createTopic func(context.Context) error,
+) *Groups {
+	return &Groups{relay: r, coordinator: c, shares: shares, createTopic: createTopic, lock: make(chan struct{}, 1)}
 }
 
-// commitRequest and a map of verdicts by group are the bodies of KindMirrorGroups, encoded with gob.
+// commitRequest is the body of a membership.KindMirrorGroups request, encoded with gob. The response to a write is a
+// map from group id to verdict.
 type commitRequest struct {
-	Index  uint64 // of the sender's image
+	Index  uint64 // of the sender's metadata image; the receiver first waits for that image
 	Mirror string
 	Phase  model.MirrorPhase
-	Share  bool
+	Share  bool // Groups has the start offsets of share groups
 	Groups GroupOffsets
-	Read   bool // the answer is the Commits that the node has stored
+	Read   bool // write nothing, and respond with the Commits that the node has stored
 }
 
-// verdict says why a group was not written. The zero value means that it was.
+// verdict is a coordinator's result for one group. The zero value means that the offsets were written. Otherwise the
+// group has Moved here, or Reason describes the failure, which is temporary if Retry is set.
 type verdict struct {
 	Moved, Retry bool
 	Reason       string
 }
 
-// send has the coordinators write the request's groups, and returns the verdicts of those that were not written.
+// send sends the request's groups to their coordinators, and retries temporary failures for up to commitTimeout. It
+// returns the verdicts of the groups that were not written.
 func (g *Groups) send(ctx context.Context, r commitRequest) map[string]verdict {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	verdicts, todo := make(map[string]verdict), slices.Sorted(maps.Keys(r.Groups))
+	verdicts := make(map[string]verdict)
+	todo := slices.Sorted(maps.Keys(r.Groups))
 	for _, id := range todo {
 		verdicts[id] = verdict{Retry: true, Reason: "its coordinator is not available"}
 	}
@@ -100,9 +111,12 @@ func (g *Groups) send(ctx context.Context, r commitRequest) map[string]verdict {
 	return verdicts
 }
 
-// split divides some of the request's groups among their coordinators, each given by one of its partitions.
+// split divides the groups with the given ids into requests for each coordinator node. The key for a node is one of the
+// partitions of the offsets topic that the node leads.
 func (r commitRequest) split(image *meta.Image, offsets *meta.Topic, ids []string) map[relay.Target][]commitRequest {
-	parts, targets, sizes := make(map[relay.Target][]commitRequest), make(map[model.NodeID]relay.Target), make(map[model.NodeID]int)
+	parts := make(map[relay.Target][]commitRequest)
+	targets := make(map[model.NodeID]relay.Target)
+	sizes := make(map[model.NodeID]int)
 	for _, id := range ids {
 		to := relay.TargetIn(image, offsets.ID, coordinator.PartitionFor(id, len(offsets.Partitions)))
 		first, known := targets[to.Leader]
@@ -111,8 +125,11 @@ func (r commitRequest) split(image *meta.Image, offsets *meta.Topic, ids []strin
 		}
 		if !known || sizes[to.Leader] >= offsetsPerRequest {
 			part := r
-			part.Index, part.Groups = image.Index, make(GroupOffsets)
-			parts[to], targets[to.Leader], sizes[to.Leader] = append(parts[to], part), to, 0
+			part.Index = image.Index
+			part.Groups = make(GroupOffsets)
+			parts[to] = append(parts[to], part)
+			targets[to.Leader] = to
+			sizes[to.Leader] = 0
 		}
 		parts[to][len(parts[to])-1].Groups[id] = r.Groups[id]
 		sizes[to.Leader] += 1 + len(r.Groups[id])
@@ -120,7 +137,8 @@ func (r commitRequest) split(image *meta.Image, offsets *meta.Topic, ids []strin
 	return parts
 }
 
-// ask sends a request to a coordinator's node. If that is this one, it calls local instead.
+// ask sends a request to a coordinator's node, and decodes the response. If this node is the coordinator, ask calls
+// local instead.
 func ask[A any](
 	ctx context.Context, g *Groups, to relay.Target, r commitRequest, local func(context.Context, commitRequest) (A, error),
 ) (result A, err error) {
@@ -141,7 +159,8 @@ func ask[A any](
 	return result, err
 }
 
-// Handle serves KindMirrorGroups.
+// Handle serves a request of the kind membership.KindMirrorGroups, which reads or writes the offsets of groups that
+// this node coordinates.
 func (g *Groups) Handle(ctx context.Context, body []byte) ([]byte, error) {
 	var r commitRequest
 	if err := gob.NewDecoder(bytes.NewReader(body)).Decode(&r); err != nil {
@@ -183,6 +202,7 @@ func (g *Groups) write(ctx context.Context, r commitRequest) (map[string]verdict
 	return verdicts, writing.Wait()
 }
 
+// writeGroup writes one group's offsets, for the partitions that exist here and are in the request's phase.
 func (g *Groups) writeGroup(ctx context.Context, image *meta.Image, r commitRequest, id string) verdict {
 	mirror := image.Mirrors.ByName(r.Mirror)
 	if mirror == nil {
@@ -214,8 +234,7 @@ func (g *Groups) writeGroup(ctx context.Context, image *meta.Image, r commitRequ
 	return verdict{Retry: coordinator.CodeOf(err).Retriable, Reason: err.Error()}
 }
 
-// writeShareStarts moves start offsets. A share group's state does not say who wrote it, so while the mirror follows they
-// only move forward: members that came and went between two writes keep their progress.
+// writeShareStarts sets the start offsets of a share group that has no members.
 func (g *Groups) writeShareStarts(ctx context.Context, image *meta.Image, id string, copies []group.MirroredOffset) error {
 	// Members cannot join while the group is locked, so it is locked only for a change.
 	if starts, err := g.changedStarts(ctx, image, id, copies); err != nil || len(starts) == 0 {
@@ -230,7 +249,14 @@ func (g *Groups) writeShareStarts(ctx context.Context, image *meta.Image, id str
 	})
 }
 
-func (g *Groups) changedStarts(ctx context.Context, image *meta.Image, id string, copies []group.MirroredOffset) ([]sharestate.State, error) {
+// changedStarts returns the copied start offsets that have to be written, sorted.
+//
+// A share group's state does not record whether the mirror or a member wrote it. So start offsets normally only move
+// forward, which preserves the progress of members that joined and left between two writes. They move back only while
+// the topic is held, as in a failover.
+func (g *Groups) changedStarts(
+	ctx context.Context, image *meta.Image, id string, copies []group.MirroredOffset,
+) ([]sharestate.State, error) {
 	states, err := g.shares.Describe(ctx, id)
 	if err != nil {
 		return nil, err
@@ -240,7 +266,9 @@ func (g *Groups) changedStarts(ctx context.Context, image *meta.Image, id string
 		t := image.Topics.ByName(c.Topic)
 		key := sharestate.Key{Topic: t.ID, Partition: c.Partition}
 		i, ok := slices.BinarySearchFunc(states, key, sharestate.Result.Compare)
-		if !ok || states[i].Start < c.Offset || states[i].Start > c.Offset && t.Mirror.Phase == model.MirrorHeld {
+		advances := ok && states[i].Start < c.Offset
+		rewinds := ok && states[i].Start > c.Offset && t.Mirror.Phase == model.MirrorHeld
+		if !ok || advances || rewinds {
 			starts = append(starts, sharestate.State{Key: key, Start: c.Offset})
 		}
 	}

@@ -7,7 +7,8 @@ import (
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
-// SourceRegistry says where the source's schemas are, by the spec with which the Mirror was opened.
+// SourceRegistry returns where to read the source's schemas: from a registry's URL, from a topic, or from the built-in
+// registry of a chronik source. It uses the spec with which the Mirror was opened.
 func (m *Mirror) SourceRegistry() schemacopy.From {
 	switch spec := m.opened.Spec; {
 	case spec.SchemaRegistry != "":
@@ -18,7 +19,7 @@ func (m *Mirror) SourceRegistry() schemacopy.From {
 	return schemacopy.From{Registry: schemacopy.OfCluster(m.Source), OnlyExport: true}
 }
 
-// failing returns a transport whose requests all fail.
-func failing(err error) rest.Transport {
+// failingTransport returns a transport whose requests all fail.
+func failingTransport(err error) rest.Transport {
 	return func(context.Context, rest.Request) (rest.Response, error) { return rest.Response{}, err }
 }

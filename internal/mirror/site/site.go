@@ -25,17 +25,18 @@ import (
 const (
 	// requestTimeout bounds a request to the source, with its retries.
 	requestTimeout = 10 * time.Second
-	// metadataAge is how soon the client asks again for a leader that has changed.
+	// metadataAge is the minimum time between the client's metadata refreshes. It is short, so that a new leader is
+	// found quickly.
 	metadataAge = 50 * time.Millisecond
 )
 
-// Cluster is this cluster, as its active controller sees it.
+// Cluster gives the active controller's loops and jobs access to this cluster.
 type Cluster struct {
 	Node  model.NodeID
 	Image func() *meta.Image
 	// AwaitImage returns the newest image once it satisfies until, or ctx ends.
 	AwaitImage func(ctx context.Context, until func(*meta.Image) bool) (*meta.Image, error)
-	// Newest returns an image with all that is committed.
+	// Newest returns an image that includes all committed metadata.
 	Newest func(context.Context) (*meta.Image, error)
 	// Submit executes a command, and returns once Image has its effect. It fails if this node is no longer the controller.
 	Submit  func(context.Context, controller.Command) (any, error)
@@ -45,46 +46,51 @@ type Cluster struct {
 	Static map[string]string
 	// Connect returns the options for a mirror's source.
 	Connect func(*meta.Mirror) (client.Options, error)
-	// Registry reaches this cluster's schema registry. ConnectRegistry returns what reaches that at a mirror's URL.
-	Registry        rest.Transport
+	// Registry is the transport to this cluster's schema registry.
+	Registry rest.Transport
+	// ConnectRegistry returns the transport to the schema registry at the URL in a mirror's spec.
 	ConnectRegistry func(*meta.Mirror) (rest.Transport, error)
 	Logger          *slog.Logger
 }
 
-// Mirror is one mirror with a client of its source. Its methods may be called concurrently.
+// Mirror is an open handle of one mirror, with access to both this cluster and the source. Its methods may be called
+// concurrently.
 type Mirror struct {
 	*Cluster
 	Name string
 	// Source and Client are clients of the source. Each connects at its first request.
 	Source *kgo.Client
 	Client *client.Cluster
-	// External reaches the registry at the spec's URL, if it has one.
+	// External is the transport to the source's schema registry. It is nil unless the spec has a registry URL.
 	External rest.Transport
-	// Filter is that of the spec with which the Mirror was opened.
+	// Filter has the patterns of the spec with which the Mirror was opened.
 	Filter *Filter
 	Logger *slog.Logger
 
 	opened *meta.Mirror
 }
 
-// Open returns the Mirror for a mirror, which need not exist in the metadata. It opens no connection. If the login cannot
-// be used, each request to the source says so: a failover needs no source.
+// Open returns a handle that uses the mirror's stored credentials. The mirror need not exist in the metadata, and no
+// connection is opened yet. Unusable credentials fail each request to the source instead of Open, because a failover
+// must work without the source.
 func (c *Cluster) Open(mirror *meta.Mirror) (*Mirror, error) {
-	o, unopened := c.Connect(mirror)
-	if unopened != nil {
-		o = client.Options{Servers: mirror.Spec.Source, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, unopened }}
+	o, loginErr := c.Connect(mirror)
+	if loginErr != nil {
+		o = client.Options{Servers: mirror.Spec.Source, Dial: func(context.Context, string, string) (net.Conn, error) {
+			return nil, loginErr
+		}}
 	}
 	m, err := c.OpenWith(mirror, o)
 	if err == nil && mirror.Spec.SchemaRegistry != "" {
-		var unusable error
-		if m.External, unusable = c.ConnectRegistry(mirror); unusable != nil {
-			m.External = failing(unusable)
+		var registryErr error
+		if m.External, registryErr = c.ConnectRegistry(mirror); registryErr != nil {
+			m.External = failingTransport(registryErr)
 		}
 	}
 	return m, err
 }
 
-// OpenWith is Open with given options.
+// OpenWith returns a handle that connects to the source with the given client options. It leaves External unset.
 func (c *Cluster) OpenWith(mirror *meta.Mirror, o client.Options) (*Mirror, error) {
 	filter, err := NewFilter(mirror.Spec)
 	if err != nil {
@@ -109,7 +115,8 @@ func (m *Mirror) Close() {
 	m.Client.Close()
 }
 
-// Meta returns the mirror's present metadata or, if there is none, that with which it was opened.
+// Meta returns the mirror's current metadata. If the mirror does not exist, it returns the metadata that was passed to
+// Open.
 func (m *Mirror) Meta() *meta.Mirror {
 	if mirror := m.Image().Mirrors.ByName(m.Name); mirror != nil {
 		return mirror
@@ -148,9 +155,11 @@ func Partitions(topics []*meta.Topic) (all []model.TopicPartition) {
 	return all
 }
 
-// Note sets notes of the mirror; an empty value removes one. It submits nothing if they are set already.
+// Note sets entries in the mirror's persistent key-value store, meta.Mirror.Notes. An empty value removes the entry. No
+// command is submitted if nothing changes.
 func (m *Mirror) Note(ctx context.Context, notes map[string]string) error {
-	had, changed := m.Meta().Notes, make(map[string]string)
+	had := m.Meta().Notes
+	changed := make(map[string]string)
 	for key, value := range notes {
 		if had[key] != value {
 			changed[key] = value
@@ -163,10 +172,12 @@ func (m *Mirror) Note(ctx context.Context, notes map[string]string) error {
 	return err
 }
 
-// promotedNote begins the key of the note that says that a topic with a name was promoted.
+// promotedNote is the key prefix of the mirror's notes that mark topic names as promoted. The prefix alone marks the
+// promotion of a mirror without topics.
 const promotedNote = "promoted/"
 
-// WasPromoted reports whether a topic that no longer exists here had been promoted. It must not be mirrored anew.
+// WasPromoted reports whether a topic with this name was promoted, even if it has been deleted here since. Such a topic
+// must not be mirrored again.
 func WasPromoted(mirror *meta.Mirror, topic string) bool {
 	return mirror.Notes[promotedNote+topic] != ""
 }
@@ -182,10 +193,15 @@ func AnyPromoted(mirror *meta.Mirror) bool {
 	return false
 }
 
-// SetPhase changes the phase of topics, of all or none. ends, if not nil, has the ends of their logs for a promotion.
+// SetPhase atomically changes the phase of topics. For a promotion, ends has the offsets at which the source's records
+// end; otherwise it is nil.
+//
+// A topic's note for WasPromoted is written before a promotion, and removed after any other phase change. So a crash in
+// between never leaves a promoted topic without its note.
 func (m *Mirror) SetPhase(ctx context.Context, phase model.MirrorPhase, topics []*meta.Topic, ends Offsets) error {
 	command := controller.SetMirrorPhase{Mirror: m.Name, Phase: phase, Topics: make([]controller.PhasedTopic, len(topics))}
-	promoted, others := make(map[string]string), make(map[string]string)
+	promoted := make(map[string]string)
+	others := make(map[string]string)
 	for i, t := range topics {
 		if phase == model.MirrorPromoted {
 			promoted[promotedNote+t.Name] = "1"
@@ -194,7 +210,8 @@ func (m *Mirror) SetPhase(ctx context.Context, phase model.MirrorPhase, topics [
 		}
 		command.Topics[i].ID = t.ID
 		for p := 0; ends != nil && p < len(t.Partitions); p++ {
-			command.Topics[i].Ends = append(command.Topics[i].Ends, ends[model.TopicPartition{Topic: t.Name, Partition: model.Partition(p)}])
+			name := model.TopicPartition{Topic: t.Name, Partition: model.Partition(p)}
+			command.Topics[i].Ends = append(command.Topics[i].Ends, ends[name])
 		}
 	}
 	if phase == model.MirrorPromoted && len(topics) == 0 {
@@ -209,7 +226,8 @@ func (m *Mirror) SetPhase(ctx context.Context, phase model.MirrorPhase, topics [
 	return m.Note(ctx, others)
 }
 
-// AlterLogs changes mirrored partitions, whoever leads them, and returns the first refusal.
+// AlterLogs changes the mirror metadata of partitions, regardless of which node leads them. It returns the error of the
+// first rejected change.
 func (m *Mirror) AlterLogs(ctx context.Context, changes []controller.MirroredLogChange) error {
 	if len(changes) == 0 {
 		return nil
@@ -235,12 +253,14 @@ var ErrOtherCluster = errors.New("another cluster answers at the source's addres
 // CheckIdentity returns an ErrOtherCluster unless the description is of the mirror's source.
 func (m *Mirror) CheckIdentity(d *Description) error {
 	if id := m.Meta().SourceID; id != "" && d.ClusterID != "" && d.ClusterID != id {
-		return fmt.Errorf("%w: its id is %.64q, not %.64q; correct the address with chronik mirror update, or fail over", ErrOtherCluster, d.ClusterID, id)
+		return fmt.Errorf("%w: its id is %.64q, not %.64q; correct the address with chronik mirror update, or fail over",
+			ErrOtherCluster, d.ClusterID, id)
 	}
 	return nil
 }
 
-// DescribeOwn is Describe, but fails unless the mirror's own source answers.
+// DescribeOwn requests the source's metadata, and returns ErrOtherCluster if the responding cluster is not the one for
+// which the mirror was created.
 func (m *Mirror) DescribeOwn(ctx context.Context) (*Description, error) {
 	d, err := m.Describe(ctx)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 type Description struct {
 	ClusterID string
 	Brokers   int
-	// Topics has all that the mirror's login may describe, by name.
+	// Topics has all topics that the mirror's user may describe, by name.
 	Topics map[string]Topic
 }
 
@@ -27,7 +27,7 @@ type Topic struct {
 	ID                   model.TopicID // zero if the source has no topic ids
 	Internal             bool
 	Partitions, Replicas int
-	// Epoch is the greatest leader epoch of its partitions; 0 if the source tells none.
+	// Epoch is the highest leader epoch of the topic's partitions, or 0 if the source reports no epochs.
 	Epoch model.LeaderEpoch
 	// Err is set while the source cannot describe the topic.
 	Err error
@@ -50,10 +50,13 @@ func (m *Mirror) Describe(ctx context.Context) (*Description, error) {
 		if t.Topic == nil {
 			continue
 		}
-		topic := Topic{Name: *t.Topic, ID: t.TopicID, Internal: t.IsInternal, Partitions: len(t.Partitions), Err: kerr.ErrorForCode(t.ErrorCode)}
+		topic := Topic{
+			Name: *t.Topic, ID: t.TopicID, Internal: t.IsInternal, Partitions: len(t.Partitions),
+			Err: kerr.ErrorForCode(t.ErrorCode),
+		}
 		for _, p := range t.Partitions {
 			topic.Epoch = max(topic.Epoch, model.LeaderEpoch(p.LeaderEpoch))
-			// One that is being moved has more replicas than the others.
+			// Take the minimum, because a partition has extra replicas during a reassignment.
 			topic.Replicas = min(cmp.Or(topic.Replicas, len(p.Replicas)), len(p.Replicas))
 		}
 		d.Topics[topic.Name] = topic
@@ -61,7 +64,7 @@ func (m *Mirror) Describe(ctx context.Context) (*Description, error) {
 	return d, nil
 }
 
-// Bound is one of a partition's offsets.
+// Bound selects which of a partition's offsets to request.
 type Bound int8
 
 // The bounds.
@@ -71,10 +74,11 @@ const (
 	Stable              // the last stable offset
 )
 
-// Offsets has an offset for each of some partitions.
+// Offsets maps partitions to offsets.
 type Offsets = map[model.TopicPartition]model.Offset
 
-// Offsets asks the source's leaders for a bound of partitions. With an error the result has those that were told.
+// Offsets requests the given bound of each partition from the source's leaders. On error, the result has the offsets
+// that were received.
 func (m *Mirror) Offsets(ctx context.Context, partitions []model.TopicPartition, bound Bound) (Offsets, error) {
 	positions, err := m.Positions(ctx, partitions, bound)
 	found := make(Offsets, len(positions))
@@ -84,14 +88,17 @@ func (m *Mirror) Offsets(ctx context.Context, partitions []model.TopicPartition,
 	return found, err
 }
 
-// Position is an offset with the leader epoch that the source has told with it, or model.NoLeaderEpoch.
+// Position is an offset with the leader epoch that the source has reported for it, or model.NoLeaderEpoch.
 type Position struct {
 	Offset model.Offset
 	Epoch  model.LeaderEpoch
 }
 
-// Positions is Offsets with leader epochs.
-func (m *Mirror) Positions(ctx context.Context, partitions []model.TopicPartition, bound Bound) (map[model.TopicPartition]Position, error) {
+// Positions requests the given bound of each partition, with its leader epoch, from the source's leaders. On error, the
+// result has the positions that were received.
+func (m *Mirror) Positions(
+	ctx context.Context, partitions []model.TopicPartition, bound Bound,
+) (map[model.TopicPartition]Position, error) {
 	found := make(map[model.TopicPartition]Position, len(partitions))
 	if len(partitions) == 0 {
 		return found, nil
@@ -114,14 +121,20 @@ func (m *Mirror) Positions(ctx context.Context, partitions []model.TopicPartitio
 		}
 	}
 	if slices.ContainsFunc(partitions, func(p model.TopicPartition) bool { _, ok := found[p]; return !ok }) {
-		return found, fmt.Errorf("ask the source for its offsets: %w", cmp.Or(failure, errors.New("a partition is missing in the answer")))
+		return found, fmt.Errorf("ask the source for its offsets: %w",
+			cmp.Or(failure, errors.New("a partition is missing in the answer")))
 	}
 	return found, nil
 }
 
 func listOffsets(partitions []model.TopicPartition, bound Bound) *kmsg.ListOffsetsRequest {
-	const latest, earliest, readCommitted = -1, -2, 1
-	r, one := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
+	const (
+		latest        = -1
+		earliest      = -2
+		readCommitted = 1
+	)
+	r := kmsg.NewPtrListOffsetsRequest()
+	one := kmsg.NewListOffsetsRequestTopicPartition()
 	one.Timestamp = latest
 	switch bound {
 	case Start:
@@ -134,7 +147,8 @@ func listOffsets(partitions []model.TopicPartition, bound Bound) *kmsg.ListOffse
 	for _, p := range partitions {
 		i, ok := index[p.Topic]
 		if !ok {
-			i, index[p.Topic] = len(r.Topics), len(r.Topics)
+			i = len(r.Topics)
+			index[p.Topic] = len(r.Topics)
 			r.Topics = append(r.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
 		}
 		one.Partition = int32(p.Partition)
@@ -143,14 +157,18 @@ func listOffsets(partitions []model.TopicPartition, bound Bound) *kmsg.ListOffse
 	return r
 }
 
-// Settings asks the source for all settings of some topics, defaults included. A topic is in one of the results.
+// Settings requests all settings of the given topics from the source, including defaults. Each topic appears in exactly
+// one of the two results, with its settings or with an error.
 func (m *Mirror) Settings(ctx context.Context, topics []string) (map[string][]Setting, map[string]error) {
 	const topicsPerRequest = 500
-	found, failed := make(map[string][]Setting, len(topics)), make(map[string]error)
+	found := make(map[string][]Setting, len(topics))
+	failed := make(map[string]error)
 	for names := range slices.Chunk(topics, topicsPerRequest) {
 		r := kmsg.NewPtrDescribeConfigsRequest()
 		for _, name := range names {
-			r.Resources = append(r.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
+			r.Resources = append(r.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
+			})
 		}
 		resp, err := Ask[*kmsg.DescribeConfigsResponse](ctx, m, r)
 		for _, name := range names {
@@ -173,7 +191,7 @@ func (m *Mirror) Settings(ctx context.Context, topics []string) (map[string][]Se
 // Setting is a setting of one of the source's topics.
 type Setting struct {
 	Name, Value string
-	// Source says whether the topic has set it, the brokers, or nobody.
+	// Source says whether the value is set on the topic, is set on the brokers, or is the default.
 	Source kmsg.ConfigSource
 }
 
@@ -186,7 +204,7 @@ func settingsOf(configs []kmsg.DescribeConfigsResponseResourceConfig) (all []Set
 	return all
 }
 
-// Ask sends a request that is optional for a source. If the source does not have the API, the error is
+// Ask sends a request that not every source supports. If the source lacks the API, the error is
 // kerr.UnsupportedVersion.
 func Ask[R kmsg.Response](ctx context.Context, m *Mirror, r kmsg.Request) (none R, err error) {
 	resp, err := m.Source.Request(ctx, r)
@@ -196,7 +214,7 @@ func Ask[R kmsg.Response](ctx context.Context, m *Mirror, r kmsg.Request) (none 
 	return none, m.orUnsupported(ctx, r.Key(), err)
 }
 
-// Optional returns a client of the source whose requests fail as those of Ask do.
+// Optional returns a client of the source that reports a missing API as kerr.UnsupportedVersion.
 func (m *Mirror) Optional() kmsg.Requestor { return optional{m} }
 
 type optional struct{ m *Mirror }
@@ -205,11 +223,12 @@ func (o optional) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, e
 	return Ask[kmsg.Response](ctx, o.m, r)
 }
 
-// orUnsupported returns kerr.UnsupportedVersion in place of err if the source lacks an API. kgo does not export its error
-// for that.
+// orUnsupported returns kerr.UnsupportedVersion if the source lacks the API with the given key, and otherwise err. It
+// has to ask the source, because kgo does not export its error for an unsupported API.
 func (m *Mirror) orUnsupported(ctx context.Context, key int16, err error) error {
 	r := kmsg.NewPtrApiVersionsRequest()
-	r.ClientSoftwareName, r.ClientSoftwareVersion = "chronik", "unknown"
+	r.ClientSoftwareName = "chronik"
+	r.ClientSoftwareVersion = "unknown"
 	resp, failure := r.RequestWith(ctx, m.Source)
 	if failure == nil && resp.ErrorCode == 0 &&
 		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key }) {
@@ -218,7 +237,8 @@ func (m *Mirror) orUnsupported(ctx context.Context, key int16, err error) error 
 	return err
 }
 
-// Refused reports whether asking again is of no use: the source lacks the API, or the mirror's login lacks the right.
+// Refused reports whether an error from the source is permanent: the source does not support or allow the request, or
+// the mirror's user is not authorized.
 func Refused(err error) bool {
 	return slices.ContainsFunc([]error{
 		kerr.UnsupportedVersion, kerr.SecurityDisabled, kerr.InvalidRequest, kerr.PolicyViolation,

@@ -19,8 +19,8 @@ type Group struct {
 	State string // "" before Kafka 2.6
 }
 
-// ListGroups asks the source for the groups that the mirror's login may describe, sorted. With an error the result has
-// those of the brokers that have answered.
+// ListGroups returns the source's groups that the mirror's user may describe, sorted by id. On error, the result has
+// the groups of the brokers that have responded.
 func (m *Mirror) ListGroups(ctx context.Context) (groups []Group, err error) {
 	for _, shard := range m.Source.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
 		if shard.Err != nil {
@@ -63,13 +63,15 @@ const groupsPerRequest = 500
 // FetchOffsets asks the source for all offsets of groups other than share groups. failed has the groups whose offsets are
 // incomplete. A partition with an offset in an open transaction is left out, with an UnstableError.
 func (m *Mirror) FetchOffsets(ctx context.Context, groups []string) (found GroupOffsets, failed map[string]error) {
-	found, failed = make(GroupOffsets, len(groups)), make(map[string]error)
+	found = make(GroupOffsets, len(groups))
+	failed = make(map[string]error)
 	for ids := range slices.Chunk(groups, groupsPerRequest) {
 		r := kmsg.NewPtrOffsetFetchRequest()
 		r.RequireStable = true
 		for _, id := range ids {
 			g := kmsg.NewOffsetFetchRequestGroup()
-			g.Group, failed[id] = id, kerr.CoordinatorNotAvailable
+			g.Group = id
+			failed[id] = kerr.CoordinatorNotAvailable
 			r.Groups = append(r.Groups, g)
 		}
 		for _, shard := range m.Source.RequestSharded(ctx, r) {
@@ -96,11 +98,14 @@ type UnstableError struct{ Topics []string }
 func (e *UnstableError) Error() string { return "it has an open transaction" }
 func (e *UnstableError) Unwrap() error { return kerr.UnstableOffsetCommit }
 
+// add stores the offsets of one group from an OffsetFetch response. It returns an error if they are incomplete. A group
+// that does not exist is not an error.
 func (o GroupOffsets) add(g kmsg.OffsetFetchResponseGroup) error {
 	if g.ErrorCode == kerr.GroupIDNotFound.Code {
 		return nil
 	}
-	err, unstable := kerr.ErrorForCode(g.ErrorCode), new(UnstableError)
+	err := kerr.ErrorForCode(g.ErrorCode)
+	unstable := new(UnstableError)
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
 			switch {
@@ -123,9 +128,11 @@ func (o GroupOffsets) add(g kmsg.OffsetFetchResponseGroup) error {
 	return err
 }
 
-// FetchShareStarts is FetchOffsets for the start offsets of share groups.
+// FetchShareStarts requests the start offsets of share groups from the source. failed has the groups whose offsets are
+// incomplete.
 func (m *Mirror) FetchShareStarts(ctx context.Context, groups []string) (found GroupOffsets, failed map[string]error) {
-	found, failed = make(GroupOffsets, len(groups)), make(map[string]error)
+	found = make(GroupOffsets, len(groups))
+	failed = make(map[string]error)
 	for _, id := range groups {
 		r := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
 		resp, err := Ask[*kmsg.DescribeShareGroupOffsetsResponse](ctx, m, r)
@@ -135,7 +142,9 @@ func (m *Mirror) FetchShareStarts(ctx context.Context, groups []string) (found G
 				topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
 				for _, p := range t.Partitions {
 					topic.Partitions = append(topic.Partitions,
-						kmsg.OffsetFetchResponseGroupTopicPartition{Partition: p.Partition, Offset: p.StartOffset, ErrorCode: p.ErrorCode})
+						kmsg.OffsetFetchResponseGroupTopicPartition{
+							Partition: p.Partition, Offset: p.StartOffset, ErrorCode: p.ErrorCode,
+						})
 				}
 				g.Topics = append(g.Topics, topic)
 			}

@@ -18,18 +18,20 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// Stored returns the offsets that this cluster's groups have for the mirror's topics in a phase. It waits for a Commit that is
-// under way.
+// Stored returns the offsets that this cluster's groups have for the mirror's topics in the given phase. It waits for a
+// running Commit, and then asks each coordinator node. If a coordinator changes meanwhile, Stored starts again, so that
+// no group is missed.
 func (m *Mirror) Stored(ctx context.Context, phase model.MirrorPhase) (all Commits, err error) {
 	g := m.Groups
 	select {
-	case g.turn <- struct{}{}:
-		defer func() { <-g.turn }()
+	case g.lock <- struct{}{}:
+		defer func() { <-g.lock }()
 	case <-ctx.Done():
 		return all, ctx.Err()
 	}
 	g.relay.Retry(ctx, func(image *meta.Image) bool {
-		all, err = Commits{Phase: phase, Offsets: GroupOffsets{}, ShareStarts: GroupOffsets{}}, nil
+		all = Commits{Phase: phase, Offsets: GroupOffsets{}, ShareStarts: GroupOffsets{}}
+		err = nil
 		targets := coordinators(image)
 		for i, to := range targets {
 			if slices.ContainsFunc(targets[:i], func(t relay.Target) bool { return t.Leader == to.Leader }) {
@@ -53,6 +55,7 @@ func (m *Mirror) Stored(ctx context.Context, phase model.MirrorPhase) (all Commi
 	return all, nil
 }
 
+// coordinators returns the leader of each partition of the offsets topic.
 func coordinators(image *meta.Image) (targets []relay.Target) {
 	if topic := image.Topics.ByName(group.OffsetsTopic); topic != nil {
 		for p := range topic.Partitions {
@@ -81,7 +84,7 @@ func (g *Groups) read(ctx context.Context, r commitRequest) (Commits, error) {
 	}
 	listed := g.coordinator.ListGroups(ctx, kmsg.NewPtrListGroupsRequest())
 	request := kmsg.NewPtrOffsetFetchRequest()
-	request.Version = 9 // it has several groups, and topics by name
+	request.Version = 9 // supports several groups, and identifies topics by name
 	for _, one := range listed.Groups {
 		if one.ProtocolType != "share" {
 			asked := kmsg.NewOffsetFetchRequestGroup()
@@ -95,7 +98,8 @@ func (g *Groups) read(ctx context.Context, r commitRequest) (Commits, error) {
 		}
 		for _, s := range states {
 			if t := image.Topics.ByID(s.Topic); In(t, r.Mirror, r.Phase) {
-				c.ShareStarts.Set(one.Group, model.TopicPartition{Topic: t.Name, Partition: s.Partition}, Committed{Offset: s.Start})
+				name := model.TopicPartition{Topic: t.Name, Partition: s.Partition}
+				c.ShareStarts.Set(one.Group, name, Committed{Offset: s.Start})
 			}
 		}
 	}

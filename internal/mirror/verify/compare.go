@@ -10,30 +10,36 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// side is one of the two logs.
-type side struct {
-	name string
-	// read returns whole batches from an offset on; none if there are no more.
+// logReader reads the batches of the local log or the source's log in order.
+type logReader struct {
+	name string // for error messages: "here" or "at the source"
+	// read returns complete batches from an offset on, or nothing at the end of the log.
 	read func(from model.Offset) ([]byte, error)
 
-	batch record.Batch // the last one that was taken, with its CRC checked
-	rest  []byte
+	batch record.Batch // the current batch, whose CRC has been checked
+	rest  []byte       // the buffered batches after the current one
 	ended bool
 }
 
-// at returns the batch that has or follows an offset, or nil. Offsets must not decrease.
-func (s *side) at(offset model.Offset) (_ record.Batch, err error) {
-	for asked := false; !s.ended && (s.batch == nil || s.batch.NextOffset() <= offset); {
+// at returns the batch that contains an offset, or else the next batch, or nil at the end of the log. The offset must
+// not decrease from call to call.
+func (s *logReader) at(offset model.Offset) (_ record.Batch, err error) {
+	for asked := false; !s.ended; {
+		if s.batch != nil && s.batch.NextOffset() > offset {
+			break
+		}
 		switch {
 		case len(s.rest) > 0:
 			if s.batch, s.rest, err = record.Split(s.rest); err == nil {
 				err = s.batch.CheckCRC()
 			}
 		case asked:
-			err = fmt.Errorf("it has returned only earlier batches: %w", record.ErrCorrupt)
+			err = fmt.Errorf("the read has returned only earlier batches: %w", record.ErrCorrupt)
 		default:
 			s.rest, err = s.read(offset)
-			s.batch, s.ended, asked = nil, len(s.rest) == 0, true
+			s.batch = nil
+			s.ended = len(s.rest) == 0
+			asked = true
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read offset %d %s: %w", offset, s.name, err)
@@ -42,22 +48,24 @@ func (s *side) at(offset model.Offset) (_ record.Batch, err error) {
 	return s.batch, nil
 }
 
-// comparison extends the range in which two logs are known to be equal.
+// comparison compares one partition's local log with the source's. Invariant: the logs are equal in [From, To), except
+// for records that compaction has removed from one of them. Each step advances To towards end.
 type comparison struct {
 	*mirrorjob.VerifiedPartition
-	ours, theirs side
-	end          model.Offset
-	compacted    bool
+	local, source logReader
+	end           model.Offset
+	compacted     bool
 }
 
-// run compares until the end, a difference, an error, or until stop returns true after a step.
+// run compares batch by batch until it reaches c.end, finds a difference or fails, or until stop returns true after a
+// step.
 func (c *comparison) run(stop func() bool) error {
 	for c.To < c.end && c.Difference == "" {
-		ours, err := c.ours.at(c.To)
+		ours, err := c.local.at(c.To)
 		if err != nil {
 			return err
 		}
-		theirs, err := c.theirs.at(c.To)
+		theirs, err := c.source.at(c.To)
 		if err != nil {
 			return err
 		}
@@ -79,9 +87,12 @@ func (c *comparison) run(stop func() bool) error {
 	return nil
 }
 
-// compareRecords compares what two batches, which may be nil, have from To up to end.
+// compareRecords compares the records of two batches in [c.To, end), and advances c.To to end or to the first
+// difference. Either batch may be nil. In a compacted topic, a record that only one batch has is counted, and is not a
+// difference.
 func (c *comparison) compareRecords(ours, theirs record.Batch, end model.Offset) error {
-	a, b := openRecords(ours, c.To, end), openRecords(theirs, c.To, end)
+	a := openRecords(ours, c.To, end)
+	b := openRecords(theirs, c.To, end)
 	defer a.close()
 	defer b.close()
 	for a.err == nil && b.err == nil {
@@ -109,24 +120,26 @@ func (c *comparison) compareRecords(ours, theirs record.Batch, end model.Offset)
 		c.To++
 	}
 	if a.err != nil {
-		return fmt.Errorf("read offset %d %s: %w", c.To, c.ours.name, a.err)
+		return fmt.Errorf("read offset %d %s: %w", c.To, c.local.name, a.err)
 	}
-	return fmt.Errorf("read offset %d %s: %w", c.To, c.theirs.name, b.err)
+	return fmt.Errorf("read offset %d %s: %w", c.To, c.source.name, b.err)
 }
 
-// differenceOf names the first part in which two records differ. It never quotes them: the asker may not read the topic.
-func differenceOf(a, b *records) string {
-	x, y := a.batch.Attributes(), b.batch.Attributes()
+// differenceOf names the first part in which two records differ, or returns "". It never quotes their content, because
+// the user who runs the command may lack permission to read the topic.
+func differenceOf(a, b *recordCursor) string {
+	x := a.batch.Attributes()
+	y := b.batch.Attributes()
 	switch {
 	case x.Control() != y.Control():
 		return "only one side has a transaction marker there"
-	case x.Control() && (!same(a.Key, b.Key) || !same(a.Value, b.Value)):
+	case x.Control() && !sameKeyAndValue(a, b):
 		return "the transaction markers differ"
-	case !same(a.Key, b.Key):
+	case !equalNullable(a.Key, b.Key):
 		return "the keys differ"
-	case !same(a.Value, b.Value):
+	case !equalNullable(a.Value, b.Value):
 		return "the values differ"
-	case !slices.EqualFunc(a.Headers, b.Headers, func(g, h record.Header) bool { return g.Key == h.Key && same(g.Value, h.Value) }):
+	case !slices.EqualFunc(a.Headers, b.Headers, sameHeader):
 		return "the headers differ"
 	case a.Timestamp != b.Timestamp:
 		return "the timestamps differ"
@@ -137,11 +150,17 @@ func differenceOf(a, b *records) string {
 	return ""
 }
 
-// same is bytes.Equal that tells null from empty.
-func same(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
+func sameHeader(a, b record.Header) bool { return a.Key == b.Key && equalNullable(a.Value, b.Value) }
 
-// records reads the records of a batch below end. After the last one, Offset is end.
-type records struct {
+func sameKeyAndValue(a, b *recordCursor) bool {
+	return equalNullable(a.Key, b.Key) && equalNullable(a.Value, b.Value)
+}
+
+// equalNullable reports whether two byte strings are equal. Null and empty are different.
+func equalNullable(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
+
+// recordCursor iterates over a batch's records below the offset end. After the last record, Offset equals end.
+type recordCursor struct {
 	record.Record
 	batch  record.Batch
 	reader *record.Reader
@@ -149,8 +168,9 @@ type records struct {
 	err    error
 }
 
-func openRecords(b record.Batch, from, end model.Offset) *records {
-	r := &records{Record: record.Record{Offset: end}, batch: b, end: end}
+// openRecords returns a cursor at the first record of b in [from, end). b may be nil.
+func openRecords(b record.Batch, from, end model.Offset) *recordCursor {
+	r := &recordCursor{Record: record.Record{Offset: end}, batch: b, end: end}
 	if b == nil || b.BaseOffset() >= end {
 		return r
 	}
@@ -164,7 +184,7 @@ func openRecords(b record.Batch, from, end model.Offset) *records {
 	return r
 }
 
-func (r *records) next() {
+func (r *recordCursor) next() {
 	var more bool
 	r.Record, more, r.err = r.reader.Next()
 	if !more || r.err != nil || r.Offset > r.end {
@@ -172,7 +192,7 @@ func (r *records) next() {
 	}
 }
 
-func (r *records) close() {
+func (r *recordCursor) close() {
 	if r.reader != nil {
 		r.reader.Close()
 	}

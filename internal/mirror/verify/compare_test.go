@@ -29,8 +29,8 @@ func at(base model.Offset, values string) record.Batch {
 type log []record.Batch
 
 // side returns two batches at a time.
-func (l log) side() side {
-	return side{read: func(from model.Offset) (read []byte, _ error) {
+func (l log) side() logReader {
+	return logReader{read: func(from model.Offset) (read []byte, _ error) {
 		rest := slices.DeleteFunc(slices.Clone(l), func(b record.Batch) bool { return b.NextOffset() <= from })
 		return slices.Concat(rest[:min(len(rest), 2)]...), nil
 	}}
@@ -40,7 +40,7 @@ func (l log) side() side {
 func compare(ours, theirs log, compacted bool) (mirrorjob.VerifiedPartition, error) {
 	p := mirrorjob.VerifiedPartition{To: 1}
 	for p.To < 8 && p.Equal() {
-		c := comparison{VerifiedPartition: &p, ours: ours.side(), theirs: theirs.side(), end: 8, compacted: compacted}
+		c := comparison{VerifiedPartition: &p, local: ours.side(), source: theirs.side(), end: 8, compacted: compacted}
 		if err := c.run(func() bool { return true }); err != nil {
 			return p, err
 		}

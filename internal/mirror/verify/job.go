@@ -26,25 +26,27 @@ import (
 const (
 	// tasksPerRequest bounds a request to a leader.
 	tasksPerRequest = 1000
-	// patience is how long a partition may fail without any progress, as during an election, and retryPause the time
-	// between the rounds meanwhile.
-	patience   = 30 * time.Second
+	// retryTimeout is how long a partition may keep failing without progress, as during an election.
+	retryTimeout = 30 * time.Second
+	// retryPause is the pause after a round in which no partition has made progress.
 	retryPause = 250 * time.Millisecond
 )
 
-// job is one run of Verify.
+// job is the controller's state of one run of chronik mirror verify.
 type job struct {
 	*Service
 	mirror *site.Mirror
-	// open has the tasks that are not done. Those that have failed come last.
-	open []*task
-	// bounded has the tasks whose range at the source is known, and failing when each task began to fail.
-	bounded map[*task]bool
-	failing map[*task]time.Time
+	// pending has the unfinished tasks. Those that failed in the last round come last, so that they do not starve the
+	// others.
+	pending []*task
+	// hasRange marks the tasks whose start and end offsets at the source are known.
+	hasRange map[*task]bool
+	// failingSince has the time of each task's first failure since its last progress.
+	failingSince map[*task]time.Time
 }
 
-// Run compares the mirror's topics with the source's, up to the ends that both have when their turn comes, and after a
-// promotion up to where the source's records end. It reads at most at the mirror's rate.
+// Run compares the mirror's topics with the source's. Each partition is compared up to the lower of the two high
+// watermarks, and at most up to the offset of its promotion. Reading from the source is limited to the mirror's rate.
 func (s *Service) Run(
 	ctx context.Context, m *site.Mirror, q mirrorjob.Verify, progress func(mirrorjob.Progress),
 ) (*mirrorjob.VerifyResult, error) {
@@ -52,11 +54,14 @@ func (s *Service) Run(
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Service: s, mirror: m, open: slices.Clone(tasks), bounded: make(map[*task]bool), failing: make(map[*task]time.Time)}
-	for j.bound(ctx); ; j.bound(ctx) {
-		j.open = slices.DeleteFunc(j.open, (*task).done)
+	j := &job{
+		Service: s, mirror: m, pending: slices.Clone(tasks), hasRange: make(map[*task]bool),
+		failingSince: make(map[*task]time.Time),
+	}
+	for j.fetchRanges(ctx); ; j.fetchRanges(ctx) {
+		j.pending = slices.DeleteFunc(j.pending, (*task).done)
 		progress(j.progress(tasks))
-		if len(j.open) == 0 {
+		if len(j.pending) == 0 {
 			break
 		}
 		if err := retry.Sleep(ctx, j.round(ctx)); err != nil {
@@ -70,13 +75,14 @@ func (s *Service) Run(
 	return result, nil
 }
 
-// plan returns a task for each partition that is asked for.
+// plan returns a task for each partition of the requested topics, or of all the mirror's topics if none is named.
 func plan(ctx context.Context, m *site.Mirror, q mirrorjob.Verify) (tasks []*task, _ error) {
 	image := m.Image()
 	topics := image.Topics.OfMirror(m.Name)
 	for _, name := range q.Topics {
 		if t := image.Topics.ByName(name); t == nil || !t.MirroredBy(m.Name) {
-			return nil, wire.Errorf(kerr.UnknownTopicOrPartition, "mirror %q has no topic %.250q; chronik mirror status lists them", m.Name, name)
+			return nil, wire.Errorf(kerr.UnknownTopicOrPartition,
+				"mirror %q has no topic %.250q; chronik mirror status lists them", m.Name, name)
 		}
 	}
 	topics = slices.DeleteFunc(topics, func(t *meta.Topic) bool { return len(q.Topics) > 0 && !slices.Contains(q.Topics, t.Name) })
@@ -91,15 +97,16 @@ func plan(ctx context.Context, m *site.Mirror, q mirrorjob.Verify) (tasks []*tas
 	for i, t := range topics {
 		names[i] = t.Name
 	}
-	settings, _ := m.Settings(ctx, names) // without them, our own say whether a topic is compacted
+	settings, _ := m.Settings(ctx, names) // on failure, the local settings alone say whether a topic is compacted
 	for _, t := range topics {
 		compacted := slices.ContainsFunc(settings[t.Name], func(s site.Setting) bool {
 			return s.Name == "cleanup.policy" && strings.Contains(s.Value, "compact")
 		})
 		for p := range model.Partition(len(t.Partitions)) {
 			one := &task{ID: t.ID, End: unbounded, Compacted: compacted}
-			one.Topic, one.Partition = t.Name, p
-			if end := t.MirroredOf(p).End; end > 0 || !t.ReadOnly() { // it is or was promoted
+			one.Topic = t.Name
+			one.Partition = p
+			if end := t.MirroredOf(p).End; end > 0 || !t.ReadOnly() { // the topic is or was promoted
 				one.End = end
 			}
 			if !one.done() {
@@ -111,10 +118,10 @@ func plan(ctx context.Context, m *site.Mirror, q mirrorjob.Verify) (tasks []*tas
 	return tasks, nil
 }
 
-// unbounded is the end of a task until the source has told its own.
+// unbounded is a task's End until the source's high watermark is known.
 const unbounded = model.Offset(1<<63 - 1)
 
-// whyIncomparable returns "" if the source has a partition.
+// whyIncomparable returns the reason why a partition has no counterpart at the source, or "" if it has one.
 func whyIncomparable(t *meta.Topic, p model.Partition, source *site.Description) string {
 	switch theirs, ok := source.Topics[t.Name]; {
 	case !ok:
@@ -127,13 +134,16 @@ func whyIncomparable(t *meta.Topic, p model.Partition, source *site.Description)
 	return ""
 }
 
-// bound asks the source for the ranges of new tasks, and again for those that have failed: it may have deleted records.
-func (j *job) bound(ctx context.Context) {
+// fetchRanges restricts new tasks to the offsets that the source has. It repeats that for tasks that have failed,
+// because the source may have deleted records meanwhile.
+func (j *job) fetchRanges(ctx context.Context) {
 	var asked []*task
 	var names []model.TopicPartition
-	for _, t := range j.open {
-		if !t.done() && (!j.bounded[t] || t.Failure != "") {
-			asked, names = append(asked, t), append(names, model.TopicPartition{Topic: t.Topic, Partition: t.Partition})
+	for _, t := range j.pending {
+		needsRange := !j.hasRange[t] || t.Failure != ""
+		if !t.done() && needsRange {
+			asked = append(asked, t)
+			names = append(names, model.TopicPartition{Topic: t.Topic, Partition: t.Partition})
 		}
 	}
 	starts, startsErr := j.mirror.Offsets(ctx, names, site.Start)
@@ -141,8 +151,8 @@ func (j *job) bound(ctx context.Context) {
 	for i, t := range asked {
 		start, hasStart := starts[names[i]]
 		end, hasEnd := ends[names[i]]
-		j.bounded[t] = hasStart && hasEnd
-		if j.bounded[t] {
+		j.hasRange[t] = hasStart && hasEnd
+		if j.hasRange[t] {
 			t.skipTo(start)
 			t.End = min(t.End, end)
 		} else {
@@ -152,21 +162,25 @@ func (j *job) bound(ctx context.Context) {
 	}
 }
 
-// noteFailure gives a task up if it has failed for too long.
+// noteFailure records that a task has failed. After retryTimeout without progress, the failure becomes the task's final
+// error.
 func (j *job) noteFailure(t *task) {
-	if since, ok := j.failing[t]; !ok {
-		j.failing[t] = time.Now()
-	} else if time.Since(since) > patience {
+	if since, ok := j.failingSince[t]; !ok {
+		j.failingSince[t] = time.Now()
+	} else if time.Since(since) > retryTimeout {
 		t.Error, _, _ = strings.Cut(t.Failure, "\n")
 	}
 }
 
-// round has each leader advance its tasks, and returns how long to pause.
+// round sends the pending tasks to their leaders, and merges the results. It returns the pause before the next round,
+// which enforces the mirror's rate.
 func (j *job) round(ctx context.Context) (pause time.Duration) {
-	began, image, rate := time.Now(), j.mirror.Image(), j.mirror.Meta().Spec.Rate
+	began := time.Now()
+	image := j.mirror.Image()
+	rate := j.mirror.Meta().Spec.Rate
 	byLeader := make(map[model.NodeID][]*task)
-	for _, t := range j.open {
-		if leader := relay.TargetIn(image, t.ID, t.Partition).Leader; j.bounded[t] && len(byLeader[leader]) < tasksPerRequest {
+	for _, t := range j.pending {
+		if leader := relay.TargetIn(image, t.ID, t.Partition).Leader; j.hasRange[t] && len(byLeader[leader]) < tasksPerRequest {
 			byLeader[leader] = append(byLeader[leader], t)
 		}
 	}
@@ -188,12 +202,13 @@ func (j *job) round(ctx context.Context) (pause time.Duration) {
 		})
 	}
 	calls.Wait()
-	read, pause := int64(0), retryPause
+	var read int64
+	pause = retryPause
 	for leader, tasks := range byLeader {
 		for i, t := range tasks {
 			after := requests[leader].Tasks[i]
 			if after.To > t.To || after.done() {
-				delete(j.failing, t)
+				delete(j.failingSince, t)
 				pause = 0
 			}
 			read += after.Bytes - t.Bytes
@@ -203,14 +218,14 @@ func (j *job) round(ctx context.Context) (pause time.Duration) {
 			}
 		}
 	}
-	slices.SortStableFunc(j.open, func(a, b *task) int { return min(len(a.Failure), 1) - min(len(b.Failure), 1) })
+	slices.SortStableFunc(j.pending, func(a, b *task) int { return min(len(a.Failure), 1) - min(len(b.Failure), 1) })
 	if rate > 0 {
 		pause = max(pause, time.Duration(float64(read)/float64(rate)*float64(time.Second))-time.Since(began))
 	}
 	return pause
 }
 
-// ask has a leader advance the request's tasks, in place.
+// ask runs one round on a leader, and replaces r.Tasks with the updated tasks.
 func (j *job) ask(ctx context.Context, leader model.NodeID, r *request) error {
 	if leader == j.Relay.Node {
 		return j.serve(ctx, r)
@@ -227,21 +242,21 @@ func (j *job) ask(ctx context.Context, leader model.NodeID, r *request) error {
 		err = gob.NewDecoder(bytes.NewReader(answer)).Decode(&tasks)
 	}
 	if err == nil && len(tasks) != len(r.Tasks) {
-		err = errors.New("it has answered for other partitions")
+		err = errors.New("the number of partitions in the response differs from the request's")
 	}
 	if err != nil {
-		return fmt.Errorf("ask its leader: %w", err)
+		return fmt.Errorf("ask the partition's leader: %w", err)
 	}
 	r.Tasks = tasks
 	return nil
 }
 
-// progress counts offsets.
+// progress returns how many offsets have been compared, out of the total that is known so far.
 func (j *job) progress(tasks []*task) mirrorjob.Progress {
 	p := mirrorjob.Progress{Step: "comparing offsets"}
 	for _, t := range tasks {
 		p.Done += int64(t.To - t.From)
-		if j.bounded[t] && !t.done() {
+		if j.hasRange[t] && !t.done() {
 			p.Total += int64(t.End - t.To)
 		}
 	}

@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// roundTime is after how long a leader begins no further read, and roundTimeout when it gives up those under way.
+	// roundTime is how long a leader keeps starting new reads in a round. After roundTimeout it cancels unfinished
+	// reads.
 	roundTime    = 2 * time.Second
 	roundTimeout = 30 * time.Second
 	// A leader compares partitionsAtOnce partitions, each with readBytes of both logs in memory.
@@ -28,31 +29,32 @@ const (
 	readBytes        = 4 << 20
 )
 
-// Service runs the job, and a leader's part of it. Its methods may be called concurrently.
+// Service runs the verification job on the active controller, and the comparisons on the leaders. Its methods may be
+// called concurrently.
 type Service struct {
 	Relay *relay.Relay
 	// Connect returns the options for a mirror's source.
 	Connect func(*meta.Mirror) (client.Options, error)
 }
 
-// task is the comparison of one partition.
+// task is the state of one partition's comparison. It travels to the leader and back in each round.
 type task struct {
 	mirrorjob.VerifiedPartition
 	ID model.TopicID
 	// End is where the comparison ends. The first leader that is asked lowers it to its high watermark.
 	End       model.Offset
 	Compacted bool
-	// Failure says why the last round has stopped early. The next one tries again.
+	// Failure is the error that ended the last round early. Unlike Error, it is not final: the next round retries.
 	Failure string
 }
 
 func (t *task) done() bool { return t.To >= t.End || !t.Equal() }
 
-// request and its tasks, advanced, are the bodies of KindMirrorVerify, encoded with gob.
+// request is the body of a membership.KindMirrorVerify request, encoded with gob. The response is the updated Tasks.
 type request struct {
-	Index  uint64 // of the sender's image
+	Index  uint64 // of the sender's metadata image; the receiver first waits for that image
 	Mirror string
-	// Bytes is about how much may be read from the source; 0 is unlimited.
+	// Bytes is the approximate limit on what the leader reads from the source in this round; 0 is unlimited.
 	Bytes int64
 	Tasks []task
 }
@@ -77,7 +79,7 @@ func (s *Service) serve(ctx context.Context, r *request) error {
 	defer cancel()
 	image, err := s.Relay.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= r.Index })
 	if err != nil {
-		return fmt.Errorf("its metadata lags: %w", err)
+		return fmt.Errorf("wait for the leader's metadata to catch up: %w", err)
 	}
 	mirror := image.Mirrors.ByName(r.Mirror)
 	if mirror == nil {
@@ -89,12 +91,16 @@ func (s *Service) serve(ctx context.Context, r *request) error {
 	}
 	defer source.Close()
 	began := time.Now()
-	stop := func() bool { return time.Since(began) > roundTime || r.Bytes > 0 && source.bytes.Load() >= r.Bytes }
+	budgetSpent := func() bool { return r.Bytes > 0 && source.bytes.Load() >= r.Bytes }
+	stop := func() bool { return time.Since(began) > roundTime || budgetSpent() }
 	var next atomic.Int64
 	var workers errgroup.Group
 	for range partitionsAtOnce {
 		workers.Go(func() error {
-			for i := next.Add(1) - 1; i < int64(len(r.Tasks)) && (i == 0 || !stop()); i = next.Add(1) - 1 {
+			for i := next.Add(1) - 1; i < int64(len(r.Tasks)); i = next.Add(1) - 1 {
+				if i > 0 && stop() { // the first task always runs, so that every round can make progress
+					break
+				}
 				if err := s.advance(ctx, source, &r.Tasks[i], stop); err != nil {
 					r.Tasks[i].Failure = err.Error()
 				}
@@ -105,11 +111,12 @@ func (s *Service) serve(ctx context.Context, r *request) error {
 	return workers.Wait()
 }
 
-// advance compares a partition that this node leads.
+// advance continues the comparison of a partition that this node leads. Once stop returns true, it only finishes the
+// batches that it has already fetched.
 func (s *Service) advance(ctx context.Context, source *source, t *task, stop func() bool) error {
 	p := s.Relay.Partitions.Find(t.ID, t.Partition)
 	if p == nil {
-		return fmt.Errorf("it is not open on node %d", s.Relay.Node)
+		return fmt.Errorf("the partition is not open on node %d", s.Relay.Node)
 	}
 	state := p.State()
 	o, err := p.Visible(state.LeaderEpoch)
@@ -117,36 +124,46 @@ func (s *Service) advance(ctx context.Context, source *source, t *task, stop fun
 		return err
 	}
 	t.skipTo(o.Start)
-	t.End, t.Compacted = min(t.End, o.HighWatermark), t.Compacted || p.Values().Compact
+	t.End = min(t.End, o.HighWatermark)
+	t.Compacted = t.Compacted || p.Values().Compact
 	c := comparison{VerifiedPartition: &t.VerifiedPartition, end: t.End, compacted: t.Compacted}
-	c.ours = side{name: "here", read: func(from model.Offset) ([]byte, error) { return read(ctx, p, state.LeaderEpoch, from) }}
-	c.theirs = side{name: "at the source", read: func(from model.Offset) ([]byte, error) { return source.fetch(ctx, t, from) }}
-	if err := c.run(func() bool { return len(c.theirs.rest) == 0 && stop() }); err != nil {
+	c.local = logReader{name: "here", read: func(from model.Offset) ([]byte, error) {
+		return read(ctx, p, state.LeaderEpoch, from)
+	}}
+	c.source = logReader{name: "at the source", read: func(from model.Offset) ([]byte, error) { return source.fetch(ctx, t, from) }}
+	if err := c.run(func() bool { return len(c.source.rest) == 0 && stop() }); err != nil {
 		return err
 	}
-	if t.Difference != "" && t.To < state.Mirrored.End && onlyMarkers(&c.ours, t.To, state.Mirrored.End) {
-		t.Difference, t.End = "", t.To // a failover has ended the open transactions itself
+	if t.Difference != "" && t.To < state.Mirrored.End && onlyMarkers(&c.local, t.To, state.Mirrored.End) {
+		// A failover has written these markers to end open transactions, so the source is not expected to have them.
+		t.Difference = ""
+		t.End = t.To
 	}
 	return nil
 }
 
-// skipTo passes records that one side has deleted.
+// skipTo restarts the compared range at start, if one of the clusters has deleted the records that were to be compared
+// next.
 func (t *task) skipTo(start model.Offset) {
 	if start > t.To {
-		t.From, t.To = start, start
+		t.From = start
+		t.To = start
 	}
 }
 
+// read returns the local log's batches from an offset on.
 func read(ctx context.Context, p *partition.Partition, epoch model.LeaderEpoch, from model.Offset) ([]byte, error) {
-	result, err := p.ReadWait(ctx, partition.Read{From: from, MaxBytes: readBytes, MinOneBatch: true, Epoch: epoch, LastEpoch: model.NoLeaderEpoch})
+	result, err := p.ReadWait(ctx, partition.Read{
+		From: from, MaxBytes: readBytes, MinOneBatch: true, Epoch: epoch, LastEpoch: model.NoLeaderEpoch,
+	})
 	if err == nil {
-		err = p.CheckLeader(epoch) // a cut meanwhile is no difference
+		err = p.CheckLeader(epoch) // a concurrent truncation changes the epoch, and must not count as a difference
 	}
 	return result.Batches, err
 }
 
 // onlyMarkers reports whether a log has a transaction marker at each offset of a range.
-func onlyMarkers(s *side, from, end model.Offset) bool {
+func onlyMarkers(s *logReader, from, end model.Offset) bool {
 	for offset := from; offset < end; offset++ {
 		if b, err := s.at(offset); err != nil || b == nil || b.BaseOffset() != offset || !b.Attributes().Control() {
 			return false

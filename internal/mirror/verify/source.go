@@ -19,7 +19,7 @@ import (
 const (
 	// lastFetchByName is the last version of Fetch that needs no topic id, which not every source has.
 	lastFetchByName = 12
-	// fetchWaitMillis lets a source download records from its object store.
+	// fetchWaitMillis gives a source with tiered storage time to download records from its object store.
 	fetchWaitMillis = 1000
 )
 
@@ -72,9 +72,14 @@ func (s *source) fetch(ctx context.Context, t *task, from model.Offset) ([]byte,
 	if !ok {
 		return nil, kerr.LeaderNotAvailable
 	}
-	r, asked := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = int32(t.Partition), int64(from), readBytes
-	r.MinBytes, r.MaxBytes, r.MaxWaitMillis = 1, readBytes, fetchWaitMillis
+	r := kmsg.NewPtrFetchRequest()
+	asked := kmsg.NewFetchRequestTopicPartition()
+	asked.Partition = int32(t.Partition)
+	asked.FetchOffset = int64(from)
+	asked.PartitionMaxBytes = readBytes
+	r.MinBytes = 1
+	r.MaxBytes = readBytes
+	r.MaxWaitMillis = fetchWaitMillis
 	r.Topics = []kmsg.FetchRequestTopic{{Topic: t.Topic, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
 	resp, err := r.RequestWith(ctx, s.Broker(int(leader)))
 	if err == nil {
@@ -84,7 +89,7 @@ func (s *source) fetch(ctx context.Context, t *task, from model.Offset) ([]byte,
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.New("it has left the partition out, as it does when a quota is used up")
+		return nil, errors.New("the partition is missing from the Fetch response; a quota may be exceeded")
 	}
 	p := resp.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
@@ -93,9 +98,10 @@ func (s *source) fetch(ctx context.Context, t *task, from model.Offset) ([]byte,
 	t.Bytes += int64(len(p.RecordBatches))
 	s.bytes.Add(int64(len(p.RecordBatches)))
 	batches, err := record.UpgradeFetched(p.RecordBatches, record.Limits{})
-	// Only compaction leaves no batch below the high watermark.
-	if err == nil && len(batches) == 0 && (!t.Compacted || len(p.RecordBatches) > 0 || model.Offset(p.HighWatermark) < t.End) {
-		err = fmt.Errorf("it has returned no batch, and its log ends at %d", p.HighWatermark)
+	// Below the high watermark, a response may be empty only if compaction has removed all remaining records.
+	compactedAway := t.Compacted && len(p.RecordBatches) == 0 && model.Offset(p.HighWatermark) >= t.End
+	if err == nil && len(batches) == 0 && !compactedAway {
+		err = fmt.Errorf("the Fetch response has no batch, and the high watermark is %d", p.HighWatermark)
 	}
 	return batches, err
 }

@@ -13,17 +13,20 @@ import (
 	"github.com/chronik/chronik/internal/node/change"
 )
 
-// MirrorJobs administers mirrors. Errors of type *wire.Error are for the client; package mirrorjob names two.
+// MirrorJobs runs the commands of chronik mirror as jobs on the active controller. Errors of type *wire.Error are
+// passed to the client; package mirrorjob documents the codes that clients act on.
 type MirrorJobs interface {
-	// Start starts the one job that a question asks for, and returns its id.
+	// Start starts the job for a request, and returns the job's id.
 	Start(q mirrorjob.Request) (job string, err error)
 	// Poll returns a job's state once it has ended, or when ctx ends.
 	Poll(ctx context.Context, job string) (mirrorjob.Response, error)
 }
 
-// mirrorJob answers chronik's tagged field of UpdateFeatures for mirrors.
+// mirrorJob serves a mirror command, which arrives in a tagged field of UpdateFeatures. It starts a job unless the
+// request names one, and then waits up to mirrorjob.PollWait for the result.
 func (c call) mirrorJob(ctx context.Context, q mirrorjob.Request) kmsg.Response {
-	job, err := q.Job, error(nil)
+	var err error
+	job := q.Job
 	if job == "" {
 		job, err = c.startMirrorJob(ctx, q)
 	}
@@ -34,19 +37,22 @@ func (c call) mirrorJob(ctx context.Context, q mirrorjob.Request) kmsg.Response 
 		answer, err = c.h.MirrorJobs.Poll(ctx, job)
 	}
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
-	resp.ErrorCode, resp.ErrorMessage = wireCode(err), errorMessage(err)
+	resp.ErrorCode = wireCode(err)
+	resp.ErrorMessage = errorMessage(err)
 	if err == nil {
 		answer.Put(resp)
 	}
 	return resp
 }
 
-// startMirrorJob records the request for a change rather than its outcome, since the job outlives the request. A check
-// is recorded too, because it makes the node connect to an address of the client's choice.
+// startMirrorJob starts a job, and writes an audit event if the command can change something. The event records the
+// request and not the outcome, because the job outlives the request. A check is audited too, because it makes the node
+// connect to an address of the client's choice.
 func (c call) startMirrorJob(ctx context.Context, q mirrorjob.Request) (string, error) {
 	verb, arguments := q.Verb()
 	if verb == "" {
-		return "", wire.Errorf(kerr.InvalidRequest, "the question is longer than %d bytes, or this release does not know it",
+		return "", wire.Errorf(kerr.InvalidRequest,
+			"the request is larger than %d bytes, or this node's version does not support it",
 			mirrorjob.RequestBytesMax)
 	}
 	job, err := c.h.MirrorJobs.Start(q)

@@ -7,7 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// newMirrors is called once the coordinators and their topics' table are built.
+// newMirrors builds the node's mirror service. The coordinators and the table of internal topics must be built first.
 func (b *Broker) newMirrors() *mirror.Service {
 	createOffsetsTopic := func(ctx context.Context) error { return b.createInternalTopic(ctx, &b.internal[0]) }
 	return mirror.New(mirror.Options{

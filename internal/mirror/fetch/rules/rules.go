@@ -1,5 +1,5 @@
-// Package rules has the decisions of a mirror's fetchers, as pure functions: where a copy agrees with its source, what to do
-// if it does not, and what the metadata needs before a batch is appended.
+// Package rules has the decisions of a mirror's fetchers, as pure functions: up to which offset a local log matches the
+// source's, what to do if the logs have diverged, and which metadata must be committed before a batch is appended.
 package rules
 
 import (
@@ -11,45 +11,52 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// EpochEnd is a source's answer to OffsetForLeaderEpoch: its newest epoch that is not above the one asked for, and where that
-// ends. Both are -1 if it does not know.
+// EpochEnd is the source's response to OffsetForLeaderEpoch: its highest epoch that is not above the requested one, and
+// that epoch's end offset. Both fields are -1 if the source does not know the epoch.
 type EpochEnd struct {
 	Epoch model.LeaderEpoch
 	End   model.Offset
 }
 
-// Narrow lowers common, the offset up to which the copy may agree with the source, by the answer for the source epoch of
-// the record before it. It reports whether the source has to be asked again, for the epoch before the result (KIP-279).
-func Narrow(log *model.MirroredLog, common model.Offset, answer EpochEnd) (_ model.Offset, again bool) {
+// LowerCommon is one step of the search for the offset at which two logs diverge (KIP-279). common is the current upper
+// bound of that offset, and answer is the source's response for the epoch of the record at common-1. LowerCommon
+// returns the new bound, which is never higher, and whether the source must be asked again about the record below the
+// new bound.
+//
+// Example: the local log has epoch 1 in [0, 50) and epoch 3 in [50, 80). Asked about epoch 3, the source responds that
+// epoch 2 ends at 60. So the source has no epoch 3, and the bound falls to 50. The record at 49 has epoch 1, which may
+// have ended earlier at the source, so again is true.
+func LowerCommon(log *model.MirroredLog, common model.Offset, answer EpochEnd) (_ model.Offset, again bool) {
 	asked := log.SourceEpochAt(common - 1)
 	if answer.Epoch < 0 || answer.End < 0 || answer.Epoch > asked {
 		return common, false
 	}
-	narrowed := min(common, answer.End)
+	lowered := min(common, answer.End)
 	for _, e := range log.Epochs {
 		if e.Epoch > answer.Epoch {
-			narrowed = min(narrowed, e.Start)
+			lowered = min(lowered, e.Start)
 			break
 		}
 	}
-	last := log.SourceEpochAt(narrowed - 1)
-	return narrowed, narrowed < common && last != model.NoLeaderEpoch && last != answer.Epoch
+	last := log.SourceEpochAt(lowered - 1)
+	return lowered, lowered < common && last != model.NoLeaderEpoch && last != answer.Epoch
 }
 
-// Likeness is the result of comparing the copy's last batch with the source's.
-type Likeness int8
+// Comparison is the result of comparing a local batch with the source's batch at the same offset.
+type Comparison int8
 
-// Values of Likeness.
+// Values of Comparison.
 const (
-	// Unknown: one side has no record there any more.
-	Unknown Likeness = iota
+	// Unknown means that there is no offset at which both logs still have a record to compare.
+	Unknown Comparison = iota
 	Same
 	Different
 )
 
-// Compare compares a batch of the copy with the first one that the source returns for its last offset. Compaction on either
-// side may have removed records and rewritten the header, so those that both still have decide.
-func Compare(ours, theirs record.Batch) Likeness {
+// Compare compares a local batch (ours) with the first batch that the source returns for the local batch's last offset
+// (theirs). Compaction in either cluster may have removed records and rewritten the header. So if the CRCs differ,
+// Compare looks at the records that both batches still have.
+func Compare(ours, theirs record.Batch) Comparison {
 	switch {
 	case theirs.BaseOffset() > ours.LastOffset(), isPlaceholder(theirs), isPlaceholder(ours):
 		return Unknown
@@ -71,20 +78,23 @@ func Compare(ours, theirs record.Batch) Likeness {
 	return compareRecords(a, b)
 }
 
-// isPlaceholder reports whether compaction has put a batch in the place of others. It says nothing about their producers.
+// isPlaceholder reports whether b is an empty batch that compaction has left in place of removed batches. A placeholder
+// does not keep their producer ids.
 func isPlaceholder(b record.Batch) bool { return b.Count() == 0 && b.ProducerID() < 0 }
 
-func compareRecords(a, b *record.Reader) Likeness {
-	likeness := Unknown
+// compareRecords compares the records at the offsets that both readers have.
+func compareRecords(a, b *record.Reader) Comparison {
+	result := Unknown
 	x, moreA, errA := a.Next()
 	y, moreB, errB := b.Next()
 	for moreA && moreB {
-		atA, atB := x.Offset, y.Offset
+		atA := x.Offset
+		atB := y.Offset
 		if atA == atB {
 			if x.Timestamp != y.Timestamp || !bytes.Equal(x.Key, y.Key) || !bytes.Equal(x.Value, y.Value) {
 				return Different
 			}
-			likeness = Same
+			result = Same
 		}
 		if atA <= atB {
 			x, moreA, errA = a.Next()
@@ -96,23 +106,28 @@ func compareRecords(a, b *record.Reader) Likeness {
 	if errA != nil || errB != nil {
 		return Different
 	}
-	return likeness
+	return result
 }
 
-// Findings are the results of checking a copy against its source.
+// Findings are the facts that a fetcher's divergence check has collected about one partition.
 type Findings struct {
 	Topic string
 	Log   *model.MirroredLog
-	// Start and End are the copy's. Common is End after Narrow, and Likeness is that of the batch before Common.
+	// Start and End are the bounds of the local log. Common is the result of LowerCommon, and at most End: according to
+	// the leader epochs, the source does not have the local records in [Common, End).
 	Start, Common, End model.Offset
-	Likeness           Likeness
-	// OutOfRange is set if the source has refused the fetch for that batch. SourceStart is its log start after that.
+	// Comparison is the result for the batch just below Common.
+	Comparison Comparison
+	// OutOfRange is true if fetching that batch has failed with OFFSET_OUT_OF_RANGE. SourceStart is then the source's
+	// log start offset, requested after the fetch.
 	OutOfRange  bool
 	SourceStart model.Offset
-	// SourceEpoch is the source's present leader epoch, and SameTopic is set if its topic id is the one that was copied.
+	// SourceEpoch is the source's current leader epoch.
 	SourceEpoch model.LeaderEpoch
-	SameTopic   bool
-	SkipGaps    bool
+	// SameTopic is true if topic ids prove that the source's topic has not been recreated.
+	SameTopic bool
+	// SkipGaps is the mirror's setting --skip-gaps.
+	SkipGaps bool
 }
 
 // Action is what a fetcher does with its findings.
@@ -120,35 +135,41 @@ type Action int8
 
 // Values of Action.
 const (
-	Copy Action = iota // go on at the end
-	Cut                // truncate to Findings.Common
-	Skip               // start over at Findings.SourceStart
-	Halt
+	Copy     Action = iota // continue copying at Findings.End
+	Truncate               // truncate to Findings.Common
+	Skip                   // restart the log at Findings.SourceStart
+	Halt                   // stop copying until an operator intervenes
 )
 
-// Remedy ends the reason of a halt that the source's records cannot mend.
-const Remedy = "; the copy is kept: promote the topic, or delete it here to have it copied anew"
+// Remedy is the advice that ends the reason of a halt if resuming the mirror would not help.
+const Remedy = "; the copy is kept: promote the topic, or delete it here to copy it again"
 
-// Decide returns the action, and for an operator the reason of a Halt or a notice of a Skip.
+// Decide returns the action for a partition. text is for the operator: the reason of a Halt, or the notice of a Skip
+// that loses records.
 func Decide(f *Findings) (_ Action, text string) {
-	const cause = ": its topic was created anew, or it has lost records" + Remedy
+	const cause = ": its topic was recreated, or it has lost records" + Remedy
 	switch {
-	case f.Likeness == Different:
+	case f.Comparison == Different:
 		return Halt, fmt.Sprintf("the source has other records before offset %d than were copied", f.Common) + cause
 	case f.OutOfRange && f.SourceStart < f.Common:
 		return Halt, fmt.Sprintf("the source's log ends below offset %d, which was copied", f.Common) + cause
 	case f.Common < f.End:
-		// A leader never truncates within its epoch. Without ids, only equal records tell an election from a new topic.
-		if f.Log.SourceEpochAt(f.End-1) == f.SourceEpoch || !f.SameTopic && f.Likeness != Same {
+		// Truncate only if an election explains the missing records. A leader never truncates within its own epoch. And
+		// without topic ids, only equal records distinguish an election from a recreated topic.
+		noElection := f.Log.SourceEpochAt(f.End-1) == f.SourceEpoch
+		maybeRecreated := !f.SameTopic && f.Comparison != Same
+		if noElection || maybeRecreated {
 			return Halt, fmt.Sprintf("the source lacks the copied records from offset %d to %d", f.Common, f.End) + cause
 		}
-		return Cut, ""
+		return Truncate, ""
 	case f.OutOfRange && f.SourceStart > f.End:
 		return decideGap(f)
 	}
 	return Copy, ""
 }
 
+// decideGap handles a source that has deleted the records in [End, SourceStart) before they were copied. The gap is
+// skipped if it is expected, if nothing has been copied yet, or if the operator has allowed it.
 func decideGap(f *Findings) (Action, string) {
 	gap := fmt.Sprintf("the source deleted its records from offset %d to %d before they were copied", f.End, f.SourceStart)
 	switch {
@@ -160,9 +181,10 @@ func decideGap(f *Findings) (Action, string) {
 	return Halt, gap + "; to go on without them, run chronik mirror resume with --skip-gaps"
 }
 
-// FollowStart returns the log start that a copy should have. It keeps what is not committed, and what a failover to the
-// checkpoint needs; checkpointStart is model.NoOffset if there is none.
-func FollowStart(sourceStart, highWatermark, checkpointStart model.Offset) model.Offset {
+// LogStart returns the start offset that a local log should have: the source's log start, but at most the local high
+// watermark and the start in the mirror's checkpoint. So uncommitted records stay, and so do the records that a
+// failover needs. checkpointStart is model.NoOffset if no checkpoint covers the partition.
+func LogStart(sourceStart, highWatermark, checkpointStart model.Offset) model.Offset {
 	start := min(sourceStart, highWatermark)
 	if checkpointStart != model.NoOffset {
 		start = min(start, checkpointStart)

@@ -35,7 +35,7 @@ func batch(base model.Offset, epoch model.LeaderEpoch, producer model.ProducerID
 	return b.Build()
 }
 
-func TestNarrow(t *testing.T) {
+func TestLowerCommon(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		log    *model.MirroredLog
@@ -54,7 +54,7 @@ func TestNarrow(t *testing.T) {
 		{"an answer for another epoch", history(0, 0, 2, 50), EpochEnd{3, 10}, 100, false},
 		{"an epoch that was never appended", history(2, 0, 5, 100), EpochEnd{2, 140}, 100, false},
 	} {
-		if common, again := Narrow(c.log, 100, c.answer); common != c.common || again != c.again {
+		if common, again := LowerCommon(c.log, 100, c.answer); common != c.common || again != c.again {
 			t.Errorf("%s: %d, %v; want %d, %v", c.name, common, again, c.common, c.again)
 		}
 	}
@@ -64,7 +64,7 @@ func TestCompare(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		ours, theirs record.Batch
-		want         Likeness
+		want         Comparison
 	}{
 		{"equal but for the epoch", batch(10, 1000, 7, "abc"), batch(10, 3, 7, "abc"), Same},
 		{"another value", batch(10, 0, -1, "abc"), batch(10, 0, -1, "abx"), Different},
@@ -86,7 +86,7 @@ func TestCompare(t *testing.T) {
 }
 
 func TestDecide(t *testing.T) {
-	gap := func(f *Findings) { f.OutOfRange, f.SourceStart, f.Likeness = true, 150, Unknown }
+	gap := func(f *Findings) { f.OutOfRange, f.SourceStart, f.Comparison = true, 150, Unknown }
 	for _, c := range []struct {
 		name   string
 		change func(*Findings)
@@ -94,26 +94,26 @@ func TestDecide(t *testing.T) {
 		text   string
 	}{
 		{"equal", func(*Findings) {}, Copy, ""},
-		{"nothing to compare", func(f *Findings) { f.Likeness = Unknown }, Copy, ""},
-		{"other records", func(f *Findings) { f.Likeness = Different }, Halt, "other records before offset 100"},
-		{"other records before a cut", func(f *Findings) { f.Common, f.Likeness = 70, Different }, Halt, "other records before offset 70"},
-		{"an unclean election", func(f *Findings) { f.Common = 70 }, Cut, ""},
-		{"an empty replica was elected", func(f *Findings) { f.Common, f.Likeness = 0, Unknown }, Cut, ""},
-		{"the same without ids", func(f *Findings) { f.Common, f.Likeness, f.SameTopic = 0, Unknown, false }, Halt, "from offset 0 to 100"},
-		{"an election without ids", func(f *Findings) { f.Common, f.SameTopic = 70, false }, Cut, ""},
+		{"nothing to compare", func(f *Findings) { f.Comparison = Unknown }, Copy, ""},
+		{"other records", func(f *Findings) { f.Comparison = Different }, Halt, "other records before offset 100"},
+		{"other records before a truncation", func(f *Findings) { f.Common, f.Comparison = 70, Different }, Halt, "other records before offset 70"},
+		{"an unclean election", func(f *Findings) { f.Common = 70 }, Truncate, ""},
+		{"an empty replica was elected", func(f *Findings) { f.Common, f.Comparison = 0, Unknown }, Truncate, ""},
+		{"the same without ids", func(f *Findings) { f.Common, f.Comparison, f.SameTopic = 0, Unknown, false }, Halt, "from offset 0 to 100"},
+		{"an election without ids", func(f *Findings) { f.Common, f.SameTopic = 70, false }, Truncate, ""},
 		{"shorter without an election", func(f *Findings) { f.Common, f.SourceEpoch = 70, 2 }, Halt, "from offset 70 to 100"},
 		{"shorter without epochs", func(f *Findings) { gap(f); f.SourceStart = 99 }, Halt, "ends below offset 100"},
 		{"all that was copied is deleted", func(f *Findings) { gap(f); f.SourceStart = 100 }, Copy, ""},
 		{"a gap", func(f *Findings) { gap(f); f.SourceStart = 101 }, Halt, "--skip-gaps"},
 		{"a gap after all was deleted here", func(f *Findings) { gap(f); f.Start = 100 }, Halt, "from offset 100 to 150"},
-		{"a gap after a truncation", func(f *Findings) { gap(f); f.Common = 70 }, Cut, ""},
+		{"a gap after a truncation", func(f *Findings) { gap(f); f.Common = 70 }, Truncate, ""},
 		{"a new mirror", func(f *Findings) { gap(f); f.Common, f.End, f.Log = 0, 0, history() }, Skip, ""},
 		{"nothing was copied yet", func(f *Findings) { gap(f); f.Start, f.Log = 100, history() }, Skip, "from offset 100 to 150"},
 		{"Kafka Streams has purged", func(f *Findings) { gap(f); f.Topic = "app-by-key-repartition" }, Skip, ""},
 		{"gaps are allowed", func(f *Findings) { gap(f); f.SkipGaps = true }, Skip, "from offset 100 to 150"},
 		{"one gap is allowed", func(f *Findings) { gap(f); f.Log.SkipGap = true }, Skip, "from offset 100 to 150"},
 	} {
-		f := &Findings{Topic: "t", Log: history(0, 0, 2, 50), Common: 100, End: 100, Likeness: Same, SourceStart: -1, SourceEpoch: 3, SameTopic: true}
+		f := &Findings{Topic: "t", Log: history(0, 0, 2, 50), Common: 100, End: 100, Comparison: Same, SourceStart: -1, SourceEpoch: 3, SameTopic: true}
 		c.change(f)
 		if action, text := Decide(f); action != c.want || !strings.Contains(text, c.text) || (text == "") != (c.text == "") {
 			t.Errorf("%s: %d, %q; want %d, %q", c.name, action, text, c.want, c.text)
@@ -121,9 +121,9 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-func TestFollowStart(t *testing.T) {
+func TestLogStart(t *testing.T) {
 	for _, c := range [][4]model.Offset{{40, 100, -1, 40}, {140, 100, -1, 100}, {40, 100, 0, 0}, {40, 100, 60, 40}} {
-		if got := FollowStart(c[0], c[1], c[2]); got != c[3] {
+		if got := LogStart(c[0], c[1], c[2]); got != c[3] {
 			t.Errorf("%v: %d", c, got)
 		}
 	}
@@ -156,7 +156,7 @@ func TestScan(t *testing.T) {
 	} {
 		s, err := Scan(slices.Concat(c.batches...), 10, c.log, own)
 		if err != nil || !bytes.Equal(s.Batches, slices.Concat(c.batches[c.skipped:]...)) || s.Next != c.next ||
-			!slices.Equal(s.Epochs, c.epochs.Epochs) || s.Collision != c.collision || s.Thinned != c.thinned {
+			!slices.Equal(s.Epochs, c.epochs.Epochs) || s.Collision != c.collision || s.HasGaps != c.thinned {
 			t.Errorf("%s: %+v, %v", c.name, s, err)
 		}
 	}

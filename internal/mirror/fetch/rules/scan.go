@@ -7,36 +7,41 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// producerMargin is how many producer ids above the next one are kept clear of the source's.
+// producerMargin is how many producer ids from OwnProducers.Next on count as about to be allocated.
 const producerMargin = 1 << 32
 
-// OwnProducers is the range of producer ids that this cluster hands out: from First on, and Next is the next.
+// OwnProducers is this cluster's current range of producer ids. The ids in [First, Next) have been allocated.
 type OwnProducers struct{ First, Next model.ProducerID }
 
-// Collides reports whether this cluster has handed out an id, or may do so soon.
+// Collides reports whether this cluster has allocated id from its current range, or may do so soon.
 func (o OwnProducers) Collides(id model.ProducerID) bool {
 	return id >= o.First && id-o.Next < producerMargin
 }
 
-// Scanned is what a fetch has brought for a partition.
+// Scanned describes the batches that a fetch has returned for one partition.
 type Scanned struct {
-	// Batches are those to append. Next is the offset after them, and Time the last one's timestamp.
+	// Batches are the batches to append. Next is the offset after them, and Time is the last batch's maximum timestamp.
 	Batches []byte
 	Next    model.Offset
 	Time    model.Timestamp
-	// Thinned is set if offsets have no record: the source has compacted them.
-	Thinned bool
-	// Epochs and Collision have to be in the metadata first: the source's epochs that it lacks, and the highest producer id
-	// that collides, or model.NoProducerID.
-	Epochs    []model.EpochStart
+	// HasGaps is true if some of the fetched offsets have no record, because the source has compacted them.
+	HasGaps bool
+	// Epochs has the source's leader epochs that begin in Batches. They must be committed to the metadata before the
+	// append.
+	Epochs []model.EpochStart
+	// Collision is the highest producer id in Batches that collides with this cluster's ids, or model.NoProducerID.
+	// This cluster's ids must be raised above it before the append.
 	Collision model.ProducerID
 }
 
-// Scan reads the headers of whole batches for a copy that ends at next. It leaves out those that the copy has.
+// Scan reads the headers of complete fetched batches for a local log that ends at next. It drops leading batches that
+// the log has already.
 func Scan(batches []byte, next model.Offset, log *model.MirroredLog, own OwnProducers) (Scanned, error) {
 	s := Scanned{Batches: batches, Next: next, Time: model.NoTimestamp, Collision: model.NoProducerID}
 	epoch := log.SourceEpochAt(next - 1)
-	// An entry beyond the end is left from a batch that was never appended, and the source may have another one there now.
+	// Epochs are committed before their batches are appended, so a failed append can leave an entry at or above the log
+	// end. The source may have another epoch there by now. Recording the first batch's epoch replaces such a stale
+	// entry.
 	stale := len(log.Epochs) > 0 && log.Epochs[len(log.Epochs)-1].Start >= next
 	for rest := batches; len(rest) > 0; {
 		b, after, err := record.Split(rest)
@@ -48,15 +53,19 @@ func Scan(batches []byte, next model.Offset, log *model.MirroredLog, own OwnProd
 			s.Batches = rest
 			continue
 		}
-		if e := max(b.LeaderEpoch(), epoch); e > epoch || stale && e != model.NoLeaderEpoch {
+		e := max(b.LeaderEpoch(), epoch)
+		replacesStale := stale && e != model.NoLeaderEpoch
+		if e > epoch || replacesStale {
 			s.Epochs = append(s.Epochs, model.EpochStart{Epoch: e, Start: s.Next})
-			epoch, stale = e, false
+			epoch = e
+			stale = false
 		}
 		if id := b.ProducerID(); id > s.Collision && own.Collides(id) {
 			s.Collision = id
 		}
-		s.Thinned = s.Thinned || b.NextOffset()-s.Next > model.Offset(b.Count())
-		s.Next, s.Time = b.NextOffset(), b.MaxTimestamp()
+		s.HasGaps = s.HasGaps || b.NextOffset()-s.Next > model.Offset(b.Count())
+		s.Next = b.NextOffset()
+		s.Time = b.MaxTimestamp()
 	}
 	return s, nil
 }
