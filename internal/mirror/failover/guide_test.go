@@ -52,7 +52,7 @@ func (g *guide) run(heading string) string {
 
 func TestTheGuide(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../../../docs/operate/disaster-recovery.md")
+	text, err := os.ReadFile("../../../docs/operate/disaster-recovery.md")
 	require.NoError(t, err)
 	eastDir, eastSettings := t.TempDir(), small("listeners=PLAINTEXT://127.0.0.1:"+brokertest.FreePort(t))
 	eastNode, westNode := brokertest.Start(t, eastDir, eastSettings...), brokertest.Start(t, t.TempDir(), small()...)
