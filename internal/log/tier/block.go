@@ -25,33 +25,36 @@ const (
 	abortedSize      = 24
 )
 
-// markerBeyond is the last offset of a transaction whose marker follows the block.
+// markerBeyond is stored as the last offset of an aborted transaction whose abort marker is in a later block.
 const markerBeyond = model.Offset(math.MaxInt64)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// span is a range of offsets, and an upper bound of its records' timestamps. It ends where its last batch ends, so
-// offsets that compaction has left unused belong to the span after them.
+// span is the offset range [start, end) of a block, object or page, with an upper bound of its records' timestamps.
+//
+// A span ends where its last batch ends, and the next span starts there. So offsets that compaction has removed belong
+// to the following span: blocks with the records 0-9 and 15-19 have the spans [0, 10) and [10, 20).
 type span struct {
 	start, end   model.Offset
 	maxTimestamp model.Timestamp
 }
 
-// blockInfo is what a manifest says about a block.
+// blockInfo is a block's description in a manifest.
 type blockInfo struct {
 	span
 	size, crc uint32
 }
 
-// block is a block that has passed its checks. It refers to the downloaded bytes.
+// block is a downloaded and verified block. Its slices point into the download buffer.
 type block struct {
 	span
 	batches []byte
-	aborted []byte
+	aborted []byte // the encoded aborted transactions, abortedSize bytes each
 }
 
-// sealBlock completes the block whose batches are object[position:], and which begins at offset start. It verifies
-// the batches: damage on a disk must not replace the replicas' good copies.
+// sealBlock appends the aborted transactions and the trailer to the block whose batches are object[position:] and whose
+// span begins at start. It returns the extended object and the block's description. It verifies the batches first: a
+// batch that is damaged on this disk must not be uploaded, because the replicas later delete their good copies.
 func sealBlock(object []byte, position int, start model.Offset, aborted []segment.Aborted) ([]byte, blockInfo, error) {
 	info := blockInfo{span: span{start, start, math.MinInt64}}
 	markers := map[model.ProducerID][]model.Offset{}
@@ -62,9 +65,12 @@ func sealBlock(object []byte, position int, start model.Offset, aborted []segmen
 		} else {
 			err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
 		}
-		// Only the first batch may begin before the offset that was asked for.
-		if err == nil && (b.NextOffset() <= info.end || info.end > start && b.BaseOffset() < info.end) {
-			err = fmt.Errorf("it has offsets %d to %d: %w", b.BaseOffset(), b.LastOffset(), record.ErrCorrupt)
+		if err == nil {
+			// Only the block's first batch may begin below the expected offset.
+			overlapsPrevious := info.end > start && b.BaseOffset() < info.end
+			if b.NextOffset() <= info.end || overlapsPrevious {
+				err = fmt.Errorf("unexpected offsets %d to %d: %w", b.BaseOffset(), b.LastOffset(), record.ErrCorrupt)
+			}
 		}
 		if err != nil {
 			return object, info, fmt.Errorf("batch at offset %d: %w", info.end, err)
@@ -72,7 +78,9 @@ func sealBlock(object []byte, position int, start model.Offset, aborted []segmen
 		if len(aborted) > 0 && b.Attributes().Control() {
 			markers[b.ProducerID()] = append(markers[b.ProducerID()], b.BaseOffset())
 		}
-		info.end, info.maxTimestamp, rest = b.NextOffset(), max(info.maxTimestamp, b.MaxTimestamp()), after
+		info.end = b.NextOffset()
+		info.maxTimestamp = max(info.maxTimestamp, b.MaxTimestamp())
+		rest = after
 	}
 	for _, a := range aborted {
 		last := markerBeyond
@@ -85,11 +93,12 @@ func sealBlock(object []byte, position int, start model.Offset, aborted []segmen
 	if len(object)-position > math.MaxInt32 {
 		return object, info, fmt.Errorf("batch at offset %d is larger than 2 GiB", start)
 	}
-	info.size, info.crc = uint32(len(object)-position), crc32.Checksum(object[position:], castagnoli)
+	info.size = uint32(len(object) - position)
+	info.crc = crc32.Checksum(object[position:], castagnoli)
 	return object, info, nil
 }
 
-// decodeBlock checks data against what the manifest says.
+// decodeBlock parses a downloaded block, and verifies its checksum and offsets against the manifest's description.
 func decodeBlock(data []byte, info blockInfo) (block, error) {
 	if sum := crc32.Checksum(data, castagnoli); sum != info.crc {
 		return block{}, fmt.Errorf("its checksum is %08x, and the manifest has %08x", sum, info.crc)
@@ -109,9 +118,10 @@ func decodeBlock(data []byte, info blockInfo) (block, error) {
 			return block{}, err
 		}
 		if b.NextOffset() <= next {
-			return block{}, fmt.Errorf("it has offset %d where %d was to come", b.LastOffset(), next)
+			return block{}, fmt.Errorf("a batch ends at offset %d, expected at least %d", b.LastOffset(), next)
 		}
-		next, rest = b.NextOffset(), after
+		next = b.NextOffset()
+		rest = after
 	}
 	if next != info.end {
 		return block{}, fmt.Errorf("it ends at offset %d, and the manifest has %d", next, info.end)
@@ -134,17 +144,18 @@ func (b *block) from(offset model.Offset) []byte {
 
 // collector gathers the batches of a read from consecutive blocks, without copying them.
 type collector struct {
-	next, to    model.Offset
+	next        model.Offset // the first offset that has not been collected
+	to          model.Offset // exclusive upper bound of the read
 	maxBytes    int
-	minOneBatch bool
-	committed   bool
+	minOneBatch bool // take the first batch even if it exceeds maxBytes
+	committed   bool // also collect aborted transactions, for read_committed
 
 	pieces  [][]byte
 	bytes   int
 	aborted []segment.Aborted
 }
 
-// add takes what fits from the blocks, and reports whether the read can continue after them.
+// add collects batches from the blocks, and reports whether the read can continue with further blocks.
 func (c *collector) add(blocks []block) (more bool) {
 	for i := range blocks {
 		if b := &blocks[i]; b.end > c.next && !c.addBlock(b) {
@@ -154,27 +165,40 @@ func (c *collector) add(blocks []block) (more bool) {
 	return true
 }
 
+// addBlock collects a block's batches from c.next on, and reports whether all were within the read's limits.
 func (c *collector) addBlock(b *block) (more bool) {
-	from, batches, n := c.next, b.from(c.next), 0
+	from := c.next
+	batches := b.from(c.next)
+	n := 0
 	for n < len(batches) {
 		batch, _, _ := record.Split(batches[n:])
-		if taken := c.bytes + n; batch.NextOffset() > c.to || taken+len(batch) > c.maxBytes && (taken > 0 || !c.minOneBatch) {
+		taken := c.bytes + n
+		limitApplies := taken > 0 || !c.minOneBatch
+		tooLarge := limitApplies && taken+len(batch) > c.maxBytes
+		if batch.NextOffset() > c.to || tooLarge {
 			break
 		}
-		c.next, n = batch.NextOffset(), n+len(batch)
+		c.next = batch.NextOffset()
+		n += len(batch)
 	}
 	if n == 0 {
 		return false
 	}
 	for rest := b.aborted; c.committed && len(rest) > 0; rest = rest[abortedSize:] {
-		first, last := model.Offset(binary.BigEndian.Uint64(rest[8:])), model.Offset(binary.BigEndian.Uint64(rest[16:]))
-		// A transaction whose marker precedes the read must not be listed: the consumer would drop the producer's next
-		// one. One that began before this block was listed with the previous block.
-		if first < c.next && last >= from && (c.bytes == 0 || first >= from) {
-			c.aborted = append(c.aborted, segment.Aborted{ProducerID: model.ProducerID(binary.BigEndian.Uint64(rest)), FirstOffset: first})
+		first := model.Offset(binary.BigEndian.Uint64(rest[8:]))
+		last := model.Offset(binary.BigEndian.Uint64(rest[16:]))
+		// A transaction whose abort marker precedes the read must not be listed: the consumer would never see the
+		// marker, and would drop the producer's next transaction.
+		overlapsRead := first < c.next && last >= from
+		listedWithPreviousBlock := c.bytes != 0 && first < from
+		if overlapsRead && !listedWithPreviousBlock {
+			c.aborted = append(c.aborted, segment.Aborted{
+				ProducerID: model.ProducerID(binary.BigEndian.Uint64(rest)), FirstOffset: first,
+			})
 		}
 	}
-	c.pieces, c.bytes = append(c.pieces, batches[:n]), c.bytes+n
+	c.pieces = append(c.pieces, batches[:n])
+	c.bytes += n
 	return n == len(batches)
 }
 

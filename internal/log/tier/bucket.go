@@ -12,13 +12,14 @@ import (
 // Options configures a Bucket. Only Store is required.
 type Options struct {
 	Store objstore.Store
-	// Route returns the store of the folder that a key begins with. If it is nil or returns nil, that is Store.
+	// Route returns the store that holds a cluster's folder, the first element of a key. A restored cluster needs it to
+	// read the objects of its source. If Route is nil or returns nil, Store is used.
 	Route func(bucketID string) objstore.Store
-	// ObjectBytes is the size of a full data object; 0: 16 MiB.
+	// ObjectBytes is the size of a full data object. The default is 16 MiB.
 	ObjectBytes int
-	// CacheBytes bounds the memory for reads; 0: 64 MiB.
+	// CacheBytes limits the memory of the read cache. The default is 64 MiB.
 	CacheBytes int64
-	// Readers and FetchBytesPerSecond are the first arguments of SetLimits.
+	// Readers and FetchBytesPerSecond are the initial download limits; see Bucket.SetLimits.
 	Readers             int
 	FetchBytesPerSecond int64
 	Logger              *slog.Logger
@@ -28,7 +29,7 @@ const (
 	defaultObjectBytes = 16 << 20
 	defaultCacheBytes  = 64 << 20
 	defaultReaders     = 10
-	// blockBytesMax is the size of a full block, and so what a random read downloads.
+	// blockBytesMax is the size of a full block. A random read downloads one block.
 	blockBytesMax = 1 << 20
 )
 
@@ -42,7 +43,7 @@ type Bucket struct {
 	cache       cache
 }
 
-// New returns a Bucket. It makes no request.
+// New returns a Bucket. It does not contact the store.
 func New(o Options) *Bucket {
 	b := &Bucket{store: o.Store, route: o.Route, objectBytes: cmp.Or(o.ObjectBytes, defaultObjectBytes)}
 	b.blockBytes = min(blockBytesMax, b.objectBytes/4+1)
@@ -58,24 +59,24 @@ func (b *Bucket) Run(ctx context.Context) error {
 	return nil
 }
 
-// SetLimits sets how many downloads the cache runs at a time (0: ten), and how many bytes a second it downloads for
-// fetches (0 or less: any).
+// SetLimits sets the number of concurrent downloads (0 means ten), and the download rate for fetches (0 or less means
+// unlimited).
 func (b *Bucket) SetLimits(readers int, fetchBytesPerSecond int64) {
 	c := &b.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.readers = max(1, cmp.Or(readers, defaultReaders))
 	c.quota.setRate(fetchBytesPerSecond)
-	c.advanceLocked()
+	c.scheduleLocked()
 }
 
 // Stats describes the cache and the reads through it. The counters only grow.
 type Stats struct {
 	CacheBytes, CacheBytesMax int64
 	Waiting                   int // reads that wait for a download
-	Downloads                 int // that are running
+	Downloads                 int // downloads in progress
 
-	Hits, Misses    int64 // calls of Read that found their records, and that started to wait
+	Hits, Misses    int64 // calls of Read that were served from the cache, and that requested a download
 	ReadBytes       int64 // returned by Read
 	DownloadedBytes int64 // of data objects
 	UnusedBytes     int64 // downloaded, and evicted before anybody read them
@@ -83,16 +84,19 @@ type Stats struct {
 	Throttled       int64 // downloads that waited for the fetch quota
 }
 
-// Stats returns the current figures.
+// Stats returns a snapshot of the statistics.
 func (b *Bucket) Stats() Stats {
 	c := &b.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.stats
-	s.CacheBytes, s.CacheBytesMax, s.Downloads = c.reserved, c.capacity, c.loading
+	s.CacheBytes = c.reserved
+	s.CacheBytesMax = c.capacity
+	s.Downloads = c.loading
 	return s
 }
 
+// storeOf returns the store that holds an object.
 func (b *Bucket) storeOf(key string) objstore.Store {
 	if b.route != nil {
 		id, _, _ := strings.Cut(key, "/")

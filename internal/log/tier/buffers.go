@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// buffers recycles the memory of uploads and downloads. There are four sizes to each power of two. The collector frees
-// what is not used again.
+// buffers pools the buffers of uploads and downloads, in four size classes for each power of two. The garbage collector
+// frees buffers that are not reused.
 type buffers struct{ pools [4 * 64]sync.Pool }
 
 // bufferClass returns the pool for n bytes, and the capacity of its buffers.
@@ -25,7 +25,7 @@ func (p *buffers) get(n int) []byte {
 	return make([]byte, n, capacity)
 }
 
-// put recycles a buffer. That of a failed request must not be recycled: an HTTP transport may still use it.
+// put returns a buffer to its pool. Do not pass the buffer of a failed request: the HTTP transport may still use it.
 func (p *buffers) put(buf []byte) {
 	if class, capacity := bufferClass(cap(buf)); capacity == cap(buf) {
 		p.pools[class].Put(&buf)

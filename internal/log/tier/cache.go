@@ -12,32 +12,34 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
+// A lease protects a cached item from eviction for a limited time.
 const (
-	// unreadLease keeps a block for the reader that has asked for it, and readLease for that reader's next fetch.
+	// unreadLease protects a downloaded block until the reader that requested it fetches again.
 	unreadLease = 2 * time.Second
-	readLease   = 100 * time.Millisecond
-	// aheadLease keeps what was read ahead from being evicted by more reading ahead.
+	// readLease protects a partly read item until the reader's next fetch.
+	readLease = 100 * time.Millisecond
+	// aheadLease protects read-ahead blocks from being evicted for other read-ahead.
 	aheadLease = 5 * time.Second
-	// idleTime is how long unused items, streams and failures are kept at least.
+	// idleTime is how long an item, stream or failed read must be unused before the periodic cleanup removes it.
 	idleTime = 30 * time.Second
-	// itemOverhead is about the memory of an item without its content.
+	// itemOverhead is the approximate size of an item without its content, in bytes.
 	itemOverhead = 512
 )
 
-// priority says why an item is downloaded. Higher ones go first.
+// priority is the reason for an item's download. Downloads with a higher priority start first.
 type priority int8
 
 const (
-	forAhead priority = iota
+	forReadAhead priority = iota
 	forFetch
 	forLookup // manifests and queries by time, to which the fetch quota does not apply
 )
 
-// state is how far an item has come:
+// state is an item's stage in its life cycle:
 //
 //	waiting ──memory reserved──▶ queued ──▶ loading ──▶ ready ──evicted──▶ gone
 //
-// It is also gone if the download fails, or if nobody wants it any more before that has begun.
+// An item is also gone if its download fails, or if its last pin is released before the download starts.
 type state int8
 
 const (
@@ -48,19 +50,19 @@ const (
 	gone
 )
 
-// content is what a download yields: a manifest, or blocks and their memory.
+// content is the result of a download: either a manifest, or blocks and the buffer that they point into.
 type content struct {
 	manifest *manifest
 	blocks   []block
 	buf      []byte
 }
 
-// item is a manifest or a run of blocks in the cache.
+// item is a cache entry: a manifest, or consecutive blocks of one data object.
 type item struct {
-	key        string       // of a manifest
-	log        *cachedLog   // of blocks
-	start, end model.Offset // for which the blocks are found; they may have more
-	bytes      int          // of the blocks
+	key        string       // the manifest's key; "" for blocks
+	log        *cachedLog   // the log that the blocks belong to; nil for a manifest
+	start, end model.Offset // the offsets under which the item is indexed; the blocks may cover more
+	bytes      int          // the download size of the blocks
 	load       func(context.Context) (content, error)
 
 	done chan struct{} // closed when content or err is set
@@ -69,25 +71,25 @@ type item struct {
 
 	// The rest is guarded by cache.mu.
 
-	state     state
-	priority  priority
-	memory    int64
-	pins      int
-	read      bool
-	throttled bool
-	leased    time.Time // until when it is not evicted
-	used      time.Time
-	element   *list.Element // in cache.ahead if priority is forAhead, else in cache.recent; nil without memory
+	state       state
+	priority    priority
+	memory      int64     // bytes that count against cache.capacity once reserved
+	pins        int       // the number of current users; a pinned item is not evicted
+	read        bool      // a reader has used the item; for Stats.UnusedBytes
+	throttled   bool      // the download has waited for the fetch quota
+	leasedUntil time.Time // the end of the item's lease
+	lastUsed    time.Time
+	element     *list.Element // in cache.ahead if priority is forReadAhead, else in cache.recent; nil until memory is reserved
 }
 
-// cachedLog is what the cache has of one lineage.
+// cachedLog holds the cached blocks and the sequential readers of one lineage of a remote log.
 type cachedLog struct {
 	items   []*item // ascending, without overlaps
 	streams []*stream
 	failed  time.Time // when a download last failed
 }
 
-// search returns the index of the first item that ends after an offset, and the item if it has that offset.
+// search returns the index of the first item that ends after offset, and that item if it contains offset, else nil.
 func (l *cachedLog) search(offset model.Offset) (int, *item) {
 	i := sort.Search(len(l.items), func(i int) bool { return l.items[i].end > offset })
 	if i < len(l.items) && l.items[i].start <= offset {
@@ -101,40 +103,46 @@ func (l *cachedLog) insert(it *item) {
 	l.items = slices.Insert(l.items, i, it)
 }
 
-// cache has the state of all reads. The package's comment lists its invariants.
+// cache holds downloaded manifests and blocks, and schedules the downloads. The package comment lists its invariants.
 type cache struct {
 	capacity int64
 	buffers  *buffers
 	logger   *slog.Logger
-	ctx      context.Context // of its goroutines
+	ctx      context.Context // cancelled by close; ends the cache's goroutines
 	cancel   context.CancelFunc
 	group    sync.WaitGroup
 
-	mu        sync.Mutex
-	manifests map[string]*item
-	logs      map[lineage]*cachedLog
-	demands   map[position]*demand
+	mu           sync.Mutex
+	manifests    map[string]*item
+	logs         map[lineage]*cachedLog
+	pendingReads map[position]*pendingRead
 
-	recent     list.List // items that were asked for, least recently used first
-	ahead      list.List // items that nobody has asked for yet, oldest first
-	reserved   int64     // the memory of both
-	aheadBytes int64     // the memory of the latter
+	recent     list.List // items that a reader has requested, least recently used first
+	ahead      list.List // read-ahead items that no reader has requested yet, oldest first
+	reserved   int64     // the memory of the items in recent and ahead
+	aheadBytes int64     // the memory of the items in ahead
 
-	waiting          []*item // for memory, oldest first
-	queued           []*item // for a reader or the quota, oldest first
-	readers, loading int
-	quota            quota
+	waiting []*item // items that wait for memory, oldest first
+	queued  []*item // items that wait for a download slot or for the quota, oldest first
+	readers int     // the limit of concurrent downloads
+	loading int     // downloads in progress
+	quota   quota
 
-	timer         *time.Timer
-	timerAt       time.Time // zero if the timer is not set
-	swept, warned time.Time
-	stats         Stats
+	timer       *time.Timer
+	timerAt     time.Time // zero if the timer is not set
+	lastCleanup time.Time // when evictIdleLocked last ran
+	lastWarning time.Time // when a missing or damaged object was last logged
+	stats       Stats
 }
 
 func (c *cache) setUp(capacity int64, buffers *buffers, logger *slog.Logger) {
-	c.capacity, c.buffers, c.logger = capacity, buffers, logger
+	c.capacity = capacity
+	c.buffers = buffers
+	c.logger = logger
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.manifests, c.logs, c.demands = map[string]*item{}, map[lineage]*cachedLog{}, map[position]*demand{}
+	c.manifests = map[string]*item{}
+	c.logs = map[lineage]*cachedLog{}
+	c.pendingReads = map[position]*pendingRead{}
 }
 
 func (c *cache) close() {
@@ -147,6 +155,7 @@ func (c *cache) close() {
 	c.group.Wait()
 }
 
+// logLocked returns the cachedLog of a lineage, and creates it if necessary.
 func (c *cache) logLocked(id lineage) *cachedLog {
 	l := c.logs[id]
 	if l == nil {
@@ -162,25 +171,28 @@ func (c *cache) pinLocked(it *item, p priority) {
 	c.touchLocked(it, p)
 }
 
-// touchLocked records that an item was asked for.
+// touchLocked marks an item as the most recently used, and raises its priority to p.
 func (c *cache) touchLocked(it *item, p priority) {
 	switch {
 	case it.element == nil:
-	case it.priority == forAhead:
+	case it.priority == forReadAhead:
 		c.ahead.Remove(it.element)
 		c.aheadBytes -= it.memory
 		it.element = c.recent.PushBack(it)
 	default:
 		c.recent.MoveToBack(it.element)
 	}
-	it.priority, it.used = max(it.priority, p), time.Now()
+	it.priority = max(it.priority, p)
+	it.lastUsed = time.Now()
 }
 
+// unpinLocked releases a pin. Releasing the last pin cancels a download that has not started.
 func (c *cache) unpinLocked(it *item) {
 	it.pins--
 	if it.pins == 0 && it.state < loading {
 		same := func(other *item) bool { return other == it }
-		c.waiting, c.queued = slices.DeleteFunc(c.waiting, same), slices.DeleteFunc(c.queued, same)
+		c.waiting = slices.DeleteFunc(c.waiting, same)
+		c.queued = slices.DeleteFunc(c.queued, same)
 		c.removeLocked(it)
 	}
 }
@@ -189,7 +201,7 @@ func (c *cache) unpin(it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.unpinLocked(it)
-	c.advanceLocked()
+	c.scheduleLocked()
 }
 
 // await waits for the download of a pinned item. After an error the item is no longer pinned.
@@ -208,18 +220,21 @@ func (c *cache) await(ctx context.Context, it *item) (err error) {
 	return err
 }
 
-// reserveLocked gives an item its memory, and queues its download.
+// reserveLocked counts an item's memory against the capacity, and queues its download.
 func (c *cache) reserveLocked(it *item) {
-	it.state, c.queued = queued, append(c.queued, it)
+	it.state = queued
+	c.queued = append(c.queued, it)
 	c.reserved += it.memory
-	if it.priority == forAhead {
-		it.element, c.aheadBytes = c.ahead.PushBack(it), c.aheadBytes+it.memory
+	if it.priority == forReadAhead {
+		it.element = c.ahead.PushBack(it)
+		c.aheadBytes += it.memory
 	} else {
 		it.element = c.recent.PushBack(it)
 	}
 }
 
-// removeLocked forgets an item that is in no queue. Unless it has no content, it is not pinned.
+// removeLocked removes an item from the cache and releases its memory. The item must not be in c.waiting or c.queued.
+// An item with content must not be pinned, because its buffer is reused.
 func (c *cache) removeLocked(it *item) {
 	if it.log == nil {
 		delete(c.manifests, it.key)
@@ -229,7 +244,7 @@ func (c *cache) removeLocked(it *item) {
 	}
 	if it.element != nil {
 		c.reserved -= it.memory
-		if it.priority == forAhead {
+		if it.priority == forReadAhead {
 			c.ahead.Remove(it.element)
 			c.aheadBytes -= it.memory
 		} else {
@@ -242,47 +257,50 @@ func (c *cache) removeLocked(it *item) {
 			c.stats.UnusedBytes += int64(it.bytes)
 		}
 	}
-	it.state, it.element = gone, nil
+	it.state = gone
+	it.element = nil
 }
 
-// evictLocked removes the items of a list that may go, from its front, until enough is true.
-func (c *cache) evictLocked(items *list.List, may func(*item) bool, enough func() bool) bool {
+// evictLocked removes downloaded, unpinned items that evictable accepts, from the front of a list, until enough returns
+// true. It reports whether that goal was reached.
+func (c *cache) evictLocked(items *list.List, evictable func(*item) bool, enough func() bool) bool {
 	for e := items.Front(); e != nil && !enough(); {
 		it := e.Value.(*item)
 		e = e.Next()
-		if it.state == ready && it.pins == 0 && may(it) {
+		if it.state == ready && it.pins == 0 && evictable(it) {
 			c.removeLocked(it)
 		}
 	}
 	return enough()
 }
 
-// makeRoomLocked evicts until an item fits, and reports whether it does.
+// makeRoomLocked evicts other items until the given item fits, and reports whether it fits. A requested item may evict
+// read-ahead items regardless of their leases.
 func (c *cache) makeRoomLocked(it *item, now time.Time) bool {
 	fits := func() bool { return c.reserved+it.memory <= c.capacity || c.reserved == 0 }
-	expired := func(old *item) bool { return !old.leased.After(now) }
-	if it.priority == forAhead {
-		// A third of the cache is left to what readers ask for, so that this seldom evicts what was read ahead.
+	expired := func(old *item) bool { return !old.leasedUntil.After(now) }
+	if it.priority == forReadAhead {
+		// Read-ahead may use two thirds of the cache, so that requested items rarely have to evict read-ahead items.
 		return c.evictLocked(&c.ahead, expired, func() bool { return c.aheadBytes+it.memory <= c.capacity/3*2 }) &&
 			c.evictLocked(&c.recent, expired, fits)
 	}
 	return c.evictLocked(&c.recent, expired, fits) || c.evictLocked(&c.ahead, func(*item) bool { return true }, fits)
 }
 
-// sweepLocked forgets all that has been idle, so that its memory is freed.
-func (c *cache) sweepLocked(now time.Time) {
-	c.swept = now
+// evictIdleLocked removes the items, failed reads and streams that have been unused for idleTime.
+func (c *cache) evictIdleLocked(now time.Time) {
+	c.lastCleanup = now
 	idle := func(used time.Time) bool { return now.Sub(used) >= idleTime }
 	for _, items := range []*list.List{&c.recent, &c.ahead} {
-		c.evictLocked(items, func(it *item) bool { return idle(it.used) }, func() bool { return false })
+		c.evictLocked(items, func(it *item) bool { return idle(it.lastUsed) }, func() bool { return false })
 	}
-	for at, d := range c.demands {
-		if !d.ended.IsZero() && idle(d.ended) {
-			delete(c.demands, at)
+	for at, d := range c.pendingReads {
+		if !d.backoffEnded.IsZero() && idle(d.backoffEnded) {
+			delete(c.pendingReads, at)
 		}
 	}
 	for id, l := range c.logs {
-		l.streams = slices.DeleteFunc(l.streams, func(s *stream) bool { return idle(s.used) && !s.planning })
+		l.streams = slices.DeleteFunc(l.streams, func(s *stream) bool { return idle(s.lastUsed) && !s.readingAhead })
 		if len(l.items)+len(l.streams) == 0 {
 			delete(c.logs, id)
 		}

@@ -1,6 +1,9 @@
-// Package tier keeps the older part of logs in an object store (docs/internals/objects.md). It has the formats of data
-// objects and manifests, writes them, and reads them through a cache. It knows a log only by its model.RemoteLog, and
-// never deletes.
+// Package tier stores the older part of partition logs in an object store (docs/internals/objects.md). It defines the
+// formats, writes the objects, and reads them through a cache. It never deletes an object.
+//
+// The part of a log that is in the store is its remote log (model.RemoteLog). The batches are in data objects, which
+// consist of blocks; a block is the unit of checksums and downloads. A manifest lists the data objects. It consists of
+// a root and, for a long log, of pages that the root refers to.
 //
 //   - Edit uploads objects and makes the next manifest, which the caller commits.
 //   - Bucket.Read serves fetches and never waits. FindTimestamp and MaxTimestamp wait. All three use the cache.
@@ -8,18 +11,19 @@
 //
 // # Checks
 //
-// Objects never change, and no key is used twice. A manifest contains its own key and a checksum, and has the checksum
-// of every block. So bytes that are damaged, short, old or another object's are a *DamagedError, and are never cached.
+// Objects are immutable, and keys are never reused. A manifest contains its own key, its own checksum, and the checksum
+// of every block. So if the store returns corrupt or stale data, or another object's data, the read fails with a
+// *DamagedError and nothing is cached.
 //
 // # The cache
 //
-// It holds manifests and runs of blocks. Memory is reserved before a download, in the order of asking. Invariants:
+// The cache holds manifests and ranges of blocks. Memory is reserved before a download, in request order. Invariants:
 //
-//  1. The reserved bytes are within Options.CacheBytes, unless a single item is larger: then it is the only one.
-//  2. Nobody waits for memory while holding a pin, so every reservation is granted in the end.
-//  3. A block that a reader has asked for is not evicted before it was read, or for unreadLease. It is found without
-//     its manifest. So readers progress with any cache, and however often the manifest changes.
-//  4. A block is read ahead only if memory is free at once, and nobody waits for it.
+//  1. The reserved bytes do not exceed Options.CacheBytes, except that a larger item may be cached alone.
+//  2. No goroutine waits for memory while it pins another item, so every reservation is eventually granted.
+//  3. A requested block stays cached until it has been read, or until unreadLease has passed. Finding a cached block
+//     needs no manifest. So readers make progress with any cache size, however often the manifest changes.
+//  4. A block is read ahead only if memory is available immediately, and no other item waits for memory.
 //
 // Goroutines exist only while something is downloaded or waited for, and a timer only while the cache is not empty.
 // There is one lock, which is never held during a request to the store, a copy or a callback.

@@ -9,7 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// getRoot downloads and checks the root of a remote log.
+// getRoot downloads the root of a remote log's manifest, and verifies it against the metadata.
 func (b *Bucket) getRoot(ctx context.Context, log *model.RemoteLog) (*manifest, error) {
 	data, err := b.storeOf(log.Manifest).GetAll(ctx, log.Manifest, manifestBytesMax)
 	if err != nil {
@@ -19,14 +19,14 @@ func (b *Bucket) getRoot(ctx context.Context, log *model.RemoteLog) (*manifest, 
 	if err != nil {
 		return nil, &DamagedError{log.Manifest, err.Error()}
 	}
-	if all := root.sum(); all.start != log.Start || all.end != log.End {
+	if all := root.summary(); all.start != log.Start || all.end != log.End {
 		reason := fmt.Sprintf("it has offsets [%d, %d), and the metadata has [%d, %d)", all.start, all.end, log.Start, log.End)
 		return nil, &DamagedError{log.Manifest, reason}
 	}
 	return root, nil
 }
 
-// getPage downloads and checks the page that an entry of a root names.
+// getPage downloads a manifest page, and verifies it against its entry in the root.
 func (b *Bucket) getPage(ctx context.Context, e entry) (*manifest, error) {
 	data := make([]byte, e.pageSize)
 	if err := b.storeOf(e.key).Get(ctx, e.key, 0, data); err != nil {
@@ -36,46 +36,51 @@ func (b *Bucket) getPage(ctx context.Context, e entry) (*manifest, error) {
 	if err != nil {
 		return nil, &DamagedError{e.key, err.Error()}
 	}
-	if page.sum().span != e.span || slices.ContainsFunc(page.entries, func(e entry) bool { return e.isPage() }) {
+	if page.summary().span != e.span || slices.ContainsFunc(page.entries, func(e entry) bool { return e.isPage() }) {
 		return nil, &DamagedError{e.key, "it is not the page that the root describes"}
 	}
 	return page, nil
 }
 
-// run is consecutive blocks of an object, which one request reads.
-type run struct {
+// blockRange is a byte range of a data object that covers consecutive blocks. One ranged GET reads it.
+type blockRange struct {
 	key      string
 	position int64
 	size     int
-	skip     int // bytes at the beginning that belong to the block before
+	skip     int // leading bytes that are read only for alignment
 	blocks   []blockInfo
 }
 
-// A run of alignedBytesMin or more begins at a multiple of vfs.BlockBytes, so that a directory can be read without a copy.
+// alignedBytesMin is the size from which a range is extended to begin at a multiple of vfs.BlockBytes. A file:// store
+// can read an aligned range without copying it.
 const alignedBytesMin = 256 << 10
 
-// runAt returns the object's block with an offset below e.end, and as many of the following as fit into bytesMax and
-// begin below end.
-func (e *entry) runAt(offset, end model.Offset, bytesMax int) run {
-	r, first := run{key: e.key}, 0
+// rangeAt returns the range that starts with the block containing offset, which must be below e.end. Further blocks are
+// included as long as they begin below end and the total stays within bytesMax.
+func (e *entry) rangeAt(offset, end model.Offset, bytesMax int) blockRange {
+	r := blockRange{key: e.key}
+	first := 0
 	for ; e.blocks[first].end <= offset; first++ {
 		r.position += int64(e.blocks[first].size)
 	}
 	for i, k := range e.blocks[first:] {
-		if i > 0 && (int(k.size) > bytesMax-r.size || k.start >= end) {
+		beyondLimits := int(k.size) > bytesMax-r.size || k.start >= end
+		if i > 0 && beyondLimits {
 			break
 		}
-		r.size, r.blocks = r.size+int(k.size), e.blocks[first:first+i+1]
+		r.size += int(k.size)
+		r.blocks = e.blocks[first : first+i+1]
 	}
 	if r.size >= alignedBytesMin {
 		r.skip = int(r.position % vfs.BlockBytes)
-		r.position, r.size = r.position-int64(r.skip), r.size+r.skip
+		r.position -= int64(r.skip)
+		r.size += r.skip
 	}
 	return r
 }
 
-// getRun downloads and checks blocks. They refer to buf, which the caller recycles.
-func (b *Bucket) getRun(ctx context.Context, r run) (blocks []block, buf []byte, err error) {
+// getRange downloads and verifies a range of blocks. The blocks point into buf, which the caller returns to the pool.
+func (b *Bucket) getRange(ctx context.Context, r blockRange) (blocks []block, buf []byte, err error) {
 	buf = b.buffers.get(r.size)
 	if err := b.storeOf(r.key).Get(ctx, r.key, r.position, buf); err != nil {
 		return nil, nil, fmt.Errorf("read offset %d: %w", r.blocks[0].start, err)

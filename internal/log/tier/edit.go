@@ -10,12 +10,16 @@ import (
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
-// Source reads a log like a read_committed storage.Read with MinOneBatch: whole batches of [from, to), and the aborted
-// transactions that have records in them. It may put the batches into buf. next is where they end.
-type Source func(from, to model.Offset, maxBytes int, buf []byte) (batches []byte, aborted []segment.Aborted, next model.Offset, err error)
+// Source supplies the records to upload. It returns whole batches of [from, to), the aborted transactions that have
+// records in those batches, and the offset after the last batch. The batches take at most maxBytes, except that the
+// first batch is returned whatever its size. A Source may use buf for the batches.
+type Source func(
+	from, to model.Offset, maxBytes int, buf []byte,
+) (batches []byte, aborted []segment.Aborted, next model.Offset, err error)
 
-// Edit makes the next manifest of a remote log. What it uploads is garbage unless the result of Finish is committed. A
-// call that fails leaves it valid. It is for one goroutine.
+// Edit builds the next version of a remote log. Its uploads take effect only if the caller commits the result of Finish
+// to the metadata; otherwise the sweep deletes them. A failed call can be retried. An Edit is not safe for concurrent
+// use.
 type Edit struct {
 	bucket     *Bucket
 	name       Name
@@ -24,11 +28,12 @@ type Edit struct {
 	root       manifest // its first entry is never a page, so that the oldest object is known
 }
 
-// Edit begins to change a remote log; from a log without a manifest it begins an empty one.
+// Edit starts an edit that is based on the remote log from, or on an empty log if from has no manifest. name determines
+// the keys of the new objects.
 func (b *Bucket) Edit(ctx context.Context, from *model.RemoteLog, name Name) (*Edit, error) {
 	e := &Edit{bucket: b, name: name, lineage: randomHex(), localStart: from.LocalStart}
 	if parsed, _ := ParseKey(name.newKey(e.lineage, kindRoot)); parsed != name || name.Bucket == "" {
-		return nil, fmt.Errorf("no key can be made of %+v", name)
+		return nil, fmt.Errorf("cannot build an object key from %+v", name)
 	}
 	if from.Manifest == "" {
 		return e, nil
@@ -38,19 +43,22 @@ func (b *Bucket) Edit(ctx context.Context, from *model.RemoteLog, name Name) (*E
 		return nil, err
 	}
 	e.root = *root
-	// A restored log branches off from its source, and so begins a lineage.
-	if old, id := lineageOf(name.newKey(e.lineage, kindRoot)), lineageOf(from.Manifest); old.folder == id.folder {
-		e.lineage = id.id
+	// The lineage continues only within one folder: a restored log may diverge from its source's log.
+	own := lineageOf(name.newKey(e.lineage, kindRoot))
+	if base := lineageOf(from.Manifest); base.folder == own.folder {
+		e.lineage = base.id
 	}
 	return e, nil
 }
 
-// Append uploads one object with the batches from offset from on, which is the remote log's end unless that has no
-// objects. The object ends when it is full, or with the last batch below to. If there is no such batch, because
-// compaction has left those offsets unused, Append uploads nothing and returns from.
+// Append uploads one data object with batches of [from, to), and returns the object's end offset and the size of its
+// batches. The object ends before to if it is full. from must be the remote log's end, or may be higher if the log has
+// no objects. If compaction has left no batch in the range, Append uploads nothing and returns from.
 func (e *Edit) Append(ctx context.Context, source Source, from, to model.Offset) (end model.Offset, bytes int64, err error) {
-	if end := e.root.sum().end; from < end || from > end && len(e.root.entries) > 0 {
-		return from, 0, fmt.Errorf("append offset %d to a remote log that ends at %d", from, end)
+	logEnd := e.root.summary().end
+	leavesGap := from > logEnd && len(e.root.entries) > 0
+	if from < logEnd || leavesGap {
+		return from, 0, fmt.Errorf("append offset %d to a remote log that ends at %d", from, logEnd)
 	}
 	object, err := e.upload(ctx, source, span{start: from, end: to}, e.bucket.objectBytes)
 	if err != nil {
@@ -65,13 +73,19 @@ func (e *Edit) Append(ctx context.Context, source Source, from, to model.Offset)
 	return object.end, object.bytes, nil
 }
 
-// upload makes and uploads an object of about bytesMax at most, unless there are no batches.
+// upload builds and uploads a data object of up to about bytesMax, and returns its manifest entry. If the source has no
+// batches, nothing is uploaded and the entry has 0 bytes.
 func (e *Edit) upload(ctx context.Context, source Source, offsets span, bytesMax int) (entry, error) {
 	b := e.bucket
-	object := entry{span: span{offsets.start, offsets.start, model.NoTimestamp}, key: e.name.newKey(e.lineage, kindData), objects: 1}
+	object := entry{
+		span: span{offsets.start, offsets.start, model.NoTimestamp}, key: e.name.newKey(e.lineage, kindData), objects: 1,
+	}
 	buf := b.buffers.get(b.blockBytes + blockTrailerSize)[:0] // enough for a quiet partition
-	for object.end < offsets.end && (len(buf) == 0 || bytesMax-len(buf) > b.blockBytes/2) {
-		if len(object.blocks) == 1 {
+	for object.end < offsets.end {
+		if full := len(buf) > 0 && bytesMax-len(buf) <= b.blockBytes/2; full {
+			break
+		}
+		if len(object.blocks) == 1 { // a second block follows, so switch to a buffer for a whole object
 			small := buf
 			buf = append(b.buffers.get(b.objectBytes + b.blockBytes)[:0], small...)
 			b.buffers.put(small)
@@ -88,8 +102,10 @@ func (e *Edit) upload(ctx context.Context, source Source, offsets span, bytesMax
 		if buf, info, err = sealBlock(append(buf, batches...), position, object.end, aborted); err != nil {
 			return entry{}, fmt.Errorf("copy to the object store: %w", err)
 		}
-		object.blocks, object.bytes = append(object.blocks, info), object.bytes+int64(len(batches))
-		object.end, object.maxTimestamp = info.end, max(object.maxTimestamp, info.maxTimestamp)
+		object.blocks = append(object.blocks, info)
+		object.bytes += int64(len(batches))
+		object.end = info.end
+		object.maxTimestamp = max(object.maxTimestamp, info.maxTimestamp)
 	}
 	if object.bytes > 0 {
 		if err := b.storeOf(object.key).Put(ctx, object.key, buf); err != nil {
@@ -100,8 +116,11 @@ func (e *Edit) upload(ctx context.Context, source Source, offsets span, bytesMax
 	return object, nil
 }
 
-// DropBelow drops the objects that end at or below start. If that is all of them, the log is empty and ends at start.
-// With trim, an object that begins below start is replaced by one without the batches below it.
+// DropBelow removes the objects that end at or below start from the manifest. If no object remains, the log is empty
+// and ends at start. With trim, an object that straddles start is uploaded again without the batches below start.
+//
+// For example, with the objects [0, 100) and [100, 200) and start 150, the log keeps [100, 200), or with trim a new
+// object [150, 200).
 func (e *Edit) DropBelow(ctx context.Context, start model.Offset, trim bool) error {
 	kept := e.root.entries[e.root.search(start):]
 	if len(kept) == 0 {
@@ -126,9 +145,9 @@ func (e *Edit) DropBelow(ctx context.Context, start model.Offset, trim bool) err
 	return nil
 }
 
-// trim uploads the part of an object from offset start on.
+// trim uploads a copy of an object without the batches below start, and returns the copy's entry.
 func (e *Edit) trim(ctx context.Context, object *entry, start model.Offset) (entry, error) {
-	blocks, buf, err := e.bucket.getRun(ctx, object.runAt(start, object.end, math.MaxInt))
+	blocks, buf, err := e.bucket.getRange(ctx, object.rangeAt(start, object.end, math.MaxInt))
 	if err != nil {
 		return entry{}, err
 	}
@@ -148,7 +167,8 @@ func (e *Edit) trim(ctx context.Context, object *entry, start model.Offset) (ent
 // Finish uploads the manifest, and returns the remote log to commit. The caller sets its Epochs and Compacted.
 func (e *Edit) Finish(ctx context.Context, now model.Timestamp) (model.RemoteLog, error) {
 	for i := range e.root.entries {
-		// Retention needs an age. Searches only need an upper bound.
+		// An object without timestamps gets the current time: retention needs an age, and searches need only an upper
+		// bound.
 		if object := &e.root.entries[i]; object.maxTimestamp < 0 && !object.isPage() {
 			object.maxTimestamp = now
 		}
@@ -171,10 +191,11 @@ func (e *Edit) Finish(ctx context.Context, now model.Timestamp) (model.RemoteLog
 	return log, nil
 }
 
-// writePages moves the objects after the last page into new pages, as far as they fill them. The oldest objects stay in
-// the root, where retention drops them. So a page is never written twice.
+// writePages moves the entries after the last page out of the root into new pages, writing only full pages. The oldest
+// objects stay in the root, so retention can drop them without rewriting a page.
 func (e *Edit) writePages(ctx context.Context) error {
-	entries, first := e.root.entries, pageObjects
+	entries := e.root.entries
+	first := pageObjects
 	for i := range entries {
 		if entries[i].isPage() {
 			first = i + 1
@@ -183,7 +204,8 @@ func (e *Edit) writePages(ctx context.Context) error {
 	if len(entries)-first < pageObjects {
 		return nil
 	}
-	next, rest := slices.Clone(entries[:first]), entries[first:]
+	next := slices.Clone(entries[:first])
+	rest := entries[first:]
 	for ; len(rest) >= pageObjects; rest = rest[pageObjects:] {
 		page, err := e.write(ctx, &manifest{rest[0].start, rest[:pageObjects]}, kindPage)
 		if err != nil {
@@ -197,11 +219,12 @@ func (e *Edit) writePages(ctx context.Context) error {
 
 // write uploads a root or page, and returns an entry that describes it.
 func (e *Edit) write(ctx context.Context, m *manifest, kind string) (entry, error) {
-	written := m.sum()
+	written := m.summary()
 	written.key = e.name.newKey(e.lineage, kind)
 	data := m.encode(written.key)
 	if len(data) > manifestBytesMax {
-		return entry{}, fmt.Errorf("manifest of %d objects is larger than %d bytes; lower the topic's retention", written.objects, manifestBytesMax)
+		return entry{}, fmt.Errorf("manifest of %d objects is larger than %d bytes; lower the topic's retention",
+			written.objects, manifestBytesMax)
 	}
 	if err := e.bucket.storeOf(written.key).Put(ctx, written.key, data); err != nil {
 		return entry{}, fmt.Errorf("upload manifest: %w", err)

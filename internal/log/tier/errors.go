@@ -11,12 +11,12 @@ var (
 	// ErrOutOfRange is wrapped by the error for an offset that the remote log does not cover.
 	ErrOutOfRange = errors.New("offset is not in the object store")
 	// ErrBusy is returned by Read while too many other reads are pending.
-	ErrBusy = fmt.Errorf("%d reads wait for the object store already; try again later", demandsMax)
+	ErrBusy = fmt.Errorf("too many pending reads from the object store (%d); try again later", pendingReadsMax)
 	// ErrClosed is returned by reads once Run has ended.
 	ErrClosed = errors.New("reading from the object store has stopped")
 )
 
-// DamagedError reports that the store has returned other bytes than were written.
+// DamagedError reports that the store has returned data that differs from what was written.
 type DamagedError struct {
 	Key    string
 	Reason string

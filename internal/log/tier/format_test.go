@@ -51,7 +51,7 @@ func TestTheFirstFormatsAreReadAndWritten(t *testing.T) {
 	if c.next != 16 || !slices.Equal(c.aborted, []segment.Aborted{{ProducerID: 7, FirstOffset: 15}}) {
 		t.Errorf("read to %d, aborted %v", c.next, c.aborted)
 	}
-	if all := root.sum(); all.span != (span{10, 1000, testNow + 2}) || all.bytes != 50_230 || all.objects != 129 {
+	if all := root.summary(); all.span != (span{10, 1000, testNow + 2}) || all.bytes != 50_230 || all.objects != 129 {
 		t.Errorf("%+v", all)
 	}
 	if written, _ := sampleBlock(t); !bytes.Equal(written, data) || !bytes.Equal(sampleRoot(t), encoded) {
@@ -74,7 +74,7 @@ func FuzzManifest(f *testing.F) {
 			t.Error("it is encoded differently")
 		}
 		for _, e := range m.entries {
-			if !e.isPage() && e.runAt(e.end-1, e.end, 0).size <= 0 {
+			if !e.isPage() && e.rangeAt(e.end-1, e.end, 0).size <= 0 {
 				t.Errorf("%+v has no last block", e)
 			}
 		}

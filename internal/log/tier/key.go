@@ -10,8 +10,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// Name is what the key of an object says about its origin. The sweep decides by it whether the object could still be
-// committed.
+// Name holds the fields that are encoded in the key of a data object or manifest. The sweep (garbage collection, in
+// package restorepoint) uses them to decide whether an unreferenced object could still be committed.
 //
 //	<bucket>/logs/<topic id>/<partition>/<generation>-<leader epoch>-<index>-<lineage><random>.<kind>
 type Name struct {
@@ -23,14 +23,14 @@ type Name struct {
 	Index       uint64            // of the uploader's metadata image
 }
 
-// The kinds of objects, which end their keys.
+// The kinds of objects. The kind is the key's suffix.
 const (
 	kindData = "data"
 	kindPage = "page"
 	kindRoot = "root"
 )
 
-// randomDigits is the length of a key's lineage, and of its random part.
+// randomDigits is the number of hex digits in a key's lineage, and also in its random part.
 const randomDigits = 16
 
 func randomHex() string {
@@ -39,7 +39,7 @@ func randomHex() string {
 	return hex.EncodeToString(b[:])
 }
 
-// newKey returns a key that was never used.
+// newKey returns a unique key.
 func (n Name) newKey(lineage, kind string) string {
 	return fmt.Sprintf("%s/logs/%s/%d/%d-%d-%d-%s%s.%s",
 		n.Bucket, n.Topic, n.Partition, n.Generation, n.LeaderEpoch, n.Index, lineage, randomHex(), kind)
@@ -53,7 +53,8 @@ func ParseKey(key string) (Name, bool) {
 	}
 	base, kind, _ := strings.Cut(path[4], ".")
 	fields := strings.Split(base, "-")
-	if len(fields) != 4 || fields[3] == "" || kind != kindData && kind != kindPage && kind != kindRoot {
+	knownKind := kind == kindData || kind == kindPage || kind == kindRoot
+	if len(fields) != 4 || fields[3] == "" || !knownKind {
 		return Name{}, false
 	}
 	topic, err := model.ParseUUID(path[2])
@@ -73,13 +74,18 @@ func ParseKey(key string) (Name, bool) {
 	return name, true
 }
 
-// lineage identifies the manifests of a partition that were made from each other by appending and dropping. They agree
-// on the records at every offset that they share, so a block that was found through one is valid for all.
+// lineage identifies a series of manifests of one partition, each derived from the previous one by appending or
+// dropping objects. Rewriting the remote log, as after compaction, starts a new lineage.
+//
+// Invariant: manifests of one lineage have the same records at every offset that they share. The cache therefore
+// indexes blocks by lineage: a block [0, 50) that was read through a manifest for [0, 100) stays valid when a manifest
+// for [0, 200) is committed.
 type lineage struct{ folder, id string }
 
-// lineageOf returns the lineage in a manifest's key. A key without one is a lineage of its own.
+// lineageOf extracts the lineage from a manifest's key. A key in another format counts as a lineage of its own.
 func lineageOf(key string) lineage {
-	slash, dash := strings.LastIndexByte(key, '/'), strings.LastIndexByte(key, '-')
+	slash := strings.LastIndexByte(key, '/')
+	dash := strings.LastIndexByte(key, '-')
 	if slash < 0 || dash < slash || len(key)-dash <= 2*randomDigits {
 		return lineage{folder: key}
 	}

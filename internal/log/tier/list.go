@@ -18,8 +18,8 @@ type Object struct {
 	MaxTimestamp model.Timestamp
 }
 
-// Objects yields a log's data objects, oldest first. Like Keys and Batches it reads a page only when it gets there, and
-// ends with the first error.
+// Objects yields a remote log's data objects, oldest first. It downloads manifest pages lazily, and stops at the first
+// error.
 func (b *Bucket) Objects(ctx context.Context, log *model.RemoteLog) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		err := b.walk(ctx, log, log.Start, func(e *entry) bool {
@@ -47,15 +47,15 @@ func (b *Bucket) Keys(ctx context.Context, log *model.RemoteLog) iter.Seq2[strin
 	}
 }
 
-// Batches yields a log's batches, about a MiB at a time, beginning with the one that contains or follows from. They have
-// passed all checks, and are valid until the next are yielded.
+// Batches yields a remote log's batches, one verified block at a time, beginning with the batch that contains or
+// follows from. A yielded slice is valid only until the next iteration.
 func (b *Bucket) Batches(ctx context.Context, log *model.RemoteLog, from model.Offset) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		err := b.walk(ctx, log, from, func(e *entry) bool {
 			if e.isPage() {
 				return true
 			}
-			blocks, buf, err := b.getRun(ctx, e.runAt(from, e.end, math.MaxInt))
+			blocks, buf, err := b.getRange(ctx, e.rangeAt(from, e.end, math.MaxInt))
 			if err != nil {
 				yield(nil, err)
 				return false

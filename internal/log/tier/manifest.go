@@ -27,7 +27,7 @@ const (
 	entryOfPage   = 1
 	blockInfoSize = 24
 
-	// pageObjects is how many objects a page lists. A root lists at most twice as many itself.
+	// pageObjects is the number of data objects that a page lists. A root lists at most twice as many directly.
 	pageObjects = 128
 	// manifestBytesMax bounds a root or page. It is enough for 50 million objects.
 	manifestBytesMax = 64 << 20
@@ -46,19 +46,21 @@ type entry struct {
 	bytes   int64 // of the batches
 	objects int64
 
-	blocks   []blockInfo // of an object
-	pageSize uint32      // of a page
+	blocks   []blockInfo // nil for a page
+	pageSize uint32      // the encoded size of a page; 0 for a data object
 }
 
 func (e *entry) isPage() bool { return e.blocks == nil }
 
-// sum returns an entry that covers all of the manifest.
-func (m *manifest) sum() entry {
+// summary returns an entry with the manifest's offset range, greatest timestamp, and total bytes and objects.
+func (m *manifest) summary() entry {
 	all := entry{span: span{m.start, m.start, model.NoTimestamp}}
 	for i := range m.entries {
 		e := &m.entries[i]
-		all.end, all.maxTimestamp = e.end, max(all.maxTimestamp, e.maxTimestamp)
-		all.bytes, all.objects = all.bytes+e.bytes, all.objects+e.objects
+		all.end = e.end
+		all.maxTimestamp = max(all.maxTimestamp, e.maxTimestamp)
+		all.bytes += e.bytes
+		all.objects += e.objects
 	}
 	return all
 }
@@ -107,7 +109,8 @@ func (m *manifest) encode(key string) []byte {
 	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeManifest checks that data is the root or page with that key. It allocates in proportion to len(data).
+// decodeManifest parses a root or page, and verifies its checksum and that it was written under key. It allocates in
+// proportion to len(data).
 func decodeManifest(data []byte, key string) (*manifest, error) {
 	body := len(data) - crc32.Size
 	if body < len(manifestMagic) || crc32.Checksum(data[:body], castagnoli) != binary.BigEndian.Uint32(data[body:]) {
@@ -124,7 +127,8 @@ func decodeManifest(data []byte, key string) (*manifest, error) {
 	next := m.start
 	for n := d.uint32(); n > 0 && !d.invalid; n-- {
 		e := d.entry(next)
-		m.entries, next = append(m.entries, e), e.end
+		m.entries = append(m.entries, e)
+		next = e.end
 	}
 	if d.invalid || len(d.rest) > 0 || m.start < 0 {
 		return nil, errors.New("its entries are invalid")
@@ -132,7 +136,7 @@ func decodeManifest(data []byte, key string) (*manifest, error) {
 	return m, nil
 }
 
-// decoder reads the fields of a manifest. After the first that is missing, all are zero.
+// decoder reads the fields of a manifest. Once a field is missing or invalid, all further reads return zeros.
 type decoder struct {
 	rest    []byte
 	invalid bool
@@ -159,7 +163,9 @@ func (d *decoder) entry(start model.Offset) entry {
 	e := entry{key: d.key(), span: span{start, start, model.Timestamp(d.int64())}, bytes: d.int64()}
 	d.require(e.bytes > 0)
 	if kind == entryOfPage {
-		e.end, e.objects, e.pageSize = model.Offset(d.int64()), int64(d.uint32()), d.uint32()
+		e.end = model.Offset(d.int64())
+		e.objects = int64(d.uint32())
+		e.pageSize = d.uint32()
 		d.require(e.end > start && e.objects > 0 && e.pageSize <= manifestBytesMax)
 		return e
 	}
@@ -168,11 +174,13 @@ func (d *decoder) entry(start model.Offset) entry {
 	if d.invalid {
 		return e
 	}
-	e.objects, e.blocks = 1, make([]blockInfo, n)
+	e.objects = 1
+	e.blocks = make([]blockInfo, n)
 	for i := range e.blocks {
 		k := blockInfo{span{e.end, model.Offset(d.int64()), model.Timestamp(d.int64())}, d.uint32(), d.uint32()}
 		d.require(k.end > k.start && k.size > blockTrailerSize && k.size <= math.MaxInt32)
-		e.blocks[i], e.end = k, k.end
+		e.blocks[i] = k
+		e.end = k.end
 	}
 	return e
 }

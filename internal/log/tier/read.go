@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// demandsMax bounds the offsets that are waited for. Each has a goroutine.
-	demandsMax = 1 << 15
-	// wakesMax bounds the callbacks for one offset. The oldest are dropped: their fetches have long ended.
+	// pendingReadsMax limits the number of positions that readers wait for. Each takes a goroutine.
+	pendingReadsMax = 1 << 15
+	// wakesMax limits the callbacks for one position. The oldest are dropped, since their fetches ended long ago.
 	wakesMax = 1024
 	// readItemsMax bounds how many items one read pins.
 	readItemsMax = 32
@@ -22,26 +22,26 @@ const (
 	backoffMax = 2 * time.Second
 )
 
-// Read has the arguments for reading. All but Single and Wake mean the same as in storage.Read.
+// Read holds the arguments of Bucket.Read. All fields but Single and Wake mean the same as in storage.Read.
 type Read struct {
 	From        model.Offset
 	To          model.Offset // exclusive; batches that reach beyond it are left out
 	MaxBytes    int
 	MinOneBatch bool // return the first batch even if it alone exceeds MaxBytes
 	Committed   bool // list the aborted transactions too
-	Single      bool // the caller will not read on, so nothing is read ahead
+	Single      bool // a one-off read, which triggers no read-ahead
 	Buffer      []byte
 	Grow        func(buf []byte, n int) []byte
-	// Wake, if not nil, is called once after ErrPending or a download's error, when it is worth reading again. It is
-	// called on another goroutine with no lock held, perhaps before Read has returned, and must not block.
+	// Wake, if not nil, is called once after Read has returned ErrPending or a download error, when the caller should
+	// retry. It runs on another goroutine with no lock held, possibly before Read returns, and must not block.
 	Wake func()
 }
 
 // ReadResult is the result of a read.
 type ReadResult struct {
-	// Batches has whole batches. The first one has or follows From, and may begin before it.
+	// Batches holds whole batches. The first batch contains or follows Read.From.
 	Batches []byte
-	// NextOffset is where to go on: after the last batch, or From if there is none.
+	// NextOffset is the offset after the last batch, or Read.From if Batches is empty.
 	NextOffset model.Offset
 	// Aborted lists the aborted transactions that have records in Batches, if Read.Committed is set.
 	Aborted []segment.Aborted
@@ -53,23 +53,29 @@ type position struct {
 	offset  model.Offset
 }
 
-// demand is a position that readers wait for, or whose download has failed.
-type demand struct {
-	wakes   []func()
-	err     error // nil while the download runs
-	told    bool  // a reader has got err
-	backoff time.Duration
-	ended   time.Time // when the backoff was over; zero before
+// pendingRead tracks a cache miss at one position, for all readers of that position. It is removed when the download
+// succeeds. Otherwise it goes through three states:
+//
+//   - downloading: err is nil, and readers get ErrPending;
+//   - backing off: err is set, backoffEnded is zero, and readers get err;
+//   - retriable: backoffEnded is set, and the next reader starts another download with twice the backoff.
+type pendingRead struct {
+	wakes        []func() // the Read.Wake callbacks to call at the next change of state
+	err          error
+	errReported  bool // err has been returned to a reader
+	backoff      time.Duration
+	backoffEnded time.Time
 }
 
-// Read copies batches from the cache, as many as are there and fit. It never waits. If the first is not there, it starts
-// a download, which goes on whatever becomes of the caller, and returns ErrPending. If that download has failed, it
-// returns the error until it is time to try again.
+// Read copies cached batches, up to the limits in r. It never blocks on the store. If the first batch is not cached,
+// Read starts a download in the background and returns ErrPending. After a failed download, Read returns the download's
+// error until the backoff has passed.
 func (b *Bucket) Read(log *model.RemoteLog, r Read) (ReadResult, error) {
 	if log.Manifest == "" || r.From < log.Start || r.From >= log.End {
 		return ReadResult{}, outOfRange(log, r.From)
 	}
-	if r.From >= r.To || r.MaxBytes < record.HeaderSize && !r.MinOneBatch {
+	noBatchFits := r.MaxBytes < record.HeaderSize && !r.MinOneBatch
+	if r.From >= r.To || noBatchFits {
 		return ReadResult{NextOffset: r.From}, nil
 	}
 	at := position{lineageOf(log.Manifest), r.From}
@@ -77,7 +83,9 @@ func (b *Bucket) Read(log *model.RemoteLog, r Read) (ReadResult, error) {
 	if err != nil {
 		return ReadResult{}, err
 	}
-	c := collector{next: r.From, to: min(r.To, log.End), maxBytes: r.MaxBytes, minOneBatch: r.MinOneBatch, committed: r.Committed}
+	c := collector{
+		next: r.From, to: min(r.To, log.End), maxBytes: r.MaxBytes, minOneBatch: r.MinOneBatch, committed: r.Committed,
+	}
 	for _, it := range items {
 		if !c.add(it.blocks) {
 			break
@@ -102,8 +110,11 @@ func (b *Bucket) pinReady(log *model.RemoteLog, at position, r *Read, items []*i
 		return nil, ErrClosed
 	}
 	if l := c.logs[at.lineage]; l != nil {
-		// It is not known how much of the first item is still to be read, so that does not count.
-		for next, bytes := at.offset, 0; len(items) < cap(items) && (len(items) == 0 || bytes < r.MaxBytes); {
+		for next, bytes := at.offset, 0; len(items) < cap(items); {
+			// bytes excludes the first item, because the read may start anywhere within that item.
+			if len(items) > 0 && bytes >= r.MaxBytes {
+				break
+			}
 			_, it := l.search(next)
 			if it == nil || it.state != ready {
 				break
@@ -112,16 +123,17 @@ func (b *Bucket) pinReady(log *model.RemoteLog, at position, r *Read, items []*i
 				bytes += it.bytes
 			}
 			it.pins++
-			items, next = append(items, it), it.end
+			items = append(items, it)
+			next = it.end
 		}
 	}
 	if len(items) == 0 {
-		return nil, b.demandLocked(log, at, r)
+		return nil, b.requestDownloadLocked(log, at, r)
 	}
 	return items, nil
 }
 
-// finishRead releases the items of a read, and reads ahead.
+// finishRead unpins the items of a read, updates their leases and the statistics, and triggers read-ahead.
 func (b *Bucket) finishRead(log *model.RemoteLog, at position, items []*item, result *ReadResult, single bool) {
 	c := &b.cache
 	c.mu.Lock()
@@ -130,9 +142,10 @@ func (b *Bucket) finishRead(log *model.RemoteLog, at position, items []*item, re
 	for _, it := range items {
 		if len(result.Batches) > 0 && it.start < result.NextOffset {
 			c.touchLocked(it, forFetch)
-			it.read, it.leased = true, now
+			it.read = true
+			it.leasedUntil = now
 			if it.end > result.NextOffset {
-				it.leased = now.Add(readLease)
+				it.leasedUntil = now.Add(readLease)
 			}
 		}
 		c.unpinLocked(it)
@@ -142,69 +155,78 @@ func (b *Bucket) finishRead(log *model.RemoteLog, at position, items []*item, re
 	if len(result.Batches) > 0 && !single {
 		b.noteReadLocked(log, at, result, now)
 	}
-	c.advanceLocked()
+	c.scheduleLocked()
 }
 
-// demandLocked makes sure that a position is being downloaded, and returns the error for its reader.
-func (b *Bucket) demandLocked(log *model.RemoteLog, at position, r *Read) error {
+// requestDownloadLocked handles a cache miss. It starts a download unless one is running or backing off, and registers
+// r.Wake. It returns the reader's error: ErrPending, ErrBusy, or the error of the last download.
+func (b *Bucket) requestDownloadLocked(log *model.RemoteLog, at position, r *Read) error {
 	c := &b.cache
-	d, err := c.demands[at], ErrPending
-	if d == nil && len(c.demands) >= demandsMax {
+	pending := c.pendingReads[at]
+	err := ErrPending
+	if pending == nil && len(c.pendingReads) >= pendingReadsMax {
 		return ErrBusy
 	}
-	// A reader that comes seldom has to learn of the failure too, unless that is long past.
-	if d != nil && d.err != nil && (d.ended.IsZero() || !d.told && time.Since(d.ended) < backoffMax) {
-		d.told, err = true, d.err
-	}
-	if d == nil || !d.ended.IsZero() {
-		started := &demand{backoff: backoffMin}
-		if d != nil {
-			started.backoff = min(2*d.backoff, backoffMax)
+	if pending != nil && pending.err != nil {
+		backingOff := pending.backoffEnded.IsZero()
+		// A reader that polls less often than the backoff must also see the error, unless the error is stale.
+		unreported := !backingOff && !pending.errReported && time.Since(pending.backoffEnded) < backoffMax
+		if backingOff || unreported {
+			pending.errReported = true
+			err = pending.err
 		}
-		d, c.demands[at] = started, started
+	}
+	if pending == nil || !pending.backoffEnded.IsZero() {
+		started := &pendingRead{backoff: backoffMin}
+		if pending != nil {
+			started.backoff = min(2*pending.backoff, backoffMax)
+		}
+		pending = started
+		c.pendingReads[at] = started
 		c.stats.Misses++
 		c.stats.Waiting++
-		c.group.Go(func() { b.fulfil(log, at, started) })
+		c.group.Go(func() { b.downloadPending(log, at, started) })
 		if !r.Single {
 			b.noteStallLocked(log, at, time.Now())
 		}
 	}
 	if r.Wake != nil {
-		if len(d.wakes) == wakesMax {
-			d.wakes = slices.Delete(d.wakes, 0, wakesMax/2)
+		if len(pending.wakes) == wakesMax {
+			pending.wakes = slices.Delete(pending.wakes, 0, wakesMax/2)
 		}
-		d.wakes = append(d.wakes, r.Wake)
+		pending.wakes = append(pending.wakes, r.Wake)
 	}
 	return err
 }
 
-// fulfil downloads the block at a position, and keeps it for the readers. After a failure it waits out the backoff.
-func (b *Bucket) fulfil(log *model.RemoteLog, at position, d *demand) {
+// downloadPending downloads the block of a pending read, leases the block, and wakes the readers. After a failure it
+// sleeps for the backoff, and then wakes the readers that have come since.
+func (b *Bucket) downloadPending(log *model.RemoteLog, at position, pending *pendingRead) {
 	c := &b.cache
 	it, err := b.blocksAt(c.ctx, log, at.offset, forFetch)
-	c.wakeAfter(d, func() {
+	c.updateAndWake(pending, func() {
 		c.stats.Waiting--
-		d.err = err
+		pending.err = err
 		if err == nil {
-			it.leased = time.Now().Add(unreadLease)
+			it.leasedUntil = time.Now().Add(unreadLease)
 			c.unpinLocked(it)
-			delete(c.demands, at)
+			delete(c.pendingReads, at)
 		}
 	})
 	if err == nil {
 		return
 	}
-	_ = retry.Sleep(c.ctx, d.backoff)
-	c.wakeAfter(d, func() { d.ended = time.Now() })
+	_ = retry.Sleep(c.ctx, pending.backoff)
+	c.updateAndWake(pending, func() { pending.backoffEnded = time.Now() })
 }
 
-// wakeAfter makes a change with the lock held, and then wakes a demand's readers.
-func (c *cache) wakeAfter(d *demand, change func()) {
+// updateAndWake calls change under the lock, and then calls the pending read's callbacks without the lock.
+func (c *cache) updateAndWake(pending *pendingRead, change func()) {
 	c.mu.Lock()
 	change()
-	wakes := d.wakes
-	d.wakes = nil
-	c.advanceLocked()
+	wakes := pending.wakes
+	pending.wakes = nil
+	c.scheduleLocked()
 	c.mu.Unlock()
 	for _, wake := range wakes {
 		wake()

@@ -8,31 +8,34 @@ import (
 )
 
 const (
-	// streamsMax bounds how many readers of one log are told apart.
+	// streamsMax limits the number of sequential readers that are tracked for one log.
 	streamsMax = 16
-	// windowBytesMax and windowItemsMax bound how far is read ahead of one reader. So does half of the cache.
+	// windowBytesMax and windowItemsMax limit one stream's read-ahead window. The window is also at most half of the cache.
 	windowBytesMax = 128 << 20
 	windowItemsMax = 64
-	// runBytesMax bounds one request that reads ahead.
-	runBytesMax = 8 << 20
-	// rateInterval is for how long a reader's window should last.
+	// rangeBytesMax limits the size of one read-ahead request.
+	rangeBytesMax = 8 << 20
+	// rateInterval is the period over which a stream's rate is measured. The window grows to one period's worth of bytes.
 	rateInterval = 250 * time.Millisecond
-	// scanBlocks is how many blocks a reader has to read before those behind it are evicted at once.
+	// scanBlocks is the number of blocks after which a stream counts as a long scan, whose blocks are evicted once read.
 	scanBlocks = 32
-	// aheadPause is how long nothing is read ahead in a log after a download has failed.
+	// aheadPause is how long a log's read-ahead is suspended after a failed download.
 	aheadPause = time.Second
 )
 
-// stream is a reader, recognized by reading on where it has stopped. Its window doubles whenever it has to wait, and
-// shrinks whenever the cache has no room. So a slow reader takes little memory, a fast one gets what covers the store's
-// latency, and a random read gets nothing but its block. The window also grows with the reader's rate, which makes for
-// fewer and larger requests.
+// stream is the read-ahead state of one sequential reader. Readers have no identity, so a read belongs to the stream
+// whose previous read ended at its offset: after a read of [100, 150), a read at 150 continues the stream, and a read
+// at 400 starts a new one.
+//
+// The window doubles at each cache miss, and shrinks when the cache has no room. So a slow reader takes little memory,
+// a fast reader gets enough to hide the store's latency, and a random read downloads only one block. The window also
+// grows with the reader's rate, which results in fewer and larger requests.
 type stream struct {
-	last, next model.Offset // where its last read began and ended
-	bytes      int          // read so far, up to windowBytesMax
-	window     int          // how many bytes to have ahead
-	planning   bool
-	used       time.Time
+	last, next   model.Offset // the previous read returned [last, next)
+	bytes        int          // read so far, up to windowBytesMax
+	window       int          // the number of bytes to keep cached ahead of next
+	readingAhead bool         // a readAhead goroutine is running
+	lastUsed     time.Time
 
 	interval      time.Time // when the present rateInterval began
 	intervalBytes int       // read since then
@@ -45,14 +48,14 @@ func (l *cachedLog) streamAt(offset model.Offset) *stream {
 	return nil
 }
 
-// noteReadLocked moves the stream of a read that has returned batches.
+// noteReadLocked advances or creates the stream of a successful read, and starts read-ahead if the window is not full.
 func (b *Bucket) noteReadLocked(log *model.RemoteLog, at position, result *ReadResult, now time.Time) {
 	l := b.cache.logLocked(at.lineage)
 	s := l.streamAt(at.offset)
 	if s == nil {
 		s = &stream{last: at.offset, interval: now}
 		if len(l.streams) == streamsMax {
-			oldest := slices.MinFunc(l.streams, func(a, b *stream) int { return a.used.Compare(b.used) })
+			oldest := slices.MinFunc(l.streams, func(a, b *stream) int { return a.lastUsed.Compare(b.lastUsed) })
 			l.streams = slices.DeleteFunc(l.streams, func(s *stream) bool { return s == oldest })
 		}
 		l.streams = append(l.streams, s)
@@ -61,22 +64,26 @@ func (b *Bucket) noteReadLocked(log *model.RemoteLog, at position, result *ReadR
 		b.cache.evictBehindLocked(l, s, now)
 	}
 	if elapsed := now.Sub(s.interval); elapsed >= rateInterval {
-		b.widen(s, int(float64(s.intervalBytes)*rateInterval.Seconds()/elapsed.Seconds()))
-		s.interval, s.intervalBytes = now, 0
+		b.growWindow(s, int(float64(s.intervalBytes)*rateInterval.Seconds()/elapsed.Seconds()))
+		s.interval = now
+		s.intervalBytes = 0
 	}
-	s.last, s.next, s.used = at.offset, result.NextOffset, now
-	s.bytes, s.intervalBytes = min(s.bytes+len(result.Batches), windowBytesMax), min(s.intervalBytes+len(result.Batches), 4*windowBytesMax)
-	b.maybePlanLocked(log, l, s, now)
+	s.last = at.offset
+	s.next = result.NextOffset
+	s.lastUsed = now
+	s.bytes = min(s.bytes+len(result.Batches), windowBytesMax)
+	s.intervalBytes = min(s.intervalBytes+len(result.Batches), 4*windowBytesMax)
+	b.maybeReadAheadLocked(log, l, s, now)
 }
 
-// evictBehindLocked evicts the items that a stream's last read has finished, unless another stream follows it. A long scan
-// then reuses a few buffers, and does not displace the rest of the cache.
+// evictBehindLocked evicts the items that a stream's previous read has consumed, unless another active stream may still
+// need them. A long scan then reuses a few buffers instead of displacing the rest of the cache.
 func (c *cache) evictBehindLocked(l *cachedLog, s *stream, now time.Time) {
-	if slices.ContainsFunc(l.streams, func(o *stream) bool { return o != s && o.next <= s.next && now.Sub(o.used) < aheadLease }) {
+	if slices.ContainsFunc(l.streams, func(o *stream) bool { return o != s && o.next <= s.next && now.Sub(o.lastUsed) < aheadLease }) {
 		return
 	}
 	for i, _ := l.search(s.last); i < len(l.items) && l.items[i].end <= s.next; {
-		if it := l.items[i]; it.state == ready && it.pins == 0 && !it.leased.After(now) {
+		if it := l.items[i]; it.state == ready && it.pins == 0 && !it.leasedUntil.After(now) {
 			c.removeLocked(it)
 		} else {
 			i++
@@ -84,35 +91,39 @@ func (c *cache) evictBehindLocked(l *cachedLog, s *stream, now time.Time) {
 	}
 }
 
-// widen raises a stream's window, as far as its limits and what it has read so far allow.
-func (b *Bucket) widen(s *stream, to int) {
+// growWindow raises a stream's window towards to. The window never exceeds four times what the stream has read,
+// windowBytesMax, or half of the cache.
+func (b *Bucket) growWindow(s *stream, to int) {
 	s.window = max(s.window, min(to, 4*s.bytes, int(min(windowBytesMax, b.cache.capacity/2))))
 }
 
-// noteStallLocked widens the window of a stream that has to wait.
+// noteStallLocked doubles the window of a stream that has had a cache miss.
 func (b *Bucket) noteStallLocked(log *model.RemoteLog, at position, now time.Time) {
 	l := b.cache.logLocked(at.lineage)
 	if s := l.streamAt(at.offset); s != nil {
-		s.used = now
-		b.widen(s, 2*max(s.window, b.blockBytes))
-		b.maybePlanLocked(log, l, s, now)
+		s.lastUsed = now
+		b.growWindow(s, 2*max(s.window, b.blockBytes))
+		b.maybeReadAheadLocked(log, l, s, now)
 	}
 }
 
-func (b *Bucket) maybePlanLocked(log *model.RemoteLog, l *cachedLog, s *stream, now time.Time) {
-	if _, ok := b.nextAheadLocked(log, l, s, now); ok && !s.planning {
-		s.planning = true
-		b.cache.group.Go(func() { b.plan(log, s) })
+// maybeReadAheadLocked starts a stream's readAhead goroutine if there is work for it and none is running.
+func (b *Bucket) maybeReadAheadLocked(log *model.RemoteLog, l *cachedLog, s *stream, now time.Time) {
+	if _, ok := b.nextAheadLocked(log, l, s, now); ok && !s.readingAhead {
+		s.readingAhead = true
+		b.cache.group.Go(func() { b.readAhead(log, s) })
 	}
 }
 
-// nextAheadLocked returns the first offset in a stream's window that the cache lacks, if it is to be read now.
+// nextAheadLocked returns the first uncached offset in a stream's window. It returns false if the window is full, the
+// remote log ends, or read-ahead has to pause.
 func (b *Bucket) nextAheadLocked(log *model.RemoteLog, l *cachedLog, s *stream, now time.Time) (model.Offset, bool) {
 	c := &b.cache
 	if s.window < b.blockBytes || len(c.waiting) > 0 || now.Sub(l.failed) < aheadPause || c.ctx.Err() != nil || c.quota.delay(now) > 0 {
 		return 0, false
 	}
-	next, bytes := s.next, 0
+	next := s.next
+	bytes := 0
 	first, _ := l.search(next)
 	for i, it := range l.items[first:] {
 		if it.start > next {
@@ -129,20 +140,22 @@ func (b *Bucket) nextAheadLocked(log *model.RemoteLog, l *cachedLog, s *stream, 
 	return next, next >= log.Start && next < log.End
 }
 
-// plan queues downloads until a stream's window is full. It has its own goroutine, since it may wait for manifests.
-func (b *Bucket) plan(log *model.RemoteLog, s *stream) {
+// readAhead queues downloads until a stream's window is full. It runs on its own goroutine, because it may wait for
+// manifests.
+func (b *Bucket) readAhead(log *model.RemoteLog, s *stream) {
 	c := &b.cache
 	var object entry
 	var reached model.Offset
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
-		l, now := c.logLocked(lineageOf(log.Manifest)), time.Now()
+		l := c.logLocked(lineageOf(log.Manifest))
+		now := time.Now()
 		next, ok := b.nextAheadLocked(log, l, s, now)
 		if !ok {
 			break
 		}
-		if next < reached { // it has evicted its own blocks, for a manifest perhaps
+		if next < reached { // blocks queued by this call were evicted already, so the window is too large for the cache
 			s.window /= 2
 			break
 		}
@@ -158,8 +171,8 @@ func (b *Bucket) plan(log *model.RemoteLog, s *stream) {
 			}
 			continue
 		}
-		// Several requests share the window, so that some are under way while the reader is in the first.
-		it := b.newRunLocked(l, &object, next, min(s.window/8, runBytesMax))
+		// Split the window into several requests, so that later ranges download while the reader consumes the first.
+		it := b.newBlockItemLocked(l, &object, next, min(s.window/8, rangeBytesMax))
 		if !c.makeRoomLocked(it, now) {
 			s.window -= s.window / 4
 			break
@@ -167,8 +180,8 @@ func (b *Bucket) plan(log *model.RemoteLog, s *stream) {
 		reached = it.end
 		l.insert(it)
 		c.reserveLocked(it)
-		c.advanceLocked()
+		c.scheduleLocked()
 	}
-	s.planning = false
-	c.advanceLocked()
+	s.readingAhead = false
+	c.scheduleLocked()
 }

@@ -357,9 +357,9 @@ func TestAnIdleCacheIsEmptyAndHasNoTimer(t *testing.T) {
 		c := &f.cache
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.reserved != 0 || len(c.logs)+len(c.manifests)+len(c.demands) != 0 || !c.timerAt.IsZero() || c.stats.UnusedBytes == 0 {
+		if c.reserved != 0 || len(c.logs)+len(c.manifests)+len(c.pendingReads) != 0 || !c.timerAt.IsZero() || c.stats.UnusedBytes == 0 {
 			t.Errorf("%d bytes, %d logs, %d manifests, %d demands, timer at %s; %+v",
-				c.reserved, len(c.logs), len(c.manifests), len(c.demands), c.timerAt, c.stats)
+				c.reserved, len(c.logs), len(c.manifests), len(c.pendingReads), c.timerAt, c.stats)
 		}
 	})
 }

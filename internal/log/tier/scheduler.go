@@ -9,33 +9,35 @@ import (
 )
 
 const (
-	// memoryRetry is how often expired leases are looked for while an item waits for memory.
+	// memoryRetry is the interval at which eviction is retried while an item waits for memory.
 	memoryRetry = 50 * time.Millisecond
-	// warningInterval is the least time between two log lines about bad objects.
+	// warningInterval is the minimum time between log messages about missing or damaged objects.
 	warningInterval = time.Minute
 )
 
-// advanceLocked reserves memory and starts downloads as far as possible, and sets the timer for the rest. It is called
-// after every change.
-func (c *cache) advanceLocked() {
+// scheduleLocked reserves memory for waiting items and starts queued downloads, as far as the limits allow. It sets the
+// timer for the remaining work. It must be called after every change of the cache's state.
+func (c *cache) scheduleLocked() {
 	if c.ctx.Err() != nil {
 		return
 	}
 	now := time.Now()
 	for len(c.waiting) > 0 && c.makeRoomLocked(c.waiting[0], now) {
 		c.reserveLocked(c.waiting[0])
-		c.waiting[0], c.waiting = nil, c.waiting[1:]
+		c.waiting[0] = nil
+		c.waiting = c.waiting[1:]
 	}
 	for c.loading < c.readers && c.startNextLocked(now) {
 	}
 	if len(c.waiting) > 0 {
 		c.setTimerLocked(now, memoryRetry)
-	} else if len(c.manifests)+len(c.logs)+len(c.demands) > 0 {
+	} else if len(c.manifests)+len(c.logs)+len(c.pendingReads) > 0 {
 		c.setTimerLocked(now, idleTime)
 	}
 }
 
-// startNextLocked starts the oldest queued download of the highest priority, if it may start.
+// startNextLocked starts the oldest queued download of the highest priority if the limits allow, and reports whether it
+// did.
 func (c *cache) startNextLocked(now time.Time) bool {
 	if len(c.queued) == 0 {
 		return false
@@ -47,8 +49,8 @@ func (c *cache) startNextLocked(now time.Time) bool {
 		}
 	}
 	it := c.queued[next]
-	if it.priority == forAhead && c.loading >= c.readers-c.readers/8 {
-		return false // a reader stays free for what somebody waits for
+	if it.priority == forReadAhead && c.loading >= c.readers-c.readers/8 {
+		return false // an eighth of the download slots is reserved for requested items
 	}
 	if it.priority < forLookup {
 		if delay := c.quota.delay(now); delay > 0 {
@@ -61,7 +63,8 @@ func (c *cache) startNextLocked(now time.Time) bool {
 	if it.throttled {
 		c.stats.Throttled++
 	}
-	it.state, c.queued = loading, slices.Delete(c.queued, next, next+1)
+	it.state = loading
+	c.queued = slices.Delete(c.queued, next, next+1)
 	c.loading++
 	c.group.Go(func() { c.download(it) })
 	return true
@@ -74,25 +77,29 @@ func (c *cache) download(it *item) {
 	}
 }
 
-// finishDownload publishes the result of a download, and reports whether to log its error. A store that fails as a whole
-// is reported by its meter.
+// finishDownload publishes the result of a download, and reports whether the error should be logged. Only missing and
+// damaged objects are logged here; objstore.Meter reports outages of the store.
 func (c *cache) finishDownload(it *item, loaded content, err error) (report bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer c.advanceLocked()
+	defer c.scheduleLocked()
 	defer close(it.done)
 	now := time.Now()
 	c.loading--
-	it.content, it.err, it.load, it.used = loaded, err, nil, now
+	it.content = loaded
+	it.err = err
+	it.load = nil
+	it.lastUsed = now
 	if err == nil {
 		it.state = ready
 		c.stats.DownloadedBytes += int64(it.bytes)
-		if it.priority == forAhead {
-			it.leased = now.Add(aheadLease)
+		if it.priority == forReadAhead {
+			it.leasedUntil = now.Add(aheadLease)
 		}
-		if it.manifest != nil { // its size was an estimate
+		if it.manifest != nil { // replace the estimated size by the actual size
 			actual := it.manifest.memory() + itemOverhead
-			c.reserved, it.memory = c.reserved+actual-it.memory, actual
+			c.reserved += actual - it.memory
+			it.memory = actual
 		}
 		return false
 	}
@@ -105,13 +112,15 @@ func (c *cache) finishDownload(it *item, loaded content, err error) (report bool
 	if damaged {
 		c.stats.Damaged++
 	}
-	if report = (damaged || errors.Is(err, objstore.ErrNotFound)) && now.Sub(c.warned) >= warningInterval; report {
-		c.warned = now
+	badObject := damaged || errors.Is(err, objstore.ErrNotFound)
+	report = badObject && now.Sub(c.lastWarning) >= warningInterval
+	if report {
+		c.lastWarning = now
 	}
 	return report
 }
 
-// setTimerLocked makes sure that advanceLocked is called after delay at the latest.
+// setTimerLocked ensures that scheduleLocked runs within delay.
 func (c *cache) setTimerLocked(now time.Time, delay time.Duration) {
 	at := now.Add(delay)
 	switch {
@@ -129,8 +138,8 @@ func (c *cache) tick() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.timerAt = time.Time{}
-	if now := time.Now(); now.Sub(c.swept) >= idleTime {
-		c.sweepLocked(now)
+	if now := time.Now(); now.Sub(c.lastCleanup) >= idleTime {
+		c.evictIdleLocked(now)
 	}
-	c.advanceLocked()
+	c.scheduleLocked()
 }

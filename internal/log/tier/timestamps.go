@@ -32,15 +32,18 @@ func (b *Bucket) FindTimestamp(
 	return found, nil
 }
 
-// MaxTimestamp returns the first record with the greatest timestamp in [start, end), or nil. As in a local log, there is
-// none if all are dated before 1970.
-func (b *Bucket) MaxTimestamp(ctx context.Context, log *model.RemoteLog, start, end model.Offset) (*segment.TimestampOffset, error) {
+// MaxTimestamp returns the first record with the greatest timestamp in [start, end), or nil. As in a local log, records
+// dated before 1970 are ignored.
+func (b *Bucket) MaxTimestamp(
+	ctx context.Context, log *model.RemoteLog, start, end model.Offset,
+) (*segment.TimestampOffset, error) {
 	var best *segment.TimestampOffset
 	beats := func(ts model.Timestamp, offset model.Offset) bool {
 		if best == nil {
 			return ts >= model.NoTimestamp
 		}
-		return ts > best.Timestamp || ts == best.Timestamp && offset < best.Offset
+		winsTie := ts == best.Timestamp && offset < best.Offset
+		return ts > best.Timestamp || winsTie
 	}
 	err := b.search(ctx, log, search{
 		start: start, end: end,
@@ -70,14 +73,17 @@ type search struct {
 	examine    func(block *segment.Reader, from, to model.Offset) error
 }
 
-// candidate is a page or object, or without an entry a block.
+// candidate is a page, data object or block that a search has yet to visit. entry is nil for a block.
 type candidate struct {
 	span
 	entry *entry
 }
 
+// search visits the promising candidates in s.order. It expands a page into its objects and an object into its blocks,
+// and downloads only the pages and blocks that it visits.
 func (b *Bucket) search(ctx context.Context, log *model.RemoteLog, s search) error {
-	s.start, s.end = max(s.start, log.Start), min(s.end, log.End)
+	s.start = max(s.start, log.Start)
+	s.end = min(s.end, log.End)
 	if log.Manifest == "" || s.start >= s.end || !s.promising(span{log.Start, log.End, log.MaxTimestamp}) {
 		return nil
 	}
@@ -90,7 +96,9 @@ func (b *Bucket) search(ctx context.Context, log *model.RemoteLog, s search) err
 			}
 			m = nil
 		}
-		open = slices.DeleteFunc(open, func(c candidate) bool { return c.end <= s.start || c.start >= s.end || !s.promising(c.span) })
+		open = slices.DeleteFunc(open, func(c candidate) bool {
+			return c.end <= s.start || c.start >= s.end || !s.promising(c.span)
+		})
 		if len(open) == 0 {
 			break
 		}
@@ -110,7 +118,8 @@ func (b *Bucket) search(ctx context.Context, log *model.RemoteLog, s search) err
 	return err
 }
 
-// examine searches the offsets of a block. The cache may have them in other blocks, from before a trim.
+// examine calls s.examine for the offsets of one block. Blocks that were cached before the object was trimmed have
+// other boundaries, so the offsets may be spread over several cached blocks.
 func (b *Bucket) examine(ctx context.Context, log *model.RemoteLog, s *search, offsets span) error {
 	for from, to := max(offsets.start, s.start), min(offsets.end, s.end); from < to; {
 		it, err := b.blocksAt(ctx, log, from, forLookup)

@@ -210,7 +210,7 @@ func checkAccounts(t interface{ Fatalf(string, ...any) }, c *cache) {
 		if it.element != nil {
 			reserved += it.memory
 		}
-		if it.priority == forAhead {
+		if it.priority == forReadAhead {
 			ahead += it.memory
 		}
 		if it.pins != 0 && it.state == ready {
