@@ -10,9 +10,10 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 )
 
-// BucketJobs runs jobs with the object store on one node.
+// BucketJobs is the client for a node's object store jobs: listing restore points, restoring the cluster, and verifying
+// the bucket.
 type BucketJobs struct {
-	// Node must always reach the same node.
+	// Node must send every request to the same node, because a job exists only on the node that started it.
 	Node kmsg.Requestor
 	// Progress, if not nil, is called about twice a second.
 	Progress func(bucketjob.Progress)
@@ -24,8 +25,8 @@ func (b BucketJobs) RestorePoints(ctx context.Context, l bucketjob.List) ([]buck
 	return a.Points, err
 }
 
-// Restore restores the node's cluster, and returns when all partitions are led and in sync. The restore goes on if ctx
-// ends. After any error it may be repeated, on any node.
+// Restore restores the node's cluster, and returns when all partitions have leaders and are in sync. The restore
+// continues on the node if ctx ends. After any error the call can be repeated, on any node.
 func (b BucketJobs) Restore(ctx context.Context, r bucketjob.Restore) (*bucketjob.Restored, error) {
 	a, err := b.run(ctx, bucketjob.Request{Restore: &r})
 	if err == nil && a.Restored == nil {
@@ -34,13 +35,13 @@ func (b BucketJobs) Restore(ctx context.Context, r bucketjob.Restore) (*bucketjo
 	return a.Restored, err
 }
 
-// CancelRestore ends a restore that has not changed the metadata yet.
+// CancelRestore cancels a restore that has not committed any restored metadata yet.
 func (b BucketJobs) CancelRestore(ctx context.Context) error {
 	_, err := b.run(ctx, bucketjob.Request{Cancel: true})
 	return err
 }
 
-// Verify checks the bucket against the metadata. What it finds is no error.
+// Verify checks the bucket against the metadata. Missing or damaged objects are reported in the result, not as an error.
 func (b BucketJobs) Verify(ctx context.Context, v bucketjob.Verify) (*bucketjob.Verified, error) {
 	a, err := b.run(ctx, bucketjob.Request{Verify: &v})
 	if err == nil && a.Verified == nil {
@@ -49,9 +50,9 @@ func (b BucketJobs) Verify(ctx context.Context, v bucketjob.Verify) (*bucketjob.
 	return a.Verified, err
 }
 
-var errNoBucketJobs = errors.New("this needs a chronik cluster with tiered storage, and the node has none: it is Kafka, or an older release")
+var errNoBucketJobs = errors.New("this command needs chronik's tiered storage, but the node runs Kafka, or an older release")
 
-// run starts a job and polls it. The node sets the pace, by delaying its answers.
+// run starts a job and polls until the job ends. The node delays each response (long polling), so the loop needs no sleep.
 func (b BucketJobs) run(ctx context.Context, q bucketjob.Request) (bucketjob.Response, error) {
 	for {
 		resp, err := q.Encode().RequestWith(ctx, b.Node)

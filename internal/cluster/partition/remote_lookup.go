@@ -10,13 +10,14 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 )
 
-// HasRemoteOnly reports whether some records are read from the object store, so that a search by time may have to wait.
+// HasRemoteOnly reports whether some records exist only in the object store. A lookup by timestamp may then block on
+// the store.
 func (p *Partition) HasRemoteOnly() bool {
 	start, local := p.starts(p.log().StartOffset())
 	return start < local
 }
 
-// EarliestLocalOffset returns the local start (KIP-405).
+// EarliestLocalOffset returns the local start: the first offset that is served from disk (KIP-405).
 func (p *Partition) EarliestLocalOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
 	if err := p.check(known); err != nil {
 		return storage.TimestampOffset{}, err
@@ -39,13 +40,18 @@ func (p *Partition) EarliestPendingOffset(known model.LeaderEpoch) (storage.Time
 		return storage.TimestampOffset{}, err
 	}
 	remote := p.State().Remote
-	if !remote.Exists() && (p.set.options.Bucket == nil || !p.values.Load().Remote.Enable) {
+	if !remote.Exists() && !p.tieringEnabled() {
 		return p.withEpoch(model.NoOffset), nil
 	}
 	return p.withEpoch(max(remote.End, p.Offsets().Start)), nil
 }
 
-// withEpoch returns an offset with the leader epoch of its record, or NoLeaderEpoch if that is deleted.
+// tieringEnabled reports whether this node has an object store, and the topic has remote.storage.enable.
+func (p *Partition) tieringEnabled() bool {
+	return p.set.options.Bucket != nil && p.values.Load().Remote.Enable
+}
+
+// withEpoch pairs an offset with the leader epoch of its record, or with NoLeaderEpoch if the record is deleted.
 func (p *Partition) withEpoch(offset model.Offset) storage.TimestampOffset {
 	epoch, ok := p.log().EpochAt(offset)
 	if !ok && offset >= p.Offsets().Start {
@@ -54,7 +60,11 @@ func (p *Partition) withEpoch(offset model.Offset) storage.TimestampOffset {
 	return storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: offset, LeaderEpoch: epoch}
 }
 
-// epochEnd is storage.Log.EpochEnd for both tiers. It needs no store, since the metadata has the remote records' epochs.
+// epochEnd returns the latest leader epoch up to asked and that epoch's end offset, as OffsetForLeaderEpoch needs them,
+// across both tiers. It does not contact the store, since the metadata lists the remote log's epochs.
+//
+// For example, the remote log has epoch 2 from offset 0 and epoch 5 from 300, and the local log starts at 400. The
+// result for epoch 3 is epoch 2 with the end offset 300.
 func (p *Partition) epochEnd(asked model.LeaderEpoch) storage.EpochEnd {
 	log := p.log()
 	end := log.EpochEnd(asked)
@@ -62,32 +72,34 @@ func (p *Partition) epochEnd(asked model.LeaderEpoch) storage.EpochEnd {
 		return end
 	}
 	kept, _ := log.EndOf(asked)
-	start, local := p.starts(log.StartOffset()) // last: the local start only grows
+	// Read last, to cover records that have left the disk during the lookups above.
+	start, local := p.starts(log.StartOffset())
 	remote := p.State().Remote
 	epochs := remote.Epochs
 	if start == local || len(epochs) == 0 {
 		return end
 	}
 	switch next := slices.IndexFunc(epochs, func(e model.EpochStart) bool { return e.Epoch > asked }); {
-	case next == 0, next > 0 && epochs[next].Start <= start: // it has no records from the start on
+	case next == 0, next > 0 && epochs[next].Start <= start: // all remaining records have later epochs than asked
 		return storage.EpochEnd{Epoch: asked, EndOffset: start}
 	case next > 0:
 		return storage.EpochEnd{Epoch: epochs[next-1].Epoch, EndOffset: epochs[next].Start}
 	case kept == model.NoLeaderEpoch, end.Epoch != model.NoLeaderEpoch && end.EndOffset < remote.End:
-		// The local log begins with a later epoch, or is a follower's that has not got that far.
+		// The local log begins with a later epoch, or belongs to a follower that has not reached the remote log's end.
 		return storage.EpochEnd{Epoch: epochs[len(epochs)-1].Epoch, EndOffset: remote.End}
 	}
 	return end
 }
 
-// remoteSearch finds a record by its time among the offsets [start, end) of a remote log.
+// remoteSearch finds a record by timestamp among the offsets [start, end) of a remote log.
 type remoteSearch func(b *tier.Bucket, remote *model.RemoteLog, start, end model.Offset) (*storage.TimestampOffset, error)
 
-// searchRemote searches the records below the local start for one that is not older than least. It is called after the local
-// log was searched, so that it covers what that has given up meanwhile.
+// searchRemote runs search on the records below the local start, and returns the result unless its timestamp is below
+// least. Call it after searching the local log, so that records which leave the disk in between are not missed.
 func (p *Partition) searchRemote(least model.Timestamp, search remoteSearch) (*storage.TimestampOffset, error) {
 	start, local := p.starts(p.log().StartOffset())
-	remote, bucket := p.State().Remote, p.set.options.Bucket
+	remote := p.State().Remote
+	bucket := p.set.options.Bucket
 	start = max(start, remote.Start)
 	switch end := min(local, remote.End); {
 	case start >= end || remote.MaxTimestamp < least:

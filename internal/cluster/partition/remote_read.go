@@ -9,25 +9,26 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 )
 
-// Records between the log start and the local start are read from the object store (ADR 34). Nothing that the store does
-// counts as damage to the replica.
+// Records between the log start and the local start are read from the object store (ADR 34). An error of the store
+// never marks the replica as damaged.
 
 var (
-	// ErrRemotePending: the records are being downloaded. The partition reports a change to its watches when it is worth
-	// reading again.
+	// ErrRemotePending means that the records are being downloaded. The partition notifies its watches when the read
+	// should be retried.
 	ErrRemotePending = tier.ErrPending
-	// ErrRemoteFailed: the object store cannot be read at present, or has returned wrong bytes.
+	// ErrRemoteFailed means that the object store is unavailable, or has returned damaged data.
 	ErrRemoteFailed = errors.New("records in the object store cannot be read")
 
 	errNoBucket = fmt.Errorf("%w: this node has no remote.storage.url", ErrRemoteFailed)
 )
 
-// AwaitsStore reports whether a read has failed only because the object store has not delivered yet.
+// AwaitsStore reports whether a read has failed because a download from the object store is pending or has failed.
 func AwaitsStore(err error) bool {
 	return errors.Is(err, ErrRemotePending) || errors.Is(err, ErrRemoteFailed)
 }
 
-// ReadWait is Read, but waits for a download until ctx ends.
+// ReadWait reads records, and waits for their download if they are only in the object store. It returns
+// ErrRemotePending if ctx ends first.
 func (p *Partition) ReadWait(ctx context.Context, r Read) (ReadResult, error) {
 	result, err := p.Read(r)
 	if !errors.Is(err, ErrRemotePending) {
@@ -49,17 +50,20 @@ func (p *Partition) ReadWait(ctx context.Context, r Read) (ReadResult, error) {
 	}
 }
 
-// readRemote reads from below the local start into result. If the store has only a gap from there on, it returns the offset
-// at which the local log has to be read, and otherwise bound.
+// readRemote serves a read that starts below the local start, up to the offset bound, into result. It normally returns
+// bound, which means that the read is finished. If compaction has left no batch between r.From and the local start, it
+// returns the offset at which the caller continues in the local log.
 func (p *Partition) readRemote(r *Read, bound model.Offset, result *ReadResult) (next model.Offset, err error) {
-	remote, bucket := p.state.Load().Remote, p.set.options.Bucket
+	remote := p.state.Load().Remote
+	bucket := p.set.options.Bucket
 	result.Remote = true
 	for next = r.From; next < result.LocalStart; {
 		switch covered := remote.Start <= next && next < remote.End; {
 		case !covered && r.From < p.Offsets().Start:
-			return bound, p.outOfRange(r.From) // the start moved past it meanwhile
+			return bound, p.outOfRange(r.From) // the log start has passed r.From meanwhile
 		case !covered:
-			return bound, ErrOffsetNotAvailable // the leader has told this follower of a copy before the metadata has
+			// This follower has the leader's local start, but not yet the metadata of the copy.
+			return bound, ErrOffsetNotAvailable
 		case bucket == nil:
 			return bound, errNoBucket
 		}
@@ -74,7 +78,8 @@ func (p *Partition) readRemote(r *Read, bound model.Offset, result *ReadResult) 
 		case err != nil:
 			return bound, fmt.Errorf("%w: %s at %d: %w", ErrRemoteFailed, p.name, next, err)
 		case len(read.Batches) > 0 || !r.MinOneBatch || to == bound:
-			result.Batches, result.Aborted = read.Batches, read.Aborted
+			result.Batches = read.Batches
+			result.Aborted = read.Aborted
 			return bound, nil
 		}
 		next = min(to, result.LocalStart)
@@ -83,8 +88,9 @@ func (p *Partition) readRemote(r *Read, bound model.Offset, result *ReadResult) 
 	return next, nil
 }
 
-// endOfEpochAt returns where the remote records of an offset's leader epoch end. A read stops there: an unclean election
-// may have lost the marker of an aborted transaction, and a client would then drop the producer's later records too.
+// endOfEpochAt returns the offset at which the leader epoch of offset ends in the remote log. A read must not cross
+// that boundary: an unclean election may have lost the marker of an aborted transaction, and a client would then also
+// drop the producer's later records.
 func endOfEpochAt(remote *model.RemoteLog, offset model.Offset) model.Offset {
 	for _, e := range remote.Epochs {
 		if e.Start > offset {
@@ -94,7 +100,8 @@ func endOfEpochAt(remote *model.RemoteLog, offset model.Offset) model.Offset {
 	return remote.End
 }
 
-// remoteExtent estimates Extent for offsets below the local start, generously, from the average size of a record.
+// remoteExtent estimates the size in bytes of a number of remote records, up to bytesMax. To err on the high side, it
+// doubles the average record size.
 func remoteExtent(remote *model.RemoteLog, records model.Offset, bytesMax int) int {
 	const slack = 64 << 10 // for the rest of the first and the last batch
 	each := float64(remote.Bytes) / float64(max(remote.End-remote.Start, 1))

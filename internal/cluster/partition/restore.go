@@ -11,8 +11,9 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// A restore builds logs before their topics are in the metadata, and Apply then finds them as after a restart. These
-// methods may be called concurrently with Apply, as long as no image gives their names to a topic.
+// A restore builds logs before their topics are in the metadata. Set.Apply later finds the logs on disk, as after a
+// restart. The methods in this file may run concurrently with Apply, as long as no image has a topic with the name of
+// such a log.
 
 // NewLog is a log that a restore builds.
 type NewLog struct {
@@ -22,8 +23,9 @@ type NewLog struct {
 	Values *settings.TopicValues
 }
 
-// SetLeftoversAside sets aside the directories of topics that the metadata does not have, such as those that a crash in
-// a restore has left. It does not delete them, since an operator may have put them there.
+// SetLeftoversAside moves existing partition directories of the named topics out of the way. The topics must not be in
+// the metadata. Such directories may be left by a crashed restore, but are not deleted, since an operator may have put
+// them there.
 func (s *Set) SetLeftoversAside(topics map[string]bool) error {
 	var names []model.TopicPartition
 	s.mu.RLock()
@@ -44,7 +46,7 @@ func (s *Set) SetLeftoversAside(topics map[string]bool) error {
 	return nil
 }
 
-// BuildLogs creates empty logs, passes them to fill in the same order, and closes them. They are durable if it returns nil.
+// BuildLogs creates empty logs, passes them to fill in the order of all, and closes them. On success the logs are durable.
 func (s *Set) BuildLogs(all []NewLog, fill func([]*storage.Log) error) error {
 	placements := make([]placement, len(all))
 	for i, l := range all {
@@ -73,21 +75,22 @@ func (s *Set) BuildLogs(all []NewLog, fill func([]*storage.Log) error) error {
 	}))
 }
 
-// CheckRoom returns an error if this node cannot open so many more logs.
+// CheckRoom returns an error if the given number of additional logs would exceed this node's limit of open logs.
 func (s *Set) CheckRoom(logs int) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if limit := s.options.LogsMax; limit > 0 && len(s.open)+logs > limit {
-		return fmt.Errorf("it would have %d logs, and can keep %d open; add nodes, or raise the limit of open files "+
+		return fmt.Errorf("the node would have %d logs, and can keep %d open; add nodes, or raise the limit of open files "+
 			"(ulimit -n, or LimitNOFILE= of its systemd unit)", len(s.open)+logs, limit)
 	}
 	return nil
 }
 
-// DiscardLogs deletes logs that BuildLogs has made, unless they are in use.
+// DiscardLogs deletes logs that BuildLogs has created. It skips logs that a partition has opened.
 func (s *Set) DiscardLogs(all []NewLog) error {
 	var failures []error
-	logs, names := make(map[*directory][]*storage.Log), make(map[*directory][]model.TopicPartition)
+	logs := make(map[*directory][]*storage.Log)
+	names := make(map[*directory][]model.TopicPartition)
 	for _, l := range all {
 		at := s.directoryOf(l.Name, l.Topic)
 		if at == nil || s.Get(l.Name) != nil {
@@ -98,7 +101,8 @@ func (s *Set) DiscardLogs(all []NewLog) error {
 			failures = append(failures, err)
 			continue
 		}
-		logs[at], names[at] = append(logs[at], log), append(names[at], l.Name)
+		logs[at] = append(logs[at], log)
+		names[at] = append(names[at], l.Name)
 	}
 	for at := range logs {
 		if err := at.Disk.Delete(logs[at]...); err != nil {
@@ -120,7 +124,7 @@ func (s *Set) openNew(l NewLog, at *directory, closed bool) (*storage.Log, error
 	return log, err
 }
 
-// forEachLog calls do with the numbers below count, several at a time, and returns the first error.
+// forEachLog calls do concurrently for each index in [0, count), and returns the first error.
 func forEachLog(count int, do func(i int) error) error {
 	var group errgroup.Group
 	group.SetLimit(openParallelism)

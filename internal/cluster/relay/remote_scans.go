@@ -6,44 +6,49 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// remoteScansMax is the size of each of the two generations of remoteScans. Together they take about 6 MB.
+// remoteScansMax limits the entries in each of the two maps of remoteScans. Both together take about 6 MB.
 const remoteScansMax = 1 << 15
 
-// scanStart is where a scan begins.
+// scanStart identifies a scan by its partition and first offset.
 type scanStart struct {
 	topic     model.TopicID
 	partition model.Partition
 	offset    model.Offset
 }
 
-// remoteScans remembers the progress of scans in the object store, whose records never change. It forgets those that are not
-// asked for any more.
+// remoteScans caches the progress of the scans that count a consumer's unread records (see unread.go) in the object
+// store. Remote records never change, so a repeated scan can resume instead of downloading them again.
+//
+// Two maps approximate an LRU cache: entries are added to newer, also after a hit in older. When newer is full, it
+// replaces older.
 type remoteScans struct {
 	mu           sync.Mutex
 	newer, older map[scanStart]progress
 }
 
-// recall sets to, if a scan is remembered.
-func (r *remoteScans) recall(from scanStart, to *progress) {
+// load copies a scan's cached progress into to. On a miss, to is unchanged.
+func (r *remoteScans) load(from scanStart, to *progress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p, ok := r.newer[from]; ok {
 		*to = p
 	} else if p, ok := r.older[from]; ok {
 		*to = p
-		r.rememberLocked(from, p)
+		r.storeLocked(from, p)
 	}
 }
 
-func (r *remoteScans) remember(from scanStart, p progress) {
+// store caches a scan's progress.
+func (r *remoteScans) store(from scanStart, p progress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.rememberLocked(from, p)
+	r.storeLocked(from, p)
 }
 
-func (r *remoteScans) rememberLocked(from scanStart, p progress) {
+func (r *remoteScans) storeLocked(from scanStart, p progress) {
 	if r.newer == nil || len(r.newer) >= remoteScansMax {
-		r.newer, r.older = make(map[scanStart]progress), r.newer
+		r.older = r.newer
+		r.newer = make(map[scanStart]progress)
 	}
 	r.newer[from] = p
 }

@@ -48,7 +48,7 @@ func (s *scanner) unread(
 ) (int64, model.Timestamp) {
 	*s = scanner{buffer: s.buffer, remote: s.remote, progress: progress{next: from.offset, since: model.NoTimestamp}, end: o.HighWatermark}
 	if from.offset < o.LocalStart {
-		s.remote.recall(from, &s.progress)
+		s.remote.load(from, &s.progress)
 	}
 	for i := 0; i < scansMax && s.next < s.end && (s.count == 0 || s.spare > 0 && s.next < o.LastStable); i++ {
 		remote, err := s.step(read, o)
@@ -57,7 +57,7 @@ func (s *scanner) unread(
 			break
 		}
 		if remote {
-			s.remote.remember(from, s.progress)
+			s.remote.store(from, s.progress)
 		}
 	}
 	return s.count + int64(max(s.end-s.next, 0)), s.since

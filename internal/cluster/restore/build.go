@@ -19,10 +19,10 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// downloadsMax is how many remote logs are read at a time. Each takes the memory of one object.
+// downloadsMax is the number of remote logs that are downloaded concurrently. Each download holds one object in memory.
 const downloadsMax = 4
 
-// build is this node's work for one attempt.
+// build is the background task that creates this node's replica logs for one restore attempt.
 type build struct {
 	progress jobs.Tracker
 	cancel   context.CancelFunc
@@ -33,8 +33,9 @@ type build struct {
 
 var errAttemptEnded = errors.New("the restore has been cancelled or begun again, or the node has restarted")
 
-// Apply is called with each image before the partitions get it. When an attempt ends, it stops the build and discards the
-// logs whose topics have not come back, so that the partitions never meet a log that is being built.
+// Apply must be called with each image before the partitions apply it. When the image ends a restore attempt, Apply
+// stops the build, so that the partitions never open a log that is still being written. It then deletes the built logs
+// that the image does not assign to this node.
 func (s *Service) Apply(image *meta.Image) {
 	s.builds.Lock()
 	defer s.builds.Unlock()
@@ -42,7 +43,8 @@ func (s *Service) Apply(image *meta.Image) {
 		return
 	}
 	b := s.builds.current
-	s.builds.attempt, s.builds.current = image.Bucket.Restore.Attempt, nil
+	s.builds.attempt = image.Bucket.Restore.Attempt
+	s.builds.current = nil
 	if b == nil {
 		return
 	}
@@ -53,31 +55,34 @@ func (s *Service) Apply(image *meta.Image) {
 		return t != nil && slices.Contains(t.Partitions[l.Name.Partition].Replicas, s.Relay.Node)
 	})
 	if err := s.Relay.Partitions.DiscardLogs(unused); err != nil {
-		s.Logger.Warn("Logs of a restore that has ended may be left", "error", err)
+		s.Logger.Warn("Deleting the unused logs of a restore failed; they may remain on disk", "error", err)
 	}
 }
 
-// awaitBuild starts a build if necessary, and reports on it once it has ended, or when ctx ends.
-func (s *Service) awaitBuild(ctx context.Context, r request) (answer, error) {
-	b, err := s.buildOf(r)
+// awaitBuild starts the requested build if necessary, waits until the build or ctx ends, and returns the build's progress.
+func (s *Service) awaitBuild(ctx context.Context, r request) (response, error) {
+	b, err := s.ensureBuild(r)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
-	a := answer{Begun: true}
+	resp := response{Begun: true}
 	select {
 	case <-ctx.Done():
 	case <-b.done:
-		a.Finished, err = true, b.err
+		resp.Finished = true
+		err = b.err
 	}
 	if errors.Is(err, context.Canceled) {
 		err = errAttemptEnded
 	}
 	now := b.progress.Get()
-	a.Done, a.Total = now.Done, now.Total
-	return a, err
+	resp.Done = now.Done
+	resp.Total = now.Total
+	return resp, err
 }
 
-func (s *Service) buildOf(r request) (*build, error) {
+// ensureBuild returns the build of the request's attempt, and starts the build on the first request.
+func (s *Service) ensureBuild(r request) (*build, error) {
 	s.builds.Lock()
 	defer s.builds.Unlock()
 	switch {
@@ -101,7 +106,7 @@ func (s *Service) buildOf(r request) (*build, error) {
 	return b, nil
 }
 
-// buildLogs makes the logs of this node's replicas, and returns when they are durable.
+// buildLogs creates this node's replica logs from the restore point, and returns when they are durable.
 func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 	storeOf, err := s.route(w.Sources)
 	if err != nil {
@@ -111,10 +116,11 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 	if err != nil {
 		return err
 	}
-	f := filler{point: p, storeOf: storeOf, progress: &b.progress, replicas: make(map[partitionID]*replica)}
+	f := logLoader{point: p, storeOf: storeOf, progress: &b.progress, replicas: make(map[partitionID]*replica)}
 	var logs []partition.NewLog
 	var offsets int64
-	names, count := make(map[string]bool), 0
+	names := make(map[string]bool)
+	count := 0
 	for _, wanted := range w.Topics {
 		t := p.Image.Topics.ByID(wanted.ID)
 		if t == nil || slices.ContainsFunc(wanted.Partitions, func(n model.Partition) bool { return n < 0 || int(n) >= len(t.Partitions) }) {
@@ -124,11 +130,12 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 		if err != nil {
 			return fmt.Errorf("the settings of topic %s: %w", wanted.Name, err)
 		}
-		names[wanted.Name], count = true, count+len(wanted.Partitions)
+		names[wanted.Name] = true
+		count += len(wanted.Partitions)
 		for _, n := range wanted.Partitions {
 			l := planLog(p, t, n)
 			if l.cut == 0 {
-				continue // it begins as a new partition does
+				continue // the partition never had records, so its log is created as for a new topic
 			}
 			name := model.TopicPartition{Topic: wanted.Name, Partition: n}
 			logs = append(logs, partition.NewLog{Name: name, Topic: t.ID, Start: l.localStart, Values: &values})
@@ -148,7 +155,7 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 		for i, l := range logs {
 			f.replicas[partitionID{l.Topic, l.Name.Partition}].log = opened[i]
 		}
-		return f.fill(ctx)
+		return f.load(ctx)
 	})
 }
 
@@ -161,19 +168,20 @@ type partitionID struct {
 type replica struct {
 	logPlan
 	name  model.TopicPartition
-	epoch model.LeaderEpoch // the partition's in the point
+	epoch model.LeaderEpoch // the partition's leader epoch in the restore point
 	log   *storage.Log
 }
 
-// filler appends a point's records to logs.
-type filler struct {
+// logLoader downloads a restore point's records into the new logs.
+type logLoader struct {
 	point    *point.Point
 	storeOf  func(key string) objstore.Store
 	progress *jobs.Tracker
 	replicas map[partitionID]*replica
 }
 
-func (f *filler) fill(ctx context.Context) error {
+// load appends the required remote logs and then the tails, and makes each log end at its offset in the consistent cut.
+func (f *logLoader) load(ctx context.Context) error {
 	if err := f.copyRemoteLogs(ctx); err != nil {
 		return err
 	}
@@ -185,22 +193,23 @@ func (f *filler) fill(ctx context.Context) error {
 	}
 	for _, r := range f.replicas {
 		if r.log.EndOffset() < r.cut {
-			// An empty batch, as compaction leaves them, keeps the missing offsets from being used again.
+			// The last records were compacted away or never uploaded. An empty batch at cut-1 moves the log end to the
+			// cut, so that their offsets are not assigned again.
 			empty := record.NewBuilder(record.BuildOptions{BaseOffset: r.cut - 1, LeaderEpoch: r.epoch})
 			empty.SetLastOffset(r.cut - 1)
 			if err := f.append(ctx, r, empty.Build()); err != nil {
 				return err
 			}
 		}
-		// Only open transactions are remembered. A producer that has connected early may have the id of an old one, and
-		// its batches would be taken for duplicates.
+		// Drop the state of all producers without an open transaction. A producer that connected to this cluster before
+		// the restore may have the id of an old producer, and its batches would be mistaken for duplicates.
 		r.log.ExpireProducers(math.MaxInt64 / 2)
 	}
 	return nil
 }
 
-// copyRemoteLogs downloads the remote logs that replicas must have on disk.
-func (f *filler) copyRemoteLogs(ctx context.Context) error {
+// copyRemoteLogs downloads the remote logs that replicas must have on disk, which are the compacted ones.
+func (f *logLoader) copyRemoteLogs(ctx context.Context) error {
 	reader := logReader(f.storeOf)
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(downloadsMax)
@@ -223,7 +232,7 @@ func (f *filler) copyRemoteLogs(ctx context.Context) error {
 	return group.Wait()
 }
 
-func (f *filler) append(ctx context.Context, r *replica, batches []byte) error {
+func (f *logLoader) append(ctx context.Context, r *replica, batches []byte) error {
 	if err := ctx.Err(); err != nil || len(batches) == 0 {
 		return err
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// checkContent refuses a point with metadata that no controller would have committed. Anybody who can write to the store
-// can give an object a valid checksum, and names become paths.
+// checkContent rejects a restore point with invalid topics or folder names. The checksum is not enough: anyone who can
+// write to the store can forge it, and these names become paths.
 func checkContent(p *point.Point) error {
 	for t := range p.Image.Topics.All() {
 		if !controller.ValidTopicName(t.Name) || len(t.Partitions) == 0 {
@@ -26,13 +26,15 @@ func checkContent(p *point.Point) error {
 	return nil
 }
 
+// isFolder reports whether name is a valid key with a single path element.
 func isFolder(name string) bool { return objstore.CheckKey(name) == nil && folderOf(name) == name }
 
-// checkNotOwn refuses sources that include the cluster's own folder. Its sweep there goes by older metadata, and would
-// delete what comes back.
+// checkNotOwn rejects a restore whose sources include this cluster's own folder. The sweep of that folder decides by
+// metadata from before the restore, and would delete objects that the restored topics need.
 func checkNotOwn(sources []meta.BucketSource, own string) error {
 	if slices.ContainsFunc(sources, func(s meta.BucketSource) bool { return s.ID == own }) {
-		return fmt.Errorf("the cluster of folder %s was restored from this one: restore it into nodes with empty directories", sources[0].ID)
+		return fmt.Errorf("the cluster of folder %s was restored from this one: restore it into nodes with empty directories",
+			sources[0].ID)
 	}
 	return nil
 }

@@ -1,27 +1,30 @@
-// Package restore brings a cluster back from a restore point, and verifies a running cluster's bucket. Both are jobs on
-// the node that a client has asked (docs/operate/restore.md).
+// Package restore rebuilds a cluster from a restore point in the object store, and verifies a running cluster's bucket.
+// Both run as jobs on the node that received the client's request (docs/operate/restore.md). Package restorepoint
+// defines the terms restore point, consistent cut, tail and sweep.
 //
-// # A restore
+// # Steps of a restore
 //
-//  1. Choose the point, check that the cluster is empty, and plan. Nothing has changed.
-//  2. BeginRestore: from now on no topic is created and no coordinator is found. Delete the empty topics that are in the way.
-//  3. Every node builds the logs of the replicas that it is to have, all from the same objects. It downloads only tails
-//     and compacted logs; older records stay where they are.
-//  4. ContinueRestore, in parts: settings, users, quotas and ACLs; then the topics; last the coordinators' topics and
-//     the ACLs of the cluster itself. The last part ends the state of step 2.
-//  5. Take the source over, if asked, and wait until every replica is in sync.
+//  1. Choose the restore point, check that the cluster is empty, and make a plan. This step changes nothing.
+//  2. Commit BeginRestore, which blocks topic creation and coordinator lookups. Delete the empty topics whose names
+//     conflict with restored topics.
+//  3. Every node builds the logs of its future replicas from the store. It downloads only tails and compacted logs;
+//     other records stay in the source cluster's folder.
+//  4. Commit the metadata in several ContinueRestore commands: settings, users, quotas and ACLs; then the topics; last
+//     the coordinators' topics and the ACLs on the cluster resource. The last command lifts the block of step 2.
+//  5. With --take-over, take ownership of the source's folder, so that this cluster's sweep deletes there too. Wait
+//     until every replica is in sync.
 //
-// Invariant: a partition enters the metadata only while each of its replicas is the incarnation that has made its log
-// durable. From then on the rules of replication cover it.
+// Invariant: a partition is added to the metadata only if all its replicas have made their logs durable, and none of
+// their nodes has restarted since. From then on, normal replication protects the partition.
 //
-// After a crash at any step a client starts again at step 1. That begins a new attempt, which ends the old one on every
-// node. Once step 4 has begun, the point is fixed, and topics that exist are skipped.
+// After a crash at any step, the client starts again at step 1. The new attempt cancels the old attempt on every node.
+// Once step 4 has begun, the restore point can no longer be changed, and topics that are already restored are skipped.
 //
-// Restored topics count as undeleted in their first leader epoch. So the transaction coordinators abort what was open at
-// the cut, and complete what was decided, as they do after an undelete.
+// Restored topics are marked as undeleted in their first leader epoch. As after an undelete, the transaction
+// coordinators then abort the transactions that were open at the cut, and complete those that were decided.
 //
 // # Goroutines
 //
-// Each job and each build has one, which may start and await others. Run waits for all. Service.builds is taken before
-// Service.mu.
+// Each job and each build runs on its own goroutine, and waits for any goroutines that it starts. Run waits for all
+// jobs and builds. Lock order: Service.builds, then Service.mu.
 package restore

@@ -13,12 +13,16 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// settleWait is how long a restore waits for nodes that have just started, and for their partitions' leaders.
-const settleWait = 15 * time.Second
+// This file checks the preconditions of a restore: all nodes of the target cluster are up, and the cluster holds no
+// user data. It also deletes the empty topics whose names conflict with topics in the restore point.
 
-// awaitNodes returns a current image in which all nodes are up. Otherwise topics would get too few replicas.
+// startupWait is how long a restore waits for newly started nodes to register, and for partitions to get leaders.
+const startupWait = 15 * time.Second
+
+// awaitNodes waits until all nodes are up, and returns the current image. With a node missing, the restored topics
+// could get too few replicas.
 func (s *Service) awaitNodes(ctx context.Context) (*meta.Image, error) {
-	ctx, cancel := context.WithTimeout(ctx, settleWait)
+	ctx, cancel := context.WithTimeout(ctx, startupWait)
 	defer cancel()
 	if _, err := s.Relay.Newest(ctx); err != nil {
 		return nil, fmt.Errorf("the cluster has no active controller: start its nodes (%w)", err)
@@ -29,6 +33,7 @@ func (s *Service) awaitNodes(ctx context.Context) (*meta.Image, error) {
 	return nil, fmt.Errorf("the nodes %v are not up: start them, or remove them from the cluster", s.nodesDown(s.Relay.Image()))
 }
 
+// nodesDown returns the voters that have not registered as brokers, and the brokers that are fenced or leaving.
 func (s *Service) nodesDown(image *meta.Image) []model.NodeID {
 	down := slices.DeleteFunc(slices.Clone(s.Voters()), func(n model.NodeID) bool { return image.Brokers.ByID(n) != nil })
 	for _, b := range image.Brokers.Sorted() {
@@ -39,46 +44,68 @@ func (s *Service) nodesDown(image *meta.Image) []model.NodeID {
 	return down
 }
 
-// checkEmpty refuses a cluster that has records of users, and returns the topics whose names the point needs. What
-// clients have caused by merely connecting does not count: empty topics, audit events, and coordinators' state, which
-// can only refer to those topics. Schemas do count.
-func (s *Service) checkEmpty(ctx context.Context, p *point.Point) (inTheWay []*meta.Topic, _ error) {
+// checkEmpty returns an error if this cluster holds user data. Otherwise it returns the existing topics whose names
+// conflict with topics in the restore point, and which the restore therefore has to delete.
+//
+// Clients may connect before the restore, and the side effects of that are not user data: auto-created empty topics,
+// audit events, and group and transaction state, which can only refer to empty topics. Registered schemas are user
+// data.
+//
+// For example, the point has the topic "orders", and a consumer has auto-created "orders" here. If every partition's
+// log start equals its end, the topic is returned as conflicting. If a partition has the offsets [0, 5), the check
+// fails.
+func (s *Service) checkEmpty(ctx context.Context, p *point.Point) (conflicting []*meta.Topic, _ error) {
 	image := s.Relay.Image()
-	needed := make(map[model.TopicID]bool)
+	conflicts := make(map[model.TopicID]bool)
 	for t := range p.Image.Topics.All() {
-		if other := image.Topics.Colliding(s.nameHere(t)); other != nil && !image.Holds(t.ID) && !needed[other.ID] {
-			needed[other.ID], inTheWay = true, append(inTheWay, other)
+		existing := image.Topics.Colliding(s.restoredName(t))
+		alreadyRestored := image.Holds(t.ID)
+		if existing != nil && !alreadyRestored && !conflicts[existing.ID] {
+			conflicts[existing.ID] = true
+			conflicting = append(conflicting, existing)
 		}
 	}
-	begun := len(image.Bucket.Sources) > 0 // clients may have used the topics that have come back
-	unchecked := slices.DeleteFunc(image.Topics.Sorted(), func(t *meta.Topic) bool {
-		return t.Internal && !t.HoldsSchemas() || s.AuditsToTopic && t.Name == controller.AuditTopic || begun && !needed[t.ID]
+
+	// When an interrupted restore is resumed, the topics that it has restored have records. Then only the
+	// conflicting topics have to be empty.
+	resuming := len(image.Bucket.Sources) > 0
+	mustBeEmpty := slices.DeleteFunc(image.Topics.Sorted(), func(t *meta.Topic) bool {
+		coordinatorState := t.Internal && !t.HoldsSchemas()
+		auditLog := s.AuditsToTopic && t.Name == controller.AuditTopic
+		keptOnResume := resuming && !conflicts[t.ID]
+		return coordinatorState || auditLog || keptOnResume
 	})
-	ctx, cancel := context.WithTimeout(ctx, settleWait)
+
+	ctx, cancel := context.WithTimeout(ctx, startupWait)
 	defer cancel()
-	var used, unknown []string
+	var nonEmpty, unknown []string
+	// Retry until a record is found, or all leaders have responded.
 	s.Relay.Retry(ctx, func(image *meta.Image) bool {
-		used, unknown = s.findRecords(ctx, image, unchecked)
-		return len(used) > 0 || len(unknown) == 0
+		nonEmpty, unknown = s.findNonEmpty(ctx, image, mustBeEmpty)
+		return len(nonEmpty) > 0 || len(unknown) == 0
 	})
 	switch {
-	case len(used) > 0:
+	case len(nonEmpty) > 0:
 		return nil, fmt.Errorf("this cluster is not empty, since these topics have records: %s. If it is the right cluster, "+
-			"stop the clients that write to them, and delete them", some(used))
+			"stop the clients that write to them, and delete the topics", abbreviate(nonEmpty))
 	case len(unknown) > 0:
-		return nil, fmt.Errorf("this cluster may not be empty, since these topics have partitions without a leader: %s", some(unknown))
+		return nil, fmt.Errorf("this cluster may not be empty, since these topics have partitions without a leader: %s",
+			abbreviate(unknown))
 	}
-	return inTheWay, nil
+	return conflicting, nil
 }
 
-// findRecords returns the topics that have records, and those whose leaders have not answered.
-func (s *Service) findRecords(ctx context.Context, image *meta.Image, topics []*meta.Topic) (used, unknown []string) {
+// findNonEmpty asks the partition leaders for their start and end offsets. It returns the names of the topics that have
+// records, and of the topics for which a leader has not responded. Topics that are no longer in the image are skipped.
+func (s *Service) findNonEmpty(ctx context.Context, image *meta.Image, topics []*meta.Topic) (nonEmpty, unknown []string) {
 	var positions []relay.Position
 	var names []string
 	for _, t := range topics {
 		for i := range t.Partitions {
 			if image.Topics.ByID(t.ID) != nil {
-				positions = append(positions, relay.Position{Target: relay.TargetIn(image, t.ID, model.Partition(i)), Offset: model.NoOffset})
+				positions = append(positions, relay.Position{
+					Target: relay.TargetIn(image, t.ID, model.Partition(i)), Offset: model.NoOffset,
+				})
 				names = append(names, t.Name)
 			}
 		}
@@ -87,21 +114,22 @@ func (s *Service) findRecords(ctx context.Context, image *meta.Image, topics []*
 		if b.End == model.NoOffset {
 			unknown = append(unknown, names[i])
 		} else if b.End > b.Start {
-			used = append(used, names[i])
+			nonEmpty = append(nonEmpty, names[i])
 		}
 	}
-	return slices.Compact(used), slices.Compact(unknown)
+	return slices.Compact(nonEmpty), slices.Compact(unknown)
 }
 
-// clearNames deletes the topics whose names the point needs. Should a record have just arrived, it is kept for
+// deleteConflictingTopics checks again that the cluster is empty, and deletes the topics whose names conflict with the
+// restore point. If a record arrives between the check and the deletion, it stays recoverable for
 // delete.topic.grace.ms.
-func (s *Service) clearNames(ctx context.Context, p *point.Point) error {
-	inTheWay, err := s.checkEmpty(ctx, p)
-	if err != nil || len(inTheWay) == 0 {
+func (s *Service) deleteConflictingTopics(ctx context.Context, p *point.Point) error {
+	conflicting, err := s.checkEmpty(ctx, p)
+	if err != nil || len(conflicting) == 0 {
 		return err
 	}
 	var command controller.DeleteTopics
-	for _, t := range inTheWay {
+	for _, t := range conflicting {
 		command.Topics = append(command.Topics, controller.DeleteTopic{ID: t.ID})
 	}
 	_, err = s.Submit(ctx, command)

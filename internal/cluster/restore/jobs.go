@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// jobsMax is how many jobs a node runs at a time, or keeps the results of.
+	// jobsMax limits the jobs on a node, counting running jobs and finished jobs whose results are kept.
 	jobsMax = 16
 	// abandonedAfter is how long a job outlives its client's last poll, unless it is changing the cluster.
 	abandonedAfter = 30 * time.Second
@@ -66,7 +66,7 @@ func (s *Service) Start(request bucketjob.Request) (id string, err error) {
 	return id, nil
 }
 
-// workFor checks a question, and returns the function that answers it.
+// workFor validates a request, and returns the function that executes it.
 func (s *Service) workFor(q bucketjob.Request) (work func(context.Context, *job) error, err error) {
 	switch {
 	case q.Cancel:
@@ -80,7 +80,7 @@ func (s *Service) workFor(q bucketjob.Request) (work func(context.Context, *job)
 		}
 		return work, checkLocation(&q.List.From, q.List.Folder)
 	case q.Restore != nil:
-		q.Restore.At = q.Restore.At.UTC() // so that equal questions compare equal
+		q.Restore.At = q.Restore.At.UTC() // so that Start can compare requests with ==
 		work = func(ctx context.Context, j *job) (err error) {
 			j.response.Restored, err = s.restore(ctx, j, *q.Restore)
 			return err
@@ -92,10 +92,10 @@ func (s *Service) workFor(q bucketjob.Request) (work func(context.Context, *job)
 			return err
 		}, nil
 	}
-	return nil, errors.New("the question is too long, or this release does not know it")
+	return nil, errors.New("the request is too large, or this node's version does not support it")
 }
 
-// checkLocation checks a URL and a folder, and makes the URL canonical.
+// checkLocation validates a URL and a folder name, and rewrites the URL in its canonical form.
 func checkLocation(url *string, folder string) error {
 	location, err := objstore.ParseURL(*url)
 	if err != nil {
@@ -114,11 +114,11 @@ func (s *Service) Poll(ctx context.Context, id string) (bucketjob.Response, erro
 	switch {
 	case !found:
 		return bucketjob.Response{}, wire.Errorf(kerr.ResourceNotFound,
-			"the node has restarted, or has not heard of the command for %s: run it again", abandonedAfter)
+			"job not found: the node has restarted, or the job was not polled for %s; run the command again", abandonedAfter)
 	case !status.Done:
 		return bucketjob.Response{Job: id, Progress: status.Job.progress.Get()}, nil
 	case status.Err != nil:
-		return bucketjob.Response{}, wire.Errorf(kerr.InvalidRequest, "%.4000s", explain(status.Err))
+		return bucketjob.Response{}, wire.Errorf(kerr.InvalidRequest, "%.4000s", errorText(status.Err))
 	}
 	response := status.Job.response
 	response.Job = id
@@ -126,8 +126,8 @@ func (s *Service) Poll(ctx context.Context, id string) (bucketjob.Response, erro
 	return response, nil
 }
 
-// explain returns an error's text, without the name of the code that a refusal of the controller has.
-func explain(err error) string {
+// errorText returns an error's message for the operator. For a *wire.Error it omits the name of the Kafka error code.
+func errorText(err error) string {
 	if refused, ok := errors.AsType[*wire.Error](err); ok {
 		return refused.Message
 	}

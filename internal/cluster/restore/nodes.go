@@ -19,27 +19,29 @@ import (
 )
 
 const (
-	// answerWait is how long a node delays its answer while its work goes on.
-	answerWait = 300 * time.Millisecond
-	// requestTimeout ends the wait for a node that hangs.
+	// longPollWait is how long a node waits for its work to finish before it responds with its progress.
+	longPollWait = 300 * time.Millisecond
+	// requestTimeout limits the wait for an unresponsive node.
 	requestTimeout = 30 * time.Second
 )
 
-// request is the body of membership.KindRestore, in JSON. It is repeated until the answer says that the node is done.
+// request is the JSON body of membership.KindRestore. The node that runs the restore job sends it to every node
+// repeatedly, until that node's response is Finished.
 type request struct {
-	// Index is that of an image which the node must have applied.
+	// Index is the metadata index that the node must have applied before it acts.
 	Index uint64 `json:"index"`
-	// Attempt asks for the logs of an attempt to be built. Without it the node reports whether its replicas are in sync.
+	// Attempt is the restore attempt whose logs the node is to build. If it is 0, the node reports whether its replicas
+	// are in sync.
 	Attempt uint64 `json:"attempt,omitempty"`
-	// Work is left out once the node has begun with it.
+	// Work is omitted once the node has responded with Begun.
 	Work *work `json:"work,omitempty"`
 }
 
-// work names the logs that a node is to build.
+// work lists the logs that a node is to build, and the restore point to build them from.
 type work struct {
 	Point   string              `json:"point"`
 	Sources []meta.BucketSource `json:"sources"`
-	// Topics has all that the attempt restores, also those without a replica on this node.
+	// Topics lists all topics of the attempt, each with the partitions that the node replicates, which may be none.
 	Topics []workTopic `json:"topics"`
 }
 
@@ -49,8 +51,8 @@ type workTopic struct {
 	Partitions []model.Partition `json:"partitions"`
 }
 
-// answer is a node's state.
-type answer struct {
+// response is a node's progress. Done and Total count offsets during a build, and replicas during the wait for the ISR.
+type response struct {
 	Begun    bool   `json:"begun,omitempty"`
 	Finished bool   `json:"finished,omitempty"`
 	Done     int64  `json:"done"`
@@ -58,8 +60,11 @@ type answer struct {
 	Failure  string `json:"failure,omitempty"`
 }
 
-func (s *Service) buildEverywhere(ctx context.Context, shown *jobs.Tracker, p *plan, cluster *meta.Image, attempt uint64) error {
-	return s.pollNodes(ctx, shown, "copying records to the nodes", cluster, func(node model.NodeID) request {
+// buildOnAllNodes asks every node to build the logs of its replicas, and waits until all logs are durable.
+func (s *Service) buildOnAllNodes(
+	ctx context.Context, progress *jobs.Tracker, p *plan, cluster *meta.Image, attempt uint64,
+) error {
+	return s.pollNodes(ctx, progress, "copying records to the nodes", cluster, func(node model.NodeID) request {
 		w := &work{Point: p.point.Key, Sources: p.sources}
 		for _, t := range p.topics {
 			topic := workTopic{ID: t.source.ID, Name: t.name}
@@ -74,31 +79,38 @@ func (s *Service) buildEverywhere(ctx context.Context, shown *jobs.Tracker, p *p
 	})
 }
 
-func (s *Service) awaitSync(ctx context.Context, shown *jobs.Tracker) error {
+// awaitSync waits until every node reports that all its replicas are in sync.
+func (s *Service) awaitSync(ctx context.Context, progress *jobs.Tracker) error {
 	cluster := s.Relay.Image()
-	return s.pollNodes(ctx, shown, "waiting for replicas", cluster, func(model.NodeID) request { return request{Index: cluster.Index} })
+	return s.pollNodes(ctx, progress, "waiting for replicas", cluster, func(model.NodeID) request {
+		return request{Index: cluster.Index}
+	})
 }
 
-// pollNodes sends each node its request until all are done, or one has failed.
-func (s *Service) pollNodes(ctx context.Context, shown *jobs.Tracker, step string, cluster *meta.Image, of func(model.NodeID) request) error {
+// pollNodes polls all nodes concurrently until all have finished or one has failed, and sums up their progress.
+func (s *Service) pollNodes(
+	ctx context.Context, progress *jobs.Tracker, step string, cluster *meta.Image, requestFor func(model.NodeID) request,
+) error {
 	var mu sync.Mutex
 	var done, total int64
-	shown.Set(step, 0, 0)
+	progress.Set(step, 0, 0)
 	group, ctx := errgroup.WithContext(ctx)
 	for b := range cluster.Brokers.All() {
 		group.Go(func() error {
-			r := of(b.ID)
-			for last := (answer{}); !last.Finished; {
-				a, err := s.ask(ctx, b.ID, r)
+			r := requestFor(b.ID)
+			for last := (response{}); !last.Finished; {
+				resp, err := s.call(ctx, b.ID, r)
 				if err != nil {
 					return fmt.Errorf("node %d: %w", b.ID, err)
 				}
-				if a.Begun {
+				if resp.Begun {
 					r.Work = nil
 				}
 				mu.Lock()
-				done, total, last = done+a.Done-last.Done, total+a.Total-last.Total, a
-				shown.Set(step, done, total)
+				done += resp.Done - last.Done
+				total += resp.Total - last.Total
+				last = resp
+				progress.Set(step, done, total)
 				mu.Unlock()
 			}
 			return nil
@@ -107,58 +119,60 @@ func (s *Service) pollNodes(ctx context.Context, shown *jobs.Tracker, step strin
 	return group.Wait()
 }
 
-func (s *Service) ask(ctx context.Context, node model.NodeID, r request) (a answer, err error) {
+// call sends one request to a node, which may be this node. A Failure in the response is returned as an error.
+func (s *Service) call(ctx context.Context, node model.NodeID, r request) (resp response, err error) {
 	if node == s.Relay.Node {
-		a, err = s.serve(ctx, r), ctx.Err()
+		resp = s.serve(ctx, r)
+		err = ctx.Err()
 	} else {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		body, _ := json.Marshal(r) // it has only plain fields
+		body, _ := json.Marshal(r) // cannot fail for these field types
 		if body, err = s.Relay.Send(ctx, model.Protocol4, node, membership.KindRestore, body); err == nil {
-			err = json.Unmarshal(body, &a)
+			err = json.Unmarshal(body, &resp)
 		}
 	}
-	if err == nil && a.Failure != "" {
-		err = errors.New(a.Failure)
+	if err == nil && resp.Failure != "" {
+		err = errors.New(resp.Failure)
 	}
-	return a, err
+	return resp, err
 }
 
 // Handle serves membership.KindRestore.
 func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
 	var r request
 	if err := json.Unmarshal(body, &r); err != nil {
-		return nil, fmt.Errorf("read the request of a restore: %w", err)
+		return nil, fmt.Errorf("decode restore request: %w", err)
 	}
 	return json.Marshal(s.serve(ctx, r))
 }
 
-// serve answers when the node is done, or after answerWait.
-func (s *Service) serve(ctx context.Context, r request) (a answer) {
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
+// serve executes a request. It returns when the work has finished, or with the progress so far after longPollWait.
+func (s *Service) serve(ctx context.Context, r request) (resp response) {
+	ctx, cancel := context.WithTimeout(ctx, longPollWait)
 	defer cancel()
 	_, err := s.Relay.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= r.Index })
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return answer{}
+		return response{}
 	case err != nil:
 	case r.Attempt != 0:
-		a, err = s.awaitBuild(ctx, r)
+		resp, err = s.awaitBuild(ctx, r)
 	default:
 		s.Relay.Retry(ctx, func(image *meta.Image) bool {
-			a, err = s.countInSync(image)
-			return a.Finished || err != nil
+			resp, err = s.countInSync(image)
+			return resp.Finished || err != nil
 		})
 	}
 	if err != nil {
-		a.Failure = err.Error()
+		resp.Failure = err.Error()
 	}
-	return a
+	return resp
 }
 
-// countInSync counts this node's replicas, and those that are ready. The metadata would not do: it has restored replicas
-// in sync before they have been opened.
-func (s *Service) countInSync(image *meta.Image) (a answer, _ error) {
+// countInSync counts this node's replicas (Total), and those that are ready (Done). Checking the metadata is not
+// enough, because restored replicas are in the ISR before their logs are open.
+func (s *Service) countInSync(image *meta.Image) (resp response, _ error) {
 	for t := range image.Topics.All() {
 		for i := range t.Partitions {
 			if !slices.Contains(t.Partitions[i].Replicas, s.Relay.Node) {
@@ -166,18 +180,20 @@ func (s *Service) countInSync(image *meta.Image) (a answer, _ error) {
 			}
 			name := model.TopicPartition{Topic: t.Name, Partition: model.Partition(i)}
 			if err := s.Relay.Partitions.Offline(name); err != nil {
-				return a, fmt.Errorf("%s: %w", name, err)
+				return resp, fmt.Errorf("%s: %w", name, err)
 			}
-			a.Total++
+			resp.Total++
 			if s.isReady(name, &t.Partitions[i]) {
-				a.Done++
+				resp.Done++
 			}
 		}
 	}
-	a.Finished = a.Done == a.Total
-	return a, nil
+	resp.Finished = resp.Done == resp.Total
+	return resp, nil
 }
 
+// isReady reports whether the local replica is open, and the partition has a leader and a full ISR. A leader must also
+// serve reads, and must know that every follower has reached the start of its epoch.
 func (s *Service) isReady(name model.TopicPartition, placed *meta.Partition) bool {
 	p := s.Relay.Partitions.Get(name)
 	if p == nil || placed.Leader == model.NoNode || len(placed.ISR)-len(placed.Lost) < len(placed.Replicas) {

@@ -13,29 +13,36 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// leaderEpochGap is more leader epochs than a partition can have gone through after its restore point. Clients ignore
-// metadata with an epoch below one that they have seen.
+// leaderEpochGap is added to the leader epochs of restored partitions. It exceeds the number of elections that the
+// source cluster can have had after the restore point. Clients ignore metadata with a lower epoch than they have seen.
 const leaderEpochGap = 1 << 20
 
-// logPlan says how one partition comes back. It follows from the point alone, so all nodes agree on it.
-// Invariant: start ≤ localStart ≤ cut.
+// logPlan holds the offsets of one restored partition. It depends only on the restore point, so all nodes compute the
+// same plan. Invariant: start ≤ localStart ≤ cut.
+//
+// For example, a partition has the remote log [100, 500), and its offset in the consistent cut is 520. Then start is
+// 100, localStart is 500 (100 if the log is compacted), and cut and end are 520. If the point does not cover the
+// partition, end is 500: the records [500, 520) are lost, and new records still start at 520.
 type logPlan struct {
-	// start is the log start offset. Replicas have [localStart, cut) on disk.
+	// start is the log start offset, and cut the log end offset. Replicas have [localStart, cut) on disk.
 	start, localStart, cut model.Offset
-	// end is where the records end that come back. It is below cut if the partition is outside the cut.
+	// end is the offset after the restored records. It can be below cut only if the point does not cover the partition.
 	end    model.Offset
-	remote *model.RemoteLog // nil: none
+	remote *model.RemoteLog // nil if the partition has no remote log
 }
 
+// planLog returns the plan for partition n of a topic in the restore point.
 func planLog(p *point.Point, t *meta.Topic, n model.Partition) logPlan {
-	part, remote := &p.Partitions[t.ID][n], *t.RemoteOf(n)
+	part := &p.Partitions[t.ID][n]
+	remote := *t.RemoteOf(n)
 	l := logPlan{start: t.StartOf(n), localStart: part.From, cut: part.Cut, end: part.Uploaded()}
 	switch {
-	case part.Coverage != point.Covered && !remote.Exists():
+	case part.Coverage != point.Covered && !remote.Exists(): // no records were saved: an empty log at the cut
 		return logPlan{start: l.cut, localStart: l.cut, cut: l.cut, end: l.cut}
 	case !remote.Exists():
 		return l
-	case remote.Compacted || t.Internal || isCompacted(p.Image, t) && !t.HasRemoteOnly(n):
+	case remote.Compacted, t.Internal, isCompacted(p.Image, t) && !t.HasRemoteOnly(n):
+		// The cleaner and the coordinators need the log on disk.
 		l.localStart = max(l.start, remote.LocalStart)
 	default:
 		remote.LocalStart = remote.End
@@ -56,26 +63,26 @@ type topicPlan struct {
 	partitions []meta.Partition
 }
 
-// plan is the restore of a point into a cluster.
+// plan describes how a restore point is restored into this cluster.
 type plan struct {
 	point *point.Point
-	// image is the point's, with its users unless they are left out.
+	// image is the point's metadata image, including the users unless --without-users is given.
 	image   *meta.Image
 	sources []meta.BucketSource
-	// topics leaves out those that an earlier attempt has restored.
+	// topics lists the topics to restore. It excludes those that an earlier attempt has restored.
 	topics []topicPlan
 }
 
-// nameHere returns the name under which a topic comes back. The old audit log gets one of its own, since this cluster's
-// has events that must not be lost either.
-func (s *Service) nameHere(t *meta.Topic) string {
+// restoredName returns a topic's name after the restore. Only the source's audit topic is renamed, if this cluster
+// writes its own, so that the events of both are kept.
+func (s *Service) restoredName(t *meta.Topic) string {
 	if s.AuditsToTopic && t.Name == controller.AuditTopic {
 		return t.Name + "-" + t.ID.String()
 	}
 	return t.Name
 }
 
-// place assigns the replicas of the point's topics that the cluster lacks.
+// place assigns replicas and leader epochs to the point's topics that are not restored yet.
 func (s *Service) place(p *point.Point, cluster *meta.Image) (topics []topicPlan, _ error) {
 	placer := controller.NewPlacer(cluster)
 	for _, t := range p.Image.Topics.Sorted() {
@@ -86,7 +93,7 @@ func (s *Service) place(p *point.Point, cluster *meta.Image) (topics []topicPlan
 		for i := range t.Partitions {
 			factor = max(factor, len(t.Partitions[i].Target()))
 		}
-		name := s.nameHere(t)
+		name := s.restoredName(t)
 		partitions, err := placer.Place(name, len(t.Partitions), factor)
 		if err != nil {
 			return nil, err
@@ -103,7 +110,7 @@ func (s *Service) place(p *point.Point, cluster *meta.Image) (topics []topicPlan
 	return topics, nil
 }
 
-// describe says what a plan brings back. cluster is the image before the restore.
+// describe summarizes the plan for the operator. cluster is the image before the restore.
 func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 	r := &bucketjob.Restored{Point: describePoint(p.point.Name), ClusterID: p.image.ClusterID, Topics: []bucketjob.Topic{}}
 	var untiered, partial, fewer, mirrored, deleted, kept []string
@@ -123,7 +130,7 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 			mirrored = append(mirrored, t.name)
 		}
 		if t.name != t.source.Name {
-			r.Notes = append(r.Notes, fmt.Sprintf("The old audit log comes back as topic %s.", t.name))
+			r.Notes = append(r.Notes, fmt.Sprintf("The old audit log is restored as topic %s.", t.name))
 		}
 		r.Topics = append(r.Topics, described)
 	}
@@ -143,16 +150,19 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 			r.Quotas++
 		}
 	}
-	r.ACLs, r.Users = p.image.ACLs.Len(), len(p.image.Users.Names())-len(kept)
-	r.Notes = appendNote(r.Notes, "These topics were not tiered, and come back empty, at their end offsets", untiered)
+	r.ACLs = p.image.ACLs.Len()
+	r.Users = len(p.image.Users.Names()) - len(kept)
+	r.Notes = appendNote(r.Notes, "These topics were not tiered, and are restored empty, at their end offsets", untiered)
 	r.Notes = appendNote(r.Notes, "These topics have only what had been copied, and may have parts of transactions", partial)
-	r.Notes = appendNote(r.Notes, "These topics have fewer replicas than before, for lack of nodes that are not cordoned", fewer)
-	r.Notes = appendNote(r.Notes, "These topics were mirrored, and come back writable, without their mirror; they may have parts of transactions",
+	r.Notes = appendNote(r.Notes, "These topics have fewer replicas than before, for lack of nodes that are not cordoned",
+		fewer)
+	r.Notes = appendNote(r.Notes, "These topics were mirrored, and are restored writable, without their mirror; they may have parts of transactions",
 		mirrored)
-	r.Notes = appendNote(r.Notes, "These topics had been deleted, and come back only with --at before that", deleted)
+	r.Notes = appendNote(r.Notes, "These topics had been deleted, and are restored only if --at is before their deletion",
+		deleted)
 	r.Notes = appendNote(r.Notes, "These users exist here, and keep their present passwords", kept)
 	if p.image.Tokens.Len() > 0 {
-		r.Notes = append(r.Notes, "Delegation tokens do not come back.")
+		r.Notes = append(r.Notes, "Delegation tokens are not restored.")
 	}
 	return r
 }
@@ -162,7 +172,7 @@ func (p *plan) describeTopic(t topicPlan) bucketjob.Topic {
 		Name: t.name, ID: t.source.ID.String(), Partitions: len(t.partitions), ReplicationFactor: len(t.partitions[0].Replicas),
 		Records: bucketjob.AllRecords,
 	}
-	// A topic keeps its remote logs if only the default of tiering has changed.
+	// An untiered topic can still have remote logs, if tiering was switched off only through the cluster's default.
 	copied := slices.ContainsFunc(t.source.Remotes, func(r *model.RemoteLog) bool { return r != nil && r.Exists() })
 	for i, part := range p.point.Partitions[t.source.ID] {
 		l := planLog(p.point, t.source, model.Partition(i))
@@ -186,16 +196,16 @@ func hasUser(image *meta.Image, user string) bool {
 	return false
 }
 
-// appendNote adds a sentence that ends with some names, if there are any.
+// appendNote appends the note "text: names." unless names is empty.
 func appendNote(notes []string, text string, names []string) []string {
 	if len(names) == 0 {
 		return notes
 	}
-	return append(notes, text+": "+some(names)+".")
+	return append(notes, text+": "+abbreviate(names)+".")
 }
 
-// some lists the first names, and counts the rest.
-func some(names []string) string {
+// abbreviate joins the first five names, and adds the number of the remaining ones.
+func abbreviate(names []string) string {
 	const shown = 5
 	if len(names) <= shown {
 		return strings.Join(names, ", ")

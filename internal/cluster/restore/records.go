@@ -13,32 +13,38 @@ import (
 )
 
 const (
-	// partBytes is the size at which a part of the metadata is full. Nodes open a part's logs in one go.
+	// partBytes is the target size of the records in one ContinueRestore command. It is small because a node opens all
+	// logs of one command at once.
 	partBytes = 512 << 10
-	// partBytesMax stays below the size of an entry of the metadata log. It is enough for a topic of 20,000 partitions.
+	// partBytesMax is the hard limit for one command, below the maximum size of a metadata log entry. It is enough for
+	// a topic of 20,000 partitions.
 	partBytesMax = 7 << 20
 )
 
-// isOfNodes reports whether a setting concerns the old cluster's nodes or its moves of replicas.
-func isOfNodes(setting string) bool {
+// isNodeSpecific reports whether a setting refers to the source cluster's nodes or reassignments. Such settings are not
+// restored.
+func isNodeSpecific(setting string) bool {
 	return setting == settings.CordonedLogDirs || strings.Contains(setting, ".throttled.") || strings.HasPrefix(setting, "replica.alter.log.dirs.")
 }
 
-// settingsAndAccess returns the records of all but topics, in units that must be committed together.
+// settingsAndAccess returns the metadata records for ACLs, quotas, users, and settings other than those of topics. Each
+// unit must be committed atomically: it is a single record, or all credentials of one user.
 func (p *plan) settingsAndAccess() (units [][]meta.Record) {
 	user := ""
 	for record := range p.image.Records() {
 		switch r := record.(type) {
 		case *meta.ConfigRecord:
-			wide := r.Resource == meta.Resource{Type: meta.BrokerResource}
-			if r.Resource.Type == meta.GroupResource || r.Resource.Type == meta.SubscriptionResource || wide && !isOfNodes(r.Name) {
+			clusterDefault := r.Resource == meta.Resource{Type: meta.BrokerResource}
+			portableDefault := clusterDefault && !isNodeSpecific(r.Name)
+			if r.Resource.Type == meta.GroupResource || r.Resource.Type == meta.SubscriptionResource || portableDefault {
 				units = append(units, []meta.Record{r})
 			}
 		case *meta.ACLRecord, *meta.QuotaRecord:
 			units = append(units, []meta.Record{r})
 		case *meta.CredentialRecord:
 			if r.User != user {
-				units, user = append(units, nil), r.User
+				units = append(units, nil)
+				user = r.User
 			}
 			units[len(units)-1] = append(units[len(units)-1], r)
 		}
@@ -51,8 +57,11 @@ func (p *plan) topicRecords(t topicPlan) []meta.Record {
 	id := t.source.ID
 	records := []meta.Record{&meta.TopicRecord{ID: id, Name: t.name, Internal: t.source.Internal}}
 	mirror := t.source.Mirror
-	if mirror != nil { // the mirror does not come back, but consumers may still come from its source
-		records = append(records, &meta.TopicMirrorRecord{Topic: id, Phase: model.MirrorPromoted, SourceID: mirror.SourceID, Since: mirror.Since})
+	if mirror != nil {
+		// Mirrors are not restored; mark the topic as promoted, since consumers may still move over from the source.
+		records = append(records, &meta.TopicMirrorRecord{
+			Topic: id, Phase: model.MirrorPromoted, SourceID: mirror.SourceID, Since: mirror.Since,
+		})
 	}
 	undeleted := &meta.UndeleteTopicRecord{ID: id}
 	for i, placed := range t.partitions {
@@ -76,7 +85,7 @@ func (p *plan) topicRecords(t topicPlan) []meta.Record {
 	}
 	values := p.image.Configs.Of(meta.Resource{Type: meta.TopicResource, Name: t.source.Name})
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if !isOfNodes(name) {
+		if !isNodeSpecific(name) {
 			records = append(records, &meta.ConfigRecord{
 				Resource: meta.Resource{Type: meta.TopicResource, Name: t.name}, Name: name, Value: values[name],
 			})
@@ -88,10 +97,11 @@ func (p *plan) topicRecords(t topicPlan) []meta.Record {
 // parts encodes the plan's metadata, one part for each ContinueRestore. The order matters:
 //
 //   - Defaults and ACLs come before the topics that they apply to.
-//   - Coordinators come last, since they take a topic that is missing for deleted.
-//   - So do the ACLs of the cluster itself, which may keep the operator from continuing an interrupted restore.
+//   - The coordinators' topics come last, because a coordinator treats a missing topic as deleted.
+//   - ACLs on the cluster resource also come last, because they could keep the operator from resuming the restore.
 func (p *plan) parts() ([][]byte, error) {
-	parts, last := [][]byte{nil}, []byte(nil)
+	parts := [][]byte{nil}
+	var last []byte
 	add := func(unit []meta.Record, atEnd bool) (fits bool) {
 		encoded := meta.AppendRecords(nil, unit, meta.Version4)
 		if atEnd {
@@ -110,7 +120,8 @@ func (p *plan) parts() ([][]byte, error) {
 	}
 	for _, t := range p.topics {
 		if !add(p.topicRecords(t), t.source.Internal) {
-			return nil, fmt.Errorf("topic %s has too many partitions: its metadata takes more than %d MiB", t.name, partBytesMax>>20)
+			return nil, fmt.Errorf("topic %s has too many partitions: its metadata takes more than %d MiB",
+				t.name, partBytesMax>>20)
 		}
 	}
 	return append(parts, last), nil

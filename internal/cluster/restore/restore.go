@@ -16,7 +16,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// restore carries out the steps in the package's comment.
+// restore runs or resumes a restore, in the steps that the package comment lists. If the cluster is already restored,
+// only the last step runs.
 func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (result *bucketjob.Restored, _ error) {
 	store, err := s.Open(r.From)
 	if err != nil {
@@ -26,21 +27,24 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 	if err != nil {
 		return nil, err
 	}
-	var p *plan // nil if the restore is complete
+	var p *plan // stays nil if an earlier run has completed the restore
 	if bucket := &cluster.Bucket; len(bucket.Sources) > 0 && !bucket.Restoring() {
 		name, _ := point.ParseKey(bucket.Restore.Point.Key)
-		result = &bucketjob.Restored{Point: describePoint(name), Already: true, TakenOver: bucket.Sources[0].Owned, Topics: []bucketjob.Topic{}}
+		result = &bucketjob.Restored{
+			Point: describePoint(name), Already: true, TakenOver: bucket.Sources[0].Owned, Topics: []bucketjob.Topic{},
+		}
 		result.ClusterID, err = checkSamePoint(ctx, store, r, bucket)
 	} else {
 		p, result, err = s.prepare(ctx, store, r, cluster)
 	}
 	if err == nil && r.TakeOver && !result.TakenOver {
-		_, err = s.checkGone(ctx, store, result.Point.Folder)
+		_, err = s.checkSourceStopped(ctx, store, result.Point.Folder)
 	}
 	if err != nil {
 		return nil, err
 	}
-	result.DryRun, result.TakenOver = r.DryRun, result.TakenOver || r.TakeOver
+	result.DryRun = r.DryRun
+	result.TakenOver = result.TakenOver || r.TakeOver
 	result.Notes = append([]string{}, result.Notes...)
 	if !result.TakenOver {
 		result.Notes = append(result.Notes, "Old records stay in the other cluster's folder. If that cluster still runs, it will delete "+
@@ -53,24 +57,25 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 	if p != nil {
 		if err := s.attempt(ctx, &j.progress, p); err != nil {
 			s.Logger.Warn("The restore has stopped; chronik cluster restore continues it", "point", p.point.Key, "error", err)
-			return nil, fmt.Errorf("%s. The restore has stopped: run this command again, or end it with --cancel", explain(err))
+			return nil, fmt.Errorf("%s. The restore has stopped: run this command again, or end it with --cancel",
+				errorText(err))
 		}
 	}
 	if r.TakeOver {
 		if err := s.takeOver(ctx, store); err != nil {
-			return nil, fmt.Errorf("the cluster is restored, but has not taken the folder over: %s", explain(err))
+			return nil, fmt.Errorf("the cluster is restored, but has not taken the folder over: %s", errorText(err))
 		}
 		s.Logger.Info("Took over the folder of the cluster that this one was restored from", "folder", result.Point.Folder)
 	}
 	j.changing.Store(false)
 	if err := s.awaitSync(ctx, &j.progress); err != nil {
 		return nil, fmt.Errorf("the cluster is restored, but not all partitions are in sync: %s. Run this command again to wait for them",
-			explain(err))
+			errorText(err))
 	}
 	return result, nil
 }
 
-// prepare plans a restore and describes it. It changes nothing.
+// prepare reads the restore point, checks the preconditions, and returns the plan and its summary. It changes nothing.
 func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob.Restore, cluster *meta.Image) (
 	p *plan, _ *bucketjob.Restored, err error,
 ) {
@@ -78,7 +83,7 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 		return nil, nil, &meta.VersionNeededError{Needed: meta.Version4, InForce: cluster.Version}
 	}
 	p = &plan{sources: cluster.Bucket.Sources}
-	if len(p.sources) > 0 {
+	if len(p.sources) > 0 { // an interrupted restore has committed metadata, and must be resumed with the same point
 		if _, err = checkSamePoint(ctx, store, r, &cluster.Bucket); err == nil {
 			p.point, err = point.Read(ctx, store, cluster.Bucket.Restore.Point.Key)
 		}
@@ -97,7 +102,7 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 			return nil, nil, fmt.Errorf("%w; or restore --without-users", err)
 		}
 	}
-	inTheWay, err := s.checkEmpty(ctx, p.point)
+	conflicting, err := s.checkEmpty(ctx, p.point)
 	if err == nil {
 		err = checkNotOwn(p.sources, cluster.Bucket.ID)
 	}
@@ -111,16 +116,17 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 		return nil, nil, err
 	}
 	var replaced []string
-	for _, t := range inTheWay {
+	for _, t := range conflicting {
 		replaced = append(replaced, t.Name)
 	}
 	described := p.describe(cluster)
-	described.Notes = appendNote(described.Notes, "Clients have connected early. What they have created is replaced", replaced)
+	described.Notes = appendNote(described.Notes, "These topics were created by clients before the restore, and are replaced",
+		replaced)
 	return p, described, nil
 }
 
-// attempt builds the logs and commits the metadata.
-func (s *Service) attempt(ctx context.Context, shown *jobs.Tracker, p *plan) error {
+// attempt begins a new restore attempt, builds the logs on all nodes, and commits the metadata.
+func (s *Service) attempt(ctx context.Context, progress *jobs.Tracker, p *plan) error {
 	began := time.Now()
 	result, err := s.Submit(ctx, controller.BeginRestore{
 		Point: meta.RestorePoint{Key: p.point.Key, Time: p.point.Time}, NextProducerID: p.image.NextProducerID,
@@ -130,8 +136,8 @@ func (s *Service) attempt(ctx context.Context, shown *jobs.Tracker, p *plan) err
 	}
 	begun, _ := result.(controller.RestoreAdvanced)
 	s.Logger.Info("Restoring the cluster", "from", p.sources[0].URL, "point", p.point.Key, "time", formatTime(p.point.Time))
-	// Topics may have come since the plan was made, also from an attempt that this one has ended.
-	if err := s.clearNames(ctx, p.point); err != nil {
+	// Check and place again: since the plan was made, clients or the previous attempt may have created topics.
+	if err := s.deleteConflictingTopics(ctx, p.point); err != nil {
 		return err
 	}
 	cluster, err := s.awaitNodes(ctx)
@@ -145,25 +151,30 @@ func (s *Service) attempt(ctx context.Context, shown *jobs.Tracker, p *plan) err
 	if err != nil {
 		return err
 	}
-	if err := s.buildEverywhere(ctx, shown, p, cluster, begun.Attempt); err != nil {
+	if err := s.buildOnAllNodes(ctx, progress, p, cluster, begun.Attempt); err != nil {
 		return err
 	}
-	command := controller.ContinueRestore{Attempt: begun.Attempt, Sources: p.sources, Brokers: make(map[model.NodeID]model.BrokerEpoch)}
+	command := controller.ContinueRestore{
+		Attempt: begun.Attempt, Sources: p.sources, Brokers: make(map[model.NodeID]model.BrokerEpoch),
+	}
 	for b := range cluster.Brokers.All() {
 		command.Brokers[b.ID] = b.Epoch
 	}
 	for i, part := range parts {
-		shown.Set("creating topics, in parts", int64(i), int64(len(parts)))
-		command.Records, command.Last = part, i == len(parts)-1
+		progress.Set("creating topics, in parts", int64(i), int64(len(parts)))
+		command.Records = part
+		command.Last = i == len(parts)-1
 		if _, err := s.Submit(ctx, command); err != nil {
 			return err
 		}
 	}
-	s.Logger.Info("Restored the cluster", "point", p.point.Key, "topics", len(p.topics), "took", time.Since(began).Round(time.Millisecond))
+	s.Logger.Info("Restored the cluster", "point", p.point.Key, "topics", len(p.topics), "took",
+		time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
-// cancelRestore lets the cluster create topics again. The nodes then discard what they have built.
+// cancelRestore cancels a restore that has not committed any restored metadata. Topics can then be created again, and
+// the nodes delete the logs that they have built.
 func (s *Service) cancelRestore(ctx context.Context) error {
 	image, err := s.Relay.Newest(ctx)
 	if err != nil {
@@ -172,12 +183,14 @@ func (s *Service) cancelRestore(ctx context.Context) error {
 	if !image.Bucket.Restoring() {
 		return errors.New("no restore is under way")
 	}
+	// UpdateBucket has no effect after a concurrent change of the Bucket, so repeat until the image shows the outcome.
 	for ; len(image.Bucket.Sources) == 0; image = s.Relay.Image() {
 		if !image.Bucket.Restoring() {
 			return nil
 		}
 		next := image.Bucket
-		next.Generation, next.Restore = next.Generation+1, meta.Restore{}
+		next.Generation++
+		next.Restore = meta.Restore{}
 		if _, err := s.Submit(ctx, controller.UpdateBucket{Next: next}); err != nil {
 			return err
 		}
@@ -186,7 +199,8 @@ func (s *Service) cancelRestore(ctx context.Context) error {
 		"or start the nodes with empty directories")
 }
 
-// lagMax returns remote.storage.lag.max.ms of a cluster, supposing that its nodes were started as this one.
+// lagMax returns the remote.storage.lag.max.ms of the cluster that image describes, assuming that its nodes have this
+// node's static settings.
 func (s *Service) lagMax(image *meta.Image) time.Duration {
 	return settings.Layers{BrokerDefault: image.Configs.Of(meta.Resource{Type: meta.BrokerResource}), Static: s.Static}.RemoteValues().LagMax
 }

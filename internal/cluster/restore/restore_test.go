@@ -190,7 +190,7 @@ func restoreCoordinators(t *testing.T, oldSetting, newSetting string) {
 	c.commitOffset("g", "t", 0)
 	_, _, err = c.Client(kgo.TransactionalID("early")).ProducerID(c.ctx())
 	require.NoError(t, err)
-	if r := c.restore(bucketjob.Restore{}); !hasNote(r, "connected early", "__consumer_offsets") {
+	if r := c.restore(bucketjob.Restore{}); !hasNote(r, "created by clients before the restore", "__consumer_offsets") {
 		t.Errorf("the notes are %q", r.Notes)
 	}
 	c = through(t, c.Broker, store)

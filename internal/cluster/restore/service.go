@@ -16,7 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// Options has what a Service needs.
+// Options configures a Service.
 type Options struct {
 	Relay  *relay.Relay
 	Submit func(context.Context, controller.Command) (any, error)
@@ -32,7 +32,8 @@ type Options struct {
 	Logger        *slog.Logger
 }
 
-// Service runs a node's jobs, and its part of other nodes' restores. All methods may be called concurrently.
+// Service runs the list, restore and verify jobs that clients start on this node, and builds this node's logs for a
+// restore that any node runs. All methods may be called concurrently.
 type Service struct {
 	Options
 	ctx        context.Context // ends with Run
@@ -41,8 +42,8 @@ type Service struct {
 
 	builds struct {
 		sync.Mutex
-		attempt uint64 // of the image that was applied last
-		current *build // of that attempt, or nil
+		attempt uint64 // meta.Restore.Attempt in the last applied image
+		current *build // that attempt's build, or nil
 	}
 	mu   sync.Mutex // keeps spawnLocked from starting a goroutine once Run waits
 	jobs *jobs.Runner[*job]
@@ -81,7 +82,8 @@ func (s *Service) spawnLocked(f func()) error {
 	return nil
 }
 
-// route returns a function that finds an object's store by the folder that its key begins with.
+// route opens this cluster's store and the stores of the sources. It returns a function that maps an object's key to
+// its store, by the key's folder.
 func (s *Service) route(sources []meta.BucketSource) (func(key string) objstore.Store, error) {
 	if s.URL == "" {
 		return nil, errNoStore
@@ -95,7 +97,7 @@ func (s *Service) route(sources []meta.BucketSource) (func(key string) objstore.
 		store, err := s.Open(source.URL)
 		if err == nil {
 			stores[source.ID] = store
-		} else if i == 0 { // the older ones may have been removed once nothing there was needed
+		} else if i == 0 { // only the direct source is required; an older source's store may have been removed
 			return nil, err
 		}
 	}
@@ -107,7 +109,8 @@ func (s *Service) route(sources []meta.BucketSource) (func(key string) objstore.
 	}, nil
 }
 
-// logReader returns a reader of remote logs. Only its methods that bypass the cache are used, so it need not run.
+// logReader returns a reader of remote logs. Callers use only the methods that bypass the cache, so Bucket.Run is not
+// needed.
 func logReader(storeOf func(string) objstore.Store) *tier.Bucket {
 	return tier.New(tier.Options{Store: storeOf(""), Route: storeOf})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// foldersNamedMax is how many candidates an error lists.
+// foldersNamedMax limits the number of folders that an error message lists.
 const foldersNamedMax = 10
 
 func describePoint(n point.Name) bucketjob.Point {
@@ -38,7 +38,7 @@ func (s *Service) listPoints(ctx context.Context, l bucketjob.List) (points []bu
 	return points, err
 }
 
-// clustersIn returns the folders with restore points: all, or the named one.
+// clustersIn lists the restore points of one folder, or of all folders if folder is "". Folders without points are omitted.
 func clustersIn(ctx context.Context, store objstore.Store, folder string) ([]point.Cluster, error) {
 	if folder == "" {
 		return point.Clusters(ctx, store)
@@ -50,6 +50,7 @@ func clustersIn(ctx context.Context, store objstore.Store, folder string) ([]poi
 	return []point.Cluster{c}, nil
 }
 
+// timeLimit returns the time of --at, or model.NoTimestamp if the newest point is wanted.
 func timeLimit(r bucketjob.Restore) model.Timestamp {
 	if r.At.IsZero() {
 		return model.NoTimestamp
@@ -57,7 +58,7 @@ func timeLimit(r bucketjob.Restore) model.Timestamp {
 	return max(model.TimestampOf(r.At), 0)
 }
 
-// choosePoint reads the point that a restore asks for. own is the folder of this cluster.
+// choosePoint selects and reads the restore point that matches a request. own is this cluster's folder, which is skipped.
 func choosePoint(ctx context.Context, store objstore.Store, r bucketjob.Restore, own string) (*point.Point, error) {
 	clusters, err := clustersIn(ctx, store, r.Folder)
 	if err != nil {
@@ -65,15 +66,16 @@ func choosePoint(ctx context.Context, store objstore.Store, r bucketjob.Restore,
 	}
 	none := fmt.Errorf("%s has no restore point of another cluster: give the lost cluster's remote.storage.url exactly, "+
 		"and any folder with --folder", strings.TrimSuffix(r.From+"/"+r.Folder, "/"))
-	var candidates, younger []candidate // younger: all their points are later than r.At
-	var last *point.Point               // only one is kept, since they can be large
+	var candidates, younger []candidate // younger lists the clusters whose points are all later than r.At
+	var last *point.Point               // the point read last; points can be large, so no others are kept
 	for _, c := range clusters {
 		if c.Folder == own {
 			continue
 		}
 		name, tooYoung := c.At(timeLimit(r))
 		if tooYoung != nil {
-			none, name = tooYoung, c.Points[len(c.Points)-1]
+			none = tooYoung
+			name = c.Points[len(c.Points)-1]
 		}
 		if last, err = point.Read(ctx, store, name.Key); err != nil {
 			return nil, fmt.Errorf("%w; choose another with --at or --folder", err)
@@ -91,6 +93,8 @@ func choosePoint(ctx context.Context, store objstore.Store, r bucketjob.Restore,
 	if err != nil {
 		return nil, err
 	}
+	// The operator may have meant an unrelated cluster that has no point as early as r.At. Do not silently restore
+	// another one.
 	if i := slices.IndexFunc(younger, func(c candidate) bool { return c.topics > 0 && c.sourceIndex(&chosen) < 0 }); i >= 0 {
 		return nil, fmt.Errorf("the cluster of folder %s has no restore point as early as that; if you mean cluster %.100s, add --folder=%s",
 			younger[i].Folder, chosen.clusterID, chosen.Folder)
@@ -101,11 +105,11 @@ func choosePoint(ctx context.Context, store objstore.Store, r bucketjob.Restore,
 	return point.Read(ctx, store, chosen.Key)
 }
 
-// candidate is what choose needs to know of a folder's point.
+// candidate summarizes a cluster that could be restored, as of one of its restore points.
 type candidate struct {
 	point.Name
 	clusterID string
-	topics    int // those of users
+	topics    int // the number of user topics
 	bucket    meta.Bucket
 }
 
@@ -119,14 +123,17 @@ func candidateOf(p *point.Point) candidate {
 	return c
 }
 
-// sourceIndex returns the place of another cluster among c's sources, or -1.
+// sourceIndex returns the index of other among the clusters that c was restored from, or -1. The direct source has index 0.
 func (c *candidate) sourceIndex(other *candidate) int {
 	return slices.IndexFunc(c.bucket.Sources, func(s meta.BucketSource) bool { return s.ID == other.Folder })
 }
 
-// continues reports whether c descends from another cluster, and has taken it over or lacks nothing of it. A cluster that
-// was restored to an earlier point may only have served to get at deleted records.
-func (c *candidate) continues(other *candidate) bool {
+// supersedes reports whether c replaces other: c was restored from other, directly or not, and has either taken over
+// its folder or includes its latest state.
+//
+// For example, other's newest point is from 12:00. A cluster that was restored from that point supersedes other. A
+// cluster that was restored from the 09:00 point does not, since it may only have served to recover deleted records.
+func (c *candidate) supersedes(other *candidate) bool {
 	switch i := c.sourceIndex(other); {
 	case i < 0:
 		return false
@@ -135,14 +142,14 @@ func (c *candidate) continues(other *candidate) bool {
 	case i == 0:
 		return other.Time <= c.bucket.Restore.Point.Time
 	}
-	return other.Time < c.bucket.Restore.Began // whoever restored c has preferred the other's successor
+	return other.Time < c.bucket.Restore.Began // an indirect source: the operator who restored c chose its successor instead
 }
 
-// choose picks the one cluster that an operator can mean. It passes over those that a restored cluster continues, and
-// those without topics. It does not guess between two that have both been in use.
+// choose selects the cluster to restore. It ignores superseded clusters, and prefers clusters with user topics. If
+// several remain, it returns an error that lists them.
 func choose(all []candidate) (candidate, error) {
 	left := slices.DeleteFunc(slices.Clone(all), func(old candidate) bool {
-		return slices.ContainsFunc(all, func(c candidate) bool { return c.continues(&old) })
+		return slices.ContainsFunc(all, func(c candidate) bool { return c.supersedes(&old) })
 	})
 	if used := slices.DeleteFunc(slices.Clone(left), func(c candidate) bool { return c.topics == 0 }); len(used) > 0 {
 		left = used
@@ -152,7 +159,8 @@ func choose(all []candidate) (candidate, error) {
 	}
 	var lines strings.Builder
 	for _, c := range left[:min(len(left), foldersNamedMax)] {
-		fmt.Fprintf(&lines, "\n  --folder=%s  cluster %.100s, %d topics, as of %s", c.Folder, c.clusterID, c.topics, formatTime(c.Time))
+		fmt.Fprintf(&lines, "\n  --folder=%s  cluster %.100s, %d topics, as of %s",
+			c.Folder, c.clusterID, c.topics, formatTime(c.Time))
 		if len(c.bucket.Sources) > 0 {
 			fmt.Fprintf(&lines, ", restored from %s", c.bucket.Sources[0].ID)
 		}
@@ -160,17 +168,23 @@ func choose(all []candidate) (candidate, error) {
 	return candidate{}, fmt.Errorf("%d clusters have restore points there; choose one:%s", len(left), &lines)
 }
 
-// checkSamePoint refuses a restore that asks for another point than the one that the cluster has begun to restore.
-func checkSamePoint(ctx context.Context, store objstore.Store, r bucketjob.Restore, bucket *meta.Bucket) (clusterID string, _ error) {
-	source, restored := bucket.Sources[0], bucket.Restore.Point
-	if r.From == source.URL && (r.Folder == "" || r.Folder == source.ID) {
+// checkSamePoint returns an error unless the request matches the restore point from which this cluster is partly or
+// fully restored. It returns the source's cluster id.
+func checkSamePoint(
+	ctx context.Context, store objstore.Store, r bucketjob.Restore, bucket *meta.Bucket,
+) (clusterID string, _ error) {
+	source := bucket.Sources[0]
+	restored := bucket.Restore.Point
+	sameFolder := r.Folder == "" || r.Folder == source.ID
+	if r.From == source.URL && sameFolder {
 		c, err := point.List(ctx, store, source.ID)
 		if err != nil {
 			return "", err
 		}
 		at := timeLimit(r)
 		later := func(n point.Name) bool { return restored.Time < n.Time && n.Time <= at }
-		if at == model.NoTimestamp || at >= restored.Time && !slices.ContainsFunc(c.Points, later) {
+		selectsRestored := at >= restored.Time && !slices.ContainsFunc(c.Points, later)
+		if at == model.NoTimestamp || selectsRestored {
 			return c.ClusterID, nil
 		}
 	}
@@ -178,8 +192,8 @@ func checkSamePoint(ctx context.Context, store objstore.Store, r bucketjob.Resto
 		"to restore another point, start its nodes with empty directories", source.URL, source.ID, formatTime(restored.Time))
 }
 
-// sourcesOf returns the folders that a cluster restored from p refers to, p's own first. An older folder is looked for
-// below the same URL first, since the bucket may have been copied.
+// sourcesOf returns the folders that a cluster restored from p reads: p's folder, then the sources of p's cluster. If
+// an older source also exists under url, that location is used, since the whole bucket may have been copied.
 func sourcesOf(ctx context.Context, store objstore.Store, url string, p *point.Point) ([]meta.BucketSource, error) {
 	sources := []meta.BucketSource{{ID: p.Folder, URL: url}}
 	if len(p.Image.Bucket.Sources) == 0 {
@@ -195,12 +209,16 @@ func sourcesOf(ctx context.Context, store objstore.Store, url string, p *point.P
 	return sources, err
 }
 
-// quietMin is how long a cluster must have written no point before it is taken over, if its settings do not tell.
-const quietMin = 2 * time.Minute
+// defaultQuietPeriod is how old a cluster's newest point must be before a take-over, if the cluster's
+// remote.storage.lag.max.ms is unknown or disabled. Otherwise the period is twice that setting, up to two days.
+const defaultQuietPeriod = 2 * time.Minute
 
-// checkGone refuses to take a folder over while its cluster seems to run. It cannot see an idle cluster, which writes
-// no points. It returns the older folders that the cluster owns.
-func (s *Service) checkGone(ctx context.Context, store objstore.Store, folder string) (owned []meta.BucketSource, _ error) {
+// checkSourceStopped returns an error if a folder's cluster has written a restore point recently, and so may still be
+// running. It cannot detect an idle cluster, which writes no points. It returns the older folders that the cluster has
+// taken over.
+func (s *Service) checkSourceStopped(
+	ctx context.Context, store objstore.Store, folder string,
+) (owned []meta.BucketSource, _ error) {
 	c, err := point.List(ctx, store, folder)
 	if err != nil {
 		return nil, err
@@ -209,9 +227,9 @@ func (s *Service) checkGone(ctx context.Context, store objstore.Store, folder st
 	if err != nil {
 		return nil, fmt.Errorf("%w: another cluster may have taken it over", err)
 	}
-	quiet := quietMin
+	quiet := defaultQuietPeriod
 	newest, err := point.Read(ctx, store, name.Key)
-	if err == nil { // a damaged one must not stand in the way for good
+	if err == nil { // a damaged point is tolerated, or it would block the take-over forever
 		owned = slices.DeleteFunc(slices.Clone(newest.Image.Bucket.Sources), func(s meta.BucketSource) bool { return !s.Owned })
 		if lag := s.lagMax(newest.Image); lag > 0 {
 			quiet = 2 * min(lag, 24*time.Hour)
@@ -227,32 +245,36 @@ func (s *Service) checkGone(ctx context.Context, store objstore.Store, folder st
 	return owned, nil
 }
 
-// takeOver lets this cluster delete in the folder that it was restored from, and in those that belonged to that cluster.
+// takeOver marks the source's folder, and the folders that the source owned, as owned by this cluster. The sweep then
+// deletes unneeded objects there too.
 func (s *Service) takeOver(ctx context.Context, store objstore.Store) error {
 	for {
 		next := s.Relay.Image().Bucket
 		if next.Sources[0].Owned {
 			return nil
 		}
-		inherited, err := s.checkGone(ctx, store, next.Sources[0].ID)
+		inherited, err := s.checkSourceStopped(ctx, store, next.Sources[0].ID)
 		if err != nil {
 			return err
 		}
-		next = s.Relay.Image().Bucket // restore points may have changed it meanwhile
-		next.Generation, next.Sources = next.Generation+1, takenOver(next.Sources, inherited)
+		next = s.Relay.Image().Bucket // a new restore point may have raised the generation meanwhile
+		next.Generation++
+		next.Sources = takenOver(next.Sources, inherited)
 		if _, err := s.Submit(ctx, controller.UpdateBucket{Next: next}); err != nil {
 			return err
 		}
 	}
 }
 
-// takenOver returns the sources after a take-over of the first. Those below another URL are not inherited: the first may be
-// a copy of a bucket whose cluster still runs, and reads them.
+// takenOver returns a copy of sources in which the direct source and the inherited folders are Owned. A folder under
+// another URL is not inherited: the direct source may be a copy of a bucket whose cluster still runs and reads that
+// folder.
 func takenOver(sources, inherited []meta.BucketSource) []meta.BucketSource {
 	next := slices.Clone(sources)
 	for i, source := range next {
-		next[i].Owned = i == 0 ||
-			source.URL == next[0].URL && slices.ContainsFunc(inherited, func(o meta.BucketSource) bool { return o.ID == source.ID })
+		inherits := source.URL == next[0].URL &&
+			slices.ContainsFunc(inherited, func(o meta.BucketSource) bool { return o.ID == source.ID })
+		next[i].Owned = i == 0 || inherits
 	}
 	return next
 }

@@ -16,30 +16,31 @@ import (
 )
 
 const (
-	// logsAtOnce is how many remote logs are checked at a time, unless all their bytes are read.
+	// logsAtOnce is the number of remote logs that are checked concurrently. With --read-all, downloadsMax applies instead.
 	logsAtOnce = 16
-	// findingsMax bounds the findings that are kept.
+	// findingsMax limits the findings in the result. Further findings are only counted.
 	findingsMax = 1000
-	// roundsMax is how often something is checked that the cluster keeps replacing.
+	// roundsMax limits how often a remote log or restore point is checked if the cluster keeps replacing it.
 	roundsMax = 4
 )
 
-// verification is one run of verify.
+// verification is the state of one `chronik cluster verify` job.
 //
-// The cluster commits manifests and sweeps objects meanwhile. So a fault counts only if metadata that was read after the
-// fault was seen still names the object.
+// The cluster keeps committing manifests and deleting objects during the job, so an object may be missing legitimately.
+// A fault is reported only if metadata that was read after the fault was seen still refers to the object.
 type verification struct {
 	*Service
 	checker
-	shown *jobs.Tracker
+	progress *jobs.Tracker
 
 	mu     sync.Mutex
 	result bucketjob.Verified
-	// checked has the remote logs that have been checked.
+	// checked maps each partition to the version of its remote log that was checked.
 	checked map[partitionID]*model.RemoteLog
 }
 
-func (s *Service) verify(ctx context.Context, shown *jobs.Tracker, q bucketjob.Verify) (*bucketjob.Verified, error) {
+// verify checks the remote logs of one topic, or those of all topics and the newest restore point.
+func (s *Service) verify(ctx context.Context, progress *jobs.Tracker, q bucketjob.Verify) (*bucketjob.Verified, error) {
 	image, err := s.Relay.Newest(ctx)
 	if err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func (s *Service) verify(ctx context.Context, shown *jobs.Tracker, q bucketjob.V
 		return nil, err
 	}
 	v := &verification{
-		Service: s, checker: newChecker(storeOf, q.ReadAll), shown: shown, checked: make(map[partitionID]*model.RemoteLog),
+		Service: s, checker: newChecker(storeOf, q.ReadAll), progress: progress, checked: make(map[partitionID]*model.RemoteLog),
 		result: bucketjob.Verified{ReadAll: q.ReadAll, Topics: []bucketjob.VerifiedTopic{}, Findings: []bucketjob.Finding{}},
 	}
 	topics := image.Topics.Sorted()
@@ -89,15 +90,18 @@ func (v *verification) checkTopics(ctx context.Context, image *meta.Image, topic
 		row := bucketjob.VerifiedTopic{Name: t.Name, Deleted: image.Topics.ByID(t.ID) == nil}
 		for n := range model.Partition(len(t.Partitions)) {
 			if log := t.RemoteOf(n); log.Exists() {
-				row.Partitions, row.Objects, row.Bytes = row.Partitions+1, row.Objects+log.Objects, row.Bytes+log.Bytes
+				row.Partitions++
+				row.Objects += log.Objects
+				row.Bytes += log.Bytes
 			}
 		}
 		if row.Partitions > 0 {
-			v.result.Topics, objects = append(v.result.Topics, row), objects+row.Objects
+			v.result.Topics = append(v.result.Topics, row)
+			objects += row.Objects
 		}
 		return row.Partitions == 0
 	})
-	v.shown.Set("checking objects", 0, objects)
+	v.progress.Set("checking objects", 0, objects)
 	group, ctx := v.newGroup(ctx)
 	for i, t := range topics {
 		for n := range model.Partition(len(t.Partitions)) {
@@ -119,11 +123,15 @@ func (v *verification) checkTopics(ctx context.Context, image *meta.Image, topic
 	return group.Wait()
 }
 
-// checkPartition returns the faults of a partition's remote log, and the version of it that it has checked last.
-func (v *verification) checkPartition(ctx context.Context, t *meta.Topic, n model.Partition) (*model.RemoteLog, []fault, error) {
-	log, before := t.RemoteOf(n), map[string]bool{}
+// checkPartition checks a partition's remote log, and returns the last checked version and its faults. If there are
+// faults and the manifest has changed meanwhile, the new version is checked, and only faults that persist are reported.
+func (v *verification) checkPartition(
+	ctx context.Context, t *meta.Topic, n model.Partition,
+) (*model.RemoteLog, []fault, error) {
+	log := t.RemoteOf(n)
+	before := map[string]bool{}
 	for round := 1; ; round++ {
-		faults, err := v.checkLog(ctx, log, 0, v.shown)
+		faults, err := v.checkLog(ctx, log, 0, v.progress)
 		if err != nil || len(faults) == 0 {
 			return log, nil, err
 		}
@@ -164,7 +172,7 @@ func (v *verification) addLocked(f bucketjob.Finding) {
 	}
 }
 
-const bringBack = "Bring the object back from the store's versions, or from a copy of the bucket."
+const remedyRecover = "Bring the object back from the store's versions, or from a copy of the bucket."
 
 // remedyFor says what an operator can do about a fault in a partition's remote log.
 func remedyFor(image *meta.Image, t *meta.Topic, n model.Partition, f fault) string {
@@ -175,16 +183,17 @@ func remedyFor(image *meta.Image, t *meta.Topic, n model.Partition, f fault) str
 	case t.Internal:
 		otherwise = "The nodes have these records, but a restore fails until the partition has been compacted and copied again."
 	case !hasRemoteOnly(t):
-		otherwise = "Otherwise have the topic copied again from the nodes: set remote.storage.enable=false and " +
+		otherwise = "Otherwise upload the topic again from the nodes: set remote.storage.enable=false and " +
 			"remote.log.delete.on.disable=true, and then remote.storage.enable=true."
 	default:
 		otherwise = fmt.Sprintf("Otherwise save what can still be read, and give up the records below it: "+
 			"chronik topic trim %s -p %d --before %d", t.Name, n, f.end)
 	}
 	if folderOf(f.key) != image.Bucket.ID {
-		return "The object is in the folder of the cluster that this one was restored from, which may have deleted it. " + bringBack + " " + otherwise
+		return "The object is in the folder of the cluster that this one was restored from, which may have deleted it. " +
+			remedyRecover + " " + otherwise
 	}
-	return bringBack + " " + otherwise
+	return remedyRecover + " " + otherwise
 }
 
 func hasRemoteOnly(t *meta.Topic) bool {

@@ -17,17 +17,17 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// probesMax is how many objects are looked for at a time.
+// probesMax limits the concurrent requests that check whether objects exist.
 const probesMax = 32
 
-// fault is something wrong with an object.
+// fault describes a missing or damaged object.
 type fault struct {
 	key, problem string
-	// end is the offset from which on the log does not depend on the object.
+	// end is the end of the affected offsets. Deleting the records below end removes the need for the object.
 	end model.Offset
 }
 
-// checker compares objects with what is recorded of them. It never lists, since a listing may be out of date.
+// checker compares objects with their manifests and the metadata. It never lists the store, since a listing may be stale.
 type checker struct {
 	storeOf func(key string) objstore.Store
 	reader  *tier.Bucket
@@ -39,7 +39,8 @@ func newChecker(storeOf func(string) objstore.Store, readAll bool) checker {
 	return checker{storeOf: storeOf, reader: logReader(storeOf), readAll: readAll, probes: make(chan struct{}, probesMax)}
 }
 
-// damageOf says what is wrong with an object, or returns "" if the error says nothing about it, as when the store is down.
+// damageOf describes the damage that a read error shows, such as "is missing". It returns "" for nil, and for errors
+// that are not about the object, as when the store is down.
 func damageOf(err error) string {
 	damaged, isDamaged := errors.AsType[*tier.DamagedError](err)
 	switch {
@@ -59,8 +60,9 @@ func damageOf(err error) string {
 
 func isDamage(err error) bool { return damageOf(err) != "" }
 
-// probe reads the last byte of each of some objects, and returns what is wrong with each, or "".
-func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *jobs.Tracker) ([]string, error) {
+// probe checks that objects exist in full length, by reading the last byte of each. It returns each object's damage, or
+// "" for none.
+func (c *checker) probe(ctx context.Context, objects []tier.Object, progress *jobs.Tracker) ([]string, error) {
 	damage := make([]string, len(objects))
 	group, ctx := errgroup.WithContext(ctx)
 	for i, o := range objects {
@@ -73,7 +75,7 @@ func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *jobs.
 				err = nil
 			}
 			if !c.readAll {
-				shown.Add(1)
+				progress.Add(1)
 			}
 			return err
 		})
@@ -82,25 +84,29 @@ func (c *checker) probe(ctx context.Context, objects []tier.Object, shown *jobs.
 }
 
 // checkLog checks a remote log's manifest, and its objects that end after an offset.
-func (c *checker) checkLog(ctx context.Context, log *model.RemoteLog, from model.Offset, shown *jobs.Tracker) ([]fault, error) {
+func (c *checker) checkLog(
+	ctx context.Context, log *model.RemoteLog, from model.Offset, progress *jobs.Tracker,
+) ([]fault, error) {
 	objects, faults, err := c.listObjects(ctx, log)
 	if err != nil {
 		return nil, err
 	}
 	objects = slices.DeleteFunc(objects, func(o tier.Object) bool { return o.End <= from })
-	damage, err := c.probe(ctx, objects, shown)
+	damage, err := c.probe(ctx, objects, progress)
 	if err == nil && c.readAll && len(faults) == 0 {
-		err = c.readObjects(ctx, log, objects, damage, shown)
+		err = c.readObjects(ctx, log, objects, damage, progress)
 	}
 	for i, o := range objects {
 		if damage[i] != "" {
-			faults = append(faults, fault{o.Key, fmt.Sprintf("object %s, with offsets %d to %d, %s", o.Key, o.Start, o.End-1, damage[i]), o.End})
+			faults = append(faults, fault{o.Key, fmt.Sprintf("object %s, with offsets %d to %d, %s",
+				o.Key, o.Start, o.End-1, damage[i]), o.End})
 		}
 	}
 	return faults, err
 }
 
-// listObjects reads a manifest, as far as that is possible, and checks it against the metadata.
+// listObjects returns the data objects in the readable part of a manifest, and the manifest's own faults: damage, gaps,
+// and differences from the metadata.
 func (c *checker) listObjects(ctx context.Context, log *model.RemoteLog) (objects []tier.Object, faults []fault, _ error) {
 	report := func(key, problem string) {
 		faults = append(faults, fault{key, "manifest " + key + " " + problem, log.End})
@@ -117,7 +123,8 @@ func (c *checker) listObjects(ctx context.Context, log *model.RemoteLog) (object
 		if o.Start != next {
 			report(log.Manifest, fmt.Sprintf("continues at offset %d after %d", o.Start, next))
 		}
-		objects, next = append(objects, o), o.End
+		objects = append(objects, o)
+		next = o.End
 	}
 	if next != log.End || int64(len(objects)) != log.Objects {
 		report(log.Manifest, fmt.Sprintf("has %d objects up to offset %d, and the metadata has %d up to %d",
@@ -126,7 +133,7 @@ func (c *checker) listObjects(ctx context.Context, log *model.RemoteLog) (object
 	return objects, faults, nil
 }
 
-// unreadablePart returns the key of the root or the page at which reading a manifest ends.
+// unreadablePart returns the key of a manifest's first root or page that cannot be read.
 func (c *checker) unreadablePart(ctx context.Context, log *model.RemoteLog) (last string) {
 	for key, err := range c.reader.Keys(ctx, log) {
 		if err != nil {
@@ -137,24 +144,30 @@ func (c *checker) unreadablePart(ctx context.Context, log *model.RemoteLog) (las
 	return log.Manifest
 }
 
-// readObjects downloads the objects that are there, and adds what is wrong with them to damage.
-func (c *checker) readObjects(ctx context.Context, log *model.RemoteLog, objects []tier.Object, damage []string, shown *jobs.Tracker) error {
+// readObjects downloads and verifies the objects, and records the damage of objects[i] in damage[i]. After a damaged
+// object it resumes with the next object.
+func (c *checker) readObjects(
+	ctx context.Context, log *model.RemoteLog, objects []tier.Object, damage []string, progress *jobs.Tracker,
+) error {
 	for i := 0; i < len(objects); i++ { // i is the first object that has not been read to its end
 		var failure error
 		for batches, err := range c.reader.Batches(ctx, log, objects[i].Start) {
 			failure = err
 			for end := endOf(batches); i < len(objects)-1 && objects[i].End <= end; i++ {
-				shown.Add(1)
+				progress.Add(1)
 			}
 		}
-		shown.Add(1)
+		progress.Add(1)
 		if !isDamage(failure) {
 			return failure
 		}
-		// Compaction may have removed the last offsets of the objects before the one that has failed.
+		// Find the failed object. It may come after objects[i], if compaction has removed the last offsets of the
+		// objects before it.
 		damaged, named := errors.AsType[*tier.DamagedError](failure)
 		for ahead := i; ahead < len(objects); ahead++ {
-			if named && objects[ahead].Key == damaged.Key || !named && damage[ahead] != "" {
+			namedByError := named && objects[ahead].Key == damaged.Key
+			failedProbe := !named && damage[ahead] != ""
+			if namedByError || failedProbe {
 				i = ahead
 				break
 			}
@@ -164,13 +177,14 @@ func (c *checker) readObjects(ctx context.Context, log *model.RemoteLog, objects
 	return nil
 }
 
-// endOf returns the offset after the last of some batches, or 0.
+// endOf returns the offset after the last batch, or 0 if there is no batch.
 func endOf(batches []byte) (end model.Offset) {
 	for {
 		b, rest, err := record.Split(batches)
 		if err != nil {
 			return end
 		}
-		end, batches = b.NextOffset(), rest
+		end = b.NextOffset()
+		batches = rest
 	}
 }

@@ -12,12 +12,13 @@ import (
 	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
+// Alternative remedies for a damaged restore point. Each is appended to remedyRecover.
 const (
-	nextPoint = " Otherwise the next restore point replaces it, once anything has been written. Until then, restore with --at."
-	copyTails = " Otherwise no restore is possible until these records have been copied: lower remote.log.copy.interval.ms for a while."
+	remedyNextPoint = " Otherwise the next restore point replaces it, once anything has been written. Until then, restore with --at."
+	remedyCopyTails = " Otherwise no restore is possible until these records have been copied: lower remote.log.copy.interval.ms for a while."
 )
 
-// checkNewestPoint checks what a restore would read now.
+// checkNewestPoint checks the newest restore point, and all objects that a restore from it would need.
 func (v *verification) checkNewestPoint(ctx context.Context) error {
 	for range roundsMax {
 		name, ok := point.ParseKey(v.Relay.Image().Bucket.Newest.Key)
@@ -34,7 +35,7 @@ func (v *verification) checkNewestPoint(ctx context.Context) error {
 				return err
 			}
 			if oldest, _ := point.ParseKey(image.Bucket.Oldest.Key); oldest.Generation > name.Generation {
-				continue // it has expired
+				continue // the point has expired during the check, so the sweep may have deleted its objects
 			}
 		}
 		v.mu.Lock()
@@ -55,7 +56,7 @@ func pointFinding(key, problem, remedy string) bucketjob.Finding {
 func (v *verification) checkPoint(ctx context.Context, name point.Name) (findings []bucketjob.Finding, _ error) {
 	p, err := point.Read(ctx, v.storeOf(name.Key), name.Key)
 	if isDamage(err) {
-		return []bucketjob.Finding{pointFinding(name.Key, name.Key+" "+damageOf(err), bringBack+nextPoint)}, nil
+		return []bucketjob.Finding{pointFinding(name.Key, name.Key+" "+damageOf(err), remedyRecover+remedyNextPoint)}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -77,11 +78,11 @@ func (v *verification) checkTails(ctx context.Context, p *point.Point) (findings
 	for _, t := range p.TailsOf(nil) {
 		tails = append(tails, tier.Object{Key: t.Key, Size: t.Bytes})
 	}
-	v.shown.Set("checking the restore point", 0, int64(len(tails)))
-	damage, err := v.probe(ctx, tails, v.shown)
+	v.progress.Set("checking the restore point", 0, int64(len(tails)))
+	damage, err := v.probe(ctx, tails, v.progress)
 	for i, t := range tails {
 		if damage[i] != "" {
-			findings = append(findings, pointFinding(t.Key, "tail "+t.Key+" "+damage[i], bringBack+copyTails))
+			findings = append(findings, pointFinding(t.Key, "tail "+t.Key+" "+damage[i], remedyRecover+remedyCopyTails))
 		}
 	}
 	if err != nil || !v.readAll || len(findings) > 0 {
@@ -93,24 +94,25 @@ func (v *verification) checkTails(ctx context.Context, p *point.Point) (findings
 			offsets += int64(partitions[i].Uploaded() - partitions[i].From)
 		}
 	}
-	v.shown.Set("reading the records of the restore point", 0, offsets)
+	v.progress.Set("reading the records of the restore point", 0, offsets)
 	err = p.ReadTails(ctx, v.storeOf(p.Key), nil, func(piece point.Piece) error {
-		v.shown.Add(int64(piece.End - piece.From))
+		v.progress.Add(int64(piece.End - piece.From))
 		return nil
 	})
 	if isDamage(err) {
-		return []bucketjob.Finding{pointFinding(p.Key, err.Error(), bringBack+copyTails)}, nil
+		return []bucketjob.Finding{pointFinding(p.Key, err.Error(), remedyRecover+remedyCopyTails)}, nil
 	}
 	return nil, err
 }
 
-// checkLogsOf checks the point's remote logs where they differ from those that have been checked.
+// checkLogsOf checks the remote logs in a point's image, skipping what checkTopics has already checked.
 func (v *verification) checkLogsOf(ctx context.Context, p *point.Point) (findings []bucketjob.Finding, _ error) {
 	var mu sync.Mutex
 	group, ctx := v.newGroup(ctx)
 	for t := range p.Image.Topics.All() {
 		for n := range model.Partition(len(t.Partitions)) {
-			log, from := t.RemoteOf(n), model.Offset(0)
+			log := t.RemoteOf(n)
+			from := model.Offset(0)
 			if known := v.checked[partitionID{t.ID, n}]; known != nil && known.Manifest == log.Manifest {
 				continue
 			} else if known != nil && !log.Compacted {
@@ -121,7 +123,8 @@ func (v *verification) checkLogsOf(ctx context.Context, p *point.Point) (finding
 				mu.Lock()
 				defer mu.Unlock()
 				for _, f := range faults {
-					findings = append(findings, pointFinding(f.key, fmt.Sprintf("%s-%d: %s", t.Name, n, f.problem), bringBack+nextPoint))
+					findings = append(findings, pointFinding(f.key, fmt.Sprintf("%s-%d: %s",
+						t.Name, n, f.problem), remedyRecover+remedyNextPoint))
 				}
 				return err
 			})

@@ -8,13 +8,13 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// result is a node's answer, or why there is none.
+// result is a node's response, or the error of the call.
 type result struct {
-	answer
+	response
 	err error
 }
 
-// callAll sends a request to several nodes at once, each with its own tasks, and waits for all.
+// callAll sends a request concurrently to each node in tasks, with that node's tasks, and waits for all results.
 func (s *Service) callAll(ctx context.Context, r request, tasks map[model.NodeID][]task) map[model.NodeID]result {
 	timeout := callTimeout
 	if r.step == stepUpload {
@@ -29,23 +29,23 @@ func (s *Service) callAll(ctx context.Context, r request, tasks map[model.NodeID
 		own := r
 		own.tasks = tasks[node]
 		calls.Go(func() {
-			a, err := s.call(ctx, node, &own)
+			resp, err := s.call(ctx, node, &own)
 			mu.Lock()
 			defer mu.Unlock()
-			results[node] = result{a, err}
+			results[node] = result{resp, err}
 		})
 	}
 	calls.Wait()
 	return results
 }
 
-func (s *Service) call(ctx context.Context, node model.NodeID, r *request) (answer, error) {
+func (s *Service) call(ctx context.Context, node model.NodeID, r *request) (response, error) {
 	if node == s.Relay.Node {
 		return s.serve(ctx, r)
 	}
 	body, err := s.Relay.Send(ctx, model.Protocol4, node, membership.KindRestorePoint, r.encode())
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
-	return decodeAnswer(body, len(r.tasks))
+	return decodeResponse(body, len(r.tasks))
 }

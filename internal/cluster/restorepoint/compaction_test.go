@@ -69,7 +69,7 @@ func TestNoPointLacksWhatCompactionHasRemoved(t *testing.T) {
 			})
 			close(goOn)
 			require.Eventually(t, func() error {
-				if name == "tombstone" && !strings.Contains(log.String(), "has to be copied anew first") {
+				if name == "tombstone" && !strings.Contains(log.String(), "must first be copied again") {
 					return errors.New("no round waits for the copier")
 				}
 				return nil

@@ -9,25 +9,30 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// checkOnlyWriter fails if the folder's newest point is of a generation that this cluster has not reached. Then a cluster
-// with a copy of the same disks has written it. Without points of its own this cluster's horizon stays in the past that
-// both share, so its sweep deletes nothing that the other needs.
-func (r *rounds) checkOnlyWriter(ctx context.Context) error {
-	image := r.Relay.Image()
+// checkOnlyWriter returns an error if another cluster writes restore points to this cluster's folder, as happens when
+// nodes are started on a copy of the disks. The evidence is a newest point with a generation that this cluster has not
+// reached.
+//
+// This cluster then neither writes nor expires points. Its horizon stays in the history that both clusters share, so
+// its sweep deletes nothing that the other cluster needs.
+func (w *pointWriter) checkOnlyWriter(ctx context.Context) error {
+	image := w.Relay.Image()
 	folder := image.Bucket.ID
-	newest, _, err := point.ReadNewest(ctx, r.Store(folder), folder)
+	newest, _, err := point.ReadNewest(ctx, w.Store(folder), folder)
 	switch {
 	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, point.ErrCorrupt):
-		return nil // the next point replaces it
+		return nil // the next point rewrites the object
 	case err != nil:
 		return fmt.Errorf("read %s: %w", point.NewestKey(folder), err)
 	case newest.Generation <= image.Bucket.Generation:
 		return nil
 	}
-	if image, err = r.confirmedImage(ctx); err != nil || newest.Generation <= image.Bucket.Generation {
+	// The local image may merely be stale, so compare again with a confirmed image.
+	if image, err = w.confirmedImage(ctx); err != nil || newest.Generation <= image.Bucket.Generation {
 		return err
 	}
-	r.ledger = nil // so that no point expires
+	w.inventory = nil // so that no point expires
 	return fmt.Errorf("another cluster has written %s, so one of the two runs on a copy of the other's disks, and must be stopped. "+
-		"If the other is gone for good, delete %s and %s from the object store", newest.Key, point.NewestKey(folder), point.PointsPrefix(folder))
+		"If the other is gone for good, delete %s and %s from the object store",
+		newest.Key, point.NewestKey(folder), point.PointsPrefix(folder))
 }

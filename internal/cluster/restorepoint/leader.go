@@ -12,70 +12,71 @@ import (
 )
 
 const (
-	// holdMax is the longest that coordinators wait for a cut. It normally takes three round trips between the nodes.
+	// holdMax limits how long the coordinators' appends are blocked for a consistent cut. The cut normally takes three
+	// round trips between the nodes.
 	holdMax = 250 * time.Millisecond
-	// backlogBytesMax is how much of a log may be uncopied when it joins the cut. More would be uploaded twice, and delay
-	// the point for all others.
+	// backlogBytesMax is the largest uncopied backlog with which a partition may join the cut. A tail is uploaded a
+	// second time by the copier, and a large tail would delay the point for all partitions.
 	backlogBytesMax = 256 << 20
 )
 
-// Handle serves membership.KindRestorePoint. A nil Service is that of a node without a store.
+// Handle serves a membership.KindRestorePoint request from the active controller. s is nil on a node without a store.
 func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
 	if s == nil {
-		return nil, errors.New("it has no remote.storage.url")
+		return nil, errors.New("the node has no remote.storage.url")
 	}
 	r, err := decodeRequest(body)
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.serve(ctx, r)
-	return a.encode(), err
+	resp, err := s.serve(ctx, r)
+	return resp.encode(), err
 }
 
 // serve carries out one step of a round for the partitions that this node leads.
-func (s *Service) serve(ctx context.Context, r *request) (answer, error) {
+func (s *Service) serve(ctx context.Context, r *request) (response, error) {
 	gate := s.Relay.Partitions.Gate()
 	switch r.step {
 	case stepSurvey:
 		if _, err := s.Relay.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= r.index }); err != nil {
-			return answer{}, fmt.Errorf("its metadata lags: %w", err)
+			return response{}, fmt.Errorf("the node's metadata lags behind the controller's: %w", err)
 		}
-		return s.marks(r.tasks, survey), nil
+		return s.reportOffsets(r.tasks, survey), nil
 	case stepHold:
 		gate.Close(holdMax)
-		return s.marks(r.tasks, logEnd), nil
+		return s.reportOffsets(r.tasks, logEnd), nil
 	case stepRead:
-		return s.marks(r.tasks, highWatermark), nil
+		return s.reportOffsets(r.tasks, highWatermark), nil
 	case stepRelease:
-		held := s.marks(r.tasks, logEnd)
+		held := s.reportOffsets(r.tasks, logEnd)
 		gate.Open()
 		return s.awaitCommitted(ctx, r.tasks, held), nil
 	case stepUpload:
 		return s.uploadTails(ctx, r), nil
 	case stepReport:
-		s.takeReport(r)
-		return answer{}, nil
+		s.applyReport(r)
+		return response{}, nil
 	}
-	return answer{}, fmt.Errorf("step %d of a restore point is not known", r.step)
+	return response{}, fmt.Errorf("unknown restore point step %d", r.step)
 }
 
-// marks asks each task's partition.
-func (s *Service) marks(tasks []task, ask func(*partition.Partition, *task) (mark, error)) answer {
-	a := answer{marks: make([]mark, len(tasks))}
+// reportOffsets calls query on each task's partition. A partition that fails is reported with model.NoOffset.
+func (s *Service) reportOffsets(tasks []task, query func(*partition.Partition, *task) (offsetReport, error)) response {
+	resp := response{offsets: make([]offsetReport, len(tasks))}
 	for i := range tasks {
-		a.marks[i].offset = model.NoOffset
-		a.fail(s.onPartition(&tasks[i], func(p *partition.Partition) error {
-			m, err := ask(p, &tasks[i])
+		resp.offsets[i].offset = model.NoOffset
+		resp.fail(s.onPartition(&tasks[i], func(p *partition.Partition) error {
+			m, err := query(p, &tasks[i])
 			if err == nil {
-				a.marks[i] = m
+				resp.offsets[i] = m
 			}
 			return err
 		}))
 	}
-	return a
+	return resp
 }
 
-// onPartition runs a function on a task's partition, and adds its name to an error.
+// onPartition calls do with a task's partition, and prefixes any error with the partition's name.
 func (s *Service) onPartition(t *task, do func(*partition.Partition) error) error {
 	p := s.Relay.Partitions.Find(t.topic, t.partition)
 	if p == nil {
@@ -87,18 +88,19 @@ func (s *Service) onPartition(t *task, do func(*partition.Partition) error) erro
 	return nil
 }
 
-func highWatermark(p *partition.Partition, t *task) (mark, error) {
+func highWatermark(p *partition.Partition, t *task) (offsetReport, error) {
 	o, err := p.Visible(t.leaderEpoch)
-	return mark{offset: o.HighWatermark}, err
+	return offsetReport{offset: o.HighWatermark}, err
 }
 
-func logEnd(p *partition.Partition, t *task) (mark, error) {
+func logEnd(p *partition.Partition, t *task) (offsetReport, error) {
 	o, err := p.Visible(t.leaderEpoch)
-	return mark{offset: o.End}, err
+	return offsetReport{offset: o.End}, err
 }
 
-// survey is highWatermark, and compares the log with what the store has. The result holds for the whole leader epoch.
-func survey(p *partition.Partition, t *task) (mark, error) {
+// survey reports a partition's high watermark, whether its log has diverged from the uploaded tail, and whether the
+// partition is too far behind to join the cut. A log cannot diverge later within the same leader epoch.
+func survey(p *partition.Partition, t *task) (offsetReport, error) {
 	m, err := highWatermark(p, t)
 	if err != nil {
 		return m, err
@@ -112,17 +114,20 @@ func survey(p *partition.Partition, t *task) (mark, error) {
 	return m, err
 }
 
-// awaitCommitted withdraws the marks that do not get committed.
-func (s *Service) awaitCommitted(ctx context.Context, tasks []task, a answer) answer {
-	// The controller should hear which partition is late, and not only that the node is.
+// awaitCommitted waits until each reported log end is committed. An offset that is not committed in time is replaced by
+// model.NoOffset.
+func (s *Service) awaitCommitted(ctx context.Context, tasks []task, resp response) response {
+	// Time out before the controller's call does, so that the error names the slow partition and not only the node.
 	ctx, cancel := context.WithTimeout(ctx, callTimeout/2)
 	defer cancel()
 	for i := range tasks {
-		err := s.onPartition(&tasks[i], func(p *partition.Partition) error { return p.WaitCommitted(ctx, a.marks[i].offset) })
+		err := s.onPartition(&tasks[i], func(p *partition.Partition) error {
+			return p.WaitCommitted(ctx, resp.offsets[i].offset)
+		})
 		if err != nil {
-			a.marks[i].offset = model.NoOffset
-			a.fail(fmt.Errorf("wait for a commit: %w", err))
+			resp.offsets[i].offset = model.NoOffset
+			resp.fail(fmt.Errorf("wait for a commit: %w", err))
 		}
 	}
-	return a
+	return resp
 }

@@ -11,48 +11,57 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// unlisted is the coverage of a partition that the newest point does not have.
+// unlisted is the coverage of a partition that is not in the newest point. It is never stored.
 const unlisted point.Coverage = -1
 
-// readsMax is how often a point is read before it counts as damaged.
+// readsMax is the number of reads that must find a point missing or corrupt before the point is given up.
 const readsMax = 3
 
-// ledger is what the active controller knows to be in the store: the newest point, without its image. The runs and the tail
-// objects also have what failed rounds have uploaded since, so that no round has to do that again.
+// inventory is the active controller's record of what is in the store: the newest restore point without its image, plus
+// the tail objects that failed rounds have uploaded since. For example, if the newest point has a partition up to 520
+// and a failed round has uploaded [520, 530), the next round uploads from 530.
 //
-// Invariant: a committed point names only tail objects that the one before it names, or that were written in a later
-// generation than that. The sweep relies on it.
-type ledger struct {
+// Invariant: every tail object of a committed point either belongs to the previous point too, or was written in a later
+// generation than the previous point. So the sweep can delete an older tail object that the oldest kept point does not
+// list.
+type inventory struct {
 	point.Point
-	// generation is that of meta.Bucket for which the ledger holds.
+	// generation is the meta.Bucket.Generation for which the inventory is valid.
 	generation int64
-	// digest is that of the point's image.
+	// digest is the hash of the point's image; see digestOf.
 	digest [sha256.Size]byte
-	// ahead is set once the tail objects may differ from the point's.
-	ahead bool
+	// dirty is set once a round has reached its upload step, so that the tail objects may differ from the stored point's.
+	dirty bool
 }
 
-func (l *ledger) follows(bucket *meta.Bucket) bool {
-	return l != nil && l.generation == bucket.Generation
+// isCurrent reports whether the inventory is loaded and valid for the bucket's generation. inv may be nil.
+func (inv *inventory) isCurrent(bucket *meta.Bucket) bool {
+	return inv != nil && inv.generation == bucket.Generation
 }
 
-func ledgerOf(p *point.Point, image *meta.Image, generation int64) *ledger {
-	l := &ledger{Point: *p, generation: generation, digest: digestOf(image)}
-	l.Image = nil
-	return l
+func inventoryOf(p *point.Point, image *meta.Image, generation int64) *inventory {
+	inv := &inventory{Point: *p, generation: generation, digest: digestOf(image)}
+	inv.Image = nil
+	return inv
 }
 
-// digestOf returns a digest of all in an image that writing a point does not change itself.
+// digestOf hashes an image, to detect metadata changes that require a new point. It ignores the fields that committing
+// a point changes, and the fields that a point does not store.
 func digestOf(image *meta.Image) [sha256.Size]byte {
 	rest := *image
-	rest.Index, rest.Bucket.Generation, rest.Bucket.Newest, rest.Bucket.Oldest = 0, 1, meta.RestorePoint{}, meta.RestorePoint{}
-	rest.Mirrors, rest.Configs = nil, rest.Configs.WithoutSecrets() // a point has none
+	rest.Index = 0
+	rest.Bucket.Generation = 1
+	rest.Bucket.Newest = meta.RestorePoint{}
+	rest.Bucket.Oldest = meta.RestorePoint{}
+	rest.Mirrors = nil
+	rest.Configs = rest.Configs.WithoutSecrets()
 	return sha256.Sum256(meta.EncodeSnapshot(&rest))
 }
 
-// loadLedger reads the newest point. Without one that can be read, all tails are uploaded anew.
-func (s *Service) loadLedger(ctx context.Context, bucket *meta.Bucket) (*ledger, error) {
-	empty := &ledger{generation: bucket.Generation}
+// loadInventory reads the newest point. If that point is missing or damaged, the inventory is empty, and the next round
+// uploads all tails again.
+func (s *Service) loadInventory(ctx context.Context, bucket *meta.Bucket) (*inventory, error) {
+	empty := &inventory{generation: bucket.Generation}
 	empty.Partitions = make(map[model.TopicID][]point.Partition)
 	if bucket.Newest.Key == "" {
 		return empty, nil
@@ -63,9 +72,9 @@ func (s *Service) loadLedger(ctx context.Context, bucket *meta.Bucket) (*ledger,
 		case err == nil:
 			image, err := p.WithSecrets(s.Secret)
 			if err != nil {
-				image = p.Image // the secret has changed; the digest differs, so the next point has the new one
+				image = p.Image // the secret has changed; the differing digest forces a new point, with the new secret
 			}
-			return ledgerOf(p, image, bucket.Generation), nil
+			return inventoryOf(p, image, bucket.Generation), nil
 		case !errors.Is(err, point.ErrCorrupt) && !errors.Is(err, objstore.ErrNotFound):
 			return nil, err
 		case reads == readsMax:
@@ -75,28 +84,28 @@ func (s *Service) loadLedger(ctx context.Context, bucket *meta.Bucket) (*ledger,
 	}
 }
 
-// partitionsOf returns the entries of a topic's partitions, which it adds if need be.
-func (l *ledger) partitionsOf(topic *meta.Topic) []point.Partition {
-	for len(l.Partitions[topic.ID]) < len(topic.Partitions) {
-		l.Partitions[topic.ID] = append(l.Partitions[topic.ID], point.Partition{Coverage: unlisted})
+// partitionsOf returns the entries of a topic's partitions, after adding the missing ones as unlisted.
+func (inv *inventory) partitionsOf(topic *meta.Topic) []point.Partition {
+	for len(inv.Partitions[topic.ID]) < len(topic.Partitions) {
+		inv.Partitions[topic.ID] = append(inv.Partitions[topic.ID], point.Partition{Coverage: unlisted})
 	}
-	return l.Partitions[topic.ID]
+	return inv.Partitions[topic.ID]
 }
 
-// add notes a tail object, and returns its entry.
-func (l *ledger) add(u *upload, written model.Timestamp) *point.Tail {
+// add records an uploaded tail object under the next sequence number, and returns its entry.
+func (inv *inventory) add(u *upload, written model.Timestamp) *point.Tail {
 	t := point.Tail{Key: u.key, Bytes: u.bytes, Written: written, Small: u.small}
-	if n := len(l.Tails); n > 0 {
-		t.Sequence = l.Tails[n-1].Sequence + 1
+	if n := len(inv.Tails); n > 0 {
+		t.Sequence = inv.Tails[n-1].Sequence + 1
 	}
-	l.Tails = append(l.Tails, t)
-	return &l.Tails[len(l.Tails)-1]
+	inv.Tails = append(inv.Tails, t)
+	return &inv.Tails[len(inv.Tails)-1]
 }
 
-// began returns when the first object of a tail was written.
-func (l *ledger) began(p *point.Partition) model.Timestamp {
-	if i := l.TailIndex(p.Runs[0].First); i < len(l.Tails) {
-		return l.Tails[i].Written
+// firstWritten returns when the first object of a partition's tail was written. p must have a run.
+func (inv *inventory) firstWritten(p *point.Partition) model.Timestamp {
+	if i := inv.TailIndex(p.Runs[0].First); i < len(inv.Tails) {
+		return inv.Tails[i].Written
 	}
 	return 0
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// step is a kind of request. The numbers are sent.
+// step identifies the step of a round that a request asks for. The values are part of the wire format.
 type step int8
 
 const (
@@ -22,13 +22,13 @@ const (
 	stepReport
 )
 
-// request is what the controller sends to a node in one step of a round. A node keeps nothing between the steps but its
-// closed gate.
+// request is the controller's message to a node in one step of a round. A node keeps no state between the steps, except
+// that its partition.Gate blocks the coordinators' appends from stepHold to stepRelease.
 type request struct {
 	step step
-	// index is that of the round's image.
+	// index is the metadata index of the round's image.
 	index uint64
-	// name is that of the round's point, without the key. stepUpload needs it.
+	// name is the name of the round's point, from which stepUpload derives the keys of tail objects. Its Key is not sent.
 	name point.Name
 	// failure and failingFor are for stepReport: see Status.
 	failure    string
@@ -40,54 +40,59 @@ type request struct {
 type task struct {
 	partitionID
 	leaderEpoch model.LeaderEpoch
-	// from is how far the partition is in the store, and tailEpoch is point.Partition.Epoch if that is by a tail.
-	from      model.Offset
+	// from is the offset up to which the partition is in the store, in its remote log or in tail objects.
+	from model.Offset
+	// tailEpoch is the leader epoch of offset from-1 if that offset is in a tail object, else model.NoLeaderEpoch.
 	tailEpoch model.LeaderEpoch
-	// to is the cut: the new one in stepUpload, and that of the newest point in stepReport. In stepSurvey it is
-	// model.NoOffset if the partition is to join the cut, and the node has to say whether it is behind.
+	// to depends on the step:
+	//   - stepSurvey: model.NoOffset if the partition is about to join the cut, which asks for offsetReport.behind;
+	//   - stepUpload: the partition's offset in the new cut, so that the node uploads [from, to);
+	//   - stepReport: the offset up to which the newest point has the partition's records.
 	to model.Offset
 }
 
-// answer is a node's answer to a request.
-type answer struct {
-	// marks has an entry for each task, except in stepUpload and stepReport.
-	marks   []mark
+// response is a node's response to a request.
+type response struct {
+	// offsets has an entry for each task, in order. It is empty in stepUpload and stepReport.
+	offsets []offsetReport
 	uploads []upload
-	// problem is why a task has failed, the first if there are several.
+	// problem is the text of the first error, or "".
 	problem string
 }
 
-// mark is a leader's answer about one partition.
-type mark struct {
-	// offset is model.NoOffset if the node cannot answer as the leader.
+// offsetReport is a leader's report on one partition.
+type offsetReport struct {
+	// offset is the log end in stepHold and stepRelease, and otherwise the high watermark. It is model.NoOffset if the
+	// node cannot answer as the leader.
 	offset model.Offset
-	// diverged is set if the log does not continue the tail that was uploaded.
+	// diverged is set if the log no longer matches the uploaded tail, as after an unclean election.
 	diverged bool
-	// behind is set if too much of the log is not in the store yet.
+	// behind is set if the partition cannot join the cut yet: its backlog exceeds backlogBytesMax, or its remote log
+	// has to be rewritten.
 	behind bool
 }
 
 // upload is a tail object that a node has written.
 type upload struct {
-	key      string
-	bytes    int64
-	small    bool
-	advances []advance
+	key        string
+	bytes      int64
+	small      bool
+	extensions []tailExtension
 }
 
-// advance says how far an object continues the tail of the task with an index. epoch is that of the offset before end.
-type advance struct {
-	task  int
+// tailExtension says that an uploaded object extends one partition's tail up to end.
+type tailExtension struct {
+	task  int // index into request.tasks
 	end   model.Offset
-	epoch model.LeaderEpoch
+	epoch model.LeaderEpoch // the leader epoch of offset end-1
 }
 
-// The encodings have varints, and texts with their lengths. A later release may append fields.
+// Numbers are encoded as varints, and strings with a length prefix. A later release may append fields.
 //
-//	request  int16 0 | step | index | generation | time | failing for, ms | folder | failure | count | for each task:
-//	         uuid topic | partition | leader epoch | from | tail epoch | to
-//	answer   int16 0 | problem | count | for each mark: offset | diverged | behind
-//	         | count | for each upload: key | bytes | small | count | for each advance: task | end | epoch
+//	request    int16 0 | step | index | generation | time | failing for, ms | folder | failure | count | for each task:
+//	           uuid topic | partition | leader epoch | from | tail epoch | to
+//	response   int16 0 | problem | count | for each offset report: offset | diverged | behind
+//	           | count | for each upload: key | bytes | small | count | for each extension: task | end | epoch
 
 func (r *request) encode() []byte {
 	w := codec.Value().Varints(int64(r.step), int64(r.index), r.name.Generation, int64(r.name.Time), r.failingFor.Milliseconds())
@@ -101,8 +106,11 @@ func (r *request) encode() []byte {
 func decodeRequest(body []byte) (*request, error) {
 	f := codec.ReadValue(body)
 	r := &request{step: step(f.Varint()), index: uint64(f.Varint())}
-	r.name.Generation, r.name.Time, r.failingFor = f.Varint(), model.Timestamp(f.Varint()), time.Duration(f.Varint())*time.Millisecond
-	r.name.Folder, r.failure = f.VarintText(), f.VarintText()
+	r.name.Generation = f.Varint()
+	r.name.Time = model.Timestamp(f.Varint())
+	r.failingFor = time.Duration(f.Varint()) * time.Millisecond
+	r.name.Folder = f.VarintText()
+	r.failure = f.VarintText()
 	for n := f.VarintCount(); n > 0 && f.Err() == nil; n-- {
 		r.tasks = append(r.tasks, task{
 			partitionID: partitionID{f.UUID(), model.Partition(f.Varint())}, leaderEpoch: model.LeaderEpoch(f.Varint()),
@@ -110,20 +118,20 @@ func decodeRequest(body []byte) (*request, error) {
 		})
 	}
 	if err := f.Err(); err != nil {
-		return nil, fmt.Errorf("read a request about a restore point: %w", err)
+		return nil, fmt.Errorf("decode restore point request: %w", err)
 	}
 	return r, nil
 }
 
-func (a *answer) encode() []byte {
-	w := codec.Value().VarintText(a.problem).Varints(int64(len(a.marks)))
-	for _, m := range a.marks {
+func (resp *response) encode() []byte {
+	w := codec.Value().VarintText(resp.problem).Varints(int64(len(resp.offsets)))
+	for _, m := range resp.offsets {
 		w = w.Varints(int64(m.offset), flag(m.diverged), flag(m.behind))
 	}
-	w = w.Varints(int64(len(a.uploads)))
-	for _, u := range a.uploads {
-		w = w.VarintText(u.key).Varints(u.bytes, flag(u.small), int64(len(u.advances)))
-		for _, to := range u.advances {
+	w = w.Varints(int64(len(resp.uploads)))
+	for _, u := range resp.uploads {
+		w = w.VarintText(u.key).Varints(u.bytes, flag(u.small), int64(len(u.extensions)))
+		for _, to := range u.extensions {
 			w = w.Varints(int64(to.task), int64(to.end), int64(to.epoch))
 		}
 	}
@@ -137,38 +145,40 @@ func flag(set bool) int64 {
 	return 0
 }
 
-// decodeAnswer decodes the answer to a request with a number of tasks.
-func decodeAnswer(body []byte, tasks int) (answer, error) {
+// decodeResponse decodes a response, and checks that it refers only to the request's tasks, whose number is given.
+func decodeResponse(body []byte, tasks int) (response, error) {
 	f := codec.ReadValue(body)
-	a := answer{problem: f.VarintText()}
+	resp := response{problem: f.VarintText()}
 	for n := f.VarintCount(); n > 0 && f.Err() == nil; n-- {
-		a.marks = append(a.marks, mark{offset: model.Offset(f.Varint()), diverged: f.Varint() != 0, behind: f.Varint() != 0})
+		resp.offsets = append(resp.offsets, offsetReport{
+			offset: model.Offset(f.Varint()), diverged: f.Varint() != 0, behind: f.Varint() != 0,
+		})
 	}
-	if len(a.marks) > tasks {
-		f.Fail(errUnasked)
+	if len(resp.offsets) > tasks {
+		f.Fail(errUnrequested)
 	}
 	for n := f.VarintCount(); n > 0 && f.Err() == nil; n-- {
 		u := upload{key: f.VarintText(), bytes: f.Varint(), small: f.Varint() != 0}
 		for n := f.VarintCount(); n > 0 && f.Err() == nil; n-- {
-			to := advance{task: int(f.Varint()), end: model.Offset(f.Varint()), epoch: model.LeaderEpoch(f.Varint())}
+			to := tailExtension{task: int(f.Varint()), end: model.Offset(f.Varint()), epoch: model.LeaderEpoch(f.Varint())}
 			if to.task < 0 || to.task >= tasks {
-				f.Fail(errUnasked)
+				f.Fail(errUnrequested)
 			}
-			u.advances = append(u.advances, to)
+			u.extensions = append(u.extensions, to)
 		}
-		a.uploads = append(a.uploads, u)
+		resp.uploads = append(resp.uploads, u)
 	}
 	if err := f.Err(); err != nil {
-		return answer{}, fmt.Errorf("read its answer: %w", err)
+		return response{}, fmt.Errorf("decode restore point response: %w", err)
 	}
-	return a, nil
+	return resp, nil
 }
 
-var errUnasked = errors.New("it is about a partition that was not asked for")
+var errUnrequested = errors.New("the response refers to a partition that was not requested")
 
-// fail notes a problem, unless there is one already.
-func (a *answer) fail(err error) {
-	if err != nil && a.problem == "" {
-		a.problem = err.Error()
+// fail records err if it is the response's first error. A nil err is ignored.
+func (resp *response) fail(err error) {
+	if err != nil && resp.problem == "" {
+		resp.problem = err.Error()
 	}
 }

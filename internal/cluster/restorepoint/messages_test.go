@@ -15,10 +15,10 @@ func FuzzMessages(f *testing.F) {
 		step: stepUpload, index: 1, name: point.Name{Folder: "f", Generation: 2, Time: 3}, failure: "why", failingFor: 4 * time.Second,
 		tasks: []task{{partitionID{model.TopicID{5}, 6}, 7, 8, model.NoLeaderEpoch, 9}},
 	}
-	a := answer{problem: "why", marks: []mark{{model.NoOffset, true, false}, {1, false, true}}, uploads: []upload{{"key", 2, true, []advance{{1, 3, 4}}}}}
+	a := response{problem: "why", offsets: []offsetReport{{model.NoOffset, true, false}, {1, false, true}}, uploads: []upload{{"key", 2, true, []tailExtension{{1, 3, 4}}}}}
 	gotRequest, _ := decodeRequest(r.encode())
-	gotAnswer, _ := decodeAnswer(a.encode(), 2)
-	if _, err := decodeAnswer(a.encode(), 1); err == nil || !reflect.DeepEqual(gotRequest, r) || !reflect.DeepEqual(gotAnswer, a) {
+	gotAnswer, _ := decodeResponse(a.encode(), 2)
+	if _, err := decodeResponse(a.encode(), 1); err == nil || !reflect.DeepEqual(gotRequest, r) || !reflect.DeepEqual(gotAnswer, a) {
 		f.Fatalf("got %+v and %+v; with too few tasks %v", gotRequest, gotAnswer, err)
 	}
 	f.Add(r.encode())
@@ -29,8 +29,8 @@ func FuzzMessages(f *testing.F) {
 				t.Errorf("%+v became %+v, %v", r, again, err)
 			}
 		}
-		if a, err := decodeAnswer(body, 2); err == nil {
-			if again, err := decodeAnswer(a.encode(), 2); err != nil || !reflect.DeepEqual(again, a) {
+		if a, err := decodeResponse(body, 2); err == nil {
+			if again, err := decodeResponse(a.encode(), 2); err != nil || !reflect.DeepEqual(again, a) {
 				t.Errorf("%+v became %+v, %v", a, again, err)
 			}
 		}

@@ -15,25 +15,29 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// round is one attempt at a restore point, up to where it can be written.
+// round is one attempt to build a restore point: the survey, the consistent cut, and the upload of the tails.
 type round struct {
-	*rounds
-	duty  duty
-	image *meta.Image
-	name  point.Name
-	// entries has all partitions of the image. Those of a topic follow each other, in order.
+	*pointWriter
+	schedule schedule
+	image    *meta.Image
+	name     point.Name
+	// entries lists all partitions of the image, grouped by topic and in partition order.
 	entries []*entry
 }
 
-// entry is a partition in a round.
+// entry is a partition's state during a round.
 type entry struct {
 	topic  *meta.Topic
 	number model.Partition
-	// known is its entry in the ledger.
-	known    *point.Partition
+	// stored points to the partition's entry in the inventory. Changes to it outlive a failed round.
+	stored *point.Partition
+	// coverage is the partition's coverage in the new point.
 	coverage point.Coverage
-	// cut is its leader's last answer, or model.NoOffset.
-	cut, released model.Offset
+	// cut is the offset that the leader reported in the survey, and later in the hold or read step; or model.NoOffset.
+	cut model.Offset
+	// released is the log end of a coordinator's partition at the release step, or model.NoOffset. The consistent cut
+	// is valid only if released equals cut.
+	released model.Offset
 }
 
 func (e *entry) name() model.TopicPartition {
@@ -42,18 +46,19 @@ func (e *entry) name() model.TopicPartition {
 
 func (e *entry) leader() model.NodeID { return e.topic.Partitions[e.number].Leader }
 
-// joins reports whether the partition enters the cut, unless it is behind. The coordinators' topics are always in it.
+// joins reports whether the partition is to be covered now, but was not in the newest point. The survey then checks its
+// backlog. The coordinators' topics are exempt, since they must always be covered.
 func (e *entry) joins() bool {
-	return e.coverage == point.Covered && e.known.Coverage != point.Covered && !e.topic.Internal
+	return e.coverage == point.Covered && e.stored.Coverage != point.Covered && !e.topic.Internal
 }
 
 func (e *entry) task() task {
 	t := task{
 		partitionID: partitionID{e.topic.ID, e.number}, leaderEpoch: e.topic.Partitions[e.number].LeaderEpoch,
-		from: e.known.Uploaded(), tailEpoch: model.NoLeaderEpoch, to: max(e.cut, 0),
+		from: e.stored.Uploaded(), tailEpoch: model.NoLeaderEpoch, to: max(e.cut, 0),
 	}
-	if len(e.known.Runs) > 0 {
-		t.tailEpoch = e.known.Epoch
+	if len(e.stored.Runs) > 0 {
+		t.tailEpoch = e.stored.Epoch
 	}
 	if e.cut == model.NoOffset && e.joins() {
 		t.to = model.NoOffset
@@ -61,7 +66,7 @@ func (e *entry) task() task {
 	return t
 }
 
-// coverageOf returns what the settings allow a point to have of a topic.
+// coverageOf returns the best coverage that a topic's settings allow.
 func coverageOf(values *settings.TopicValues, topic *meta.Topic) point.Coverage {
 	switch s := policy.SettingsOf(values, topic.Internal, new(settings.RemoteValues)); {
 	case s.Copy && !s.Delayed:
@@ -72,27 +77,34 @@ func coverageOf(values *settings.TopicValues, topic *meta.Topic) point.Coverage 
 	return point.Untiered
 }
 
-// newRound brings the ledger in line with an image.
-func (r *rounds) newRound(image *meta.Image, d duty, began model.Timestamp) *round {
-	// A point's time is later than that of the one before, whatever the clocks of two controllers say.
+// newRound prepares a round, and updates the inventory to the image's topics, log starts and remote logs.
+func (w *pointWriter) newRound(image *meta.Image, sched schedule, began model.Timestamp) *round {
+	// The times of points increase strictly, even if the previous controller's clock was ahead.
 	now := max(began, image.Bucket.Newest.Time+1)
-	next := &round{rounds: r, duty: d, image: image, name: point.NewName(image.Bucket.ID, image.Bucket.Generation, now)}
-	l := r.ledger
-	maps.DeleteFunc(l.Partitions, func(id model.TopicID, _ []point.Partition) bool { return image.Topics.ByID(id) == nil })
-	defaults, _ := image.TopicLayers(new(meta.Topic), r.Relay.Node, r.Static).TopicValues() // leaders report invalid ones
+	next := &round{
+		pointWriter: w, schedule: sched, image: image, name: point.NewName(image.Bucket.ID, image.Bucket.Generation, now),
+	}
+	inv := w.inventory
+	maps.DeleteFunc(inv.Partitions, func(id model.TopicID, _ []point.Partition) bool { return image.Topics.ByID(id) == nil })
+	// Leaders report invalid settings.
+	defaults, _ := image.TopicLayers(new(meta.Topic), w.Relay.Node, w.Static).TopicValues()
 	for topic := range image.Topics.All() {
 		values := defaults
-		if layers := image.TopicLayers(topic, r.Relay.Node, r.Static); len(layers.Topic) > 0 {
+		if layers := image.TopicLayers(topic, w.Relay.Node, w.Static); len(layers.Topic) > 0 {
 			values, _ = layers.TopicValues()
 		}
-		coverage, known := coverageOf(&values, topic), l.partitionsOf(topic)
+		coverage := coverageOf(&values, topic)
+		stored := inv.partitionsOf(topic)
 		for n := range model.Partition(len(topic.Partitions)) {
-			e := &entry{topic: topic, number: n, known: &known[n], coverage: coverage, cut: model.NoOffset, released: model.NoOffset}
-			e.known.BeginAt(rules.TailStart(topic, n))
-			// The copier ends a tail within its interval, unless a transaction hangs. Then it is uploaded anew, so that
-			// it does not keep others' deleted records in the objects that it shares with them.
-			if len(e.known.Runs) > 0 && int64(now-l.began(e.known))/2 > d.CopyInterval.Milliseconds() {
-				e.known.Runs = nil
+			e := &entry{
+				topic: topic, number: n, stored: &stored[n], coverage: coverage, cut: model.NoOffset, released: model.NoOffset,
+			}
+			e.stored.BeginAt(rules.TailStart(topic, n))
+			// The copier normally moves a tail into the remote log within one copy interval, but a hanging transaction
+			// prevents that. Upload such an old tail again, so that its shared objects, which may hold other
+			// partitions' deleted records, can be swept.
+			if len(e.stored.Runs) > 0 && int64(now-inv.firstWritten(e.stored))/2 > sched.CopyInterval.Milliseconds() {
+				e.stored.Runs = nil
 			}
 			next.entries = append(next.entries, e)
 		}
@@ -100,12 +112,12 @@ func (r *rounds) newRound(image *meta.Image, d duty, began model.Timestamp) *rou
 	return next
 }
 
-// run returns the round's point; nil if there is an error, or the newest point lacks nothing.
+// run executes the round, and returns the point to write. It returns nil, nil if the newest point is up to date.
 func (r *round) run(ctx context.Context) (*point.Point, error) {
 	if err := r.survey(ctx); err != nil || !r.changed() {
 		return nil, err
 	}
-	after, err := r.cut(ctx)
+	after, err := r.takeCut(ctx)
 	if err == nil {
 		err = r.checkOnlyWriter(ctx)
 	}
@@ -118,14 +130,15 @@ func (r *round) run(ctx context.Context) (*point.Point, error) {
 	return r.point(after), nil
 }
 
-// survey finds out which partitions can be covered, and whether their leaders answer, before anything is held back.
+// survey determines which partitions can be covered, and checks that their leaders respond, before any coordinator is
+// blocked.
 func (r *round) survey(ctx context.Context) error {
-	return r.askForMarks(ctx, stepSurvey, func(*entry) bool { return true }, func(e *entry, m mark) {
+	return r.collectOffsets(ctx, stepSurvey, func(*entry) bool { return true }, func(e *entry, m offsetReport) {
 		if m.behind {
 			e.coverage = point.FirstCopy
 		}
 		if m.diverged || e.coverage != point.Covered {
-			e.known.Runs = nil
+			e.stored.Runs = nil
 		}
 		e.cut = m.offset
 	})
@@ -134,28 +147,32 @@ func (r *round) survey(ctx context.Context) error {
 // changed reports whether a new point would differ from the newest in anything but the ends of uncovered partitions.
 func (r *round) changed() bool {
 	for _, e := range r.entries {
-		if e.coverage != e.known.Coverage || e.coverage == point.Covered && (e.cut != e.known.Cut || e.cut != e.known.Uploaded()) {
+		upToDate := e.cut == e.stored.Cut && e.cut == e.stored.Uploaded()
+		recordsChanged := e.coverage == point.Covered && !upToDate
+		if e.coverage != e.stored.Coverage || recordsChanged {
 			return true
 		}
 	}
-	return r.ledger.ahead || digestOf(r.image) != r.ledger.digest
+	return r.inventory.dirty || digestOf(r.image) != r.inventory.digest
 }
 
-// cut takes the steps of rules.Mark, and returns the image of the last.
-func (r *round) cut(ctx context.Context) (*meta.Image, error) {
+// takeCut takes a consistent cut: it holds the coordinators' appends, reads the other partitions' high watermarks, and
+// releases the coordinators (see rules.Mark). It validates the cut against a newly confirmed image, and returns that
+// image.
+func (r *round) takeCut(ctx context.Context) (*meta.Image, error) {
 	held := func(e *entry) bool { return e.topic.Internal }
-	note := func(e *entry, m mark) {
+	note := func(e *entry, m offsetReport) {
 		if m.offset != model.NoOffset || e.coverage == point.Covered {
 			e.cut = m.offset
 		}
 	}
 	began := time.Now()
-	err := r.askForMarks(ctx, stepHold, held, note)
+	err := r.collectOffsets(ctx, stepHold, held, note)
 	if err == nil {
 		r.Logger.Debug("coordinators are held for a restore point", "after", time.Since(began))
-		err = r.askForMarks(ctx, stepRead, func(e *entry) bool { return !held(e) && e.cut != model.NoOffset }, note)
+		err = r.collectOffsets(ctx, stepRead, func(e *entry) bool { return !held(e) && e.cut != model.NoOffset }, note)
 	}
-	released := r.askForMarks(ctx, stepRelease, held, func(e *entry, m mark) { e.released = m.offset })
+	released := r.collectOffsets(ctx, stepRelease, held, func(e *entry, m offsetReport) { e.released = m.offset })
 	if err := cmp.Or(err, released); err != nil {
 		return nil, err
 	}
@@ -173,13 +190,16 @@ func (r *round) cut(ctx context.Context) (*meta.Image, error) {
 	return after, rules.CheckCut(r.image, after, marks)
 }
 
-// askForMarks sends a step to the leaders of some partitions. It fails if a covered one gets no mark.
-func (r *round) askForMarks(ctx context.Context, s step, which func(*entry) bool, take func(*entry, mark)) (err error) {
-	for _, reply := range r.ask(ctx, s, which) {
+// collectOffsets runs a step on the leaders of the selected partitions, and passes each partition's report to take. It
+// returns an error if a covered partition has reported no offset.
+func (r *round) collectOffsets(
+	ctx context.Context, s step, selected func(*entry) bool, take func(*entry, offsetReport),
+) (err error) {
+	for _, reply := range r.callLeaders(ctx, s, selected) {
 		for i, e := range reply.entries {
-			m := mark{offset: model.NoOffset}
-			if i < len(reply.marks) {
-				m = reply.marks[i]
+			m := offsetReport{offset: model.NoOffset}
+			if i < len(reply.offsets) {
+				m = reply.offsets[i]
 			}
 			take(e, m)
 			if err == nil && m.offset == model.NoOffset && e.coverage == point.Covered {
@@ -190,14 +210,15 @@ func (r *round) askForMarks(ctx context.Context, s step, which func(*entry) bool
 	return err
 }
 
-// upload has the leaders upload what the store lacks of the tails. What succeeds stays in the ledger.
+// upload asks the leaders to upload the missing parts of the tails. Successful uploads are recorded in the inventory
+// even if others fail.
 func (r *round) upload(ctx context.Context) (err error) {
-	lacks := func(e *entry) bool { return e.coverage == point.Covered && e.known.Uploaded() != e.cut }
-	for _, reply := range r.ask(ctx, stepUpload, lacks) {
+	lacks := func(e *entry) bool { return e.coverage == point.Covered && e.stored.Uploaded() != e.cut }
+	for _, reply := range r.callLeaders(ctx, stepUpload, lacks) {
 		for i := range reply.uploads {
-			tail := r.ledger.add(&reply.uploads[i], r.name.Time)
-			for _, to := range reply.uploads[i].advances {
-				reply.entries[to.task].known.Extend(tail, to.end, to.epoch)
+			tail := r.inventory.add(&reply.uploads[i], r.name.Time)
+			for _, to := range reply.uploads[i].extensions {
+				reply.entries[to.task].stored.Extend(tail, to.end, to.epoch)
 			}
 		}
 		for _, e := range reply.entries {
@@ -206,38 +227,40 @@ func (r *round) upload(ctx context.Context) (err error) {
 			}
 		}
 	}
-	r.ledger.Tails, r.ledger.ahead = r.ledger.TailsOf(nil), true
+	r.inventory.Tails = r.inventory.TailsOf(nil)
+	r.inventory.dirty = true
 	return err
 }
 
-// point returns the round's point. after is an image from after the cut.
+// point assembles the round's restore point. after is the image that was confirmed after the cut.
 func (r *round) point(after *meta.Image) *point.Point {
 	image := *r.image
 	image.NextProducerID = after.NextProducerID // above every id in the cut
 	newest := meta.RestorePoint{Key: r.name.Key, Time: r.name.Time}
 	p := &point.Point{
-		Name: r.name, Image: &image, Partitions: make(map[model.TopicID][]point.Partition, image.Topics.Len()), Tails: r.ledger.Tails,
-		History: r.ledger.History.With(newest, image.Bucket.Oldest, r.duty.RestoreRetention),
+		Name: r.name, Image: &image, Partitions: make(map[model.TopicID][]point.Partition, image.Topics.Len()), Tails: r.inventory.Tails,
+		History: r.inventory.History.With(newest, image.Bucket.Oldest, r.schedule.RestoreRetention),
 	}
 	for _, e := range r.entries {
-		part := *e.known
+		part := *e.stored
 		if e.cut != model.NoOffset {
 			part.Cut = e.cut
 		}
-		part.Coverage, part.Cut = e.coverage, max(part.Cut, part.From)
+		part.Coverage = e.coverage
+		part.Cut = max(part.Cut, part.From)
 		p.Partitions[e.topic.ID] = append(p.Partitions[e.topic.ID], part)
 	}
 	return p
 }
 
-// reply is a node's answer about some entries.
+// reply is a node's result, with the entries that the node was asked about, in task order.
 type reply struct {
 	result
 	node    model.NodeID
 	entries []*entry
 }
 
-// failure says why an entry has no answer.
+// failure returns the error for an entry whose step has not succeeded.
 func (r *reply) failure(e *entry) error {
 	switch {
 	case r.node == model.NoNode:
@@ -245,16 +268,18 @@ func (r *reply) failure(e *entry) error {
 	case r.err != nil:
 		return fmt.Errorf("node %d, which leads %s: %w", r.node, e.name(), r.err)
 	}
-	return fmt.Errorf("node %d: %s", r.node, cmp.Or(r.problem, "its answer is not complete"))
+	return fmt.Errorf("node %d: %s", r.node, cmp.Or(r.problem, "incomplete response"))
 }
 
-// ask sends a step to the leaders of some partitions, and waits for all of them.
-func (r *round) ask(ctx context.Context, s step, which func(*entry) bool) (replies []reply) {
-	tasks, entries := make(map[model.NodeID][]task), make(map[model.NodeID][]*entry)
+// callLeaders sends a step to the leaders of the selected partitions, and waits for all replies.
+func (r *round) callLeaders(ctx context.Context, s step, selected func(*entry) bool) (replies []reply) {
+	tasks := make(map[model.NodeID][]task)
+	entries := make(map[model.NodeID][]*entry)
 	for _, e := range r.entries {
-		if which(e) {
+		if selected(e) {
 			leader := e.leader()
-			tasks[leader], entries[leader] = append(tasks[leader], e.task()), append(entries[leader], e)
+			tasks[leader] = append(tasks[leader], e.task())
+			entries[leader] = append(entries[leader], e)
 		}
 	}
 	for node, result := range r.callAll(ctx, request{step: s, index: r.image.Index, name: r.name}, tasks) {

@@ -11,170 +11,183 @@ import (
 )
 
 const (
-	// retryBackoffMin is the pause after a round that has failed. It doubles up to the time between rounds.
+	// retryBackoffMin is the pause after a failed round. It doubles with each failure, up to the interval between rounds.
 	retryBackoffMin = 100 * time.Millisecond
-	// intervalMin keeps a tiny remote.storage.lag.max.ms from holding the coordinators back all the time.
+	// intervalMin is the minimum pause between rounds, so that a tiny remote.storage.lag.max.ms cannot block the
+	// coordinators continuously.
 	intervalMin = 10 * time.Millisecond
 )
 
-// rounds is the state of the goroutine that writes restore points.
-type rounds struct {
+// pointWriter is the state of the goroutine that writes and expires restore points.
+type pointWriter struct {
 	*Service
-	ledger *ledger // nil unless this node is the active controller, and has read the newest point
-	warned bool    // the present failure is in the log
+	inventory *inventory // nil unless this node is the active controller, and has read the newest point
+	warned    bool       // the current failure has been logged
 }
 
-func (r *rounds) loop(ctx context.Context) {
+// loop runs a round every half of remote.storage.lag.max.ms while this node is the active controller, until ctx ends.
+func (w *pointWriter) loop(ctx context.Context) {
 	backoff := retryBackoffMin
 	for ctx.Err() == nil {
-		began, d := time.Now(), r.dutyIn(r.Relay.Image())
-		interval := max(d.LagMax/2, intervalMin)
-		if d.LagMax < 0 {
-			interval = max(d.SweepInterval, intervalMin) // points only expire
+		began := time.Now()
+		sched := w.scheduleIn(w.Relay.Image())
+		interval := max(sched.LagMax/2, intervalMin)
+		if sched.LagMax < 0 {
+			interval = max(sched.SweepInterval, intervalMin) // writing is disabled, but existing points still have to expire
 		}
-		if !d.active {
-			r.ledger, r.warned = nil, false
+		if !sched.active {
+			w.inventory = nil
+			w.warned = false
 		}
-		if d.active && r.attempt(ctx, d, began) != nil {
-			r.pause(ctx, d, min(backoff, interval))
+		if sched.active && w.attempt(ctx, sched, began) != nil {
+			w.pause(ctx, sched, min(backoff, interval))
 			backoff = min(2*backoff, max(interval, retryBackoffMin))
 			continue
 		}
 		backoff = retryBackoffMin
-		r.pause(ctx, d, max(interval-time.Since(began), intervalMin))
+		w.pause(ctx, sched, max(interval-time.Since(began), intervalMin))
 	}
 }
 
-// attempt writes a point if one is due, lets old ones expire, and tells the nodes.
-func (r *rounds) attempt(ctx context.Context, d duty, began time.Time) error {
-	image := r.Relay.Image()
-	// A cluster without topics that has written nothing may be about to be restored, and its points would only be in the way.
-	if image.Bucket.ID == "" && image.Topics.Len() == 0 || d.LagMax < 0 && image.Bucket.Newest.Key == "" {
+// attempt writes a point if anything has changed, expires old points, and reports the outcome to the nodes.
+func (w *pointWriter) attempt(ctx context.Context, sched schedule, began time.Time) error {
+	image := w.Relay.Image()
+	// An unused cluster may be the target of a coming restore, and should not add points of its own to the store.
+	unused := image.Bucket.ID == "" && image.Topics.Len() == 0
+	disabledAndExpired := sched.LagMax < 0 && image.Bucket.Newest.Key == ""
+	if unused || disabledAndExpired {
 		return nil
 	}
-	err := r.write(ctx, d)
-	if ctx.Err() != nil || r.Quorum.Leader() != r.Relay.Node {
+	err := w.write(ctx, sched)
+	if ctx.Err() != nil || w.Quorum.Leader() != w.Relay.Node {
 		return err
 	}
-	if err := r.expire(ctx, d); err != nil {
-		r.Logger.Debug("restore points do not expire yet", "error", err)
+	if err := w.expire(ctx, sched); err != nil {
+		w.Logger.Debug("expiring restore points failed", "error", err)
 	}
-	if d.LagMax > 0 {
-		r.report(ctx, d, began, err)
+	if sched.LagMax > 0 {
+		w.report(ctx, sched, began, err)
 	}
 	return err
 }
 
-// write runs one round.
-func (r *rounds) write(ctx context.Context, d duty) error {
-	if _, err := r.Folder(ctx); err != nil {
+// write runs one round, uploads the resulting point, and commits the point's key to the metadata.
+func (w *pointWriter) write(ctx context.Context, sched schedule) error {
+	if _, err := w.Folder(ctx); err != nil {
 		return err
 	}
-	if bucket := r.Relay.Image().Bucket; !r.ledger.follows(&bucket) {
-		err := r.checkOnlyWriter(ctx)
+	if bucket := w.Relay.Image().Bucket; !w.inventory.isCurrent(&bucket) {
+		err := w.checkOnlyWriter(ctx)
 		if err == nil {
-			r.ledger, err = r.loadLedger(ctx, &bucket)
+			w.inventory, err = w.loadInventory(ctx, &bucket)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	began := model.TimestampOf(time.Now()) // the image has all that was acknowledged by then
-	image, err := r.confirmedImage(ctx)    // as late as possible: the cut is void if a leader changes from here on
+	began := model.TimestampOf(time.Now()) // taken first, so that the image includes everything acknowledged by then
+	image, err := w.confirmedImage(ctx)    // as late as possible: any later leader change invalidates the cut
 	switch {
 	case err != nil:
 		return err
-	case d.LagMax < 0 || image.Bucket.Restoring():
+	case sched.LagMax < 0 || image.Bucket.Restoring():
 		return nil
-	case !r.ledger.follows(&image.Bucket):
+	case !w.inventory.isCurrent(&image.Bucket):
 		return errBucketChanged
 	}
-	p, err := r.newRound(image, d, began).run(ctx)
+	p, err := w.newRound(image, sched, began).run(ctx)
 	if p == nil {
 		return err
 	}
-	bytes, err := p.Write(ctx, r.Store(p.Folder), r.Secret)
+	bytes, err := p.Write(ctx, w.Store(p.Folder), w.Secret)
 	if err != nil {
 		return err
 	}
-	oldest := p.History.Oldest(image.Bucket.Oldest, model.TimestampOf(time.Now()), d.RestoreRetention)
-	if err := r.setPoints(ctx, image.Bucket, meta.RestorePoint{Key: p.Key, Time: p.Time}, oldest); err != nil {
+	oldest := p.History.Oldest(image.Bucket.Oldest, model.TimestampOf(time.Now()), sched.RestoreRetention)
+	if err := w.setPoints(ctx, image.Bucket, meta.RestorePoint{Key: p.Key, Time: p.Time}, oldest); err != nil {
 		return err
 	}
-	r.ledger = ledgerOf(p, p.Image, image.Bucket.Generation+1)
-	r.update(func(s *Status) { s.Written, s.PointBytes = s.Written+1, int64(bytes) })
-	r.Logger.Debug("wrote a restore point", "key", p.Key, "bytes", bytes, "tail_objects", len(p.Tails))
+	w.inventory = inventoryOf(p, p.Image, image.Bucket.Generation+1)
+	w.update(func(s *Status) {
+		s.Written++
+		s.PointBytes = int64(bytes)
+	})
+	w.Logger.Debug("wrote a restore point", "key", p.Key, "bytes", bytes, "tail_objects", len(p.Tails))
 	return nil
 }
 
-// expire moves the oldest kept point on, which lets the sweep delete what only earlier ones need. If no more points are
-// written, the newest expires too.
-func (r *rounds) expire(ctx context.Context, d duty) error {
-	bucket, now := r.Relay.Image().Bucket, model.TimestampOf(time.Now())
-	if !r.ledger.follows(&bucket) || bucket.Newest.Key == "" {
+// expire advances the oldest kept point, which lets the sweep delete the objects that only earlier points need. If
+// writing points is disabled, the newest point eventually expires too.
+func (w *pointWriter) expire(ctx context.Context, sched schedule) error {
+	bucket := w.Relay.Image().Bucket
+	now := model.TimestampOf(time.Now())
+	if !w.inventory.isCurrent(&bucket) || bucket.Newest.Key == "" {
 		return nil
 	}
-	if d.LagMax < 0 && rules.Expired(bucket.Newest, now, d.RestoreRetention) {
-		r.ledger = nil
-		return r.setPoints(ctx, bucket, meta.RestorePoint{}, meta.RestorePoint{})
+	if sched.LagMax < 0 && rules.Expired(bucket.Newest, now, sched.RestoreRetention) {
+		w.inventory = nil
+		return w.setPoints(ctx, bucket, meta.RestorePoint{}, meta.RestorePoint{})
 	}
-	oldest := r.ledger.History.Oldest(bucket.Oldest, now, d.RestoreRetention)
+	oldest := w.inventory.History.Oldest(bucket.Oldest, now, sched.RestoreRetention)
 	if oldest == bucket.Oldest {
 		return nil
 	}
-	err := r.setPoints(ctx, bucket, bucket.Newest, oldest)
+	err := w.setPoints(ctx, bucket, bucket.Newest, oldest)
 	if err == nil {
-		r.ledger.generation++
+		w.inventory.generation++
 	}
 	return err
 }
 
-// report tells the nodes how an attempt has ended, and logs a failure that lasts.
-func (r *rounds) report(ctx context.Context, d duty, began time.Time, err error) {
-	image, before := r.Relay.Image(), r.Status()
+// report sends an attempt's outcome to the nodes, and logs a warning if failures persist.
+func (w *pointWriter) report(ctx context.Context, sched schedule, began time.Time, err error) {
+	image := w.Relay.Image()
+	before := w.Status()
 	report := request{step: stepReport}
 	if err != nil {
-		if before.Failure != "" { // also under an earlier controller
+		if before.Failure != "" { // the failures began earlier, possibly under another controller
 			began = before.FailingSince
 		}
-		report.failure, report.failingFor = err.Error(), time.Since(began)
-		r.update(func(s *Status) { s.Failed++ })
+		report.failure = err.Error()
+		report.failingFor = time.Since(began)
+		w.update(func(s *Status) { s.Failed++ })
 	}
 	switch {
-	case err == nil && r.warned:
-		r.Logger.Info("Restore points are written again", "after", time.Since(before.FailingSince).Round(time.Second))
-		r.warned = false
-	case err != nil && !r.warned && report.failingFor >= d.LagMax/2:
-		r.Logger.Warn("No restore point can be written: a restore would lack what has changed since. It is tried again",
+	case err == nil && w.warned:
+		w.Logger.Info("Restore points are written again", "after", time.Since(before.FailingSince).Round(time.Second))
+		w.warned = false
+	case err != nil && !w.warned && report.failingFor >= sched.LagMax/2:
+		w.Logger.Warn("No restore point can be written: a restore would lack what has changed since. It is tried again",
 			"since", began.UTC().Format(time.RFC3339), "error", err)
-		r.warned = true
+		w.warned = true
 	case err != nil:
-		r.Logger.Debug("a restore point is not written", "error", err)
+		w.Logger.Debug("writing a restore point failed", "error", err)
 	}
-	tasks := map[model.NodeID][]task{r.Relay.Node: nil}
+	tasks := map[model.NodeID][]task{w.Relay.Node: nil}
 	for broker := range image.Brokers.All() {
 		if !broker.Fenced {
 			tasks[broker.ID] = nil
 		}
 	}
-	if r.ledger != nil {
-		r.ledger.addCuts(tasks, image)
+	if w.inventory != nil {
+		w.inventory.addCuts(tasks, image)
 	}
-	r.callAll(ctx, report, tasks) // a node that misses it gets the next
+	w.callAll(ctx, report, tasks) // errors are ignored: the next round reports again
 }
 
-// addCuts adds a task for each partition whose leader is in tasks, with the offset up to which the newest point has it.
-func (l *ledger) addCuts(tasks map[model.NodeID][]task, image *meta.Image) {
+// addCuts adds a stepReport task for each partition whose leader is a key of tasks. task.to is the offset up to which
+// the newest point includes the partition's records.
+func (inv *inventory) addCuts(tasks map[model.NodeID][]task, image *meta.Image) {
 	for topic := range image.Topics.All() {
-		known := l.Partitions[topic.ID]
+		stored := inv.Partitions[topic.ID]
 		for n := range topic.Partitions {
 			t := task{partitionID: partitionID{topic.ID, model.Partition(n)}}
 			switch {
-			case n >= len(known) || known[n].Coverage == unlisted:
-			case known[n].Coverage == point.Covered:
-				t.to = known[n].Cut
+			case n >= len(stored) || stored[n].Coverage == unlisted:
+			case stored[n].Coverage == point.Covered:
+				t.to = stored[n].Cut
 			default:
-				t.to = known[n].From
+				t.to = stored[n].From
 			}
 			leader := topic.Partitions[n].Leader
 			if led, ok := tasks[leader]; ok {

@@ -35,7 +35,8 @@ type Options struct {
 	// Store returns the store of a folder: the cluster's own, or one of meta.Bucket.Sources.
 	Store  func(folder string) objstore.Store
 	Bucket *tier.Bucket
-	// Folder returns meta.Bucket.ID, which it creates if need be, once this node has seen that its store has the folder.
+	// Folder returns the name of the cluster's folder (meta.Bucket.ID), after creating the folder if necessary and
+	// verifying that this node's store contains it.
 	Folder func(ctx context.Context) (string, error)
 	// Static has the broker settings from startup.
 	Static map[string]string
@@ -44,7 +45,8 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Service is a node's part in restore points and in the sweep. Its methods may be called concurrently.
+// Service writes restore points and sweeps the store on the active controller, and serves the controller's requests on
+// every node. Its methods may be called concurrently.
 type Service struct {
 	Options
 
@@ -52,7 +54,8 @@ type Service struct {
 		sync.Mutex
 		// status has the failures and the counters.
 		status Status
-		// cuts is how far the newest point covers the partitions that this node led at the last report. It is replaced whole.
+		// cuts has the offset up to which the newest point covers each partition that this node led at the last report.
+		// The map is replaced, never modified, so a reader may keep using it after unlocking.
 		cuts map[partitionID]model.Offset
 		// covered is when the newest point was last seen to have all records of this node's partitions.
 		covered time.Time
@@ -74,35 +77,35 @@ func New(o Options) *Service {
 // Run writes restore points and sweeps whenever this node is the active controller, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
-	loops.Go(func() { (&rounds{Service: s}).loop(ctx) })
+	loops.Go(func() { (&pointWriter{Service: s}).loop(ctx) })
 	loops.Go(func() { (&sweeper{Service: s}).loop(ctx) })
 	loops.Wait()
 	return nil
 }
 
-// duty is what decides whether a node runs rounds and sweeps, and how often.
-type duty struct {
+// schedule determines whether and how often this node runs rounds and sweeps.
+type schedule struct {
 	settings.RemoteValues
-	active bool
+	active bool // this node is the active controller, metadata.version has tiering, and no restore is running
 }
 
-func (s *Service) dutyIn(image *meta.Image) duty {
-	return duty{
+func (s *Service) scheduleIn(image *meta.Image) schedule {
+	return schedule{
 		RemoteValues: image.TopicLayers(new(meta.Topic), s.Relay.Node, s.Static).RemoteValues(),
 		active:       s.Quorum.Leader() == s.Relay.Node && image.Version.HasRemoteLogs() && !image.Bucket.Restoring(),
 	}
 }
 
-// pause returns after a time, or once new metadata shows another duty.
-func (s *Service) pause(ctx context.Context, d duty, length time.Duration) {
+// pause sleeps for length, or until new metadata changes the schedule.
+func (s *Service) pause(ctx context.Context, sched schedule, length time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, length)
 	defer cancel()
-	if _, err := s.Relay.AwaitImage(ctx, func(i *meta.Image) bool { return s.dutyIn(i) != d }); err != nil {
-		<-ctx.Done() // no metadata comes any more: the node stops
+	if _, err := s.Relay.AwaitImage(ctx, func(i *meta.Image) bool { return s.scheduleIn(i) != sched }); err != nil {
+		<-ctx.Done() // AwaitImage fails early during shutdown; avoid a busy loop
 	}
 }
 
-// confirmedImage returns an image with all that was committed before the call.
+// confirmedImage returns an image that includes all metadata committed before the call.
 func (s *Service) confirmedImage(ctx context.Context) (*meta.Image, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -115,11 +118,14 @@ func (s *Service) confirmedImage(ctx context.Context) (*meta.Image, error) {
 
 var errBucketChanged = errors.New("another node has changed the metadata of the object store meanwhile")
 
-// setPoints commits the ends of the kept points, unless the metadata of the store has changed since it was as given.
+// setPoints commits the newest and the oldest kept point. It is a compare-and-swap: if the metadata's Bucket has
+// changed since bucket was read, it returns errBucketChanged.
 func (s *Service) setPoints(ctx context.Context, bucket meta.Bucket, newest, oldest meta.RestorePoint) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	bucket.Generation, bucket.Newest, bucket.Oldest = bucket.Generation+1, newest, oldest
+	bucket.Generation++
+	bucket.Newest = newest
+	bucket.Oldest = oldest
 	if _, err := s.Quorum.Submit(ctx, controller.UpdateBucket{Next: bucket}); err != nil {
 		return fmt.Errorf("record the restore points in the metadata: %w", err)
 	}

@@ -10,18 +10,19 @@ import (
 
 // Status is what a node knows about restore points and the sweep.
 type Status struct {
-	// Enabled is false if remote.storage.lag.max.ms is -1. Nothing counts as lost then.
+	// Enabled is false if remote.storage.lag.max.ms is -1. LostRecords and Lost are then 0.
 	Enabled bool
 	// Active is set on the active controller, which writes the points and sweeps.
 	Active bool
-	// Newest and Oldest are the ends of the kept points. Newest grows old in an idle cluster.
+	// Newest and Oldest are the newest and the oldest kept point. An idle cluster writes no points, so an old Newest is
+	// no sign of a failure.
 	Newest, Oldest meta.RestorePoint
 
 	// LostRecords is the number of offsets that a restore would lack now, in the partitions that this node leads and
 	// copies without delay. The cluster's figure is the sum over its nodes.
 	LostRecords int64
-	// Lost is for how long the newest point may have lacked something; 0 if it is known to lack nothing. The cluster's
-	// figure is the largest of its nodes.
+	// Lost is the time span of writes that a restore might lose now, or 0 if the newest point is known to be up to
+	// date. The cluster's figure is the maximum over its nodes.
 	Lost time.Duration
 
 	// Failure is why the last attempt to write a point has failed, or "". FailingSince is when the first attempt after the
@@ -35,7 +36,7 @@ type Status struct {
 	Sweep           SweepStatus
 }
 
-// SweepStatus has a node's figures of the sweep.
+// SweepStatus holds a node's statistics of the sweep, which deletes unneeded objects from the store.
 type SweepStatus struct {
 	// Finished is when the last complete sweep ended; zero if there was none.
 	Finished                     time.Time
@@ -46,36 +47,45 @@ type SweepStatus struct {
 	FailingSince time.Time
 }
 
-// Status returns the present status. It asks neither the store nor another node.
+// Status returns the current status. It contacts neither the store nor another node.
 func (s *Service) Status() Status {
-	image, now := s.Relay.Image(), time.Now()
-	d, lost := s.dutyIn(image), s.lostRecords(image)
+	image := s.Relay.Image()
+	now := time.Now()
+	sched := s.scheduleIn(image)
+	lost := s.lostRecords(image)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status := s.mu.status
-	status.Enabled, status.Active, status.Newest, status.Oldest = d.LagMax > 0, d.active, image.Bucket.Newest, image.Bucket.Oldest
+	status.Enabled = sched.LagMax > 0
+	status.Active = sched.active
+	status.Newest = image.Bucket.Newest
+	status.Oldest = image.Bucket.Oldest
 	if !status.Enabled || !image.Version.HasRemoteLogs() {
-		status.Failure, status.FailingSince = "", time.Time{}
+		status.Failure = ""
+		status.FailingSince = time.Time{}
 		return status
 	}
 	if lost == 0 {
 		s.mu.covered = now
 	}
-	status.LostRecords, status.Lost = lost, max(min(now.Sub(s.mu.covered), now.Sub(status.Newest.Time.Time())), 0)
-	if status.Failure != "" { // the metadata, or another node's partitions, wait too
+	status.LostRecords = lost
+	status.Lost = max(min(now.Sub(s.mu.covered), now.Sub(status.Newest.Time.Time())), 0)
+	if status.Failure != "" { // metadata changes and other nodes' records may be unsaved too
 		status.Lost = max(status.Lost, now.Sub(status.FailingSince))
 	}
 	return status
 }
 
-// lostRecords counts the offsets above the cut in the partitions that this node leads. Of a partition that it has begun to
-// lead since the last report, only what was written since is known.
+// lostRecords counts the committed offsets above the newest point's cut, in the covered partitions that this node
+// leads. For a partition whose leadership began after the last report, the cut is unknown, and only the current leader
+// epoch counts.
 func (s *Service) lostRecords(image *meta.Image) (lost int64) {
 	s.mu.Lock()
 	cuts := s.mu.cuts
 	s.mu.Unlock()
 	for p := range s.Relay.Partitions.All() {
-		state, topic := p.State(), image.Topics.ByID(p.TopicID())
+		state := p.State()
+		topic := image.Topics.ByID(p.TopicID())
 		if !state.Leading || topic == nil || coverageOf(p.Values(), topic) != point.Covered {
 			continue
 		}
@@ -89,24 +99,26 @@ func (s *Service) lostRecords(image *meta.Image) (lost int64) {
 	return lost
 }
 
-// takeReport notes what the controller has told after a round.
-func (s *Service) takeReport(r *request) {
+// applyReport stores the outcome of a round from the controller's stepReport request.
+func (s *Service) applyReport(r *request) {
 	cuts := make(map[partitionID]model.Offset, len(r.tasks))
 	for _, t := range r.tasks {
 		cuts[t.partitionID] = t.to
 	}
 	s.update(func(status *Status) {
-		status.Failure, status.FailingSince = r.failure, time.Time{}
+		status.Failure = r.failure
+		status.FailingSince = time.Time{}
 		if r.failure != "" {
 			status.FailingSince = time.Now().Add(-r.failingFor)
 		}
-		if len(cuts) > 0 { // none: the controller could not read the newest point
+		if len(cuts) > 0 { // keep the old cuts if the controller could not read the newest point
 			s.mu.cuts = cuts
 		}
 	})
-	s.Status() // notes if nothing is lost
+	s.Status() // called for its side effect of updating s.mu.covered
 }
 
+// update calls change while holding s.mu.
 func (s *Service) update(change func(*Status)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,34 +19,37 @@ import (
 // of a partition with more objects is read several times.
 const groupKeysMax = 16 << 10
 
-// sweep is one pass over the folders. It deletes what the rules allow for one horizon, and leaves all that it does not
-// understand.
+// sweep is one garbage collection pass over the cluster's folders. It deletes the objects that neither the horizon nor
+// any later metadata image can need (see package rules). Objects with unrecognized keys are kept.
 type sweep struct {
 	store   func(folder string) objstore.Store
 	bucket  *tier.Bucket
 	horizon *meta.Image
-	// oldest is the point that the horizon is of, or nil. fence, if not nil, has to succeed before anything is deleted.
+	// oldest is the oldest kept restore point, whose image is the horizon. It is nil if the cluster has no points.
 	oldest *point.Point
-	fence  func(context.Context) error
-	// needed collects the groups of keys that their manifests name whole, and earlier has those of the last sweep. A partition
-	// in which nothing has changed is recognized by that, and costs no request but its share of the listing.
-	needed, earlier map[groupDigest]bool
-	deleted         func(objects, bytes int64)
+	// fence, if not nil, must succeed before the first deletion; see sweeper.fence.
+	fence func(context.Context) error
+	// needed collects the digests of the groups of keys that contain no garbage, and neededBefore is the same set from
+	// the previous sweep. If a group's digest is unchanged, its manifest is not read again.
+	needed, neededBefore map[groupDigest]bool
+	deleted              func(objects, bytes int64) // called after each deletion, for the statistics
 
-	folder string
-	// doomed has the objects of folder that are to be deleted.
-	doomed []objstore.Entry
-	// unread is why a manifest could not be read. The sweep goes on with the other partitions.
-	unread error
+	folder string // the folder that is being swept
+	// toDelete collects the objects for the next delete request.
+	toDelete []objstore.Entry
+	// manifestErr is the first error in reading a manifest. The sweep skips that partition and continues.
+	manifestErr error
 }
 
+// groupDigest is a hash of a manifest's key and of a group of keys that were listed for the same partition.
 type groupDigest [16]byte
 
-// run sweeps each folder. Points go first, so that no restore chooses one whose objects are going.
+// run sweeps each folder. Points are deleted first, so that a restore cannot choose a point whose objects are being
+// deleted.
 func (s *sweep) run(ctx context.Context) error {
 	var errs []error
 	for _, s.folder = range rules.Folders(s.horizon) {
-		s.doomed = nil
+		s.toDelete = nil
 		err := s.sweepRounds(ctx, point.PointsPrefix(s.folder))
 		if err == nil {
 			err = s.sweepRounds(ctx, point.TailsPrefix(s.folder))
@@ -58,10 +61,10 @@ func (s *sweep) run(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("sweep %s: %w", s.folder, err))
 		}
 	}
-	return cmp.Or(cmp.Or(errs...), s.unread)
+	return cmp.Or(cmp.Or(errs...), s.manifestErr)
 }
 
-// sweepRounds deletes the points or the tail objects that are not the oldest point's, and no later one's.
+// sweepRounds deletes the points or tail objects under prefix that neither the oldest kept point nor a later point needs.
 func (s *sweep) sweepRounds(ctx context.Context, prefix string) error {
 	kept := make(map[string]bool)
 	hasPoints := s.oldest != nil && s.oldest.Folder == s.folder
@@ -71,7 +74,8 @@ func (s *sweep) sweepRounds(ctx context.Context, prefix string) error {
 			kept[t.Key] = true
 		}
 	}
-	newestGoes := !hasPoints && prefix == point.PointsPrefix(s.folder)
+	// If the folder keeps no points, the object that refers to its newest point is deleted with them.
+	deleteNewest := !hasPoints && prefix == point.PointsPrefix(s.folder)
 	for entry, err := range s.store(s.folder).List(ctx, prefix) {
 		if err != nil {
 			return err
@@ -80,8 +84,9 @@ func (s *sweep) sweepRounds(ctx context.Context, prefix string) error {
 		if !ok || kept[entry.Key] || !rules.RoundSettled(s.horizon, name.Folder, name.Generation) {
 			continue
 		}
-		if newestGoes {
-			s.doomed, newestGoes = append(s.doomed, objstore.Entry{Key: point.NewestKey(s.folder)}), false
+		if deleteNewest {
+			s.toDelete = append(s.toDelete, objstore.Entry{Key: point.NewestKey(s.folder)})
+			deleteNewest = false
 		}
 		if err := s.delete(ctx, entry); err != nil {
 			return err
@@ -90,11 +95,11 @@ func (s *sweep) sweepRounds(ctx context.Context, prefix string) error {
 	return s.flush(ctx)
 }
 
-// sweepLogs deletes the settled objects of remote logs that the horizon's manifests do not name. A listing has the keys of
-// a partition together.
+// sweepLogs deletes the data objects and manifests that can no longer be committed, and that the horizon's manifests do
+// not refer to. A partition's keys are adjacent in the listing, so they are processed in groups.
 func (s *sweep) sweepLogs(ctx context.Context) error {
 	var group []objstore.Entry
-	var of rules.LogObject
+	var first rules.LogObject
 	for entry, err := range s.store(s.folder).List(ctx, s.folder+"/logs/") {
 		if err != nil {
 			return err
@@ -107,52 +112,54 @@ func (s *sweep) sweepLogs(ctx context.Context) error {
 		if !ok || !rules.Settled(s.horizon, o) {
 			continue
 		}
-		if o.Topic != of.Topic || o.Partition != of.Partition || len(group) == groupKeysMax {
-			if err := s.sweepGroup(ctx, rules.RemoteLog(s.horizon, of), group); err != nil {
+		if o.Topic != first.Topic || o.Partition != first.Partition || len(group) == groupKeysMax {
+			if err := s.sweepGroup(ctx, rules.RemoteLog(s.horizon, first), group); err != nil {
 				return err
 			}
-			group, of = group[:0], o
+			group = group[:0]
+			first = o
 		}
 		group = append(group, entry)
 	}
-	if err := s.sweepGroup(ctx, rules.RemoteLog(s.horizon, of), group); err != nil {
+	if err := s.sweepGroup(ctx, rules.RemoteLog(s.horizon, first), group); err != nil {
 		return err
 	}
 	return s.flush(ctx)
 }
 
-// sweepGroup deletes those of a partition's settled objects that its remote log does not need.
+// sweepGroup deletes the objects in group that the remote log does not refer to. All objects in group must belong to
+// the log's partition, and must satisfy rules.Settled.
 func (s *sweep) sweepGroup(ctx context.Context, log *model.RemoteLog, group []objstore.Entry) error {
 	if len(group) == 0 || !log.Exists() {
 		return s.delete(ctx, group...)
 	}
-	if digest := digestGroup(log, group); s.earlier[digest] {
+	if digest := digestGroup(log, group); s.neededBefore[digest] {
 		s.needed[digest] = true
 		return nil
 	}
-	unnamed := make(map[string]bool, len(group))
+	unreferenced := make(map[string]bool, len(group))
 	for _, entry := range group {
-		unnamed[entry.Key] = true
+		unreferenced[entry.Key] = true
 	}
 	for key, err := range s.bucket.Keys(ctx, log) {
 		if err != nil {
-			s.unread = cmp.Or(s.unread, fmt.Errorf("read a manifest: %w", err))
+			s.manifestErr = cmp.Or(s.manifestErr, fmt.Errorf("read a manifest: %w", err))
 			return ctx.Err()
 		}
-		delete(unnamed, key)
-		if len(unnamed) == 0 {
+		delete(unreferenced, key)
+		if len(unreferenced) == 0 {
 			break
 		}
 	}
 	for _, entry := range group {
-		if !unnamed[entry.Key] {
+		if !unreferenced[entry.Key] {
 			continue
 		}
 		if err := s.delete(ctx, entry); err != nil {
 			return err
 		}
 	}
-	s.needed[digestGroup(log, slices.DeleteFunc(group, func(e objstore.Entry) bool { return unnamed[e.Key] }))] = true
+	s.needed[digestGroup(log, slices.DeleteFunc(group, func(e objstore.Entry) bool { return unreferenced[e.Key] }))] = true
 	return nil
 }
 
@@ -165,17 +172,18 @@ func digestGroup(log *model.RemoteLog, group []objstore.Entry) groupDigest {
 	return groupDigest(h.Sum(nil))
 }
 
-// delete deletes objects as soon as there are enough for a request.
+// delete queues objects for deletion, and flushes the queue once it fills a request.
 func (s *sweep) delete(ctx context.Context, entries ...objstore.Entry) error {
-	s.doomed = append(s.doomed, entries...)
-	if len(s.doomed) < objstore.PageKeys {
+	s.toDelete = append(s.toDelete, entries...)
+	if len(s.toDelete) < objstore.PageKeys {
 		return nil
 	}
 	return s.flush(ctx)
 }
 
+// flush deletes the queued objects.
 func (s *sweep) flush(ctx context.Context) error {
-	if len(s.doomed) == 0 {
+	if len(s.toDelete) == 0 {
 		return nil
 	}
 	if s.fence != nil {
@@ -184,14 +192,16 @@ func (s *sweep) flush(ctx context.Context) error {
 		}
 		s.fence = nil
 	}
-	keys, bytes := make([]string, len(s.doomed)), int64(0)
-	for i, entry := range s.doomed {
-		keys[i], bytes = entry.Key, bytes+entry.Size
+	keys := make([]string, len(s.toDelete))
+	bytes := int64(0)
+	for i, entry := range s.toDelete {
+		keys[i] = entry.Key
+		bytes += entry.Size
 	}
 	if err := s.store(s.folder).Delete(ctx, keys); err != nil {
 		return err
 	}
 	s.deleted(int64(len(keys)), bytes)
-	s.doomed = s.doomed[:0]
+	s.toDelete = s.toDelete[:0]
 	return nil
 }

@@ -129,7 +129,7 @@ func TestSweepOfAPartitionWithMoreKeysThanItHolds(t *testing.T) {
 		return memstore.None
 	})
 	for _, want := range []int{2, 1, 0} { // two groups, then one, then nothing new
-		reads, f.sweep.earlier, f.sweep.needed = 0, f.sweep.needed, make(map[groupDigest]bool)
+		reads, f.sweep.neededBefore, f.sweep.needed = 0, f.sweep.needed, make(map[groupDigest]bool)
 		require.NoError(t, f.sweep.run(t.Context()))
 		if reads > want {
 			t.Errorf("the manifest was read %d times, want %d", reads, want)

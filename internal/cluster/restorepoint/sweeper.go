@@ -11,12 +11,12 @@ import (
 // sweepCheckMax bounds the time until a new controller sweeps, and until a failed sweep is repeated.
 const sweepCheckMax = 5 * time.Minute
 
-// sweeper is the state of the goroutine that sweeps.
+// sweeper is the state of the goroutine that periodically deletes unneeded objects from the store.
 type sweeper struct {
 	*Service
-	// earlier is an image from the last sweep. It is the horizon of a cluster without restore points, so that readers with
-	// older metadata have time to finish.
-	earlier *meta.Image
+	// previousImage is the image at the time of the previous sweep. A cluster without restore points uses it as the
+	// horizon, so that readers with older metadata have one sweep interval to finish.
+	previousImage *meta.Image
 	// needed is sweep.needed of the last sweep.
 	needed map[groupDigest]bool
 }
@@ -24,28 +24,32 @@ type sweeper struct {
 func (s *sweeper) loop(ctx context.Context) {
 	var swept time.Time
 	for ctx.Err() == nil {
-		d := s.dutyIn(s.Relay.Image())
-		if !d.active {
-			s.earlier, s.needed = nil, nil
+		sched := s.scheduleIn(s.Relay.Image())
+		if !sched.active {
+			s.previousImage = nil
+			s.needed = nil
 		}
-		if began := time.Now(); d.active && began.Sub(swept) >= d.SweepInterval {
-			if done, err := s.sweepOnce(ctx, d); ctx.Err() == nil && (done || err != nil) {
-				s.note(began, err)
+		if began := time.Now(); sched.active && began.Sub(swept) >= sched.SweepInterval {
+			done, err := s.sweepOnce(ctx, sched)
+			attempted := done || err != nil
+			if ctx.Err() == nil && attempted {
+				s.recordOutcome(began, err)
 				if err == nil {
 					swept = began
 				}
 			}
 		}
-		wait := d.SweepInterval
+		wait := sched.SweepInterval
 		if due := wait - time.Since(swept); due > 0 {
 			wait = due
 		}
-		s.pause(ctx, d, min(max(wait, intervalMin), sweepCheckMax))
+		s.pause(ctx, sched, min(max(wait, intervalMin), sweepCheckMax))
 	}
 }
 
-// sweepOnce sweeps by the present horizon. done is false if there is none yet.
-func (s *sweeper) sweepOnce(ctx context.Context, d duty) (done bool, err error) {
+// sweepOnce determines the horizon, and runs one sweep. It returns false, nil if the cluster is not ready for a sweep:
+// it has no folder, is being restored, or waits for its first point.
+func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err error) {
 	image := s.Relay.Image()
 	if image.Bucket.ID == "" || image.Bucket.Restoring() {
 		return false, nil
@@ -53,30 +57,31 @@ func (s *sweeper) sweepOnce(ctx context.Context, d duty) (done bool, err error) 
 	if _, err := s.Folder(ctx); err != nil {
 		return false, err
 	}
-	run := sweep{store: s.Store, bucket: s.Bucket, earlier: s.needed, needed: make(map[groupDigest]bool), deleted: s.count}
-	switch earlier := s.earlier; {
+	run := sweep{store: s.Store, bucket: s.Bucket, neededBefore: s.needed, needed: make(map[groupDigest]bool), deleted: s.count}
+	switch earlier := s.previousImage; {
 	case image.Bucket.Oldest.Key != "":
-		s.earlier = nil
+		s.previousImage = nil
 		if run.oldest, err = point.Read(ctx, s.Store(image.Bucket.ID), image.Bucket.Oldest.Key); err != nil {
 			return false, err
 		}
 		run.horizon = run.oldest.Image
-	case d.LagMax > 0:
+	case sched.LagMax > 0:
 		return false, nil // the first point is still to come
 	default:
-		s.earlier = image
+		s.previousImage = image
 		if earlier == nil {
 			return true, nil
 		}
-		run.horizon, run.fence = earlier, s.fence
+		run.horizon = earlier
+		run.fence = s.fence
 	}
 	err = run.run(ctx)
 	s.needed = run.needed
 	return true, err
 }
 
-// fence makes sure that no restore point exists, and that none is committed whose round has already begun. It might name
-// what the horizon no longer needs.
+// fence checks that no restore point exists, and raises the bucket's generation so that a round in progress cannot
+// commit. That round's point could refer to objects that the sweep is about to delete.
 func (s *sweeper) fence(ctx context.Context) error {
 	bucket := s.Relay.Image().Bucket
 	if bucket.Newest.Key != "" || bucket.Restoring() {
@@ -92,15 +97,17 @@ func (s *sweeper) count(objects, bytes int64) {
 	})
 }
 
-// note puts the end of a sweep into the status, and logs the first failure in a row.
-func (s *sweeper) note(began time.Time, err error) {
+// recordOutcome updates the status after a sweep, and logs when sweeps start or stop failing.
+func (s *sweeper) recordOutcome(began time.Time, err error) {
 	var failed bool
 	s.update(func(status *Status) {
 		sweep := &status.Sweep
 		failed = sweep.Failure != ""
 		if err == nil {
 			sweep.Completed++
-			sweep.Finished, sweep.Failure, sweep.FailingSince = time.Now(), "", time.Time{}
+			sweep.Finished = time.Now()
+			sweep.Failure = ""
+			sweep.FailingSince = time.Time{}
 			return
 		}
 		sweep.Failed++

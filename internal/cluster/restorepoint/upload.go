@@ -13,23 +13,30 @@ import (
 )
 
 const (
-	// objectBytes is the size at which a tail object is written. A node has two in memory, and a copy of the one that it sends.
+	// objectBytes is the size at which a tail object is uploaded. A node holds two open objects in memory, and a copy
+	// of the object that it is uploading.
 	objectBytes = 4 << 20
-	// pieceBytes is how much of a log is read at a time, and smallBytes the size below which a round's part of a tail is small.
+	// pieceBytes is the size of one read from a log.
 	pieceBytes = 1 << 20
+	// smallBytes is the size below which a partition's new records go into an object for small pieces; see point.Tail.
 	smallBytes = 64 << 10
-	// uploadTimeout bounds a node's uploads in one round. The next round goes on from there.
+	// uploadTimeout limits a node's uploads in one round. The next round resumes after the last uploaded object.
 	uploadTimeout = 2 * time.Minute
 )
 
-// The two ways in which compaction spoils a tail. A later cut ends the first, and the copier the second.
+// Compaction can make a tail unusable in two ways.
 var (
-	errCleanedPastCut = errors.New("compaction may have removed records because of later ones than the cut")
-	errTombstonesGone = errors.New("compaction has removed tombstones that the store has not got, so the log has to be copied anew first")
+	// errCleanedPastCut: with the cut at 520, the cleaner may have removed offset 510 because offset 525 has the same
+	// key. A restore would then have neither value. A later round, with a later cut, succeeds.
+	errCleanedPastCut = errors.New("compaction may have removed records that were superseded after the restore point's cut")
+	// errTombstonesGone: a restore would bring deleted keys back. Rounds fail until the copier has rewritten the remote
+	// log.
+	errTombstonesGone = errors.New("compaction has removed tombstones before they were uploaded, so the log must first be copied again")
 )
 
-// uploader writes the tail objects of one node and round. All pieces of a partition go into objects of one kind, which are
-// written in order. So whatever fails, the objects that were written continue each tail without a hole.
+// uploader writes one node's tail objects in one round. A partition's pieces go either all into small-piece objects or
+// all into large-piece objects, and the objects of each kind are written in order. So after any failure, the written
+// objects extend each tail without a gap.
 type uploader struct {
 	*Service
 	name         point.Name
@@ -40,12 +47,13 @@ type uploader struct {
 
 // openObject is a tail object that is being filled.
 type openObject struct {
-	writer   point.TailWriter
-	advances []advance
+	writer     point.TailWriter
+	extensions []tailExtension
 }
 
-// uploadTails uploads [from, to) of each task. It goes on after a partition that fails, but not after the store has.
-func (s *Service) uploadTails(ctx context.Context, r *request) (a answer) {
+// uploadTails uploads [from, to) of each task. It skips a partition that cannot be read, and stops at the first error
+// of the store.
+func (s *Service) uploadTails(ctx context.Context, r *request) (resp response) {
 	ctx, cancel := context.WithTimeout(ctx, uploadTimeout)
 	defer cancel()
 	u := uploader{Service: s, name: r.name, buffer: make([]byte, pieceBytes)}
@@ -54,15 +62,16 @@ func (s *Service) uploadTails(ctx context.Context, r *request) (a answer) {
 		for t, first := r.tasks[i], true; t.from < t.to && err == nil; first = false {
 			piece, epoch, readErr := u.read(ctx, &t)
 			if readErr != nil {
-				a.fail(readErr)
+				resp.fail(readErr)
 				break
 			}
 			object := &u.large
 			if first && piece.End == t.to && len(piece.Batches) < smallBytes {
 				object = &u.small
 			}
-			object.add(piece, advance{task: i, end: piece.End, epoch: epoch})
-			t.from, err = piece.End, u.flush(ctx, object, objectBytes)
+			object.add(piece, tailExtension{task: i, end: piece.End, epoch: epoch})
+			t.from = piece.End
+			err = u.flush(ctx, object, objectBytes)
 		}
 	}
 	for _, object := range []*openObject{&u.large, &u.small} {
@@ -70,20 +79,20 @@ func (s *Service) uploadTails(ctx context.Context, r *request) (a answer) {
 			err = u.flush(ctx, object, 1)
 		}
 	}
-	a.fail(err)
-	a.uploads = u.written
-	return a
+	resp.fail(err)
+	resp.uploads = u.written
+	return resp
 }
 
-func (o *openObject) add(piece point.Piece, to advance) {
+func (o *openObject) add(piece point.Piece, to tailExtension) {
 	o.writer.Add(piece)
-	if n := len(o.advances); n > 0 && o.advances[n-1].task == to.task {
-		o.advances = o.advances[:n-1]
+	if n := len(o.extensions); n > 0 && o.extensions[n-1].task == to.task {
+		o.extensions = o.extensions[:n-1]
 	}
-	o.advances = append(o.advances, to)
+	o.extensions = append(o.extensions, to)
 }
 
-// flush writes an object if it has at least the given size.
+// flush uploads an open object if it has at least the given size.
 func (u *uploader) flush(ctx context.Context, o *openObject, bytes int) error {
 	if o.writer.Size() < bytes {
 		return nil
@@ -93,20 +102,20 @@ func (u *uploader) flush(ctx context.Context, o *openObject, bytes int) error {
 	if err := u.Store(u.name.Folder).Put(ctx, key, data); err != nil {
 		return fmt.Errorf("upload the newest records: %w", err)
 	}
-	u.written = append(u.written, upload{key: key, bytes: int64(len(data)), small: o == &u.small, advances: o.advances})
-	o.advances = nil
+	u.written = append(u.written, upload{key: key, bytes: int64(len(data)), small: o == &u.small, extensions: o.extensions})
+	o.extensions = nil
 	return nil
 }
 
-// read returns the next piece of a task, and the leader epoch of its last offset. Records that have left the disk since the
-// round's image come from the store.
+// read returns a task's next piece, and the leader epoch of the piece's last offset. Records that local retention has
+// deleted since the round began are read from the remote log.
 func (u *uploader) read(ctx context.Context, t *task) (piece point.Piece, epoch model.LeaderEpoch, err error) {
 	err = u.onPartition(t, func(p *partition.Partition) error {
 		result, err := p.ReadWait(ctx, partition.Read{
 			From: t.from, MaxBytes: pieceBytes, MinOneBatch: true, Epoch: t.leaderEpoch, LastEpoch: model.NoLeaderEpoch, Buffer: u.buffer,
 		})
 		if err == nil {
-			err = p.CheckLeader(t.leaderEpoch) // still: a follower's log may get other records
+			err = p.CheckLeader(t.leaderEpoch) // check again: a follower's log may have been truncated during the read
 		}
 		if err != nil {
 			return err
@@ -115,21 +124,24 @@ func (u *uploader) read(ctx context.Context, t *task) (piece point.Piece, epoch 
 		if piece, epoch, whole, err = pieceOf(t, result.Batches); err != nil || whole {
 			return err
 		}
+		// Compaction has left gaps in the piece. Check that the removed records are not needed.
 		switch {
 		case p.SealedEnd() > t.to:
 			return errCleanedPastCut
 		case p.LacksTombstonesFrom(t.from):
 			return errTombstonesGone
 		}
-		epoch = max(p.LocalEpochAt(piece.End-1), epoch, 0) // the last batch may be gone
+		epoch = max(p.LocalEpochAt(piece.End-1), epoch, 0) // compaction may have removed the last batch
 		return nil
 	})
 	return piece, epoch, err
 }
 
-// pieceOf returns the batches below a task's cut, and the epoch of the last. whole is set if no offset lacks its record.
+// pieceOf returns a piece with the batches below t.to, and the leader epoch of the last of those batches. whole is
+// false if compaction has removed any record in the piece's range.
 func pieceOf(t *task, batches []byte) (piece point.Piece, epoch model.LeaderEpoch, whole bool, err error) {
-	piece, whole = point.Piece{Topic: t.topic, Partition: t.partition, From: t.from, End: t.from}, true
+	piece = point.Piece{Topic: t.topic, Partition: t.partition, From: t.from, End: t.from}
+	whole = true
 	for rest := batches; len(rest) > 0 && piece.End < t.to; {
 		b, after, err := record.Split(rest)
 		if err == nil {
@@ -139,16 +151,21 @@ func pieceOf(t *task, batches []byte) (piece point.Piece, epoch model.LeaderEpoc
 		case err != nil:
 			return piece, epoch, false, err
 		case b.BaseOffset() >= t.to:
-			piece.End, whole = t.to, false
+			piece.End = t.to
+			whole = false
 		case b.NextOffset() > t.to:
 			return piece, epoch, false, fmt.Errorf("the cut %d lies within a batch", t.to)
 		default:
 			whole = whole && b.BaseOffset() <= piece.End && b.Count() > b.LastOffsetDelta()
-			piece.End, piece.Batches, epoch, rest = b.NextOffset(), batches[:len(batches)-len(after)], b.LeaderEpoch(), after
+			piece.End = b.NextOffset()
+			piece.Batches = batches[:len(batches)-len(after)]
+			epoch = b.LeaderEpoch()
+			rest = after
 		}
 	}
 	if len(batches) == 0 {
-		piece.End, whole = t.to, false
+		piece.End = t.to
+		whole = false
 	}
 	return piece, epoch, whole, nil
 }

@@ -11,49 +11,51 @@ import (
 )
 
 const (
-	// controllerTimeout bounds the wait for an answer of the controller.
+	// controllerTimeout limits the wait for the controller's response.
 	controllerTimeout = 10 * time.Second
-	// commitChangesMax is how many remote logs one command has at most. They take some hundred kilobytes.
+	// commitChangesMax limits the changes in one CommitRemoteLogs command, and so its size to a few hundred kilobytes.
 	commitChangesMax = 1000
-	// After a command the next one waits commitPausePerJob for each job under way, up to commitPauseMax. So many partitions
-	// share few entries of the metadata log, and a single one is not held up.
-	commitPausePerJob, commitPauseMax = time.Millisecond, 250 * time.Millisecond
+	// Between two commands, commitLoop pauses for commitPausePerJob per running job, up to commitPauseMax. So many busy
+	// partitions share few metadata log entries, while a single partition is hardly delayed.
+	commitPausePerJob = time.Millisecond
+	commitPauseMax    = 250 * time.Millisecond
 )
 
-// commit is a change that waits for the next command.
-type commit struct {
-	change   controller.RemoteLogChange
-	answered chan error // capacity 1
+// commitRequest is a change of a remote log that is queued for the next CommitRemoteLogs command.
+type commitRequest struct {
+	change controller.RemoteLogChange
+	done   chan error // receives the command's error or nil; capacity 1
 }
 
-// commit has a job's remote log committed. The answer does not tell whether it was; the partition's state does.
+// commit submits a job's new remote log to the controller. The outcome is read from the partition's state, because the
+// controller skips stale changes without an error, and a command that timed out may still have been committed.
 func (c *Copier) commit(ctx context.Context, j *job) error {
 	p := j.partition
-	request := &commit{
-		change:   controller.RemoteLogChange{Topic: p.TopicID(), Partition: p.Name().Partition, LeaderEpoch: j.epoch, Log: *j.next},
-		answered: make(chan error, 1),
+	request := &commitRequest{
+		change: controller.RemoteLogChange{Topic: p.TopicID(), Partition: p.Name().Partition, LeaderEpoch: j.epoch, Log: *j.next},
+		done:   make(chan error, 1),
 	}
 	select {
 	case c.commits <- request:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	err := <-request.answered
+	err := <-request.done
 	switch state := p.State(); {
 	case state.Remote.Generation >= j.next.Generation && state.Remote.Manifest == j.next.Manifest:
 		return nil
 	case state.Remote.Generation >= j.next.Generation, state.LeaderEpoch != j.epoch, !c.isOpen(p):
 		return errObsolete
 	case err == nil:
-		err = errors.New("the controller has refused it")
+		err = errors.New("the controller rejected the change")
 	}
 	return fmt.Errorf("commit the copy in the metadata: %w", err)
 }
 
-// commitLoop sends the changes that wait, many in one command, until ctx ends.
+// commitLoop batches the queued changes into commands to the controller, until ctx ends.
 func (c *Copier) commitLoop(ctx context.Context) {
 	for {
-		var waiting []*commit
+		var waiting []*commitRequest
 		select {
 		case first := <-c.commits:
 			waiting = append(waiting, first)
@@ -70,12 +72,12 @@ func (c *Copier) commitLoop(ctx context.Context) {
 		}
 		c.submit(ctx, waiting)
 		if len(waiting) < commitChangesMax {
-			_ = retry.Sleep(ctx, min(time.Duration(c.working.Load())*commitPausePerJob, commitPauseMax))
+			_ = retry.Sleep(ctx, min(time.Duration(c.runningJobs.Load())*commitPausePerJob, commitPauseMax))
 		}
 	}
 }
 
-func (c *Copier) submit(ctx context.Context, waiting []*commit) {
+func (c *Copier) submit(ctx context.Context, waiting []*commitRequest) {
 	command := controller.CommitRemoteLogs{Node: c.options.Node}
 	for _, w := range waiting {
 		command.Changes = append(command.Changes, w.change)
@@ -84,11 +86,11 @@ func (c *Copier) submit(ctx context.Context, waiting []*commit) {
 	defer cancel()
 	_, err := c.options.Metadata.Submit(ctx, command)
 	for _, w := range waiting {
-		w.answered <- err
+		w.done <- err
 	}
 }
 
-// confirmMetadata returns when this node has applied all that was committed before the call.
+// confirmMetadata waits until this node has applied all metadata that was committed before the call.
 func (c *Copier) confirmMetadata(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
 	defer cancel()

@@ -21,14 +21,15 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// After it has looked at partitions with new records, the copier pauses for watchPause, and watchPausePerPartition for each
-// of them. A partition reports only one change meanwhile, so an append costs next to nothing.
+// After checking the partitions with new records, the copier ignores appends for watchPause, plus
+// watchPausePerPartition for each checked partition. A partition signals only its first change during the pause, which
+// keeps appends cheap.
 const (
 	watchPause             = 50 * time.Millisecond
 	watchPausePerPartition = 200 * time.Microsecond
 )
 
-// Options has what a Copier needs.
+// Options configures a Copier.
 type Options struct {
 	Node       model.NodeID
 	Partitions *partition.Set
@@ -39,7 +40,7 @@ type Options struct {
 	Static map[string]string
 	// RetentionInterval is log.retention.check.interval.ms.
 	RetentionInterval time.Duration
-	// MemoryBytes limits the objects that are held at once, but one always is. 0 is no limit.
+	// MemoryBytes limits the memory of concurrent uploads; one upload is always allowed. 0 means unlimited.
 	MemoryBytes int64
 	Logger      *slog.Logger
 }
@@ -47,16 +48,16 @@ type Options struct {
 // Copier keeps the remote logs of a node's partitions up to date. Its methods may be called concurrently.
 type Copier struct {
 	options Options
-	image   atomic.Pointer[meta.Image] // the newest that the partitions have applied
+	image   atomic.Pointer[meta.Image] // the newest image that the partitions have applied
 	values  atomic.Pointer[settings.RemoteValues]
 
-	watch   *partition.Watch
-	changed *partitionQueue // to be looked at now
-	copied  *partitionQueue // whose remote log has changed
-	turns   *semaphore.Weighted
-	quota   *partition.RateLimiter
-	commits chan *commit
-	working atomic.Int64 // plans under way
+	watch          *partition.Watch
+	checkQueue     *partitionQueue     // partitions that are due for a tiering check
+	retentionQueue *partitionQueue     // partitions that are due for local retention, because their remote log may have changed
+	uploadSlots    *semaphore.Weighted // limits concurrent uploads; see slotUnits
+	quota          *partition.RateLimiter
+	commits        chan *commitRequest
+	runningJobs    atomic.Int64 // the number of running jobs
 
 	mu struct {
 		sync.Mutex
@@ -65,42 +66,45 @@ type Copier struct {
 	}
 }
 
-// leadership is a partition that is copied or has a remote log, during one leader epoch on this node.
+// leadership is the copier's state for one partition during one leader epoch on this node. It exists for partitions
+// that are copied or have a remote log.
 type leadership struct {
 	partition *partition.Partition
 	epoch     model.LeaderEpoch
-	internal  bool
-	phase     uint32
+	internal  bool   // the topic belongs to a coordinator
+	phase     uint32 // see policy.Log.Phase
 
-	due atomic.Int64 // policy.Log.Due
-	// uploaded is the generation for which this node has last begun to write objects.
-	uploaded atomic.Int64
-	// unreadable is the generation whose manifest the store has lost or damaged, or 0.
-	unreadable atomic.Int64
-	busy       atomic.Bool // a plan is under way
+	due atomic.Int64 // see policy.Log.Due
+	// uploadGeneration is the generation of the remote log for which this leader last started to upload. While it is
+	// above the committed generation, the store may hold uncommitted objects.
+	uploadGeneration atomic.Int64
+	// unreadableGeneration is the generation whose manifest is missing or damaged, or 0.
+	unreadableGeneration atomic.Int64
+	busy                 atomic.Bool // a job is running; a leadership has at most one
 
-	// timer is used only by the goroutine that looks at partitions.
+	// timer schedules the next tiering check. Only the goroutine of Copier.Run uses it.
 	timer *time.Timer
 
-	progress // Copier.mu guards it
+	progress // guarded by Copier.mu
 }
 
-// lost reports whether the store has lost or damaged the manifest of a remote log.
-func (l *leadership) lost(remote *model.RemoteLog) bool {
-	return remote.Exists() && l.unreadable.Load() == remote.Generation
+// manifestUnreadable reports whether the manifest of a remote log is known to be missing or damaged.
+func (l *leadership) manifestUnreadable(remote *model.RemoteLog) bool {
+	return remote.Exists() && l.unreadableGeneration.Load() == remote.Generation
 }
 
 // New returns a copier. It starts nothing.
 func New(o Options) *Copier {
 	c := &Copier{
-		options: o, watch: partition.NewWatch(), changed: newPartitionQueue(), copied: newPartitionQueue(),
-		turns: semaphore.NewWeighted(turnUnits), quota: partition.NewRateLimiter(), commits: make(chan *commit),
+		options: o, watch: partition.NewWatch(), checkQueue: newPartitionQueue(), retentionQueue: newPartitionQueue(),
+		uploadSlots: semaphore.NewWeighted(slotUnits), quota: partition.NewRateLimiter(), commits: make(chan *commitRequest),
 	}
 	c.mu.led = make(map[*partition.Partition]*leadership)
 	return c
 }
 
-// Apply tells the copier of metadata that the partitions have applied. It does not block.
+// Apply schedules a check of the partitions that a metadata change affects. It must be called after the partitions have
+// applied the image. It does not block.
 func (c *Copier) Apply(delta meta.Delta, image *meta.Image) {
 	previous := c.image.Load()
 	all := previous == nil || previous.Version != image.Version || len(delta.Brokers) > 0 ||
@@ -135,21 +139,21 @@ func (c *Copier) Apply(delta meta.Delta, image *meta.Image) {
 	}
 }
 
-// enqueue has a partition looked at. p is nil if it is not on this node.
+// enqueue schedules a partition for the next tiering check and for local retention. p is nil if this node has no replica.
 func (c *Copier) enqueue(p *partition.Partition) {
 	if p == nil {
 		return
 	}
 	state := p.State()
 	if state.Leading {
-		c.changed.add(p)
+		c.checkQueue.add(p)
 	}
 	if state.Remote.Exists() {
-		c.copied.add(p)
+		c.retentionQueue.add(p)
 	}
 }
 
-// Run copies until ctx ends. Apply has been called before.
+// Run copies partitions and applies retention until ctx ends. Apply must have been called at least once.
 func (c *Copier) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -160,16 +164,17 @@ func (c *Copier) Run(ctx context.Context) error {
 	var paused <-chan time.Time
 	for watched := c.watch.C(); ; {
 		select {
-		case <-c.changed.wake:
-			for _, p := range c.changed.take() {
-				c.look(ctx, p, &running)
+		case <-c.checkQueue.wake:
+			for _, p := range c.checkQueue.take() {
+				c.checkPartition(ctx, p, &running)
 			}
 		case <-watched:
 			reported = c.watch.Changed(reported)
 			for _, p := range reported {
-				c.look(ctx, p, &running)
+				c.checkPartition(ctx, p, &running)
 			}
-			watched, paused = nil, time.After(watchPause+time.Duration(len(reported))*watchPausePerPartition)
+			watched = nil
+			paused = time.After(watchPause + time.Duration(len(reported))*watchPausePerPartition)
 		case <-paused:
 			watched = c.watch.C()
 		case <-ctx.Done():
@@ -181,18 +186,19 @@ func (c *Copier) Run(ctx context.Context) error {
 	}
 }
 
-// look starts the plan that a partition's state calls for, unless one is under way.
-func (c *Copier) look(ctx context.Context, p *partition.Partition, running *sync.WaitGroup) {
+// checkPartition is the tiering check: it asks policy.Decide what a partition needs, and starts a job or sets a timer.
+// It does nothing while the partition has a running job.
+func (c *Copier) checkPartition(ctx context.Context, p *partition.Partition, running *sync.WaitGroup) {
 	l := c.track(p)
 	if l == nil || l.busy.Load() || ctx.Err() != nil {
 		return
 	}
 	p.Watch(c.watch)
 	removed := p.RemovedTombstones()
-	s, log, err := c.state(l)
+	s, log, err := c.policyInputs(l)
 	if err != nil {
-		if !ended(err) {
-			c.noteFailure(l, err) // the next check of retention looks again
+		if !leadershipEnded(err) {
+			c.noteFailure(l, err) // localRetentionLoop schedules another check
 		}
 		return
 	}
@@ -203,23 +209,26 @@ func (c *Copier) look(ctx context.Context, p *partition.Partition, running *sync
 		return
 	}
 	l.busy.Store(true)
-	c.working.Add(1)
+	c.runningJobs.Add(1)
 	running.Go(func() {
-		c.carryOut(ctx, &job{leadership: l, plan: plan, base: log.Remote, at: plan.From, removed: removed})
-		c.working.Add(-1)
+		c.runJob(ctx, &job{leadership: l, plan: plan, base: log.Remote, uploadedTo: plan.From, removed: removed})
+		c.runningJobs.Add(-1)
 		l.busy.Store(false)
-		c.changed.add(p)
+		c.checkQueue.add(p)
 	})
 }
 
-// track returns the current leadership of a partition, or nil if the copier has nothing to do with it.
+// track creates, replaces or removes a partition's leadership to match the partition's state, and returns the
+// leadership. It returns nil if this node does not lead the partition, or the partition needs no tiering.
 func (c *Copier) track(p *partition.Partition) *leadership {
-	image, state := c.image.Load(), p.State()
+	image := c.image.Load()
+	state := p.State()
 	topic := image.Topics.ByID(p.TopicID())
 	tracked := state.Leading && topic != nil && image.Version.HasRemoteLogs() && c.isOpen(p)
 	l := c.leadershipOf(p)
-	if l != nil && (!tracked || l.epoch != state.LeaderEpoch) {
-		c.forget(l)
+	current := l != nil && tracked && l.epoch == state.LeaderEpoch
+	if l != nil && !current {
+		c.untrack(l)
 		l = nil
 	}
 	if !tracked {
@@ -237,8 +246,8 @@ func (c *Copier) track(p *partition.Partition) *leadership {
 		c.mu.Lock()
 		c.mu.led[p] = l
 		c.mu.Unlock()
-	case l != nil && !needed && !l.busy.Load() && l.uploaded.Load() <= state.Remote.Generation:
-		c.forget(l)
+	case l != nil && !needed && !l.busy.Load() && l.uploadGeneration.Load() <= state.Remote.Generation:
+		c.untrack(l)
 		return nil
 	}
 	return l
@@ -248,7 +257,7 @@ func (c *Copier) isOpen(p *partition.Partition) bool {
 	return c.options.Partitions.Find(p.TopicID(), p.Name().Partition) == p
 }
 
-func (c *Copier) forget(l *leadership) {
+func (c *Copier) untrack(l *leadership) {
 	c.setTimer(l, 0)
 	l.partition.Unwatch(c.watch)
 	c.mu.Lock()
@@ -273,7 +282,7 @@ func (c *Copier) leaderships() []*leadership {
 	return all
 }
 
-// setTimer has a partition looked at again at a time; 0 is never.
+// setTimer schedules a partition's next tiering check for the time at. 0 cancels the timer.
 func (c *Copier) setTimer(l *leadership, at model.Timestamp) {
 	wait := time.Until(at.Time())
 	if l.timer != nil {
@@ -282,7 +291,7 @@ func (c *Copier) setTimer(l *leadership, at model.Timestamp) {
 	switch {
 	case at == 0:
 	case l.timer == nil:
-		l.timer = time.AfterFunc(wait, func() { c.changed.add(l.partition) })
+		l.timer = time.AfterFunc(wait, func() { c.checkQueue.add(l.partition) })
 	default:
 		l.timer.Reset(wait)
 	}
@@ -292,22 +301,24 @@ func (c *Copier) settingsOf(l *leadership) policy.Settings {
 	return policy.SettingsOf(l.partition.Values(), l.internal, c.values.Load())
 }
 
-// state returns the arguments of policy.Decide.
-func (c *Copier) state(l *leadership) (policy.Settings, policy.Log, error) {
+// policyInputs returns a partition's current settings and log state, for policy.Decide.
+func (c *Copier) policyInputs(l *leadership) (policy.Settings, policy.Log, error) {
 	s := c.settingsOf(l)
 	if !c.isOpen(l.partition) {
 		return s, policy.Log{}, partition.ErrClosed
 	}
 	log, err := l.partition.CopyState(l.epoch, s.ObjectBytes)
 	if err == nil {
-		log.Due, log.Uploaded, log.Phase = model.Offset(l.due.Load()), l.uploaded.Load() > log.Remote.Generation, l.phase
-		log.Unreadable = l.lost(log.Remote)
+		log.Due = model.Offset(l.due.Load())
+		log.Uploaded = l.uploadGeneration.Load() > log.Remote.Generation
+		log.Phase = l.phase
+		log.Unreadable = l.manifestUnreadable(log.Remote)
 	}
 	return s, log, err
 }
 
-// ended reports whether an error means that this node no longer leads the partition, or is about to stop.
-func ended(err error) bool {
+// leadershipEnded reports whether an error means that this node no longer leads the partition, or is shutting down.
+func leadershipEnded(err error) bool {
 	return errors.Is(err, partition.ErrNotLeader) || errors.Is(err, partition.ErrClosed) || errors.Is(err, storage.ErrClosed) ||
 		errors.Is(err, storage.ErrFenced) || errors.Is(err, partition.ErrOffline)
 }

@@ -1,23 +1,27 @@
-// Package tiering copies the partitions that a node leads to the object store, and removes from its disks what is there
-// (ADR 34). Package policy decides; this package carries the decisions out. It never deletes from the store.
+// Package tiering copies the partitions that a node leads to the object store, and deletes copied segments from the
+// node's disks (ADR 34). Package policy makes the decisions, and this package executes them. Deleting records from the
+// store is left to the sweep in package restorepoint.
 //
-// # A copy
+// model.RemoteLog defines the terms remote log, generation and local start.
 //
-//  1. A partition reports a change, and policy.Decide makes a plan from its state.
-//  2. Objects are uploaded, then the manifest. Crash: nothing names them; the next leader copies the same offsets again.
-//  3. The controller commits the remote log, if the leader epoch and the generation still hold. If its answer is lost, the
-//     same change is sent again until the image shows a later generation.
-//  4. Local retention has the local start committed. Crash: the segments below it are removed later.
-//  5. Every replica removes its segments below the local start.
+// # Steps of a copy
 //
-// A step that fails is retried for as long as the plan holds, and goes on from the last object that was uploaded.
+//  1. A partition signals a change. policy.Decide makes a plan from the partition's state, and a job executes the plan.
+//  2. The job uploads data objects, then the manifest. After a crash here, nothing refers to these objects, and the next
+//     leader copies the same offsets again.
+//  3. The controller commits the remote log if the leader epoch and the generation are still current. If the response is
+//     lost, the job sends the same change again until the image shows a later generation.
+//  4. Local retention commits a higher local start.
+//  5. Every replica deletes its segments below the local start. A crash only postpones the deletion.
+//
+// A failed step is retried for as long as the plan is valid. The retry resumes after the last uploaded object.
 //
 // # Goroutines
 //
-// Copier.Run owns them: one looks at partitions that have changed, and starts one for each plan; one commits the results
-// of many plans at once; one applies local retention, and one total retention where that needs the store. Plans take turns
-// object by object, so a partition with a long backlog holds up no other. Only those whose turn it is hold an object in
-// memory.
+// Copier.Run checks the changed partitions, and owns the other goroutines: one for each job, one that commits the jobs'
+// results in batches, one for local retention, and one for the part of total retention that needs the store. A job
+// takes an upload slot for one object at a time, so a long backlog does not starve other partitions. Only a job with a
+// slot holds an object in memory.
 //
-// Copier.mu is a leaf.
+// No other lock is taken while Copier.mu is held.
 package tiering

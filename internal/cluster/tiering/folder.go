@@ -15,38 +15,41 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// markerBytesMax is far more than a marker has.
+// markerBytesMax limits the download of a marker object, which contains only a cluster id.
 const markerBytesMax = 4 << 10
 
-// Folder is the cluster's own folder in the object store. The first node that needs it chooses a random name, writes the
-// marker object <name>/cluster, and then has the name committed. No node writes there before it has read the marker, so one
-// that was given another store cannot commit objects which the others do not find.
+// Folder creates and verifies the cluster's folder: the key prefix under which the cluster writes to the object store.
+//
+// The first node that needs the folder chooses a random name, writes the marker object <name>/cluster, and commits the
+// name to the metadata. Every node reads the marker before its first upload. So a node that is configured with a
+// different store cannot commit objects that the other nodes would not find.
 type Folder struct {
 	store    objstore.Store
 	image    func() *meta.Image
 	metadata partition.Metadata
 
-	verified atomic.Pointer[string]
-	turn     chan struct{} // capacity 1; held while the folder is chosen or verified
-	proposed string        // the name whose marker this node may have written
+	verified atomic.Pointer[string] // the folder's name, once this node has read the marker
+	lock     chan struct{}          // a cancellable mutex, held while the folder is chosen or verified
+	proposed string                 // the name whose marker this node may have written
 }
 
 // NewFolder returns the folder of the cluster that image describes.
 func NewFolder(store objstore.Store, image func() *meta.Image, metadata partition.Metadata) *Folder {
-	return &Folder{store: store, image: image, metadata: metadata, turn: make(chan struct{}, 1)}
+	return &Folder{store: store, image: image, metadata: metadata, lock: make(chan struct{}, 1)}
 }
 
 // MarkerKey returns the key of a folder's marker.
 func MarkerKey(id string) string { return id + "/cluster" }
 
-// ID returns meta.Bucket.ID, once this node may write there. After the first success it makes no request.
+// ID returns the folder's name (meta.Bucket.ID). It creates the folder if necessary, and verifies the marker. A
+// successful result is cached.
 func (f *Folder) ID(ctx context.Context) (string, error) {
 	if id := f.verified.Load(); id != nil {
 		return *id, nil
 	}
 	select {
-	case f.turn <- struct{}{}:
-		defer func() { <-f.turn }()
+	case f.lock <- struct{}{}:
+		defer func() { <-f.lock }()
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
@@ -67,7 +70,7 @@ func (f *Folder) ID(ctx context.Context) (string, error) {
 	return id, nil
 }
 
-// choose returns the committed name, and proposes one if there is none.
+// choose returns the folder name in the metadata. If there is none, it first writes a marker and submits a new name.
 func (f *Folder) choose(ctx context.Context) (string, error) {
 	next := f.image().Bucket
 	if next.ID != "" {
@@ -80,7 +83,8 @@ func (f *Folder) choose(ctx context.Context) (string, error) {
 	if err := f.store.Put(ctx, MarkerKey(f.proposed), f.marker()); err != nil {
 		return "", err
 	}
-	next.Generation, next.ID = next.Generation+1, f.proposed
+	next.Generation++
+	next.ID = f.proposed
 	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
 	defer cancel()
 	if _, err := f.metadata.Submit(ctx, controller.UpdateBucket{Next: next}); err != nil {
@@ -89,18 +93,19 @@ func (f *Folder) choose(ctx context.Context) (string, error) {
 	if id := f.image().Bucket.ID; id != "" {
 		return id, nil
 	}
-	return "", errors.New("the metadata has changed meanwhile")
+	return "", errors.New("the metadata was changed concurrently")
 }
 
-// marker returns the content of the marker: the cluster's id, for those who look at the bucket.
+// marker returns the content of the marker object: the cluster id, which also shows an operator whose folder this is.
 func (f *Folder) marker() []byte { return fmt.Appendf(nil, "%s\n", f.image().ClusterID) }
 
+// verify checks that this node's store contains the folder's marker, with this cluster's id.
 func (f *Folder) verify(ctx context.Context, id string) error {
 	data, err := f.store.GetAll(ctx, MarkerKey(id), markerBytesMax)
 	switch {
 	case errors.Is(err, objstore.ErrNotFound):
 		return fmt.Errorf("the object store lacks %s, so it is not the one that this cluster uses; give all nodes the same "+
-			"remote.storage.url and remote.storage.endpoint, and a directory has to be one that they share", MarkerKey(id))
+			"remote.storage.url and remote.storage.endpoint, and make sure that a file:// directory is shared by all nodes", MarkerKey(id))
 	case err != nil:
 		return fmt.Errorf("read %s: %w", MarkerKey(id), err)
 	case !bytes.Equal(data, f.marker()):

@@ -18,70 +18,80 @@ import (
 )
 
 const (
-	backoffMin, backoffMax = 20 * time.Millisecond, 5 * time.Second
-	// badReadsMax is after how many reads a manifest counts as lost. Wrong bytes may come from the network.
+	backoffMin = 20 * time.Millisecond
+	backoffMax = 5 * time.Second
+	// badReadsMax is the number of reads that must find a manifest missing or damaged before it counts as unreadable. A
+	// single bad read may be the network's fault.
 	badReadsMax = 5
-	// copiersMax limits remote.log.manager.copier.thread.pool.size. A turn takes its share of turnUnits, so that the setting
-	// can change at any time.
+	// copiersMax caps remote.log.manager.copier.thread.pool.size.
 	copiersMax = 256
-	turnUnits  = copiersMax * (copiersMax + 1)
+	// slotUnits is the capacity of Copier.uploadSlots. With n copiers an upload acquires slotUnits/n, so exactly n
+	// uploads fit, and n can change without resizing the semaphore.
+	slotUnits = copiersMax * (copiersMax + 1)
 )
 
 // errObsolete ends a job whose plan no longer fits the partition's state.
 var errObsolete = errors.New("the partition has changed meanwhile")
 
-// job is a plan under way. It keeps what it has done, so that a retry repeats only the step that has failed.
+// job is the execution of one policy.Plan. It records its progress, so that a retry repeats only the failed step.
 type job struct {
 	*leadership
 	plan policy.Plan
-	base *model.RemoteLog // from which the plan was made
+	base *model.RemoteLog // the remote log that the plan is based on
 
-	badReads int // of the manifest
+	badReads int // reads that found base's manifest missing or damaged
 	edit     *tier.Edit
-	dropped  bool         // the objects below the start are gone from edit
-	at       model.Offset // all below it is in edit
-	gap      bool         // compaction has left no batch between at and plan.To
-	objects  int
-	bytes    int64
-	removed  partition.Removed // before the plan was made, or the rewrite began
+	dropped  bool // the objects below plan.Start have been removed from edit
+	// uploadedTo is the offset at which the next object starts: [plan.From, uploadedTo) is in edit, but is not
+	// committed yet. If a job for [100, 400) fails after its object [100, 250), the retry resumes at 250.
+	uploadedTo model.Offset
+	gap        bool // compaction has left no batch in [uploadedTo, plan.To)
+	objects    int
+	bytes      int64
+	// removed is the cleaner's state from before the plan was made, or from when the rewrite began. Copier.source uses
+	// it to detect that tombstones were removed during the job.
+	removed partition.Removed
 
-	next *model.RemoteLog // ready to be committed
+	next *model.RemoteLog // the remote log to commit; nil until the uploads are complete
 }
 
+// uploads reports whether the job writes to the store, as opposed to changing only the metadata.
 func (j *job) uploads() bool {
 	return j.plan.Action == policy.Extend || j.plan.Action == policy.Rewrite
 }
 
-// more reports whether another object has to be appended.
-func (j *job) more() bool {
-	return j.at < j.plan.To && !j.gap && (j.plan.Action == policy.Rewrite || j.objects < j.plan.Objects)
+// needsObject reports whether the job has to upload another data object.
+func (j *job) needsObject() bool {
+	withinObjectLimit := j.plan.Action == policy.Rewrite || j.objects < j.plan.Objects
+	return j.uploadedTo < j.plan.To && !j.gap && withinObjectLimit
 }
 
-// carryOut returns when the job is done or obsolete, or ctx has ended.
-func (c *Copier) carryOut(ctx context.Context, j *job) {
+// runJob retries a job with backoff until the job succeeds or becomes obsolete, or ctx ends.
+func (c *Copier) runJob(ctx context.Context, j *job) {
 	for {
 		err := c.attempt(ctx, j)
 		if err == nil && j.gap {
-			_ = retry.Sleep(ctx, backoffMax) // the next plan may be the same
+			_ = retry.Sleep(ctx, backoffMax) // the next plan may hit the same gap, so avoid a busy loop
 		}
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		if errors.Is(err, errObsolete) || ended(err) {
-			_ = retry.Sleep(ctx, backoffMin) // whatever the cause, the next plan must not spin
+		if errors.Is(err, errObsolete) || leadershipEnded(err) {
+			_ = retry.Sleep(ctx, backoffMin) // avoid a busy loop if the next plan ends the same way
 			return
 		}
 		_ = retry.Sleep(ctx, backoff(c.noteFailure(j.leadership, err)))
 	}
 }
 
+// attempt runs a job's remaining uploads, and commits the result.
 func (c *Copier) attempt(ctx context.Context, j *job) error {
 	for j.uploads() && j.next == nil {
-		if err := c.takeTurn(ctx, j); err != nil {
+		if err := c.uploadWithSlot(ctx, j); err != nil {
 			return err
 		}
 	}
-	if j.plan.Action == policy.Drop { // a node that was paused must delete nothing by the settings that it remembers
+	if j.plan.Action == policy.Drop { // a node that was paused must not delete records because of stale settings
 		if err := c.confirmMetadata(ctx); err != nil {
 			return err
 		}
@@ -103,9 +113,9 @@ func (c *Copier) attempt(ctx context.Context, j *job) error {
 	return nil
 }
 
-// checkPlan returns errObsolete unless the partition still calls for what a job does.
+// checkPlan asks policy.Decide again, and returns errObsolete if the job's plan no longer fits the partition.
 func (c *Copier) checkPlan(j *job) error {
-	s, log, err := c.state(j.leadership)
+	s, log, err := c.policyInputs(j.leadership)
 	if err != nil {
 		return err
 	}
@@ -113,38 +123,41 @@ func (c *Copier) checkPlan(j *job) error {
 		return errObsolete
 	}
 	now := policy.Decide(&s, &log, model.TimestampOf(time.Now()))
-	if now.Action != j.plan.Action || now.Compacted != j.plan.Compacted || j.more() && log.Start > j.at {
+	planChanged := now.Action != j.plan.Action || now.Compacted != j.plan.Compacted
+	nextRecordsDeleted := j.needsObject() && log.Start > j.uploadedTo
+	if planChanged || nextRecordsDeleted {
 		return errObsolete
 	}
 	return nil
 }
 
-// takeTurn waits for the job's turn, and does its next step in the store.
-func (c *Copier) takeTurn(ctx context.Context, j *job) error {
+// uploadWithSlot waits for an upload slot, and uploads the job's next object while holding the slot.
+func (c *Copier) uploadWithSlot(ctx context.Context, j *job) error {
 	copiers := c.copiers()
-	if err := c.turns.Acquire(ctx, turnUnits/copiers); err != nil {
+	if err := c.uploadSlots.Acquire(ctx, slotUnits/copiers); err != nil {
 		return err
 	}
-	defer c.turns.Release(turnUnits / copiers)
+	defer c.uploadSlots.Release(slotUnits / copiers)
 	if err := c.checkPlan(j); err != nil {
 		return err
 	}
 	err := c.upload(ctx, j)
 	if errors.Is(err, storage.ErrOffsetOutOfRange) {
 		return cmp.Or(c.checkPlan(j), fmt.Errorf("this node lacks the records from offset %d on; give the partition another leader, "+
-			"or delete the records below %d: %w", j.at, j.partition.Offsets().LocalStart, err))
+			"or delete the records below %d: %w", j.uploadedTo, j.partition.Offsets().LocalStart, err))
 	}
-	if errors.Is(err, errObsolete) || ended(err) {
+	if errors.Is(err, errObsolete) || leadershipEnded(err) {
 		return errObsolete
 	}
-	// While all uploads fail, a turn is kept for a pause. Otherwise thousands of partitions would read their logs in vain.
+	// While all uploads fail, back off without releasing the slot. Otherwise thousands of partitions would read their
+	// logs for uploads that cannot succeed.
 	if rounds := c.noteUpload(j.leadership, err) / copiers; rounds > 1 {
 		_ = retry.Sleep(ctx, backoff(rounds))
 	}
 	return err
 }
 
-// copiers returns how many jobs may have their turn at once.
+// copiers returns the current number of upload slots.
 func (c *Copier) copiers() int64 {
 	values := c.values.Load()
 	n := int64(min(values.Copiers, copiersMax))
@@ -167,20 +180,22 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 		}
 		j.dropped = true
 	}
-	if j.more() {
-		end, bytes, err := j.edit.Append(ctx, c.source(ctx, j), j.at, j.plan.To)
+	if j.needsObject() {
+		end, bytes, err := j.edit.Append(ctx, c.source(ctx, j), j.uploadedTo, j.plan.To)
 		if err != nil {
 			return j.partition.ReportDamage(err)
 		}
-		j.gap = end == j.at
+		j.gap = end == j.uploadedTo
 		if !j.gap {
-			j.at, j.objects, j.bytes = end, j.objects+1, j.bytes+bytes
+			j.uploadedTo = end
+			j.objects++
+			j.bytes += bytes
 		}
 		if j.plan.Action == policy.Rewrite {
-			j.partition.NoteCopied(j.at)
+			j.partition.NoteCopied(j.uploadedTo)
 		}
 	}
-	if j.more() {
+	if j.needsObject() {
 		return nil
 	}
 	written, err := j.edit.Finish(ctx, j.plan.Time)
@@ -191,6 +206,7 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 	return err
 }
 
+// beginEdit sets j.edit. An Extend starts from the current manifest, and a Rewrite from an empty one.
 func (c *Copier) beginEdit(ctx context.Context, j *job) error {
 	folder, err := c.options.Folder.ID(ctx)
 	if err != nil {
@@ -198,10 +214,12 @@ func (c *Copier) beginEdit(ctx context.Context, j *job) error {
 	}
 	from := j.base
 	if j.plan.Action == policy.Rewrite {
-		from, j.removed = new(model.RemoteLog), j.partition.RemovedTombstones()
+		from = new(model.RemoteLog)
+		j.removed = j.partition.RemovedTombstones()
 	}
-	p, generation := j.partition, j.base.Generation+1
-	j.uploaded.Store(generation)
+	p := j.partition
+	generation := j.base.Generation + 1
+	j.uploadGeneration.Store(generation)
 	j.edit, err = c.options.Bucket.Edit(ctx, from, tier.Name{
 		Bucket: folder, Topic: p.TopicID(), Partition: p.Name().Partition, Generation: generation, LeaderEpoch: j.epoch,
 		Index: c.image.Load().Index,
@@ -209,13 +227,13 @@ func (c *Copier) beginEdit(ctx context.Context, j *job) error {
 	if _, damaged := errors.AsType[*tier.DamagedError](err); damaged || errors.Is(err, objstore.ErrNotFound) {
 		j.badReads++
 		if j.badReads == badReadsMax {
-			j.unreadable.Store(j.base.Generation)
+			j.unreadableGeneration.Store(j.base.Generation)
 		}
 	}
 	return err
 }
 
-// source reads a job's partition within the copy quota.
+// source returns a reader of the job's local log, throttled by the copy quota.
 func (c *Copier) source(ctx context.Context, j *job) tier.Source {
 	p := j.partition
 	return func(from, to model.Offset, maxBytes int, buf []byte) ([]byte, []storage.Aborted, model.Offset, error) {
@@ -223,7 +241,8 @@ func (c *Copier) source(ctx context.Context, j *job) tier.Source {
 		if err != nil {
 			return nil, nil, from, err
 		}
-		// What was read before may have records whose tombstone or marker the cleaner has removed since.
+		// If the cleaner has removed tombstones or markers that the job has not read yet, the copy could keep a record
+		// and lack the tombstone that deletes it.
 		if removed := p.RemovedTombstones(); j.plan.Compacted && removed != j.removed && removed.End > from {
 			return nil, nil, from, errObsolete
 		}
@@ -231,7 +250,7 @@ func (c *Copier) source(ctx context.Context, j *job) tier.Source {
 	}
 }
 
-// commitStart has the metadata take the start that clients see.
+// commitStart commits the partition's current log start offset to the metadata; see policy.CommitStart.
 func (c *Copier) commitStart(ctx context.Context, p *partition.Partition) error {
 	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
 	defer cancel()
@@ -243,7 +262,7 @@ func (c *Copier) commitStart(ctx context.Context, p *partition.Partition) error 
 	return nil
 }
 
-// backoff returns the pause after so many failures in a row.
+// backoff returns the pause, with jitter, after a number of consecutive failures.
 func backoff(failures int64) time.Duration {
 	longest := retry.Backoff{Min: backoffMin, Max: backoffMax}.Delay(int(failures))
 	return longest/2 + rand.N(longest/2)

@@ -8,9 +8,9 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 )
 
-// partitionQueue hands partitions to one goroutine. It holds each at most once, and adding never blocks.
+// partitionQueue is a set of partitions that wait for one consumer goroutine. Adding never blocks.
 type partitionQueue struct {
-	wake chan struct{} // capacity 1
+	wake chan struct{} // signalled after an add; capacity 1
 
 	mu      sync.Mutex
 	waiting map[*partition.Partition]struct{}
@@ -30,6 +30,7 @@ func (q *partitionQueue) add(p *partition.Partition) {
 	}
 }
 
+// take empties the queue, and returns its partitions in no particular order.
 func (q *partitionQueue) take() []*partition.Partition {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -13,15 +13,16 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
-// localRetentionLoop advances the local starts of the partitions that this node leads, and removes the segments below
-// those of all, until ctx ends. It looks at a partition after each change of its remote log, and regularly. It needs no store.
+// localRetentionLoop applies local retention until ctx ends: it advances the local starts of the partitions that this
+// node leads, and deletes the segments below the local start on leaders and followers. It runs after each change of a
+// remote log, and periodically. It never contacts the store.
 func (c *Copier) localRetentionLoop(ctx context.Context) {
 	ticker := time.NewTicker(c.options.RetentionInterval)
 	defer ticker.Stop()
 	for {
 		select {
-		case <-c.copied.wake:
-			changed := c.copied.take()
+		case <-c.retentionQueue.wake:
+			changed := c.retentionQueue.take()
 			var led []*leadership
 			for _, p := range changed {
 				if l := c.leadershipOf(p); l != nil {
@@ -38,7 +39,7 @@ func (c *Copier) localRetentionLoop(ctx context.Context) {
 			led := c.leaderships()
 			c.advanceLocalStarts(ctx, led, true)
 			for _, l := range led {
-				c.changed.add(l.partition)
+				c.checkQueue.add(l.partition)
 			}
 		case <-ctx.Done():
 			return
@@ -46,28 +47,32 @@ func (c *Copier) localRetentionLoop(ctx context.Context) {
 	}
 }
 
-// advanceLocalStarts applies local retention. Only the regular check has records copied for it, or a short retention would
-// make an object of every batch.
-func (c *Copier) advanceLocalStarts(ctx context.Context, led []*leadership, regular bool) {
+// advanceLocalStarts computes and commits new local starts. Only the periodic run marks records as due for copying.
+// Otherwise, with a short retention, each commit would trigger the next upload, and every batch would become an object.
+func (c *Copier) advanceLocalStarts(ctx context.Context, led []*leadership, periodic bool) {
 	var changes []controller.LocalStartChange
 	for _, l := range led {
 		if ctx.Err() != nil {
 			return
 		}
-		p, s := l.partition, c.settingsOf(l)
+		p := l.partition
+		s := c.settingsOf(l)
 		tiers, err := p.Tiers()
 		if err != nil {
-			if !ended(err) {
-				c.options.Logger.Warn("Applying local retention to a log failed; it is retried later", "partition", p.Name(), "error", err)
+			if !leadershipEnded(err) {
+				c.options.Logger.Warn("Applying local retention to a log failed; it is retried later", "partition",
+					p.Name(), "error", err)
 			}
 			continue
 		}
 		start, due := policy.LocalStart(&s, &tiers, model.TimestampOf(time.Now()))
-		if regular {
+		if periodic {
 			l.due.Store(int64(due))
 		}
-		if start > tiers.Remote.LocalStart && !l.lost(tiers.Remote) {
-			changes = append(changes, controller.LocalStartChange{Topic: p.TopicID(), Partition: p.Name().Partition, LocalStart: start})
+		if start > tiers.Remote.LocalStart && !l.manifestUnreadable(tiers.Remote) {
+			changes = append(changes, controller.LocalStartChange{
+				Topic: p.TopicID(), Partition: p.Name().Partition, LocalStart: start,
+			})
 		}
 	}
 	if err := c.options.Partitions.AdvanceLocalStarts(ctx, changes); err != nil {
@@ -75,8 +80,9 @@ func (c *Copier) advanceLocalStarts(ctx context.Context, led []*leadership, regu
 	}
 }
 
-// totalRetentionLoop applies total retention object by object, until ctx ends. The partitions do the part that needs no
-// store themselves, so a store that hangs holds up only this.
+// totalRetentionLoop expires individual remote objects by retention.ms and retention.bytes, until ctx ends. That
+// requires reading manifests. Package partition separately applies the retention that needs no manifest, so a hanging
+// store blocks only this loop.
 func (c *Copier) totalRetentionLoop(ctx context.Context) {
 	ticker := time.NewTicker(c.options.RetentionInterval)
 	defer ticker.Stop()
@@ -96,10 +102,10 @@ func (c *Copier) totalRetentionLoop(ctx context.Context) {
 	}
 }
 
-// listingFailuresMax is after how many manifests that cannot be read a round of retention goes on without the store.
+// listingFailuresMax is the number of failed manifest reads after which a retention pass stops contacting the store.
 const listingFailuresMax = 16
 
-// remoteObjects reads manifests for one round of retention.
+// remoteObjects returns the function that lists a remote log's objects during one retention pass.
 func (c *Copier) remoteObjects(ctx context.Context) partition.RemoteObjects {
 	var failures atomic.Int64
 	return func(remote *model.RemoteLog) iter.Seq[model.RemoteObject] {
@@ -110,7 +116,8 @@ func (c *Copier) remoteObjects(ctx context.Context) partition.RemoteObjects {
 			for o, err := range c.options.Bucket.Objects(ctx, remote) {
 				if err != nil {
 					failures.Add(1)
-					c.options.Logger.Debug("retention goes on without a manifest", "manifest", remote.Manifest, "error", err)
+					c.options.Logger.Debug("cannot read a manifest; retention continues without it", "manifest",
+						remote.Manifest, "error", err)
 					return
 				}
 				if !yield(model.RemoteObject{End: o.End, Bytes: o.Bytes, MaxTimestamp: o.MaxTimestamp}) {

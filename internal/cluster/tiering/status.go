@@ -16,10 +16,10 @@ type Reason string
 // The reasons. Only Copying and Failing make a copy overdue.
 const (
 	UpToDate Reason = ""
-	Filling  Reason = "filling"  // they do not fill an object, and wait for remote.log.copy.interval.ms
+	Filling  Reason = "filling"  // the records do not fill an object, and wait for remote.log.copy.interval.ms
 	Delayed  Reason = "delayed"  // by remote.copy.lag.*
 	Disabled Reason = "disabled" // copying is switched off
-	Copying  Reason = "copying"  // they are being copied, or wait for their turn or the quota
+	Copying  Reason = "copying"  // the records are being copied, or wait for an upload slot or the quota
 	Failing  Reason = "failing"  // see Backlog.Err
 )
 
@@ -27,11 +27,12 @@ const (
 type Backlog struct {
 	// Records counts offsets, and so includes markers and what compaction has removed.
 	Bytes, Records int64
-	// Since is about since when the oldest of them waits on this leader. Overdue is since when a change of the remote log has
-	// been due and not done. Each is zero if there is none.
-	Since, Overdue time.Time
-	Reason         Reason
-	Err            error // the last one, if Failing
+	// Since is roughly when the oldest uncopied record began to wait on this leader, or zero if none waits.
+	Since time.Time
+	// Overdue is when the pending change of the remote log became due, or zero if none is pending.
+	Overdue time.Time
+	Reason  Reason
+	Err     error // the last error, if Reason is Failing
 }
 
 // Stats is what a node has copied since it started.
@@ -45,61 +46,64 @@ type Stats struct {
 	LastError    error
 }
 
-// health is the node's part of the status.
+// health is the node-wide copy status.
 type health struct {
 	stats Stats
-	// failedUploads counts the uploads that have failed since one has succeeded.
+	// failedUploads counts consecutive failed uploads, across all partitions.
 	failedUploads int64
-	reported      bool // the log says that copying fails
+	reported      bool // the current outage has been logged
 }
 
-// progress is a partition's part of the status.
+// progress is the copy status of one partition.
 type progress struct {
-	waiting, overdue mark
-	failures         int64 // in a row
+	waiting, overdue backlogAge // the sources of Backlog.Since and Backlog.Overdue
+	failures         int64      // consecutive failed attempts
 	err              error
 }
 
-// mark is since when the records below an offset have been waiting.
-type mark struct {
+// backlogAge estimates the age of a backlog from one sample: the records below end have been waiting since the given time.
+type backlogAge struct {
 	since time.Time
 	end   model.Offset
 }
 
-// renew moves the mark to end once its own records are copied.
-func (m *mark) renew(copied, end model.Offset) {
+// renew takes a new sample at end, unless records of the current sample are still uncopied. A sample taken at offset
+// 200 keeps its time until copied reaches 200.
+func (m *backlogAge) renew(copied, end model.Offset) {
 	if m.since.IsZero() || copied >= m.end {
-		*m = mark{since: time.Now(), end: end}
+		*m = backlogAge{since: time.Now(), end: end}
 	}
 }
 
-// Stats returns the node's totals. It asks no store.
+// Stats returns the node's totals. It does not contact the store.
 func (c *Copier) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.mu.stats
 	if s.Failing == 0 {
-		s.FailingSince, s.LastError = time.Time{}, nil
+		s.FailingSince = time.Time{}
+		s.LastError = nil
 	}
 	return s
 }
 
-// Backlog returns what waits in a partition; false unless this node leads it, and it is copied or has a remote log. It asks
-// no store.
+// Backlog describes a partition's uncopied records, without contacting the store. It returns false if this node does
+// not lead the partition, or the partition is not tiered.
 func (c *Copier) Backlog(p *partition.Partition) (Backlog, bool) {
 	l := c.leadershipOf(p)
 	if l == nil {
 		return Backlog{}, false
 	}
-	s, log, err := c.state(l)
-	if ended(err) {
+	s, log, err := c.policyInputs(l)
+	if leadershipEnded(err) {
 		return Backlog{}, false
 	}
 	c.mu.Lock()
 	b := Backlog{Since: l.waiting.since, Overdue: l.overdue.since, Err: l.err}
 	c.mu.Unlock()
 	if err == nil && log.Stable > log.From() {
-		b.Bytes, b.Records = log.WaitingBytes, int64(log.Stable-log.From())
+		b.Bytes = log.WaitingBytes
+		b.Records = int64(log.Stable - log.From())
 	} else {
 		b.Since = time.Time{}
 	}
@@ -119,23 +123,24 @@ func (c *Copier) Backlog(p *partition.Partition) (Backlog, bool) {
 	return b, true
 }
 
+// notePlan updates the ages of a partition's backlog after a tiering check.
 func (c *Copier) notePlan(l *leadership, log *policy.Log, plan *policy.Plan) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if log.Stable <= log.From() {
-		l.waiting = mark{}
+		l.waiting = backlogAge{}
 	} else if l.failures == 0 || l.waiting.since.IsZero() {
 		l.waiting.renew(log.From(), log.Stable)
 	}
 	if plan.Action == policy.Wait {
-		l.overdue = mark{}
+		l.overdue = backlogAge{}
 		c.clearFailureLocked(l)
 	} else if l.failures == 0 || l.overdue.since.IsZero() { // records that expire during an outage are not progress
 		l.overdue.renew(log.From(), plan.To)
 	}
 }
 
-// noteUpload counts the result of a turn, and returns how many have failed in a row on this node.
+// noteUpload records the result of an upload, and returns the node's number of consecutive failed uploads.
 func (c *Copier) noteUpload(l *leadership, err error) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -147,18 +152,18 @@ func (c *Copier) noteUpload(l *leadership, err error) int64 {
 	return c.mu.failedUploads
 }
 
-// failuresReported is after how many failures in a row of one partition the log tells of them. Single ones are normal,
-// but not a request that has run into its deadline.
-const failuresReported = 3
+// failuresBeforeWarning is the number of consecutive failures of one partition at which a warning is logged. Isolated
+// failures are normal. A timeout is logged immediately.
+const failuresBeforeWarning = 3
 
-// noteFailure records a failed attempt, and returns how many there were in a row.
+// noteFailure records a failed attempt, and returns the partition's number of consecutive failures.
 func (c *Copier) noteFailure(l *leadership, err error) int64 {
 	c.options.Logger.Debug("a copy has failed", "partition", l.partition.Name(), "error", err)
 	c.mu.Lock()
 	stats := &c.mu.stats
 	if c.mu.led[l.partition] != l {
 		c.mu.Unlock()
-		return failuresReported
+		return failuresBeforeWarning
 	}
 	if stats.Failing == 0 && !c.mu.reported {
 		stats.FailingSince = time.Now()
@@ -167,9 +172,13 @@ func (c *Copier) noteFailure(l *leadership, err error) int64 {
 	if l.failures == 1 {
 		stats.Failing++
 	}
-	l.err, stats.LastError, stats.Errors = err, err, stats.Errors+1
-	failures, since := l.failures, stats.FailingSince
-	report := !c.mu.reported && (failures >= failuresReported || errors.Is(err, context.DeadlineExceeded))
+	l.err = err
+	stats.LastError = err
+	stats.Errors++
+	failures := l.failures
+	since := stats.FailingSince
+	serious := failures >= failuresBeforeWarning || errors.Is(err, context.DeadlineExceeded)
+	report := serious && !c.mu.reported
 	c.mu.reported = c.mu.reported || report
 	c.mu.Unlock()
 	if report {
@@ -182,23 +191,26 @@ func (c *Copier) logFailure(failed *partition.Partition, since time.Time, err er
 	var partitions, bytes int64
 	for _, l := range c.leaderships() {
 		if b, _ := c.Backlog(l.partition); !b.Overdue.IsZero() {
-			partitions, bytes = partitions+1, bytes+b.Bytes
+			partitions++
+			bytes += b.Bytes
 		}
 	}
 	c.options.Logger.Warn("Copying to the object store fails and is retried; records stay on disk until they are copied or expire",
 		"since", since, "waiting_partitions", partitions, "waiting_bytes", bytes, "partition", failed.Name(), "error", err)
 }
 
-// noteCommit records a job that is done. Only one that has used the store shows that copying works.
+// noteCommit records a completed job. A job without uploads is ignored, since it does not show that the store works.
 func (c *Copier) noteCommit(j *job) {
 	if !j.uploads() {
 		return
 	}
 	c.mu.Lock()
 	stats := &c.mu.stats
-	stats.Bytes, stats.Objects = stats.Bytes+j.bytes, stats.Objects+int64(j.objects)
+	stats.Bytes += j.bytes
+	stats.Objects += int64(j.objects)
 	c.clearFailureLocked(j.leadership)
-	since, recovered := stats.FailingSince, c.mu.reported && stats.Failing == 0
+	since := stats.FailingSince
+	recovered := c.mu.reported && stats.Failing == 0
 	c.mu.reported = c.mu.reported && !recovered
 	c.mu.Unlock()
 	if recovered {
@@ -210,5 +222,6 @@ func (c *Copier) clearFailureLocked(l *leadership) {
 	if l.failures > 0 {
 		c.mu.stats.Failing--
 	}
-	l.failures, l.err = 0, nil
+	l.failures = 0
+	l.err = nil
 }

@@ -11,16 +11,17 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// CommitRemoteLogs records what a node has copied to the object store of the partitions that it leads (ADR 34). A change
-// is skipped if its leader epoch has ended, or if it was not made from the current remote log. Its objects are then
-// garbage, which is all that a stale leader can cause.
+// CommitRemoteLogs commits new remote logs for partitions that Node leads (ADR 34). A change is skipped without an
+// error if its leader epoch has ended, or if it is not based on the current generation. So a stale leader can only
+// leave unreferenced objects in the store.
 type CommitRemoteLogs struct {
 	Node    model.NodeID
 	Changes []RemoteLogChange
 }
 
-// RemoteLogChange is one partition's next remote log. Its LocalStart is ignored. Without a manifest it drops the remote
-// log. If that would delete records which are only there, the topic's settings have to call for it.
+// RemoteLogChange is one partition's next remote log. Log.LocalStart is ignored. A Log without a manifest drops the
+// remote log. If some records exist only in the store, a drop requires remote.storage.enable=false and
+// remote.log.delete.on.disable=true.
 type RemoteLogChange struct {
 	Topic       model.TopicID
 	Partition   model.Partition
@@ -54,14 +55,16 @@ func (c CommitRemoteLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any, 
 	return records, RemoteLogsChanged{}, nil
 }
 
+// records returns the metadata records that apply the change, or nil if the change is stale or would lose records.
 func (c *RemoteLogChange) records(image *meta.Image, t *meta.Topic) []meta.Record {
-	current, next := t.RemoteOf(c.Partition), c.Log
+	current := t.RemoteOf(c.Partition)
+	next := c.Log
 	next.LocalStart = current.LocalStart
 	switch {
 	case next.Generation != current.Generation+1:
 		return nil
 	case !next.Exists() && t.HasRemoteOnly(c.Partition) && !discards(topicLayers(image, t)):
-		return nil // tiering is on again, and what was evicted since then must stay
+		return nil // tiering was enabled again, so the records that are only in the store must be kept
 	case !next.Exists():
 		return dropRemoteLog(t, c.Partition)
 	case !meta.RemoteLogFits(&next, t.StartOf(c.Partition)):
@@ -70,32 +73,41 @@ func (c *RemoteLogChange) records(image *meta.Image, t *meta.Topic) []meta.Recor
 	return []meta.Record{&meta.RemoteLogRecord{Topic: t.ID, Index: c.Partition, Log: next}}
 }
 
-// dropRemoteLog returns the records that end a partition's remote log. The log then starts where every replica has it.
+// dropRemoteLog returns the metadata records that remove a partition's remote log. If some records exist only in the
+// store, the log start offset moves up to the local start.
 func dropRemoteLog(t *meta.Topic, p model.Partition) (records []meta.Record) {
 	current := t.RemoteOf(p)
 	if t.HasRemoteOnly(p) {
 		records = append(records, &meta.LogStartRecord{Topic: t.ID, Index: p, Start: current.LocalStart})
 	}
-	return append(records, &meta.RemoteLogRecord{Topic: t.ID, Index: p, Log: model.RemoteLog{Generation: current.Generation + 1}})
+	return append(records, &meta.RemoteLogRecord{
+		Topic: t.ID, Index: p, Log: model.RemoteLog{Generation: current.Generation + 1},
+	})
 }
 
-// remoteLogAfterUncleanElection returns the records that keep the store and the new leader's log from disagreeing, since
-// that log may lack records that were copied. The store wins: all that it has is read from there, and the leader continues
-// after it. Only a compacted log, which has to be whole on disk, is copied anew instead.
+// remoteLogAfterUncleanElection returns the metadata records that keep the remote log consistent with a new leader
+// whose log may lack copied records. The remote log takes precedence: the local start moves to its end. For example, if
+// the remote log ends at 500 and the new leader's log at 450, offsets below 500 are read from the store, and the leader
+// continues at 500.
+//
+// A compacted log must be completely on disk, so its remote log is dropped instead, and copied again.
 func remoteLogAfterUncleanElection(image *meta.Image, t *meta.Topic, p model.Partition) []meta.Record {
 	next := *t.RemoteOf(p)
-	switch {
-	case !next.Exists():
+	if !next.Exists() {
 		return nil
-	case (next.Compacted || compacts(topicLayers(image, t))) && !t.HasRemoteOnly(p):
+	}
+	compacted := next.Compacted || compacts(topicLayers(image, t))
+	if compacted && !t.HasRemoteOnly(p) {
 		return dropRemoteLog(t, p)
 	}
-	next.Generation, next.LocalStart = next.Generation+1, next.End
+	next.Generation++
+	next.LocalStart = next.End
 	return []meta.Record{&meta.RemoteLogRecord{Topic: t.ID, Index: p, Log: next}}
 }
 
-// AdvanceLocalStarts lets the replicas of partitions remove records that are in the object store. Any node may ask, for
-// local retention or because its disk is full: a local start never passes the end of the remote log.
+// AdvanceLocalStarts raises the local starts of partitions, which lets their replicas delete copied records from disk.
+// Any node may submit it, for local retention or because a disk is full. That is safe because a local start is capped
+// at the end of the remote log.
 type AdvanceLocalStarts struct{ Changes []LocalStartChange }
 
 // LocalStartChange is one partition's new local start.
@@ -129,7 +141,8 @@ func (c AdvanceLocalStarts) Decide(image *meta.Image, _ Env) ([]meta.Record, any
 	return records, RemoteLogsChanged{}, nil
 }
 
-// UpdateBucket replaces the image's Bucket, unless that has changed since Next was made from it.
+// UpdateBucket is a compare-and-swap of the image's Bucket. It has no effect, and returns no error, unless Next has the
+// next generation and keeps the ID once that is set.
 type UpdateBucket struct{ Next meta.Bucket }
 
 // Name implements Command.
@@ -140,17 +153,21 @@ func (c UpdateBucket) Decide(image *meta.Image, _ Env) ([]meta.Record, any, erro
 	if err := checkRemoteLogs(image); err != nil {
 		return nil, nil, err
 	}
-	if was := &image.Bucket; c.Next.Generation != was.Generation+1 || was.ID != "" && c.Next.ID != was.ID {
+	current := &image.Bucket
+	changesID := current.ID != "" && c.Next.ID != current.ID
+	if c.Next.Generation != current.Generation+1 || changesID {
 		return nil, RemoteLogsChanged{}, nil
 	}
 	return []meta.Record{&meta.BucketRecord{Bucket: c.Next}}, RemoteLogsChanged{}, nil
 }
 
+// checkRemoteLogs returns an error if the cluster's metadata.version does not support tiered storage.
 func checkRemoteLogs(image *meta.Image) *wire.Error {
 	if image.Version.HasRemoteLogs() {
 		return nil
 	}
-	return wire.Errorf(kerr.UnsupportedVersion, "tiered storage: %s", &meta.VersionNeededError{Needed: meta.Version4, InForce: image.Version})
+	return wire.Errorf(kerr.UnsupportedVersion, "tiered storage: %s",
+		&meta.VersionNeededError{Needed: meta.Version4, InForce: image.Version})
 }
 
 // checkTieringChange rejects new settings of a topic that would lose records which are in the object store.
@@ -168,13 +185,15 @@ func checkTieringChange(image *meta.Image, t *meta.Topic, settingsAfter map[stri
 	for p := range model.Partition(len(t.Partitions)) {
 		if t.HasRemoteOnly(p) {
 			return wire.Errorf(kerr.InvalidConfig, "The topic cannot be compacted, since the records of partition %d below offset %d "+
-				"are only in the object store. Delete those records first, or copy the topic into a compacted one.", p, t.RemoteOf(p).LocalStart)
+				"are only in the object store. Delete those records first, or copy the topic into a compacted one.",
+				p, t.RemoteOf(p).LocalStart)
 		}
 	}
 	return nil
 }
 
-// topicLayers returns the sources of a topic's settings that hold on every node.
+// topicLayers returns the layers of a topic's settings that are the same on all nodes, without per-node and static
+// settings.
 func topicLayers(image *meta.Image, t *meta.Topic) settings.Layers {
 	return image.TopicLayers(t, model.NoNode, nil)
 }
@@ -184,6 +203,7 @@ func isOn(layers settings.Layers, name string) bool {
 	return e.Value == "true"
 }
 
+// discards reports whether a topic's settings ask for its remote logs to be deleted.
 func discards(layers settings.Layers) bool {
 	return !isOn(layers, "remote.storage.enable") && isOn(layers, "remote.log.delete.on.disable")
 }

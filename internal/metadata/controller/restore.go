@@ -10,17 +10,19 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// AuditTopic is the topic of the audit log. It alone may be created during a restore, so that no event is dropped.
+// AuditTopic is the topic of the audit log. It is the only topic that may be created during a restore, so that no event
+// is dropped.
 const AuditTopic = "__audit"
 
-// restoredProducerIDGap is more producer ids than a cluster can have handed out after its restore point.
+// restoredProducerIDGap is the number of producer ids that a restore skips. It exceeds the number that the source
+// cluster can have assigned after the restore point, so no id is reused.
 const restoredProducerIDGap = 1 << 32
 
 // BeginRestore begins an attempt to restore the cluster, and ends any earlier one. Until the restore is complete or
 // cancelled no topic can be created, so clients that connect early wait.
 type BeginRestore struct {
 	Point meta.RestorePoint
-	// NextProducerID is that of the point's image.
+	// NextProducerID is the next unassigned producer id in the restore point's image.
 	NextProducerID model.ProducerID
 }
 
@@ -35,10 +37,11 @@ func (c BeginRestore) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	if err := checkRemoteLogs(image); err != nil {
 		return nil, nil, err
 	}
-	bucket, result := image.Bucket, RestoreAdvanced{Attempt: env.Index}
+	bucket := image.Bucket
+	result := RestoreAdvanced{Attempt: env.Index}
 	bucket.Generation++
 	bucket.Restore.Attempt = env.Index
-	if len(bucket.Sources) > 0 { // something has been restored
+	if len(bucket.Sources) > 0 { // metadata has been restored already, so only resuming with the same point is allowed
 		if !image.Bucket.Restoring() || bucket.Restore.Point != c.Point {
 			return nil, nil, wire.Errorf(kerr.PolicyViolation, "this cluster has been restored from %s: start nodes with empty directories",
 				bucket.Restore.Point.Key)
@@ -54,7 +57,8 @@ func (c BeginRestore) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	return []meta.Record{&meta.BucketRecord{Bucket: bucket}, &meta.ProducerIDsRecord{Next: first, Node: model.NoNode}}, result, nil
 }
 
-// restoresBits are the bits of a cluster's producer ids that count its restores. A mirror's jump leaves them alone.
+// restoresBits masks bits 32 to 39 of a producer id. They count the restores, since each restore adds
+// restoredProducerIDGap. Skipping producer ids for a mirror does not change these bits.
 const restoresBits = producerJumpMin - restoredProducerIDGap
 
 // Restores returns a number that is 0 for a cluster that was never restored, and grows with each of the first 255 restores
@@ -68,13 +72,14 @@ func errRestoring() *wire.Error {
 		"run chronik cluster restore again, or end it with chronik cluster restore --cancel.")
 }
 
-// ContinueRestore adds a part of a restore point's metadata. What the cluster has already stays as it is: a setting, a
-// quota, a user with any credential. So a part may be sent again, and the operator keeps their password.
+// ContinueRestore commits one part of a restore point's metadata. It never overwrites an existing setting, quota, or
+// user with a credential. So a resumed restore can send those records again, and the operator's password stays valid.
 type ContinueRestore struct {
 	Attempt uint64
-	// Brokers has the incarnations that have built the logs. One that has restarted since may have lost them.
+	// Brokers has the broker epochs in which the nodes built the logs. The command fails if a node has restarted since,
+	// because the node may have lost its logs.
 	Brokers map[model.NodeID]model.BrokerEpoch
-	// Records is in the encoding of meta.AppendRecords. It has whole topics and whole users.
+	// Records is encoded by meta.AppendRecords. The records of one topic or one user are never split across commands.
 	Records []byte
 	Sources []meta.BucketSource
 	// Last completes the restore.
@@ -111,7 +116,8 @@ func (c ContinueRestore) Decide(image *meta.Image, env Env) ([]meta.Record, any,
 	return records, RestoreAdvanced{Attempt: c.Attempt}, nil
 }
 
-// missingRecords leaves out the records of what the image has, and those of types that a restore does not bring back.
+// missingRecords returns the given records without the settings, ACLs, quotas and users that the image already has, and
+// without record types that are never restored.
 func missingRecords(image *meta.Image, env Env, given []meta.Record) []meta.Record {
 	var records, credentials []meta.Record
 	for _, record := range given {

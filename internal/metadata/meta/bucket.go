@@ -7,16 +7,19 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// Bucket is what the cluster as a whole has in the object store (ADR 34). The zero value means nothing.
+// Bucket is the cluster-wide metadata of the object store: the cluster's folder, its restore points, and where it was
+// restored from (ADR 34). It is zero if the cluster has never used a store.
 type Bucket struct {
 	// Generation grows by one with every change.
 	Generation int64
-	// ID is the random name of the folder below remote.storage.url that this cluster writes to. It never changes once it
-	// is set. The cluster id would not do, since an operator may give a restored cluster the old one.
+	// ID is the random name of the folder (key prefix) below remote.storage.url that this cluster writes to. It never
+	// changes once it is set. The cluster id cannot serve as the name, since an operator may give a restored cluster
+	// its source's id.
 	ID string
-	// Sources lists the folders of the clusters that this one was restored from. Its manifests may name their objects.
+	// Sources lists the folders of the clusters that this cluster was restored from: the direct source first, then that
+	// cluster's sources. This cluster's manifests may refer to objects in these folders.
 	Sources []BucketSource
-	// Newest and Oldest are the ends of the restore points that are kept.
+	// Newest and Oldest are the newest and the oldest restore point that is kept.
 	Newest, Oldest RestorePoint
 	// Restore is zero unless this cluster was restored, or is being restored.
 	Restore Restore
@@ -35,13 +38,15 @@ type Restore struct {
 // Restoring reports whether a restore has begun, and is neither complete nor cancelled.
 func (b *Bucket) Restoring() bool { return b.Restore.Attempt != 0 }
 
-// Predates reports whether a producer got its id before the restore. It may have seen records that did not come back.
+// Predates reports whether a producer id was assigned before the restore. Such a producer may depend on records that
+// were not restored.
 func (r *Restore) Predates(id model.ProducerID) bool { return 0 <= id && id < r.FirstProducerID }
 
-// BucketSource is the folder of another cluster.
+// BucketSource is the folder of a cluster that this cluster was restored from.
 type BucketSource struct {
 	ID, URL string
-	// Owned is set once this cluster has taken the folder over, and so deletes there what it no longer needs.
+	// Owned is set by `chronik cluster restore --take-over`. This cluster then deletes the folder's objects that it no
+	// longer needs.
 	Owned bool
 }
 
@@ -72,18 +77,23 @@ func (r *BucketRecord) encode(b []byte, _ uint64) []byte {
 }
 
 func (r *BucketRecord) decode(d *decoder) {
-	r.Generation, r.ID = d.int64(), d.text()
+	r.Generation = d.int64()
+	r.ID = d.text()
 	for range d.count(3) {
 		r.Sources = append(r.Sources, BucketSource{ID: d.text(), URL: d.text(), Owned: d.bool()})
 	}
 	r.Newest = RestorePoint{Key: d.text(), Time: model.Timestamp(d.int64())}
 	r.Oldest = RestorePoint{Key: d.text(), Time: model.Timestamp(d.int64())}
 	r.Restore.Point = RestorePoint{Key: d.text(), Time: model.Timestamp(d.int64())}
-	r.Restore.Began, r.Restore.FirstProducerID, r.Restore.Attempt = model.Timestamp(d.int64()), model.ProducerID(d.int64()), d.uvarint()
+	r.Restore.Began = model.Timestamp(d.int64())
+	r.Restore.FirstProducerID = model.ProducerID(d.int64())
+	r.Restore.Attempt = d.uvarint()
 }
 
 func (r *BucketRecord) apply(e *editor) error {
-	if was := &e.next.Bucket; r.Generation <= was.Generation || was.ID != "" && r.ID != was.ID {
+	was := &e.next.Bucket
+	changesID := was.ID != "" && r.ID != was.ID
+	if r.Generation <= was.Generation || changesID {
 		return fmt.Errorf("bucket %q in generation %d does not follow %q in %d", r.ID, r.Generation, was.ID, was.Generation)
 	}
 	e.next.Bucket = r.Bucket

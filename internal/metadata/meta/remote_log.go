@@ -22,12 +22,12 @@ func (t *Topic) RemoteOf(p model.Partition) *model.RemoteLog {
 	return t.Remotes[p]
 }
 
-// HasRemoteOnly reports whether some records of a partition need not be on any disk.
+// HasRemoteOnly reports whether a partition has records below its local start, which may exist only in the object store.
 func (t *Topic) HasRemoteOnly(p model.Partition) bool { return t.RemoteOf(p).LocalStart > t.StartOf(p) }
 
 func sameRemoteLog(a, b *model.RemoteLog) bool { return a == b || reflect.DeepEqual(a, b) }
 
-// RemoteLogRecord replaces a partition's remote log. The partition epoch stays, as with LogStartRecord.
+// RemoteLogRecord replaces a partition's remote log. It does not change the partition epoch.
 type RemoteLogRecord struct {
 	Topic model.TopicID
 	Index model.Partition
@@ -56,11 +56,19 @@ func (r *RemoteLogRecord) encode(b []byte, _ uint64) []byte {
 
 func (r *RemoteLogRecord) decode(d *decoder) {
 	l := &r.Log
-	r.Topic, r.Index, l.Generation, l.Manifest = d.uuid(), model.Partition(d.int32()), d.int64(), d.text()
-	l.Start, l.End, l.LocalStart = model.Offset(d.int64()), model.Offset(d.int64()), model.Offset(d.int64())
-	l.Bytes, l.Objects, l.MaxTimestamp = d.int64(), d.int64(), model.Timestamp(d.int64())
+	r.Topic = d.uuid()
+	r.Index = model.Partition(d.int32())
+	l.Generation = d.int64()
+	l.Manifest = d.text()
+	l.Start = model.Offset(d.int64())
+	l.End = model.Offset(d.int64())
+	l.LocalStart = model.Offset(d.int64())
+	l.Bytes = d.int64()
+	l.Objects = d.int64()
+	l.MaxTimestamp = model.Timestamp(d.int64())
 	l.Oldest = model.RemoteObject{End: model.Offset(d.int64()), Bytes: d.int64(), MaxTimestamp: model.Timestamp(d.int64())}
-	l.Written, l.Compacted = model.Timestamp(d.int64()), d.bool()
+	l.Written = model.Timestamp(d.int64())
+	l.Compacted = d.bool()
 	for range d.count(2) {
 		l.Epochs = append(l.Epochs, model.EpochStart{Epoch: model.LeaderEpoch(d.int32()), Start: model.Offset(d.int64())})
 	}
@@ -72,13 +80,14 @@ func (r *RemoteLogRecord) apply(e *editor) error {
 		return err
 	}
 	if generation := t.RemoteOf(r.Index).Generation; r.Log.Generation <= generation {
-		return fmt.Errorf("partition %d of topic %q has remote log %d, which %d does not follow", r.Index, t.Name, generation, r.Log.Generation)
+		return fmt.Errorf("partition %d of topic %q has remote log generation %d, and the new generation %d is not higher",
+			r.Index, t.Name, generation, r.Log.Generation)
 	}
 	return t.setRemote(r.Index, r.Log)
 }
 
-// LocalStartRecord raises the local start of a partition's remote log. The generation stays, so that a copy in
-// progress can still be committed.
+// LocalStartRecord raises the local start of a partition's remote log. It does not change the generation, so that a
+// copy in progress can still be committed.
 type LocalStartRecord struct {
 	Topic      model.TopicID
 	Index      model.Partition
@@ -95,7 +104,9 @@ func (r *LocalStartRecord) encode(b []byte, _ uint64) []byte {
 }
 
 func (r *LocalStartRecord) decode(d *decoder) {
-	r.Topic, r.Index, r.LocalStart = d.uuid(), model.Partition(d.int32()), model.Offset(d.int64())
+	r.Topic = d.uuid()
+	r.Index = model.Partition(d.int32())
+	r.LocalStart = model.Offset(d.int64())
 }
 
 func (r *LocalStartRecord) apply(e *editor) error {
@@ -105,7 +116,8 @@ func (r *LocalStartRecord) apply(e *editor) error {
 	}
 	next := *t.RemoteOf(r.Index)
 	if r.LocalStart <= next.LocalStart {
-		return fmt.Errorf("partition %d of topic %q is local from %d, which %d is not above", r.Index, t.Name, next.LocalStart, r.LocalStart)
+		return fmt.Errorf("partition %d of topic %q has the local start %d, and the new local start %d is not higher",
+			r.Index, t.Name, next.LocalStart, r.LocalStart)
 	}
 	next.LocalStart = r.LocalStart
 	return t.setRemote(r.Index, next)
@@ -124,7 +136,9 @@ func (t *Topic) setRemote(p model.Partition, next model.RemoteLog) error {
 	return nil
 }
 
-// RemoteLogFits reports whether a remote log has all records from a log start offset up to its local start.
+// RemoteLogFits reports whether a remote log covers all offsets from the log start offset up to its local start. For
+// example, [100, 500) fits the log start 120 with the local start 300, but neither the log start 90 nor the local start
+// 600.
 func RemoteLogFits(r *model.RemoteLog, start model.Offset) bool {
 	if !r.Exists() {
 		return r.LocalStart == 0 && r.End == 0

@@ -11,41 +11,45 @@ import (
 	"github.com/chronik/chronik/internal/node/change"
 )
 
-// jobsNote is for the rule of UpdateFeatures.
+// jobsNote is the note on the access rule of UpdateFeatures, whose tagged fields carry chronik's jobs.
 const jobsNote = "also for chronik's tagged fields, which restore the cluster, verify its bucket and administer mirrors; " +
 	"DESCRIBE for the status of mirrors"
 
 // BucketJobs restores the cluster and verifies its bucket. Errors of type *wire.Error are for the client.
 type BucketJobs interface {
-	// Start starts the job that a question asks for, and returns its id.
+	// Start starts the requested job, and returns the job's id.
 	Start(q bucketjob.Request) (job string, err error)
-	// Poll returns a job's state once it has ended, or when ctx ends.
+	// Poll waits until the job or ctx ends, and returns the job's state.
 	Poll(ctx context.Context, job string) (bucketjob.Response, error)
 }
 
-// bucketJob answers chronik's tagged field of UpdateFeatures.
+// bucketJob serves a bucketjob.Request from a tagged field of UpdateFeatures. It starts a job unless the request names
+// one, and waits up to bucketjob.PollWait for the result.
 func (c call) bucketJob(ctx context.Context, q bucketjob.Request) kmsg.Response {
-	job, err := q.Job, error(nil)
+	job := q.Job
+	var err error
 	if job == "" {
 		if job, err = c.h.BucketJobs.Start(q); err == nil {
 			c.recordBucketJob(ctx, q)
 		}
 	}
-	var answer bucketjob.Response
+	var state bucketjob.Response
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, bucketjob.PollWait)
 		defer cancel()
-		answer, err = c.h.BucketJobs.Poll(ctx, job)
+		state, err = c.h.BucketJobs.Poll(ctx, job)
 	}
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
-	resp.ErrorCode, resp.ErrorMessage = wireCode(err), errorMessage(err)
+	resp.ErrorCode = wireCode(err)
+	resp.ErrorMessage = errorMessage(err)
 	if err == nil {
-		answer.Put(resp)
+		state.Put(resp)
 	}
 	return resp
 }
 
-// recordBucketJob records the request for a change rather than its outcome, since the job outlives the request.
+// recordBucketJob records the audit event for a restore or its cancellation. The event describes the request rather
+// than the outcome, since the job outlives the request.
 func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 	tracker, ok := ctx.Value(trackerKey{}).(*changeTracker)
 	cluster := change.Cluster.Named(c.image.ClusterID)

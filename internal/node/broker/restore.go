@@ -6,7 +6,8 @@ import (
 	"github.com/chronik/chronik/internal/node/audit"
 )
 
-// newRestores is called once the relay is built. A node without an object store has the service too, which says so.
+// newRestores builds the service for restores and bucket verification. It requires b.relay. A node without an object
+// store has the service too, to tell clients that tiered storage is off.
 func (b *Broker) newRestores() *restore.Service {
 	o := restore.Options{
 		Relay: b.relay, Submit: b.router.Submit, Voters: func() []model.NodeID { return b.quorum.Members().Voters },

@@ -5,7 +5,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// newRestorePoints is called on a node with an object store, once the relay is built.
+// newRestorePoints builds the service that writes restore points and sweeps the object store. It requires b.relay and
+// b.tiered.
 func (b *Broker) newRestorePoints() *restorepoint.Service {
 	t := b.tiered
 	store := func(folder string) objstore.Store {

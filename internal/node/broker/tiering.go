@@ -17,31 +17,32 @@ import (
 )
 
 const (
-	// copyMemoryShare is the fraction of the memory (1/8) that objects may take while they are uploaded.
+	// copyMemoryShare limits the buffers of uploads to 1/copyMemoryShare of the available memory.
 	copyMemoryShare = 8
-	// evictionLogInterval is how often it is logged that a disk goes on evicting.
+	// evictionLogInterval is the minimum time between warnings that low disk space overrides local retention.
 	evictionLogInterval = 10 * time.Minute
-	// sourceStoresMax is how many stores besides its own a node keeps open.
+	// sourceStoresMax limits the cached clients for other stores than the node's own.
 	sourceStoresMax = 16
 )
 
-// tiered has the components of tiered storage. A node without an object store has none.
+// tiered holds the components of tiered storage. Broker.tiered is nil on a node without an object store.
 type tiered struct {
 	store  *objstore.Meter
-	direct objstore.Store // store without its meter
+	direct objstore.Store // the same store, bypassing the meter
 	bucket *tier.Bucket
 	folder *tiering.Folder
 	copier *tiering.Copier
 
-	evictionLogged time.Time // only the purger uses it
+	evictionLogged time.Time // when evictCopied last warned; used only by the purger's goroutine
 
 	mu      sync.Mutex
-	sources map[string]objstore.Store // by URL
+	sources map[string]objstore.Store // the stores of restore sources, by URL
 }
 
 // openTiering opens the node's object store, if it has one. It runs before the partitions are built, which read from it.
 func (b *Broker) openTiering(ctx context.Context) error {
-	store, c := b.givenStore, b.config.Remote.Store
+	store := b.givenStore
+	c := b.config.Remote.Store
 	if c == nil {
 		return nil
 	}
@@ -61,7 +62,7 @@ func (b *Broker) openTiering(ctx context.Context) error {
 	return nil
 }
 
-// buildTiering builds the components that need the partitions and the coordinators.
+// buildTiering builds the copier and the restore point service. The partitions and the coordinators must be built first.
 func (b *Broker) buildTiering() {
 	t := b.tiered
 	if t == nil {
@@ -75,7 +76,7 @@ func (b *Broker) buildTiering() {
 	})
 }
 
-// startTiering starts the components that write to the store. The node has applied its registration.
+// startTiering starts the components that write to the store. The node must have applied its own registration.
 func (b *Broker) startTiering(running *stages) {
 	t := b.tiered
 	if t == nil {
@@ -85,7 +86,7 @@ func (b *Broker) startTiering(running *stages) {
 	running.start("restore points", b.points.Run)
 }
 
-// applyTiering passes on metadata that the partitions have applied.
+// applyTiering passes a metadata change to the read cache and the copier, after the partitions have applied the change.
 func (b *Broker) applyTiering(delta meta.Delta, image *meta.Image) {
 	t := b.tiered
 	if t == nil {
@@ -98,7 +99,7 @@ func (b *Broker) applyTiering(delta meta.Delta, image *meta.Image) {
 	t.copier.Apply(delta, image)
 }
 
-// remoteValues returns this node's settings for tiered storage; without an image, as of its start.
+// remoteValues returns this node's tiered storage settings. If image is nil, only the static settings count.
 func (b *Broker) remoteValues(image *meta.Image) settings.RemoteValues {
 	if image == nil {
 		return settings.Layers{Static: b.config.Static}.RemoteValues()
@@ -106,7 +107,8 @@ func (b *Broker) remoteValues(image *meta.Image) settings.RemoteValues {
 	return image.TopicLayers(new(meta.Topic), b.config.NodeID, b.config.Static).RemoteValues()
 }
 
-// ownStore returns the store at remote.storage.url, or nil. Calls to it neither raise nor clear the alarm of a failing store.
+// ownStore returns the store at remote.storage.url, or nil. The result bypasses the meter, so its calls do not affect
+// the store's reported health.
 func (b *Broker) ownStore() objstore.Store {
 	if b.tiered == nil {
 		return nil
@@ -114,7 +116,8 @@ func (b *Broker) ownStore() objstore.Store {
 	return b.tiered.direct
 }
 
-// storeOfFolder returns the store of a folder that the cluster was restored from, or nil for the node's own.
+// storeOfFolder returns the store of a folder that the cluster was restored from. nil tells the caller to use the
+// node's own store.
 func (b *Broker) storeOfFolder(id string) objstore.Store {
 	for _, source := range b.quorum.Applied().Bucket.Sources {
 		if source.ID != id {
@@ -124,14 +127,15 @@ func (b *Broker) storeOfFolder(id string) objstore.Store {
 		if err != nil {
 			b.logger.Debug("a restored cluster's source cannot be opened", "error", err)
 		}
-		return store // after an error the own store is tried: the objects may have been moved there
+		return store // nil after an error: the objects may have been moved to the node's own store
 	}
 	return nil
 }
 
-// openStore returns the store at a URL, with the endpoint and the credentials of the node's own.
+// openStore returns the store at a URL. It uses the endpoint and the credentials of the node's own store.
 func (b *Broker) openStore(url string) (objstore.Store, error) {
-	t, own := b.tiered, b.config.Remote.Store
+	t := b.tiered
+	own := b.config.Remote.Store
 	location, err := objstore.ParseURL(url)
 	switch {
 	case t == nil:
@@ -141,7 +145,7 @@ func (b *Broker) openStore(url string) (objstore.Store, error) {
 	case own.URL == location.String():
 		return t.store, nil
 	case !strings.HasPrefix(own.URL, location.Scheme+":"):
-		return nil, fmt.Errorf("%s is of another kind than remote.storage.url, %s, whose endpoint and credentials are used", location, own.URL)
+		return nil, fmt.Errorf("%s has a different URL scheme than remote.storage.url, %s, whose endpoint and credentials are used", location, own.URL)
 	}
 	c := *own
 	c.URL = location.String()
@@ -161,7 +165,8 @@ func (b *Broker) openStore(url string) (objstore.Store, error) {
 	return t.sources[c.URL], nil
 }
 
-// evictCopied removes what is in the object store from the disks that are low on space, and reports whether there was any.
+// evictCopied frees space on nearly full disks by deleting records that are in the object store, regardless of local
+// retention. It reports whether any partition had such records.
 func (b *Broker) evictCopied(ctx context.Context) bool {
 	t := b.tiered
 	if t == nil {

@@ -14,7 +14,8 @@ import (
 
 // Nothing in this file calls the object store: reports and scrapes must work while it hangs.
 
-// reportRemote returns the remote part of a partition, or nil unless it is tiered and this node leads it.
+// reportRemote describes a partition's remote log and copy backlog. It returns nil unless the partition is tiered and
+// this node leads it.
 func (b *Broker) reportRemote(p *partition.Partition) *nodeinfo.Remote {
 	state := p.State()
 	if !state.Leading {
@@ -35,19 +36,22 @@ func (b *Broker) reportRemote(p *partition.Partition) *nodeinfo.Remote {
 		}
 		r = new(nodeinfo.Remote)
 	}
-	r.LocalStart, r.End, r.Bytes = int64(p.Offsets().LocalStart), int64(state.Remote.End), state.Remote.Bytes
+	r.LocalStart = int64(p.Offsets().LocalStart)
+	r.End = int64(state.Remote.End)
+	r.Bytes = state.Remote.Bytes
 	return r
 }
 
-// storeReporter returns the function that reports the node's view of the store, with the sums of its partitions.
+// storeReporter returns a function that reports the store's state, with totals over the partitions that this node leads.
 func (b *Broker) storeReporter() func() *nodeinfo.Store {
-	fileSystem, onDataDisk := b.placeOfStore()
+	fileSystem, onDataDisk := b.storeFileSystem()
 	return func() *nodeinfo.Store {
 		s := b.storeState()
 		if s == nil {
 			return nil
 		}
-		s.FileSystem, s.OnDataDisk = fileSystem, onDataDisk
+		s.FileSystem = fileSystem
+		s.OnDataDisk = onDataDisk
 		for p := range b.partitions.All() {
 			if r := b.reportRemote(p); r != nil {
 				s.Bytes += r.Bytes
@@ -60,8 +64,9 @@ func (b *Broker) storeReporter() func() *nodeinfo.Store {
 	}
 }
 
-// placeOfStore describes the directory of a file:// store. It is called once, since a network file system may hang later.
-func (b *Broker) placeOfStore() (fileSystem string, onDataDisk bool) {
+// storeFileSystem returns the file system of a file:// store, and whether the store shares a disk with a data
+// directory. It is called only once, since a network file system may hang later.
+func (b *Broker) storeFileSystem() (fileSystem string, onDataDisk bool) {
 	c := b.config.Remote.Store
 	if c == nil {
 		return "", false
@@ -75,22 +80,29 @@ func (b *Broker) placeOfStore() (fileSystem string, onDataDisk bool) {
 	for _, dir := range b.dirs.All() {
 		// File systems such as ZFS have no device, and are told apart by their size.
 		d := system.Directory(b.fs, dir.Absolute())
-		onDataDisk = onDataDisk || store.TotalBytes > 0 && d.FileSystem == store.FileSystem && d.Device.Name == store.Device.Name &&
-			(d.Device.Name != "" || d.TotalBytes == store.TotalBytes)
+		sameDevice := d.FileSystem == store.FileSystem && d.Device.Name == store.Device.Name
+		namedOrSameSize := d.Device.Name != "" || d.TotalBytes == store.TotalBytes
+		if store.TotalBytes > 0 && sameDevice && namedOrSameSize {
+			onDataDisk = true
+		}
 	}
 	return store.FileSystem, onDataDisk
 }
 
-// storeState returns what does not depend on partitions, or nil if the node has no store and its cluster has never used one.
+// storeState returns the store's settings, failures and restore point status, without the partitions' sizes and
+// backlogs. It returns nil if the node has no store and the cluster has never used one.
 func (b *Broker) storeState() *nodeinfo.Store {
-	t, image := b.tiered, b.quorum.Image()
+	t := b.tiered
+	image := b.quorum.Image()
 	if t == nil && image.Bucket.ID == "" {
 		return nil
 	}
-	values, bucket := b.remoteValues(image), &image.Bucket
+	values := b.remoteValues(image)
+	bucket := &image.Bucket
 	s := &nodeinfo.Store{Folder: bucket.ID, LagMax: -1, DeletionMillis: deletionMillis(&values)}
 	if bucket.Newest.Key != "" {
-		s.NewestPoint, s.OldestPoint = int64(bucket.Newest.Time), int64(bucket.Oldest.Time)
+		s.NewestPoint = int64(bucket.Newest.Time)
+		s.OldestPoint = int64(bucket.Oldest.Time)
 	}
 	for _, source := range bucket.Sources {
 		if !source.Owned && !slices.Contains(s.Borrowed, source.URL) {
@@ -109,7 +121,9 @@ func (b *Broker) storeState() *nodeinfo.Store {
 	}
 	points := b.points.Status()
 	if points.Enabled {
-		s.LagMax, s.LostMillis, s.LostRecords = values.LagMax.Milliseconds(), points.Lost.Milliseconds(), points.LostRecords
+		s.LagMax = values.LagMax.Milliseconds()
+		s.LostMillis = points.Lost.Milliseconds()
+		s.LostRecords = points.LostRecords
 		s.PointFailure = failureOf(points.FailingSince, points.Failure)
 	}
 	if points.Active {
@@ -120,21 +134,25 @@ func (b *Broker) storeState() *nodeinfo.Store {
 
 // deletionMillis bounds how long deleted records stay in the store; docs/internals/restore-points.md derives it.
 func deletionMillis(v *settings.RemoteValues) int64 {
-	interval, sweep, kept := v.CopyInterval.Milliseconds(), v.SweepInterval.Milliseconds(), v.RestoreRetention.Milliseconds()
+	interval := v.CopyInterval.Milliseconds()
+	sweep := v.SweepInterval.Milliseconds()
+	kept := v.RestoreRetention.Milliseconds()
 	if v.LagMax < 0 {
 		return interval + 2*sweep
 	}
 	return 2*interval + v.LagMax.Milliseconds() + kept + kept/32 + sweep
 }
 
-// storeMetrics returns metrics.Sources.Store.
+// storeMetrics returns the function that supplies the object store's metrics, or nil if the node has no store.
 func (b *Broker) storeMetrics() func() *metrics.Store {
 	t := b.tiered
 	if t == nil {
 		return nil
 	}
 	return func() *metrics.Store {
-		return &metrics.Store{Store: b.storeState(), Ops: t.store.Stats().Ops, Reads: t.bucket.Stats(), Sweep: b.points.Status().Sweep}
+		return &metrics.Store{
+			Store: b.storeState(), Ops: t.store.Stats().Ops, Reads: t.bucket.Stats(), Sweep: b.points.Status().Sweep,
+		}
 	}
 }
 

@@ -25,13 +25,13 @@ import (
 //	partitions  for each partition of the image's topics, by name:
 //	            coverage | cut - from | epoch | count | for each run: first | last - first | cut - end | small
 const (
-	// pointBytesMax bounds a point, compressed or not. A million partitions take a quarter of it.
+	// pointBytesMax limits the size of a point, compressed or not. A million partitions take a quarter of the limit.
 	pointBytesMax = 1 << 30
-	// windowBytes is the compressor's window. What repeats in a point is close together.
+	// windowBytes is the zstd window size. A small window is enough, because repetitions in a point are close together.
 	windowBytes = 256 << 10
 )
 
-// Encode returns the object of a point. With a secret, the users and tokens of its image are encrypted.
+// Encode serializes a point. If secret is not empty, the image's users and delegation tokens are encrypted with it.
 func (p *Point) Encode(secret string) ([]byte, error) {
 	secrets, err := sealSecrets(p.Image, secret)
 	if err != nil {
@@ -50,8 +50,10 @@ func (p *Point) Encode(secret string) ([]byte, error) {
 
 func (p *Point) encodeBody(secrets []byte) []byte {
 	public := *p.Image
-	public.Configs = public.Configs.WithoutSecrets() // they belong to single nodes, and are not restored
-	public.Users, public.Tokens, public.Mirrors = meta.Users{}, meta.Tokens{}, nil
+	public.Configs = public.Configs.WithoutSecrets() // secret settings belong to individual nodes, and are not restored
+	public.Users = meta.Users{}
+	public.Tokens = meta.Tokens{}
+	public.Mirrors = nil
 	w := codec.Writer(nil).VarintText(string(meta.EncodeSnapshot(&public))).VarintText(string(secrets))
 	w = w.Varints(int64(len(p.History)))
 	for _, h := range p.History {
@@ -79,11 +81,11 @@ func flag(set bool) int64 {
 	return 0
 }
 
-// Decode checks and decodes the object of a point.
+// Decode verifies and parses the point that was stored under key.
 func Decode(key string, data []byte) (*Point, error) {
 	name, ok := ParseKey(key)
 	if !ok {
-		return nil, errors.New("that is not the key of a restore point")
+		return nil, errors.New("invalid restore point key")
 	}
 	compressed, err := unseal(key, pointMagic, data)
 	if err != nil {
@@ -96,7 +98,7 @@ func Decode(key string, data []byte) (*Point, error) {
 	return decodeBody(name, body)
 }
 
-// decompress reads a stream, so that memory follows the bytes that there are, and not a size that the frame claims.
+// decompress decodes a zstd frame as a stream, so that a forged size in the frame header cannot cause a large allocation.
 func decompress(compressed []byte) ([]byte, error) {
 	r, err := zstd.NewReader(bytes.NewReader(compressed), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(32*windowBytes))
 	if err != nil {
@@ -110,7 +112,7 @@ func decodeBody(name Name, body []byte) (*Point, error) {
 	r := codec.NewReader(body)
 	image, err := meta.DecodeSnapshot([]byte(r.VarintText()))
 	if err != nil {
-		return nil, err // says so if the metadata is of a later release
+		return nil, err // not ErrCorrupt: the snapshot may come from a later release
 	}
 	p := &Point{Name: name, Image: image, secrets: []byte(r.VarintText())}
 	for n := r.VarintCount(); n > 0 && r.Err() == nil; n-- {
@@ -118,9 +120,12 @@ func decodeBody(name Name, body []byte) (*Point, error) {
 		p.History = append(p.History, meta.RestorePoint{Key: earlier.Key, Time: earlier.Time})
 	}
 	for n, previous := r.VarintCount(), int64(-1); n > 0 && r.Err() == nil; n-- {
-		t := Tail{Sequence: between(r, previous+1, math.MaxInt64-1), Key: p.readKey(r, tailsKind).Key}
-		t.Bytes, t.Written, t.Small = between(r, 0, tailBytesMax), model.Timestamp(r.Varint()), r.Varint() != 0
-		p.Tails, previous = append(p.Tails, t), t.Sequence
+		t := Tail{Sequence: readInRange(r, previous+1, math.MaxInt64-1), Key: p.readKey(r, tailsKind).Key}
+		t.Bytes = readInRange(r, 0, tailBytesMax)
+		t.Written = model.Timestamp(r.Varint())
+		t.Small = r.Varint() != 0
+		p.Tails = append(p.Tails, t)
+		previous = t.Sequence
 	}
 	p.Partitions = make(map[model.TopicID][]Partition, image.Topics.Len())
 	for _, topic := range image.Topics.Sorted() {
@@ -136,34 +141,36 @@ func decodeBody(name Name, body []byte) (*Point, error) {
 	return p, nil
 }
 
-// readKey reads the key of an object in the point's own folder.
+// readKey reads an object's key, and fails r unless the key is of the given kind and in the point's folder.
 func (p *Point) readKey(r *codec.Reader, kind string) Name {
 	name, ok := ParseKey(r.VarintText())
 	if !ok || !strings.HasPrefix(name.Key, p.Folder+kind) {
-		r.Fail(errors.New("it names an object that is not its cluster's"))
+		r.Fail(errors.New("the restore point refers to an object that does not belong to its cluster"))
 	}
 	return name
 }
 
 func readPartition(r *codec.Reader, from model.Offset) Partition {
-	p := Partition{Coverage: Coverage(between(r, 0, int64(FirstCopy))), From: from}
-	p.Cut = from + model.Offset(between(r, 0, math.MaxInt64-int64(from)))
-	p.Epoch = model.LeaderEpoch(between(r, math.MinInt32, math.MaxInt32))
+	p := Partition{Coverage: Coverage(readInRange(r, 0, int64(FirstCopy))), From: from}
+	p.Cut = from + model.Offset(readInRange(r, 0, math.MaxInt64-int64(from)))
+	p.Epoch = model.LeaderEpoch(readInRange(r, math.MinInt32, math.MaxInt32))
 	for n := r.VarintCount(); n > 0 && r.Err() == nil; n-- {
-		run := Run{First: between(r, 0, math.MaxInt64-1)}
-		run.Last = run.First + between(r, 0, math.MaxInt64-1-run.First)
-		run.End = p.Cut - model.Offset(between(r, 0, int64(p.Cut-p.Uploaded())-1))
+		run := Run{First: readInRange(r, 0, math.MaxInt64-1)}
+		run.Last = run.First + readInRange(r, 0, math.MaxInt64-1-run.First)
+		run.End = p.Cut - model.Offset(readInRange(r, 0, int64(p.Cut-p.Uploaded())-1))
 		run.Small = r.Varint() != 0
 		p.Runs = append(p.Runs, run)
 	}
-	if p.Coverage == Covered && p.Uploaded() != p.Cut || p.Coverage != Covered && len(p.Runs) > 0 {
+	incompleteTail := p.Coverage == Covered && p.Uploaded() != p.Cut
+	unexpectedTail := p.Coverage != Covered && len(p.Runs) > 0
+	if incompleteTail || unexpectedTail {
 		r.Fail(errors.New("a partition's tail does not fit its cut"))
 	}
 	return p
 }
 
-// between reads a number that must be from least to most (inclusive).
-func between(r *codec.Reader, least, most int64) int64 {
+// readInRange reads a varint, and fails r unless the value is in [least, most].
+func readInRange(r *codec.Reader, least, most int64) int64 {
 	n := r.Varint()
 	if n < least || n > most {
 		r.Fail(fmt.Errorf("%d is not between %d and %d", n, least, most))

@@ -1,8 +1,9 @@
-// Package point is the format of restore points and of their tail objects, and finds and reads them in an object store.
-// docs/internals/restore-points.md describes the format.
+// Package point defines the formats of restore points and their tail objects, and lists, reads and writes them in an
+// object store. docs/internals/restore-points.md describes the formats.
 //
-// A partition that a point covers has its records in two places: below Partition.From in the remote log of the point's
-// image, and from there to Partition.Cut in the tail objects.
+// A covered partition's records are in two places. Those below Partition.From are in the remote log that the point's
+// image refers to. The rest, up to Partition.Cut, is called the tail, and is in tail objects that many partitions
+// share.
 //
-// The package knows no running cluster. Only Point.ReadTails starts goroutines, and waits for them.
+// The package needs no running cluster. Only Point.ReadTails starts goroutines, and it waits for them.
 package point

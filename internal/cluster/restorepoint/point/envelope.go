@@ -13,7 +13,7 @@ import (
 //	│ magic, 4 │ format, u8 │ body │ CRC-32C, u32 big-endian │
 //	└──────────┴────────────┴──────┴─────────────────────────┘
 //
-// The checksum covers the object's key and then all bytes before it, so another object's bytes do not pass.
+// The checksum covers the object's key, the header and the body, so an object fails the check under any other key.
 const (
 	pointMagic  = "CKRP"
 	tailMagic   = "CKRT"
@@ -24,7 +24,7 @@ const (
 	checksumBytes = 4
 )
 
-// ErrCorrupt says that an object is not what was written under its key.
+// ErrCorrupt reports that an object's content differs from what was written under its key.
 var ErrCorrupt = errors.New("the object is damaged")
 
 func header(magic string) []byte { return append([]byte(magic), format) }
@@ -39,14 +39,15 @@ func seal(key string, data []byte) []byte {
 	return binary.BigEndian.AppendUint32(data, checksum(key, data))
 }
 
-// unseal checks an object, and returns its body.
+// unseal verifies an object's envelope, and returns the body.
 func unseal(key, magic string, data []byte) ([]byte, error) {
 	end := len(data) - checksumBytes
 	switch {
 	case end < headerBytes || string(data[:len(magic)]) != magic || checksum(key, data[:end]) != binary.BigEndian.Uint32(data[end:]):
 		return nil, fmt.Errorf("%w: its checksum is wrong", ErrCorrupt)
 	case data[len(magic)] != format:
-		return nil, fmt.Errorf("it has format %d, which this release does not know: use the release that wrote it", data[len(magic)])
+		return nil, fmt.Errorf("it has format %d, which this release does not know: use the release that wrote it",
+			data[len(magic)])
 	}
 	return data[headerBytes:end], nil
 }

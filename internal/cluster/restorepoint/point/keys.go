@@ -15,13 +15,15 @@ const (
 	keyFormat  = "%s%s%012d-%013d-%016x"
 )
 
-// Name is the key of a restore point or a tail object, and what it says.
+// Name is the key of a restore point or tail object, with the fields that the key encodes.
 type Name struct {
 	Key    string
 	Folder string
-	// Generation is that of meta.Bucket in the round's image. At most one point of a generation is committed.
+	// Generation is meta.Bucket.Generation in the image of the round that wrote the object. At most one point per
+	// generation is committed.
 	Generation int64
-	// Time is when the cut began. A point has all that was acknowledged before.
+	// Time is when the round began. In the covered partitions, a point includes every write that was acknowledged
+	// before then.
 	Time model.Timestamp
 }
 
@@ -31,17 +33,18 @@ func PointsPrefix(folder string) string { return folder + pointsKind }
 // TailsPrefix returns the prefix of the keys of a folder's tail objects.
 func TailsPrefix(folder string) string { return folder + tailsKind }
 
-// NewestKey returns the key of the object that names a folder's newest point. It is the only one that is overwritten.
+// NewestKey returns the key of the object that points to a folder's newest restore point. No other object is ever
+// overwritten.
 func NewestKey(folder string) string { return folder + "/newest" }
 
-// NewName returns a name for a point that no other has.
+// NewName returns a unique name for a point.
 func NewName(folder string, generation int64, at model.Timestamp) Name {
 	n := Name{Folder: folder, Generation: generation, Time: at}
 	n.Key = n.randomKey(pointsKind)
 	return n
 }
 
-// NewTailKey returns a key that no other has, for a tail object of the round that is to write the named point.
+// NewTailKey returns a unique key for a tail object, with the folder, generation and time of the point n.
 func (n Name) NewTailKey() string { return n.randomKey(tailsKind) }
 
 func (n Name) randomKey(kind string) string {
@@ -49,16 +52,17 @@ func (n Name) randomKey(kind string) string {
 	return fmt.Sprintf(keyFormat, n.Folder, kind, n.Generation, n.Time, random[8:])
 }
 
-// ParseKey parses the key of a point or a tail object. It refuses any other spelling than this package's.
+// ParseKey parses the key of a point or tail object. It accepts only the exact format that this package writes.
 func ParseKey(key string) (Name, bool) {
 	folder, rest, _ := strings.Cut(key, "/")
 	kind, last, _ := strings.Cut(rest, "/")
 	kind = "/" + kind + "/"
 	parts := strings.Split(last, "-")
-	if len(parts) != 3 || kind != pointsKind && kind != tailsKind {
+	knownKind := kind == pointsKind || kind == tailsKind
+	if len(parts) != 3 || !knownKind {
 		return Name{}, false
 	}
-	// A number that does not parse is spelled differently below.
+	// Parse errors can be ignored: an invalid number fails the round-trip comparison below.
 	generation, _ := strconv.ParseInt(parts[0], 10, 64)
 	at, _ := strconv.ParseInt(parts[1], 10, 64)
 	random, _ := strconv.ParseUint(parts[2], 16, 64)

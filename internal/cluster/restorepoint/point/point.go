@@ -9,22 +9,22 @@ import (
 // Point is a restore point: a cluster's metadata, and a consistent cut through its partitions.
 type Point struct {
 	Name
-	// Image is the metadata. That of a point that was read has no users and no tokens: see WithSecrets.
+	// Image is the metadata. After Decode or Read it lacks the users and delegation tokens; WithSecrets adds them.
 	Image *meta.Image
 	// Partitions has an entry for each partition of each live topic of Image.
 	Partitions map[model.TopicID][]Partition
-	// Tails has the objects that the partitions' runs name, by ascending sequence number.
+	// Tails lists the tail objects that the partitions' runs refer to, by ascending sequence number.
 	Tails []Tail
-	// History ends with this point.
+	// History lists the points that may become the oldest kept point. The last entry is this point.
 	History rules.History
 
-	secrets []byte // as stored
+	secrets []byte // the users and tokens as stored, possibly encrypted
 }
 
-// Coverage says which records of a partition a restore point has. The numbers are stored.
+// Coverage says which of a partition's records a restore point includes. The values are part of the stored format.
 type Coverage int8
 
-// The values of Coverage. Transactions are whole among the partitions that are Covered.
+// The values of Coverage. Transactions are restored atomically only across Covered partitions.
 const (
 	// Covered: all records below the cut.
 	Covered Coverage = iota
@@ -40,21 +40,25 @@ func (c Coverage) String() string {
 	return [...]string{"covered", "not tiered", "copying is delayed or disabled", "the first copy is not complete"}[c]
 }
 
-// Partition is a partition in a restore point. Invariant: From ≤ Cut.
+// Partition is a partition's entry in a restore point.
+//
+// Invariants of a stored point: From ≤ Cut, and Uploaded() == Cut if the partition is Covered. For example, with From
+// 500 and Cut 520, a restore finds the records below 500 in the remote log, and [500, 520) in the tail objects of Runs.
 type Partition struct {
 	Coverage Coverage
 	// From is where the tail begins: at the end of the remote log, or at the log start if that is higher.
 	From model.Offset
-	// Cut is the end (exclusive) of the committed records. For a partition that is not covered and had no leader, it
-	// is the last that was known.
+	// Cut is the partition's end offset (exclusive) in the consistent cut. For an uncovered partition without a leader,
+	// it is the last known end offset.
 	Cut model.Offset
-	// Runs says where the tail is, in the order of the offsets. Only a covered partition has any.
+	// Runs locates the tail in the tail objects, in offset order. It is empty unless the partition is Covered.
 	Runs []Run
-	// Epoch is the leader epoch of the last offset in Runs. A leader whose log has another one there has other records.
+	// Epoch is the leader epoch of the last offset in Runs. A log with a different epoch at that offset has diverged
+	// from the tail.
 	Epoch model.LeaderEpoch
 }
 
-// Uploaded returns the end of the part of the tail that Runs has.
+// Uploaded returns the offset up to which the partition is in the store: the end of the last run, or From.
 func (p *Partition) Uploaded() model.Offset {
 	if len(p.Runs) == 0 {
 		return p.From

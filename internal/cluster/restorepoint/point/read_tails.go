@@ -10,39 +10,45 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// downloadsMax is how many tail objects are read at a time. A day has thousands, and most are small.
+// downloadsMax is the number of tail objects that are downloaded concurrently. A cluster writes thousands a day, mostly
+// small ones.
 const downloadsMax = 8
 
-// ReadTails passes the tails of some partitions to take, each in the order of its offsets and without holes, from
-// Partition.From to Partition.Cut. It reads every object that they need once, whole, and checks it.
+// ReadTails calls take with the pieces of the selected partitions' tails. A partition's pieces come in offset order,
+// and cover [Partition.From, Partition.Cut) without gaps. Each required object is downloaded once, and verified.
 func (p *Point) ReadTails(ctx context.Context, store objstore.Store, want Selection, take func(Piece) error) error {
 	r := tailReader{point: p, take: take, next: make(map[partitionID]model.Offset)}
 	for topic, partitions := range p.Partitions {
 		for n, part := range partitions {
-			if len(part.Runs) > 0 && (want == nil || want(topic, model.Partition(n))) {
+			if len(part.Runs) == 0 {
+				continue
+			}
+			if want == nil || want(topic, model.Partition(n)) {
 				r.next[partitionID{topic, model.Partition(n)}] = part.From
 			}
 		}
 	}
-	for some := range slices.Chunk(p.TailsOf(want), downloadsMax) {
-		pieces, errs := make([][]Piece, len(some)), make([]error, len(some))
+	for chunk := range slices.Chunk(p.TailsOf(want), downloadsMax) {
+		pieces := make([][]Piece, len(chunk))
+		errs := make([]error, len(chunk))
 		var downloads sync.WaitGroup
-		for i := range some {
-			downloads.Go(func() { pieces[i], errs[i] = readTail(ctx, store, &some[i]) })
+		for i := range chunk {
+			downloads.Go(func() { pieces[i], errs[i] = readTail(ctx, store, &chunk[i]) })
 		}
 		downloads.Wait()
-		for i := range some {
+		for i := range chunk {
 			if errs[i] != nil {
-				return fmt.Errorf("read %s: %w", some[i].Key, errs[i])
+				return fmt.Errorf("read %s: %w", chunk[i].Key, errs[i])
 			}
-			if err := r.pass(&some[i], pieces[i]); err != nil {
+			if err := r.deliver(&chunk[i], pieces[i]); err != nil {
 				return err
 			}
 		}
 	}
 	for id, next := range r.next {
 		if cut := p.Partitions[id.topic][id.partition].Cut; next != cut {
-			return fmt.Errorf("read %s: %w: the tail of %s ends at %d, and its cut is %d", p.Key, ErrCorrupt, r.name(id), next, cut)
+			return fmt.Errorf("read %s: %w: the tail of %s ends at %d, and its cut is %d",
+				p.Key, ErrCorrupt, r.name(id), next, cut)
 		}
 	}
 	return nil
@@ -65,12 +71,12 @@ type partitionID struct {
 type tailReader struct {
 	point *Point
 	take  func(Piece) error
-	// next has how far each wanted tail has been passed on.
+	// next is the next offset to deliver, for each selected partition that has a tail.
 	next map[partitionID]model.Offset
 }
 
-// pass passes on the pieces of one object that belong to the wanted tails.
-func (r *tailReader) pass(t *Tail, pieces []Piece) error {
+// deliver calls r.take with those pieces of one tail object that continue a selected partition's tail.
+func (r *tailReader) deliver(t *Tail, pieces []Piece) error {
 	for _, piece := range pieces {
 		id := partitionID{piece.Topic, piece.Partition}
 		next, wanted := r.next[id]
@@ -78,8 +84,8 @@ func (r *tailReader) pass(t *Tail, pieces []Piece) error {
 			continue
 		}
 		part := &r.point.Partitions[id.topic][id.partition]
-		if !slices.ContainsFunc(part.Runs, func(run Run) bool { return run.has(t) }) {
-			continue // of a tail that was given up, as after an unclean election
+		if !slices.ContainsFunc(part.Runs, func(run Run) bool { return run.includes(t) }) {
+			continue // the piece belongs to an abandoned tail, as after an unclean election
 		}
 		if piece.From > next || piece.End > part.Cut {
 			return fmt.Errorf("read %s: %w: it has [%d, %d) of %s, which does not continue at %d up to %d",

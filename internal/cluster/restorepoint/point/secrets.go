@@ -8,8 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/security/sealing"
 )
 
-// purpose is that of the key. The secrets of a point are empty if there are none, or a sealed metadata snapshot with only
-// the users and the delegation tokens. It is in clear without remote.restore.secret.key.
+// purpose separates the encryption key of restore points from other keys that are derived from the same secret.
 const purpose = "chronik restore point"
 
 // The errors of WithSecrets.
@@ -20,6 +19,8 @@ var (
 		"on all nodes to the value of the cluster that wrote it")
 )
 
+// sealSecrets encodes an image's users and delegation tokens as a metadata snapshot, or returns nil if there are none.
+// The snapshot is encrypted unless secret (remote.restore.secret.key) is empty.
 func sealSecrets(image *meta.Image, secret string) ([]byte, error) {
 	if image.Tokens.Len() == 0 && len(image.Users.Names()) == 0 {
 		return nil, nil
@@ -31,8 +32,8 @@ func sealSecrets(image *meta.Image, secret string) ([]byte, error) {
 	return sealing.Key{Secret: secret, Purpose: purpose}.Seal(snapshot)
 }
 
-// WithSecrets returns the image of a point that was read, with its users and tokens. A secret is needed only if there
-// are any, and the cluster that wrote the point had one.
+// WithSecrets returns a decoded point's image including the users and delegation tokens. secret is needed only if they
+// were stored encrypted.
 func (p *Point) WithSecrets(secret string) (*meta.Image, error) {
 	if len(p.secrets) == 0 {
 		return p.Image, nil
@@ -46,7 +47,8 @@ func (p *Point) WithSecrets(secret string) (*meta.Image, error) {
 		return nil, fmt.Errorf("read the users of %s: %w", p.Key, err)
 	}
 	whole := *p.Image
-	whole.Users, whole.Tokens = secrets.Users, secrets.Tokens
+	whole.Users = secrets.Users
+	whole.Tokens = secrets.Tokens
 	return &whole, nil
 }
 

@@ -13,13 +13,14 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// The body of the object at NewestKey is: the point's key | the cluster id, each with its length as a varint.
+// newestBytesMax limits the download of the object at NewestKey. Its body is the point's key and the cluster id, each
+// prefixed with its length as a varint.
 const newestBytesMax = 4 << 10
 
 // ErrNone says that there is no such restore point.
 var ErrNone = errors.New("there is no restore point")
 
-// Write uploads a point, and then names it as the newest of its folder. It returns the point's size.
+// Write uploads a point, and then updates the object at NewestKey to refer to the point. It returns the point's size.
 func (p *Point) Write(ctx context.Context, store objstore.Store, secret string) (int, error) {
 	data, err := p.Encode(secret)
 	if err == nil {
@@ -50,13 +51,13 @@ func Read(ctx context.Context, store objstore.Store, key string) (p *Point, err 
 // Cluster is a folder with restore points.
 type Cluster struct {
 	Folder string
-	// ClusterID is "" if only reading a point can tell.
+	// ClusterID comes from the object at NewestKey. It is "" if that object is missing, damaged or stale.
 	ClusterID string
 	// Points is in the order in which they were written.
 	Points []Name
 }
 
-// Clusters returns the folders of a store that have restore points. It reads none of those.
+// Clusters lists the folders of a store that have restore points, without downloading the points.
 func Clusters(ctx context.Context, store objstore.Store) (clusters []Cluster, err error) {
 	folders, err := store.Folders(ctx, "")
 	if err != nil {
@@ -64,7 +65,7 @@ func Clusters(ctx context.Context, store objstore.Store) (clusters []Cluster, er
 	}
 	for _, folder := range folders {
 		if objstore.CheckKey(folder) != nil {
-			continue // something else is kept below the same URL
+			continue // unrelated data under the same URL
 		}
 		c, err := List(ctx, store, folder)
 		if err != nil {
@@ -91,18 +92,18 @@ func List(ctx context.Context, store objstore.Store, folder string) (Cluster, er
 	newest, clusterID, err := ReadNewest(ctx, store, folder)
 	switch {
 	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, ErrCorrupt) && len(c.Points) > 0:
-		return c, nil // the listing has to do
+		return c, nil // fall back to the listing alone
 	case err != nil:
 		return Cluster{}, fmt.Errorf("read %s: %w", NewestKey(folder), err)
 	}
-	// Others of its generation are attempts that were given up.
+	// Other points of the newest point's generation are abandoned attempts.
 	c.Points = append(slices.DeleteFunc(c.Points, func(n Name) bool { return n.Generation == newest.Generation }), newest)
 	slices.SortStableFunc(c.Points, func(a, b Name) int { return cmp.Compare(a.Generation, b.Generation) })
 	c.ClusterID = clusterID
 	return c, nil
 }
 
-// ReadNewest returns the point that a folder's object at NewestKey names, and the id of its cluster.
+// ReadNewest reads a folder's object at NewestKey, and returns the newest point's name and the cluster id.
 func ReadNewest(ctx context.Context, store objstore.Store, folder string) (name Name, clusterID string, err error) {
 	data, err := store.GetAll(ctx, NewestKey(folder), newestBytesMax)
 	if err != nil {
@@ -118,11 +119,11 @@ func ReadNewest(ctx context.Context, store objstore.Store, folder string) (name 
 	if !ok || name.Folder != folder || r.Finish() != nil {
 		return Name{}, "", ErrCorrupt
 	}
-	// A write that arrived late may name a point that has been swept since.
+	// Check that the point exists: a delayed write may refer to a point that the sweep has since deleted.
 	return name, clusterID, store.Get(ctx, name.Key, 0, make([]byte, headerBytes))
 }
 
-// At returns the newest point that is not later than a time; with model.NoTimestamp, the newest of all.
+// At returns the newest point at or before a time. model.NoTimestamp selects the newest of all points.
 func (c *Cluster) At(at model.Timestamp) (Name, error) {
 	for _, name := range slices.Backward(c.Points) {
 		if at == model.NoTimestamp || name.Time <= at {

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// The body of a tail object is an index and then the batches, as the log has them. Numbers are varints:
+// The body of a tail object is an index, followed by the log's batches unchanged. Numbers are varints:
 //
 //	count | for each piece: topic id, 16 | partition | from | end - from | length
 //	the pieces' batches, in the same order
@@ -18,12 +18,12 @@ import (
 // tailBytesMax leaves room for the largest batch.
 const tailBytesMax = 4 << 30
 
-// Piece is a part of a partition's tail.
+// Piece is a contiguous part of one partition's tail within a tail object.
 type Piece struct {
 	Topic     model.TopicID
 	Partition model.Partition
-	// From and End (exclusive) are the offsets that it covers. The first batch may begin below From, if the log starts
-	// within it. Compaction may have removed batches anywhere, also the last.
+	// [From, End) is the piece's offset range. The first batch may begin below From, if the log start offset is within
+	// that batch. Compaction may have left gaps anywhere, including at the end.
 	From, End model.Offset
 	Batches   []byte
 }
@@ -42,19 +42,21 @@ func (w *TailWriter) Add(p Piece) {
 	w.batches = append(w.batches, p.Batches...)
 }
 
-// Size returns about how large the object is; 0 if it has no piece.
+// Size returns the approximate size of the object, or 0 if it has no pieces.
 func (w *TailWriter) Size() int { return len(w.index) + len(w.batches) }
 
-// Finish returns the object, and begins the next.
+// Finish returns the encoded object, to be stored under key, and resets the writer.
 func (w *TailWriter) Finish(key string) []byte {
 	head := codec.Writer(header(tailMagic)).Varints(w.pieces)
 	data := make([]byte, 0, len(head)+w.Size()+checksumBytes)
 	data = append(append(append(data, head...), w.index...), w.batches...)
-	w.pieces, w.index, w.batches = 0, w.index[:0], w.batches[:0]
+	w.pieces = 0
+	w.index = w.index[:0]
+	w.batches = w.batches[:0]
 	return seal(key, data)
 }
 
-// DecodeTail checks a tail object, and returns its pieces, which refer to data.
+// DecodeTail verifies a tail object and returns its pieces, whose batches point into data.
 func DecodeTail(key string, data []byte) ([]Piece, error) {
 	body, err := unseal(key, tailMagic, data)
 	if err != nil {
@@ -68,23 +70,26 @@ func decodePieces(body []byte) (pieces []Piece, err error) {
 	var lengths []int64
 	var total int64
 	for n := r.VarintCount(); n > 0 && r.Err() == nil; n-- {
-		p := Piece{Topic: r.UUID(), Partition: model.Partition(between(r, 0, math.MaxInt32))}
-		p.From = model.Offset(between(r, 0, math.MaxInt64-1))
-		p.End = p.From + model.Offset(between(r, 1, math.MaxInt64-int64(p.From)))
-		length := between(r, 0, int64(len(body))-total)
-		pieces, lengths, total = append(pieces, p), append(lengths, length), total+length
+		p := Piece{Topic: r.UUID(), Partition: model.Partition(readInRange(r, 0, math.MaxInt32))}
+		p.From = model.Offset(readInRange(r, 0, math.MaxInt64-1))
+		p.End = p.From + model.Offset(readInRange(r, 1, math.MaxInt64-int64(p.From)))
+		length := readInRange(r, 0, int64(len(body))-total)
+		pieces = append(pieces, p)
+		lengths = append(lengths, length)
+		total += length
 	}
 	if err := r.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	rest := body[int64(len(body))-total:]
 	for i, length := range lengths {
-		pieces[i].Batches, rest = rest[:length:length], rest[length:]
+		pieces[i].Batches = rest[:length:length]
+		rest = rest[length:]
 	}
 	return pieces, nil
 }
 
-// from checks a piece's batches, and returns the piece without those below an offset.
+// from verifies a piece's batches, and returns the piece without the batches that end at or below offset.
 func (p Piece) from(offset model.Offset) (Piece, error) {
 	next := model.Offset(0)
 	for rest := p.Batches; len(rest) > 0; {
@@ -92,13 +97,19 @@ func (p Piece) from(offset model.Offset) (Piece, error) {
 		if err == nil {
 			err = b.CheckCRC()
 		}
-		if err == nil && (b.BaseOffset() < next || b.NextOffset() <= max(p.From, b.BaseOffset()) || b.NextOffset() > p.End) {
-			err = errors.New("a batch has the wrong offsets")
+		if err == nil {
+			ascending := next <= b.BaseOffset() && b.BaseOffset() < b.NextOffset()
+			endsInPiece := p.From < b.NextOffset() && b.NextOffset() <= p.End
+			if !ascending || !endsInPiece {
+				err = errors.New("a batch has the wrong offsets")
+			}
 		}
 		if err != nil {
 			return Piece{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		if next, rest = b.NextOffset(), after; next <= offset {
+		next = b.NextOffset()
+		rest = after
+		if next <= offset {
 			p.Batches = after
 		}
 	}

@@ -8,16 +8,19 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// expirySteps is the number of steps in which the points of one retention period expire.
+// expirySteps is the granularity of expiry: points expire in steps of the retention divided by expirySteps.
 const expirySteps = 32
 
-// History lists some of the committed restore points, oldest first, and ends with the newest. Only these become the oldest
-// kept point: a listing could not tell which points were committed, and a list of all would make each point large.
+// History is a sample of the committed restore points, oldest first, and always ends with the newest. The oldest kept
+// point is chosen from it, because a listing of the store does not show which points were committed. Every point stores
+// the history, so a complete list would be too large.
 //
-// Invariant: each committed point is in it, or is followed by one that is at most a step later.
+// Invariant: each kept point is in the history, or is followed by an entry that is at most one expiry step later. With
+// a retention of 32 hours, the history has about one entry per hour.
 type History []meta.RestorePoint
 
-// With returns the history after a new point, without the points before the oldest kept one.
+// With returns a copy of the history with newest added and the points before oldest removed. newest replaces the last
+// entry if the invariant allows.
 func (h History) With(newest, oldest meta.RestorePoint, retention time.Duration) History {
 	next := slices.DeleteFunc(slices.Clone(h), func(p meta.RestorePoint) bool { return p.Time < oldest.Time })
 	if n := len(next); n >= 2 && int64(newest.Time-next[n-2].Time) <= retention.Milliseconds()/expirySteps {
@@ -26,18 +29,19 @@ func (h History) With(newest, oldest meta.RestorePoint, retention time.Duration)
 	return append(next, newest)
 }
 
-// Oldest returns the oldest point to keep, given the present one: the newest that is as old as the retention, so that any
-// time within the retention can be restored. It never goes back.
+// Oldest returns the oldest point to keep. That is the newest expired point, so that every time within the retention
+// has a point at or before it. The result is never older than present, the current oldest kept point.
 func (h History) Oldest(present meta.RestorePoint, now model.Timestamp, retention time.Duration) meta.RestorePoint {
 	for _, p := range h {
-		if present.Key == "" || p.Time > present.Time && Expired(p, now, retention) {
+		newerAndExpired := p.Time > present.Time && Expired(p, now, retention)
+		if present.Key == "" || newerAndExpired {
 			present = p
 		}
 	}
 	return present
 }
 
-// Expired reports whether a point is as old as the retention.
+// Expired reports whether a point is at least as old as the retention.
 func Expired(p meta.RestorePoint, now model.Timestamp, retention time.Duration) bool {
 	return int64(now-p.Time) >= retention.Milliseconds()
 }

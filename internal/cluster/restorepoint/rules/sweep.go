@@ -7,22 +7,23 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// The sweep goes by the horizon: a committed image that is not newer than that of any kept restore point. What the horizon
-// neither needs nor can come to need, no later image needs. That stays true, so a sweep by an old horizon does no harm.
+// The sweep is the garbage collection of the object store. It decides by the horizon: a committed metadata image that
+// is not newer than the image of any kept restore point. If the horizon does not refer to an object, and the object can
+// no longer be committed, then no later image refers to it either. So sweeping by an outdated horizon is safe.
 
-// LogObject is what the key of a data object or a manifest says.
+// LogObject holds the fields that are encoded in the key of a data object or manifest.
 type LogObject struct {
 	Folder    string
 	Topic     model.TopicID
 	Partition model.Partition
-	// Generation is that of the remote log that the object was written for.
+	// Generation is the generation of the remote log that the object was written for.
 	Generation int64
-	// LeaderEpoch and Index are those of the uploader's image.
+	// LeaderEpoch is the uploader's leader epoch, and Index the index of the uploader's metadata image.
 	LeaderEpoch model.LeaderEpoch
 	Index       uint64
 }
 
-// Folders returns the folders that may be swept.
+// Folders returns the folders that may be swept: the cluster's own, and those that it has taken over after a restore.
 func Folders(horizon *meta.Image) []string {
 	if horizon.Bucket.ID == "" || horizon.Bucket.Restoring() {
 		return nil
@@ -36,16 +37,20 @@ func Folders(horizon *meta.Image) []string {
 	return folders
 }
 
-// Settled reports whether no commit after the horizon can add an object to a remote log. A settled object may be deleted,
-// unless the manifest of RemoteLog names it.
+// Settled reports whether an object can no longer be added to a remote log by a commit after the horizon. A settled
+// object may be deleted unless the horizon's manifest refers to it (see RemoteLog).
+//
+// For example, the horizon has a partition at generation 7 in leader epoch 3. Of the objects uploaded under older
+// images, one for generation 7 is settled, and so is one for generation 8 from epoch 2, whose commit the controller
+// would skip. An object for generation 8 from epoch 3 may still be committed.
 func Settled(horizon *meta.Image, o LogObject) bool {
 	if o.Folder != horizon.Bucket.ID {
 		return slices.Contains(Folders(horizon), o.Folder) // this cluster writes nothing there
 	}
 	switch t := topicOf(horizon, o.Topic); {
-	case o.Index >= horizon.Index:
+	case o.Index >= horizon.Index: // the uploader may know a topic that the horizon does not have yet
 		return false
-	case t == nil:
+	case t == nil: // the topic was purged
 		return true
 	case o.Partition < 0 || int(o.Partition) >= len(t.Partitions):
 		return false
@@ -69,8 +74,9 @@ func topicOf(image *meta.Image, id model.TopicID) *meta.Topic {
 	return image.Topics.ByID(id)
 }
 
-// RoundSettled is Settled for a restore point or a tail object that was written in a generation of meta.Bucket. It may
-// be deleted unless it is the horizon's point, or that point names it.
+// RoundSettled reports whether a restore point or tail object, written in the given generation of meta.Bucket, can no
+// longer be newly committed after the horizon's point. Such an object may be deleted, unless it is the horizon's point
+// or one of that point's tail objects.
 func RoundSettled(horizon *meta.Image, folder string, generation int64) bool {
 	if folder != horizon.Bucket.ID {
 		return slices.Contains(Folders(horizon), folder)

@@ -7,32 +7,41 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// A partition commits after it has added commitBytes, or commitObjectsMax objects.
-const commitBytes, commitObjectsMax = 64 << 20, 32
+// One Extend uploads at most commitBytes or commitObjectsMax objects, so that a long backlog is committed in steps.
+const (
+	commitBytes      = 64 << 20
+	commitObjectsMax = 32
+)
 
-// Log is what a leader knows about its partition.
+// Log is the state of a partition on its leader, as input to Decide.
+//
+// For example, with Start 100, LocalStart 300, Remote.End 500 and Stable 650, the offsets [100, 300) are only in the
+// store, [300, 500) are in both tiers, and [500, 650) wait to be copied.
 type Log struct {
 	Remote *model.RemoteLog
 	// Start is the log start offset that the metadata has, and LocalStart the first offset on this node's disk.
 	Start, LocalStart model.Offset
 	// Stable is the last stable offset, and Sealed the end of the last sealed segment that is wholly below it.
 	Sealed, Stable model.Offset
-	// WaitingBytes is the size of the local batches in [From, Stable). It may include later ones while it is below the size of
-	// an object.
+	// WaitingBytes is the size of the local batches in [From(), Stable). A value below the size of an object may also
+	// count batches above Stable.
 	WaitingBytes int64
-	// CopiedBytes is the size of the local batches in [Start, Remote.End). It is needed only if Remote.Compacted.
+	// CopiedBytes is the size of the local batches in [Start, Remote.End). If it differs from Remote.Bytes, records
+	// were removed locally after they were copied. It is needed only if Remote.Compacted is set.
 	CopiedBytes int64
 	// RemovedTo is the offset below which the cleaner may have removed tombstones and transaction markers.
 	RemovedTo model.Offset
-	// Diverged is set if the log has lost records that were copied.
+	// Diverged is set if the local log has lost records that were copied.
 	Diverged bool
-	// Unreadable is set if the store has lost or damaged the manifest.
+	// Unreadable is set if the manifest is missing or damaged.
 	Unreadable bool
-	// Due is the second result of LocalStart.
+	// Due is the offset below which records must be copied now, even into a small object. The function LocalStart
+	// computes it.
 	Due model.Offset
 	// Uploaded is set if this leader may have written objects for the next generation.
 	Uploaded bool
-	// Phase is any number that is always the same for the partition. It spreads the partitions' intervals.
+	// Phase shifts the partition's copy intervals, so that partitions do not all upload at the same time. It can be any
+	// number that is constant for the partition.
 	Phase uint32
 }
 
@@ -44,8 +53,10 @@ type Action int8
 
 // The actions. Only Extend and Rewrite need the store.
 const (
+	// Wait changes nothing.
 	Wait Action = iota
-	// CommitStart has the metadata take LocalStart as the log start offset. Below metadata.version 32 only the log had it.
+	// CommitStart commits Log.LocalStart to the metadata as the log start offset, before the first copy. Below
+	// metadata.version 32 the log start offset was stored only in the local log.
 	CommitStart
 	// Extend drops the objects below Start, and appends [From, To), which may be empty.
 	Extend
@@ -53,72 +64,98 @@ const (
 	Rewrite
 	// Amend commits the same manifest as the next generation: to change Compacted, or so that abandoned uploads can be swept.
 	Amend
-	// Drop ends the remote log.
+	// Drop removes the remote log from the metadata.
 	Drop
 )
 
 // Plan is the next change to a remote log.
 type Plan struct {
 	Action Action
-	// Start is the log start offset. Trim is set if the object in which it lies is to be written again without the deleted
-	// records.
+	// Start is the log start offset.
 	Start model.Offset
-	Trim  bool
-	// [From, To) is to be copied. An Extend ends after Objects objects, even below To.
+	// Trim is set if the object that contains Start is to be rewritten without the deleted records.
+	Trim bool
+	// [From, To) is the range to copy.
 	From, To model.Offset
-	Objects  int
-	// Compacted is that of the next remote log.
+	// Objects limits the number of objects that an Extend uploads, even if To is not reached.
+	Objects int
+	// Compacted is the value of RemoteLog.Compacted to commit.
 	Compacted bool
-	// Time is when the plan was made. After a Wait, Again is when time alone calls for a change, or 0.
-	Time, Again model.Timestamp
+	// Time is when the plan was made.
+	Time model.Timestamp
+	// Again, for Wait, is when to call Decide again even if the log does not change. 0 means never.
+	Again model.Timestamp
 }
 
-// Decide returns what a leader has to do next.
+// Decide returns the next change that a partition's leader should make to the remote log.
 //
-// Whole objects and sealed segments are copied at once. Time is divided into intervals, and the first manifest of each
-// completes the remote log: it takes all that waits, and leaves out all that was deleted.
+// Sealed segments, and records that fill an object, are copied immediately. Smaller changes are deferred, to avoid many
+// small objects. For that, time is divided into periods of Settings.Interval, and the first manifest of each period is
+// a flush: it takes all waiting records, and leaves out all deleted records.
+//
+// For example, the remote log ends at 500, the last stable offset is 510, and the ten records are in the active
+// segment. If a manifest was written in this period, the plan is to Wait for the next period. Otherwise it is to Extend
+// by [500, 510).
 func Decide(s *Settings, l *Log, now model.Timestamp) Plan {
-	remote, whole := l.Remote, l.LocalStart <= l.Start
-	p := Plan{Start: l.Start, From: l.From(), To: l.From(), Compacted: s.Compact && whole, Time: now}
+	remote := l.Remote
+	allLocal := l.LocalStart <= l.Start // the whole log is on this node's disk
+	p := Plan{Start: l.Start, From: l.From(), To: l.From(), Compacted: s.Compact && allLocal, Time: now}
 	next := nextInterval(s.Interval, l.Phase, now)
-	complete := !remote.Exists() || nextInterval(s.Interval, l.Phase, remote.Written) != next
+	flush := !remote.Exists() || nextInterval(s.Interval, l.Phase, remote.Written) != next
 	if s.Copy {
-		p.To, p.Objects = copyEnd(s, l, complete)
+		p.To, p.Objects = copyEnd(s, l, flush)
 	}
-	cleaned := remote.Compacted && whole && l.CopiedBytes != remote.Bytes
-	// The remote log would keep for ever what the missing tombstones and markers have deleted or aborted (ADR 32).
-	lacksTombstones := s.Copy && whole && (s.Compact || remote.Compacted) && l.RemovedTo > p.From
+
+	// The cleaner has removed records that the remote log still has. The rewrite waits for a flush, unless the topic
+	// is no longer compacted, or more than half of the remote log is obsolete.
+	cleaned := remote.Compacted && allLocal && l.CopiedBytes != remote.Bytes
+	mostlyObsolete := (remote.Bytes-s.ObjectBytes)/2 > l.CopiedBytes
+	rewriteDue := flush || !p.Compacted || mostlyObsolete
+
+	// The cleaner may have removed tombstones or markers before they were copied. An extended remote log would keep
+	// the records that they deleted or aborted forever (ADR 32).
+	compacted := s.Compact || remote.Compacted
+	lacksTombstones := s.Copy && allLocal && compacted && l.RemovedTo > p.From
+
+	// The remote log has records below the log start. Dropping them waits for a flush, unless a whole object can go.
 	untrimmed := remote.Exists() && remote.Start < l.Start
+	trimDue := flush || remote.Oldest.End <= l.Start
+
+	divergedCompacted := l.Diverged && remote.Compacted && allLocal
+	unwanted := s.Discard || remote.End <= l.Start || divergedCompacted
 
 	switch {
-	case remote.Exists() && (s.Discard || remote.End <= l.Start || l.Diverged && remote.Compacted && whole):
+	case remote.Exists() && unwanted:
 		p.Action = Drop
-	case !remote.Exists() && !whole && s.Copy:
+	case !remote.Exists() && !allLocal && s.Copy:
 		p.Action = CommitStart
 	case remote.Exists() && l.Stable < remote.End, lacksTombstones && l.Stable < l.RemovedTo:
-		// A new leader does not know yet how much is committed.
-	case lacksTombstones, l.Unreadable && whole && s.Copy,
-		cleaned && (complete || !p.Compacted || (remote.Bytes-s.ObjectBytes)/2 > l.CopiedBytes):
-		p.Action, p.From, p.To = Rewrite, l.Start, remote.End
+	// Wait: a new leader does not know yet how much is committed.
+	case lacksTombstones, l.Unreadable && allLocal && s.Copy, cleaned && rewriteDue:
+		p.Action = Rewrite
+		p.From = l.Start
+		p.To = remote.End
 		if s.Copy {
 			p.To = l.Stable
 		}
-	case p.To > p.From, untrimmed && (complete || remote.Oldest.End <= l.Start):
-		p.Action, p.Trim = Extend, complete
+	case p.To > p.From, untrimmed && trimDue:
+		p.Action = Extend
+		p.Trim = flush
 	case l.Uploaded, remote.Exists() && p.Compacted != remote.Compacted:
 		p.Action = Amend
 	case cleaned, untrimmed, s.Copy && !s.Delayed && l.Stable > p.From:
-		p.Again = next
+		p.Again = next // the work is deferred to the next flush
 	}
 	return p
 }
 
-// copyEnd returns how far to copy now, and in how many objects at most.
-func copyEnd(s *Settings, l *Log, complete bool) (to model.Offset, objects int) {
-	from, to := l.From(), l.Due
+// copyEnd returns the offset up to which to copy now, and the maximum number of objects to upload.
+func copyEnd(s *Settings, l *Log, flush bool) (to model.Offset, objects int) {
+	from := l.From()
+	to = l.Due
 	switch {
 	case s.Delayed:
-	case complete:
+	case flush:
 		to = l.Stable
 	default:
 		to = max(to, l.Sealed)
@@ -133,14 +170,14 @@ func copyEnd(s *Settings, l *Log, complete bool) (to model.Offset, objects int) 
 	return from, 0
 }
 
-// nextInterval returns when the interval after that of a time begins.
+// nextInterval returns the start of the first copy interval that begins after t.
 func nextInterval(interval time.Duration, phase uint32, t model.Timestamp) model.Timestamp {
 	length := model.Timestamp(max(interval.Milliseconds(), 1))
 	return t + length - (max(t, 0)+model.Timestamp(phase))%length
 }
 
-// Next returns the remote log to commit in place of current. For Extend and Rewrite, written is what the store has now,
-// and epochs are those of the local log.
+// Next returns the remote log to commit in place of current. For Extend and Rewrite, written describes the uploaded
+// manifest, and epochs lists the leader epochs of the local log.
 func (p *Plan) Next(current *model.RemoteLog, written model.RemoteLog, epochs []model.EpochStart) model.RemoteLog {
 	next := written
 	switch {
@@ -153,11 +190,13 @@ func (p *Plan) Next(current *model.RemoteLog, written model.RemoteLog, epochs []
 	default:
 		return model.RemoteLog{Generation: current.Generation + 1}
 	}
-	next.Generation, next.Compacted = current.Generation+1, p.Compacted
+	next.Generation = current.Generation + 1
+	next.Compacted = p.Compacted
 	return next
 }
 
-// joinEpochs is clipEpochs for a list in which an epoch may be continued by the next entry.
+// joinEpochs merges concatenated lists of leader epochs: it drops entries that do not raise the epoch, and limits the
+// result to [start, end).
 func joinEpochs(epochs []model.EpochStart, start, end model.Offset) []model.EpochStart {
 	var all []model.EpochStart
 	for _, e := range epochs {
@@ -168,11 +207,13 @@ func joinEpochs(epochs []model.EpochStart, start, end model.Offset) []model.Epoc
 	return clipEpochs(all, start, end)
 }
 
-// clipEpochs returns the epochs of the records in [start, end).
+// clipEpochs returns the leader epochs of the records in [start, end). For example, epochs that start at 0, 50 and 90,
+// clipped to [60, 80), leave only the second epoch, now starting at 60.
 func clipEpochs(epochs []model.EpochStart, start, end model.Offset) (clipped []model.EpochStart) {
 	for i, e := range epochs {
 		e.Start = max(e.Start, start)
-		if e.Start < end && (i+1 == len(epochs) || epochs[i+1].Start > start) {
+		endsAfterStart := i+1 == len(epochs) || epochs[i+1].Start > start
+		if e.Start < end && endsAfterStart {
 			clipped = append(clipped, e)
 		}
 	}

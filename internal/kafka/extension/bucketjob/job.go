@@ -15,7 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
-// requestBytesMax has room for a URL, a folder and a topic's name.
+// requestBytesMax limits an encoded Request. It is enough for a URL, a folder and a topic name.
 const requestBytesMax = 4 << 10
 
 // PollWait is how long a node delays the response for a job that has not ended.
@@ -23,12 +23,12 @@ const PollWait = 500 * time.Millisecond
 
 // Request starts a job or polls one. Exactly one field is set.
 type Request struct {
-	// Job is the id of a job to poll. It is random, and is all the right that polling needs: restored ACLs must not keep
-	// the operator from learning the outcome.
+	// Job is the id of a job to poll. Knowing the random id is the only authorization that polling needs, so that
+	// restored ACLs cannot keep the operator from learning the outcome.
 	Job     string   `json:"job,omitempty"`
 	List    *List    `json:"list,omitempty"`
 	Restore *Restore `json:"restore,omitempty"`
-	// Cancel ends a restore that has not changed the metadata yet.
+	// Cancel cancels a restore that has not committed any restored metadata yet.
 	Cancel bool    `json:"cancel,omitempty"`
 	Verify *Verify `json:"verify,omitempty"`
 }
@@ -45,27 +45,28 @@ type Restore struct {
 	From string `json:"from"`
 	// Folder is that cluster's folder below From. It is needed only if several are candidates.
 	Folder string `json:"folder,omitempty"`
-	// At selects the newest point that is not after it; zero selects the newest of all.
+	// At selects the newest point at or before this time. The zero time selects the newest of all points.
 	At time.Time `json:"at,omitzero"`
-	// TakeOver lets this cluster delete objects in the other one's folder.
+	// TakeOver lets this cluster delete objects in the source cluster's folder.
 	TakeOver bool `json:"take_over,omitempty"`
-	// WithoutUsers leaves the users out, for when the secret that they are encrypted with is lost.
+	// WithoutUsers skips the users, which allows a restore if their encryption secret is lost.
 	WithoutUsers bool `json:"without_users,omitempty"`
 	DryRun       bool `json:"dry_run,omitempty"`
 }
 
 // Verify asks for a check of the bucket against the metadata.
 type Verify struct {
-	Topic string `json:"topic,omitempty"` // "": all, and the newest restore point
+	Topic string `json:"topic,omitempty"` // "" checks all topics and the newest restore point
 	// ReadAll reads every byte, and checks it against its checksum.
 	ReadAll bool `json:"read_all,omitempty"`
 }
 
-// Response is the state of a job. A job that has failed is answered with the response's error instead.
+// Response is the state of a running or successful job. A failure is reported in the Kafka response's error code and
+// message instead.
 type Response struct {
 	Job      string   `json:"job"`
 	Progress Progress `json:"progress"`
-	// Done is set once the job has succeeded. The field for its kind then has the result.
+	// Done is set once the job has succeeded. The result is then in Points, Restored or Verified, depending on the request.
 	Done     bool      `json:"done,omitempty"`
 	Points   []Point   `json:"points,omitempty"`
 	Restored *Restored `json:"restored,omitempty"`
@@ -83,13 +84,14 @@ func (q Request) Encode() *kmsg.UpdateFeaturesRequest {
 	return r
 }
 
-// ParseRequest returns the Request that a Kafka request carries. ok is false if there is none. A malformed request is the zero value.
+// ParseRequest extracts the Request from a Kafka request. ok is false if there is none. A malformed or oversized
+// Request is returned as the zero value.
 func ParseRequest(r *kmsg.UpdateFeaturesRequest) (q Request, ok bool) {
 	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, extension.BucketJobTag, requestBytesMax)
 	return q, ok && len(r.FeatureUpdates) == 0
 }
 
-// Put puts the result into a Kafka response.
+// Put stores the Response in a tagged field of a Kafka response.
 func (a Response) Put(resp *kmsg.UpdateFeaturesResponse) {
 	wire.PutJSON(&resp.UnknownTags, extension.BucketJobTag, a)
 }

@@ -10,22 +10,22 @@ type Point struct {
 	Time   time.Time `json:"time"`
 }
 
-// Restored says what a restore has brought back, or would bring back.
+// Restored describes what a restore has restored or, in a dry run, would restore.
 type Restored struct {
 	Point     Point  `json:"point"`
 	ClusterID string `json:"cluster_id"` // of the cluster that wrote the point
 	DryRun    bool   `json:"dry_run"`
 	// Already is set if an earlier run has completed the restore. Topics and the counts are empty then.
 	Already bool `json:"already"`
-	// TakenOver is set if this cluster owns the point's folder, or would.
+	// TakenOver is set if this cluster owns the point's folder or, in a dry run, would own it.
 	TakenOver bool    `json:"taken_over"`
 	Topics    []Topic `json:"topics"`
-	// Settings counts those of the cluster and of groups.
+	// Settings counts the settings of the cluster, of groups and of client metrics subscriptions.
 	Settings int `json:"settings"`
 	ACLs     int `json:"acls"`
 	Quotas   int `json:"quotas"`
 	Users    int `json:"users"`
-	// Notes has sentences on what does not come back as it was.
+	// Notes tells the operator, in sentences, how the restored cluster differs from the source.
 	Notes []string `json:"notes"`
 }
 
@@ -36,18 +36,19 @@ type Topic struct {
 	Partitions        int     `json:"partitions"`
 	ReplicationFactor int     `json:"replication_factor"`
 	Records           Records `json:"records"`
-	// Offsets counts the offsets that come back, and LostOffsets those before the cut that do not.
+	// Offsets counts the restored offsets. LostOffsets counts the offsets that existed at the restore point, but were
+	// not in the store.
 	Offsets     int64 `json:"offsets"`
 	LostOffsets int64 `json:"lost_offsets"`
 }
 
-// Records says which of a topic's records come back.
+// Records says which of a topic's records are restored.
 type Records string
 
 // The values of Records.
 const (
-	AllRecords    Records = "all"    // all up to the cut
-	CopiedRecords Records = "copied" // those that had been copied; the topic is outside the cut
+	AllRecords    Records = "all"    // all records up to the restore point
+	CopiedRecords Records = "copied" // only the remote logs; the topic is not part of the consistent cut
 	NoRecords     Records = "none"   // the topic was not tiered
 )
 
@@ -62,10 +63,10 @@ type Verified struct {
 	Findings []Finding `json:"findings"`
 }
 
-// VerifiedTopic counts what was checked of a topic that has records in the store.
+// VerifiedTopic holds the verification's totals for a topic that has records in the store.
 type VerifiedTopic struct {
 	Name       string `json:"name"`
-	Deleted    bool   `json:"deleted"` // it can still be undeleted
+	Deleted    bool   `json:"deleted"` // the topic is soft-deleted, and can still be undeleted
 	Partitions int    `json:"partitions"`
 	Objects    int64  `json:"objects"`
 	Bytes      int64  `json:"bytes"`

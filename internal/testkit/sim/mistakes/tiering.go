@@ -25,7 +25,7 @@ func tieringRules() []Mistake {
 	return []Mistake{
 		// KAFKA-20732
 		simulated("copied-bytes-counted-twice", "counts records that are in both tiers twice towards retention.bytes",
-			Edit{policyDir + "/retention.go", `remote, start := t.Remote, t.Start`, `remote, start := t.Remote, t.Start
+			Edit{policyDir + "/retention.go", `start := t.Start`, `start := t.Start
 	t.UncopiedBytes = 0
 	for _, s := range t.Segments {
 		t.UncopiedBytes += s.Bytes
@@ -60,7 +60,7 @@ func tieringRules() []Mistake {
 				`o.Generation <= t.RemoteOf(o.Partition).Generation+1 ||`},
 		),
 		simulated("point-expires-early", "sweeps restore points, and what they need, before their retention has passed",
-			Edit{rulesDir + "/expiry.go", ` && Expired(p, now, retention) {`, ` {`},
+			Edit{rulesDir + "/expiry.go", ` && Expired(p, now, retention)`, ``},
 		),
 		torn,
 	}
@@ -75,12 +75,12 @@ func tieringShells() []Mistake {
 		),
 		// KAFKA-19952
 		modelled("retention-needs-the-store", "applies no total retention while the object store is down", "stuck",
-			Edit{policyDir + "/retention.go", `if goes(model.RemoteObject{End: remote.End, MaxTimestamp: remote.MaxTimestamp}, 0) {`,
+			Edit{policyDir + "/retention.go", `if expire(model.RemoteObject{End: remote.End, MaxTimestamp: remote.MaxTimestamp}, 0) {`,
 				`if !remote.Exists() {`},
 		),
 		// Redpanda 7819
 		modelled("remote-aborts-missing", "serves records from the object store without their aborted transactions", "aborted",
-			Edit{partitionDir + "/remote_read.go", `= read.Batches, read.Aborted`, `= read.Batches, nil`},
+			Edit{partitionDir + "/remote_read.go", `result.Aborted = read.Aborted`, `result.Aborted = nil`},
 		),
 		// KAFKA-17552
 		modelled("remote-times-ignored", "searches only the local log for a timestamp", "time",

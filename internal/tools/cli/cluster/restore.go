@@ -15,18 +15,18 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const restoreDescription = `Bring a lost cluster back from its object store, into this one: topics with their ids,
-offsets and settings, groups' offsets, transactions, ACLs, quotas and users, all as of one
-restore point. For a backup in a directory, see chronik restore.
+const restoreDescription = `Restore a lost cluster from its object store into this cluster: topics with their ids,
+offsets and settings, consumer group offsets, transactions, ACLs, quotas and users, all as of
+one restore point. To restore a backup from a directory, see chronik restore.
 
-This cluster must have no records, and all its nodes must be up. They read the URL with their
-own endpoint and credentials. It needs ALTER on the cluster.
+This cluster must have no records, and all its nodes must be up. The nodes read the URL with
+their own endpoint and credentials. The command needs ALTER on the cluster.
 
-The command returns when all partitions are led and in sync. The restore goes on after Ctrl+C.
-After that, or after any failure, run the same command again.
+The command returns when all partitions have leaders and are in sync. Ctrl+C does not stop the
+restore. To resume after an interruption or a failure, run the same command again.
 
-Old records stay in the other cluster's folder. Only with --take-over, now or later, does this
-cluster delete anything there; the other one must be gone for good by then.`
+Old records stay in the lost cluster's folder. This cluster deletes objects there only after
+--take-over, which you can add now or later. The lost cluster must never run again after that.`
 
 // timeLayout shows restore points with milliseconds, so that --at can select any of them.
 const timeLayout = "2006-01-02T15:04:05.000Z07:00"
@@ -66,18 +66,18 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&r.Folder, "folder", "", "`name` of the lost cluster's folder, if the URL has several")
 	f.StringVar(&at, "at", "", "restore the last point up to this `time`, such as 2026-12-18T10:00 or -1h (default: the newest)")
 	f.BoolVar(&r.TakeOver, "take-over", false, "apply retention and deletions in the lost cluster's folder too")
-	f.BoolVar(&r.WithoutUsers, "without-users", false, "leave the users out, if their remote.restore.secret.key is lost")
-	f.BoolVar(&r.DryRun, "dry-run", false, "only show what would come back, and what would not")
+	f.BoolVar(&r.WithoutUsers, "without-users", false, "do not restore users, if their remote.restore.secret.key is lost")
+	f.BoolVar(&r.DryRun, "dry-run", false, "only show what would be restored, and what would not")
 	f.BoolVar(&list, "list", false, "only list the restore points")
-	f.BoolVar(&cancel, "cancel", false, "end a restore that has not created anything yet")
+	f.BoolVar(&cancel, "cancel", false, "cancel a restore that has not created anything yet")
 	for _, other := range []string{"at", "take-over", "without-users", "dry-run"} {
 		c.MarkFlagsMutuallyExclusive("list", "cancel", other)
 	}
 	return c
 }
 
-// runJob calls do with the node that has the lowest id, so that a repeated command finds its job again. It shows the
-// progress of each step.
+// runJob connects to the cluster, calls do with a job client, and displays the job's progress. It always uses the node
+// with the lowest id, so that a repeated command finds its running job.
 func runJob[R any](ctx context.Context, env *cli.Env, do func(client.BucketJobs) (R, error)) (none R, _ error) {
 	c, err := env.Connect(ctx)
 	if err != nil {
@@ -88,21 +88,25 @@ func runJob[R any](ctx context.Context, env *cli.Env, do func(client.BucketJobs)
 		return none, err
 	}
 	if len(brokers) == 0 {
-		return none, errors.New("no node serves clients")
+		return none, errors.New("no broker is available")
 	}
-	step, shown := "", env.Progress("waiting for the node", 0)
+	step := ""
+	shown := env.Progress("waiting for the node", 0)
 	defer func() { shown.Done() }()
 	return do(client.BucketJobs{Node: c.Broker(slices.Min(brokers.NodeIDs())), Progress: func(p bucketjob.Progress) {
 		if p.Step != step {
 			shown.Done()
-			step, shown = p.Step, env.Progress(p.Step, p.Total)
+			step = p.Step
+			shown = env.Progress(p.Step, p.Total)
 		}
 		shown.Set(p.Done, p.Total)
 	}})
 }
 
 func listPoints(ctx context.Context, env *cli.Env, l bucketjob.List) error {
-	points, err := runJob(ctx, env, func(jobs client.BucketJobs) ([]bucketjob.Point, error) { return jobs.RestorePoints(ctx, l) })
+	points, err := runJob(ctx, env, func(jobs client.BucketJobs) ([]bucketjob.Point, error) {
+		return jobs.RestorePoints(ctx, l)
+	})
 	if err != nil {
 		return err
 	}
@@ -124,6 +128,8 @@ func cancelRestore(ctx context.Context, env *cli.Env) error {
 	return env.Print(map[string]bool{"cancelled": true}, func(p *cli.Page) { p.Line("The restore is cancelled.") })
 }
 
+// restore runs a restore and prints the result. For --take-over it first finds the folder with a dry run, and asks for
+// confirmation.
 func restore(ctx context.Context, env *cli.Env, r bucketjob.Restore) error {
 	run := func(r bucketjob.Restore) (*bucketjob.Restored, error) {
 		return runJob(ctx, env, func(jobs client.BucketJobs) (*bucketjob.Restored, error) { return jobs.Restore(ctx, r) })
@@ -156,7 +162,8 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 	p.Field("Folder", r.Point.Folder)
 	p.Field("Restore point", fmt.Sprintf("%s, %s ago", r.Point.Time.Format(timeLayout), age(r.Point.Time)))
 	if !r.Already {
-		p.Field("Besides topics", fmt.Sprintf("settings: %d, ACLs: %d, quotas: %d, users: %d", r.Settings, r.ACLs, r.Quotas, r.Users))
+		p.Field("Besides topics", fmt.Sprintf("settings: %d, ACLs: %d, quotas: %d, users: %d",
+			r.Settings, r.ACLs, r.Quotas, r.Users))
 		rows := p.Table("topic", "partitions", "replicas", "records", "offsets", "lost")
 		for _, t := range r.Topics {
 			records := cli.Warn(string(t.Records))

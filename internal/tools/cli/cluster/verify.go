@@ -11,11 +11,12 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const verifyDescription = `Check the object store against the metadata: that every manifest and object is there,
-in full size and without a gap in the offsets, and that the newest restore point is whole. With a
-topic, check only that. One node does the reading, with about one request for each object.
+const verifyDescription = `Check the object store against the metadata: that every manifest and object exists in
+full size, that the offsets have no gaps, and that the newest restore point is complete. With
+TOPIC, check only that topic. One node reads the store, with about one request per object.
 
-Each finding comes with a remedy, and makes the exit code 1. It needs ALTER on the cluster.`
+Each problem is shown with a remedy, and makes the exit code 1. The command needs ALTER on
+the cluster.`
 
 func verifyCommand(env *cli.Env) *cobra.Command {
 	var v bucketjob.Verify

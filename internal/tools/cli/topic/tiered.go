@@ -16,8 +16,8 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-// tieredAmong returns those of the named topics that are tiered, and the store if the client may see it. Kafka and older
-// nodes report none.
+// tieredAmong returns the named topics that are tiered, and the store's state if the client is authorized to see it.
+// Both are nil for Kafka and older chronik nodes.
 func tieredAmong(ctx context.Context, c *client.Cluster, names ...string) (tiered []string, store *nodeinfo.Store) {
 	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
 	defer cancel()
@@ -37,8 +37,8 @@ func tieredAmong(ctx context.Context, c *client.Cluster, names ...string) (tiere
 	return tiered, r.Store
 }
 
-// remoteParts asks a topic's leaders what the object store has of their partitions. Those that are not tiered, or whose
-// leaders do not answer, are left out.
+// remoteParts fetches the state of a topic's remote logs from the leaders, by partition. It omits partitions that are
+// not tiered, or whose leader does not respond.
 func remoteParts(ctx context.Context, c *client.Cluster, t kadm.TopicDetail) map[int32]*nodeinfo.Remote {
 	var asking sync.WaitGroup
 	reports := map[int32]**nodeinfo.Report{}
@@ -64,7 +64,7 @@ func remoteParts(ctx context.Context, c *client.Cluster, t kadm.TopicDetail) map
 	return parts
 }
 
-// noteRemoteRead says how much of a read comes from the object store, which is slower and may cost money.
+// noteRemoteRead tells the user how many offsets of a read come from the object store, which is slower and may cost money.
 func noteRemoteRead(ctx context.Context, env *cli.Env, topic string, ranges []scan.Range) {
 	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
 	defer cancel()
@@ -87,7 +87,8 @@ func noteRemoteRead(ctx context.Context, env *cli.Env, topic string, ranges []sc
 	}
 }
 
-// noteKeptInStore says when deleted records leave the object store, if one of the topics is tiered. from completes the sentence.
+// noteKeptInStore tells the user how long deleted records stay in the object store, if any of the topics is tiered.
+// from is the phrase after the duration, and says when that time starts.
 func noteKeptInStore(ctx context.Context, env *cli.Env, c *client.Cluster, from string, topics ...string) {
 	tiered, store := tieredAmong(ctx, c, topics...)
 	if len(tiered) == 0 {
@@ -98,14 +99,15 @@ func noteKeptInStore(ctx context.Context, env *cli.Env, c *client.Cluster, from 
 			survey.Some(tiered))
 		return
 	}
-	env.Notef("Deleted records of %s leave the object store within %s %s.", survey.Some(tiered), about(store.DeletionMillis), from)
+	env.Notef("Deleted records of %s leave the object store within %s %s.",
+		survey.Some(tiered), roundUpDuration(store.DeletionMillis), from)
 	for _, url := range store.Borrowed {
 		env.Notef("What was restored from %s stays there until this cluster takes it over.", url)
 	}
 }
 
-// about rounds milliseconds up to a unit that people read.
-func about(millis int64) string {
+// roundUpDuration formats milliseconds as whole days, hours or minutes, rounded up, and as at least "2 minutes".
+func roundUpDuration(millis int64) string {
 	for _, unit := range []struct {
 		length time.Duration
 		name   string
