@@ -59,7 +59,7 @@ func restrictions() []Restriction {
 			In: []string{"internal/client", "internal/gateway", "internal/tools/bench", "internal/tools/nodes", "cmd/chronik-bench", "test",
 				"internal/mirror/fence", "internal/mirror/reverse", "internal/mirror/source"},
 			// The first runs in a node. The others use the balancer's planner, Kafka's assignors for comparison, and the metadata image.
-			Except: []string{"internal/mirror/reverse/steps", "internal/client/rebalance", "test/interop", "test/figures/metadata"},
+			Except: []string{"internal/mirror/reverse/steps", "internal/client/rebalance", "test/interop", "test/measure/metadata"},
 			Why:    "a client knows a node only by Kafka's protocol",
 		},
 		{Imports: []string{ours}, In: []string{"packaging", "internal/testkit/archtest", "internal/testkit/sim/mistakes"},

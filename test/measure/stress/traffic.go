@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/internal/tools/bench/target"
 	"github.com/chronik/chronik/internal/tools/bench/verify"
-	"github.com/chronik/chronik/test/stress/meter"
+	"github.com/chronik/chronik/test/measure/meter"
 )
 
 const (

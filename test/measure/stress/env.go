@@ -10,7 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/tools/bench/disk"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
-	"github.com/chronik/chronik/test/stress/meter"
+	"github.com/chronik/chronik/test/measure/meter"
 )
 
 // env is the environment of a running scenario: its cluster, the meter, and the findings so far.

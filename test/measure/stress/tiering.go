@@ -18,7 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/machine"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
-	"github.com/chronik/chronik/test/stress/delay"
+	"github.com/chronik/chronik/test/measure/delay"
 )
 
 // farStore is what the proxy adds to each request.

@@ -16,7 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
-	"github.com/chronik/chronik/test/stress/delay"
+	"github.com/chronik/chronik/test/measure/delay"
 )
 
 const (

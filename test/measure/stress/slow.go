@@ -5,7 +5,7 @@ import (
 
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/result"
-	"github.com/chronik/chronik/test/stress/crowd"
+	"github.com/chronik/chronik/test/measure/crowd"
 )
 
 const (

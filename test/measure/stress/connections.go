@@ -6,7 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
-	"github.com/chronik/chronik/test/stress/crowd"
+	"github.com/chronik/chronik/test/measure/crowd"
 )
 
 const (
