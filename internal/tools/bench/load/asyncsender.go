@@ -44,9 +44,10 @@ func (f *asyncSender) run(ctx context.Context) {
 		s.due, s.sequence = due, f.page.Next()
 		f.maker.Make(s.Slot, s.sequence, int64(due))
 		s.record = kgo.Record{Key: s.Key, Value: s.Value}
+		f.hooks.prepare(s.sequence, &s.record)
 		f.to.Produce(ctx, &s.record, s.done)
 		if f.failing.Load() && f.failing.Swap(false) {
-			f.schedule.backOff(ctx)
+			f.schedule.afterFailure(ctx)
 		}
 	}
 	f.slots.await()
@@ -55,6 +56,7 @@ func (f *asyncSender) run(ctx context.Context) {
 // finished is the client's callback for a record.
 func (f *asyncSender) finished(s *slot, err error) {
 	now := f.schedule.now()
+	f.hooks.finished(&s.record, now-s.due, err)
 	if err != nil {
 		f.recorder.Failed(s.due, now, errorKind(err))
 		f.failing.Store(true)

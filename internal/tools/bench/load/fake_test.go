@@ -88,7 +88,7 @@ type fixture struct {
 // runSenders runs writers against a cluster until a plan's end.
 func runSenders(t *testing.T, p Plan, writers int, c producer, start func(sender) runner) fixture {
 	k := newTimekeeper(&p)
-	s := fixture{timekeeper: k, turns: &schedule{timekeeper: k, rate: p.Rate},
+	s := fixture{timekeeper: k, turns: &schedule{timekeeper: k, rate: p.Rate, limit: p.Records},
 		collector: measure.NewCollector(k.window), ledger: verify.NewLedger(writers)}
 	var working sync.WaitGroup
 	working.Go(func() { k.awaitEnd(t.Context(), nil) })

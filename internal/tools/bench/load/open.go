@@ -41,7 +41,7 @@ func (r *run) openSenders(ctx context.Context) error {
 	if !r.Plan.Produces() {
 		return nil
 	}
-	r.schedule = &schedule{timekeeper: r.timekeeper, rate: r.Plan.Rate}
+	r.schedule = &schedule{timekeeper: r.timekeeper, rate: r.Plan.Rate, limit: r.Plan.Records}
 	writers := r.Plan.Clients
 	if !r.Plan.Async && !r.Plan.Transactional {
 		writers = r.Plan.Concurrency
@@ -65,6 +65,9 @@ func (r *run) openSenders(ctx context.Context) error {
 }
 
 func (r *run) openProducer(i, writers int) (*kgo.Client, error) {
+	if r.Producer != nil {
+		return r.Producer, nil
+	}
 	buffered := writers
 	switch {
 	case r.Plan.Async:
@@ -100,7 +103,7 @@ func (r *run) openProgram(ctx context.Context) (err error) {
 func (r *run) sender(to producer, i int) sender {
 	return sender{
 		schedule: r.schedule, to: to, recorder: r.collectors[0].Recorder(), page: r.ledger.Page(i),
-		maker: payload.NewMaker(r.Plan.Shape, r.Plan.Keys, r.Run, uint64(i+1)),
+		maker: payload.NewMaker(r.Plan.Shape, r.Plan.Keys, r.Run, uint64(i+1)), hooks: r.Hooks,
 	}
 }
 

@@ -28,6 +28,10 @@ type Plan struct {
 	Mode     Mode
 	WarmUp   time.Duration
 	Duration time.Duration
+	// Records, if not 0, ends a run in Produce mode early: after so many records, or when a record has failed.
+	Records int64
+	// ArrivalTimeout is how long the consumer of EndToEnd may make no progress after the last acknowledgement. 0 means 10 s.
+	ArrivalTimeout time.Duration
 
 	// Concurrency is the number of synchronous senders.
 	Concurrency int
@@ -52,6 +56,29 @@ type Plan struct {
 
 	Shape payload.Shape
 	Keys  payload.Keys
+}
+
+// Unlimited is the duration of a run that something else ends.
+const Unlimited = 24 * time.Hour
+
+// SyncPlan returns the plan of one synchronous, idempotent sender with acks=all, which sends random values of the given
+// size until the run is ended.
+func SyncPlan(valueBytes int) Plan {
+	return Plan{
+		Mode: Produce, Duration: Unlimited, Concurrency: 1, Clients: 1, Buffered: 1,
+		Acks: -1, Idempotent: true, InFlight: 1, DeliveryTimeout: time.Minute,
+		Compression: "none", Partitioner: "sticky",
+		Shape: payload.Shape{Size: valueBytes, Pattern: payload.Random},
+	}
+}
+
+// AsyncPlan returns the plan of one asynchronous sender with up to buffered records in flight. Its other fields are
+// those of SyncPlan.
+func AsyncPlan(valueBytes, buffered int) Plan {
+	p := SyncPlan(valueBytes)
+	p.Async = true
+	p.Buffered = buffered
+	return p
 }
 
 // Produces reports whether the plan's mode writes.

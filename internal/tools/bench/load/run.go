@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -23,6 +24,11 @@ type Options struct {
 	Starts, Ends map[int32]int64
 	// Program, if not empty, is the command line of a program whose producers replace franz-go's (program.go).
 	Program []string
+	// Producer, if not nil, is the client of all senders. Its own options apply instead of the plan's, and its default
+	// topic instead of Topic. Client is then used only by consumers, and may name another cluster. Run closes Producer
+	// only if the context ends, because nothing else fails the records in flight.
+	Producer *kgo.Client
+	Hooks    Hooks
 	// Closing Early ends the measured time. Records in flight are still awaited, unless the context ends. It may be nil.
 	Early <-chan struct{}
 	// Second, if not nil, is called by one goroutine shortly after each second, with that second's figures.
@@ -71,6 +77,9 @@ func Run(ctx context.Context, o Options) (Outcome, error) {
 		return Outcome{}, err
 	}
 	defer context.AfterFunc(ctx, r.close)()
+	if o.Producer != nil {
+		defer context.AfterFunc(ctx, o.Producer.Close)()
+	}
 	r.began = time.Now() // now that clients and records have been allocated
 
 	var keeping sync.WaitGroup
@@ -127,6 +136,9 @@ func (r *run) work(ctx context.Context) {
 	}
 	reading.Wait()
 	writing.Wait()
+	if r.Plan.Records > 0 {
+		r.finish()
+	}
 	if r.schedule != nil {
 		r.collectors[0].Errors("due and not sent: all who send were waiting", r.schedule.unsent.Load())
 	}
@@ -163,7 +175,7 @@ func (r *run) awaitConsumers(ctx context.Context) {
 		if read != last {
 			last, since = read, time.Now()
 		}
-		if left <= 0 || time.Since(since) > arrivalTimeout || ctx.Err() != nil {
+		if left <= 0 || time.Since(since) > cmp.Or(r.Plan.ArrivalTimeout, arrivalTimeout) || ctx.Err() != nil {
 			r.collectors[1].Errors("acknowledged and not read", left)
 			return
 		}

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 )
@@ -16,6 +17,9 @@ type schedule struct {
 	rate   float64 // records per second; 0 means unlimited
 	next   atomic.Int64
 	unsent atomic.Int64
+
+	limit  int64        // Plan.Records
+	issued atomic.Int64 // counted only with a limit
 }
 
 // newTimer returns a stopped timer for nextDue.
@@ -29,6 +33,9 @@ func newTimer() *time.Timer {
 // records of the warm-up that are still unsent at its end, and counts as unsent those of the window that are more than
 // lateMax late.
 func (t *schedule) nextDue(timer *time.Timer) (due time.Duration, ok bool) {
+	if t.limit > 0 && t.issued.Add(1) > t.limit {
+		return 0, false
+	}
 	if t.rate == 0 {
 		now := t.now()
 		return now, now < t.window.End()
@@ -58,4 +65,13 @@ func (t *schedule) nextDue(timer *time.Timer) (due time.Duration, ok bool) {
 		}
 		return due, true
 	}
+}
+
+// afterFailure is called by a sender whose record has failed. It waits briefly, or ends a schedule that has a limit.
+func (t *schedule) afterFailure(ctx context.Context) {
+	if t.limit > 0 {
+		t.issued.Store(t.limit)
+		return
+	}
+	t.backOff(ctx)
 }

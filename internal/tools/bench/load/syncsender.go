@@ -24,6 +24,7 @@ type sender struct {
 	recorder *measure.Recorder
 	page     *verify.Page
 	maker    *payload.Maker
+	hooks    Hooks
 }
 
 // syncSender sends one record at a time, and waits for its acknowledgement.
@@ -50,12 +51,14 @@ func (c *syncSender) run(ctx context.Context) {
 		sequence := c.page.Next()
 		c.maker.Make(c.slot, sequence, int64(due))
 		c.record = kgo.Record{Key: c.slot.Key, Value: c.slot.Value}
+		c.hooks.prepare(sequence, &c.record)
 		c.to.Produce(ctx, &c.record, done)
 		err := <-c.outcome
 		now := c.schedule.now()
+		c.hooks.finished(&c.record, now-due, err)
 		if err != nil {
 			c.recorder.Failed(due, now, errorKind(err))
-			c.schedule.backOff(ctx)
+			c.schedule.afterFailure(ctx)
 			continue
 		}
 		c.page.Acknowledge(sequence)

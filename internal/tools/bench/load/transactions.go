@@ -58,7 +58,7 @@ func (t *transactions) run(ctx context.Context) {
 			t.recorder.Done(s.due, now, t.maker.Bytes())
 		}
 		if err != nil {
-			t.schedule.backOff(ctx)
+			t.schedule.afterFailure(ctx)
 		}
 	}
 }

@@ -7,14 +7,12 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/tools/bench/outage"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// The number of records produced before a leader is killed, and after the new leader's first acknowledgement.
-const (
-	recordsBefore = 100
-	recordsAfter  = 100
-)
+// recordsAfter is the number of records produced after the new leader's first acknowledgement.
+const recordsAfter = 100
 
 // KillLeader kills a partition leader that is not the active controller, which is the common case.
 func (n *nodes) KillLeader(ctx context.Context) (time.Duration, error) {
@@ -30,7 +28,7 @@ func (n *nodes) KillLeader(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, fmt.Errorf("place the leader: %w", err)
 	}
-	gap, err := produceAcross(ctx, &route, leader)
+	gap, err := outage.KillLeader(ctx, &route, 1+recordsAfter, leader.Kill)
 	if err != nil {
 		return 0, err
 	}
@@ -56,28 +54,4 @@ func (n *nodes) place(ctx context.Context, view *cluster.View, route *client.Rou
 	}
 	_, err = view.AwaitTopic(ctx, route.Topic, n.IDs(), cluster.LedBy(order[0]))
 	return n.Node(order[0]), err
-}
-
-// produceAcross produces one record at a time, kills the leader in between, and returns the
-// longest time between two acknowledgements from then on.
-func produceAcross(ctx context.Context, route *client.Route, leader *cluster.Node) (time.Duration, error) {
-	batch := client.Batch(1, recordBytes)
-	for range recordsBefore {
-		if err := route.Produce(ctx, batch); err != nil {
-			return 0, err
-		}
-	}
-	last := time.Now()
-	if err := leader.Kill(); err != nil {
-		return 0, err
-	}
-	var longest time.Duration
-	for range 1 + recordsAfter {
-		if err := route.Produce(ctx, batch); err != nil {
-			return 0, fmt.Errorf("after the leader was killed: %w", err)
-		}
-		now := time.Now()
-		longest, last = max(longest, now.Sub(last)), now
-	}
-	return longest, nil
 }

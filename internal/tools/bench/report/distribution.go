@@ -21,7 +21,7 @@ func distribution(s result.Side) (figure, bool) {
 		Caption: "Latency histogram: " + s.Name,
 		Sentence: fmt.Sprintf("%s: half of the records within %s ms, 90 %% within %s ms, 99 %% within %s ms, 99.9 %% within %s "+
 			"ms, all within %s ms.",
-			s.Name, number(s.Latency.P50), number(s.Latency.P90), number(s.Latency.P99), number(s.Latency.P999), number(s.Latency.Max)),
+			s.Name, Number(s.Latency.P50), Number(s.Latency.P90), Number(s.Latency.P99), Number(s.Latency.P999), Number(s.Latency.Max)),
 		Columns: []string{"up to ms", "records", "of all", "up to here"},
 		Plot:    plot{Kind: steps, X: "ms", Y: "% of records", LogX: true, Series: []curve{{Name: "records"}}},
 	}
@@ -35,7 +35,7 @@ func distribution(s result.Side) (figure, bool) {
 		f.Plot.At = append(f.Plot.At, value(edge(first+i)))
 		*values = append(*values, value(100*n/total))
 		sum += n
-		f.Rows = append(f.Rows, []string{number(edge(first + i + 1)), number(math.Round(n)), percent(n / total), percent(sum / total)})
+		f.Rows = append(f.Rows, []string{Number(edge(first + i + 1)), Number(math.Round(n)), percent(n / total), percent(sum / total)})
 	}
 	f.Plot.At = append(f.Plot.At, value(edge(first+len(shares))))
 	*values = append(*values, gap())

@@ -13,11 +13,11 @@ const none = "–"
 
 // formats are the functions of the templates.
 func formats() template.FuncMap {
-	return template.FuncMap{"number": number, "count": count, "moment": formatTime, "machineTime": machineTime, "percent": percent}
+	return template.FuncMap{"number": Number, "count": count, "moment": formatTime, "machineTime": machineTime, "percent": percent}
 }
 
-// number shows three digits or more: 1,234,567 and 123 and 12.3 and 0.123.
-func number(v float64) string {
+// Number shows three digits or more: 1,234,567 and 123 and 12.3 and 0.123.
+func Number(v float64) string {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
 		return none
 	}

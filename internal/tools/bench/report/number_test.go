@@ -9,7 +9,7 @@ import (
 func TestNumber(t *testing.T) {
 	f := func(v float64, want, asGiven string) {
 		t.Helper()
-		if got := number(v); got != want {
+		if got := Number(v); got != want {
 			t.Errorf("%g is shown as %q, not %q", v, got, want)
 		}
 		if got := exactNumber(v); asGiven != "" && got != asGiven {

@@ -41,14 +41,14 @@ func throughput(r result.Result) (figure, bool) {
 			}
 			records := float64(p.Records) * rate
 			line.Values = append(line.Values, value(records))
-			f.Rows[i] = append(f.Rows[i], number(records), number(float64(p.Bytes)*rate/1e6), count(p.Errors))
+			f.Rows[i] = append(f.Rows[i], Number(records), Number(float64(p.Bytes)*rate/1e6), count(p.Errors))
 			if !math.IsNaN(records) {
 				least, most = min(least, records), max(most, records)
 			}
 		}
 		f.Plot.Series = append(f.Plot.Series, line)
 		f.Sentence += fmt.Sprintf("%s: %s records/s on average, between %s and %s. ", s.Name,
-			number(s.Rate(r.Seconds)), number(least), number(most))
+			Number(s.Rate(r.Seconds)), Number(least), Number(most))
 	}
 	return f, seconds > 0
 }
@@ -72,7 +72,7 @@ func latencies(s result.Side) (figure, bool) {
 	f := figure{
 		Caption: "Latency over time: " + s.Name,
 		Sentence: fmt.Sprintf("%s: p50 %s ms, p99 %s ms, at most %s ms.",
-			s.Name, number(s.Latency.P50), number(s.Latency.P99), number(s.Latency.Max)),
+			s.Name, Number(s.Latency.P50), Number(s.Latency.P99), Number(s.Latency.Max)),
 		Columns: []string{"second", "p50 ms", "p99 ms", "max ms"},
 		Plot: plot{Kind: lines, X: "second", Y: "ms", LogY: true,
 			Series: []curve{{Name: "p50"}, {Name: "p99"}, {Name: "max"}}},
@@ -85,7 +85,7 @@ func latencies(s result.Side) (figure, bool) {
 				v = math.NaN()
 			}
 			f.Plot.Series[j].Values = append(f.Plot.Series[j].Values, value(v))
-			cells = append(cells, number(v))
+			cells = append(cells, Number(v))
 		}
 		f.Rows = append(f.Rows, cells)
 	}

@@ -72,7 +72,7 @@ func TestPlotsHaveTheNumbers(t *testing.T) {
 	same(latency[2].Values[3], over[3].Max)
 	contains(t, p.source, "null") // of the second in which nothing was acknowledged
 	contains(t, textOf(p.named(t, "run-1-plot-1").Parent), "As a table second produce records/s",
-		"1 "+number(float64(over[0].Records)), "4 "+number(2*float64(over[3].Records)))
+		"1 "+Number(float64(over[0].Records)), "4 "+Number(2*float64(over[3].Records)))
 	contains(t, textOf(p.named(t, "run-1-plot-2").Parent), " 3 – – – 4 ")
 }
 

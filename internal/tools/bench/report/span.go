@@ -3,6 +3,8 @@ package report
 import (
 	"math"
 	"slices"
+
+	"github.com/chronik/chronik/internal/tools/bench/stats"
 )
 
 // span is the minimum, median and maximum of some runs. All are NaN if there are no runs.
@@ -18,7 +20,7 @@ func spanOf(values []float64) span {
 		return span{math.NaN(), math.NaN(), math.NaN()}
 	}
 	slices.Sort(sorted)
-	return span{Least: sorted[0], Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, Most: sorted[n-1]}
+	return span{Least: sorted[0], Median: stats.Median(sorted), Most: sorted[n-1]}
 }
 
 // Known reports whether there is a value.

@@ -83,9 +83,9 @@ func (s span) text(unit string) string {
 	case !s.Known():
 		return none
 	case !s.Wide():
-		return number(s.Median) + unit
+		return Number(s.Median) + unit
 	default:
-		return fmt.Sprintf("%s%s (%s to %s)", number(s.Median), unit, number(s.Least), number(s.Most))
+		return fmt.Sprintf("%s%s (%s to %s)", Number(s.Median), unit, Number(s.Least), Number(s.Most))
 	}
 }
 

@@ -1,5 +1,3 @@
-// Package verify checks that acknowledged records are in the topic. A Ledger tracks acknowledgements during the run, and
-// ReadBack compares it with the topic afterwards. A Page belongs to one sender. Nothing else may be used concurrently.
 package verify
 
 // Ledger tracks which records were acknowledged. Page p of n owns the sequence numbers p, p+n, p+2n …, so that senders share
