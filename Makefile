@@ -45,7 +45,7 @@ BASE ?= HEAD
 BENCH ?= .
 BENCHTIME ?= 100ms
 
-# Which scenarios put nodes under stress (empty: all), and what share of partitions,
+# Which workloads put nodes under stress (empty: all), and what share of partitions,
 # producers, connections and consumers they have.
 ONLY ?=
 SHARE ?= 1
@@ -149,24 +149,24 @@ acceptance: build ## check what three nodes guarantee, step by step, with Kafka'
 	go run ./test acceptance -server bin/chronik-server
 
 failover: build ## measure how long clients are held up when a node dies, is paused, restarts: TRIALS=20 CLIENT=java|franz|both TARGET=chronik|kafka
-	go run ./test failover -server bin/chronik-server -trials $(TRIALS) -client '$(CLIENT)' -target '$(TARGET)'
+	go run ./test measure failover -server bin/chronik-server -trials $(TRIALS) -client '$(CLIENT)' -target '$(TARGET)'
 
 catchup: build ## measure a node that comes back and has missed a lot, and clients meanwhile: GIB=10
-	go run ./test catchup -server bin/chronik-server -gib $(GIB)
+	go run ./test measure catchup -server bin/chronik-server -gib $(GIB)
 
 figures: build ## measure start, idle memory and CPU, connections, commits, of one node and of three: RUNS=5
-	go run ./test figures -server bin/chronik-server -runs $(RUNS)
+	go run ./test measure figures -server bin/chronik-server -runs $(RUNS)
 
 operator: build ## measure how fast chronik answers, and topic grep over ten million records
-	go run ./test operator -server bin/chronik-server -chronik bin/chronik
+	go run ./test measure operator -server bin/chronik-server -chronik bin/chronik
+
+figures-schemas: build ## measure the schema registry, and the validation of records: RUNS=5
+	go run ./test measure figures-schemas -server bin/chronik-server -runs $(RUNS) $(ARGS)
 
 # 10,000 partitions take 11,112 open files a node.
-figures-schemas: build ## measure the schema registry, and the validation of records: RUNS=5
-	go run ./test figures-schemas -server bin/chronik-server -runs $(RUNS) $(ARGS)
-
 figures-many: build ## measure three nodes with 10,000 partitions × 3, and metadata of 1,000,000 partitions in a process
-	go run ./test figures-many -server bin/chronik-server
-	go run ./test metadata
+	go run ./test measure figures-many -server bin/chronik-server
+	go run ./test measure metadata
 
 # With ARGS it leaves out tiered storage, which takes the longest.
 compare: build ## measure Apache Kafka and chronik in turn, three nodes each, on a machine with nothing else to do: ARGS="--turns 3 --only one,partitions"
@@ -177,32 +177,32 @@ compare: build ## measure Apache Kafka and chronik in turn, three nodes each, on
 # As root, which may drop the page cache, and with 4.5 times GIB of disk. Installs MinIO.
 compare-tiering: build ## the part of compare that measures tiered storage, on a directory and on MinIO: GIB=10 ARGS="-only read -columns kafka,directory"
 	@mkdir -p .cache
-	go run ./test stress -tiering -gib $(GIB) -table .cache/tiering.md $(ARGS)
+	go run ./test measure stress -tiering -gib $(GIB) -table .cache/tiering.md $(ARGS)
 
 compare-mirror: build ## the part of compare that measures a mirror beside MirrorMaker 2: ARGS="-only chronik -nodes 1 -gib 1"
 	@mkdir -p .cache
-	go run ./test mirroring -table .cache/mirroring.md $(ARGS)
+	go run ./test measure mirroring -table .cache/mirroring.md $(ARGS)
 
 # Counting system calls needs strace and permission to trace; without them it reports what /proc has.
 profile: build ## load three nodes, and print what a batch costs them and where: SHAPE=callers|large|small|one|consume|transactions|partitions|partitions-full LENGTH=10 OUT=dir ARGS="-rate 2000"
-	go run ./test profile -server bin/chronik-server -shape $(SHAPE) -seconds $(LENGTH) -out '$(OUT)' $(ARGS)
+	go run ./test measure profile -server bin/chronik-server -shape $(SHAPE) -seconds $(LENGTH) -out '$(OUT)' $(ARGS)
 
 # Go's compiler takes the file for every build of chronik-server. Renew it after changes on the
 # path of a record.
 pgo: build ## profile three nodes in all shapes, for Go's compiler: LENGTH=10
-	go run ./test profile -server bin/chronik-server -seconds $(LENGTH) -pgo cmd/chronik-server/default.pgo
+	go run ./test measure profile -server bin/chronik-server -seconds $(LENGTH) -pgo cmd/chronik-server/default.pgo
 
 bench: ## run the benchmarks, briefly, with what they allocate: BENCH=regexp BENCHTIME=100ms
 	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem ./chroniktest ./cmd/... ./internal/...
 
 guard: RUNS = 6
 guard: ## compare the benchmarks with those of another commit, and fail where one is slower or allocates more: BASE=commit BENCH=regexp RUNS=6 BENCHTIME=100ms
-	go run ./test guard -base '$(BASE)' -bench '$(BENCH)' -runs $(RUNS) -benchtime $(BENCHTIME)
+	go run ./test measure guard -base '$(BASE)' -bench '$(BENCH)' -runs $(RUNS) -benchtime $(BENCHTIME)
 
 # With 30 GiB of disk for cold, and room for some 20,000 open files.
 stress: SECONDS = 20
 stress: build ## put three nodes under stress, and count what they keep: ONLY=name,name SECONDS=20 GIB=10 SHARE=1 TARGET=chronik|kafka
-	go run ./test stress -server bin/chronik-server -bench bin/chronik-bench -only '$(ONLY)' -seconds $(SECONDS) -gib $(GIB) -share $(SHARE) -target '$(TARGET)'
+	go run ./test measure stress -server bin/chronik-server -bench bin/chronik-bench -only '$(ONLY)' -seconds $(SECONDS) -gib $(GIB) -share $(SHARE) -target '$(TARGET)'
 
 # As root. Installs what it needs: nftables, iproute2, Java, Kafka's jars, librdkafka.
 faults: RUNS = 10

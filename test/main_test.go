@@ -39,3 +39,11 @@ func TestMakeKnowsAll(t *testing.T) {
 		}
 	}
 }
+
+// The scenario, and not the list of names, rejects the flag.
+func TestAScenarioRunsWithoutTheWordMeasure(t *testing.T) {
+	var out strings.Builder
+	if code := run(t.Context(), []string{"failover", "-trials", "0"}, &out, &out); code != 2 || out.Len() > 0 {
+		t.Errorf("exit code %d:\n%s", code, &out)
+	}
+}

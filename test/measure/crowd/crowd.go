@@ -92,9 +92,15 @@ func (c *Crowd) Stall(ctx context.Context, leader, topic string, partition int32
 	conn := c.conns[len(c.conns)-1]
 	r := kmsg.NewPtrFetchRequest()
 	r.Version = 11 // addresses topics by name, and every node supports it
-	r.MinBytes, r.MaxBytes, r.SessionEpoch = 1, wantedBytes, -1
-	t, p := kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
-	t.Topic, p.Partition, p.PartitionMaxBytes, p.CurrentLeaderEpoch = topic, partition, wantedBytes, -1
+	r.MinBytes = 1
+	r.MaxBytes = wantedBytes
+	r.SessionEpoch = -1
+	t := kmsg.NewFetchRequestTopic()
+	p := kmsg.NewFetchRequestTopicPartition()
+	t.Topic = topic
+	p.Partition = partition
+	p.PartitionMaxBytes = wantedBytes
+	p.CurrentLeaderEpoch = -1
 	t.Partitions = append(t.Partitions, p)
 	r.Topics = append(r.Topics, t)
 	for range pipelinedFetches {

@@ -3,6 +3,8 @@ package failover
 import (
 	"context"
 	"time"
+
+	"github.com/chronik/chronik/internal/tools/bench/verify"
 )
 
 const (
@@ -16,8 +18,8 @@ const (
 // client produces to one partition at a time.
 type client interface {
 	name() string
-	// produce starts sending to a partition, and records the outcomes in the ledger.
-	produce(topic string, partition int, to *ledger) error
+	// produce starts sending to a partition, and records the outcomes in the history.
+	produce(ctx context.Context, to verify.Partition, history *verify.History) error
 	// nextRefresh returns the time from which the client may refresh its metadata without delay, as far as is known now.
 	nextRefresh() time.Time
 	// hitStaleConnection reports whether, after since, the client found a connection closed to another node than the one

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench/verify"
 )
 
 // franzClient is franz-go with its defaults, and with records that go to the partition that they name.
@@ -21,8 +23,7 @@ type franzClient struct {
 	topic    string
 	producer *kgo.Client
 	admin    *kadm.Client
-	end      context.CancelFunc
-	sending  sync.WaitGroup
+	sending  *load.Background
 	asked    metadataTimes
 	ended    endedConnections
 }
@@ -73,7 +74,8 @@ func newFranzClient(addrs []string) (*franzClient, error) {
 		producer.Close()
 		return nil, err
 	}
-	f.producer, f.admin = producer, adminClient
+	f.producer = producer
+	f.admin = adminClient
 	return f, nil
 }
 
@@ -93,36 +95,16 @@ func (f *franzClient) hitStaleConnection(since time.Time, faulty int) bool {
 	})
 }
 
-func (f *franzClient) produce(topic string, partition int, to *ledger) error {
-	ctx, cancel := context.WithCancel(context.Background())
-	f.topic, f.end = topic, cancel
-	f.sending.Go(func() {
-		ticker := time.NewTicker(sendEvery)
-		defer ticker.Stop()
-		for number := int64(0); ; number++ {
-			record := &kgo.Record{Topic: topic, Partition: int32(partition), Value: strconv.AppendInt(nil, number, 10)}
-			// Without ctx, so that records in flight are still acknowledged after stop.
-			f.producer.Produce(context.Background(), record, func(r *kgo.Record, err error) {
-				if err != nil {
-					to.failed(err.Error())
-					return
-				}
-				to.acknowledged(number, r.Offset, time.Now())
-			})
-			select {
-			case <-ticker.C:
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
+func (f *franzClient) produce(ctx context.Context, to verify.Partition, history *verify.History) error {
+	plan := load.AsyncPlan(1, int(trialTimeout/sendEvery)) // so that sending goes on during any outage
+	plan.Rate = float64(time.Second / sendEvery)
+	f.topic = to.Topic
+	f.sending = load.Start(ctx, load.Options{Plan: plan, Producer: f.producer, Hooks: load.Numbered(history, to)})
 	return nil
 }
 
 func (f *franzClient) stop(ctx context.Context) error {
-	f.end()
-	f.sending.Wait()
-	err := f.producer.Flush(ctx)
+	_, err := f.sending.Stop(ctx)
 	// Otherwise the client would keep requesting the topic's metadata, even after its deletion.
 	f.producer.PurgeTopicsFromProducing(f.topic)
 	return err
@@ -141,8 +123,8 @@ func (f *franzClient) createTopic(ctx context.Context, topic string) error {
 }
 
 func (f *franzClient) close() {
-	if f.end != nil {
-		f.end()
+	if f.sending != nil {
+		f.sending.Abort()
 	}
 	f.producer.Close()
 	f.admin.Close()

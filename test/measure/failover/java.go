@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os/exec"
@@ -12,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/chronik/chronik/internal/tools/bench/verify"
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 )
 
@@ -25,9 +27,10 @@ type javaClient struct {
 
 	mu struct {
 		sync.Mutex
-		ledger  *ledger
-		stopped chan struct{}
-		created map[string]chan struct{}
+		partition verify.Partition
+		history   *verify.History
+		stopped   chan struct{}
+		created   map[string]chan struct{}
 	}
 }
 
@@ -72,16 +75,16 @@ func (j *javaClient) handleLine(line string, at time.Time) {
 	switch what {
 	case "ack":
 		if _, err := fmt.Sscan(rest, &number, &offset); err != nil {
-			j.mu.ledger.failed("cannot read: " + line)
+			j.mu.history.Fail(fmt.Errorf("cannot read %q: %w", line, err))
 			return
 		}
-		j.mu.ledger.acknowledged(number, offset, at)
+		j.mu.history.Acknowledge(verify.Ack{Partition: j.mu.partition, Number: number, Offset: offset, At: at})
 	case "stopped":
 		close(j.mu.stopped)
 	case "created":
 		close(j.mu.created[rest])
 	default: // "fail", or an unexpected line
-		j.mu.ledger.failed(line)
+		j.mu.history.Fail(errors.New(line))
 	}
 }
 
@@ -95,11 +98,13 @@ func (j *javaClient) name() string { return j.title }
 // nextRefresh implements client. The Java client's only limit is retry.backoff.ms, 100 ms.
 func (j *javaClient) nextRefresh() time.Time { return time.Time{} }
 
-func (j *javaClient) produce(topic string, partition int, to *ledger) error {
+func (j *javaClient) produce(_ context.Context, to verify.Partition, history *verify.History) error {
 	j.mu.Lock()
-	j.mu.ledger, j.mu.stopped = to, make(chan struct{})
+	j.mu.partition = to
+	j.mu.history = history
+	j.mu.stopped = make(chan struct{})
 	j.mu.Unlock()
-	return j.send("produce %s %d %d", topic, partition, sendEvery.Milliseconds())
+	return j.send("produce %s %d %d", to.Topic, to.Index, sendEvery.Milliseconds())
 }
 
 func (j *javaClient) stop(ctx context.Context) error {

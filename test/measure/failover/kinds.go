@@ -97,11 +97,7 @@ func noHeal(context.Context, *run, time.Time, *cluster.Node) error { return nil 
 
 // electPreferred triggers a preferred leader election.
 func electPreferred(ctx context.Context, t *trial, _ *cluster.Node) error {
-	set := kadm.TopicsSet{}
-	for p := range t.partitions() {
-		set.Add(t.topic, int32(p))
-	}
-	elected, err := t.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, set)
+	elected, err := t.cluster.Admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, t.partitionSet())
 	for _, p := range elected[t.topic] {
 		if p.Err != nil {
 			err = errors.Join(err, fmt.Errorf("partition %d: %w: %s", p.Partition, p.Err, p.ErrMessage))
@@ -114,8 +110,25 @@ func electPreferred(ctx context.Context, t *trial, _ *cluster.Node) error {
 func moveAway(ctx context.Context, t *trial, n *cluster.Node) error {
 	goes := slices.Index(t.order, n.ID)
 	replicas := append([]int{t.order[len(t.order)-1]}, slices.Delete(slices.Clone(t.order[:t.replicas()]), goes, goes+1)...)
-	if err := t.admin.reassign(ctx, t.topic, t.partitions(), replicas); err != nil {
+	if err := t.cluster.Reassign(ctx, t.topic, t.partitions(), replicas); err != nil {
 		return err
 	}
-	return t.admin.awaitMoved(ctx, t.topic, t.partitions())
+	for {
+		moving, err := t.cluster.Admin.ListPartitionReassignments(ctx, t.partitionSet())
+		if err != nil || len(moving) == 0 {
+			return err
+		}
+		if err := retry.Sleep(ctx, 20*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+// partitionSet returns all partitions of the trial's topic.
+func (t *trial) partitionSet() kadm.TopicsSet {
+	set := kadm.TopicsSet{}
+	for p := range int32(t.partitions()) {
+		set.Add(t.topic, p)
+	}
+	return set
 }

@@ -2,12 +2,12 @@ package failover
 
 import (
 	"fmt"
-	"io"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/tools/bench/outage"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 // series is the values of one measure for one client, over all trials of a kind.
@@ -26,9 +26,13 @@ const (
 // report adds what a trial has found, and prints it.
 func (t *trial) report(node *cluster.Node, m times) {
 	var line []string
-	for i, l := range t.ledgers {
-		acks, _ := l.all()
-		name, gap := t.clients[i].name(), longestGap(acks, m.injected)
+	for i, h := range t.histories {
+		var acks []time.Time
+		for _, a := range h.Acks() {
+			acks = append(acks, a.At)
+		}
+		name := t.clients[i].name()
+		gap := outage.LongestGap(acks, m.injected)
 		t.add(gapMeasure, name, gap)
 		line = append(line, fmt.Sprintf("%s %s", name, milliseconds(gap)))
 		if t.clients[i].hitStaleConnection(m.injected, node.ID) {
@@ -44,7 +48,7 @@ func (t *trial) report(node *cluster.Node, m times) {
 	if !t.kind.graceful {
 		t.add(inSyncMeasure, "", m.inSync)
 	}
-	fmt.Fprintf(t.out, "%s: node %d at %s: %s; in sync after %s\n", t.topic, node.ID, clock(m.injected),
+	t.env.Logf("%s: node %d at %s: %s; in sync after %s", t.topic, node.ID, clock(m.injected),
 		strings.Join(line, ", "), milliseconds(m.inSync))
 }
 
@@ -57,7 +61,8 @@ func (t *trial) add(measure, client string, value time.Duration) {
 		}
 	}
 	s := &series{kind: t.kind.name, measure: measure, client: client, values: []time.Duration{value}}
-	if measure == t.kind.measured() || measure == aliveMeasure && t.kind.measured() == gapMeasure {
+	sharesGapGoal := measure == aliveMeasure && t.kind.measured() == gapMeasure
+	if measure == t.kind.measured() || sharesGapGoal {
 		s.goal = t.kind.goal
 	}
 	t.series = append(t.series, s)
@@ -71,26 +76,20 @@ func (k *kind) measured() string {
 	return gapMeasure
 }
 
-// table prints all series, in milliseconds.
-func table(out io.Writer, all []*series) {
-	const row = "%-20s %-21s %-32s %6v %7v %7v %7v %7v  %s\n"
-	fmt.Fprintf(out, "\n"+row, "milliseconds", "", "client", "trials", "p50", "p90", "p99", "max", "goal")
+// printResults prints all series.
+func (r *run) printResults() {
+	results := table.New("Failover of " + r.options.Target)
 	trials := map[string]int{}
-	for _, s := range all {
+	for _, s := range r.series {
 		trials[s.kind+s.client] = max(trials[s.kind+s.client], len(s.values))
 		if s.measure == aliveMeasure && len(s.values) == trials[s.kind+s.client] {
 			continue // no trial was excluded, so it equals the row of the longest gap
 		}
-		sorted := slices.Sorted(slices.Values(s.values))
-		at := func(percent int) int64 { return percentile(sorted, percent).Milliseconds() }
-		fmt.Fprintf(out, row, s.kind, s.measure, s.client, len(sorted), at(50), at(90), at(99), at(100), s.goal)
+		results.Append(s.kind).Set("measure", s.measure).Set("client", s.client).Add("trials", float64(len(s.values))).
+			AddPercentiles(s.values, 50, 90, 99, 100).Set("goal", s.goal)
 	}
-}
-
-// percentile returns the nearest-rank percentile.
-func percentile(sorted []time.Duration, percent int) time.Duration {
-	rank := (len(sorted)*percent + 99) / 100
-	return sorted[max(rank, 1)-1]
+	results.Notef("%d records acknowledged, %d read back and compared", r.acknowledged, r.read)
+	results.Print(r.env.Out)
 }
 
 func milliseconds(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }

@@ -4,27 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
+	"time"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 // run is a cluster with its clients, and what was found so far.
 type run struct {
-	options options
-	out     io.Writer
-	cluster *cluster.Cluster
+	options Options
+	env     *harness.Env
+	cluster *harness.Cluster
 	network *network // nil unless a kind cuts it
-	view    *cluster.View
-	admin   *admin
 	clients []chosenClient
 
 	series             []*series
-	done               []written // trials whose topics are not yet verified, oldest first
-	acknowledged, read int       // records
+	done               []*trial // trials whose topics are not yet verified, oldest first
+	acknowledged, read int      // records
 }
 
 // chosenClient is one of the run's clients. One with shortTimeout is used only for faults in which a node stops responding.
@@ -33,70 +32,70 @@ type chosenClient struct {
 	shortTimeout bool
 }
 
-func newRun(ctx context.Context, o options, out io.Writer) (r *run, err error) {
-	place, err := install.NewPlace(o.cache)
-	if err != nil {
-		return nil, err
-	}
-	r = &run{options: o, out: out}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, r.close(true))
-		}
-	}()
+// Run starts a cluster, runs the trials of each kind, and prints the results, even if the run fails midway.
+func (o Options) Run(ctx context.Context, env *harness.Env) (err error) {
 	var tools *kafka.Tools
-	if o.client != "franz" || o.target == "kafka" {
-		if tools, err = kafka.Install(ctx, place); err != nil {
-			return r, err
+	if o.Client != "franz" || o.Target == "kafka" {
+		var place *install.Place
+		if tools, place, err = env.InstallKafka(ctx); err != nil {
+			return err
 		}
 		if err := tools.CompilePrograms(ctx, place); err != nil {
-			return r, err
+			return err
 		}
 	}
-	if r.cluster, err = r.newCluster(ctx, tools); err != nil {
-		return r, err
+	r := &run{options: o, env: env}
+	nodes, err := r.newCluster(ctx, tools)
+	if r.network != nil {
+		defer func() { err = errors.Join(err, r.network.Close()) }()
 	}
-	if err := r.cluster.Start(ctx, r.cluster.IDs()...); err != nil {
-		return r, err
+	if err != nil {
+		return err
 	}
-	if r.view, err = cluster.NewView(r.cluster); err != nil {
-		return r, err
-	}
-	if _, err := r.view.AwaitController(ctx, r.cluster.IDs()...); err != nil {
-		return r, err
-	}
-	if r.admin, err = newAdmin(r.cluster.Addrs()); err != nil {
-		return r, err
-	}
-	return r, r.startClients(ctx, tools)
+	return env.With(ctx, nodes, func(c *harness.Cluster) error {
+		r.cluster = c
+		if _, err := c.View.AwaitController(ctx, c.IDs()...); err != nil {
+			return err
+		}
+		defer func() {
+			for _, started := range r.clients {
+				started.close()
+			}
+		}()
+		if err := r.startClients(ctx, tools); err != nil {
+			return err
+		}
+		defer r.printResults()
+		return r.runTrials(ctx)
+	})
 }
 
 // newCluster prepares the nodes, in their own network namespaces if a selected kind needs that.
 func (r *run) newCluster(ctx context.Context, tools *kafka.Tools) (*cluster.Cluster, error) {
-	if r.options.target == "kafka" {
+	if r.options.Target == "kafka" {
 		return cluster.Kafka(ctx, tools)
 	}
 	if !slices.ContainsFunc(kinds(), func(k kind) bool { return k.cuts && r.includes(&k) }) {
-		return cluster.Chronik(r.options.server)
+		return cluster.Chronik(r.env.Server)
 	}
 	var err error
 	if r.network, err = newNetwork(); err != nil {
 		return nil, fmt.Errorf("%w (-kinds without \"leader cut off\" needs no network)", err)
 	}
-	return cluster.ChronikIn(r.options.server, r.network.place)
+	return cluster.ChronikIn(r.env.Server, r.network.place)
 }
 
 // includes reports whether the run has trials of a kind. Kafka's nodes have no namespaces, so they cannot be cut off.
 func (r *run) includes(k *kind) bool {
-	if r.options.kinds == nil {
-		return !k.cuts || r.options.target != "kafka"
+	if r.options.Kinds == nil {
+		return !k.cuts || r.options.Target != "kafka"
 	}
-	return slices.Contains(r.options.kinds, k.name)
+	return slices.Contains(r.options.Kinds, k.name)
 }
 
 // startClients starts the clients, and makes each create a topic as a warm-up.
 func (r *run) startClients(ctx context.Context, tools *kafka.Tools) error {
-	if r.options.client != "franz" {
+	if r.options.Client != "franz" {
 		for _, settings := range [][]string{nil, {"request.timeout.ms=1000"}} {
 			name := "java"
 			for _, s := range settings {
@@ -109,7 +108,7 @@ func (r *run) startClients(ctx context.Context, tools *kafka.Tools) error {
 			r.clients = append(r.clients, chosenClient{client: j, shortTimeout: settings != nil})
 		}
 	}
-	if r.options.client != "java" {
+	if r.options.Client != "java" {
 		f, err := newFranzClient(r.cluster.Addrs())
 		if err != nil {
 			return err
@@ -130,7 +129,7 @@ func (r *run) runTrials(ctx context.Context) error {
 		if !r.includes(&k) {
 			continue
 		}
-		for number := 1; number <= r.options.trials; number++ {
+		for number := 1; number <= r.options.Trials; number++ {
 			if err := r.runTrial(ctx, &k, number); err != nil {
 				return err
 			}
@@ -142,26 +141,20 @@ func (r *run) runTrials(ctx context.Context) error {
 	return r.readBack(ctx, 0)
 }
 
-// close stops the clients and nodes. It removes the nodes' directories unless keep is set.
-func (r *run) close(keep bool) error {
-	for _, c := range r.clients {
-		c.close()
-	}
-	if r.admin != nil {
-		r.admin.Close()
-	}
-	if r.view != nil {
-		r.view.Close()
-	}
-	var err error
-	if r.cluster != nil {
-		if keep {
-			fmt.Fprintln(r.out, "kept", r.cluster.Dir)
-		}
-		err = r.cluster.Close(keep)
-	}
-	if r.network != nil {
-		err = errors.Join(err, r.network.Close())
+const (
+	// keepTopics is how many topics are kept before the oldest is verified. So a trial's records have to survive that many
+	// more faults, while the number of topics stays small.
+	keepTopics = 20
+	// readBackTimeout bounds one call of readBack.
+	readBackTimeout = time.Minute
+)
+
+// readBack verifies the oldest trials until only keep are left.
+func (r *run) readBack(ctx context.Context, keep int) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, readBackTimeout)
+	defer cancel()
+	for ; len(r.done) > keep; r.done = r.done[1:] {
+		err = errors.Join(err, r.done[0].verifyTopic(ctx))
 	}
 	return err
 }

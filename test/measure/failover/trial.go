@@ -12,7 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/tools/bench/verify"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 // trialTimeout bounds one trial. It exceeds the Java client's delivery timeout of two minutes.
@@ -21,12 +23,12 @@ const trialTimeout = 3 * time.Minute
 // trial is one fault, with its own topic in which each client has a partition.
 type trial struct {
 	*run
-	kind    *kind
-	topic   string
-	clients []client
-	ledgers []*ledger
-	created []string // topics, by client
-	order   []int    // the node ids in the order of the topic's replicas
+	kind      *kind
+	topic     string
+	clients   []client
+	histories []*verify.History // by client
+	created   []string          // topics, by client
+	order     []int             // the node ids in the order of the topic's replicas
 }
 
 // partitions returns the topic's number of partitions. Clients write to the first ones.
@@ -47,7 +49,8 @@ func (r *run) runTrial(ctx context.Context, k *kind, number int) error {
 	t := &trial{run: r, kind: k, topic: fmt.Sprintf("%s-%d", strings.ReplaceAll(k.name, " ", "-"), number)}
 	for _, c := range r.clients {
 		if !c.shortTimeout || k.silent {
-			t.clients, t.ledgers = append(t.clients, c.client), append(t.ledgers, &ledger{})
+			t.clients = append(t.clients, c.client)
+			t.histories = append(t.histories, &verify.History{})
 		}
 	}
 	node, err := t.place(ctx)
@@ -55,11 +58,11 @@ func (r *run) runTrial(ctx context.Context, k *kind, number int) error {
 		return fmt.Errorf("place the leader: %w", err)
 	}
 	for i, c := range t.clients {
-		if err := c.produce(t.topic, i, t.ledgers[i]); err != nil {
+		if err := c.produce(ctx, verify.Partition{Topic: t.topic, Index: int32(i)}, t.histories[i]); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(t.awaitAcks(ctx, steadyAcks), t.awaitRefreshable(ctx)); err != nil {
+	if err := errors.Join(t.awaitAcks(ctx), t.awaitRefreshable(ctx)); err != nil {
 		return fmt.Errorf("before the fault: %w", err)
 	}
 	m, err := t.measure(ctx, node)
@@ -71,14 +74,14 @@ func (r *run) runTrial(ctx context.Context, k *kind, number int) error {
 			return err
 		}
 	}
-	r.done = append(r.done, written{topic: t.topic, ledgers: t.ledgers, created: t.created})
+	r.done = append(r.done, t)
 	t.report(node, m)
 	return nil
 }
 
 // place creates the topic with the leader that the kind requires, and returns the node to inject the fault into.
 func (t *trial) place(ctx context.Context) (*cluster.Node, error) {
-	controller, err := t.view.AwaitController(ctx, t.cluster.IDs()...)
+	controller, err := t.cluster.View.AwaitController(ctx, t.cluster.IDs()...)
 	if err != nil {
 		return nil, err
 	}
@@ -90,16 +93,20 @@ func (t *trial) place(ctx context.Context) (*cluster.Node, error) {
 		order[0], order[1] = order[1], order[0]
 	}
 	t.order = order
-	if err := t.admin.create(ctx, t.topic, t.partitions(), order[:t.replicas()]); err != nil {
+	topic := harness.Topic{
+		Name: t.topic, Partitions: t.partitions(), Replicas: order[:t.replicas()],
+		Configs: map[string]string{"min.insync.replicas": "2"},
+	}
+	if err := t.cluster.CreateTopic(ctx, topic); err != nil {
 		return nil, err
 	}
 	if t.kind.reordered { // changes only the preferred replica: no data moves, and the leader stays
 		other := append([]int{order[1], order[0]}, order[2:t.replicas()]...)
-		if err := t.admin.reassign(ctx, t.topic, t.partitions(), other); err != nil {
+		if err := t.cluster.Reassign(ctx, t.topic, t.partitions(), other); err != nil {
 			return nil, err
 		}
 	}
-	_, err = t.view.AwaitTopic(ctx, t.topic, t.cluster.IDs(), cluster.LedBy(order[0]))
+	_, err = t.cluster.View.AwaitTopic(ctx, t.topic, t.cluster.IDs(), cluster.LedBy(order[0]))
 	if t.kind.leads {
 		return t.cluster.Node(order[0]), err
 	}
@@ -153,7 +160,7 @@ func (t *trial) measure(ctx context.Context, node *cluster.Node) (times, error) 
 		}
 	}
 	if !t.kind.silent {
-		if err := t.awaitAcks(ctx, steadyAcks); err != nil {
+		if err := t.awaitAcks(ctx); err != nil {
 			return m, err
 		}
 	}
@@ -167,44 +174,46 @@ func (t *trial) measure(ctx context.Context, node *cluster.Node) (times, error) 
 	if err := node.AwaitListening(ctx); err != nil {
 		return m, err
 	}
-	if _, err := t.view.AwaitTopic(ctx, t.topic, t.cluster.IDs(), cluster.FullISR); err != nil {
+	if _, err := t.cluster.View.AwaitTopic(ctx, t.topic, t.cluster.IDs(), cluster.FullISR); err != nil {
 		return m, err
 	}
 	m.inSync = time.Since(healed)
-	return m, t.awaitAcks(ctx, steadyAcks)
+	return m, t.awaitAcks(ctx)
 }
 
-// awaitAcks returns when every client has so many more records acknowledged.
-func (t *trial) awaitAcks(ctx context.Context, more int) error {
+// awaitAcks returns when every client has steadyAcks more records acknowledged.
+func (t *trial) awaitAcks(ctx context.Context) error {
 	var want []int
-	for _, l := range t.ledgers {
-		want = append(want, l.count()+more)
+	for _, h := range t.histories {
+		want = append(want, len(h.Acks())+steadyAcks)
 	}
-	again := time.NewTicker(sendEvery)
-	defer again.Stop()
-	for {
-		behind := -1
-		for i, l := range t.ledgers {
-			if l.count() < want[i] {
-				behind = i
-			}
-		}
-		if behind < 0 {
-			return nil
-		}
-		select {
-		case <-again.C:
-		case <-ctx.Done():
-			_, failures := t.ledgers[behind].all()
-			return fmt.Errorf("%s has no %d records acknowledged: %w (%s)", t.clients[behind].name(), more, ctx.Err(), firstOf(failures))
+	for i, h := range t.histories {
+		if err := h.Await(ctx, want[i]); err != nil {
+			return fmt.Errorf("%s: %w", t.clients[i].name(), err)
 		}
 	}
+	return nil
 }
 
-// firstOf says how many failures there are, and what the first is.
-func firstOf(failures []string) string {
-	if len(failures) == 0 {
-		return "none failed"
+// verifyTopic compares a finished trial's topic with the acknowledgements. It deletes the trial's topics if no record
+// has failed, or is lost, duplicated or out of order.
+func (t *trial) verifyTopic(ctx context.Context) error {
+	contents, err := verify.ReadContents(ctx, t.cluster.Connection().Kafka(), t.topic)
+	if err != nil {
+		return err
 	}
-	return fmt.Sprintf("%d failed, the first: %.300s", len(failures), failures[0])
+	t.read += contents.Records
+	err = contents.CheckOrder()
+	for _, h := range t.histories {
+		t.acknowledged += len(h.Acks())
+		err = errors.Join(err, contents.CheckAcknowledged(h.Acks()), h.Err())
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", t.topic, err)
+	}
+	deleted, err := t.cluster.Admin.DeleteTopics(ctx, append(t.created, t.topic)...)
+	if err := errors.Join(err, deleted.Error()); err != nil {
+		return fmt.Errorf("delete the verified topic %s: %w", t.topic, err)
+	}
+	return nil
 }

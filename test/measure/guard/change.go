@@ -3,6 +3,8 @@ package guard
 import (
 	"maps"
 	"slices"
+
+	"github.com/chronik/chronik/internal/tools/bench/stats"
 )
 
 const (
@@ -42,7 +44,8 @@ func detectChange(before, after []float64, atLeast float64) change {
 	if len(pairs) < runsMin {
 		return c
 	}
-	c.least, c.most = slices.Min(pairs), slices.Max(pairs)
+	c.least = slices.Min(pairs)
+	c.most = slices.Max(pairs)
 	switch {
 	case slices.Min(after) > slices.Max(before) && c.ratio > 1+atLeast:
 		c.direction = grown
@@ -60,12 +63,12 @@ func ratio(before, after float64) float64 {
 	return after / before
 }
 
+// median returns 0 for a figure that a benchmark does not report.
 func median(values []float64) float64 {
 	if len(values) == 0 {
 		return 0
 	}
-	sorted := slices.Sorted(slices.Values(values))
-	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+	return stats.Median(values)
 }
 
 // comparison is the changes of one benchmark.
@@ -82,7 +85,8 @@ func (c *comparison) grown() bool {
 func compare(before, after results) []comparison {
 	var found []comparison
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		b, a := before[name], after[name]
+		b := before[name]
+		a := after[name]
 		if b == nil {
 			continue
 		}

@@ -1,13 +1,15 @@
 package guard
 
 import (
-	"flag"
-	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // A change counts only if all runs of one side exceed all of the other, by more than the noise of code layout.
@@ -95,7 +97,7 @@ func TestTheTableSaysWhatHasGrown(t *testing.T) {
 	found := compare(before, after)
 	var out strings.Builder
 	write(&out, found, 4)
-	text := strings.Join(strings.Fields(out.String()), " ")
+	text := strings.Join(strings.Fields(strings.ReplaceAll(out.String(), "|", "")), " ")
 	for _, want := range []string{
 		"a.Slow 1µs 1.5µs 1.500 1.50 to 1.50 0 0 0 0 SLOWER", "a.More 1µs 1µs 1.000 1.00 to 1.00 64 64 1 2 MORE ALLOCATIONS",
 		"64 0 1 0 fewer bytes, fewer allocations", "3 benchmarks, 4 runs each: 1 slower, 1 allocate more, 1 better and nothing worse.",
@@ -137,18 +139,15 @@ func TestMovedPackagesArePairedByName(t *testing.T) {
 	}
 }
 
-func TestCommandLine(t *testing.T) {
-	for line, want := range map[string]string{
-		"":                    "-base: give a commit",
-		"-base a -runs 3":     "-runs 3: fewer than 4",
-		"-base a -bench [":    "-bench: ",
-		"-base a -bench Next": "",
-	} {
-		set := flag.NewFlagSet("guard", flag.ContinueOnError)
-		set.SetOutput(io.Discard)
-		if _, err := parseOptions(set, strings.Fields(line)); (want == "") != (err == nil) ||
-			err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", line, err)
+func TestACheckoutUsesOnlyItsOwnWorkspace(t *testing.T) {
+	outer := t.TempDir()
+	checkout := filepath.Join(outer, "base")
+	require.NoError(t, os.Mkdir(checkout, 0o755))
+	for _, c := range []struct{ dir, want string }{{outer, "off"}, {checkout, filepath.Join(checkout, "go.work")}} {
+		require.NoError(t, os.WriteFile(filepath.Join(c.dir, "go.work"), nil, 0o600))
+		got, err := output(t.Context(), checkout, "go", "env", "GOWORK")
+		if err != nil || strings.TrimSpace(string(got)) != c.want {
+			t.Errorf("with a go.work in %s: %q, %v", c.dir, got, err)
 		}
 	}
 }

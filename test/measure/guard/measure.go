@@ -23,8 +23,9 @@ type results map[string]*figures
 const runTimeout = 20 * time.Second
 
 // measure runs the benchmarks of both trees alternately, and prints a line after each package.
-func measure(ctx context.Context, o options, pairs []pair, out io.Writer) (before, after results, err error) {
-	before, after = results{}, results{}
+func measure(ctx context.Context, o Options, pairs []pair, out io.Writer) (before, after results, err error) {
+	before = results{}
+	after = results{}
 	for i, p := range pairs {
 		began := time.Now()
 		names, err := p.after.benchmarks(ctx, o.bench)
@@ -46,8 +47,8 @@ func measure(ctx context.Context, o options, pairs []pair, out io.Writer) (befor
 }
 
 // compare runs one benchmark alternately in both trees. If a run times out, late says in which tree.
-func (p *pair) compare(ctx context.Context, o options, name string, before, after results) (late string, err error) {
-	for range o.runs {
+func (p *pair) compare(ctx context.Context, o Options, name string, before, after results) (late string, err error) {
+	for range o.Runs {
 		for _, side := range []struct {
 			binary
 			to   results
@@ -74,14 +75,14 @@ func (b binary) benchmarks(ctx context.Context, wanted *regexp.Regexp) ([]string
 }
 
 // run runs a benchmark once, with its matching sub-benchmarks.
-func (b binary) run(ctx context.Context, o options, name string) ([]byte, error) {
+func (b binary) run(ctx context.Context, o Options, name string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	wanted := "^" + name + "$"
 	if _, below, some := strings.Cut(o.bench.String(), "/"); some {
 		wanted += "/" + below
 	}
-	text, err := output(ctx, b.dir, b.path, "-test.run=^$", "-test.bench="+wanted, "-test.benchtime="+o.length, "-test.benchmem")
+	text, err := output(ctx, b.dir, b.path, "-test.run=^$", "-test.bench="+wanted, "-test.benchtime="+o.Length, "-test.benchmem")
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}

@@ -5,19 +5,23 @@ import (
 	"io"
 	"math/big"
 	"strings"
-	"text/tabwriter"
 	"time"
+
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 // write prints a line for each benchmark, and a summary.
 func write(out io.Writer, found []comparison, runs int) {
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "benchmark\ttime before\tafter\tratio\tleast to most\tbytes before\tafter\tallocations before\tafter\t")
-	slower, more, better := 0, 0, 0
+	changes := table.New("Benchmarks, before and after")
+	var slower, more, better int
 	for _, c := range found {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%.3f\t%.2f to %.2f\t%.0f\t%.0f\t%.0f\t%.0f\t%s\n", c.name,
-			formatNanos(c.nanos.before), formatNanos(c.nanos.after), c.nanos.ratio, c.nanos.least, c.nanos.most,
-			c.bytes.before, c.bytes.after, c.allocs.before, c.allocs.after, describeChanges(c))
+		changes.Append(c.name).
+			Set("time before", formatNanos(c.nanos.before)).Set("time after", formatNanos(c.nanos.after)).
+			Set("ratio", fmt.Sprintf("%.3f", c.nanos.ratio)).
+			Set("least to most", fmt.Sprintf("%.2f to %.2f", c.nanos.least, c.nanos.most)).
+			Add("bytes before", c.bytes.before).Add("bytes after", c.bytes.after).
+			Add("allocations before", c.allocs.before).Add("allocations after", c.allocs.after).
+			Set("change", describeChanges(c))
 		if c.nanos.direction == grown {
 			slower++
 		}
@@ -28,9 +32,10 @@ func write(out io.Writer, found []comparison, runs int) {
 			better++
 		}
 	}
-	_ = table.Flush() // output is best effort
-	fmt.Fprintf(out, "\n%d benchmarks, %d runs each: %d slower, %d allocate more, %d better and nothing worse.\n"+
-		"By chance, one unchanged figure in %s would be reported as worse.\n", len(found), runs, slower, more, better, chance(runs))
+	changes.Notef("%d benchmarks, %d runs each: %d slower, %d allocate more, %d better and nothing worse.",
+		len(found), runs, slower, more, better)
+	changes.Notef("By chance, one unchanged figure in %s would be reported as worse.", chance(runs))
+	changes.Print(out)
 }
 
 func describeChanges(c comparison) string {

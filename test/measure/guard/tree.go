@@ -38,8 +38,8 @@ type pair struct {
 
 // build compiles the tests of the packages that have benchmarks in both trees. It skips packages whose binaries are
 // identical.
-func build(ctx context.Context, o options, base, dir string, out io.Writer) ([]pair, error) {
-	ours, err := benchmarked(ctx, ".", o.packages, o.bench)
+func build(ctx context.Context, o Options, base, dir string, out io.Writer) ([]pair, error) {
+	ours, err := benchmarked(ctx, ".", o.Packages, o.bench)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func build(ctx context.Context, o options, base, dir string, out io.Writer) ([]p
 	for i, name := range slices.Sorted(maps.Keys(ours)) {
 		old := basePackage(name, ours, theirs)
 		if old == "" {
-			fmt.Fprintf(out, "%s has no such benchmark in %s\n", name, o.base)
+			fmt.Fprintf(out, "%s has no such benchmark in %s\n", name, o.Base)
 			continue
 		}
 		p := pair{name: name}
@@ -67,13 +67,13 @@ func build(ctx context.Context, o options, base, dir string, out io.Writer) ([]p
 		if err != nil {
 			return nil, err
 		}
-		if equal && !o.same {
+		if equal && !o.Same {
 			same++
 			continue
 		}
 		pairs = append(pairs, p)
 	}
-	fmt.Fprintf(out, "packages with benchmarks: %d to compare, %d that are the same program in %s\n", len(pairs), same, o.base)
+	fmt.Fprintf(out, "packages with benchmarks: %d to compare, %d that are the same program in %s\n\n", len(pairs), same, o.Base)
 	return pairs, nil
 }
 
@@ -151,9 +151,25 @@ func equalFiles(a, b string) (bool, error) {
 func output(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
 	c := exec.CommandContext(ctx, name, args...)
 	c.Dir = dir
+	if dir != "." {
+		c.Env = append(c.Environ(), "GOWORK="+workspaceOf(dir))
+	}
 	out, err := c.Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("%s %s: %w\n%s", name, args[0], err, failed.Stderr)
 	}
 	return out, err
+}
+
+// workspaceOf returns the value of GOWORK for a checkout: its own go.work, or "off". Otherwise the go command would use a
+// go.work of a parent directory or of the environment, and build other sources than the checkout's.
+func workspaceOf(tree string) string {
+	own, err := filepath.Abs(filepath.Join(tree, "go.work"))
+	if err == nil {
+		_, err = os.Stat(own)
+	}
+	if err != nil {
+		return "off"
+	}
+	return own
 }

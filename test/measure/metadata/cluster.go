@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"time"
 
@@ -16,22 +15,22 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 const (
 	replicas = 3
 	// commandPartitionsMax is how many partitions one command may create.
 	commandPartitionsMax = 10_000
-	mebi                 = 1 << 20
 )
 
 // cluster is the metadata quorum of a simulated cluster.
 type cluster struct {
-	o      options
-	out    io.Writer
-	dir    string
-	quorum *quorum.Quorum
-	end    func() error // ends the quorum
+	o       Options
+	results *table.Table
+	dir     string
+	quorum  *quorum.Quorum
+	end     func() error // ends the quorum
 }
 
 // open starts the quorum, and waits until it has loaded its directory.
@@ -73,12 +72,12 @@ func (s *cluster) submit(ctx context.Context, command controller.Command) (any, 
 
 // fill registers the brokers and creates the partitions.
 func (s *cluster) fill(ctx context.Context) error {
-	for id := range s.o.brokers {
+	for id := range s.o.Brokers {
 		if err := s.register(ctx, model.NodeID(id+1)); err != nil {
 			return err
 		}
 	}
-	what := fmt.Sprintf("create %d partitions × %d, a command for each %d", s.o.partitions, replicas, commandPartitionsMax)
+	what := fmt.Sprintf("create %d partitions × %d, a command for each %d", s.o.Partitions, replicas, commandPartitionsMax)
 	return s.timed(what, func() error { return s.createAll(ctx) })
 }
 
@@ -95,13 +94,14 @@ func (s *cluster) register(ctx context.Context, id model.NodeID) error {
 }
 
 func (s *cluster) createAll(ctx context.Context) error {
-	for made := 0; made < s.o.partitions; {
+	for made := 0; made < s.o.Partitions; {
 		var topics []controller.CreateTopic
-		for room := min(commandPartitionsMax, s.o.partitions-made); room > 0; {
-			count := min(s.o.perTopic, room)
+		for room := min(commandPartitionsMax, s.o.Partitions-made); room > 0; {
+			count := min(s.o.PerTopic, room)
 			topics = append(topics, controller.CreateTopic{Name: fmt.Sprint("topic-", made),
 				Partitions: int32(count), ReplicationFactor: replicas})
-			made, room = made+count, room-count
+			made = made + count
+			room = room - count
 		}
 		if err := s.create(ctx, topics...); err != nil {
 			return err

@@ -12,17 +12,19 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 // snapshot encodes, writes and reads a snapshot of the image, as the quorum does it.
 func (s *cluster) snapshot(context.Context) error {
-	image, path := s.quorum.Image(), filepath.Join(s.dir, "figures.snapshot")
+	image := s.quorum.Image()
+	path := filepath.Join(s.dir, "figures.snapshot")
 	if err := s.writeSnapshot(image, path); err != nil {
 		return err
 	}
 	before := heap()
 	var read *meta.Image
-	if err := s.timed("  read and decode", func() (err error) {
+	if err := s.timed("… read and decode", func() (err error) {
 		data, err := os.ReadFile(path)
 		if err != nil {
 			return err
@@ -33,7 +35,7 @@ func (s *cluster) snapshot(context.Context) error {
 		return err
 	}
 	taken := heap() - before
-	s.line("  memory of the image", "%9.1f MiB, %.0f bytes a partition", taken/mebi, taken/float64(s.o.partitions))
+	s.results.Append("… memory of the image").Add("MiB", taken/harness.MiB).Add("bytes per partition", taken/float64(s.o.Partitions))
 	if read.Topics.Len() != image.Topics.Len() || read.Index != image.Index {
 		return errors.New("the image that was read is another")
 	}
@@ -45,8 +47,8 @@ func (s *cluster) writeSnapshot(image *meta.Image, path string) error {
 	if err := s.timed("snapshot: encode", func() error { data = meta.EncodeSnapshot(image); return nil }); err != nil {
 		return err
 	}
-	s.line("  its size", "%9.1f MiB", float64(len(data))/mebi)
-	return s.timed("  write and sync", func() error { return vfs.WriteFileAtomically(vfs.OS(), path, data) })
+	s.results.Append("… its size").Add("MiB", float64(len(data))/harness.MiB)
+	return s.timed("… write and sync", func() error { return vfs.WriteFileAtomically(vfs.OS(), path, data) })
 }
 
 // reopen opens the quorum anew, from its own snapshot and log.
@@ -87,7 +89,7 @@ func (s *cluster) fence(ctx context.Context) error {
 		return err
 	}
 	var effects controller.Effects
-	if err := s.timed("  the controller finds whom to ask", func() error {
+	if err := s.timed("… the controller finds whom to ask", func() error {
 		image := s.quorum.Image()
 		supervisor.Apply(meta.Diff(before, image), image, time.Now())
 		effects = supervisor.Effects()
@@ -96,7 +98,7 @@ func (s *cluster) fence(ctx context.Context) error {
 		return err
 	}
 	commands := 0
-	if err := s.timed(fmt.Sprintf("  %d brokers answer, one after the other; all are elected", len(effects.Questions)), func() error {
+	if err := s.timed(fmt.Sprintf("… %d brokers answer, one after the other; all are elected", len(effects.Questions)), func() error {
 		// elect submits the supervisor's commands until it has no more.
 		elect := func() error {
 			for {
@@ -126,7 +128,7 @@ func (s *cluster) fence(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	s.line("  commands that took", "%9d", commands)
+	s.results.Notef("commands for the elections: %d", commands)
 	if left := leads(s.quorum.Image(), model.NoNode); left > 0 {
 		return fmt.Errorf("%d partitions are without a leader", left)
 	}
@@ -167,7 +169,7 @@ func (s *cluster) failover(context.Context) error {
 	}); err != nil {
 		return err
 	}
-	s.line("  memory of what it knows beyond the image", "%9.1f MiB", (heap()-before)/mebi)
+	s.results.Append("… memory of what it knows beyond the image").Add("MiB", (heap()-before)/harness.MiB)
 	next.NextTick()
 	return nil
 }

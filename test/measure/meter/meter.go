@@ -88,7 +88,7 @@ func sample(n Node) (point, error) {
 	if n.Metrics == "" {
 		return p, nil
 	}
-	p.syncs, err = scrape(n.Metrics, "kafka_log_logflushstats_logflushrateandtimems_count")
+	p.syncs, err = Scrape(n.Metrics, "kafka_log_logflushstats_logflushrateandtimems_count")
 	return p, err
 }
 
@@ -100,8 +100,10 @@ func (m *Meter) Sum(name string) (sum float64, known bool, err error) {
 		if n.Metrics == "" {
 			continue
 		}
-		value, failure := scrape(n.Metrics, name)
-		sum, known, err = sum+value, true, errors.Join(err, failure)
+		value, failure := Scrape(n.Metrics, name)
+		sum = sum + value
+		known = true
+		err = errors.Join(err, failure)
 	}
 	return sum, known, err
 }

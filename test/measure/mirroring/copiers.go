@@ -2,7 +2,6 @@ package mirroring
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,7 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
-	"github.com/chronik/chronik/internal/tools/nodes/process"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 const mirrorName = "measured"
@@ -33,59 +32,44 @@ type copier interface {
 
 // target is a cluster that is copied into.
 type target struct {
-	*cluster.Cluster
+	*harness.Cluster
 	addrs  []string
 	client *client.Cluster
 	admin  *kadm.Client
 }
 
 // copying runs do while a copier copies topics into a new target.
-func (s *source) copying(ctx context.Context, c copier, from string, topics []string, do func(*target) error) (err error) {
+func (s *source) copying(ctx context.Context, c copier, from string, topics []string, do func(*target) error) error {
 	nodes, err := c.nodes(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err = errors.Join(err, nodes.UnexpectedExits()); err != nil {
-			err = fmt.Errorf("%s, with its logs in %s: %w", c, nodes.Dir, err)
+	err = s.env.With(ctx, nodes, func(started *harness.Cluster) error {
+		t := &target{Cluster: started, addrs: nodes.Addrs()}
+		err := cluster.Await(ctx, stepMax, quickly, func(ctx context.Context) error {
+			up, err := cluster.Brokers(ctx, t.addrs[0])
+			if err == nil && up < s.Nodes {
+				err = fmt.Errorf("%d of %d nodes are up", up, s.Nodes)
+			}
+			return err
+		})
+		if err != nil {
+			return err
 		}
-		err = errors.Join(err, nodes.Close(err != nil))
-	}()
-	if err := nodes.Start(ctx, nodes.IDs()...); err != nil {
-		return err
-	}
-	t := &target{Cluster: nodes, addrs: nodes.Addrs()}
-	err = cluster.Await(ctx, stepMax, quickly, func(ctx context.Context) error {
-		up, err := cluster.Brokers(ctx, t.addrs[0])
-		if err == nil && up < s.nodes {
-			err = fmt.Errorf("%d of %d nodes are up", up, s.nodes)
+		if t.client, err = client.New(client.Options{Servers: t.addrs, Tuning: []kgo.Opt{kgo.MetadataMinAge(4 * quickly)}}); err != nil {
+			return err
 		}
-		return err
+		defer t.client.Close()
+		t.admin = t.client.Client
+		if err := c.begin(ctx, t, from, topics); err != nil {
+			return err
+		}
+		return do(t)
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", c, err)
 	}
-	if t.client, err = client.New(client.Options{Servers: t.addrs, Tuning: []kgo.Opt{kgo.MetadataMinAge(4 * quickly)}}); err != nil {
-		return err
-	}
-	defer t.client.Close()
-	t.admin = t.client.Client
-	if err := c.begin(ctx, t, from, topics); err != nil {
-		return err
-	}
-	return do(t)
-}
-
-// cpuSeconds returns what the target's processes have used so far.
-func (t *target) cpuSeconds() (seconds float64, _ error) {
-	for _, n := range t.Running() {
-		ticks, err := process.Ticks(n.PID())
-		if err != nil {
-			return 0, err
-		}
-		seconds += ticks / process.TicksPerSecond
-	}
-	return seconds, nil
+	return nil
 }
 
 // mirror is chronik's own copier.
@@ -94,18 +78,18 @@ type mirror struct{ s *source }
 func (mirror) String() string { return "chronik" }
 
 func (m mirror) nodes(context.Context) (*cluster.Cluster, error) {
-	server, err := filepath.Abs(m.s.server)
+	server, err := filepath.Abs(m.s.env.Server)
 	switch {
 	case err != nil:
 		return nil, err
-	case m.s.nodes == 1:
+	case m.s.Nodes == 1:
 		return cluster.OneChronik(server)
 	}
 	return cluster.Chronik(server)
 }
 
 func (m mirror) begin(ctx context.Context, t *target, from string, topics []string) error {
-	spec := model.MirrorSpec{Source: []string{from}, Topics: topics, ReplicationFactor: int16(m.s.nodes)}
+	spec := model.MirrorSpec{Source: []string{from}, Topics: topics, ReplicationFactor: int16(m.s.Nodes)}
 	_, err := mirrors.Client{Cluster: t.client}.Create(ctx, mirrorName, mirrorjob.Create{Spec: spec}, nil)
 	return err
 }
@@ -116,7 +100,7 @@ type mirrorMaker struct{ s *source }
 func (mirrorMaker) String() string { return "MirrorMaker 2" }
 
 func (m mirrorMaker) nodes(ctx context.Context) (*cluster.Cluster, error) {
-	if m.s.nodes == 1 {
+	if m.s.Nodes == 1 {
 		return cluster.OneKafka(ctx, m.s.tools, "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1")
 	}
 	return cluster.Kafka(ctx, m.s.tools, "offsets.topic.num.partitions=1")
@@ -156,7 +140,7 @@ func (m mirrorMaker) begin(ctx context.Context, t *target, from string, topics [
 		return err
 	}
 	file := filepath.Join(t.Dir, "mirror.properties")
-	properties := fmt.Appendf(nil, mirrorMakerProperties, from, strings.Join(t.addrs, ","), strings.Join(topics, ","), m.s.nodes)
+	properties := fmt.Appendf(nil, mirrorMakerProperties, from, strings.Join(t.addrs, ","), strings.Join(topics, ","), m.s.Nodes)
 	if err := os.WriteFile(file, properties, 0o600); err != nil {
 		return err
 	}

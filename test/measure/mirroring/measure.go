@@ -2,137 +2,109 @@ package mirroring
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench/payload"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
-const (
-	// liveRate is how many records a second are written while the lag is measured. Each begins with stampBytes of time.
-	liveRate   = 10_000
-	stampBytes = 8
-)
-
-// backlogFigures has bytes of values per second, and CPU seconds per GB of them.
-type backlogFigures struct{ rate, cpu float64 }
+// liveRate is how many records a second are written while the lag is measured.
+const liveRate = 10_000
 
 // measure takes all figures but the pause.
-func (s *source) measure(ctx context.Context, c copier, f *figures) error {
+func (s *source) measure(ctx context.Context, c copier) error {
 	live := "live-" + strings.Fields(c.String())[0]
 	producer, err := s.producer(ctx, live, partitions)
 	if err != nil {
 		return err
 	}
 	defer producer.Close()
-	fmt.Printf("%s copies the backlog\n", c)
-	err = s.copying(ctx, c, s.node.Bootstrap(), []string{backlogTopic, live}, func(t *target) (err error) {
-		if f.near, err = s.measureBacklog(ctx, t); err != nil {
+	s.env.Logf("%s copies the backlog", c)
+	var nearRate float64
+	err = s.copying(ctx, c, s.node.Bootstrap(), []string{backlogTopic, live}, func(t *target) error {
+		rate, cpu, err := s.measureBacklog(ctx, t)
+		if err != nil {
 			return err
 		}
-		fmt.Printf("%s follows %d records a second\n", c, liveRate)
-		f.lag, err = s.measureLag(ctx, t, producer, live)
-		return err
+		nearRate = rate
+		s.record(c, "throughput, MB/s", "ratio ≥ 3", rate)
+		s.record(c, "CPU, s per GB", "ratio ≤ 0.1", cpu)
+		s.env.Logf("%s follows %d records a second", c, liveRate)
+		return s.measureLag(ctx, c, t, producer, live)
 	})
 	if err != nil {
 		return err
 	}
-	fmt.Printf("%s copies the backlog from %v away\n", c, distance)
-	return s.copying(ctx, c, s.proxy.Addr(), []string{backlogTopic}, func(t *target) (err error) {
-		f.far, err = s.measureBacklog(ctx, t)
+	s.env.Logf("%s copies the backlog from %v away", c, distance)
+	return s.copying(ctx, c, s.proxy.Addr(), []string{backlogTopic}, func(t *target) error {
+		rate, _, err := s.measureBacklog(ctx, t)
+		if err == nil {
+			s.record(c, "throughput with 50 ms, MB/s", "", rate)
+			s.record(c, "the same, % of that without", "≥ 70", 100*rate/nearRate)
+		}
 		return err
 	})
 }
 
-func (s *source) measureBacklog(ctx context.Context, t *target) (f backlogFigures, _ error) {
+// measureBacklog returns the MB of values that are copied per second, and the CPU seconds per GB of them.
+func (s *source) measureBacklog(ctx context.Context, t *target) (rate, cpu float64, _ error) {
 	if err := awaitRecords(ctx, t.admin, backlogTopic, partitions, 0); err != nil {
-		return f, err
+		return 0, 0, err
 	}
 	before, err := reach(ctx, t.admin, backlogTopic, partitions, s.records/10)
 	if err != nil {
-		return f, err
+		return 0, 0, err
 	}
 	if before > s.records*9/10 {
-		return f, errors.New("the backlog was copied before it could be timed; raise -gib")
+		return 0, 0, errors.New("the backlog was copied before it could be timed; raise -gib")
 	}
-	began := time.Now()
-	cpuBefore, err := t.cpuSeconds()
-	if err := errors.Join(err, awaitRecords(ctx, t.admin, backlogTopic, partitions, s.records)); err != nil {
-		return f, err
-	}
-	took, bytes := time.Since(began), float64(s.records-before)*float64(s.recordBytes)
-	cpuAfter, err := t.cpuSeconds()
-	if err := errors.Join(err, s.verify(ctx, t, backlogTopic, partitions, s.backlog)); err != nil {
-		return f, err
-	}
-	return backlogFigures{bytes / took.Seconds(), (cpuAfter - cpuBefore) / (bytes / 1e9)}, nil
-}
-
-// measureLag returns the 99th percentile. A record counts from when it was due, so that a stalled producer hides nothing.
-func (s *source) measureLag(ctx context.Context, t *target, producer *kgo.Client, topic string) (time.Duration, error) {
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(t.addrs...), kgo.ConsumeTopics(topic), kgo.MetadataMinAge(4*quickly))
+	used, err := t.Time(func() error { return awaitRecords(ctx, t.admin, backlogTopic, partitions, s.records) })
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	defer consumer.Close()
-	if err := awaitRecords(ctx, t.admin, topic, partitions, 0); err != nil {
-		return 0, err
-	}
-	warmUp := time.Duration(s.seconds / 2 * float64(time.Second))
-	total, began := max(int(1.5*s.seconds*liveRate), 2), time.Now()
-	running, cancel := context.WithTimeout(ctx, 3*warmUp+stepMax)
-	defer cancel()
-	group, running := errgroup.WithContext(running)
-	var acks []time.Duration // the client calls back one at a time
-	group.Go(func() error {
-		var failed firstError
-		acknowledged := func(r *kgo.Record, err error) {
-			failed.note(r, err)
-			if due := time.Duration(binary.BigEndian.Uint64(r.Value)); due >= warmUp {
-				acks = append(acks, time.Since(began)-due)
-			}
-		}
-		for i := 0; i < total && running.Err() == nil; i++ {
-			due := time.Duration(i) * time.Second / liveRate
-			time.Sleep(due.Truncate(time.Millisecond) - time.Since(began))
-			value := make([]byte, s.recordBytes)
-			binary.BigEndian.PutUint64(value, uint64(due.Truncate(time.Millisecond)))
-			producer.Produce(running, &kgo.Record{Partition: int32(i / 10 % partitions), Value: value}, acknowledged)
-		}
-		return errors.Join(producer.Flush(running), failed.get())
-	})
-	var lags []time.Duration
-	group.Go(func() error {
-		for read := 0; read < total; {
-			fetches := consumer.PollFetches(running)
-			if err := fetches.Err(); err != nil {
-				return fmt.Errorf("read %s after %d of %d records: %w", topic, read, total, err)
-			}
-			now := time.Since(began)
-			for r := range fetches.RecordsAll() {
-				read++
-				if due := time.Duration(binary.BigEndian.Uint64(r.Value)); due >= warmUp {
-					lags = append(lags, now-due)
-				}
-			}
-		}
-		return nil
-	})
-	if err := group.Wait(); err != nil || len(lags) == 0 {
-		return 0, err
-	}
-	slices.Sort(lags)
-	slices.Sort(acks)
-	fmt.Printf("  median and p99: %v and %v, of which the source's acknowledgement takes %v and %v\n",
-		percentile(lags, 50), percentile(lags, 99), percentile(acks, 50), percentile(acks, 99))
-	return percentile(lags, 99), s.verify(ctx, t, topic, partitions, nil)
+	copied := float64(s.records-before) * float64(s.RecordBytes)
+	return copied / 1e6 / used.Took.Seconds(), used.CPUSeconds() / (copied / 1e9), t.checkCopy(ctx, backlogTopic, s.backlog)
 }
 
-func percentile(sorted []time.Duration, p int) time.Duration {
-	return sorted[len(sorted)*p/100].Round(10 * time.Microsecond)
+// measureLag runs an end-to-end load whose producer is at the source and whose consumer is at the target. A record counts
+// from when it was due, so that a stalled producer hides nothing.
+func (s *source) measureLag(ctx context.Context, c copier, t *target, producer *kgo.Client, topic string) error {
+	if err := awaitRecords(ctx, t.admin, topic, partitions, 0); err != nil {
+		return err
+	}
+	plan := load.AsyncPlan(max(s.RecordBytes, payload.StampBytes), 5*liveRate)
+	plan.Mode = load.EndToEnd
+	plan.Rate = liveRate
+	plan.Duration = time.Duration(s.Seconds * float64(time.Second))
+	plan.WarmUp = plan.Duration / 2
+	plan.ArrivalTimeout = stepMax
+	l, err := harness.NewLoad(ctx, t.Connection(), topic, plan)
+	if err != nil {
+		return err
+	}
+	l.Producer = producer
+	// The records of each millisecond go to one partition.
+	l.Hooks.Prepare = func(i int, r *kgo.Record) { r.Partition = int32(i / (liveRate / 1000) % partitions) }
+	running, cancel := context.WithTimeout(ctx, plan.WarmUp+plan.Duration+stepMax)
+	defer cancel()
+	outcome, err := load.RunStrict(running, l.Options)
+	if err != nil {
+		return err
+	}
+	ack := outcome.Sides[0].Latency
+	lag := outcome.Sides[1].Latency
+	s.record(c, fmt.Sprintf("lag p99 at %d records/s, ms", liveRate), "≤ 100", lag.P99)
+	s.results.Notef("%s: the lag's median and p99 are %.2f and %.2f ms, of which the source's acknowledgement takes %.2f and %.2f ms",
+		c, lag.P50, lag.P99, ack.P50, ack.P99)
+	want, err := readDigest(ctx, s.node, topic)
+	if err != nil {
+		return err
+	}
+	return t.checkCopy(ctx, topic, want)
 }

@@ -10,14 +10,15 @@ import (
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/tools/bench/load"
 )
 
 const wideTopic = "wide"
 
 // measurePromotion promotes with a fence while a client writes to all partitions, and moves the client when that is done.
-func (s *source) measurePromotion(ctx context.Context, f *figures) error {
-	fmt.Printf("chronik promotes %d partitions\n", s.wide)
-	before, err := s.producer(ctx, wideTopic, s.wide)
+func (s *source) measurePromotion(ctx context.Context) error {
+	s.env.Logf("chronik promotes %d partitions", s.Promoted)
+	before, err := s.producer(ctx, wideTopic, s.Promoted)
 	if err != nil {
 		return err
 	}
@@ -26,12 +27,12 @@ func (s *source) measurePromotion(ctx context.Context, f *figures) error {
 		return err
 	}
 	return s.copying(ctx, mirror{s}, s.node.Bootstrap(), []string{wideTopic}, func(t *target) error {
-		after, err := newProducer(t.addrs, wideTopic)
+		after, err := newProducer(t.Cluster, wideTopic)
 		if err != nil {
 			return err
 		}
 		defer after.Close()
-		if err := awaitRecords(ctx, t.admin, wideTopic, s.wide, int64(s.wide)); err != nil {
+		if err := awaitRecords(ctx, t.admin, wideTopic, s.Promoted, int64(s.Promoted)); err != nil {
 			return err
 		}
 		writing, stop := context.WithCancel(ctx)
@@ -53,7 +54,8 @@ func (s *source) measurePromotion(ctx context.Context, f *figures) error {
 		}
 		resumed := time.Now()
 		stop()
-		f.pause = resumed.Sub(<-lastWrite)
+		pause := resumed.Sub(<-lastWrite)
+		s.record(mirror{}, fmt.Sprintf("pause at a promotion of %d partitions, s", s.Promoted), "≤ 2", pause.Seconds())
 		return s.verifyPromoted(ctx, t)
 	})
 }
@@ -62,20 +64,20 @@ func (s *source) measurePromotion(ctx context.Context, f *figures) error {
 func (s *source) writeToAll(ctx context.Context, c *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
-	records := make([]*kgo.Record, s.wide)
-	for p := range records {
-		records[p] = &kgo.Record{Partition: int32(p), Value: wideValue()}
-	}
-	return c.ProduceSync(ctx, records...).FirstErr()
+	_, err := load.Send(ctx, c, s.Promoted, 1, load.Hooks{Prepare: func(i int, r *kgo.Record) {
+		r.Partition = int32(i)
+		r.Value = wideValue()
+	}})
+	return err
 }
 
 func wideValue() []byte { return []byte("a record for each partition") }
 
 // verifyPromoted checks that each partition has the source's records, and one more.
 func (s *source) verifyPromoted(ctx context.Context, t *target) error {
-	want, err := readBack(ctx, s.node.Bootstrap(), wideTopic, s.wide)
-	for p := range want {
+	want, err := readDigest(ctx, s.node, wideTopic)
+	for p := range s.Promoted {
 		want.add(int32(p), wideValue())
 	}
-	return errors.Join(err, s.verify(ctx, t, wideTopic, s.wide, want))
+	return errors.Join(err, t.checkCopy(ctx, wideTopic, want))
 }

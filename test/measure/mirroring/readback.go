@@ -4,27 +4,31 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
-	"slices"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/tools/bench/verify"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 // quickly is how often a cluster is asked how far it is.
 const quickly = 25 * time.Millisecond
 
 // digest has the number of records of each partition, and a checksum of their values in order.
-type digest []struct {
+type digest map[int32]struct {
 	records int64
 	sum     uint32
 }
 
 func (d digest) add(partition int32, value []byte) {
-	p := &d[partition]
-	p.records, p.sum = p.records+1, crc32.Update(p.sum, crc32.IEEETable, value)
+	p := d[partition]
+	p.records++
+	p.sum = crc32.Update(p.sum, crc32.IEEETable, value)
+	d[partition] = p
 }
 
 // ends returns the sum of the end offsets of a topic, once all its partitions have a leader.
@@ -61,40 +65,18 @@ func reach(ctx context.Context, admin *kadm.Client, topic string, count int, rec
 	return has, err
 }
 
-// readBack reads a topic up to its present ends.
-func readBack(ctx context.Context, addr, topic string, count int) (digest, error) {
-	ctx, cancel := context.WithTimeout(ctx, stepMax)
-	defer cancel()
-	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(4*quickly))
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	left, err := ends(ctx, kadm.NewClient(c), topic, count)
-	d := make(digest, count)
-	for left > 0 && err == nil {
-		fetches := c.PollFetches(ctx)
-		for r := range fetches.RecordsAll() {
-			d.add(r.Partition, r.Value)
-			left--
-		}
-		err = fetches.Err()
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read %s back from %s: %w", topic, addr, err)
-	}
-	return d, nil
+// readDigest reads a topic up to its present ends.
+func readDigest(ctx context.Context, c *harness.Cluster, topic string) (digest, error) {
+	d := digest{}
+	opts := append(c.Connection().Kafka(), kgo.FetchMaxWait(4*quickly))
+	err := verify.ReadTopics(ctx, opts, []string{topic}, func(r *kgo.Record) { d.add(r.Partition, r.Value) })
+	return d, err
 }
 
-// verify compares a topic of the target with the source's, which is read unless its digest is given.
-func (s *source) verify(ctx context.Context, t *target, topic string, count int, want digest) (err error) {
-	if want == nil {
-		if want, err = readBack(ctx, s.node.Bootstrap(), topic, count); err != nil {
-			return err
-		}
-	}
-	got, err := readBack(ctx, t.Nodes[0].Addr, topic, count)
-	if err == nil && !slices.Equal(got, want) {
+// checkCopy compares a topic of the target with a digest.
+func (t *target) checkCopy(ctx context.Context, topic string, want digest) error {
+	got, err := readDigest(ctx, t.Cluster, topic)
+	if err == nil && !maps.Equal(got, want) {
 		err = fmt.Errorf("the copy of %s has other records than the source", topic)
 	}
 	return err

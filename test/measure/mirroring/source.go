@@ -2,21 +2,18 @@ package mirroring
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 	"github.com/chronik/chronik/test/measure/delay"
+	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 const (
@@ -30,123 +27,83 @@ const (
 
 // source is the Kafka node that all copy from. It has a second listener, which it advertises at a proxy's address.
 type source struct {
-	options
+	Options
+	env     *harness.Env
+	results *table.Table
 	place   *install.Place
 	tools   *kafka.Tools
-	node    *cluster.Cluster
+	node    *harness.Cluster
 	proxy   *delay.Proxy
 	records int64 // of the backlog
 	backlog digest
 }
 
-func startSource(ctx context.Context, o options, place *install.Place) (_ *source, err error) {
-	s := &source{options: o, place: place, records: int64(o.gib*(1<<30)) / int64(o.recordBytes)}
-	if s.tools, err = kafka.Install(ctx, place); err != nil {
-		return nil, err
-	}
-	port, err := cluster.FreePorts(2)
-	if err != nil {
-		return nil, err
-	}
-	if s.node, err = cluster.OneKafka(ctx, s.tools, "offsets.topic.replication.factor=1"); err != nil {
-		return nil, err
-	}
-	if err := s.prepare(ctx, port); err != nil {
-		return nil, errors.Join(err, s.close())
-	}
-	return s, nil
-}
-
-// prepare starts the node with the far listener on port and the controller on the next, and writes the backlog.
-func (s *source) prepare(ctx context.Context, port int) (err error) {
-	if s.proxy, err = delay.Start(fmt.Sprint("localhost:", port), distance); err != nil {
+// run starts the node, writes the backlog, and calls do.
+func (s *source) run(ctx context.Context, do func() error) (err error) {
+	if s.tools, s.place, err = s.env.InstallKafka(ctx); err != nil {
 		return err
 	}
-	n := s.node.Nodes[0]
-	file, err := os.OpenFile(filepath.Join(filepath.Dir(n.DataDir), "server.properties"), os.O_WRONLY|os.O_APPEND, 0)
+	port, err := cluster.FreePorts(3)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(file, `listeners=PLAINTEXT://%[1]s,FAR://localhost:%[2]d,CONTROLLER://localhost:%[3]d
-advertised.listeners=PLAINTEXT://%[1]s,FAR://%[4]s
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT,CONTROLLER:PLAINTEXT
-controller.quorum.voters=1@localhost:%[3]d
-`, n.Addr, port, port+1, s.proxy.Addr())
-	if err := errors.Join(err, file.Close()); err != nil {
+	near := fmt.Sprint("localhost:", port)
+	far := fmt.Sprint("localhost:", port+1)
+	controller := fmt.Sprint("localhost:", port+2)
+	if s.proxy, err = delay.Start(far, distance); err != nil {
 		return err
 	}
-	if err := s.node.Start(ctx, 1); err != nil {
+	defer s.proxy.Close()
+	prepared, err := cluster.OneKafka(ctx, s.tools, "offsets.topic.replication.factor=1",
+		fmt.Sprintf("listeners=PLAINTEXT://%s,FAR://%s,CONTROLLER://%s", near, far, controller),
+		fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,FAR://%s", near, s.proxy.Addr()),
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT,CONTROLLER:PLAINTEXT",
+		"controller.quorum.voters=1@"+controller)
+	if err != nil {
 		return err
 	}
-	fmt.Printf("writing %d records of %d bytes\n", s.records, s.recordBytes)
-	if err := s.fill(ctx); err != nil {
-		return fmt.Errorf("write the backlog: %w", err)
-	}
-	s.backlog, err = readBack(ctx, n.Addr, backlogTopic, partitions)
-	return err
-}
-
-func (s *source) close() error {
-	if s.proxy != nil {
-		s.proxy.Close()
-	}
-	return s.node.Close(false)
+	prepared.Node(1).Addr = near
+	return s.env.With(ctx, prepared, func(c *harness.Cluster) (err error) {
+		s.node = c
+		s.env.Logf("writing %d records of %d bytes", s.records, s.RecordBytes)
+		if err := s.fill(ctx); err != nil {
+			return fmt.Errorf("write the backlog: %w", err)
+		}
+		if s.backlog, err = readDigest(ctx, c, backlogTopic); err != nil {
+			return err
+		}
+		return do()
+	})
 }
 
 // producer creates a topic, and returns a client that writes to the partitions that records name.
 func (s *source) producer(ctx context.Context, topic string, count int, more ...kgo.Opt) (*kgo.Client, error) {
-	c, err := newProducer(s.node.Addrs(), topic, more...)
-	if err != nil {
+	if err := s.node.CreateTopic(ctx, harness.Topic{Name: topic, Partitions: count}); err != nil {
 		return nil, err
 	}
-	admin := kadm.NewClient(c)
-	admin.SetTimeoutMillis(int32(stepMax.Milliseconds()))
-	if _, err = admin.CreateTopic(ctx, int32(count), 1, nil, topic); err == nil {
-		err = awaitRecords(ctx, admin, topic, count, 0)
+	if err := awaitRecords(ctx, s.node.Admin, topic, count, 0); err != nil { // until Kafka has made the logs
+		return nil, err
 	}
-	if err != nil {
-		c.Close()
-		return nil, fmt.Errorf("create %s: %w", topic, err)
-	}
-	return c, nil
+	return newProducer(s.node, topic, more...)
 }
 
-func newProducer(addrs []string, topic string, more ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(addrs...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+func newProducer(c *harness.Cluster, topic string, more ...kgo.Opt) (*kgo.Client, error) {
+	return c.NewClient(append([]kgo.Opt{
+		kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0), kgo.MetadataMinAge(quickly),
 	}, more...)...)
 }
 
 // fill writes the backlog: random values, in batches of up to 256 KiB.
 func (s *source) fill(ctx context.Context) error {
-	c, err := s.producer(ctx, backlogTopic, partitions, kgo.ProducerBatchMaxBytes(256<<10), kgo.ProducerLinger(quickly), kgo.MaxBufferedRecords(50_000))
+	c, err := s.producer(ctx, backlogTopic, partitions, kgo.ProducerBatchMaxBytes(256<<10), kgo.ProducerLinger(quickly),
+		kgo.MaxBufferedRecords(50_000))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	const offsets = 1 << 20
-	noise := make([]byte, offsets+s.recordBytes)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // cannot fail
-	var failed firstError
-	for i := int64(0); i < s.records && ctx.Err() == nil; i++ {
-		c.Produce(ctx, &kgo.Record{Partition: int32(i % partitions), Value: noise[rand.IntN(offsets):][:s.recordBytes]}, failed.note)
-	}
-	return errors.Join(c.Flush(ctx), failed.get())
-}
-
-// firstError keeps the first failure of a producer's records.
-type firstError struct{ err atomic.Pointer[error] }
-
-func (f *firstError) note(_ *kgo.Record, err error) {
-	if err != nil {
-		f.err.CompareAndSwap(nil, new(err))
-	}
-}
-
-func (f *firstError) get() error {
-	if err := f.err.Load(); err != nil {
-		return *err
-	}
-	return nil
+	_, err = load.Send(ctx, c, int(s.records), s.RecordBytes, load.Hooks{
+		Prepare: func(i int, r *kgo.Record) { r.Partition = int32(i % partitions) },
+	})
+	return err
 }

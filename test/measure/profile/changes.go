@@ -9,11 +9,11 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/load"
 )
 
-// changes are the flags that vary a shape. They are collected first, because -shape may come after them.
-type changes []func(*shape)
+// Changes are the flags that vary a shape. They are collected first, because -shape may come after them.
+type Changes []func(*shape)
 
-// add adds the flags to a set.
-func (c *changes) add(set *flag.FlagSet) {
+// AddFlags adds the flags to a set.
+func (c *Changes) AddFlags(set *flag.FlagSet) {
 	set.Func("rate", "`records` a second on a fixed schedule, 0 for full speed (default: the shape's)", func(text string) error {
 		rate, err := strconv.ParseUint(text, 10, 31)
 		*c = append(*c, func(s *shape) { s.plan.Rate = float64(rate) })
@@ -32,7 +32,7 @@ func (c *changes) add(set *flag.FlagSet) {
 		if !ok {
 			return errors.New("it is name=value, such as flush.ms=1000")
 		}
-		*c = append(*c, func(s *shape) { s.settings[name] = &value })
+		*c = append(*c, func(s *shape) { s.settings[name] = value })
 		return nil
 	})
 	set.BoolFunc("follow", "let a consumer read the records as they are written", func(text string) error {
@@ -45,9 +45,9 @@ func (c *changes) add(set *flag.FlagSet) {
 }
 
 // apply changes a shape.
-func (c changes) apply(s *shape) error {
+func (c Changes) apply(s *shape) error {
 	produced := s.plan.Produces()
-	s.settings = map[string]*string{}
+	s.settings = map[string]string{}
 	for _, change := range c {
 		change(s)
 	}

@@ -9,6 +9,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/process"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 // counters are a node's metrics and process statistics by name: totals since its start, or the difference of two readings.
@@ -37,17 +41,17 @@ func metricNames() []string {
 	return []string{recordsIn, bytesIn, batchesIn, bytesOut, fetches, syncs, synced, syncedBytes, allocated, objects, collections}
 }
 
-// count reads a node's counters.
-func (n *node) count(ctx context.Context) (counters, error) {
-	page, err := n.get(ctx, "/metrics")
+// countNode reads a node's counters.
+func countNode(ctx context.Context, n *cluster.Node) (counters, error) {
+	page, err := harness.AdminPage(ctx, n, "/metrics")
 	if err != nil {
 		return nil, err
 	}
 	c, err := parseMetrics(page)
 	if err != nil {
-		return nil, fmt.Errorf("node %d, /metrics: %w", n.id, err)
+		return nil, fmt.Errorf("node %d, /metrics: %w", n.ID, err)
 	}
-	return c, countProcess(n.pid, c)
+	return c, countProcess(n.PID(), c)
 }
 
 // parseMetrics extracts the wanted series, which have no labels.
@@ -70,27 +74,14 @@ func parseMetrics(page []byte) (counters, error) {
 	return c, nil
 }
 
-// ticksPerSecond is the unit of CPU time in /proc.
-const ticksPerSecond = 100
-
 // countProcess adds a process's CPU time and context switches. Those of threads that have exited are lost, but Go ends few
 // threads.
 func countProcess(pid int, c counters) error {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	ticks, err := process.Ticks(pid)
 	if err != nil {
 		return err
 	}
-	// The name of the program, in parentheses, may hold spaces.
-	_, rest, _ := strings.Cut(string(text), ") ")
-	fields := strings.Fields(rest)
-	const utime, stime = 11, 12 // proc(5), counted from the state
-	for _, i := range []int{utime, stime} {
-		ticks, err := strconv.ParseFloat(fields[i], 64)
-		if err != nil {
-			return err
-		}
-		c[cpuSeconds] += ticks / ticksPerSecond
-	}
+	c[cpuSeconds] = ticks / process.TicksPerSecond
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package profile
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/disk"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 // warmUp is how long the load runs before anything is measured.
@@ -27,11 +27,11 @@ func kinds() []string { return []string{"cpu", "allocs", "block", "mutex"} }
 
 // profileCluster runs a cluster under load, and goes through the phases. The load is started anew after the first, so that
 // the clients' figures are of that phase alone.
-func profileCluster(ctx context.Context, o options) (*results, error) {
+func profileCluster(ctx context.Context, o Options) (*results, error) {
 	f := &results{reads: !o.shape.plan.Produces()}
-	err := withCluster(ctx, o, []string{memProfileRate}, func(nodes []node, t *traffic) (err error) {
+	err := withCluster(ctx, o, []string{memProfileRate}, func(nodes []*cluster.Node, t *traffic) (err error) {
 		f.clients, err = t.during(ctx, func() error { return f.count(ctx, nodes, o.length) })
-		if err != nil || o.countsOnly {
+		if err != nil || o.CountsOnly {
 			return err
 		}
 		_, err = t.during(ctx, func() error {
@@ -46,30 +46,36 @@ func profileCluster(ctx context.Context, o options) (*results, error) {
 }
 
 // withCluster starts a cluster, prepares the shape's topic, and calls do.
-func withCluster(ctx context.Context, o options, env []string, do func([]node, *traffic) error) (err error) {
-	c, err := cluster.Chronik(o.server, env...)
-	if err != nil {
+func withCluster(ctx context.Context, o Options, env []string, do func([]*cluster.Node, *traffic) error) error {
+	return o.env.WithChronik(ctx, env, func(c *harness.Cluster) error {
+		for _, n := range c.Nodes {
+			if err := awaitInSync(ctx, n); err != nil {
+				return err
+			}
+		}
+		t := &traffic{nodes: c, plan: o.shape.plan}
+		if err := t.prepare(ctx, o.shape); err != nil {
+			return err
+		}
+		return do(c.Nodes, t)
+	})
+}
+
+// awaitInSync waits until a node passes its readiness probe, for which it must be in all of its ISRs.
+func awaitInSync(ctx context.Context, n *cluster.Node) error {
+	return cluster.Await(ctx, time.Minute, 25*time.Millisecond, func(ctx context.Context) error {
+		_, err := harness.AdminPage(ctx, n, "/readyz")
 		return err
-	}
-	defer func() { err = errors.Join(err, c.Close(false)) }()
-	nodes, err := startNodes(ctx, c)
-	if err != nil {
-		return err
-	}
-	t, err := openTraffic(ctx, c, o.shape)
-	if err != nil {
-		return err
-	}
-	defer t.target.Close()
-	return do(nodes, t)
+	})
 }
 
 // count is the first phase: it reads the counters of the nodes and of their disk before and after the given time.
-func (f *results) count(ctx context.Context, nodes []node, length time.Duration) (err error) {
+func (f *results) count(ctx context.Context, nodes []*cluster.Node, length time.Duration) (err error) {
 	writes := diskWrites()
 	began := time.Now()
 	f.nodes, err = countDuring(ctx, nodes, func() error { return retry.Sleep(ctx, length) })
-	f.took, f.diskWrites = time.Since(began), diskWrites()-writes
+	f.took = time.Since(began)
+	f.diskWrites = diskWrites() - writes
 	return err
 }
 
@@ -88,7 +94,7 @@ func diskWrites() float64 {
 
 // profiles takes and saves the profiles. The runtime reports allocations as of the last garbage collection, so one is forced
 // before and after.
-func profiles(ctx context.Context, o options, nodes []node) error {
+func profiles(ctx context.Context, o Options, nodes []*cluster.Node) error {
 	const collected = "heap?gc=1"
 	for _, pages := range []map[string]string{
 		{"allocs-before": collected},
@@ -101,7 +107,7 @@ func profiles(ctx context.Context, o options, nodes []node) error {
 		}
 	}
 	for _, n := range nodes {
-		file := func(kind string) string { return profileFile(o.dir, strconv.Itoa(n.id), kind) }
+		file := func(kind string) string { return profileFile(o.Dir, strconv.Itoa(n.ID), kind) }
 		if err := subtract(file("allocs-before"), file("allocs-after"), file("allocs")); err != nil {
 			return err
 		}
@@ -110,22 +116,23 @@ func profiles(ctx context.Context, o options, nodes []node) error {
 }
 
 // third returns the duration of the shorter phases.
-func (o *options) third() time.Duration { return max(time.Second, o.length/3) }
+func (o *Options) third() time.Duration { return max(time.Second, o.length/3) }
 
 func seconds(page string, length time.Duration) string {
 	return fmt.Sprintf("%s?seconds=%d", page, int(length.Seconds()))
 }
 
 // profile fetches pprof pages from all nodes concurrently. pages maps the name to save under to the page.
-func profile(ctx context.Context, o options, nodes []node, pages map[string]string) error {
+func profile(ctx context.Context, o Options, nodes []*cluster.Node, pages map[string]string) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, n := range nodes {
 		for name, page := range pages {
 			g.Go(func() error {
-				if err := n.saveProfile(ctx, page, o.dir, name); err != nil {
-					return fmt.Errorf("take a profile (%s) of node %d: %w", name, n.id, err)
+				body, err := harness.AdminPage(ctx, n, "/debug/pprof/"+page)
+				if err != nil {
+					return fmt.Errorf("take a profile (%s) of node %d: %w", name, n.ID, err)
 				}
-				return nil
+				return os.WriteFile(profileFile(o.Dir, strconv.Itoa(n.ID), name), body, 0o644)
 			})
 		}
 	}
@@ -133,7 +140,7 @@ func profile(ctx context.Context, o options, nodes []node, pages map[string]stri
 }
 
 // countDuring returns the increase of each node's counters while do runs.
-func countDuring(ctx context.Context, nodes []node, do func() error) ([]counters, error) {
+func countDuring(ctx context.Context, nodes []*cluster.Node, do func() error) ([]counters, error) {
 	before, err := countAll(ctx, nodes)
 	if err != nil {
 		return nil, err
@@ -151,12 +158,12 @@ func countDuring(ctx context.Context, nodes []node, do func() error) ([]counters
 	return after, nil
 }
 
-func countAll(ctx context.Context, nodes []node) ([]counters, error) {
+func countAll(ctx context.Context, nodes []*cluster.Node) ([]counters, error) {
 	all := make([]counters, len(nodes))
 	g, ctx := errgroup.WithContext(ctx)
 	for i, n := range nodes {
 		g.Go(func() (err error) {
-			all[i], err = n.count(ctx)
+			all[i], err = countNode(ctx, n)
 			return err
 		})
 	}

@@ -2,60 +2,45 @@ package profile
 
 import (
 	"flag"
-	"io"
 	"maps"
-	"math"
 	"os"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/result"
 )
 
 func TestShapesCanBeLoaded(t *testing.T) {
 	for _, s := range shapes() {
-		s.plan.Duration = lengthMax
 		if err := s.plan.Check(); err != nil || s.partitions < 1 {
 			t.Errorf("%s: %v, %d partitions", s.name, err, s.partitions)
 		}
 	}
 }
 
-func TestCommandLine(t *testing.T) {
-	parse := func(line string) (options, error) {
-		set := flag.NewFlagSet("profile", flag.ContinueOnError)
-		set.SetOutput(io.Discard)
-		return parseOptions(set, strings.Fields(line))
+func TestOptionsChooseTheLoads(t *testing.T) {
+	check := func(o Options, changes string) Options {
+		o.Flags = flag.NewFlagSet("profile", flag.ContinueOnError)
+		o.Changes.AddFlags(o.Flags)
+		require.NoError(t, o.Flags.Parse(strings.Fields(changes)))
+		require.NoError(t, o.Check())
+		return o
 	}
-	if o, err := parse("-shape one -seconds 3"); err != nil || o.shape.name != "one" ||
-		o.length != 3*time.Second || o.dir != ".cache/profile/one" {
-		t.Errorf("%+v, %v", o, err)
+	o := check(Options{ShapeName: "one", Seconds: 3}, "")
+	if o.shape.name != "one" || o.length != 3*time.Second || o.Dir != ".cache/profile/one" {
+		t.Errorf("%+v", o)
 	}
-	o, err := parse("-rate 0 -partitions 3 -set flush.ms=1000 -follow -shape partitions")
-	if want := "of 5 ms; partitions: 3; a consumer follows; flush.ms=1000"; err != nil || !strings.HasSuffix(o.shape.String(), want) {
-		t.Errorf("%s, %v", o.shape, err)
+	o = check(Options{ShapeName: "partitions", Seconds: 10}, "-rate 0 -partitions 3 -set flush.ms=1000 -follow")
+	if !strings.HasSuffix(o.shape.String(), "of 5 ms; partitions: 3; a consumer follows; flush.ms=1000") {
+		t.Error(o.shape)
 	}
-	if o, err := parse("-recovery"); err != nil || len(o.recoveries) != 4 || o.recoveries[1].partitions != 2880 ||
-		o.length != recoverySeconds*time.Second {
-		t.Errorf("%+v, %v", o, err)
-	}
-	for line, want := range map[string]string{
-		"-recovery -rate 5":      "name the one to vary with -shape",
-		"-recovery -counts":      "-recovery takes no profiles",
-		"-shape round":           "-shape round: there is no such shape",
-		"-seconds 0":             "-seconds 0: it is 1 or more",
-		"-partitions 0":          "it is 1 or more",
-		"-rate -1":               "-rate",
-		"-set flush.ms":          "it is name=value",
-		"-shape consume -follow": "-follow needs a shape that produces",
-		"-pgo file -rate 5":      "-pgo profiles all shapes as they are",
-	} {
-		if _, err := parse(line); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", line, err)
-		}
+	o = check(Options{ShapeName: "callers", Seconds: 10, Recovery: true}, "")
+	if len(o.recoveries) != 4 || o.recoveries[1].partitions != 2880 || o.length != recoverySeconds*time.Second {
+		t.Errorf("%+v", o)
 	}
 }
 
@@ -112,16 +97,16 @@ func TestCostsAreOfTheClustersWork(t *testing.T) {
 	var out strings.Builder
 	f.write(&out)
 	for _, want := range [][]string{
-		{"produce: 250 records a second, p50 6.00 ms, p99 20.0 ms"},
-		{"nodes' CPU: 3.00 cores; disk: 700 writes a second"},
-		{"CPU seconds a GB", "2.00", "1.00", "3.00"},
-		{"CPU seconds a million records", "0.667", "0.333", "1.00"},
-		{"waits (voluntary switches) a batch", "5.00", "1.00", "6.00"},
-		{"appends a sync", "4.00", "1.00", "3.00"},
-		{"futex", "3.00", "1.00", "4.00"},
+		{"produce: 250 records a second, p50 6 ms, p99 20 ms"},
+		{"nodes' CPU: 3 cores; disk: 700 writes a second"},
+		{"CPU seconds a GB", "2", "1", "3"},
+		{"CPU seconds a million records", "0.667", "0.333", "1"},
+		{"waits (voluntary switches) a batch", "5", "1", "6"},
+		{"appends a sync", "4", "1", "3"},
+		{"futex", "3", "1", "4"},
 		{"bytes allocated a batch", "0", "0", "0"},
 	} {
-		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), strings.Join(want, " ")) {
+		if !strings.Contains(strings.Join(strings.Fields(strings.ReplaceAll(out.String(), "|", "")), " "), strings.Join(want, " ")) {
 			t.Errorf("%q is not in\n%s", want, &out)
 		}
 	}
@@ -131,12 +116,5 @@ func TestWhatIsReadIsCountedByItsBytes(t *testing.T) {
 	f := results{reads: true}
 	if w := f.workOf([]counters{{bytesOut: 10 * storedBytes, fetches: 2, bytesIn: 7}}); w.records != 10 || w.batches != 2 {
 		t.Errorf("%+v", w)
-	}
-}
-
-// A read-only load makes no fsyncs, so averages per fsync are NaN.
-func TestNothingHasNoAverage(t *testing.T) {
-	if got := short(math.NaN()); got != "-" {
-		t.Errorf("an average of nothing is %s", got)
 	}
 }

@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
-	"text/tabwriter"
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 // results are the counters and system calls of a run.
@@ -75,61 +73,46 @@ func rows() []row {
 	}
 }
 
-// writeSummary writes what the clients saw, and what it cost the machine.
-func (f *results) writeSummary(out io.Writer) {
-	for _, side := range f.clients.Sides {
-		fmt.Fprintf(out, "%s: %s records a second, p50 %s ms, p99 %s ms\n",
-			side.Name, short(side.Rate(f.clients.Seconds)), short(side.Latency.P50), short(side.Latency.P99))
-	}
-	fmt.Fprintf(out, "nodes' CPU: %s cores; disk: %s writes a second, of all processes\n\n",
-		short(sum(f.nodes)[cpuSeconds]/f.took.Seconds()), short(f.diskWrites/f.took.Seconds()))
-}
-
 // write writes the tables.
 func (f *results) write(out io.Writer) {
-	f.writeSummary(out)
 	w := f.workOf(f.nodes)
-	fmt.Fprintf(out, "%s: %s records, %s MB, %s batches of %s records. Below, batches, records and bytes are the cluster's,\n"+
-		"and what they cost is each node's, whichever leads; the last column is all nodes.\n\n",
-		f.took.Round(time.Millisecond), short(w.records), short(w.bytes/1e6), short(w.batches), short(w.records/w.batches))
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	f.head(table)
+	costs := table.New("Costs")
 	for _, r := range rows() {
-		line(table, r.name, f.nodes, func(c counters) float64 { return r.of(c, w) })
+		addRow(costs, r.name, f.nodes, func(c counters) float64 { return r.of(c, w) })
 	}
-	_ = table.Flush() // output is best effort
+	for _, side := range f.clients.Sides {
+		costs.Notef("%s: %s records a second, p50 %s ms, p99 %s ms",
+			side.Name, table.Number(side.Rate(f.clients.Seconds)), table.Number(side.Latency.P50), table.Number(side.Latency.P99))
+	}
+	costs.Notef("nodes' CPU: %s cores; disk: %s writes a second, of all processes",
+		table.Number(sum(f.nodes)[cpuSeconds]/f.took.Seconds()), table.Number(f.diskWrites/f.took.Seconds()))
+	costs.Notef("%s: %s records, %s MB, %s batches of %s records", f.took.Round(time.Millisecond),
+		table.Number(w.records), table.Number(w.bytes/1e6), table.Number(w.batches), table.Number(w.records/w.batches))
+	costs.Notef("Each node's cost is divided by the batches, records and bytes of the whole cluster, whichever node leads.")
+	costs.Print(out)
 	if len(f.calls.byNode) == 0 {
 		return
 	}
-
 	calls := sum(f.calls.byNode)
 	batches := f.workOf(f.calls.during).batches
-	fmt.Fprintf(out, "\nsystem calls a batch, by %s (%s batches meanwhile)\n\n", f.calls.how, short(batches))
-	f.head(table)
-	line(table, "all", f.calls.byNode, func(c counters) float64 { return total(c) / batches })
+	perBatch := table.New("System calls a batch")
+	addRow(perBatch, "all", f.calls.byNode, func(c counters) float64 { return total(c) / batches })
 	for _, name := range mostFirst(calls) {
 		if calls[name] >= total(calls)/1000 {
-			line(table, name, f.calls.byNode, func(c counters) float64 { return c[name] / batches })
+			addRow(perBatch, name, f.calls.byNode, func(c counters) float64 { return c[name] / batches })
 		}
 	}
-	_ = table.Flush() // as above
-	fmt.Fprintln(out)
+	perBatch.Notef("Counted by %s (%s batches meanwhile).", f.calls.how, table.Number(batches))
+	perBatch.Print(out)
 }
 
-func (f *results) head(table io.Writer) {
-	fmt.Fprint(table, "\t")
-	for i := range f.nodes {
-		fmt.Fprintf(table, "node %d\t", i+1)
+// addRow adds a figure of each node, and of all nodes together.
+func addRow(t *table.Table, name string, nodes []counters, of func(counters) float64) {
+	added := t.Append(name)
+	for i, c := range nodes {
+		added.Add(fmt.Sprint("node ", i+1), of(c))
 	}
-	fmt.Fprint(table, "all\t\n")
-}
-
-func line(table io.Writer, name string, nodes []counters, of func(counters) float64) {
-	fmt.Fprintf(table, "%s\t", name)
-	for _, c := range append(slices.Clone(nodes), sum(nodes)) {
-		fmt.Fprintf(table, "%s\t", short(of(c)))
-	}
-	fmt.Fprintln(table)
+	added.Add("all", of(sum(nodes)))
 }
 
 func total(c counters) float64 {
@@ -145,22 +128,4 @@ func mostFirst(c counters) []string {
 	return slices.SortedFunc(maps.Keys(c), func(a, b string) int {
 		return cmp.Or(cmp.Compare(c[b], c[a]), cmp.Compare(a, b))
 	})
-}
-
-// short formats a number with three significant digits, or all digits before the point. NaN and infinities become "-".
-func short(v float64) string {
-	switch {
-	case math.IsNaN(v) || math.IsInf(v, 0):
-		return "-"
-	case v == 0:
-		return "0"
-	case v >= 100:
-		return strconv.FormatFloat(v, 'f', 0, 64)
-	case v >= 10:
-		return strconv.FormatFloat(v, 'f', 1, 64)
-	case v >= 1:
-		return strconv.FormatFloat(v, 'f', 2, 64)
-	default:
-		return strconv.FormatFloat(v, 'g', 3, 64)
-	}
 }

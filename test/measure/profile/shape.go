@@ -15,7 +15,7 @@ import (
 type shape struct {
 	name, what string
 	partitions int
-	settings   map[string]*string // of the topic
+	settings   map[string]string // of the topic
 	plan       load.Plan
 }
 
@@ -29,10 +29,15 @@ func shapes() []shape {
 	consume := produce(1024)
 	consume.Mode = load.Consume
 	transactions := produce(100)
-	transactions.Concurrency, transactions.Clients = 32, 32
-	transactions.Transactional, transactions.TransactionRecords = true, 1
+	transactions.Concurrency = 32
+	transactions.Clients = 32
+	transactions.Transactional = true
+	transactions.TransactionRecords = 1
 	keyed := produceAsync(1024)
-	keyed.Clients, keyed.Idempotent, keyed.Linger, keyed.Keys = 10, true, 5*time.Millisecond, payload.RandomKeys(1_000_000)
+	keyed.Clients = 10
+	keyed.Idempotent = true
+	keyed.Linger = 5 * time.Millisecond
+	keyed.Keys = payload.RandomKeys(1_000_000)
 	scheduled := keyed
 	scheduled.Rate = 10_000
 	return []shape{
@@ -57,23 +62,24 @@ func (s shape) String() string {
 		text += "; a consumer follows"
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.settings)) {
-		text += fmt.Sprintf("; %s=%s", name, *s.settings[name])
+		text += fmt.Sprintf("; %s=%s", name, s.settings[name])
 	}
 	return text
 }
 
 // produce returns the plan of one synchronous sender with acks=all.
 func produce(bytes int) load.Plan {
-	return load.Plan{
-		Mode: load.Produce, Concurrency: 1, Clients: 1, Buffered: 10_000, Acks: -1, InFlight: 5,
-		DeliveryTimeout: 30 * time.Second, Compression: "none", Partitioner: "sticky",
-		Shape: payload.Shape{Size: bytes, Pattern: payload.Random},
-	}
+	p := load.SyncPlan(bytes)
+	p.Idempotent = false
+	p.InFlight = 5
+	p.DeliveryTimeout = 30 * time.Second
+	return p
 }
 
 func produceAsync(bytes int) load.Plan {
 	p := produce(bytes)
 	p.Async = true
+	p.Buffered = 10_000
 	return p
 }
 
@@ -86,8 +92,8 @@ func shapeNamed(name string) (shape, bool) {
 	return shape{}, false
 }
 
-// shapeLines describes the shapes, one per line.
-func shapeLines() string {
+// ShapeLines describes the shapes, one per line.
+func ShapeLines() string {
 	var lines []string
 	for _, s := range shapes() {
 		lines = append(lines, fmt.Sprintf("%-15s %s", s.name, s))

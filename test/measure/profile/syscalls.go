@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
 // calls are the system calls of each node in some seconds, by name.
@@ -26,7 +27,7 @@ type calls struct {
 }
 
 // take counts system calls for the given time. It uses strace if that is installed and permitted, and otherwise /proc.
-func (s *calls) take(ctx context.Context, nodes []node, length time.Duration) error {
+func (s *calls) take(ctx context.Context, nodes []*cluster.Node, length time.Duration) error {
 	if s.traced(ctx, nodes, length) == nil {
 		s.how = "strace -c -f, under which a node is slower"
 		return nil
@@ -39,7 +40,7 @@ func (s *calls) take(ctx context.Context, nodes []node, length time.Duration) er
 	look := func(sign float64) error {
 		for i, n := range nodes {
 			now := counters{}
-			if err := countLines(fmt.Sprintf("/proc/%d/io", n.pid), now, "syscr", "syscw"); err != nil {
+			if err := countLines(fmt.Sprintf("/proc/%d/io", n.PID()), now, "syscr", "syscw"); err != nil {
 				return err
 			}
 			s.byNode[i] = sum([]counters{s.byNode[i], {"read": sign * now["syscr"], "write": sign * now["syscw"]}})
@@ -53,7 +54,7 @@ func (s *calls) take(ctx context.Context, nodes []node, length time.Duration) er
 	return err
 }
 
-func (s *calls) traced(ctx context.Context, nodes []node, length time.Duration) error {
+func (s *calls) traced(ctx context.Context, nodes []*cluster.Node, length time.Duration) error {
 	traces := make([]*trace, len(nodes))
 	defer func() {
 		for _, t := range traces {
@@ -64,7 +65,7 @@ func (s *calls) traced(ctx context.Context, nodes []node, length time.Duration) 
 	}()
 	for i, n := range nodes {
 		var err error
-		if traces[i], err = startTrace(ctx, n.pid); err != nil {
+		if traces[i], err = startTrace(ctx, n.PID()); err != nil {
 			return err
 		}
 	}
@@ -92,17 +93,17 @@ type trace struct {
 
 // startTrace returns when the process is being traced.
 func startTrace(ctx context.Context, pid int) (*trace, error) {
-	table, err := os.CreateTemp("", "strace-")
+	file, err := os.CreateTemp("", "strace-")
 	if err != nil {
 		return nil, err
 	}
-	t := &trace{process: exec.CommandContext(ctx, "strace", "-c", "-f", "-U", "name,calls", "-o", table.Name(), "-p", strconv.Itoa(pid)),
-		table: table}
+	t := &trace{process: exec.CommandContext(ctx, "strace", "-c", "-f", "-U", "name,calls", "-o", file.Name(), "-p", strconv.Itoa(pid)),
+		table: file}
 	if t.stderr, err = t.process.StderrPipe(); err == nil {
 		err = t.process.Start()
 	}
 	if err != nil {
-		return nil, errors.Join(err, table.Close(), os.Remove(table.Name()))
+		return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
 	}
 	line, err := bufio.NewReader(t.stderr).ReadString('\n')
 	if err != nil || !strings.Contains(line, "attached") {

@@ -54,7 +54,7 @@ func printTops(ctx context.Context, dir string, out io.Writer) error {
 		if err != nil {
 			return fmt.Errorf("go tool pprof, %s: %w", t.kind, err)
 		}
-		fmt.Fprintf(out, "%s\n%s\n", t.what, text)
+		fmt.Fprintf(out, "### %s\n\n```\n%s```\n\n", t.what, text)
 	}
 	for _, kind := range kinds() {
 		fmt.Fprintln(out, "go tool pprof -http=:", profileFile(dir, "?", kind))

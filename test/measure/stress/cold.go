@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -15,7 +14,9 @@ import (
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/result"
+	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/nodes/command"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 const (
@@ -29,26 +30,28 @@ const (
 )
 
 // cold runs producers while a consumer reads old records from disk.
-func cold() scenario {
-	return scenario{
+func cold() workload {
+	return workload{
 		name:    "cold",
 		what:    "a reader from the beginning, and producers at a fixed rate",
 		prepare: checkBench,
 		run: func(s *env) error {
-			if err := s.checkDiskSpace(3 * s.gib * gibi); err != nil {
+			if err := s.checkDiskSpace(3 * s.GiB * harness.GiB); err != nil {
 				return err
 			}
 			for _, name := range []string{"old", "live"} {
-				if err := s.create(topic{name: name, partitions: commonPartitions}); err != nil {
+				if err := s.create(harness.Topic{Name: name, Partitions: commonPartitions}); err != nil {
 					return err
 				}
 			}
-			written, err := s.fill("old", s.gib*gibi)
+			written, err := s.fill("old", s.GiB*harness.GiB)
 			if err != nil {
 				return err
 			}
 			plan := s.plan()
-			plan.Concurrency, plan.Clients, plan.Rate = commonPartitions, 1, coldRate
+			plan.Concurrency = commonPartitions
+			plan.Clients = 1
+			plan.Rate = coldRate
 			alone, err := s.report(fmt.Sprintf("producers, %d msg/s", coldRate), traffic{topic: "live", plan: plan})
 			if err != nil {
 				return err
@@ -58,7 +61,8 @@ func cold() scenario {
 			if err != nil {
 				return err
 			}
-			without, with := medianP99(alone.side(0)), medianP99(live.side(0))
+			without := medianP99(alone.side(0))
+			with := medianP99(live.side(0))
 			s.say("p99 of each second, median: %.2f ms without the reader, %.2f with it", without, with)
 			s.goal("p99 of producers with the reader", with/without, coldSlowdown, " times that without")
 			return nil
@@ -67,25 +71,28 @@ func cold() scenario {
 }
 
 // catchUp has a consumer read from disk while producers write fast to the same partition.
-func catchUp() scenario {
-	return scenario{
+func catchUp() workload {
+	return workload{
 		name:    "catchup",
 		what:    "a reader from the beginning of one partition, to which producers write 60 MB/s",
 		prepare: checkBench,
 		run: func(s *env) error {
-			if err := s.checkDiskSpace(3 * s.gib * gibi); err != nil { // half for the backlog, half for what is written meanwhile
+			if err := s.checkDiskSpace(3 * s.GiB * harness.GiB); err != nil { // half for the backlog, half for what is written meanwhile
 				return err
 			}
-			if err := s.create(topic{name: "behind", partitions: 1}); err != nil {
+			if err := s.create(harness.Topic{Name: "behind", Partitions: 1}); err != nil {
 				return err
 			}
-			written, err := s.fill("behind", s.gib/2*gibi)
+			written, err := s.fill("behind", s.GiB/2*harness.GiB)
 			if err != nil {
 				return err
 			}
 			s.dropPageCache()
 			plan := s.plan()
-			plan.Async, plan.Buffered, plan.Rate, plan.Shape.Size = true, 10_000, catchUpRate, 1024
+			plan.Async = true
+			plan.Buffered = 10_000
+			plan.Rate = catchUpRate
+			plan.Shape.Size = 1024
 			live, reader, err := s.readMeanwhile(traffic{topic: "behind", plan: plan}, "behind", written)
 			if err != nil {
 				return err
@@ -98,7 +105,7 @@ func catchUp() scenario {
 
 // checkBench looks for the consumer's program, so that its absence is found before gigabytes are written.
 func checkBench(s *env) error {
-	if _, err := os.Stat(s.bench); err != nil {
+	if _, err := os.Stat(s.Bench); err != nil {
 		return fmt.Errorf("-bench: %w: make build makes bin/chronik-bench", err)
 	}
 	return nil
@@ -113,18 +120,15 @@ func (s *env) checkDiskSpace(bytes float64) error {
 	const spare = 1.1 // indexes, and what is written meanwhile
 	if free := float64(disk.Bavail) * float64(disk.Bsize); free < spare*bytes {
 		return fmt.Errorf("%s has %.1f GiB free, and %.1f are needed: choose a smaller -gib, or another TMPDIR",
-			s.cluster.Dir, free/gibi, spare*bytes/gibi)
+			s.cluster.Dir, free/harness.GiB, spare*bytes/harness.GiB)
 	}
 	return nil
 }
 
 // fill produces the given number of bytes at full speed, and returns the number of records.
 func (s *env) fill(name string, bytes float64) (int64, error) {
-	s.note("write %.1f GiB to %s", bytes/gibi, name)
-	plan := s.plan()
-	plan.WarmUp, plan.Duration, plan.Async, plan.Clients, plan.Buffered = 0, unlimited, true, 4, 10_000
-	plan.Shape.Size = 1024
-	m, err := s.runTraffic(traffic{topic: name, plan: plan}.until(bytes))
+	s.note("write %.1f GiB to %s", bytes/harness.GiB, name)
+	m, err := s.runTraffic(flood(name, bytes))
 	if err != nil {
 		return 0, err
 	}
@@ -137,7 +141,7 @@ func (s *env) fill(name string, bytes float64) (int64, error) {
 // dropPageCache empties the machine's page cache, if that is enabled and permitted.
 func (s *env) dropPageCache() {
 	err := errors.New("-drop-caches=false")
-	if s.dropCaches {
+	if s.DropCaches {
 		syscall.Sync() // dirty pages cannot be dropped
 		err = os.WriteFile("/proc/sys/vm/drop_caches", []byte("1"), 0)
 	}
@@ -154,7 +158,8 @@ func (s *env) readMeanwhile(producers traffic, name string, written int64) (live
 	if err := s.meter.Begin(); err != nil {
 		return live, reader, err
 	}
-	read, failed := make(chan struct{}), make(chan error, 1)
+	read := make(chan struct{})
+	failed := make(chan error, 1)
 	ctx, stop := context.WithCancel(s.ctx)
 	defer stop()
 	go func() {
@@ -165,7 +170,8 @@ func (s *env) readMeanwhile(producers traffic, name string, written int64) (live
 		}
 		failed <- err
 	}()
-	producers.plan.Duration, producers.early = unlimited, read
+	producers.plan.Duration = load.Unlimited
+	producers.early = read
 	live, err = s.runTraffic(producers)
 	if err != nil {
 		stop() // the consumer is pointless without the producers
@@ -182,9 +188,10 @@ func (s *env) readMeanwhile(producers traffic, name string, written int64) (live
 	}
 	s.row("producers, with the reader", &live, v)
 	records := reader.Sides[0].Records
-	s.row("the reader", &measured{Outcome: load.Outcome{Sides: reader.Sides, Seconds: reader.Seconds}}, nil)
+	s.sideRow("the reader", &reader.Sides[0], reader.Seconds)
 	s.say("%d records were written, %d read", written, records)
-	if records < written || records > written && producers.topic != name {
+	surplus := records > written && producers.topic != name
+	if records < written || surplus {
 		s.violation("%d records were acknowledged, and the reader has read %d", written, records)
 	}
 	return live, reader, nil
@@ -193,21 +200,21 @@ func (s *env) readMeanwhile(producers traffic, name string, written int64) (live
 // readAll has chronik-bench read a topic from its beginning to its end.
 func (s *env) readAll(ctx context.Context, name string) (result.Result, error) {
 	out, err := command.Run(ctx, command.Line{Limit: coldReadMax, Args: []string{
-		s.bench, "--bootstrap-servers", strings.Join(s.cluster.Addrs(), ","),
+		s.Bench, "--bootstrap-servers", strings.Join(s.cluster.Addrs(), ","),
 		"--topic", name, "--mode", "consume", "--duration", coldReadMax.String(), "--format", "json",
 	}})
 	if err == nil && out.Code != 0 {
-		err = fmt.Errorf("%s: exit code %d\n%s", s.bench, out.Code, out.All())
+		err = fmt.Errorf("%s: exit code %d\n%s", s.Bench, out.Code, out.All())
 	}
 	if err != nil {
 		return result.Result{}, err
 	}
 	var r result.Result
 	if err := json.Unmarshal([]byte(out.Stdout), &r); err != nil {
-		return r, fmt.Errorf("%s: %w", s.bench, err)
+		return r, fmt.Errorf("%s: %w", s.Bench, err)
 	}
 	if len(r.Sides) != 1 {
-		return r, fmt.Errorf("%s has measured %d sides of a consumer", s.bench, len(r.Sides))
+		return r, fmt.Errorf("%s has measured %d sides of a consumer", s.Bench, len(r.Sides))
 	}
 	return r, nil
 }
@@ -215,16 +222,5 @@ func (s *env) readAll(ctx context.Context, name string) (result.Result, error) {
 // medianP99 returns the median of each second's p99. The p99 of the whole run would be dominated by the brief stalls that
 // some disks have anyway.
 func medianP99(side *result.Side) float64 {
-	var of []float64
-	for _, second := range side.Over {
-		if second.Records == 0 { // a stall for the whole second
-			second.P99 = math.Inf(1)
-		}
-		of = append(of, second.P99)
-	}
-	if len(of) == 0 {
-		return math.NaN()
-	}
-	slices.Sort(of)
-	return of[len(of)/2]
+	return stats.Median(p99s(side.Over, math.Inf(1)))
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 	"github.com/chronik/chronik/test/measure/crowd"
+	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 const (
@@ -20,13 +22,13 @@ const (
 )
 
 // connections runs one producer next to many idle connections.
-func connections() scenario {
-	return scenario{
+func connections() workload {
+	return workload{
 		name:  "connections",
 		what:  "10,000 idle connections to a node, and one client that goes on producing",
-		files: func(o *options) int { return o.scaled(connectionsMany) },
+		files: func(o *Options) int { return o.scaled(connectionsMany) },
 		run: func(s *env) error {
-			if err := s.create(topic{name: "connections", partitions: commonPartitions}); err != nil {
+			if err := s.create(harness.Topic{Name: "connections", Partitions: commonPartitions}); err != nil {
 				return err
 			}
 			one := traffic{topic: "connections", plan: s.plan()}
@@ -92,7 +94,7 @@ func (s *env) measureIdle(what string) error {
 		return err
 	}
 	s.say("at rest, %s: %.0f ms of CPU a second, all nodes; RSS %s MiB", what,
-		1000*u.CPU.Seconds()/u.Took.Seconds(), number(u.ResidentBytesMax/mebi))
+		1000*u.CPU.Seconds()/u.Took.Seconds(), table.Number(u.ResidentBytesMax/harness.MiB))
 	return nil
 }
 

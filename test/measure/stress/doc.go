@@ -1,5 +1,5 @@
 // Package stress puts three chronik or Apache Kafka nodes under extreme loads: many partitions, producers or connections,
-// consumers that read from disk or stall, large records, more data in flight than memory holds, and TLS. Each scenario has
+// consumers that read from disk or stall, large records, more data in flight than memory holds, and TLS. Each workload has
 // its own cluster, and prints its figures.
 //
 // With -tiering it compares tiered storage instead (tiering*.go): Kafka and chronik on a directory, and chronik on MinIO,

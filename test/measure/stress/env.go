@@ -9,24 +9,23 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/bench/disk"
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/test/measure/harness"
 	"github.com/chronik/chronik/test/measure/meter"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
-// env is the environment of a running scenario: its cluster, the meter, and the findings so far.
+// env is the environment of a running workload: its cluster, the meter, and the findings so far.
 type env struct {
-	options
-	ctx           context.Context
-	out           io.Writer // figures
-	progress      io.Writer
-	name          string // of the scenario
-	cluster       *cluster.Cluster
-	view          *cluster.View
-	meter         *meter.Meter
-	cgroups       []*disk.Cgroup // of the nodes, if the scenario limits their disks
-	secured       *tls.Config    // the clients' TLS configuration, if the nodes have a TLS listener
-	headerPrinted bool
-	violations    []string // the guarantees that did not hold
+	Options
+	ctx        context.Context
+	results    *table.Table
+	progress   io.Writer
+	name       string // of the workload
+	cluster    *harness.Cluster
+	meter      *meter.Meter
+	cgroups    []*disk.Cgroup // of the nodes, if the workload limits their disks
+	secured    *tls.Config    // the clients' TLS configuration, if the nodes have a TLS listener
+	violations []string       // the guarantees that did not hold
 }
 
 // open starts the nodes.
@@ -38,23 +37,22 @@ func (s *env) open() error {
 	var nodes []meter.Node
 	for _, n := range s.cluster.Nodes {
 		watched := meter.Node{ID: n.ID, PID: n.PID()}
-		if s.target == "chronik" {
+		if s.Target == "chronik" {
 			watched.Metrics = "http://" + n.AdminAddr() + "/metrics"
 		}
 		nodes = append(nodes, watched)
 	}
 	s.meter = meter.New(nodes)
-	s.view, err = cluster.NewView(s.cluster)
-	return err
+	return nil
 }
 
-func (s *env) close() {
-	if s.view != nil {
-		s.view.Close()
-	}
+// create creates a topic, and returns when all nodes know it with all replicas in sync.
+func (s *env) create(t harness.Topic) error {
+	what := fmt.Sprintf("create topic %s of %d partitions", t.Name, t.Partitions)
+	return s.step(what, func() error { return s.cluster.CreateTopic(s.ctx, t) })
 }
 
-// end checks what every scenario requires: the nodes are alive, shut down cleanly, and logged no error. Kafka's nodes are
+// end checks what every workload requires: the nodes are alive, shut down cleanly, and logged no error. Kafka's nodes are
 // killed instead, because when all three stop at once the last two wait for a controller.
 func (s *env) end() error {
 	if s.ctx.Err() != nil {
@@ -65,7 +63,7 @@ func (s *env) end() error {
 		lines, failure := errorsLogged(n.LogPath)
 		err = errors.Join(err, failure)
 		report := s.violation
-		if s.tiering && s.target != "chronik" { // the peer is measured, not tested
+		if s.Tiering && s.Target != "chronik" { // the peer is measured, not tested
 			report = s.say
 		}
 		if len(lines) > 0 {
@@ -76,7 +74,7 @@ func (s *env) end() error {
 }
 
 func (s *env) stop() error {
-	if s.target != "chronik" {
+	if s.Target != "chronik" {
 		return s.meter.Begin() // fails if a node has exited
 	}
 	return s.step("stop the nodes", func() error {

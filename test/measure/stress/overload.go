@@ -3,6 +3,8 @@ package stress
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 const (
@@ -14,28 +16,31 @@ const (
 	overloadBytes    = 10 << 10
 	overloadGiB      = 4 // bounds the data written on a fast disk
 	// overloadMiBGoal leaves room for memory that GOMEMLIMIT does not count.
-	overloadMiBGoal = 1.5 * overloadMemory / mebi
+	overloadMiBGoal = 1.5 * overloadMemory / harness.MiB
 )
 
 // overload keeps more records in flight than the nodes have memory for.
-func overload() scenario {
-	return scenario{
+func overload() workload {
+	return workload{
 		name:     "overload",
 		what:     "nodes of 256 MiB of which requests get 32, and producers with 512 MiB under way",
 		settings: map[string]string{"queued.max.request.bytes": strconv.Itoa(overloadRequests)},
 		env:      []string{fmt.Sprint("GOMEMLIMIT=", overloadMemory)},
 		run: func(s *env) error {
-			if err := s.create(topic{name: "overload", partitions: commonPartitions}); err != nil {
+			if err := s.create(harness.Topic{Name: "overload", Partitions: commonPartitions}); err != nil {
 				return err
 			}
 			plan := s.plan()
-			plan.Async, plan.Clients, plan.Buffered, plan.Shape.Size = true, overloadClients, overloadBuffered, overloadBytes
+			plan.Async = true
+			plan.Clients = overloadClients
+			plan.Buffered = overloadBuffered
+			plan.Shape.Size = overloadBytes
 			m, err := s.report(fmt.Sprintf("%d producers", overloadClients),
-				traffic{topic: "overload", plan: plan}.until(min(s.gib, overloadGiB)*gibi))
+				traffic{topic: "overload", plan: plan}.until(min(s.GiB, overloadGiB)*harness.GiB))
 			if err != nil {
 				return err
 			}
-			s.goal("RSS of a node at most", m.usage.ResidentBytesMax/mebi, overloadMiBGoal, " MiB")
+			s.goal("RSS of a node at most", m.usage.ResidentBytesMax/harness.MiB, overloadMiBGoal, " MiB")
 			waits, known, err := s.meter.Sum("chronik_request_memory_waits_total")
 			if known && err == nil {
 				s.say("%.0f requests had to wait for memory", waits)

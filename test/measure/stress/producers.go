@@ -1,6 +1,10 @@
 package stress
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/chronik/chronik/test/measure/harness"
+)
 
 const (
 	producersMany = 2000
@@ -11,18 +15,20 @@ const (
 )
 
 // producers runs many clients with their own connections, each sending one record a second.
-func producers() scenario {
-	return scenario{
+func producers() workload {
+	return workload{
 		name:  "producers",
 		what:  "2,000 producers with their own connections, one record a second each",
-		files: func(o *options) int { return o.scaled(producersMany) * filesPerProducer },
+		files: func(o *Options) int { return o.scaled(producersMany) * filesPerProducer },
 		run: func(s *env) error {
-			if err := s.create(topic{name: "producers", partitions: commonPartitions}); err != nil {
+			if err := s.create(harness.Topic{Name: "producers", Partitions: commonPartitions}); err != nil {
 				return err
 			}
 			n := s.scaled(producersMany)
 			plan := s.plan()
-			plan.Concurrency, plan.Clients, plan.Rate = n, n, float64(n)
+			plan.Concurrency = n
+			plan.Clients = n
+			plan.Rate = float64(n)
 			_, err := s.report(fmt.Sprintf("%d producers", n), traffic{topic: "producers", plan: plan})
 			return err
 		},

@@ -6,6 +6,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/test/measure/crowd"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 const (
@@ -15,27 +16,29 @@ const (
 	slowGiB = 0.5
 	// slowMiBGoal is the goal for a node's memory per stalled consumer.
 	slowMiBGoal = 1
-	// slowSilenceGoal is the goal for how many seconds other consumers may get nothing. Beyond slowSilenceMax the scenario
+	// slowSilenceGoal is the goal for how many seconds other consumers may get nothing. Beyond slowSilenceMax the workload
 	// fails.
 	slowSilenceGoal, slowSilenceMax = 1, 10
 )
 
 // slow runs an end-to-end load next to consumers that read a little and then stall.
-func slow() scenario {
-	return scenario{
+func slow() workload {
+	return workload{
 		name: "slow",
 		what: "100 consumers that ask for much, take 4 KiB and stall, while others go on",
 		run: func(s *env) error {
 			for _, name := range []string{"old", "live"} {
-				if err := s.create(topic{name: name, partitions: commonPartitions}); err != nil {
+				if err := s.create(harness.Topic{Name: name, Partitions: commonPartitions}); err != nil {
 					return err
 				}
 			}
-			if _, err := s.fill("old", min(s.gib, slowGiB)*gibi); err != nil {
+			if _, err := s.fill("old", min(s.GiB, slowGiB)*harness.GiB); err != nil {
 				return err
 			}
 			plan := s.plan()
-			plan.Mode, plan.Concurrency, plan.Rate = load.EndToEnd, commonPartitions, slowRate
+			plan.Mode = load.EndToEnd
+			plan.Concurrency = commonPartitions
+			plan.Rate = slowRate
 			others := traffic{topic: "live", plan: plan}
 			without, err := s.report("others, without them", others)
 			if err != nil {
@@ -62,7 +65,7 @@ func slow() scenario {
 			}
 			s.checkProgress(with.side(1))
 			s.say("%d of %d were ended by the nodes meanwhile", gone, n)
-			more := (with.usage.ResidentBytesMax - without.usage.ResidentBytesMax) / mebi
+			more := (with.usage.ResidentBytesMax - without.usage.ResidentBytesMax) / harness.MiB
 			s.goal("memory of a node for each that stalls", max(0, more)/float64(n), slowMiBGoal, " MiB")
 			return nil
 		},
@@ -72,7 +75,7 @@ func slow() scenario {
 // stall adds n stalled consumers, spread over all partitions.
 func (s *env) stall(stalled *crowd.Crowd, n int) error {
 	return s.step(fmt.Sprintf("stall %d readers", n), func() error {
-		known, err := s.view.Topic(s.ctx, 1, "old")
+		known, err := s.cluster.View.Topic(s.ctx, 1, "old")
 		if err != nil {
 			return err
 		}
@@ -90,7 +93,8 @@ func (s *env) stall(stalled *crowd.Crowd, n int) error {
 
 // checkProgress checks that the other consumers were not blocked for long.
 func (s *env) checkProgress(others *result.Side) {
-	longest, empty := 0, 0
+	longest := 0
+	empty := 0
 	for _, second := range others.Over {
 		empty++
 		if second.Records > 0 {

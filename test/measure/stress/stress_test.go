@@ -2,15 +2,14 @@ package stress
 
 import (
 	"crypto/tls"
-	"io"
 	"net"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/result"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 func TestErrorsAreFoundInLogs(t *testing.T) {
@@ -50,7 +49,7 @@ func TestTrafficEndsOnceEnoughWasAcknowledged(t *testing.T) {
 func TestBlockedConsumersAreAViolation(t *testing.T) {
 	f := func(want bool, records ...int64) {
 		t.Helper()
-		s := &env{out: io.Discard}
+		s := &env{results: table.New("")}
 		var side result.Side
 		for _, n := range records {
 			side.Records += n
@@ -65,38 +64,6 @@ func TestBlockedConsumersAreAViolation(t *testing.T) {
 	f(false, 0, 0)
 	f(true, 5, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1)
 	f(false, 5, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0)
-}
-
-func TestOptionsSayWhatIsWrong(t *testing.T) {
-	f := func(want string, args ...string) {
-		t.Helper()
-		_, err := parseOptions(args)
-		if err == nil && want != "" || err != nil && (want == "" || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%v: %v, want %q", args, err, want)
-		}
-	}
-	f("", "-only", "cold,slow", "-seconds", "3")
-	f("-only colt: it is one of partitions, producers", "-only", "colt")
-	f("-target redpanda", "-target", "redpanda")
-	f("-seconds 0", "-seconds", "0")
-	f("-gib 0", "-gib", "0")
-	f("", "-tiering", "-only", "read", "-columns", "kafka,far")
-	f("-only cold: it is one of produce, read", "-tiering", "-only", "cold")
-	f("-columns s3", "-tiering", "-columns", "s3")
-	f("-turns 0", "-tiering", "-turns", "0")
-	f("-share -1", "-share", "-1")
-}
-
-func TestTheTableHasMediansRangesAndEmptyCells(t *testing.T) {
-	var f figures
-	for _, value := range []float64{3, 1.5, 200} {
-		f.add("rate", "≥ 2", "A", value)
-	}
-	f.add("requests", "", "B", 7)
-	const want = "| | A | B | goal |\n|---|---:|---:|---|\n| rate | 3 (1.50 to 200) | | ≥ 2 |\n| requests | | 7 |  |\n"
-	if got := f.markdown(); got != want {
-		t.Errorf("got\n%s", got)
-	}
 }
 
 // A client with the returned roots can connect to a server with the written keystore.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/url"
 	"os"
@@ -15,10 +14,11 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/open"
 	"github.com/chronik/chronik/internal/testkit/minio"
-	"github.com/chronik/chronik/internal/tools/bench/machine"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 	"github.com/chronik/chronik/test/measure/delay"
+	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 // farStore is what the proxy adds to each request.
@@ -60,56 +60,57 @@ func parts() []part {
 
 // trial is a part in one column.
 type trial struct {
-	options
+	Options
 	column
 	ctx     context.Context
-	out     io.Writer
+	shared  *harness.Env
 	part    part
-	figures *figures
+	figures *table.Table
 }
 
 // compareTiering measures the selected parts in all selected columns, and prints the table. A failure leaves its cells
 // empty, and does not stop the others.
-func compareTiering(ctx context.Context, o options, out io.Writer) error {
-	fmt.Fprintf(out, "load average %s\n", machine.Load())
+func compareTiering(ctx context.Context, o Options, shared *harness.Env) error {
 	selected := func(names []string, name string) bool { return names == nil || slices.Contains(names, name) }
-	var table figures
+	var titles []string
+	for _, c := range columns() {
+		titles = append(titles, c.title)
+	}
+	figures := table.New("Tiered storage", titles...)
+	defer figures.Print(shared.Out)
 	var failed []string
 	for _, p := range parts() {
 		for _, c := range columns() {
-			if !selected(o.only, p.name) || !selected(o.columns, c.name) || !selected(c.parts, p.name) {
+			if !selected(o.Only, p.name) || !selected(o.Columns, c.name) || !selected(c.parts, p.name) {
 				continue
 			}
-			o.target = c.target
-			err := p.run(&trial{options: o, column: c, ctx: ctx, out: out, part: p, figures: &table})
+			o.Target = c.target
+			err := p.run(&trial{Options: o, column: c, ctx: ctx, shared: shared, part: p, figures: figures})
 			if ctx.Err() != nil {
 				return errors.New("interrupted")
 			}
 			if err != nil {
-				fmt.Fprintf(out, "  FAILED: %s\n", err)
+				shared.Logf("FAILED: %s", err)
 				failed = append(failed, p.name+" of "+c.name)
 			}
 		}
 	}
-	fmt.Fprintf(out, "\nload average %s\n\n%s", machine.Load(), table.markdown())
-	var err error
-	if o.table != "" {
-		err = os.WriteFile(o.table, []byte(table.markdown()), 0o644)
-	}
 	if failed != nil {
-		err = errors.Join(err, fmt.Errorf("failed: %s", strings.Join(failed, ", ")))
+		return fmt.Errorf("failed: %s", strings.Join(failed, ", "))
 	}
-	return err
+	return nil
 }
 
 // record adds a value to a row of the trial's column.
-func (t *trial) record(row, goal string, value float64) { t.figures.add(row, goal, t.title, value) }
+func (t *trial) record(row, goal string, value float64) {
+	t.figures.Row(row).Add(t.title, value).Set("goal", goal)
+}
 
 func (t *trial) isChronik() bool { return t.column.target == "chronik" }
 
 // cluster runs do on three new nodes, which have a new store if tiered is set.
 func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tieredEnv) error) (err error) {
-	s := scenario{
+	s := workload{
 		name: t.part.name, what: t.title + ", tiering off", prepare: checkBench,
 		settings: map[string]string{"log.retention.check.interval.ms": "1000"},
 	}
@@ -117,7 +118,7 @@ func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tiered
 	e := &tieredEnv{tiered: tiered}
 	if tiered {
 		s.what = t.title + ", tiering on"
-		dir, err := os.MkdirTemp(t.storeDir, "store-")
+		dir, err := os.MkdirTemp(t.StoreDir, "store-")
 		if err != nil {
 			return err
 		}
@@ -128,14 +129,17 @@ func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tiered
 			return err
 		}
 	}
-	s.run = func(running *env) error { return e.with(running, do) }
-	return runScenario(t.ctx, t.options, s, t.out)
+	s.run = func(running *env) error {
+		e.env = running
+		return do(e)
+	}
+	return runWorkload(t.ctx, t.Options, t.shared, s, t.shared.Progress)
 }
 
 // startStore makes the column's store in dir, and adds the nodes' settings for it. stop is never nil.
 func (t *trial) startStore(dir string, settings map[string]string, e *tieredEnv) (stop func(), err error) {
 	stop = func() {}
-	place, err := install.NewPlace(t.cache)
+	place, err := install.NewPlace(t.shared.Cache)
 	if err != nil {
 		return stop, err
 	}
@@ -155,7 +159,8 @@ func (t *trial) startStore(dir string, settings map[string]string, e *tieredEnv)
 			return stop, err
 		}
 		kill := func() { _ = server.Kill() } // had it ended, the measurement would have failed
-		config, stop = server.Config, kill
+		config = server.Config
+		stop = kill
 		if t.delay > 0 {
 			proxy, err := delay.Start(strings.TrimPrefix(config.Endpoint, "http://"), t.delay)
 			if err != nil {

@@ -11,12 +11,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 const (
@@ -36,25 +37,14 @@ type tieredEnv struct {
 	*env
 	tiered bool
 	store  objstore.Store // nil unless it is chronik's
-	client *kgo.Client
-	admin  *kadm.Client
-}
 
-func (s *tieredEnv) with(running *env, do func(*tieredEnv) error) (err error) {
-	s.env = running
-	if s.client, err = kgo.NewClient(s.kafka(nil)...); err != nil {
-		return err
-	}
-	defer s.client.Close()
-	s.admin = kadm.NewClient(s.client)
-	return do(s)
 }
 
 // createTopic creates the topic. A segment of every partition together have about so many bytes, which is how exact local
 // retention is.
-func (s *tieredEnv) createTopic(segmentsBytes float64, partitions int, on []int32) error {
-	segmentBytes := min(max(int64(segmentsBytes)/int64(partitions), mebi), gibi)
-	return s.create(topic{name: tieredTopic, partitions: partitions, on: on, configs: map[string]string{
+func (s *tieredEnv) createTopic(segmentsBytes float64, partitions int, on []int) error {
+	segmentBytes := min(max(int64(segmentsBytes)/int64(partitions), harness.MiB), harness.GiB)
+	return s.create(harness.Topic{Name: tieredTopic, Partitions: partitions, Replicas: on, Configs: map[string]string{
 		"segment.bytes": strconv.FormatInt(segmentBytes, 10), "remote.storage.enable": strconv.FormatBool(s.tiered),
 		"file.delete.delay.ms": "0",
 	}})
@@ -62,10 +52,10 @@ func (s *tieredEnv) createTopic(segmentsBytes float64, partitions int, on []int3
 
 // flood returns traffic at full speed, which ends after so many bytes.
 func (s *tieredEnv) flood(bytes float64) traffic {
-	plan := s.plan()
-	plan.WarmUp, plan.Duration, plan.Async, plan.Clients, plan.Buffered = 0, unlimited, true, 4, 10_000
-	plan.Shape.Size, plan.Partitioner = tieredRecordBytes, "round-robin"
-	return traffic{topic: tieredTopic, plan: plan}.until(bytes)
+	t := flood(tieredTopic, bytes)
+	t.plan.Shape.Size = tieredRecordBytes
+	t.plan.Partitioner = "round-robin"
+	return t
 }
 
 // write runs traffic that must not lose a record, and returns the bytes of its values too.
@@ -84,7 +74,7 @@ type listOffsets func(context.Context, ...string) (kadm.ListedOffsets, error)
 // share returns the share of the topic's records that lies below the listed offsets, each raised by plus.
 func (s *tieredEnv) share(list listOffsets, plus int64) (float64, error) {
 	listed, err := list(s.ctx, tieredTopic)
-	ends, endsErr := s.admin.ListEndOffsets(s.ctx, tieredTopic)
+	ends, endsErr := s.cluster.Admin.ListEndOffsets(s.ctx, tieredTopic)
 	if err := cmp.Or(err, endsErr, listed.Error(), ends.Error()); err != nil {
 		return 0, err
 	}
@@ -95,10 +85,10 @@ func (s *tieredEnv) share(list listOffsets, plus int64) (float64, error) {
 }
 
 func (s *tieredEnv) copiedShare() (float64, error) {
-	return s.share(s.admin.ListLatestRemoteOffsets, 1)
+	return s.share(s.cluster.Admin.ListLatestRemoteOffsets, 1)
 }
 func (s *tieredEnv) evictedShare() (float64, error) {
-	return s.share(s.admin.ListLocalLogStartOffsets, 0)
+	return s.share(s.cluster.Admin.ListLocalLogStartOffsets, 0)
 }
 
 // await waits until a share is at least so high, and has stopped growing.
@@ -107,17 +97,21 @@ func (s *tieredEnv) await(what string, share func() (float64, error), least floa
 	return s.step(what, func() error {
 		return cluster.Await(s.ctx, settleMax, 2*time.Second, func(context.Context) (err error) {
 			before := now
-			if now, err = share(); err == nil && (now < least || now > before && now < 1) {
-				err = fmt.Errorf("%.0f %% so far", 100*now)
+			if now, err = share(); err != nil {
+				return err
 			}
-			return err
+			growing := now > before && now < 1
+			if now < least || growing {
+				return fmt.Errorf("%.0f %% so far", 100*now)
+			}
+			return nil
 		})
 	})
 }
 
 // evict has each partition keep about so many bytes on disk, and returns the share of records that are only remote then.
 func (s *tieredEnv) evict(bytes, least float64) (float64, error) {
-	if err := s.view.SetTopic(s.ctx, 1, tieredTopic, "local.retention.bytes", strconv.FormatInt(int64(bytes), 10)); err != nil {
+	if err := s.cluster.View.SetTopic(s.ctx, 1, tieredTopic, "local.retention.bytes", strconv.FormatInt(int64(bytes), 10)); err != nil {
 		return 0, err
 	}
 	if err := s.await("copy, and remove local segments", s.evictedShare, least); err != nil {
@@ -151,8 +145,8 @@ func (s *tieredEnv) requests(do func() error) (writes, reads float64, err error)
 // probe reads the first record at random places of what is only remote, alternately by offset and by time. It returns the
 // median time and the most requests.
 func (s *tieredEnv) probe(began time.Time, took time.Duration) (milliseconds, requestsMax float64, err error) {
-	topics, err := s.admin.ListTopics(s.ctx, tieredTopic)
-	starts, startsErr := s.admin.ListLocalLogStartOffsets(s.ctx, tieredTopic)
+	topics, err := s.cluster.Admin.ListTopics(s.ctx, tieredTopic)
+	starts, startsErr := s.cluster.Admin.ListLocalLogStartOffsets(s.ctx, tieredTopic)
 	if err := cmp.Or(err, startsErr, starts.Error()); err != nil {
 		return 0, 0, err
 	}
@@ -161,7 +155,8 @@ func (s *tieredEnv) probe(began time.Time, took time.Duration) (milliseconds, re
 	for i := range 2 * probesEach {
 		p := t.Partitions[int32(i%len(t.Partitions))]
 		_, reads, err := s.requests(func() (err error) {
-			offset, asked := rand.Int64N(max(starts[tieredTopic][p.Partition].Offset, 1)), time.Now()
+			offset := rand.Int64N(max(starts[tieredTopic][p.Partition].Offset, 1))
+			asked := time.Now()
 			if i%2 == 1 {
 				if offset, err = s.offsetAt(p, began.Add(rand.N(took*3/4))); err != nil {
 					return err
@@ -176,14 +171,16 @@ func (s *tieredEnv) probe(began time.Time, took time.Duration) (milliseconds, re
 		}
 		requestsMax = max(requestsMax, reads)
 	}
-	return median(times), requestsMax, nil
+	return stats.Median(times), requestsMax, nil
 }
 
 func (s *tieredEnv) offsetAt(p kadm.PartitionDetail, at time.Time) (int64, error) {
-	r, asked := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
-	asked.Partition, asked.Timestamp = p.Partition, at.UnixMilli()
+	r := kmsg.NewPtrListOffsetsRequest()
+	asked := kmsg.NewListOffsetsRequestTopicPartition()
+	asked.Partition = p.Partition
+	asked.Timestamp = at.UnixMilli()
 	r.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: p.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{asked}}}
-	answer, err := r.RequestWith(s.ctx, s.client)
+	answer, err := r.RequestWith(s.ctx, s.cluster.Client)
 	if err != nil {
 		return 0, err
 	}
@@ -197,11 +194,16 @@ func (s *tieredEnv) fetch(id kadm.TopicID, p kadm.PartitionDetail, offset int64)
 	ctx, cancel := context.WithTimeout(s.ctx, fetchMax)
 	defer cancel()
 	for {
-		r, asked := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-		asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.Partition, offset, mebi
-		r.ReplicaID, r.MaxWaitMillis, r.MinBytes = -1, 500, 1
+		r := kmsg.NewPtrFetchRequest()
+		asked := kmsg.NewFetchRequestTopicPartition()
+		asked.Partition = p.Partition
+		asked.FetchOffset = offset
+		asked.PartitionMaxBytes = harness.MiB
+		r.ReplicaID = -1
+		r.MaxWaitMillis = 500
+		r.MinBytes = 1
 		r.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
-		answer, err := r.RequestWith(ctx, s.client.Broker(int(p.Leader)))
+		answer, err := r.RequestWith(ctx, s.cluster.Client.Broker(int(p.Leader)))
 		if err == nil {
 			err = kerr.ErrorForCode(answer.ErrorCode)
 		}
@@ -235,7 +237,8 @@ func (s *tieredEnv) storeRate() (float64, error) {
 	}
 	var bytes, largest int64
 	for _, o := range objects {
-		bytes, largest = bytes+o.Size, max(largest, o.Size)
+		bytes = bytes + o.Size
+		largest = max(largest, o.Size)
 	}
 	buffers := make(chan []byte, storeReaders)
 	for range cap(buffers) {

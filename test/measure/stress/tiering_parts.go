@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 const (
@@ -27,7 +29,7 @@ const (
 
 // produce alternates between clusters without and with a store. Segments are small, so that Kafka copies during the load.
 func (t *trial) produce() error {
-	for range t.turns {
+	for range t.Turns {
 		var rate, p99 [2]float64
 		for i, state := range []string{"off", "on"} {
 			err := t.cluster(state == "on", nil, func(s *tieredEnv) (err error) {
@@ -47,12 +49,14 @@ func (t *trial) produce() error {
 }
 
 func (t *trial) produceOn(s *tieredEnv) (rate, p99 float64, err error) {
-	bytes := t.gib / 2 * gibi
-	if err := cmp.Or(s.checkDiskSpace(4*bytes), s.createTopic(bytes/16, t.partitions, nil)); err != nil {
+	bytes := t.GiB / 2 * harness.GiB
+	if err := cmp.Or(s.checkDiskSpace(4*bytes), s.createTopic(bytes/16, t.Partitions, nil)); err != nil {
 		return 0, 0, err
 	}
 	plan := s.flood(0).plan
-	plan.WarmUp, plan.Duration, plan.Rate = min(warmUp, t.length), t.length, steadyRate
+	plan.WarmUp = min(warmUp, t.length())
+	plan.Duration = t.length()
+	plan.Rate = steadyRate
 	steady, err := s.report("at a fixed rate", traffic{topic: tieredTopic, plan: plan})
 	if err != nil {
 		return 0, 0, err
@@ -73,14 +77,14 @@ func (t *trial) produceOn(s *tieredEnv) (rate, p99 float64, err error) {
 
 func (t *trial) read() error {
 	return t.cluster(true, nil, func(s *tieredEnv) error {
-		if err := cmp.Or(s.checkDiskSpace(4*t.gib*gibi), s.createTopic(t.gib*gibi/16, t.partitions, nil)); err != nil {
+		if err := cmp.Or(s.checkDiskSpace(4*t.GiB*harness.GiB), s.createTopic(t.GiB*harness.GiB/16, t.Partitions, nil)); err != nil {
 			return err
 		}
 		var written measured
 		var bytes, remote float64
 		began := time.Now()
 		writes, reads, err := s.requests(func() (err error) {
-			if written, bytes, err = s.write(s.flood(t.gib * gibi)); err == nil {
+			if written, bytes, err = s.write(s.flood(t.GiB * harness.GiB)); err == nil {
 				remote, err = s.evict(1, evictedLeast)
 			}
 			return err
@@ -93,7 +97,7 @@ func (t *trial) read() error {
 		if err != nil {
 			return err
 		}
-		t.record("written, GiB", "", bytes/gibi)
+		t.record("written, GiB", "", bytes/harness.GiB)
 		t.record("of that only in the store, %", "", 100*remote)
 		t.record("first record at a random offset or time, ms", "", first)
 		if err := t.readFromStart(s, written.Ledger.Acknowledged(), remote); err != nil {
@@ -101,8 +105,8 @@ func (t *trial) read() error {
 		}
 		if t.isChronik() {
 			t.record("first record, most requests", "≤ 3", requests)
-			t.record("PUT and LIST for each GiB written", "", writes/(bytes/gibi))
-			t.record("GET for each GiB written", "", reads/(bytes/gibi))
+			t.record("PUT and LIST for each GiB written", "", writes/(bytes/harness.GiB))
+			t.record("GET for each GiB written", "", reads/(bytes/harness.GiB))
 		}
 		return s.conclude("written", &written)
 	})
@@ -138,7 +142,7 @@ func (t *trial) readFromStart(s *tieredEnv, records int64, remote float64) error
 	if !t.isChronik() {
 		return nil
 	}
-	if peer, ok := t.figures.median(readRow, columns()[0].title); ok && !t.minio {
+	if peer := t.figures.Row(readRow).Median(columns()[0].title); !math.IsNaN(peer) && !t.minio {
 		t.record("reading, times Kafka's", "≥ 1.5", rate/peer)
 	}
 	own, err := s.storeRate()
@@ -147,7 +151,7 @@ func (t *trial) readFromStart(s *tieredEnv, records int64, remote float64) error
 	}
 	t.record("the store alone, without nodes and consumer, MB/s", "", own)
 	t.record("reading, % of the store alone", "≥ 70", 100*rate/own)
-	t.record("GET for each GiB read", "", reads/(remote*megabytes*1e6/gibi))
+	t.record("GET for each GiB read", "", reads/(remote*megabytes*1e6/harness.GiB))
 	return nil
 }
 
@@ -156,24 +160,24 @@ func (t *trial) replace() error {
 	var secondsPerGiB [2]float64
 	for i, state := range []string{"all local", "a tenth local"} {
 		err := t.cluster(i == 1, nil, func(s *tieredEnv) error {
-			if err := cmp.Or(s.checkDiskSpace(3.2*t.gib*gibi), s.createTopic(t.gib*gibi/128, t.partitions, []int32{1, 2})); err != nil {
+			if err := cmp.Or(s.checkDiskSpace(3.2*t.GiB*harness.GiB), s.createTopic(t.GiB*harness.GiB/128, t.Partitions, []int{1, 2})); err != nil {
 				return err
 			}
-			written, bytes, err := s.write(s.flood(t.gib * gibi))
+			written, bytes, err := s.write(s.flood(t.GiB * harness.GiB))
 			if err == nil && s.tiered {
 				var remote float64
-				remote, err = s.evict(bytes/10/float64(t.partitions), 0.8)
+				remote, err = s.evict(bytes/10/float64(t.Partitions), 0.8)
 				t.record("local when the replica is added, %", "", 100*(1-remote))
 			}
 			if err != nil {
 				return err
 			}
 			s.dropPageCache()
-			took, err := s.addReplicas(t.partitions)
+			took, err := s.addReplicas(t.Partitions)
 			if err != nil {
 				return err
 			}
-			secondsPerGiB[i] = took.Seconds() / (bytes / gibi)
+			secondsPerGiB[i] = took.Seconds() / (bytes / harness.GiB)
 			t.record("an empty replica is in sync, "+state+", s", "", took.Seconds())
 			return s.conclude("written", &written)
 		})
@@ -186,18 +190,13 @@ func (t *trial) replace() error {
 }
 
 func (s *tieredEnv) addReplicas(partitions int) (time.Duration, error) {
-	var request kadm.AlterPartitionAssignmentsReq
-	for p := range int32(partitions) {
-		request.Assign(tieredTopic, p, []int32{1, 2, 3})
-	}
 	began := time.Now()
 	err := s.step("add replicas", func() error {
-		answers, err := s.admin.AlterPartitionAssignments(s.ctx, request)
-		if err := cmp.Or(err, answers.Error()); err != nil {
+		if err := s.cluster.Reassign(s.ctx, tieredTopic, partitions, s.cluster.IDs()); err != nil {
 			return err
 		}
 		return cluster.Await(s.ctx, settleMax, 20*time.Millisecond, func(ctx context.Context) error {
-			all, err := s.view.Topic(ctx, 1, tieredTopic)
+			all, err := s.cluster.View.Topic(ctx, 1, tieredTopic)
 			for i, p := range all {
 				if len(p.ISR) < cluster.Size {
 					return fmt.Errorf("partition %d has the ISR %v", i, p.ISR)
@@ -219,7 +218,8 @@ func (t *trial) objects() error {
 			if err := s.createTopic(bytes/16, 1, nil); err != nil {
 				return err
 			}
-			load, began := s.flood(bytes), time.Now()
+			load := s.flood(bytes)
+			began := time.Now()
 			load.plan.BatchBytes, load.plan.Rate = tieredRecordBytes*3/2, bytes/tieredRecordBytes/10 // a record in each batch
 			written, _, err := s.write(load)
 			if err != nil {
@@ -241,7 +241,7 @@ func (t *trial) objects() error {
 				return err
 			}
 			t.record(run.name+": how many", "", float64(len(objects)))
-			t.record(run.name+": peak memory of a node that reads all, MiB", "the same", usage.ResidentBytesMax/mebi)
+			t.record(run.name+": peak memory of a node that reads all, MiB", "the same", usage.ResidentBytesMax/harness.MiB)
 			t.record(run.name+": first record, most requests", "≤ 3", requests)
 			return nil
 		})
@@ -255,16 +255,19 @@ func (t *trial) objects() error {
 // quiet counts the requests for partitions that get a small record now and then: those of the restore points, those
 // without any record, and those of the copy that each partition gets once in remote.log.copy.interval.ms.
 func (t *trial) quiet() error {
-	n, window := t.scaled(quietMany), 6*t.length
+	n := t.scaled(quietMany)
+	window := 6 * t.length()
 	if err := allowFiles(n); err != nil {
 		return err
 	}
 	return t.cluster(true, nil, func(s *tieredEnv) error {
-		if err := s.createTopic(gibi*float64(n), n, nil); err != nil {
+		if err := s.createTopic(harness.GiB*float64(n), n, nil); err != nil {
 			return err
 		}
 		plan := s.flood(0).plan
-		plan.Clients, plan.Shape.Size, plan.Rate = 1, recordBytes, float64(n)/quietInterval.Seconds()
+		plan.Clients = 1
+		plan.Shape.Size = recordBytes
+		plan.Rate = float64(n) / quietInterval.Seconds()
 		write := func(length time.Duration) (measured, error) {
 			plan.Duration = length
 			m, _, err := s.write(traffic{topic: tieredTopic, plan: plan})
@@ -305,7 +308,7 @@ func (t *trial) quiet() error {
 
 // copyAll makes the copy interval pass, and waits until all records are in the store.
 func (s *tieredEnv) copyAll() error {
-	answers, err := s.admin.AlterBrokerConfigs(s.ctx, []kadm.AlterConfig{{Name: "remote.log.copy.interval.ms", Value: new("1000")}})
+	answers, err := s.cluster.Admin.AlterBrokerConfigs(s.ctx, []kadm.AlterConfig{{Name: "remote.log.copy.interval.ms", Value: new("1000")}})
 	for _, a := range answers {
 		err = cmp.Or(err, a.Err)
 	}

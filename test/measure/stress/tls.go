@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 
 	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 const (
@@ -20,8 +22,8 @@ const (
 
 // encrypted runs the same load in plaintext and over TLS on the same nodes. The difference is the cost of TLS to nodes and
 // clients, which share the machine. Replication stays in plaintext.
-func encrypted() scenario {
-	return scenario{
+func encrypted() workload {
+	return workload{
 		name: "tls",
 		what: "records of 1 KiB, in plaintext and by TLS",
 		prepare: func(s *env) error {
@@ -34,19 +36,23 @@ func encrypted() scenario {
 			return s.cluster.Secure(keystore)
 		},
 		run: func(s *env) error {
-			if err := s.create(topic{name: "tls", partitions: commonPartitions}); err != nil {
+			if err := s.create(harness.Topic{Name: "tls", Partitions: commonPartitions}); err != nil {
 				return err
 			}
 			if err := s.printHandshake(); err != nil {
 				return err
 			}
 			async := s.plan()
-			async.Async, async.Clients, async.Buffered, async.Shape.Size = true, tlsAsyncClients, tlsBuffered, tlsBytes
+			async.Async = true
+			async.Clients = tlsAsyncClients
+			async.Buffered = tlsBuffered
+			async.Shape.Size = tlsBytes
 			if err := s.compareTLS("at full speed", async); err != nil {
 				return err
 			}
 			callers := s.plan()
-			callers.Concurrency, callers.Shape.Size = tlsCallers, tlsBytes
+			callers.Concurrency = tlsCallers
+			callers.Shape.Size = tlsBytes
 			return s.compareTLS(fmt.Sprintf("%d synchronous senders", tlsCallers), callers)
 		},
 	}
@@ -73,17 +79,19 @@ func (s *env) compareTLS(what string, plan load.Plan) error {
 		secured *tls.Config
 	}{{"in plaintext", nil}, {"by TLS", s.secured}, {"in plaintext again", nil}} {
 		t := traffic{topic: "tls", plan: plan, secured: way.secured}
-		m, err := s.report(what+", "+way.name, t.until(min(s.gib, tlsGiB)*gibi))
+		m, err := s.report(what+", "+way.name, t.until(min(s.GiB, tlsGiB)*harness.GiB))
 		if err != nil {
 			return err
 		}
 		ways = append(ways, m)
 	}
-	first, secured, again := &ways[0], &ways[1], &ways[2]
-	s.say("by TLS %s times the records a second of the first, in plaintext again %s times",
-		number(secured.rate()/first.rate()), number(again.rate()/first.rate()))
-	s.say("CPU of all nodes a record: %s us in plaintext, %s by TLS, %s in plaintext again",
-		number(first.cpuMicros()), number(secured.cpuMicros()), number(again.cpuMicros()))
+	first := &ways[0]
+	secured := &ways[1]
+	again := &ways[2]
+	s.say("%s: by TLS %s times the records a second of the first, in plaintext again %s times", what,
+		table.Number(secured.rate()/first.rate()), table.Number(again.rate()/first.rate()))
+	s.say("%s: CPU of all nodes a record: %s us in plaintext, %s by TLS, %s in plaintext again", what,
+		table.Number(first.cpuMicros()), table.Number(secured.cpuMicros()), table.Number(again.cpuMicros()))
 	return nil
 }
 

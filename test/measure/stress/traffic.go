@@ -1,19 +1,15 @@
 package stress
 
 import (
+	"cmp"
 	"crypto/tls"
-	"math/rand/v2"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/output"
-	"github.com/chronik/chronik/internal/tools/bench/payload"
 	"github.com/chronik/chronik/internal/tools/bench/result"
-	"github.com/chronik/chronik/internal/tools/bench/target"
-	"github.com/chronik/chronik/internal/tools/bench/verify"
+	"github.com/chronik/chronik/test/measure/harness"
 	"github.com/chronik/chronik/test/measure/meter"
 )
 
@@ -22,18 +18,14 @@ const (
 	warmUp = 5 * time.Second
 	// recordBytes is the size of values where the size does not matter.
 	recordBytes = 256
-	// unlimited is the duration of a load that something else ends.
-	unlimited = 24 * time.Hour
 )
 
 // plan returns the base plan: one synchronous, idempotent sender with acks=all.
-func (o *options) plan() load.Plan {
-	return load.Plan{
-		Mode: load.Produce, WarmUp: warmUp, Duration: o.length, Concurrency: 1, Clients: 1, Buffered: 1,
-		Acks: -1, Idempotent: true, InFlight: 1, DeliveryTimeout: time.Minute,
-		Compression: "none", Partitioner: "sticky",
-		Shape: payload.Shape{Size: recordBytes, Pattern: payload.Random},
-	}
+func (o *Options) plan() load.Plan {
+	plan := load.SyncPlan(recordBytes)
+	plan.WarmUp = warmUp
+	plan.Duration = o.length()
+	return plan
 }
 
 // traffic is a load on one topic.
@@ -52,32 +44,20 @@ type traffic struct {
 type measured struct {
 	traffic
 	load.Outcome
-	usage  meter.Usage // zero where it was not metered
-	run    uint64
-	before map[int32]int64 // the partitions' end offsets before the traffic
+	usage  meter.Usage   // zero where it was not metered
+	source *harness.Load // for the read-back
 }
 
 // side returns side i, in the order of the mode's sides.
 func (m *measured) side(i int) *result.Side { return &m.Sides[i] }
 
-// servers are the nodes' addresses, by TLS or not.
-func (s *env) servers(secured *tls.Config) []string {
-	if secured != nil {
-		return s.cluster.SecureAddrs()
-	}
-	return s.cluster.Addrs()
-}
-
 // clientOptions returns the options to connect to the nodes.
 func (s *env) clientOptions(secured *tls.Config) client.Options {
-	return client.Options{Servers: s.servers(secured), TLS: secured, ID: "stress"}
-}
-
-func (s *env) kafka(secured *tls.Config) []kgo.Opt { return s.clientOptions(secured).Kafka() }
-
-// openTarget opens the traffic's topic, over TLS if the traffic uses it.
-func (s *env) openTarget(t *traffic) (*target.Target, error) {
-	return target.Open(s.ctx, s.clientOptions(t.secured), target.Spec{Topic: t.topic})
+	servers := s.cluster.Addrs()
+	if secured != nil {
+		servers = s.cluster.SecureAddrs()
+	}
+	return client.Options{Servers: servers, TLS: secured, ID: "stress"}
 }
 
 // measure runs traffic, and meters the nodes' resource use.
@@ -95,61 +75,34 @@ func (s *env) measure(t traffic) (measured, error) {
 
 // runTraffic runs traffic. It may be called concurrently.
 func (s *env) runTraffic(t traffic) (measured, error) {
-	m := measured{traffic: t, run: rand.Uint64()}
-	if err := t.plan.Check(); err != nil {
-		return m, err
-	}
-	to, err := s.openTarget(&t)
+	l, err := harness.NewLoad(s.ctx, s.clientOptions(t.secured), t.topic, t.plan)
 	if err != nil {
-		return m, err
-	}
-	defer to.Close()
-	starts, err := to.Starts(s.ctx)
-	if err != nil {
-		return m, err
-	}
-	if m.before, err = to.Ends(s.ctx); err != nil {
-		return m, err
+		return measured{}, err
 	}
 	progress := output.NewProgress(s.progress, int(progressInterval.Seconds()))
-	m.Outcome, err = load.Run(s.ctx, load.Options{
-		Plan: t.plan, Client: s.kafka(t.secured), Topic: t.topic, Run: m.run, Starts: starts, Ends: m.before, Early: t.early,
-		Second: func(second load.Second) {
-			progress.Second(second.Number, second.Sides, second.Points)
-			if t.second != nil {
-				t.second(second)
-			}
-		},
-	})
-	if err == nil {
-		err = s.ctx.Err()
+	l.Early = t.early
+	l.Second = func(second load.Second) {
+		progress.Second(second.Number, second.Sides, second.Points)
+		if t.second != nil {
+			t.second(second)
+		}
 	}
-	return m, err
+	outcome, err := load.Run(s.ctx, l.Options)
+	return measured{traffic: t, Outcome: outcome, source: l}, cmp.Or(err, s.ctx.Err())
 }
 
 // readBack reads back the traffic's records, and records a violation if any is missing, damaged or duplicated.
 func (s *env) readBack(m *measured) (*result.Verified, error) {
 	var v result.Verified
-	err := s.step("read back "+m.topic, func() error {
-		to, err := s.openTarget(&m.traffic)
-		if err != nil {
-			return err
-		}
-		defer to.Close()
-		after, err := to.Ends(s.ctx)
-		if err != nil {
-			return err
-		}
-		v, err = verify.ReadBack(s.ctx, verify.Reading{
-			Client: s.kafka(m.secured), Topic: m.topic, From: m.before, To: after, Run: m.run, Bytes: m.plan.Shape.Size,
-		}, m.Ledger)
+	err := s.step("read back "+m.topic, func() (err error) {
+		v, err = m.source.ReadBack(s.ctx, m.Ledger)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	if v.Missing+v.Damaged+v.Duplicated > 0 {
-		s.violation("%s: %d records missing, %d damaged, %d there more than once", m.topic, v.Missing, v.Damaged, v.Duplicated)
+	if err := harness.CheckVerified(m.topic, v); err != nil {
+		s.violation("%v", err)
 	}
 	if m.side(0).Records == 0 {
 		s.violation("%s: not one record was acknowledged", m.topic)
@@ -195,4 +148,11 @@ func (t traffic) until(bytes float64) traffic {
 		}
 	}
 	return t
+}
+
+// flood returns traffic of 1 KiB records at full speed, which ends after so many bytes.
+func flood(topic string, bytes float64) traffic {
+	plan := load.AsyncPlan(harness.KiB, 10_000)
+	plan.Clients = 4
+	return traffic{topic: topic, plan: plan}.until(bytes)
 }

@@ -1,0 +1,15 @@
+// Package measure is the program that measures chronik: go run ./test measure SCENARIO [flags]. It prints Markdown tables
+// for docs/reference/performance.md, headed by the commit and the machine. Progress goes to standard error.
+//
+// command.go has the table of scenarios. Each scenario has a file here, and a large one keeps its machinery in the
+// subpackage of the same name. All scenarios are built from the same parts:
+//
+//   - harness: clusters (through internal/tools/nodes/cluster), topics, and the nodes' resource use
+//   - internal/tools/bench/load: the load generator
+//   - internal/tools/bench/verify: the read-back
+//   - internal/tools/bench/outage: the time that a failover takes
+//   - internal/tools/bench/stats and table: medians, percentiles and tables
+//
+// A run fails if a guarantee is broken, such as by a lost record. Goals are printed beside the figures but decide
+// nothing, because machines differ. The exception is guard, which compares two commits on the same machine.
+package measure
