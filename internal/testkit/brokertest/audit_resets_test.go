@@ -11,19 +11,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // Resets and aborts use the requests of consumers and producers. The clients here have ids that are not known as tools.
 func TestResetsAndAbortsAreAudited(t *testing.T) {
 	t.Parallel()
 	b, ctx := Start(t, t.TempDir(), "audit.log.destination=file", "audit.log.events=administration"), Context(t)
-	createTopic(t, b, 1, "t")
+	b.CreateTopic(t, "t", 1)
 	client, raw := b.Client(), b.Raw(t)
 	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	join.Group, join.MemberID, join.RebalanceTimeoutMillis, join.SubscribedTopicNames = "joined", "m", 60_000, []string{"t"}
 	join.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	for _, r := range []*kmsg.ConsumerGroupHeartbeatRequest{join, {Group: "joined", MemberID: "m", MemberEpoch: -1}} {
-		eventually(t, func() error {
+		require.Eventually(t, func() error {
 			resp, err := r.RequestWith(ctx, client)
 			if err != nil {
 				return err
@@ -33,7 +35,7 @@ func TestResetsAndAbortsAreAudited(t *testing.T) {
 	}
 	commit := func(group, member string, offsets ...int64) {
 		for _, offset := range offsets {
-			eventually(t, func() error {
+			require.Eventually(t, func() error {
 				return kerr.ErrorForCode(raw.Ask(&kmsg.OffsetCommitRequest{Version: 8, Group: group, MemberID: member, Generation: -1,
 					Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}},
 				}).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)

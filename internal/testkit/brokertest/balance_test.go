@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 const unevenTopic, unevenPartitions = "uneven", 12
@@ -57,7 +58,7 @@ func (c *Cluster) balance(ctx context.Context, o rebalance.Options) (string, err
 // them.
 func (c *Cluster) awaitAgreement(t *testing.T) {
 	t.Helper()
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		first := c.describe(t, c.Nodes[0], unevenTopic)
 		for _, node := range c.Nodes[1:] {
 			if other := c.describe(t, node, unevenTopic); !slices.Equal(first, other) {
@@ -125,7 +126,7 @@ func TestTheCommandBalances(t *testing.T) {
 	f(rebalance.Options{Topics: []string{unevenTopic}}, even, [clusterSize]int{4, 4, 4}, "8 of 8 done")
 	f(rebalance.Options{}, even, [clusterSize]int{4, 4, 4}, "Nothing is to be done")
 	f(rebalance.Options{Empty: []model.NodeID{2}}, [clusterSize]int{12, 0, 12}, [clusterSize]int{6, 0, 6}, "broker 2 is to be emptied")
-	eventually(t, c.preferredLeadersLead(t)) // whichever node is asked
+	require.Eventually(t, c.preferredLeadersLead(t)) // whichever node is asked
 	if _, err := c.balance(Context(t), rebalance.Options{Topics: []string{"nowhere"}}); err == nil ||
 		err.Error() != `--topics: there is no topic "nowhere"` {
 		t.Error(err)
@@ -145,7 +146,7 @@ func TestTheCommandIsInterrupted(t *testing.T) {
 		_, err := c.balance(ctx, rebalance.Options{BytesPerSecond: 10})
 		ended <- err
 	}()
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		if replicas, _ := c.spread(t); replicas[2] == 0 {
 			return fmt.Errorf("node 3 has nothing yet")
 		}
@@ -163,7 +164,7 @@ func TestTheCommandIsInterrupted(t *testing.T) {
 		Out: out}); err != nil || !strings.HasPrefix(out.String(), "Replication is throttled no more on 3 brokers") {
 		t.Fatal(err, out)
 	}
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		for _, p := range c.describe(t, c.Nodes[0], unevenTopic) {
 			if len(p.isr) != len("[1 2]") || len(p.replicas) != len(p.isr) {
 				return fmt.Errorf("%+v", p)
@@ -201,7 +202,7 @@ func TestAClusterBalancesItself(t *testing.T) {
 		}
 		return c.preferredLeadersLead(t)()
 	}
-	eventually(t, even)
+	require.Eventually(t, even)
 	count := len(stop())
 	sent := 0.0
 	for range clusterSize {

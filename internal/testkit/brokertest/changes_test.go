@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 )
 
 // unprintableName is a name with terminal escapes, a direction override, a newline and invisible characters.
@@ -20,7 +21,7 @@ const unprintableName = "=g\x1b[2J\x7f\u009b31m\u202etxt\nINF forged"
 // a later offset, is not a change.
 func TestChangesAreLogged(t *testing.T) {
 	t.Parallel()
-	var log logLines
+	var log logtest.Buffer
 	served := adminAddresses{slog.NewTextHandler(&log, nil), make(chan string, 1)}
 	b := start(t, t.TempDir(), slog.New(served), "log.retention.hours=1")
 	admin := "http://" + <-served.admin

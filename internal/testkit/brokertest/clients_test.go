@@ -22,7 +22,7 @@ func TestFranzGoProducesAndConsumesEveryCodec(t *testing.T) {
 	admin := kadm.NewClient(b.Client())
 	for name, codec := range codecs {
 		t.Run(name, func(t *testing.T) {
-			makeTopic(t, admin, name, 1, 1)
+			CreateTopic(t, admin, name, 1, 1)
 			producer := Client(t, b.Addr, kgo.DefaultProduceTopic(name), kgo.ProducerBatchCompression(codec))
 			var want []string
 			for i := range 500 {

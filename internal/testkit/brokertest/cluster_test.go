@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/logtest"
 )
 
 // Three nodes, started in any order, are one cluster, whichever of them is asked; and
@@ -193,12 +195,12 @@ func (c *Cluster) testFranzGo(t *testing.T) {
 // When all nodes are stopped, the last one does not wait for a successor.
 func TestTheLastNodeWaitsForNobody(t *testing.T) {
 	t.Parallel()
-	var log logLines
+	var log logtest.Buffer
 	c := StartCluster(t, slog.New(slog.NewTextHandler(&log, nil)), []int{1, 2, 3})
 	c.Stop(1, 2)
-	log.take()
+	log.Take()
 	c.Stop(3)
-	if said := strings.Join(log.take(), ""); !strings.Contains(said, "most of the voters are stopped already") ||
+	if said := strings.Join(log.Take(), ""); !strings.Contains(said, "most of the voters are stopped already") ||
 		strings.Contains(said, "level=WARN") {
 		t.Errorf("it said\n%s", said)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // evictSegments drops the segments of topic t from the page cache. It skips the test where that cannot be done or seen.
@@ -40,7 +41,7 @@ func TestColdReadRateShortensFetchesUntilItIsLifted(t *testing.T) {
 	t.Parallel()
 	const setting = "log.cold.read.bytes.per.second"
 	b := Start(t, t.TempDir(), setting+"=1048576")
-	admin := createTopic(t, b, 2, "t")
+	admin := b.CreateTopic(t, "t", 2)
 	c := b.Raw(t)
 	batch := goodBatch(record.CodecNone, bytes.Repeat([]byte("v"), 1_000_000))
 	for partition := range int32(2) {
@@ -60,5 +61,7 @@ func TestColdReadRateShortensFetchesUntilItIsLifted(t *testing.T) {
 		t.Errorf("the partitions have returned %v bytes", got)
 	}
 	alterBrokers(t, admin, setting, "-1")
-	repeatUntil(t, "both partitions return records", func() bool { return slices.Equal(fetch(), []int{2 * len(batch), len(batch)}) })
+	require.Until(t, "both partitions return records", func() bool {
+		return slices.Equal(fetch(), []int{2 * len(batch), len(batch)})
+	})
 }

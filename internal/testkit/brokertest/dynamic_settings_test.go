@@ -22,6 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
+	"github.com/chronik/chronik/internal/testkit/logtest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // alterNode sets name=value, or with an empty value removes it, for a broker or with "" for all.
@@ -128,7 +130,7 @@ func TestLoginsChangeAtRunTime(t *testing.T) {
 	t.Parallel()
 	const line = "listener.name.sasl_plaintext.plain.sasl.jaas.config="
 	const module = line + "org.apache.kafka.common.security.plain.PlainLoginModule required "
-	data, secrets, log := t.TempDir(), t.TempDir(), new(logLines)
+	data, secrets, log := t.TempDir(), t.TempDir(), new(logtest.Buffer)
 	certtest.Write(t, secrets, "carol", "filed-"+saslSecret)
 	b := new(saslBroker)
 	restart := func(more ...string) *kgo.Client {
@@ -223,21 +225,21 @@ func TestConnectionLimitsChangeAtRunTimeOnAllNodes(t *testing.T) {
 		t.Fatal("node 3 does not serve")
 	}
 	must(t, alterNode(t, via, "", false, "listener.name.plaintext.max.connections=1", "log.cleaner.backoff.ms=100"))
-	repeatUntil(t, "node 3 refuses connections", func() bool { return !isAdmitted(t, third) })
+	require.Until(t, "node 3 refuses connections", func() bool { return !isAdmitted(t, third) })
 	if !isAdmitted(t, c.Nodes[0]) {
 		t.Error("node 1 does not keep its own limit")
 	}
 	must(t, alterNode(t, via, "", false, "listener.name.plaintext.max.connections="))
-	repeatUntil(t, "node 3 accepts connections", func() bool { return isAdmitted(t, third) })
+	require.Until(t, "node 3 accepts connections", func() bool { return isAdmitted(t, third) })
 }
 
 func TestCleanerBackoffChangesAtRunTime(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "log.cleaner.backoff.ms=3600000")
-	createTopic(t, b, 1, "t", "cleanup.policy", "compact", "segment.ms", "1", "min.cleanable.dirty.ratio", "0")
+	b.CreateTopic(t, "t", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0")
 	must(t, alterNode(t, b.Client(), "", false, "log.cleaner.backoff.ms=1"))
 	producer, written := b.Client(), 0
-	repeatUntil(t, "the log is compacted", func() bool {
+	require.Until(t, "the log is compacted", func() bool {
 		must(t, producer.ProduceSync(Context(t), &kgo.Record{Topic: "t", Key: []byte("k"), Value: fmt.Append(nil, written)}).FirstErr())
 		written++
 		return consumeAll(t, b, "t", 1)[0] != "0"

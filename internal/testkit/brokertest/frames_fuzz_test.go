@@ -2,11 +2,14 @@ package brokertest
 
 import (
 	"io"
+	"log/slog"
 	"net"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/logtest"
 )
 
 // FuzzFrames sends arbitrary bytes, seeded with a default request of every API
@@ -25,8 +28,8 @@ func FuzzFrames(f *testing.F) {
 			f.Add(Frame(r, 1))
 		}
 	}
-	errors := &logLines{}
-	b := start(f, f.TempDir(), errors.logger(), "offsets.topic.num.partitions=1")
+	errors := &logtest.Buffer{}
+	b := start(f, f.TempDir(), errors.Logger(slog.LevelError), "offsets.topic.num.partitions=1")
 	f.Fuzz(func(t *testing.T, frames []byte) {
 		c, err := net.Dial("tcp", b.Addr)
 		must(t, err)
@@ -39,7 +42,7 @@ func FuzzFrames(f *testing.F) {
 				t.Fatalf("the broker kept the connection, after %d bytes", n)
 			}
 		}
-		if lines := errors.take(); len(lines) > 0 {
+		if lines := errors.Take(); len(lines) > 0 {
 			t.Fatalf("logged: %s", lines)
 		}
 	})

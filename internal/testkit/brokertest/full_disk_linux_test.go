@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // smallDisk mounts a file system in memory on a directory, until the test ends.
@@ -85,8 +86,8 @@ func TestAFullDiskRefusesProducersAndNothingElse(t *testing.T) {
 	node := StartProcess(t, Build(t), args...)
 	client := Client(t, "localhost:"+port, kgo.MaxVersions(kversion.V3_9_0())) // Produce by names
 	admin := kadm.NewClient(client)
-	makeTopic(t, admin, "large", 1, 1)
-	makeTopic(t, admin, "small", 1, 1)
+	CreateTopic(t, admin, "large", 1, 1)
+	CreateTopic(t, admin, "small", 1, 1)
 
 	batch := batchOf(strings.Repeat("x", 500_000))
 	written := int64(0)
@@ -157,7 +158,7 @@ func TestOneFullDirectoryRefusesItsOwnPartitions(t *testing.T) {
 		"text",
 		"--log-dirs", small+","+large)
 	client := Client(t, "localhost:"+port, kgo.MaxVersions(kversion.V3_9_0())) // Produce by names
-	makeTopic(t, kadm.NewClient(client), "spread", 2, 1)
+	CreateTopic(t, kadm.NewClient(client), "spread", 2, 1)
 	fillUp(t, small)
 	batch := batchOf(strings.Repeat("x", 100_000))
 	for _, dir := range []string{small, large} {
@@ -189,7 +190,7 @@ func testOneOfThreeIsFull(t *testing.T, node int) {
 	createAssigned(t, client, kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
 	inSync := func(want int) (leader int32) {
 		t.Helper()
-		repeatUntil(t, fmt.Sprint("the ISR has the size ", want), func() bool {
+		require.Until(t, fmt.Sprint("the ISR has the size ", want), func() bool {
 			topics, err := admin.ListTopics(Context(t), "t")
 			must(t, err)
 			leader = topics["t"].Partitions[0].Leader
@@ -226,7 +227,7 @@ func TestAJournalWithoutSpaceTakesTheBallast(t *testing.T) {
 	args := []string{"--data-dir", dir, "--kafka-port", port, "--admin-addr", "none", "--log-format", "text"}
 	node := StartProcess(t, Build(t), args...)
 	client := Client(t, "localhost:"+port, kgo.MaxVersions(kversion.V3_9_0())) // Produce by names
-	makeTopic(t, kadm.NewClient(client), "t", 1, 1)
+	CreateTopic(t, kadm.NewClient(client), "t", 1, 1)
 	want := []string{"bypasses the journal, in a new segment"}
 	if code, text := produceOnce(t, client, 1, 0, "t", batchOf(want[0])); code != nil {
 		t.Fatalf("%v: %s", code, text)

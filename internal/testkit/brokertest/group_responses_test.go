@@ -25,8 +25,8 @@ func offsetDeletion(group string, topics ...string) *kmsg.OffsetDeleteRequest {
 func TestAnswersAboutGroups(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
-	createTopic(t, b, 1, "t")
-	createTopic(t, b, 1, "other")
+	b.CreateTopic(t, "t", 1)
+	b.CreateTopic(t, "other", 1)
 	joinStatic(t, b, "one").awaitAssigned(t, 1)
 	raw := b.Raw(t)
 

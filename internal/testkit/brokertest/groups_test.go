@@ -50,7 +50,7 @@ func TestStaticMemberComesBackWithoutARebalance(t *testing.T) {
 	listener := "listeners=PLAINTEXT://127.0.0.1:" + FreePort(t)
 	settings := []string{listener, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"}
 	b := Start(t, t.TempDir(), settings...)
-	createTopic(t, b, 2, "t")
+	b.CreateTopic(t, "t", 2)
 	first := joinStatic(t, b, "one")
 	first.awaitAssigned(t, 2)
 	second := joinStatic(t, b, "two")
@@ -98,7 +98,7 @@ func TestOffsetsExpire(t *testing.T) {
 	settings := []string{"offsets.topic.num.partitions=1", "offsets.retention.check.interval.ms=1"}
 	b := Start(t, t.TempDir(), settings...)
 	ctx := Context(t)
-	admin := createTopic(t, b, 2, "t")
+	admin := b.CreateTopic(t, "t", 2)
 	if _, err := admin.FetchOffsets(ctx, "g"); err != nil { // its coordinator is there
 		t.Fatal(err)
 	}

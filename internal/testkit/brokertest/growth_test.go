@@ -50,7 +50,7 @@ func grow(t *testing.T) *growingCluster {
 	g := newGrowingCluster(t)
 	g.startStandalone()
 	one := kadm.NewClient(Client(t, g.servers()[0], kgo.AllowAutoTopicCreation()))
-	makeTopic(t, one, "old", 2, -1)
+	CreateTopic(t, one, "old", 2, -1)
 	must(t, Client(t, g.servers()[0]).ProduceSync(Context(t), &kgo.Record{Topic: "old", Value: []byte("v")}).FirstErr())
 	must(t, one.CommitAllOffsets(Context(t), "readers", kadm.OffsetsFromRecords(kgo.Record{Topic: "old", Offset: 0})))
 	must(t, g.Nodes[0].Interrupt(Context(t)))
@@ -111,7 +111,7 @@ func TestBalanceKeepsAChosenReplicationFactor(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
 	admin := kadm.NewClient(c.Client())
-	makeTopic(t, admin, "scratch", 6, 1)
+	CreateTopic(t, admin, "scratch", 6, 1)
 	for _, node := range c.Nodes { // "balance" asks any of them, and a slow one learns of the topic later
 		c.describe(t, node, "scratch")
 	}

@@ -2,7 +2,6 @@ package brokertest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -22,23 +21,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 )
 
 // plainUsers is the start of the setting that lists the PLAIN users of the listener SASL_PLAINTEXT.
 const plainUsers = "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required"
-
-// eventually retries until try succeeds, and fails the test with the last error after a minute.
-func eventually(t testing.TB, try func() error) {
-	t.Helper()
-	ctx := Context(t)
-	for err := try(); err != nil; err = try() {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			t.Fatal(err)
-		}
-	}
-}
 
 // startThreeNodes starts a cluster whose nodes must not log an error.
 func startThreeNodes(t *testing.T, settings ...string) *Cluster {
@@ -48,77 +35,7 @@ func startThreeNodes(t *testing.T, settings ...string) *Cluster {
 
 // strictLogger writes to the test's log, and fails the test if a node logs an error.
 func strictLogger(t testing.TB) *slog.Logger {
-	return slog.New(errorHook{logger(t).Handler(), func(r slog.Record) { t.Errorf("logged as an error: %s", r.Message) }})
-}
-
-// errorHook is a log handler that also passes each error to a function.
-type errorHook struct {
-	slog.Handler
-	onError func(slog.Record)
-}
-
-func (h errorHook) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level >= slog.LevelError {
-		h.onError(r)
-	}
-	return h.Handler.Handle(ctx, r)
-}
-
-func (h errorHook) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return errorHook{h.Handler.WithAttrs(attrs), h.onError}
-}
-
-// logLines collects log lines, and may be read while it is written.
-type logLines struct {
-	mu    sync.Mutex
-	lines []string
-}
-
-// logger returns a logger that collects only errors.
-func (e *logLines) logger() *slog.Logger {
-	return slog.New(slog.NewTextHandler(e, &slog.HandlerOptions{Level: slog.LevelError}))
-}
-
-func (e *logLines) Write(line []byte) (int, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.lines = append(e.lines, string(line))
-	return len(line), nil
-}
-
-func (e *logLines) String() string {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return strings.Join(e.lines, "")
-}
-
-// take returns the lines since the last call.
-func (e *logLines) take() []string {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	lines := e.lines
-	e.lines = nil
-	return lines
-}
-
-func createTopic(t *testing.T, b *Broker, partitions int32, name string, settings ...string) *kadm.Client {
-	t.Helper()
-	admin := kadm.NewClient(b.Client())
-	configs := make(map[string]*string)
-	for i := 0; i < len(settings); i += 2 {
-		configs[settings[i]] = &settings[i+1]
-	}
-	if _, err := admin.CreateTopic(Context(t), partitions, 1, configs, name); err != nil {
-		t.Fatal(err)
-	}
-	return admin
-}
-
-func makeTopic(t *testing.T, admin *kadm.Client, name string, partitions int32, factor int16) {
-	t.Helper()
-	if _, err := admin.CreateTopic(Context(t), partitions, factor, nil, name); err != nil {
-		t.Fatalf("create %s: %v", name, err)
-	}
+	return logtest.OnError(logger(t), func(r slog.Record) { t.Errorf("logged as an error: %s", r.Message) })
 }
 
 // consume reads n values.
@@ -263,17 +180,6 @@ func (r adminAddresses) Handle(ctx context.Context, record slog.Record) error {
 		return r.Handler.Handle(ctx, record)
 	}
 	return nil
-}
-
-// repeatUntil retries until done returns true.
-func repeatUntil(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	eventually(t, func() error {
-		if done() {
-			return nil
-		}
-		return errors.New("timed out waiting until " + what)
-	})
 }
 
 func alteration(name, value string) kadm.AlterConfig {

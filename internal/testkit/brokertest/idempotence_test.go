@@ -50,7 +50,7 @@ func (s sender) send(b *Broker, epoch model.ProducerEpoch, sequence model.Sequen
 func TestBatchSentAgainAfterARestartHasItsOldOffset(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	createTopic(t, b, 1, "t")
+	b.CreateTopic(t, "t", 1)
 	s := newSender(t, b)
 	for i := range model.Sequence(7) {
 		s.send(b, 0, 10*i, int64(10*i), nil)
@@ -101,7 +101,7 @@ func TestFranzGoProducesOnOverRestarts(t *testing.T) {
 	listener := "listeners=PLAINTEXT://127.0.0.1:" + FreePort(t)
 	b := Start(t, t.TempDir(), listener)
 	ctx := Context(t)
-	createTopic(t, b, 1, "t")
+	b.CreateTopic(t, "t", 1)
 	producer := b.Client(kgo.DefaultProduceTopic("t"), kgo.MaxBufferedRecords(50), kgo.ProducerLinger(0))
 	const records = 3000
 	var want []string

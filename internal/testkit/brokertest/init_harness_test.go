@@ -17,6 +17,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/security/certificate"
+	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/setup"
 )
 
@@ -84,11 +85,12 @@ func (c *initCluster) start(ids ...int) {
 
 func (c *initCluster) await(what string, holds func() bool) {
 	c.t.Helper()
-	for tick := time.Tick(50 * time.Millisecond); !holds(); <-tick {
-		if c.ctx.Err() != nil {
-			c.t.Fatalf("waited in vain until %s; node 1 says:\n%s", what, c.nodes[1].Log())
+	require.Eventually(c.t, func() error {
+		if holds() {
+			return nil
 		}
-	}
+		return fmt.Errorf("waited in vain until %s; node 1 says:\n%s", what, c.nodes[1].Log())
+	})
 }
 
 // identity loads the current certificate of a node or user.

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // deleteInternal tries to add a partition to an internal topic, and deletes it. It returns what brings the topic back. Both
@@ -58,7 +59,7 @@ func TestUndeleteBringsGroupsOffsetsBack(t *testing.T) {
 		t.Helper()
 		admin := kadm.NewClient(c.Client())
 		for _, g := range groups {
-			eventually(t, func() error {
+			require.Eventually(t, func() error {
 				return admin.CommitAllOffsets(Context(t), g, kadm.Offsets{"t": {0: {Topic: "t", At: at}}})
 			})
 		}
@@ -67,7 +68,7 @@ func TestUndeleteBringsGroupsOffsetsBack(t *testing.T) {
 		t.Helper()
 		admin := kadm.NewClient(c.Client())
 		for _, g := range groups {
-			eventually(t, func() error {
+			require.Eventually(t, func() error {
 				offsets, err := admin.FetchOffsets(kadm.RequireStable(Context(t)), g)
 				err = errors.Join(err, offsets.Error())
 				if err == nil && offsets["t"][0].At != at {

@@ -18,6 +18,8 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/testkit/logtest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // journalFiles returns the paths of the files of a directory's journal.
@@ -50,7 +52,7 @@ func recordsInSegments(t *testing.T, dir string) (count int) {
 func TestACleanStopLeavesCompleteSegmentsAndNoJournal(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	createTopic(t, b, 1, "t")
+	b.CreateTopic(t, "t", 1)
 	produceCopies(t, b.Client(kgo.DefaultProduceTopic("t")), 20, kgo.Record{Value: []byte("value")})
 	if len(journalFiles(t, b.Dir)) == 0 {
 		t.Fatal("the journal is not in use")
@@ -68,9 +70,9 @@ func TestTheJournalWaitsForItsMetadataVersion(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS("testdata/metadata-version-31")))
 	b := Start(t, dir)
-	admin := createTopic(t, b, 1, "t")
+	admin := b.CreateTopic(t, "t", 1)
 	stop := produceUntilStopped(t, b.Client(kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(0)))
-	repeatUntil(t, "there are records", func() bool {
+	require.Until(t, "there are records", func() bool {
 		ends, err := admin.ListEndOffsets(Context(t), "t")
 		return err == nil && ends["t"][0].Offset > 10
 	})
@@ -80,7 +82,7 @@ func TestTheJournalWaitsForItsMetadataVersion(t *testing.T) {
 	raised := b.Raw(t).Ask(&kmsg.UpdateFeaturesRequest{Version: 2, TimeoutMillis: 10_000,
 		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "metadata.version", MaxVersionLevel: 32, UpgradeType: 1}}})
 	must(t, kerr.ErrorForCode(raised.(*kmsg.UpdateFeaturesResponse).ErrorCode))
-	repeatUntil(t, "the journal is in use", func() bool { return len(journalFiles(t, dir)) > 0 })
+	require.Until(t, "the journal is in use", func() bool { return len(journalFiles(t, dir)) > 0 })
 	acknowledged := stop()
 	slices.Sort(acknowledged)
 	if got := consumeAll(t, b, "t", len(acknowledged)); !slices.Equal(got, acknowledged) {
@@ -92,15 +94,15 @@ func TestTheJournalWaitsForItsMetadataVersion(t *testing.T) {
 // stopped node's directory is made to look as after a power loss, with a damaged journal and without the records that were in it.
 func TestANodeWithADamagedJournalCatchesUp(t *testing.T) {
 	t.Parallel()
-	logged := new(logLines)
-	c := StartCluster(t, slog.New(errorHook{logger(t).Handler(), func(r slog.Record) { fmt.Fprint(logged, r.Message) }}), []int{1, 2, 3})
+	logged := new(logtest.Buffer)
+	c := StartCluster(t, logtest.OnError(logger(t), func(r slog.Record) { fmt.Fprint(logged, r.Message) }), []int{1, 2, 3})
 	client := c.Client()
 	createAssigned(t, client, kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
 	produce(t, c, "t", 30)
 	dir := c.Nodes[0].Dir
 	path := journalFiles(t, dir)[0]
 	asRunning := filepath.Join(t.TempDir(), "copy")
-	eventually(t, func() error { // a file may be replaced while it is copied
+	require.Eventually(t, func() error { // a file may be replaced while it is copied
 		return errors.Join(os.RemoveAll(asRunning), os.CopyFS(asRunning, os.DirFS(dir)))
 	})
 	c.Stop(1)
@@ -113,7 +115,7 @@ func TestANodeWithADamagedJournalCatchesUp(t *testing.T) {
 
 	c.Start(1)
 	// The metadata of the copy may be reported as outdated after that.
-	lines := slices.DeleteFunc(logged.take(), func(line string) bool {
+	lines := slices.DeleteFunc(logged.Take(), func(line string) bool {
 		return strings.HasPrefix(line, "This node's metadata is damaged or outdated")
 	})
 	if len(lines) != 1 || !strings.HasPrefix(lines[0], "The journal is damaged") {
@@ -124,7 +126,7 @@ func TestANodeWithADamagedJournalCatchesUp(t *testing.T) {
 		t.Errorf("set aside: %v, %v", aside, err)
 	}
 	admin := kadm.NewClient(client)
-	repeatUntil(t, "node 1 leads again", func() bool {
+	require.Until(t, "node 1 leads again", func() bool {
 		_, _ = admin.ElectLeaders(Context(t), kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {0: {}}}) // refused until it is in sync
 		topics, err := admin.ListTopics(Context(t), "t")
 		return err == nil && topics["t"].Partitions[0].Leader == 1

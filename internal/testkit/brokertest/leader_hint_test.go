@@ -14,7 +14,7 @@ func TestFetchNamesTheLeaderWithoutAReplica(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, logger(t), []int{1, 2, 3})
 	admin := kadm.NewClient(c.Client())
-	makeTopic(t, admin, "t", 1, 1)
+	CreateTopic(t, admin, "t", 1, 1)
 	topics, err := admin.ListTopics(Context(t), "t")
 	must(t, err)
 	leader := topics["t"].Partitions[0].Leader

@@ -32,7 +32,7 @@ func listOffset(c *Raw, version int16, timestamp int64) listed {
 func TestListOffsetsAtSpecialTimestamps(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "log.retention.ms=-1")
-	admin := createTopic(t, b, 1, "t")
+	admin := b.CreateTopic(t, "t", 1)
 	c := b.Raw(t)
 	none := listed{offset: -1, timestamp: -1}
 	f := func(version int16, timestamp int64, want listed) {

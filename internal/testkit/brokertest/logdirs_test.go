@@ -157,7 +157,7 @@ func TestAnswersToAlterReplicaLogDirs(t *testing.T) {
 	ctx := Context(t)
 	client := b.Client()
 	admin := kadm.NewClient(client)
-	makeTopic(t, admin, "t", 1, 1)
+	CreateTopic(t, admin, "t", 1, 1)
 	for _, c := range []struct {
 		topic     string
 		partition int32

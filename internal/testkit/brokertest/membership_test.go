@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // changingCluster is a cluster that nodes join and leave.
@@ -71,7 +72,7 @@ func (r *changingCluster) describeQuorum(ctx context.Context) kmsg.DescribeQuoru
 
 func (r *changingCluster) wantQuorum(ctx context.Context, want string) {
 	r.Helper()
-	eventually(r.T, func() error {
+	require.Eventually(r.T, func() error {
 		if got := fmt.Sprint(r.quorum(ctx)); got != want {
 			return fmt.Errorf("voters and learners are %s, want %s", got, want)
 		}
@@ -137,7 +138,7 @@ func TestANodeJoinsVotesAndLeaves(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "node4")
 	fourth := r.newcomer(4, dir)
 	r.wantQuorum(ctx, "[1 2 3] [4]")
-	eventually(r.T, func() error { // each node hears of it in its own time
+	require.Eventually(r.T, func() error { // each node hears of it in its own time
 		brokers, err := r.admin.ListBrokers(ctx)
 		if err == nil && len(brokers) != 4 {
 			err = fmt.Errorf("brokers %v", brokers)

@@ -26,7 +26,7 @@ func TestAMirrorSurvivesChangesOfLeaderOnBothSides(t *testing.T) {
 	require.NoError(t, err)
 	f := &followed{t: t, ctx: ctx}
 	inSync := func(c *Cluster) {
-		f.until("all replicas are in sync", func() bool {
+		require.Until(f.t, "all replicas are in sync", func() bool {
 			return !slices.ContainsFunc(c.Nodes[:], func(b *Broker) bool {
 				topic := b.Image().Topics.ByName("orders")
 				return topic == nil || len(topic.Partitions[0].ISR)+len(topic.Partitions[1].ISR)+len(topic.Partitions[2].ISR) < 3*partitions

@@ -68,7 +68,7 @@ func TestAnInterruptedPromotionCanBeRepeated(t *testing.T) {
 				defer close(done)
 				f.mirrors.Promote(ctx, "m", mirrorjob.Promote{Fence: true, IdleMs: 20})
 			}()
-			f.until("the step is reached", func() bool { return reached(source, first) })
+			require.Until(f.t, "the step is reached", func() bool { return reached(source, first) })
 			first.Stop()
 			cancel()
 			<-done
@@ -97,7 +97,7 @@ func TestANewControllerTakesAMirrorOver(t *testing.T) {
 		for _, g := range groups {
 			f.commit(f.from, g, 0, offset)
 		}
-		f.until("the offsets are copied", func() bool {
+		require.Until(f.t, "the offsets are copied", func() bool {
 			return !slices.ContainsFunc(groups, func(g string) bool { return f.committed(g, 0) != offset })
 		})
 	}
@@ -115,7 +115,7 @@ func TestANewControllerTakesAMirrorOver(t *testing.T) {
 }
 
 func activeControllerOf(t *testing.T, cl *kgo.Client) (leader int32) {
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		q, err := client.QuorumAt(Context(t), cl)
 		if err == nil {
 			if leader = q.LeaderID; leader < 0 {
@@ -137,7 +137,7 @@ func TestPauseOfALargePromotion(t *testing.T) {
 	producer := f.source.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	var records []*kgo.Record
 	for i := range 10 {
-		f.createTopic(fmt.Sprint("large", i), 100, nil)
+		CreateTopic(t, f.from, fmt.Sprint("large", i), 100, 1)
 		for p := range int32(100) {
 			records = append(records, &kgo.Record{Topic: fmt.Sprint("large", i), Partition: p})
 		}
@@ -145,7 +145,7 @@ func TestPauseOfALargePromotion(t *testing.T) {
 	require.NoError(t, producer.ProduceSync(f.ctx, records...).FirstErr())
 	f.commit(f.from, "g", 0, 0)
 	f.mirror(model.MirrorSpec{ReplicationFactor: 3, IntervalMs: 1000})
-	f.until("the offset is copied", func() bool { return f.committed("g", 0) == 0 })
+	require.Until(f.t, "the offset is copied", func() bool { return f.committed("g", 0) == 0 })
 	r, err := f.mirrors.Promote(f.ctx, "m", mirrorjob.Promote{Fence: true})
 	require.NoError(t, err)
 	t.Logf("writers have paused for %d ms", r.PauseMs)

@@ -22,7 +22,7 @@ func TestMirrorAlertsHaveSeries(t *testing.T) {
 	f.mirror(model.MirrorSpec{})
 	names := append(regexp.MustCompile(`chronik_mirror_\w+`).FindAllString(string(rules), -1), "chronik_mirror_checkpoint_age_seconds")
 	copied := regexp.MustCompile(`(?m)^chronik_mirror_bytes_total\{mirror="m",topic="orders"\} [1-9]`)
-	f.until("the node serves "+strings.Join(names, ", "), func() bool {
+	require.Until(f.t, "the node serves "+strings.Join(names, ", "), func() bool {
 		response, err := http.Get(strings.TrimSuffix(f.target.ConsoleURL(), "/") + "/metrics")
 		require.NoError(t, err)
 		defer response.Body.Close()

@@ -25,11 +25,11 @@ var seldom = model.MirrorSpec{IntervalMs: 3_600_000}
 func TestAPromotionCopiesTheLastRecordsAndCommits(t *testing.T) {
 	t.Parallel()
 	f := newFollowed(t)
-	f.createTopic("other", 1, nil)
+	CreateTopic(f.t, f.from, "other", 1, 1)
 	f.mirror(seldom)
 	require.NoError(t, f.write(f.source, "orders", 5))
 	f.commit(f.from, "g", 0, 4)
-	f.createTopic("late", 1, map[string]*string{"max.message.bytes": new("5000")})
+	CreateTopic(f.t, f.from, "late", 1, 1, "max.message.bytes=5000")
 
 	r, err := f.promote(mirrorjob.Promote{Topics: []string{"orders"}})
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestAPromotionGoesBackWhileATransactionIsOpen(t *testing.T) {
 	require.NoError(t, producer.BeginTransaction())
 	require.NoError(t, producer.ProduceSync(f.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
 
-	f.until("a promotion has got as far as the transaction", func() bool {
+	require.Until(f.t, "a promotion has got as far as the transaction", func() bool {
 		_, err := f.promote(mirrorjob.Promote{Fence: true, TimeoutMs: 500})
 		if err == nil {
 			t.Fatal("promoted with an open transaction")
@@ -75,7 +75,9 @@ func TestAPromotionGoesBackWhileATransactionIsOpen(t *testing.T) {
 		_, err := f.promote(mirrorjob.Promote{Fence: true})
 		done <- err
 	}()
-	f.until("the source is fenced", func() bool { return settingOfTopic(f.source, "orders", "max.message.bytes") != "" })
+	require.Until(f.t, "the source is fenced", func() bool {
+		return settingOfTopic(f.source, "orders", "max.message.bytes") != ""
+	})
 	require.NoError(t, producer.EndTransaction(f.ctx, kgo.TryCommit))
 	require.NoError(t, <-done)
 	mustBe(t, f.topic("orders").MirroredOf(0).End, 2)
@@ -89,7 +91,9 @@ func TestWritesAtTheSourceAfterAPromotionAreReported(t *testing.T) {
 	_, err := f.promote(mirrorjob.Promote{})
 	require.NoError(t, err)
 	require.NoError(t, f.write(f.source, "orders", 3))
-	f.until("the status has them", func() bool { return mirrorjob.Summarize(f.status().Topics...).WrittenAtSource == 3 })
+	require.Until(f.t, "the status has them", func() bool {
+		return mirrorjob.Summarize(f.status().Topics...).WrittenAtSource == 3
+	})
 }
 
 func TestAGroupMovesBeforeItsTopics(t *testing.T) {

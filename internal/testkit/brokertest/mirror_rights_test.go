@@ -65,19 +65,19 @@ func TestAMirrorRemovesOnlyTheACLsAndQuotasThatItHasCopied(t *testing.T) {
 	f.setQuota(f.from, "bob", 1000)
 	f.setQuota(f.to, "bob", 2000)
 	f.mirror(model.MirrorSpec{})
-	f.until("they are copied", func() bool {
+	require.Until(f.t, "they are copied", func() bool {
 		left := f.status().LeftOut
 		return f.target.Image().ACLs.Has(copied) && f.quotaOf("ann") == 1000 &&
 			hasLeftOut(left, lockout.String()) && hasLeftOut(left, "user=bob: producer_byte_rate")
 	})
 	f.setQuota(f.from, "ann", 3000)
-	f.until("the quota is changed", func() bool { return f.quotaOf("ann") == 3000 })
+	require.Until(f.t, "the quota is changed", func() bool { return f.quotaOf("ann") == 3000 })
 
 	_, err := f.from.DeleteACLs(f.ctx, kadm.NewACLs().Groups().Allow().AllowHosts().Operations().ResourcePatternType(kadm.ACLPatternAny))
 	require.NoError(t, err)
 	f.setQuota(f.from, "bob", 0)
 	f.setQuota(f.from, "ann", 0)
-	f.until("the copies and their notes are removed", func() bool {
+	require.Until(f.t, "the copies and their notes are removed", func() bool {
 		image := f.target.Image()
 		return !image.ACLs.Has(copied) && f.quotaOf("ann") == 0 && len(image.Mirrors.ByName("m").Notes) == 0
 	})
@@ -89,7 +89,7 @@ func TestAMirrorRemovesOnlyTheACLsAndQuotasThatItHasCopied(t *testing.T) {
 func TestAFenceLocksNoReaderOutAndIsNotCopied(t *testing.T) {
 	t.Parallel()
 	f := newAuthorizedFollowed(t)
-	f.createTopic("open", 1, nil)
+	CreateTopic(f.t, f.from, "open", 1, 1)
 	f.createACLs(f.source, allowed("ANONYMOUS", acl.All, acl.Topic, "orders"))
 	f.mirror(model.MirrorSpec{})
 	require.NoError(t, f.write(f.source, "open", 1))
@@ -102,10 +102,10 @@ func TestAFenceLocksNoReaderOutAndIsNotCopied(t *testing.T) {
 		_, err := f.promote(mirrorjob.Promote{Fence: true})
 		done <- err
 	}()
-	f.until("the source is fenced", func() bool { return settingOfTopic(f.source, "open", fence.Setting) != "" })
+	require.Until(f.t, "the source is fenced", func() bool { return settingOfTopic(f.source, "open", fence.Setting) != "" })
 	later := allowed("ann", acl.Read, acl.Group, "g")
 	f.createACLs(f.source, later)
-	f.until("the mirror has seen the fence", func() bool { return f.target.Image().ACLs.Has(later) })
+	require.Until(f.t, "the mirror has seen the fence", func() bool { return f.target.Image().ACLs.Has(later) })
 	require.NoError(t, producer.EndTransaction(f.ctx, kgo.TryAbort))
 	require.NoError(t, <-done)
 

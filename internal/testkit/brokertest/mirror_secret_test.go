@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 )
 
 // The secret is in the source's password, in a wrong one, and in mirror.secret.key.
@@ -28,7 +29,7 @@ func TestAMirrorsSecretIsInNoFileLogEventOrAnswer(t *testing.T) {
 	ctx, writer := Context(t), source.Client(kgo.SASL(saslPlain("bob")))
 	_, err := kadm.NewClient(writer).CreateTopic(ctx, 1, 1, nil, "orders")
 	must(t, err)
-	var log logLines
+	var log logtest.Buffer
 	dir, told := t.TempDir(), ""
 	startTarget := func() (*Broker, mirrors.Client) {
 		b := start(t, dir, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})),

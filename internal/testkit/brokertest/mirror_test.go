@@ -35,14 +35,8 @@ func newFollowed(t *testing.T, settings ...string) *followed {
 
 func followedOf(t *testing.T, source, target *Broker) *followed {
 	f := &followed{t: t, ctx: Context(t), source: source, target: target, from: kadm.NewClient(source.Client()), to: kadm.NewClient(target.Client())}
-	f.createTopic("orders", 2, map[string]*string{"retention.ms": new("86400000")})
+	CreateTopic(f.t, f.from, "orders", 2, 1, "retention.ms=86400000")
 	return f
-}
-
-func (f *followed) createTopic(name string, partitions int32, settings map[string]*string) {
-	f.t.Helper()
-	_, err := f.from.CreateTopic(f.ctx, partitions, 1, settings, name)
-	require.NoError(f.t, err)
 }
 
 func (f *followed) mirror(spec model.MirrorSpec) { f.mirrors = f.target.Mirror("m", f.source, spec) }
@@ -72,17 +66,6 @@ func (f *followed) committed(group string, partition int32) int64 {
 	return -1
 }
 
-func (f *followed) until(what string, done func() bool) {
-	f.t.Helper()
-	for !done() {
-		select {
-		case <-f.ctx.Done():
-			f.t.Fatalf("waited in vain until %s", what)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-}
-
 func (f *followed) status() *mirrorjob.MirrorStatus {
 	f.t.Helper()
 	status, err := f.mirrors.Status(f.ctx, "m")
@@ -103,8 +86,8 @@ func hasLeftOut(all []mirrorjob.LeftOut, name string) bool {
 func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
 	t.Parallel()
 	f := followedOf(t, Start(t, t.TempDir(), "log.cleanup.policy=compact"), Start(t, t.TempDir()))
-	f.createTopic("taken", 1, nil)
-	f.createTopic("private", 1, nil)
+	CreateTopic(f.t, f.from, "taken", 1, 1)
+	CreateTopic(f.t, f.from, "private", 1, 1)
 	_, err := f.to.CreateTopic(f.ctx, 1, 1, nil, "taken")
 	require.NoError(t, err)
 	f.mirror(model.MirrorSpec{ExcludedTopics: []string{"priv.*"}, Settings: map[string]string{"segment.ms": "3600000"}})
@@ -117,14 +100,14 @@ func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
 		t.Errorf("an excluded or a local topic is mirrored, or is not listed: %+v", f.status())
 	}
 
-	f.createTopic("later", 1, nil)
+	CreateTopic(f.t, f.from, "later", 1, 1)
 	_, err = f.from.UpdatePartitions(f.ctx, 3, "orders")
 	require.NoError(t, err)
 	_, err = f.from.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{
 		{Op: kadm.DeleteConfig, Name: "retention.ms"}, {Name: "min.insync.replicas", Value: new("2")},
 	}, "orders")
 	require.NoError(t, err)
-	f.until("the changes are copied", func() bool {
+	require.Until(f.t, "the changes are copied", func() bool {
 		return f.topic("later") != nil && len(f.topic("orders").Partitions) == 3 && settingOfTopic(f.target, "orders", "retention.ms") == "" &&
 			hasLeftOut(f.status().LeftOut, "orders: min.insync.replicas")
 	})
@@ -132,10 +115,10 @@ func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
 	id := f.topic("later").ID
 	_, err = f.from.DeleteTopic(f.ctx, "later")
 	require.NoError(t, err)
-	f.until("the deleted topic is halted", func() bool { return f.topic("later").MirroredOf(0).Halt != "" })
-	f.createTopic("later", 2, nil)
-	f.createTopic("last", 1, nil)
-	f.until("a later topic is copied", func() bool { return f.topic("last") != nil })
+	require.Until(f.t, "the deleted topic is halted", func() bool { return f.topic("later").MirroredOf(0).Halt != "" })
+	CreateTopic(f.t, f.from, "later", 2, 1)
+	CreateTopic(f.t, f.from, "last", 1, 1)
+	require.Until(f.t, "a later topic is copied", func() bool { return f.topic("last") != nil })
 	if kept := f.topic("later"); kept.ID != id || len(kept.Partitions) != 1 || kept.MirroredOf(0).Halt == "" {
 		t.Errorf("the copy of a topic that was created anew has changed: %+v", kept)
 	}
@@ -149,7 +132,7 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 	f.commit(f.from, "g", 1, 0)
 	f.commit(f.from, "ahead", 0, 99)
 	f.mirror(model.MirrorSpec{})
-	f.until("the offsets are copied", func() bool {
+	require.Until(f.t, "the offsets are copied", func() bool {
 		return f.committed("g", 0) == 3 && f.committed("g", 1) == 0 && f.committed("ahead", 0) == 5
 	})
 	offsets, err := f.to.FetchOffsets(f.ctx, "g")
@@ -158,7 +141,9 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 
 	// The commit is seen although the node has restarted before it could look.
 	require.NoError(t, f.mirrors.Pause(f.ctx, "m"))
-	f.until("the clock has moved", func() bool { return model.TimestampOf(time.Now()) > f.target.Image().Mirrors.ByName("m").Created })
+	require.Until(f.t, "the clock has moved", func() bool {
+		return model.TimestampOf(time.Now()) > f.target.Image().Mirrors.ByName("m").Created
+	})
 	f.commit(f.to, "g", 0, 4)
 	f.commit(f.from, "g", 0, 1)
 	f.commit(f.from, "ahead", 0, 2)
@@ -166,7 +151,7 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 	f.target = Start(t, f.target.Dir)
 	f.to, f.mirrors = kadm.NewClient(f.target.Client()), Mirrors(t, f.target.Addr)
 	require.NoError(t, f.mirrors.Resume(f.ctx, "m", mirrorjob.Resume{}))
-	f.until("the move is recorded", func() bool {
+	require.Until(f.t, "the move is recorded", func() bool {
 		return slices.Equal(f.status().MovedGroups, []string{"g"}) && f.committed("ahead", 0) == 2
 	})
 	mustBe(t, f.committed("g", 0), 4)
@@ -174,7 +159,7 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 	_, err = f.to.DeleteGroup(f.ctx, "g")
 	require.NoError(t, err)
 	f.commit(f.from, "ahead", 0, 3)
-	f.until("another round has passed", func() bool { return f.committed("ahead", 0) == 3 })
+	require.Until(f.t, "another round has passed", func() bool { return f.committed("ahead", 0) == 3 })
 	mustBe(t, f.committed("g", 0), -1)
 }
 
@@ -186,7 +171,7 @@ func TestAMirrorLeavesAnActiveGroupAlone(t *testing.T) {
 	member := f.target.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 	require.NoError(t, member.PollRecords(f.ctx, 1).Err())
 	f.commit(f.from, "g", 0, 3)
-	f.until("the group is listed", func() bool { return hasLeftOut(f.status().LeftOutGroups, "g") })
+	require.Until(f.t, "the group is listed", func() bool { return hasLeftOut(f.status().LeftOutGroups, "g") })
 	mustBe(t, f.committed("g", 0), -1)
 }
 
@@ -197,14 +182,14 @@ func TestAMirrorCopiesTheStartsOfShareGroups(t *testing.T) {
 	f.mirror(model.MirrorSpec{})
 	source, target := f.source.Client(), f.target.Client()
 	for _, start := range []int64{0, 3} {
-		f.until("the source has the start", func() bool {
+		require.Until(f.t, "the source has the start", func() bool {
 			r := kmsg.AlterShareGroupOffsetsRequest{GroupID: "s", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
 				{Topic: "orders", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: start}}},
 			}}
 			resp, err := r.RequestWith(f.ctx, source)
 			return err == nil && resp.ErrorCode == 0
 		})
-		f.until("the start is copied", func() bool {
+		require.Until(f.t, "the start is copied", func() bool {
 			r := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "s"}}}
 			resp, err := r.RequestWith(f.ctx, target)
 			return err == nil && len(resp.Groups[0].Topics) == 1 && resp.Groups[0].Topics[0].Partitions[0].StartOffset == start
@@ -215,13 +200,13 @@ func TestAMirrorCopiesTheStartsOfShareGroups(t *testing.T) {
 func TestAPromotedTopicThatIsDeletedStaysDeleted(t *testing.T) {
 	t.Parallel()
 	f := newFollowed(t)
-	f.createTopic("other", 1, nil)
+	CreateTopic(f.t, f.from, "other", 1, 1)
 	f.mirror(model.MirrorSpec{})
 	_, err := f.promote(mirrorjob.Promote{Topics: []string{"orders"}})
 	require.NoError(t, err)
 	_, err = f.to.DeleteTopic(f.ctx, "orders")
 	require.NoError(t, err)
-	f.until("the topic is listed", func() bool {
+	require.Until(f.t, "the topic is listed", func() bool {
 		return slices.ContainsFunc(f.status().LeftOut, func(l mirrorjob.LeftOut) bool { return strings.Contains(l.Reason, "promoted") })
 	})
 
@@ -229,7 +214,7 @@ func TestAPromotedTopicThatIsDeletedStaysDeleted(t *testing.T) {
 	require.NoError(t, err)
 	_, err = f.to.DeleteTopic(f.ctx, "other")
 	require.NoError(t, err)
-	f.createTopic("later", 1, nil)
+	CreateTopic(f.t, f.from, "later", 1, 1)
 	_, err = f.promote(mirrorjob.Promote{})
 	require.NoError(t, err)
 	mustBe(t, len(f.status().Topics), 0)

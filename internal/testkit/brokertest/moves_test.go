@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 const movedTopic, movedPartitions = "moved", 6
@@ -36,7 +38,7 @@ func startMover(t *testing.T, replicas int16) mover {
 	t.Helper()
 	c := startThreeNodes(t)
 	m := mover{t, c, kadm.NewClient(c.Client())}
-	makeTopic(t, m.admin, movedTopic, movedPartitions, replicas)
+	CreateTopic(t, m.admin, movedTopic, movedPartitions, replicas)
 	return m
 }
 
@@ -62,7 +64,7 @@ func (m *mover) reassign(to replicasOf) {
 func (m *mover) await(to replicasOf) {
 	m.Helper()
 	ctx := Context(m)
-	eventually(m.T, func() error {
+	require.Eventually(m.T, func() error {
 		moving, err := m.moving(ctx)
 		if err != nil || moving > 0 {
 			return errors.Join(err, fmt.Errorf("%d partitions are moving", moving))
@@ -102,7 +104,7 @@ func everyPartition() kadm.TopicsSet {
 func (m *mover) awaitDirectory(node *Broker, partition int32, want bool) {
 	m.Helper()
 	dir := filepath.Join(node.Dir, movedTopic+"-"+strconv.Itoa(int(partition)))
-	eventually(m.T, func() error {
+	require.Eventually(m.T, func() error {
 		if _, err := os.Stat(dir); (err == nil) != want {
 			return fmt.Errorf("%s: is to be there: %t", dir, want)
 		}
@@ -178,7 +180,7 @@ func TestPartitionsMoveAwayFromANodeThatIsDown(t *testing.T) {
 	produce(t, c, movedTopic, 100)
 	c.Stop(2)
 	m.reassign(sameReplicas(3, 1))
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		moving, err := m.moving(Context(t))
 		if err == nil && moving > 0 {
 			err = fmt.Errorf("%d partitions are moving", moving)
@@ -201,7 +203,7 @@ func TestReassignmentsThatAreRefused(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
 	admin := kadm.NewClient(c.Client())
-	makeTopic(t, admin, movedTopic, 1, 2)
+	CreateTopic(t, admin, movedTopic, 1, 2)
 	one := func(fixed bool, topic string, partition int32, replicas []int32) error {
 		r := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 		r.Version, r.AllowReplicationFactorChange = 1, !fixed
@@ -248,7 +250,7 @@ func TestPreferredLeadersAreElected(t *testing.T) {
 	// In another order nobody has to move, and nobody does.
 	m.reassign(func(p int32) []int32 { return []int32{p%3 + 1, (p+1)%3 + 1, (p+2)%3 + 1} })
 	m.reassign(func(p int32) []int32 { return []int32{(p+1)%3 + 1, (p+2)%3 + 1, p%3 + 1} })
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		if leaders(false) == 0 {
 			return errors.New("all first replicas lead")
 		}
@@ -268,7 +270,7 @@ func TestPreferredLeadersAreElected(t *testing.T) {
 	if count != before {
 		t.Errorf("%d were elected, and %d were not led by their first replicas", count, before)
 	}
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		if led := leaders(true); led != movedPartitions {
 			return fmt.Errorf("%d of %d are led by their first replicas", led, movedPartitions)
 		}

@@ -1,13 +1,13 @@
 package brokertest
 
 import (
-	"context"
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // outageLinesMax is how many lines a node may log while another goes and comes back: a few for
@@ -18,15 +18,14 @@ const outageLinesMax = 60
 func (p *Process) since(lines int) []string { return strings.Split(p.Log(), "\n")[lines:] }
 
 // awaitSince waits until one of those has text in it.
-func (p *Process) awaitSince(ctx context.Context, lines int, text string) {
+func (p *Process) awaitSince(lines int, text string) {
 	p.t.Helper()
-	for !slices.ContainsFunc(p.since(lines), func(line string) bool { return strings.Contains(line, text) }) {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-			p.t.Fatalf("%q is not in\n%s", text, strings.Join(p.since(lines), "\n"))
+	require.Eventually(p.t, func() error {
+		if log := strings.Join(p.since(lines), "\n"); !strings.Contains(log, text) {
+			return fmt.Errorf("%q is not in\n%s", text, log)
 		}
-	}
+		return nil
+	})
 }
 
 // Goal: when a node with a hundred replicas goes down, each other node logs one warning, and one line when it is back.
@@ -34,7 +33,7 @@ func TestANodeOutageLogsOneWarning(t *testing.T) {
 	t.Parallel()
 	c := NewProcesses(t)
 	c.Start(1, 2, 3)
-	makeTopic(t, kadm.NewClient(c.Client()), "many", 100, 3)
+	CreateTopic(t, kadm.NewClient(c.Client()), "many", 100, 3)
 	f := func(reason string, goes func(*Process) error) {
 		t.Helper()
 		var lines [2]int
@@ -43,11 +42,11 @@ func TestANodeOutageLogsOneWarning(t *testing.T) {
 		}
 		must(t, goes(c.Nodes[2]))
 		for i, p := range c.Nodes[:2] {
-			p.awaitSince(Context(t), lines[i], `Node is down node=3 reason=`+reason+` partitions=100 unavailable=0`)
+			p.awaitSince(lines[i], `Node is down node=3 reason=`+reason+` partitions=100 unavailable=0`)
 		}
 		c.Start(3)
 		for i, p := range c.Nodes[:2] {
-			p.awaitSince(Context(t), lines[i], "Node is back node=3")
+			p.awaitSince(lines[i], "Node is back node=3")
 			read := p.since(lines[i])
 			warnings := 0
 			for _, line := range read {

@@ -104,15 +104,16 @@ func describedSetting(
 func TestSettingsThatAreOffAreTaken(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	off := []string{"remote.storage.enable", "false", "remote.log.copy.disable", "false", "remote.log.delete.on.disable", "false",
-		"local.retention.ms", "-2", "local.retention.bytes", "-2", "remote.copy.lag.ms", "0", "remote.copy.lag.bytes", "-1",
-		"errors.deadletterqueue.group.enable", "false", "max.decompressed.message.bytes", "2147483639"}
-	admin := createTopic(t, b, 1, "t", off...)
-	createTopic(t, b, 1, "plain")
+	off := []string{"remote.storage.enable=false", "remote.log.copy.disable=false", "remote.log.delete.on.disable=false",
+		"local.retention.ms=-2", "local.retention.bytes=-2", "remote.copy.lag.ms=0", "remote.copy.lag.bytes=-1",
+		"errors.deadletterqueue.group.enable=false", "max.decompressed.message.bytes=2147483639"}
+	admin := b.CreateTopic(t, "t", 1, off...)
+	b.CreateTopic(t, "plain", 1)
 	ctx := Context(t)
 	var changes []kadm.AlterConfig
-	for i := 0; i < len(off); i += 2 {
-		changes = append(changes, kadm.AlterConfig{Name: off[i], Value: &off[i+1]})
+	for _, setting := range off {
+		name, value, _ := strings.Cut(setting, "=")
+		changes = append(changes, kadm.AlterConfig{Name: name, Value: &value})
 	}
 	for how, alter := range map[string]func() (kadm.AlterConfigsResponses, error){
 		"IncrementalAlterConfigs": func() (kadm.AlterConfigsResponses, error) { return admin.AlterTopicConfigs(ctx, changes, "plain") },
@@ -126,10 +127,11 @@ func TestSettingsThatAreOffAreTaken(t *testing.T) {
 		}
 	}
 	for _, topic := range []string{"t", "plain"} {
-		for i := 0; i < len(off); i += 2 {
-			if c := describedSetting(t, b, kmsg.ConfigResourceTypeTopic, topic, off[i]); *c.Value != off[i+1] ||
+		for _, setting := range off {
+			name, value, _ := strings.Cut(setting, "=")
+			if c := describedSetting(t, b, kmsg.ConfigResourceTypeTopic, topic, name); *c.Value != value ||
 				c.Source != kmsg.ConfigSourceDynamicTopicConfig {
-				t.Errorf("%s: %s is %s from %v", topic, off[i], *c.Value, c.Source)
+				t.Errorf("%s: %s is %s from %v", topic, name, *c.Value, c.Source)
 			}
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func TestFranzGoProducesByEveryMechanism(t *testing.T) {
 	t.Parallel()
 	b, ctx := startSASLBroker(t), Context(t)
-	makeTopic(t, b.admin, "t", 1, 1)
+	CreateTopic(t, b.admin, "t", 1, 1)
 	var want []string
 	f := func(mechanisms []string, refusal string) {
 		t.Helper()

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // saslExchange authenticates a connection, and returns the lifetime of its session.
@@ -67,9 +69,7 @@ func (b *saslBroker) session(t *testing.T, m sasl.Mechanism) *Raw {
 
 // saslAwaitEnd asks until the broker has closed the connection.
 func saslAwaitEnd(c *Raw) {
-	for tick := time.Tick(20 * time.Millisecond); saslServed(c); {
-		<-tick
-	}
+	require.Until(c.t, "the end of the session", func() bool { return !saslServed(c) })
 	c.Closed()
 }
 

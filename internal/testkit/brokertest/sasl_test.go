@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/chronik/chronik/internal/security/sasl/oauth/oauthtest"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 )
 
 // saslSecret is in every password and key of these tests, the wrong ones too.
@@ -65,7 +66,7 @@ func startSASLBroker(t *testing.T, settings ...string) *saslBroker {
 	t.Cleanup(provider.Close)
 	// A JWT begins with eyJ, and SCRAM's proof follows c=biws.
 	b := &saslBroker{provider: provider, secrets: []string{saslSecret, "eyJhbGci", "c=biws"}}
-	var log logLines
+	var log logtest.Buffer
 	t.Cleanup(func() {
 		for _, secret := range b.secrets {
 			if strings.Contains(log.String(), secret) {

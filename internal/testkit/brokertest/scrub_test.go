@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // No consumer reads until both replicas are whole again, so only the background check can have found the damage.
@@ -19,7 +20,7 @@ func TestTheBackgroundCheckRepairsAFollowerAndALeader(t *testing.T) {
 	produce(t, c, "t", 30)
 	for i, node := range []*Broker{c.Nodes[1], c.Nodes[0]} {
 		flipFirstBatch(t, node)
-		repeatUntil(t, "the replica is set aside, and in sync again", func() bool {
+		require.Until(t, "the replica is set aside, and in sync again", func() bool {
 			aside, _ := filepath.Glob(filepath.Join(node.Dir, "t-0.*-damaged"))
 			p := node.Image().Topics.ByName("t").Partitions[0]
 			return len(aside) == 1 && int(p.LeaderEpoch) > i && len(p.ISR) == clusterSize && len(p.Lost) == 0
@@ -36,7 +37,7 @@ func TestOneWholeReplicaRepairsTwoDamagedOnes(t *testing.T) {
 	produce(t, c, "t", 30)
 	flipFirstBatch(t, c.Nodes[0])
 	flipFirstBatch(t, c.Nodes[1])
-	repeatUntil(t, "both are set aside, and in sync again", func() bool {
+	require.Until(t, "both are set aside, and in sync again", func() bool {
 		first, _ := filepath.Glob(filepath.Join(c.Nodes[0].Dir, "t-0.*-damaged"))
 		second, _ := filepath.Glob(filepath.Join(c.Nodes[1].Dir, "t-0.*-damaged"))
 		return len(first) > 0 && len(second) > 0 && !slices.ContainsFunc(c.Nodes[:], func(node *Broker) bool {
@@ -49,7 +50,7 @@ func TestOneWholeReplicaRepairsTwoDamagedOnes(t *testing.T) {
 
 func flipFirstBatch(t *testing.T, node *Broker) {
 	t.Helper()
-	repeatUntil(t, "the replica has the records", func() bool { return recordsInSegments(t, node.Dir) == 30 })
+	require.Until(t, "the replica has the records", func() bool { return recordsInSegments(t, node.Dir) == 30 })
 	f, err := os.OpenFile(filepath.Join(node.Dir, "t-0", "00000000000000000000.log"), os.O_RDWR, 0)
 	must(t, err)
 	var one [1]byte

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // alterTopic changes one setting of topic t; an empty value deletes it.
@@ -47,7 +48,7 @@ func TestTheIDOfANodeIsDescribedUnderBothNames(t *testing.T) {
 func TestSilentProducersAreForgottenAtTheirOwnInterval(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "producer.id.expiration.check.interval.ms=10")
-	admin := createTopic(t, b, 1, "t")
+	admin := b.CreateTopic(t, "t", 1)
 	produceCopies(t, b.Client(), 1, kgo.Record{Topic: "t"})
 	knows := func(want int) error {
 		described, err := admin.DescribeProducers(Context(t), kadm.TopicsSet{"t": {0: {}}})
@@ -58,13 +59,13 @@ func TestSilentProducersAreForgottenAtTheirOwnInterval(t *testing.T) {
 	}
 	must(t, knows(1))
 	alterBrokers(t, admin, "producer.id.expiration.ms", "1")
-	eventually(t, func() error { return knows(0) })
+	require.Eventually(t, func() error { return knows(0) })
 }
 
 func TestMaxMessageBytesTakesEffectAtOnce(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	admin := createTopic(t, b, 1, "t")
+	admin := b.CreateTopic(t, "t", 1)
 	c := b.Raw(t)
 	batch := goodBatch(record.CodecNone, bytes.Repeat([]byte("v"), 10_000))
 	expect := func(when string, want *kerr.Error) {
@@ -100,7 +101,7 @@ func TestMaxMessageBytesTakesEffectAtOnce(t *testing.T) {
 func TestMinInsyncReplicasOfATopicWithOneReplica(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	admin := createTopic(t, b, 1, "t")
+	admin := b.CreateTopic(t, "t", 1)
 	alterTopic(t, admin, "min.insync.replicas", "2")
 	if got := produceTo(b.Raw(t), "t", goodBatch(record.CodecNone, []byte("v"))).ErrorCode; got != 0 {
 		t.Errorf("acks=-1: %v", kerr.ErrorForCode(got))
@@ -110,7 +111,7 @@ func TestMinInsyncReplicasOfATopicWithOneReplica(t *testing.T) {
 func TestTimestampTypeTakesEffectAtOnce(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	admin := createTopic(t, b, 1, "t")
+	admin := b.CreateTopic(t, "t", 1)
 	c, batch := b.Raw(t), goodBatch(record.CodecNone, []byte("v"))
 	if got := produceTo(c, "t", bytes.Clone(batch)).LogAppendTime; got != -1 {
 		t.Errorf("the producer's time, answered as the broker's: %d", got)
@@ -131,7 +132,7 @@ func TestRetentionTakesEffectOnceItIsChanged(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "log.retention.check.interval.ms=1", "log.retention.ms=-1")
 	ctx := Context(t)
-	admin := createTopic(t, b, 1, "t")
+	admin := b.CreateTopic(t, "t", 1)
 	produced := int64(0)
 	produce := func() {
 		t.Helper()

@@ -15,7 +15,7 @@ import (
 // Three consumers accept most records, release some once, one always, and reject one.
 func (c shareCase) servesFranzGo() {
 	const records, hopeless, rejected, limit = 600, 7, 8, 3
-	createTopic(c.T, c.b, 1, "dlq.consumers", "errors.deadletterqueue.group.enable", "true")
+	c.b.CreateTopic(c.T, "dlq.consumers", 1, "errors.deadletterqueue.group.enable=true")
 	configureShareGroup(c.T, c.client, c.name, "share.auto.offset.reset=earliest", "share.delivery.count.limit=3",
 		"share.assignment.interval.ms=0",
 		"errors.deadletterqueue.topic.name=dlq.consumers", "errors.deadletterqueue.copy.record.enable=true")

@@ -34,7 +34,7 @@ func TestShareGroupsOnOneNode(t *testing.T) {
 	client := b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
 	f := func(name string, test func(shareCase)) {
 		t.Run(name, func(t *testing.T) {
-			createTopic(t, b, 2, name)
+			b.CreateTopic(t, name, 2)
 			test(shareCase{t, b, client, name})
 		})
 	}

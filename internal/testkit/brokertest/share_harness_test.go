@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // configureShareGroup gives a group settings, each name=value.
@@ -42,7 +44,7 @@ func shareTopic(t *testing.T, client *kgo.Client, group, topic string, settings 
 	configureShareGroup(t, client, group, settings...)
 	s := sharedTopic{t: t, group: group}
 	r := kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: "joiner", SubscribedTopicNames: []string{topic}}
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		resp, err := r.RequestWith(Context(t), client)
 		if err != nil || resp.Assignment == nil || len(resp.Assignment.TopicPartitions) == 0 {
 			return fmt.Errorf("no assignment: %+v, %v", resp, err)
@@ -127,7 +129,7 @@ func (s *shareSession) gets(want string) *kmsg.ShareFetchResponse {
 // getsInTheEnd retries a fetch until its summary is want, for a node that may not know the leader yet.
 func (s *shareSession) getsInTheEnd(t *testing.T, want string) (resp *kmsg.ShareFetchResponse) {
 	t.Helper()
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		var got string
 		s.send()
 		switch resp, got = s.answer(); {

@@ -16,6 +16,8 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/testkit/logtest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // askCoordinator retries a request until the response has no error of a coordinator that is moving or loading.
@@ -148,7 +150,7 @@ func TestAShareGroupGetsAllOfAnAddedPartition(t *testing.T) {
 			t.Fatal(added, err)
 		}
 		for _, node := range c.Nodes {
-			eventually(t, func() error {
+			require.Eventually(t, func() error {
 				if n := len(c.describe(t, node, "jobs")); n <= int(partition) {
 					return fmt.Errorf("the topic has %d partitions", n)
 				}
@@ -261,9 +263,9 @@ func TestShareOffsetsOfATopicNeedItsRight(t *testing.T) {
 
 func TestShareOffsetChangesAreLogged(t *testing.T) {
 	t.Parallel()
-	var log logLines
+	var log logtest.Buffer
 	b := start(t, t.TempDir(), slog.New(slog.NewTextHandler(&log, nil)), "offsets.topic.num.partitions=1")
-	createTopic(t, b, 1, "jobs")
+	b.CreateTopic(t, "jobs", 1)
 	client := b.Client()
 	wantCodes(t, client, startsAt("jobs", 4))
 	wantCodes(t, client, startsAt("jobs", 2, 9), kerr.UnknownTopicOrPartition)

@@ -24,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // These tests run in real time: a goroutine that waits for a lock behind a hung disk would stop virtual time.
@@ -98,7 +99,7 @@ func (n *sickNode) heal() {
 // awaitReadyz waits until /readyz has a status, and mentions the disk in a certain way; "" is not at all.
 func (n *sickNode) awaitReadyz(t *testing.T, status int, fault string) {
 	t.Helper()
-	repeatUntil(t, fmt.Sprintf("/readyz says %d and %q", status, fault), func() bool {
+	require.Until(t, fmt.Sprintf("/readyz says %d and %q", status, fault), func() bool {
 		resp, err := http.Get("http://" + n.admin + "/readyz")
 		must(t, err)
 		defer resp.Body.Close()
@@ -270,7 +271,7 @@ func testSickDisk(t *testing.T, controller bool, fault diskFault) {
 	if fault.below == "data" { // which is written only when the metadata changes
 		go kadm.NewClient(c.client).CreateTopic(t.Context(), 1, 1, nil, "unnoticed")
 	}
-	repeatUntil(t, "others lead", func() bool {
+	require.Until(t, "others lead", func() bool {
 		c.write()
 		return ledByOthers(other.partitions("t"), id) && c.controller() != id
 	})
@@ -280,7 +281,7 @@ func testSickDisk(t *testing.T, controller bool, fault diskFault) {
 	} else {
 		sick.awaitReadyz(t, http.StatusServiceUnavailable, " is slow. The node leads no partition")
 		createAssigned(t, c.client, kmsg.CreateTopicsRequestTopic{Topic: "new"}, []int32{int32(id), int32(id%clusterSize + 1)})
-		repeatUntil(t, "another node leads the new topic", func() bool { return ledByOthers(other.partitions("new"), id) })
+		require.Until(t, "another node leads the new topic", func() bool { return ledByOthers(other.partitions("new"), id) })
 		if p := other.partitions("new")[0]; p.LeaderEpoch != 0 {
 			t.Errorf("the slow node has led a new topic: %+v", p)
 		}
@@ -288,12 +289,12 @@ func testSickDisk(t *testing.T, controller bool, fault diskFault) {
 			t.Errorf("the slow node has not kept the partition that only it has: %+v", p)
 		}
 	}
-	repeatUntil(t, "the nodes' reports tell of the fault", func() bool { return c.reported(id, fault.delay == hang) })
-	repeatUntil(t, "the fault is logged", func() bool { return strings.Contains(sick.logged(), `msg="Slow disk"`) })
+	require.Until(t, "the nodes' reports tell of the fault", func() bool { return c.reported(id, fault.delay == hang) })
+	require.Until(t, "the fault is logged", func() bool { return strings.Contains(sick.logged(), `msg="Slow disk"`) })
 	c.write()
 
 	sick.heal()
-	repeatUntil(t, "the node leads again", func() bool {
+	require.Until(t, "the node leads again", func() bool {
 		return other.partitions("t")[id-1].Leader == id && other.partitions("alone")[0].Leader == id
 	})
 	sick.awaitReadyz(t, http.StatusOK, "")
@@ -316,7 +317,7 @@ func TestEquallySlowDisksKeepTheirLeaders(t *testing.T) {
 				n.inflict(diskFault{delay: slowSync})
 			}
 			for _, n := range c.nodes {
-				repeatUntil(t, "the fault is logged", func() bool { c.write(); return strings.Contains(n.logged(), `msg="Slow disk"`) })
+				require.Until(t, "the fault is logged", func() bool { c.write(); return strings.Contains(n.logged(), `msg="Slow disk"`) })
 				n.awaitReadyz(t, http.StatusOK, " is slow. The node keeps its leaders")
 			}
 			for _, n := range c.nodes {

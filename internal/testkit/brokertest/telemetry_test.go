@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // subscribe replaces the settings of a subscription, given as name=value. Without any, it is deleted.
@@ -45,7 +46,7 @@ func TestPushedMetricsAreShownWhileThereIsASubscription(t *testing.T) {
 	}))
 	must(t, client.ProduceSync(Context(t), &kgo.Record{Topic: "t"}).FirstErr())
 	shown := regexp.MustCompile(`\nchronik_client_counted_total\{[^}]*user="User:ANONYMOUS",client_id="shop",name="app.orders"\} 7\n`)
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		if !shown.MatchString(page(t, admin+"/metrics")) {
 			return fmt.Errorf("no %s", shown)
 		}

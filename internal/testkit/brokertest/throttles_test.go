@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 const leaderRate, followerRate = "leader.replication.throttled.rate", "follower.replication.throttled.rate"
@@ -83,7 +85,7 @@ func TestAMoveWithAThrottle(t *testing.T) {
 
 	m.throttle(slow)
 	m.reassign(sameReplicas(2, 3))
-	eventually(t, func() error { // it has begun
+	require.Eventually(t, func() error { // it has begun
 		for _, p := range m.c.describe(t, m.c.Nodes[2], movedTopic) {
 			if p.replicas != fmt.Sprint([]int32{2, 3, 1}) {
 				return fmt.Errorf("%+v", p)
@@ -110,7 +112,7 @@ func TestThrottlesAreDescribed(t *testing.T) {
 	alterBrokers(t, m.admin, leaderRate, "200", 2)
 	m.alterTopic(map[string]string{"leader.replication.throttled.replicas": "0:1, 1:2"})
 	ctx := Context(t)
-	eventually(t, func() error { // whoever is asked has to have heard of it
+	require.Eventually(t, func() error { // whoever is asked has to have heard of it
 		brokers, err := m.admin.DescribeBrokerConfigs(ctx, 1, 2)
 		if err != nil {
 			return err

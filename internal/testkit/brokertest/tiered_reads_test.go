@@ -22,6 +22,7 @@ import (
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // twin is partition 0 of topic t. What it answers before it is tiered is what it has to answer afterwards.
@@ -74,7 +75,7 @@ func (w *twin) fill(newClient func(...kgo.Opt) *kgo.Client, transactions int) {
 			must(w.t, previous.EndTransaction(ctx, i%3 != 0))
 		}
 	}
-	repeatUntil(w.t, "all markers are written", func() bool {
+	require.Until(w.t, "all markers are written", func() bool {
 		stable, err := w.admin.ListCommittedOffsets(ctx, "t")
 		return err == nil && stable["t"][0].Offset == w.listed(-1)
 	})
@@ -83,7 +84,7 @@ func (w *twin) fill(newClient func(...kgo.Opt) *kgo.Client, transactions int) {
 // listed returns an offset from ListOffsets, once there is a leader.
 func (w *twin) listed(timestamp int64) (offset int64) {
 	w.t.Helper()
-	eventually(w.t, func() error {
+	require.Eventually(w.t, func() error {
 		resp, err := listOffsetsOfT(timestamp).RequestWith(Context(w.t), w.client)
 		if err != nil {
 			return err
@@ -107,7 +108,7 @@ func (w *twin) keepLocally(bytes int) {
 	mustAlter(w.t)(w.admin.AlterTopicConfigs(Context(w.t), []kadm.AlterConfig{
 		alteration("remote.storage.enable", "true"), alteration("local.retention.bytes", fmt.Sprint(bytes)),
 	}, "t"))
-	repeatUntil(w.t, "the local start moves", func() bool { return w.listed(-4) > before })
+	require.Until(w.t, "the local start moves", func() bool { return w.listed(-4) > before })
 }
 
 // moveTo reassigns the partition, and waits until the first replica leads.
@@ -116,7 +117,7 @@ func (w *twin) moveTo(replicas ...int32) {
 	ctx := Context(w.t)
 	moved, err := w.admin.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"t": {0: replicas}})
 	must(w.t, cmp.Or(err, moved.Error()))
-	repeatUntil(w.t, "the partition has moved", func() bool {
+	require.Until(w.t, "the partition has moved", func() bool {
 		_, _ = w.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {0: {}}})
 		resp, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}).RequestWith(ctx, w.client)
 		must(w.t, err)
@@ -136,7 +137,7 @@ func fetchOfT(from int64, isolation int8) *kmsg.FetchRequest {
 // fetchSettled repeats a fetch until it has records or a final answer. A node may not know its role or the high watermark yet.
 func fetchSettled(t *testing.T, node *Raw, r *kmsg.FetchRequest, end int64) (p *kmsg.FetchResponseTopicPartition) {
 	t.Helper()
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		p = &node.Ask(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 		if p.ErrorCode == kerr.OffsetOutOfRange.Code || p.LastStableOffset == end && (len(p.RecordBatches) > 0 || p.DivergingEpoch.Epoch >= 0) {
 			return nil
@@ -180,7 +181,7 @@ func (w *twin) fetched(b *Broker, end int64) (answers []string) {
 func (w *twin) lookedUp(b *Broker, end int64, last int32) (answers []string) {
 	w.t.Helper()
 	node := b.Raw(w.t)
-	repeatUntil(w.t, "the node leads", func() bool {
+	require.Until(w.t, "the node leads", func() bool {
 		return node.Ask(listOffsetsOfT(-1)).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset == end
 	})
 	times := []int64{-2, -3, 0}
@@ -239,7 +240,7 @@ func TestTieredReadsAreThoseOfAnUntieredTwin(t *testing.T) {
 		}
 	}
 	w.expectSame("a follower", w.fetched(c.Nodes[1], end), fetched)
-	repeatUntil(t, "all is copied", func() bool { return w.listed(-5) == end-1 && w.listed(-6) == end })
+	require.Until(t, "all is copied", func() bool { return w.listed(-5) == end-1 && w.listed(-6) == end })
 	if start := produceTo(c.Nodes[0].Raw(t), "t", goodBatch(0, nil)).LogStartOffset; start != 3 {
 		t.Errorf("a producer is told that the log starts at %d", start)
 	}
@@ -271,7 +272,7 @@ func (w *twin) lag(b *Broker) (records int64) {
 	r := &kmsg.OffsetFetchRequest{Version: 8, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "g"}}}
 	insight.PutRequest(&r.Groups[0], insight.OfLag)
 	node := b.Raw(w.t)
-	repeatUntil(w.t, "the lag is known", func() bool {
+	require.Until(w.t, "the lag is known", func() bool {
 		lag, _ := insight.ParseResponse[insight.Lag](&node.Ask(r).(*kmsg.OffsetFetchResponse).Groups[0])
 		if len(lag) == 0 || lag[0].Seconds == nil {
 			return false
@@ -300,14 +301,14 @@ func TestOtherReadersOfATieredPartition(t *testing.T) {
 	must(t, w.admin.CommitAllOffsets(ctx, "g", committed))
 	lag := w.lag(b)
 	w.keepLocally(0)
-	repeatUntil(t, "the lag is as before", func() bool { return w.lag(b) == lag }) // a scan that runs out of time estimates
+	require.Until(t, "the lag is as before", func() bool { return w.lag(b) == lag }) // a scan that runs out of time estimates
 
 	topics, err := w.admin.ListTopics(ctx, "t")
 	must(t, err)
 	mustDelete(t, w.client, "t")
 	expectUndelete(t, w.client, "t", model.UUID(topics["t"].ID).String(), "")
 	for _, dir := range dirs {
-		eventually(t, func() error {
+		require.Eventually(t, func() error {
 			moved, err := w.admin.AlterAllReplicaLogDirs(ctx, kadm.AlterReplicaLogDirsReq{dir: {"t": {0: {}}}})
 			return cmp.Or(err, moved[1]["t"][0].Err)
 		})
@@ -333,7 +334,7 @@ func TestOtherReadersOfATieredPartition(t *testing.T) {
 	if !slices.Equal(shared, want) {
 		t.Errorf("a share group got %v, want %v", shared, want)
 	}
-	repeatUntil(t, "there are dead letters", func() bool { return b.Image().Topics.ByName("dlq.t") != nil })
+	require.Until(t, "there are dead letters", func() bool { return b.Image().Topics.ByName("dlq.t") != nil })
 	if letters := consumeAll(t, b, "dlq.t", 1); letters[0] != fmt.Sprintf("%0100d", 1) {
 		t.Errorf("dead letters %q", letters)
 	}
@@ -376,7 +377,7 @@ func TestReadsWhileTheStoreDoesNotDeliver(t *testing.T) {
 		if f == memstore.Hang {
 			wantCode = 0
 		}
-		repeatUntil(t, "a fetch meets the fault", func() bool {
+		require.Until(t, "a fetch meets the fault", func() bool {
 			resp := node.Ask(fetchOfT(0, 0)).(*kmsg.FetchResponse)
 			p := &resp.Topics[0].Partitions[0]
 			if len(p.RecordBatches) > 0 || resp.ThrottleMillis == 0 {
@@ -393,7 +394,7 @@ func TestReadsWhileTheStoreDoesNotDeliver(t *testing.T) {
 	}
 	byTime := listOffsetsOfT(0)
 	byTime.TimeoutMillis = 1
-	repeatUntil(t, "a search by time runs out of time", func() bool {
+	require.Until(t, "a search by time runs out of time", func() bool {
 		return slices.Contains(fieldsOf[int16](node.Ask(byTime), "ErrorCode"), kerr.RequestTimedOut.Code)
 	})
 	// A fetch that wants more than there is, and would wait for ever, ends with the download.

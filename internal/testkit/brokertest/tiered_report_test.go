@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/balance"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // Goal: a drain plans with, and copies, only what is on the leader's disk, and the new replica serves the rest from the store.
@@ -34,7 +35,7 @@ func TestADrainMovesOnlyTheLocalPart(t *testing.T) {
 	for range records {
 		must(t, producer.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: make([]byte, recordBytes)}).FirstErr())
 	}
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		r := nodeinfo.Request{Logs: true, Topic: topic}.Report(ctx, producer.Broker(1))
 		if r == nil || len(r.Logs) != 1 || r.Logs[0].Remote == nil {
 			return fmt.Errorf("node 1 reports %+v", r)
@@ -44,7 +45,7 @@ func TestADrainMovesOnlyTheLocalPart(t *testing.T) {
 		}
 		return nil
 	})
-	eventually(t, func() error { // the plan may be made from any node's metadata
+	require.Eventually(t, func() error { // the plan may be made from any node's metadata
 		for _, n := range c.Nodes {
 			if known := n.Image().Topics.ByName(topic); known == nil || !known.HasRemoteOnly(0) {
 				return fmt.Errorf("the node at %s lags", n.Addr)
@@ -85,7 +86,7 @@ func TestReportOfAFailingStoreKeepsToTheRights(t *testing.T) {
 	asker, q := b.Client(), nodeinfo.Request{Store: true}
 	f := func(client *kgo.Client, want string) {
 		t.Helper()
-		eventually(t, func() error {
+		require.Eventually(t, func() error {
 			r := q.Report(ctx, client)
 			if r == nil || r.Store == nil || r.Store.Failure == nil || !strings.Contains(r.Store.Failure.Error, want) {
 				return fmt.Errorf("no failure with %q in %+v", want, r)

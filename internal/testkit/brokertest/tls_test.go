@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // tlsBroker is a broker whose listener speaks SSL, and what its clients need.
@@ -122,19 +122,12 @@ func TestRenewedCertificateIsServed(t *testing.T) {
 	before := s.Client(kgo.DialTLSConfig(s.client(t, nil)))
 	must(t, before.Ping(ctx))
 	s.keystore(t, s.authority, "renewed")
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for name := ""; name != "renewed"; {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("still serves %s", name)
-		}
+	require.Until(t, "the renewed certificate", func() bool {
 		c, err := tls.Dial("tcp", s.Addr, s.client(t, nil))
 		must(t, err)
-		name = c.ConnectionState().PeerCertificates[0].Subject.CommonName
-		c.Close()
-	}
+		defer c.Close()
+		return c.ConnectionState().PeerCertificates[0].Subject.CommonName == "renewed"
+	})
 	if err := before.Ping(ctx); err != nil {
 		t.Error(err)
 	}

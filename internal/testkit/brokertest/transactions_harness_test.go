@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // manualProducer sends a producer's requests one by one, to partition 0 of topics.
@@ -75,7 +76,7 @@ func (p *manualProducer) expectCode(code int16, want ...*kerr.Error) {
 // retry repeats a request for as long as its error is retriable.
 func (p *manualProducer) retry(request func() int16) (code int16) {
 	p.t.Helper()
-	repeatUntil(p.t, "the answer is final", func() bool {
+	require.Until(p.t, "the answer is final", func() bool {
 		code = request()
 		return !kerr.IsRetriable(kerr.ErrorForCode(code))
 	})
@@ -149,7 +150,7 @@ func (p *manualProducer) end(commit bool) int16 {
 // awaitState waits until the transactional id is in a state, and returns its coordinator.
 func (p *manualProducer) awaitState(state string) (node int) {
 	p.t.Helper()
-	repeatUntil(p.t, "the id is "+state, func() bool {
+	require.Until(p.t, "the id is "+state, func() bool {
 		described, _ := kadm.NewClient(p.client).DescribeTransactions(Context(p.t), p.id)
 		node = int(described[p.id].Coordinator)
 		return described[p.id].State == state
@@ -161,7 +162,7 @@ func (p *manualProducer) awaitState(state string) (node int) {
 func (p *manualProducer) expectCommitted(node int, topic string, want ...string) {
 	p.t.Helper()
 	var got []string
-	repeatUntil(p.t, topic+" is stable", func() bool {
+	require.Until(p.t, topic+" is stable", func() bool {
 		conn := p.c.Nodes[node-1].Raw(p.t)
 		defer conn.Close()
 		first := []kmsg.FetchRequestTopicPartition{{CurrentLeaderEpoch: -1, PartitionMaxBytes: 1 << 20}}
@@ -186,7 +187,7 @@ func (c *Cluster) awaitTopic(t *testing.T, name string, there bool) {
 	t.Helper()
 	for _, b := range c.Nodes {
 		conn := b.Raw(t)
-		repeatUntil(t, "all nodes know of "+name, func() bool {
+		require.Until(t, "all nodes know of "+name, func() bool {
 			all := conn.Ask(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).Topics
 			return there == slices.ContainsFunc(all, func(one kmsg.MetadataResponseTopic) bool { return *one.Topic == name })
 		})

@@ -16,7 +16,7 @@ func TestDelayedOffsetsTouchNoLaterTransaction(t *testing.T) {
 	b, ctx := Start(t, t.TempDir()), Context(t)
 	client := b.Client()
 	admin := kadm.NewClient(client)
-	makeTopic(t, admin, topic, 1, 1)
+	CreateTopic(t, admin, topic, 1, 1)
 	if _, err := admin.FetchOffsets(ctx, group); err != nil { // waits for the group's coordinator
 		t.Fatal(err)
 	}

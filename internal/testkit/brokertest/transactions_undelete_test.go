@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // Goal: a transaction shows in all its topics and offsets or in none, whenever one of the topics is
@@ -76,7 +77,7 @@ func TestDeletionSplitsNoTransaction(t *testing.T) {
 		p.expectCode(p.end(true), nil)
 		p.awaitState("CompleteCommit")
 		expectUndelete(t, p.client, p.id, id, "")
-		repeatUntil(t, "the offset is back", func() bool {
+		require.Until(t, "the offset is back", func() bool {
 			offsets, _ := admin.FetchOffsets(Context(t), p.id)
 			return offsets[p.id][0].At == 2
 		})

@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/logtest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 const uncleanTopic = "unclean"
@@ -21,18 +24,18 @@ type uncleanCluster struct {
 	*testing.T
 	c     *Cluster
 	admin *kadm.Client
-	errs  *logLines
+	errs  *logtest.Buffer
 }
 
 func startUncleanCluster(t *testing.T) uncleanCluster {
 	t.Helper()
-	seen := new(logLines)
-	handler := errorHook{logger(t).Handler(), func(r slog.Record) {
+	seen := new(logtest.Buffer)
+	log := logtest.OnError(logger(t), func(r slog.Record) {
 		line := r.Message
 		r.Attrs(func(a slog.Attr) bool { line += fmt.Sprintf(" %s=%v", a.Key, a.Value); return true })
 		fmt.Fprint(seen, line)
-	}}
-	c := StartCluster(t, slog.New(handler), []int{1, 2, 3}, "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=2")
+	})
+	c := StartCluster(t, log, []int{1, 2, 3}, "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=2")
 	d := uncleanCluster{t, c, kadm.NewClient(c.Client()), seen}
 	configs := []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("1")}}
 	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: uncleanTopic, Configs: configs}, []int32{1, 2})
@@ -42,7 +45,7 @@ func startUncleanCluster(t *testing.T) uncleanCluster {
 // awaitLeader waits until a topic's only partition has this leader and ISR.
 func (d *uncleanCluster) awaitLeader(topic string, leader int32, isr ...int32) {
 	d.Helper()
-	eventually(d, func() error {
+	require.Eventually(d, func() error {
 		topics, err := d.admin.ListTopicsWithInternal(Context(d), topic)
 		p := topics[topic].Partitions[0]
 		slices.Sort(p.ISR)
@@ -75,9 +78,7 @@ func (d *uncleanCluster) elect(how kadm.ElectLeadersHow, topic string) error {
 // lines returns the logged errors about unclean elections. Any other error fails the test.
 func (d *uncleanCluster) lines() (unclean []string) {
 	d.Helper()
-	d.errs.mu.Lock()
-	defer d.errs.mu.Unlock()
-	for _, line := range d.errs.lines {
+	for _, line := range d.errs.Entries() {
 		if !strings.Contains(line, "committed records may be lost") {
 			d.Errorf("logged as an error: %s", line)
 			continue

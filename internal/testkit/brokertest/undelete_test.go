@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // filledTopic creates a topic with these records, and returns its id.
@@ -48,7 +49,7 @@ func expectUndelete(t *testing.T, cl *kgo.Client, name, id, refusal string) {
 // awaitPaths waits until so many paths match a pattern.
 func awaitPaths(t *testing.T, want int, pattern ...string) {
 	t.Helper()
-	eventually(t, func() error {
+	require.Eventually(t, func() error {
 		if found, err := filepath.Glob(filepath.Join(pattern...)); err != nil || len(found) != want {
 			return fmt.Errorf("%v, %v; want %d", found, err, want)
 		}
