@@ -12,8 +12,8 @@ import (
 // offlineNamedMax is how many offline partitions an error names. It counts the rest.
 const offlineNamedMax = 5
 
-// Offline returns an error that names the partitions without a leader and their nodes, or nil if there are none. If only
-// lists partitions, it ignores the others. The error is a kerr.LeaderNotAvailable.
+// Offline returns an error that names the partitions without a leader and their nodes, or nil if there are none. If partition
+// numbers are given, it checks only those. The error is a kerr.LeaderNotAvailable.
 func Offline(topics kadm.TopicDetails, only ...int32) error {
 	var found []string
 	for _, t := range topics.Sorted() {

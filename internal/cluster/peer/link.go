@@ -34,7 +34,7 @@ type link struct {
 	mu struct {
 		sync.Mutex
 		queue     []outgoing
-		bytes     int // of their bodies
+		bytes     int // of the bodies that are queued, or taken and not written yet
 		calls     map[uint64]*call
 		lastID    uint64
 		connected bool

@@ -28,8 +28,9 @@ func (s *Groups) Leave(now time.Time, w *waiter, r *kmsg.LeaveGroupRequest) outc
 		if c == nil {
 			return kerr.UnknownMemberID
 		}
-		told, code := s.leave(now, c, l)
-		out, left = out.Join(told), left || code == nil
+		removal, code := s.leave(now, c, l)
+		out = out.Join(removal)
+		left = left || code == nil
 		return code
 	})
 	if left {
@@ -60,7 +61,7 @@ func (s *Groups) leave(now time.Time, c *classicGroup, l kmsg.LeaveGroupRequestM
 	}
 	if _, ok := c.pending[id]; ok {
 		delete(c.pending, id)
-		s.reserve(c)
+		s.reserve(c) // shrinks the group's memory reservation
 		s.deadlines.Cancel(sessionKey(c, id))
 		if c.state != Empty {
 			s.recordChange(now, c.id, history.Change{Cause: history.Left, Member: id, Detail: text(l.Reason)})

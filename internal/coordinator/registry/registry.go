@@ -25,7 +25,8 @@ var ErrNoTopic = errors.New("the topic " + Topic + " does not exist yet")
 type Options struct {
 	// Open gives the log of Topic, which this node leads.
 	Open func(model.Partition, model.LeaderEpoch) (coordinator.Log, error)
-	// Gate and Budget may be nil. A write counts for the user of coordinator.WithUser.
+	// Gate holds calls back while a restore point is taken, and Budget bounds the state's memory. Both may be nil.
+	// A write is charged to the user in its context (coordinator.WithUser).
 	Gate   *partition.Gate
 	Budget *coordinator.Budget
 	Logger *slog.Logger
@@ -54,7 +55,8 @@ func New(o Options) *Registry {
 	return &Registry{parser: newParser(o.Parse), restores: o.Restores, runtime: coordinator.New(coordinator.Options[*state]{
 		Logger: o.Logger.With("component", "registry"), Open: o.Open, Gate: o.Gate, Budget: o.Budget,
 		New: func(model.Partition, model.LeaderEpoch) *state { return newState(rand.Text()) },
-		// The state holds less than the JSON of a record, and a text once for all subjects that have it.
+		// Budget is charged one byte for each byte of a record's value, instead of coordinator.UsualWeight: the state is
+		// smaller than the records' JSON, and subjects with the same schema share its text.
 		Weight: func(coordinator.Record) int { return 1 },
 	})}
 }
@@ -87,34 +89,40 @@ func (r *Registry) Stats() (stats Stats) {
 	return stats
 }
 
-// read calls look under the shard's lock.
+// read calls look with the state locked. It is a write without records, so it too reveals only what is committed.
 func read[T any](ctx context.Context, r *Registry, look func(*state) (T, error)) (T, error) {
 	return write(ctx, r, func(e *edit) (T, error) { return look(e.state) })
 }
 
-// write calls decide under the shard's lock, and appends what it has put unless it fails.
+// write calls decide with the state locked, appends the records that decide has put into the edit, and waits for their
+// commit. If decide returns an error, nothing is appended.
 func write[T any](ctx context.Context, r *Registry, decide func(*edit) (T, error)) (result T, refusal error) {
 	var none T
-	if r.runtime == nil {
+	if r.runtime == nil { // Empty: decide sees a blank state, and there is no log to append to
 		e := edit{state: newState("none")}
 		if result, refusal = decide(&e); refusal == nil && len(e.records) > 0 {
 			return none, ErrNoTopic
 		}
 		return result, refusal
 	}
+	// The response to w is nil, or the runtime's error. The results of decide are passed in result and refusal.
+	const onlyPartition = 0
 	w := coordinator.NewWaiter(func(err error) any { return err })
-	err, _ := r.runtime.Do(ctx, 0, w, func(s *state, _ time.Time) coordinator.Outcome {
-		e, o := edit{state: s}, coordinator.Reply(w, nil)
+	response := r.runtime.Do(ctx, onlyPartition, w, func(s *state, _ time.Time) coordinator.Outcome {
+		e := edit{state: s}
+		o := coordinator.Reply(w, nil)
 		result, refusal = decide(&e)
-		e.undo()
+		e.undo() // the edit was tentative: the state changes when the runtime replays the appended records
 		if refusal == nil {
-			o.Records, o.Divisible = e.records, true
+			o.Records = e.records
+			o.Divisible = true // several batches are safe, since every prefix of an edit leaves a valid state
 		}
 		if e.grows {
-			w.Admission = coordinator.AsNew
+			w.Admission = coordinator.AsNew // fail with ErrFull if Budget has no room
 		}
 		return o
-	}).(error)
+	})
+	err, _ := response.(error)
 	switch {
 	case errors.Is(err, coordinator.ErrFull):
 		return none, rest.Errorf(rest.TooLarge,

@@ -12,8 +12,8 @@ import (
 // incarnations that it has written to, and cannot commit once one of them has ended.
 type incarnation struct {
 	name      string
-	id        model.TopicID // zero: the topic was not known
-	undeleted model.LeaderEpoch
+	id        model.TopicID     // zero: the topic was not known
+	undeleted model.LeaderEpoch // of partition 0 at the last undelete, or 0
 }
 
 func incarnationOf(t *meta.Topic) incarnation { return incarnation{t.Name, t.ID, t.UndeletedIn(0)} }

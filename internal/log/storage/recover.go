@@ -15,10 +15,12 @@ import (
 // after it, is torn: it was never synced, so never acknowledged. It is cut off, with the segments behind it. Indexes,
 // epochs and producers are rebuilt from the good batches.
 //
-// A batch that fails below the recovery point was once durable, so it is corruption and is not truncated: Open fails
-// with a CorruptError. The same holds if the log ends before the point; for what is known to have been durable above it
-// (expectation.durable); for a batch that no crash can have left so (segment.Tail); and for segments that are not as the
-// manifest lists them.
+// Damage that a crash cannot explain is corruption, and is not truncated. Open fails with a CorruptError if:
+//
+//   - a batch fails, or the log ends, below the recovery point;
+//   - either happens below expectation.durable, an offset that the log is known to have made durable;
+//   - an invalid batch was written whole and has changed since (segment.Tail.Damaged);
+//   - the segments are not as the manifest lists them.
 //
 // What remains is synced before it is reported as durable: after a kill (rather than a power
 // loss) it may have been in the page cache only. The replay of the journal may have done that for all logs.
@@ -26,21 +28,27 @@ type recovery struct {
 	log           *Log
 	point         model.Offset // the recovery point as read
 	cleanShutdown bool         // the last shutdown was clean
-	accepting     bool         // see AcceptSegments
+	accepting     bool         // an operator accepts the segments although records are missing (AcceptSegments)
 	progress      func(RecoveryProgress)
 	found         Recovered
 	started       time.Time
 	lastProgress  time.Time // when progress was last reported
 
-	expected   expectation
-	superseded []model.Offset // bases of segments that have come back
-	replayFrom model.Offset   // no snapshot above it is used, so that a transaction index or leader epochs are rebuilt
-	mended     bool           // the manifest no longer describes the files
+	// expected is what the log should contain, according to its manifest and the disk's checkpoints.
+	expected expectation
+	// superseded has the base offsets of segments that were removed or replaced, but whose files are in the directory
+	// again. Recovery removes those files.
+	superseded []model.Offset
+	// replayFrom is lowered to rebuild a transaction index or leader epochs: batches are then read from this offset at
+	// the latest, even if there is a newer producer snapshot.
+	replayFrom model.Offset
+	// mended is set if faulty indexes are rebuilt. The manifest is then outdated, so Open makes a checkpoint.
+	mended bool
+	// epochsDiffer is set if the leader epochs were taken from the manifest, and their own file must be written again.
+	epochsDiffer bool
 
-	epochsDiffer bool // their file does not have what epochs has
-
-	snapshots []model.Offset // as found
-	epochs    epochCache     // as read
+	snapshots []model.Offset // offsets of the producer snapshots in the directory
+	epochs    epochCache     // leader epochs, from their file or the manifest
 	fromStart bool           // leader epochs have to be found in the records
 	buf       []byte         // shared by all scans
 
@@ -59,26 +67,27 @@ func (r *recovery) checkedPoint() model.Offset {
 
 // isTrusted reports whether segment i was sealed below the recovery point, so that it and its indexes were synced in
 // their final state. A segment that ends exactly at the point may have been sealed later, and a crash may have lost
-// its last index entries and the removal of its zeros.
+// its last index entries and the truncation of the zeros after its last batch.
 func (r *recovery) isTrusted(i int) bool {
 	segments := r.log.segments
 	return i+1 < len(segments) && segments[i+1].base < r.checkedPoint()
 }
 
-// loadIndexes examines a segment's index files. Missing or faulty ones are rebuilt, which reads all of it.
+// loadIndexes examines a segment's index files. Missing or faulty ones are rebuilt, which reads the whole segment.
 func (r *recovery) loadIndexes(i int, found *dirListing, faults indexFaults) error {
 	s := r.log.segments[i]
 	offsets, hasOffsets := found.sizes[baseName(s.base)+indexSuffix]
 	times, hasTimes := found.sizes[baseName(s.base)+timeSuffix]
 	s.offsets.reset(int(offsets / segment.OffsetEntrySize))
 	s.times.reset(int(times / segment.TimeEntrySize))
-	fits := offsets%segment.OffsetEntrySize == 0 && times%segment.TimeEntrySize == 0 && hasOffsets && hasTimes
-	young := !hasOffsets && !hasTimes && !r.isTrusted(i)
+	wellFormed := offsets%segment.OffsetEntrySize == 0 && times%segment.TimeEntrySize == 0 && hasOffsets && hasTimes
+	// Index entries are buffered in memory, so a recent segment may have no index files.
+	notWrittenYet := !hasOffsets && !hasTimes && !r.isTrusted(i)
 	switch {
-	case faults != indexFaults{}, !fits && r.isTrusted(i):
-		faults.positions = faults.positions || !fits
+	case faults != indexFaults{}, !wellFormed && r.isTrusted(i):
+		faults.positions = faults.positions || !wellFormed
 		return r.mendIndexes(i, faults)
-	case !fits && !young: // a crash does that
+	case !wellFormed && !notWrittenYet: // not damage: a crash can tear or lose an index that was not synced
 		return r.dropIndexes(s) // load reads the segment from its beginning
 	}
 	s.indexesSynced = r.isTrusted(i)

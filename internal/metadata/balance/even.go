@@ -43,7 +43,7 @@ type option struct {
 	toOnly   bool // the target is fixed
 	gain     float64
 	worth    float64 // gain divided by cost
-	turn     uint32  // breaks ties, independently of names
+	turn     uint32  // hash of the partition's name; breaks ties without favouring alphabetical order
 }
 
 // relieve brings one broker closer to its band, by repeatedly taking the best option. Every change alters the worth of

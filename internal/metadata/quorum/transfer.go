@@ -9,8 +9,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// TransferLeadershipAvoiding is TransferLeadership to a voter that is not among some nodes. It does not wait, not even for
-// room in the loop's queue: a leader whose loop hangs is replaced by an election.
+// TransferLeadershipAvoiding hands the leadership to the recently active voter with the longest log, other than the given
+// nodes. It does not wait, not even for room in the loop's queue: a leader whose loop hangs is replaced by an election.
 func (q *Quorum) TransferLeadershipAvoiding(nodes []model.NodeID) {
 	select {
 	case q.steps <- func(m *Machine) { m.transferLeadershipAvoiding(nodes) }:

@@ -51,7 +51,7 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 	}
 	for _, f := range append(fences, site.Fences(m.Meta())...) {
 		if f.ACL {
-			atSource = atSource.With(nil, []acl.Binding{fence.Binding(f.Topic)})
+			atSource = atSource.With(nil, []acl.Binding{fence.Binding(f.Topic)}) // removes the fence's ACL
 		}
 	}
 	plan := planACLs(m.Image(), m.Meta(), aclScope{m.Filter, m.Static}, atSource)

@@ -153,9 +153,9 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 		out.Mirror = &nodeinfo.Mirror{Name: m.Name, Phase: m.Phase.String(), ReadOnly: t.ReadOnly()}
 	}
 	setting, _ = layers.TopicSetting("min.insync.replicas")
-	least, _ := strconv.Atoi(setting.Value) // 0 is unknown
+	minISR, _ := strconv.Atoi(setting.Value) // 0 is unknown
 	if c.hasRight(acl.DescribeConfigs, acl.Topic, t.Name) {
-		out.MinISR = least
+		out.MinISR = minISR
 	}
 	for i := range t.Partitions {
 		p, to := &t.Partitions[i], &out.Partitions[i]
@@ -170,7 +170,7 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 				live--
 			}
 		}
-		to.UnderMinISR = p.Leader != model.NoNode && live < min(least, len(p.Target()), p.ReplicaCount())
+		to.UnderMinISR = p.Leader != model.NoNode && live < min(minISR, len(p.Target()), p.ReplicaCount())
 		if limited {
 			to.Moving = nodeinfo.Since{}
 		} else {

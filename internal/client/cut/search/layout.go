@@ -71,6 +71,7 @@ func (s *Searcher) FetchLayout(ctx context.Context, node kmsg.Requestor) (Layout
 		l.brokers = append(l.brokers, b.NodeID)
 	}
 	for _, t := range response.Topics {
+		// The empty cases skip a topic that is not sampled.
 		switch err := kerr.ErrorForCode(t.ErrorCode); {
 		case t.Topic == nil, errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.TopicAuthorizationFailed):
 		case *t.Topic == offsetsTopic && !watchesOffsets:

@@ -62,7 +62,7 @@ func (e *encoder) load(ctx context.Context, env *cli.Env, topic string) error {
 	}
 	choice := serde.Choice{ID: e.name.ID, Subject: e.name.Subject, Version: e.name.Version, Message: e.message}
 	if choice.ID != 0 {
-		choice.Subject = serde.Field{Topic: topic, Key: e.isKey}.Subject()
+		choice.Subject = serde.Field{Topic: topic, Key: e.isKey}.Subject() // a hint for the registry context of the id
 	}
 	if e.chosen, err = serde.New(registry).Encoder(ctx, choice); err != nil {
 		return fmt.Errorf("%s: %w", e.name, err)

@@ -25,17 +25,20 @@ import (
 const mirrorsWaitMin = 6 * time.Second
 
 // Consumers adds the groups, the open transactions, the mirrors and the registry's size to the facts, unless their checks are
-// skipped. It follows the metadata as a client does, so it does nothing unless all nodes answer.
+// skipped. Its requests may go to any node that the metadata lists as up, so it does nothing unless all of those have
+// answered and the cluster has a quorum.
 func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []string) {
 	if !f.Answers() {
 		return
 	}
 	var nodes []int32
-	var held []transactions.OpenTransaction
+	var blocked []transactions.OpenTransaction // the partitions with an open transaction
 	o.Servers = nil
 	for _, n := range f.Nodes {
 		if !n.Down {
-			nodes, o.Servers, held = append(nodes, n.ID), append(o.Servers, n.Address), append(held, n.Probe.Held...)
+			nodes = append(nodes, n.ID)
+			o.Servers = append(o.Servers, n.Address)
+			blocked = append(blocked, n.Probe.Held...)
 		}
 	}
 	c, err := client.New(o)
@@ -45,14 +48,15 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 	}
 	defer c.Close()
 	if !doctor.Skips(skip, doctor.TransactionsName) {
-		f.Transactions, f.TransactionsErr = identify(ctx, c, held)
+		f.Transactions, f.TransactionsErr = identify(ctx, c, blocked)
 	}
 	if !doctor.Skips(skip, doctor.GroupsName) {
 		listed, failures := groups.Client{Cluster: c, Timeout: o.Timeout}.List(ctx, nodes, groups.ListOptions{Lag: true})
 		f.Groups = slices.DeleteFunc(listed, func(g *groups.Summary) bool { return g.LagCauses == insight.LagCauses{} })
 		f.GroupsErr = cmp.Or(failures...)
 	}
-	if !doctor.Skips(skip, doctor.MirrorsName) && slices.ContainsFunc(f.Nodes, func(n doctor.Node) bool { return n.Report != nil }) {
+	mayHaveMirrors := func(n doctor.Node) bool { return n.Report != nil } // Kafka and releases before 0.4 send no report
+	if !doctor.Skips(skip, doctor.MirrorsName) && slices.ContainsFunc(f.Nodes, mayHaveMirrors) {
 		ctx, cancel := context.WithTimeout(ctx, max(o.Timeout, mirrorsWaitMin))
 		defer cancel()
 		f.Mirrors, f.MirrorsErr = mirrors.Client{Cluster: c}.List(ctx, mirrorjob.Status{})
@@ -65,11 +69,14 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 	}
 }
 
-// identify returns the open transactions. One whose id ACLs hide looks as if it hangs, so those count only if the client
-// may describe an id that does not exist.
-func identify(ctx context.Context, c *client.Cluster, held []transactions.OpenTransaction) ([]transactions.OpenTransaction, error) {
+// identify returns the open transactions of the blocked partitions.
+//
+// A transaction also seems to hang if ACLs hide its transactional id from the client. To test whether the client may
+// describe arbitrary ids, identify asks for a made-up one. If that is denied or fails, it returns the error, and only the
+// transactions that do not seem to hang.
+func identify(ctx context.Context, c *client.Cluster, blocked []transactions.OpenTransaction) ([]transactions.OpenTransaction, error) {
 	hangs := func(h transactions.OpenTransaction) bool { return h.Hangs }
-	open, err := transactions.Identify(ctx, c, held)
+	open, err := transactions.Identify(ctx, c, blocked)
 	if err != nil || !slices.ContainsFunc(open, hangs) {
 		return open, err
 	}
