@@ -1,3 +1,6 @@
+// As in go.mod, whose godebug lines go install ignores.
+//go:debug x509negativeserial=1
+
 // Command chronik-bench measures any Kafka cluster through the Kafka protocol. Its subcommands compare chronik with Apache
 // Kafka (compare), measure consumer groups and share groups (groups), and measure the machine (limits).
 //

@@ -1,3 +1,6 @@
+// As in go.mod, whose godebug lines go install ignores.
+//go:debug x509negativeserial=1
+
 // Command chronik-server runs one chronik broker.
 //
 // It turns the command line into a configuration, builds a broker from it and runs that until a signal arrives. It exits

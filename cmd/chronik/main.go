@@ -1,3 +1,6 @@
+// As in go.mod, whose godebug lines go install ignores.
+//go:debug x509negativeserial=1
+
 // Command chronik is the command-line client for chronik and Apache Kafka clusters.
 //
 // This package only assembles the command tree. Each command is implemented in a package below internal/tools/cli.

@@ -76,3 +76,21 @@ func TestChroniktestLinksNoConsoleAndNoTools(t *testing.T) {
 		}
 	}
 }
+
+// go install PROGRAM@VERSION ignores the godebug lines of go.mod, but not a directive in the program's source.
+func TestInstalledProgramsKeepTheGodebugSettings(t *testing.T) {
+	var file struct{ GoDebug []struct{ Key, Value string } }
+	require.NoError(t, json.Unmarshal([]byte(runGo(t, "off", "mod", "edit", "-json")), &file))
+	if len(file.GoDebug) == 0 {
+		t.Fatal("go.mod has no godebug line")
+	}
+	for _, program := range []string{"chronik", "chronik-bench", "chronik-server"} {
+		source, err := os.ReadFile("../../../cmd/" + program + "/main.go")
+		require.NoError(t, err)
+		for _, setting := range file.GoDebug {
+			if directive := "//go:debug " + setting.Key + "=" + setting.Value; !strings.Contains(string(source), directive) {
+				t.Errorf("%s lacks %s", program, directive)
+			}
+		}
+	}
+}
