@@ -48,6 +48,9 @@ func (b *Broker) selfAt(name string) login.Self {
 		Advertised: net.JoinHostPort(advertised.Host, strconv.Itoa(int(advertised.Port))),
 		Bound:      localAddress(bound.Listener).String(), TLS: bound.TLS,
 	}
+	if b.dial != nil { // the listener is on a test's own network, which TCP reaches only by the advertised address
+		self.Bound = self.Advertised
+	}
 	if a := b.authenticators[name]; a != nil {
 		self.Mechanisms = a.Mechanisms
 	}

@@ -14,7 +14,7 @@ const (
 // listener has stopped by then, and other nodes have taken over. A node that nobody scrapes does not wait.
 func (b *Broker) exposeDiskFailure() {
 	o := &b.observability
-	if o.admin == nil || b.diskErr() == nil || time.Since(o.metrics.Scraped()) > scrapedWithin {
+	if o.admin == nil || o.aborted.Load() || b.diskErr() == nil || time.Since(o.metrics.Scraped()) > scrapedWithin {
 		return
 	}
 	b.logger.Error("The node has stopped serving, and exits once Prometheus has had time to see why",

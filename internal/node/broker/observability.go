@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -24,6 +25,7 @@ type observability struct {
 	address      string
 	metrics      *metrics.Metrics // nil: the pages are not served
 	interrupted  <-chan struct{}  // closed when the node is told to stop
+	aborted      atomic.Bool      // Abort was called, so the node must not wait for a scrape
 }
 
 // newObservability creates the metrics and binds the admin listener. A failure to bind is an error only if the
