@@ -51,7 +51,7 @@ type Options struct {
 // balancer is the state of Run. It is reset whenever this node is not the active controller.
 type balancer struct {
 	o            *Options
-	keeper       *balance.Balancer // nil while another node is the controller
+	planner      *balance.Balancer // nil while another node is the controller
 	older, newer *balance.Survey
 	nextSurvey   time.Time
 	throttled    []throttle.Copy // as last sent to the nodes
@@ -81,8 +81,8 @@ func (b *balancer) step(ctx context.Context) time.Duration {
 		*b = balancer{o: o}
 		return o.Interval
 	}
-	if b.keeper == nil {
-		b.keeper = balance.NewBalancer(o.BytesPerSecond, o.Interval)
+	if b.planner == nil {
+		b.planner = balance.NewBalancer(o.BytesPerSecond, o.Interval)
 	}
 	surveyed := false
 	if !time.Now().Before(b.nextSurvey) {
@@ -105,14 +105,14 @@ func (b *balancer) step(ctx context.Context) time.Duration {
 		c.Measure(b.older, b.newer)
 		var d balance.Decision
 		if surveyed {
-			d = b.keeper.Survey(now, c)
-		} else if b.keeper.Busy() {
-			d = b.keeper.Follow(now, c)
+			d = b.planner.Survey(now, c)
+		} else if b.planner.Busy() {
+			d = b.planner.Follow(now, c)
 		}
 		b.sendThrottle(ctx, c)
 		b.execute(ctx, d)
 	}
-	if b.keeper.Busy() {
+	if b.planner.Busy() {
 		return progressInterval
 	}
 	return max(0, time.Until(b.nextSurvey))
@@ -183,7 +183,7 @@ func (b *balancer) execute(ctx context.Context, d balance.Decision) {
 // sendThrottle sends the throttle for the moves to every node, since any of them may come to lead their
 // partitions. It is called before the moves begin.
 func (b *balancer) sendThrottle(ctx context.Context, c *balance.Cluster) {
-	copies, in := replicasToThrottle(b.keeper.UnderWay(), c)
+	copies, produceRate := replicasToThrottle(b.planner.UnderWay(), c)
 	changed := !slices.EqualFunc(copies, b.throttled, throttle.Copy.Equal)
 	again := time.Since(b.throttledAt) >= throttleInterval && (len(copies) > 0 || b.unacked)
 	if !changed && !again {
@@ -191,7 +191,7 @@ func (b *balancer) sendThrottle(ctx context.Context, c *balance.Cluster) {
 	}
 	b.throttled, b.throttledAt = copies, time.Now()
 	// The producers' throughput is added, or else a new replica might never catch up.
-	paced := &throttle.Paced{BytesPerSecond: b.o.BytesPerSecond + in, Copies: copies}
+	paced := &throttle.Paced{BytesPerSecond: b.o.BytesPerSecond + produceRate, Copies: copies}
 	body, err := json.Marshal(paced)
 	if err != nil {
 		panic("balancer: BUG: " + err.Error())
@@ -218,7 +218,7 @@ func (b *balancer) sendThrottle(ctx context.Context, c *balance.Cluster) {
 
 // replicasToThrottle returns the new replicas of the unfinished moves, in the order of the partitions, and the
 // bytes per second that are produced to those partitions.
-func replicasToThrottle(moves []balance.Move, c *balance.Cluster) (copies []throttle.Copy, in int64) {
+func replicasToThrottle(moves []balance.Move, c *balance.Cluster) (copies []throttle.Copy, produceRate int64) {
 	by := make(map[model.TopicPartition]*balance.Move, len(moves))
 	for i := range moves {
 		by[moves[i].Partition] = &moves[i]
@@ -230,11 +230,11 @@ func replicasToThrottle(moves []balance.Move, c *balance.Cluster) (copies []thro
 			continue
 		}
 		if to := m.Targets(); len(to) > 0 {
-			in += p.In
+			produceRate += p.In
 			copies = append(copies, throttle.Copy{Topic: p.Name.Topic, Partition: p.Name.Partition, To: to})
 		}
 	}
-	return copies, in
+	return copies, produceRate
 }
 
 // HandleThrottle serves membership.KindThrottle: it passes the active controller's throttle to apply.

@@ -9,11 +9,14 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// A follower that starts over needs the producer state at the leader's log start offset, since the records that it
+// A follower starts over when it cannot continue its log, for example because that log ends at 40 and the leader's
+// starts at 100. The leader replies with StartOver and End 100, and the follower deletes its log and begins again at 100.
+//
+// Such a follower needs the producer state at the leader's log start offset, since the records that it
 // would rebuild that from are deleted. Computing the state may take reading a segment, which must not block the
 // replication stream. So the leader's reply waits in the partition, and a goroutine of the Set completes it.
 
-// startOverLoop completes the waiting answers until ctx ends.
+// startOverLoop completes the waiting replies until ctx ends.
 func (s *Set) startOverLoop(ctx context.Context) {
 	for partitions := range s.startOvers.batches(ctx) {
 		for _, p := range partitions {
@@ -27,7 +30,9 @@ func (s *Set) startOverLoop(ctx context.Context) {
 // awaitsProducersLocked holds back a message if it needs a producer snapshot, and reports whether it did. Any later
 // message to the same node replaces it.
 func (p *Partition) awaitsProducersLocked(to model.NodeID, m *replica.Message) bool {
-	if !m.StartOver || !m.TakesProducers || m.End == 0 {
+	// A follower of an older release accepts no snapshot, and at offset 0 there is no producer state yet.
+	needsSnapshot := m.StartOver && m.TakesProducers && m.End != 0
+	if !needsSnapshot {
 		delete(p.mu.startOvers, to)
 		return false
 	}
@@ -39,14 +44,16 @@ func (p *Partition) awaitsProducersLocked(to model.NodeID, m *replica.Message) b
 	return true
 }
 
-// sendStartOvers sends the answers that wait, with the producers. An answer is dropped if the log has
-// changed so that they do not fit it. Its follower asks again.
+// sendStartOvers sends the waiting replies, each with the producer snapshot at the log start offset. A reply is dropped,
+// and its follower asks again, if the log start offset has moved since the reply was made. It is also dropped if
+// compaction has removed tombstones or markers while the snapshot was computed: the snapshot could have an open
+// transaction whose marker the follower would never get.
 func (p *Partition) sendStartOvers() {
-	_, removals := p.log().RemovedTombstones()
+	_, removalsBefore := p.log().RemovedTombstones()
 	state, err := onLog(p, (*storage.Log).StartState)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	answers := p.mu.startOvers
+	replies := p.mu.startOvers
 	p.mu.startOvers = nil
 	switch {
 	case isDamage(err):
@@ -58,9 +65,9 @@ func (p *Partition) sendStartOvers() {
 		p.set.logger.Warn("A follower cannot start over yet; it will ask again", "partition", p.name, "error", err)
 		return
 	}
-	_, now := p.log().RemovedTombstones()
-	for to, m := range answers {
-		if m.End == state.Start && removals == now {
+	_, removalsAfter := p.log().RemovedTombstones()
+	for to, m := range replies {
+		if m.End == state.Start && removalsBefore == removalsAfter {
 			p.set.options.Peers.SendStartOver(to, p, m, state.Producers)
 		}
 	}

@@ -81,7 +81,7 @@ func (s *Groups) checkJoin(r *kmsg.JoinGroupRequest) *kerr.Error {
 func (s *Groups) joinGroup(now time.Time, c *classicGroup, w *waiter, j Join) outcome {
 	r := j.Request
 	protocols := protocolsOf(r)
-	defer s.reserve(c)
+	defer s.reserve(c) // accounts for the memory that the group uses after the join
 	switch {
 	case !s.hasRoom(c, r, protocols):
 		return answer(w, joinError(r, "", kerr.GroupMaxSizeReached))
@@ -216,7 +216,7 @@ func (s *Groups) updateClassicMember(
 		s.recordChange(now, c.id, s.whyRejoined(c, m, r, protocols))
 	}
 	if !m.isNew {
-		s.historyOf(c.id).BeginStandstill(now)
+		s.historyOf(c.id).BeginStandstill(now) // the history counts from here how long partitions have no consumer
 	}
 	out := c.awaitJoin(m, w, r, protocols)
 	return out.Join(s.rebalance(now, c, reason))

@@ -10,7 +10,8 @@ import (
 // Misspelt returns the broker setting that name is probably a typo of, or "". The match is strict, since a typo stops
 // startup, and valid files contain settings of other software and of future Kafka releases.
 //
-//   - One letter in eight, and three at most, may be wrong, missing, extra or swapped with its neighbour.
+//   - One letter may be wrong, missing, extra or swapped with its neighbour; two in a name of 8 or more characters, and
+//     three from 16 on.
 //   - A different word is not a typo: group.max.size is not group.min.size.
 //   - Nor is a different unit: log.retention.mins must not suggest log.retention.ms.
 //

@@ -76,7 +76,7 @@ func (l *Log) TruncateTo(to model.Offset) error {
 	if err := l.truncateSegments(i, cut); err != nil {
 		return l.disk.fail("truncate "+l.tp.String(), err)
 	}
-	l.endCut()
+	l.endCut()           // ends the truncation that recordTruncation began
 	if l.start < start { // otherwise the old start would be read back, and be beyond the end
 		if err := l.disk.writeStarts(); err != nil {
 			return err
@@ -108,7 +108,8 @@ func (l *Log) findCut(i int, to model.Offset) (logCut, error) {
 	if cut.position, err = l.locate(&v, f, to); err != nil {
 		return logCut{}, err
 	}
-	// There may be a gap before the cut, and the log has to end where its last remaining batch does.
+	// There may be a gap before the cut, and the log has to end where its last remaining batch does. So read the
+	// headers from the last index entry up to the cut.
 	f.size = cut.position
 	err = f.reader().Headers(to-1, func(header record.Batch, _ segment.Span) bool {
 		cut.end = header.NextOffset()
@@ -129,7 +130,7 @@ func (l *Log) lowerRecoveryPoint(to model.Offset) error {
 	return l.disk.lowerRecoveryPoint(l.tp, to)
 }
 
-// forgetFrom removes the epochs that start at or after an offset, and the snapshots behind it.
+// forgetFrom removes the epochs that start at or after an offset, and the producer snapshots above it.
 func (l *Log) forgetFrom(end model.Offset) error {
 	if epochs, changed := l.epochs.truncateEnd(end); changed {
 		l.mu.Lock()
@@ -150,7 +151,7 @@ func (l *Log) forgetFrom(end model.Offset) error {
 // progress start again.
 func (l *Log) truncateSegments(i int, cut logCut) error {
 	s, active := l.segments[i], l.active()
-	behind := l.segments[i+1:]
+	later := l.segments[i+1:]
 	file, old := active.file, (*handle)(nil)
 	if s != active {
 		f, err := l.fs.OpenReadWrite(s.logPath)
@@ -173,8 +174,8 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 	if old != nil {
 		old.release()
 	}
-	for n := len(behind) - 1; n >= 0; n-- {
-		if err := l.renameForDeletion(behind[n]); err != nil {
+	for n := len(later) - 1; n >= 0; n-- {
+		if err := l.renameForDeletion(later[n]); err != nil {
 			return err
 		}
 	}

@@ -36,7 +36,7 @@ func (p *Partition) check() error {
 		return fmt.Errorf("replicas %v, of which %v come and %v go", p.Replicas, p.Adding, p.Removing)
 	case !slices.Equal(p.Removing, p.Replicas[len(p.Replicas)-len(p.Removing):]):
 		return fmt.Errorf("replicas %v that go are not the last of %v", p.Removing, p.Replicas)
-	case p.PreferFirst && p.Leader != model.NoNode:
+	case p.PreferFirst && p.Leader != model.NoNode: // PreferFirst is set only during an election
 		return fmt.Errorf("leader %d, and an election", p.Leader)
 	case slices.Contains(p.Lost, p.Leader):
 		return fmt.Errorf("leader %d is lost", p.Leader)

@@ -77,6 +77,7 @@ func (b *clustered) handOver() {
 		b.logger.Warn("Stopping without having handed over: no controller has answered in time", "error", err)
 		return
 	}
+	// ended is nil unless this node is the active controller.
 	if ended := b.controller.Resigned(); ended != nil && len(b.quorum.Members().Voters) > 1 {
 		if err := b.quorum.TransferLeadership(ctx); err == nil {
 			select {

@@ -17,7 +17,8 @@ const (
 	pairSteps = 100
 )
 
-// comparer finds out whether a reader's nodes accept all that a writer's do.
+// comparer finds out whether a reader's nodes accept all that a writer's do. The reader's side of a
+// comparison is one subschema (node). The writer's side is all the subschemas that a written value satisfies (writer).
 //
 // It decides first, stopping at a pair's first difference and remembering the verdict. Only then does it go through
 // the pairs that failed once more, to explain them. So a branch of a union that was tried in vain leaves no reason.
@@ -26,11 +27,13 @@ type comparer struct {
 	validator
 	ctx     context.Context
 	err     error
-	lenient bool
+	lenient bool // optional properties may be added and removed: see Lenient
 	// pollAt is the number of remaining steps at which ctx is asked next.
 	pollAt int
 
-	ids      map[any]uint32
+	// ids numbers the writer's nodes and unions, for keyOf.
+	ids map[any]uint32
+	// lowered caches the results of lowerUnevaluated.
 	lowered  map[*node]*node
 	verdicts map[pair]verdict
 	// accepted has the pairs that were found compatible, in that order.
@@ -39,7 +42,8 @@ type comparer struct {
 	lastBranch map[*union]int
 
 	// failed is whether the present pair has a difference.
-	failed     bool
+	failed bool
+	// explaining is set while differences are added to reasons. path then leads from the root to the present pair.
 	explaining bool
 	path       []step
 	reasons    []string
@@ -58,15 +62,19 @@ const (
 	unknown verdict = iota
 	// pending is being compared. If a recursion meets it, it is assumed to be compatible.
 	pending
+	// assumed is still being compared, and a recursion has relied on its being compatible.
 	assumed
 	compatible
 	incompatible
+	// explained is incompatible, and require has already visited it for reasons.
 	explained
 )
 
-// step leads from a schema to a subschema: a keyword, and for some a name or an index. The zero step leads nowhere.
+// step leads from a schema to a subschema: a keyword, and for some a name or an index. The zero step adds
+// nothing to a path. The type is unrelated to the steps in which the cost of a comparison is counted.
 type step struct{ keyword, name string }
 
+// compare returns the reasons why reader does not accept all that written does, or none if it is compatible.
 func compare(ctx context.Context, reader, written *node, lenient bool) ([]string, error) {
 	c := comparer{
 		ctx: ctx, lenient: lenient, pollAt: comparisonStepsMax, explaining: true,
@@ -83,7 +91,7 @@ func compare(ctx context.Context, reader, written *node, lenient bool) ([]string
 	return c.reasons, nil
 }
 
-// work takes steps, and reports whether the comparison can go on.
+// work charges steps to the budget, and reports whether the comparison can go on.
 func (c *comparer) work(steps int) bool {
 	const stepsPerPoll = 1 << 14
 	switch {
@@ -92,12 +100,13 @@ func (c *comparer) work(steps int) bool {
 		c.err = fmt.Errorf("%w: the comparison takes more than %d steps, or %d subschemas within each other",
 			schema.ErrTooLarge, comparisonStepsMax, stackMax)
 	case c.steps <= c.pollAt:
-		c.err, c.pollAt = c.ctx.Err(), c.steps-stepsPerPoll
+		c.err = c.ctx.Err()
+		c.pollAt = c.steps - stepsPerPoll
 	}
 	return c.err == nil
 }
 
-// more takes steps, and reports whether further differences of the present pair are of interest.
+// more charges steps to the budget, and reports whether further differences of the present pair are of interest.
 func (c *comparer) more(steps int) bool {
 	return c.work(steps) && (!c.failed || c.explaining && len(c.reasons) < schema.ReasonsMax)
 }
@@ -147,36 +156,43 @@ func (c *comparer) covers(r *node, w writer) bool {
 	case unknown:
 	}
 	c.verdicts[p] = pending
-	failed, explaining, mark := c.failed, c.explaining, len(c.accepted)
-	c.failed, c.explaining = false, false
+	outerFailed := c.failed
+	outerExplaining := c.explaining
+	acceptedBefore := len(c.accepted)
+	c.failed = false
+	c.explaining = false
 	c.depth++
 	c.compareNode(r, w)
 	ok := !c.failed || c.coversByCases(r, w)
 	c.depth--
-	c.failed, c.explaining = failed, explaining
+	c.failed = outerFailed
+	c.explaining = outerExplaining
 	if ok {
-		c.verdicts[p], c.accepted = compatible, append(c.accepted, p)
+		c.verdicts[p] = compatible
+		c.accepted = append(c.accepted, p)
 		return true
 	}
 	if c.verdicts[p] == assumed {
 		// What was accepted meanwhile may rest on the assumption, which was wrong.
-		for _, doubtful := range c.accepted[mark:] {
+		for _, doubtful := range c.accepted[acceptedBefore:] {
 			delete(c.verdicts, doubtful)
 		}
-		c.accepted = c.accepted[:mark]
+		c.accepted = c.accepted[:acceptedBefore]
 	}
 	c.verdicts[p] = incompatible
 	return false
 }
 
-// coversByCases takes the writer apart: by the branches of one of its unions, or by type for a reader's union.
+// coversByCases splits the writer into cases, and reports whether the reader covers each. The cases are the branches of
+// one of the writer's unions or, if the reader has a union, the writer's JSON types.
 func (c *comparer) coversByCases(r *node, w writer) bool {
 	for _, u := range w.unions {
 		if !slices.ContainsFunc(u.branches, func(branch *node) bool { return !c.covers(r, c.inBranch(w, branch)) }) {
 			return true
 		}
 	}
-	if len(r.unions) == 0 || w.kinds&(w.kinds-1) == 0 {
+	singleKind := w.kinds&(w.kinds-1) == 0
+	if len(r.unions) == 0 || singleKind {
 		return false
 	}
 	for k := jsondoc.Null; k <= jsondoc.Fraction; k <<= 1 {
@@ -222,6 +238,7 @@ func (c *comparer) requireAs(at step, r *node, w writer, kind, text string) {
 }
 
 // compareNode notes the differences between a reader's node and a writer, whose unions it does not look into.
+// For a writer with an enum, compareValues does the whole comparison.
 func (c *comparer) compareNode(r *node, w writer) {
 	if !c.more(pairSteps+10*w.size()) || c.compareValues(r, w) {
 		return

@@ -199,6 +199,8 @@ func (s *Searcher) ongoingProducers(ctx context.Context) (producers []model.Prod
 	const ongoing = "Ongoing"
 	responses, _ := queryNodes(s.Layout.brokers, func(node int32) ([]kmsg.ListTransactionsResponseTransactionState, error) {
 		request := kmsg.NewPtrListTransactionsRequest()
+		// A deposed coordinator may still report as ongoing a transaction that its successor is committing. Listing
+		// PrepareCommit too makes that producer appear twice, so that it is left out below.
 		request.StateFilters = []string{ongoing, "PrepareCommit"}
 		response, err := request.RequestWith(ctx, s.Cluster.Broker(node))
 		if err != nil {

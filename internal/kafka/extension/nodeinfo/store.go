@@ -58,8 +58,8 @@ type Store struct {
 	LagMax int64 `json:"lag_max_ms"`
 	// PlainSecrets is set if restore points have users' keys, and do not encrypt them.
 	PlainSecrets bool `json:"plain_secrets,omitempty"`
-	// LostMillis is for how long the newest restore point may have lacked something. LostRecords counts the offsets that it
-	// lacks of the partitions that the node leads.
+	// LostMillis is the time span of writes that a restore might lose now. LostRecords counts the offsets that the
+	// newest restore point lacks of the partitions that the node leads.
 	LostMillis  int64 `json:"lost_ms"`
 	LostRecords int64 `json:"lost_records"`
 	// PointFailure is set while restore points fail. Only the active controller sets SweepFailure.

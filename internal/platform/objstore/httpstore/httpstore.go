@@ -165,6 +165,7 @@ func ReadRange(header http.Header, body io.Reader, offset int64, into []byte) er
 func ReadAll(body io.Reader, size, maxBytes int64) (data []byte, err error) {
 	switch {
 	case size < 0:
+		// One more byte shows that the body is too large. max guards against overflow.
 		data, err = io.ReadAll(io.LimitReader(body, max(maxBytes, maxBytes+1)))
 		size = int64(len(data))
 	case size <= maxBytes:

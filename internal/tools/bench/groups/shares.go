@@ -38,7 +38,7 @@ func (r *run) queue(ctx context.Context) error {
 		if err := sessions.Wait(); err != nil {
 			return err
 		}
-		r.found.WarmUp = r.found.Seconds
+		r.found.WarmUp = r.found.Seconds // of the previous round
 		watch.stop(&r.found, "confirmed")
 	}
 	r.found.Verified = b.ledger.verified()
@@ -95,7 +95,8 @@ func (r *run) acquireAndHold(ctx context.Context, s *session) ([]time.Time, erro
 		if err := s.fill(ctx, 1); err != nil {
 			return nil, err
 		}
-		for ends = append(ends, time.Time{}); ends[len(ends)-1].IsZero(); {
+		ends = append(ends, time.Time{})
+		for ends[len(ends)-1].IsZero() { // until the new record is acquired
 			sent := time.Now()
 			if sent.Sub(s.filled) > stepTimeout {
 				return nil, fmt.Errorf("a record was not delivered within %s", stepTimeout)

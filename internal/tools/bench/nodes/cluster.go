@@ -47,7 +47,8 @@ func newNodes(c *cluster.Cluster) *nodes {
 // Bootstrap returns the addresses of all nodes.
 func (n *nodes) Bootstrap() []string { return n.Addrs() }
 
-// Start starts all nodes at once.
+// Start starts all nodes at once, creates a topic with a replica on each, and produces one record. It returns the time
+// from the launch until that record was acknowledged, after waiting until every node listens.
 func (n *nodes) Start(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
 	for _, node := range n.Nodes {
@@ -94,7 +95,8 @@ func (n *nodes) Usage() (u comparison.Usage, err error) {
 	return u, err
 }
 
-// LimitDisk limits each node's disk writes with a cgroup of its own.
+// LimitDisk limits each node to the given number of disk write operations per second (IOPS); 0 lifts the limit. The
+// first call moves each node's process into its own cgroup, which Close removes.
 func (n *nodes) LimitDisk(writes int) error {
 	if n.noDisk != nil {
 		return n.noDisk

@@ -24,6 +24,7 @@ func readOnlyDisk(dir string) *storage.Disk {
 }
 
 // lacking reports the segments that are not as the log's manifest lists them, and an end that a stopped node has lost.
+// q is the state after reading all of the log's segments.
 func (v *verifier) lacking(dir string, name model.TopicPartition, q *sequence) (findings []Finding) {
 	x, err := v.disk.Expected(name)
 	if err != nil {
@@ -32,7 +33,7 @@ func (v *verifier) lacking(dir string, name model.TopicPartition, q *sequence) (
 	if len(x.Faulty) > 0 && !v.stopped() { // the node may be replacing them
 		<-time.After(writeTime)
 		if again, err := readOnlyDisk(v.dataDir).Expected(name); err != nil || !reflect.DeepEqual(again.Faulty, x.Faulty) {
-			return unreadable(dir, err)
+			return unreadable(dir, err) // no finding if err is nil: the files have changed meanwhile
 		}
 	}
 	for _, f := range x.Faulty {
