@@ -63,7 +63,7 @@ func Table() []Field {
 	}, {
 		Tag: UncommittedLagTag, In: "OffsetFetch, a group", Purpose: "Lag without a committed offset", Source: "kafka/extension/insight",
 		Response: "JSON like that of `lag`, for partitions in which the group has no offset.",
-		Notes:    "The field is separate because older clients would take the -1 for an offset.",
+		Notes:    "Their offset is -1, which older clients would take for a real one. Hence the separate field.",
 	}, {
 		Tag: UnpacedFetchTag, In: "Fetch", Purpose: "Unpaced fetch", Source: "client/scan",
 		Request: "Empty.",
