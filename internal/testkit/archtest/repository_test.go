@@ -28,6 +28,7 @@ func TestRepository(t *testing.T) {
 		{"no init functions", InitFunctions},
 		{"no mutable package variables", PackageState},
 		{"no sleeping tests", Sleeps},
+		{"one package starts nodes", Launchers},
 		{"no unfinished work", UnfinishedWork},
 		{"links lead somewhere", Links},
 	}

@@ -217,6 +217,12 @@ func TestVirtual(t *testing.T) { outer(func() { shared(); open(virtualDisk{}) })
 	finds(t, Sleeps(tree), "a_test.go:2", "a_test.go:3", "a_test.go:4", "a_test.go:5", "a_test.go:6")
 }
 
+func TestOtherLaunchersAreFound(t *testing.T) {
+	const text = "package a\nvar run *nodes.Process\nfunc f() { nodes.Program{}.Start(); tools.Program() }\n"
+	tree := load(t, "cmd/a_test.go", text, "internal/tools/nodes/cluster/a.go", text, "test/a.go", text)
+	finds(t, Launchers(tree), "cmd/a_test.go:3", "test/a.go:3")
+}
+
 func TestLinksLeadSomewhere(t *testing.T) {
 	text := "# A: the top\n[ok](docs/b.md) [ok](docs/b.md#some-heading) [out](https://example.com/x) [self](#a-the-top) [dir](docs)\n" +
 		"[bad](docs/none.md) [bad](docs/b.md#none) [bad](#gone)\n```\n[code](nowhere.md)\n```\n"
