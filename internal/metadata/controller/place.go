@@ -19,7 +19,7 @@ import (
 // among those, to the one that is second after this leader in the fewest of the topic's partitions. A failed leader's
 // partitions thus spread over several brokers.
 //
-// Within one topic, a broker leads and holds at most 50% more than an even share, or one more, so that a new broker
+// Within one topic, a broker should lead and hold at most 50% more than an even share, or one more, so that a new broker
 // does not get all the traffic of the next topic. Ties are broken by a ring of brokers in which neighbours are in
 // different racks where possible, starting at a position derived from the topic's name:
 //
