@@ -87,7 +87,7 @@ func (n *Node) MayHear(from model.NodeID) bool {
 func (n *Node) WatchForRecovery(ctx context.Context) error {
 	for {
 		if retry.Sleep(ctx, watchInterval) != nil {
-			return nil
+			return nil //nolint:nilerr // the end of ctx is no failure
 		}
 		image, leaderless := n.quorum.Applied(), n.quorum.Leader() == model.NoNode
 		era, incomplete := quorum.EraOf(image.Index), leaderless

@@ -150,7 +150,7 @@ func (n *Node) tryHandshake(ctx context.Context, network *peer.Network, node mod
 			return nil
 		}
 		if retry.Sleep(ctx, preflightBackoff) != nil {
-			return nil
+			return nil //nolint:nilerr // the end of ctx is no failure
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (n *Network) accept(ctx context.Context) error {
 		}
 		backoff = min(max(2*backoff, acceptBackoffMin), acceptBackoffMax)
 		if retry.Sleep(ctx, backoff) != nil {
-			return nil
+			return nil //nolint:nilerr // the end of ctx is no failure
 		}
 	}
 }

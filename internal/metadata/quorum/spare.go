@@ -107,7 +107,7 @@ func (s *spare) run(ctx context.Context) error {
 			return nil
 		}
 		if retry.Sleep(ctx, spareDelay) != nil {
-			return nil
+			return nil //nolint:nilerr // the end of ctx is no failure
 		}
 		if err := s.flush(); err != nil {
 			return err

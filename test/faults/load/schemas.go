@@ -59,7 +59,7 @@ func (l *Load) startSchemas(ctx context.Context) error {
 	}
 	l.others.start(func() error {
 		defer r.client.Close()
-		for ; ctx.Err() == nil; retry.Sleep(ctx, schemaEvery) {
+		for ; ctx.Err() == nil; _ = retry.Sleep(ctx, schemaEvery) {
 			_ = r.next(ctx) // the registry need not be available
 		}
 		return nil
@@ -73,7 +73,7 @@ func (l *Load) startSchemas(ctx context.Context) error {
 // insist repeats a request to a cluster without faults.
 func insist(ctx context.Context, request func() error) error {
 	deadline := time.Now().Add(firstSchemaMax)
-	for ; ; retry.Sleep(ctx, schemaEvery) {
+	for ; ; _ = retry.Sleep(ctx, schemaEvery) {
 		if err := request(); err == nil || ctx.Err() != nil || time.Now().After(deadline) {
 			return err
 		}
@@ -127,7 +127,7 @@ func readSchemas(ctx context.Context, o Options, node int, newest *atomic.Int32)
 	}
 	defer client.Close()
 	c := o.registryClient(client, node)
-	for ; ctx.Err() == nil; retry.Sleep(ctx, schemaEvery) {
+	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, schemaEvery) {
 		c.read(ctx, history.LatestSchema, rest.SubjectPath(history.KeptSubject)+"/versions/latest", history.NoOffset)
 		id := newest.Load()
 		c.read(ctx, history.SchemaByID, fmt.Sprint("/schemas/ids/", id), int64(id))
