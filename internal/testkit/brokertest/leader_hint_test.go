@@ -15,6 +15,7 @@ func TestFetchNamesTheLeaderWithoutAReplica(t *testing.T) {
 	c := StartCluster(t, logger(t), []int{1, 2, 3})
 	admin := kadm.NewClient(c.Client())
 	CreateTopic(t, admin, "t", 1, 1)
+	c.awaitTopic(t, "t", true)
 	topics, err := admin.ListTopics(Context(t), "t")
 	must(t, err)
 	leader := topics["t"].Partitions[0].Leader
