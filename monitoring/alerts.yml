@@ -58,8 +58,8 @@ groups:
       - alert: ChronikVoterMissing
         expr: >
           group by (job, namespace) (
-            kafka_server_raft_metrics_number_of_voters % 2 == 0
-            and on (job, instance) kafka_server_raft_metrics_number_of_observers > 0
+            {__name__=~"kafka_server_raft_?metrics_number_of_voters"} % 2 == 0
+            and on (job, instance) {__name__=~"kafka_server_raft_?metrics_number_of_observers"} > 0
             and on (job, instance) kafka_controller_kafkacontroller_activecontrollercount == 1
             and on (job, instance) chronik_build_info)
         for: 15m
