@@ -1,7 +1,11 @@
 package failover
 
 import (
+	"context"
+	"errors"
+
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/nets"
 )
 
@@ -11,7 +15,15 @@ type network struct {
 	heal func() error // undoes cutOff
 }
 
-func newNetwork() (*network, error) {
+// newNetwork installs the programs that the network needs, and creates a namespace for each node.
+func newNetwork(ctx context.Context, cache string) (*network, error) {
+	place, err := install.NewPlace(cache)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(place.Need(ctx, "nft", "nftables"), place.Need(ctx, "ip", "iproute2")); err != nil {
+		return nil, err
+	}
 	n, err := nets.New(cluster.Size)
 	if err != nil {
 		return nil, err

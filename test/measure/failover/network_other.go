@@ -3,6 +3,7 @@
 package failover
 
 import (
+	"context"
 	"errors"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
@@ -11,7 +12,7 @@ import (
 // network is a placeholder: network namespaces exist only on Linux.
 type network struct{ heal func() error }
 
-func newNetwork() (*network, error) {
+func newNetwork(context.Context, string) (*network, error) {
 	return nil, errors.New("only Linux can give a node a network of its own")
 }
 

@@ -79,7 +79,7 @@ func (r *run) newCluster(ctx context.Context, tools *kafka.Tools) (*cluster.Clus
 		return cluster.Chronik(r.env.Server)
 	}
 	var err error
-	if r.network, err = newNetwork(); err != nil {
+	if r.network, err = newNetwork(ctx, r.env.Cache); err != nil {
 		return nil, fmt.Errorf("%w (-kinds without \"leader cut off\" needs no network)", err)
 	}
 	return cluster.ChronikIn(r.env.Server, r.network.place)
