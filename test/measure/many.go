@@ -279,8 +279,12 @@ func (s *many) stopCleanly(ctx context.Context) error {
 		return err
 	}
 	exited, written, err := s.produceDuring(ctx, time.Now(), led, func(context.Context) error {
-		_, err := n.Stop()
-		return err
+		// Closing thousands of logs can outlast Node.Stop's timeout. This waits as long as the packaged systemd unit does.
+		const shutdownTimeout = 5 * time.Minute
+		if err := n.Interrupt(); err != nil {
+			return err
+		}
+		return n.AwaitExitWithin(shutdownTimeout)
 	})
 	if err != nil {
 		return err
