@@ -89,7 +89,10 @@ func (m *member) consume(ctx context.Context) error {
 	defer client.CloseAllowingRebalance()
 	for ctx.Err() == nil {
 		fetches := client.PollFetches(ctx)
-		if refusal, ok := errors.AsType[*kerr.Error](fetches.Err()); ok && !refusal.Retriable {
+		// Converting a group to the consumer protocol answers a waiting JoinGroup with REBALANCE_IN_PROGRESS, in Kafka too.
+		// franz-go reports that to the application, and joins again by itself.
+		rejoins := errors.Is(fetches.Err(), kerr.RebalanceInProgress)
+		if refusal, ok := errors.AsType[*kerr.Error](fetches.Err()); ok && !refusal.Retriable && !rejoins {
 			return fetches.Err()
 		}
 		fetches.EachRecord(func(r *kgo.Record) { m.note("read %s-%d %d", r.Topic, r.Partition, r.Offset) })
