@@ -17,6 +17,7 @@ import (
 
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
+	"github.com/chronik/chronik/internal/tools/nodes/nets"
 	"github.com/chronik/chronik/test/faults/cluster"
 	"github.com/chronik/chronik/test/faults/mount"
 	"github.com/chronik/chronik/test/faults/plan"
@@ -163,7 +164,7 @@ func prepare(ctx context.Context, o options) (*environment, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(p.Need(ctx, "nft", "nftables"), p.Need(ctx, "ip", "iproute2")); err != nil {
+	if err := nets.Install(ctx, p); err != nil {
 		return nil, err
 	}
 	tools, err := kafka.Install(ctx, p)

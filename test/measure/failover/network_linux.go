@@ -2,7 +2,6 @@ package failover
 
 import (
 	"context"
-	"errors"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
@@ -21,7 +20,7 @@ func newNetwork(ctx context.Context, cache string) (*network, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(place.Need(ctx, "nft", "nftables"), place.Need(ctx, "ip", "iproute2")); err != nil {
+	if err := nets.Install(ctx, place); err != nil {
 		return nil, err
 	}
 	n, err := nets.New(cluster.Size)
