@@ -32,7 +32,7 @@ func (s *Set) EvictCopied(ctx context.Context) (evicted int) {
 		}
 		remote, log, values := p.State().Remote, p.log(), p.Values()
 		// With remote.log.delete.on.disable the remote log may be about to go, and all that is evicted with it.
-		if !remote.Exists() || remote.Compacted || values.Compact || !values.Remote.Enable && values.Remote.DeleteOnDisable ||
+		if !remote.Exists() || remote.Compacted || values.Compact || values.Remote.Discard ||
 			!slices.Contains(short, p.dir.Load()) {
 			continue
 		}

@@ -10,9 +10,9 @@ import (
 
 // RemoteTopicValues holds a topic's settings for tiered storage, with Kafka's -2 and -1 for "as another setting" resolved.
 type RemoteTopicValues struct {
-	Enable          bool // remote.storage.enable
-	CopyDisable     bool // remote.log.copy.disable
-	DeleteOnDisable bool // remote.log.delete.on.disable
+	Enable      bool // remote.storage.enable
+	CopyDisable bool // remote.log.copy.disable
+	Discard     bool // see DiscardsRemoteLogs
 
 	// The local retention is never above the total one, and equals it if copying is disabled. Negative: no limit.
 	LocalRetentionBytes int64
@@ -27,11 +27,28 @@ type RemoteTopicValues struct {
 // Delayed reports whether remote.copy.lag.* hold records back.
 func (v RemoteTopicValues) Delayed() bool { return v.CopyLagBytes != 0 && v.CopyLagAge != 0 }
 
+// DiscardsRemoteLogs reports whether a topic's own settings ask to delete its copy in the object store, with the records
+// that are only there. An inherited remote.storage.enable=false does not count: remote.log.delete.on.disable may be left
+// over from an earlier change, and a new default must not delete anything.
+func DiscardsRemoteLogs(own map[string]string) bool {
+	return ownValue(own, "remote.storage.enable") == "false" && ownValue(own, "remote.log.delete.on.disable") == "true"
+}
+
+// ownValue returns the normalized value that a topic itself has for a setting, or "".
+func ownValue(own map[string]string, name string) string {
+	value, ok := own[name]
+	if !ok {
+		return ""
+	}
+	d, _ := LookupTopic(name)
+	return d.Normalize(value)
+}
+
 func (r *reader) remote() RemoteTopicValues {
 	v := RemoteTopicValues{
-		Enable:          r.topic("remote.storage.enable") == "true",
-		CopyDisable:     r.topic("remote.log.copy.disable") == "true",
-		DeleteOnDisable: r.topic("remote.log.delete.on.disable") == "true",
+		Enable:      r.topic("remote.storage.enable") == "true",
+		CopyDisable: r.topic("remote.log.copy.disable") == "true",
+		Discard:     DiscardsRemoteLogs(r.layers.Topic),
 	}
 	resolve := func(unit string) (local, lag int64) {
 		total := r.integer("retention." + unit)
@@ -59,10 +76,9 @@ func exceeds(a, b int64) bool { return b >= 0 && (a < 0 || a > b) }
 // validateRemote makes Kafka's checks of a tiered topic, among the settings that the topic has itself. Defaults differ
 // between nodes and change later, so reader.remote caps the values instead.
 func validateRemote(values map[string]string) error {
-	is := func(name string) bool { d, _ := LookupTopic(name); return d.Normalize(values[name]) == "true" }
+	is := func(name string) bool { return ownValue(values, name) == "true" }
 	number := func(name string) (int64, bool) {
-		d, _ := LookupTopic(name)
-		n, err := strconv.ParseInt(d.Normalize(values[name]), 10, 64)
+		n, err := strconv.ParseInt(ownValue(values, name), 10, 64)
 		return n, err == nil
 	}
 	if !is("remote.storage.enable") {

@@ -94,7 +94,8 @@ var topicTable = inScope(TopicScope, []Definition{
 	{Name: "remote.log.copy.disable", Type: Boolean, Since: 31, Default: "false",
 		Doc: "Whether copying to the object store stops. What is there can still be read, and expires by retention."},
 	{Name: "remote.log.delete.on.disable", Type: Boolean, Since: 31, Default: "false",
-		Doc: "Must be true to set remote.storage.enable back to false, which deletes the records that are only in the object store."},
+		Doc: "Must be true to set the topic's own remote.storage.enable to false, which deletes the records that are only in " +
+			"the object store."},
 	{Name: "remote.storage.enable", Type: Boolean, Since: 31, Default: "false", Fallbacks: []string{"log.remote.storage.enable"},
 		earlier: []earlierRule{{32, onlyFalse()}},
 		Doc: "Whether the topic is copied to the object store of remote.storage.url, so that its older records can leave the disks. " +

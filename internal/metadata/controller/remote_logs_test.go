@@ -78,7 +78,10 @@ func TestARemoteLogIsOneChainThatLosesNothing(t *testing.T) {
 
 	c.commit(0, model.RemoteLog{Generation: 3}) // decided while tiering was off, and late
 	c.want(t, "m2", 2, 0, 200)
-	c.configure(set("remote.storage.enable", "true"), set("remote.log.delete.on.disable", "true"))
+	c.configure(set("remote.log.delete.on.disable", "true"))
+	c.commit(0, model.RemoteLog{Generation: 3}) // tiering is off only by the cluster's default
+	c.want(t, "m2", 2, 0, 200)
+	c.configure(set("remote.storage.enable", "true"))
 	c.commit(0, model.RemoteLog{Generation: 3})
 	c.want(t, "m2", 2, 0, 200)
 	c.configure(set("remote.storage.enable", "false"))

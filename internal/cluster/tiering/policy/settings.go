@@ -46,7 +46,7 @@ func SettingsOf(topic *settings.TopicValues, internal bool, node *settings.Remot
 	r := &topic.Remote
 	return Settings{
 		Copy:     Copies(topic, internal),
-		Discard:  !internal && !r.Enable && r.DeleteOnDisable,
+		Discard:  !internal && r.Discard,
 		Compact:  topic.Compact || internal,
 		Total:    TotalRetention(topic),
 		Local:    Limit{Bytes: r.LocalRetentionBytes, Age: r.LocalRetentionAge},

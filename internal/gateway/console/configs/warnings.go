@@ -42,7 +42,7 @@ func (e *effect) checkRetention(before, after settings.TopicValues) {
 func (e *effect) checkTiering(before, after settings.TopicValues) {
 	was, is := before.Remote, after.Remote
 	switch {
-	case was.Enable && !is.Enable && is.DeleteOnDisable:
+	case is.Discard && !was.Discard:
 		e.warn("Records that are only in the object store are deleted for good, read or not.")
 	case was.Enable && (!is.Enable || is.CopyDisable && !was.CopyDisable):
 		e.warn("New records are not copied to the object store. They stay on the disks, and a restore lacks them.")
