@@ -1,5 +1,5 @@
-// Package objstore is the interface to an object store, with its errors, its configuration and a wrapper that bounds
-// and counts calls. It asks only for what every store has: no conditional writes, no multipart uploads, and no listing
+// Package objstore is the interface to an object store, with its errors, its configuration and wrappers that bound,
+// count and retry calls. It asks only for what every store has: no conditional writes, no multipart uploads, and no listing
 // that is current.
 //
 // The backends are below it: filestore (a directory), s3store, azurestore, and memstore for tests. Package open picks

@@ -107,15 +107,18 @@ func (m *Meter) GetAll(ctx context.Context, key string, maxBytes int64) (data []
 
 func (m *Meter) Delete(ctx context.Context, keys []string) error {
 	const bytesPerKey = 32 << 10 // some stores take a request for each key; this allows them an eighth of a second
+	var undeleted UndeletedError
 	for page := range slices.Chunk(keys, PageKeys) {
 		err := m.call(ctx, OpDelete, int64(len(page))*bytesPerKey, func(ctx context.Context) (int, error) {
 			return 0, m.store.Delete(ctx, page)
 		})
-		if err != nil {
+		if left, ok := errors.AsType[*UndeletedError](err); ok {
+			undeleted.Add(left.Cause, left.Keys...)
+		} else if err != nil {
 			return err
 		}
 	}
-	return nil
+	return undeleted.OrNil()
 }
 
 func (m *Meter) Folders(ctx context.Context, prefix string) (names []string, err error) {
@@ -192,6 +195,8 @@ func (m *Meter) count(caller context.Context, op Op, bytes int, took time.Durati
 		if op == OpPut || !m.mu.putFailing {
 			m.recoverLocked()
 		}
+	case concernsOnlyObjects(err):
+		s.Ops[op].Errors++
 	case !errors.Is(caller.Err(), context.Canceled):
 		s.Ops[op].Errors++
 		m.forgetLocked()

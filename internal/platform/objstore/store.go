@@ -6,19 +6,23 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // Store holds objects under keys, which CheckKey must accept. Its methods may be called concurrently, and keep no
 // reference to a buffer after they have returned. A Put or Delete that fails may still take effect, even later.
 type Store interface {
-	// Put writes a whole object, which is durable on return. Readers see all of it or none.
+	// Put writes a whole object, which is durable on return. Readers see all of it or none. If the key has other
+	// content that the store does not let be replaced, the error is ErrImmutable.
 	Put(ctx context.Context, key string, data []byte) error
 	// Get reads exactly len(into) bytes from an offset. If the object ends earlier, the error is io.ErrUnexpectedEOF.
-	// An empty buffer reads nothing, and never fails.
+	// A transfer that breaks off gives another error. An empty buffer reads nothing, and never fails.
 	Get(ctx context.Context, key string, offset int64, into []byte) error
 	// GetAll reads a whole object, or fails with ErrTooLarge.
 	GetAll(ctx context.Context, key string, maxBytes int64) ([]byte, error)
-	// Delete removes any number of objects. It is no error if some do not exist.
+	// Delete removes any number of objects. It is no error if some do not exist. It goes on past objects that the
+	// store does not delete, and names them in an *UndeletedError. After any other error, any of the objects may be left.
 	Delete(ctx context.Context, keys []string) error
 	// List yields all objects below a folder, ascending by the bytes of their keys. The prefix is "" or ends with a
 	// slash. The result may be out of date. An error ends it.
@@ -39,6 +43,8 @@ var (
 	ErrNotFound = errors.New("no such object")
 	// ErrTooLarge says that an object is larger than its reader allows.
 	ErrTooLarge = errors.New("the object is larger than expected")
+	// ErrImmutable says that a retention policy, a hold or a lease keeps an object from being replaced or deleted.
+	ErrImmutable = errors.New("the object is locked against changes")
 )
 
 // RefusedError is a definite answer that trying again will not change, such as a wrong key or a missing bucket.
@@ -60,7 +66,7 @@ func CheckKey(key string) error {
 		valid = valid && name != "" && name[0] != '.' && name[len(name)-1] != '.' && !strings.ContainsFunc(name, isForeign)
 	}
 	if !valid {
-		return fmt.Errorf("%.100q is not a valid key of an object", key)
+		return retry.Permanent(fmt.Errorf("%.100q is not a valid key of an object", key))
 	}
 	return nil
 }
@@ -72,7 +78,7 @@ func isForeign(r rune) bool {
 // CheckPrefix accepts "", and a valid key with a slash after it.
 func CheckPrefix(prefix string) error {
 	if folder, ok := strings.CutSuffix(prefix, "/"); prefix != "" && (!ok || CheckKey(folder) != nil) {
-		return fmt.Errorf("%.100q is not a valid folder of objects", prefix)
+		return retry.Permanent(fmt.Errorf("%.100q is not a valid folder of objects", prefix))
 	}
 	return nil
 }

@@ -3,6 +3,7 @@
 package azurestore
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -44,7 +46,7 @@ func New(at objstore.Location, c objstore.Config, transport *http.Transport) *St
 
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	header := map[string]string{"x-ms-blob-type": "BlockBlob", "Content-MD5": httpstore.MD5(data), "x-ms-encryption-scope": s.scope}
-	return s.onBlob(ctx, request{method: http.MethodPut, key: key, header: header, body: data})
+	return httpstore.UnlessStored(ctx, s, key, data, s.onBlob(ctx, request{method: http.MethodPut, key: key, header: header, body: data}))
 }
 
 func (s *Store) Get(ctx context.Context, key string, offset int64, into []byte) error {
@@ -66,18 +68,34 @@ func (s *Store) GetAll(ctx context.Context, key string, maxBytes int64) (data []
 	return data, err
 }
 
-func (s *Store) Delete(ctx context.Context, keys []string) error {
-	group, ctx := errgroup.WithContext(ctx)
+// Delete also removes a blob's snapshots, which hold the same records. Transient errors count as an outage once
+// deletesMax keys, or all of them, have had one.
+func (s *Store) Delete(caller context.Context, keys []string) error {
+	var mu struct {
+		sync.Mutex
+		undeleted objstore.UndeletedError
+		failures  int
+	}
+	group, ctx := errgroup.WithContext(caller)
 	group.SetLimit(deletesMax)
 	for _, key := range keys {
 		group.Go(func() error {
-			if err := s.onBlob(ctx, request{method: http.MethodDelete, key: key}); !errors.Is(err, objstore.ErrNotFound) {
-				return err
+			err := s.onBlob(ctx, request{method: http.MethodDelete, key: key, header: map[string]string{"x-ms-delete-snapshots": "include"}})
+			if err == nil || errors.Is(err, objstore.ErrNotFound) {
+				return nil
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			mu.undeleted.Add(err, key)
+			if objstore.Transient(err) {
+				if mu.failures++; mu.failures >= min(deletesMax, len(keys)) {
+					return err
+				}
 			}
 			return nil
 		})
 	}
-	return group.Wait()
+	return cmp.Or(group.Wait(), caller.Err(), mu.undeleted.OrNil())
 }
 
 // page is the answer to List Blobs.

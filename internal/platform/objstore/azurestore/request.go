@@ -145,6 +145,8 @@ func (s *Store) explain(resp *http.Response, a account) error {
 		return objstore.ErrNotFound
 	case resp.StatusCode == http.StatusRequestedRangeNotSatisfiable:
 		return io.ErrUnexpectedEOF
+	case strings.HasPrefix(code, "BlobImmutable"), code == "LeaseIdMissing", code == "SnapshotsPresent":
+		return fmt.Errorf("%w (%s)", objstore.ErrImmutable, httpstore.Quote(code))
 	case code == "ContainerNotFound", code == "InvalidResourceName":
 		return refusal("the container "+s.container+" does not exist", "create it, or correct remote.storage.url")
 	case code != "" && (resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden):

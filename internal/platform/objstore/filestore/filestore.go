@@ -128,7 +128,7 @@ func (s *Store) readBlocks(ctx context.Context, f vfs.File, offset int64, into [
 		skip := int(offset % vfs.BlockBytes)
 		if direct := vfs.AlignedBlocks(into[:min(len(into), bufferBytes)]); skip == 0 && len(direct) > 0 {
 			if n, err := f.ReadAt(direct, offset); n < len(direct) {
-				return errors.Join(io.ErrUnexpectedEOF, err)
+				return shortRead(err)
 			}
 			f.Evict(offset, int64(len(direct)))
 			into, offset = into[len(direct):], offset+int64(len(direct))
@@ -137,7 +137,7 @@ func (s *Store) readBlocks(ctx context.Context, f vfs.File, offset int64, into [
 		want := min(skip+len(into), bufferBytes)
 		n, err := f.ReadAt((*buffer)[:wholeBlocks(want)], offset-int64(skip))
 		if n < want { // otherwise an error is about the rest of the last block
-			return errors.Join(io.ErrUnexpectedEOF, err)
+			return shortRead(err)
 		}
 		f.Evict(offset-int64(skip), int64(wholeBlocks(want))) // where Uncached has no effect
 		n = copy(into, (*buffer)[skip:want])
@@ -146,17 +146,29 @@ func (s *Store) readBlocks(ctx context.Context, f vfs.File, offset int64, into [
 	return ctx.Err()
 }
 
+// shortRead tells a file that ends early from a disk that fails.
+func shortRead(err error) error {
+	if err == nil || errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
 func wholeBlocks(n int) int { return (n + vfs.BlockBytes - 1) / vfs.BlockBytes * vfs.BlockBytes }
 
 // Delete also removes the folders that it empties. It does not sync: what a crash brings back is swept again.
 func (s *Store) Delete(ctx context.Context, keys []string) error {
+	var undeleted objstore.UndeletedError
 	for i, key := range keys {
 		if err := errors.Join(objstore.CheckKey(key), ctx.Err()); err != nil {
 			return err
 		}
 		name := s.path(key)
 		if err := s.explain("delete", key, s.fs.Remove(name)); err != nil && !errors.Is(err, objstore.ErrNotFound) {
-			return err
+			if err := s.checkRoot(); err != nil {
+				return err
+			}
+			undeleted.Add(err, key)
 		}
 		dir := filepath.Dir(name)
 		if i+1 < len(keys) && filepath.Dir(s.path(keys[i+1])) == dir {
@@ -166,7 +178,7 @@ func (s *Store) Delete(ctx context.Context, keys []string) error {
 			dir = filepath.Dir(dir)
 		}
 	}
-	return nil
+	return undeleted.OrNil()
 }
 
 // List holds the names of one folder at each depth in memory.

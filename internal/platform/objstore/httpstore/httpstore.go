@@ -4,6 +4,7 @@ package httpstore
 
 import (
 	"bytes"
+	"context"
 	"crypto/md5"
 	"crypto/tls"
 	"crypto/x509"
@@ -114,6 +115,19 @@ func Quote(text string) string {
 func MD5(data []byte) string {
 	sum := md5.Sum(data)
 	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+// UnlessStored returns the error of a Put, or nil if the object is immutable and has that very content. This happens
+// when an earlier attempt took effect, and its answer was lost.
+func UnlessStored(ctx context.Context, store objstore.Store, key string, data []byte, putErr error) error {
+	if !errors.Is(putErr, objstore.ErrImmutable) {
+		return putErr
+	}
+	stored, err := store.GetAll(ctx, key, int64(len(data)))
+	if objstore.Transient(err) || err == nil && bytes.Equal(stored, data) {
+		return err
+	}
+	return putErr
 }
 
 // Body lends a buffer to a request until Release. net/http may still read a body after the request has failed.

@@ -84,7 +84,7 @@ func probe(ctx context.Context, store objstore.Store, key string) error {
 	if err == nil && !bytes.HasPrefix([]byte(content[1:]), got) {
 		err = errors.New("the store returns other bytes than were written")
 	}
-	if deleteErr := store.Delete(ctx, []string{key}); err == nil {
+	if deleteErr := store.Delete(ctx, []string{key}); err == nil && !errors.Is(deleteErr, objstore.ErrImmutable) {
 		err = deleteErr
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -29,9 +30,19 @@ func (s *Store) explain(action, key string, err error) error {
 	return fmt.Errorf("%s: %w", strings.TrimSpace(action+" "+key), err)
 }
 
+// locked recognizes an object under retention or a hold. Google and R2 have codes for that, Amazon and MinIO only words.
+func locked(a minio.ErrorResponse) bool {
+	said := strings.ToLower(a.Code + " " + a.Message)
+	return slices.ContainsFunc([]string{"retentionpolicynotmet", "objectunderactivehold", "objectlocked", "by object lock", "worm protected"},
+		func(sign string) bool { return strings.Contains(said, sign) })
+}
+
 func (s *Store) explainAnswer(action string, a minio.ErrorResponse) error {
 	refused := func(problem, remedy string) error { return &objstore.RefusedError{Problem: problem, Remedy: remedy} }
 	said := " (" + httpstore.Quote(a.Message) + ")"
+	if locked(a) {
+		return fmt.Errorf("%w%s", objstore.ErrImmutable, said)
+	}
 	switch a.Code {
 	case "NoSuchKey":
 		return objstore.ErrNotFound

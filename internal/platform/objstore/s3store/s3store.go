@@ -91,7 +91,7 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	defer body.Release()
 	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+key, body, int64(len(data)), httpstore.MD5(data), "",
 		minio.PutObjectOptions{ServerSideEncryption: s.encryption, DisableContentSha256: true})
-	return s.explain("PutObject", key, err)
+	return httpstore.UnlessStored(ctx, s, key, data, s.explain("PutObject", key, err))
 }
 
 func (s *Store) Get(ctx context.Context, key string, offset int64, into []byte) error {
@@ -138,13 +138,20 @@ func (s *Store) Delete(ctx context.Context, keys []string) error {
 	if err != nil {
 		return s.explain("DeleteObject", "", err)
 	}
-	var first error
-	for r := range results { // keys fail one by one, inside a 200
-		if err := s.explain("DeleteObject", strings.TrimPrefix(r.ObjectName, s.prefix), r.Err); !errors.Is(err, objstore.ErrNotFound) {
-			first = cmp.Or(first, err)
+	var undeleted objstore.UndeletedError
+	var failed error
+	for r := range results {
+		key := strings.TrimPrefix(r.ObjectName, s.prefix)
+		answer, answered := errors.AsType[minio.ErrorResponse](r.Err)
+		switch err := s.explain("DeleteObject", key, r.Err); {
+		case err == nil, errors.Is(err, objstore.ErrNotFound):
+		case answered && (answer.StatusCode == 0 || !objstore.Transient(err)): // a key that fails inside a 200 has no status
+			undeleted.Add(err, key)
+		default:
+			failed = cmp.Or(failed, err)
 		}
 	}
-	return cmp.Or(first, ctx.Err())
+	return cmp.Or(failed, ctx.Err(), undeleted.OrNil())
 }
 
 func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[objstore.Entry, error] {
