@@ -51,7 +51,11 @@ type Restore struct {
 	TakeOver bool `json:"take_over,omitempty"`
 	// WithoutUsers skips the users, which allows a restore if their encryption secret is lost.
 	WithoutUsers bool `json:"without_users,omitempty"`
-	DryRun       bool `json:"dry_run,omitempty"`
+	// ReadAll makes the check before the restore read every byte.
+	ReadAll bool `json:"read_all,omitempty"`
+	// SkipDamaged restores what is intact. Without it, a restore fails if records of its point cannot be read.
+	SkipDamaged bool `json:"skip_damaged,omitempty"`
+	DryRun      bool `json:"dry_run,omitempty"`
 }
 
 // Verify asks for a check of the bucket against the metadata.

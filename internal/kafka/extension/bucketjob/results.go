@@ -25,8 +25,23 @@ type Restored struct {
 	ACLs     int `json:"acls"`
 	Quotas   int `json:"quotas"`
 	Users    int `json:"users"`
+	// Checked counts the objects that were found in full size or, with ReadAll, read.
+	Checked int64 `json:"checked"`
+	ReadAll bool  `json:"read_all"`
+	// Lost lists the offsets that Restore.SkipDamaged leaves out.
+	Lost []Loss `json:"lost"`
 	// Notes tells the operator, in sentences, how the restored cluster differs from the source.
 	Notes []string `json:"notes"`
+}
+
+// Loss is a range of offsets, [From, End), that is not restored because an object is missing or damaged.
+type Loss struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	From      int64  `json:"from"`
+	End       int64  `json:"end"`
+	Key       string `json:"key"`
+	Problem   string `json:"problem"` // such as "is missing"
 }
 
 // Topic is a restored topic.
@@ -37,7 +52,7 @@ type Topic struct {
 	ReplicationFactor int     `json:"replication_factor"`
 	Records           Records `json:"records"`
 	// Offsets counts the restored offsets. LostOffsets counts the offsets that existed at the restore point, but were
-	// not in the store.
+	// not in the store, or cannot be read there.
 	Offsets     int64 `json:"offsets"`
 	LostOffsets int64 `json:"lost_offsets"`
 }
@@ -49,6 +64,7 @@ type Records string
 const (
 	AllRecords    Records = "all"    // all records up to the restore point
 	CopiedRecords Records = "copied" // only the remote logs; the topic is not part of the consistent cut
+	IntactRecords Records = "intact" // all but Restored.Lost
 	NoRecords     Records = "none"   // the topic was not tiered
 )
 
