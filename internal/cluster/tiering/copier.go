@@ -81,6 +81,8 @@ type leadership struct {
 	// unreadableGeneration is the generation whose manifest is missing or damaged, or 0.
 	unreadableGeneration atomic.Int64
 	busy                 atomic.Bool // a job is running; a leadership has at most one
+	// rootRead is when Copier.ReadBack last found the root intact, or nil.
+	rootRead atomic.Pointer[time.Time]
 
 	// timer schedules the next tiering check. Only the goroutine of Copier.Run uses it.
 	timer *time.Timer

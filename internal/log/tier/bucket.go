@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"strings"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
@@ -41,11 +43,15 @@ type Bucket struct {
 	blockBytes  int
 	buffers     buffers
 	cache       cache
+	ownRoots    ownRoots
+
+	probes, deepReads *semaphore.Weighted // limit the requests of checks
 }
 
 // New returns a Bucket. It does not contact the store.
 func New(o Options) *Bucket {
 	b := &Bucket{store: o.Store, route: o.Route, objectBytes: cmp.Or(o.ObjectBytes, defaultObjectBytes)}
+	b.probes, b.deepReads = semaphore.NewWeighted(probesMax), semaphore.NewWeighted(deepReadsMax)
 	b.blockBytes = min(blockBytesMax, b.objectBytes/4+1)
 	b.cache.setUp(cmp.Or(o.CacheBytes, defaultCacheBytes), &b.buffers, cmp.Or(o.Logger, slog.New(slog.DiscardHandler)))
 	b.SetLimits(o.Readers, o.FetchBytesPerSecond)

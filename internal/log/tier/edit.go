@@ -38,7 +38,7 @@ func (b *Bucket) Edit(ctx context.Context, from *model.RemoteLog, name Name) (*E
 	if from.Manifest == "" {
 		return e, nil
 	}
-	root, err := b.getRoot(ctx, from)
+	root, err := b.ownRoot(ctx, from)
 	if err != nil {
 		return nil, err
 	}
@@ -228,6 +228,9 @@ func (e *Edit) write(ctx context.Context, m *manifest, kind string) (entry, erro
 	}
 	if err := e.bucket.storeOf(written.key).Put(ctx, written.key, data); err != nil {
 		return entry{}, fmt.Errorf("upload manifest: %w", err)
+	}
+	if kind == kindRoot {
+		e.bucket.ownRoots.put(written.key, data)
 	}
 	written.pageSize = uint32(len(data))
 	return written, nil

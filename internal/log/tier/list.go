@@ -18,16 +18,20 @@ type Object struct {
 	MaxTimestamp model.Timestamp
 }
 
+func (e *entry) object() Object {
+	var size int64
+	for _, block := range e.blocks {
+		size += int64(block.size)
+	}
+	return Object{e.key, e.start, e.end, e.bytes, size, e.maxTimestamp}
+}
+
 // Objects yields a remote log's data objects, oldest first. It downloads manifest pages lazily, and stops at the first
 // error.
 func (b *Bucket) Objects(ctx context.Context, log *model.RemoteLog) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		err := b.walk(ctx, log, log.Start, func(e *entry) bool {
-			var size int64
-			for _, block := range e.blocks {
-				size += int64(block.size)
-			}
-			return e.isPage() || yield(Object{e.key, e.start, e.end, e.bytes, size, e.maxTimestamp}, nil)
+			return e.isPage() || yield(e.object(), nil)
 		})
 		if err != nil {
 			yield(Object{}, err)
