@@ -3,18 +3,16 @@ package restorepoint
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 // unlisted is the coverage of a partition that is not in the newest point. It is never stored.
 const unlisted point.Coverage = -1
 
-// readsMax is the number of reads that must find a point missing or corrupt before the point is given up.
+// readsMax is the number of reads that must find an object missing or damaged before it is given up.
 const readsMax = 3
 
 // inventory is the active controller's record of what is in the store: the newest restore point without its image, plus
@@ -30,7 +28,7 @@ type inventory struct {
 	generation int64
 	// digest is the hash of the point's image; see digestOf.
 	digest [sha256.Size]byte
-	// dirty is set once a round has reached its upload step, so that the tail objects may differ from the stored point's.
+	// dirty calls for a new point: a round has reached its upload step, or a check has found an object lost.
 	dirty bool
 }
 
@@ -66,22 +64,28 @@ func (s *Service) loadInventory(ctx context.Context, bucket *meta.Bucket) (*inve
 	if bucket.Newest.Key == "" {
 		return empty, nil
 	}
-	for reads := 1; ; reads++ {
-		p, err := point.Read(ctx, s.Store(bucket.ID), bucket.Newest.Key)
-		switch {
-		case err == nil:
-			image, err := p.WithSecrets(s.Secret)
-			if err != nil {
-				image = p.Image // the secret has changed; the differing digest forces a new point, with the new secret
-			}
-			return inventoryOf(p, image, bucket.Generation), nil
-		case !errors.Is(err, point.ErrCorrupt) && !errors.Is(err, objstore.ErrNotFound):
-			return nil, err
-		case reads == readsMax:
-			s.Logger.Warn("The newest restore point is missing or damaged; the next one does not build on it", "error", err)
-			return empty, nil
-		}
+	p, err := s.readPoint(ctx, bucket.ID, bucket.Newest.Key)
+	switch {
+	case isLost(err):
+		s.Logger.Warn("The newest restore point is missing or damaged; the next one does not build on it", "error", err)
+		return empty, nil
+	case err != nil:
+		return nil, err
 	}
+	image, err := p.WithSecrets(s.Secret)
+	if err != nil {
+		image = p.Image // the secret has changed; the differing digest forces a new point, with the new secret
+	}
+	return inventoryOf(p, image, bucket.Generation), nil
+}
+
+// readPoint reads a point, repeatedly if it seems lost.
+func (s *Service) readPoint(ctx context.Context, folder, key string) (p *point.Point, err error) {
+	err = reread(func() error {
+		p, err = point.Read(ctx, s.Store(folder), key)
+		return err
+	})
+	return p, err
 }
 
 // partitionsOf returns the entries of a topic's partitions, after adding the missing ones as unlisted.
