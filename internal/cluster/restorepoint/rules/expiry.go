@@ -20,9 +20,10 @@ const expirySteps = 32
 type History []meta.RestorePoint
 
 // With returns a copy of the history with newest added and the points before oldest removed. newest replaces the last
-// entry if the invariant allows.
+// entry if the invariant allows. It also replaces entries with a later time, which are from a clock that was ahead, so
+// those points expire with newest.
 func (h History) With(newest, oldest meta.RestorePoint, retention time.Duration) History {
-	next := slices.DeleteFunc(slices.Clone(h), func(p meta.RestorePoint) bool { return p.Time < oldest.Time })
+	next := slices.DeleteFunc(slices.Clone(h.from(oldest, newest.Time)), func(p meta.RestorePoint) bool { return p.Time > newest.Time })
 	if n := len(next); n >= 2 && int64(newest.Time-next[n-2].Time) <= retention.Milliseconds()/expirySteps {
 		next = next[:n-1]
 	}
@@ -32,13 +33,24 @@ func (h History) With(newest, oldest meta.RestorePoint, retention time.Duration)
 // Oldest returns the oldest point to keep. That is the newest expired point, so that every time within the retention
 // has a point at or before it. The result is never older than present, the current oldest kept point.
 func (h History) Oldest(present meta.RestorePoint, now model.Timestamp, retention time.Duration) meta.RestorePoint {
-	for _, p := range h {
-		newerAndExpired := p.Time > present.Time && Expired(p, now, retention)
+	for _, p := range h.from(present, now) {
+		newerAndExpired := p != present && Expired(p, now, retention)
 		if present.Key == "" || newerAndExpired {
 			present = p
 		}
 	}
 	return present
+}
+
+// from returns the entries that were not written before oldest.
+func (h History) from(oldest meta.RestorePoint, now model.Timestamp) History {
+	if i := slices.Index(h, oldest); i >= 0 {
+		return h[i:]
+	}
+	if oldest.Time > now { // With has replaced it, and has removed the entries before it
+		return h
+	}
+	return slices.DeleteFunc(slices.Clone(h), func(p meta.RestorePoint) bool { return p.Time < oldest.Time })
 }
 
 // Expired reports whether a point is at least as old as the retention.
