@@ -18,7 +18,7 @@ import (
 
 // The body of a point is one zstd frame. Numbers and lengths in it are varints:
 //
-//	image       length | metadata snapshot without users, tokens and mirrors
+//	image       length | metadata snapshot without users, tokens and mirrors, and with the defaults (defaults.go)
 //	secrets     length | see secrets.go
 //	history     count  | for each: key
 //	tails       count  | for each: sequence | key | bytes | written | small
@@ -37,7 +37,11 @@ func (p *Point) Encode(secret string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	body := p.encodeBody(secrets)
+	stored := *p
+	if stored.Image, err = editDefaults(p.Image, p.Defaults, false); err != nil {
+		return nil, err
+	}
+	body := stored.encodeBody(secrets)
 	if len(body) >= pointBytesMax {
 		return nil, fmt.Errorf("the restore point has %d bytes, and the limit is %d", len(body), pointBytesMax)
 	}
@@ -114,7 +118,10 @@ func decodeBody(name Name, body []byte) (*Point, error) {
 	if err != nil {
 		return nil, err // not ErrCorrupt: the snapshot may come from a later release
 	}
-	p := &Point{Name: name, Image: image, secrets: []byte(r.VarintText())}
+	p := &Point{Name: name, Defaults: image.Configs.Of(defaultsResource()), secrets: []byte(r.VarintText())}
+	if p.Image, err = editDefaults(image, p.Defaults, true); err != nil {
+		return nil, err
+	}
 	for n := r.VarintCount(); n > 0 && r.Err() == nil; n-- {
 		earlier := p.readKey(r, pointsKind)
 		p.History = append(p.History, meta.RestorePoint{Key: earlier.Key, Time: earlier.Time})

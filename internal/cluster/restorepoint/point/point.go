@@ -17,6 +17,8 @@ type Point struct {
 	Tails []Tail
 	// History lists the points that may become the oldest kept point. The last entry is this point.
 	History rules.History
+	// Defaults is DefaultsOf the node that wrote the point. It is nil in the points of earlier releases.
+	Defaults map[string]string
 
 	secrets []byte // the users and tokens as stored, possibly encrypted
 }

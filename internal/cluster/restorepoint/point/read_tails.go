@@ -2,7 +2,9 @@ package point
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -17,44 +19,133 @@ const downloadsMax = 8
 // ReadTails calls take with the pieces of the selected partitions' tails. A partition's pieces come in offset order,
 // and cover [Partition.From, Partition.Cut) without gaps. Each required object is downloaded once, and verified.
 func (p *Point) ReadTails(ctx context.Context, store objstore.Store, want Selection, take func(Piece) error) error {
-	r := tailReader{point: p, take: take, next: make(map[partitionID]model.Offset)}
-	for topic, partitions := range p.Partitions {
-		for n, part := range partitions {
-			if len(part.Runs) == 0 {
-				continue
-			}
-			if want == nil || want(topic, model.Partition(n)) {
-				r.next[partitionID{topic, model.Partition(n)}] = part.From
-			}
+	r := TailReader{Take: take, Download: func(t *Tail) ([]Piece, error) { return t.Read(ctx, store) }}
+	return r.Read(p, func(topic model.TopicID, n model.Partition) *TailPosition {
+		if want != nil && !want(topic, n) {
+			return nil
 		}
-	}
-	for chunk := range slices.Chunk(p.TailsOf(want), downloadsMax) {
+		return new(TailPosition)
+	})
+}
+
+// ErrSkip is returned by TailReader.Download to go on without an object.
+var ErrSkip = errors.New("the object is skipped")
+
+// TailReader is ReadTails with two additions: it can continue after a failure, and go on without some objects.
+type TailReader struct {
+	// Download is called concurrently, at most once for each object.
+	Download func(*Tail) ([]Piece, error)
+	Take     func(Piece) error
+	// Lose, if set, is called with the offsets that a skipped object had, as a piece without batches.
+	Lose func(p Piece, key string)
+
+	point     *Point
+	positions map[partitionID]*TailPosition // of the selected partitions that have a tail
+	skipped   []Tail
+}
+
+// TailPosition is how far a partition's tail has been read. The zero value is its beginning.
+type TailPosition struct {
+	next model.Offset
+	// sequence is that of the first object that may have the offset next.
+	sequence int64
+}
+
+// Read reads the tails of the partitions for which position is not nil, and advances their positions.
+func (r *TailReader) Read(p *Point, position func(model.TopicID, model.Partition) *TailPosition) error {
+	r.point = p
+	r.positions = make(map[partitionID]*TailPosition)
+	first := int64(math.MaxInt64)
+	needed := p.TailsOf(func(topic model.TopicID, n model.Partition) bool {
+		part := &p.Partitions[topic][n]
+		at := position(topic, n)
+		if at == nil || len(part.Runs) == 0 || at.next == part.Cut {
+			return false
+		}
+		at.next = max(at.next, part.From)
+		r.positions[partitionID{topic, n}] = at
+		first = min(first, at.sequence)
+		return true
+	})
+	for chunk := range slices.Chunk(slices.DeleteFunc(needed, func(t Tail) bool { return t.Sequence < first }), downloadsMax) {
 		pieces := make([][]Piece, len(chunk))
 		errs := make([]error, len(chunk))
 		var downloads sync.WaitGroup
 		for i := range chunk {
-			downloads.Go(func() { pieces[i], errs[i] = readTail(ctx, store, &chunk[i]) })
+			downloads.Go(func() { pieces[i], errs[i] = r.Download(&chunk[i]) })
 		}
 		downloads.Wait()
 		for i := range chunk {
-			if errs[i] != nil {
-				return fmt.Errorf("read %s: %w", chunk[i].Key, errs[i])
+			t := &chunk[i]
+			var err error
+			switch {
+			case errors.Is(errs[i], ErrSkip):
+				r.skipped = append(r.skipped, *t)
+			case errs[i] != nil:
+				err = fmt.Errorf("read %s: %w", t.Key, errs[i])
+			default:
+				err = r.deliver(t, pieces[i])
 			}
-			if err := r.deliver(&chunk[i], pieces[i]); err != nil {
+			if err != nil {
+				r.stopAt(t)
 				return err
 			}
 		}
 	}
-	for id, next := range r.next {
-		if cut := p.Partitions[id.topic][id.partition].Cut; next != cut {
+	for id, at := range r.positions {
+		if cut := p.Partitions[id.topic][id.partition].Cut; !r.skipTo(id, cut) {
 			return fmt.Errorf("read %s: %w: the tail of %s ends at %d, and its cut is %d",
-				p.Key, ErrCorrupt, r.name(id), next, cut)
+				p.Key, ErrCorrupt, r.name(id), at.next, cut)
 		}
 	}
 	return nil
 }
 
-func readTail(ctx context.Context, store objstore.Store, t *Tail) ([]Piece, error) {
+// stopAt records that the objects before t need not be downloaded again. A position stays at a skipped object, which
+// may be the reason for a gap that is found later.
+func (r *TailReader) stopAt(t *Tail) {
+	for id, at := range r.positions {
+		if skipped := r.skippedOf(id); skipped != nil {
+			at.sequence = skipped.Sequence
+		} else {
+			at.sequence = max(at.sequence, t.Sequence)
+		}
+	}
+}
+
+// skippedOf returns the first skipped object that may have a partition's next offset, or nil.
+func (r *TailReader) skippedOf(id partitionID) *Tail {
+	for i := range r.skipped {
+		if t := &r.skipped[i]; t.Sequence >= r.positions[id].sequence && r.point.Partitions[id.topic][id.partition].uses(t) {
+			return t
+		}
+	}
+	return nil
+}
+
+// skipTo reports whether a partition has been read up to an offset, apart from what skipped objects had.
+func (r *TailReader) skipTo(id partitionID, offset model.Offset) bool {
+	at := r.positions[id]
+	if at.next >= offset {
+		return true
+	}
+	t := r.skippedOf(id)
+	if t == nil {
+		return false
+	}
+	if r.Lose != nil {
+		r.Lose(Piece{Topic: id.topic, Partition: id.partition, From: at.next, End: offset}, t.Key)
+	}
+	at.next = offset
+	return true
+}
+
+func (p *Partition) uses(t *Tail) bool {
+	return slices.ContainsFunc(p.Runs, func(run Run) bool { return run.includes(t) })
+}
+
+// Read downloads and verifies a tail object.
+func (t *Tail) Read(ctx context.Context, store objstore.Store) ([]Piece, error) {
 	data, err := store.GetAll(ctx, t.Key, t.Bytes)
 	if err != nil {
 		return nil, err
@@ -67,42 +158,35 @@ type partitionID struct {
 	partition model.Partition
 }
 
-// tailReader is the state of ReadTails.
-type tailReader struct {
-	point *Point
-	take  func(Piece) error
-	// next is the next offset to deliver, for each selected partition that has a tail.
-	next map[partitionID]model.Offset
-}
-
-// deliver calls r.take with those pieces of one tail object that continue a selected partition's tail.
-func (r *tailReader) deliver(t *Tail, pieces []Piece) error {
+// deliver calls r.Take with those pieces of one tail object that continue a selected partition's tail.
+func (r *TailReader) deliver(t *Tail, pieces []Piece) error {
 	for _, piece := range pieces {
 		id := partitionID{piece.Topic, piece.Partition}
-		next, wanted := r.next[id]
-		if !wanted || piece.End <= next {
+		at := r.positions[id]
+		if at == nil || piece.End <= at.next {
 			continue
 		}
 		part := &r.point.Partitions[id.topic][id.partition]
-		if !slices.ContainsFunc(part.Runs, func(run Run) bool { return run.includes(t) }) {
+		if !part.uses(t) {
 			continue // the piece belongs to an abandoned tail, as after an unclean election
 		}
-		if piece.From > next || piece.End > part.Cut {
+		if piece.End > part.Cut || !r.skipTo(id, piece.From) {
 			return fmt.Errorf("read %s: %w: it has [%d, %d) of %s, which does not continue at %d up to %d",
-				t.Key, ErrCorrupt, piece.From, piece.End, r.name(id), next, part.Cut)
+				t.Key, ErrCorrupt, piece.From, piece.End, r.name(id), at.next, part.Cut)
 		}
-		rest, err := piece.from(next)
+		rest, err := piece.from(at.next)
 		if err != nil {
 			return fmt.Errorf("read %s from %s: %w", r.name(id), t.Key, err)
 		}
-		if err := r.take(rest); err != nil {
+		if err := r.Take(rest); err != nil {
 			return err
 		}
-		r.next[id] = piece.End
+		at.next = piece.End
+		at.sequence = t.Sequence
 	}
 	return nil
 }
 
-func (r *tailReader) name(id partitionID) model.TopicPartition {
+func (r *TailReader) name(id partitionID) model.TopicPartition {
 	return model.TopicPartition{Topic: r.point.Image.Topics.ByID(id.topic).Name, Partition: id.partition}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -27,13 +28,24 @@ func (p *Point) Write(ctx context.Context, store objstore.Store, secret string) 
 		err = store.Put(ctx, p.Key, data)
 	}
 	if err == nil {
-		key := NewestKey(p.Folder)
-		err = store.Put(ctx, key, seal(key, codec.Writer(header(newestMagic)).VarintText(p.Key).VarintText(p.Image.ClusterID)))
+		err = p.writeNewest(ctx, store)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("write a restore point: %w", err)
 	}
 	return len(data), nil
+}
+
+// writeNewest updates the object at NewestKey. It is no error if the store forbids overwriting it, since the listing
+// leads to the point too.
+func (p *Point) writeNewest(ctx context.Context, store objstore.Store) error {
+	key := NewestKey(p.Folder)
+	err := store.Put(ctx, key, seal(key, codec.Writer(header(newestMagic)).VarintText(p.Key).VarintText(p.Image.ClusterID)))
+	_, refused := errors.AsType[*objstore.RefusedError](err)
+	if errors.Is(err, objstore.ErrImmutable) || refused && store.Get(ctx, key, 0, make([]byte, 1)) == nil {
+		return nil
+	}
+	return err
 }
 
 // Read downloads and decodes a point.
@@ -55,10 +67,18 @@ type Cluster struct {
 	ClusterID string
 	// Points is in the order in which they were written.
 	Points []Name
+	// Missing is the point that the object at NewestKey names, if the store lacks it and has no later one.
+	Missing *Name
 }
 
 // Clusters lists the folders of a store that have restore points, without downloading the points.
-func Clusters(ctx context.Context, store objstore.Store) (clusters []Cluster, err error) {
+func Clusters(ctx context.Context, store objstore.Store) ([]Cluster, error) {
+	all, err := ListAll(ctx, store)
+	return slices.DeleteFunc(all, func(c Cluster) bool { return len(c.Points) == 0 }), err
+}
+
+// ListAll calls List for every folder of a store.
+func ListAll(ctx context.Context, store objstore.Store) (clusters []Cluster, err error) {
 	folders, err := store.Folders(ctx, "")
 	if err != nil {
 		return nil, fmt.Errorf("list the clusters: %w", err)
@@ -71,9 +91,7 @@ func Clusters(ctx context.Context, store objstore.Store) (clusters []Cluster, er
 		if err != nil {
 			return nil, err
 		}
-		if len(c.Points) > 0 {
-			clusters = append(clusters, c)
-		}
+		clusters = append(clusters, c)
 	}
 	return clusters, nil
 }
@@ -91,7 +109,11 @@ func List(ctx context.Context, store objstore.Store, folder string) (Cluster, er
 	}
 	newest, clusterID, err := ReadNewest(ctx, store, folder)
 	switch {
-	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, ErrCorrupt) && len(c.Points) > 0:
+	case newest.Key != "" && errors.Is(err, io.ErrUnexpectedEOF): // the point exists; its reader finds the damage
+	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, ErrCorrupt), errors.Is(err, objstore.ErrTooLarge):
+		if newest.Key != "" && !slices.ContainsFunc(c.Points, func(n Name) bool { return n.Key >= newest.Key }) {
+			c.Missing = &newest
+		}
 		return c, nil // fall back to the listing alone
 	case err != nil:
 		return Cluster{}, fmt.Errorf("read %s: %w", NewestKey(folder), err)
