@@ -47,7 +47,7 @@ func freePorts(t *testing.T, count int) int {
 }
 
 func fakeMain() {
-	os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr,
+	code := run(context.Background(), os.Args[1:], os.Stdout, os.Stderr,
 		process{build: func(c *config.Config, log *slog.Logger) (node, error) {
 			behaviour := os.Getenv("FAKE_BROKER")
 			if behaviour == "refuse" {
@@ -63,7 +63,11 @@ func fakeMain() {
 					c.Console != nil && c.Console.Anonymous.Changes))
 			}
 			return fakeNode{behaviour: behaviour, log: log}, nil
-		}}))
+		}})
+	if os.Getenv("FAKE_BROKER") == "echo" { // the duplicate may also come after the shutdown
+		signalSelf(syscall.SIGTERM)
+	}
+	os.Exit(code)
 }
 
 type fakeNode struct {

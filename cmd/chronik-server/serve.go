@@ -185,7 +185,11 @@ func stopOnSignals(ctx context.Context, log *slog.Logger, stops ...os.Signal) (s
 		}
 	}()
 	return stopping, func() {
-		signal.Stop(signals)
+		// After a stop the signals stay caught until the process exits. Otherwise a duplicate that arrives after a quick
+		// shutdown would kill the process, which then has no exit code 0.
+		if stopping.Err() == nil {
+			signal.Stop(signals)
+		}
 		close(done)
 		<-ended
 		cancel()
