@@ -26,11 +26,6 @@ var inheritedSettings = []string{
 	"max.message.bytes", "compression.type", "message.timestamp.type",
 }
 
-// isTiering reports whether a setting configures tiered storage.
-func isTiering(name string) bool {
-	return strings.HasPrefix(name, "remote.") || strings.HasPrefix(name, "local.retention.")
-}
-
 // isThrottle reports whether a setting configures replication throttling.
 func isThrottle(name string) bool { return strings.HasSuffix(name, ".replication.throttled.replicas") }
 
@@ -174,6 +169,7 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 		}
 		layers := image.TopicLayers(t, m.Node, m.Static)
 		wanted, reasons := settingsFor(atSource[name], layers, overrides)
+		fitToStore(wanted, reasons, storeUseOf(t, layers), layers, overrides)
 		for setting, reason := range reasons {
 			skipped = append(skipped, mirrorjob.LeftOut{Kind: "setting", Name: name + ": " + setting, Reason: reason})
 		}

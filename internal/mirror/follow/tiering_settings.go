@@ -1,0 +1,98 @@
+package follow
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// The two clusters have their own stores and disks. So a setting that costs the source nothing can delete records here,
+// or be refused here together with the changes that come with it. This file keeps both from happening.
+
+// storeUse says how much an existing mirrored topic depends on this cluster's object store.
+type storeUse int
+
+const (
+	notTiered  storeUse = iota
+	tiered              // the topic is being copied to the store, or has a copy there
+	remoteOnly          // some of its records are only in the store
+)
+
+// storeUseOf returns the storeUse of a topic with the given settings.
+func storeUseOf(t *meta.Topic, local settings.Layers) (use storeUse) {
+	if e, _ := local.TopicSetting("remote.storage.enable"); e.Value == "true" {
+		use = tiered
+	}
+	for p := range model.Partition(len(t.Partitions)) {
+		if t.HasRemoteOnly(p) {
+			return remoteOnly
+		}
+		if t.RemoteOf(p).Exists() {
+			use = tiered
+		}
+	}
+	return use
+}
+
+// isTiering reports whether a setting configures tiered storage.
+func isTiering(name string) bool {
+	return strings.HasPrefix(name, "remote.") || strings.HasPrefix(name, "local.retention.")
+}
+
+// switchesOff has the values that stop the copying to the store, or allow deleting the copy.
+var switchesOff = map[string]string{
+	"remote.storage.enable": "false", "remote.log.copy.disable": "true", "remote.log.delete.on.disable": "true",
+}
+
+// fitToStore changes the wanted settings of an existing topic so that they delete nothing that the source keeps, and
+// so that the controller takes them. It adds the reasons to skipped. The mirror's overrides are the operator's
+// decision, and may switch tiering off.
+func fitToStore(wanted, skipped map[string]string, use storeUse, local settings.Layers, overrides map[string]string) {
+	keepCurrent := func(name, reason string) {
+		skipped[name] = reason
+		delete(wanted, name)
+		if value, ok := local.Topic[name]; ok {
+			wanted[name] = value
+		}
+	}
+	for name, off := range switchesOff {
+		_, overridden := overrides[name]
+		if use != notTiered && !overridden && wanted[name] != local.Topic[name] && strings.EqualFold(strings.TrimSpace(wanted[name]), off) {
+			keepCurrent(name, "this cluster has its own object store; to switch tiering off here too, use chronik topic alter")
+		}
+	}
+
+	after := local
+	after.Topic = wanted
+	if policy := cleanupPolicy(after); use == remoteOnly && slices.Contains(policy, "compact") && !slices.Contains(cleanupPolicy(local), "compact") {
+		wanted["cleanup.policy"] = "delete"
+		skipped["cleanup.policy"] = "some records are only in this cluster's object store, so the copy is not compacted"
+		if !slices.Contains(policy, "delete") { // retention no longer applies at the source
+			for _, name := range []string{"retention.ms", "retention.bytes"} {
+				if _, overridden := overrides[name]; !overridden {
+					wanted[name] = "-1"
+				}
+			}
+		}
+	}
+
+	// A local retention or copy lag may not fit the source's new retention. Without it, records stay on the disks for
+	// the whole retention, and are copied at once.
+	for {
+		conflict, ok := errors.AsType[*settings.ValueError](settings.ValidateTopic(wanted))
+		if !ok || !isTiering(conflict.Name) {
+			return
+		}
+		skipped[conflict.Name] = conflict.Problem
+		delete(wanted, conflict.Name)
+	}
+}
+
+func cleanupPolicy(layers settings.Layers) []string {
+	e, _ := layers.TopicSetting("cleanup.policy")
+	return settings.SplitList(e.Value)
+}
