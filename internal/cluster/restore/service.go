@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/chronik/chronik/internal/cluster/relay"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -93,13 +94,8 @@ func (s *Service) route(sources []meta.BucketSource) (func(key string) objstore.
 		return nil, err
 	}
 	stores := make(map[string]objstore.Store, len(sources))
-	for i, source := range sources {
-		store, err := s.Open(source.URL)
-		if err == nil {
-			stores[source.ID] = store
-		} else if i == 0 { // only the direct source is required; an older source's store may have been removed
-			return nil, err
-		}
+	for _, source := range sources {
+		stores[source.ID] = tiering.SourceStore(own, source, s.Open)
 	}
 	return func(key string) objstore.Store {
 		if store := stores[folderOf(key)]; store != nil {

@@ -53,6 +53,7 @@ type Broker struct {
 
 	dialSource func(ctx context.Context, address string) (net.Conn, error) // Options.DialSource
 	givenStore objstore.Store                                              // Options.Store
+	openOther  func(url string) (objstore.Store, error)                    // Options.OpenStore
 	snapshots  quorum.SnapshotLimits                                       // Options.Snapshots
 
 	consoleFactory ConsoleFactory // Options.Console
@@ -130,6 +131,8 @@ type Options struct {
 	DialSource func(ctx context.Context, address string) (net.Conn, error)
 	// Store, if not nil, is used in place of the object store at remote.storage.url.
 	Store objstore.Store
+	// OpenStore, if not nil, opens the object stores at other URLs.
+	OpenStore func(url string) (objstore.Store, error)
 	// Snapshots says how often the metadata is snapshotted; zero means quorum.DefaultSnapshotLimits.
 	Snapshots quorum.SnapshotLimits
 	// Console builds the web console if Config enables it; nil means that no console is served.
@@ -148,7 +151,7 @@ func New(o Options) (*Broker, error) {
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
 		full: make(chan struct{}, 1), purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
 		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
-		consoleFactory: o.Console,
+		consoleFactory: o.Console, openOther: o.OpenStore,
 	}
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
 	b.diskWatch = diskwatch.New(o.FS, append([]string{o.Config.DataDir}, o.Config.LogDirs...))

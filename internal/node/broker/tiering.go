@@ -37,6 +37,7 @@ type tiered struct {
 
 	mu      sync.Mutex
 	sources map[string]objstore.Store // the stores of restore sources, by URL
+	routes  sync.Map                  // the results of storeOfFolder, by meta.BucketSource
 }
 
 // openTiering opens the node's object store, if it has one. It runs before the partitions are built, which read from it.
@@ -119,15 +120,19 @@ func (b *Broker) ownStore() objstore.Store {
 // storeOfFolder returns the store of a folder that the cluster was restored from. nil tells the caller to use the
 // node's own store.
 func (b *Broker) storeOfFolder(id string) objstore.Store {
+	t := b.tiered
 	for _, source := range b.quorum.Applied().Bucket.Sources {
 		if source.ID != id {
 			continue
 		}
-		store, err := b.openStore(source.URL)
-		if err != nil {
-			b.logger.Debug("a restored cluster's source cannot be opened", "error", err)
+		if store, ok := t.routes.Load(source); ok {
+			return store.(objstore.Store)
 		}
-		return store // nil after an error: the objects may have been moved to the node's own store
+		store := tiering.SourceStore(t.store, source, b.openStore)
+		if store != objstore.Store(t.store) { // a URL that could not be opened is tried again
+			t.routes.Store(source, store)
+		}
+		return store
 	}
 	return nil
 }
@@ -154,7 +159,12 @@ func (b *Broker) openStore(url string) (objstore.Store, error) {
 	if store := t.sources[c.URL]; store != nil {
 		return store, nil
 	}
-	store, err := open.Open(c)
+	var store objstore.Store
+	if b.openOther != nil {
+		store, err = b.openOther(c.URL)
+	} else {
+		store, err = open.Open(c)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", c.URL, err)
 	}
