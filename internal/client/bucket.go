@@ -50,6 +50,15 @@ func (b BucketJobs) Verify(ctx context.Context, v bucketjob.Verify) (*bucketjob.
 	return a.Verified, err
 }
 
+// Accept makes the cluster use its configured store as it is now.
+func (b BucketJobs) Accept(ctx context.Context, q bucketjob.Accept) (*bucketjob.Accepted, error) {
+	a, err := b.run(ctx, bucketjob.Request{Accept: &q})
+	if err == nil && a.Accepted == nil {
+		err = errNoBucketJobs
+	}
+	return a.Accepted, err
+}
+
 var errNoBucketJobs = errors.New("this command needs chronik's tiered storage, but the node runs Kafka, or an older release")
 
 // run starts a job and polls until the job ends. The node delays each response (long polling), so the loop needs no sleep.

@@ -33,12 +33,18 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 		result = &bucketjob.Restored{
 			Point: describePoint(name), Already: true, TakenOver: bucket.Sources[0].Owned, Topics: []bucketjob.Topic{},
 		}
-		result.ClusterID, err = checkSamePoint(ctx, store, r, bucket)
+		if !takesOtherFolders(r, bucket.Sources[0]) {
+			result.ClusterID, err = checkSamePoint(ctx, store, r, bucket)
+		}
 	} else {
 		p, result, err = s.prepare(ctx, store, r, cluster)
 	}
-	if err == nil && r.TakeOver && !result.TakenOver {
-		_, err = s.checkSourceStopped(ctx, store, result.Point.Folder)
+	if err == nil && r.TakeOver {
+		sources := cluster.Bucket.Sources
+		if p != nil {
+			sources = p.sources
+		}
+		err = s.checkTakeOver(ctx, r, sources, result)
 	}
 	if err != nil {
 		return nil, err
@@ -61,16 +67,15 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 				errorText(err))
 		}
 	}
-	if r.TakeOver {
-		if err := s.takeOver(ctx, store); err != nil {
-			return nil, fmt.Errorf("the cluster is restored, but has not taken the folder over: %s", errorText(err))
-		}
-		s.Logger.Info("Took over the folder of the cluster that this one was restored from", "folder", result.Point.Folder)
-	}
-	j.changing.Store(false)
+	j.changing.Store(r.TakeOver)
 	if err := s.awaitSync(ctx, &j.progress); err != nil {
 		return nil, fmt.Errorf("the cluster is restored, but not all partitions are in sync: %s. Run this command again to wait for them",
 			errorText(err))
+	}
+	if r.TakeOver {
+		if err := s.takeOver(ctx, &j.progress, r); err != nil {
+			return nil, fmt.Errorf("the cluster is restored, but has not taken the folder over: %s", errorText(err))
+		}
 	}
 	return result, nil
 }

@@ -25,6 +25,8 @@ type Options struct {
 	// URL is remote.storage.url, or "". Open opens that or another URL, with this node's endpoint and credentials.
 	URL  string
 	Open func(url string) (objstore.Store, error)
+	// Folder is this cluster's folder, or nil without a URL.
+	Folder *tiering.Folder
 	// Secret is remote.restore.secret.key.
 	Secret string
 	Static map[string]string

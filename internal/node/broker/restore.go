@@ -16,6 +16,7 @@ func (b *Broker) newRestores() *restore.Service {
 	}
 	if store := b.config.Remote.Store; store != nil {
 		o.URL = store.URL
+		o.Folder = b.tiered.folder
 	}
 	return restore.New(o)
 }

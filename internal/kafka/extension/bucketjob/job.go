@@ -31,6 +31,7 @@ type Request struct {
 	// Cancel cancels a restore that has not committed any restored metadata yet.
 	Cancel bool    `json:"cancel,omitempty"`
 	Verify *Verify `json:"verify,omitempty"`
+	Accept *Accept `json:"accept,omitempty"`
 }
 
 // List asks for the restore points below a URL.
@@ -49,6 +50,10 @@ type Restore struct {
 	At time.Time `json:"at,omitzero"`
 	// TakeOver lets this cluster delete objects in the source cluster's folder.
 	TakeOver bool `json:"take_over,omitempty"`
+	// TakeFrom is the folder of a cluster that has taken the same folder over before, and is gone.
+	TakeFrom string `json:"take_from,omitempty"`
+	// AllowLoss allows a take-over although records were left out of the restore, or cannot be read.
+	AllowLoss bool `json:"allow_loss,omitempty"`
 	// WithoutUsers skips the users, which allows a restore if their encryption secret is lost.
 	WithoutUsers bool `json:"without_users,omitempty"`
 	// ReadAll makes the check before the restore read every byte.
@@ -70,11 +75,12 @@ type Verify struct {
 type Response struct {
 	Job      string   `json:"job"`
 	Progress Progress `json:"progress"`
-	// Done is set once the job has succeeded. The result is then in Points, Restored or Verified, depending on the request.
+	// Done is set once the job has succeeded. The result is then in the field below that belongs to the request.
 	Done     bool      `json:"done,omitempty"`
 	Points   []Point   `json:"points,omitempty"`
 	Restored *Restored `json:"restored,omitempty"`
 	Verified *Verified `json:"verified,omitempty"`
+	Accepted *Accepted `json:"accepted,omitempty"`
 }
 
 // Progress is how far a job is in its current step.

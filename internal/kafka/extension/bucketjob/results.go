@@ -20,6 +20,8 @@ type Restored struct {
 	// TakenOver is set if this cluster owns the point's folder or, in a dry run, would own it.
 	TakenOver bool    `json:"taken_over"`
 	Topics    []Topic `json:"topics"`
+	// Fenced lists the folders that a take-over fences or, in a dry run, would fence.
+	Fenced []string `json:"fenced,omitempty"`
 	// Settings counts the settings of the cluster, of groups and of client metrics subscriptions.
 	Settings int `json:"settings"`
 	ACLs     int `json:"acls"`
