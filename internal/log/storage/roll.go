@@ -51,6 +51,10 @@ func (l *Log) pastSegmentAge(s *logSegment, newest, now model.Timestamp, c *Conf
 	if c.Compact && c.MaxCompactionLag > 0 {
 		age = min(age, c.MaxCompactionLag) // otherwise the cleaner could not meet max.compaction.lag.ms
 	}
+	// A first batch from the future would keep the segment open. If the clock was ahead, so is created.
+	if s.firstTimestamp > model.TimestampOf(now.Time().Add(time.Hour)) && now.Time().Sub(s.created).Abs() > age {
+		return true
+	}
 	if s.firstTimestamp >= 0 && newest >= 0 {
 		return newest.Time().Sub(s.firstTimestamp.Time()) > age
 	}

@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -13,6 +14,8 @@ type Span struct {
 	Bytes int64
 	// Newest is its greatest timestamp or, if it has none, its file's modification time.
 	Newest model.Timestamp
+	// Written is its file's modification time if Newest, or the previous segment's Written, is in the future, and else 0.
+	Written model.Timestamp
 }
 
 // Spans summarizes the segments, oldest first.
@@ -26,10 +29,16 @@ func (l *Log) Spans() ([]Span, error) {
 		return nil, err
 	}
 	spans := make([]Span, len(list.segments))
+	now := model.TimestampOf(time.Now())
 	for i, s := range list.segments {
 		spans[i] = Span{End: list.endOf(i), Bytes: s.size.Load()}
 		if spans[i].Newest, err = l.newestWrite(&list, i); err != nil {
 			return nil, fmt.Errorf("look at %s: %w", l.tp, err)
+		}
+		if spans[i].Newest > now || i > 0 && spans[i-1].Written > now {
+			if info, err := l.fs.Stat(s.logPath); err == nil { // otherwise the segment ages by its timestamps
+				spans[i].Written = model.TimestampOf(info.ModTime)
+			}
 		}
 	}
 	return spans, nil

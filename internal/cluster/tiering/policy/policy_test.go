@@ -119,7 +119,7 @@ func TestRetentionStart(t *testing.T) {
 	f(Limit{-1, 0}, 50, 50)
 }
 
-// A record from the future keeps all that follow it, as in a log on disk.
+// An object that has not expired keeps all that follow it, as in a log on disk.
 func TestRetentionStopsAtANewerObject(t *testing.T) {
 	log, objects := tiers()
 	objects[1].MaxTimestamp, log.Remote.MaxTimestamp = math.MaxInt64, math.MaxInt64

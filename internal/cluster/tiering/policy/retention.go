@@ -19,6 +19,8 @@ type Span struct {
 	Bytes int64
 	// Newest is the segment's greatest timestamp or, if its records have none, the time when it was written.
 	Newest model.Timestamp
+	// Written is when it was last written, or 0. It is needed only if Newest, or the previous Written, is in the future.
+	Written model.Timestamp
 }
 
 // exceeded reports whether a segment or object is beyond the limit, given its greatest timestamp and the size of the
@@ -65,12 +67,15 @@ type Tiers struct {
 // RetentionStart returns the log start offset after applying total retention (retention.ms and retention.bytes). The
 // result is at least t.Start. Records that are in both tiers count once, and uncommitted uploads do not count.
 //
-// objects yields the remote log's objects, oldest first. It is used only if the oldest object has expired. It may be
-// nil or end early, as when the store is down. The remaining objects then expire only all together, so the result is
-// never too high.
+// objects yields the remote log's objects, oldest first (see DatedObjects). It is used only if the oldest object has
+// expired, or is from the future. It may be nil or end early, as when the store is down. The remaining objects then
+// expire only all together, so the result is never too high.
 func RetentionStart(limit Limit, t *Tiers, objects iter.Seq[model.RemoteObject], now model.Timestamp) model.Offset {
 	remote := t.Remote
 	start := t.Start
+	if t.LocalStart <= t.Start && farAhead(remote.MaxTimestamp, now) { // the disk has all records, and knows their age
+		return limit.expiredEnd(datedForDeletion(t.Segments, now), start, t.Committed, now)
+	}
 	// expire reports whether an object is deleted or beyond the limit, and if so raises start to the object's end.
 	expire := func(o model.RemoteObject, remoteBytesAfter int64) bool {
 		if o.End > start && !limit.exceeded(o.MaxTimestamp, remoteBytesAfter+t.UncopiedBytes, now) {
@@ -80,10 +85,11 @@ func RetentionStart(limit Limit, t *Tiers, objects iter.Seq[model.RemoteObject],
 		return true
 	}
 	// If the whole remote log has expired, continue with the local segments.
-	if expire(model.RemoteObject{End: remote.End, MaxTimestamp: remote.MaxTimestamp}, 0) {
-		return limit.expiredEnd(t.Segments, start, t.Committed, now)
+	if expire(model.RemoteObject{End: remote.End, MaxTimestamp: newestIn(remote, now)}, 0) {
+		return limit.expiredEnd(datedForDeletion(t.Segments, now), start, t.Committed, now)
 	}
-	if after := remote.Bytes; expire(remote.Oldest, after-remote.Oldest.Bytes) && objects != nil {
+	undated := limit.Age >= 0 && farAhead(remote.Oldest.MaxTimestamp, now)
+	if after := remote.Bytes; (expire(remote.Oldest, after-remote.Oldest.Bytes) || undated) && objects != nil {
 		for o := range objects {
 			after -= o.Bytes
 			if !expire(o, after) {
@@ -115,14 +121,15 @@ func LocalStart(s *Settings, t *Tiers, now model.Timestamp) (start, due model.Of
 	if !s.Copy || s.Compact || t.Remote.Compacted {
 		return start, due
 	}
+	segments := datedForCopying(t.Segments, now)
 	if s.Local != s.Total { // otherwise records leave both tiers at once
-		due = s.Local.expiredEnd(t.Segments, t.Start, t.Committed, now)
-		if copied := s.Local.expiredEnd(t.Segments, t.Start, t.Remote.End, now); copied > t.Start {
+		due = s.Local.expiredEnd(segments, t.Start, t.Committed, now)
+		if copied := s.Local.expiredEnd(segments, t.Start, t.Remote.End, now); copied > t.Start {
 			start = max(start, copied)
 		}
 	}
 	if s.Delayed {
-		due = s.Lag.expiredEnd(t.Segments, due, t.Committed, now)
+		due = s.Lag.expiredEnd(segments, due, t.Committed, now)
 	}
 	return start, due
 }

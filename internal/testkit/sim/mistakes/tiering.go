@@ -75,7 +75,7 @@ func tieringShells() []Mistake {
 		),
 		// KAFKA-19952
 		modelled("retention-needs-the-store", "applies no total retention while the object store is down", "stuck",
-			Edit{policyDir + "/retention.go", `if expire(model.RemoteObject{End: remote.End, MaxTimestamp: remote.MaxTimestamp}, 0) {`,
+			Edit{policyDir + "/retention.go", `if expire(model.RemoteObject{End: remote.End, MaxTimestamp: newestIn(remote, now)}, 0) {`,
 				`if !remote.Exists() {`},
 		),
 		// Redpanda 7819
