@@ -39,6 +39,8 @@ type span struct {
 	maxTimestamp model.Timestamp
 }
 
+func (s span) overlaps(start, end model.Offset) bool { return s.start < end && start < s.end }
+
 // blockInfo is a block's description in a manifest.
 type blockInfo struct {
 	span
@@ -98,7 +100,8 @@ func sealBlock(object []byte, position int, start model.Offset, aborted []segmen
 	return object, info, nil
 }
 
-// decodeBlock parses a downloaded block, and verifies its checksum and offsets against the manifest's description.
+// decodeBlock parses a downloaded block, and verifies its checksum and offsets against the manifest's description. After
+// a repair that may cover only some of the block's batches; the others are left out.
 func decodeBlock(data []byte, info blockInfo) (block, error) {
 	if sum := crc32.Checksum(data, castagnoli); sum != info.crc {
 		return block{}, fmt.Errorf("its checksum is %08x, and the manifest has %08x", sum, info.crc)
@@ -112,10 +115,16 @@ func decodeBlock(data []byte, info blockInfo) (block, error) {
 		return block{}, errors.New("it has no batch")
 	}
 	next := info.start
-	for rest := data[:size]; len(rest) > 0; {
+	batches := data[:size]
+	rest := batches
+	for len(rest) > 0 && next < info.end {
 		b, after, err := record.Split(rest)
 		if err != nil {
 			return block{}, err
+		}
+		if next == info.start && b.NextOffset() <= next {
+			batches, rest = after, after
+			continue
 		}
 		if b.NextOffset() <= next {
 			return block{}, fmt.Errorf("a batch ends at offset %d, expected at least %d", b.LastOffset(), next)
@@ -126,7 +135,13 @@ func decodeBlock(data []byte, info blockInfo) (block, error) {
 	if next != info.end {
 		return block{}, fmt.Errorf("it ends at offset %d, and the manifest has %d", next, info.end)
 	}
-	return block{info.span, data[:size], data[size:trailer]}, nil
+	return block{info.span, batches[:len(batches)-len(rest)], data[size:trailer]}, nil
+}
+
+// decodeAborted returns the aborted transaction at the start of b, and its last offset.
+func decodeAborted(b []byte) (segment.Aborted, model.Offset) {
+	be := binary.BigEndian
+	return segment.Aborted{ProducerID: model.ProducerID(be.Uint64(b)), FirstOffset: model.Offset(be.Uint64(b[8:]))}, model.Offset(be.Uint64(b[16:]))
 }
 
 // from returns the batches that contain or follow an offset.
@@ -185,16 +200,14 @@ func (c *collector) addBlock(b *block) (more bool) {
 		return false
 	}
 	for rest := b.aborted; c.committed && len(rest) > 0; rest = rest[abortedSize:] {
-		first := model.Offset(binary.BigEndian.Uint64(rest[8:]))
-		last := model.Offset(binary.BigEndian.Uint64(rest[16:]))
+		a, last := decodeAborted(rest)
+		first := a.FirstOffset
 		// A transaction whose abort marker precedes the read must not be listed: the consumer would never see the
 		// marker, and would drop the producer's next transaction.
 		overlapsRead := first < c.next && last >= from
 		listedWithPreviousBlock := c.bytes != 0 && first < from
 		if overlapsRead && !listedWithPreviousBlock {
-			c.aborted = append(c.aborted, segment.Aborted{
-				ProducerID: model.ProducerID(binary.BigEndian.Uint64(rest)), FirstOffset: first,
-			})
+			c.aborted = append(c.aborted, a)
 		}
 	}
 	c.pieces = append(c.pieces, batches[:n])

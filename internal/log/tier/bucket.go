@@ -3,11 +3,14 @@ package tier
 import (
 	"cmp"
 	"context"
+	"iter"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
@@ -45,7 +48,9 @@ type Bucket struct {
 	cache       cache
 	ownRoots    ownRoots
 
-	probes, deepReads *semaphore.Weighted // limit the requests of checks
+	probes, deepReads *semaphore.Weighted  // limit the requests of checks
+	rebuilt           map[string]*manifest // by the keys of lost manifests; see Rebuilt
+	onDamage          atomic.Pointer[func(Name, model.Offset)]
 }
 
 // New returns a Bucket. It does not contact the store.
@@ -100,6 +105,23 @@ func (b *Bucket) Stats() Stats {
 	s.CacheBytesMax = c.capacity
 	s.Downloads = c.loading
 	return s
+}
+
+// OnDamage sets a function that is called with a log's name and an offset, when a fetch or a query by time finds that
+// offset's object or manifest missing or damaged. The function must not block.
+func (b *Bucket) OnDamage(f func(Name, model.Offset)) { b.onDamage.Store(&f) }
+
+// noteDamage passes a read's error to the function of OnDamage, if it shows damage.
+func (b *Bucket) noteDamage(log *model.RemoteLog, offset model.Offset, err error) {
+	if f := b.onDamage.Load(); f != nil && ProblemOf(err) != "" {
+		name, _ := ParseKey(log.Manifest)
+		(*f)(name, offset)
+	}
+}
+
+// List lists the objects below a prefix, in the store that holds its folder.
+func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[objstore.Entry, error] {
+	return b.storeOf(prefix).List(ctx, prefix)
 }
 
 // storeOf returns the store that holds an object.

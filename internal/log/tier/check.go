@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -47,7 +48,14 @@ type Damage struct {
 	Manifest bool
 }
 
+// Unlisted reports whether the objects were lost together with their manifest. Only a Repair notices that they are back.
+func (d Damage) Unlisted() bool { return strings.HasSuffix(d.Key, placeholderSuffix) }
+
 func (d Damage) String() string {
+	if d.Unlisted() {
+		return fmt.Sprintf("the objects with offsets %d to %d are missing, and so is their manifest %s",
+			d.Start, d.End-1, strings.TrimSuffix(d.Key, placeholderSuffix))
+	}
 	kind := "object"
 	if d.Manifest {
 		kind = "manifest"
@@ -70,6 +78,14 @@ func ProblemOf(err error) string {
 		return "is too long"
 	}
 	return ""
+}
+
+// unlessDamage returns err, or nil if err shows that an object is missing or damaged.
+func unlessDamage(err error) error {
+	if ProblemOf(err) != "" {
+		return nil
+	}
+	return err
 }
 
 // reread repeats a read that finds damage, up to badReadsMin times in all.

@@ -8,10 +8,11 @@
 //   - Edit uploads objects and makes the next manifest, which the caller commits.
 //   - Bucket.Read serves fetches and never waits. FindTimestamp and MaxTimestamp wait. All three use the cache.
 //   - Objects, Keys and Batches list and read a whole log, bypassing the cache.
+//   - Check finds damage. PutBack and Repair mend it, and Edit.GiveUp lets readers pass over what is lost.
 //
 // # Checks
 //
-// Objects are immutable, and keys are never reused. A manifest contains its own key, its own checksum, and the checksum
+// Objects are immutable, and a key never gets other bytes. A manifest contains its own key, its own checksum, and the checksum
 // of every block. So if the store returns corrupt or stale data, or another object's data, the read fails with a
 // *DamagedError and nothing is cached.
 //

@@ -9,15 +9,27 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// getRoot downloads the root of a remote log's manifest, and verifies it against the metadata.
-func (b *Bucket) getRoot(ctx context.Context, log *model.RemoteLog) (*manifest, error) {
-	data, err := b.storeOf(log.Manifest).GetAll(ctx, log.Manifest, manifestBytesMax)
+// getManifest downloads a root or page of unknown size.
+func (b *Bucket) getManifest(ctx context.Context, key string) (*manifest, error) {
+	data, err := b.storeOf(key).GetAll(ctx, key, manifestBytesMax)
 	if err != nil {
 		return nil, fmt.Errorf("read manifest: %w", err)
 	}
-	root, err := decodeManifest(data, log.Manifest)
+	m, err := decodeManifest(data, key)
 	if err != nil {
-		return nil, &DamagedError{log.Manifest, err.Error()}
+		return nil, &DamagedError{key, err.Error()}
+	}
+	return m, nil
+}
+
+// getRoot downloads the root of a remote log's manifest, and verifies it against the metadata.
+func (b *Bucket) getRoot(ctx context.Context, log *model.RemoteLog) (*manifest, error) {
+	if root := b.rebuilt[log.Manifest]; root != nil {
+		return root, nil
+	}
+	root, err := b.getManifest(ctx, log.Manifest)
+	if err != nil {
+		return nil, err
 	}
 	if all := root.summary(); all.start != log.Start || all.end != log.End {
 		reason := fmt.Sprintf("it has offsets [%d, %d), and the metadata has [%d, %d)", all.start, all.end, log.Start, log.End)
@@ -28,6 +40,9 @@ func (b *Bucket) getRoot(ctx context.Context, log *model.RemoteLog) (*manifest, 
 
 // getPage downloads a manifest page, and verifies it against its entry in the root.
 func (b *Bucket) getPage(ctx context.Context, e entry) (*manifest, error) {
+	if page := b.rebuilt[e.key]; page != nil {
+		return page, nil
+	}
 	data := make([]byte, e.pageSize)
 	if err := b.storeOf(e.key).Get(ctx, e.key, 0, data); err != nil {
 		return nil, fmt.Errorf("read manifest: %w", err)
@@ -58,7 +73,7 @@ const alignedBytesMin = 256 << 10
 // rangeAt returns the range that starts with the block containing offset, which must be below e.end. Further blocks are
 // included as long as they begin below end and the total stays within bytesMax.
 func (e *entry) rangeAt(offset, end model.Offset, bytesMax int) blockRange {
-	r := blockRange{key: e.key}
+	r := blockRange{key: e.key, position: e.position}
 	first := 0
 	for ; e.blocks[first].end <= offset; first++ {
 		r.position += int64(e.blocks[first].size)
@@ -95,4 +110,15 @@ func (b *Bucket) getRange(ctx context.Context, r blockRange) (blocks []block, bu
 		rest = rest[info.size:]
 	}
 	return blocks, buf, nil
+}
+
+// getBlock downloads the block of a data object that contains offset, into a buffer that is not reused.
+func (b *Bucket) getBlock(ctx context.Context, e *entry, offset model.Offset) (block, error) {
+	return reread(func() (block, error) {
+		blocks, _, err := b.getRange(ctx, e.rangeAt(offset, e.end, 0))
+		if err != nil {
+			return block{}, err
+		}
+		return blocks[0], nil
+	})
 }

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 // Source supplies the records to upload. It returns whole batches of [from, to), the aborted transactions that have
@@ -26,23 +28,32 @@ type Edit struct {
 	lineage    string
 	localStart model.Offset
 	root       manifest // its first entry is never a page, so that the oldest object is known
+	changes    int      // counts what Repair and GiveUp have replaced
+	// patience is how long a failed upload of a data object is repeated. It is 0 where the caller can resume the Edit.
+	patience time.Duration
 }
 
 // Edit starts an edit that is based on the remote log from, or on an empty log if from has no manifest. name determines
 // the keys of the new objects.
 func (b *Bucket) Edit(ctx context.Context, from *model.RemoteLog, name Name) (*Edit, error) {
-	e := &Edit{bucket: b, name: name, lineage: randomHex(), localStart: from.LocalStart}
-	if parsed, _ := ParseKey(name.newKey(e.lineage, kindRoot)); parsed != name || name.Bucket == "" {
-		return nil, fmt.Errorf("cannot build an object key from %+v", name)
-	}
-	if from.Manifest == "" {
-		return e, nil
+	e, err := b.newEdit(from, name)
+	if err != nil || !from.Exists() {
+		return e, err
 	}
 	root, err := b.ownRoot(ctx, from)
 	if err != nil {
 		return nil, err
 	}
 	e.root = *root
+	return e, nil
+}
+
+// newEdit returns an Edit in the lineage of from, with an empty root.
+func (b *Bucket) newEdit(from *model.RemoteLog, name Name) (*Edit, error) {
+	e := &Edit{bucket: b, name: name, lineage: randomHex(), localStart: from.LocalStart}
+	if parsed, _ := ParseKey(name.newKey(e.lineage, kindRoot)); parsed != name || name.Bucket == "" {
+		return nil, fmt.Errorf("cannot build an object key from %+v", name)
+	}
 	// The lineage continues only within one folder: a restored log may diverge from its source's log.
 	own := lineageOf(name.newKey(e.lineage, kindRoot))
 	if base := lineageOf(from.Manifest); base.folder == own.folder {
@@ -78,7 +89,7 @@ func (e *Edit) Append(ctx context.Context, source Source, from, to model.Offset)
 func (e *Edit) upload(ctx context.Context, source Source, offsets span, bytesMax int) (entry, error) {
 	b := e.bucket
 	object := entry{
-		span: span{offsets.start, offsets.start, model.NoTimestamp}, key: e.name.newKey(e.lineage, kindData), objects: 1,
+		span: span{offsets.start, offsets.start, model.NoTimestamp}, key: withUploadTime(e.name.newKey(e.lineage, kindData)), objects: 1,
 	}
 	buf := b.buffers.get(b.blockBytes + blockTrailerSize)[:0] // enough for a quiet partition
 	for object.end < offsets.end {
@@ -108,7 +119,11 @@ func (e *Edit) upload(ctx context.Context, source Source, offsets span, bytesMax
 		object.maxTimestamp = max(object.maxTimestamp, info.maxTimestamp)
 	}
 	if object.bytes > 0 {
-		if err := b.storeOf(object.key).Put(ctx, object.key, buf); err != nil {
+		store := b.storeOf(object.key)
+		if e.patience > 0 {
+			store = objstore.Retrying(store, e.patience)
+		}
+		if err := store.Put(ctx, object.key, buf); err != nil {
 			return entry{}, fmt.Errorf("upload offsets [%d, %d): %w", object.start, object.end, err)
 		}
 	}

@@ -12,6 +12,9 @@ var (
 	ErrOutOfRange = errors.New("offset is not in the object store")
 	// ErrBusy is returned by Read while too many other reads are pending.
 	ErrBusy = fmt.Errorf("too many pending reads from the object store (%d); try again later", pendingReadsMax)
+	// ErrIncomplete ends Keys for a log that has lost objects together with their manifest. Any object of the partition may
+	// be one of them that has come back.
+	ErrIncomplete = errors.New("a partition has lost records, and keeps all its objects until that is settled; see `chronik cluster verify`")
 	// ErrClosed is returned by reads once Run has ended.
 	ErrClosed = errors.New("reading from the object store has stopped")
 )

@@ -45,7 +45,14 @@ func (b *Bucket) Keys(ctx context.Context, log *model.RemoteLog) iter.Seq2[strin
 		if log.Manifest == "" || !yield(log.Manifest, nil) {
 			return
 		}
-		if err := b.walk(ctx, log, log.Start, func(e *entry) bool { return yield(e.key, nil) }); err != nil {
+		err := b.walk(ctx, log, log.Start, func(e *entry) bool {
+			if e.isPlaceholder() {
+				yield("", ErrIncomplete)
+				return false
+			}
+			return yield(e.key, nil)
+		})
+		if err != nil {
 			yield("", err)
 		}
 	}
@@ -54,12 +61,24 @@ func (b *Bucket) Keys(ctx context.Context, log *model.RemoteLog) iter.Seq2[strin
 // Batches yields a remote log's batches, one verified block at a time, beginning with the batch that contains or
 // follows from. A yielded slice is valid only until the next iteration.
 func (b *Bucket) Batches(ctx context.Context, log *model.RemoteLog, from model.Offset) iter.Seq2[[]byte, error] {
+	return b.BatchesBetween(ctx, log, from, log.End)
+}
+
+// BatchesBetween is Batches for the blocks that begin below to. It reads no later block or page.
+func (b *Bucket) BatchesBetween(ctx context.Context, log *model.RemoteLog, from, to model.Offset) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
+		if from >= to {
+			return
+		}
 		err := b.walk(ctx, log, from, func(e *entry) bool {
-			if e.isPage() {
-				return true
+			if e.isPage() || e.start >= to {
+				return e.start < to
 			}
-			blocks, buf, err := b.getRange(ctx, e.rangeAt(from, e.end, math.MaxInt))
+			var buf []byte
+			blocks, err := reread(func() (blocks []block, err error) {
+				blocks, buf, err = b.getRange(ctx, e.rangeAt(from, to, math.MaxInt))
+				return blocks, err
+			})
 			if err != nil {
 				yield(nil, err)
 				return false
@@ -83,7 +102,7 @@ func (b *Bucket) walk(ctx context.Context, log *model.RemoteLog, from model.Offs
 	if log.Manifest == "" {
 		return nil
 	}
-	root, err := b.getRoot(ctx, log)
+	root, err := reread(func() (*manifest, error) { return b.getRoot(ctx, log) })
 	if err != nil {
 		return err
 	}
@@ -94,7 +113,7 @@ func (b *Bucket) walk(ctx context.Context, log *model.RemoteLog, from model.Offs
 		if !e.isPage() {
 			continue
 		}
-		page, err := b.getPage(ctx, e)
+		page, err := reread(func() (*manifest, error) { return b.getPage(ctx, e) })
 		if err != nil {
 			return err
 		}

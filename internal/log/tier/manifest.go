@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"math"
 	"sort"
+	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -48,6 +49,37 @@ type entry struct {
 
 	blocks   []blockInfo // nil for a page
 	pageSize uint32      // the encoded size of a page; 0 for a data object
+
+	// A borrowed entry describes blocks that a rebuild has found, from position on, in an object that may never have been
+	// committed. It is only in memory: a manifest names a copy instead.
+	borrowed bool
+	position int64
+}
+
+// placeholderSuffix follows the key of a lost manifest in the key of a placeholder.
+const placeholderSuffix = ".lost"
+
+// placeholder returns the entry for offsets whose objects were lost together with the manifest that listed them. It names
+// an object that does not exist, so that reads fail in every release.
+func placeholder(manifestKey string, offsets span) entry {
+	return entry{
+		span: offsets, key: manifestKey + placeholderSuffix, bytes: 1, objects: 1,
+		blocks: []blockInfo{{span: offsets, size: blockTrailerSize + 1}},
+	}
+}
+
+func (e *entry) isPlaceholder() bool { return strings.HasSuffix(e.key, placeholderSuffix) }
+
+// chain returns the manifest of ascending entries. Unused offsets before a data object become a part of it.
+func chain(start model.Offset, entries []entry) *manifest {
+	m := &manifest{start, entries}
+	for i := range entries {
+		if e := &entries[i]; !e.isPage() {
+			e.start, e.blocks[0].start = start, start
+		}
+		start = entries[i].end
+	}
+	return m
 }
 
 func (e *entry) isPage() bool { return e.blocks == nil }

@@ -216,6 +216,7 @@ func (b *Bucket) downloadPending(log *model.RemoteLog, at position, pending *pen
 	if err == nil {
 		return
 	}
+	b.noteDamage(log, at.offset, err)
 	_ = retry.Sleep(c.ctx, pending.backoff)
 	c.updateAndWake(pending, func() { pending.backoffEnded = time.Now() })
 }

@@ -88,6 +88,7 @@ func (b *Bucket) search(ctx context.Context, log *model.RemoteLog, s search) err
 		return nil
 	}
 	var open []candidate
+	at := s.start
 	m, err := b.root(ctx, log)
 	for err == nil {
 		if m != nil {
@@ -104,6 +105,7 @@ func (b *Bucket) search(ctx context.Context, log *model.RemoteLog, s search) err
 		}
 		next := slices.MinFunc(open, func(a, b candidate) int { return s.order(a.span, b.span) })
 		open = slices.DeleteFunc(open, func(c candidate) bool { return c == next })
+		at = max(s.start, next.start)
 		switch {
 		case next.entry == nil:
 			err = b.examine(ctx, log, &s, next.span)
@@ -115,6 +117,7 @@ func (b *Bucket) search(ctx context.Context, log *model.RemoteLog, s search) err
 			}
 		}
 	}
+	b.noteDamage(log, at, err)
 	return err
 }
 

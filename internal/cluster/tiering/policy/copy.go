@@ -121,6 +121,9 @@ func Decide(s *Settings, l *Log, now model.Timestamp) Plan {
 	untrimmed := remote.Exists() && remote.Start < l.Start
 	trimDue := flush || remote.Oldest.End <= l.Start
 
+	// The clock was ahead when the manifest was written. A new manifest gives retention a true time.
+	writtenAhead := remote.Exists() && farAhead(remote.Written, now)
+
 	divergedCompacted := l.Diverged && remote.Compacted && allLocal
 	unwanted := s.Discard || remote.End <= l.Start || divergedCompacted
 
@@ -138,7 +141,7 @@ func Decide(s *Settings, l *Log, now model.Timestamp) Plan {
 		if s.Copy {
 			p.To = l.Stable
 		}
-	case p.To > p.From, untrimmed && trimDue:
+	case p.To > p.From, untrimmed && trimDue, writtenAhead:
 		p.Action = Extend
 		p.Trim = flush
 	case l.Uploaded, remote.Exists() && p.Compacted != remote.Compacted:
