@@ -51,6 +51,8 @@ var (
 type RefusedError struct {
 	Problem string // such as "the bucket does not exist"
 	Remedy  string // such as "create it, or correct remote.storage.url"
+	// NoDirectory is set for a missing directory. To a node that has used it before, that is an outage of the mount.
+	NoDirectory bool
 }
 
 func (e *RefusedError) Error() string { return e.Problem + "; " + e.Remedy }

@@ -40,8 +40,9 @@ type Store struct {
 
 // New returns a store that sends all requests through a transport. It sends none yet.
 func New(at objstore.Location, c objstore.Config, transport *http.Transport) *Store {
-	return &Store{client: httpstore.NewClient(transport), accounts: httpstore.NewCredentials(fetchAccount(c, transport)),
-		container: at.Bucket, prefix: at.Path, scope: c.EncryptionKey}
+	accounts := httpstore.NewCredentials(fetchAccount(c, transport))
+	guard := &httpstore.Guard{Transport: transport, Genuine: genuine, Renew: accounts.Renew, Rejections: []string{"AuthenticationFailed"}}
+	return &Store{client: httpstore.NewClient(guard), accounts: accounts, container: at.Bucket, prefix: at.Path, scope: c.EncryptionKey}
 }
 
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
@@ -57,14 +58,18 @@ func (s *Store) Get(ctx context.Context, key string, offset int64, into []byte) 
 		return fmt.Errorf("GET %s: %w", key, io.ErrUnexpectedEOF)
 	}
 	return s.onBlob(ctx, request{method: http.MethodGet, key: key, header: map[string]string{"x-ms-range": httpstore.Range(offset, len(into))},
-		read: func(r *http.Response) error { return httpstore.ReadRange(r.Header, r.Body, offset, into) }})
+		read: func(r *http.Response) error { return httpstore.ReadRange(r.Header, r.Body, into) }})
 }
 
 func (s *Store) GetAll(ctx context.Context, key string, maxBytes int64) (data []byte, err error) {
-	err = s.onBlob(ctx, request{method: http.MethodGet, key: key, read: func(r *http.Response) (err error) {
-		data, err = httpstore.ReadAll(r.Body, r.ContentLength, maxBytes)
+	header := map[string]string{"x-ms-range": httpstore.WholeRange(maxBytes)}
+	err = s.onBlob(ctx, request{method: http.MethodGet, key: key, header: header, read: func(r *http.Response) (err error) {
+		data, err = httpstore.ReadAll(r.Header, r.Body, maxBytes)
 		return err
 	}})
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil, nil // the blob is empty
+	}
 	return data, err
 }
 

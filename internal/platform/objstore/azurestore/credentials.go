@@ -1,6 +1,7 @@
 package azurestore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -29,6 +31,10 @@ type account struct {
 	key       []byte
 	signature string // a shared access signature, as a URL's query
 	token     string // of Microsoft Entra
+}
+
+func (a account) sameSecret(b account) bool {
+	return a.token == b.token && a.signature == b.signature && bytes.Equal(a.key, b.key)
 }
 
 // fetchAccount takes the first of: a key or signature, a workload identity, and the instance's managed identity.
@@ -132,18 +138,27 @@ func askForToken(client *http.Client, req *http.Request) (string, time.Time, err
 	}
 	defer resp.Body.Close()
 	var answer struct {
-		Token   string      `json:"access_token"`
-		Seconds json.Number `json:"expires_in"` // the metadata service quotes it
-		Problem string      `json:"error_description"`
+		Token   string          `json:"access_token"`
+		Seconds json.Number     `json:"expires_in"` // the metadata service quotes it
+		On      json.RawMessage `json:"expires_on"`
+		Code    string          `json:"error"`
+		Problem string          `json:"error_description"`
 	}
 	_ = json.NewDecoder(io.LimitReader(resp.Body, answerBytesMax)).Decode(&answer) // then there is no token
-	seconds, err := answer.Seconds.Int64()
+	// The metadata service hands out cached tokens, and counts expires_in from their issue.
+	var expires time.Time
+	if seconds, err := answer.Seconds.Int64(); err == nil {
+		expires = time.Now().Add(time.Duration(seconds) * time.Second)
+	}
+	if on, err := strconv.ParseInt(strings.Trim(string(answer.On), `"`), 10, 64); err == nil && (expires.IsZero() || on < expires.Unix()) {
+		expires = time.Unix(on, 0)
+	}
 	switch {
-	case resp.StatusCode == http.StatusBadRequest, resp.StatusCode == http.StatusUnauthorized:
-		return "", time.Time{}, refusal("the identity gets no token ("+httpstore.Quote(answer.Problem)+")",
+	case answer.Code+answer.Problem != "" && (resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusUnauthorized):
+		return "", time.Time{}, refusal("the identity gets no token ("+httpstore.Quote(cmp.Or(answer.Problem, answer.Code))+")",
 			"correct AZURE_CLIENT_ID, or assign that identity to the node")
-	case err != nil || answer.Token == "":
+	case answer.Token == "":
 		return "", time.Time{}, fmt.Errorf("%s answers %d, and gives no token", req.URL.Host, resp.StatusCode)
 	}
-	return answer.Token, time.Now().Add(time.Duration(seconds) * time.Second), nil
+	return answer.Token, expires, nil
 }

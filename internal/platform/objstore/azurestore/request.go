@@ -6,7 +6,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -27,7 +26,7 @@ import (
 const (
 	apiVersion     = "2021-08-06"
 	backoff        = 200 * time.Millisecond // at most, before the second attempt
-	answerBytesMax = 64 << 10               // of an error or a token
+	answerBytesMax = 64 << 10               // of a token
 )
 
 type request struct {
@@ -53,6 +52,10 @@ func (s *Store) send(ctx context.Context, r request) error {
 	}
 	for attempt := 1; ; attempt++ {
 		retriable, err := s.attempt(ctx, a, r)
+		if renewed := s.accounts.Last(); err != nil && attempt < httpstore.Attempts && !renewed.sameSecret(a) {
+			a = renewed
+			continue
+		}
 		if _, refused := errors.AsType[*objstore.RefusedError](err); refused || err == nil {
 			return err
 		}
@@ -97,7 +100,7 @@ func (s *Store) attempt(ctx context.Context, a account, r request) (retriable bo
 	defer resp.Body.Close()
 	switch {
 	case resp.StatusCode >= http.StatusMultipleChoices:
-		return resp.StatusCode >= http.StatusInternalServerError, s.explain(resp, a)
+		return resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests, s.explain(resp, a)
 	case r.read == nil:
 		return false, nil
 	}
@@ -133,13 +136,21 @@ func (a account) authorize(req *http.Request) {
 	req.Header.Set("Authorization", "SharedKey "+a.name+":"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
 }
 
-func (s *Store) explain(resp *http.Response, a account) error {
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, answerBytesMax)) // the status says enough
-	var answer struct{ Code, Message string }
-	if xml.Unmarshal(body, &answer) != nil {
-		answer.Message = string(body)
+// genuine reports whether a success has the form that Azure gives it.
+func genuine(r *http.Response) bool {
+	switch req := r.Request; {
+	case req.Method == http.MethodPut:
+		return httpstore.ConfirmsUpload(r, http.StatusCreated)
+	case req.Method == http.MethodDelete:
+		return httpstore.IsEmpty(r, http.StatusAccepted)
+	case req.Header.Get("x-ms-range") != "":
+		return httpstore.IsObject(r)
 	}
-	code := cmp.Or(resp.Header.Get("x-ms-error-code"), answer.Code)
+	return httpstore.IsDocument(r, "EnumerationResults")
+}
+
+func (s *Store) explain(resp *http.Response, a account) error {
+	code, message := httpstore.ErrorOf(resp)
 	switch {
 	case code == "BlobNotFound":
 		return objstore.ErrNotFound
@@ -149,11 +160,11 @@ func (s *Store) explain(resp *http.Response, a account) error {
 		return fmt.Errorf("%w (%s)", objstore.ErrImmutable, httpstore.Quote(code))
 	case code == "ContainerNotFound", code == "InvalidResourceName":
 		return refusal("the container "+s.container+" does not exist", "create it, or correct remote.storage.url")
-	case code != "" && (resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden):
+	case resp.StatusCode == http.StatusUnauthorized, resp.StatusCode == http.StatusForbidden:
 		return refusal("access is denied ("+httpstore.Quote(code)+")",
 			"correct "+a.source+", or allow reading, writing, deleting and listing in the container "+s.container)
 	}
-	return httpstore.Unexpected(resp.StatusCode, code, answer.Message)
+	return httpstore.Unexpected(resp.StatusCode, code, message)
 }
 
 func refusal(problem, remedy string) error {

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -31,6 +32,7 @@ type Store struct {
 	root    string
 	buffers sync.Pool     // of *[]byte, aligned
 	writes  chan struct{} // a semaphore
+	seen    atomic.Bool   // a call has succeeded, so the root has existed
 	mu      struct {
 		sync.Mutex
 		durable map[string]bool // folders whose names are known to be synced
@@ -52,6 +54,7 @@ func (s *Store) path(key string) string { return filepath.Join(s.root, filepath.
 func (s *Store) explain(op, key string, err error) error {
 	switch {
 	case err == nil:
+		s.seen.Store(true)
 		return nil
 	case errors.Is(err, fs.ErrPermission):
 		return &objstore.RefusedError{Problem: err.Error(), Remedy: "let the user who runs chronik read and write " + s.root}
@@ -69,7 +72,11 @@ func (s *Store) explain(op, key string, err error) error {
 func (s *Store) checkRoot() error {
 	info, err := s.fs.Stat(s.root)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir {
-		return &objstore.RefusedError{Problem: "there is no directory " + s.root, Remedy: "create or mount it, or correct remote.storage.url"}
+		if s.seen.Load() {
+			return fmt.Errorf("the directory %s is gone; mount it again", s.root)
+		}
+		return &objstore.RefusedError{Problem: "there is no directory " + s.root, Remedy: "create or mount it, or correct remote.storage.url",
+			NoDirectory: true}
 	}
 	return err
 }

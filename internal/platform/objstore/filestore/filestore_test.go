@@ -62,6 +62,29 @@ func TestAMissingDirectoryIsNoEmptyStore(t *testing.T) {
 	}
 }
 
+func TestAVanishedDirectoryIsAnOutage(t *testing.T) {
+	dir := t.TempDir()
+	s := New(vfs.OS(), dir)
+	require.NoError(t, errors.Join(s.Put(t.Context(), "a/b", nil), os.RemoveAll(dir)))
+	putErr := s.Put(t.Context(), "a/c", nil)
+	_, listErr := s.Folders(t.Context(), "")
+	_, getErr := s.GetAll(t.Context(), "a/b", 1)
+	for _, err := range []error{putErr, listErr, getErr, s.Delete(t.Context(), []string{"a/b"})} {
+		if !objstore.Transient(err) {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestDeleteGoesOnPastAFileThatStays(t *testing.T) {
+	s := New(vfs.OS(), t.TempDir())
+	require.NoError(t, errors.Join(s.Put(t.Context(), "folder/a", nil), s.Put(t.Context(), "b", nil)))
+	left, ok := errors.AsType[*objstore.UndeletedError](s.Delete(t.Context(), []string{"folder", "b"}))
+	if _, err := s.GetAll(t.Context(), "b", 1); !ok || len(left.Keys) != 1 || !errors.Is(err, objstore.ErrNotFound) {
+		t.Errorf("got %v, and then %v", left, err)
+	}
+}
+
 func TestWhatACrashLeavesIsRemoved(t *testing.T) {
 	dir, long := t.TempDir(), time.Now().Add(-2*abandonedAfter)
 	old, fresh := filepath.Join(dir, incoming, "old"), filepath.Join(dir, incoming, "fresh")

@@ -12,6 +12,8 @@ const (
 	rereadAfter = time.Minute
 	// fetchTimeMax leaves the call that renews some time for its own request.
 	fetchTimeMax = 15 * time.Second
+	// rejectedPause spaces the renewals of credentials that the store rejects, since token services limit their rates.
+	rejectedPause = 5 * time.Second
 )
 
 // Fetch gets credentials, and the time when they expire, which is zero if they do not.
@@ -22,6 +24,7 @@ type Fetch[T any] func(ctx context.Context) (T, time.Time, error)
 type Credentials[T any] struct {
 	fetch    Fetch[T]
 	fetching chan struct{} // a lock that a context can give up
+	rejected time.Time     // when Renew last fetched; guarded by fetching
 	current  atomic.Pointer[lease[T]]
 }
 
@@ -62,11 +65,32 @@ func (c *Credentials[T]) Get(ctx context.Context) (none T, err error) {
 	if l := c.current.Load(); l != old && l.valid() {
 		return l.value, nil
 	}
+	return c.replace(ctx, old)
+}
+
+// Renew replaces credentials that the store has rejected before their time. If that fails, they stay.
+func (c *Credentials[T]) Renew(ctx context.Context) {
+	select {
+	case c.fetching <- struct{}{}:
+		defer func() { <-c.fetching }()
+	case <-ctx.Done():
+		return
+	}
+	if time.Since(c.rejected) >= rejectedPause {
+		_, _ = c.replace(ctx, c.current.Load()) // the caller reports the rejection
+		c.rejected = time.Now()
+	}
+}
+
+// replace fetches credentials. The caller holds fetching.
+func (c *Credentials[T]) replace(ctx context.Context, old *lease[T]) (none T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeMax)
 	defer cancel()
 	value, expires, err := c.fetch(ctx)
 	renew := time.Now().Add(rereadAfter)
 	switch {
+	case err == nil && !expires.IsZero() && time.Until(expires) <= 0: // the clock may be ahead, so the store decides
+		expires = renew
 	case err == nil && !expires.IsZero():
 		renew = time.Now().Add(max(time.Until(expires)/2, rereadAfter))
 	case err != nil && old.valid():

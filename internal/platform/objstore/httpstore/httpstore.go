@@ -1,5 +1,5 @@
 // Package httpstore has what the stores that speak HTTP share: the connections, the bodies of requests and responses,
-// and the renewal of credentials. It starts no goroutine of its own.
+// the checks of answers, and the renewal of credentials. It starts no goroutine of its own.
 package httpstore
 
 import (
@@ -57,7 +57,7 @@ func NewTransport(caFile string) (*http.Transport, error) {
 }
 
 // NewClient returns a client that follows no redirect, which could carry credentials elsewhere.
-func NewClient(t *http.Transport) *http.Client {
+func NewClient(t http.RoundTripper) *http.Client {
 	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
@@ -70,6 +70,9 @@ func NewMetadataClient(t *http.Transport) *http.Client {
 
 // Explain rewords an error of a connection. It leaves out the request's URL, whose query may be a secret.
 func Explain(err error) error {
+	if answer, ok := errors.AsType[answerError](err); ok {
+		return answer.error
+	}
 	failed, ok := errors.AsType[*url.Error](err)
 	if !ok {
 		return err
@@ -82,6 +85,8 @@ func Explain(err error) error {
 	_, noCAs := errors.AsType[x509.SystemRootsError](err)
 	_, otherHost := errors.AsType[x509.HostnameError](err)
 	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errBrokenOff
 	case unknownCA, noCAs:
 		return &objstore.RefusedError{Problem: "the certificate of " + server + " is signed by an unknown CA",
 			Remedy: "name the CA's certificate in remote.storage.ca.file"}
@@ -163,28 +168,47 @@ func Range(offset int64, length int) string {
 	return fmt.Sprintf("bytes=%d-%d", offset, offset+int64(length)-1)
 }
 
-// ReadRange reads the answer to a request for a range. A server that ignores Range sends the object from its start.
-func ReadRange(header http.Header, body io.Reader, offset int64, into []byte) error {
-	if got := header.Get("Content-Range"); (got != "" || offset > 0) && !strings.HasPrefix(got, fmt.Sprintf("bytes %d-", offset)) {
-		return fmt.Errorf("the server was asked for %s, and sends the range %.50q", Range(offset, len(into)), got)
-	}
-	_, err := io.ReadFull(body, into)
-	if errors.Is(err, io.EOF) {
-		return io.ErrUnexpectedEOF
-	}
-	return err
+// WholeRange returns the range that ReadAll needs. One more byte shows that the object is too large. A store answers that
+// the range is invalid if the object is empty.
+func WholeRange(maxBytes int64) string {
+	return fmt.Sprintf("bytes=0-%d", min(max(maxBytes, 0), objectBytesMax))
 }
 
-// ReadAll reads a body of the given size, which is negative if it is not known.
-func ReadAll(body io.Reader, size, maxBytes int64) (data []byte, err error) {
+// objectBytesMax is the most that one PUT takes.
+const objectBytesMax = 5 << 30
+
+// rangeBytes returns the length in the header Content-Range, or -1.
+func rangeBytes(header http.Header) int64 {
+	var first, last int64
+	if _, err := fmt.Sscanf(header.Get("Content-Range"), "bytes %d-%d", &first, &last); err != nil {
+		return -1
+	}
+	return last - first + 1
+}
+
+// ReadRange reads an answer that IsObject has accepted.
+func ReadRange(header http.Header, body io.Reader, into []byte) error {
+	_, err := io.ReadFull(body, into)
+	switch {
+	case !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF):
+		return err
+	case rangeBytes(header) >= int64(len(into)):
+		return errBrokenOff
+	}
+	return io.ErrUnexpectedEOF
+}
+
+// ReadAll reads the answer to a request for WholeRange.
+func ReadAll(header http.Header, body io.Reader, maxBytes int64) (data []byte, err error) {
+	maxBytes = min(maxBytes, objectBytesMax)
+	size := rangeBytes(header)
 	switch {
 	case size < 0:
-		// One more byte shows that the body is too large. max guards against overflow.
-		data, err = io.ReadAll(io.LimitReader(body, max(maxBytes, maxBytes+1)))
+		data, err = io.ReadAll(io.LimitReader(body, maxBytes+1))
 		size = int64(len(data))
 	case size <= maxBytes:
 		data = make([]byte, size)
-		_, err = io.ReadFull(body, data)
+		err = ReadRange(header, body, data)
 	}
 	if err == nil && size > maxBytes {
 		err = objstore.ErrTooLarge

@@ -49,6 +49,7 @@ func newCloud(t *testing.T, store http.HandlerFunc) *cloud {
 	answer("GET /metadata/identity/oauth2/token", `{"access_token":"instance","expires_in":"3600"}`)
 	answer("POST /tenant/oauth2/v2.0/token", `{"access_token":"web","expires_in":3600}`)
 	mux.Handle("/bucket/", store)
+	mux.Handle("/bucket", store)
 	c.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.mu.Lock()
 		c.requests = append(c.requests, r.URL.Path+" "+r.Header.Get("Authorization"))
@@ -93,7 +94,14 @@ func (c *cloud) open(config objstore.Config, environment string) objstore.Store 
 	return store
 }
 
-func accept(http.ResponseWriter, *http.Request) {}
+// accept answers a PUT as a store does.
+func accept(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("ETag", `"1"`)
+	w.Header().Set("Content-MD5", r.Header.Get("Content-MD5"))
+	if r.Header.Get("x-ms-version") != "" {
+		w.WriteHeader(http.StatusCreated)
+	}
+}
 
 func write(t *testing.T, content string) string {
 	path := filepath.Join(t.TempDir(), "file")

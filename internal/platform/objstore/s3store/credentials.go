@@ -67,6 +67,9 @@ func fromEnvironment(c objstore.Config) fetchFunc {
 
 func fromFile(file, profile string, client *http.Client) fetchFunc {
 	return func(ctx context.Context) (credentials.Value, time.Time, error) {
+		if line := processOf(file, profile); line != "" {
+			return runProcess(ctx, line)
+		}
 		provider := credentials.FileAWSCredentials{Filename: file, Profile: profile}
 		v, err := provider.RetrieveWithCredContext(&credentials.CredContext{Client: client, Context: ctx})
 		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {

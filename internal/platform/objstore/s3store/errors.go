@@ -14,6 +14,24 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore/httpstore"
 )
 
+// genuine reports whether a success has the form that S3 gives it. The library would take any page for an upload, and any
+// XML or HTML for an empty listing, a complete deletion or the name of a region.
+func genuine(r *http.Response) bool {
+	switch req := r.Request; {
+	case req.Method == http.MethodPut:
+		return httpstore.ConfirmsUpload(r, http.StatusOK)
+	case req.Method == http.MethodPost:
+		return httpstore.IsDocument(r, "DeleteResult", "DeleteObjectsResult")
+	case req.Method == http.MethodDelete: // the library sends it only to Google
+		return httpstore.IsEmpty(r, http.StatusNoContent) && httpstore.HasRequestID(r)
+	case req.Header.Get("Range") != "":
+		return httpstore.IsObject(r)
+	case req.URL.Query().Has("location"): // a store that lacks the operation lists the bucket
+		return httpstore.IsDocument(r, "LocationConstraint", "CreateBucketConfiguration", "ListBucketResult")
+	}
+	return httpstore.IsDocument(r, "ListBucketResult", "ListBucketV2Result")
+}
+
 // explain turns an error of the library into one of the store. action is the right that the request needs.
 func (s *Store) explain(action, key string, err error) error {
 	if err == nil {
@@ -45,7 +63,9 @@ func (s *Store) explainAnswer(action string, a minio.ErrorResponse) error {
 	}
 	switch a.Code {
 	case "NoSuchKey":
-		return objstore.ErrNotFound
+		if action == "GetObject" || action == "DeleteObject" {
+			return objstore.ErrNotFound
+		}
 	case "InvalidRange":
 		return io.ErrUnexpectedEOF
 	case "NoSuchBucket", "InvalidBucketName":
@@ -65,9 +85,6 @@ func (s *Store) explainAnswer(action string, a minio.ErrorResponse) error {
 	if s.encryption != nil && action == "PutObject" && (strings.HasPrefix(strings.ToUpper(a.Code), "KMS") &&
 		a.StatusCode < http.StatusInternalServerError && a.Code != "KMS.ThrottlingException" || a.Code == "NotImplemented") {
 		return refused("the store cannot encrypt as it is asked to"+said, "correct remote.storage.encryption and its key")
-	}
-	if strings.Contains(a.Code, " ") { // the library's stand-in, such as "400 Bad Request"
-		a.Code = ""
 	}
 	return httpstore.Unexpected(a.StatusCode, a.Code, a.Message)
 }

@@ -45,8 +45,10 @@ func New(at objstore.Location, c objstore.Config, transport *http.Transport) (*S
 	}
 	source, fetch := chooseCredentials(c, transport)
 	s := &Store{keys: httpstore.NewCredentials(fetch), source: source, bucket: at.Bucket, prefix: at.Path}
+	guard := &httpstore.Guard{Transport: transport, Genuine: genuine, Renew: s.keys.Renew,
+		Rejections: []string{"ExpiredToken", "TokenRefreshRequired", "InvalidToken", "InvalidTokenId", "InvalidAccessKeyId"}}
 	s.client, err = minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: credentials.New(fetched{s.keys}), Secure: endpoint.Scheme == "https", Transport: transport, Region: c.Region,
+		Creds: credentials.New(fetched{s.keys}), Secure: endpoint.Scheme == "https", Transport: guard, Region: c.Region,
 		BucketLookup: map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}[c.Addressing],
 		MaxRetries:   httpstore.Attempts,
 	})
@@ -109,7 +111,7 @@ func (s *Store) Get(ctx context.Context, key string, offset int64, into []byte) 
 	body, _, header, err := s.client.GetObject(ctx, s.bucket, s.prefix+key, options)
 	if err == nil {
 		defer body.Close()
-		err = httpstore.ReadRange(header, body, offset, into)
+		err = httpstore.ReadRange(header, body, into)
 	}
 	return s.explain("GetObject", key, err)
 }
@@ -118,10 +120,15 @@ func (s *Store) GetAll(ctx context.Context, key string, maxBytes int64) (data []
 	if err := s.prepare(ctx, objstore.CheckKey(key)); err != nil {
 		return nil, err
 	}
-	body, info, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{})
+	var options minio.GetObjectOptions
+	options.Set("Range", httpstore.WholeRange(maxBytes))
+	body, _, header, err := s.client.GetObject(ctx, s.bucket, s.prefix+key, options)
+	if minio.ToErrorResponse(err).Code == "InvalidRange" {
+		return nil, nil // the object is empty
+	}
 	if err == nil {
 		defer body.Close()
-		data, err = httpstore.ReadAll(body, info.Size, maxBytes)
+		data, err = httpstore.ReadAll(header, body, maxBytes)
 	}
 	return data, s.explain("GetObject", key, err)
 }
