@@ -10,7 +10,7 @@ import (
 
 // Check downloads a tail object and verifies it.
 func (t *Tail) Check(ctx context.Context, store objstore.Store) error {
-	if _, err := readTail(ctx, store, t); err != nil {
+	if _, err := t.Read(ctx, store); err != nil {
 		return fmt.Errorf("read %s: %w", t.Key, err)
 	}
 	return nil
