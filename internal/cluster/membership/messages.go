@@ -46,6 +46,7 @@ const (
 	KindRegistry                              // since Protocol4: package node/registry
 	KindAdoption                              // since Protocol4: package adopt/firststart
 	KindCopy                                  // since Protocol5: see Copies
+	KindStoreProbe                            // since Protocol5: package tiering
 )
 
 // commandResponse is the response to a forwarded command.

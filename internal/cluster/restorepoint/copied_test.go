@@ -31,7 +31,7 @@ func TestACopyOfTheDisksWritesNoPoints(t *testing.T) {
 	require.NoError(t, err)
 
 	view := store.View(func(_ context.Context, call memstore.Call) memstore.Fault {
-		if call.Op == objstore.OpPut && !strings.Contains(call.Key, "/logs/") {
+		if call.Op == objstore.OpPut && !strings.Contains(call.Key, "/owner/conflict") {
 			t.Errorf("the copy writes %s", call.Key)
 		}
 		return memstore.None
@@ -45,8 +45,7 @@ func TestACopyOfTheDisksWritesNoPoints(t *testing.T) {
 		}
 		return nil
 	})
-
-	view.SetHook(nil)
-	require.NoError(t, store.Delete(t.Context(), []string{later.Key, point.NewestKey(later.Folder)}))
-	awaitCut(t, store, "t", 2)
+	if want := "chronik cluster restore --from "; !strings.Contains(log.String(), want) {
+		t.Errorf("no line has %q", want)
+	}
 }

@@ -2,37 +2,57 @@ package restorepoint
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// checkOnlyWriter returns an error if another cluster writes restore points to this cluster's folder, as happens when
-// nodes are started on a copy of the disks. The evidence is a newest point with a generation that this cluster has not
-// reached.
-//
-// This cluster then neither writes nor expires points. Its horizon stays in the history that both clusters share, so
-// its sweep deletes nothing that the other cluster needs.
-func (w *pointWriter) checkOnlyWriter(ctx context.Context) error {
-	image := w.Relay.Image()
-	folder := image.Bucket.ID
-	newest, _, err := point.ReadNewest(ctx, w.Store(folder), folder)
+// NewestGeneration is tiering.FolderOptions.NewestPoint.
+func NewestGeneration(ctx context.Context, store objstore.Store, folder string) (int64, error) {
+	newest, _, err := point.ReadNewest(ctx, store, folder)
 	switch {
-	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, point.ErrCorrupt):
-		return nil // the next point rewrites the object
+	case isLost(err):
+		return 0, nil // the next point rewrites the object
 	case err != nil:
-		return fmt.Errorf("read %s: %w", point.NewestKey(folder), err)
-	case newest.Generation <= image.Bucket.Generation:
+		return 0, fmt.Errorf("read %s: %w", point.NewestKey(folder), err)
+	}
+	return newest.Generation, nil
+}
+
+// announce shows a cluster that writes no points to copies of its disks, once for each time that this node becomes the
+// active controller.
+func (w *pointWriter) announce(ctx context.Context) error {
+	if w.announced || w.Relay.Image().Bucket.ID == "" {
 		return nil
 	}
-	// The local image may merely be stale, so compare again with a confirmed image.
-	if image, err = w.confirmedImage(ctx); err != nil || newest.Generation <= image.Bucket.Generation {
+	err := w.Owner.Confirm(ctx)
+	if err == nil {
+		err = w.Owner.Advance(ctx)
+	}
+	w.announced = err == nil
+	return err
+}
+
+// prepare makes the inventory current, and fails while the folder is in doubt.
+func (w *pointWriter) prepare(ctx context.Context) error {
+	if _, err := w.Folder(ctx); err != nil {
 		return err
 	}
-	w.inventory = nil // so that no point expires
-	return fmt.Errorf("another cluster has written %s, so one of the two runs on a copy of the other's disks, and must be stopped. "+
-		"If the other is gone for good, delete %s and %s from the object store",
-		newest.Key, point.NewestKey(folder), point.PointsPrefix(folder))
+	bucket, doubts := w.Relay.Image().Bucket, w.Owner.Doubts()
+	if !w.inventory.isCurrent(&bucket) || doubts != w.doubts {
+		err := w.Owner.Confirm(ctx)
+		if err == nil {
+			w.inventory, err = w.loadInventory(ctx, &bucket)
+		}
+		if err != nil {
+			return err
+		}
+		w.doubts = doubts
+		if doubts != w.doubtsAtPoint {
+			// The last objects may be in another store, and another cluster's point may be the newest.
+			w.check.failed, w.inventory.dirty = true, true
+		}
+	}
+	return w.Owner.Stamp(ctx) // in case a crash or a failure has come between a commit and its stamp
 }

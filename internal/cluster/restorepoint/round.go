@@ -79,8 +79,7 @@ func coverageOf(values *settings.TopicValues, topic *meta.Topic) point.Coverage 
 
 // newRound prepares a round, and updates the inventory to the image's topics, log starts and remote logs.
 func (w *pointWriter) newRound(image *meta.Image, sched schedule, began model.Timestamp) *round {
-	// The times of points increase strictly, even if the previous controller's clock was ahead.
-	now := max(began, image.Bucket.Newest.Time+1)
+	now := rules.PointTime(began, image.Bucket.Newest)
 	next := &round{
 		pointWriter: w, schedule: sched, image: image, name: point.NewName(image.Bucket.ID, image.Bucket.Generation, now),
 	}
@@ -103,8 +102,11 @@ func (w *pointWriter) newRound(image *meta.Image, sched schedule, began model.Ti
 			// The copier normally moves a tail into the remote log within one copy interval, but a hanging transaction
 			// prevents that. Upload such an old tail again, so that its shared objects, which may hold other
 			// partitions' deleted records, can be swept.
-			if len(e.stored.Runs) > 0 && int64(now-inv.firstWritten(e.stored))/2 > sched.CopyInterval.Milliseconds() {
-				e.stored.Runs = nil
+			if len(e.stored.Runs) > 0 {
+				age := int64(now - inv.firstWritten(e.stored)) // negative if a clock was ahead
+				if age < 0 || age/2 > sched.CopyInterval.Milliseconds() {
+					e.stored.Runs = nil
+				}
 			}
 			next.entries = append(next.entries, e)
 		}
@@ -118,9 +120,6 @@ func (r *round) run(ctx context.Context) (*point.Point, error) {
 		return nil, err
 	}
 	after, err := r.takeCut(ctx)
-	if err == nil {
-		err = r.checkOnlyWriter(ctx)
-	}
 	if err == nil {
 		err = r.upload(ctx)
 	}
@@ -153,7 +152,8 @@ func (r *round) changed() bool {
 			return true
 		}
 	}
-	return r.inventory.dirty || digestOf(r.image) != r.inventory.digest
+	fromTheFuture := r.name.Time < r.image.Bucket.Newest.Time
+	return r.inventory.dirty || fromTheFuture || digestOf(r.image) != r.inventory.digest
 }
 
 // takeCut takes a consistent cut: it holds the coordinators' appends, reads the other partitions' high watermarks, and
@@ -239,7 +239,7 @@ func (r *round) point(after *meta.Image) *point.Point {
 	newest := meta.RestorePoint{Key: r.name.Key, Time: r.name.Time}
 	p := &point.Point{
 		Name: r.name, Image: &image, Partitions: make(map[model.TopicID][]point.Partition, image.Topics.Len()), Tails: r.inventory.Tails,
-		History: r.inventory.History.With(newest, image.Bucket.Oldest, r.schedule.RestoreRetention),
+		History: r.inventory.History.With(newest, image.Bucket.Oldest, r.schedule.RestoreRetention), Defaults: point.DefaultsOf(r.Static),
 	}
 	for _, e := range r.entries {
 		part := *e.stored

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/relay"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/tier"
@@ -38,6 +39,10 @@ type Options struct {
 	// Folder returns the name of the cluster's folder (meta.Bucket.ID), after creating the folder if necessary and
 	// verifying that this node's store contains it.
 	Folder func(ctx context.Context) (string, error)
+	// Owner confirms that the folder is this cluster's alone.
+	Owner *tiering.Folder
+	// URL is remote.storage.url.
+	URL string
 	// Static has the broker settings from startup.
 	Static map[string]string
 	// Secret is remote.restore.secret.key.
@@ -119,18 +124,18 @@ func (s *Service) confirmedImage(ctx context.Context) (*meta.Image, error) {
 var errBucketChanged = errors.New("another node has changed the metadata of the object store meanwhile")
 
 // setPoints commits the newest and the oldest kept point. It is a compare-and-swap: if the metadata's Bucket has
-// changed since bucket was read, it returns errBucketChanged.
+// changed since bucket was read, it returns errBucketChanged. It must follow an Owner.Confirm.
 func (s *Service) setPoints(ctx context.Context, bucket meta.Bucket, newest, oldest meta.RestorePoint) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	limited, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	bucket.Generation++
 	bucket.Newest = newest
 	bucket.Oldest = oldest
-	if _, err := s.Quorum.Submit(ctx, controller.UpdateBucket{Next: bucket}); err != nil {
+	if _, err := s.Quorum.Submit(limited, controller.UpdateBucket{Next: bucket}); err != nil {
 		return fmt.Errorf("record the restore points in the metadata: %w", err)
 	}
 	if is := &s.Relay.Image().Bucket; is.Generation != bucket.Generation || is.Newest != newest || is.Oldest != oldest {
 		return errBucketChanged
 	}
-	return nil
+	return s.Owner.Stamp(ctx)
 }

@@ -2,6 +2,7 @@ package restorepoint
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
@@ -23,6 +24,11 @@ type pointWriter struct {
 	*Service
 	inventory *inventory // nil unless this node is the active controller, and has read the newest point
 	warned    bool       // the current failure has been logged
+	check     storeCheck
+	clock     rules.ExpiryClock
+	announced bool // see announce
+	// doubts is Owner.Doubts as of when the inventory was loaded, and doubtsAtPoint as of this node's last point.
+	doubts, doubtsAtPoint int64
 }
 
 // loop runs a round every half of remote.storage.lag.max.ms while this node is the active controller, until ctx ends.
@@ -31,6 +37,7 @@ func (w *pointWriter) loop(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		sched := w.scheduleIn(w.Relay.Image())
+		w.clock.Now(began, sched.RestoreRetention) // so that a later controller has seen a jump too
 		interval := max(sched.LagMax/2, intervalMin)
 		if sched.LagMax < 0 {
 			interval = max(sched.SweepInterval, intervalMin) // writing is disabled, but existing points still have to expire
@@ -38,6 +45,8 @@ func (w *pointWriter) loop(ctx context.Context) {
 		if !sched.active {
 			w.inventory = nil
 			w.warned = false
+			w.announced = false
+			w.check = storeCheck{}
 		}
 		if sched.active && w.attempt(ctx, sched, began) != nil {
 			w.pause(ctx, sched, min(backoff, interval))
@@ -56,9 +65,10 @@ func (w *pointWriter) attempt(ctx context.Context, sched schedule, began time.Ti
 	unused := image.Bucket.ID == "" && image.Topics.Len() == 0
 	disabledAndExpired := sched.LagMax < 0 && image.Bucket.Newest.Key == ""
 	if unused || disabledAndExpired {
-		return nil
+		return w.announce(ctx)
 	}
 	err := w.write(ctx, sched)
+	w.check.noteRound(err)
 	if ctx.Err() != nil || w.Quorum.Leader() != w.Relay.Node {
 		return err
 	}
@@ -73,17 +83,11 @@ func (w *pointWriter) attempt(ctx context.Context, sched schedule, began time.Ti
 
 // write runs one round, uploads the resulting point, and commits the point's key to the metadata.
 func (w *pointWriter) write(ctx context.Context, sched schedule) error {
-	if _, err := w.Folder(ctx); err != nil {
+	if err := w.prepare(ctx); err != nil {
 		return err
 	}
-	if bucket := w.Relay.Image().Bucket; !w.inventory.isCurrent(&bucket) {
-		err := w.checkOnlyWriter(ctx)
-		if err == nil {
-			w.inventory, err = w.loadInventory(ctx, &bucket)
-		}
-		if err != nil {
-			return err
-		}
+	if err := w.checkStored(ctx, sched, &w.check); err != nil {
+		return err
 	}
 	began := model.TimestampOf(time.Now()) // taken first, so that the image includes everything acknowledged by then
 	image, err := w.confirmedImage(ctx)    // as late as possible: any later leader change invalidates the cut
@@ -99,15 +103,25 @@ func (w *pointWriter) write(ctx context.Context, sched schedule) error {
 	if p == nil {
 		return err
 	}
+	if err := w.Owner.Confirm(ctx); err != nil {
+		return err
+	}
 	bytes, err := p.Write(ctx, w.Store(p.Folder), w.Secret)
+	if err == nil {
+		err = w.Owner.CheckMarker(ctx) // the point may have gone into an empty mount point
+	}
+	if err == nil && w.Owner.Doubts() != w.doubts {
+		err = errors.New("the object store was in doubt during the round")
+	}
 	if err != nil {
 		return err
 	}
-	oldest := p.History.Oldest(image.Bucket.Oldest, model.TimestampOf(time.Now()), sched.RestoreRetention)
+	oldest := p.History.Oldest(image.Bucket.Oldest, w.clock.Now(time.Now(), sched.RestoreRetention), sched.RestoreRetention)
 	if err := w.setPoints(ctx, image.Bucket, meta.RestorePoint{Key: p.Key, Time: p.Time}, oldest); err != nil {
 		return err
 	}
 	w.inventory = inventoryOf(p, p.Image, image.Bucket.Generation+1)
+	w.doubtsAtPoint = w.doubts
 	w.update(func(s *Status) {
 		s.Written++
 		s.PointBytes = int64(bytes)
@@ -120,17 +134,21 @@ func (w *pointWriter) write(ctx context.Context, sched schedule) error {
 // writing points is disabled, the newest point eventually expires too.
 func (w *pointWriter) expire(ctx context.Context, sched schedule) error {
 	bucket := w.Relay.Image().Bucket
-	now := model.TimestampOf(time.Now())
+	now := w.clock.Now(time.Now(), sched.RestoreRetention)
 	if !w.inventory.isCurrent(&bucket) || bucket.Newest.Key == "" {
 		return nil
 	}
-	if sched.LagMax < 0 && rules.Expired(bucket.Newest, now, sched.RestoreRetention) {
+	all := sched.LagMax < 0 && w.clock.Expired(bucket.Newest, time.Now(), sched.RestoreRetention)
+	oldest := w.inventory.History.Oldest(bucket.Oldest, now, sched.RestoreRetention)
+	if !all && oldest == bucket.Oldest {
+		return nil
+	}
+	if err := w.Owner.Confirm(ctx); err != nil {
+		return err
+	}
+	if all {
 		w.inventory = nil
 		return w.setPoints(ctx, bucket, meta.RestorePoint{}, meta.RestorePoint{})
-	}
-	oldest := w.inventory.History.Oldest(bucket.Oldest, now, sched.RestoreRetention)
-	if oldest == bucket.Oldest {
-		return nil
 	}
 	err := w.setPoints(ctx, bucket, bucket.Newest, oldest)
 	if err == nil {

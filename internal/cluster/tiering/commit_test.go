@@ -28,6 +28,7 @@ type bareNode struct {
 	store      *memstore.Store
 	partitions *partition.Set
 	copier     *tiering.Copier
+	folder     *tiering.Folder
 	stop       func()
 
 	mu    sync.Mutex
@@ -50,8 +51,11 @@ func startBare(t *testing.T, partitions model.Partition) *bareNode {
 		Maintenance: partition.Maintenance{RetentionInterval: time.Hour},
 	})
 	require.NoError(t, n.partitions.Load())
+	n.folder = tiering.NewFolder(tiering.FolderOptions{
+		Node: 1, Store: n.store, Image: n.current, Metadata: n, NewestPoint: noPoint, CheckInterval: time.Hour, Logger: logger,
+	})
 	n.copier = tiering.New(tiering.Options{
-		Node: 1, Partitions: n.partitions, Bucket: bucket, Folder: tiering.NewFolder(n.store, n.current, n), Metadata: n,
+		Node: 1, Partitions: n.partitions, Bucket: bucket, Folder: n.folder, Metadata: n,
 		RetentionInterval: time.Hour, Logger: logger,
 	})
 	id, self := model.UUID{1}, []model.NodeID{1}
@@ -65,7 +69,7 @@ func startBare(t *testing.T, partitions model.Partition) *bareNode {
 	require.NoError(t, n.applyLocked(records))
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	for _, run := range []func(context.Context) error{disk.Run, n.partitions.Run, n.copier.Run} {
+	for _, run := range []func(context.Context) error{disk.Run, n.partitions.Run, n.folder.Run, n.copier.Run} {
 		running.Go(func() { _ = run(ctx) })
 	}
 	n.stop = func() { cancel(); running.Wait() }

@@ -69,7 +69,7 @@ func (c *Copier) advanceLocalStarts(ctx context.Context, led []*leadership, peri
 		if periodic {
 			l.due.Store(int64(due))
 		}
-		if start > tiers.Remote.LocalStart && !l.manifestUnreadable(tiers.Remote) {
+		if start > tiers.Remote.LocalStart {
 			changes = append(changes, controller.LocalStartChange{
 				Topic: p.TopicID(), Partition: p.Name().Partition, LocalStart: start,
 			})
@@ -109,7 +109,7 @@ const listingFailuresMax = 16
 func (c *Copier) remoteObjects(ctx context.Context) partition.RemoteObjects {
 	var failures atomic.Int64
 	return func(remote *model.RemoteLog) iter.Seq[model.RemoteObject] {
-		return func(yield func(model.RemoteObject) bool) {
+		return policy.DatedObjects(func(yield func(model.RemoteObject, model.Timestamp) bool) {
 			if failures.Load() >= listingFailuresMax {
 				return
 			}
@@ -120,10 +120,10 @@ func (c *Copier) remoteObjects(ctx context.Context) partition.RemoteObjects {
 						remote.Manifest, "error", err)
 					return
 				}
-				if !yield(model.RemoteObject{End: o.End, Bytes: o.Bytes, MaxTimestamp: o.MaxTimestamp}) {
+				if !yield(model.RemoteObject{End: o.End, Bytes: o.Bytes, MaxTimestamp: o.MaxTimestamp}, o.Uploaded()) {
 					return
 				}
 			}
-		}
+		}, model.TimestampOf(time.Now()))
 	}
 }

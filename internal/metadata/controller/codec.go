@@ -99,8 +99,9 @@ var commandTypes = commandTable{
 	"SetMirrorCheckpoint": {model.Protocol4, decode[SetMirrorCheckpoint]},
 	"SetMirrorPhase":      {model.Protocol4, decode[SetMirrorPhase]},
 
-	"MarkReplicasLost": {model.Protocol5, decode[MarkReplicasLost]},
-	"YieldLeaders":     {model.Protocol5, decode[YieldLeaders]},
+	"MarkReplicasLost":      {model.Protocol5, decode[MarkReplicasLost]},
+	"SkipBucketGenerations": {model.Protocol5, decode[SkipBucketGenerations]},
+	"YieldLeaders":          {model.Protocol5, decode[YieldLeaders]},
 }
 
 // resultTypes lists all results of commands.

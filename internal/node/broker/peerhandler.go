@@ -83,6 +83,8 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.restores.Handle(ctx, body)
 	case membership.KindRestorePoint:
 		return h.b.points.Handle(ctx, body)
+	case membership.KindStoreProbe:
+		return h.b.folder().Handle(ctx, body)
 	case membership.KindMirrorLeaders:
 		return h.b.mirrors.Leaders.Handle(ctx, body)
 	case membership.KindMirrorGroups:

@@ -58,7 +58,7 @@ func (b *Broker) openTiering(ctx context.Context) error {
 		Store: t.store, Route: b.storeOfFolder, ObjectBytes: b.remoteValues(nil).ObjectBytes, CacheBytes: b.config.Remote.CacheBytes,
 		Logger: b.logger,
 	})
-	t.folder = tiering.NewFolder(t.store, b.quorum.Image, b.router)
+	t.folder = b.newFolder(t.store)
 	b.tiered = t
 	return nil
 }
@@ -83,6 +83,7 @@ func (b *Broker) startTiering(running *stages) {
 	if t == nil {
 		return
 	}
+	running.start("folder", t.folder.Run)
 	running.start("copier", t.copier.Run)
 	running.start("restore points", b.points.Run)
 }

@@ -1,0 +1,266 @@
+package tiering
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/cluster/tiering/policy"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+const (
+	// ownerNamesMax is how many names a check reads. They fit into one response, and begin with those that matter.
+	ownerNamesMax = 64
+	// trimRetryInterval is the pause after a failed deletion of stamps, which a bucket may lock for months.
+	trimRetryInterval = time.Hour
+	// fencedMarker begins the marker of a folder that was taken over. The new owner's folder follows.
+	fencedMarker = "taken over by "
+)
+
+// ErrBehind says that the folder has another cluster's later state, which Reclaim was not allowed to discard.
+var ErrBehind = errors.New("the folder has a later state than this cluster")
+
+// OwnerPrefix returns the prefix of the objects that show who uses a folder; see policy.Examine.
+func OwnerPrefix(folder string) string { return folder + "/owner/" }
+
+func listOwner(ctx context.Context, store objstore.Store, folder string) (names []string, err error) {
+	for entry, err := range store.List(ctx, OwnerPrefix(folder)) {
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", OwnerPrefix(folder), err)
+		}
+		if names = append(names, strings.TrimPrefix(entry.Key, OwnerPrefix(folder))); len(names) == ownerNamesMax {
+			break
+		}
+	}
+	return names, nil
+}
+
+// putName creates an object whose key is all that matters. It may exist already, in a bucket that refuses overwrites.
+func putName(ctx context.Context, store objstore.Store, key string) error {
+	if err := store.Put(ctx, key, []byte{'\n'}); err != nil && readName(ctx, store, key) != nil {
+		return fmt.Errorf("write %s: %w", key, err)
+	}
+	return nil
+}
+
+func readName(ctx context.Context, store objstore.Store, key string) error {
+	return store.Get(ctx, key, 0, make([]byte, 1))
+}
+
+// Confirm checks that the store has the cluster's marker now, that the folder is not taken over, and that no other
+// cluster uses it. It also fails for as long as nodes are known to see different stores. It usually takes two requests,
+// which concurrent callers share. A cluster without a folder has nothing to confirm.
+func (f *Folder) Confirm(ctx context.Context) error {
+	if err := f.confirmOwner(ctx); err != nil || f.found().nodes == nil {
+		return err
+	}
+	return f.nodesCheck.do(ctx)
+}
+
+func (f *Folder) confirmOwner(ctx context.Context) error {
+	if f.options.Image().Bucket.ID == "" {
+		return nil
+	}
+	return f.ownerCheck.do(ctx)
+}
+
+func (f *Folder) checkOwner(ctx context.Context) error {
+	if found := f.found().owner; errors.Is(found, ErrTakenOver) {
+		return found // a fence is never removed, but a stale listing may lack it
+	}
+	if err := f.CheckMarker(ctx); err != nil {
+		return err
+	}
+	id := f.options.Image().Bucket.ID
+	names, err := listOwner(ctx, f.options.Store, id)
+	if err != nil {
+		return err
+	}
+	evidence, err := f.examine(ctx, append(names, f.conflict))
+	var found error
+	switch by := policy.Fences(names); {
+	case len(by) > 0:
+		found = f.takenOver(by[0])
+	case err != nil:
+		return err
+	case evidence.Conflict > 0:
+		found = f.shared(evidence.Later > 0)
+		f.conflict = policy.ConflictName(evidence.Conflict)
+		if !slices.Contains(names, f.conflict) { // tells the other cluster, and outlasts a restart
+			_ = putName(ctx, f.options.Store, OwnerPrefix(id)+f.conflict) // the next check tries again
+		}
+	}
+	f.examined.Store(true)
+	f.crowded.Store(len(names) == ownerNamesMax)
+	f.update(func() { f.mu.owner = found })
+	return found
+}
+
+// examine looks for other clusters in the names below OwnerPrefix.
+func (f *Folder) examine(ctx context.Context, names []string) (policy.Evidence, error) {
+	image := f.options.Image()
+	stamp := policy.StampName(image.Bucket.Generation, image.Bucket.Newest.Key)
+	if !slices.Contains(names, stamp) {
+		stamp = ""
+	}
+	f.update(func() { f.mu.stamp = stamp })
+	// The newest point is the only evidence if the listing is stale, or the other cluster's release writes no stamps.
+	var written int64
+	if stamp == "" || !f.examined.Load() || f.found().owner != nil || image.Version < meta.Version5 {
+		var err error
+		if written, err = f.options.NewestPoint(ctx, f.options.Store, image.Bucket.ID); err != nil {
+			return policy.Evidence{}, err
+		}
+	}
+	examine := func(b *meta.Bucket) policy.Evidence {
+		return policy.Examine(names, written, b.Generation, b.Newest.Key)
+	}
+	if evidence := examine(&image.Bucket); evidence.Conflict == 0 {
+		return evidence, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
+	defer cancel()
+	image, err := f.options.Metadata.Newest(ctx) // this node's image may merely be stale
+	if err != nil {
+		return policy.Evidence{}, fmt.Errorf("confirm the metadata: %w", err)
+	}
+	return examine(&image.Bucket), nil
+}
+
+// Stamp records the bucket's committed generation in the store, unless it is there. A copy of the disks from before that
+// generation then stops at its next Confirm.
+func (f *Folder) Stamp(ctx context.Context) error {
+	bucket := f.options.Image().Bucket
+	name := policy.StampName(bucket.Generation, bucket.Newest.Key)
+	f.mu.Lock()
+	known := f.mu.stamp == name
+	f.mu.Unlock()
+	if known {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sharedCallTimeout)
+	defer cancel()
+	if err := putName(ctx, f.options.Store, OwnerPrefix(bucket.ID)+name); err != nil {
+		return err
+	}
+	f.update(func() { f.mu.stamp = name })
+	return nil
+}
+
+// Advance raises the bucket's generation and stamps it, as a restore point would. It must follow a Confirm.
+func (f *Folder) Advance(ctx context.Context) error {
+	next := f.options.Image().Bucket
+	next.Generation++
+	return f.raise(ctx, controller.UpdateBucket{Next: next}) // if another node was first, its generation serves as well
+}
+
+func (f *Folder) raise(ctx context.Context, command controller.Command) error {
+	limited, cancel := context.WithTimeout(ctx, controllerTimeout)
+	defer cancel()
+	if _, err := f.options.Metadata.Submit(limited, command); err != nil {
+		return fmt.Errorf("raise the generation of the cluster's folder: %w", err)
+	}
+	return f.Stamp(ctx)
+}
+
+// trim deletes obsolete stamps and probes. Of very many it takes the oldest, whose locks end first.
+func (f *Folder) trim(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	prefix, obsolete := OwnerPrefix(f.options.Image().Bucket.ID), policy.Obsolete()
+	byKind := make(map[string][]string)
+	for entry, err := range f.options.Store.List(ctx, prefix) {
+		if err != nil {
+			return err
+		}
+		if name := strings.TrimPrefix(entry.Key, prefix); obsolete(name) {
+			kind, _, _ := strings.Cut(name, "-")
+			keys := append(byKind[kind], entry.Key)
+			byKind[kind] = keys[max(len(keys)-objstore.PageKeys, 0):]
+		}
+	}
+	var all []string
+	for _, keys := range byKind {
+		all = append(all, keys...)
+	}
+	return f.options.Store.Delete(ctx, all)
+}
+
+// WriteFence marks a folder as taken over by the cluster whose own folder is by. The folder's cluster then fails every
+// Confirm. It may be repeated.
+func WriteFence(ctx context.Context, store objstore.Store, folder, by string) error {
+	if err := putName(ctx, store, OwnerPrefix(folder)+policy.FenceName(by)); err != nil {
+		return err
+	}
+	// The marker does not depend on a listing, and also stops earlier releases when they start.
+	err := store.Put(ctx, MarkerKey(folder), []byte(fencedMarker+by+"\n"))
+	if _, refused := errors.AsType[*objstore.RefusedError](err); err != nil && !refused && !errors.Is(err, objstore.ErrImmutable) {
+		return fmt.Errorf("write %s: %w", MarkerKey(folder), err)
+	}
+	return nil
+}
+
+// TakenOverBy returns the folders of all clusters that have written a fence into a folder.
+func TakenOverBy(ctx context.Context, store objstore.Store, folder string) ([]string, error) {
+	names, err := listOwner(ctx, store, folder)
+	return policy.Fences(names), err
+}
+
+// Reclaimable returns why Reclaim would refuse, or nil.
+func (f *Folder) Reclaimable(ctx context.Context, discardLater bool) error {
+	_, err := f.planReclaim(ctx, discardLater)
+	return err
+}
+
+func (f *Folder) planReclaim(ctx context.Context, discardLater bool) (evidence policy.Evidence, err error) {
+	id := f.options.Image().Bucket.ID
+	if id == "" {
+		return evidence, errors.New("the cluster has not used an object store yet")
+	}
+	if err := f.confirmOwner(ctx); err != nil && !errors.Is(err, ErrNoMarker) && !errors.Is(err, ErrShared) {
+		return evidence, err
+	}
+	names, err := listOwner(ctx, f.options.Store, id)
+	if err != nil {
+		return evidence, err
+	}
+	if by := policy.Fences(names); len(by) > 0 {
+		return evidence, f.takenOver(by[0])
+	}
+	if evidence, err = f.examine(ctx, names); err == nil && evidence.Later > 0 && !discardLater {
+		err = fmt.Errorf("%w. If these disks are an old snapshot, get that state back on new nodes with `chronik cluster restore "+
+			"--from %s --folder=%s`. Only if a copy of this cluster wrote it, and nobody needs its records, add --discard-other-points",
+			ErrBehind, f.options.URL, id)
+	}
+	return evidence, err
+}
+
+// Reclaim ends a doubt on an operator's word that this node's store is the right one, and that no other cluster uses
+// the folder any more. It writes a missing marker, and ends a conflict by skipping generations, which also stops the
+// other cluster if that comes back. It deletes nothing, but the sweep later removes what the other cluster has written.
+// After a crash it can be repeated.
+func (f *Folder) Reclaim(ctx context.Context, discardLater bool) error {
+	evidence, err := f.planReclaim(ctx, discardLater)
+	if err != nil {
+		return err
+	}
+	found, bucket := f.found(), f.options.Image().Bucket
+	if errors.Is(found.marker, ErrNoMarker) {
+		if err := f.options.Store.Put(ctx, MarkerKey(bucket.ID), f.marker()); err != nil {
+			return fmt.Errorf("write %s: %w", MarkerKey(bucket.ID), err)
+		}
+	}
+	if evidence.Conflict > 0 || found.owner != nil {
+		to := max(bucket.Generation, evidence.Later, evidence.Conflict) + policy.ReclaimGap
+		if err := f.raise(ctx, controller.SkipBucketGenerations{To: to}); err != nil {
+			return err
+		}
+	}
+	return f.ConfirmAll(ctx)
+}

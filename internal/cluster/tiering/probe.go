@@ -1,0 +1,139 @@
+package tiering
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/chronik/chronik/internal/cluster/peer"
+	"github.com/chronik/chronik/internal/cluster/tiering/policy"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// A copy of the bucket has the marker too. So a node that wants to know whether the others see its store writes a new
+// object, the probe. Its request is the probe's key, and the response is one of these words.
+const (
+	probeSeen    = "seen"
+	probeMissing = "missing" // but the marker is there
+	probeNoMark  = "no-marker"
+	probeNoStore = "no-store"
+)
+
+// probeTimeout limits the wait for the other nodes.
+const probeTimeout = 10 * time.Second
+
+// ConfirmAll is Confirm, and also checks that every node that is not fenced sees this node's store now. That takes one
+// more request for each node. Nodes of earlier releases cannot be asked, and are left out.
+func (f *Folder) ConfirmAll(ctx context.Context) error {
+	if f.options.Image().Bucket.ID == "" {
+		return nil
+	}
+	if err := f.confirmOwner(ctx); err != nil {
+		return err
+	}
+	return f.nodesCheck.do(ctx)
+}
+
+func (f *Folder) checkNodes(ctx context.Context) error {
+	image := f.options.Image()
+	var others []model.NodeID
+	for broker := range image.Brokers.All() {
+		if !broker.Fenced && broker.ID != f.options.Node {
+			others = append(others, broker.ID)
+		}
+	}
+	if len(others) > 0 {
+		if f.probe != "" { // so that a lasting failure does not fill the store with probes
+			if err := f.askNodes(ctx, others); err != nil {
+				return err
+			}
+		}
+		key := OwnerPrefix(image.Bucket.ID) + policy.ProbeName(image.Bucket.Generation, randomName())
+		if err := putName(ctx, f.options.Store, key); err != nil {
+			return err
+		}
+		f.probe = key
+		if err := f.askNodes(ctx, others); err != nil {
+			return err
+		}
+	}
+	f.probe = ""
+	f.update(func() { f.mu.nodes, f.mu.isolated, f.mu.agreed = nil, false, time.Now() })
+	return nil
+}
+
+// askNodes has nodes read f.probe. It records a doubt if one lacks the probe although this node has it.
+func (f *Folder) askNodes(ctx context.Context, nodes []model.NodeID) error {
+	responses, errs := make([][]byte, len(nodes)), make([]error, len(nodes))
+	limited, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	for i, node := range nodes {
+		calls.Go(func() { responses[i], errs[i] = f.options.Ask(limited, node, []byte(f.probe)) })
+	}
+	calls.Wait()
+	var failure error
+	var problems []string
+	counts := make(map[string]int)
+	for i, node := range nodes {
+		response := string(responses[i])
+		counts[response]++
+		switch _, older := errors.AsType[*peer.ProtocolError](errs[i]); {
+		case older, response == probeSeen:
+		case errs[i] != nil:
+			failure = cmp.Or(failure, fmt.Errorf("node %d does not confirm that it can read the object store: %w", node, errs[i]))
+		case response == probeNoStore:
+			problems = append(problems, fmt.Sprintf("node %d has no remote.storage.url", node))
+		case response == probeNoMark:
+			problems = append(problems, fmt.Sprintf("the store of node %d lacks the cluster's marker", node))
+		default:
+			problems = append(problems, fmt.Sprintf("node %d does not see what node %d writes", node, f.options.Node))
+		}
+	}
+	if len(problems) == 0 {
+		return failure
+	}
+	if err := readName(ctx, f.options.Store, f.probe); err != nil { // it may have been trimmed, or a mount has changed
+		f.probe = ""
+		return fmt.Errorf("read back a probe: %w", err)
+	}
+	found := fmt.Errorf("%w: %s. Give all nodes the same remote.storage.url and remote.storage.endpoint, and mount the same file:// "+
+		"directory on all, not a copy of it", ErrStoresDiffer, strings.Join(problems, ", "))
+	f.update(func() { f.mu.nodes, f.mu.isolated = found, counts[probeMissing] > 0 && counts[probeSeen] == 0 })
+	return found
+}
+
+// Handle serves another node's request to read a probe. f is nil on a node without an object store.
+func (f *Folder) Handle(ctx context.Context, body []byte) ([]byte, error) {
+	if f == nil {
+		return []byte(probeNoStore), nil
+	}
+	key := string(body)
+	folder, _, _ := strings.Cut(key, "/") // this node's image may not have the folder yet
+	if objstore.CheckKey(key) != nil || !strings.HasPrefix(key, OwnerPrefix(folder)) {
+		return nil, errors.New("the request does not name a probe")
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	err := readName(ctx, f.options.Store, key)
+	if errors.Is(err, objstore.ErrNotFound) { // one bad read proves nothing
+		err = readName(ctx, f.options.Store, key)
+	}
+	switch {
+	case err == nil:
+		f.update(func() { f.mu.agreed = time.Now() })
+		return []byte(probeSeen), nil
+	case !errors.Is(err, objstore.ErrNotFound):
+		return nil, err
+	}
+	f.checkSoon() // either node's store may be the wrong one
+	if readName(ctx, f.options.Store, MarkerKey(folder)) != nil {
+		return []byte(probeNoMark), nil
+	}
+	return []byte(probeMissing), nil
+}
