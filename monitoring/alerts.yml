@@ -334,6 +334,28 @@ groups:
           summary: 'The object store has returned wrong bytes to {{ $labels.instance }}.'
           description: 'Run "chronik cluster verify".'
 
+      - alert: ChronikStoreInDoubt
+        expr: chronik_remote_doubt_seconds > 300
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} keeps all records on disk, because it cannot rely on the object store.'
+          description: 'Run "chronik doctor" for the cause.'
+
+      - alert: ChronikStoreNotRepaired
+        expr: chronik_remote_damaged_objects > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has not repaired missing or damaged objects in the object store.'
+          description: 'Run "chronik cluster verify".'
+
+      - alert: ChronikStoreRecordsLost
+        expr: chronik_remote_lost_offsets > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The object store has lost records that {{ $labels.instance }} no longer has on disk.'
+          description: 'Run "chronik cluster verify" for the offsets.'
+
       - alert: ChronikStoreSweepFails
         expr: chronik_remote_sweep_failing_seconds > 7200
         labels: {severity: warning}

@@ -457,6 +457,45 @@ tests:
               summary: 'Deleted records stay in the object store, because the sweep fails.'
               description: 'Run "chronik doctor" for the error.'
 
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_remote_doubt_seconds{job="j", instance="a"}', values: 0x9 0+60x10}
+    alert_rule_test:
+      - {alertname: ChronikStoreInDoubt, eval_time: 15m}
+      - alertname: ChronikStoreInDoubt
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a}
+            exp_annotations:
+              summary: 'a keeps all records on disk, because it cannot rely on the object store.'
+              description: 'Run "chronik doctor" for the cause.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_remote_damaged_objects{job="j", instance="a"}', values: 0x9 1x20}
+    alert_rule_test:
+      - {alertname: ChronikStoreNotRepaired, eval_time: 24m}
+      - alertname: ChronikStoreNotRepaired
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations:
+              summary: 'a has not repaired missing or damaged objects in the object store.'
+              description: 'Run "chronik cluster verify".'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_remote_lost_offsets{job="j", instance="a"}', values: 0x9 5x5}
+    alert_rule_test:
+      - {alertname: ChronikStoreRecordsLost, eval_time: 9m}
+      - alertname: ChronikStoreRecordsLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: j, instance: a}
+            exp_annotations:
+              summary: 'The object store has lost records that a no longer has on disk.'
+              description: 'Run "chronik cluster verify" for the offsets.'
+
   # Another node becomes the leader meanwhile.
   - interval: 1m
     input_series:

@@ -219,7 +219,7 @@ func (c call) reportStore() *nodeinfo.Store {
 	if s == nil {
 		return nil
 	}
-	for _, f := range [...]*nodeinfo.Failure{s.Failure, s.PointFailure, s.SweepFailure} {
+	for _, f := range [...]*nodeinfo.Failure{s.Failure, s.Doubt, s.EvictionFailure, s.Damaged, s.Unrecoverable, s.PointFailure, s.SweepFailure} {
 		if f != nil && c.aclsEnforced && len(c.reportedTopics(nodeinfo.Request{})) < c.image.Topics.Len() {
 			f.Error = "the node's log has the error; showing it here needs DESCRIBE on all topics"
 		}

@@ -99,7 +99,7 @@ func (b *Broker) storeState() *nodeinfo.Store {
 	}
 	values := b.remoteValues(image)
 	bucket := &image.Bucket
-	s := &nodeinfo.Store{Folder: bucket.ID, LagMax: -1, DeletionMillis: deletionMillis(&values)}
+	s := &nodeinfo.Store{Folder: bucket.ID, LagMax: -1, DeletionMillis: deletionMillis(&values, bucket.Newest.Key != "")}
 	if bucket.Newest.Key != "" {
 		s.NewestPoint = int64(bucket.Newest.Time)
 		s.OldestPoint = int64(bucket.Oldest.Time)
@@ -119,6 +119,9 @@ func (b *Broker) storeState() *nodeinfo.Store {
 	} else if c := t.copier.Stats(); c.LastError != nil {
 		s.Failure = failureOf(c.FailingSince, c.LastError.Error())
 	}
+	if since, err := t.folder.Doubt(); err != nil {
+		s.Doubt = failureOf(since, err.Error())
+	}
 	points := b.points.Status()
 	if points.Enabled {
 		s.LagMax = values.LagMax.Milliseconds()
@@ -133,10 +136,13 @@ func (b *Broker) storeState() *nodeinfo.Store {
 }
 
 // deletionMillis bounds how long deleted records stay in the store; docs/internals/restore-points.md derives it.
-func deletionMillis(v *settings.RemoteValues) int64 {
+func deletionMillis(v *settings.RemoteValues, hasPoints bool) int64 {
 	interval := v.CopyInterval.Milliseconds()
 	sweep := v.SweepInterval.Milliseconds()
 	kept := v.RestoreRetention.Milliseconds()
+	if v.LagMax < 0 && hasPoints { // the last point has to expire first
+		return max(interval, kept+sweep) + 2*sweep
+	}
 	if v.LagMax < 0 {
 		return interval + 2*sweep
 	}

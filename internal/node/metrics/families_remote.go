@@ -18,6 +18,8 @@ type Store struct {
 	Ops   [objstore.OpsEnd]objstore.Counts
 	Reads tier.Stats
 	Sweep restorepoint.SweepStatus
+	// Repairs counts the repairs of remote logs.
+	Repairs int64
 }
 
 // tieredTopic sums up the partitions of a topic that this node leads.
@@ -131,6 +133,16 @@ func storeFamilies() []family {
 	return []family{
 		scalar("chronik_remote_failing_seconds", gauge, "For how long this node has been unable to use the object store.",
 			func(s *scrape) float64 { return s.secondsFailing(s.store.Failure) }),
+		scalar("chronik_remote_doubt_seconds", gauge, "For how long this node has kept records on disk because it cannot rely on their copy.",
+			func(s *scrape) float64 {
+				return max(s.secondsFailing(s.store.Doubt), s.secondsFailing(s.store.EvictionFailure))
+			}),
+		scalar("chronik_remote_damaged_objects", gauge, "Missing or damaged objects that wait for this node to repair them.",
+			func(s *scrape) float64 { return float64(s.store.DamagedObjects) }),
+		scalar("chronik_remote_repairs_total", counter, "Repairs of a partition's copy in the object store.",
+			func(s *scrape) float64 { return float64(s.store.Repairs) }),
+		scalar("chronik_remote_lost_offsets", gauge, "Offsets that are neither in the store nor on disk, of the partitions that this node leads.",
+			func(s *scrape) float64 { return float64(s.store.UnrecoverableOffsets) }),
 		scalar("chronik_remote_damaged_reads_total", counter, "Reads whose bytes did not match their checksum. Clients never get those.",
 			func(s *scrape) float64 { return float64(s.store.Reads.Damaged) }),
 		scalar("chronik_remote_cache_bytes", gauge, "Memory that the cache of the object store uses.",

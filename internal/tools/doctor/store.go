@@ -161,7 +161,8 @@ func (all findings) adviseTiering(f *Facts) {
 			continue
 		}
 		if slices.ContainsFunc(store.Problems, func(p survey.StoreProblem) bool {
-			return slices.Contains(finding.Nodes, p.Node) && p.Kind != survey.PointOld && p.Kind != survey.SweepFails
+			keepsRecords := p.Kind != survey.PointOld && p.Kind != survey.SweepFails && p.Kind != survey.RecordsLost
+			return slices.Contains(finding.Nodes, p.Node) && keepsRecords
 		}) {
 			finding.Remedy = "Records leave the disk only once they are in the object store: see " + storeName + ". " + health.MakeRoom
 			continue

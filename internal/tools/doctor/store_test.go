@@ -46,6 +46,10 @@ func TestStore(t *testing.T) {
 		}
 	})
 	f(Warning, "cannot sweep", func(_ testFacts, s *nodeinfo.Store) { s.SweepFailure = &nodeinfo.Failure{Since: 1} })
+	f(Critical, "No record leaves the disks", func(_ testFacts, s *nodeinfo.Store) { s.Doubt = &nodeinfo.Failure{Since: 1} })
+	f(Critical, "cannot confirm", func(_ testFacts, s *nodeinfo.Store) { s.EvictionFailure = &nodeinfo.Failure{Since: 1} })
+	f(Warning, "a.data", func(_ testFacts, s *nodeinfo.Store) { s.Damaged = &nodeinfo.Failure{Error: "a.data"} })
+	f(Critical, "offsets 3 to 5", func(_ testFacts, s *nodeinfo.Store) { s.Unrecoverable = &nodeinfo.Failure{Error: "offsets 3 to 5"} })
 	f(Warning, "same disk", func(_ testFacts, s *nodeinfo.Store) { s.OnDataDisk = true })
 	f(OK, "", func(_ testFacts, s *nodeinfo.Store) { s.FileSystem = "xfs" })
 	f(Warning, "do not share", func(c testFacts, s *nodeinfo.Store) { s.FileSystem, c.n.Address = "xfs", "a.example:1" })

@@ -106,6 +106,9 @@ const (
 	StoreMissing Kind = "store_missing"
 	StoreDiffers Kind = "store_differs"
 	StoreFails   Kind = "store_fails"
+	StoreInDoubt Kind = "store_in_doubt"
+	StoreDamaged Kind = "store_damaged"
+	RecordsLost  Kind = "store_records_lost"
 	StoreSlow    Kind = "store_slow"
 	SweepFails   Kind = "sweep_fails"
 	PointOld     Kind = "restore_point_old"
@@ -151,6 +154,9 @@ func classes() map[Kind]class {
 		StoreMissing: {Store, Degraded, Critical},
 		StoreDiffers: {Store, Healthy, Warning},
 		StoreFails:   {Store, Degraded, Critical},
+		StoreInDoubt: {Store, Degraded, Critical},
+		StoreDamaged: {Store, Degraded, Warning},
+		RecordsLost:  {Store, Degraded, Critical},
 		StoreSlow:    {Store, Healthy, Warning},
 		SweepFails:   {Store, Degraded, Warning},
 		PointOld:     {Store, Degraded, Warning},

@@ -10,6 +10,7 @@ func (e *examination) checkStore() {
 	}
 	kinds := map[survey.StoreProblemKind]Kind{
 		survey.StoreMissing: StoreMissing, survey.StoreDiffers: StoreDiffers, survey.StoreFails: StoreFails, survey.StoreSlow: StoreSlow,
+		survey.StoreInDoubt: StoreInDoubt, survey.StoreDamaged: StoreDamaged, survey.RecordsLost: RecordsLost,
 		survey.SweepFails: SweepFails, survey.PointOld: PointOld,
 	}
 	for _, p := range s.Problems {
@@ -19,6 +20,9 @@ func (e *examination) checkStore() {
 		}
 		if f.Kind == StoreMissing || f.Kind == StoreDiffers {
 			f.Commands = []string{"chronik-server -o remote.storage.url=URL"}
+		}
+		if f.Kind == StoreDamaged || f.Kind == RecordsLost {
+			f.Commands = []string{"chronik cluster verify"}
 		}
 		// Consumers fail only if the store has records. And the rolling restart that adds a store must not be held up.
 		switch {

@@ -53,6 +53,9 @@ const (
 	StoreMissing StoreProblemKind = "missing"
 	StoreDiffers StoreProblemKind = "differs"
 	StoreFails   StoreProblemKind = "fails"
+	StoreInDoubt StoreProblemKind = "in-doubt"
+	StoreDamaged StoreProblemKind = "damaged"
+	RecordsLost  StoreProblemKind = "records-lost"
 	StoreSlow    StoreProblemKind = "slow"
 	PointOld     StoreProblemKind = "restore-point-old"
 	SweepFails   StoreProblemKind = "sweep-fails"
@@ -114,11 +117,23 @@ func (s *Store) checkNode(r *nodeinfo.Report) {
 	}
 	waits := printable.Bytes(n.WaitingBytes) + " wait to be copied, and stay on the disks."
 	switch {
+	case n.Doubt != nil:
+		add(StoreProblem{
+			Kind: StoreInDoubt, What: "cannot rely on the object store", Since: n.Doubt.Since, Error: n.Doubt.Error,
+			Meaning: "No record leaves the disks, nothing is deleted in the store, and no restore point is written. Producers go on.",
+			Remedy:  "Do what the error says. Delete nothing in the store.",
+		})
 	case n.Failure != nil:
 		add(StoreProblem{
 			Kind: StoreFails, What: "cannot use the object store", Since: n.Failure.Since, Error: n.Failure.Error,
 			Meaning: waits + " Producers go on. Consumers of records that are only in the store wait.",
 			Remedy:  "Repair the store, the network or the credentials. The node catches up by itself.",
+		})
+	case n.EvictionFailure != nil && n.Damaged == nil:
+		add(StoreProblem{
+			Kind: StoreInDoubt, What: "cannot confirm its copies in the object store", Since: n.EvictionFailure.Since, Error: n.EvictionFailure.Error,
+			Meaning: "Records stay on the disks beyond their local retention.",
+			Remedy:  "Every node has to reach the same store. The node tries again by itself.",
 		})
 	case n.DueSince > 0 && r.Time-n.DueSince > dueTooLong.Milliseconds():
 		add(StoreProblem{
@@ -126,6 +141,9 @@ func (s *Store) checkNode(r *nodeinfo.Report) {
 			Remedy: "That is expected after tiering a large topic. Otherwise raise remote.log.manager.copy.max.bytes.per.second, " +
 				"or find out why the store is slow.",
 		})
+	}
+	for _, p := range damageProblems(n) {
+		add(p)
 	}
 	// Several nodes may lag for one reason, so only the one that lags most is named.
 	if n.LagMax >= 0 && n.LostMillis == s.LostMillis && n.LostMillis-pointGrace.Milliseconds() > n.LagMax &&
@@ -140,10 +158,30 @@ func (s *Store) checkNode(r *nodeinfo.Report) {
 		}
 		add(p)
 	}
-	if f := n.SweepFailure; f != nil && n.Failure == nil {
+	if f := n.SweepFailure; f != nil && n.Failure == nil && n.Doubt == nil {
 		add(StoreProblem{
 			Kind: SweepFails, What: "cannot sweep the object store", Since: f.Since, Error: f.Error,
 			Meaning: "Deleted records stay in the store.", Remedy: "Allow the node to list and delete objects. The next sweep catches up.",
 		})
 	}
+}
+
+// damageProblems returns the problems with objects that a node has found missing or damaged.
+func damageProblems(n *nodeinfo.Store) (problems []StoreProblem) {
+	if f := n.Unrecoverable; f != nil {
+		problems = append(problems, StoreProblem{
+			Kind: RecordsLost, What: "has lost records that were only in the object store", Error: f.Error,
+			Meaning: "Consumers stop at those offsets, and a restore fails. The records before and after them are intact.",
+			Remedy: "Bring the objects back from a copy or an old version of the bucket. Failing that, give up only those offsets " +
+				"with chronik cluster verify --accept-loss.",
+		})
+	}
+	if f := n.Damaged; f != nil {
+		problems = append(problems, StoreProblem{
+			Kind: StoreDamaged, What: "has found missing or damaged objects in the object store", Error: f.Error,
+			Meaning: "Their records stay on the disks, and a restore may lack them, until the node has repaired the objects.",
+			Remedy:  "Find out what changes the bucket, such as a lifecycle rule.",
+		})
+	}
+	return problems
 }

@@ -43,6 +43,17 @@ type Store struct {
 	Folder string `json:"folder"`
 	// Failure is set while the node cannot use the store.
 	Failure *Failure `json:"failure,omitempty"`
+	// Doubt is set while the store answers, but may not be the cluster's own: the folder's marker is missing, another
+	// cluster uses the folder, or the nodes see different stores. Nothing is evicted or swept then.
+	Doubt *Failure `json:"doubt,omitempty"`
+	// EvictionFailure is set while records stay on the disks because their copy cannot be confirmed.
+	EvictionFailure *Failure `json:"eviction_failure,omitempty"`
+	// Damaged names missing or damaged objects that wait for their repair, and DamagedObjects counts them. Unrecoverable
+	// and UnrecoverableOffsets do the same for offsets that no disk has either. All are of the partitions that the node leads.
+	Damaged              *Failure `json:"damaged,omitempty"`
+	DamagedObjects       int64    `json:"damaged_objects,omitempty"`
+	Unrecoverable        *Failure `json:"unrecoverable,omitempty"`
+	UnrecoverableOffsets int64    `json:"unrecoverable_offsets,omitempty"`
 	// FileSystem and OnDataDisk describe the directory of a file:// store.
 	FileSystem string `json:"file_system,omitempty"`
 	OnDataDisk bool   `json:"on_data_disk,omitempty"`
