@@ -76,6 +76,9 @@ func (w *world) checkCopy(p *partition) {
 		}
 	}
 	for _, e := range p.entries() {
+		if copied[e] && e.stored.IsZero() {
+			e.stored = time.Now()
+		}
 		if t := e.batch.txn; copied[e] && t != nil && t.outcome == open && t.producer.timeout == longTimeout {
 			w.report(kindBucket, "%s has %s", source, e)
 		}

@@ -39,7 +39,7 @@ func (w *world) check(arguments) bool {
 	for _, p := range w.partitions() {
 		w.checkCopy(p)
 	}
-	w.calm, w.damaged = true, false
+	w.calm, w.damaged, w.checkedAt = true, false, time.Now()
 	if w.following() {
 		w.checkMirror()
 	}

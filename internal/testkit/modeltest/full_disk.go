@@ -30,6 +30,9 @@ func (w *world) fillDisk(a arguments) bool {
 func (w *world) makeRoom(n *node) {
 	if n.fullness.Swap(roomy) != roomy {
 		w.roomyFrom = time.Now().Add(refusalMax)
+		for _, e := range w.records {
+			e.batch.offDisk = true // a full disk gives up what is copied
+		}
 	}
 }
 

@@ -13,8 +13,9 @@ const unknown = -1
 type partition struct {
 	topic      *topic
 	number     int32
-	lastLeader *node // the leader that clients use; nil if they have to look it up
-	epoch      int32 // the greatest leader epoch that was seen
+	lastLeader *node     // the leader that clients use; nil if they have to look it up
+	epoch      int32     // the greatest leader epoch that was seen
+	since      time.Time // when clients learned that it exists, or is undeleted
 
 	batches []*batch         // in the order in which they were first sent
 	at      map[int64]*entry // the records whose offsets are known
@@ -35,7 +36,7 @@ type partition struct {
 }
 
 func newPartition(t *topic, number int32) *partition {
-	return &partition{topic: t, number: number, at: map[int64]*entry{}, epochEnds: map[int32]epochEnd{}}
+	return &partition{topic: t, number: number, since: time.Now(), at: map[int64]*entry{}, epochEnds: map[int32]epochEnd{}}
 }
 
 func (p *partition) String() string { return fmt.Sprintf("%s-%d", p.topic.name, p.number) }
@@ -48,10 +49,11 @@ type entry struct {
 	tombstone bool
 	timestamp int64
 	batch     *batch
-	offset    int64 // or unknown: it may be in the log or not
-	epoch     int32 // of the leader that has appended it, or unknown
-	replaced  bool  // compaction may have removed it for the sake of a record that was lost later
-	copied    bool  // the mirror has served it
+	offset    int64     // or unknown: it may be in the log or not
+	epoch     int32     // of the leader that has appended it, or unknown
+	replaced  bool      // compaction may have removed it for the sake of a record that was lost later
+	copied    bool      // the mirror has served it
+	stored    time.Time // when the test first read it from a remote log; zero: never
 }
 
 func (e *entry) String() string {
@@ -108,7 +110,7 @@ func (w *world) locate(b *batch, base int64, source string) {
 		}
 		p.at[e.offset] = e
 	}
-	p.end = max(p.end, base+int64(len(b.entries)))
+	p.end, b.located = max(p.end, base+int64(len(b.entries))), time.Now()
 }
 
 // lose records that a batch is no longer in the log, and must not come back.
@@ -136,7 +138,7 @@ func (p *partition) compactable(e *entry, stable int64) bool {
 	if !p.compacted() {
 		return false
 	}
-	if e.replaced || slices.ContainsFunc(p.gaps, func(gap [2]int64) bool { return e.offset < gap[0] }) {
+	if e.replaced {
 		return true // for the sake of a record that is lost
 	}
 	for _, other := range p.entries() {
@@ -156,12 +158,20 @@ func (p *partition) compactable(e *entry, stable int64) bool {
 // offsetBytesMax is the most that a record or a marker takes in a log, with its batch's header and without padding.
 const offsetBytesMax = 130
 
-// deletable reports whether DeleteRecords or retention may have removed a record of a log that ends
-// at end.
+// deletable reports whether a record may be below the start of a log that ends at end.
 func (p *partition) deletable(e *entry, end int64) bool {
-	if e.offset < p.deleteBelow || e.batch.deleteAsked || p.topic.discardable(e) {
-		return true
-	}
+	return p.expendable(e, end) || p.discardable(e, end)
+}
+
+// expendable reports whether DeleteRecords or retention may have removed a record.
+func (p *partition) expendable(e *entry, end int64) bool {
+	return e.offset < p.deleteBelow || e.batch.deleteAsked || p.topic.had(e.batch.sent, func(s *settings) bool {
+		return s.deletes() && p.exceeds(e, end, s.lastInForce(), s.args["retention-ms"], s.args["retention-bytes"])
+	})
+}
+
+// exceeds reports whether a record may have been older at a time, or followed by more, than a retention allows.
+func (p *partition) exceeds(e *entry, end int64, at time.Time, millis, bytes int) bool {
 	behind := (end - e.offset) * offsetBytesMax // a leader also counts what it has not committed
 	for _, b := range p.batches {
 		last := b.entries[len(b.entries)-1].offset
@@ -172,23 +182,17 @@ func (p *partition) deletable(e *entry, end int64) bool {
 			behind += int64(b.padding)
 		}
 	}
-	return slices.ContainsFunc(p.topic.settings, func(s *settings) bool {
-		age, size := int64(s.args["retention-ms"]), int64(s.args["retention-bytes"])
-		last := s.lastInForce()
-		return s.deletes() && !last.Before(e.batch.sent) &&
-			(age >= 0 && last.UnixMilli()-e.timestamp > age || size >= 0 && behind >= size)
-	})
+	return millis >= 0 && at.UnixMilli()-e.timestamp > int64(millis) || bytes >= 0 && behind >= int64(bytes)
 }
 
-// discardable reports whether a record may have been only in the object store when the topic's tiering was switched off.
-func (t *topic) discardable(e *entry) bool {
-	since := func(is func(*settings) bool) bool {
-		return slices.ContainsFunc(t.settings, func(s *settings) bool { return is(s) && !s.lastInForce().Before(e.batch.sent) })
-	}
-	evicts := func(s *settings) bool {
-		return (s.args["tier"] == tierOn || s.args["tier"] == tierDelayed) && (s.args["local-ms"] >= 0 || s.args["local-bytes"] >= 0)
-	}
-	return t.tiered && since(func(s *settings) bool { return s.args["tier"] == tierOff }) && (t.restored || since(evicts))
+// discardable reports whether a record may have been only in the object store when the topic's own settings switched tiering off.
+// switchOff knows exactly which were.
+func (p *partition) discardable(e *entry, end int64) bool {
+	t := p.topic
+	return t.tiered && t.had(e.batch.sent, (*settings).discards) && (e.batch.offDisk || t.had(e.batch.sent, func(s *settings) bool {
+		evicts := !s.compacts() && !s.discards() && s.args["tier"] != tierReadOnly
+		return evicts && p.exceeds(e, end, s.lastInForce(), s.args["local-ms"], s.args["local-bytes"])
+	}))
 }
 
 // cleanable reports whether some replica may have compacted a record away, committed or not.

@@ -168,6 +168,8 @@ func storeOperations() []*operation {
 			oneOf("every", 2, 3), oneOf("delay-ms", 0, 0, 700)),
 		row("repair-store", 50, 1, (*world).repairStore),
 		row("outlast-store", 0, 0, (*world).outlastStore, shared("partition", 0, 0, 1, 2), storeFaults(memstore.Fail, memstore.Hang)),
+		row("switch-off", 0, 0, (*world).switchOff, shared("partition", 0, 0, 1, 2)),
+		row("switch-default-off", 0, 0, (*world).switchDefaultOff, shared("partition", 0, 0, 1, 2), oneOf("unset", 0, 1)),
 		row("await-sweep", 0, 0, (*world).awaitSweep),
 		row("restore", 0, 0, (*world).restore, oneOf("calm", 0, 0, 1), oneOf("take-over", 0, 1), oneOf("back-ms", 0, 0, 0, 500, 2000),
 			shared("producer", 0, 1, 2, 3), oneOf("hops", 0, 0, 0, 0, 1, 3, 5, 7, 9, 11, 13, 15)),

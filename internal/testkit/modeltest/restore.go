@@ -59,15 +59,20 @@ func (w *world) restore(a arguments) bool {
 		at.UnixMilli() >= int64(bucket.Oldest.Time) {
 		asked.At = at
 	}
+	promised := w.promised()
+	if calm {
+		promised = time.Now()
+	}
 	w.destroyDisks()
 	w.store.leave(bucket.ID, asked.TakeOver)
-	p := w.runRestore(asked)
+	p, report := w.runRestore(asked)
 	if !asked.At.IsZero() && int64(p.Time) > asked.At.UnixMilli() {
 		w.report(kindRestore, "the restore to %d has taken %s", asked.At.UnixMilli(), p.Key)
 	}
-	if calm {
-		w.checkNothingLost(p)
+	if told := report.Point.Time; told.After(promised) || !asked.At.IsZero() && asked.At.Before(promised) {
+		promised = told
 	}
+	w.checkPoint(p, promised, calm, report)
 	w.goBack(p, calm)
 	w.takeBackSchemas(calm)
 	return w.check(nil)
@@ -129,8 +134,8 @@ func (w *world) destroyDisks() {
 	}
 }
 
-// runRestore returns the point that was restored. The first attempt meets the store's faults, if it has any.
-func (w *world) runRestore(asked bucketjob.Restore) *point.Point {
+// runRestore returns the point that was restored, and the report. The first attempt meets the store's faults, if it has any.
+func (w *world) runRestore(asked bucketjob.Restore) (*point.Point, *bucketjob.Restored) {
 	var restored *bucketjob.Restored
 	attempt := func() (err error) {
 		ctx, cancel := context.WithTimeout(context.Background(), retryTimeout)
@@ -150,21 +155,7 @@ func (w *world) runRestore(asked bucketjob.Restore) *point.Point {
 	if err != nil {
 		p = w.readPoint(restored.Point.Key) // it has arrived late
 	}
-	return p
-}
-
-// checkNothingLost checks that a point has all committed records of the partitions that are copied without delay.
-func (w *world) checkNothingLost(from *point.Point) {
-	for _, p := range w.partitions() {
-		all := from.Partitions[p.topic.id]
-		if int(p.number) >= len(all) {
-			w.fail(kindRestore, "%s lacks %s", from.Key, p)
-		}
-		tiered := p.topic.settings[len(p.topic.settings)-1].args["tier"] == tierOn
-		if got := all[p.number]; tiered && (got.Coverage != point.Covered || int64(got.Cut) < p.end) {
-			w.fail(kindRestore, "%s has %s as %+v, and all below %d was committed longer ago than the lag", from.Key, p, got, p.end)
-		}
-	}
+	return p, restored
 }
 
 // goBack makes the model forget what a point does not have. Unless it was taken in a calm, the model does not know which
@@ -229,17 +220,17 @@ func (w *world) doubtCommits() {
 // cutOff takes a partition back to what a point has of it. A transaction that has lost a record must not commit, and no
 // offset may be restored that was committed after a lost record.
 func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemoteLog bool) {
-	end, covered := int64(has.Cut), has.Coverage == point.Covered
+	start, end := restoredRange(start, has, hasRemoteLog)
+	covered := has.Coverage == point.Covered
 	switch {
-	case covered:
-		if has.Cut > has.From {
-			w.count(restoreWithTail)
-		}
-	case !hasRemoteLog:
-		start = end
-	default:
-		end = int64(has.From)
+	case covered && has.Cut > has.From:
+		w.count(restoreWithTail)
+	case !covered && hasRemoteLog:
 		p.gaps = append(p.gaps, [2]int64{end, int64(has.Cut)})
+		p.noteReplaced(end)
+	}
+	for _, e := range p.entries() {
+		e.stored, e.batch.offDisk = time.Time{}, true
 	}
 	p.batches = slices.DeleteFunc(p.batches, func(b *batch) bool {
 		b.acknowledged, b.deleteAsked = false, false

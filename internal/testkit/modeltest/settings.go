@@ -22,8 +22,9 @@ const (
 const (
 	tierOn = iota
 	tierOff
-	tierReadOnly // remote.log.copy.disable
-	tierDelayed  // records are copied only when they are to leave the disks
+	tierReadOnly  // remote.log.copy.disable
+	tierDelayed   // records are copied only when they are to leave the disks
+	tierByDefault // the cluster's default decides
 )
 
 const (
@@ -43,6 +44,14 @@ type settings struct {
 
 func (s *settings) deletes() bool  { return s.args["policy"] != policyCompact }
 func (s *settings) compacts() bool { return s.args["policy"] != policyDelete }
+
+func (s *settings) discards() bool     { return s.args["tier"] == tierOff }
+func (s *settings) copiesAtOnce() bool { return s.args["tier"] == tierOn }
+
+// had reports whether some settings that may have been in force since a time fulfil a condition.
+func (t *topic) had(since time.Time, is func(*settings) bool) bool {
+	return slices.ContainsFunc(t.settings, func(s *settings) bool { return is(s) && !s.lastInForce().Before(since) })
+}
 
 // lastInForce returns the latest moment so far at which the settings may have been applied.
 func (s *settings) lastInForce() time.Time {
@@ -72,11 +81,15 @@ func (t *topic) values() map[string]string {
 		return values
 	}
 	values["remote.storage.enable"] = strconv.FormatBool(s.args["tier"] != tierOff)
+	if s.args["tier"] == tierByDefault {
+		delete(values, "remote.storage.enable")
+		values["remote.log.delete.on.disable"] = "true"
+	}
 	switch s.args["tier"] {
 	case tierOff:
 		values["remote.log.delete.on.disable"] = "true"
 	case tierReadOnly:
-		values["remote.log.copy.disable"] = "true"
+		values["remote.log.copy.disable"], values["local.retention.ms"] = "true", "-2"
 	case tierDelayed:
 		values["remote.copy.lag.ms"] = "-1"
 		fallthrough

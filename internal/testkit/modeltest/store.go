@@ -165,3 +165,10 @@ func (w *world) repairStore(arguments) bool {
 	w.store.Settle()
 	return faulty
 }
+
+// healthySince reports whether no call has gone wrong since a time, nor waited because one had before.
+func (s *store) healthySince(t time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.faults) == 0 && s.repaired.Add(storeRecoveryMax).Before(t)
+}

@@ -191,6 +191,9 @@ func (w *world) undelete(a arguments) bool {
 		return false
 	}
 	t.deleted, w.topics[number], w.deleted[number], w.calm, w.undeleted = false, t, nil, false, true
+	for _, p := range t.partitions {
+		p.since = time.Now()
+	}
 	return true
 }
 

@@ -21,6 +21,7 @@ type batch struct {
 	producer  *record.Producer // nil: it is not idempotent
 	txn       *transaction     // nil: none
 	sent      time.Time        // first
+	located   time.Time        // when its offset became known
 	padding   int              // how many bytes its last value has beyond the usual
 	schema    int32            // the id in its values; 0: none
 	flawed    bool             // its last value does not pass validation
@@ -29,6 +30,7 @@ type batch struct {
 	acknowledged bool // with acks=all
 	refused      bool // it must never be in the log
 	forgotten    bool // a promoted mirror may lack its producer's state, or a topic refuse its retry
+	offDisk      bool // it may be only in the object store, whatever the local retention
 	adopted      bool // Kafka has written it
 	deleteAsked  bool // a new leader has not answered a DeleteRecords up to its high watermark, which may have come after it
 }
