@@ -2,6 +2,7 @@ package settings
 
 import (
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -182,9 +183,7 @@ func LookupProcess(name string) (*Definition, bool) { return find(processTable, 
 
 // find looks a name up in a table, which must be sorted by name. A test checks that.
 func find(table []Definition, name string) (*Definition, bool) {
-	i, ok := slices.BinarySearchFunc(table, name, func(d Definition, name string) int {
-		return strings.Compare(d.Name, name)
-	})
+	i, ok := sort.Find(len(table), func(i int) int { return strings.Compare(name, table[i].Name) }) // copies no Definition
 	if !ok {
 		return nil, false
 	}

@@ -184,7 +184,7 @@ func (k *kafka) has(nth, replicas int) int {
 
 // metadata returns the topic and __transaction_state.
 func (k *kafka) metadata() (user, states kafkadir.Topic) {
-	user = kafkadir.Topic{ID: k.topic.id, Name: k.topic.name, Settings: k.topic.values()}
+	user = kafkadir.Topic{ID: k.topic.id, Name: k.topic.name, Settings: k.topic.values(false)}
 	for i := range k.topic.partitions {
 		p := kafkadir.Partition{Replicas: k.replicas(k.args["node"]+i, k.args["replicas"]), LeaderEpoch: kafkaEpoch}
 		for nth, id := range p.Replicas {
@@ -268,7 +268,7 @@ func (w *world) configureAdopted(arguments) bool {
 	if t == nil {
 		return false
 	}
-	w.adopted, t.tiered, t.validated = nil, w.store != nil, w.validated()
+	w.adopted, t.tiered, t.validated = nil, w.cluster["tiered"] > 0, w.validated()
 	w.must("change the settings of "+t.name, func() error { return w.putSettings(t) })
 	if t.validated {
 		time.Sleep(staleMax)

@@ -45,6 +45,9 @@ func (w *world) checkLocalStart(v *view) error {
 	}
 	if local.Offset > v.start {
 		w.count(readFromStore)
+		if v.mirrored {
+			w.count(mirrorReadsFromStore)
+		}
 	}
 	t, number := w.image().Topics.ByID(v.partition.topic.id), model.Partition(v.partition.number)
 	if remote := t.RemoteOf(number); local.Offset > int64(max(t.StartOf(number), remote.End)) {

@@ -149,8 +149,11 @@ func (w *world) examine(p *partition) (v *view) {
 			if err != nil {
 				return err
 			}
-			if time.Since(began) > 0 {
-				return errTimePassed
+			if time.Since(began) > 0 { // as when a read waits for room in a tiny cache
+				again, err := w.takeView(l, p)
+				if err != nil || again.start != v.start || again.stable != v.stable || !slices.Equal(again.records, v.records) {
+					return errTimePassed
+				}
 			}
 			w.checkTimes(v, found)
 			return errors.Join(w.checkEpochs(v), w.checkLocalStart(v))

@@ -10,11 +10,12 @@ import (
 // mirror is a second cluster, and the state of the mirror between the two. The model always describes the cluster that
 // clients use. A promotion or a failover exchanges the two, so that all other operations and checks go on with the copy.
 type mirror struct {
-	standby *site // the cluster that clients do not use
-	state   mirrorState
-	paused  bool // it may be
-	linkCut bool // between all nodes
-	owners  map[int64]producerOwner
+	standby  *site // the cluster that clients do not use
+	state    mirrorState
+	paused   bool // it may be
+	reversed bool // the standby has been the source
+	linkCut  bool // between all nodes
+	owners   map[int64]producerOwner
 }
 
 type mirrorState int
@@ -50,9 +51,10 @@ func (w *world) onStandby(f func()) {
 	f()
 }
 
-// healStandby repairs the standby's nodes, and waits until its replicas are in sync.
+// healStandby repairs the standby's nodes and store, and waits until its replicas are in sync.
 func (w *world) healStandby() {
 	w.onStandby(func() {
+		w.repairStore(nil)
 		w.heal()
 		w.outwaitMoves()
 		w.awaitInSync()

@@ -22,6 +22,9 @@ func (w *world) checkMirror() {
 				w.checkCopyAtLeader(p)
 			}
 		})
+		for _, p := range w.partitions() {
+			w.checkCopy(p)
+		}
 	})
 	w.checkMirroredOffsets()
 }
@@ -235,6 +238,11 @@ func (w *world) compare(p *partition) error {
 	if copied.end != source.end || copied.start < source.start {
 		return fmt.Errorf("%s has %d to %d, and its copy %d to %d", p, source.start, source.end, copied.start, copied.end)
 	}
+	for offset := source.start; offset < copied.start && !w.mirror.reversed; offset++ { // whatever the source does with its own store
+		if e := p.at[offset]; e != nil && e.committed() && !p.expendable(e, source.end) && !p.compactable(e, source.end) {
+			return fmt.Errorf("the copy of %s starts at %d, and the source keeps %s", p, copied.start, e)
+		}
+	}
 	for _, b := range copied.batches {
 		i := slices.IndexFunc(source.batches, func(other record.Batch) bool { return other.BaseOffset() == b.BaseOffset() })
 		if !p.compacted() && (i < 0 || source.batches[i].CRC() != b.CRC()) {
@@ -264,7 +272,7 @@ func (w *world) checkCopyAtLeader(p *partition) {
 			w.checkStart(l, p, v.start, v.end)
 			w.checkRecords(v)
 			w.checkReadOnly(l, p)
-			return w.checkPositions(l, p)
+			return errors.Join(w.checkPositions(l, p), w.checkLocalStart(v))
 		})
 	})
 }

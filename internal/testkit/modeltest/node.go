@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
+	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 )
@@ -48,6 +49,7 @@ type process struct {
 	failing, failed atomic.Pointer[plannedFailure]
 	slowness        atomic.Pointer[slowness] // nil: none
 	watch           *diskWatch
+	store           *store // that it is configured with; nil: none
 
 	mu   sync.Mutex
 	disk *vfs.Mem // what the next process finds
@@ -63,7 +65,7 @@ type plannedCrash struct {
 
 // configure returns a node's configuration. Intervals are short, so that retention and compaction run within seconds of
 // virtual time: even idle nodes cost CPU time for each heartbeat.
-func configure(id int, cluster arguments) (*config.Config, error) {
+func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 	var ids []int
 	for i := range cluster["nodes"] {
 		ids = append(ids, id/secondSite*secondSite+i+1)
@@ -81,9 +83,12 @@ func configure(id int, cluster arguments) (*config.Config, error) {
 		"log.flush.offset.checkpoint.interval.ms": cluster["checkpoint-ms"],
 		"log.dir.reserve.bytes":                   cluster["reserve-kib"] << 10,
 	}
-	if cluster["tiered"] == 1 {
+	if s != nil && cluster["tiered"] != allTiered { // a mirror gets no such settings from a source without a store
+		values["log.remote.storage.enable"], values["log.local.retention.ms"] = true, 0
+	}
+	if s != nil {
 		maps.Copy(values, map[string]any{
-			"remote.storage.url": storeURL, "remote.sweep.interval.ms": sweepInterval.Milliseconds(),
+			"remote.storage.url": s.url, "remote.sweep.interval.ms": sweepInterval.Milliseconds(),
 			"remote.storage.object.bytes": cluster["object-bytes"],
 			"remote.log.cache.bytes":      cluster["cache-bytes"],
 			"remote.log.copy.interval.ms": cluster["copy-ms"],
@@ -129,15 +134,16 @@ func (w *world) launch(n *node) {
 }
 
 func (w *world) launchOn(n *node, disk *vfs.Mem) {
-	p := &process{disk: disk}
+	p := &process{disk: disk, store: w.store}
 	p.watch = &diskWatch{world: w, disk: disk, changes: map[logChange]bool{}}
 	faulty := vfs.NewFaulty(disk, func(op vfs.Op) error { return cmp.Or(p.beforeDiskOperation(op), w.refuseIfFull(n, op)) })
 	fs := sizedFS{faulty, uint64(w.cluster["volume-kib"]) << 10, &n.fullness}
 	var err error
 	p.Process, err = inprocess.NewProcess(w.network, broker.Options{
 		DialSource: func(ctx context.Context, address string) (net.Conn, error) { return p.Host.Dial(ctx, address) },
+		OpenStore:  func(url string) (objstore.Store, error) { return w.openStore(url, n.id, p) },
 		Config:     n.config, Logger: slog.New(&nodeLog{world: w, node: n, process: p}),
-		FS: fs, Store: w.storeOf(n.id, p), Snapshots: snapshotLimits(w.cluster["snapshot-entries"]),
+		FS: fs, Store: w.viewOf(p.store, n.id, p), Snapshots: snapshotLimits(w.cluster["snapshot-entries"]),
 	})
 	if err != nil {
 		w.fail(kindNode, "node %d cannot be made: %v", n.id, err)
@@ -222,7 +228,7 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 		return true
 	})
 	l.world.tracef("        node %d %s %s", l.node.id, r.Level, text)
-	garbled := l.world.store != nil && l.world.store.garbles.Load() && strings.Contains(text, "is damaged")
+	garbled := l.process.store != nil && l.process.store.garbles.Load() && strings.Contains(text, "is damaged")
 	begins := func(prefixes ...string) bool {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(r.Message, prefix) })
 	}

@@ -226,8 +226,9 @@ func mirrorOperations() []*operation {
 			oneOf("calm", 0, 0, 0, 1), oneOf("crash", 0, 1), shared("producer", 0, 1, 2, 3), oneOf("busy-ms", 0, 0, 400, 1100, 2300)),
 		row("reverse", 0, 0, (*world).reverse),
 	}
-	for _, o := range operations() {
-		if slices.Contains([]string{"crash", "crash-later", "crash-all", "stop", "isolate", "slow", "repair", "elect", "reassign"}, o.name) {
+	faults := []string{"crash", "crash-later", "crash-all", "stop", "isolate", "slow", "repair", "elect", "reassign", "fail-store"}
+	for _, o := range slices.Concat(operations(), storeOperations()) {
+		if slices.Contains(faults, o.name) {
 			all = append(all, row("standby-"+o.name, o.share, o.weight, func(w *world, a arguments) (effective bool) {
 				w.onStandby(func() { effective = o.run(w, a) })
 				return effective

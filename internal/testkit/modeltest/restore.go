@@ -39,7 +39,7 @@ func (w *world) bucketJobs() client.BucketJobs {
 // restore destroys all disks, restores a new cluster from the store, takes the model back to the cut, and checks it. With
 // calm=1 the last writes are as old as the lag allows, so none may be lost. Otherwise faults may be under way.
 func (w *world) restore(a arguments) bool {
-	if w.store == nil || w.cluster["bucket-lag-ms"] < 0 {
+	if w.store == nil || w.mirror != nil || w.cluster["bucket-lag-ms"] < 0 {
 		return false
 	}
 	w.checkBackup()
@@ -51,7 +51,7 @@ func (w *world) restore(a arguments) bool {
 	if bucket.Newest.Key == "" {
 		return false
 	}
-	asked := bucketjob.Restore{From: storeURL, TakeOver: a["take-over"] == 1}
+	asked := bucketjob.Restore{From: w.store.url, TakeOver: a["take-over"] == 1}
 	if len(bucket.Sources) > 0 {
 		asked.Folder = bucket.ID
 	}

@@ -108,8 +108,8 @@ func parseStep(known []*operation, words []string) (step, error) {
 // Tiered reports whether a seed's cluster has an object store.
 func Tiered(seed uint64) bool { return seed%3 == 0 }
 
-// Mirrored reports whether a seed has a second cluster. None of these is tiered.
-func Mirrored(seed uint64) bool { return seed%6 == 5 || seed%12 == 4 }
+// Mirrored reports whether a seed has a second cluster.
+func Mirrored(seed uint64) bool { return seed%6 == 5 || seed%12 == 4 || seed%48 == 18 }
 
 // HasSchemas reports whether a seed uses the schema registry.
 func HasSchemas(seed uint64) bool { return seed%5 == 1 || seed%5 == 3 }
@@ -158,7 +158,7 @@ func generateSteps(seed uint64) Scenario {
 	}
 	if Mirrored(seed) {
 		all = slices.DeleteFunc(append(all, mirrorOperations()...), func(o *operation) bool {
-			return o.name == "backup" || o.name == "consume-shared"
+			return o.name == "backup" || o.name == "consume-shared" || o.name == "standby-fail-store" && !Tiered(seed)
 		})
 		// A mirror that lags beyond delete.retention.ms misses tombstones and markers.
 		g.values = map[string][]int{"cluster nodes": {3}, "min-isr": {0, 1}, "delete-retention-ms": {3_600_000}}
@@ -177,7 +177,10 @@ func generateSteps(seed uint64) Scenario {
 		s.cluster.args["nodes"] = 1
 	}
 	if Tiered(seed) {
-		s.cluster.args["tiered"] = 1
+		s.cluster.args["tiered"] = allTiered
+		if Mirrored(seed) {
+			s.cluster.args["tiered"] = []int{allTiered, firstTiered, allTiered, secondTiered}[seed/48%4]
+		}
 	}
 	if Mirrored(seed) {
 		s.cluster.args["mirrored"] = 1

@@ -62,7 +62,7 @@ func (s *settings) lastInForce() time.Time {
 }
 
 // values returns the last of the topic's settings.
-func (t *topic) values() map[string]string {
+func (t *topic) values(withStore bool) map[string]string {
 	s := t.settings[len(t.settings)-1]
 	values := map[string]string{
 		"cleanup.policy":      []string{"delete", "compact", "compact,delete"}[s.args["policy"]],
@@ -77,7 +77,7 @@ func (t *topic) values() map[string]string {
 	if t.validated {
 		values["value.schema.validation"] = "payload"
 	}
-	if !t.tiered {
+	if !withStore {
 		return values
 	}
 	values["remote.storage.enable"] = strconv.FormatBool(s.args["tier"] != tierOff)
@@ -123,7 +123,7 @@ func (w *world) configure(a arguments) bool {
 func (w *world) putSettings(t *topic) error {
 	last := len(t.settings) - 1
 	resource := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name}
-	for name, value := range t.values() {
+	for name, value := range t.values(w.store != nil) {
 		resource.Configs = append(resource.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	}
 	resp, err := ask[*kmsg.AlterConfigsResponse](w, w.anyNode(), 2,
@@ -132,7 +132,7 @@ func (w *world) putSettings(t *topic) error {
 		err = kerr.ErrorForCode(resp.Resources[0].ErrorCode)
 	}
 	w.tracef("    settings of %s: %v", t.name, err)
-	if s := t.settings[last]; t.tiered && s.compacts() && errors.Is(err, kerr.InvalidConfig) {
+	if s := t.settings[last]; w.store != nil && s.compacts() && errors.Is(err, kerr.InvalidConfig) {
 		if !s.sent && last > 0 {
 			t.settings = t.settings[:last]
 		}

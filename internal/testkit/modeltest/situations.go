@@ -56,6 +56,7 @@ const (
 
 	mirrorHalts             Situation = "mirror halted"
 	mirrorTruncates         Situation = "mirror truncated"
+	mirrorReadsFromStore    Situation = "mirror read from its store"
 	promotedAtOnce          Situation = "promoted at the first attempt"
 	failoverCutsTransaction Situation = "failover cut a transaction"
 )
@@ -66,7 +67,7 @@ func Situations() []Situation {
 		journalRecycled, journalWriteFails, journalSyncFails, replayRestores, replayTwoGenerations, replayAfterTruncation,
 		replayAfterCompaction, replayAfterDeletion, replayAfterSoftDeletion, replayAfterRecreation, replayAfterMove,
 		readFromStore, storeCallFails, storeSwept, restoreWithTail, restoreInTransaction, schemasCompacted,
-		mirrorHalts, mirrorTruncates, promotedAtOnce, failoverCutsTransaction,
+		mirrorHalts, mirrorTruncates, mirrorReadsFromStore, promotedAtOnce, failoverCutsTransaction,
 		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, hungLeaderReplaced, writeFindsNoSpace,
 		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied,
 	}

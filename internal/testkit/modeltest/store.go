@@ -2,6 +2,7 @@ package modeltest
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -13,8 +14,12 @@ import (
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
-// storeURL is the nodes' remote.storage.url. Nothing opens it: they are given the store.
-const storeURL = "s3://model/test"
+// Values of tiered: which clusters have an object store. Each has its own.
+const (
+	allTiered = iota + 1
+	firstTiered
+	secondTiered
+)
 
 // answerTimeout is how long a backend waits for an answer to begin. It ends the hang of a GetAll, whose deadline allows for a
 // large object.
@@ -23,6 +28,8 @@ const answerTimeout = 20 * time.Second
 // store is the object store of a tiered scenario. It outlives the clusters that a restore replaces.
 type store struct {
 	*memstore.Store
+	// url is its remote.storage.url. Nothing opens that: the nodes are given the store.
+	url string
 	// repaired is when its faults last ended.
 	repaired time.Time
 	// garbles is set once it may return wrong bytes.
@@ -53,17 +60,36 @@ const (
 	allCalls    = putCalls | getCalls | deleteCalls | listCalls
 )
 
-// storeOf returns the store as a process sees it, or nil if the scenario has none.
-func (w *world) storeOf(node int, p *process) objstore.Store {
-	if w.store == nil {
+// newStore gives some objects a URL of their own.
+func (w *world) newStore(objects *memstore.Store) *store {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := &store{Store: objects, url: fmt.Sprint("file:///model/", len(w.stores)), foreign: map[string]bool{}}
+	w.stores[s.url] = s
+	return s
+}
+
+// openStore returns the store at a URL as a process sees it.
+func (w *world) openStore(url string, node int, p *process) (objstore.Store, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.stores[url] == nil {
+		return nil, fmt.Errorf("there is no store at %s", url)
+	}
+	return w.viewOf(w.stores[url], node, p), nil
+}
+
+// viewOf returns a store as a process sees it, or nil if s is nil.
+func (w *world) viewOf(s *store, node int, p *process) objstore.Store {
+	if s == nil {
 		return nil
 	}
-	return w.store.View(func(ctx context.Context, call memstore.Call) memstore.Fault {
+	return s.View(func(ctx context.Context, call memstore.Call) memstore.Fault {
 		if p.Killed() {
 			return memstore.Fail
 		}
-		w.seeCall(node, call)
-		f := w.store.faultOf(node, call.Op)
+		w.seeCall(s, node, p, call)
+		f := s.faultOf(node, call.Op)
 		if f == nil {
 			w.tracef("        node %d: %s %s", node, call.Op, call.Key)
 			return memstore.None
@@ -79,14 +105,14 @@ func (w *world) storeOf(node int, p *process) objstore.Store {
 	})
 }
 
-// seeCall checks that a cluster changes nothing in the folder of another one, which may still be running.
-func (w *world) seeCall(node int, call memstore.Call) {
+// seeCall checks that a cluster changes nothing in another store, or in the folder of another cluster, which may still be running.
+func (w *world) seeCall(s *store, node int, p *process, call memstore.Call) {
 	if call.Op == objstore.OpDelete {
 		w.count(storeSwept)
 	}
 	folder, _, _ := strings.Cut(call.Key, "/")
-	if (call.Op == objstore.OpPut || call.Op == objstore.OpDelete) && !w.store.owns(folder) {
-		w.report(kindBucket, "node %d changes another cluster's folder: %s %s", node, call.Op, call.Key)
+	if (call.Op == objstore.OpPut || call.Op == objstore.OpDelete) && (s != p.store || !s.owns(folder)) {
+		w.report(kindBucket, "node %d changes what is not its cluster's: %s %s/%s", node, call.Op, s.url, call.Key)
 	}
 }
 

@@ -88,6 +88,7 @@ func (w *world) switchSites() {
 		p.abandon()
 		p.id, p.asked = unknown, false
 	}
+	w.repairStore(nil)
 	w.heal()
 	w.awaitInSync()
 }
@@ -115,7 +116,7 @@ func (w *world) arrive() {
 			})
 		})
 		for _, e := range p.entries() {
-			e.epoch, e.copied = unknown, false
+			e.epoch, e.copied, e.batch.offDisk = unknown, false, true
 		}
 		p.lastLeader, p.epoch, p.start, p.checked = nil, 0, 0, 0
 		p.floor = int32(w.image().Topics.ByID(p.topic.id).MirroredOf(model.Partition(p.number)).Floor)
@@ -282,7 +283,7 @@ func (w *world) reverse(arguments) bool {
 		}
 		w.must("reverse the mirror", w.runReverse)
 	}
-	w.mirror.state = following
+	w.mirror.state, w.mirror.reversed = following, true
 	w.catchUp()
 	w.removeLeftOffsets(cuts)
 	return true

@@ -61,7 +61,7 @@ func (w *world) switchOff(a arguments) bool {
 // cluster may refuse that. No record may go, although the topic has remote.log.delete.on.disable.
 func (w *world) switchDefaultOff(a arguments) bool {
 	p := w.partition(a)
-	if w.store == nil || p == nil {
+	if w.store == nil || w.mirror != nil || p == nil {
 		return false
 	}
 	w.stabilize()

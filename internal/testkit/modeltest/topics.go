@@ -26,7 +26,7 @@ type topic struct {
 	wasDeleted bool  // and may have been undeleted since
 	replicated bool  // at its last deletion; see world.replicated
 	deletedAt  int64 // the world's counter at its last deletion; 0: never
-	tiered     bool  // its cluster has an object store
+	tiered     bool  // one of its clusters has an object store
 	validated  bool  // it checks its values against the registry
 	restored   bool  // from the object store
 	copied     bool  // the mirror had it at its last check
@@ -82,13 +82,13 @@ func (w *world) create(a arguments) bool {
 	if w.topics[number] != nil {
 		return false
 	}
-	t := &topic{name: topicName(number), settings: []*settings{{args: a}}, tiered: w.store != nil, validated: w.validated()}
+	t := &topic{name: topicName(number), settings: []*settings{{args: a}}, tiered: w.cluster["tiered"] > 0, validated: w.validated()}
 	asked := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: -1, ReplicationFactor: -1}
 	for i := range a["partitions"] {
 		asked.ReplicaAssignment = append(asked.ReplicaAssignment,
 			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: w.replicas(a["node"]+i, a["replicas"])})
 	}
-	for name, value := range t.values() {
+	for name, value := range t.values(w.store != nil) {
 		asked.Configs = append(asked.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	acknowledged, now := w.changeTopic(t.name, func() (err error) {

@@ -14,7 +14,7 @@ const lostKey = 20
 // electUncleanly has the source lose records that the mirror has had time to copy, and write others at their offsets.
 func (w *world) electUncleanly(a arguments) bool {
 	p := w.partition(a)
-	if p == nil || !w.following() {
+	if p == nil || !w.following() || w.store != nil {
 		return false
 	}
 	w.stabilize()

@@ -90,6 +90,7 @@ const (
 // site is a cluster's nodes and their faults.
 type site struct {
 	nodes        []*node
+	store        *store    // nil: the cluster has no object store
 	faulty       []*node   // oldest fault first
 	calm         bool      // there has been no fault and no move since the last check
 	checkedAt    time.Time // of the last check
@@ -109,7 +110,6 @@ type world struct {
 
 	*site     // the cluster that clients use
 	network   *inprocess.Network
-	store     *store    // nil: the scenario is not tiered
 	mirror    *mirror   // nil: the scenario has one cluster
 	registry  *registry // nil: the scenario has no schemas
 	adopted   *topic    // Kafka's, until it has all its settings
@@ -133,7 +133,8 @@ type world struct {
 
 	trace io.Writer // may be nil
 
-	mu     sync.Mutex // guards writes to trace, result.Failures and result.Situations
+	mu     sync.Mutex        // guards writes to trace, result.Failures, result.Situations and stores
+	stores map[string]*store // by URL
 	result *Result
 }
 
@@ -185,9 +186,7 @@ func (w *world) begin(s Scenario) {
 	w.client = &requester{host: w.network.Attach(inprocess.ClientMachine)}
 	w.records, w.commits = map[string]*entry{}, map[int64]*offsetCommit{}
 	w.producers, w.groups, w.share = newProducers(), newGroups(), newShareGroup()
-	if w.cluster["tiered"] == 1 {
-		w.store = &store{Store: memstore.New(), foreign: map[string]bool{}}
-	}
+	w.stores = map[string]*store{}
 	if w.cluster["schemas"] > 0 {
 		w.registry = newRegistry()
 	}
@@ -208,8 +207,11 @@ func (w *world) begin(s Scenario) {
 // nil, it continues a Kafka cluster with these arguments.
 func (w *world) startSite(base int, adoption arguments) {
 	w.site = &site{}
+	if tiered := w.cluster["tiered"]; tiered == allTiered || tiered == firstTiered+base/secondSite {
+		w.store = w.newStore(memstore.New())
+	}
 	for id := base + 1; id <= base+w.cluster["nodes"]; id++ {
-		c, err := configure(id, w.cluster)
+		c, err := configure(id, w.cluster, w.store)
 		if err != nil {
 			w.fail(kindNode, "node %d cannot be configured: %v", id, err)
 		}

@@ -28,6 +28,7 @@ const (
 	Late             // the call fails; a Put or Delete takes effect at the next Settle
 	WrongBytes       // a read succeeds, with one bit changed in the middle
 	Stale            // a listing shows the objects as of the last Settle
+	Unmounted        // the call reaches another store, which was empty at the last Settle, as in a directory whose mount is gone
 )
 
 // ErrInjected is the error of a call that a fault has failed.
@@ -55,6 +56,7 @@ type content struct {
 	mu      sync.Mutex
 	objects map[string][]byte
 	settled map[string][]byte
+	beneath map[string][]byte // the objects of Unmounted calls
 	late    []func()
 }
 
@@ -78,7 +80,7 @@ func (s *Store) Settle() {
 	for _, apply := range s.late {
 		apply()
 	}
-	s.late, s.settled = nil, maps.Clone(s.objects)
+	s.late, s.settled, s.beneath = nil, maps.Clone(s.objects), nil
 }
 
 // Keys returns all keys in ascending order, past the hook.
@@ -100,7 +102,7 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 		return err
 	}
 	data = slices.Clone(data)
-	return s.change(ctx, Call{Op: objstore.OpPut, Key: key, Bytes: len(data)}, func() { s.objects[key] = data })
+	return s.change(ctx, Call{Op: objstore.OpPut, Key: key, Bytes: len(data)}, func(objects map[string][]byte) { objects[key] = data })
 }
 
 func (s *Store) Delete(ctx context.Context, keys []string) error {
@@ -112,9 +114,9 @@ func (s *Store) Delete(ctx context.Context, keys []string) error {
 	if keys = slices.Clone(keys); len(keys) == 0 {
 		return nil
 	}
-	return s.change(ctx, Call{Op: objstore.OpDelete, Key: keys[0]}, func() {
+	return s.change(ctx, Call{Op: objstore.OpDelete, Key: keys[0]}, func(objects map[string][]byte) {
 		for _, key := range keys {
-			delete(s.objects, key)
+			delete(objects, key)
 		}
 	})
 }
@@ -201,15 +203,26 @@ func (s *Store) begin(ctx context.Context, call Call) (Fault, error) {
 	return fault, ctx.Err()
 }
 
-func (s *Store) change(ctx context.Context, call Call, apply func()) error {
+// reachedLocked returns the objects that a call with a fault reaches.
+func (s *Store) reachedLocked(fault Fault) map[string][]byte {
+	if fault != Unmounted {
+		return s.objects
+	}
+	if s.beneath == nil {
+		s.beneath = map[string][]byte{}
+	}
+	return s.beneath
+}
+
+func (s *Store) change(ctx context.Context, call Call, apply func(objects map[string][]byte)) error {
 	fault, err := s.begin(ctx, call)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case fault == Late:
-		s.late = append(s.late, apply)
+		s.late = append(s.late, func() { apply(s.objects) })
 	case fault == LoseAnswer, err == nil:
-		apply()
+		apply(s.reachedLocked(fault))
 	}
 	return err
 }
@@ -224,7 +237,7 @@ func (s *Store) object(ctx context.Context, call Call) ([]byte, Fault, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	data, ok := s.objects[call.Key]
+	data, ok := s.reachedLocked(fault)[call.Key]
 	if !ok {
 		return nil, None, fmt.Errorf("get %s: %w", call.Key, objstore.ErrNotFound)
 	}
@@ -241,7 +254,7 @@ func (s *Store) entries(ctx context.Context, prefix string) ([]objstore.Entry, e
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	objects := s.objects
+	objects := s.reachedLocked(fault)
 	if fault == Stale {
 		objects = s.settled
 	}
