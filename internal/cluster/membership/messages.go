@@ -47,6 +47,7 @@ const (
 	KindAdoption                              // since Protocol4: package adopt/firststart
 	KindCopy                                  // since Protocol5: see Copies
 	KindStoreProbe                            // since Protocol5: package tiering
+	KindRepair                                // since Protocol5: package tiering
 )
 
 // commandResponse is the response to a forwarded command.

@@ -27,6 +27,8 @@ type Options struct {
 	Open func(url string) (objstore.Store, error)
 	// Folder is this cluster's folder, or nil without a URL.
 	Folder *tiering.Folder
+	// Copier returns this node's copier, which is built after the Service. It is nil without a URL.
+	Copier func() *tiering.Copier
 	// Secret is remote.restore.secret.key.
 	Secret string
 	Static map[string]string

@@ -9,8 +9,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/jobs"
 )
@@ -32,6 +34,8 @@ type verification struct {
 	*Service
 	checker
 	progress *jobs.Tracker
+	// suspected has the offsets that the leaders know to be damaged. They are downloaded even without --read-all.
+	suspected map[partitionID][]tiering.Range
 
 	mu     sync.Mutex
 	result bucketjob.Verified
@@ -41,6 +45,11 @@ type verification struct {
 
 // verify checks the remote logs of one topic, or those of all topics and the newest restore point.
 func (s *Service) verify(ctx context.Context, progress *jobs.Tracker, q bucketjob.Verify) (*bucketjob.Verified, error) {
+	if len(q.AcceptLoss) > 0 {
+		if err := s.acceptLoss(ctx, progress, q.AcceptLoss); err != nil {
+			return nil, err
+		}
+	}
 	image, err := s.Relay.Newest(ctx)
 	if err != nil {
 		return nil, err
@@ -51,8 +60,10 @@ func (s *Service) verify(ctx context.Context, progress *jobs.Tracker, q bucketjo
 	}
 	v := &verification{
 		Service: s, checker: newChecker(storeOf, q.ReadAll), progress: progress, checked: make(map[partitionID]*model.RemoteLog),
-		result: bucketjob.Verified{ReadAll: q.ReadAll, Topics: []bucketjob.VerifiedTopic{}, Findings: []bucketjob.Finding{}},
+		result:    bucketjob.Verified{ReadAll: q.ReadAll, Topics: []bucketjob.VerifiedTopic{}, Findings: []bucketjob.Finding{}},
+		suspected: s.askLeaders(ctx, image),
 	}
+	v.result.Accepted = q.AcceptLoss
 	topics := image.Topics.Sorted()
 	for _, deleted := range image.SoftDeleted.Sorted() {
 		topics = append(topics, &deleted.Topic)
@@ -62,16 +73,35 @@ func (s *Service) verify(ctx context.Context, progress *jobs.Tracker, q bucketjo
 			return nil, fmt.Errorf("there is no topic %q", q.Topic)
 		}
 	}
-	if err = v.checkTopics(ctx, image, topics); err == nil && q.Topic == "" {
+	if err = v.checkTopics(ctx, image, topics); err == nil && q.Topic == "" && len(q.AcceptLoss) == 0 { // the point is older than that
 		err = v.checkNewestPoint(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the verification has stopped: %w", err)
 	}
+	v.checkFolder(ctx, image.Bucket.ID)
+	slices.SortStableFunc(v.result.Lost, func(a, b bucketjob.Loss) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
 	slices.SortStableFunc(v.result.Findings, func(a, b bucketjob.Finding) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return &v.result, nil
+}
+
+// checkFolder reports a doubt about the store. Nothing counts as lost then: a mount may be absent.
+func (v *verification) checkFolder(ctx context.Context, folder string) {
+	_ = v.Folder.Confirm(ctx) // what it finds becomes the doubt
+	_, doubt := v.Folder.Doubt()
+	if doubt == nil {
+		return
+	}
+	v.result.Lost = nil
+	v.result.Problems++
+	v.result.Findings = slices.Insert(v.result.Findings, 0, pointFinding(tiering.MarkerKey(folder), doubt.Error(), ""))
+	for i := range v.result.Findings {
+		v.result.Findings[i].Remedy = "Settle the first problem, and verify again. Until then nothing is repaired, and no record leaves a disk."
+	}
 }
 
 func (v *verification) newGroup(ctx context.Context) (*errgroup.Group, context.Context) {
@@ -107,14 +137,17 @@ func (v *verification) checkTopics(ctx context.Context, image *meta.Image, topic
 		for n := range model.Partition(len(t.Partitions)) {
 			group.Go(func() error {
 				log, faults, err := v.checkPartition(ctx, t, n)
+				if len(faults) > 0 {
+					v.tellLeader(ctx, t.ID, n, faults)
+				}
+				name := model.TopicPartition{Topic: t.Name, Partition: n}
+				damage := tiering.Classify(name, faults, t.StartOf(n), log.LocalStart)
 				v.mu.Lock()
 				defer v.mu.Unlock()
 				v.checked[partitionID{t.ID, n}] = log
-				v.result.Topics[i].Problems += len(faults)
-				for _, f := range faults {
-					v.addLocked(bucketjob.Finding{
-						Topic: t.Name, Partition: int32(n), Key: f.key, Problem: f.problem, Remedy: remedyFor(image, t, n, f),
-					})
+				v.result.Topics[i].Problems += len(damage)
+				for _, d := range damage {
+					v.addDamageLocked(image, t, d)
 				}
 				return err
 			})
@@ -127,11 +160,16 @@ func (v *verification) checkTopics(ctx context.Context, image *meta.Image, topic
 // faults and the manifest has changed meanwhile, the new version is checked, and only faults that persist are reported.
 func (v *verification) checkPartition(
 	ctx context.Context, t *meta.Topic, n model.Partition,
-) (*model.RemoteLog, []fault, error) {
+) (*model.RemoteLog, []tier.Damage, error) {
 	log := t.RemoteOf(n)
 	before := map[string]bool{}
 	for round := 1; ; round++ {
-		faults, err := v.checkLog(ctx, log, 0, v.progress)
+		faults, err := v.reader.Check(ctx, log, tier.Check{
+			From: t.StartOf(n), To: log.End, Deep: v.readAll, Checked: func() { v.progress.Add(1) },
+			Suspect: func(o tier.Object) bool {
+				return slices.ContainsFunc(v.suspected[partitionID{t.ID, n}], func(r tiering.Range) bool { return r.From < o.End && o.Start < r.End })
+			},
+		})
 		if err != nil || len(faults) == 0 {
 			return log, nil, err
 		}
@@ -143,12 +181,12 @@ func (v *verification) checkPartition(
 		if now.Manifest == log.Manifest {
 			return log, faults, nil
 		}
-		again := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !before[f.key] })
+		again := slices.DeleteFunc(slices.Clone(faults), func(f tier.Damage) bool { return !before[f.Key] })
 		if len(again) == len(faults) || round == roundsMax {
 			return log, again, nil
 		}
 		for _, f := range faults {
-			before[f.key] = true
+			before[f.Key] = true
 		}
 		log = now
 	}
@@ -174,33 +212,32 @@ func (v *verification) addLocked(f bucketjob.Finding) {
 
 const remedyRecover = "Bring the object back from the store's versions, or from a copy of the bucket."
 
-// remedyFor says what an operator can do about a fault in a partition's remote log.
-func remedyFor(image *meta.Image, t *meta.Topic, n model.Partition, f fault) string {
-	var otherwise string
+// addDamageLocked adds the finding for damage in a partition's remote log, with what an operator can do about it.
+func (v *verification) addDamageLocked(image *meta.Image, t *meta.Topic, d tiering.Damage) {
+	f := bucketjob.Finding{Topic: t.Name, Partition: int32(d.Partition.Partition), Key: d.Key, Problem: d.String()}
 	switch {
 	case image.Topics.ByID(t.ID) == nil:
-		otherwise = "Otherwise do not undelete the topic."
-	case t.Internal:
-		otherwise = "The nodes have these records, but a restore fails until the partition has been compacted and copied again."
-	case !hasRemoteOnly(t):
-		otherwise = "Otherwise upload the topic again from the nodes: set remote.storage.enable=false and " +
-			"remote.log.delete.on.disable=true, and then remote.storage.enable=true."
+		f.Remedy = "A deleted topic is not repaired. If you undelete it, verify it again."
+	case d.Manifest:
+		f.Remedy = "The partition's leader rebuilds the manifest. Verify again in a moment, which also checks the objects that it lists."
+	case !d.Lost:
+		f.Remedy = "The disks have these records, and the partition's leader copies them again. Verify again in a moment."
 	default:
-		otherwise = fmt.Sprintf("Otherwise save what can still be read, and give up the records below it: "+
-			"chronik topic trim %s -p %d --before %d", t.Name, n, f.end)
+		f.Remedy = "No disk has these records, and consumers stop at them. " + remedyRecover +
+			" Otherwise give up exactly these offsets: chronik cluster verify " + t.Name + " --accept-loss"
+		if folderOf(d.Key) != image.Bucket.ID {
+			f.Remedy = "The object is in the folder of the cluster that this one was restored from, which may have deleted it. " + f.Remedy
+		}
+		v.addLossLocked(bucketjob.Loss{Topic: t.Name, Partition: f.Partition, From: int64(d.Start), End: int64(d.End)})
 	}
-	if folderOf(f.key) != image.Bucket.ID {
-		return "The object is in the folder of the cluster that this one was restored from, which may have deleted it. " +
-			remedyRecover + " " + otherwise
-	}
-	return remedyRecover + " " + otherwise
+	v.addLocked(f)
 }
 
-func hasRemoteOnly(t *meta.Topic) bool {
-	for n := range model.Partition(len(t.Partitions)) {
-		if t.HasRemoteOnly(n) {
-			return true
-		}
+func (v *verification) addLossLocked(l bucketjob.Loss) {
+	lost := v.result.Lost
+	if last := len(lost) - 1; last >= 0 && lost[last].Topic == l.Topic && lost[last].Partition == l.Partition && lost[last].End == l.From {
+		lost[last].End = l.End
+	} else if len(lost) < findingsMax {
+		v.result.Lost = append(lost, l)
 	}
-	return false
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"
-	"github.com/chronik/chronik/internal/platform/jobs"
 )
 
 // Alternative remedies for a damaged restore point. Each is appended to remedyRecover.
@@ -119,12 +118,14 @@ func (v *verification) checkLogsOf(ctx context.Context, p *point.Point) (finding
 				from = known.End
 			}
 			group.Go(func() error {
-				faults, err := v.checkLog(ctx, log, from, new(jobs.Tracker))
+				faults, err := v.reader.Check(ctx, log, tier.Check{
+					From: t.StartOf(n), To: log.End, Deep: v.readAll, Skip: func(o tier.Object) bool { return o.End <= from },
+				})
 				mu.Lock()
 				defer mu.Unlock()
 				for _, f := range faults {
-					findings = append(findings, pointFinding(f.key, fmt.Sprintf("%s-%d: %s",
-						t.Name, n, f.problem), remedyRecover+remedyNextPoint))
+					findings = append(findings, pointFinding(f.Key, fmt.Sprintf("%s-%d: %s",
+						t.Name, n, f), remedyRecover+remedyNextPoint))
 				}
 				return err
 			})

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/cluster/tiering/policy"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
@@ -36,6 +37,7 @@ type Options struct {
 	Bucket     *tier.Bucket
 	Folder     *Folder
 	Metadata   partition.Metadata
+	Relay      *relay.Relay
 	// Static has the broker settings from startup.
 	Static map[string]string
 	// RetentionInterval is log.retention.check.interval.ms.
@@ -58,10 +60,16 @@ type Copier struct {
 	quota          *partition.RateLimiter
 	commits        chan *commitRequest
 	runningJobs    atomic.Int64 // the number of running jobs
+	evictions      evictions
+
+	repairQueue         *partitionQueue // partitions that have a new suspicion
+	repairSlots         *semaphore.Weighted
+	scrubNow, scrubSoon atomic.Bool // a scrub is due at once, or after scrubDelay
 
 	mu struct {
 		sync.Mutex
-		led map[*partition.Partition]*leadership
+		led        map[*partition.Partition]*leadership
+		suspicions map[*partition.Partition]*suspicion
 		health
 	}
 }
@@ -78,11 +86,18 @@ type leadership struct {
 	// uploadGeneration is the generation of the remote log for which this leader last started to upload. While it is
 	// above the committed generation, the store may hold uncommitted objects.
 	uploadGeneration atomic.Int64
-	// unreadableGeneration is the generation whose manifest is missing or damaged, or 0.
+	// unreadableGeneration is the generation of a compacted log that has to be rewritten because of damage, or 0.
 	unreadableGeneration atomic.Int64
 	busy                 atomic.Bool // a job is running; a leadership has at most one
 	// rootRead is when Copier.ReadBack last found the root intact, or nil.
 	rootRead atomic.Pointer[time.Time]
+
+	// editing is held by whoever makes the next generation: a job during one attempt, or a repair. It is taken before an
+	// upload slot.
+	editing *semaphore.Weighted
+	// damage is what is known to be unreadable, ascending. It changes only while editing is held.
+	damage   atomic.Pointer[[]tier.Damage]
+	scrubbed scrubbed
 
 	// timer schedules the next tiering check. Only the goroutine of Copier.Run uses it.
 	timer *time.Timer
@@ -90,18 +105,15 @@ type leadership struct {
 	progress // guarded by Copier.mu
 }
 
-// manifestUnreadable reports whether the manifest of a remote log is known to be missing or damaged.
-func (l *leadership) manifestUnreadable(remote *model.RemoteLog) bool {
-	return remote.Exists() && l.unreadableGeneration.Load() == remote.Generation
-}
-
 // New returns a copier. It starts nothing.
 func New(o Options) *Copier {
 	c := &Copier{
 		options: o, watch: partition.NewWatch(), checkQueue: newPartitionQueue(), retentionQueue: newPartitionQueue(),
 		uploadSlots: semaphore.NewWeighted(slotUnits), quota: partition.NewRateLimiter(), commits: make(chan *commitRequest),
+		repairQueue: newPartitionQueue(), repairSlots: semaphore.NewWeighted(repairsMax),
 	}
 	c.mu.led = make(map[*partition.Partition]*leadership)
+	c.mu.suspicions = make(map[*partition.Partition]*suspicion)
 	return c
 }
 
@@ -162,6 +174,9 @@ func (c *Copier) Run(ctx context.Context) error {
 	running.Go(func() { c.commitLoop(ctx) })
 	running.Go(func() { c.localRetentionLoop(ctx) })
 	running.Go(func() { c.totalRetentionLoop(ctx) })
+	running.Go(func() { c.repairLoop(ctx) })
+	running.Go(func() { c.scrubLoop(ctx) })
+	c.options.Bucket.OnDamage(c.noteFailedRead)
 	var reported []*partition.Partition
 	var paused <-chan time.Time
 	for watched := c.watch.C(); ; {
@@ -242,8 +257,11 @@ func (c *Copier) track(p *partition.Partition) *leadership {
 		id := p.TopicID()
 		const spread = 2654435761 // Knuth's multiplier, so that a topic's partitions are far apart
 		l = &leadership{
-			partition: p, epoch: state.LeaderEpoch, internal: topic.Internal,
+			partition: p, epoch: state.LeaderEpoch, internal: topic.Internal, editing: semaphore.NewWeighted(1),
 			phase: crc32.ChecksumIEEE(id[:]) + uint32(p.Name().Partition)*spread,
+		}
+		if state.Remote.Exists() {
+			c.scrubSoon.Store(true)
 		}
 		c.mu.Lock()
 		c.mu.led[p] = l
@@ -314,7 +332,7 @@ func (c *Copier) policyInputs(l *leadership) (policy.Settings, policy.Log, error
 		log.Due = model.Offset(l.due.Load())
 		log.Uploaded = l.uploadGeneration.Load() > log.Remote.Generation
 		log.Phase = l.phase
-		log.Unreadable = l.manifestUnreadable(log.Remote)
+		log.Unreadable = log.Remote.Exists() && l.unreadableGeneration.Load() == log.Remote.Generation
 	}
 	return s, log, err
 }

@@ -13,16 +13,14 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/log/tier"
-	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
 	backoffMin = 20 * time.Millisecond
 	backoffMax = 5 * time.Second
-	// badReadsMax is the number of reads that must find a manifest missing or damaged before it counts as unreadable. A
-	// single bad read may be the network's fault.
-	badReadsMax = 5
+	// commitBackoffMax limits the pause before a commit is repeated. That is cheap, and erasure waits for it.
+	commitBackoffMax = 500 * time.Millisecond
 	// copiersMax caps remote.log.manager.copier.thread.pool.size.
 	copiersMax = 256
 	// slotUnits is the capacity of Copier.uploadSlots. With n copiers an upload acquires slotUnits/n, so exactly n
@@ -39,9 +37,8 @@ type job struct {
 	plan policy.Plan
 	base *model.RemoteLog // the remote log that the plan is based on
 
-	badReads int // reads that found base's manifest missing or damaged
-	edit     *tier.Edit
-	dropped  bool // the objects below plan.Start have been removed from edit
+	edit    *tier.Edit
+	dropped bool // the objects below plan.Start have been removed from edit
 	// uploadedTo is the offset at which the next object starts: [plan.From, uploadedTo) is in edit, but is not
 	// committed yet. If a job for [100, 400) fails after its object [100, 250), the retry resumes at 250.
 	uploadedTo model.Offset
@@ -80,12 +77,20 @@ func (c *Copier) runJob(ctx context.Context, j *job) {
 			_ = retry.Sleep(ctx, backoffMin) // avoid a busy loop if the next plan ends the same way
 			return
 		}
-		_ = retry.Sleep(ctx, backoff(c.noteFailure(j.leadership, err)))
+		pause := backoff(c.noteFailure(j.leadership, err))
+		if !j.uploads() || j.next != nil { // only the commit is left
+			pause = min(pause, commitBackoffMax)
+		}
+		_ = retry.Sleep(ctx, pause)
 	}
 }
 
 // attempt runs a job's remaining uploads, and commits the result.
 func (c *Copier) attempt(ctx context.Context, j *job) error {
+	if err := j.editing.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer j.editing.Release(1)
 	for j.uploads() && j.next == nil {
 		if err := c.uploadWithSlot(ctx, j); err != nil {
 			return err
@@ -110,6 +115,10 @@ func (c *Copier) attempt(ctx context.Context, j *job) error {
 		return err
 	}
 	c.noteCommit(j)
+	if j.plan.Action == policy.Rewrite && len(j.knownDamage()) > 0 {
+		c.noteDamage(j.leadership, nil)
+		c.noteRepair()
+	}
 	return nil
 }
 
@@ -149,6 +158,10 @@ func (c *Copier) uploadWithSlot(ctx context.Context, j *job) error {
 	if errors.Is(err, errObsolete) || leadershipEnded(err) {
 		return errObsolete
 	}
+	if tier.ProblemOf(err) != "" { // in a manifest, or in the object to trim
+		c.suspect(j.partition, Range{j.plan.Start, j.plan.Start + 1})
+		return err
+	}
 	// While all uploads fail, back off without releasing the slot. Otherwise thousands of partitions would read their
 	// logs for uploads that cannot succeed.
 	if rounds := c.noteUpload(j.leadership, err) / copiers; rounds > 1 {
@@ -175,7 +188,11 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 		}
 	}
 	if !j.dropped && j.plan.Action == policy.Extend && j.base.Exists() {
-		if err := j.edit.DropBelow(ctx, j.plan.Start, j.plan.Trim); err != nil {
+		err := j.edit.DropBelow(ctx, j.plan.Start, j.plan.Trim)
+		if tier.ProblemOf(err) != "" && len(j.knownDamage()) > 0 { // an object that cannot be trimmed must not stop the copy
+			err = j.edit.DropBelow(ctx, j.plan.Start, false)
+		}
+		if err != nil {
 			return err
 		}
 		j.dropped = true
@@ -199,6 +216,9 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 		return nil
 	}
 	written, err := j.edit.Finish(ctx, j.plan.Time)
+	if err == nil && j.plan.Action == policy.Rewrite { // a good copy must not be replaced by one in another store
+		err = c.options.Folder.CheckMarker(ctx)
+	}
 	if err == nil {
 		next := j.plan.Next(j.base, written, j.partition.Epochs())
 		j.next = &next
@@ -208,7 +228,7 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 
 // beginEdit sets j.edit. An Extend starts from the current manifest, and a Rewrite from an empty one.
 func (c *Copier) beginEdit(ctx context.Context, j *job) error {
-	folder, err := c.options.Folder.ID(ctx)
+	name, err := c.nextName(ctx, j)
 	if err != nil {
 		return err
 	}
@@ -217,20 +237,19 @@ func (c *Copier) beginEdit(ctx context.Context, j *job) error {
 		from = new(model.RemoteLog)
 		j.removed = j.partition.RemovedTombstones()
 	}
-	p := j.partition
-	generation := j.base.Generation + 1
-	j.uploadGeneration.Store(generation)
-	j.edit, err = c.options.Bucket.Edit(ctx, from, tier.Name{
-		Bucket: folder, Topic: p.TopicID(), Partition: p.Name().Partition, Generation: generation, LeaderEpoch: j.epoch,
-		Index: c.image.Load().Index,
-	})
-	if _, damaged := errors.AsType[*tier.DamagedError](err); damaged || errors.Is(err, objstore.ErrNotFound) {
-		j.badReads++
-		if j.badReads == badReadsMax {
-			j.unreadableGeneration.Store(j.base.Generation)
-		}
-	}
+	j.uploadGeneration.Store(name.Generation)
+	j.edit, err = c.options.Bucket.Edit(ctx, from, name)
 	return err
+}
+
+// nextName returns the name for a job's objects.
+func (c *Copier) nextName(ctx context.Context, j *job) (tier.Name, error) {
+	folder, err := c.options.Folder.ID(ctx)
+	p := j.partition
+	return tier.Name{
+		Bucket: folder, Topic: p.TopicID(), Partition: p.Name().Partition, Generation: j.base.Generation + 1, LeaderEpoch: j.epoch,
+		Index: c.image.Load().Index,
+	}, err
 }
 
 // source returns a reader of the job's local log, throttled by the copy quota.

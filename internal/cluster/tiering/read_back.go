@@ -13,6 +13,8 @@ import (
 const (
 	// readBackBytesMax limits one call of ReadBack, so that a long log leaves the disk in steps.
 	readBackBytesMax = 1 << 30
+	// requestBytes is the least that an object counts against a budget of bytes, which so limits the requests too.
+	requestBytes = 256 << 10
 	// rootReadInterval is how often ReadBack downloads a root that this leader has written and remembers. A root has no
 	// records and can be rebuilt, so it is not worth a request at every commit.
 	rootReadInterval = time.Minute
@@ -36,10 +38,7 @@ func (c *Copier) ReadBack(ctx context.Context, p *partition.Partition, to model.
 	case err != nil:
 		return from, fmt.Errorf("read the copy of %s back: %w", p.Name(), err)
 	case len(damage) > 0:
-		if l != nil {
-			l.unreadableGeneration.Store(state.Remote.Generation)
-			c.checkQueue.add(p)
-		}
+		c.suspect(p, RangesOf(damage...)...)
 		return min(to, damage[0].Start), fmt.Errorf("the records of %s stay on disk until their copy is repaired: %s", p.Name(), damage[0])
 	case l != nil && !check.TrustOwnRoot:
 		l.rootRead.Store(new(time.Now()))
@@ -55,7 +54,7 @@ func skipAfter(budget *int64, end *model.Offset) func(tier.Object) bool {
 			*end = min(*end, o.Start)
 			return true
 		}
-		*budget -= o.Size
+		*budget -= max(o.Size, requestBytes)
 		return false
 	}
 }

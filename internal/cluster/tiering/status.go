@@ -39,6 +39,8 @@ type Backlog struct {
 type Stats struct {
 	// Bytes and Objects count committed data objects, and Errors the attempts that have failed.
 	Bytes, Objects, Errors int64
+	// Repairs counts the times that damage in the store was mended or given up.
+	Repairs int64
 	// Failing is the number of partitions whose last attempt has failed. If there are any, FailingSince is when the failures
 	// began, and LastError says why.
 	Failing      int

@@ -31,6 +31,8 @@ type Check struct {
 	From, To model.Offset
 	// Deep downloads the blocks and verifies their checksums. Otherwise an object only has to exist in full length.
 	Deep bool
+	// Suspect, if not nil, reports whether to download an object even without Deep.
+	Suspect func(Object) bool
 	// TrustOwnRoot saves the request for a root that this Bucket has written and still remembers.
 	TrustOwnRoot bool
 	// Skip, if not nil, is called for each data object in order, and reports whether to leave it out.
@@ -181,7 +183,7 @@ func (k *checker) start(ctx context.Context, e *entry) error {
 			defer k.Checked()
 		}
 		r := e.rangeAt(k.From, k.To, math.MaxInt)
-		if !k.Deep {
+		if !k.Deep && (k.Suspect == nil || !k.Suspect(e.object())) {
 			if err := b.storeOf(e.key).Get(ctx, e.key, r.position+int64(r.size)-1, make([]byte, 1)); ProblemOf(err) == "" {
 				return err
 			}

@@ -48,13 +48,17 @@ func (c call) bucketJob(ctx context.Context, q bucketjob.Request) kmsg.Response 
 	return resp
 }
 
-// recordBucketJob records the audit event for a restore or its cancellation. The event describes the request rather
+// recordBucketJob records the audit event for a job that changes something. The event describes the request rather
 // than the outcome, since the job outlives the request.
 func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 	tracker, ok := ctx.Value(trackerKey{}).(*changeTracker)
 	cluster := change.Cluster.Named(c.image.ClusterID)
 	switch r := q.Restore; {
 	case !ok:
+	case q.Verify != nil:
+		for _, l := range q.Verify.AcceptLoss {
+			tracker.record("Giving up lost records requested", changed, cluster, change.Text("records", l.Offsets()))
+		}
 	case q.Cancel:
 		tracker.record("Cancellation of a restore requested", changed, cluster)
 	case r != nil && !r.DryRun:

@@ -85,6 +85,8 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.points.Handle(ctx, body)
 	case membership.KindStoreProbe:
 		return h.b.folder().Handle(ctx, body)
+	case membership.KindRepair:
+		return h.b.copier().HandleRepair(ctx, body)
 	case membership.KindMirrorLeaders:
 		return h.b.mirrors.Leaders.Handle(ctx, body)
 	case membership.KindMirrorGroups:

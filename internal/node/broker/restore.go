@@ -15,6 +15,7 @@ func (b *Broker) newRestores() *restore.Service {
 		AuditsToTopic: b.config.Audit.Destination == audit.Topic, Logger: b.logger,
 	}
 	if store := b.config.Remote.Store; store != nil {
+		o.Copier = b.copier
 		o.URL = store.URL
 		o.Folder = b.tiered.folder
 	}

@@ -73,8 +73,16 @@ func (b *Broker) buildTiering() {
 	t.copier = tiering.New(tiering.Options{
 		Node: b.config.NodeID, Partitions: b.partitions, Bucket: t.bucket, Folder: t.folder, Metadata: b.router, Static: b.config.Static,
 		RetentionInterval: b.config.Storage.RetentionCheckInterval, MemoryBytes: b.config.Memory.AvailableBytes / copyMemoryShare,
-		Logger: b.logger,
+		Relay: b.relay, Logger: b.logger,
 	})
+}
+
+// copier returns the node's copier, or nil without an object store.
+func (b *Broker) copier() *tiering.Copier {
+	if b.tiered == nil {
+		return nil
+	}
+	return b.tiered.copier
 }
 
 // startTiering starts the components that write to the store. The node must have applied its own registration.

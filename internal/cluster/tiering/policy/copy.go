@@ -33,7 +33,7 @@ type Log struct {
 	RemovedTo model.Offset
 	// Diverged is set if the local log has lost records that were copied.
 	Diverged bool
-	// Unreadable is set if the manifest is missing or damaged.
+	// Unreadable is set if the remote log has damage that only a Rewrite repairs.
 	Unreadable bool
 	// Due is the offset below which records must be copied now, even into a small object. The function LocalStart
 	// computes it.
@@ -134,7 +134,7 @@ func Decide(s *Settings, l *Log, now model.Timestamp) Plan {
 		p.Action = CommitStart
 	case remote.Exists() && l.Stable < remote.End, lacksTombstones && l.Stable < l.RemovedTo:
 	// Wait: a new leader does not know yet how much is committed.
-	case lacksTombstones, l.Unreadable && allLocal && s.Copy, cleaned && rewriteDue:
+	case lacksTombstones, l.Unreadable && allLocal, cleaned && rewriteDue:
 		p.Action = Rewrite
 		p.From = l.Start
 		p.To = remote.End
@@ -196,6 +196,14 @@ func (p *Plan) Next(current *model.RemoteLog, written model.RemoteLog, epochs []
 	next.Generation = current.Generation + 1
 	next.Compacted = p.Compacted
 	return next
+}
+
+// Repaired returns the remote log to commit after a repair of current, whose uploaded manifest is written. It keeps the time
+// of the last flush, since a repair neither takes the waiting records nor leaves out the deleted ones.
+func Repaired(current *model.RemoteLog, written model.RemoteLog) model.RemoteLog {
+	written.Epochs = clipEpochs(current.Epochs, written.Start, written.End)
+	written.Compacted, written.Written = current.Compacted, current.Written
+	return written
 }
 
 // joinEpochs merges concatenated lists of leader epochs: it drops entries that do not raise the epoch, and limits the

@@ -16,7 +16,7 @@ import (
 )
 
 // requestBytesMax limits an encoded Request. It is enough for a URL, a folder and a topic name.
-const requestBytesMax = 4 << 10
+const requestBytesMax = 512 << 10
 
 // PollWait is how long a node delays the response for a job that has not ended.
 const PollWait = 500 * time.Millisecond
@@ -68,6 +68,8 @@ type Verify struct {
 	Topic string `json:"topic,omitempty"` // "" checks all topics and the newest restore point
 	// ReadAll reads every byte, and checks it against its checksum.
 	ReadAll bool `json:"read_all,omitempty"`
+	// AcceptLoss first gives up the lost records within these offsets; see Verified.Lost.
+	AcceptLoss []Loss `json:"accept_loss,omitempty"`
 }
 
 // Response is the state of a running or successful job. A failure is reported in the Kafka response's error code and

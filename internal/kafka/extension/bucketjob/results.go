@@ -42,8 +42,8 @@ type Loss struct {
 	Partition int32  `json:"partition"`
 	From      int64  `json:"from"`
 	End       int64  `json:"end"`
-	Key       string `json:"key"`
-	Problem   string `json:"problem"` // such as "is missing"
+	Key       string `json:"key,omitempty"`
+	Problem   string `json:"problem,omitempty"` // such as "is missing"
 }
 
 // Topic is a restored topic.
@@ -79,6 +79,10 @@ type Verified struct {
 	// Problems counts the findings, of which Findings has the first thousand.
 	Problems int       `json:"problems"`
 	Findings []Finding `json:"findings"`
+	// Lost has the first thousand ranges of records that neither the store nor a disk has, without Key and Problem.
+	Lost []Loss `json:"lost,omitempty"`
+	// Accepted repeats Verify.AcceptLoss.
+	Accepted []Loss `json:"accepted,omitempty"`
 }
 
 // VerifiedTopic holds the verification's totals for a topic that has records in the store.

@@ -15,14 +15,17 @@ const verifyDescription = `Check the object store against the metadata: that eve
 full size, that the offsets have no gaps, and that the newest restore point is complete. With
 TOPIC, check only that topic. One node reads the store, with about one request per object.
 
-Each problem is shown with a remedy, and makes the exit code 1. The command needs ALTER on
-the cluster.`
+Each problem is shown with a remedy, and makes the exit code 1. The cluster repairs what it
+can by itself. Records that neither the store nor a disk has are lost: consumers stop at their
+offsets until the objects are back, or until --accept-loss gives up exactly these offsets.
+The command needs ALTER on the cluster.`
 
 func verifyCommand(env *cli.Env) *cobra.Command {
 	var v bucketjob.Verify
+	var acceptLoss bool
 	c := &cobra.Command{
 		Use: "verify [TOPIC]", Short: "Check the object store against the metadata", Long: verifyDescription,
-		Example: "  chronik cluster verify\n  chronik cluster verify orders --read-all",
+		Example: "  chronik cluster verify\n  chronik cluster verify orders --read-all\n  chronik cluster verify orders --accept-loss",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: env.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -31,9 +34,14 @@ func verifyCommand(env *cli.Env) *cobra.Command {
 					return cli.Usagef("the topic's name is empty")
 				}
 			}
-			found, err := runJob(cmd.Context(), env, func(jobs client.BucketJobs) (*bucketjob.Verified, error) {
-				return jobs.Verify(cmd.Context(), v)
-			})
+			verify := func(jobs client.BucketJobs) (*bucketjob.Verified, error) { return jobs.Verify(cmd.Context(), v) }
+			found, err := runJob(cmd.Context(), env, verify)
+			if err == nil && acceptLoss && len(found.Lost) > 0 {
+				if err = confirmLoss(env, found.Lost); err == nil {
+					v.AcceptLoss = found.Lost
+					found, err = runJob(cmd.Context(), env, verify)
+				}
+			}
 			if err != nil {
 				return err
 			}
@@ -44,7 +52,16 @@ func verifyCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&v.ReadAll, "read-all", false, "download every byte, and check it against its checksum")
+	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, "give up the lost offsets, so that consumers pass over them")
 	return c
+}
+
+func confirmLoss(env *cli.Env, lost []bucketjob.Loss) error {
+	var lines []string
+	for _, l := range lost {
+		lines = append(lines, l.Offsets())
+	}
+	return env.ConfirmList(lines, "Give up these records for good, even if their objects come back?")
 }
 
 func verifiedPage(p *cli.Page, v *bucketjob.Verified) {
@@ -60,6 +77,9 @@ func verifiedPage(p *cli.Page, v *bucketjob.Verified) {
 		p.Field("Restore point", fmt.Sprintf("%s, %s ago", v.Point.Time.Format(timeLayout), age(v.Point.Time)))
 	} else {
 		p.Field("Restore point", "none checked")
+	}
+	for _, l := range v.Accepted {
+		p.Line("Loss accepted: %s", l.Offsets())
 	}
 	for i, f := range v.Findings {
 		where := "restore point"
