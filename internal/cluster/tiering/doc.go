@@ -11,8 +11,8 @@
 //     leader copies the same offsets again.
 //  3. The controller commits the remote log if the leader epoch and the generation are still current. If the response is
 //     lost, the job sends the same change again until the image shows a later generation.
-//  4. Local retention commits a higher local start.
-//  5. Every replica deletes its segments below the local start. A crash only postpones the deletion.
+//  4. Local retention reads the copy back, has all nodes confirm the folder, and commits a higher local start.
+//  5. Every replica deletes its segments below the local start, once it has confirmed its own store.
 //
 // A failed step is retried for as long as the plan is valid. The retry resumes after the last uploaded object.
 //
@@ -24,7 +24,7 @@
 // # Goroutines
 //
 // Copier.Run checks the changed partitions, and owns the other goroutines: one for each job, one that commits the jobs'
-// results in batches, one for local retention, and one for the part of total retention that needs the store. A job
+// results in batches, three for local retention, and one for the part of total retention that needs the store. A job
 // takes an upload slot for one object at a time, so a long backlog does not starve other partitions. Only a job with a
 // slot holds an object in memory. The scrub has a goroutine, and so has each suspected partition.
 //

@@ -12,7 +12,9 @@ import (
 
 const (
 	// readBackBytesMax limits one call of ReadBack, so that a long log leaves the disk in steps.
-	readBackBytesMax = 1 << 30
+	readBackBytesMax = 256 << 20
+	// checkPatience is tier.Check.Patience for all checks of the copier.
+	checkPatience = time.Second
 	// requestBytes is the least that an object counts against a budget of bytes, which so limits the requests too.
 	requestBytes = 256 << 10
 	// rootReadInterval is how often ReadBack downloads a root that this leader has written and remembers. A root has no
@@ -28,7 +30,7 @@ func (c *Copier) ReadBack(ctx context.Context, p *partition.Partition, to model.
 	to = min(to, state.Remote.End)
 	from := min(to, max(state.Start, state.Remote.LocalStart))
 	l := c.leadershipOf(p)
-	check := tier.Check{From: from, To: to, Deep: true, Skip: skipAfter(new(int64(readBackBytesMax)), &to)}
+	check := tier.Check{From: from, To: to, Deep: true, Patience: checkPatience, Skip: skipAfter(new(int64(readBackBytesMax)), &to)}
 	if l != nil {
 		read := l.rootRead.Load()
 		check.TrustOwnRoot = read != nil && time.Since(*read) < rootReadInterval

@@ -144,7 +144,7 @@ func (c *Copier) examineAndMend(ctx context.Context, l *leadership, ranges []Ran
 			ranges = append(ranges, RangesOf(d)...)
 			continue
 		}
-		listed, err := c.options.Bucket.Check(ctx, l.partition.State().Remote, tier.Check{From: d.Start, To: d.End})
+		listed, err := c.options.Bucket.Check(ctx, l.partition.State().Remote, tier.Check{From: d.Start, To: d.End, Patience: checkPatience})
 		if err != nil {
 			c.Scrub()
 			return nil, err
@@ -171,7 +171,7 @@ func (c *Copier) check(ctx context.Context, l *leadership, ranges []Range) ([]ti
 	}
 	state := l.partition.State()
 	return c.options.Bucket.Check(ctx, state.Remote, tier.Check{
-		From: state.Start, To: state.Remote.End, Deep: true,
+		From: state.Start, To: state.Remote.End, Deep: true, Patience: checkPatience,
 		Skip: func(o tier.Object) bool {
 			for len(ranges) > 0 && ranges[0].End <= o.Start {
 				ranges = ranges[1:]

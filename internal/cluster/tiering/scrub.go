@@ -124,7 +124,7 @@ func (c *Copier) compareListing(ctx context.Context, l *leadership, listed *list
 	slices.Sort(listed.objects)
 	agrees := true
 	found, err := c.options.Bucket.Check(ctx, listed.log, tier.Check{
-		From: l.partition.State().Start, To: listed.log.End,
+		From: l.partition.State().Start, To: listed.log.End, Patience: checkPatience,
 		Skip: func(o tier.Object) bool {
 			_, ok := slices.BinarySearch(listed.objects, maphash.Comparable(seed, objstore.Entry{Key: o.Key, Size: o.Size}))
 			agrees = agrees && ok
@@ -149,7 +149,7 @@ func (c *Copier) readSome(ctx context.Context, l *leadership, budget *int64) err
 	case s.read.IsZero() && state.Remote.Bytes > *budget:
 		s.next = state.Start + rand.N(end-state.Start)
 	}
-	check := tier.Check{From: max(s.next, state.Start), To: end, Deep: true, Skip: skipAfter(budget, &end)}
+	check := tier.Check{From: max(s.next, state.Start), To: end, Deep: true, Patience: checkPatience, Skip: skipAfter(budget, &end)}
 	found, err := c.options.Bucket.Check(ctx, state.Remote, check)
 	if s.next, s.read = end, time.Now(); end == state.Remote.End {
 		s.next = 0

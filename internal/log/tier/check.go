@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -35,6 +37,8 @@ type Check struct {
 	Suspect func(Object) bool
 	// TrustOwnRoot saves the request for a root that this Bucket has written and still remembers.
 	TrustOwnRoot bool
+	// Patience is how long the check of an object is repeated while the store fails.
+	Patience time.Duration
 	// Skip, if not nil, is called for each data object in order, and reports whether to leave it out.
 	Skip func(Object) bool
 	// Checked, if not nil, is called after each data object, on any goroutine.
@@ -150,7 +154,11 @@ func (k *checker) report(found ...Damage) {
 
 // manifest checks a root or page, and starts the checks of what it lists.
 func (k *checker) manifest(ctx context.Context, self entry, get func() (*manifest, error)) error {
-	m, err := reread(get)
+	var m *manifest
+	err := k.patiently(ctx, func() (err error) {
+		m, err = reread(get)
+		return err
+	})
 	if problem := ProblemOf(err); problem != "" {
 		k.report(Damage{Key: self.key, Start: self.start, End: self.end, Problem: problem, Manifest: true})
 		return nil
@@ -182,17 +190,32 @@ func (k *checker) start(ctx context.Context, e *entry) error {
 		if k.Checked != nil {
 			defer k.Checked()
 		}
-		r := e.rangeAt(k.From, k.To, math.MaxInt)
-		if !k.Deep && (k.Suspect == nil || !k.Suspect(e.object())) {
-			if err := b.storeOf(e.key).Get(ctx, e.key, r.position+int64(r.size)-1, make([]byte, 1)); ProblemOf(err) == "" {
-				return err
-			}
-		}
-		found, err := b.checkBlocks(ctx, e, r)
-		k.report(found...)
-		return err
+		return k.patiently(ctx, func() error { return k.object(ctx, e) })
 	})
 	return nil
+}
+
+// patiently repeats a step that fails for another reason than damage, for up to k.Patience.
+func (k *checker) patiently(ctx context.Context, step func() error) error {
+	for began := time.Now(); ; {
+		err := step()
+		if unlessDamage(err) == nil || time.Since(began) >= k.Patience || retry.Sleep(ctx, backoffMin+time.Since(began)/2) != nil {
+			return err
+		}
+	}
+}
+
+func (k *checker) object(ctx context.Context, e *entry) error {
+	b := k.bucket
+	r := e.rangeAt(k.From, k.To, math.MaxInt)
+	if !k.Deep && (k.Suspect == nil || !k.Suspect(e.object())) {
+		if err := b.storeOf(e.key).Get(ctx, e.key, r.position+int64(r.size)-1, make([]byte, 1)); ProblemOf(err) == "" {
+			return err
+		}
+	}
+	found, err := b.checkBlocks(ctx, e, r)
+	k.report(found...)
+	return err
 }
 
 // checkBlocks downloads a range of a data object, and returns the runs of blocks that cannot be read.
