@@ -95,8 +95,10 @@ func (s *readState) handle(ctx context.Context, f *fetch) error {
 		switch answer := f.answer(c); {
 		case f.err != nil:
 			err = s.fail(c, f.err)
+		case s.needsStore(f, c, answer):
+			err, starved = s.awaitStore(c, answer.ErrorCode != 0), append(starved, c)
 		case f.throttled && (answer == nil || answer.ErrorCode == 0 && f.bytes == 0):
-			// A quota or a slow object store; neither progress nor a failure. kgo delays the next request.
+			// A quota, or another partition waits for the store; neither progress nor a failure. kgo delays the next request.
 			starved = append(starved, c)
 		case answer == nil:
 			err = s.fail(c, errors.New("the leader leaves the partition out of its answer"))
@@ -180,6 +182,9 @@ func (s *readState) skipDeleted(ctx context.Context, c *cursor) error {
 
 // step tells the visitor that a cursor has advanced from an offset, if it has.
 func (s *readState) step(c *cursor, from int64, deleted bool) error {
+	if c.From != from {
+		c.store = storeWait{}
+	}
 	if s.visitor.Step == nil || c.From == from {
 		return nil
 	}

@@ -56,7 +56,8 @@ type Visitor struct {
 	Batch func(Range, record.Batch) error
 	// Oversized gets the offsets that are skipped because of BatchBytesMax. If it is nil, Read fails there instead.
 	Oversized func(Range)
-	// Stalled, if set, is told once when an Endless range has kept failing for RetryTimeout.
+	// Stalled, if set, is told once when an Endless range has kept failing for RetryTimeout, and when any range has waited
+	// for the object store for StoreWaitMax.
 	Stalled func(error)
 }
 
@@ -72,7 +73,8 @@ type cursor struct {
 	id           [16]byte  // of the topic; zero before the first metadata
 	failingSince time.Time // zero if the last response was successful
 	reported     bool      // Visitor.Stalled knows of this failure
-	emptyFetches int       // consecutive empty responses although the log has more offsets
+	store        storeWait
+	emptyFetches int // consecutive empty responses although the log has more offsets
 }
 
 // readState is one call of Read. Each unfinished cursor is in exactly one place: unplaced, a queue, or a fetch in flight.
@@ -97,6 +99,7 @@ func (r *Reader) Read(ctx context.Context, ranges []Range, v Visitor) error {
 	if len(s.unplaced) > 0 {
 		s.throttle(ctx, 0)
 	}
+	cursors := slices.Clone(s.unplaced)
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -132,7 +135,7 @@ func (r *Reader) Read(ctx context.Context, ranges []Range, v Visitor) error {
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {
-			return context.Cause(ctx)
+			return interruption(ctx, cursors)
 		}
 		if err != nil {
 			return err

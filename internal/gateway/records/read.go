@@ -119,16 +119,23 @@ func (g *Gateway) read(c *call) error {
 	return g.clients.with(c, forReading, func(l *lease) error {
 		r.lease = l
 		err := r.run(c.Context(), g.options.Stopping)
-		switch wait := g.clients.throttle(quota{c.Principal, forReading}); {
+		switch {
 		case !c.LoggedIn():
 			return errLoggedOut
-		case err == nil:
-			WriteJSON(c.w, http.StatusOK, r.page) // still with the client, so that their number bounds the pages in memory
-		case wait > 0 && isRetriable(err):
-			return throttledError(wait)
+		case err != nil:
+			return blameQuota(err, g.clients.throttle(quota{c.Principal, forReading}))
 		}
-		return err
+		WriteJSON(c.w, http.StatusOK, r.page) // still with the client, so that their number bounds the pages in memory
+		return nil
 	})
+}
+
+// blameQuota returns a throttledError in place of a read's error, if the caller is throttled and that can be the cause.
+func blameQuota(err error, throttle time.Duration) error {
+	if throttle > scan.StoreThrottle && isRetriable(err) && !errors.As(err, new(scan.StoreError)) {
+		return throttledError(throttle)
+	}
+	return err
 }
 
 // run reads what is there, and if that has no record, waits for one.

@@ -5,7 +5,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
 
 // Special timestamps of ListOffsets.
@@ -46,10 +49,12 @@ func (l log) offsetOf(found map[int32]listed) int64 {
 }
 
 // list sends ListOffsets for a timestamp to all leaders. Unlike package position it neither waits for an election nor
-// fails: a partition without an answer is marked unavailable, and the others are shown.
+// fails: a partition without an answer is marked unavailable, and the others are shown. If a leader cannot read what a
+// lookup by time needs, it sets searchErr.
 func (s *source) list(ctx context.Context, timestamp int64, uncommitted bool) map[int32]listed {
 	wait := retryTimeout // a lookup by timestamp reads the disk
-	if timestamp == latest || timestamp == earliest {
+	byTime := timestamp != latest && timestamp != earliest
+	if !byTime {
 		wait = lookupTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
@@ -65,6 +70,7 @@ func (s *source) list(ctx context.Context, timestamp int64, uncommitted bool) ma
 	for leader, partitions := range asked {
 		request := kmsg.NewPtrListOffsetsRequest()
 		request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: s.topic.Topic, Partitions: partitions}}
+		request.TimeoutMillis = int32((wait - time.Second).Milliseconds()) // so that the leader reports a store that hangs
 		if !uncommitted {
 			request.IsolationLevel = 1
 		}
@@ -83,7 +89,12 @@ func (s *source) list(ctx context.Context, timestamp int64, uncommitted bool) ma
 		}
 	}
 	for i, l := range s.logs {
-		if p, ok := found[l.partition]; !ok || p.ErrorCode != 0 {
+		p, ok := found[l.partition]
+		if byTime && (p.ErrorCode == kerr.KafkaStorageError.Code || p.ErrorCode == kerr.RequestTimedOut.Code) {
+			s.searchErr = endpoint.Unavailable("Partition %d cannot be searched by time: the object store, or its leader's disk, fails "+
+				"or has lost records. See the cluster's health, or read from an offset.", l.partition)
+			delete(found, l.partition)
+		} else if !ok || p.ErrorCode != 0 {
 			s.logs[i] = log{partition: l.partition, unavailable: true}
 		}
 	}

@@ -39,6 +39,9 @@ func readPage(ctx context.Context, s *source) (page, error) {
 	default:
 		return page{}, endpoint.Invalid(`"from" must be newest, oldest, offset or time.`)
 	}
+	if s.searchErr != nil && s.query.Get("from") != "offset" { // there the lookup gives only hints
+		return page{}, s.searchErr
+	}
 	s.PartitionBytes = smallFetchBytes
 	rows, err := m.take(ctx, time.Now().Add(pageTimeMax))
 	if err != nil {

@@ -31,7 +31,8 @@ type source struct {
 	topic kadm.TopicDetail
 	logs  []log // in the order of their partitions
 
-	decoder *decoder
+	decoder   *decoder
+	searchErr error // why a lookup by time has failed
 
 	deleted, oversized int64 // offsets that had to be skipped
 	undecoded          int64 // records whose fields a search could not compare
