@@ -94,7 +94,7 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 	}
 	start, err := log.RetentionStart(now, p.belowCheckpoint(p.Offsets().HighWatermark))
 	// Checked afterwards: if the log has given up records that are only remote, its result would delete them.
-	if p.HasRemoteOnly() {
+	if p.HasRemoteOnly() || policy.HasFuture(state.Remote, now) {
 		start, err = p.tieredRetentionStart(now, objects)
 	}
 	p.logRetentionFailure(err)

@@ -50,9 +50,15 @@ func datedForCopying(segments []Span, now model.Timestamp) []Span {
 	return dated
 }
 
+// HasFuture reports whether a remote log has a record from the future. Its partition then needs RetentionStart even while
+// the disk has all records.
+func HasFuture(remote *model.RemoteLog, now model.Timestamp) bool {
+	return farAhead(remote.MaxTimestamp, now)
+}
+
 // newestIn returns the time that total retention goes by for a remote log as a whole.
 func newestIn(remote *model.RemoteLog, now model.Timestamp) model.Timestamp {
-	if farAhead(remote.MaxTimestamp, now) && knownPast(remote.Written, now) {
+	if HasFuture(remote, now) && knownPast(remote.Written, now) {
 		return remote.Written
 	}
 	return remote.MaxTimestamp

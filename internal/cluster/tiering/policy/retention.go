@@ -73,7 +73,7 @@ type Tiers struct {
 func RetentionStart(limit Limit, t *Tiers, objects iter.Seq[model.RemoteObject], now model.Timestamp) model.Offset {
 	remote := t.Remote
 	start := t.Start
-	if t.LocalStart <= t.Start && farAhead(remote.MaxTimestamp, now) { // the disk has all records, and knows their age
+	if t.LocalStart <= t.Start && HasFuture(remote, now) { // the disk has all records, and knows their age
 		return limit.expiredEnd(datedForDeletion(t.Segments, now), start, t.Committed, now)
 	}
 	// expire reports whether an object is deleted or beyond the limit, and if so raises start to the object's end.
