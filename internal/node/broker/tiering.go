@@ -49,7 +49,7 @@ func (b *Broker) openTiering(ctx context.Context) error {
 	}
 	if store == nil {
 		var err error
-		if store, err = b.config.Remote.Open(ctx, b.logger); err != nil {
+		if store, err = b.config.Remote.Open(ctx, b.logger, b.quorum.Image().Bucket.ID != ""); err != nil {
 			return err
 		}
 	}
