@@ -164,6 +164,7 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 			func(id int32) bool { return slices.Contains(p.Lost, model.NodeID(id)) })
 		to.Lost = fromNodeIDs(p.Lost)
 		out.Tiered = out.Tiered || t.RemoteOf(model.Partition(i)).Exists()
+		out.WasTiered = out.WasTiered || t.RemoteOf(model.Partition(i)).Generation > 0
 		live := len(to.ISR)
 		for _, id := range offlineReplicas(c.image, p) {
 			if slices.Contains(to.ISR, int32(id)) {

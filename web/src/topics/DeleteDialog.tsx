@@ -25,9 +25,7 @@ export function DeleteDialog({ topic: { name, id }, onClose }: { topic: Target; 
         fail, or create it again.
       </p>
       <Loaded of={preview}>{(data) => <WayBack {...data} />}</Loaded>
-      {preview.data?.tiered && (
-        <p>Its records stay in the object store for as long as restore points need them: by default up to 38 hours more.</p>
-      )}
+      {preview.data?.erasure && <p>{preview.data.erasure}</p>}
       <Field label="Type the topic's name to confirm">
         <input autocomplete="off" autocapitalize="off" spellcheck={false} value={typed} onInput={(e) => setTyped(e.currentTarget.value)} />
       </Field>

@@ -14,7 +14,7 @@ export type Topic = Target & {
 /** A negative limit means unlimited. */
 export type Retention = { topic: string; deletes: boolean; compacts: boolean; ms: number | null; bytes: number | null };
 
-export type DeletionPreview = { disabled: boolean; grace_ms: number | null; reason: string; tiered?: boolean };
+export type DeletionPreview = { disabled: boolean; grace_ms: number | null; reason: string; erasure?: string };
 
 export type DeletedTopic = Target & { partitions: number; deleted: number; kept_until: number; obstacle: string };
 

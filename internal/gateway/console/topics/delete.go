@@ -34,6 +34,8 @@ type deletionPreview struct {
 	Reason string `json:"reason"`
 	// Tiered is set if records stay in the object store after the grace.
 	Tiered bool `json:"tiered,omitempty"`
+	// Erasure says when they leave it.
+	Erasure string `json:"erasure,omitempty"`
 }
 
 type deletion struct {
@@ -60,6 +62,9 @@ func previewDeletion(ctx context.Context, c endpoint.Call) (p deletionPreview, _
 	}
 	enabled := nodeSetting(ctx, c.Cluster.Seed(), c.Node, "delete.topic.enable")
 	p.Disabled, p.Tiered = strings.EqualFold(enabled, "false"), report.Layout.Topics[0].Tiered
+	asking, stop := context.WithTimeout(ctx, controllerTimeout)
+	defer stop()
+	p.Erasure = strings.Join(survey.AskErasure(asking, c.Cluster, c.Query.Get("topic")).Sentences("after delete.topic.grace.ms"), " ")
 	switch {
 	case !keeps:
 		p.GraceMillis, p.Reason = new(int64), fmt.Sprintf("Deleted topics are kept only from metadata.version %d on.", softDeleteSince)

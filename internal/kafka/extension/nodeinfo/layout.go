@@ -37,6 +37,8 @@ type Topic struct {
 	Internal bool   `json:"internal,omitempty"`
 	// Tiered is set if the topic's records are copied to the object store, or some are there.
 	Tiered bool `json:"tiered,omitempty"`
+	// WasTiered is set if the topic has ever had a remote log. Restore points may still have its records.
+	WasTiered bool `json:"was_tiered,omitempty"`
 	// Mirror is nil unless the topic belongs to a mirror.
 	Mirror *Mirror `json:"mirror,omitempty"`
 	// MinISR is min.insync.replicas; 0 without DESCRIBE_CONFIGS on the topic.

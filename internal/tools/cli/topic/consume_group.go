@@ -14,6 +14,9 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
+// groupFetchWait is a member's fetch.max.wait.ms.
+const groupFetchWait = 500 * time.Millisecond
+
 // consumeInGroup prints records as a member of a consumer group. It commits an offset only after the record was written out.
 func (o *consumeFlags) consumeInGroup(ctx context.Context, env *cli.Env, topics []string, p *printer) error {
 	member, err := o.join(ctx, env, topics)
@@ -89,6 +92,7 @@ func (o *consumeFlags) join(ctx context.Context, env *cli.Env, topics []string) 
 	return kgo.NewClient(append(options.Kafka(),
 		kgo.ConsumerGroup(o.group), kgo.ConsumeTopics(topics...), kgo.ConsumeStartOffset(start), kgo.FetchIsolationLevel(isolation),
 		kgo.Balancers(kgo.CooperativeStickyBalancer(), kgo.RangeBalancer()), // every client's defaults include one of these
-		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.MetadataMinAge(metadataMinAge), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.MetadataMinAge(metadataMinAge), kgo.FetchMaxWait(groupFetchWait),
+		kgo.WithHooks(&storeWatch{env: env}),
 	)...)
 }

@@ -5,36 +5,26 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-// tieredAmong returns the named topics that are tiered, and the store's state if the client is authorized to see it.
-// Both are nil for Kafka and older chronik nodes.
-func tieredAmong(ctx context.Context, c *client.Cluster, names ...string) (tiered []string, store *nodeinfo.Store) {
+// isTiered reports whether a topic is tiered. That is false for Kafka and older chronik nodes.
+func isTiered(ctx context.Context, c *client.Cluster, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
 	defer cancel()
-	q := nodeinfo.Request{Layout: true, Store: true}
-	if len(names) == 1 {
-		q.Topic = names[0]
-	}
-	r := q.Report(ctx, c)
-	if r == nil || r.Layout == nil {
-		return nil, nil
-	}
-	for _, t := range r.Layout.Topics {
-		if t.Tiered && slices.Contains(names, t.Name) {
-			tiered = append(tiered, t.Name)
-		}
-	}
-	return tiered, r.Store
+	r := nodeinfo.Request{Layout: true, Topic: name}.Report(ctx, c)
+	return r != nil && r.Layout != nil && slices.ContainsFunc(r.Layout.Topics, func(t nodeinfo.Topic) bool { return t.Tiered })
 }
 
 // remoteParts fetches the state of a topic's remote logs from the leaders, by partition. It omits partitions that are
@@ -72,7 +62,7 @@ func noteRemoteRead(ctx context.Context, env *cli.Env, topic string, ranges []sc
 	if err != nil {
 		return
 	}
-	if tiered, _ := tieredAmong(ctx, c, topic); len(tiered) == 0 {
+	if !isTiered(ctx, c, topic) {
 		return
 	}
 	var remote int64
@@ -87,34 +77,60 @@ func noteRemoteRead(ctx context.Context, env *cli.Env, topic string, ranges []sc
 	}
 }
 
-// noteKeptInStore tells the user how long deleted records stay in the object store, if any of the topics is tiered.
-// from is the phrase after the duration, and says when that time starts.
-func noteKeptInStore(ctx context.Context, env *cli.Env, c *client.Cluster, from string, topics ...string) {
-	tiered, store := tieredAmong(ctx, c, topics...)
-	if len(tiered) == 0 {
-		return
+// noteKeptInStore tells the user how long deleted records stay in the object store, and reports whether any of the topics
+// is tiered. from is the phrase after the duration, and says when that time starts.
+func noteKeptInStore(ctx context.Context, env *cli.Env, c *client.Cluster, from string, topics ...string) (tiered bool) {
+	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
+	defer cancel()
+	erasure := survey.AskErasure(ctx, c, topics...)
+	for _, sentence := range erasure.Sentences(from) {
+		env.Notef("%s", sentence)
 	}
-	if store == nil {
-		env.Notef("Deleted records of %s stay in the object store for a while. Seeing how long needs DESCRIBE on the cluster.",
-			survey.Some(tiered))
-		return
+	return len(erasure.Tiered) > 0
+}
+
+// noteSplitBatches names the trimmed records that are not erased, because batches are stored whole. That takes a read of
+// the batch at each new start. Without one, it states the rule.
+func noteSplitBatches(ctx context.Context, env *cli.Env, c *client.Cluster, plan trimPlan) {
+	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
+	defer cancel()
+	var starts []scan.Range
+	for _, p := range plan.Partitions {
+		if p.From < p.To && p.To < p.End {
+			starts = append(starts, scan.Range{Topic: plan.Topic, Partition: p.Partition, From: p.To, To: p.To + 1})
+		}
 	}
-	env.Notef("Deleted records of %s leave the object store within %s %s.",
-		survey.Some(tiered), roundUpDuration(store.DeletionMillis), from)
-	for _, url := range store.Borrowed {
-		env.Notef("What was restored from %s stays there until this cluster takes it over.", url)
+	var split []string
+	reader := scan.Reader{Cluster: c, Uncommitted: true, PartitionBytes: 1}
+	err := reader.Read(ctx, starts, scan.Visitor{Batch: func(r scan.Range, b record.Batch) error {
+		if int64(b.BaseOffset()) < r.From && r.From <= int64(b.LastOffset()) {
+			split = append(split, fmt.Sprintf("offsets %d to %d of partition %d (--before %d erases them)",
+				b.BaseOffset(), r.From-1, r.Partition, b.LastOffset()+1))
+		}
+		return nil
+	}})
+	const rule = "Trimmed records that share a batch with a kept record stay in the store until the whole batch is deleted"
+	if slices.Sort(split); err != nil {
+		env.Notef("%s.", rule)
+	} else if len(split) > 0 {
+		env.Notef("%s: %s.", rule, survey.Some(split))
 	}
 }
 
-// roundUpDuration formats milliseconds as whole days, hours or minutes, rounded up, and as at least "2 minutes".
-func roundUpDuration(millis int64) string {
-	for _, unit := range []struct {
-		length time.Duration
-		name   string
-	}{{24 * time.Hour, "days"}, {time.Hour, "hours"}, {time.Minute, "minutes"}} {
-		if each := unit.length.Milliseconds(); millis > 2*each {
-			return fmt.Sprintf("%d %s", (millis-1)/each+1, unit.name)
-		}
+// storeWatch tells a group's member why it gets no records. Its client retries a failing object store silently.
+type storeWatch struct {
+	env   *cli.Env
+	empty atomic.Int32 // fetches that the store has left empty since the last record
+}
+
+// OnBrokerThrottle implements kgo.HookBrokerThrottle.
+func (w *storeWatch) OnBrokerThrottle(_ kgo.BrokerMetadata, wait time.Duration, _ bool) {
+	if wait == scan.StoreThrottle && w.empty.Add(1) == int32(scan.StoreWaitMax/groupFetchWait) {
+		w.env.Notef("Still trying to read: %v", scan.StoreError{})
 	}
-	return "2 minutes"
+}
+
+// OnFetchBatchRead implements kgo.HookFetchBatchRead.
+func (w *storeWatch) OnFetchBatchRead(kgo.BrokerMetadata, string, int32, kgo.FetchBatchMetrics) {
+	w.empty.Store(0)
 }

@@ -94,8 +94,8 @@ func (o trimFlags) run(ctx context.Context, env *cli.Env, name string, before po
 	}
 	if plan.Offsets == 0 {
 		env.Notef("There is nothing to delete.")
-	} else {
-		noteKeptInStore(ctx, env, c, "of the trim", name)
+	} else if noteKeptInStore(ctx, env, c, "of the trim", name) {
+		noteSplitBatches(ctx, env, c, plan)
 	}
 	if plan.Offsets == 0 || o.dryRun {
 		return nil
