@@ -16,6 +16,9 @@ func (s *Set) Alarms() []nodeinfo.Alarm {
 	for name, l := range s.losses.snapshot() {
 		all = append(all, s.lossAlarm(name, l))
 	}
+	for _, r := range s.Refills() {
+		all = append(all, r.alarm())
+	}
 	for _, a := range s.existingAsides() {
 		all = append(all, s.asideAlarm(a))
 	}

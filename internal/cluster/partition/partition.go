@@ -34,9 +34,17 @@ type Partition struct {
 	// exclusively, and may be read without it.
 	role  sync.RWMutex
 	state atomic.Pointer[State]
+	// refill is set while this node is elected, and waits for records from the object store. refillDue stays set if the
+	// epoch ends meanwhile. holes is the note of `chronik log repair`. They change with role held exclusively.
+	refill    atomic.Pointer[Refill]
+	refillDue bool
+	holes     atomic.Pointer[storage.Holes]
 	// recentLeaderUntil is the model.Timestamp until which the last leader change counts as recent; see
 	// noteLeaderChange.
 	recentLeaderUntil atomic.Int64
+
+	// released is the local start up to which this node may remove segments; see ReleaseBelow.
+	released atomic.Int64
 
 	// ackDue is set from when durableTo has queued an acknowledgement without waking the stream, until pushAck.
 	ackDue atomic.Bool
@@ -90,6 +98,11 @@ type State struct {
 	Mirrored *model.MirroredLog
 	// Leading is set if this node is the leader.
 	Leading bool
+	// Refilling is set while this node is elected, but has a Refill to finish. The state has no leader meanwhile.
+	Refilling bool
+	// RefilledIn is the last epoch, as far as known, whose leader began with a Refill; or 0. Transactions from before may
+	// have lost records or their markers.
+	RefilledIn model.LeaderEpoch
 	// MinInsync is min.insync.replicas, but at most the number of replicas: a setting for topics
 	// with three replicas must not make those with one unwritable.
 	MinInsync int
@@ -169,6 +182,10 @@ func (p *Partition) applyRole(to *placement) error {
 	// the log's settings when it takes over.
 	p.log().SetConfig(logConfig(*to.values))
 	p.values.Store(to.values)
+	to, refilled, err := p.holdForRefill(to)
+	if err != nil {
+		return err
+	}
 	if err := p.applyTruncation(to); err != nil {
 		return err
 	}
@@ -194,14 +211,21 @@ func (p *Partition) applyRole(to *placement) error {
 	state := &State{
 		Partition: *to.next, Start: to.start, Remote: to.remote, Leading: leads, MinInsync: to.view.MinInsync,
 		EpochStart: p.mu.replica.ElectedEnd(), Mirror: to.mirror, Mirrored: to.mirrored,
+		Refilling: p.refill.Load() != nil, RefilledIn: prev.RefilledIn,
+	}
+	beforeElection := prev
+	if refilled != nil {
+		state.RefilledIn, beforeElection = refilled.Epoch, refilled.before
+	} else if to.remote.Exists() {
+		state.RefilledIn = max(state.RefilledIn, to.view.Decisions.Unclean)
 	}
 	state.ISR = to.activeISR
 	p.state.Store(state)
 	if leads && to.next.LeaderEpoch > max(prev.LeaderEpoch, 0) {
 		p.noteLeaderChange()
 	}
-	if leads && electedUncleanly(&prev.Partition, to.next) {
-		p.logUncleanElectionLocked(prev, to.next.LeaderEpoch)
+	if leads && electedUncleanly(&beforeElection.Partition, to.next) {
+		p.logUncleanElectionLocked(beforeElection, to.next.LeaderEpoch)
 	}
 	if leads && !slices.Equal(prev.ISR, state.ISR) {
 		p.set.isrChanged(prev, state.ISR)

@@ -54,6 +54,9 @@ type Options struct {
 	Metadata Metadata
 	// Bucket reads the records below the local starts; nil if this node has no object store.
 	Bucket *tier.Bucket
+	// StoredTails reads an image's newest restore point, within a few seconds. If it is set, somebody has to carry out
+	// the Set's Refills.
+	StoredTails func(*meta.Image) StoredTails
 	// Lease is this node's permission to serve; nil if it always has it.
 	Lease Lease
 	// Shrunk and Expanded, if not nil, are called when the ISR of a partition that this
@@ -80,7 +83,7 @@ type RoleChange struct {
 }
 
 // Set has the partitions on this node. Get, Offline and All may be called concurrently with
-// everything; Apply and Close by one goroutine.
+// everything; Apply and Close by one goroutine at a time.
 type Set struct {
 	options      Options
 	node         model.NodeID
@@ -93,6 +96,9 @@ type Set struct {
 	recent       recentBuffer
 	// startOvers has the partitions whose followers wait for producers.
 	startOvers *workQueue[*Partition]
+	// refillBegun is set from when a Refill begins until Apply signals refillsDue, which has capacity 1.
+	refillBegun atomic.Bool
+	refillsDue  chan struct{}
 	// startsInMetadata is set once the metadata version has log start offsets.
 	startsInMetadata atomic.Bool
 	// image is the newest that Apply has begun with.
@@ -153,7 +159,7 @@ func NewSet(o Options) *Set {
 	}
 	s := &Set{
 		options: o, debug: o.Logger.Enabled(context.Background(), slog.LevelDebug), node: o.Node, logger: o.Logger,
-		normalEpochs: newNormalEpochs(o), rescan: make(chan struct{}, 1),
+		normalEpochs: newNormalEpochs(o), rescan: make(chan struct{}, 1), refillsDue: make(chan struct{}, 1),
 		open:        make(map[model.TopicPartition]*Partition),
 		byTopic:     make(map[partitionID]*Partition),
 		offline:     make(map[model.TopicPartition]error),
@@ -235,6 +241,9 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	s.setMoveRate(image)
 	placements := s.withinLimit(s.handleLosses(s.undelete(s.placements(delta, image))))
 	s.makeDirs(placements)
+	if !s.started {
+		s.addStoredTails(image, placements)
+	}
 	began := time.Now()
 	var group errgroup.Group
 	group.SetLimit(openParallelism)
@@ -247,6 +256,9 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	s.reconfigure(delta, image)
 	if delta.Mirrors && s.options.Bucket != nil {
 		s.notifyTieredMirrors()
+	}
+	if s.refillBegun.Swap(false) {
+		signal(s.refillsDue)
 	}
 	signal(s.rescan)
 }
@@ -315,7 +327,7 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 		name: model.TopicPartition{Topic: topic.Name, Partition: number}, topic: topic.ID,
 		next: next, start: topic.StartOf(number), remote: topic.RemoteOf(number), mirror: topic.Mirror, mirrored: topic.MirroredOf(number),
 		view: replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas), values: values, undeleted: topic.UndeletedIn(number),
-		activeISR: next.ActiveISR(image.Brokers),
+		activeISR: next.ActiveISR(image.Brokers), tiered: values.Remote.Enable || topic.Internal,
 	}
 	to.view.Cut = to.mirrored.Cut
 	elections := topic.UncleanIn(number)
@@ -346,6 +358,9 @@ type placement struct {
 	brokerEpoch model.BrokerEpoch
 	// undeleted is the leader epoch in which the partition was last undeleted, or 0.
 	undeleted model.LeaderEpoch
+	// tiered is set if restore points may have its records. tail is set only by addStoredTails.
+	tiered bool
+	tail   replica.StoredTail
 	// made is where makeDirs has made the directory; nil: it has not.
 	made *directory
 }
@@ -433,6 +448,13 @@ func (s *Set) openLog(to *placement) (*Partition, error) {
 		}
 	}
 	p := newPartition(s, to.name, to.topic)
+	if s.options.StoredTails != nil {
+		holes, err := storage.ReadHoles(s.options.FS, at.dir(to.name))
+		if err != nil {
+			return nil, err
+		}
+		p.holes.Store(holes)
+	}
 	undeleted := s.justUndeleted(to) // a soft-deleted log was closed without a checkpoint
 	log, recovered, err := storage.Open(storage.Options{
 		FS: s.options.FS, Disk: at.Disk, Dir: at.dir(to.name), TopicPartition: to.name,

@@ -29,6 +29,8 @@ type storeCheck struct {
 	failed bool
 	// next is the sequence number at which the downloads go on.
 	next int64
+	// outdated is the older point that point.NewestKey was last found to name. An immutable store names it for ever.
+	outdated string
 }
 
 // noteRound takes the outcome of a round.
@@ -48,7 +50,7 @@ func (w *pointWriter) checkStored(ctx context.Context, sched schedule, c *storeC
 	if periodic {
 		reads = tailReadsMax
 	}
-	if err := w.checkNewest(ctx, &bucket); err != nil {
+	if err := w.checkNewest(ctx, &bucket, c); err != nil {
 		return err
 	}
 	if err := w.checkTails(ctx, bucket.ID, reads, c); err != nil {
@@ -62,7 +64,7 @@ func (w *pointWriter) checkStored(ctx context.Context, sched schedule, c *storeC
 }
 
 // checkNewest has a new point written if the newest one is lost, or if the object at point.NewestKey does not name it.
-func (w *pointWriter) checkNewest(ctx context.Context, bucket *meta.Bucket) error {
+func (w *pointWriter) checkNewest(ctx context.Context, bucket *meta.Bucket, c *storeCheck) error {
 	inv, store := w.inventory, w.Store(bucket.ID)
 	if inv.Key == "" || inv.dirty {
 		return nil // a new point follows anyway
@@ -77,7 +79,9 @@ func (w *pointWriter) checkNewest(ctx context.Context, bucket *meta.Bucket) erro
 			if err != nil {
 				return fmt.Errorf("read %s: %w", point.NewestKey(bucket.ID), err)
 			}
-			inv.dirty = named.Key != inv.Key // as after a write that took effect late
+			if named.Key != inv.Key && named.Key != c.outdated { // as after a write that took effect late
+				inv.dirty, c.outdated = true, named.Key
+			}
 			return nil
 		})
 	}
@@ -102,30 +106,39 @@ func (w *pointWriter) checkTails(ctx context.Context, folder string, reads int, 
 	if err != nil {
 		return err
 	}
-	var lost []error
+	var lost []string
 	for i, t := range tails {
 		_, doubtful := absent[t.Key]
 		needed := len(lost) == 0 || slices.Contains(inv.Tails, t)
 		if !needed || i >= reads && !doubtful && len(lost) == 0 {
 			continue
 		}
-		err := reread(func() error { return t.Check(ctx, store) })
+		_, err := readTail(ctx, store, &t)
 		switch {
 		case isLost(err):
-			lost = append(lost, err)
+			lost = append(lost, t.Key)
 			inv.DropTail(&t)
 			inv.dirty = true
 		case err != nil:
-			return err
+			return fmt.Errorf("read %s: %w", t.Key, err)
 		}
 		if i < reads {
 			c.next = t.Sequence + 1
 		}
 	}
 	if len(lost) > 0 {
-		w.Logger.Warn("Records of the newest restore point are missing or damaged; they are uploaded again", "error", lost[0])
+		w.Logger.Warn("Records of the newest restore point are missing or damaged; they are uploaded again", "object", lost[0])
 	}
 	return nil
+}
+
+// readTail reads a tail object, repeatedly if it seems lost.
+func readTail(ctx context.Context, store objstore.Store, t *point.Tail) (pieces []point.Piece, err error) {
+	err = reread(func() error {
+		pieces, err = t.Read(ctx, store)
+		return err
+	})
+	return pieces, err
 }
 
 // unlistedTails returns the sizes, by key, of those tail objects that a listing lacks or shows with another size.

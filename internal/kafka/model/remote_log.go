@@ -10,9 +10,8 @@ package model
 // deleted but still in an object, [120, 300) is read from the store, [300, 500) is in both tiers, and [500, 650) is
 // only on disk.
 type RemoteLog struct {
-	// Generation is the remote log's version. It grows by one with every commit by the leader, when the remote log is
-	// dropped, and at an unclean election. The controller accepts only the next generation, so a commit is a
-	// compare-and-swap.
+	// Generation is the remote log's version. It grows by one with every commit by the leader, and when the remote log is
+	// dropped. The controller accepts only the next generation, so a commit is a compare-and-swap.
 	Generation int64
 	// Manifest is the key of the object that lists the data objects, or "" if there are none.
 	Manifest string

@@ -356,6 +356,9 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 	{Name: "remote.log.reader.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "10", rule: atLeast(1),
 		Lenient: true, AlwaysLenient: true,
 		Doc: "How many reads from the object store a node has under way at once."},
+	{Name: "remote.log.refill.timeout.ms", Type: Long, Update: ClusterWide, Since: 33, Default: "-1", rule: atLeast(-1),
+		Doc: "How long a leader that may lack records, as after an unclean election, waits for an object store that is down or damaged. " +
+			"Then the records that it cannot read are lost. -1: for ever."},
 	{Name: "remote.restore.retention.ms", Type: Long, Update: ClusterWide, Since: 32, Default: "86400000", rule: atLeast(0),
 		Doc: "How long restore points are kept, which is how far back chronik cluster restore --at reaches. Deleted records stay in " +
 			"the object store that long. The newest point is always kept. The active controller's value applies."},

@@ -122,6 +122,7 @@ type RemoteValues struct {
 	LagMax           time.Duration // remote.storage.lag.max.ms; negative: no restore points
 	RestoreRetention time.Duration // remote.restore.retention.ms
 	SweepInterval    time.Duration // remote.sweep.interval.ms
+	RefillTimeout    time.Duration // remote.log.refill.timeout.ms; negative: none
 }
 
 // RemoteValues resolves a broker's settings for tiered storage. A value that was never validated counts as the default.
@@ -146,6 +147,7 @@ func (l Layers) RemoteValues() RemoteValues {
 		LagMax:             Milliseconds(integer("remote.storage.lag.max.ms")),
 		RestoreRetention:   Milliseconds(integer("remote.restore.retention.ms")),
 		SweepInterval:      Milliseconds(integer("remote.sweep.interval.ms")),
+		RefillTimeout:      Milliseconds(integer("remote.log.refill.timeout.ms")),
 	}
 }
 

@@ -104,11 +104,11 @@ func (w *cleanWriter) keepEnd() (same bool, err error) {
 	if !w.end.read || w.end.kept {
 		return true, nil
 	}
-	return w.end.placeholder, w.add(emptyBatch(w.end.offset, w.end.offset+1, w.end.epoch))
+	return w.end.placeholder, w.add(EmptyBatch(w.end.offset, w.end.offset+1, w.end.epoch))
 }
 
-// emptyBatch returns a batch for the offsets [from, to), without a record or a producer.
-func emptyBatch(from, to model.Offset, epoch model.LeaderEpoch) record.Batch {
+// EmptyBatch returns a batch for the offsets [from, to), without a record or a producer.
+func EmptyBatch(from, to model.Offset, epoch model.LeaderEpoch) record.Batch {
 	empty := record.NewBuilder(record.BuildOptions{BaseOffset: from, LeaderEpoch: epoch})
 	empty.SetLastOffset(to - 1)
 	return empty.Build()

@@ -139,7 +139,7 @@ func (l *Log) MarkEpochs(from model.Offset, batches []byte) []byte {
 			case isPlaceholder(b) && end-e.start < segment.RelativeOffsetMax: // it may begin inside a batch that it replaces
 				end, copied = b.NextOffset(), at+len(b)
 			}
-			out = append(out, emptyBatch(e.start, min(end, e.start+segment.RelativeOffsetMax), e.epoch)...)
+			out = append(out, EmptyBatch(e.start, min(end, e.start+segment.RelativeOffsetMax), e.epoch)...)
 		}
 		at += len(b)
 	}

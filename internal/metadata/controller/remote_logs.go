@@ -82,26 +82,6 @@ func dropRemoteLog(t *meta.Topic, p model.Partition) (records []meta.Record) {
 	})
 }
 
-// remoteLogAfterUncleanElection returns the metadata records that keep the remote log consistent with a new leader
-// whose log may lack copied records. The remote log takes precedence: the local start moves to its end. For example, if
-// the remote log ends at 500 and the new leader's log at 450, offsets below 500 are read from the store, and the leader
-// continues at 500.
-//
-// A compacted log must be completely on disk, so its remote log is dropped instead, and copied again.
-func remoteLogAfterUncleanElection(image *meta.Image, t *meta.Topic, p model.Partition) []meta.Record {
-	next := *t.RemoteOf(p)
-	if !next.Exists() {
-		return nil
-	}
-	compacted := next.Compacted || compacts(topicLayers(image, t))
-	if compacted && !t.HasRemoteOnly(p) {
-		return dropRemoteLog(t, p)
-	}
-	next.Generation++
-	next.LocalStart = next.End
-	return []meta.Record{&meta.RemoteLogRecord{Topic: t.ID, Index: p, Log: next}}
-}
-
 // AdvanceLocalStarts raises the local starts of partitions, which lets their replicas delete copied records from disk.
 // Any node may submit it, for local retention or because a disk is full. That is safe because a local start is capped
 // at the end of the remote log.

@@ -109,7 +109,7 @@ func TestARemoteLogSurvivesASnapshotAndAnUndelete(t *testing.T) {
 	}
 }
 
-func TestTheStoreWinsAnUncleanElectionUnlessTheLogIsCompacted(t *testing.T) {
+func TestAnUncleanElectionLeavesTheRemoteLogAsItIs(t *testing.T) {
 	for _, compacted := range []string{"", "copy", "topic"} { // the copy may not know yet that the topic is compacted
 		c := newTiered(t, compacted == "copy")
 		if compacted == "topic" {
@@ -125,9 +125,9 @@ func TestTheStoreWinsAnUncleanElectionUnlessTheLogIsCompacted(t *testing.T) {
 			BrokerEpoch: c.image.Brokers.ByID(replicas[2]).Epoch, Unclean: true, Demanded: true,
 		}}})
 		if compacted != "" {
-			c.want(t, "", 2, 0, 0)
+			c.want(t, "m1", 1, 0, 0)
 		} else {
-			c.want(t, "m1", 2, 0, 100)
+			c.want(t, "m1", 1, 0, 10)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -99,6 +100,8 @@ type Broker struct {
 	full         chan struct{}              // capacity 1: a disk has become full
 	purgeDue     chan struct{}              // capacity 1: a soft-deleted topic may be due for purging
 	appliedImage atomic.Pointer[meta.Image] // the last image that the partitions have applied
+	// applying is held while the components apply an image.
+	applying sync.Mutex
 
 	incarnation model.Incarnation
 	registered  atomic.Bool // set by the applier's goroutine: see apply
@@ -459,6 +462,8 @@ func started(ready <-chan struct{}) bool {
 // the registration, and then everything at once (replication.md: a broker takes no role before it has applied its
 // registration).
 func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
+	b.applying.Lock()
+	defer b.applying.Unlock()
 	if !b.registered.Load() {
 		self := image.Brokers.ByID(b.config.NodeID)
 		if self == nil || self.Incarnation != b.incarnation {

@@ -40,6 +40,7 @@ func (b *Broker) partitionOptions() partition.Options {
 	}
 	if b.tiered != nil {
 		o.Bucket = b.tiered.bucket
+		o.StoredTails = func(image *meta.Image) partition.StoredTails { return b.points.StoredTails(image) }
 	}
 	b.cluster.partitionOptions(&o)
 	return o

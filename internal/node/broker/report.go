@@ -43,7 +43,7 @@ func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
 	m.Unopened = len(unopened)
 	for i, a := range m.Alarms {
 		_, closed := unopened[model.TopicPartition{Topic: a.Topic, Partition: model.Partition(a.Partition)}]
-		m.Alarms[i].Closed = closed && a.Kind == nodeinfo.DamagedReplica
+		m.Alarms[i].Closed = a.Closed || closed && a.Kind == nodeinfo.DamagedReplica
 	}
 	for _, dir := range b.dirs.All() {
 		d := nodeinfo.Disk{Path: dir.Absolute(), LogBytes: held[dir.Absolute()], Full: b.diskOf(dir).Full() != nil}

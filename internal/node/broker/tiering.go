@@ -94,6 +94,7 @@ func (b *Broker) startTiering(running *stages) {
 	running.start("folder", t.folder.Run)
 	running.start("copier", t.copier.Run)
 	running.start("restore points", b.points.Run)
+	running.start("refills", b.refillLogs)
 }
 
 // applyTiering passes a metadata change to the read cache and the copier, after the partitions have applied the change.

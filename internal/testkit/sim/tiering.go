@@ -47,6 +47,10 @@ func (p *process) beginTiering() {
 // followStart moves the start of a replica's log to where the metadata has it.
 func (p *process) followStart(i int, topic *meta.Topic, view *replica.View) {
 	h := p.replicas[i]
+	// A leader refills its log from the store. In every third epoch it stands for one that goes on without the store.
+	if view.Leader == p.node.id() && view.LeaderEpoch%3 != 0 && replica.LacksRemote(h.log, topic.StartOf(0), topic.RemoteOf(0)) {
+		p.refill(i, topic)
+	}
 	plan := replica.PlanStart(p.node.id(), view, h.log, topic.StartOf(0), topic.RemoteOf(0))
 	if plan.StartOver {
 		p.w.note(p.node.index, "partition %d: skips from %d to %d", int64(i), int64(h.log.EndOffset()), int64(plan.Start))
@@ -58,6 +62,30 @@ func (p *process) followStart(i int, topic *meta.Topic, view *replica.View) {
 		h.log.advanceStart(plan.Start)
 	}
 	p.c.checkers.Tiers.checkLocalStart(p.c.checkers, p.node.index, i, h.log.start)
+}
+
+// refill gives an elected replica the records of the remote log, at once. The simulated store has no tails.
+func (p *process) refill(i int, topic *meta.Topic) {
+	h, remote := p.replicas[i], topic.RemoteOf(0)
+	plan := replica.PlanRefill(h.log, topic.StartOf(0), remote)
+	p.w.note(p.node.index, "partition %d: refills from %d to %d", int64(i), int64(plan.Start), int64(remote.End))
+	if plan.StartOver {
+		h.log.startOver(plan.Start, nil)
+		p.c.checkers.Tiers.skipped(p.c.checkers, i, plan.Start)
+	} else {
+		h.log.truncate(plan.Start)
+	}
+	h.machine.CutDone()
+	for _, o := range p.c.store.partsOf(remote) {
+		for _, b := range o.batches {
+			if b.NextOffset() > plan.Start {
+				h.log.appendFollower(b)
+			}
+		}
+	}
+	h.log.synced = h.log.EndOffset()
+	h.machine.Refilled(remote.End)
+	h.hw, p.node.disk.highWatermarks[i] = h.log.EndOffset(), h.log.EndOffset()
 }
 
 // tendLogs applies retention to the partitions that the node leads, and copies them.

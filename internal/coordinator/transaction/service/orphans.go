@@ -33,8 +33,8 @@ func (c *Coordinator) followTopics(ctx context.Context) {
 }
 
 // endOrphans ends the transactions, in partitions that this node leads, that were open when their topic was
-// deleted or the cluster lost its quorum, or whose state topic was replaced by an undeleted one. They would block
-// read_committed consumers. It reports whether none is left.
+// deleted, the cluster lost its quorum or their log was refilled, or whose state topic was replaced by an undeleted one.
+// They would block read_committed consumers. It reports whether none is left.
 func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done bool) {
 	if image.Bucket.Restoring() { // the state topic comes last, and may have decided on these transactions
 		return true
@@ -43,6 +43,7 @@ func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done b
 	replaced := replacedStateTopicIsSoftDeleted(image)
 	var open []storage.OpenTxn
 	for p := range c.relay.Partitions.All() {
+		done = done && !p.State().Refilling // it will begin to lead without a new image
 		open = p.OpenTransactions(open[:0])
 		if len(open) == 0 {
 			continue
@@ -52,7 +53,7 @@ func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done b
 			continue
 		}
 		for _, t := range open {
-			recovered := p.BeganBefore(t, controller.RecoveredIn(p.State().LeaderEpoch))
+			recovered := p.BeganBefore(t, max(controller.RecoveredIn(p.State().LeaderEpoch), p.State().RefilledIn))
 			interrupted := recovered || p.BeganBefore(t, topic.UndeletedIn(p.Name().Partition))
 			if !interrupted && !replaced {
 				continue
@@ -113,7 +114,7 @@ func (c *Coordinator) endOrphan(ctx context.Context, p *partition.Partition, t s
 		return err
 	}
 	if recovered {
-		c.logger.Warn("Ended a transaction whose marker or state was lost with the quorum",
+		c.logger.Warn("Ended a transaction whose marker or state was lost with the quorum or a disk",
 			"partition", p.Name(), "producer_id", t.Producer, "offset", t.First, "committed", m.Commit)
 		return nil
 	}

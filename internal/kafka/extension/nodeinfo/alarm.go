@@ -11,6 +11,8 @@ type Alarm struct {
 	Path string `json:"path,omitempty"`
 	// Closed is set if a damaged replica serves none of its records.
 	Closed bool `json:"closed,omitempty"`
+	// Refilling is set while such a replica gets its records back from the object store, and nothing has failed.
+	Refilling bool `json:"refilling,omitempty"`
 	// Reason says what has happened, and Remedy what an operator can do. Each is one or more sentences.
 	Reason string `json:"reason"`
 	Remedy string `json:"remedy"`

@@ -5,12 +5,15 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -18,7 +21,12 @@ const electDescription = `Run a preferred leader election: make the first replic
 is in the ISR. Without arguments this applies to all topics.
 
 --unclean runs an unclean leader election for offline partitions: it may elect a replica that
-lacks records. Those records are lost. Use it only if all in-sync replicas are gone for good.`
+lacks records. Those records are lost. Use it only if all in-sync replicas are gone for good.
+With tiered storage, the new leader first gets back what the object store has, and the command
+waits for that.`
+
+// refillPollInterval is the pause between two looks at leaders that get records from the object store.
+const refillPollInterval = 250 * time.Millisecond
 
 type election struct {
 	Topic     string `json:"topic"`
@@ -70,6 +78,9 @@ func elect(ctx context.Context, env *cli.Env, names []string, unclean bool) erro
 	if err != nil {
 		return err
 	}
+	if unclean {
+		s.Inspect(ctx, c, env.Timeout()) // a leader whose replica is closed counts as none
+	}
 	due, err := dueElections(s, names, unclean)
 	if err != nil {
 		return err
@@ -93,11 +104,19 @@ func elect(ctx context.Context, env *cli.Env, names []string, unclean bool) erro
 	if err != nil {
 		return err
 	}
-	var failed error
 	for i, e := range due {
 		if err := client.ElectionError(answers, e.Topic, e.Partition); err != nil {
-			due[i].Error, failed = err.Error(), cli.Exit(1)
+			due[i].Error = err.Error()
 		}
+	}
+	if unclean {
+		if err := awaitRefills(ctx, env, c, due); err != nil {
+			return err
+		}
+	}
+	var failed error
+	if slices.ContainsFunc(due, func(e election) bool { return e.Error != "" }) {
+		failed = cli.Exit(1)
 	}
 	return cmp.Or(env.Print(due, func(p *cli.Page) {
 		t := p.Table("topic", "partition", "result")
@@ -105,4 +124,51 @@ func elect(ctx context.Context, env *cli.Env, names []string, unclean bool) erro
 			t.Row(e.Topic, e.Partition, cmp.Or(e.Error, "elected"))
 		}
 	}), failed)
+}
+
+// awaitRefills waits while elected leaders get records from the object store. It sets the error of each election whose
+// leader cannot serve.
+func awaitRefills(ctx context.Context, env *cli.Env, c *client.Cluster, due []election) error {
+	progress := env.Progress("Waiting for the leaders", 0)
+	defer progress.Done()
+	for waiting := true; waiting; {
+		if err := retry.Sleep(ctx, refillPollInterval); err != nil {
+			return err
+		}
+		s, err := survey.Take(ctx, c, env.Timeout())
+		if err != nil {
+			return fmt.Errorf("the election was held, but its leaders cannot be checked: %w", err)
+		}
+		closed := closedLeaders(ctx, env, c, s)
+		waiting = false
+		for i, e := range due {
+			if alarm, ok := closed[election{Topic: e.Topic, Partition: e.Partition}]; ok && !alarm.Refilling {
+				due[i].Error = "The partition is still offline. " + alarm.Reason + " " + alarm.Remedy
+			} else if ok {
+				waiting = true
+			}
+		}
+	}
+	return nil
+}
+
+// closedLeaders returns the alarms of the leaders that serve no records.
+func closedLeaders(ctx context.Context, env *cli.Env, c *client.Cluster, s *survey.State) map[election]nodeinfo.Alarm {
+	leaders := make(map[election]int32)
+	for _, p := range s.Partitions {
+		leaders[election{Topic: p.Name.Topic, Partition: int32(p.Name.Partition)}] = p.Leader
+	}
+	s.Inspect(ctx, c, env.Timeout())
+	closed := make(map[election]nodeinfo.Alarm)
+	for _, n := range s.Nodes {
+		if n.Report == nil || n.Report.Machine == nil {
+			continue
+		}
+		for _, a := range n.Report.Machine.Alarms {
+			if e := (election{Topic: a.Topic, Partition: a.Partition}); a.Closed && leaders[e] == n.ID {
+				closed[e] = a
+			}
+		}
+	}
+	return closed
 }

@@ -19,7 +19,8 @@ const repairDescription = `Give up the records that a partition has lost on this
 lost offsets. DIR is the partition's directory, even if that is missing. The node must be stopped.
 
 Use it only for a partition's last copy. If another replica has the records, start both nodes
-instead: they mend the damage and lose nothing.
+instead: they mend the damage and lose nothing. With tiered storage, the node afterwards takes
+back those of the lost records that the object store has.
 
 Lost offsets are not used again. If a transaction's marker is lost, and no other file shows how it
 ended, the transaction is aborted and named. The damaged files are kept in a directory *-damaged

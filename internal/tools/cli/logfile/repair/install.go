@@ -126,6 +126,9 @@ func (r *repair) prepare(ctx context.Context, p *plan) (*steps, error) {
 	if err := r.rewrite(ctx, p, r.work(newDir)); err != nil {
 		return nil, err
 	}
+	if err := r.noteHoles(p); err != nil {
+		return nil, err
+	}
 	files, err := r.FS.ReadDir(r.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -143,6 +146,19 @@ func (r *repair) prepare(ctx context.Context, p *plan) (*steps, error) {
 		return nil, err
 	}
 	return s, errors.Join(r.writeJSON(r.work(oldDir, reportFile), s.Report), r.writeJSON(r.work(stepsFile), s))
+}
+
+// noteHoles adds the note that makes the node look for the lost records in its object store.
+func (r *repair) noteHoles(p *plan) error {
+	holes, err := storage.ReadHoles(r.FS, r.Dir) // from an earlier repair
+	if err != nil || len(p.holes) == 0 {
+		return err
+	}
+	if holes == nil {
+		holes = &storage.Holes{From: p.holes[0].from}
+	}
+	holes.From = min(holes.From, p.holes[0].from)
+	return holes.Write(r.FS, r.work(newDir))
 }
 
 func (r *repair) writeJSON(path string, value any) error {

@@ -1,0 +1,217 @@
+package partition
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronik/chronik/internal/cluster/replica"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// An elected replica may lack records that the object store has, after an unclean election or the loss of its log. It
+// then refills its log before it leads:
+//
+//  1. It applies the metadata as if the election were still going on. So it serves nobody, copies nothing, and answers
+//     in no round of restore points, which keeps the remote log and the newest point as they are.
+//  2. Package restorepoint appends the store's records, and calls Finish.
+//  3. The same metadata is applied again, and the replica leads.
+//
+// Its normal epoch is saved only after step 3. So after a crash, or on the next elected replica, needsRefill decides
+// the same again.
+
+// Refill is a replica that waits to lead in an epoch. Its methods return ErrNotLeader once that epoch has ended.
+type Refill struct {
+	Partition *Partition
+	Epoch     model.LeaderEpoch
+	Since     time.Time
+
+	before   *State // from before the election
+	finished atomic.Bool
+	failure  atomic.Pointer[error]
+}
+
+// StoredTails looks a partition up in a restore point.
+type StoredTails func(*meta.Topic, model.Partition) replica.StoredTail
+
+// addStoredTails gives the placements whose only copy this node may have their tails in the newest restore point. It is
+// called at the start, since a disk can lose records without a trace: by a power loss, or as an old snapshot.
+func (s *Set) addStoredTails(image *meta.Image, placements []placement) {
+	if s.options.StoredTails == nil || image.Bucket.Newest.Key == "" {
+		return
+	}
+	var lookUp StoredTails
+	for i := range placements {
+		if to := &placements[i]; to.tiered && slices.Equal(to.next.ISR, []model.NodeID{s.node}) {
+			if lookUp == nil {
+				lookUp = s.options.StoredTails(image)
+			}
+			to.tail = lookUp(image.Topics.ByID(to.topic), to.name.Partition)
+		}
+	}
+}
+
+// holdForRefill returns the placement to apply: to itself, or one without a leader while the log has to be refilled. It
+// also returns the refill that has just ended, if any. The caller holds role exclusively.
+func (p *Partition) holdForRefill(to *placement) (_ *placement, finished *Refill, _ error) {
+	if p.set.options.StoredTails == nil {
+		return to, nil, nil
+	}
+	prev, r := p.State(), p.refill.Load()
+	p.refillDue = p.refillDue || replica.LacksTail(p.log(), to.start, to.remote, to.tail)
+	current := r != nil && r.Epoch == to.next.LeaderEpoch
+	switch {
+	case to.next.Leader == model.NoNode:
+		p.refill.Store(nil)
+		return to, nil, nil
+	case current && !r.finished.Load():
+	case !current && p.needsRefill(prev, to):
+		p.refillDue = true
+		p.refill.Store(&Refill{Partition: p, Epoch: to.next.LeaderEpoch, Since: time.Now(), before: prev})
+		p.set.refillBegun.Store(true)
+	default:
+		if current {
+			finished = r
+		}
+		p.refillDue = false
+		p.refill.Store(nil)
+		return to, finished, p.forgetHoles(current)
+	}
+	held, next := *to, *to.next
+	next.Leader, next.LeaderEpoch = model.NoNode, next.LeaderEpoch-1
+	held.next, held.view.Leader, held.view.LeaderEpoch = &next, next.Leader, next.LeaderEpoch
+	return &held, nil, nil
+}
+
+// needsRefill reports whether this node is elected, and may lack records that the store has. A clean election of an
+// intact replica never depends on the store.
+func (p *Partition) needsRefill(prev *State, to *placement) bool {
+	// Such an election follows an epoch without a leader, or a start of the node.
+	handedOver := prev.Leader != model.NoNode && to.next.LeaderEpoch <= prev.LeaderEpoch+1
+	if to.next.Leader != p.set.node || to.next.LeaderEpoch == 0 || handedOver {
+		return false
+	}
+	image := p.set.image.Load()
+	normal := p.set.normalEpochs.of(p.id())
+	if prev.Leading {
+		normal = prev.LeaderEpoch // it may not be saved yet
+	}
+	unclean := to.view.Decisions.Unclean > max(normal, 0)
+	if !image.Version.RecordsUncleanElections() {
+		unclean = electedUncleanly(&prev.Partition, to.next) || controller.RecoveredIn(to.next.LeaderEpoch) > max(normal, 0)
+	}
+	alone := len(to.next.ISR) == 1
+	hasPoint := to.tiered && image.Bucket.Newest.Key != ""
+	switch {
+	case p.refillDue, alone && replica.LacksRemote(p.log(), to.start, to.remote):
+		return true
+	case unclean, alone && p.holes.Load() != nil:
+		return hasPoint || to.remote.Exists()
+	}
+	return alone && normal == model.NoLeaderEpoch && hasPoint // the log is new on this disk
+}
+
+// RefillsDue receives a value when Refills may have more.
+func (s *Set) RefillsDue() <-chan struct{} { return s.refillsDue }
+
+// Refills returns the refills that are not finished.
+func (s *Set) Refills() (all []*Refill) {
+	for p := range s.All() {
+		if r := p.refill.Load(); r != nil && !r.finished.Load() {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// Log returns the log, for reading.
+func (r *Refill) Log() *storage.Log { return r.Partition.log() }
+
+// edit changes the log, and tells the replica.
+func (r *Refill) edit(change func(*storage.Log) error) error {
+	p := r.Partition
+	p.role.Lock()
+	defer p.role.Unlock()
+	if p.refill.Load() != r || p.failure() != nil {
+		return ErrNotLeader
+	}
+	err := change(p.log())
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.durableEnd = p.log().DurableEnd()
+	p.mu.replica.CutDone()
+	return err
+}
+
+// Append appends batches that have their offsets and epochs.
+func (r *Refill) Append(batches []byte) error {
+	return r.edit(func(log *storage.Log) error {
+		err := log.Full()
+		if err == nil {
+			_, err = log.AppendFollower(batches)
+		}
+		return err
+	})
+}
+
+// Cut truncates the log or starts it over. The records from keepFrom on are set aside first, as after an election.
+func (r *Refill) Cut(plan replica.StartPlan, keepFrom model.Offset) error {
+	return r.edit(func(log *storage.Log) error {
+		if err := r.Partition.keepCut(replica.Effect{Kind: replica.Truncate, Offset: keepFrom, Keep: replica.KeepForAWhile}); err != nil {
+			return err
+		}
+		if plan.StartOver {
+			return log.TruncateFullyAndStartAt(plan.Start)
+		}
+		return log.TruncateTo(plan.Start)
+	})
+}
+
+// Finish makes the log durable. The replica leads once the caller has had the metadata applied again. The records below
+// committed are the store's.
+func (r *Refill) Finish(ctx context.Context, committed model.Offset) error {
+	p := r.Partition
+	if err := p.log().Flush(ctx); err != nil {
+		return err
+	}
+	return r.edit(func(*storage.Log) error {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.mu.replica.Refilled(committed)
+		r.finished.Store(true)
+		return nil
+	})
+}
+
+// Submit has the controller run a command.
+func (r *Refill) Submit(ctx context.Context, command controller.Command) error {
+	ctx, cancel := context.WithTimeout(ctx, confirmWait)
+	defer cancel()
+	_, err := r.Partition.set.options.Metadata.Submit(ctx, command)
+	return err
+}
+
+// Fail records why the refill waits, for its alarm, and reports whether that is its first failure.
+func (r *Refill) Fail(err error) (first bool) { return r.failure.Swap(&err) == nil }
+
+func (r *Refill) alarm() nodeinfo.Alarm {
+	p := r.Partition
+	alarm := nodeinfo.Alarm{
+		Kind: nodeinfo.DamagedReplica, Topic: p.name.Topic, Partition: int32(p.name.Partition), Path: p.dir.Load().absolute(p.name),
+		Closed: true, Refilling: true, Remedy: "Wait until it has them.",
+		Reason: fmt.Sprintf("The elected replica gets its records back from the object store, and is at offset %d.", p.log().EndOffset()),
+	}
+	if err := r.failure.Load(); err != nil {
+		alarm.Refilling = false
+		alarm.Reason = fmt.Sprintf("The elected replica waits to get its records back from the object store: %v.", *err)
+		alarm.Remedy = "Bring the store or the object back. If it is gone for good, set remote.log.refill.timeout.ms=0 until the " +
+			"partition is online: the records that cannot be read are then lost."
+	}
+	return alarm
+}

@@ -1,0 +1,213 @@
+package restorepoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/cluster/replica"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/retry"
+)
+
+const (
+	// startReadTimeout limits how long the store can delay the start of a node.
+	startReadTimeout = 3 * time.Second
+	// pointReadTimeout limits a refill's wait for the newest point.
+	pointReadTimeout = 30 * time.Second
+	// refillBackoffMax is the longest pause between two attempts.
+	refillBackoffMax = 5 * time.Second
+	// refillGroupsMax limits the groups of refills at work, and refillDownloadsMax the remote logs that a group downloads
+	// at a time. Each download holds one object in memory.
+	refillGroupsMax    = 3
+	refillDownloadsMax = 4
+)
+
+// StoredTails implements partition.Options.StoredTails. If the newest point cannot be read in time, no partition has a
+// tail: a node has to start while the store is down.
+func (s *Service) StoredTails(image *meta.Image) partition.StoredTails {
+	ctx, cancel := context.WithTimeout(context.Background(), startReadTimeout)
+	defer cancel()
+	p, err := s.readPoint(ctx, image.Bucket.ID, image.Bucket.Newest.Key)
+	if err != nil {
+		s.Logger.Warn("The logs without another replica are not compared with the newest restore point", "error", err)
+	}
+	return func(t *meta.Topic, n model.Partition) replica.StoredTail { return storedTail(p, t, n) }
+}
+
+// storedTail returns what a point, which may be nil, has of a partition that is not void by now.
+func storedTail(p *point.Point, t *meta.Topic, n model.Partition) replica.StoredTail {
+	if p == nil || int(n) >= len(p.Partitions[t.ID]) || p.Partitions[t.ID][n].Coverage != point.Covered {
+		return replica.StoredTail{}
+	}
+	part, then := &p.Partitions[t.ID][n], p.Image.Topics.ByID(t.ID)
+	tail := replica.StoredTail{End: part.Cut, Epoch: part.Epoch, LeaderEpoch: then.Partitions[n].LeaderEpoch}
+	if len(part.Runs) == 0 {
+		tail.Epoch, _ = replica.RemoteEpochAt(then.RemoteOf(n), tail.End-1)
+	}
+	if cut := t.MirroredOf(n).Cut; cut.Epoch > tail.LeaderEpoch && cut.Offset < tail.End {
+		tail.End, tail.Epoch = cut.Offset, model.NoLeaderEpoch
+	}
+	return tail
+}
+
+// RefillLogs carries out this node's refills (see partition.Refill) until ctx ends. lead has to apply the current
+// metadata again for the partitions that are finished.
+//
+// The refills that are due together form a group, which reads the point and each tail object once. A long download
+// delays only its own group.
+func (s *Service) RefillLogs(ctx context.Context, lead func([]*partition.Partition)) {
+	var groups sync.WaitGroup
+	defer groups.Wait()
+	slots := make(chan struct{}, refillGroupsMax)
+	var begun map[*partition.Refill]bool
+	for {
+		select {
+		case <-s.Relay.Partitions.RefillsDue():
+		case <-ctx.Done():
+			return
+		}
+		var group []*logRefill
+		waiting := make(map[*partition.Refill]bool)
+		for _, r := range s.Relay.Partitions.Refills() {
+			if waiting[r] = true; !begun[r] {
+				group = append(group, &logRefill{Refill: r, service: s, endBefore: r.Log().EndOffset()})
+			}
+		}
+		begun = waiting
+		groups.Go(func() {
+			for attempts := 1; len(group) > 0 && ctx.Err() == nil; attempts++ {
+				slots <- struct{}{}
+				group = s.refillGroup(ctx, group, lead)
+				<-slots
+				_ = retry.Sleep(ctx, retry.Backoff{Min: retryBackoffMin, Max: refillBackoffMax}.Delay(attempts)) // the loop checks ctx
+			}
+		})
+	}
+}
+
+// refillGroup makes one attempt, and returns the refills that need another.
+func (s *Service) refillGroup(ctx context.Context, group []*logRefill, lead func([]*partition.Partition)) (left []*logRefill) {
+	image, err := s.confirmedImage(ctx)
+	if err != nil {
+		return group
+	}
+	timeout := s.scheduleIn(image).RefillTimeout
+	overdue := timeout >= 0 && time.Since(group[0].Since) >= timeout
+	p, err := s.pointForRefill(ctx, &image.Bucket, overdue)
+	eachRefill(group, func(f *logRefill) {
+		if f.begin(image, p, overdue); f.err == nil {
+			f.err = err
+		}
+		if f.err == nil {
+			f.err = f.copyRemoteLog(ctx)
+		}
+	})
+	s.refillTails(ctx, p, group)
+	eachRefill(group, func(f *logRefill) { f.err = f.finish(ctx) })
+	var finished []*partition.Partition
+	for _, f := range group {
+		switch {
+		case f.err == nil:
+			finished = append(finished, f.Partition)
+		case !errors.Is(f.err, partition.ErrNotLeader) && ctx.Err() == nil:
+			left = append(left, f)
+			if f.Fail(f.err) {
+				s.Logger.Warn("A partition is offline until its leader has its records back from the object store",
+					"partition", f.Partition.Name(), "error", f.err)
+			}
+		}
+	}
+	lead(finished)
+	return left
+}
+
+func eachRefill(group []*logRefill, do func(*logRefill)) {
+	var running errgroup.Group
+	running.SetLimit(refillDownloadsMax)
+	for _, f := range group {
+		running.Go(func() error { do(f); return nil })
+	}
+	_ = running.Wait() // the functions return no error
+}
+
+// pointForRefill returns the newest point, or nil if there is none. If that is lost, an overdue refill gets the latest
+// that can be read.
+func (s *Service) pointForRefill(ctx context.Context, bucket *meta.Bucket, overdue bool) (*point.Point, error) {
+	if bucket.Newest.Key == "" {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, pointReadTimeout)
+	defer cancel()
+	p, err := s.readPoint(ctx, bucket.ID, bucket.Newest.Key)
+	if !isLost(err) || !overdue {
+		return p, err
+	}
+	s.Logger.Warn("The newest restore point is missing or damaged; logs are refilled without it", "error", err)
+	var keys []string
+	for entry, err := range s.Store(bucket.ID).List(ctx, point.PointsPrefix(bucket.ID)) {
+		if err != nil {
+			return nil, fmt.Errorf("list the restore points: %w", err)
+		}
+		keys = append(keys, entry.Key)
+	}
+	for _, key := range slices.Backward(keys) {
+		if p, err := s.readPoint(ctx, bucket.ID, key); !isLost(err) {
+			return p, err
+		}
+	}
+	return nil, nil
+}
+
+// refillTails appends the point's tails to the logs that lack them. A lost object stops only the logs that need it.
+func (s *Service) refillTails(ctx context.Context, p *point.Point, group []*logRefill) {
+	wanted := make(map[partitionID]*logRefill)
+	for _, f := range group {
+		if f.err == nil && f.lacksTail() {
+			wanted[partitionID{f.Partition.TopicID(), f.Partition.Name().Partition}] = f
+		}
+	}
+	if len(wanted) == 0 {
+		return
+	}
+	reader := point.TailReader{
+		Download: func(t *point.Tail) ([]point.Piece, error) {
+			pieces, err := readTail(ctx, s.Store(p.Folder), t)
+			if isLost(err) {
+				err = point.ErrSkip
+			}
+			return pieces, err
+		},
+		Take: func(piece point.Piece) error {
+			if f := wanted[partitionID{piece.Topic, piece.Partition}]; f.err == nil {
+				f.err = f.add(piece.Batches, f.tail.End)
+			}
+			return nil
+		},
+		Lose: func(piece point.Piece, key string) {
+			if f := wanted[partitionID{piece.Topic, piece.Partition}]; piece.End > f.agreed && piece.From < f.tail.End {
+				f.unreadable = key
+			}
+		},
+	}
+	err := reader.Read(p, func(topic model.TopicID, n model.Partition) *point.TailPosition {
+		if wanted[partitionID{topic, n}] == nil {
+			return nil
+		}
+		return new(point.TailPosition)
+	})
+	for _, f := range wanted {
+		if f.err = cmp.Or(f.err, err); f.err == nil {
+			f.err = f.endAt(f.tail.End, f.tail.Epoch)
+		}
+	}
+}
