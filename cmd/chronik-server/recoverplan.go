@@ -43,7 +43,8 @@ func describeRecovery(plan *bootstrap.Recovery, all bool) string {
 			"\"chronik cluster elect --unclean TOPIC\" chooses the one that has most",
 		controller.FateOffline: "LOSE all records that are not in an object store: no copy is left. They stay offline, until\n" +
 			"\"chronik cluster elect --unclean TOPIC\" starts them without those records",
-		controller.FateEmptied: "LOSE all records: no copy is left. They start empty, so that groups and transactions work",
+		controller.FateEmptied: "LOSE all records that are not in an object store: no copy is left. They start without\n" +
+			"them, so that groups and transactions work",
 	} {
 		describeFate(&b, text, slices.DeleteFunc(slices.Clone(plan.Partitions), func(p controller.PartitionFate) bool {
 			return p.Fate != controller.Fate(fate)

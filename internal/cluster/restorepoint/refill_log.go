@@ -140,6 +140,16 @@ func (f *logRefill) check(ctx context.Context, from, to model.Offset) (*tier.Buc
 	}
 	c := tier.Check{From: from, To: to, Deep: true}
 	damage, err := reader.Check(ctx, f.remote, c)
+	if !slices.ContainsFunc(damage, func(d tier.Damage) bool { return d.Manifest }) {
+		return reader, damage, err
+	}
+	folders := []string{f.image.Bucket.ID}
+	for _, source := range f.image.Bucket.Sources {
+		folders = append(folders, source.ID)
+	}
+	if reader, err = reader.Rebuilt(ctx, f.remote, folders); err == nil {
+		damage, err = reader.Check(ctx, f.remote, c)
+	}
 	return reader, damage, err
 }
 

@@ -186,7 +186,7 @@ func TestTailIsUploadedAnewAfterAnUncleanElection(t *testing.T) {
 	t.Parallel()
 	store := memstore.New()
 	logger, _ := newLog(t)
-	cluster := brokertest.StartTieredCluster(t, logger, store, settings(never)...)
+	cluster := brokertest.StartTieredCluster(t, logger, store, settings(never, "remote.log.refill.timeout.ms=0")...)
 	client := cluster.Client(producing()...)
 	createOn(t, client, "t", []int32{1, 2}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
 	fillFirstObjects(t, store, client, "t", 1)

@@ -302,7 +302,7 @@ func (d *Directories) begin(clustered bool, clusterID string) error {
 	}
 	if d.lost > 0 {
 		d.logger.Warn("Log directories are lost, as "+MetaFile+" says; their replicas are copied from other nodes, "+
-			"and partitions without another replica have lost their records", "directories", d.lost)
+			"and partitions without another replica have lost their records, unless an object store has them", "directories", d.lost)
 	}
 	if clean {
 		return nil
