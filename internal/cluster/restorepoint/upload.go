@@ -79,6 +79,11 @@ func (s *Service) uploadTails(ctx context.Context, r *request) (resp response) {
 			err = u.flush(ctx, object, 1)
 		}
 	}
+	if err == nil && len(u.written) > 0 {
+		if err = s.Owner.CheckMarker(ctx); err != nil {
+			u.written = nil // they may have gone into an empty mount point
+		}
+	}
 	resp.fail(err)
 	resp.uploads = u.written
 	return resp
