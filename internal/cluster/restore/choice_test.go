@@ -79,11 +79,20 @@ func TestARestoreDoesNotGuessWhichClusterIsMeant(t *testing.T) {
 
 	c.writePoint("spare", 40, "t", 1, restoredFrom("idle", last, 30))
 	want(25, "idle")
-	want(45, "spare")
+	_, err := choose(45) // it may be an attempt that went wrong
+	wantError(t, err, "--folder=idle")
 
 	c.writePoint("spare", 60, "t", 1, restoredFrom("idle", earlier, 50)) // it lacks what came after 10
-	_, err := choose(65)
+	_, err = choose(65)
 	wantError(t, err, "--folder=idle")
+
+	owner := restoredFrom("idle", last, 50)
+	owner.Sources[0].Owned = true
+	c.writePoint("spare", 66, "t", 1, owner)
+	require.NoError(t, c.store.Put(c.ctx(), last.Key, []byte("damage in a folder that is not needed")))
+	if r := c.restore(bucketjob.Restore{DryRun: true}); r.Point.Folder != "spare" || !hasNote(r, "taken them over", "idle") {
+		t.Errorf("%+v", r)
+	}
 
 	c.writePoint("younger", 70, "t", 1, meta.Bucket{})
 	_, err = choose(25)

@@ -4,7 +4,8 @@
 //
 // # Steps of a restore
 //
-//  1. Choose the restore point, check that the cluster is empty, and make a plan. This step changes nothing.
+//  1. Choose the restore point, check that the cluster is empty, survey the point's objects, and make a plan. This step
+//     changes nothing.
 //  2. Commit BeginRestore, which blocks topic creation and coordinator lookups. Delete the empty topics whose names
 //     conflict with restored topics.
 //  3. Every node builds the logs of its future replicas from the store. It downloads only tails and compacted logs;
@@ -17,7 +18,8 @@
 // Invariant: a partition is added to the metadata only if all its replicas have made their logs durable, and none of
 // their nodes has restarted since. From then on, normal replication protects the partition.
 //
-// After a crash at any step, the client starts again at step 1. The new attempt cancels the old attempt on every node.
+// After a crash at any step, the client starts again at step 1. The new attempt cancels the old attempt on every node,
+// and continues its logs if the point is the same (resume.go).
 // Once step 4 has begun, the restore point can no longer be changed, and topics that are already restored are skipped.
 //
 // Restored topics are marked as undeleted in their first leader epoch. As after an undelete, the transaction

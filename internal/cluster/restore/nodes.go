@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/jobs"
@@ -33,6 +35,8 @@ type request struct {
 	// Attempt is the restore attempt whose logs the node is to build. If it is 0, the node reports whether its replicas
 	// are in sync.
 	Attempt uint64 `json:"attempt,omitempty"`
+	// Defaults asks only for response.Defaults.
+	Defaults bool `json:"defaults,omitempty"`
 	// Work is omitted once the node has responded with Begun.
 	Work *work `json:"work,omitempty"`
 }
@@ -43,12 +47,17 @@ type work struct {
 	Sources []meta.BucketSource `json:"sources"`
 	// Topics lists all topics of the attempt, each with the partitions that the node replicates, which may be none.
 	Topics []workTopic `json:"topics"`
+	// LostTails has the keys of the tail objects to skip, in ascending order.
+	LostTails []string `json:"lost_tails,omitempty"`
 }
 
 type workTopic struct {
 	ID         model.TopicID     `json:"id"`
 	Name       string            `json:"name"`
 	Partitions []model.Partition `json:"partitions"`
+	// Gaps has the offsets to skip, and LostManifests the partitions whose manifests have to be rebuilt.
+	Gaps          map[model.Partition][]gap `json:"gaps,omitempty"`
+	LostManifests []model.Partition         `json:"lost_manifests,omitempty"`
 }
 
 // response is a node's progress. Done and Total count offsets during a build, and replicas during the wait for the ISR.
@@ -58,6 +67,45 @@ type response struct {
 	Done     int64  `json:"done"`
 	Total    int64  `json:"total"`
 	Failure  string `json:"failure,omitempty"`
+	// Damaged is set if the failure is a missing or damaged object.
+	Damaged bool `json:"damaged,omitempty"`
+	// Defaults is point.DefaultsOf the node's static settings.
+	Defaults map[string]string `json:"defaults,omitempty"`
+}
+
+// errDamaged says that a node has met damage which the survey has not seen.
+var errDamaged = errors.New("an object cannot be read")
+
+// staticDefaults asks each node for the defaults of its configuration.
+func (s *Service) staticDefaults(ctx context.Context, cluster *meta.Image) (map[model.NodeID]map[string]string, error) {
+	all := make(map[model.NodeID]map[string]string)
+	for b := range cluster.Brokers.All() {
+		resp, err := s.call(ctx, b.ID, request{Defaults: true})
+		if err != nil {
+			return nil, fmt.Errorf("node %d: %w", b.ID, err)
+		}
+		if resp.Defaults == nil { // an earlier release does not tell, so assume that it keeps nothing
+			resp.Defaults = point.DefaultsOf(map[string]string{
+				"log.cleanup.policy": "compact,delete", "log.retention.ms": "0", "log.retention.bytes": "0", "log.cleaner.delete.retention.ms": "0",
+			})
+		}
+		all[b.ID] = resp.Defaults
+	}
+	return all, nil
+}
+
+// add adds a partition, with the damage in the records that its replicas download.
+func (w *workTopic) add(v *survey, t *meta.Topic, n model.Partition) {
+	id, l := partitionID{t.ID, n}, planLog(v.point, t, n)
+	w.Partitions = append(w.Partitions, n)
+	if v.manifests[id] != "" {
+		w.LostManifests = append(w.LostManifests, n)
+	}
+	for _, d := range v.lost[id] {
+		if d.End > l.localStart {
+			w.Gaps[n] = append(w.Gaps[n], gap{From: max(d.Start, l.localStart), End: d.End})
+		}
+	}
 }
 
 // buildOnAllNodes asks every node to build the logs of its replicas, and waits until all logs are durable.
@@ -65,12 +113,12 @@ func (s *Service) buildOnAllNodes(
 	ctx context.Context, progress *jobs.Tracker, p *plan, cluster *meta.Image, attempt uint64,
 ) error {
 	return s.pollNodes(ctx, progress, "copying records to the nodes", cluster, func(node model.NodeID) request {
-		w := &work{Point: p.point.Key, Sources: p.sources}
+		w := &work{Point: p.point.Key, Sources: p.sources, LostTails: slices.Sorted(maps.Keys(p.survey.tails))}
 		for _, t := range p.topics {
-			topic := workTopic{ID: t.source.ID, Name: t.name}
+			topic := workTopic{ID: t.source.ID, Name: t.name, Gaps: make(map[model.Partition][]gap)}
 			for i := range t.partitions {
 				if slices.Contains(t.partitions[i].Replicas, node) {
-					topic.Partitions = append(topic.Partitions, model.Partition(i))
+					topic.add(p.survey, t.source, model.Partition(i))
 				}
 			}
 			w.Topics = append(w.Topics, topic)
@@ -132,7 +180,9 @@ func (s *Service) call(ctx context.Context, node model.NodeID, r request) (resp 
 			err = json.Unmarshal(body, &resp)
 		}
 	}
-	if err == nil && resp.Failure != "" {
+	if err == nil && resp.Damaged {
+		err = fmt.Errorf("%w: %s", errDamaged, resp.Failure)
+	} else if err == nil && resp.Failure != "" {
 		err = errors.New(resp.Failure)
 	}
 	return resp, err
@@ -149,6 +199,9 @@ func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
 
 // serve executes a request. It returns when the work has finished, or with the progress so far after longPollWait.
 func (s *Service) serve(ctx context.Context, r request) (resp response) {
+	if r.Defaults {
+		return response{Defaults: point.DefaultsOf(s.Static)}
+	}
 	ctx, cancel := context.WithTimeout(ctx, longPollWait)
 	defer cancel()
 	_, err := s.Relay.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= r.Index })
@@ -166,6 +219,7 @@ func (s *Service) serve(ctx context.Context, r request) (resp response) {
 	}
 	if err != nil {
 		resp.Failure = err.Error()
+		resp.Damaged = isDamage(err)
 	}
 	return resp
 }

@@ -31,6 +31,9 @@ type logPlan struct {
 	remote *model.RemoteLog // nil if the partition has no remote log
 }
 
+// downloads reports whether the replicas need records of the remote log on their disks.
+func (l *logPlan) downloads() bool { return l.remote != nil && l.localStart < l.remote.End }
+
 // planLog returns the plan for partition n of a topic in the restore point.
 func planLog(p *point.Point, t *meta.Topic, n model.Partition) logPlan {
 	part := &p.Partitions[t.ID][n]
@@ -70,7 +73,9 @@ type plan struct {
 	image   *meta.Image
 	sources []meta.BucketSource
 	// topics lists the topics to restore. It excludes those that an earlier attempt has restored.
-	topics []topicPlan
+	topics   []topicPlan
+	survey   *survey
+	defaults *defaults
 }
 
 // restoredName returns a topic's name after the restore. Only the source's audit topic is renamed, if this cluster
@@ -121,7 +126,7 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 			untiered = append(untiered, t.name)
 		case bucketjob.CopiedRecords:
 			partial = append(partial, t.name)
-		case bucketjob.AllRecords:
+		case bucketjob.AllRecords, bucketjob.IntactRecords:
 		}
 		if described.ReplicationFactor < len(t.source.Partitions[0].Target()) {
 			fewer = append(fewer, t.name)
@@ -164,6 +169,13 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 	if p.image.Tokens.Len() > 0 {
 		r.Notes = append(r.Notes, "Delegation tokens are not restored.")
 	}
+	r.Checked = p.survey.objects
+	r.ReadAll = p.survey.depth == readAll
+	r.Notes = slices.Concat(r.Notes, p.defaults.notes(p.topics), p.survey.notes())
+	if r.Lost = p.survey.losses(); len(r.Lost) > lossesMax {
+		r.Notes = append(r.Notes, fmt.Sprintf("Only the first %d of %d lost ranges are listed.", lossesMax, len(r.Lost)))
+		r.Lost = r.Lost[:lossesMax]
+	}
 	return r
 }
 
@@ -178,6 +190,13 @@ func (p *plan) describeTopic(t topicPlan) bucketjob.Topic {
 		l := planLog(p.point, t.source, model.Partition(i))
 		d.Offsets += int64(l.end - l.start)
 		d.LostOffsets += int64(l.cut-t.source.StartOf(model.Partition(i))) - int64(l.end-l.start)
+		for _, lost := range p.survey.lost[partitionID{t.source.ID, model.Partition(i)}] {
+			d.Offsets -= int64(lost.End - lost.Start)
+			d.LostOffsets += int64(lost.End - lost.Start)
+			if d.Records == bucketjob.AllRecords {
+				d.Records = bucketjob.IntactRecords
+			}
+		}
 		if part.Coverage == point.Untiered && !copied {
 			d.Records = bucketjob.NoRecords
 		} else if part.Coverage != point.Covered {

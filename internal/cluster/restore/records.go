@@ -71,7 +71,8 @@ func (p *plan) topicRecords(t topicPlan) []meta.Record {
 		if l.start > 0 {
 			records = append(records, &meta.LogStartRecord{Topic: id, Index: n, Start: l.start})
 		}
-		if l.remote != nil {
+		// If the disks get all that is left of a damaged remote log, the leader copies that anew.
+		if replaced := l.localStart == l.start && p.survey.damagesRemote(partitionID{id, n}, l); l.remote != nil && !replaced {
 			records = append(records, &meta.RemoteLogRecord{Topic: id, Index: n, Log: *l.remote})
 		}
 		if was := t.source.MirroredOf(n); mirror != nil {
@@ -83,7 +84,7 @@ func (p *plan) topicRecords(t topicPlan) []meta.Record {
 		}
 		undeleted.Epochs = append(undeleted.Epochs, placed.LeaderEpoch)
 	}
-	values := p.image.Configs.Of(meta.Resource{Type: meta.TopicResource, Name: t.source.Name})
+	values, _, _ := p.defaults.settingsOf(t.source)
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if !isNodeSpecific(name) {
 			records = append(records, &meta.ConfigRecord{

@@ -19,7 +19,7 @@ import (
 // restore runs or resumes a restore, in the steps that the package comment lists. If the cluster is already restored,
 // only the last step runs.
 func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (result *bucketjob.Restored, _ error) {
-	store, err := s.Open(r.From)
+	store, err := s.openRetrying(r.From)
 	if err != nil {
 		return nil, err
 	}
@@ -31,13 +31,13 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 	if bucket := &cluster.Bucket; len(bucket.Sources) > 0 && !bucket.Restoring() {
 		name, _ := point.ParseKey(bucket.Restore.Point.Key)
 		result = &bucketjob.Restored{
-			Point: describePoint(name), Already: true, TakenOver: bucket.Sources[0].Owned, Topics: []bucketjob.Topic{},
+			Point: describePoint(name), Already: true, TakenOver: bucket.Sources[0].Owned, Topics: []bucketjob.Topic{}, Lost: []bucketjob.Loss{},
 		}
 		if !takesOtherFolders(r, bucket.Sources[0]) {
 			result.ClusterID, err = checkSamePoint(ctx, store, r, bucket)
 		}
 	} else {
-		p, result, err = s.prepare(ctx, store, r, cluster)
+		p, result, err = s.prepare(ctx, &j.progress, store, r, cluster)
 	}
 	if err == nil && r.TakeOver {
 		sources := cluster.Bucket.Sources
@@ -61,10 +61,15 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 	}
 	j.changing.Store(true)
 	if p != nil {
-		if err := s.attempt(ctx, &j.progress, p); err != nil {
+		if err := s.run(ctx, j, store, r, p); err != nil {
 			s.Logger.Warn("The restore has stopped; chronik cluster restore continues it", "point", p.point.Key, "error", err)
-			return nil, fmt.Errorf("%s. The restore has stopped: run this command again, or end it with --cancel",
-				errorText(err))
+			return nil, err
+		}
+		for _, note := range result.Notes { // the client may have gone
+			s.Logger.Info("A note on the restore", "note", note)
+		}
+		for _, loss := range result.Lost {
+			s.Logger.Warn("The restore has skipped records that cannot be read", "lost", loss.String())
 		}
 	}
 	j.changing.Store(r.TakeOver)
@@ -81,20 +86,13 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 }
 
 // prepare reads the restore point, checks the preconditions, and returns the plan and its summary. It changes nothing.
-func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob.Restore, cluster *meta.Image) (
-	p *plan, _ *bucketjob.Restored, err error,
-) {
+func (s *Service) prepare(
+	ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, cluster *meta.Image,
+) (*plan, *bucketjob.Restored, error) {
 	if !cluster.Version.HasRemoteLogs() {
 		return nil, nil, &meta.VersionNeededError{Needed: meta.Version4, InForce: cluster.Version}
 	}
-	p = &plan{sources: cluster.Bucket.Sources}
-	if len(p.sources) > 0 { // an interrupted restore has committed metadata, and must be resumed with the same point
-		if _, err = checkSamePoint(ctx, store, r, &cluster.Bucket); err == nil {
-			p.point, err = point.Read(ctx, store, cluster.Bucket.Restore.Point.Key)
-		}
-	} else if p.point, err = choosePoint(ctx, store, r, cluster.Bucket.ID); err == nil {
-		p.sources, err = sourcesOf(ctx, store, r.From, p.point)
-	}
+	p, notes, err := s.startPlan(ctx, progress, store, r, &cluster.Bucket)
 	if err == nil {
 		err = checkContent(p.point)
 	}
@@ -117,6 +115,15 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 	if p.topics, err = s.place(p.point, cluster); err != nil {
 		return nil, nil, err
 	}
+	static, err := s.staticDefaults(ctx, cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	p.defaults = newDefaults(p.point, cluster, static, time.Now())
+	p.defaults.keepExpired = r.KeepExpired
+	if err := s.checkObjects(ctx, progress, store, r, p); err != nil {
+		return nil, nil, err
+	}
 	if _, err := p.parts(); err != nil {
 		return nil, nil, err
 	}
@@ -125,9 +132,70 @@ func (s *Service) prepare(ctx context.Context, store objstore.Store, r bucketjob
 		replaced = append(replaced, t.Name)
 	}
 	described := p.describe(cluster)
-	described.Notes = appendNote(described.Notes, "These topics were created by clients before the restore, and are replaced",
+	described.Notes = appendNote(append(notes, described.Notes...), "These topics were created by clients before the restore, and are replaced",
 		replaced)
 	return p, described, nil
+}
+
+// startPlan returns a plan that has only the point and the sources. The notes name the folders that were passed over.
+func (s *Service) startPlan(
+	ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, bucket *meta.Bucket,
+) (p *plan, notes []string, err error) {
+	p = &plan{sources: bucket.Sources}
+	if len(p.sources) > 0 { // an interrupted restore has committed metadata, and must be resumed with the same point
+		if _, err = checkSamePoint(ctx, store, r, bucket); err == nil {
+			p.point, err = readPoint(ctx, store, bucket.Restore.Point.Key)
+		}
+		return p, nil, err
+	}
+	name, notes, err := choosePoint(ctx, store, r, bucket.ID)
+	if err != nil {
+		return nil, nil, err
+	}
+	switch p.point, err = readPoint(ctx, store, name.Key); {
+	case isDamage(err):
+		err = s.refuseUnreadable(ctx, progress, store, r, name, err)
+	case err == nil:
+		p.sources, err = sourcesOf(ctx, store, r.From, p.point)
+	}
+	return p, notes, err
+}
+
+// checkObjects sets the plan's survey, and returns an error if records are lost and the request does not allow that.
+func (s *Service) checkObjects(ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, p *plan) error {
+	storeOf, err := s.routeRetrying(p.sources)
+	if err != nil {
+		return err
+	}
+	switch p.survey, err = surveyPoint(ctx, p.point, storeOf, depthOf(r), progress); {
+	case err != nil || len(p.survey.lost) == 0:
+		return err
+	case !r.SkipDamaged:
+		return s.refuseDamaged(ctx, store, r, p.survey)
+	case r.TakeOver && !r.AllowLoss:
+		return errors.New("records would be skipped, and a take-over deletes the earlier points, which may still have them: " +
+			"restore without --take-over first, or add --allow-loss")
+	}
+	return nil
+}
+
+// run makes an attempt. If a node meets damage that sizes do not show, it finds all such damage, and says how to go on.
+func (s *Service) run(ctx context.Context, j *job, store objstore.Store, r bucketjob.Restore, p *plan) error {
+	err := s.attempt(ctx, &j.progress, p)
+	if errors.Is(err, errDamaged) && p.survey.depth == readNone {
+		switch p.survey, err = surveyPoint(ctx, p.point, p.survey.storeOf, readDownloads, &j.progress); {
+		case err != nil:
+		case len(p.survey.lost) > 0:
+			return fmt.Errorf("%w\nUntil then, or until --cancel, no topic can be created", s.refuseDamaged(ctx, store, r, p.survey))
+		default: // no record needs what is damaged
+			err = s.attempt(ctx, &j.progress, p)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%s. The restore has stopped: run this command again, or end it with --cancel. The nodes keep what they "+
+			"have downloaded of this point (--folder=%s --at %s)", errorText(err), p.point.Folder, formatTime(p.point.Time))
+	}
+	return nil
 }
 
 // attempt begins a new restore attempt, builds the logs on all nodes, and commits the metadata.
@@ -157,6 +225,9 @@ func (s *Service) attempt(ctx context.Context, progress *jobs.Tracker, p *plan) 
 		return err
 	}
 	if err := s.buildOnAllNodes(ctx, progress, p, cluster, begun.Attempt); err != nil {
+		return err
+	}
+	if err := s.markLeftOut(ctx, p.survey.damagedTopics()); err != nil {
 		return err
 	}
 	command := controller.ContinueRestore{

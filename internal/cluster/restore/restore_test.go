@@ -419,7 +419,7 @@ type gate struct {
 }
 
 func (g *gate) hook(ctx context.Context, call memstore.Call) memstore.Fault {
-	if g.shut.Load() && call.Op == objstore.OpGet && strings.Contains(call.Key, "/logs/") {
+	if g.shut.Load() && call.Op == objstore.OpGet && call.Bytes > 1 && strings.Contains(call.Key, "/logs/") {
 		g.waiting.Add(1)
 		context.AfterFunc(ctx, func() { g.waiting.Add(-1) })
 		return memstore.Hang
@@ -513,7 +513,7 @@ func TestAPartlyRestoredClusterIsCompleted(t *testing.T) {
 	reached, proceed := make(chan struct{}), make(chan struct{})
 	hold := sync.OnceFunc(func() { close(reached); <-proceed })
 	c := startNode(t, store.View(func(_ context.Context, call memstore.Call) memstore.Fault {
-		if call.Op == objstore.OpGet && strings.Contains(call.Key, "/logs/") {
+		if call.Op == objstore.OpGet && call.Bytes > 1 && strings.Contains(call.Key, "/logs/") {
 			hold()
 		}
 		return memstore.None

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/chronik/chronik/internal/cluster/relay"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"
@@ -15,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 // Options configures a Service.
@@ -32,6 +34,9 @@ type Options struct {
 	// Secret is remote.restore.secret.key.
 	Secret string
 	Static map[string]string
+	// Dir is the data directory, in FS.
+	FS  vfs.FS
+	Dir string
 	// AuditsToTopic is set if this cluster writes its own events to controller.AuditTopic.
 	AuditsToTopic bool
 	Logger        *slog.Logger
@@ -47,8 +52,11 @@ type Service struct {
 
 	builds struct {
 		sync.Mutex
-		attempt uint64 // meta.Restore.Attempt in the last applied image
-		current *build // that attempt's build, or nil
+		attempt uint64    // meta.Restore.Attempt in the last applied image
+		current *build    // that attempt's build, or nil
+		restore restoreID // what the attempt belongs to
+		// tails has the positions that the restore's builds have reached. Only the current build uses the map.
+		tails map[partitionID]point.TailPosition
 	}
 	mu   sync.Mutex // keeps spawnLocked from starting a goroutine once Run waits
 	jobs *jobs.Runner[*job]

@@ -39,5 +39,10 @@ func (s *Groups) expired(now time.Time, g *group, topic string, o offset) bool {
 	case o.expires != never:
 		return model.TimestampOf(now) >= o.expires
 	}
+	// The time counts anew from a restore: no consumer could commit while the cluster was lost, and its retention may
+	// have been longer.
+	if began := s.image.Bucket.Restore.Began; began != 0 && began.Time().After(since) && began.Time().Before(now) {
+		since = began.Time()
+	}
 	return now.Sub(since) >= s.config.OffsetsRetention
 }

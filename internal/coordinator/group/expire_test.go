@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 const week = 7 * 24 * time.Hour
@@ -21,6 +24,19 @@ func TestOffsetsWithoutMembersExpireAfterTheirCommit(t *testing.T) {
 	if len(d.M.groups) != 0 || len(d.reload().M.groups) != 0 {
 		t.Error("a group without offsets stayed")
 	}
+}
+
+func TestOffsetsRetentionCountsFromARestore(t *testing.T) {
+	d := newDriver(t)
+	d.commit("", -1, "t", 1)
+	d.Advance(week - time.Hour)
+	restored := *d.M.image
+	restored.Bucket.Restore = meta.Restore{Began: model.TimestampOf(d.Now)}
+	d.M.image = &restored
+	d.Advance(week - time.Hour)
+	d.wantOffset("t", 1)
+	d.Advance(2 * time.Hour)
+	d.wantOffset("t", -1)
 }
 
 func TestOffsetsOfAnEmptyGroupExpireAfterItBecameEmpty(t *testing.T) {

@@ -115,6 +115,19 @@ func (l *Log) MarkEpochs(from model.Offset, batches []byte) []byte {
 	l.mu.RLock()
 	epochs := l.epochs
 	l.mu.RUnlock()
+	return markEpochs(epochs, from, batches)
+}
+
+// MarkRemoteEpochs is Log.MarkEpochs for the batches of a remote log.
+func MarkRemoteEpochs(remote *model.RemoteLog, from model.Offset, batches []byte) []byte {
+	epochs := make(epochCache, len(remote.Epochs))
+	for i, e := range remote.Epochs {
+		epochs[i] = epochEntry{epoch: e.Epoch, start: e.Start}
+	}
+	return markEpochs(epochs, from, batches)
+}
+
+func markEpochs(epochs epochCache, from model.Offset, batches []byte) []byte {
 	first, _ := slices.BinarySearchFunc(epochs, from, func(e epochEntry, o model.Offset) int { return cmp.Compare(e.start, o) })
 	recorded, epochs := epochs, epochs[first:]
 	var out []byte

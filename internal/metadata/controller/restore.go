@@ -41,12 +41,12 @@ func (c BeginRestore) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	result := RestoreAdvanced{Attempt: env.Index}
 	bucket.Generation++
 	bucket.Restore.Attempt = env.Index
-	if len(bucket.Sources) > 0 { // metadata has been restored already, so only resuming with the same point is allowed
-		if !image.Bucket.Restoring() || bucket.Restore.Point != c.Point {
-			return nil, nil, wire.Errorf(kerr.PolicyViolation, "this cluster has been restored from %s: start nodes with empty directories",
-				bucket.Restore.Point.Key)
-		}
+	if image.Bucket.Restoring() && bucket.Restore.Point == c.Point { // the same restore goes on
 		return []meta.Record{&meta.BucketRecord{Bucket: bucket}}, result, nil
+	}
+	if len(bucket.Sources) > 0 { // metadata has been restored already, so the point cannot change
+		return nil, nil, wire.Errorf(kerr.PolicyViolation, "this cluster has been restored from %s: start nodes with empty directories",
+			bucket.Restore.Point.Key)
 	}
 	used := max(c.NextProducerID, image.NextProducerID)
 	if used > math.MaxInt64-restoredProducerIDGap {

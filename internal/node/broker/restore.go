@@ -11,7 +11,7 @@ import (
 func (b *Broker) newRestores() *restore.Service {
 	o := restore.Options{
 		Relay: b.relay, Submit: b.router.Submit, Voters: func() []model.NodeID { return b.quorum.Members().Voters },
-		Open: b.openStore, Secret: b.config.Remote.SecretKey, Static: b.config.Static,
+		Open: b.openStore, Secret: b.config.Remote.SecretKey, Static: b.config.Static, FS: b.fs, Dir: b.config.DataDir,
 		AuditsToTopic: b.config.Audit.Destination == audit.Topic, Logger: b.logger,
 	}
 	if store := b.config.Remote.Store; store != nil {

@@ -51,6 +51,19 @@ type TailPosition struct {
 	sequence int64
 }
 
+// PositionAt returns the position of a log that ends at an offset. last is where an earlier read of this tail has stopped,
+// or zero. If it is at that offset, fewer objects are downloaded again.
+func (p *Partition) PositionAt(end model.Offset, last TailPosition) TailPosition {
+	at := TailPosition{next: min(max(end, p.From), p.Cut)}
+	if i := slices.IndexFunc(p.Runs, func(r Run) bool { return r.End > at.next }); i >= 0 {
+		at.sequence = p.Runs[i].First
+	}
+	if last.next == at.next {
+		at.sequence = max(at.sequence, last.sequence)
+	}
+	return at
+}
+
 // Read reads the tails of the partitions for which position is not nil, and advances their positions.
 func (r *TailReader) Read(p *Point, position func(model.TopicID, model.Partition) *TailPosition) error {
 	r.point = p

@@ -60,6 +60,8 @@ type Restore struct {
 	ReadAll bool `json:"read_all,omitempty"`
 	// SkipDamaged restores what is intact. Without it, a restore fails if records of its point cannot be read.
 	SkipDamaged bool `json:"skip_damaged,omitempty"`
+	// KeepExpired sets retention.ms=-1 on the topics whose retention is about to delete restored records.
+	KeepExpired bool `json:"keep_expired,omitempty"`
 	DryRun      bool `json:"dry_run,omitempty"`
 }
 

@@ -1,6 +1,9 @@
 package bucketjob
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Point is a restore point.
 type Point struct {
@@ -27,7 +30,7 @@ type Restored struct {
 	ACLs     int `json:"acls"`
 	Quotas   int `json:"quotas"`
 	Users    int `json:"users"`
-	// Checked counts the objects that were found in full size or, with ReadAll, read.
+	// Checked counts the objects whose sizes or, with ReadAll, contents were checked.
 	Checked int64 `json:"checked"`
 	ReadAll bool  `json:"read_all"`
 	// Lost lists the offsets that Restore.SkipDamaged leaves out.
@@ -36,7 +39,8 @@ type Restored struct {
 	Notes []string `json:"notes"`
 }
 
-// Loss is a range of offsets, [From, End), that is not restored because an object is missing or damaged.
+// Loss is a range of offsets, [From, End), that is not restored because an object is missing or damaged. If
+// several objects are, Key is the first.
 type Loss struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -44,6 +48,10 @@ type Loss struct {
 	End       int64  `json:"end"`
 	Key       string `json:"key,omitempty"`
 	Problem   string `json:"problem,omitempty"` // such as "is missing"
+}
+
+func (l Loss) String() string {
+	return fmt.Sprintf("topic %s, partition %d, offsets %d to %d: %s %s", l.Topic, l.Partition, l.From, l.End-1, l.Key, l.Problem)
 }
 
 // Topic is a restored topic.

@@ -22,6 +22,10 @@ one restore point. To restore a backup from a directory, see chronik restore.
 This cluster must have no records, and all its nodes must be up. The nodes read the URL with
 their own endpoint and credentials. The command needs ALTER on the cluster.
 
+It first checks that every object of the restore point exists in full size. If records are lost,
+it names them and fails, unless you add --skip-damaged. Where this cluster's defaults would keep
+less than the lost cluster's did, the topics get the old values as settings of their own.
+
 The command returns when all partitions have leaders and are in sync. Ctrl+C does not stop the
 restore. To resume after an interruption or a failure, run the same command again.
 
@@ -67,10 +71,13 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&at, "at", "", "restore the last point up to this `time`, such as 2026-12-18T10:00 or -1h (default: the newest)")
 	f.BoolVar(&r.TakeOver, "take-over", false, "apply retention and deletions in the lost cluster's folder too")
 	f.BoolVar(&r.WithoutUsers, "without-users", false, "do not restore users, if their remote.restore.secret.key is lost")
+	f.BoolVar(&r.ReadAll, "read-all", false, "first download every byte, and verify its checksum")
+	f.BoolVar(&r.SkipDamaged, "skip-damaged", false, "restore all that is intact, even if some records cannot be read")
+	f.BoolVar(&r.KeepExpired, "keep-expired", false, "set retention.ms=-1 on topics whose retention would delete records within an hour")
 	f.BoolVar(&r.DryRun, "dry-run", false, "only show what would be restored, and what would not")
 	f.BoolVar(&list, "list", false, "only list the restore points")
 	f.BoolVar(&cancel, "cancel", false, "cancel a restore that has not created anything yet")
-	for _, other := range []string{"at", "take-over", "without-users", "dry-run"} {
+	for _, other := range []string{"at", "take-over", "without-users", "read-all", "skip-damaged", "keep-expired", "dry-run"} {
 		c.MarkFlagsMutuallyExclusive("list", "cancel", other)
 	}
 	return c
@@ -137,6 +144,7 @@ func restore(ctx context.Context, env *cli.Env, r bucketjob.Restore) error {
 	if r.TakeOver && !r.DryRun {
 		trial := r
 		trial.DryRun = true
+		trial.ReadAll = false
 		plan, err := run(trial)
 		if err != nil {
 			return err
@@ -164,6 +172,11 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 	if !r.Already {
 		p.Field("Besides topics", fmt.Sprintf("settings: %d, ACLs: %d, quotas: %d, users: %d",
 			r.Settings, r.ACLs, r.Quotas, r.Users))
+		if r.ReadAll {
+			p.Field("Objects checked", fmt.Sprintf("%d, with all checksums", r.Checked))
+		} else if r.Checked > 0 {
+			p.Field("Objects checked", fmt.Sprintf("%d, for existence and size; --read-all also checks their contents", r.Checked))
+		}
 		rows := p.Table("topic", "partitions", "replicas", "records", "offsets", "lost")
 		for _, t := range r.Topics {
 			records := cli.Warn(string(t.Records))
@@ -172,6 +185,9 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 			}
 			rows.Row(t.Name, t.Partitions, t.ReplicationFactor, records, t.Offsets, t.LostOffsets)
 		}
+	}
+	for _, loss := range r.Lost {
+		p.Line("%s %s", cli.Warn("Lost:"), loss)
 	}
 	for _, note := range r.Notes {
 		p.Line("%s", note)
@@ -183,6 +199,8 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 		p.Line("The cluster is restored from this point, and has taken the folder over.")
 	case r.Already:
 		p.Line("The cluster is restored from this point already.")
+	case len(r.Lost) > 0:
+		p.Line("%s", cli.Warn("The cluster is restored without the lost offsets: all partitions are led and in sync."))
 	default:
 		p.Line("%s", cli.Good("The cluster is restored: all partitions are led and in sync."))
 	}

@@ -1,0 +1,163 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// foldersNamedMax limits the number of folders that an error message lists.
+const foldersNamedMax = 10
+
+// candidate summarizes a cluster that could be restored, as of the restore point that a request selects.
+type candidate struct {
+	point.Name
+	// tooYoung is set if all points are later than --at. Name is then the newest.
+	tooYoung error
+	// listedOnly is set if only the listing, which may be out of date, says that this point is the newest.
+	listedOnly bool
+	// unreadable is set if the point cannot be read. The remaining fields are then unknown.
+	unreadable error
+	clusterID  string
+	topics     int // the number of user topics
+	sources    []meta.BucketSource
+}
+
+// choosePoint selects the restore point that matches a request. The notes name what it has passed over. own is this
+// cluster's folder, which is skipped.
+func choosePoint(
+	ctx context.Context, store objstore.Store, r bucketjob.Restore, own string,
+) (_ point.Name, notes []string, err error) {
+	clusters := make([]point.Cluster, 1)
+	if r.Folder == "" {
+		clusters, err = point.ListAll(ctx, store)
+	} else {
+		clusters[0], err = point.List(ctx, store, r.Folder)
+	}
+	if err != nil {
+		return point.Name{}, nil, err
+	}
+	var candidates []candidate
+	var withoutPoints []string
+	for _, c := range clusters {
+		switch {
+		case c.Folder == own:
+		case len(c.Points) == 0 && c.Missing == nil:
+			withoutPoints = append(withoutPoints, c.Folder)
+		default:
+			next := readCandidate(ctx, store, c, timeLimit(r))
+			if next.unreadable != nil && !isDamage(next.unreadable) {
+				return point.Name{}, nil, fmt.Errorf("%w; try again, or choose another with --at or --folder", next.unreadable)
+			}
+			candidates = append(candidates, next)
+		}
+	}
+	if len(candidates) == 0 {
+		return point.Name{}, nil, fmt.Errorf("%s has no restore point of another cluster: give the lost cluster's remote.storage.url "+
+			"exactly, and any folder with --folder", strings.TrimSuffix(r.From+"/"+r.Folder, "/"))
+	}
+	chosen, notes, err := choose(candidates)
+	if chosen.listedOnly {
+		notes = append(notes, fmt.Sprintf("%s is missing, damaged or outdated, so a later restore point may have been lost unnoticed.",
+			point.NewestKey(chosen.Folder)))
+	}
+	return chosen.Name, appendNote(notes, "These folders were passed over, since they have no restore point", withoutPoints), err
+}
+
+func readCandidate(ctx context.Context, store objstore.Store, folder point.Cluster, at model.Timestamp) (c candidate) {
+	if folder.Missing != nil {
+		folder.Points = append(folder.Points, *folder.Missing)
+	}
+	newest := folder.Points[len(folder.Points)-1]
+	if c.Name, c.tooYoung = folder.At(at); c.tooYoung != nil {
+		c.Name = newest
+	}
+	c.listedOnly = c.Name == newest && folder.ClusterID == "" && folder.Missing == nil
+	var p *point.Point
+	if p, c.unreadable = readPoint(ctx, store, c.Key); c.unreadable != nil {
+		return c
+	}
+	c.clusterID = p.Image.ClusterID
+	c.sources = p.Image.Bucket.Sources
+	for t := range p.Image.Topics.All() {
+		if !t.Internal && t.Name != controller.AuditTopic {
+			c.topics++
+		}
+	}
+	return c
+}
+
+// choose selects the only cluster that the operator can mean, and names the others in notes. If there are several, it
+// returns an error that lists them.
+//
+// A cluster that was restored from another does not hide it: it may be a rehearsal, or an attempt that went wrong. Only
+// a take-over says that the other one is gone.
+func choose(all []candidate) (_ candidate, notes []string, _ error) {
+	left := all
+	passOver := func(reason string, applies func(candidate) bool) {
+		var rest []candidate
+		var folders []string
+		for _, c := range left {
+			if applies(c) {
+				folders = append(folders, c.Folder)
+			} else {
+				rest = append(rest, c)
+			}
+		}
+		if len(rest) > 0 {
+			left = rest
+			notes = appendNote(notes, "These folders were passed over, since "+reason, folders)
+		}
+	}
+	passOver("another cluster has taken them over", func(old candidate) bool {
+		return slices.ContainsFunc(all, func(c candidate) bool { return c.tooYoung == nil && c.source(old.Folder).Owned })
+	})
+	passOver("their clusters have no topics", func(c candidate) bool { return c.unreadable == nil && c.topics == 0 })
+	passOver("their clusters were restored from this one, and have no point as early as --at", func(c candidate) bool {
+		return c.tooYoung != nil &&
+			slices.ContainsFunc(left, func(old candidate) bool { return old.tooYoung == nil && c.source(old.Folder).ID != "" })
+	})
+	if len(left) == 1 {
+		return left[0], notes, left[0].tooYoung
+	}
+	left = slices.SortedFunc(slices.Values(left), func(a, b candidate) int { return cmp.Compare(b.Time, a.Time) })
+	var lines strings.Builder
+	for _, c := range left[:min(len(left), foldersNamedMax)] {
+		fmt.Fprintf(&lines, "\n  --folder=%s  %s", c.Folder, c.describe())
+	}
+	if len(left) > foldersNamedMax {
+		lines.WriteString("\n  --list shows the older ones")
+	}
+	return candidate{}, nil, fmt.Errorf("%d clusters have restore points there; choose one:%s", len(left), &lines)
+}
+
+// source returns a folder's entry among those that c was restored from, or the zero value.
+func (c *candidate) source(folder string) meta.BucketSource {
+	if i := slices.IndexFunc(c.sources, func(s meta.BucketSource) bool { return s.ID == folder }); i >= 0 {
+		return c.sources[i]
+	}
+	return meta.BucketSource{}
+}
+
+func (c *candidate) describe() string {
+	if c.unreadable != nil {
+		return fmt.Sprintf("its restore point of %s %s", formatTime(c.Time), damageOf(c.unreadable))
+	}
+	text := fmt.Sprintf("cluster %.100s, %d topics, as of %s", c.clusterID, c.topics, formatTime(c.Time))
+	if len(c.sources) > 0 {
+		text += fmt.Sprintf(", restored from %.100s", c.sources[0].ID)
+	}
+	if c.tooYoung != nil {
+		text += ", has no restore point as early as --at"
+	}
+	return text
+}

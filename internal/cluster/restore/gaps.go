@@ -1,0 +1,61 @@
+package restore
+
+import (
+	"slices"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/storage"
+)
+
+// gap is a range of offsets, [From, End), that replicas skip because it cannot be read.
+type gap struct {
+	From model.Offset `json:"from"`
+	End  model.Offset `json:"end"`
+}
+
+// passGaps aborts the open transactions at each gap that ends at or below an offset. The gap may have had their abort
+// markers, and the producer's next commit would then make aborted records visible.
+//
+// The new markers take offsets of the gap. If it has too few, the remaining transactions are doomed.
+func (r *replica) passGaps(offset model.Offset, at model.Timestamp) error {
+	for ; len(r.gaps) > 0 && r.gaps[0].End <= offset; r.gaps = r.gaps[1:] {
+		epoch, _ := r.log.LatestEpoch()
+		r.doomed = r.log.OpenTransactions(nil)
+		for next := r.gaps[0].From; next < r.gaps[0].End && len(r.doomed) > 0; next++ {
+			if _, err := r.log.AppendFollower(abortMarker(r.doomed[0], next, epoch, at)); err != nil {
+				return err
+			}
+			r.doomed = r.doomed[1:]
+		}
+	}
+	return nil
+}
+
+// abortDoomed returns the batches with an abort marker in place of the marker of each doomed transaction.
+func (r *replica) abortDoomed(batches []byte) (changed []byte) {
+	if len(r.doomed) == 0 {
+		return batches
+	}
+	for {
+		b, rest, err := record.Split(batches)
+		if err != nil {
+			return append(changed, batches...)
+		}
+		i := slices.IndexFunc(r.doomed, func(t storage.OpenTxn) bool { return t.Producer == b.ProducerID() })
+		if i >= 0 && b.Attributes().Control() {
+			r.doomed[i].Epoch = b.ProducerEpoch()
+			b = abortMarker(r.doomed[i], b.BaseOffset(), b.LeaderEpoch(), b.MaxTimestamp())
+			r.doomed = slices.Delete(r.doomed, i, i+1)
+		}
+		changed = append(changed, b...)
+		batches = rest
+	}
+}
+
+func abortMarker(t storage.OpenTxn, offset model.Offset, epoch model.LeaderEpoch, at model.Timestamp) record.Batch {
+	return record.ControlBatch(record.Marker{
+		Type: record.ControlAbort, BaseOffset: offset, LeaderEpoch: epoch, Timestamp: at,
+		ProducerID: t.Producer, ProducerEpoch: t.Epoch, CoordinatorEpoch: max(t.CoordinatorEpoch, 0),
+	})
+}

@@ -1,0 +1,194 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/platform/jobs"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// checksMax is the number of remote logs or tail objects that are checked concurrently.
+const checksMax = 32
+
+// depth says which objects a survey reads in full. The others only have to exist in full size.
+type depth int8
+
+const (
+	readNone depth = iota
+	// readDownloads reads what the nodes will download. Replicas must skip the same offsets, so they cannot each decide
+	// what is damaged.
+	readDownloads
+	readAll
+)
+
+// survey is the check of all objects that a restore point needs. It asks for each object, since a listing may be stale.
+type survey struct {
+	point    *point.Point
+	storeOf  func(key string) objstore.Store
+	depth    depth
+	progress *jobs.Tracker
+	objects  int64 // the number of data and tail objects
+
+	mu sync.Mutex
+	// lost has each partition's unreadable offsets, ascending. Adjacent ranges are one, under the first one's key.
+	lost map[partitionID][]tier.Damage
+	// manifests has a missing or damaged root or page of each partition that has one.
+	manifests map[partitionID]string
+	// tails has the problem of each unreadable tail object.
+	tails map[string]string
+}
+
+// surveyPoint checks a point. An error means that the store has failed, and says nothing about the point.
+func surveyPoint(
+	ctx context.Context, p *point.Point, storeOf func(string) objstore.Store, d depth, progress *jobs.Tracker,
+) (*survey, error) {
+	v := &survey{
+		point: p, storeOf: storeOf, depth: d, progress: progress,
+		lost: make(map[partitionID][]tier.Damage), manifests: make(map[partitionID]string), tails: make(map[string]string),
+	}
+	err := v.checkLogs(ctx)
+	if err == nil {
+		err = v.checkTails(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("check the objects of %s: %w", p.Key, err)
+	}
+	return v, nil
+}
+
+func (v *survey) checkLogs(ctx context.Context) error {
+	logs := make(map[partitionID]logPlan)
+	for t := range v.point.Image.Topics.All() {
+		for n := range model.Partition(len(t.Partitions)) {
+			if l := planLog(v.point, t, n); l.remote != nil {
+				logs[partitionID{t.ID, n}] = l
+				v.objects += l.remote.Objects
+			}
+		}
+	}
+	v.progress.Set("checking objects", 0, v.objects)
+	reader := logReader(v.storeOf)
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(checksMax)
+	rebuilds := make(chan struct{}, downloadsMax) // a semaphore: a rebuild downloads objects
+	for id, l := range logs {
+		group.Go(func() error { return v.checkLog(ctx, reader, id, l, rebuilds) })
+	}
+	return group.Wait()
+}
+
+// checkLog checks a remote log. If a manifest is lost, it goes by the data objects that can be found without it.
+func (v *survey) checkLog(ctx context.Context, reader *tier.Bucket, id partitionID, l logPlan, rebuilds chan struct{}) error {
+	check := tier.Check{
+		From: l.start, To: l.remote.End, Deep: v.depth == readAll || v.depth == readDownloads && l.downloads(),
+		Checked: func() { v.progress.Add(1) },
+	}
+	found, err := reader.Check(ctx, l.remote, check)
+	manifest := ""
+	if i := slices.IndexFunc(found, func(d tier.Damage) bool { return d.Manifest }); i >= 0 {
+		manifest = found[i].Key
+		check.Checked = nil
+		rebuilds <- struct{}{}
+		defer func() { <-rebuilds }()
+		if reader, err = reader.Rebuilt(ctx, l.remote, foldersOf(v.point)); err == nil {
+			found, err = reader.Check(ctx, l.remote, check)
+		}
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if manifest != "" {
+		v.manifests[id] = manifest
+	}
+	for _, d := range found {
+		v.loseLocked(id, d)
+	}
+	return err
+}
+
+// foldersOf returns the folders that may have a point's objects.
+func foldersOf(p *point.Point) []string {
+	folders := []string{p.Folder}
+	for _, source := range p.Image.Bucket.Sources {
+		folders = append(folders, source.ID)
+	}
+	return folders
+}
+
+func (v *survey) loseLocked(id partitionID, d tier.Damage) {
+	if lost := v.lost[id]; len(lost) > 0 && lost[len(lost)-1].End == d.Start {
+		lost[len(lost)-1].End = d.End
+		return
+	}
+	v.lost[id] = append(v.lost[id], d)
+}
+
+// checkTails checks the tail objects. A point does not say which offsets a shared object has. So if one is lost, all
+// others are read, and the gaps between their pieces are what it had.
+func (v *survey) checkTails(ctx context.Context) error {
+	store := v.storeOf(v.point.Key)
+	tails := v.point.TailsOf(nil)
+	v.objects += int64(len(tails))
+	if v.depth == readNone {
+		if err := v.probeTails(ctx, store, tails); !isDamage(err) {
+			return err
+		}
+	}
+	v.progress.Set("reading the newest records", 0, int64(len(tails)))
+	reader := point.TailReader{
+		Download: func(t *point.Tail) ([]point.Piece, error) {
+			defer v.progress.Add(1)
+			pieces, err := readTail(ctx, store, t)
+			if !isDamage(err) {
+				return pieces, err
+			}
+			v.mu.Lock()
+			defer v.mu.Unlock()
+			v.tails[t.Key] = damageOf(err)
+			return nil, point.ErrSkip
+		},
+		Take: func(point.Piece) error { return nil },
+		Lose: func(p point.Piece, key string) {
+			v.mu.Lock()
+			defer v.mu.Unlock()
+			v.loseLocked(partitionID{p.Topic, p.Partition}, tier.Damage{Key: key, Start: p.From, End: p.End, Problem: v.tails[key]})
+		},
+	}
+	return reader.Read(v.point, func(model.TopicID, model.Partition) *point.TailPosition { return new(point.TailPosition) })
+}
+
+// probeTails reads the last byte of each object, and returns the first error.
+func (v *survey) probeTails(ctx context.Context, store objstore.Store, tails []point.Tail) error {
+	v.progress.Set("checking the newest records", 0, int64(len(tails)))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(checksMax)
+	for _, t := range tails {
+		group.Go(func() error {
+			defer v.progress.Add(1)
+			return store.Get(ctx, t.Key, max(t.Bytes-1, 0), make([]byte, 1))
+		})
+	}
+	return group.Wait()
+}
+
+// damagesRemote reports whether a partition's remote log has lost records or a manifest.
+func (v *survey) damagesRemote(id partitionID, l logPlan) bool {
+	return v.manifests[id] != "" || l.remote != nil && len(v.lost[id]) > 0 && v.lost[id][0].Start < l.remote.End
+}
+
+// nameOf returns the name that a partition has in the point.
+func (v *survey) nameOf(id partitionID) model.TopicPartition {
+	return model.TopicPartition{Topic: v.point.Image.Topics.ByID(id.topic).Name, Partition: id.partition}
+}
+
+func (v *survey) compare(a, b partitionID) int {
+	return cmp.Or(cmp.Compare(v.nameOf(a).Topic, v.nameOf(b).Topic), cmp.Compare(a.partition, b.partition))
+}
