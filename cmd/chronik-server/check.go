@@ -40,7 +40,7 @@ In an object store (remote.storage.url) it writes, reads and deletes one small o
 		if err := cfg.Check(log); err != nil {
 			return err
 		}
-		if _, err := cfg.Remote.Open(cmd.Context(), log, false); err != nil {
+		if _, err := cfg.Remote.Open(cmd.Context(), log); err != nil {
 			return err
 		}
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), "The settings are valid.")

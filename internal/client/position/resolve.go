@@ -101,6 +101,8 @@ func pick(listed kadm.ListedOffsets, missed error, partitions []int32, topics []
 			switch o, ok := listed[topic][p]; {
 			case !ok && missed == nil:
 				return nil, fmt.Errorf("topic %s has no partition %d; it has 0 to %d", topic, p, len(listed[topic])-1)
+			case errors.Is(o.Err, kerr.KafkaStorageError):
+				return nil, fmt.Errorf("list offsets of topic %s, partition %d: its leader cannot read the object store or a disk: %w", topic, p, o.Err)
 			case !ok || o.Err != nil:
 				return nil, fmt.Errorf("list offsets of topic %s, partition %d: %w", topic, p, cmp.Or(o.Err, missed))
 			default:

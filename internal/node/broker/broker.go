@@ -299,6 +299,9 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.dir.NoteBoot(); err != nil {
 		return err
 	}
+	if err := b.checkStoreDirectory(); err != nil {
+		return err
+	}
 	if err := b.startDynamic(ctx, running); err != nil {
 		return err
 	}

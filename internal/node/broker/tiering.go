@@ -33,6 +33,8 @@ type tiered struct {
 	folder *tiering.Folder
 	copier *tiering.Copier
 
+	noDirectory error // the store's directory was missing at the start
+
 	evictionLogged time.Time // when evictCopied last warned; used only by the purger's goroutine
 
 	mu      sync.Mutex
@@ -47,19 +49,37 @@ func (b *Broker) openTiering(ctx context.Context) error {
 	if c == nil {
 		return nil
 	}
+	var noDirectory error
 	if store == nil {
 		var err error
-		if store, err = b.config.Remote.Open(ctx, b.logger, b.quorum.Image().Bucket.ID != ""); err != nil {
+		store, err = b.config.Remote.Open(ctx, b.logger)
+		if refusal, ok := errors.AsType[*objstore.RefusedError](err); ok && refusal.NoDirectory {
+			noDirectory = err
+		} else if err != nil {
 			return err
 		}
 	}
-	t := &tiered{store: objstore.Metered(store), direct: store, sources: make(map[string]objstore.Store)}
+	t := &tiered{store: objstore.Metered(store), direct: store, noDirectory: noDirectory, sources: make(map[string]objstore.Store)}
 	t.bucket = tier.New(tier.Options{
 		Store: t.store, Route: b.storeOfFolder, ObjectBytes: b.remoteValues(nil).ObjectBytes, CacheBytes: b.config.Remote.CacheBytes,
 		Logger: b.logger,
 	})
 	t.folder = b.newFolder(t.store)
 	b.tiered = t
+	return nil
+}
+
+// checkStoreDirectory decides about a missing directory, once the metadata is current. If the cluster has used its store,
+// that is an outage of the mount, and otherwise a wrong setting.
+func (b *Broker) checkStoreDirectory() error {
+	t := b.tiered
+	if t == nil || t.noDirectory == nil {
+		return nil
+	}
+	if b.quorum.Image().Bucket.ID == "" {
+		return t.noDirectory
+	}
+	b.logger.Warn("The object store's directory is missing; the node starts anyway, and copies once it is back", "error", t.noDirectory)
 	return nil
 }
 

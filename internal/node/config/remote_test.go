@@ -35,9 +35,7 @@ func TestAStoreThatRefusesIsAnError(t *testing.T) {
 	for path, want := range map[string]string{dir: "<nil>", filepath.Join(dir, "none"): "cannot be used: there is no directory"} {
 		c, err := user{args: []string{"-o", "remote.storage.url=file:///" + strings.TrimPrefix(filepath.ToSlash(path), "/")}}.load(t)
 		require.NoError(t, err)
-		_, err = c.Remote.Open(t.Context(), slog.New(slog.DiscardHandler), true)
-		require.NoError(t, err)
-		if _, err := c.Remote.Open(t.Context(), slog.New(slog.DiscardHandler), false); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := c.Remote.Open(t.Context(), slog.New(slog.DiscardHandler)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v", path, err)
 		}
 	}
