@@ -15,7 +15,24 @@ import (
 // same copy is used again.
 
 // Holes returns the log's note of holes, or nil.
-func (r *Refill) Holes() *storage.Holes { return r.Partition.holes.Load() }
+func (r *Refill) Holes() *storage.Holes {
+	if h := r.Partition.holes.Load(); h != nil && h.From != openEnd {
+		return h
+	}
+	return nil
+}
+
+// rememberRefill writes a note without a hole, unless a restart would find the reason for a refill again. An unclean
+// election below metadata.version 33 leaves no other trace.
+func (p *Partition) rememberRefill(to *placement) error {
+	normal := p.set.normalEpochs.of(p.id())
+	if normal == model.NoLeaderEpoch || to.view.Decisions.Unclean > normal || p.holes.Load() != nil {
+		return nil
+	}
+	note := &storage.Holes{From: openEnd}
+	p.holes.Store(note)
+	return note.Write(p.set.options.FS, p.path())
+}
 
 // SaveRepaired copies a log with holes aside from an offset on, unless that is done.
 func (r *Refill) SaveRepaired(from model.Offset) error {

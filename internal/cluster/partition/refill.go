@@ -72,6 +72,9 @@ func (p *Partition) holdForRefill(to *placement) (_ *placement, finished *Refill
 		return to, nil, nil
 	case current && !r.finished.Load():
 	case !current && p.needsRefill(prev, to):
+		if err := p.rememberRefill(to); err != nil {
+			return nil, nil, err
+		}
 		p.refillDue = true
 		p.refill.Store(&Refill{Partition: p, Epoch: to.next.LeaderEpoch, Since: time.Now(), before: prev})
 		p.set.refillBegun.Store(true)

@@ -24,8 +24,11 @@ const (
 	startReadTimeout = 3 * time.Second
 	// pointReadTimeout limits a refill's wait for the newest point.
 	pointReadTimeout = 30 * time.Second
-	// refillBackoffMax is the longest pause between two attempts.
+	// refillBackoffMax is the longest pause between two attempts while the store fails.
 	refillBackoffMax = 5 * time.Second
+	// After an attempt that has met a lost object, the pause is this many times as long as the attempt, since the next one
+	// reads the other objects again.
+	damagePauseFactor = 10
 	// refillGroupsMax limits the groups of refills at work, and refillDownloadsMax the remote logs that a group downloads
 	// at a time. Each download holds one object in memory.
 	refillGroupsMax    = 3
@@ -79,19 +82,28 @@ func (s *Service) RefillLogs(ctx context.Context, lead func([]*partition.Partiti
 		var group []*logRefill
 		waiting := make(map[*partition.Refill]bool)
 		for _, r := range s.Relay.Partitions.Refills() {
-			if waiting[r] = true; !begun[r] {
+			waiting[r] = true
+			if !begun[r] {
 				group = append(group, &logRefill{Refill: r, service: s, endBefore: r.Log().EndOffset()})
 			}
 		}
 		begun = waiting
-		groups.Go(func() {
-			for attempts := 1; len(group) > 0 && ctx.Err() == nil; attempts++ {
-				slots <- struct{}{}
-				group = s.refillGroup(ctx, group, lead)
-				<-slots
-				_ = retry.Sleep(ctx, retry.Backoff{Min: retryBackoffMin, Max: refillBackoffMax}.Delay(attempts)) // the loop checks ctx
-			}
-		})
+		groups.Go(func() { s.refillUntilDone(ctx, group, slots, lead) })
+	}
+}
+
+// refillUntilDone repeats a group's attempts. Each takes one of the slots.
+func (s *Service) refillUntilDone(ctx context.Context, group []*logRefill, slots chan struct{}, lead func([]*partition.Partition)) {
+	for attempts := 1; len(group) > 0 && ctx.Err() == nil; attempts++ {
+		slots <- struct{}{}
+		began, sched := time.Now(), s.scheduleIn(s.Relay.Image())
+		group = s.refillGroup(ctx, group, lead)
+		<-slots
+		wait := retry.Backoff{Min: retryBackoffMin, Max: refillBackoffMax}.Delay(attempts)
+		if slices.ContainsFunc(group, func(f *logRefill) bool { return errors.Is(f.err, errUnreadable) }) {
+			wait = max(wait, damagePauseFactor*time.Since(began))
+		}
+		s.pause(ctx, sched, wait)
 	}
 }
 
@@ -105,7 +117,8 @@ func (s *Service) refillGroup(ctx context.Context, group []*logRefill, lead func
 	overdue := timeout >= 0 && time.Since(group[0].Since) >= timeout
 	p, err := s.pointForRefill(ctx, &image.Bucket, overdue)
 	eachRefill(group, func(f *logRefill) {
-		if f.begin(image, p, overdue); f.err == nil {
+		f.begin(image, p, overdue)
+		if f.err == nil {
 			f.err = err
 		}
 		if f.err == nil {
@@ -206,7 +219,8 @@ func (s *Service) refillTails(ctx context.Context, p *point.Point, group []*logR
 		return new(point.TailPosition)
 	})
 	for _, f := range wanted {
-		if f.err = cmp.Or(f.err, err); f.err == nil {
+		f.err = cmp.Or(f.err, err)
+		if f.err == nil {
 			f.err = f.endAt(f.tail.End, f.tail.Epoch)
 		}
 	}

@@ -255,7 +255,8 @@ func (f *logRefill) finish(ctx context.Context) error {
 		err = f.endStoredTransactions(ctx)
 	}
 	if err != nil && f.overdue && ctx.Err() == nil && !errors.Is(err, partition.ErrNotLeader) {
-		if f.failures++; f.failures >= overdueFailuresMax {
+		f.failures++
+		if f.failures >= overdueFailuresMax {
 			err = f.giveUp(ctx, err)
 		}
 	}

@@ -297,7 +297,18 @@ func TestAnOldCopyOfALogDirectoryIsRefilled(t *testing.T) {
 	n.writeToTail(n.Client(producing()...), "fourth")
 	n.Stop()
 	require.NoError(t, errors.Join(os.RemoveAll(n.logs), os.Rename(old, n.logs)))
+	n.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+		if strings.Contains(call.Key, "/tails/") {
+			return memstore.Fail
+		}
+		return memstore.None
+	})
 	n.start()
+	n.Stop()
+	n.store.SetHook(failAll) // so the node has to remember what the point has shown
+	n.start()
+	awaitAlarm(t, n.Broker, "waits to get")
+	n.store.SetHook(nil)
 	wantRecords(t, n.Broker, n.store, "0:first 1:second 2:third 3:fourth 4:new")
 }
 

@@ -25,7 +25,7 @@ const (
 // Holes is the note that `chronik log repair` leaves in a log from which records are lost, so that the node looks for
 // them in the object store.
 type Holes struct {
-	// From is the first lost offset.
+	// From is the first lost offset, or the greatest possible one if only the end of the log may be lost.
 	From model.Offset
 	// Aside names the directory, beside the log's, to which the node has copied the log before truncating it; or "".
 	Aside string
