@@ -79,7 +79,8 @@ func (r retrying) List(ctx context.Context, prefix string) iter.Seq2[Entry, erro
 				case entry.Key <= after:
 					continue
 				}
-				if last = entry.Key; !yield(entry, nil) {
+				last = entry.Key
+				if !yield(entry, nil) {
 					break
 				}
 			}

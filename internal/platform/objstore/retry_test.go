@@ -26,7 +26,8 @@ func (a *awkward) List(ctx context.Context, prefix string) iter.Seq2[objstore.En
 		a.listings++
 		left := a.listings / 2
 		for entry, err := range a.Store.List(ctx, prefix) {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				err = memstore.ErrInjected
 			}
 			if !yield(entry, err) || err != nil {
@@ -44,7 +45,8 @@ func TestOnlyTransientErrorsAreRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner, ctx, calls, failures := memstore.New(), t.Context(), 0, 3
 		inner.SetHook(func(context.Context, memstore.Call) memstore.Fault {
-			if calls++; calls <= failures {
+			calls++
+			if calls <= failures {
 				return memstore.Fail
 			}
 			return memstore.None

@@ -41,7 +41,8 @@ func AskErasure(ctx context.Context, c *client.Cluster, topics ...string) Erasur
 			asking.Go(func() { others[i] = nodeinfo.Request{Store: true}.Report(ctx, c.Broker(id)) })
 		}
 		asking.Wait()
-		if reports = append(reports, others...); err != nil {
+		reports = append(reports, others...)
+		if err != nil {
 			reports = append(reports, nil)
 		}
 	}

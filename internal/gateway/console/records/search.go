@@ -68,7 +68,8 @@ func (s *service) search(ctx context.Context, c endpoint.Call, send func(any) er
 		return endpoint.Invalid(`"order" must be oldest or newest.`)
 	}
 	run := searcher{source: from, wanted: wanted, newest: order == "newest", send: send, at: at}
-	if run.plan(ctx); run.searchErr != nil {
+	run.plan(ctx)
+	if run.searchErr != nil {
 		return run.searchErr
 	}
 	return run.run(ctx)

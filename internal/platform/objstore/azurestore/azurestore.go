@@ -93,7 +93,8 @@ func (s *Store) Delete(caller context.Context, keys []string) error {
 			defer mu.Unlock()
 			mu.undeleted.Add(err, key)
 			if objstore.Transient(err) {
-				if mu.failures++; mu.failures >= min(deletesMax, len(keys)) {
+				mu.failures++
+				if mu.failures >= min(deletesMax, len(keys)) {
 					return err
 				}
 			}

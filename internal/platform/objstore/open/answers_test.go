@@ -108,7 +108,10 @@ func TestTokensAreRenewedWhenTheyExpireOrAreRejected(t *testing.T) {
 		store := served(func(w http.ResponseWriter, r *http.Request) {
 			if strings.Contains(r.Header.Get("Authorization"), valid) {
 				accept(w, r)
-			} else if rejections++; url == azureURL {
+				return
+			}
+			rejections++
+			if url == azureURL {
 				refuse(w, http.StatusUnauthorized, "InvalidAuthenticationInfo")
 			} else {
 				refuse(w, http.StatusBadRequest, "ExpiredToken")

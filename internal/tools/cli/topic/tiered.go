@@ -110,7 +110,8 @@ func noteSplitBatches(ctx context.Context, env *cli.Env, c *client.Cluster, plan
 		return nil
 	}})
 	const rule = "Trimmed records that share a batch with a kept record stay in the store until the whole batch is deleted"
-	if slices.Sort(split); err != nil {
+	slices.Sort(split)
+	if err != nil {
 		env.Notef("%s.", rule)
 	} else if len(split) > 0 {
 		env.Notef("%s: %s.", rule, survey.Some(split))
