@@ -16,16 +16,19 @@ import (
 // Full returns why producers are refused because the partition's disk is full, or nil.
 func (p *Partition) Full() error { return p.log().Full() }
 
+// Evictions has new local starts.
+type Evictions map[*Partition]model.Offset
+
 // EvictCopied makes room on the disks that are low on space: whatever local retention says, it removes the segments that
 // are in the object store. It seals active segments that are copied in part, so that a later call can remove those.
-// It returns how many local starts have advanced.
-func (s *Set) EvictCopied(ctx context.Context) (evicted int) {
+// evict advances the local starts whose copies it can confirm. EvictCopied returns how many local starts have advanced.
+func (s *Set) EvictCopied(ctx context.Context, evict func(Evictions)) (evicted int) {
 	short := slices.DeleteFunc(slices.Clone(s.directories), func(d *directory) bool { return !d.Disk.LowOnSpace() })
 	if len(short) == 0 {
 		return 0
 	}
 	candidates := make(map[*Partition]model.Offset) // with their local starts
-	var changes []controller.LocalStartChange
+	wanted := make(Evictions)
 	for p := range s.All() {
 		if ctx.Err() != nil {
 			return 0
@@ -42,13 +45,11 @@ func (s *Set) EvictCopied(ctx context.Context) (evicted int) {
 		}
 		start := log.SegmentBase(remote.End)
 		if start > max(remote.LocalStart, log.StartOffset()) {
-			changes = append(changes, controller.LocalStartChange{Topic: p.topic, Partition: p.name.Partition, LocalStart: start})
+			wanted[p] = start
 		}
 		candidates[p] = remote.LocalStart
 	}
-	if err := s.AdvanceLocalStarts(ctx, changes); err != nil {
-		s.logger.Debug("copied records are not evicted yet", "error", err)
-	}
+	evict(wanted)
 	for p, before := range candidates {
 		if ctx.Err() == nil {
 			p.RemoveBelowStart()
@@ -64,7 +65,11 @@ func (s *Set) EvictCopied(ctx context.Context) (evicted int) {
 }
 
 // AdvanceLocalStarts has the controller commit local starts. The partitions' states show which it has taken.
-func (s *Set) AdvanceLocalStarts(ctx context.Context, changes []controller.LocalStartChange) error {
+func (s *Set) AdvanceLocalStarts(ctx context.Context, starts Evictions) error {
+	changes := make([]controller.LocalStartChange, 0, len(starts))
+	for p, start := range starts {
+		changes = append(changes, controller.LocalStartChange{Topic: p.topic, Partition: p.name.Partition, LocalStart: start})
+	}
 	ctx, cancel := context.WithTimeout(ctx, confirmWait)
 	defer cancel()
 	for some := range slices.Chunk(changes, startsAtOnce) {

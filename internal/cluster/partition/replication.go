@@ -111,6 +111,10 @@ func (p *Partition) Receive(from model.NodeID, m replica.Message, payload []byte
 	if p.mu.failed != nil || now.Before(p.mu.pausedUntil) {
 		return
 	}
+	if m.StartOver && p.StartOverAwaitsRelease() {
+		p.pauseLocked(from, now)
+		return
+	}
 	if err == nil {
 		p.mu.replica.Receive(from, m, now)
 		err = p.applyLocked(payload, StreamSends, now)
@@ -132,6 +136,11 @@ func (p *Partition) refuseLocked(leader model.NodeID, err error, now time.Time) 
 	}
 	p.set.logger.Warn("The follower cannot append the leader's batches; it asks for them again",
 		"partition", p.name, "leader", leader, "error", err)
+	p.pauseLocked(leader, now)
+}
+
+// pauseLocked makes the follower ignore its leader for refusedPause, and then send its position again.
+func (p *Partition) pauseLocked(leader model.NodeID, now time.Time) {
 	p.mu.pausedUntil = now.Add(refusedPause)
 	time.AfterFunc(refusedPause, func() { p.Reconnect(leader) })
 }

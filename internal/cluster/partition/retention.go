@@ -124,8 +124,29 @@ func (s *Set) removeBelowStarts(ctx context.Context) {
 	}
 }
 
-// RemoveBelowStart removes the segments whose records are all deleted, or below the local start.
+// AwaitsRelease reports whether the local start has passed records that are neither deleted nor released.
+func (p *Partition) AwaitsRelease() bool {
+	state := p.State()
+	return state.Remote.LocalStart > max(state.Start, model.Offset(p.released.Load()))
+}
+
+// StartOverAwaitsRelease reports whether the log ends below the local start, and has records that are not released. Such
+// a replica cannot follow its leader without removing them.
+func (p *Partition) StartOverAwaitsRelease() bool {
+	state, log := p.State(), p.log()
+	end := log.EndOffset()
+	return end < state.Remote.LocalStart && end > max(state.Start, log.SegmentBase(0), model.Offset(p.released.Load()))
+}
+
+// ReleaseBelow allows the removal of the segments below a local start. This node must have confirmed its object store.
+func (p *Partition) ReleaseBelow(localStart model.Offset) { p.released.Store(int64(localStart)) }
+
+// RemoveBelowStart removes the segments whose records are all deleted, or below the local start. It does nothing while
+// the partition AwaitsRelease.
 func (p *Partition) RemoveBelowStart() {
+	if p.AwaitsRelease() {
+		return
+	}
 	removed, err := p.log().RemoveBelowStart()
 	p.logRetentionFailure(err)
 	if err == nil && removed.Segments > 0 {

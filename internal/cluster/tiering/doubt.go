@@ -12,7 +12,7 @@ import (
 
 // The reasons for doubt. The errors of Folder wrap them, and add the remedy.
 var (
-	ErrNoMarker     = errors.New("this may not be the store that the cluster uses")
+	ErrNoMarker     = errors.New("it is not the one that this cluster uses, or has lost objects")
 	ErrTakenOver    = errors.New("a restored cluster has taken over this cluster's folder")
 	ErrShared       = errors.New("another cluster uses this cluster's folder")
 	ErrStoresDiffer = errors.New("the nodes do not see the same object store")

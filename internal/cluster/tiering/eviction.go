@@ -1,8 +1,37 @@
 package tiering
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/platform/retry"
+)
+
+// Records leave the disks in two steps. One node reads their copy back, has all nodes confirm the folder, and commits a
+// higher local start (evict). Then each replica removes its segments, once it knows that it sees that store too
+// (releaseLoop). Neither step keeps any state, so after a crash it is simply repeated.
+
+const (
+	// After evictionBurst passes in a row, passes are evictionPause apart, or ten retention intervals if that is less. So
+	// small segments share the requests that confirm the folder.
+	evictionBurst = 4
+	evictionPause = 10 * time.Second
+	// readBackParallelism is how many partitions are read back at once.
+	readBackParallelism = 8
+	// readBackWindow is for how long a pass begins to read further partitions, so that its first results stay recent.
+	readBackWindow = 10 * time.Second
+	// evictionTimeout limits a pass, and lowSpaceTimeout one for which the purge of deleted topics waits.
+	evictionTimeout = 15 * time.Minute
+	lowSpaceTimeout = 2 * time.Minute
+	// agreementAgeMax is for how long a replica relies on having seen another node's probe.
+	agreementAgeMax = 5 * time.Second
 )
 
 // evictions is the outcome of a copier's evictions.
@@ -10,4 +39,190 @@ type evictions struct {
 	sync.Mutex
 	since   time.Time
 	failure error
+	// lowSpaceRetry is when EvictCopied may use the store again after a failure.
+	lowSpaceRetry time.Time
+}
+
+// EvictionFailure returns why records stay on the disks beyond their local retention although they are copied, and since
+// when, or nil. It makes no request.
+func (c *Copier) EvictionFailure() (since time.Time, err error) {
+	c.evictions.Lock()
+	defer c.evictions.Unlock()
+	return c.evictions.since, c.evictions.failure
+}
+
+func (c *Copier) noteEviction(err error) {
+	c.evictions.Lock()
+	defer c.evictions.Unlock()
+	if err == nil {
+		c.evictions.since = time.Time{}
+	} else if c.evictions.failure == nil {
+		c.evictions.since = time.Now()
+		c.options.Logger.Info("Copied records stay on the disks until their copy is confirmed", "error", err)
+	}
+	c.evictions.failure = err
+}
+
+// evictionLoop applies local retention to the queued partitions that this node leads, until ctx ends.
+func (c *Copier) evictionLoop(ctx context.Context, queue *partitionQueue) {
+	pause := 10 * min(c.options.RetentionInterval, evictionPause/10)
+	var paidUntil time.Time // each pass adds a pause
+	for failed := false; queue.wait(ctx); {
+		if retry.Sleep(ctx, time.Until(paidUntil.Add(-(evictionBurst-1)*pause))) != nil {
+			return
+		}
+		wanted := make(partition.Evictions)
+		for _, p := range queue.take() {
+			if l := c.leadershipOf(p); l != nil {
+				if start, _ := c.localStart(l); start > p.State().Remote.LocalStart {
+					wanted[p] = start
+				}
+			}
+		}
+		backlog, err := c.evict(ctx, wanted, failed)
+		if ctx.Err() != nil {
+			return
+		}
+		c.noteEviction(err)
+		failed = err != nil
+		for p := range wanted {
+			if failed || backlog {
+				queue.add(p)
+			}
+		}
+		if len(wanted) > 0 && !backlog {
+			paidUntil = time.Now().Add(max(time.Until(paidUntil), 0) + pause)
+		}
+	}
+}
+
+// evict advances local starts as far as the copies are confirmed. backlog is set if it has advanced some, and has left
+// more for another pass. confirmFirst saves the downloads if the confirmation is likely to fail.
+func (c *Copier) evict(ctx context.Context, wanted partition.Evictions, confirmFirst bool) (backlog bool, err error) {
+	if len(wanted) == 0 {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
+	defer cancel()
+	folder := c.options.Folder
+	doubts := folder.Doubts()
+	if _, err = folder.Doubt(); err == nil && confirmFirst {
+		err = folder.ConfirmAll(ctx)
+	}
+	if err != nil {
+		return false, err
+	}
+	intact, backlog, readErr := c.readBackAll(ctx, wanted)
+	if err := folder.ConfirmAll(ctx); err != nil || len(intact) == 0 {
+		return false, cmp.Or(err, readErr)
+	}
+	if folder.Doubts() != doubts {
+		return false, errors.New("the object store was in doubt while the copies were read back")
+	}
+	// Without restore points nothing else would stop an earlier copy of the disks from sweeping these records.
+	if c.values.Load().LagMax < 0 && c.image.Load().Bucket.ID != "" {
+		if err := folder.Advance(ctx); err != nil {
+			return false, err
+		}
+	}
+	if err := c.options.Partitions.AdvanceLocalStarts(ctx, intact); err != nil {
+		return false, fmt.Errorf("commit the local starts: %w", err)
+	}
+	return backlog, readErr
+}
+
+// readBackAll returns how far the copies of the wanted records are intact, and the first error. A partition that fails
+// does not hold up the others. backlog is set if a limit has left something unread.
+func (c *Copier) readBackAll(ctx context.Context, wanted partition.Evictions) (intact partition.Evictions, backlog bool, first error) {
+	intact = make(partition.Evictions)
+	var mu sync.Mutex
+	var group errgroup.Group
+	group.SetLimit(readBackParallelism)
+	began, left := time.Now(), len(wanted)
+	for p, start := range wanted {
+		if time.Since(began) > readBackWindow {
+			break
+		}
+		left--
+		group.Go(func() error {
+			to, err := c.ReadBack(ctx, p, start)
+			mu.Lock()
+			defer mu.Unlock()
+			if to > p.State().Remote.LocalStart {
+				intact[p] = to
+				backlog = backlog || err == nil && to < start
+			}
+			return err
+		})
+	}
+	first = group.Wait()
+	return intact, backlog || left > 0, first
+}
+
+// EvictCopied is partition.Set.EvictCopied, with the same checks as for local retention.
+func (c *Copier) EvictCopied(ctx context.Context) int {
+	return c.options.Partitions.EvictCopied(ctx, func(wanted partition.Evictions) {
+		began := time.Now()
+		c.evictions.Lock()
+		paused := began.Before(c.evictions.lowSpaceRetry)
+		c.evictions.Unlock()
+		if paused {
+			return
+		}
+		ctx, cancel := context.WithTimeout(ctx, lowSpaceTimeout)
+		defer cancel()
+		if _, err := c.evict(ctx, wanted, true); err != nil {
+			c.options.Logger.Debug("copied records are not evicted yet", "error", err)
+			c.evictions.Lock()
+			c.evictions.lowSpaceRetry = time.Now().Add(max(time.Since(began), time.Second))
+			c.evictions.Unlock()
+			return
+		}
+		for p := range wanted {
+			p.ReleaseBelow(p.State().Remote.LocalStart)
+		}
+	})
+}
+
+// releaseLoop removes the queued partitions' segments below their local starts, until ctx ends. A node that was away
+// when a local start was committed has confirmed nothing, and may have come back with another store.
+func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
+	for failures := int64(0); queue.wait(ctx); {
+		held := make(partition.Evictions)
+		for _, p := range queue.take() {
+			if p.AwaitsRelease() && c.isOpen(p) {
+				held[p] = p.State().Remote.LocalStart
+			}
+		}
+		if len(held) > 0 && c.options.Folder.confirmUnlessRecent(ctx) != nil {
+			for p, start := range held {
+				// Replication must not depend on a store that is merely down.
+				if p.StartOverAwaitsRelease() && c.options.Folder.found().own() == nil && ctx.Err() == nil {
+					p.ReleaseBelow(start)
+				}
+				queue.add(p)
+			}
+			failures++
+			_ = retry.Sleep(ctx, backoff(failures))
+			continue
+		}
+		failures = 0
+		for p, start := range held {
+			if ctx.Err() == nil {
+				p.ReleaseBelow(start)
+				p.RemoveBelowStart()
+			}
+		}
+	}
+}
+
+// confirmUnlessRecent is ConfirmAll, unless this node is in doubt or has just taken part in one.
+func (f *Folder) confirmUnlessRecent(ctx context.Context) error {
+	f.mu.Lock()
+	err, recent := f.mu.first(), time.Since(f.mu.agreed) < agreementAgeMax
+	f.mu.Unlock()
+	if err != nil || recent && f.examined.Load() {
+		return err
+	}
+	return f.ConfirmAll(ctx)
 }

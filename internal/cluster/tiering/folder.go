@@ -25,6 +25,8 @@ const (
 	markerAgeMax = 5 * time.Second
 	// markerReads is the number of reads that must find the marker missing or wrong.
 	markerReads = 3
+	// checkRetryLimit is for how long a request is repeated, so that a check of several passes on an unreliable store.
+	checkRetryLimit = time.Second
 )
 
 // FolderOptions configures a Folder.
@@ -77,6 +79,7 @@ type Folder struct {
 
 // NewFolder returns the cluster's folder. It starts nothing.
 func NewFolder(o FolderOptions) *Folder {
+	o.Store = objstore.Retrying(o.Store, checkRetryLimit)
 	f := &Folder{options: o, wake: make(chan struct{}, 1)}
 	f.opening.init(f.open)
 	f.markerCheck.init(f.checkMarker)

@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -28,6 +29,15 @@ func (q *partitionQueue) add(p *partition.Partition) {
 	case q.wake <- struct{}{}:
 	default:
 	}
+}
+
+// wait returns true after an add, and false once ctx ends.
+func (q *partitionQueue) wait(ctx context.Context) bool {
+	select {
+	case <-q.wake:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }
 
 // take empties the queue, and returns its partitions in no particular order.

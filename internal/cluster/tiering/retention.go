@@ -4,42 +4,52 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/tiering/policy"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
-// localRetentionLoop applies local retention until ctx ends: it advances the local starts of the partitions that this
-// node leads, and deletes the segments below the local start on leaders and followers. It runs after each change of a
-// remote log, and periodically. It never contacts the store.
+// localRetentionLoop applies local retention until ctx ends, after each change of a remote log and periodically. It
+// leaves all that needs the store to two goroutines of its own, so deleted records leave the disk while the store hangs.
+//
+// Only the periodic run marks records as due for copying. Otherwise, with a short retention, each commit would trigger
+// the next upload, and every batch would become an object.
 func (c *Copier) localRetentionLoop(ctx context.Context) {
+	toEvict, toRelease := newPartitionQueue(), newPartitionQueue()
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { c.evictionLoop(ctx, toEvict) })
+	running.Go(func() { c.releaseLoop(ctx, toRelease) })
 	ticker := time.NewTicker(c.options.RetentionInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-c.retentionQueue.wake:
-			changed := c.retentionQueue.take()
-			var led []*leadership
-			for _, p := range changed {
-				if l := c.leadershipOf(p); l != nil {
-					led = append(led, l)
-				}
-			}
-			c.advanceLocalStarts(ctx, led, false)
-			for _, p := range changed {
-				if ctx.Err() == nil {
+			for _, p := range c.retentionQueue.take() {
+				toEvict.add(p)
+				if p.AwaitsRelease() {
+					toRelease.add(p)
+				} else if ctx.Err() == nil {
 					p.RemoveBelowStart()
 				}
 			}
 		case <-ticker.C:
-			led := c.leaderships()
-			c.advanceLocalStarts(ctx, led, true)
-			for _, l := range led {
+			for _, l := range c.leaderships() {
+				start, due := c.localStart(l)
+				l.due.Store(int64(due))
 				c.checkQueue.add(l.partition)
+				if start > l.partition.State().Remote.LocalStart {
+					toEvict.add(l.partition)
+				}
+			}
+			for p := range c.options.Partitions.All() {
+				if p.AwaitsRelease() { // as for a replica that was reopened without a change of the metadata
+					toRelease.add(p)
+				}
 			}
 		case <-ctx.Done():
 			return
@@ -47,37 +57,18 @@ func (c *Copier) localRetentionLoop(ctx context.Context) {
 	}
 }
 
-// advanceLocalStarts computes and commits new local starts. Only the periodic run marks records as due for copying.
-// Otherwise, with a short retention, each commit would trigger the next upload, and every batch would become an object.
-func (c *Copier) advanceLocalStarts(ctx context.Context, led []*leadership, periodic bool) {
-	var changes []controller.LocalStartChange
-	for _, l := range led {
-		if ctx.Err() != nil {
-			return
+// localStart returns the results of policy.LocalStart, or zeros if the log cannot be read.
+func (c *Copier) localStart(l *leadership) (start, due model.Offset) {
+	s := c.settingsOf(l)
+	tiers, err := l.partition.Tiers()
+	if err != nil {
+		if !leadershipEnded(err) {
+			c.options.Logger.Warn("Applying local retention to a log failed; it is retried later", "partition",
+				l.partition.Name(), "error", err)
 		}
-		p := l.partition
-		s := c.settingsOf(l)
-		tiers, err := p.Tiers()
-		if err != nil {
-			if !leadershipEnded(err) {
-				c.options.Logger.Warn("Applying local retention to a log failed; it is retried later", "partition",
-					p.Name(), "error", err)
-			}
-			continue
-		}
-		start, due := policy.LocalStart(&s, &tiers, model.TimestampOf(time.Now()))
-		if periodic {
-			l.due.Store(int64(due))
-		}
-		if start > tiers.Remote.LocalStart {
-			changes = append(changes, controller.LocalStartChange{
-				Topic: p.TopicID(), Partition: p.Name().Partition, LocalStart: start,
-			})
-		}
+		return 0, 0
 	}
-	if err := c.options.Partitions.AdvanceLocalStarts(ctx, changes); err != nil {
-		c.options.Logger.Debug("local starts are not advanced yet", "error", err)
-	}
+	return policy.LocalStart(&s, &tiers, model.TimestampOf(time.Now()))
 }
 
 // totalRetentionLoop expires individual remote objects by retention.ms and retention.bytes, until ctx ends. That

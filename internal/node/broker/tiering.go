@@ -212,7 +212,7 @@ func (b *Broker) evictCopied(ctx context.Context) bool {
 	if t == nil {
 		return false
 	}
-	n := b.partitions.EvictCopied(ctx)
+	n := t.copier.EvictCopied(ctx)
 	if n > 0 && time.Since(t.evictionLogged) > evictionLogInterval {
 		t.evictionLogged = time.Now()
 		b.logger.Warn("A disk is low on space: records that are in the object store leave it before their local retention is over",

@@ -1,0 +1,116 @@
+package tiering_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+const (
+	inDoubtLine    = "The object store is in doubt"
+	notEvictedLine = "Copied records stay on the disks"
+)
+
+// copyFirstSegment fills the first segment, and waits for its copy.
+func (f *fixture) copyFirstSegment() {
+	f.t.Helper()
+	f.produce(12)
+	f.await("a copy of the first segment", func() bool { return f.remote().End >= 10 })
+}
+
+func (f *fixture) expectNoEviction(line string) {
+	f.t.Helper()
+	f.await(line, func() bool { return f.log.Count(line) > 0 })
+	if start := f.remote().LocalStart; start != 0 {
+		f.t.Fatalf("the records below %d are evicted", start)
+	}
+}
+
+func TestOnlyWhatWasReadBackIsEvicted(t *testing.T) {
+	f := startOne(t)
+	f.copyFirstSegment()
+	f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+		if call.Op == objstore.OpGet && strings.HasSuffix(call.Key, ".data") {
+			return memstore.Fail
+		}
+		return memstore.None
+	})
+	f.alter("local.retention.ms=1")
+	f.expectNoEviction(notEvictedLine)
+	f.store.SetHook(nil)
+	f.awaitEvicted()
+}
+
+func TestAFullDiskEvictsNothingInDoubt(t *testing.T) {
+	f, disk := newFixture(t), &shrinkingDisk{FS: vfs.OS()}
+	f.start(t.TempDir(), disk)
+	f.create(1, 1)
+	brokertest.CreateTopic(t, f.admin, "deleted", 1, 1)
+	_, err := f.admin.DeleteTopic(f.ctx(), "deleted")
+	require.NoError(t, err)
+	f.copyFirstSegment()
+	require.NoError(t, f.store.Delete(f.ctx(), []string{tiering.MarkerKey(f.node.Image().Bucket.ID)}))
+	disk.short.Store(true)
+	f.await("the purge that follows the eviction", func() bool {
+		f.produce(1) // a write has the space checked
+		return f.node.Image().SoftDeleted.Len() == 0
+	})
+	f.expectNoEviction(inDoubtLine)
+}
+
+// startThree starts a cluster whose nodes all have a copied segment.
+func startThree(t *testing.T) (*fixture, *brokertest.Cluster) {
+	f := newFixture(t)
+	c := brokertest.StartTieredCluster(t, f.logger(), f.store, nodeSettings("auto.leader.rebalance.enable=false")...)
+	f.node = c.Nodes[0]
+	f.connect(f.node.Client)
+	f.create(1, 3)
+	f.copyFirstSegment()
+	f.await("the segment on node 3", func() bool { return len(f.segments(c.Nodes[2])) > 1 })
+	return f, c
+}
+
+func TestANodeWithACopyOfTheBucketKeepsItsRecords(t *testing.T) {
+	f, c := startThree(t)
+	c.Stop(3)
+	c.Stores[2] = f.store.Clone()
+	c.Start(3)
+	f.await("the doubt", func() bool { return f.log.Count("node 3 does not see what") > 0 })
+	f.alter("local.retention.ms=1")
+	f.expectNoEviction(notEvictedLine)
+
+	c.Stop(3)
+	f.produce(1) // node 3 will have to start over
+	f.awaitEvicted()
+	for range 2 { // the second start finds the new log start on the disk
+		before := f.log.Count("what node 3 writes")
+		c.Start(3)
+		f.await("the doubt of node 3", func() bool { return f.log.Count("what node 3 writes") > before })
+		c.Stop(3)
+		if segments := f.segments(c.Nodes[2]); !slices.Contains(segments, 0) {
+			t.Fatalf("node 3 has the segments %v", segments)
+		}
+	}
+	c.Stores[2] = f.store
+	c.Start(3)
+	f.await("the removal", func() bool { return !slices.Contains(f.segments(c.Nodes[2]), 0) })
+}
+
+func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
+	f, c := startThree(t)
+	c.Stop(3)
+	f.produce(1)
+	f.alter("local.retention.ms=1")
+	f.awaitEvicted()
+	f.breakStore(memstore.Fail)
+	c.Start(3)
+	f.await("a full ISR", func() bool { return len(f.topic().Partitions[0].ISR) == 3 && !slices.Contains(f.segments(c.Nodes[2]), 0) })
+}
