@@ -147,7 +147,9 @@ func TestClonesThatCommitAtOnceAreNoticed(t *testing.T) {
 	b.expect(tiering.ErrShared)
 }
 
-func TestOneHistoryRaisesNoDoubt(t *testing.T) {
+func TestOneHistoryRaisesNoDoubt(t *testing.T) { synctest.Test(t, testOneHistoryRaisesNoDoubt) }
+
+func testOneHistoryRaisesNoDoubt(t *testing.T) {
 	store := memstore.New()
 	h := newHistory(t, store)
 	leftOut, lagging := h.clone(), h.clone()
@@ -233,7 +235,9 @@ func TestCallersShareAFreshCheck(t *testing.T) {
 	})
 }
 
-func TestAllNodesMustSeeTheSameStore(t *testing.T) {
+func TestAllNodesMustSeeTheSameStore(t *testing.T) { synctest.Test(t, testAllNodesMustSeeTheSameStore) }
+
+func testAllNodesMustSeeTheSameStore(t *testing.T) {
 	store := memstore.New()
 	h := newHistory(t, store)
 	h.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 1}})
