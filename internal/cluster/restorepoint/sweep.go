@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -22,11 +23,14 @@ const groupKeysMax = 16 << 10
 // sweep is one garbage collection pass over the cluster's folders. It deletes the objects that neither the horizon nor
 // any later metadata image can need (see package rules). Objects with unrecognized keys are kept.
 type sweep struct {
-	store   func(folder string) objstore.Store
+	// store is the one at remote.storage.url. Nothing is deleted anywhere else.
+	store   objstore.Store
 	bucket  *tier.Bucket
 	horizon *meta.Image
 	// oldest is the oldest kept restore point, whose image is the horizon. It is nil if the cluster has no points.
 	oldest *point.Point
+	// confirm must succeed before each request that deletes in a folder.
+	confirm func(ctx context.Context, folder string) error
 	// fence, if not nil, must succeed before the first deletion; see sweeper.fence.
 	fence func(context.Context) error
 	// needed collects the digests of the groups of keys that contain no garbage, and neededBefore is the same set from
@@ -39,16 +43,22 @@ type sweep struct {
 	toDelete []objstore.Entry
 	// manifestErr is the first error in reading a manifest. The sweep skips that partition and continues.
 	manifestErr error
+	// refused counts the objects that the store has refused to delete, and refusal is the first such error.
+	refused int
+	refusal error
 }
+
+// errKept ends a sweep that has deleted all that it can. To repeat it before the next interval would not help.
+var errKept = errors.New("objects stay in the store")
 
 // groupDigest is a hash of a manifest's key and of a group of keys that were listed for the same partition.
 type groupDigest [16]byte
 
 // run sweeps each folder. Points are deleted first, so that a restore cannot choose a point whose objects are being
 // deleted.
-func (s *sweep) run(ctx context.Context) error {
+func (s *sweep) run(ctx context.Context, folders []string) error {
 	var errs []error
-	for _, s.folder = range rules.Folders(s.horizon) {
+	for _, s.folder = range folders {
 		s.toDelete = nil
 		err := s.sweepRounds(ctx, point.PointsPrefix(s.folder))
 		if err == nil {
@@ -61,7 +71,11 @@ func (s *sweep) run(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("sweep %s: %w", s.folder, err))
 		}
 	}
-	return cmp.Or(cmp.Or(errs...), s.manifestErr)
+	errs = append(errs, s.manifestErr)
+	if s.refused > 0 {
+		errs = append(errs, fmt.Errorf("%d %w: %w", s.refused, errKept, s.refusal))
+	}
+	return cmp.Or(errs...)
 }
 
 // sweepRounds deletes the points or tail objects under prefix that neither the oldest kept point nor a later point needs.
@@ -76,7 +90,7 @@ func (s *sweep) sweepRounds(ctx context.Context, prefix string) error {
 	}
 	// If the folder keeps no points, the object that refers to its newest point is deleted with them.
 	deleteNewest := !hasPoints && prefix == point.PointsPrefix(s.folder)
-	for entry, err := range s.store(s.folder).List(ctx, prefix) {
+	for entry, err := range s.store.List(ctx, prefix) {
 		if err != nil {
 			return err
 		}
@@ -100,7 +114,7 @@ func (s *sweep) sweepRounds(ctx context.Context, prefix string) error {
 func (s *sweep) sweepLogs(ctx context.Context) error {
 	var group []objstore.Entry
 	var first rules.LogObject
-	for entry, err := range s.store(s.folder).List(ctx, s.folder+"/logs/") {
+	for entry, err := range s.store.List(ctx, s.folder+"/logs/") {
 		if err != nil {
 			return err
 		}
@@ -181,10 +195,13 @@ func (s *sweep) delete(ctx context.Context, entries ...objstore.Entry) error {
 	return s.flush(ctx)
 }
 
-// flush deletes the queued objects.
+// flush deletes the queued objects. Those that the store refuses to delete are left for the next sweep.
 func (s *sweep) flush(ctx context.Context) error {
 	if len(s.toDelete) == 0 {
 		return nil
+	}
+	if err := s.confirm(ctx, s.folder); err != nil {
+		return err
 	}
 	if s.fence != nil {
 		if err := s.fence(ctx); err != nil {
@@ -193,15 +210,26 @@ func (s *sweep) flush(ctx context.Context) error {
 		s.fence = nil
 	}
 	keys := make([]string, len(s.toDelete))
-	bytes := int64(0)
+	sizes := make(map[string]int64, len(keys))
 	for i, entry := range s.toDelete {
 		keys[i] = entry.Key
-		bytes += entry.Size
+		sizes[entry.Key] = entry.Size
 	}
-	if err := s.store(s.folder).Delete(ctx, keys); err != nil {
+	err := s.store.Delete(ctx, keys)
+	if kept, ok := errors.AsType[*objstore.UndeletedError](err); ok {
+		s.refused += len(kept.Keys)
+		s.refusal = cmp.Or(s.refusal, fmt.Errorf("it does not delete %s: %w", kept.Keys[0], kept.Cause))
+		for _, key := range kept.Keys {
+			delete(sizes, key)
+		}
+	} else if err != nil {
 		return err
 	}
-	s.deleted(int64(len(keys)), bytes)
+	bytes := int64(0)
+	for _, size := range sizes {
+		bytes += size
+	}
+	s.deleted(int64(len(sizes)), bytes)
 	s.toDelete = s.toDelete[:0]
 	return nil
 }

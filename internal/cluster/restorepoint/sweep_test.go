@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/segment"
@@ -72,9 +73,14 @@ func newSweepFixture(t *testing.T, owned bool) *sweepFixture {
 	}, 10)
 	require.NoError(t, err)
 	f.sweep = sweep{
-		store: func(string) objstore.Store { return f }, bucket: bucket, horizon: horizon, needed: make(map[groupDigest]bool), deleted: func(_, _ int64) {},
+		confirm: func(context.Context, string) error { return nil },
+		store:   f, bucket: bucket, horizon: horizon, needed: make(map[groupDigest]bool), deleted: func(_, _ int64) {},
 	}
 	return f
+}
+
+func (f *sweepFixture) run(t *testing.T) error {
+	return f.sweep.run(t.Context(), rules.Folders(f.sweep.horizon))
 }
 
 func (f *sweepFixture) want(t *testing.T, keys ...[]string) {
@@ -86,10 +92,10 @@ func (f *sweepFixture) want(t *testing.T, keys ...[]string) {
 
 func TestSweepDeletesInASourceOnlyAfterTheTakeOver(t *testing.T) {
 	f := newSweepFixture(t, false)
-	require.NoError(t, f.sweep.run(t.Context()))
+	require.NoError(t, f.run(t))
 	f.want(t, f.needed, f.source)
 	f = newSweepFixture(t, true)
-	require.NoError(t, f.sweep.run(t.Context()))
+	require.NoError(t, f.run(t))
 	f.want(t, f.needed)
 }
 
@@ -102,14 +108,14 @@ func TestSweepInDoubtDeletesNothing(t *testing.T) {
 			}
 			return memstore.None
 		})
-		if err := f.sweep.run(t.Context()); err == nil || len(f.sweep.needed) > 0 {
+		if err := f.run(t); err == nil || len(f.sweep.needed) > 0 {
 			t.Errorf("with fault %d the sweep is complete", fault)
 		}
 		f.want(t, f.needed, f.own, f.source)
 	}
 	f := newSweepFixture(t, true)
 	f.sweep.fence = func(context.Context) error { return errBucketChanged }
-	if err := f.sweep.run(t.Context()); !errors.Is(err, errBucketChanged) {
+	if err := f.run(t); !errors.Is(err, errBucketChanged) {
 		t.Errorf("without its fence: %v", err)
 	}
 	f.want(t, f.needed, f.own, f.source)
@@ -130,10 +136,51 @@ func TestSweepOfAPartitionWithMoreKeysThanItHolds(t *testing.T) {
 	})
 	for _, want := range []int{2, 1, 0} { // two groups, then one, then nothing new
 		reads, f.sweep.neededBefore, f.sweep.needed = 0, f.sweep.needed, make(map[groupDigest]bool)
-		require.NoError(t, f.sweep.run(t.Context()))
+		require.NoError(t, f.run(t))
 		if reads > want {
 			t.Errorf("the manifest was read %d times, want %d", reads, want)
 		}
 		f.want(t, f.needed, f.source)
 	}
+}
+
+// locking is a store that refuses to delete one object.
+type locking struct {
+	objstore.Store
+	key string
+}
+
+func (l locking) Delete(ctx context.Context, keys []string) error {
+	others := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return key == l.key })
+	if err := l.Store.Delete(ctx, others); err != nil || len(others) == len(keys) {
+		return err
+	}
+	return &objstore.UndeletedError{Keys: []string{l.key}, Cause: objstore.ErrImmutable}
+}
+
+func TestAnUndeletableObjectKeepsOnlyItself(t *testing.T) {
+	for i := range 4 {
+		f := newSweepFixture(t, true)
+		garbage, deleted := slices.Concat(f.own, f.source), 0
+		f.sweep.store = locking{f, garbage[i]}
+		f.sweep.deleted = func(objects, _ int64) { deleted += int(objects) }
+		if err := f.run(t); !errors.Is(err, errKept) || !strings.Contains(err.Error(), garbage[i]) || deleted != len(garbage)-1 {
+			t.Errorf("%d of %d are deleted: %v", deleted, len(garbage), err)
+		}
+		f.want(t, f.needed, garbage[i:i+1])
+	}
+}
+
+func TestASweepStopsWhenItsFolderIsTaken(t *testing.T) {
+	f := newSweepFixture(t, false)
+	for range objstore.PageKeys {
+		require.NoError(t, f.Put(t.Context(), point.NewName("own", 1, 1).Key, nil))
+	}
+	var taken error
+	f.sweep.deleted = func(_, _ int64) { taken = errors.New("taken") }
+	f.sweep.confirm = func(context.Context, string) error { return taken }
+	if err := f.run(t); err == nil {
+		t.Error("the sweep is complete")
+	}
+	f.want(t, f.needed, f.own, f.source)
 }

@@ -2,9 +2,11 @@ package restorepoint
 
 import (
 	"context"
+	"errors"
 	"time"
 
-	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -19,6 +21,8 @@ type sweeper struct {
 	previousImage *meta.Image
 	// needed is sweep.needed of the last sweep.
 	needed map[groupDigest]bool
+	// oldestLost is set if the last sweep has found the oldest kept point missing or damaged.
+	oldestLost bool
 }
 
 func (s *sweeper) loop(ctx context.Context) {
@@ -34,7 +38,7 @@ func (s *sweeper) loop(ctx context.Context) {
 			attempted := done || err != nil
 			if ctx.Err() == nil && attempted {
 				s.recordOutcome(began, err)
-				if err == nil {
+				if err == nil || errors.Is(err, errKept) {
 					swept = began
 				}
 			}
@@ -57,11 +61,14 @@ func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err
 	if _, err := s.Folder(ctx); err != nil {
 		return false, err
 	}
-	run := sweep{store: s.Store, bucket: s.Bucket, neededBefore: s.needed, needed: make(map[groupDigest]bool), deleted: s.count}
+	run := sweep{
+		store: s.Store(image.Bucket.ID), bucket: s.Bucket, confirm: s.confirmer(), deleted: s.count,
+		neededBefore: s.needed, needed: make(map[groupDigest]bool),
+	}
 	switch earlier := s.previousImage; {
 	case image.Bucket.Oldest.Key != "":
 		s.previousImage = nil
-		if run.oldest, err = point.Read(ctx, s.Store(image.Bucket.ID), image.Bucket.Oldest.Key); err != nil {
+		if run.oldest, err = s.readOldest(ctx, image.Bucket); err != nil {
 			return false, err
 		}
 		run.horizon = run.oldest.Image
@@ -75,7 +82,12 @@ func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err
 		run.horizon = earlier
 		run.fence = s.fence
 	}
-	err = run.run(ctx)
+	folders := rules.Folders(run.horizon)
+	restored := meta.RestorePoint{Time: image.Bucket.Restore.Began}
+	if run.oldest == nil && len(folders) > 1 && !rules.Expired(restored, model.TimestampOf(time.Now()), sched.RestoreRetention) {
+		folders = folders[:1] // the sources' points are the only ones, so they get the whole retention
+	}
+	err = run.run(ctx, folders)
 	s.needed = run.needed
 	return true, err
 }

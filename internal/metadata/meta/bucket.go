@@ -44,9 +44,11 @@ func (r *Restore) Predates(id model.ProducerID) bool { return 0 <= id && id < r.
 
 // BucketSource is the folder of a cluster that this cluster was restored from.
 type BucketSource struct {
-	ID, URL string
+	ID string
+	// URL is where objects are read that the cluster's own store lacks.
+	URL string
 	// Owned is set by `chronik cluster restore --take-over`. This cluster then deletes the folder's objects that it no
-	// longer needs.
+	// longer needs, but only in its own store, and only while the fence there names it.
 	Owned bool
 }
 

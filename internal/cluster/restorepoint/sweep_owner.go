@@ -1,0 +1,55 @@
+package restorepoint
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// confirmer returns sweep.confirm for one sweep. Only its first call involves the other nodes.
+func (s *sweeper) confirmer() func(ctx context.Context, folder string) error {
+	confirmOwn := s.Owner.ConfirmAll
+	return func(ctx context.Context, folder string) error {
+		if err := confirmOwn(ctx); err != nil {
+			return err
+		}
+		confirmOwn = s.Owner.Confirm
+		bucket := s.Relay.Image().Bucket
+		for _, source := range bucket.Sources {
+			if source.ID == folder {
+				return ConfirmSource(ctx, s.Store(bucket.ID), s.URL, bucket.ID, source)
+			}
+		}
+		return nil
+	}
+}
+
+// ConfirmSource checks that the cluster whose folder is own may delete in a folder that it has taken over, in the store
+// at url. Earlier releases wrote no fence, so it adds a missing one. It does not if the take-over was at another URL and
+// the folder still has restore points here, since this may be the original, with a cluster that runs.
+func ConfirmSource(ctx context.Context, store objstore.Store, url, own string, source meta.BucketSource) error {
+	owners, fenced, err := tiering.Owners(ctx, store, source.ID)
+	switch {
+	case err != nil || slices.Equal(owners, []string{own}):
+		return err
+	case fenced:
+		return fmt.Errorf("%w: folder %s is now taken over by %s, which deletes what it does not need itself. "+
+			"`chronik cluster verify` shows whether this cluster has lost records", errKept, source.ID, strings.Join(owners, " and "))
+	case source.URL != url:
+		c, err := point.List(ctx, store, source.ID)
+		if err != nil {
+			return err
+		}
+		if len(c.Points) > 0 {
+			return fmt.Errorf("%w: folder %s was taken over at %s, but not here. If no other cluster uses it, run "+
+				"`chronik cluster restore --from %s --folder=%[2]s --take-over`", errKept, source.ID, source.URL, url)
+		}
+	}
+	return tiering.TakeOver(ctx, store, source.ID, own, nil)
+}
