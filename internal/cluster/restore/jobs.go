@@ -86,6 +86,11 @@ func (s *Service) workFor(q bucketjob.Request) (work func(context.Context, *job)
 			return err
 		}
 		return work, checkLocation(&q.Restore.From, q.Restore.Folder)
+	case q.Accept != nil:
+		return func(ctx context.Context, j *job) (err error) {
+			j.response.Accepted, err = s.accept(ctx, j, *q.Accept)
+			return err
+		}, nil
 	case q.Verify != nil:
 		return func(ctx context.Context, j *job) (err error) {
 			j.response.Verified, err = s.verify(ctx, &j.progress, *q.Verify)

@@ -78,7 +78,7 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 			errorText(err))
 	}
 	if r.TakeOver {
-		if err := s.takeOver(ctx, &j.progress, r); err != nil {
+		if err := s.takeOver(ctx, &j.progress, r, result.Fenced); err != nil {
 			return nil, fmt.Errorf("the cluster is restored, but has not taken the folder over: %s", errorText(err))
 		}
 	}

@@ -2,11 +2,13 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -15,88 +17,24 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
-// defaultQuietPeriod is how old a cluster's newest point must be before a take-over, if the cluster's
-// remote.storage.lag.max.ms is unknown or disabled. Otherwise the period is twice that setting, up to two days.
-const defaultQuietPeriod = 2 * time.Minute
+// A take-over lets this cluster's sweep delete in the folders that it was restored from:
+//
+//  1. Fence the folders, the latest first. Their clusters then neither write nor delete there.
+//  2. Wait until this cluster has a restore point of its own.
+//  3. Read back all that the metadata and that point name.
+//  4. Mark the folders as Owned.
+//
+// A crash before step 4 leaves fenced folders in which nobody deletes, and the command starts again at step 1.
 
-// checkSourceStopped returns an error if a folder's cluster has written a restore point recently, and so may still be
-// running. It cannot detect an idle cluster, which writes no points. It returns the older folders that the cluster has
-// taken over.
-func (s *Service) checkSourceStopped(
-	ctx context.Context, store objstore.Store, folder string,
-) (owned []meta.BucketSource, _ error) {
-	c, err := point.List(ctx, store, folder)
-	if err != nil {
-		return nil, err
-	}
-	name, err := c.At(model.NoTimestamp)
-	if err != nil {
-		return nil, fmt.Errorf("%w: another cluster may have taken it over", err)
-	}
-	quiet := defaultQuietPeriod
-	newest, err := point.Read(ctx, store, name.Key)
-	if err == nil { // a damaged point is tolerated, or it would block the take-over forever
-		owned = slices.DeleteFunc(slices.Clone(newest.Image.Bucket.Sources), func(s meta.BucketSource) bool { return !s.Owned })
-		if lag := s.lagMax(newest.Image); lag > 0 {
-			quiet = 2 * min(lag, 24*time.Hour)
-		}
-	} else if !isDamage(err) {
-		return nil, err
-	}
-	if until := name.Time.Time().Add(quiet); time.Now().Before(until) {
-		return nil, fmt.Errorf("the cluster of folder %s has written a restore point at %s, and may still run: restore without "+
-			"--take-over, and repeat the command with it once that cluster is gone, at %s or later",
-			folder, formatTime(name.Time), formatTime(model.TimestampOf(until)))
-	}
-	return owned, nil
-}
-
-// takeOver marks the source's folder, and the folders that the source owned, as owned by this cluster. The sweep then
-// deletes unneeded objects there too.
-func (s *Service) takeOver(ctx context.Context, _ *jobs.Tracker, r bucketjob.Restore) error {
-	store, err := s.Open(r.From)
-	if err != nil {
-		return err
-	}
-	for {
-		next := s.Relay.Image().Bucket
-		if next.Sources[0].Owned {
-			return nil
-		}
-		inherited, err := s.checkSourceStopped(ctx, store, next.Sources[0].ID)
-		if err != nil {
-			return err
-		}
-		next = s.Relay.Image().Bucket // a new restore point may have raised the generation meanwhile
-		next.Generation++
-		next.Sources = takenOver(next.Sources, inherited)
-		if _, err := s.Submit(ctx, controller.UpdateBucket{Next: next}); err != nil {
-			return err
-		}
-	}
-}
-
-// takenOver returns a copy of sources in which the direct source and the inherited folders are Owned. A folder under
-// another URL is not inherited: the direct source may be a copy of a bucket whose cluster still runs and reads that
-// folder.
-func takenOver(sources, inherited []meta.BucketSource) []meta.BucketSource {
-	next := slices.Clone(sources)
-	for i, source := range next {
-		inherits := source.URL == next[0].URL &&
-			slices.ContainsFunc(inherited, func(o meta.BucketSource) bool { return o.ID == source.ID })
-		next[i].Owned = i == 0 || inherits
-	}
-	return next
-}
-
-// checkTakeOver returns an error if the take-over would be refused. It changes nothing.
-func (s *Service) checkTakeOver(ctx context.Context, r bucketjob.Restore, sources []meta.BucketSource, _ *bucketjob.Restored) error {
-	store, err := s.Open(r.From)
-	if err == nil && !sources[0].Owned {
-		_, err = s.checkSourceStopped(ctx, store, sources[0].ID)
-	}
-	return err
-}
+const (
+	// defaultQuietPeriod is how old a cluster's newest point must be before a take-over, if the cluster's
+	// remote.storage.lag.max.ms is unknown or disabled. Otherwise the period is twice that setting, up to two days.
+	defaultQuietPeriod = 2 * time.Minute
+	// clockSkewMax is how far a point's time may be ahead. The age of a later one is unknown, and delays nothing.
+	clockSkewMax = time.Minute
+	// ownPointWait is added to remote.storage.lag.max.ms for step 2.
+	ownPointWait = time.Minute
+)
 
 // takesOtherFolders reports whether a request to a restored cluster is for an earlier folder of its chain of restores,
 // or for a folder at another URL than that of the restore.
@@ -104,5 +42,179 @@ func takesOtherFolders(r bucketjob.Restore, direct meta.BucketSource) bool {
 	return r.TakeOver && (r.From != direct.URL || r.Folder != "" && r.Folder != direct.ID)
 }
 
-// storeRetryMax is how long a take-over repeats a request that the store fails.
-const storeRetryMax = 30 * time.Second
+// checkTakeOver adds to result what a take-over would do, or returns why it would be refused. It changes nothing.
+func (s *Service) checkTakeOver(ctx context.Context, r bucketjob.Restore, sources []meta.BucketSource, result *bucketjob.Restored) error {
+	p, err := s.planTakeOver(ctx, r, sources)
+	if err != nil {
+		return err
+	}
+	for _, f := range p.taken {
+		result.Fenced = append(result.Fenced, f.id)
+	}
+	result.Notes = append(result.Notes, p.notes...)
+	return nil
+}
+
+func (s *Service) planTakeOver(ctx context.Context, r bucketjob.Restore, sources []meta.BucketSource) (*takeOverPlan, error) {
+	store, err := s.openRetrying(r.From)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := store.Folders(ctx, "")
+	if err != nil {
+		return nil, fmt.Errorf("list the clusters: %w", err)
+	}
+	for _, source := range sources {
+		if source.URL == r.From && !slices.Contains(ids, source.ID) { // the listing may be out of date
+			ids = append(ids, source.ID)
+		}
+	}
+	p := &takeOverPlan{request: r, own: s.Relay.Image().Bucket.ID, ownURL: s.URL, sources: sources, now: time.Now()}
+	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return id == p.own || !isFolder(id) }) {
+		f, err := s.readFolder(ctx, store, id)
+		if err != nil {
+			return nil, err
+		}
+		p.folders = append(p.folders, f)
+	}
+	if err := p.decide(); err != nil {
+		return nil, err
+	}
+	return p, s.checkLeftOut(ctx, p)
+}
+
+// readFolder tolerates a damaged point, which would otherwise block the take-over for ever.
+func (s *Service) readFolder(ctx context.Context, store objstore.Store, id string) (f *folderState, err error) {
+	f = &folderState{id: id}
+	if f.owners, _, err = tiering.Owners(ctx, store, id); err != nil {
+		return nil, err
+	}
+	c, err := point.List(ctx, store, id)
+	if err != nil && !isDamage(err) {
+		return nil, err
+	}
+	if len(c.Points) == 0 {
+		return f, nil
+	}
+	name, quiet := c.Points[len(c.Points)-1], defaultQuietPeriod
+	if newest, err := readPoint(ctx, store, name.Key); err == nil {
+		f.bucket = newest.Image.Bucket
+		if lag := s.lagMax(newest.Image); lag > 0 {
+			quiet = 2 * min(lag, 24*time.Hour)
+		}
+	} else if !isDamage(err) {
+		return nil, err
+	}
+	if f.newest = name.Time; name.Time <= model.TimestampOf(time.Now().Add(clockSkewMax)) {
+		f.quietAt = name.Time.Time().Add(quiet)
+	}
+	return f, nil
+}
+
+// takeOver runs the steps above on a restored cluster. It fences only the folders that checkTakeOver has announced.
+func (s *Service) takeOver(ctx context.Context, progress *jobs.Tracker, r bucketjob.Restore, announced []string) error {
+	progress.Set("fencing the old cluster", 0, 0)
+	own, err := s.Folder.ID(ctx)
+	if err == nil {
+		err = s.Folder.Confirm(ctx) // a cluster that is fenced itself must not fence others
+	}
+	if err != nil {
+		return err
+	}
+	store, err := s.openRetrying(r.From)
+	if err != nil {
+		return err
+	}
+	p, err := s.planTakeOver(ctx, r, s.Relay.Image().Bucket.Sources)
+	if err != nil {
+		return err
+	}
+	p.taken = slices.DeleteFunc(p.taken, func(f *folderState) bool { return !slices.Contains(announced, f.id) })
+	if len(p.taken) < len(announced) {
+		return errors.New("another cluster has used the folders meanwhile; run this command again")
+	}
+	for _, f := range p.taken {
+		if err := tiering.TakeOver(ctx, store, f.id, own, p.ownersOf(f)); err != nil {
+			return err
+		}
+	}
+	if slices.Equal(p.owned(p.sources), p.sources) {
+		return nil
+	}
+	if err = s.awaitOwnPoint(ctx, progress); err == nil {
+		err = s.readBack(ctx, progress, r.AllowLoss)
+	}
+	if err == nil {
+		err = s.updateSources(ctx, p.owned)
+	}
+	if err != nil {
+		return fmt.Errorf("%s. The old cluster is fenced, and its restore points stay until this command succeeds", errorText(err))
+	}
+	s.Logger.Info("Took over the folders that this cluster was restored from", "url", r.From, "folders", announced)
+	return nil
+}
+
+// awaitOwnPoint waits for a restore point that has all restored records, unless the cluster writes none.
+func (s *Service) awaitOwnPoint(ctx context.Context, progress *jobs.Tracker) error {
+	lag := s.lagMax(s.Relay.Image())
+	store, err := s.openRetrying(s.URL)
+	if err != nil || lag < 0 {
+		return err
+	}
+	progress.Set("waiting for this cluster's first restore point", 0, 0)
+	ctx, cancel := context.WithTimeout(ctx, min(lag, 24*time.Hour)+ownPointWait)
+	defer cancel()
+	for key := ""; ; {
+		image, err := s.Relay.AwaitImage(ctx, func(i *meta.Image) bool { return i.Bucket.Newest.Key != key })
+		if err != nil {
+			return errors.New("this cluster has no complete restore point of its own yet; chronik doctor shows why")
+		}
+		key = image.Bucket.Newest.Key
+		p, err := readPoint(ctx, store, key)
+		if err != nil && !isDamage(err) || err == nil && hasRestored(p) {
+			return err
+		}
+	}
+}
+
+// hasRestored reports whether a point is from after the restore, and has no partition that is in its first copy.
+func hasRestored(p *point.Point) bool {
+	for _, partitions := range p.Partitions {
+		if slices.ContainsFunc(partitions, func(p point.Partition) bool { return p.Coverage == point.FirstCopy }) {
+			return false
+		}
+	}
+	return len(p.Image.Bucket.Sources) > 0
+}
+
+func (s *Service) readBack(ctx context.Context, progress *jobs.Tracker, allowLoss bool) error {
+	v, err := s.verify(ctx, progress, bucketjob.Verify{ReadAll: true})
+	switch {
+	case err != nil || v.Problems == 0:
+		return err
+	case allowLoss:
+		s.Logger.Warn("The take-over goes on although records cannot be read", "problems", v.Problems, "first", v.Findings[0].Problem)
+		return nil
+	}
+	return fmt.Errorf("%s. chronik cluster verify --read-all shows all problems (%d), with remedies; "+
+		"if no earlier point has these records either, add --allow-loss", v.Findings[0].Problem, v.Problems)
+}
+
+// updateSources commits a change of the Bucket's sources. It repeats that if a restore point comes between.
+func (s *Service) updateSources(ctx context.Context, change func([]meta.BucketSource) []meta.BucketSource) error {
+	for {
+		next := s.Relay.Image().Bucket
+		if slices.Equal(change(next.Sources), next.Sources) {
+			return nil
+		}
+		if err := s.Folder.Confirm(ctx); err != nil {
+			return err
+		}
+		next = s.Relay.Image().Bucket
+		next.Generation++
+		next.Sources = change(next.Sources)
+		if _, err := s.Submit(ctx, controller.UpdateBucket{Next: next}); err != nil {
+			return err
+		}
+	}
+}

@@ -61,12 +61,17 @@ func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 		}
 	case q.Cancel:
 		tracker.record("Cancellation of a restore requested", changed, cluster)
+	case q.Accept != nil && !q.Accept.DryRun:
+		tracker.record("Acceptance of the object store requested", changed, cluster,
+			change.Text("allow_loss", strconv.FormatBool(q.Accept.AllowLoss)),
+			change.Text("discard_other_points", strconv.FormatBool(q.Accept.DiscardOtherPoints)))
 	case r != nil && !r.DryRun:
 		at := "newest"
 		if !r.At.IsZero() {
 			at = r.At.UTC().Format(time.RFC3339Nano)
 		}
 		tracker.record("Restore requested", changed, cluster, change.Text("from", r.From), change.Text("folder", r.Folder),
-			change.Text("at", at), change.Text("take_over", strconv.FormatBool(r.TakeOver)))
+			change.Text("at", at), change.Text("take_over", strconv.FormatBool(r.TakeOver)),
+			change.Text("take_from", r.TakeFrom), change.Text("allow_loss", strconv.FormatBool(r.AllowLoss)))
 	}
 }

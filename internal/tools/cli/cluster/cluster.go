@@ -24,7 +24,7 @@ import (
 func Command(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "cluster", Short: "Inspect, configure, rebalance, upgrade and restore the cluster"}
 	c.AddCommand(infoCommand(env), healthCommand(env), configCommand(env), balanceCommand(env), electCommand(env), quorumCommand(env),
-		upgradeCommand(env), restoreCommand(env), verifyCommand(env))
+		upgradeCommand(env), restoreCommand(env), verifyCommand(env), storeCommand(env))
 	return c
 }
 

@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,7 +32,8 @@ The command returns when all partitions have leaders and are in sync. Ctrl+C doe
 restore. To resume after an interruption or a failure, run the same command again.
 
 Old records stay in the lost cluster's folder. This cluster deletes objects there only after
---take-over, which you can add now or later. The lost cluster must never run again after that.`
+--take-over, which you can add now or later. That fences the lost cluster for good, and
+reads all records back first.`
 
 // timeLayout shows restore points with milliseconds, so that --at can select any of them.
 const timeLayout = "2006-01-02T15:04:05.000Z07:00"
@@ -49,6 +52,9 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if r.From == "" && !cancel {
 				return cli.Usagef("--from needs the remote.storage.url of the lost cluster")
+			}
+			if !r.TakeOver && (r.TakeFrom != "" || r.AllowLoss) {
+				return cli.Usagef("--take-from and --allow-loss need --take-over")
 			}
 			if cmd.Flags().Changed("at") {
 				if r.At, err = position.ParseTime(at, time.Now()); err != nil {
@@ -69,7 +75,9 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&r.From, "from", "", "the lost cluster's remote.storage.url, which may be this cluster's too")
 	f.StringVar(&r.Folder, "folder", "", "`name` of the lost cluster's folder, if the URL has several")
 	f.StringVar(&at, "at", "", "restore the last point up to this `time`, such as 2026-12-18T10:00 or -1h (default: the newest)")
-	f.BoolVar(&r.TakeOver, "take-over", false, "apply retention and deletions in the lost cluster's folder too")
+	f.BoolVar(&r.TakeOver, "take-over", false, "fence the lost cluster, and apply retention and deletions in its folder")
+	f.StringVar(&r.TakeFrom, "take-from", "", "with --take-over: the `folder` of a lost cluster that has taken it over before")
+	f.BoolVar(&r.AllowLoss, "allow-loss", false, "with --take-over: give up records that were skipped, or cannot be read")
 	f.BoolVar(&r.WithoutUsers, "without-users", false, "do not restore users, if their remote.restore.secret.key is lost")
 	f.BoolVar(&r.ReadAll, "read-all", false, "first download every byte, and verify its checksum")
 	f.BoolVar(&r.SkipDamaged, "skip-damaged", false, "restore all that is intact, even if some records cannot be read")
@@ -149,11 +157,13 @@ func restore(ctx context.Context, env *cli.Env, r bucketjob.Restore) error {
 		if err != nil {
 			return err
 		}
-		if err := env.Confirm(fmt.Sprintf("Take over folder %s? If cluster %s still runs, or another one that was restored from it, "+
-			"it will lose records. The folder's restore points will be deleted.", plan.Point.Folder, plan.ClusterID)); err != nil {
+		if err := env.ConfirmList(plan.Notes, fmt.Sprintf("Take over folder %s? A cluster that still uses it, or was restored from it, "+
+			"will lose records. Its restore points will be deleted.", cmp.Or(strings.Join(plan.Fenced, " and "), plan.Point.Folder))); err != nil {
 			return err
 		}
-		r.Folder = plan.Point.Folder
+		if !plan.Already {
+			r.Folder = plan.Point.Folder
+		}
 	}
 	done, err := run(r)
 	if ctx.Err() != nil && !r.DryRun {
@@ -169,6 +179,9 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 	p.Field("Cluster", r.ClusterID)
 	p.Field("Folder", r.Point.Folder)
 	p.Field("Restore point", fmt.Sprintf("%s, %s ago", r.Point.Time.Format(timeLayout), age(r.Point.Time)))
+	if len(r.Fenced) > 0 {
+		p.Field("Fenced folders", strings.Join(r.Fenced, ", "))
+	}
 	if !r.Already {
 		p.Field("Besides topics", fmt.Sprintf("settings: %d, ACLs: %d, quotas: %d, users: %d",
 			r.Settings, r.ACLs, r.Quotas, r.Users))

@@ -1,0 +1,150 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// accept is `chronik cluster store accept`. It compares the configured store with the metadata, and then ends the
+// folder's doubt, whereupon the nodes copy again what they have. Records are given up only after that, when all nodes
+// are known to see this store. After a crash at any step it can be repeated.
+func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*bucketjob.Accepted, error) {
+	image, err := s.Relay.Newest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if image.Bucket.Restoring() {
+		return nil, errors.New("the cluster is being restored: finish that first, or end it with chronik cluster restore --cancel")
+	}
+	behind := s.Folder.Reclaimable(ctx, false)
+	if behind != nil && (!q.DiscardOtherPoints || !errors.Is(behind, tiering.ErrBehind)) {
+		return nil, behind
+	}
+	c, err := s.compareStore(ctx, &j.progress, image)
+	if err != nil {
+		return nil, err
+	}
+	result := &c.result
+	result.DryRun = q.DryRun
+	var others []string
+	switch {
+	case result.LostOffsets > 0 && behind != nil:
+		return nil, fmt.Errorf("%s\nThe later restore points may be the only way to them, so they cannot be discarded. On new nodes, run "+
+			"`chronik cluster restore --from %s --folder=%s`; or give this cluster another store", describeLost(result), s.URL, result.Folder)
+	case result.LostOffsets > 0 && !q.AllowLoss:
+		return nil, fmt.Errorf("%s\nCopy the old store's objects here, or correct remote.storage.url. Only if they are gone for good, "+
+			"add --allow-loss; with --dry-run that lists them all", describeLost(result))
+	case behind != nil:
+		if others, err = laterPoints(ctx, c.store, &s.Relay.Image().Bucket); err != nil {
+			return nil, err
+		}
+		result.Notes = append(result.Notes, fmt.Sprintf("%d later restore points of another cluster are deleted, with all "+
+			"records that only they have.", len(others)))
+	}
+	if q.DryRun {
+		return result, nil
+	}
+	j.changing.Store(true)
+	j.progress.Set("accepting the store", 0, 0)
+	err = s.Folder.Reclaim(ctx, behind != nil)
+	if err == nil && len(others) > 0 { // so that no restore takes one for this cluster's
+		if err := c.store.Delete(ctx, others); err != nil {
+			result.Notes = append(result.Notes, fmt.Sprintf("Some of them stay until they expire: %s.", err))
+		}
+	}
+	if err == nil {
+		err = s.trimLost(ctx, c.trims)
+	}
+	if err == nil {
+		err = s.recordMoves(ctx, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, loss := range result.Lost {
+		s.Logger.Warn("The accepted store lacks records that no disk has", "lost", loss.String())
+	}
+	s.Logger.Info("Accepted the object store", "url", s.URL, "incomplete_partitions", result.Incomplete)
+	return result, nil
+}
+
+func describeLost(a *bucketjob.Accepted) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%d offsets are on no disk, and cannot be read at %s:", a.LostOffsets, a.URL)
+	for _, loss := range a.Lost[:min(len(a.Lost), lossesNamedMax)] {
+		b.WriteString("\n  " + loss.String())
+	}
+	return b.String()
+}
+
+// trimLost raises log start offsets, so that consumers go on with what is left. No leader has to agree, since the new
+// starts are not above the local starts.
+func (s *Service) trimLost(ctx context.Context, starts map[partitionID]model.Offset) error {
+	ctx, cancel := context.WithTimeout(ctx, startupWait)
+	defer cancel()
+	for {
+		image := s.Relay.Image()
+		byLeader := make(map[model.NodeID][]controller.LogStartChange)
+		for id, start := range starts {
+			if t := image.Topics.ByID(id.topic); t != nil && t.StartOf(id.partition) < start {
+				p := &t.Partitions[id.partition]
+				byLeader[p.Leader] = append(byLeader[p.Leader], controller.LogStartChange{
+					Topic: t.ID, Partition: id.partition, LeaderEpoch: p.LeaderEpoch, Start: start,
+				})
+			}
+		}
+		if len(byLeader) == 0 {
+			return nil
+		}
+		for leader, changes := range byLeader {
+			if _, err := s.Submit(ctx, controller.AdvanceLogStarts{Node: leader, Changes: changes}); err != nil {
+				return fmt.Errorf("delete the lost offsets: %w; run this command again", err)
+			}
+		}
+	}
+}
+
+// recordMoves stops reading the moved folders at their old URLs.
+func (s *Service) recordMoves(ctx context.Context, c *comparison) error {
+	for _, source := range c.moved {
+		if source.Owned { // at the new URL, the sweep could no longer tell that the take-over was elsewhere
+			if err := restorepoint.ConfirmSource(ctx, c.store, s.URL, c.result.Folder, source); err != nil {
+				return err
+			}
+		}
+	}
+	return s.updateSources(ctx, func(sources []meta.BucketSource) []meta.BucketSource { return movedTo(s.URL, sources, c.moved) })
+}
+
+func movedTo(url string, sources, moved []meta.BucketSource) []meta.BucketSource {
+	next := slices.Clone(sources)
+	for i := range next {
+		if slices.Contains(moved, next[i]) {
+			next[i].URL = url
+		}
+	}
+	return next
+}
+
+// laterPoints returns the keys of the points that a copy of this cluster has written after this one's newest.
+func laterPoints(ctx context.Context, store objstore.Store, bucket *meta.Bucket) (keys []string, _ error) {
+	c, err := point.List(ctx, store, bucket.ID)
+	for _, name := range c.Points {
+		if name.Generation >= bucket.Generation {
+			keys = append(keys, name.Key)
+		}
+	}
+	return keys, err
+}

@@ -1,0 +1,228 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/jobs"
+	"github.com/chronik/chronik/internal/platform/objstore"
+)
+
+// comparison finds out what the configured store lacks of the remote logs. It changes nothing.
+type comparison struct {
+	*Service
+	store   objstore.Store
+	storeOf func(key string) objstore.Store
+	// here reads only the configured store. anywhere also reads at the sources' URLs, and is nil if there are no others.
+	here, anywhere *tier.Bucket
+	folders        []string
+
+	mu     sync.Mutex
+	result bucketjob.Accepted
+	// trims has the new log starts of the partitions whose first records are lost.
+	trims map[partitionID]model.Offset
+	// elsewhere counts the partitions that need objects at a source's URL.
+	elsewhere int
+	// moved lists the sources whose URLs are no longer needed.
+	moved []meta.BucketSource
+}
+
+func (s *Service) compareStore(ctx context.Context, progress *jobs.Tracker, image *meta.Image) (c *comparison, err error) {
+	c = &comparison{
+		Service: s, folders: []string{image.Bucket.ID}, trims: make(map[partitionID]model.Offset),
+		result: bucketjob.Accepted{URL: s.URL, Folder: image.Bucket.ID, Lost: []bucketjob.Loss{}, Notes: []string{}},
+	}
+	if c.store, err = s.openRetrying(s.URL); err != nil {
+		return nil, err
+	}
+	var reachable []meta.BucketSource
+	for _, source := range image.Bucket.Sources {
+		switch c.folders = append(c.folders, source.ID); {
+		case source.URL == s.URL:
+		case s.isGone(ctx, source):
+			c.moved = append(c.moved, source)
+		default:
+			reachable = append(reachable, source)
+		}
+	}
+	if c.storeOf, err = s.routeRetrying(reachable); err != nil {
+		return nil, err
+	}
+	if c.here = tier.New(tier.Options{Store: c.store}); len(reachable) > 0 {
+		c.anywhere = logReader(c.storeOf)
+	}
+	if err := c.compareLogs(ctx, progress, image); err != nil {
+		return nil, err
+	}
+	return c, c.describeSources(ctx, reachable)
+}
+
+// isGone reports whether a source's URL cannot be opened, or is refused for good.
+func (s *Service) isGone(ctx context.Context, source meta.BucketSource) bool {
+	origin, err := s.Open(source.URL)
+	if err != nil {
+		return true
+	}
+	_, refused := errors.AsType[*objstore.RefusedError](readMarker(ctx, origin, source.ID))
+	return refused
+}
+
+func readMarker(ctx context.Context, store objstore.Store, folder string) error {
+	return store.Get(ctx, tiering.MarkerKey(folder), 0, make([]byte, 1))
+}
+
+// describeSources adds the sources that have been copied here to moved, and notes which URLs are still needed.
+func (c *comparison) describeSources(ctx context.Context, reachable []meta.BucketSource) error {
+	notes := &c.result.Notes
+	for _, source := range reachable {
+		switch err := readMarker(ctx, c.store, source.ID); {
+		case err != nil && !isDamage(err):
+			return err
+		case err == nil && c.elsewhere == 0:
+			c.moved = append(c.moved, source)
+		default:
+			*notes = append(*notes, fmt.Sprintf("Keep folder %s at %s: this cluster still reads it there. To end that, copy all of it "+
+				"to %s, and run this command again.", source.ID, source.URL, c.URL))
+		}
+	}
+	for _, source := range c.moved {
+		*notes = append(*notes, fmt.Sprintf("This cluster no longer needs folder %s at %s.", source.ID, source.URL))
+	}
+	return nil
+}
+
+func (c *comparison) compareLogs(ctx context.Context, progress *jobs.Tracker, image *meta.Image) error {
+	topics := image.Topics.Sorted()
+	for _, deleted := range image.SoftDeleted.Sorted() {
+		topics = append(topics, &deleted.Topic)
+	}
+	var objects int64
+	for _, t := range topics {
+		for n := range model.Partition(len(t.Partitions)) {
+			objects += t.RemoteOf(n).Objects
+		}
+	}
+	progress.Set("checking objects", 0, objects)
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(logsAtOnce)
+	for _, t := range topics {
+		for n := range model.Partition(len(t.Partitions)) {
+			group.Go(func() error { return c.compareLog(ctx, progress, t.ID, n) })
+		}
+	}
+	err := group.Wait()
+	slices.SortFunc(c.result.Lost, func(a, b bucketjob.Loss) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.From, b.From))
+	})
+	return err
+}
+
+// currentTopic returns a live or soft-deleted topic, or nil.
+func (c *comparison) currentTopic(id model.TopicID) *meta.Topic {
+	image := c.Relay.Image()
+	if deleted := image.SoftDeleted.ByID(id); deleted != nil {
+		return &deleted.Topic
+	}
+	return image.Topics.ByID(id)
+}
+
+// compareLog checks a partition's remote log. Damage counts only if the log has not been replaced and swept meanwhile.
+func (c *comparison) compareLog(ctx context.Context, progress *jobs.Tracker, id model.TopicID, n model.Partition) error {
+	var before []tier.Damage
+	for range roundsMax {
+		t := c.currentTopic(id)
+		if t == nil || !t.RemoteOf(n).Exists() {
+			return nil
+		}
+		log := t.RemoteOf(n)
+		lacking, err := c.here.Check(ctx, log, tier.Check{From: t.StartOf(n), To: log.End, Checked: func() { progress.Add(1) }})
+		damage := lacking
+		if err == nil && len(lacking) > 0 && c.anywhere != nil {
+			damage, err = c.anywhere.Check(ctx, log, tier.Check{From: t.StartOf(n), To: log.End})
+		}
+		if err != nil {
+			return err
+		}
+		if now := c.currentTopic(id); slices.Equal(lacking, before) || now != nil && now.RemoteOf(n).Manifest == log.Manifest {
+			return c.add(ctx, t, n, damage, !slices.Equal(lacking, damage))
+		}
+		before = lacking
+	}
+	return errors.New("the nodes are repairing the store; run this command again")
+}
+
+// add records a partition's damage. elsewhere is set if it needs objects at a source's URL.
+func (c *comparison) add(ctx context.Context, t *meta.Topic, n model.Partition, damage []tier.Damage, elsewhere bool) error {
+	lost, start, err := c.lostOf(ctx, t, n, damage)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if elsewhere {
+		c.elsewhere++
+	}
+	if len(damage) == 0 {
+		c.result.Intact++
+		return err
+	}
+	c.result.Incomplete++
+	c.trims[partitionID{t.ID, n}] = start
+	for _, loss := range lost {
+		c.result.LostOffsets += loss.End - loss.From
+		if len(c.result.Lost) < findingsMax {
+			c.result.Lost = append(c.result.Lost, loss)
+		}
+	}
+	return err
+}
+
+// lostOf returns the damage below the local start, and the first offset that may still be read. The records of a lost
+// manifest may be, for as long as the partition has data objects.
+func (c *comparison) lostOf(
+	ctx context.Context, t *meta.Topic, n model.Partition, damage []tier.Damage,
+) (lost []bucketjob.Loss, start model.Offset, err error) {
+	start = t.StartOf(n)
+	for _, d := range damage {
+		if d.End = min(d.End, t.RemoteOf(n).LocalStart); d.Start >= d.End {
+			break
+		}
+		if last := len(lost) - 1; last >= 0 && lost[last].End == int64(d.Start) {
+			lost[last].End = int64(d.End)
+		} else {
+			lost = append(lost, bucketjob.Loss{
+				Topic: t.Name, Partition: int32(n), From: int64(d.Start), End: int64(d.End), Key: d.Key, Problem: d.Problem,
+			})
+		}
+		keep := d.Start > start
+		if !keep && d.Manifest {
+			if keep, err = c.hasData(ctx, t.ID, n); err != nil {
+				return nil, 0, err
+			}
+		}
+		if !keep {
+			start = d.End
+		}
+	}
+	return lost, start, nil
+}
+
+func (c *comparison) hasData(ctx context.Context, topic model.TopicID, n model.Partition) (bool, error) {
+	for _, folder := range c.folders {
+		for entry, err := range c.storeOf(folder).List(ctx, fmt.Sprintf("%s/logs/%s/%d/", folder, topic, n)) {
+			if err != nil || strings.HasSuffix(entry.Key, ".data") {
+				return true, err
+			}
+		}
+	}
+	return false, nil
+}
