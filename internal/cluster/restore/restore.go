@@ -52,6 +52,9 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 	result.DryRun = r.DryRun
 	result.TakenOver = result.TakenOver || r.TakeOver
 	result.Notes = append([]string{}, result.Notes...)
+	if result.Already && !r.TakeOver {
+		result.Notes = append(result.Notes, "This run has checked no objects; chronik cluster verify does.")
+	}
 	if !result.TakenOver {
 		result.Notes = append(result.Notes, "Old records stay in the other cluster's folder. If that cluster still runs, it will delete "+
 			"them. If it is gone for good, repeat this command with --take-over, so that retention applies there.")
@@ -72,10 +75,20 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 			s.Logger.Warn("The restore has skipped records that cannot be read", "lost", loss.String())
 		}
 	}
-	j.changing.Store(r.TakeOver)
+	var repairs []bucketjob.Loss
+	if p != nil {
+		repairs = p.repairs()
+	}
+	j.changing.Store(r.TakeOver || len(repairs) > 0)
 	if err := s.awaitSync(ctx, &j.progress); err != nil {
 		return nil, fmt.Errorf("the cluster is restored, but not all partitions are in sync: %s. Run this command again to wait for them",
 			errorText(err))
+	}
+	if len(repairs) > 0 {
+		if err := s.acceptLoss(ctx, &j.progress, repairs); err != nil {
+			return nil, fmt.Errorf("the cluster is restored, but consumers may stop at the damage: %s. chronik cluster verify says what to do",
+				errorText(err))
+		}
 	}
 	if r.TakeOver {
 		if err := s.takeOver(ctx, &j.progress, r, result.Fenced); err != nil {
