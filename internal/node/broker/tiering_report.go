@@ -1,10 +1,13 @@
 package broker
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/node/metrics"
@@ -105,7 +108,8 @@ func (b *Broker) storeState() *nodeinfo.Store {
 		s.OldestPoint = int64(bucket.Oldest.Time)
 	}
 	for _, source := range bucket.Sources {
-		if !source.Owned && !slices.Contains(s.Borrowed, source.URL) {
+		swept := source.Owned && t != nil && source.URL == b.config.Remote.Store.URL
+		if !swept && !slices.Contains(s.Borrowed, source.URL) {
 			s.Borrowed = append(s.Borrowed, source.URL)
 		}
 	}
@@ -122,6 +126,10 @@ func (b *Broker) storeState() *nodeinfo.Store {
 	if since, err := t.folder.Doubt(); err != nil {
 		s.Doubt = failureOf(since, err.Error())
 	}
+	if since, err := t.copier.EvictionFailure(); err != nil {
+		s.EvictionFailure = failureOf(since, err.Error())
+	}
+	reportDamage(s, t.copier.Damage())
 	points := b.points.Status()
 	if points.Enabled {
 		s.LagMax = values.LagMax.Milliseconds()
@@ -133,6 +141,35 @@ func (b *Broker) storeState() *nodeinfo.Store {
 		s.SweepFailure = failureOf(points.Sweep.FailingSince, points.Sweep.Failure)
 	}
 	return s
+}
+
+// reportDamage adds the damage that the node has found in the store to its report.
+func reportDamage(s *nodeinfo.Store, found []tiering.Damage) {
+	var lost, repairable []tiering.Damage
+	for _, d := range found {
+		if d.Lost {
+			lost = append(lost, d)
+			s.UnrecoverableOffsets += int64(d.End - d.Start)
+		} else {
+			repairable = append(repairable, d)
+		}
+	}
+	s.DamagedObjects = int64(len(repairable))
+	s.Damaged = describeDamage(repairable)
+	s.Unrecoverable = describeDamage(lost)
+}
+
+// describeDamage names the first few damaged objects with their offsets. It returns nil if there are none.
+func describeDamage(found []tiering.Damage) *nodeinfo.Failure {
+	const namedMax = 3
+	var named []string
+	for _, d := range found[:min(len(found), namedMax)] {
+		named = append(named, fmt.Sprintf("%s: %s", d.Partition, d.Damage))
+	}
+	if len(found) > namedMax {
+		named = append(named, fmt.Sprintf("and %d more", len(found)-namedMax))
+	}
+	return failureOf(time.Time{}, strings.Join(named, "; "))
 }
 
 // deletionMillis bounds how long deleted records stay in the store; docs/internals/restore-points.md derives it.
@@ -158,6 +195,7 @@ func (b *Broker) storeMetrics() func() *metrics.Store {
 	return func() *metrics.Store {
 		return &metrics.Store{
 			Store: b.storeState(), Ops: t.store.Stats().Ops, Reads: t.bucket.Stats(), Sweep: b.points.Status().Sweep,
+			Repairs: t.copier.Stats().Repairs,
 		}
 	}
 }

@@ -94,8 +94,9 @@ func checkRestore(f *Facts, out *findings) {
 		for _, url := range s.Borrowed {
 			out.add(Finding{
 				Status: Note, What: "the cluster was restored from " + url + ", and deletes nothing there",
-				Meaning:  "Records that it deletes stay in that store. If the old cluster still runs, it may delete what this one needs.",
-				Remedy:   "Once the old cluster is gone for good, take its objects over.",
+				Meaning: "Records that it deletes stay in that store. If the old cluster still runs, it may delete what this one needs.",
+				Remedy: "Once the old cluster is gone for good, take its objects over. If they are not below this cluster's " +
+					"remote.storage.url, also copy them there, and run chronik cluster store accept.",
 				Commands: run("chronik cluster restore --from %s --take-over", url),
 			})
 		}
