@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -70,6 +72,9 @@ func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*buck
 	if err == nil {
 		err = s.recordMoves(ctx, c)
 	}
+	if err == nil {
+		err = s.startRepairs(ctx, c.damaged)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +119,20 @@ func (s *Service) trimLost(ctx context.Context, starts map[partitionID]model.Off
 			}
 		}
 	}
+}
+
+// startRepairs alerts the nodes, since some may not have noticed that the store has changed. A new generation makes the
+// controller read its newest point again.
+func (s *Service) startRepairs(ctx context.Context, damaged map[partitionID]tier.Damage) error {
+	if err := s.Folder.Advance(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // the rest is left to the scrub
+	defer cancel()
+	for id, d := range damaged {
+		s.tellLeader(ctx, id.topic, id.partition, []tier.Damage{d})
+	}
+	return nil
 }
 
 // recordMoves stops reading the moved folders at their old URLs.

@@ -33,6 +33,8 @@ type comparison struct {
 	result bucketjob.Accepted
 	// trims has the new log starts of the partitions whose first records are lost.
 	trims map[partitionID]model.Offset
+	// damaged has the offsets of each incomplete partition, from its first damage to its last.
+	damaged map[partitionID]tier.Damage
 	// elsewhere counts the partitions that need objects at a source's URL.
 	elsewhere int
 	// moved lists the sources whose URLs are no longer needed.
@@ -42,7 +44,8 @@ type comparison struct {
 func (s *Service) compareStore(ctx context.Context, progress *jobs.Tracker, image *meta.Image) (c *comparison, err error) {
 	c = &comparison{
 		Service: s, folders: []string{image.Bucket.ID}, trims: make(map[partitionID]model.Offset),
-		result: bucketjob.Accepted{URL: s.URL, Folder: image.Bucket.ID, Lost: []bucketjob.Loss{}, Notes: []string{}},
+		damaged: make(map[partitionID]tier.Damage),
+		result:  bucketjob.Accepted{URL: s.URL, Folder: image.Bucket.ID, Lost: []bucketjob.Loss{}, Notes: []string{}},
 	}
 	if c.store, err = s.openRetrying(s.URL); err != nil {
 		return nil, err
@@ -176,6 +179,7 @@ func (c *comparison) add(ctx context.Context, t *meta.Topic, n model.Partition, 
 		return err
 	}
 	c.result.Incomplete++
+	c.damaged[partitionID{t.ID, n}] = tier.Damage{Start: damage[0].Start, End: damage[len(damage)-1].End}
 	c.trims[partitionID{t.ID, n}] = start
 	for _, loss := range lost {
 		c.result.LostOffsets += loss.End - loss.From

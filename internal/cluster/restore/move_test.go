@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/chronik/chronik/internal/cluster/restorepoint"
 	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
@@ -216,6 +218,41 @@ func TestAnEmptyStoreIsAcceptedAndRestoresTheCluster(t *testing.T) {
 	c = startNode(t, empty)
 	c.restore(bucketjob.Restore{})
 	c.want("t", fourRecords)
+}
+
+// Only the node that runs the command has to notice the loss.
+func TestABucketIsLostWhileItsClusterRuns(t *testing.T) {
+	t.Parallel()
+	store := memstore.New()
+	nodes := brokertest.StartTieredCluster(t, logger(t), store, withDefaults([]string{"log.retention.check.interval.ms=100"})...)
+	c := through(t, nodes.Nodes[0], store)
+	require.Until(t, "all nodes are up", func() bool { return c.Image().Brokers.Len() == 3 })
+	topics := []string{"a", "b", "c"}
+	for _, topic := range topics {
+		c.create(topic, 1)
+		c.write(topic, long(4)...)
+		c.awaitObjects(topic, 1)
+	}
+	c.create("evicted", 1, "local.retention.ms=1")
+	c.write("evicted", "x")
+	require.Until(t, "the record has left the disks", func() bool { return c.Image().Topics.ByName("evicted").HasRemoteOnly(0) })
+	_, err := c.admin.AlterTopicConfigs(c.ctx(), []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "local.retention.ms"}}, "evicted")
+	require.NoError(t, err)
+	c.awaitPoint()
+	c.write("evicted", long(4)...)
+	c.awaitObjects("evicted", 2)
+	c.awaitPoint()
+	require.NoError(t, store.Delete(t.Context(), store.Keys()))
+
+	_, err = c.jobs.Accept(c.ctx(), bucketjob.Accept{})
+	wantError(t, err, "topic evicted, partition 0, offsets 0 to 0")
+	c.accept(bucketjob.Accept{AllowLoss: true})
+	restored := startNode(t, store)
+	require.Eventually(t, func() error { _, err := restored.tryRestore(bucketjob.Restore{}); return err })
+	for _, topic := range topics {
+		restored.want(topic, fourRecords)
+	}
+	restored.want("evicted", "1=0 2=1 3=2 4=3 next=5")
 }
 
 func TestOldDisksCannotDiscardThePointsThatHaveTheirRecords(t *testing.T) {

@@ -43,6 +43,8 @@ type sweep struct {
 	toDelete []objstore.Entry
 	// manifestErr is the first error in reading a manifest. The sweep skips that partition and continues.
 	manifestErr error
+	// incomplete is set if a partition was skipped because its manifest could only be rebuilt in part.
+	incomplete error
 	// refused counts the objects that the store has refused to delete, and refusal is the first such error.
 	refused int
 	refusal error
@@ -71,7 +73,7 @@ func (s *sweep) run(ctx context.Context, folders []string) error {
 			errs = append(errs, fmt.Errorf("sweep %s: %w", s.folder, err))
 		}
 	}
-	errs = append(errs, s.manifestErr)
+	errs = append(errs, s.manifestErr, s.incomplete)
 	if s.refused > 0 {
 		errs = append(errs, fmt.Errorf("%d %w: %w", s.refused, errKept, s.refusal))
 	}
@@ -157,6 +159,10 @@ func (s *sweep) sweepGroup(ctx context.Context, log *model.RemoteLog, group []ob
 	}
 	for key, err := range s.bucket.Keys(ctx, log) {
 		if err != nil {
+			if errors.Is(err, tier.ErrIncomplete) {
+				s.incomplete = fmt.Errorf("a partition's %w until its loss is accepted; see `chronik cluster verify`: %w", errKept, err)
+				return nil
+			}
 			s.manifestErr = cmp.Or(s.manifestErr, fmt.Errorf("read a manifest: %w", err))
 			return ctx.Err()
 		}

@@ -173,7 +173,7 @@ func TestAnUndeletableObjectKeepsOnlyItself(t *testing.T) {
 
 func TestASweepStopsWhenItsFolderIsTaken(t *testing.T) {
 	f := newSweepFixture(t, false)
-	for range objstore.PageKeys {
+	for range objstore.PageKeys - 1 { // with the object at point.NewestKey, they fill a request
 		require.NoError(t, f.Put(t.Context(), point.NewName("own", 1, 1).Key, nil))
 	}
 	var taken error
