@@ -1,84 +1,47 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
+	"time"
 
-	"github.com/spf13/cobra"
-
-	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/client/admin/health"
+	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const acceptDescription = `Make the cluster use the store at remote.storage.url as it is now: after the bucket was
-moved or replaced by an empty one, after its marker was lost, or after a copy of the cluster
-has used it. The nodes then copy again what the store lacks, and write a new restore point.
-
-The command first checks that every object exists. If the store lacks records that no disk
-has, it names them and refuses. It never undoes a take-over. It needs ALTER on the cluster.`
-
-func storeCommand(env *cli.Env) *cobra.Command {
-	var q bucketjob.Accept
-	accept := &cobra.Command{
-		Use: "accept", Short: "Use a moved, replaced or empty object store", Long: acceptDescription,
-		Example: "  chronik cluster store accept --dry-run\n  chronik cluster store accept --yes",
-		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return acceptStore(cmd.Context(), env, q) },
+// storeFields adds the object store and its restore points to a page, if there is a store.
+func storeFields(p *cli.Page, s *survey.Store) {
+	if s == nil {
+		return
 	}
-	f := accept.Flags()
-	f.BoolVar(&q.DryRun, "dry-run", false, "only show what the store lacks")
-	f.BoolVar(&q.AllowLoss, "allow-loss", false, "give up the records that neither the store nor a disk has")
-	f.BoolVar(&q.DiscardOtherPoints, "discard-other-points", false, "delete what a copy of this cluster has written to its folder")
-	c := &cobra.Command{Use: "store", Short: "Change the object store"}
-	c.AddCommand(accept)
-	return c
+	p.Field("object store", s.URL)
+	p.Field("in the store", fmt.Sprintf("%s; %s wait to be copied", printable.Bytes(s.Bytes), printable.Bytes(s.WaitingBytes)))
+	p.Field("restore point", restorePoint(s))
 }
 
-// acceptStore makes a dry run first, so that the question can say what is lost.
-func acceptStore(ctx context.Context, env *cli.Env, q bucketjob.Accept) error {
-	run := func(q bucketjob.Accept) (*bucketjob.Accepted, error) {
-		return runJob(ctx, env, func(jobs client.BucketJobs) (*bucketjob.Accepted, error) { return jobs.Accept(ctx, q) })
-	}
-	trial := q
-	trial.DryRun = true
-	a, err := run(trial)
-	if err == nil && !q.DryRun {
-		question := fmt.Sprintf("Accept the store %s? No copy of this cluster may use it.", a.URL)
-		if q.AllowLoss = a.LostOffsets > 0; q.AllowLoss {
-			question += fmt.Sprintf(" %d offsets are given up.", a.LostOffsets)
-		}
-		if err = env.ConfirmList(acceptedLines(a), question); err == nil {
-			a, err = run(q)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return env.Print(a, func(p *cli.Page) { acceptedPage(p, a) })
-}
-
-func acceptedLines(a *bucketjob.Accepted) (lines []string) {
-	for _, loss := range a.Lost {
-		lines = append(lines, "Lost: "+loss.String())
-	}
-	return append(lines, a.Notes...)
-}
-
-func acceptedPage(p *cli.Page, a *bucketjob.Accepted) {
-	p.Field("Store", a.URL)
-	p.Field("Folder", a.Folder)
-	p.Field("Partitions", fmt.Sprintf("%d with all objects, %d incomplete", a.Intact, a.Incomplete))
-	p.Field("Lost offsets", a.LostOffsets)
-	for _, line := range acceptedLines(a) {
-		p.Line("%s", line)
-	}
+func restorePoint(s *survey.Store) string {
 	switch {
-	case a.DryRun:
-		p.Line("This was a dry run: nothing has changed.")
-	case a.Incomplete > 0:
-		p.Line("The store is accepted. The nodes copy again what they have: chronik cluster verify shows when that is done.")
-	default:
-		p.Line("%s", cli.Good("The store is accepted."))
+	case !s.Points:
+		return "off"
+	case s.NewestPoint == 0:
+		return "none yet"
+	}
+	text := time.UnixMilli(s.NewestPoint).Format(time.RFC3339)
+	if s.LostMillis == 0 {
+		return text + "; it is up to date"
+	}
+	lost := (time.Duration(s.LostMillis)*time.Millisecond + time.Second).Truncate(time.Second)
+	return fmt.Sprintf("%s; it lacks %d offsets, from the last %s", text, s.LostRecords, lost)
+}
+
+// storeProblems adds a line for each problem with the object store.
+func storeProblems(p *cli.Page, s *survey.Store) {
+	if s == nil {
+		return
+	}
+	for _, problem := range s.Problems {
+		f := health.Finding{Node: &problem.Node, What: problem.What, Since: problem.Since, Detail: problem.Error}
+		p.Line("%s: %s%s", cli.Warn("warning"), f.Headline(), f.Circumstances())
 	}
 }

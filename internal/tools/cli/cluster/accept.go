@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const acceptDescription = `Make the cluster use the store at remote.storage.url as it is now: after the bucket was
+moved or replaced by an empty one, after its marker was lost, or after a copy of the cluster
+has used it. The nodes then copy again what the store lacks, and write a new restore point.
+
+The command first checks that every object exists. If the store lacks records that no disk
+has, it names them and refuses. It never undoes a take-over. It needs ALTER on the cluster.`
+
+func storeCommand(env *cli.Env) *cobra.Command {
+	var q bucketjob.Accept
+	accept := &cobra.Command{
+		Use: "accept", Short: "Use a moved, replaced or empty object store", Long: acceptDescription,
+		Example: "  chronik cluster store accept --dry-run\n  chronik cluster store accept --yes",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return acceptStore(cmd.Context(), env, q) },
+	}
+	f := accept.Flags()
+	f.BoolVar(&q.DryRun, "dry-run", false, "only show what the store lacks")
+	f.BoolVar(&q.AllowLoss, "allow-loss", false, "give up the records that neither the store nor a disk has")
+	f.BoolVar(&q.DiscardOtherPoints, "discard-other-points", false, "delete what a copy of this cluster has written to its folder")
+	c := &cobra.Command{Use: "store", Short: "Change the object store"}
+	c.AddCommand(accept)
+	return c
+}
+
+// acceptStore makes a dry run first, so that the question can say what is lost.
+func acceptStore(ctx context.Context, env *cli.Env, q bucketjob.Accept) error {
+	run := func(q bucketjob.Accept) (*bucketjob.Accepted, error) {
+		return runJob(ctx, env, func(jobs client.BucketJobs) (*bucketjob.Accepted, error) { return jobs.Accept(ctx, q) })
+	}
+	trial := q
+	trial.DryRun = true
+	a, err := run(trial)
+	if err == nil && !q.DryRun {
+		question := fmt.Sprintf("Accept the store %s? No copy of this cluster may use it.", a.URL)
+		if q.AllowLoss = a.LostOffsets > 0; q.AllowLoss {
+			question += fmt.Sprintf(" %d offsets are given up.", a.LostOffsets)
+		}
+		if err = env.ConfirmList(acceptedLines(a), question); err == nil {
+			a, err = run(q)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return env.Print(a, func(p *cli.Page) { acceptedPage(p, a) })
+}
+
+func acceptedLines(a *bucketjob.Accepted) (lines []string) {
+	for _, loss := range a.Lost {
+		lines = append(lines, "Lost: "+loss.String())
+	}
+	return append(lines, a.Notes...)
+}
+
+func acceptedPage(p *cli.Page, a *bucketjob.Accepted) {
+	p.Field("Store", a.URL)
+	p.Field("Folder", a.Folder)
+	p.Field("Partitions", fmt.Sprintf("%d with all objects, %d incomplete", a.Intact, a.Incomplete))
+	p.Field("Lost offsets", a.LostOffsets)
+	for _, line := range acceptedLines(a) {
+		p.Line("%s", line)
+	}
+	switch {
+	case a.DryRun:
+		p.Line("This was a dry run: nothing has changed.")
+	case a.Incomplete > 0:
+		p.Line("The store is accepted. The nodes copy again what they have: chronik cluster verify shows when that is done.")
+	default:
+		p.Line("%s", cli.Good("The store is accepted."))
+	}
+}
