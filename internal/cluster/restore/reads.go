@@ -44,6 +44,3 @@ func readPoint(ctx context.Context, store objstore.Store, key string) (*point.Po
 func readTail(ctx context.Context, store objstore.Store, t *point.Tail) ([]point.Piece, error) {
 	return confirmDamage(func() ([]point.Piece, error) { return t.Read(ctx, store) })
 }
-
-// storeRetryMax is how long a job repeats a request that the store fails.
-const storeRetryMax = 30 * time.Second
