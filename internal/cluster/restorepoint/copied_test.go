@@ -3,12 +3,15 @@ package restorepoint_test
 import (
 	"context"
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
@@ -48,4 +51,62 @@ func TestACopyOfTheDisksWritesNoPoints(t *testing.T) {
 	if want := "chronik cluster restore --from "; !strings.Contains(log.String(), want) {
 		t.Errorf("no line has %q", want)
 	}
+}
+
+func TestAnOldSnapshotChangesNothingInTheStore(t *testing.T) {
+	for name, lag := range map[string]string{"with points": "60", "without points": "-1"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			store, dir, snapshot := memstore.New(), t.TempDir(), t.TempDir()
+			given := settings("remote.storage.lag.max.ms="+lag, "log.retention.check.interval.ms=20")
+			evictTopic := func(topic string) {
+				b := brokertest.StartTiered(t, dir, store, given...)
+				b.CreateTopic(t, topic, 1, "local.retention.ms=1")
+				produce(t, b.Client(producing()...), topic, 1, "value")
+				require.Until(t, "the eviction", func() bool { return b.Image().Topics.ByName(topic).HasRemoteOnly(0) })
+				for cut := model.Offset(2); lag != "-1" && cut <= 3; cut++ { // the second point shows that the first is stamped
+					produce(t, b.Client(producing()...), topic, 1, "value")
+					awaitCut(t, store, topic, cut)
+				}
+				b.Stop()
+			}
+			evictTopic("before")
+			require.NoError(t, os.CopyFS(snapshot, os.DirFS(dir)))
+			evictTopic("after")
+
+			store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+				if call.Op == objstore.OpDelete || call.Op == objstore.OpPut && !strings.Contains(call.Key, "/owner/conflict") {
+					t.Errorf("the snapshot changes %s", call.Key)
+				}
+				return memstore.None
+			})
+			logger, log := newLog(t)
+			given = append(given, "remote.sweep.interval.ms=20", "remote.restore.retention.ms=1")
+			brokertest.StartWith(t, snapshot, broker.Options{Logger: logger, Store: store}, given...)
+			require.Until(t, "a refused sweep", func() bool {
+				return t.Failed() || log.Count("The sweep is not complete") > 0 && log.Count("chronik cluster restore --from") > 0
+			})
+		})
+	}
+}
+
+func TestPointsPauseWhileTheMarkerIsMissing(t *testing.T) {
+	t.Parallel()
+	store := memstore.New()
+	logger, log := newLog(t)
+	b := brokertest.StartWith(t, t.TempDir(), broker.Options{Logger: logger, Store: store}, settings(never)...)
+	client := b.Client(producing()...)
+	b.CreateTopic(t, "t", 1)
+	fillFirstObjects(t, store, client, "t", 1)
+	key := tiering.MarkerKey(b.Image().Bucket.ID)
+	marker, err := store.GetAll(t.Context(), key, 100)
+	require.NoError(t, err)
+	require.NoError(t, store.Delete(t.Context(), []string{key}))
+	produce(t, client, "t", 1, "second")
+	require.Until(t, "the doubt", func() bool { return log.Count("chronik cluster store accept") > 1 })
+	if cut := partitionOf(newest(t, store), "t", 0).Cut; cut != 1 {
+		t.Fatalf("a point was written up to %d", cut)
+	}
+	require.NoError(t, store.Put(t.Context(), key, marker))
+	awaitCut(t, store, "t", 2)
 }
