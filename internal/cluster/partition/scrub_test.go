@@ -194,8 +194,9 @@ func TestScrubRaisesNoFalseAlarm(t *testing.T) {
 	f("a move", plain, func(c *compacting, p *Partition) {
 		require.NoError(c.t, c.set.AlterDirectory(moving, other(p.Directory())))
 	})
-	f("tiering", tiered, func(c *compacting, _ *Partition) {
+	f("tiering", tiered, func(c *compacting, p *Partition) {
 		c.apply(c.uploadBatches(2, stamped(0, 0, "v", "v")))
+		p.ReleaseBelow(p.State().Remote.LocalStart)
 		c.set.removeBelowStarts(c.t.Context())
 	})
 }
