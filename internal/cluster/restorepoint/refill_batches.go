@@ -19,7 +19,6 @@ import (
 // where it differs.
 func (f *logRefill) add(batches []byte, limit model.Offset) error {
 	var run []byte
-	next := f.agreed
 	for len(batches) > 0 {
 		b, rest, err := record.Split(batches)
 		if err != nil {
@@ -37,17 +36,17 @@ func (f *logRefill) add(batches []byte, limit model.Offset) error {
 			if err := f.continueAt(b.BaseOffset(), b.LeaderEpoch()); err != nil {
 				return err
 			}
-			next = f.agreed
 		}
 		if f.gapped {
 			b.SetLeaderEpoch(f.Epoch)
-		} else {
-			run = storage.AppendEpochStarts(run, f.remote.Epochs, next, b.BaseOffset())
 		}
-		run, next = append(run, b...), b.NextOffset()
+		run = append(run, b...)
 	}
 	if len(run) == 0 {
 		return nil
+	}
+	if limit <= f.remote.End && !f.gapped {
+		run = storage.MarkRemoteEpochs(f.remote, f.agreed, run)
 	}
 	err := f.Append(run)
 	f.agreed = f.Log().EndOffset()

@@ -96,32 +96,41 @@ func (f *logRefill) copyRemoteLog(ctx context.Context) error {
 	if f.agreed >= f.remote.End {
 		return nil
 	}
-	reader, damage := f.service.Bucket, []tier.Damage(nil)
-	for from, checked := f.agreed, false; from < f.remote.End; checked = true {
-		err := f.download(ctx, reader, from)
-		next := slices.IndexFunc(damage, func(d tier.Damage) bool { return d.End > max(from, f.agreed) })
-		switch {
-		case err == nil:
-			from = f.remote.End
-		case tier.ProblemOf(err) == "", checked && next < 0:
-			return err
-		case !checked:
-			from = f.agreed
-			if reader, damage, err = f.check(ctx, from, f.remote.End); err != nil {
-				return err
-			}
-		case f.maySkip():
-			return f.skipRemoteLog(ctx)
-		default:
-			f.unreadable, from = damage[next].Key, damage[next].End
-		}
+	err := f.download(ctx, f.service.Bucket, f.agreed, f.remote.End)
+	if tier.ProblemOf(err) != "" {
+		err = f.downloadAroundDamage(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	epoch, _ := replica.RemoteEpochAt(f.remote, f.remote.End-1)
 	return f.endAt(f.remote.End, epoch)
 }
 
-func (f *logRefill) download(ctx context.Context, reader *tier.Bucket, from model.Offset) error {
-	for batches, err := range reader.Batches(ctx, f.remote, from) {
+// downloadAroundDamage goes on after a download has met a lost object.
+func (f *logRefill) downloadAroundDamage(ctx context.Context) error {
+	from := f.agreed
+	reader, damage, err := f.check(ctx, from, f.remote.End)
+	switch {
+	case err != nil:
+		return err
+	case len(damage) > 0 && f.maySkip():
+		return f.skipRemoteLog(ctx)
+	}
+	for _, d := range damage {
+		if err := f.download(ctx, reader, from, d.Start); err != nil {
+			return err
+		}
+		f.unreadable, from = d.Key, d.End
+	}
+	return f.download(ctx, reader, from, f.remote.End)
+}
+
+func (f *logRefill) download(ctx context.Context, reader *tier.Bucket, from, to model.Offset) error {
+	if from >= to {
+		return nil
+	}
+	for batches, err := range reader.BatchesBetween(ctx, f.remote, from, to) {
 		if err == nil {
 			err = f.add(batches, f.remote.End)
 		}

@@ -43,6 +43,8 @@ func (e *examination) checkLeaders() {
 		}
 		missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !notUp(e.Node(id)) })
 		switch {
+		case damaged[p.Name] && len(p.ISR)+len(p.Lost) == 0: // a closed leader is the whole ISR, so no node that returns is elected
+			obstacles[p] = replicaDamaged
 		case len(missing) > 0:
 			obstacles[p], awaited = nodeDown, append(awaited, missing...)
 		case damaged[p.Name]:
