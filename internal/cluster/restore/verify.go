@@ -226,7 +226,8 @@ func (v *verification) addDamageLocked(image *meta.Image, t *meta.Topic, d tieri
 		f.Remedy = "No disk has these records, and consumers stop at them. " + remedyRecover +
 			" Otherwise give up exactly these offsets: chronik cluster verify " + t.Name + " --accept-loss"
 		if folderOf(d.Key) != image.Bucket.ID {
-			f.Remedy = "The object is in the folder of the cluster that this one was restored from, which may have deleted it. " + f.Remedy
+			f.Remedy = "The object is in the folder of the cluster that this one was restored from, which may have deleted it. " +
+				"Check that every node can reach that folder. " + f.Remedy
 		}
 		v.addLossLocked(bucketjob.Loss{Topic: t.Name, Partition: f.Partition, From: int64(d.Start), End: int64(d.End)})
 	}

@@ -11,11 +11,8 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 )
 
-// Alternative remedies for a damaged restore point. Each is appended to remedyRecover.
-const (
-	remedyNextPoint = " Otherwise the next restore point replaces it, once anything has been written. Until then, restore with --at."
-	remedyCopyTails = " Otherwise no restore is possible until these records have been copied: lower remote.log.copy.interval.ms for a while."
-)
+// remedyNextPoint is the remedy for a damaged restore point.
+const remedyNextPoint = "The cluster writes a new restore point within remote.sweep.interval.ms. Until then, restore with --at."
 
 // checkNewestPoint checks the newest restore point, and all objects that a restore from it would need.
 func (v *verification) checkNewestPoint(ctx context.Context) error {
@@ -55,7 +52,7 @@ func pointFinding(key, problem, remedy string) bucketjob.Finding {
 func (v *verification) checkPoint(ctx context.Context, name point.Name) (findings []bucketjob.Finding, _ error) {
 	p, err := point.Read(ctx, v.storeOf(name.Key), name.Key)
 	if isDamage(err) {
-		return []bucketjob.Finding{pointFinding(name.Key, name.Key+" "+damageOf(err), remedyRecover+remedyNextPoint)}, nil
+		return []bucketjob.Finding{pointFinding(name.Key, name.Key+" "+damageOf(err), remedyNextPoint)}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -81,7 +78,7 @@ func (v *verification) checkTails(ctx context.Context, p *point.Point) (findings
 	damage, err := v.probe(ctx, tails, v.progress)
 	for i, t := range tails {
 		if damage[i] != "" {
-			findings = append(findings, pointFinding(t.Key, "tail "+t.Key+" "+damage[i], remedyRecover+remedyCopyTails))
+			findings = append(findings, pointFinding(t.Key, "tail "+t.Key+" "+damage[i], remedyNextPoint))
 		}
 	}
 	if err != nil || !v.readAll || len(findings) > 0 {
@@ -99,7 +96,7 @@ func (v *verification) checkTails(ctx context.Context, p *point.Point) (findings
 		return nil
 	})
 	if isDamage(err) {
-		return []bucketjob.Finding{pointFinding(p.Key, err.Error(), remedyRecover+remedyCopyTails)}, nil
+		return []bucketjob.Finding{pointFinding(p.Key, err.Error(), remedyNextPoint)}, nil
 	}
 	return nil, err
 }
@@ -125,7 +122,7 @@ func (v *verification) checkLogsOf(ctx context.Context, p *point.Point) (finding
 				defer mu.Unlock()
 				for _, f := range faults {
 					findings = append(findings, pointFinding(f.Key, fmt.Sprintf("%s-%d: %s",
-						t.Name, n, f), remedyRecover+remedyNextPoint))
+						t.Name, n, f), remedyNextPoint))
 				}
 				return err
 			})

@@ -86,7 +86,7 @@ type leadership struct {
 	// uploadGeneration is the generation of the remote log for which this leader last started to upload. While it is
 	// above the committed generation, the store may hold uncommitted objects.
 	uploadGeneration atomic.Int64
-	// unreadableGeneration is the generation of a compacted log that has to be rewritten because of damage, or 0.
+	// unreadableGeneration is the generation that has to be rewritten because of damage, or 0.
 	unreadableGeneration atomic.Int64
 	busy                 atomic.Bool // a job is running; a leadership has at most one
 	// rootRead is when Copier.ReadBack last found the root intact, or nil.

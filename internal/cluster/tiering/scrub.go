@@ -3,6 +3,7 @@ package tiering
 import (
 	"cmp"
 	"context"
+	"errors"
 	"hash/maphash"
 	"math/rand/v2"
 	"slices"
@@ -78,6 +79,11 @@ func (c *Copier) scrub(ctx context.Context, led []*leadership, seed maphash.Seed
 		if err := cmp.Or(c.compareListing(ctx, l, listings[l], seed), c.readSome(ctx, l, &budget)); err != nil {
 			if err := c.options.Folder.CheckMarker(ctx); err != nil {
 				return err
+			}
+			// The own store works, so a source's bucket is gone. A log that is whole on disk does not need it.
+			if _, refused := errors.AsType[*objstore.RefusedError](err); refused && len(c.folders()) > 1 {
+				l.unreadableGeneration.Store(l.partition.State().Remote.Generation)
+				c.checkQueue.add(l.partition)
 			}
 			c.options.Logger.Debug("a partition was not scrubbed", "partition", l.partition.Name(), "error", err)
 		}

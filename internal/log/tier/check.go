@@ -195,11 +195,11 @@ func (k *checker) start(ctx context.Context, e *entry) error {
 	return nil
 }
 
-// patiently repeats a step that fails for another reason than damage, for up to k.Patience.
+// patiently repeats a step that fails transiently, for up to k.Patience.
 func (k *checker) patiently(ctx context.Context, step func() error) error {
 	for began := time.Now(); ; {
 		err := step()
-		if unlessDamage(err) == nil || time.Since(began) >= k.Patience || retry.Sleep(ctx, backoffMin+time.Since(began)/2) != nil {
+		if err == nil || ProblemOf(err) != "" || !objstore.Transient(err) || time.Since(began) >= k.Patience || retry.Sleep(ctx, backoffMin+time.Since(began)/2) != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 // olderRootsMax is how many readable roots a rebuild uses. More would only save it some downloads of data objects.
@@ -139,6 +141,9 @@ func laterFirst(a, b upload) int {
 func (r *rebuilder) list(ctx context.Context, folder string, generationMax int64) (listed []upload, _ error) {
 	prefix := fmt.Sprintf("%s/logs/%s/%d/", folder, r.name.Topic, r.name.Partition)
 	for e, err := range r.bucket.List(ctx, prefix) {
+		if _, refused := errors.AsType[*objstore.RefusedError](err); refused && folder != r.name.Bucket {
+			break // a source whose bucket is gone must not stop the copy
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -1,7 +1,9 @@
 package tier
 
 import (
+	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -11,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/segment"
+	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -217,6 +220,22 @@ func TestARebuildTakesNoRecordsOfAnotherHistory(t *testing.T) {
 		d.repair(16)
 		d.wantLost(8, 16)
 	}
+}
+
+// goneStore is a bucket that was deleted.
+type goneStore struct{ objstore.Store }
+
+func (goneStore) List(context.Context, string) iter.Seq2[objstore.Entry, error] {
+	return func(yield func(objstore.Entry, error) bool) { yield(objstore.Entry{}, new(objstore.RefusedError)) }
+}
+
+func TestARebuildGoesOnWithoutASource(t *testing.T) {
+	d := newDamaged(t, uniform(1000), 16)
+	d.folders = append(d.folders, "source")
+	d.route = func(folder string) objstore.Store { return map[string]objstore.Store{"source": goneStore{}}[folder] }
+	d.remove(d.keyAt(0), kindRoot)
+	d.repair(4)
+	d.wantLost(0, 4)
 }
 
 // One producer's transactions: an a is aborted by the next A, and a c committed by the next C.
