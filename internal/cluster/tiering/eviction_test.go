@@ -112,5 +112,7 @@ func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
 	f.awaitEvicted()
 	f.breakStore(memstore.Fail)
 	c.Start(3)
-	f.await("a full ISR", func() bool { return len(f.topic().Partitions[0].ISR) == 3 && !slices.Contains(f.segments(c.Nodes[2]), 0) })
+	f.await("a full ISR", func() bool {
+		return len(f.topic().Partitions[0].ISR) == 3 && !slices.Contains(f.segments(c.Nodes[2]), 0)
+	})
 }

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// readBackBytesMax limits one call of ReadBack, so that a long log leaves the disk in steps.
+	// readBackBytesMax limits one step of ReadBack, and so the progress that an error undoes.
 	readBackBytesMax = 256 << 20
 	// checkPatience is tier.Check.Patience for all checks of the copier.
 	checkPatience = time.Second
@@ -24,12 +24,24 @@ const (
 
 // ReadBack downloads and verifies the copy of a partition's records from the local start up to the offset to. It returns
 // the offset up to which the copy is intact, also with an error; only records below it may leave the disks. That is less
-// than to without an error if there is more than readBackBytesMax to read. Damage starts a repair.
+// than to without an error if reading takes longer than readBackWindow. Damage starts a repair.
 func (c *Copier) ReadBack(ctx context.Context, p *partition.Partition, to model.Offset) (model.Offset, error) {
 	state := p.State()
 	to = min(to, state.Remote.End)
 	from := min(to, max(state.Start, state.Remote.LocalStart))
-	l := c.leadershipOf(p)
+	for began := time.Now(); ; {
+		var err error
+		if from, err = c.readBackStep(ctx, p, from, to); err != nil || from >= to || time.Since(began) >= readBackWindow {
+			return from, err
+		}
+	}
+}
+
+func (c *Copier) readBackStep(ctx context.Context, p *partition.Partition, from, to model.Offset) (model.Offset, error) {
+	state, l := p.State(), c.leadershipOf(p)
+	if state.Remote.End < to {
+		return from, errObsolete
+	}
 	check := tier.Check{From: from, To: to, Deep: true, Patience: checkPatience, Skip: skipAfter(new(int64(readBackBytesMax)), &to)}
 	if l != nil {
 		read := l.rootRead.Load()

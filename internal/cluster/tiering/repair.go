@@ -99,7 +99,8 @@ func (c *Copier) followSuspicions(ctx context.Context, p *partition.Partition) {
 		} else if err := c.repair(ctx, l, ranges); err == nil || leadershipEnded(err) || !c.isOpen(p) {
 			failures = 0
 		} else {
-			if failures++; failures == failuresBeforeWarning && len(l.knownDamage()) > 0 {
+			failures++
+			if failures == failuresBeforeWarning && len(l.knownDamage()) > 0 {
 				c.options.Logger.Warn("Repairing the copy in the object store fails and is retried", "partition", p.Name(), "error", err)
 			}
 			c.suspect(p, ranges...)

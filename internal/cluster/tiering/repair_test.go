@@ -25,7 +25,8 @@ func (f *fixture) removeObjects(text string) []string {
 
 func (f *fixture) objectAt(offset int) tier.Object {
 	for o, err := range f.bucket().Objects(f.ctx(), f.remote()) {
-		if require.NoError(f.t, err); int(o.End) > offset {
+		require.NoError(f.t, err)
+		if int(o.End) > offset {
 			return o
 		}
 	}

@@ -157,7 +157,8 @@ func (c *Copier) readSome(ctx context.Context, l *leadership, budget *int64) err
 	}
 	check := tier.Check{From: max(s.next, state.Start), To: end, Deep: true, Patience: checkPatience, Skip: skipAfter(budget, &end)}
 	found, err := c.options.Bucket.Check(ctx, state.Remote, check)
-	if s.next, s.read = end, time.Now(); end == state.Remote.End {
+	s.next, s.read = end, time.Now()
+	if end == state.Remote.End {
 		s.next = 0
 	}
 	c.suspectNew(l, found)

@@ -276,7 +276,8 @@ func (r *rebuilder) fill(ctx context.Context, e *entry) error {
 			}
 			part.start = max(part.start, gap.start)
 			if c := (collector{next: part.start, to: gap.end, maxBytes: math.MaxInt}); err == nil {
-				if c.addBlock(&k); c.bytes > 0 {
+				c.addBlock(&k)
+				if c.bytes > 0 {
 					part.end, part.bytes = c.next, int64(c.bytes)
 					part.blocks[0].span = part.span
 					r.take(part)

@@ -156,7 +156,8 @@ func TestLostManifestsAreRebuilt(t *testing.T) {
 		for key := range d.Keys(t.Context(), d.log) {
 			garbage = slices.DeleteFunc(garbage, func(k string) bool { return k == key })
 		}
-		if d.remove(lost...); lost == nil {
+		d.remove(lost...)
+		if lost == nil {
 			d.remove(d.log.Manifest)
 		}
 		reader, err := d.Rebuilt(t.Context(), d.log, d.folders)
@@ -209,7 +210,8 @@ func TestARebuildTakesNoRecordsOfAnotherHistory(t *testing.T) {
 	for _, restored := range []bool{false, true} {
 		d := newDamaged(t, uniform(1000), 8)
 		edit(t, d.Bucket, d.log, d.next(), appendAll(uniform(900), 8, 16))
-		if d.epoch++; restored {
+		d.epoch++
+		if restored {
 			d.folders = []string{"restored", "own"}
 		}
 		d.extend(16)
