@@ -67,7 +67,7 @@ func (w *world) checkCopy(p *partition) {
 		return
 	}
 	copied := map[*entry]bool{}
-	for batches, err := range tier.New(tier.Options{Store: w.store.Store}).Batches(context.Background(), remote, start) {
+	for batches, err := range w.store.logs().Batches(context.Background(), remote, start) {
 		for err == nil && len(batches) > 0 {
 			var b record.Batch
 			if b, batches, err = record.Split(batches); err == nil && !b.Attributes().Control() {
@@ -111,13 +111,9 @@ func (w *world) awaitSweep(arguments) bool {
 	if !w.within(limit, func() bool { err = w.findLeak(garbage, deleted); return err == nil }) {
 		w.report(kindLeak, "after %s without faults: %v", limit, err)
 	}
-	w.must("verify the bucket", func() error {
-		verified, err := w.bucketJobs().Verify(context.Background(), bucketjob.Verify{ReadAll: true})
-		if err == nil && verified.Problems > 0 {
-			w.report(kindBucket, "verify finds %+v", verified.Findings)
-		}
-		return err
-	})
+	if verified := w.verify(bucketjob.Verify{ReadAll: true}); verified.Problems > 0 {
+		w.report(kindBucket, "verify finds %+v", verified.Findings)
+	}
 	return len(garbage)+len(deleted) > 0
 }
 
@@ -145,7 +141,7 @@ func (w *world) deletedBatches() (deleted []*batch) {
 // ownKeys returns the keys in the folders that the cluster has to sweep.
 func (w *world) ownKeys() (keys []string) {
 	for _, key := range w.store.Keys() {
-		if folder, _, _ := strings.Cut(key, "/"); w.store.owns(folder) {
+		if folder, _, _ := strings.Cut(key, "/"); w.store.folder(folder).owned {
 			keys = append(keys, key)
 		}
 	}
@@ -173,7 +169,7 @@ func (w *world) garbage() map[string]bool {
 	}
 	for _, t := range topics {
 		for number := range model.Partition(len(t.Partitions)) {
-			for key, err := range tier.New(tier.Options{Store: w.store.Store}).Keys(context.Background(), t.RemoteOf(number)) {
+			for key, err := range w.store.logs().Keys(context.Background(), t.RemoteOf(number)) {
 				if err != nil {
 					w.fail(kindBucket, "the manifest of %s-%d cannot be read: %v", t.Name, number, err)
 				}

@@ -111,6 +111,7 @@ func (w *world) stabilize() []kmsg.MetadataResponseTopic {
 	for _, p := range w.partitions() {
 		w.must("commit all of "+p.String(), func() error { return w.allCommitted(p) })
 	}
+	w.awaitRepair()
 	w.repeatBackup()
 	return topics
 }
@@ -186,7 +187,7 @@ func (w *world) checkRecords(v *view) {
 		}
 		if there || !p.compactable(e, v.stable) {
 			w.report(e.batch.txn.kindOr(kindLost), "%s does not serve %s under read_committed (in the log: %t)", v, e, there)
-		} else if older := newest[e.key]; older != nil && older.offset < e.offset {
+		} else if older := newest[e.key]; older != nil && !p.gaveUp(e.offset) && older.offset < e.offset {
 			w.report(kindDeletedKey, "%s serves %s, and no longer %s", v, older, e)
 		}
 	}
@@ -245,7 +246,7 @@ func (w *world) checkTimes(v *view, found map[int64]int64) {
 		if i := slices.IndexFunc(v.records, func(s served) bool { return s.timestamp >= least }); i >= 0 {
 			want = v.records[i].offset
 		}
-		if offset != want {
+		if offset != want && !v.partition.gaveUp(want) && !v.partition.gaveUp(offset) {
 			w.report(kindTime, "%s finds offset %d for timestamp %d instead of %d", v, offset, asked, want)
 		}
 	}

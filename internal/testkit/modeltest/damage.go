@@ -72,7 +72,18 @@ func (w *world) replaceDisk(a arguments) bool {
 	if a["old"] > 0 {
 		disk, situation = n.earlier, diskOutdated
 	}
-	// The copy is empty too if the last start was the first after a restore.
+	w.putDisk(n, disk, situation)
+	if a["old"] == 2 {
+		w.restartWorstFirst(n)
+		return w.check(nil)
+	}
+	w.restartOthers(n)
+	return true
+}
+
+// putDisk gives a node that is down another disk.
+func (w *world) putDisk(n *node, disk *vfs.Mem, situation Situation) {
+	// An old copy is empty too if the last start was the first after a restore.
 	if len(contentOf(disk, filepath.Join(logDirs(1)[0], datadir.MetaFile))) == 0 {
 		// As if controller.quorum.voters named the node: it has to join, and must not found a cluster.
 		n.config.Cluster.Bootstrap, n.config.Cluster.Agreement = false, true
@@ -81,13 +92,10 @@ func (w *world) replaceDisk(a arguments) bool {
 	n.process.disk = disk
 	n.process.mu.Unlock()
 	w.noteDamage(n, situation)
-	if a["old"] == 2 {
-		w.restartWorstFirst(n)
-		return w.check(nil)
-	}
-	w.restartOthers(n)
-	return true
 }
+
+// hasAlone reports whether the node has a partition's only replica.
+func (n *node) hasAlone(p placement) bool { return slices.Equal(p.Replicas, []int32{int32(n.id)}) }
 
 // prepareDamage gets all replicas in sync, and writes to all partitions. With behind=1 the next node misses those records for now.
 // It returns the node, and whether that may have the only complete replica of a partition.
@@ -102,7 +110,7 @@ func (w *world) prepareDamage(a arguments) (n *node, alone bool) {
 	w.heal()
 	w.outwaitMoves()
 	alone = slices.ContainsFunc(w.deleted[:], func(t *topic) bool { return t != nil && !t.replicated }) || len(w.nodes) == 1 ||
-		slices.ContainsFunc(placements(w.awaitInSync()), func(p placement) bool { return slices.Equal(p.Replicas, []int32{int32(n.id)}) })
+		slices.ContainsFunc(placements(w.awaitInSync()), n.hasAlone)
 	if a["behind"] == 1 {
 		w.slow(arguments{"node": a["node"] + 1, "ms": 150})
 	}

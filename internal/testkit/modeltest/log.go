@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/chronik/chronik/internal/log/tier"
 )
 
 // unknown is an offset or a leader epoch that the model has not learned.
@@ -25,6 +27,8 @@ type partition struct {
 	checked int64
 	// deleteBelow is the greatest offset of a DeleteRecords that may have taken effect.
 	deleteBelow int64
+	// givenUp has the lost objects whose records the operator has given up. A node may serve those while its cache has them.
+	givenUp []tier.Object
 	// gaps has the ranges of offsets, ends exclusive, whose records were not copied when a restore point was taken.
 	gaps      [][2]int64
 	epochEnds map[int32]epochEnd // the first answer for each leader epoch that has ended
@@ -132,10 +136,13 @@ func (p *partition) compacted() bool {
 	return slices.ContainsFunc(p.topic.settings, (*settings).compacts)
 }
 
-// compactable reports whether compaction may have removed a committed record. Only records below
+// compactable reports whether compaction may have removed a committed record, or it was given up. Only records below
 // the last stable offset replace others.
 func (p *partition) compactable(e *entry, stable int64) bool {
-	if !p.compacted() {
+	if p.gaveUp(e.offset) {
+ return true
+}
+ if !p.compacted() {
 		return false
 	}
 	if e.replaced {
@@ -197,5 +204,5 @@ func (p *partition) discardable(e *entry, end int64) bool {
 
 // cleanable reports whether some replica may have compacted a record away, committed or not.
 func (p *partition) cleanable(e *entry) bool {
-	return p.compacted() && (!e.committed() || p.compactable(e, p.end))
+	return p.gaveUp(e.offset) || p.compacted() && (!e.committed() || p.compactable(e, p.end))
 }

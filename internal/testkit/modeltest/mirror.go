@@ -58,6 +58,7 @@ func (w *world) healStandby() {
 		w.heal()
 		w.outwaitMoves()
 		w.awaitInSync()
+		w.awaitRepair()
 	})
 }
 

@@ -38,6 +38,8 @@ type node struct {
 	earlier  *vfs.Mem            // a copy of the disk before the last start; nil: there was none, or the scenario needs none
 	fullness atomic.Int32
 	harmed   atomic.Bool // its disk has ever been damaged or replaced
+	cloned   bool        // it belongs to a clone
+	outdated bool        // see runOutdated
 }
 
 // process is one run of a broker, with the faults that are planned for it.
@@ -50,6 +52,7 @@ type process struct {
 	slowness        atomic.Pointer[slowness] // nil: none
 	watch           *diskWatch
 	store           *store // that it is configured with; nil: none
+	outdated        bool   // as its node
 
 	mu   sync.Mutex
 	disk *vfs.Mem // what the next process finds
@@ -94,6 +97,7 @@ func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 			"remote.log.copy.interval.ms": cluster["copy-ms"],
 			"remote.storage.lag.max.ms":   cluster["bucket-lag-ms"],
 			"remote.restore.retention.ms": cluster["points-ms"],
+			"log.retention.check.interval.ms": cluster["retention-check-ms"], // it also paces evictions
 			"delete.topic.grace.ms":       cluster["grace-ms"],
 		})
 	}
@@ -134,7 +138,7 @@ func (w *world) launch(n *node) {
 }
 
 func (w *world) launchOn(n *node, disk *vfs.Mem) {
-	p := &process{disk: disk, store: w.store}
+	p := &process{disk: disk, store: w.store, outdated: n.outdated}
 	p.watch = &diskWatch{world: w, disk: disk, changes: map[logChange]bool{}}
 	faulty := vfs.NewFaulty(disk, func(op vfs.Op) error { return cmp.Or(p.beforeDiskOperation(op), w.refuseIfFull(n, op)) })
 	fs := sizedFS{faulty, uint64(w.cluster["volume-kib"]) << 10, &n.fullness}
@@ -235,6 +239,8 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 	provoked := begins("A mirrored partition has halted", "A topic is no longer mirrored", "Unclean election", "Elected leader uncleanly")
 	provoked = provoked || l.node.fullness.Load() == exhausted && strings.Contains(text, syscall.ENOSPC.Error()) &&
 		begins("Moving a partition to another log directory failed")
+	provoked = provoked || l.process.store != nil && (l.process.store.everHarmed.Load() || l.process.outdated) &&
+		begins("an object in the store is missing or damaged") || begins(lossMessage) && (l.world.losesRecords.Load() || l.node.cloned)
 	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged") ||
 		l.world.harmsDisks && begins("Refused to drop committed records")
 	if r.Level >= slog.LevelError && !garbled && !damaged && !provoked && !l.process.Killed() && l.process.failed.Load() == nil {

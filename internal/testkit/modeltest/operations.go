@@ -43,7 +43,8 @@ func clusterLine() *operation {
 		oneOf("snapshot-entries", 0, 5, 30),
 		oneOf("windows", 0), oneOf("tiered", 0), oneOf("mirrored", 0), oneOf("schemas", 0), // Generate sets these four
 		oneOf("object-bytes", 1<<20, 1, 300), oneOf("cache-bytes", 1<<20, 1<<20, 1), oneOf("copy-ms", 700, 700, 2500, 3_600_000),
-		oneOf("bucket-lag-ms", 1000, 1000, 1000, 200, -1), oneOf("points-ms", 0, 2000), oneOf("grace-ms", 3_600_000, 3000))
+		oneOf("bucket-lag-ms", 1000, 1000, 1000, 200, -1), oneOf("points-ms", 0, 2000), oneOf("grace-ms", 3_600_000, 3000),
+oneOf("retention-check-ms", 700, 150))
 }
 
 // operations returns the operations of all scenarios. Numbers of nodes, partitions and records wrap around, so that every
@@ -158,21 +159,36 @@ func addedOperations() []*operation {
 
 // storeOperations returns the operations that only scenarios with an object store have.
 func storeOperations() []*operation {
+	var (
+		partition = shared("partition", 0, 0, 1, 2)
+		how       = oneOf("how", missing, missing, emptied, shortened, flipped)
+		stop      = oneOf("stop", cleanStop, kill, powerLoss)
+	)
 	return []*operation{
 		row("fail-store", 75, 3, (*world).failStore,
 			storeFaults(memstore.Fail, memstore.Hang, memstore.LoseAnswer, memstore.Late, memstore.WrongBytes, memstore.Stale, memstore.None),
 			oneOf("calls", allCalls, allCalls, putCalls, getCalls, deleteCalls|listCalls), oneOf("every", 1, 2, 3, 7),
 			oneOf("node", 0, 0, 0, 1, 2), oneOf("delay-ms", 0, 0, 30, 1500)),
-		row("read-faulty-store", 50, 1, (*world).readFaultyStore, shared("partition", 0, 0, 1, 2),
+		row("read-faulty-store", 50, 1, (*world).readFaultyStore, partition,
 			storeFaults(memstore.WrongBytes, memstore.WrongBytes, memstore.Fail, memstore.None),
 			oneOf("every", 2, 3), oneOf("delay-ms", 0, 0, 700)),
 		row("repair-store", 50, 1, (*world).repairStore),
-		row("outlast-store", 0, 0, (*world).outlastStore, shared("partition", 0, 0, 1, 2), storeFaults(memstore.Fail, memstore.Hang)),
-		row("switch-off", 0, 0, (*world).switchOff, shared("partition", 0, 0, 1, 2)),
-		row("switch-default-off", 0, 0, (*world).switchDefaultOff, shared("partition", 0, 0, 1, 2), oneOf("unset", 0, 1)),
+		row("outlast-store", 0, 0, (*world).outlastStore, partition, storeFaults(memstore.Fail, memstore.Hang)),
+		row("switch-off", 0, 0, (*world).switchOff, partition),
+		row("switch-default-off", 0, 0, (*world).switchDefaultOff, partition, oneOf("unset", 0, 1)),
 		row("await-sweep", 0, 0, (*world).awaitSweep),
 		row("restore", 0, 0, (*world).restore, oneOf("calm", 0, 0, 1), oneOf("take-over", 0, 1), oneOf("back-ms", 0, 0, 0, 500, 2000),
-			shared("producer", 0, 1, 2, 3), oneOf("hops", 0, 0, 0, 0, 1, 3, 5, 7, 9, 11, 13, 15)),
+			shared("producer", 0, 1, 2, 3), oneOf("hops", 0, 0, 0, 0, 1, 3, 5, 7, 9, 11, 13, 15),
+			oneOf("with", 0, 0, 0, 0, 0, 0, 0, oldDisks, formerCluster, lostObject)),
+
+		row("unmount", 20, 1, (*world).unmount, partition, oneOf("node", 0, 0, 1, 2), oneOf("watch", 0, 0, 0, 1)),
+		row("damage-object", 0, 0, (*world).damageObject, partition, how, oneOf("nth", 0, 1, 2, -1),
+			oneOf("kind", dataObjects, dataObjects, manifests, manifests, tailObjects, newestPoint, newestPointer, folderMarker, ownerObjects)),
+		row("lose-object", 0, 0, (*world).loseObject, partition, how, oneOf("nth", 0, 1, 2), oneOf("back", 0, 0, 1)),
+		row("lose-replica", 0, 0, (*world).loseReplica, partition, oneOf("node", 1, 2, 3), oneOf("stale", 0, 1), oneOf("lost", 0, 2)),
+		row("clone", 0, 0, (*world).cloneCluster, oneOf("same", 0, 1, 1), oneOf("busy", 0, 1)),
+		row("move-bucket", 0, 0, (*world).moveBucket, stop, oneOf("keep", 0, 1)),
+		row("replace-bucket", 0, 0, (*world).replaceBucket, stop),
 	}
 }
 

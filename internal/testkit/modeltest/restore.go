@@ -36,6 +36,13 @@ func (w *world) bucketJobs() client.BucketJobs {
 	return client.BucketJobs{Node: nodeRequestor{w, w.anyNode()}}
 }
 
+// What a restore may come with.
+const (
+	oldDisks      = iota + 1 // the operator has first started the cluster from a snapshot of all disks
+	formerCluster            // the cluster that was taken over starts again
+	lostObject               // the store lacks a data object
+)
+
 // restore destroys all disks, restores a new cluster from the store, takes the model back to the cut, and checks it. With
 // calm=1 the last writes are as old as the lag allows, so none may be lost. Otherwise faults may be under way.
 func (w *world) restore(a arguments) bool {
@@ -43,7 +50,15 @@ func (w *world) restore(a arguments) bool {
 		return false
 	}
 	w.checkBackup()
-	calm := a["calm"] == 1 && w.writeCalmly()
+	if w.store.harmed {
+		w.stabilize()
+	}
+	var old *clone
+	if a["with"] == oldDisks && w.image().Bucket.Newest.Key != "" {
+		w.stabilize()
+		old = w.copyDisks(w.store)
+	}
+	calm := (a["calm"] == 1 || old != nil || a["with"] == lostObject) && w.writeCalmly()
 	if !calm && a["hops"] > 0 {
 		w.transactDuringCut(a)
 	}
@@ -51,20 +66,34 @@ func (w *world) restore(a arguments) bool {
 	if bucket.Newest.Key == "" {
 		return false
 	}
-	asked := bucketjob.Restore{From: w.store.url, TakeOver: a["take-over"] == 1}
-	if len(bucket.Sources) > 0 {
+	asked := bucketjob.Restore{From: w.store.url, TakeOver: a["take-over"] == 1 && a["with"] != lostObject || a["with"] == formerCluster}
+	if len(w.store.foreign) > 0 {
 		asked.Folder = bucket.ID
 	}
 	if at := time.Now().Add(-min(a.duration("back-ms"), w.cluster.duration("points-ms"))); a["back-ms"] > 0 && !calm &&
-		at.UnixMilli() >= int64(bucket.Oldest.Time) {
+		at.UnixMilli() >= int64(bucket.Oldest.Time) && bucket.Oldest.Time.Time().After(w.store.wholeFrom) {
 		asked.At = at
 	}
 	promised := w.promised()
 	if calm {
 		promised = time.Now()
 	}
+	var former *clone
+	if a["with"] == formerCluster {
+		former = w.copyDisks(w.store)
+	}
 	w.destroyDisks()
-	w.store.leave(bucket.ID, asked.TakeOver)
+	if old != nil && calm {
+		w.runOutdated(old)
+	}
+	newest := ""
+	if asked.At.IsZero() {
+		newest = bucket.Newest.Key
+	}
+	w.store.leave(bucket.ID, newest, asked.TakeOver)
+	if a["with"] == lostObject && calm {
+		asked = w.loseBeforeRestore(asked, bucket.ID)
+	}
 	p, report := w.runRestore(asked)
 	if !asked.At.IsZero() && int64(p.Time) > asked.At.UnixMilli() {
 		w.report(kindRestore, "the restore to %d has taken %s", asked.At.UnixMilli(), p.Key)
@@ -75,6 +104,9 @@ func (w *world) restore(a arguments) bool {
 	w.checkPoint(p, promised, calm, report)
 	w.goBack(p, calm)
 	w.takeBackSchemas(calm)
+	if former != nil {
+		w.runOutdated(former)
+	}
 	return w.check(nil)
 }
 
@@ -82,8 +114,19 @@ func (w *world) restore(a arguments) bool {
 // may lag. It reports whether there was anything to write to.
 func (w *world) writeCalmly() bool {
 	w.stabilize()
+	if !w.awaitPoint() {
+		return false
+	}
+	w.trickle(arguments{"batches": 1})
+	w.stabilize()
+	time.Sleep(w.cluster.duration("bucket-lag-ms"))
+	return true
+}
+
+// awaitPoint changes something, and waits for a restore point, if any are written. It reports whether it has.
+func (w *world) awaitPoint() bool {
 	began := model.TimestampOf(time.Now())
-	if !w.commitOffset(arguments{}) {
+	if w.cluster["bucket-lag-ms"] < 0 || !w.commitOffset(arguments{}) {
 		return false
 	}
 	w.must("take a restore point", func() error {
@@ -92,9 +135,6 @@ func (w *world) writeCalmly() bool {
 		}
 		return nil
 	})
-	w.trickle(arguments{"batches": 1})
-	w.stabilize()
-	time.Sleep(w.cluster.duration("bucket-lag-ms"))
 	return true
 }
 

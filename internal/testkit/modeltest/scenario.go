@@ -212,6 +212,11 @@ func generateSteps(seed uint64) Scenario {
 		}
 		add("create")
 		some(3 + g.rand.IntN(20))
+		if Tiered(seed) && g.rand.IntN(2) == 0 {
+			add("damage-object", "damage-object", "damage-object", "lose-object", "lose-replica", "clone", "move-bucket", "replace-bucket",
+				"switch-off", "switch-default-off")
+			some(g.rand.IntN(4))
+		}
 		if g.rand.IntN(2) == 0 { // a long absence, with something for the node to miss
 			add("write", "write-txn")
 			add("wait", "write")

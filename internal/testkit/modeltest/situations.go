@@ -51,6 +51,14 @@ const (
 	storeSwept           Situation = "objects swept"
 	restoreWithTail      Situation = "tail restored"
 	restoreInTransaction Situation = "restore within a transaction"
+	restorePastDamage    Situation = "restore past a lost object"
+	storeRepaired        Situation = "store repaired"
+	lossLogged           Situation = "lost records noticed"
+	bucketMoved          Situation = "bucket moved"
+	bucketReplaced       Situation = "bucket replaced"
+	folderShared         Situation = "clone used the folder"
+	outdatedClusterRuns  Situation = "outdated cluster ran"
+	replicaLost          Situation = "only replica lost"
 
 	schemasCompacted Situation = "registry's log compacted"
 
@@ -67,6 +75,7 @@ func Situations() []Situation {
 		journalRecycled, journalWriteFails, journalSyncFails, replayRestores, replayTwoGenerations, replayAfterTruncation,
 		replayAfterCompaction, replayAfterDeletion, replayAfterSoftDeletion, replayAfterRecreation, replayAfterMove,
 		readFromStore, storeCallFails, storeSwept, restoreWithTail, restoreInTransaction, schemasCompacted,
+		restorePastDamage, storeRepaired, lossLogged, bucketMoved, bucketReplaced, folderShared, outdatedClusterRuns, replicaLost,
 		mirrorHalts, mirrorTruncates, mirrorReadsFromStore, promotedAtOnce, failoverCutsTransaction,
 		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, hungLeaderReplaced, writeFindsNoSpace,
 		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied,
@@ -89,9 +98,21 @@ func (w *world) count(s Situation) {
 	w.result.Situations[s]++
 }
 
+// counted returns how often a situation has come about so far.
+func (w *world) counted(s Situation) int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.result.Situations[s]
+}
+
+// lossMessage is what a node logs about records that are gone with their object.
+const lossMessage = "Records are lost: neither the object store nor a disk has them"
+
 // seeLogged counts the situations that show only in a node's log.
 func (w *world) seeLogged(message string) {
 	switch message {
+	case lossMessage:
+		w.count(lossLogged)
 	case "Metadata snapshot written":
 		w.count(snapshotWritten)
 	case "Metadata snapshot taken from the leader":

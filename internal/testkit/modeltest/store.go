@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -34,11 +36,24 @@ type store struct {
 	repaired time.Time
 	// garbles is set once it may return wrong bytes.
 	garbles atomic.Bool
+	// harmed is set while it may lack what the cluster needs, and everHarmed stays set. Points from wholeFrom on lack nothing.
+	harmed     bool
+	everHarmed atomic.Bool
+	wholeFrom  time.Time
+	// swept counts the calls that have deleted objects of logs or points.
+	swept atomic.Int64
 
 	mu     sync.Mutex
 	faults []*storeFault
-	// foreign has the folders of earlier clusters, and whether the present one has taken each over.
-	foreign map[string]bool
+	// foreign has the folders of earlier clusters.
+	foreign map[string]formerFolder
+}
+
+// formerFolder is the folder of a cluster that was restored.
+type formerFolder struct {
+	point   string // that was restored
+	offered bool   // the present cluster was told to take over
+	owned   bool   // and has to sweep this folder
 }
 
 // storeFault makes every so many calls of some kinds go wrong.
@@ -64,7 +79,7 @@ const (
 func (w *world) newStore(objects *memstore.Store) *store {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := &store{Store: objects, url: fmt.Sprint("file:///model/", len(w.stores)), foreign: map[string]bool{}}
+	s := &store{Store: objects, url: fmt.Sprint("file:///model/", len(w.stores)), foreign: map[string]formerFolder{}}
 	w.stores[s.url] = s
 	return s
 }
@@ -107,35 +122,56 @@ func (w *world) viewOf(s *store, node int, p *process) objstore.Store {
 
 // seeCall checks that a cluster changes nothing in another store, or in the folder of another cluster, which may still be running.
 func (w *world) seeCall(s *store, node int, p *process, call memstore.Call) {
-	if call.Op == objstore.OpDelete {
+	_, ofLog := tier.ParseKey(call.Key)
+	_, ofPoint := point.ParseKey(call.Key)
+	sweeps := call.Op == objstore.OpDelete && (ofLog || ofPoint)
+	if sweeps {
+		s.swept.Add(1)
 		w.count(storeSwept)
 	}
+	if p.outdated {
+		if sweeps {
+			w.report(kindBucket, "node %d of an outdated cluster deletes %s", node, call.Key)
+		}
+		return
+	}
 	folder, _, _ := strings.Cut(call.Key, "/")
-	if (call.Op == objstore.OpPut || call.Op == objstore.OpDelete) && (s != p.store || !s.owns(folder)) {
+	if (call.Op == objstore.OpPut || call.Op == objstore.OpDelete) && (s != p.store || !s.folder(folder).offered) {
 		w.report(kindBucket, "node %d changes what is not its cluster's: %s %s/%s", node, call.Op, s.url, call.Key)
 	}
 }
 
-func (s *store) owns(folder string) bool {
+// folder returns what the cluster may do in a folder. All but those of earlier clusters are its own.
+func (s *store) folder(name string) formerFolder {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	owned, foreign := s.foreign[folder]
-	return owned || !foreign
+	if f, foreign := s.foreign[name]; foreign {
+		return f
+	}
+	return formerFolder{offered: true, owned: true}
 }
 
-// leave makes a folder foreign. A cluster that takes it over also gets the folders that its cluster had taken over.
-func (s *store) leave(folder string, takenOver bool) {
+// leave makes a folder foreign, of which a point is to be restored. A cluster that takes it over also gets the earlier ones, except for
+// those that were left with later points than the restored one.
+func (s *store) leave(folder, restored string, takenOver bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for other, owned := range s.foreign {
-		s.foreign[other] = owned && takenOver
+	s.foreign[folder] = formerFolder{point: restored, owned: true}
+	for name, f := range s.foreign {
+		continued := slices.ContainsFunc(s.Keys(), func(key string) bool { return strings.HasPrefix(key, point.PointsPrefix(name)) && key > f.point })
+		f.offered, f.owned = takenOver, takenOver && (f.owned || !continued)
+		s.foreign[name] = f
 	}
-	s.foreign[folder] = takenOver
 }
 
 func (s *store) faultOf(node int, op objstore.Op) *storeFault {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for _, f := range s.faults {
+		if f.how == memstore.Unmounted && (f.node == 0 || f.node == node) {
+			return f // no call gets as far as another fault
+		}
+	}
 	for _, f := range slices.Backward(s.faults) {
 		if f.node != 0 && f.node != node || f.calls&(1<<op) == 0 {
 			continue
@@ -196,5 +232,5 @@ func (w *world) repairStore(arguments) bool {
 func (s *store) healthySince(t time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.faults) == 0 && s.repaired.Add(storeRecoveryMax).Before(t)
+	return len(s.faults) == 0 && !s.harmed && s.repaired.Add(storeRecoveryMax).Before(t)
 }

@@ -8,21 +8,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// evictionMax is how long after the last write a healthy leader may still give records up: a segment has to be closed, to
-// expire, and to be copied.
-const evictionMax = 4 * time.Second
-
-// localStart returns the offset from which a partition's leader has the records on its disk.
-func (w *world) localStart(p *partition) (offset int64) {
-	w.must("learn the local start of "+p.String(), func() error {
+// askOffset sends ListOffsets to a partition's leader in a healthy cluster.
+func (w *world) askOffset(p *partition, timestamp int64) (offset int64) {
+	w.must("list the offsets of "+p.String(), func() error {
 		return w.atLeader(p, func(l leader) error {
-			local, err := w.listOffset(&view{leader: l, partition: p}, earliestLocal, readUncommitted)
-			offset = local.Offset
+			answer, err := w.listOffset(&view{leader: l, partition: p}, timestamp, readUncommitted)
+			offset = answer.Offset
 			return err
 		})
 	})
 	return offset
 }
+
+// localStart returns the offset from which a partition's leader says that it has the records on its disk.
+func (w *world) localStart(p *partition) int64 { return w.askOffset(p, earliestLocal) }
+
+// holdEviction ends a topic's local retention, so that its local starts stay. It returns the settings as they were.
+func (w *world) holdEviction(t *topic) arguments {
+	before := w.reconfigure(t, arguments{"local-ms": -2, "local-bytes": -2})
+	time.Sleep(confirmedMax)
+	return before
+}
+
+// confirmedMax is how long a node may take to act on what it has just confirmed, with a delayed call to the store.
+const confirmedMax = 1600 * time.Millisecond
 
 // reconfigure changes some of a topic's settings in a healthy cluster, and returns all as they were.
 func (w *world) reconfigure(t *topic, changes arguments) arguments {
@@ -40,11 +49,8 @@ func (w *world) switchOff(a arguments) bool {
 	if w.store == nil || p == nil {
 		return false
 	}
-	w.commitTransactions()
-	if !w.store.healthySince(time.Now()) {
-		return false
-	}
-	time.Sleep(evictionMax)
+	w.stabilize()
+	w.holdEviction(p.topic)
 	local := w.localStart(p)
 	w.reconfigure(p.topic, arguments{"tier": tierOff})
 	time.Sleep(time.Second)

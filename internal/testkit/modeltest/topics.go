@@ -145,6 +145,9 @@ func (w *world) deleteTopic(a arguments) bool {
 	if t == nil {
 		return false
 	}
+	if w.store != nil && w.store.harmed { // a deleted topic is not repaired
+		w.stabilize()
+	}
 	w.forgetBackup()
 	t.replicated = w.replicated(t)
 	if _, now := w.changeTopic(t.name, func() error { return w.deleteByID(t.id) }); now != nil {

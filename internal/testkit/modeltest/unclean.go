@@ -37,18 +37,8 @@ func (w *world) electUncleanly(a arguments) bool {
 	}
 	w.crash(arguments{"node": old.id})
 	w.repair(heir)
-	w.awaitPlacement(at, func(now placement) bool {
-		w.send(heir, 2, &kmsg.ElectLeadersRequest{
-			ElectionType: 1, TimeoutMillis: requestTimeoutMillis,
-			Topics: []kmsg.ElectLeadersRequestTopic{{Topic: at.topic, Partitions: []int32{p.number}}},
-		})
-		return int(now.Leader) == heir.id
-	})
-	for _, b := range p.batches[kept:] {
-		p.lose(b)
-	}
-	p.batches, p.end, p.truncated, p.lastLeader = p.batches[:kept], end, true, nil
-	clear(p.epochEnds)
+	w.forceLeader(at, heir, p.epoch)
+	p.loseFrom(kept, end)
 	for range a["written"] {
 		w.write(arguments{"partition": a["partition"], "acks": -1})
 	}
@@ -56,6 +46,26 @@ func (w *world) electUncleanly(a arguments) bool {
 	w.catchUp()
 	w.count(mirrorTruncates)
 	return true
+}
+
+// forceLeader asks for unclean elections until a node leads a partition in a later epoch.
+func (w *world) forceLeader(at placement, heir *node, after int32) {
+	w.awaitPlacement(at, func(now placement) bool {
+		w.send(heir, 2, &kmsg.ElectLeadersRequest{
+			ElectionType: 1, TimeoutMillis: requestTimeoutMillis,
+			Topics: []kmsg.ElectLeadersRequestTopic{{Topic: at.topic, Partitions: []int32{at.Partition}}},
+		})
+		return int(now.Leader) == heir.id && now.LeaderEpoch > after
+	})
+}
+
+// loseFrom takes a log back to an end, and to the batches that had been sent by then.
+func (p *partition) loseFrom(kept int, end int64) {
+	for _, b := range p.batches[kept:] {
+		p.lose(b)
+	}
+	p.batches, p.end, p.truncated, p.lastLeader = p.batches[:kept], end, true, nil
+	clear(p.epochEnds)
 }
 
 // awaitPlacement waits until a partition's placement fulfils a condition.

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,7 @@ const (
 	kindTorn         Kind = "torn"          // a committed transaction has lost a part by the deletion of a topic
 	kindTopic        Kind = "topic"         // a topic is there that should not be, or the reverse
 	kindBucket       Kind = "bucket"        // the object store lacks what is needed, or has what was not committed
+	kindRepair       Kind = "repair"        // damage in the object store stays or goes unnoticed, or other offsets than the lost ones are named
 	kindLeak         Kind = "leak"          // garbage or a deleted record stays in the object store
 	kindRestore      Kind = "restore"       // a restore loses more than the lag allows, or takes the wrong point
 	kindMirror       Kind = "mirror"        // a mirror differs from its source and has not halted, or halts without a cause
@@ -117,8 +119,9 @@ type world struct {
 	processes sync.WaitGroup
 	client    *requester
 
-	stalls     *stalls // nil: the scenario has no slow disk
-	harmsDisks bool    // the scenario may damage or replace a disk
+	stalls       *stalls     // nil: the scenario has no slow disk
+	harmsDisks   bool        // the scenario may damage or replace a disk
+	losesRecords atomic.Bool // the test has destroyed the only copy of some records
 
 	topics        [topicsMax]*topic // by the number in their names; nil: none
 	deleted       [topicsMax]*topic // the last soft-deleted topic of each name
@@ -153,7 +156,7 @@ func Run(t *testing.T, s Scenario, trace io.Writer) Result {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, cluster: s.cluster.args, began: time.Now(), trace: trace, result: &result}
-		w.stalls, w.harmsDisks = stalled, s.has("damage", "replace-disk")
+		w.stalls, w.harmsDisks = stalled, s.has("damage", "replace-disk", "lose-replica")
 		if stalled != nil {
 			defer stalled.enter()()
 		}

@@ -31,3 +31,14 @@ func TestFaults(t *testing.T) {
 		t.Errorf("stale %v, wrong %q, keys %v and then %v", stale, wrong, before, s.Keys())
 	}
 }
+
+func TestUnmountedCallsReachAnotherStore(t *testing.T) {
+	s := New()
+	gone := s.View(func(context.Context, Call) Fault { return Unmounted })
+	require.NoError(t, errors.Join(s.Put(t.Context(), "above/a", nil), gone.Put(t.Context(), "beneath/a", nil)))
+	folders, _ := gone.Folders(t.Context(), "")
+	_, err := gone.GetAll(t.Context(), "above/a", 1)
+	if !errors.Is(err, objstore.ErrNotFound) || !slices.Equal(folders, []string{"beneath"}) || !slices.Equal(s.Keys(), []string{"above/a"}) {
+		t.Errorf("error %v, folders %v, keys %v", err, folders, s.Keys())
+	}
+}
