@@ -24,6 +24,8 @@ const (
 	// A scrub downloads scrubBytesPerHour for the time since the previous one, and at least scrubBytesMin.
 	scrubBytesPerHour = 256 << 20
 	scrubBytesMin     = 8 << 20
+	// With a shorter interval than scrubReadInterval, only some scrubs download.
+	scrubReadInterval = time.Second
 )
 
 // scrubbed is a partition's state between scrubs. Only the goroutine of scrubLoop uses it.
@@ -40,6 +42,7 @@ func (c *Copier) Scrub() { c.scrubNow.Store(true) }
 // about the store has ended, until ctx ends.
 func (c *Copier) scrubLoop(ctx context.Context) {
 	seed, last, doubts := maphash.MakeSeed(), time.Now(), int64(0)
+	var unread time.Duration // the sum of the intervals since the last downloads
 	for retry.Sleep(ctx, min(scrubTick, c.values.Load().SweepInterval)) == nil {
 		folder, elapsed := c.options.Folder, time.Since(last)
 		due := elapsed >= c.values.Load().SweepInterval || elapsed >= scrubDelay && c.scrubSoon.Load()
@@ -52,7 +55,12 @@ func (c *Copier) scrubLoop(ctx context.Context) {
 			state := l.partition.State()
 			return !state.Leading || !state.Remote.Exists() || !c.isOpen(l.partition)
 		})
-		if err := c.scrub(ctx, led, seed, max(scrubBytesMin, int64(elapsed.Hours()*scrubBytesPerHour))); err != nil {
+		var budget int64
+		unread += min(c.values.Load().SweepInterval, scrubReadInterval)
+		if unread >= scrubReadInterval {
+			budget, unread = max(scrubBytesMin, int64(elapsed.Hours()*scrubBytesPerHour)), 0
+		}
+		if err := c.scrub(ctx, led, seed, budget); err != nil {
 			c.options.Logger.Debug("a scrub of the object store has failed", "error", err)
 			c.scrubSoon.Store(true)
 		}
