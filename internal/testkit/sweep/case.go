@@ -63,8 +63,8 @@ type Case struct {
 
 func (c Case) String() string { return fmt.Sprintf("%s,%s,%s", c.Setting, c.Damage, c.Target) }
 
-// Seed returns a number that depends on the case and on the sweep's seed.
-func (c Case) Seed(sweep uint64) uint64 {
+// SeedOf returns a number that depends on the case and on the sweep's seed.
+func SeedOf(c fmt.Stringer, sweep uint64) uint64 {
 	h := fnv.New64a()
 	_, _ = fmt.Fprint(h, sweep, c) // a hash takes all
 	return h.Sum64() >> 8

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"path"
@@ -19,6 +20,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 )
@@ -39,6 +42,8 @@ type cluster struct {
 	// emptied is set if a node is going to lose its whole disk. A voter with an empty disk is refused by default, since its volume
 	// may not be mounted. So the nodes then run as with controller.quorum.voters and controller.quorum.auto.join.enable.
 	emptied bool
+	// store is nil unless all topics are tiered.
+	store *memstore.Store
 
 	mu    sync.Mutex
 	exits []error // of nodes that have stopped by themselves
@@ -58,12 +63,18 @@ func (c *cluster) ids() []int { return []int{1, 2, 3}[:len(c.disks)] }
 // start starts nodes, and does not wait for them.
 func (c *cluster) start(ids ...int) error {
 	for _, id := range ids {
-		config, err := inprocess.Configure(id, c.ids(), map[string]any{
+		settings := map[string]any{
 			"log.dir": dataDir, "auto.create.topics.enable": false, "auto.leader.rebalance.enable": false,
 			"transaction.state.log.num.partitions": 1, "replica.lag.time.max.ms": 3000,
 			"log.roll.ms": segmentAge.Milliseconds(), "log.cleaner.backoff.ms": 600, "log.cleaner.min.cleanable.ratio": 0.01,
 			"log.segment.delete.delay.ms": 100,
-		})
+		}
+		var store objstore.Store
+		if c.store != nil {
+			store = c.store
+			maps.Copy(settings, tieredSettings())
+		}
+		config, err := inprocess.Configure(id, c.ids(), settings)
 		if err != nil {
 			return err
 		}
@@ -71,7 +82,7 @@ func (c *cluster) start(ids ...int) error {
 			config.Cluster.Bootstrap, config.Cluster.Agreement, config.Cluster.AutoJoin = false, true, true
 		}
 		logger := slog.New(slog.NewTextHandler(c.log, nil)).With("node", id)
-		p, err := inprocess.NewProcess(c.network, broker.Options{Config: config, Logger: logger, FS: c.disks[id-1]})
+		p, err := inprocess.NewProcess(c.network, broker.Options{Config: config, Logger: logger, FS: c.disks[id-1], Store: store})
 		if err != nil {
 			return err
 		}

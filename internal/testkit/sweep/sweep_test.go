@@ -39,18 +39,15 @@ func inBubble(t *testing.T, run func(log io.Writer) error) (err error) {
 	return err
 }
 
-// chosen reports whether a case is run. Every sample has the mistakes that operators make most readily.
-func chosen(c Case) bool {
+// chosen reports whether a case is run. Every sample has those in always: the mistakes that operators make most readily.
+func chosen[C interface {
+	comparable
+	String() string
+}](c C, always []C) bool {
 	if *match != "" {
 		return regexp.MustCompile(*match).MatchString(c.String())
 	}
-	always := []Case{
-		{Setting{Leader, false, true}, "plain-0", Missing}, {Setting{Leader, false, true}, wholeDisk, Outdated},
-		{Setting{Follower, false, false}, wholeDisk, Outdated}, {Setting{Leader, true, true}, "transactional-0/#1.log", Missing},
-		{Setting{Single, false, true}, "transactional-0/#0.txnindex", Missing}, {Setting{Single, false, true}, "__transaction_state-0", Outdated},
-		{Setting{Single, true, true}, ".journal", Missing},
-	}
-	return c.Seed(*seed+1)%*every == 0 || slices.Contains(always, c)
+	return SeedOf(c, *seed+1)%*every == 0 || slices.Contains(always, c)
 }
 
 // Whatever happens to one file or directory of one node, no acknowledged record is lost, and no aborted one is served.
@@ -61,6 +58,12 @@ func TestSweep(t *testing.T) {
 			pasts[nodes], err = NewPast(nodes, log)
 			return err
 		}))
+	}
+	always := []Case{
+		{Setting{Leader, false, true}, "plain-0", Missing}, {Setting{Leader, false, true}, wholeDisk, Outdated},
+		{Setting{Follower, false, false}, wholeDisk, Outdated}, {Setting{Leader, true, true}, "transactional-0/#1.log", Missing},
+		{Setting{Single, false, true}, "transactional-0/#0.txnindex", Missing}, {Setting{Single, false, true}, "__transaction_state-0", Outdated},
+		{Setting{Single, true, true}, ".journal", Missing},
 	}
 	var listed, ran, absent int
 	for _, s := range Settings() {
@@ -74,8 +77,8 @@ func TestSweep(t *testing.T) {
 			return err
 		}))
 		listed += len(cases)
-		for _, c := range slices.DeleteFunc(cases, func(c Case) bool { return !chosen(c) }) {
-			switch err := inBubble(t, func(log io.Writer) error { return past.Run(c, c.Seed(*seed), log) }); {
+		for _, c := range slices.DeleteFunc(cases, func(c Case) bool { return !chosen(c, always) }) {
+			switch err := inBubble(t, func(log io.Writer) error { return past.Run(c, SeedOf(c, *seed), log) }); {
 			case errors.Is(err, ErrNoTarget):
 				absent++
 				continue

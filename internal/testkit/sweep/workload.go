@@ -43,7 +43,7 @@ type history struct {
 	groupOffset int64
 	// producerID is that of the transactional id, or -1.
 	producerID int64
-	// named has, by topic, the offsets that `log repair` has said to be lost.
+	// named has, by topic, the offsets that `log repair` or a check of the bucket has said to be lost.
 	named map[string][]repair.Range
 }
 
