@@ -19,8 +19,8 @@ import (
 	"github.com/chronik/chronik/test/faults/load"
 )
 
-// backupMax is how long one backup may take.
-const backupMax = time.Minute
+// commandMax is how long one run of the command line, such as a backup, may take.
+const commandMax = time.Minute
 
 // errUnreadable means that a backup exited with code 0, but cannot be read.
 var errUnreadable = errors.New("a finished backup cannot be read")
@@ -38,23 +38,27 @@ func (o *operator) backUp(ctx context.Context, name string) (err error) {
 	name = "backup-" + name
 	dir := filepath.Join(o.dir, name)
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	ctx, cancel := context.WithTimeout(ctx, backupMax)
-	defer cancel()
 	began := history.Now()
 	err = o.record(history.Op{Kind: history.Operate, Value: "backup"}, func() error {
-		brokers := strings.Join(o.cluster.Bootstrap(), ",")
-		command := exec.CommandContext(ctx, o.cli, "backup", dir, history.Source, history.Target, "--brokers", brokers)
-		command.Env = []string{"HOME=" + o.dir} // keeps the user's own profiles out
-		if out, err := command.CombinedOutput(); err != nil {
-			return fmt.Errorf("%w: %s", err, out)
-		}
-		return nil
+		return o.chronik(ctx, "backup", dir, history.Source, history.Target)
 	})
 	if err != nil {
 		return err
 	}
 	if err := o.recordSaved(name, archive.Dir(dir), began); err != nil {
 		return fmt.Errorf("%w: %w", errUnreadable, err)
+	}
+	return nil
+}
+
+// chronik runs the command line against the cluster.
+func (o *operator) chronik(ctx context.Context, args ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	defer cancel()
+	command := exec.CommandContext(ctx, o.cli, append(args, "--brokers", strings.Join(o.cluster.Bootstrap(), ","))...)
+	command.Env = []string{"HOME=" + o.dir} // keeps the user's own profiles out
+	if out, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func runAll(ctx context.Context, o options) (broken int, err error) {
 
 // applies reports whether a target has what a fault needs.
 func applies(k plan.Kind, t cluster.Target) bool {
-	return (t.ChangesMembers() || !k.ChangesMembers()) && (t.RepairsDisks() || !k.DestroysData()) && (t.HasStore() || k != plan.StoreDown)
+	return (t.ChangesMembers() || !k.ChangesMembers()) && (t.RepairsDisks() || !k.DestroysData()) && (t.HasStore() || !k.HitsStore())
 }
 
 // environment is what all runs share.

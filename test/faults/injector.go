@@ -129,7 +129,8 @@ func (s *injector) handler(kind plan.Kind) handler {
 		plan.SlowDisk: s.stallDisk, plan.HungDisk: s.stallDisk,
 		plan.BitFlips: damage, plan.Truncations: damage, plan.MissingFiles: damage, plan.MissingDirs: damage,
 		plan.OldDisk: s.destroy(s.restoreOldDisk), plan.LostDisk: s.destroy(s.loseDisk), plan.RollingRestart: s.rollingRestart,
-		plan.Move: s.move, plan.ElectPreferred: s.electPreferred, plan.Votes: s.toggleVoter, plan.StoreDown: s.failStore,
+		plan.Move: s.move, plan.ElectPreferred: s.electPreferred, plan.Votes: s.toggleVoter,
+		plan.StoreDown: s.onStore(s.failStore), plan.StoreUnmounted: s.onStore(s.unmountStore), plan.LostObjects: s.onStore(s.loseObjects),
 	}[kind]
 }
 

@@ -215,6 +215,9 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	}
 	if s.store != nil {
 		s.countRemoteOnly(ctx, res)
+		if err := op.awaitWholeStore(ctx); err != nil {
+			res.problem("the object store is not repaired: %v", err)
+		}
 	}
 	if err := checkMirrors(o); err != nil {
 		res.problem("the mirrors: %v", err)

@@ -42,17 +42,74 @@ func addTieredSettings(topic string, settings map[string]string) {
 	}
 }
 
+// onStore wraps a fault that needs a store.
+func (s *injector) onStore(inject func(context.Context, activeFault, *impact) error) func(context.Context, activeFault, *impact) error {
+	return func(ctx context.Context, b activeFault, imp *impact) error {
+		if s.store == nil {
+			imp.what = "there is no store"
+			return nil
+		}
+		return inject(ctx, b, imp)
+	}
+}
+
 // failStore makes every call to the store fail, by pointing the link at itself.
 func (s *injector) failStore(ctx context.Context, b activeFault, imp *impact) error {
-	if s.store == nil {
-		imp.what = "there is no store"
-		return nil
+	return s.store.divert(ctx, s.store.link, b, imp)
+}
+
+// unmountStore points the link at an empty directory, like a mount point whose file system is gone.
+func (s *injector) unmountStore(ctx context.Context, b activeFault, imp *impact) error {
+	empty, err := os.MkdirTemp(filepath.Dir(s.store.dir), "mount-point-")
+	if err != nil {
+		return err
 	}
+	return s.store.divert(ctx, empty, b, imp)
+}
+
+// divert points the link at target until the fault ends.
+func (s *store) divert(ctx context.Context, target string, b activeFault, imp *impact) error {
 	began := time.Now()
-	err := s.store.pointAt(s.store.link)
+	err := s.pointAt(target)
 	sleepUntil(ctx, b.end)
-	imp.effective, imp.what = true, fmt.Sprintf("failed for %.1f s", time.Since(began).Seconds())
-	return errors.Join(err, s.store.pointAt(s.store.dir))
+	imp.effective, imp.what = true, fmt.Sprintf("was away for %.1f s", time.Since(began).Seconds())
+	return errors.Join(err, s.pointAt(s.dir))
+}
+
+// loseObjects deletes half of the objects that are not the only copy of a record: manifests, restore points, tails, and
+// the data objects of the internal topics, which stay whole on the disks.
+func (s *injector) loseObjects(ctx context.Context, b activeFault, imp *impact) error {
+	patterns := []string{"newest", "points/*", "tails/*", "logs/*/*/*.root"}
+	for _, id := range s.admin.InternalTopicIDs(ctx) {
+		patterns = append(patterns, fmt.Sprintf("logs/%s/*/*.data", id))
+	}
+	lost := 0
+	for _, pattern := range patterns {
+		names, err := filepath.Glob(filepath.Join(s.store.dir, "*", pattern))
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			if b.rng.IntN(2) == 0 && os.Remove(name) == nil { // the sweep may have been first
+				lost++
+			}
+		}
+	}
+	imp.effective, imp.what = lost > 0, fmt.Sprintf("deleted %d objects", lost)
+	return nil
+}
+
+// storeRepairMax is how long after the last client the store may still lack an object.
+const storeRepairMax = time.Minute
+
+// awaitWholeStore waits until `chronik cluster verify` has read every object, and found no problem.
+func (o *operator) awaitWholeStore(ctx context.Context) error {
+	for deadline := time.Now().Add(storeRepairMax); ; {
+		err := o.chronik(ctx, "cluster", "verify", "--read-all")
+		if err == nil || time.Now().After(deadline) || !sleepUntil(ctx, time.Now().Add(time.Second)) {
+			return err
+		}
+	}
 }
 
 // countRemoteOnly counts the offsets that the final read can get only from the store, since it begins at 0.

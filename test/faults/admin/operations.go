@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/model"
 )
 
 // pollTimeout bounds a request that is repeated soon anyway.
@@ -25,6 +26,19 @@ func (a *Admin) Starts(ctx context.Context, topic string) map[int32]int64 {
 // LocalStarts returns the offsets below which records are read from the object store.
 func (a *Admin) LocalStarts(ctx context.Context, topic string) map[int32]int64 {
 	return offsets(ctx, topic, a.admin.ListLocalLogStartOffsets)
+}
+
+// InternalTopicIDs returns the ids of the coordinators' topics, or none if no node answers.
+func (a *Admin) InternalTopicIDs(ctx context.Context) (ids []model.TopicID) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	topics, _ := a.admin.ListTopicsWithInternal(ctx) // nodes may be down
+	for _, t := range topics {
+		if t.IsInternal {
+			ids = append(ids, model.TopicID(t.ID))
+		}
+	}
+	return ids
 }
 
 // Ends returns the high watermarks of those partitions of a topic whose leaders answer.

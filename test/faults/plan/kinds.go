@@ -51,16 +51,23 @@ const (
 	Votes Kind = "votes"
 	// LostDisk empties the disk of a node that is in every ISR, and has it join again under its id.
 	LostDisk Kind = "lost-disk"
-	// StoreDown makes the object store fail for all nodes. It comes on top of the other faults, in tiered runs.
+	// StoreDown makes the object store fail for all nodes.
 	StoreDown Kind = "store-down"
+	// StoreUnmounted shows all nodes an empty directory in place of the store. What they write there is lost afterwards.
+	StoreUnmounted Kind = "store-unmounted"
+	// LostObjects deletes objects that the cluster can write again.
+	LostObjects Kind = "lost-objects"
 )
 
 // Kinds lists the faults.
 func Kinds() []Kind {
 	return []Kind{KillOne, KillTwo, KillAll, Pause, Isolate, Unplug, OneWay, FromController, DiskFull, SyncErrors,
 		PowerOne, PowerAll, SlowDisk, HungDisk, BitFlips, Truncations, MissingFiles, MissingDirs, OldDisk,
-		RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown}
+		RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown, StoreUnmounted, LostObjects}
 }
+
+// HitsStore reports whether the fault is one of the object store. Those come on top of the others, in tiered runs.
+func (k Kind) HitsStore() bool { return k == StoreDown || k == StoreUnmounted || k == LostObjects }
 
 // ChangesMembers reports whether the fault needs a quorum with dynamic membership.
 func (k Kind) ChangesMembers() bool { return k == Votes || k == LostDisk }
@@ -70,8 +77,8 @@ func (k Kind) DestroysData() bool {
 	return slices.Contains([]Kind{BitFlips, Truncations, MissingFiles, MissingDirs, OldDisk, LostDisk}, k)
 }
 
-// HasVictim reports whether the fault hits a node. Administrative requests and the store's failure do not.
-func (k Kind) HasVictim() bool { return k != Move && k != ElectPreferred && k != StoreDown }
+// HasVictim reports whether the fault hits a node. Administrative requests and the store's faults do not.
+func (k Kind) HasVictim() bool { return k != Move && k != ElectPreferred && !k.HitsStore() }
 
 // durationRange returns the minimum and maximum duration of the fault. Kafka needs nine seconds to notice a silent broker.
 func (k Kind) durationRange() (least, most time.Duration) {
@@ -80,7 +87,7 @@ func (k Kind) durationRange() (least, most time.Duration) {
 		return 4 * time.Second, 15 * time.Second
 	case BitFlips, Truncations, MissingFiles, MissingDirs: // the node is started again at once
 		return 3 * time.Second, 6 * time.Second
-	case SyncErrors, DiskFull, SlowDisk, HungDisk, OldDisk, LostDisk, ElectPreferred, Votes, StoreDown:
+	case SyncErrors, DiskFull, SlowDisk, HungDisk, OldDisk, LostDisk, ElectPreferred, Votes, StoreDown, StoreUnmounted:
 		return 5 * time.Second, 12 * time.Second
 	case Move:
 		return 8 * time.Second, 20 * time.Second

@@ -80,14 +80,14 @@ const (
 	pauseMax = 4 * time.Second
 )
 
-// New returns the plan for a seed. All given kinds of faults but StoreDown occur equally often.
+// New returns the plan for a seed. All given kinds of faults but the store's occur equally often.
 func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Length: length, Tiered: seed%2 == 1, Mirrored: seed%5 == 4 || seed%5 == 0}
-	if p.Tiered && slices.Contains(kinds, StoreDown) {
-		p.Faults = storeOutages(length, rand.New(rand.NewPCG(seed, 1)))
+	if ofStore := slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return !k.HitsStore() }); p.Tiered && len(ofStore) > 0 {
+		p.Faults = storeOutages(ofStore, length, rand.New(rand.NewPCG(seed, 1)))
 	}
-	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return k == StoreDown })
+	kinds = slices.DeleteFunc(slices.Clone(kinds), Kind.HitsStore)
 	deck := []Kind{}
 	for at := quietPeriod; at < length-quietPeriod && len(kinds) > 0; {
 		if len(deck) == 0 {
@@ -109,9 +109,10 @@ func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 // storeUpMin and storeUpMax bound how long the store works before it fails.
 const storeUpMin, storeUpMax = 10 * time.Second, 30 * time.Second
 
-func storeOutages(length time.Duration, rng *rand.Rand) (outages []Fault) {
+func storeOutages(kinds []Kind, length time.Duration, rng *rand.Rand) (outages []Fault) {
+	deck := shuffled(kinds, rng)
 	for at := between(storeUpMin, storeUpMax, rng); at < length-quietPeriod; {
-		s := newFault(StoreDown, at, rng)
+		s := newFault(deck[len(outages)%len(deck)], at, rng)
 		s.Role, s.End = Any, min(s.End, length)
 		outages = append(outages, s)
 		at = s.End + between(storeUpMin, storeUpMax, rng)
