@@ -49,6 +49,7 @@ func (c ElectLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		record := &meta.PartitionChangeRecord{Topic: e.Topic, Index: e.Partition, Elect: true, Leader: e.Leader}
 		if e.Unclean {
 			record.ISR, record.SetLost = []model.NodeID{e.Leader}, true
+			records = append(records, remoteLogWithoutRefill(image, image.Topics.ByID(e.Topic), e.Partition, record.ISR)...)
 		}
 		records = append(records, record)
 		if (e.Unclean || e.Doubtful) && image.Version.RecordsUncleanElections() {

@@ -153,6 +153,7 @@ func (r *recovering) rewritePartition(record *meta.PartitionRecord) {
 		fate, p.Lost = FateEmptied, nil
 	}
 	if fate != FateComplete && fate != FateDoubtful && fate != FateOffline {
+		r.decisions = append(r.decisions, remoteLogWithoutRefill(r.old, t, record.Index, p.Target())...)
 		if r.old.Version.RecordsUncleanElections() { // so that the other survivors set aside what the next leader lacks
 			r.decisions = append(r.decisions, &meta.UncleanElectionRecord{Topic: t.ID, Index: record.Index, Epoch: p.LeaderEpoch})
 		}

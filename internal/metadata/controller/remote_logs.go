@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -80,6 +82,26 @@ func dropRemoteLog(t *meta.Topic, p model.Partition) (records []meta.Record) {
 	return append(records, &meta.RemoteLogRecord{
 		Topic: t.ID, Index: p, Log: model.RemoteLog{Generation: current.Generation + 1},
 	})
+}
+
+// remoteLogWithoutRefill returns the metadata records that an unclean election needs if one of the possible leaders runs
+// release 0.4, which does not refill its log. The local start moves to the end of the remote log, so that no replica
+// serves other records at those offsets. A compacted log must be whole on disk, so its remote log is dropped instead.
+func remoteLogWithoutRefill(image *meta.Image, t *meta.Topic, p model.Partition, leaders []model.NodeID) []meta.Record {
+	cannotRefill := func(node model.NodeID) bool {
+		b := image.Brokers.ByID(node)
+		return b == nil || b.Supports.Newest < meta.Version5
+	}
+	next := *t.RemoteOf(p)
+	if image.Version >= meta.Version5 || !next.Exists() || !slices.ContainsFunc(leaders, cannotRefill) {
+		return nil
+	}
+	if (next.Compacted || compacts(topicLayers(image, t))) && !t.HasRemoteOnly(p) {
+		return dropRemoteLog(t, p)
+	}
+	next.Generation++
+	next.LocalStart = next.End
+	return []meta.Record{&meta.RemoteLogRecord{Topic: t.ID, Index: p, Log: next}}
 }
 
 // AdvanceLocalStarts raises the local starts of partitions, which lets their replicas delete copied records from disk.
