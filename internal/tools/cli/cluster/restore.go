@@ -146,6 +146,9 @@ func cancelRestore(ctx context.Context, env *cli.Env) error {
 // restore runs a restore and prints the result. For --take-over it first finds the folder with a dry run, and asks for
 // confirmation.
 func restore(ctx context.Context, env *cli.Env, r bucketjob.Restore) error {
+	if err := checkRestoreRelease(ctx, env, r); err != nil {
+		return err
+	}
 	run := func(r bucketjob.Restore) (*bucketjob.Restored, error) {
 		return runJob(ctx, env, func(jobs client.BucketJobs) (*bucketjob.Restored, error) { return jobs.Restore(ctx, r) })
 	}
