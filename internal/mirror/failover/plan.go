@@ -63,19 +63,26 @@ func (t *target) endOf(topic *meta.Topic, p model.Partition, state fetch.State) 
 	if topic.MirroredOf(p).End > 0 {
 		return state.End, "it has been promoted before"
 	}
+	// The copy to the object store does not wait for a partition's first checkpoint, since a long first copy would fill the disks.
+	unlessCopied := func(end model.Offset) (model.Offset, string) {
+		if end < topic.RemoteOf(p).End {
+			return state.End, "later records were copied to the object store before a checkpoint covered it"
+		}
+		return end, ""
+	}
 	if _, end, ok := t.Bounds(topic.ID, p); ok {
 		epochs := t.detail.Topics[topic.Name].Epochs
 		if state.End < end || int(p) >= len(epochs) || divergedBelow(topic.MirroredOf(p), end, epochs[p]) {
 			return state.End, "the source has lost some of the checkpoint's records since"
 		}
-		return end, ""
+		return unlessCopied(end)
 	}
 	bounds, known := t.MirrorCheckpoint.Topics[topic.ID]
 	newPartition := known && int(p) >= len(bounds.Ends)
 	newTopic := !known && t.filter.Topic(site.Topic{Name: topic.Name}) && !slices.Contains(t.Absent, topic.Name)
 	createdLater := newPartition || newTopic
 	if createdLater && state.Start == 0 && topic.MirroredOf(p).Halt == "" {
-		return 0, ""
+		return unlessCopied(0)
 	}
 	return state.End, "the checkpoint does not cover it, since it was halted or not mirrored then"
 }

@@ -98,3 +98,12 @@ func TestACheckpointIsDroppedOnlyWhileTheSourceAnswers(t *testing.T) {
 	f(time.Time{}, 100*dropAfter, failure, true, false)
 	f(began.Add(time.Second), dropAfter, failure, true, false)
 }
+
+func TestWhatWasTieredBeforeItsFirstCheckpointIsKept(t *testing.T) {
+	for _, topic := range []*meta.Topic{{Name: "t", ID: model.TopicID{1}}, {Name: "new", ID: model.TopicID{2}}} {
+		topic.Remotes = []*model.RemoteLog{{End: 11}}
+		if end, why := testTarget(t).endOf(topic, 0, fetch.State{End: 20}); end != 20 || why == "" {
+			t.Errorf("%s ends at %d: %q", topic.Name, end, why)
+		}
+	}
+}
