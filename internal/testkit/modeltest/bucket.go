@@ -43,6 +43,7 @@ func (w *world) checkLocalStart(v *view) error {
 	if err != nil {
 		return err
 	}
+	v.partition.localStart = max(v.partition.localStart, local.Offset)
 	if local.Offset > v.start {
 		w.count(readFromStore)
 		if v.mirrored {
@@ -141,7 +142,7 @@ func (w *world) deletedBatches() (deleted []*batch) {
 // ownKeys returns the keys in the folders that the cluster has to sweep.
 func (w *world) ownKeys() (keys []string) {
 	for _, key := range w.store.Keys() {
-		if folder, _, _ := strings.Cut(key, "/"); w.store.folder(folder).owned {
+		if folder, _, _ := strings.Cut(key, "/"); w.store.owns(folder) {
 			keys = append(keys, key)
 		}
 	}

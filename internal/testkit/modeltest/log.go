@@ -23,6 +23,8 @@ type partition struct {
 	at      map[int64]*entry // the records whose offsets are known
 	// start and end are the greatest offsets that were acknowledged or served. No leader may report less.
 	start, end int64
+	// localStart is the greatest local start that a check has seen.
+	localStart int64
 	// checked is the end at the last check. No other record can turn up below it.
 	checked int64
 	// deleteBelow is the greatest offset of a DeleteRecords that may have taken effect.
@@ -140,9 +142,9 @@ func (p *partition) compacted() bool {
 // the last stable offset replace others.
 func (p *partition) compactable(e *entry, stable int64) bool {
 	if p.gaveUp(e.offset) {
- return true
-}
- if !p.compacted() {
+		return true
+	}
+	if !p.compacted() {
 		return false
 	}
 	if e.replaced {

@@ -92,13 +92,13 @@ func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 	if s != nil {
 		maps.Copy(values, map[string]any{
 			"remote.storage.url": s.url, "remote.sweep.interval.ms": sweepInterval.Milliseconds(),
-			"remote.storage.object.bytes": cluster["object-bytes"],
-			"remote.log.cache.bytes":      cluster["cache-bytes"],
-			"remote.log.copy.interval.ms": cluster["copy-ms"],
-			"remote.storage.lag.max.ms":   cluster["bucket-lag-ms"],
-			"remote.restore.retention.ms": cluster["points-ms"],
+			"remote.storage.object.bytes":     cluster["object-bytes"],
+			"remote.log.cache.bytes":          cluster["cache-bytes"],
+			"remote.log.copy.interval.ms":     cluster["copy-ms"],
+			"remote.storage.lag.max.ms":       cluster["bucket-lag-ms"],
+			"remote.restore.retention.ms":     cluster["points-ms"],
 			"log.retention.check.interval.ms": cluster["retention-check-ms"], // it also paces evictions
-			"delete.topic.grace.ms":       cluster["grace-ms"],
+			"delete.topic.grace.ms":           cluster["grace-ms"],
 		})
 	}
 	if cluster["mirrored"] == 1 {

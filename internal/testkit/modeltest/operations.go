@@ -44,7 +44,7 @@ func clusterLine() *operation {
 		oneOf("windows", 0), oneOf("tiered", 0), oneOf("mirrored", 0), oneOf("schemas", 0), // Generate sets these four
 		oneOf("object-bytes", 1<<20, 1, 300), oneOf("cache-bytes", 1<<20, 1<<20, 1), oneOf("copy-ms", 700, 700, 2500, 3_600_000),
 		oneOf("bucket-lag-ms", 1000, 1000, 1000, 200, -1), oneOf("points-ms", 0, 2000), oneOf("grace-ms", 3_600_000, 3000),
-oneOf("retention-check-ms", 700, 150))
+		oneOf("retention-check-ms", 700, 150))
 }
 
 // operations returns the operations of all scenarios. Numbers of nodes, partitions and records wrap around, so that every

@@ -130,10 +130,10 @@ func (p *partition) lastAcknowledged(id model.ProducerID) (last *batch, more boo
 const inFlightMax = 5
 
 // oldestInFlightWith returns the oldest batch of last's producer epoch whose retry a leader must still recognize.
-// It skips adopted batches that are deleted: a new replica gets only the last one, from Kafka's snapshot.
+// It skips adopted batches that have left the disks: a new replica gets only the last one, from Kafka's snapshot.
 func (p *partition) oldestInFlightWith(last *batch) *batch {
 	sent := slices.DeleteFunc(slices.Clone(p.batches), func(b *batch) bool {
-		if b != last && b.adopted && b.entries[0].offset < p.start {
+		if b != last && b.adopted && b.entries[0].offset < max(p.start, p.localStart) {
 			return true
 		}
 		return !b.acknowledged || b.producer == nil || b.producer.ID != last.producer.ID || b.producer.Epoch != last.producer.Epoch

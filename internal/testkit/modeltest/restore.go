@@ -86,11 +86,7 @@ func (w *world) restore(a arguments) bool {
 	if old != nil && calm {
 		w.runOutdated(old)
 	}
-	newest := ""
-	if asked.At.IsZero() {
-		newest = bucket.Newest.Key
-	}
-	w.store.leave(bucket.ID, newest, asked.TakeOver)
+	w.store.leave(bucket.ID, asked.TakeOver)
 	if a["with"] == lostObject && calm {
 		asked = w.loseBeforeRestore(asked, bucket.ID)
 	}

@@ -45,15 +45,8 @@ type store struct {
 
 	mu     sync.Mutex
 	faults []*storeFault
-	// foreign has the folders of earlier clusters.
-	foreign map[string]formerFolder
-}
-
-// formerFolder is the folder of a cluster that was restored.
-type formerFolder struct {
-	point   string // that was restored
-	offered bool   // the present cluster was told to take over
-	owned   bool   // and has to sweep this folder
+	// foreign has the folders of earlier clusters, and whether the present one has taken each over.
+	foreign map[string]bool
 }
 
 // storeFault makes every so many calls of some kinds go wrong.
@@ -79,7 +72,7 @@ const (
 func (w *world) newStore(objects *memstore.Store) *store {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := &store{Store: objects, url: fmt.Sprint("file:///model/", len(w.stores)), foreign: map[string]formerFolder{}}
+	s := &store{Store: objects, url: fmt.Sprint("file:///model/", len(w.stores)), foreign: map[string]bool{}}
 	w.stores[s.url] = s
 	return s
 }
@@ -136,31 +129,25 @@ func (w *world) seeCall(s *store, node int, p *process, call memstore.Call) {
 		return
 	}
 	folder, _, _ := strings.Cut(call.Key, "/")
-	if (call.Op == objstore.OpPut || call.Op == objstore.OpDelete) && (s != p.store || !s.folder(folder).offered) {
+	if (call.Op == objstore.OpPut || call.Op == objstore.OpDelete) && (s != p.store || !s.owns(folder)) {
 		w.report(kindBucket, "node %d changes what is not its cluster's: %s %s/%s", node, call.Op, s.url, call.Key)
 	}
 }
 
-// folder returns what the cluster may do in a folder. All but those of earlier clusters are its own.
-func (s *store) folder(name string) formerFolder {
+func (s *store) owns(folder string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f, foreign := s.foreign[name]; foreign {
-		return f
-	}
-	return formerFolder{offered: true, owned: true}
+	owned, foreign := s.foreign[folder]
+	return owned || !foreign
 }
 
-// leave makes a folder foreign, of which a point is to be restored. A cluster that takes it over also gets the earlier ones, except for
-// those that were left with later points than the restored one.
-func (s *store) leave(folder, restored string, takenOver bool) {
+// leave makes a folder foreign. A cluster that takes it over also gets all earlier ones.
+func (s *store) leave(folder string, takenOver bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.foreign[folder] = formerFolder{point: restored, owned: true}
-	for name, f := range s.foreign {
-		continued := slices.ContainsFunc(s.Keys(), func(key string) bool { return strings.HasPrefix(key, point.PointsPrefix(name)) && key > f.point })
-		f.offered, f.owned = takenOver, takenOver && (f.owned || !continued)
-		s.foreign[name] = f
+	s.foreign[folder] = false
+	for name := range s.foreign {
+		s.foreign[name] = takenOver
 	}
 }
 
