@@ -68,7 +68,8 @@ func (w *world) objectsOf(image *meta.Image, p *partition) (all []tier.Object) {
 		if err != nil {
 			w.fail(kindBucket, "the manifest of %s cannot be read: %v", p, err)
 		}
-		if o.Start = max(o.Start, t.StartOf(number)); o.Start < o.End {
+		o.Start = max(o.Start, t.StartOf(number))
+		if o.Start < o.End {
 			all = append(all, o)
 		}
 	}
@@ -207,7 +208,7 @@ func (w *world) loseObject(a arguments) bool {
 	w.reconfigure(p.topic, evicting())
 	w.trickle(arguments{"batches": 3, "pause-ms": 800})
 	v, local := w.examine(p), w.localStart(p)
-	objects := slices.DeleteFunc(w.objectsOf(w.image(), p), func(o tier.Object) bool { return int64(o.End) > local || o.Size > 1<<20 })
+	objects := slices.DeleteFunc(w.objectsOf(w.image(), p), func(o tier.Object) bool { return int64(o.End) > local })
 	if len(objects) == 0 {
 		return false
 	}
@@ -218,6 +219,9 @@ func (w *world) loseObject(a arguments) bool {
 		w.fail(kindRepair, "no node says that %+v is lost", o)
 	}
 	lost := w.verify(bucketjob.Verify{ReadAll: true}).Lost
+	if len(lost) == 1 && (a["how"] == shortened || a["how"] == flipped) { // its other blocks have to be served then
+		o.Start, o.End = max(o.Start, model.Offset(lost[0].From)), min(o.End, model.Offset(lost[0].End))
+	}
 	w.checkNamed(lost, p, o)
 	w.must("read around the lost offsets", func() error {
 		return errors.Join(w.fetchRange(v, v.start, int64(o.Start), readCommitted), w.fetchRange(v, int64(o.End), v.stable, readCommitted))

@@ -30,7 +30,8 @@ func (w *world) loseReplica(a arguments) bool {
 	}
 	w.lead([]placement{at})
 	if len(at.Replicas) > 1 {
-		if heir = w.node(old.id + 1); slices.ContainsFunc(placements(w.awaitInSync()), heir.hasAlone) {
+		heir = w.node(old.id + 1)
+		if slices.ContainsFunc(placements(w.awaitInSync()), heir.hasAlone) {
 			return false // no restore point would be written without it
 		}
 		w.stop(arguments{"node": heir.id})

@@ -162,6 +162,9 @@ func generateSteps(seed uint64) Scenario {
 		})
 		// A mirror that lags beyond delete.retention.ms misses tombstones and markers.
 		g.values = map[string][]int{"cluster nodes": {3}, "min-isr": {0, 1}, "delete-retention-ms": {3_600_000}}
+		if Tiered(seed) { // these seeds are few, so most should evict
+			g.values["policy"], g.values["segment-ms"] = []int{policyDelete, policyDelete, policyDelete, policyBoth}, []int{1, 100}
+		}
 	}
 	for _, o := range all {
 		named[o.name] = o
