@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/jobs"
@@ -171,7 +172,7 @@ func (s *Service) awaitOwnPoint(ctx context.Context, progress *jobs.Tracker) err
 		}
 		key = image.Bucket.Newest.Key
 		p, err := readPoint(ctx, store, key)
-		if err != nil && !isDamage(err) || err == nil && hasRestored(p) {
+		if err != nil && !isDamage(err) || err == nil && hasRestored(p) && !s.predatesRepair(ctx, p) {
 			return err
 		}
 	}
@@ -185,6 +186,31 @@ func hasRestored(p *point.Point) bool {
 		}
 	}
 	return len(p.Image.Bucket.Sources) > 0
+}
+
+// predatesRepair reports whether a point names a lost manifest that the cluster has replaced since. A failing store is
+// left to readBack.
+func (s *Service) predatesRepair(ctx context.Context, p *point.Point) bool {
+	image := s.Relay.Image()
+	storeOf, err := s.routeRetrying(image.Bucket.Sources)
+	if err != nil {
+		return false
+	}
+	reader := logReader(storeOf)
+	for then := range p.Image.Topics.All() {
+		now := image.Topics.ByID(then.ID)
+		for n := range model.Partition(len(then.Partitions)) {
+			log := then.RemoteOf(n)
+			if now == nil || now.RemoteOf(n).Manifest == log.Manifest {
+				continue
+			}
+			damage, err := reader.Check(ctx, log, tier.Check{From: then.StartOf(n), To: log.End, Skip: func(tier.Object) bool { return true }})
+			if err != nil || len(damage) > 0 {
+				return err == nil
+			}
+		}
+	}
+	return false
 }
 
 func (s *Service) readBack(ctx context.Context, progress *jobs.Tracker, allowLoss bool) error {
