@@ -40,6 +40,9 @@ func (d *upgradeData) extendsBucket(c *harness.Check) {
 		d.counts(c, carriedTiered, 0, d.round*batchRecords)
 	}
 	d.chronik(c, d.operators(), "cluster", "verify", "--read-all")
+	for _, n := range d.Nodes {
+		c.Lacks(c.ReadLog(n), inDoubt)
+	}
 }
 
 // restoresBucket has an empty cluster of this build restore the newest restore point, which the old release has written.

@@ -60,6 +60,9 @@ func Run(s *harness.Suite) {
 	}
 	for i, from := range releasesToTest(s.Tools) {
 		upgradeFrom(s, from, s.Tools.EarlierServers[i])
+		if from.hasBuckets() {
+			builds{old: s.Tools.EarlierServers[i], now: s.Options.Server}.checkBuckets(s)
+		}
 	}
 }
 
