@@ -199,6 +199,13 @@ func TestRecoveryContinuesTheBucket(t *testing.T) {
 		require.NoError(c.t, err)
 		before := c.image().Bucket.Oldest.Key
 		u.send("after", "followed", "elsewhere")
+		stored := c.store.Keys()
+		time.Sleep(5 * time.Second)
+		if slices.ContainsFunc(stored, func(key string) bool { return !slices.Contains(c.store.Keys(), key) }) {
+			c.t.Error("the later state is swept before anybody has given it up")
+		}
+		_, err = client.BucketJobs{Node: u}.Accept(u.ctx, bucketjob.Accept{DiscardOtherPoints: true})
+		require.NoError(c.t, err)
 		time.Sleep(10 * time.Second)
 		if slices.Contains(c.store.Keys(), before) {
 			c.t.Errorf("the sweep has left %s", before)

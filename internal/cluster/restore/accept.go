@@ -161,7 +161,8 @@ func movedTo(url string, sources, moved []meta.BucketSource) []meta.BucketSource
 func laterPoints(ctx context.Context, store objstore.Store, bucket *meta.Bucket) (keys []string, _ error) {
 	c, err := point.List(ctx, store, bucket.ID)
 	for _, name := range c.Points {
-		if name.Generation >= bucket.Generation {
+		// A quorum recovery has skipped the generations of the points that it lacks.
+		if own, ok := point.ParseKey(bucket.Newest.Key); name.Generation >= bucket.Generation || ok && name.Generation > own.Generation {
 			keys = append(keys, name.Key)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/tiering/policy"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -124,12 +125,18 @@ func (f *Folder) takenOver(by string) error {
 		"any records that only it has", ErrTakenOver, f.options.Image().Bucket.ID, by)
 }
 
-// shared describes a conflict. behind is set if the other cluster has written something that this one lacks.
-func (f *Folder) shared(behind bool) error {
+// shared describes a conflict. later is policy.Evidence.Later.
+func (f *Folder) shared(later int64) error {
 	id := f.options.Image().Bucket.ID
-	if !behind {
+	if later == 0 {
 		return fmt.Errorf("%w %s, so one of the two runs on a copy of the other's disks. Stop the copy for good, and then run "+
 			"`chronik cluster store accept`", ErrShared, id)
+	}
+	if generation := f.options.Image().Bucket.Generation; later < generation-policy.ReclaimGap/2 {
+		return fmt.Errorf("%w %s, or did: the folder has a later state than the one that `chronik-server recover` went on with. If the "+
+			"other nodes still run, stop this cluster. To get that state, start nodes with new data directories, and run `chronik cluster "+
+			"restore --from %s --folder=%s`. To give it up, run `chronik cluster store accept --discard-other-points`",
+			ErrShared, id, f.options.URL, id)
 	}
 	return fmt.Errorf("%w %s, and has written a later state, so one of the two runs on a copy of the other's disks. If these disks "+
 		"are the copy or an old snapshot, stop this cluster, and leave the store as it is. To get the later state back, start nodes "+

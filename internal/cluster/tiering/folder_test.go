@@ -152,7 +152,7 @@ func TestOneHistoryRaisesNoDoubt(t *testing.T) { synctest.Test(t, testOneHistory
 func testOneHistoryRaisesNoDoubt(t *testing.T) {
 	store := memstore.New()
 	h := newHistory(t, store)
-	leftOut, lagging := h.clone(), h.clone()
+	lagging := h.clone()
 	store.SetHook(always(memstore.Late))
 	if h.Advance(t.Context()) == nil {
 		t.Fatal("a failed stamp is not reported")
@@ -167,11 +167,9 @@ func testOneHistoryRaisesNoDoubt(t *testing.T) {
 	lagging.restart()
 	lagging.expect(nil)
 
-	recovered := h.image.Load().Bucket
-	recovered.Generation += policy.ReclaimGap
-	h.apply(&meta.BucketRecord{Bucket: recovered})
+	h.recoverQuorum()
+	h.expect(nil)
 	h.commitPoint("q")
-	leftOut.expect(tiering.ErrShared)
 	h.expect(nil)
 }
 
@@ -260,4 +258,31 @@ func testAllNodesMustSeeTheSameStore(t *testing.T) {
 	}
 	handle = func(context.Context, []byte) ([]byte, error) { return nil, new(peer.ProtocolError) }
 	h.expect(nil)
+}
+
+func (h *history) recoverQuorum() {
+	recovered := h.image.Load().Bucket
+	recovered.Generation += policy.ReclaimGap
+	h.apply(&meta.BucketRecord{Bucket: recovered})
+}
+
+func TestARecoveredCopyAndItsOriginalStopEachOther(t *testing.T) {
+	for first := range 2 { // which of the two goes on first
+		for winner := range 2 {
+			original := newHistory(t, memstore.New())
+			original.commitPoint("p")
+			both := []*history{original, original.clone()}
+			both[1].recoverQuorum()
+			both[first].expect(nil)
+			both[first].commitPoint("q")
+			both[1-first].expect(tiering.ErrShared)
+			both[first].expect(tiering.ErrShared)
+			if err := both[1-first].Reclaim(t.Context(), false); !errors.Is(err, tiering.ErrBehind) {
+				t.Fatalf("the later state is given up: %v", err)
+			}
+			require.NoError(t, both[winner].Reclaim(t.Context(), true))
+			both[1-winner].expect(tiering.ErrShared)
+			both[winner].expect(nil)
+		}
+	}
 }

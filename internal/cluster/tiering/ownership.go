@@ -90,7 +90,7 @@ func (f *Folder) checkOwner(ctx context.Context) error {
 	case err != nil:
 		return err
 	case evidence.Conflict > 0:
-		found = f.shared(evidence.Later > 0)
+		found = f.shared(evidence.Later)
 		f.conflict = policy.ConflictName(evidence.Conflict)
 		if !slices.Contains(names, f.conflict) { // tells the other cluster, and outlasts a restart
 			_ = putName(ctx, f.options.Store, OwnerPrefix(id)+f.conflict) // the next check tries again

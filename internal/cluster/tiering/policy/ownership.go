@@ -21,7 +21,7 @@ const (
 	probeKind    = "probe" // a node has asked the others whether they see this object
 
 	// ReclaimGap is how many generations a cluster skips to end a conflict. A quorum recovery skips as many. Evidence
-	// from before the skip no longer counts, so the cluster that is left behind stops only itself.
+	// from before the skip no longer counts, so the cluster that has lost a conflict stops only itself.
 	ReclaimGap = 100_000_000
 	// namesKept is how many stamps, and how many probes, are kept.
 	namesKept = 16
@@ -85,8 +85,13 @@ func Examine(names []string, written, generation int64, newest string) (e Eviden
 		e.Later = written
 	}
 	stamps := map[int64]string{generation: StampName(generation, newest)}
+	var last int64 // the generation of the newest stamp
 	for _, name := range names {
-		switch kind, at, _ := parseOwnerName(name); {
+		kind, at, _ := parseOwnerName(name)
+		if kind == stampKind {
+			last = max(last, at)
+		}
+		switch {
 		case at <= generation-ReclaimGap/2:
 		case kind == conflictKind:
 			e.Conflict = max(e.Conflict, at)
@@ -99,7 +104,15 @@ func Examine(names []string, written, generation int64, newest string) (e Eviden
 			stamps[at] = name
 		}
 	}
-	if e.Later > 0 && e.Conflict == 0 {
+	// This cluster has stamped nothing since a quorum recovery, which began with older metadata than the folder has seen.
+	if last > max(generation-ReclaimGap, 0) && last <= generation-ReclaimGap/2 {
+		e.Later = max(e.Later, last)
+	}
+	switch {
+	case e.Conflict > 0:
+	case last >= generation+ReclaimGap/2: // a skip that has ended no conflict: a copy was recovered, and this cluster lives
+		e.Conflict = last
+	case e.Later > 0:
 		e.Conflict = generation
 	}
 	return e
