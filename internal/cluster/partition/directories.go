@@ -18,6 +18,8 @@ type Directory struct {
 	Disk *storage.Disk
 	// CleanShutdown is set if the last process closed every log in it.
 	CleanShutdown bool
+	// Rebooted is set if writes that the last process had not synced may be lost.
+	Rebooted bool
 }
 
 // directory is a Directory with the Set's bookkeeping about it.

@@ -142,6 +142,9 @@ func (p *Partition) advanceOwnStart(start model.Offset, epoch model.LeaderEpoch)
 func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
 	// The state comes first, so that a reader finds there whether what the log gives up is remote or deleted.
 	if state := p.state.Load(); state.Remote != to.remote || state.Start != to.start {
+		if to.remote.LocalStart > state.Remote.LocalStart && p.wasAway(state, to) {
+			p.MissEviction(to.remote.LocalStart)
+		}
 		next := *state
 		next.Start, next.Remote = to.start, to.remote
 		p.state.Store(&next)

@@ -45,6 +45,8 @@ type Partition struct {
 
 	// released is the local start up to which this node may remove segments; see ReleaseBelow.
 	released atomic.Int64
+	// missed is the last local start that this node has not followed at once; see Unconfirmed.
+	missed atomic.Int64
 
 	// ackDue is set from when durableTo has queued an acknowledgement without waking the stream, until pushAck.
 	ackDue atomic.Bool
@@ -72,6 +74,9 @@ type Partition struct {
 		failed     error // final: the disk failed or the partition is closed
 		// pausedUntil is the time until which this follower ignores its leader, after data that it could not append.
 		pausedUntil time.Time
+		// unknownStart is a leader's log start that the metadata has lacked since unknownSince; see delayStartOverLocked.
+		unknownStart model.Offset
+		unknownSince time.Time
 		// startOvers has the replies to followers that still need a producer snapshot. It is not nil while the
 		// partition is in Set.startOvers.
 		startOvers map[model.NodeID]replica.Message

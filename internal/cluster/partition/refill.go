@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -43,18 +45,32 @@ type StoredTails func(*meta.Topic, model.Partition) replica.StoredTail
 // addStoredTails gives the placements whose only copy this node may have their tails in the newest restore point. It is
 // called at the start, since a disk can lose records without a trace: by a power loss, or as an old snapshot.
 func (s *Set) addStoredTails(image *meta.Image, placements []placement) {
-	if s.options.StoredTails == nil || image.Bucket.Newest.Key == "" {
+	if s.options.StoredTails == nil || !hasPoint(&image.Bucket) {
 		return
 	}
-	var lookUp StoredTails
+	read := sync.OnceValue(func() StoredTails { return s.options.StoredTails(image) })
 	for i := range placements {
 		if to := &placements[i]; to.tiered && slices.Equal(to.next.ISR, []model.NodeID{s.node}) {
-			if lookUp == nil {
-				lookUp = s.options.StoredTails(image)
+			lookUp := read()
+			to.tailUnknown = lookUp == nil
+			if lookUp != nil {
+				to.tail = lookUp(image.Topics.ByID(to.topic), to.name.Partition)
 			}
-			to.tail = lookUp(image.Topics.ByID(to.topic), to.name.Partition)
 		}
 	}
+}
+
+// hasPoint reports whether a restore point may have tails: the cluster's own, or the one that it was restored from.
+func hasPoint(b *meta.Bucket) bool { return b.Newest.Key != "" || len(b.Sources) > 0 }
+
+// mayHaveLostEnd reports whether the disk itself suggests that a log which was just opened has lost committed records.
+func (p *Partition) mayHaveLostEnd(to *placement) bool {
+	if p.log().EndOffset() < p.set.committedBefore(p.id()) {
+		return true
+	}
+	unreplayed := func(a storage.Aside) bool { return a.Kind == storage.AsideUnreplayed }
+	return p.dir.Load().Rebooted &&
+		(settings.FlushRelaxed(to.values.FlushMessages, to.values.FlushInterval) || slices.ContainsFunc(p.set.existingAsides(), unreplayed))
 }
 
 // holdForRefill returns the placement to apply: to itself, or one without a leader while the log has to be refilled. It
@@ -64,7 +80,7 @@ func (p *Partition) holdForRefill(to *placement) (_ *placement, finished *Refill
 		return to, nil, nil
 	}
 	prev, r := p.State(), p.refill.Load()
-	p.refillDue = p.refillDue || replica.LacksTail(p.log(), to.start, to.remote, to.tail)
+	p.refillDue = p.refillDue || replica.LacksTail(p.log(), to.start, to.remote, to.tail) || to.tailUnknown && p.mayHaveLostEnd(to)
 	current := r != nil && r.Epoch == to.next.LeaderEpoch
 	switch {
 	case to.next.Leader == model.NoNode:
@@ -110,14 +126,16 @@ func (p *Partition) needsRefill(prev *State, to *placement) bool {
 		unclean = electedUncleanly(&prev.Partition, to.next) || controller.RecoveredIn(to.next.LeaderEpoch) > max(normal, 0)
 	}
 	alone := len(to.next.ISR) == 1
-	hasPoint := to.tiered && image.Bucket.Newest.Key != ""
+	// The logs that a restore has just built are new too, but have the records of its point.
+	built := image.Bucket.Newest.Key == "" && to.next.LeaderEpoch <= to.undeleted
+	hasTail := to.tiered && hasPoint(&image.Bucket) && !built
 	switch {
 	case p.refillDue, alone && replica.LacksRemote(p.log(), to.start, to.remote):
 		return true
 	case unclean, alone && p.holes.Load() != nil:
-		return hasPoint || to.remote.Exists()
+		return hasTail || to.remote.Exists()
 	}
-	return alone && normal == model.NoLeaderEpoch && hasPoint // the log is new on this disk
+	return alone && normal == model.NoLeaderEpoch && hasTail // the log is new on this disk
 }
 
 // RefillsDue receives a value when Refills may have more.
@@ -168,6 +186,11 @@ func (r *Refill) Cut(plan replica.StartPlan, keepFrom model.Offset) error {
 	return r.edit(func(log *storage.Log) error {
 		if err := r.Partition.keepCut(replica.Effect{Kind: replica.Truncate, Offset: keepFrom, Keep: replica.KeepForAWhile}); err != nil {
 			return err
+		}
+		if from, to, ok := r.Partition.Unconfirmed(); ok && plan.StartOver {
+			if err := r.Partition.KeepUnreleased(from, to); err != nil {
+				return err
+			}
 		}
 		if plan.StartOver {
 			return log.TruncateFullyAndStartAt(plan.Start)

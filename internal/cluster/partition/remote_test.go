@@ -142,3 +142,17 @@ func TestDeletedRecordsNeverCountAsRemote(t *testing.T) {
 		t.Fatalf("%+v, %v", o, err)
 	}
 }
+
+func TestAFollowerKeepsItsLogUntilTheMetadataHasTheLeadersStart(t *testing.T) {
+	n, peers := withBucket(t)
+	p := n.create(2, self)
+	replicate(t, p, peers, 0, 1, stamped(0, 0, "a"))
+	p.Reconnect(2)
+	replicate(t, p, peers, 5, 6, stamped(5, 0, "f"))
+	n.expectBatchAt(p, 0, 0)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.delayStartOverLocked(5, p.mu.unknownSince.Add(unknownStartWait)) {
+		t.Error("the follower waits without end")
+	}
+}

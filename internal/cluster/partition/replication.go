@@ -111,7 +111,7 @@ func (p *Partition) Receive(from model.NodeID, m replica.Message, payload []byte
 	if p.mu.failed != nil || now.Before(p.mu.pausedUntil) {
 		return
 	}
-	if m.StartOver && p.StartOverAwaitsRelease() {
+	if m.StartOver && p.delayStartOverLocked(m.End, now) {
 		p.pauseLocked(from, now)
 		return
 	}

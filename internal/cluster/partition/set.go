@@ -54,7 +54,7 @@ type Options struct {
 	Metadata Metadata
 	// Bucket reads the records below the local starts; nil if this node has no object store.
 	Bucket *tier.Bucket
-	// StoredTails reads an image's newest restore point, within a few seconds. If it is set, somebody has to carry out
+	// StoredTails reads an image's newest restore point, within a few seconds, or returns nil. If it is set, somebody has to carry out
 	// the Set's Refills.
 	StoredTails func(*meta.Image) StoredTails
 	// Lease is this node's permission to serve; nil if it always has it.
@@ -358,9 +358,10 @@ type placement struct {
 	brokerEpoch model.BrokerEpoch
 	// undeleted is the leader epoch in which the partition was last undeleted, or 0.
 	undeleted model.LeaderEpoch
-	// tiered is set if restore points may have its records. tail is set only by addStoredTails.
-	tiered bool
-	tail   replica.StoredTail
+	// tiered is set if restore points may have its records. Only addStoredTails sets tail, or else tailUnknown.
+	tiered      bool
+	tailUnknown bool
+	tail        replica.StoredTail
 	// made is where makeDirs has made the directory; nil: it has not.
 	made *directory
 }

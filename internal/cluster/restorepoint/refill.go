@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -35,16 +36,34 @@ const (
 	refillDownloadsMax = 4
 )
 
-// StoredTails implements partition.Options.StoredTails. If the newest point cannot be read in time, no partition has a
-// tail: a node has to start while the store is down.
+// StoredTails implements partition.Options.StoredTails. It returns nil if the newest point cannot be read in time: a node
+// has to start while the store is down.
 func (s *Service) StoredTails(image *meta.Image) partition.StoredTails {
 	ctx, cancel := context.WithTimeout(context.Background(), startReadTimeout)
 	defer cancel()
-	p, err := s.readPoint(ctx, image.Bucket.ID, image.Bucket.Newest.Key)
+	p, err := s.readNewest(ctx, &image.Bucket)
 	if err != nil {
 		s.Logger.Warn("The logs without another replica are not compared with the newest restore point", "error", err)
+		return nil
 	}
 	return func(t *meta.Topic, n model.Partition) replica.StoredTail { return storedTail(p, t, n) }
+}
+
+// readNewest returns the newest point, or nil. A restored cluster that has none uses the one that it was restored from,
+// unless that has expired.
+func (s *Service) readNewest(ctx context.Context, bucket *meta.Bucket) (*point.Point, error) {
+	if bucket.Newest.Key != "" {
+		return s.readPoint(ctx, bucket.ID, bucket.Newest.Key)
+	}
+	name, restored := point.ParseKey(bucket.Restore.Point.Key)
+	if !restored || len(bucket.Sources) == 0 {
+		return nil, nil
+	}
+	p, err := s.readPoint(ctx, name.Folder, name.Key)
+	if isLost(err) {
+		return nil, nil
+	}
+	return p, err
 }
 
 // storedTail returns what a point, which may be nil, has of a partition that is not void by now.
@@ -156,12 +175,14 @@ func eachRefill(group []*logRefill, do func(*logRefill)) {
 // pointForRefill returns the newest point, or nil if there is none. If that is lost, an overdue refill gets the latest
 // that can be read.
 func (s *Service) pointForRefill(ctx context.Context, bucket *meta.Bucket, overdue bool) (*point.Point, error) {
-	if bucket.Newest.Key == "" {
-		return nil, nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, pointReadTimeout)
 	defer cancel()
-	p, err := s.readPoint(ctx, bucket.ID, bucket.Newest.Key)
+	if overdue && bucket.ID != "" { // without its mount, all objects would count as lost
+		if err := s.Owner.CheckMarker(ctx); err != nil && !errors.Is(err, tiering.ErrTakenOver) {
+			return nil, fmt.Errorf("%w: %w", errStoreAbsent, err)
+		}
+	}
+	p, err := s.readNewest(ctx, bucket)
 	if !isLost(err) || !overdue {
 		return p, err
 	}

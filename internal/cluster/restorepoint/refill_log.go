@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 const (
@@ -171,7 +172,10 @@ func (f *logRefill) confirm(ctx context.Context, from model.Offset) error {
 	return err
 }
 
-var errUnreadable = errors.New("records cannot be read")
+var (
+	errUnreadable  = errors.New("records cannot be read")
+	errStoreAbsent = errors.New("the cluster's folder cannot be read")
+)
 
 // prepare cuts the log back to where the store's records continue it, and sets agreed.
 func (f *logRefill) prepare(ctx context.Context) error {
@@ -187,6 +191,9 @@ func (f *logRefill) prepare(ctx context.Context) error {
 	plan := replica.StartPlan{Start: max(view.EndOffset(), f.start), StartOver: view.EndOffset() < f.start}
 	f.agreed = max(f.start, f.remote.End)
 	if replica.LacksRemote(view, f.start, f.remote) {
+		if from, to, unconfirmed := f.Partition.Unconfirmed(); unconfirmed && !f.overdue {
+			return fmt.Errorf("the copy of offsets %d to %d, which this disk still has, is not confirmed yet", from, to-1)
+		}
 		plan, keepFrom = replica.PlanRefill(view, f.start, f.remote), replica.AgreedEnd(view, f.remote)
 		share := float64(f.remote.End-plan.Start) / float64(f.remote.End-f.remote.Start)
 		if share*float64(f.remote.Bytes) > downloadBytesMax && f.maySkip() {
@@ -283,6 +290,12 @@ func (f *logRefill) finish(ctx context.Context) error {
 
 // giveUp prepares the log for going on without the store.
 func (f *logRefill) giveUp(ctx context.Context, cause error) error {
+	// Only the store has the keys' values, and commit would drop them all. An outage is no reason for that.
+	outage := errors.Is(cause, errStoreAbsent) || !errors.Is(cause, errUnreadable) && tier.ProblemOf(cause) == "" && objstore.Transient(cause)
+	if outage && f.whole && replica.LacksRemote(f.Log(), f.start, f.remote) {
+		return fmt.Errorf("a compacted log cannot go on without its copy (if the store is gone for good, configure an empty one, and run "+
+			"`chronik cluster store accept`): %w", cause)
+	}
 	if !f.prepared {
 		f.agreed = 0
 	}

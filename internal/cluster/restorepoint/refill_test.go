@@ -15,10 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	chronik "github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
+	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -187,16 +191,72 @@ func TestARefillNeedsNoManifest(t *testing.T) {
 }
 
 func TestRecordsWrittenAfterGivingUpOutliveAnOlderPoint(t *testing.T) {
+	t.Parallel()
+	n := newSoleNode(t, "delete")
+	n.loseDisk()
+	n.store.SetHook(failAll)
+	n.start("remote.log.refill.timeout.ms=0")
+	write(t, n.Client(producing()...), "kept")
+	n.Stop()
+	n.store.SetHook(nil)
+	logger, lines := newLog(t)
+	n.Broker = brokertest.StartWith(t, n.data, broker.Options{Logger: logger, Store: n.store}, settings(never, "log.dirs="+n.logs)...)
+	wantRecords(t, n.Broker, n.store, "0:first 1:kept 2:new")
+	require.Until(t, "the loss is named", func() bool { return lines.Count("has gone on without records") > 0 })
+}
+
+func TestACompactedLogOutlastsAnAbsentStore(t *testing.T) {
+	t.Parallel()
+	n := newSoleNode(t, "compact")
+	n.loseDisk()
+	store, down, unmounted := n.store, memstore.New(), memstore.New()
+	down.SetHook(failAll)
+	for _, n.store = range []*memstore.Store{down, unmounted} {
+		n.start("remote.log.refill.timeout.ms=0")
+		awaitAlarm(t, n.Broker, "cannot go on without its copy")
+		n.Stop()
+	}
+	n.store = store
+	n.start()
+	wantRecords(t, n.Broker, n.store, "0:first 1:second 2:third 3:new")
+}
+
+func TestAShortenedLogWaitsForTheStore(t *testing.T) {
+	t.Parallel()
+	n, old := newSoleNode(t, "delete"), filepath.Join(t.TempDir(), "old")
+	n.Stop()
+	require.NoError(t, os.CopyFS(old, os.DirFS(n.logs)))
+	n.start()
+	n.writeToTail(n.Client(producing()...), "fourth")
+	n.Stop()
+	require.NoError(t, errors.Join(os.RemoveAll(n.logs), os.Rename(old, n.logs)))
+	n.store.SetHook(failAll)
+	n.start()
+	awaitAlarm(t, n.Broker, "waits to get")
+	n.store.SetHook(nil)
+	wantRecords(t, n.Broker, n.store, "0:first 1:second 2:third 3:fourth 4:new")
+}
+
+func TestARestoredClusterRefillsBeforeItsFirstPoint(t *testing.T) {
 	eachPolicy(t, func(t *testing.T, policy string) {
 		n := newSoleNode(t, policy)
-		n.loseDisk()
-		n.store.SetHook(failAll)
-		n.start("remote.log.refill.timeout.ms=0")
-		write(t, n.Client(producing()...), "kept")
 		n.Stop()
-		n.store.SetHook(nil)
+		n.data, n.logs = t.TempDir(), t.TempDir()
+		n.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+			if call.Op == objstore.OpPut && (strings.Contains(call.Key, "/logs/") || strings.Contains(call.Key, "/tails/")) {
+				return memstore.Fail
+			}
+			return memstore.None
+		})
 		n.start()
-		wantRecords(t, n.Broker, n.store, map[string]string{"delete": "0:first 1:kept 2:new", "compact": "0:kept 1:new"}[policy])
+		jobs := chronik.BucketJobs{Node: n.Client().SeedBrokers()[0]}
+		_, err := jobs.Restore(brokertest.Context(t), bucketjob.Restore{From: brokertest.StoreURL})
+		require.NoError(t, err)
+		n.loseDisk()
+		n.start()
+		if next := write(t, n.Client(producing()...), "new"); next != 3 {
+			t.Errorf("the log goes on at %d", next)
+		}
 	})
 }
 

@@ -136,6 +136,11 @@ func (r *round) survey(ctx context.Context) error {
 		if m.behind {
 			e.coverage = point.FirstCopy
 		}
+		if m.diverged && !e.topic.ReadOnly() {
+			r.Logger.Warn("A partition has gone on without records that a restore point has; to get them, restore that point on other "+
+				"nodes before it expires", "partition", e.name(), "from", e.stored.From, "to", e.stored.Uploaded(),
+				"point_time", r.image.Bucket.Newest.Time.Time().UTC())
+		}
 		if m.diverged || e.coverage != point.Covered {
 			e.stored.Runs = nil
 		}

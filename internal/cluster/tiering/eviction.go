@@ -179,50 +179,10 @@ func (c *Copier) EvictCopied(ctx context.Context) int {
 			return
 		}
 		for p := range wanted {
-			p.ReleaseBelow(p.State().Remote.LocalStart)
+			start := p.State().Remote.LocalStart
+			if _, _, unconfirmed := p.Unconfirmed(); !unconfirmed {
+				p.ReleaseBelow(start)
+			}
 		}
 	})
-}
-
-// releaseLoop removes the queued partitions' segments below their local starts, until ctx ends. A node that was away
-// when a local start was committed has confirmed nothing, and may have come back with another store.
-func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
-	for failures := int64(0); queue.wait(ctx); {
-		held := make(partition.Evictions)
-		for _, p := range queue.take() {
-			if p.AwaitsRelease() && c.isOpen(p) {
-				held[p] = p.State().Remote.LocalStart
-			}
-		}
-		if len(held) > 0 && c.options.Folder.confirmUnlessRecent(ctx) != nil {
-			for p, start := range held {
-				// Replication must not depend on a store that is merely down.
-				if p.StartOverAwaitsRelease() && c.options.Folder.found().own() == nil && ctx.Err() == nil {
-					p.ReleaseBelow(start)
-				}
-				queue.add(p)
-			}
-			failures++
-			_ = retry.Sleep(ctx, backoff(failures))
-			continue
-		}
-		failures = 0
-		for p, start := range held {
-			if ctx.Err() == nil {
-				p.ReleaseBelow(start)
-				p.RemoveBelowStart()
-			}
-		}
-	}
-}
-
-// confirmUnlessRecent is ConfirmAll, unless this node is in doubt or has just taken part in one.
-func (f *Folder) confirmUnlessRecent(ctx context.Context) error {
-	f.mu.Lock()
-	err, recent := f.mu.first(), time.Since(f.mu.agreed) < agreementAgeMax
-	f.mu.Unlock()
-	if err != nil || recent && f.examined.Load() {
-		return err
-	}
-	return f.ConfirmAll(ctx)
 }

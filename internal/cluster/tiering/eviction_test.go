@@ -2,6 +2,7 @@ package tiering_test
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -115,4 +116,37 @@ func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
 	f.await("a full ISR", func() bool {
 		return len(f.topic().Partitions[0].ISR) == 3 && !slices.Contains(f.segments(c.Nodes[2]), 0)
 	})
+}
+
+func TestAReturningReplicaSavesWhatTheStoreHasLost(t *testing.T) {
+	for _, store := range []string{"writable", "refusing"} {
+		t.Run(store, func(t *testing.T) {
+			f, c := startThree(t)
+			c.Stop(3)
+			f.produce(1)
+			f.alter("local.retention.ms=1")
+			f.awaitEvicted()
+			for o, err := range f.bucket().Objects(f.ctx(), f.remote()) {
+				require.NoError(t, err)
+				if o.End < 6 {
+					require.NoError(t, f.store.Delete(f.ctx(), []string{o.Key}))
+				}
+			}
+			f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+				if store == "refusing" && isLogWrite(call) {
+					return memstore.Fail
+				}
+				return memstore.None
+			})
+			c.Start(3)
+			f.await("the removal", func() bool { return !slices.Contains(f.segments(c.Nodes[2]), 0) })
+			kept, _ := filepath.Glob(filepath.Join(c.Nodes[2].Dir, "*-diverged", "00000000000000000000.log"))
+			if (len(kept) == 0) != (store == "writable") {
+				t.Errorf("node 3 has set aside %v", kept)
+			}
+			if store == "writable" {
+				f.checkRemote(0)
+			}
+		})
+	}
 }

@@ -83,6 +83,9 @@ func (l *Log) Read(r Read) (ReadResult, error) {
 	}
 	l.lastRead.Store(time.Now().UnixNano())
 	return readConsistently(l, func(v view) (ReadResult, error) {
+		if r.BelowStart {
+			v.start = v.segments[0].base
+		}
 		result, err := l.readBatches(&v, r)
 		if err == nil && r.Committed && result.NextOffset > r.From {
 			result.Aborted, err = l.aborted(&v, r.From, result.NextOffset)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -93,11 +94,16 @@ func (d *Disk) SetDamagedAside(tp model.TopicPartition) (Aside, error) {
 //
 // A crash leaves a part of the copy, and the whole log. The truncation is then repeated with a new copy.
 func (l *Log) CopyAside(from model.Offset, expires time.Time) (a Aside, ok bool, err error) {
+	return l.CopyRangeAside(max(from, l.StartOffset()), math.MaxInt64, expires)
+}
+
+// CopyRangeAside is CopyAside without the segments that begin at or after to. from may be below the start.
+func (l *Log) CopyRangeAside(from, to model.Offset, expires time.Time) (a Aside, ok bool, err error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	v := l.view()
 	defer v.release()
-	if from = max(from, l.StartOffset()); from >= l.EndOffset() {
+	if from >= min(to, l.EndOffset()) {
 		return a, false, nil
 	}
 	suffix := divergedDirSuffix
@@ -106,7 +112,7 @@ func (l *Log) CopyAside(from model.Offset, expires time.Time) (a Aside, ok bool,
 	}
 	a, _ = l.disk.FindAside(uniqueName(l.tp, suffix))
 	err = l.fs.MkdirAll(a.Path)
-	for i := segmentFor(v.segments, from); err == nil && i < len(v.segments); i++ {
+	for i := segmentFor(v.segments, from); err == nil && i < len(v.segments) && v.segments[i].base < to; i++ {
 		err = l.copySegmentAside(&v, i, from, a.Path)
 	}
 	if err != nil {

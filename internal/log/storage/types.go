@@ -105,6 +105,8 @@ type Read struct {
 	// Sequential is set if the caller will continue to the log's end, as consumers do. What it reads from the disk need
 	// not stay in the page cache.
 	Sequential bool
+	// BelowStart allows a From below the start, as long as its segment is not removed.
+	BelowStart bool
 	// Urgent reads from the disk without pacing.
 	Urgent bool
 	// Reader paces what is read from the disk. If it is nil, pauses are brief.

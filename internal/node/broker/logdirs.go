@@ -117,7 +117,9 @@ func (b *Broker) diskOf(dir *datadir.Directory) *storage.Disk {
 func (b *Broker) partitionDirectories() []partition.Directory {
 	var all []partition.Directory
 	for _, dir := range b.dirs.Logs {
-		all = append(all, partition.Directory{Path: dir.Path, Name: dir.Absolute(), Disk: b.diskOf(dir), CleanShutdown: dir.Clean})
+		all = append(all, partition.Directory{
+			Path: dir.Path, Name: dir.Absolute(), Disk: b.diskOf(dir), CleanShutdown: dir.Clean, Rebooted: b.dir.Rebooted,
+		})
 	}
 	return all
 }
