@@ -132,10 +132,6 @@ func (d *defaults) sourceDefault(name string) (value string, known bool) {
 	return value, true
 }
 
-// protectedFor is how long the records of a point without Defaults are at least safe from this cluster's default
-// retention, so that the operator can act on the note.
-const protectedFor = 24 * time.Hour
-
 // safeValue replaces a default of the source that is not known, by what the point shows of a topic. ok is false if no
 // record needs it.
 func (d *defaults) safeValue(t *meta.Topic, name string) (value string, ok bool) {
@@ -147,12 +143,7 @@ func (d *defaults) safeValue(t *meta.Topic, name string) (value string, ok bool)
 			return "compact", true
 		}
 		return "delete", d.anyLog(t, func(logPlan) bool { return true })
-	case "retention.ms":
-		return "-1", d.anyLog(t, func(l logPlan) bool {
-			ageUnknown := l.remote == nil || l.remote.Oldest.End <= l.start
-			return ageUnknown || d.expires(nil, l, d.now.Add(protectedFor))
-		})
-	case "retention.bytes": // a point does not have the size of a partition's tail
+	case "retention.ms", "retention.bytes":
 		return "-1", d.anyLog(t, func(logPlan) bool { return true })
 	}
 	return "", false
@@ -192,8 +183,8 @@ func (d *defaults) notes(topics []topicPlan) (notes []string) {
 		}
 	}
 	if d.point.Defaults == nil {
-		notes = append(notes, "An earlier release wrote this point, without the defaults of its configuration files. Topics are protected "+
-			"from what this cluster's default retention would delete within a day: check their retention before then.")
+		notes = append(notes, "An earlier release wrote this point, without the defaults of its configuration files. Topics with "+
+			"an unknown retention get an unlimited one. Where this cluster's default is right, run: chronik topic alter TOPIC --unset retention.ms")
 	}
 	for _, setting := range slices.Sorted(maps.Keys(bySetting)) {
 		notes = appendNote(notes, "These topics get the setting "+setting+", since this cluster's default would keep less", bySetting[setting])

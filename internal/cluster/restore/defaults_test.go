@@ -73,6 +73,6 @@ func TestTheNewClustersDefaultsDeleteNothing(t *testing.T) {
 			t.Errorf("the notes are %q", r.Notes)
 		}
 		c.wantSettings("old", "cleanup.policy:delete retention.ms:-1")
-		c.wantSettings("young", "cleanup.policy:delete")
+		c.wantSettings("young", "cleanup.policy:delete retention.ms:-1")
 	})
 }
