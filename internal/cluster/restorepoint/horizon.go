@@ -14,7 +14,8 @@ import (
 func (s *sweeper) readOldest(ctx context.Context, bucket meta.Bucket) (*point.Point, error) {
 	p, lost := s.readPoint(ctx, bucket.ID, bucket.Oldest.Key)
 	lostBefore := s.oldestLost
-	if s.oldestLost = isLost(lost); !s.oldestLost || !lostBefore {
+	s.oldestLost = isLost(lost)
+	if !s.oldestLost || !lostBefore {
 		return p, lost
 	}
 	p, err := s.firstReadable(ctx, &bucket)

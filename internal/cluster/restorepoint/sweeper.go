@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -23,6 +22,7 @@ type sweeper struct {
 	needed map[groupDigest]bool
 	// oldestLost is set if the last sweep has found the oldest kept point missing or damaged.
 	oldestLost bool
+	clock      rules.ExpiryClock
 }
 
 func (s *sweeper) loop(ctx context.Context) {
@@ -84,7 +84,7 @@ func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err
 	}
 	folders := rules.Folders(run.horizon)
 	restored := meta.RestorePoint{Time: image.Bucket.Restore.Began}
-	if run.oldest == nil && len(folders) > 1 && !rules.Expired(restored, model.TimestampOf(time.Now()), sched.RestoreRetention) {
+	if run.oldest == nil && len(folders) > 1 && !s.clock.Expired(restored, time.Now(), sched.RestoreRetention) {
 		folders = folders[:1] // the sources' points are the only ones, so they get the whole retention
 	}
 	err = run.run(ctx, folders)
