@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
@@ -24,13 +25,34 @@ func (s *Service) openRetrying(url string) (objstore.Store, error) {
 // routeRetrying is route, for stores that repeat failed requests.
 func (s *Service) routeRetrying(sources []meta.BucketSource) (func(key string) objstore.Store, error) {
 	storeOf, err := s.route(sources)
-	return func(key string) objstore.Store { return objstore.Retrying(storeOf(key), outageMax) }, err
+	return func(key string) objstore.Store { return retrying(storeOf(key), outageMax) }, err
 }
 
+// retrying is objstore.Retrying for a store that may have tier.Copies.
+func retrying(store objstore.Store, limit time.Duration) objstore.Store {
+	several, ok := store.(tier.Copies)
+	if !ok {
+		return objstore.Retrying(store, limit)
+	}
+	return withCopies{objstore.Retrying(store, limit), several.Copies()}
+}
+
+type withCopies struct {
+	objstore.Store
+	copies []objstore.Store
+}
+
+// Copies implements tier.Copies.
+func (w withCopies) Copies() []objstore.Store { return w.copies }
+
 // confirmDamage repeats a read that finds damage.
-func confirmDamage[T any](read func() (T, error)) (result T, err error) {
+func confirmDamage[T any](store objstore.Store, read func(objstore.Store) (T, error)) (result T, err error) {
 	for range badReadsMin {
-		if result, err = read(); !isDamage(err) {
+		err = tier.FromAnyCopy(store, isDamage, func(from objstore.Store) (err error) {
+			result, err = read(from)
+			return err
+		})
+		if !isDamage(err) {
 			break
 		}
 	}
@@ -38,9 +60,9 @@ func confirmDamage[T any](read func() (T, error)) (result T, err error) {
 }
 
 func readPoint(ctx context.Context, store objstore.Store, key string) (*point.Point, error) {
-	return confirmDamage(func() (*point.Point, error) { return point.Read(ctx, store, key) })
+	return confirmDamage(store, func(from objstore.Store) (*point.Point, error) { return point.Read(ctx, from, key) })
 }
 
 func readTail(ctx context.Context, store objstore.Store, t *point.Tail) ([]point.Piece, error) {
-	return confirmDamage(func() ([]point.Piece, error) { return t.Read(ctx, store) })
+	return confirmDamage(store, func(from objstore.Store) ([]point.Piece, error) { return t.Read(ctx, from) })
 }

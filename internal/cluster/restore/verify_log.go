@@ -28,7 +28,7 @@ type checker struct {
 }
 
 func newChecker(route func(string) objstore.Store, readAll bool) checker {
-	storeOf := func(key string) objstore.Store { return objstore.Retrying(route(key), verifyPatience) }
+	storeOf := func(key string) objstore.Store { return retrying(route(key), verifyPatience) }
 	return checker{storeOf: storeOf, reader: logReader(storeOf), readAll: readAll, probes: make(chan struct{}, probesMax)}
 }
 

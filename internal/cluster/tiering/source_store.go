@@ -3,6 +3,7 @@ package tiering
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"sync/atomic"
 	"time"
@@ -16,11 +17,13 @@ const originFirstFor = time.Minute
 
 var errReadOnly = errors.New("the folder of a cluster that this one was restored from is only read")
 
+var errOrigin = errors.New("in the bucket of an earlier cluster")
+
 // sourceStore reads the folder of a cluster that this one was restored from. The folder may have been copied to the
 // cluster's own store, wholly or in part, so each object is looked for there, and at the origin: the URL in the
 // metadata. Objects never change, so either will do.
 type sourceStore struct {
-	folder      string
+	folder, url string
 	own, origin objstore.Store
 	// originFirstUntil, in Unix nanoseconds, saves a request for each read of a folder that was not copied.
 	originFirstUntil atomic.Int64
@@ -33,7 +36,7 @@ func SourceStore(own objstore.Store, source meta.BucketSource, open func(url str
 	if err != nil || origin == own {
 		return own
 	}
-	return &sourceStore{folder: source.ID, own: own, origin: origin}
+	return &sourceStore{folder: source.ID, url: source.URL, own: own, origin: origin}
 }
 
 // read calls get with each store until it succeeds. The error is ErrNotFound only if neither store can have the object.
@@ -58,7 +61,7 @@ func (s *sourceStore) read(ctx context.Context, get func(objstore.Store) error) 
 	if !errors.Is(ownErr, objstore.ErrNotFound) || s.moved(ctx, originErr) {
 		return ownErr
 	}
-	return originErr
+	return fmt.Errorf("%w, %s: %w", errOrigin, s.url, originErr)
 }
 
 // moved reports whether the origin is gone, as its error shows, and the own store has the folder.
@@ -66,6 +69,9 @@ func (s *sourceStore) moved(ctx context.Context, originErr error) bool {
 	_, refused := errors.AsType[*objstore.RefusedError](originErr)
 	return refused && s.own.Get(ctx, MarkerKey(s.folder), 0, make([]byte, 1)) == nil
 }
+
+// Copies implements tier.Copies.
+func (s *sourceStore) Copies() []objstore.Store { return []objstore.Store{s.origin, s.own} }
 
 // Get implements objstore.Store.
 func (s *sourceStore) Get(ctx context.Context, key string, offset int64, into []byte) error {

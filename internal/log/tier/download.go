@@ -6,20 +6,28 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 // getManifest downloads a root or page of unknown size.
 func (b *Bucket) getManifest(ctx context.Context, key string) (*manifest, error) {
-	data, err := b.storeOf(key).GetAll(ctx, key, manifestBytesMax)
-	if err != nil {
-		return nil, fmt.Errorf("read manifest: %w", err)
-	}
-	m, err := decodeManifest(data, key)
-	if err != nil {
-		return nil, &DamagedError{key, err.Error()}
-	}
-	return m, nil
+	return b.readManifest(key, func(store objstore.Store) ([]byte, error) { return store.GetAll(ctx, key, manifestBytesMax) })
+}
+
+// readManifest decodes the root or page that get downloads.
+func (b *Bucket) readManifest(key string, get func(objstore.Store) ([]byte, error)) (m *manifest, err error) {
+	err = b.fromAnyCopy(key, func(store objstore.Store) error {
+		data, err := get(store)
+		if err != nil {
+			return fmt.Errorf("read manifest: %w", err)
+		}
+		if m, err = decodeManifest(data, key); err != nil {
+			return &DamagedError{key, err.Error()}
+		}
+		return nil
+	})
+	return m, err
 }
 
 // getRoot downloads the root of a remote log's manifest, and verifies it against the metadata.
@@ -43,13 +51,12 @@ func (b *Bucket) getPage(ctx context.Context, e entry) (*manifest, error) {
 	if page := b.rebuilt[e.key]; page != nil {
 		return page, nil
 	}
-	data := make([]byte, e.pageSize)
-	if err := b.storeOf(e.key).Get(ctx, e.key, 0, data); err != nil {
-		return nil, fmt.Errorf("read manifest: %w", err)
-	}
-	page, err := decodeManifest(data, e.key)
+	page, err := b.readManifest(e.key, func(store objstore.Store) ([]byte, error) {
+		data := make([]byte, e.pageSize)
+		return data, store.Get(ctx, e.key, 0, data)
+	})
 	if err != nil {
-		return nil, &DamagedError{e.key, err.Error()}
+		return nil, err
 	}
 	if page.summary().span != e.span || slices.ContainsFunc(page.entries, func(e entry) bool { return e.isPage() }) {
 		return nil, &DamagedError{e.key, "it is not the page that the root describes"}
@@ -96,8 +103,16 @@ func (e *entry) rangeAt(offset, end model.Offset, bytesMax int) blockRange {
 
 // getRange downloads and verifies a range of blocks. The blocks point into buf, which the caller returns to the pool.
 func (b *Bucket) getRange(ctx context.Context, r blockRange) (blocks []block, buf []byte, err error) {
+	err = b.fromAnyCopy(r.key, func(store objstore.Store) (err error) {
+		blocks, buf, err = b.getRangeFrom(ctx, store, r)
+		return err
+	})
+	return blocks, buf, err
+}
+
+func (b *Bucket) getRangeFrom(ctx context.Context, store objstore.Store, r blockRange) (blocks []block, buf []byte, err error) {
 	buf = b.buffers.get(r.size)
-	if err := b.storeOf(r.key).Get(ctx, r.key, r.position, buf); err != nil {
+	if err := store.Get(ctx, r.key, r.position, buf); err != nil {
 		return nil, nil, fmt.Errorf("read offset %d: %w", r.blocks[0].start, err)
 	}
 	blocks = make([]block, len(r.blocks))
