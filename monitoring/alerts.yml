@@ -363,6 +363,13 @@ groups:
           summary: 'Deleted records stay in the object store, because the sweep fails.'
           description: 'Run "chronik doctor" for the error.'
 
+      - alert: ChronikRestoreUnfinished
+        expr: max by (job, namespace) (chronik_restore_unfinished_seconds) > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: 'A restore has not finished for an hour, and no topic can be created.'
+          description: 'Repeat "chronik cluster restore" to follow or resume it.'
+
       - alert: ChronikRestorePointOld
         expr: max by (job, namespace) (chronik_restore_point_lag_seconds - chronik_restore_point_lag_max_seconds) > 0
         for: 5m

@@ -459,6 +459,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'chronik_restore_unfinished_seconds{job="j", instance="a"}', values: 0x9 0+60x70}
+    alert_rule_test:
+      - {alertname: ChronikRestoreUnfinished, eval_time: 70m}
+      - alertname: ChronikRestoreUnfinished
+        eval_time: 71m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j}
+            exp_annotations:
+              summary: 'A restore has not finished for an hour, and no topic can be created.'
+              description: 'Repeat "chronik cluster restore" to follow or resume it.'
+
+  - interval: 1m
+    input_series:
       - {series: 'chronik_remote_doubt_seconds{job="j", instance="a"}', values: 0x9 0+60x10}
     alert_rule_test:
       - {alertname: ChronikStoreInDoubt, eval_time: 15m}

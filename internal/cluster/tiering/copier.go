@@ -65,6 +65,7 @@ type Copier struct {
 	repairQueue         *partitionQueue // partitions that have a new suspicion
 	repairSlots         *semaphore.Weighted
 	scrubNow, scrubSoon atomic.Bool // a scrub is due at once, or after scrubDelay
+	sourceFailure       atomic.Pointer[sourceFailure]
 
 	mu struct {
 		sync.Mutex

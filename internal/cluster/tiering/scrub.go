@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"math/rand/v2"
 	"slices"
@@ -72,6 +73,7 @@ func (c *Copier) scrubLoop(ctx context.Context) {
 // begin. A partition that fails is left to the next scrub.
 func (c *Copier) scrub(ctx context.Context, led []*leadership, seed maphash.Seed, budget int64) error {
 	if len(led) == 0 {
+		c.sourceFailure.Store(nil)
 		return nil
 	}
 	if err := c.options.Folder.CheckMarker(ctx); err != nil {
@@ -83,6 +85,7 @@ func (c *Copier) scrub(ctx context.Context, led []*leadership, seed maphash.Seed
 		return err
 	}
 	slices.SortFunc(led, func(a, b *leadership) int { return a.scrubbed.read.Compare(b.scrubbed.read) })
+	sourceFails := false
 	for _, l := range led {
 		if err := cmp.Or(c.compareListing(ctx, l, listings[l], seed), c.readSome(ctx, l, &budget)); err != nil {
 			if err := c.options.Folder.CheckMarker(ctx); err != nil {
@@ -93,10 +96,33 @@ func (c *Copier) scrub(ctx context.Context, led []*leadership, seed maphash.Seed
 				l.unreadableGeneration.Store(l.partition.State().Remote.Generation)
 				c.checkQueue.add(l.partition)
 			}
+			if state := l.partition.State(); errors.Is(err, errOrigin) && state.Remote.LocalStart > state.Start {
+				sourceFails = true
+				l.scrubbed.digest = 0 // so that the next scrub asks again
+				c.sourceFailure.CompareAndSwap(nil, &sourceFailure{time.Now(), fmt.Errorf("%s: %w", l.partition.Name(), err)})
+				c.scrubSoon.Store(true)
+			}
 			c.options.Logger.Debug("a partition was not scrubbed", "partition", l.partition.Name(), "error", err)
 		}
 	}
+	if !sourceFails {
+		c.sourceFailure.Store(nil)
+	}
 	return nil
+}
+
+type sourceFailure struct {
+	since time.Time
+	err   error
+}
+
+// SourceFailure returns why the last scrub could not read records that are only in the bucket of a cluster which this one
+// was restored from, or nil.
+func (c *Copier) SourceFailure() (since time.Time, _ error) {
+	if f := c.sourceFailure.Load(); f != nil {
+		return f.since, f.err
+	}
+	return time.Time{}, nil
 }
 
 // listing is what the store has listed for a partition, in 8 bytes for each object.

@@ -107,7 +107,12 @@ func (b *Broker) storeState() *nodeinfo.Store {
 		s.NewestPoint = int64(bucket.Newest.Time)
 		s.OldestPoint = int64(bucket.Oldest.Time)
 	}
+	if bucket.Restoring() {
+		s.RestoringSince = int64(bucket.Restore.Began)
+	}
+	s.TakenOver = len(bucket.Sources) > 0
 	for _, source := range bucket.Sources {
+		s.TakenOver = s.TakenOver && source.Owned
 		swept := source.Owned && t != nil && source.URL == b.config.Remote.Store.URL
 		if !swept && !slices.Contains(s.Borrowed, source.URL) {
 			s.Borrowed = append(s.Borrowed, source.URL)
@@ -122,6 +127,8 @@ func (b *Broker) storeState() *nodeinfo.Store {
 		s.Failure = failureOf(m.FailingSince, m.LastError.Error())
 	} else if c := t.copier.Stats(); c.LastError != nil {
 		s.Failure = failureOf(c.FailingSince, c.LastError.Error())
+	} else if since, err := t.copier.SourceFailure(); err != nil {
+		s.Failure = failureOf(since, err.Error())
 	}
 	if since, err := t.folder.Doubt(); err != nil {
 		s.Doubt = failureOf(since, err.Error())

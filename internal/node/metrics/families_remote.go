@@ -165,6 +165,8 @@ func storeFamilies() []family {
 			func(s *scrape) float64 { return float64(s.store.Sweep.DeletedBytes) }),
 		scalar("chronik_remote_sweep_failing_seconds", gauge, "For how long sweeps have failed; 0 except on the active controller.",
 			func(s *scrape) float64 { return s.secondsFailing(s.store.SweepFailure) }),
+		scalar("chronik_restore_unfinished_seconds", gauge, "For how long a restore into this cluster has been under way or interrupted.",
+			func(s *scrape) float64 { return s.secondsSince(s.store.RestoringSince) }),
 	}
 }
 

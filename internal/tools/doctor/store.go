@@ -92,13 +92,18 @@ func checkRestore(f *Facts, out *findings) {
 			}, n.ID)
 		}
 		for _, url := range s.Borrowed {
-			out.add(Finding{
+			finding := Finding{
 				Status: Note, What: "the cluster was restored from " + url + ", and deletes nothing there",
-				Meaning: "Records that it deletes stay in that store. If the old cluster still runs, it may delete what this one needs.",
-				Remedy: "Once the old cluster is gone for good, take its objects over. If they are not below this cluster's " +
-					"remote.storage.url, also copy them there, and run chronik cluster store accept.",
+				Meaning:  "Records that it deletes stay in that store. If the old cluster still runs, it may delete what this one needs.",
+				Remedy:   "Once the old cluster is gone for good, take its objects over.",
 				Commands: run("chronik cluster restore --from %s --take-over", url),
-			})
+			}
+			if s.TakenOver {
+				finding.Meaning = "Records that it deletes stay in that store."
+				finding.Remedy = "Copy the old folders to this cluster's remote.storage.url, unless that is done, and have the copy checked."
+				finding.Commands = run("chronik cluster store accept")
+			}
+			out.add(finding)
 		}
 	})
 	if store == nil {

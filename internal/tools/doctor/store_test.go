@@ -71,6 +71,8 @@ func TestRestore(t *testing.T) {
 	})
 	f(Warning, "unencrypted", func(_ testFacts, s *nodeinfo.Store) { s.PlainSecrets = true })
 	f(Note, "--from s3://old --take-over", func(_ testFacts, s *nodeinfo.Store) { s.Borrowed = []string{"s3://old"} })
+	f(Warning, "waits for a restore", func(_ testFacts, s *nodeinfo.Store) { s.RestoringSince = 1 })
+	f(Note, "have the copy checked", func(_ testFacts, s *nodeinfo.Store) { s.Borrowed, s.TakenOver = []string{"s3://old"}, true })
 	f(Note, "topic t empty", func(c testFacts, _ *nodeinfo.Store) { c.t.Settings["remote.storage.enable"] = "false" })
 	f(OK, "", func(c testFacts, _ *nodeinfo.Store) {
 		c.t.Settings["remote.storage.enable"], c.t.Internal = "false", true

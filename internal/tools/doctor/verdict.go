@@ -65,7 +65,7 @@ func (f *Facts) checkOf(found *health.Finding) string {
 		return "" // probe.address has the cause
 	case (found.Area == health.Space || found.Area == health.Certificates) && about(func(n *Node) bool { return n.HostErr == nil }):
 		return "" // the host's page has the figures
-	case found.Kind == health.PointOld:
+	case found.Kind == health.PointOld, found.Kind == health.Restoring:
 		return restoreName
 	}
 	return map[health.Area]string{

@@ -17,7 +17,7 @@ func TestEachFaultHasAnAlert(t *testing.T) {
 		Offline: "PartitionsOffline", UnderMinISR: "UnderMinInsync", ReplicasLost: "ReplicaLost", ReplicasStalled: "ReplicaStalled",
 		UnderReplicated: "UnderReplicated", ReplicasUnopened: "ReplicaOffline", DiskFull: "DiskFull", CertificateInvalid: "CertificateExpires",
 		StoreMissing: "StoreMissing", StoreFails: "StoreFails", SweepFails: "StoreSweepFails", PointOld: "RestorePointOld",
-		StoreInDoubt: "StoreInDoubt", StoreDamaged: "StoreNotRepaired", RecordsLost: "StoreRecordsLost",
+		StoreInDoubt: "StoreInDoubt", StoreDamaged: "StoreNotRepaired", RecordsLost: "StoreRecordsLost", Restoring: "RestoreUnfinished",
 		MirrorHalted: "MirrorHalted", SourceWritten: "MirrorSourceWritten", MirrorFails: "MirrorFails",
 	}
 	text, err := os.ReadFile("../../../../monitoring/alerts.yml")

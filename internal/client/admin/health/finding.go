@@ -112,6 +112,7 @@ const (
 	StoreSlow    Kind = "store_slow"
 	SweepFails   Kind = "sweep_fails"
 	PointOld     Kind = "restore_point_old"
+	Restoring    Kind = "restore_unfinished"
 
 	MirrorHalted  Kind = "mirror_halted"
 	SourceWritten Kind = "mirror_source_written"
@@ -160,6 +161,7 @@ func classes() map[Kind]class {
 		StoreSlow:    {Store, Healthy, Warning},
 		SweepFails:   {Store, Degraded, Warning},
 		PointOld:     {Store, Degraded, Warning},
+		Restoring:    {Store, Degraded, Warning},
 
 		MirrorHalted:  {Mirrors, Degraded, Critical},
 		SourceWritten: {Mirrors, Degraded, Critical},

@@ -11,7 +11,7 @@ func (e *examination) checkStore() {
 	kinds := map[survey.StoreProblemKind]Kind{
 		survey.StoreMissing: StoreMissing, survey.StoreDiffers: StoreDiffers, survey.StoreFails: StoreFails, survey.StoreSlow: StoreSlow,
 		survey.StoreInDoubt: StoreInDoubt, survey.StoreDamaged: StoreDamaged, survey.RecordsLost: RecordsLost,
-		survey.SweepFails: SweepFails, survey.PointOld: PointOld,
+		survey.SweepFails: SweepFails, survey.PointOld: PointOld, survey.RestoreUnfinished: Restoring,
 	}
 	for _, p := range s.Problems {
 		f := Finding{

@@ -59,6 +59,8 @@ const (
 	StoreSlow    StoreProblemKind = "slow"
 	PointOld     StoreProblemKind = "restore-point-old"
 	SweepFails   StoreProblemKind = "sweep-fails"
+
+	RestoreUnfinished StoreProblemKind = "restore-unfinished"
 )
 
 // StoreOf sums up the answers to Question.Store, and skips those that are nil. It returns nil if no node has a store, and
@@ -113,6 +115,13 @@ func (s *Store) checkNode(r *nodeinfo.Report) {
 		add(StoreProblem{
 			Kind: StoreDiffers, What: fmt.Sprintf("has the remote.storage.url %s, and others have %s", n.URL, s.URL), Remedy: sameURL,
 			Meaning: "Unless both lead to the same place, it copies nothing, and cannot serve records that are only in the object store.",
+		})
+	}
+	if n.RestoringSince > 0 && !slices.ContainsFunc(s.Problems, func(p StoreProblem) bool { return p.Kind == RestoreUnfinished }) {
+		add(StoreProblem{
+			Kind: RestoreUnfinished, What: "waits for a restore to finish", Since: n.RestoringSince,
+			Meaning: "Topics are missing, none can be created, and groups and transactions wait.",
+			Remedy:  "Repeat the command chronik cluster restore, which follows or resumes it. With --cancel it ends the restore.",
 		})
 	}
 	waits := printable.Bytes(n.WaitingBytes) + " wait to be copied, and stay on the disks."

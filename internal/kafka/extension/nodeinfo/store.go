@@ -79,8 +79,12 @@ type Store struct {
 
 	// DeletionMillis is the longest that deleted records stay in the store, while it works.
 	DeletionMillis int64 `json:"deletion_ms"`
-	// Borrowed are the URLs of the clusters that this one was restored from and has not taken over. It deletes nothing there.
+	// Borrowed are the URLs of the clusters that this one was restored from and at which it deletes nothing.
 	Borrowed []string `json:"borrowed,omitempty"`
+	// TakenOver is set if the cluster has taken all their folders over, so that they only remain to be moved.
+	TakenOver bool `json:"taken_over,omitempty"`
+	// RestoringSince is when a restore began that has not finished, or 0.
+	RestoringSince int64 `json:"restoring_since,omitempty"`
 }
 
 // Failure is an operation that keeps failing, with its latest error.
