@@ -44,10 +44,10 @@ func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*buck
 	switch {
 	case result.LostOffsets > 0 && behind != nil:
 		return nil, fmt.Errorf("%s\nThe later restore points may be the only way to them, so they cannot be discarded. On new nodes, run "+
-			"`chronik cluster restore --from %s --folder=%s`; or give this cluster another store", describeLost(result), s.URL, result.Folder)
+			"`chronik cluster restore --from %s --folder=%s`; or give this cluster another store", c.describeLost(), s.URL, result.Folder)
 	case result.LostOffsets > 0 && !q.AllowLoss:
 		return nil, fmt.Errorf("%s\nCopy the old store's objects here, or correct remote.storage.url. Only if they are gone for good, "+
-			"add --allow-loss; with --dry-run that lists them all", describeLost(result))
+			"add --allow-loss; with --dry-run that lists them all", c.describeLost())
 	case behind != nil:
 		if others, err = laterPoints(ctx, c.store, &s.Relay.Image().Bucket); err != nil {
 			return nil, err
@@ -85,11 +85,15 @@ func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*buck
 	return result, nil
 }
 
-func describeLost(a *bucketjob.Accepted) string {
+func (c *comparison) describeLost() string {
+	a := &c.result
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d offsets are on no disk, and cannot be read at %s:", a.LostOffsets, a.URL)
 	for _, loss := range a.Lost[:min(len(a.Lost), lossesNamedMax)] {
 		b.WriteString("\n  " + loss.String())
+	}
+	for _, why := range c.unreachable {
+		b.WriteString("\n" + why)
 	}
 	return b.String()
 }

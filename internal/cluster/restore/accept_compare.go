@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +27,9 @@ type comparison struct {
 	// here reads only the configured store. anywhere also reads at the sources' URLs, and is nil if there are no others.
 	here, anywhere *tier.Bucket
 	folders        []string
+	// reachable lists the sources that can be read at another URL, and unreachable says why the others cannot.
+	reachable   []meta.BucketSource
+	unreachable []string
 
 	mu     sync.Mutex
 	result bucketjob.Accepted
@@ -50,36 +52,46 @@ func (s *Service) compareStore(ctx context.Context, progress *jobs.Tracker, imag
 	if c.store, err = s.openRetrying(s.URL); err != nil {
 		return nil, err
 	}
-	var reachable []meta.BucketSource
 	for _, source := range image.Bucket.Sources {
-		switch c.folders = append(c.folders, source.ID); {
-		case source.URL == s.URL:
-		case s.isGone(ctx, source):
+		c.folders = append(c.folders, source.ID)
+		if source.URL == s.URL {
+			continue
+		}
+		if why := s.whyGone(ctx, source); why != "" {
 			c.moved = append(c.moved, source)
-		default:
-			reachable = append(reachable, source)
+			c.unreachable = append(c.unreachable, why)
+		} else {
+			c.reachable = append(c.reachable, source)
 		}
 	}
-	if c.storeOf, err = s.routeRetrying(reachable); err != nil {
+	if c.storeOf, err = s.routeRetrying(c.reachable); err != nil {
 		return nil, err
 	}
-	if c.here = tier.New(tier.Options{Store: c.store}); len(reachable) > 0 {
+	c.here = tier.New(tier.Options{Store: c.store})
+	if len(c.reachable) > 0 {
 		c.anywhere = logReader(c.storeOf)
 	}
 	if err := c.compareLogs(ctx, progress, image); err != nil {
 		return nil, err
 	}
-	return c, c.describeSources(ctx, reachable)
+	return c, c.describeSources(ctx)
 }
 
-// isGone reports whether a source's URL cannot be opened, or is refused for good.
-func (s *Service) isGone(ctx context.Context, source meta.BucketSource) bool {
+// whyGone returns a sentence if a source's URL cannot be opened, or is refused for good, and otherwise "".
+func (s *Service) whyGone(ctx context.Context, source meta.BucketSource) string {
 	origin, err := s.Open(source.URL)
-	if err != nil {
-		return true
+	if err == nil {
+		err = readMarker(ctx, origin, source.ID)
+		if _, refused := errors.AsType[*objstore.RefusedError](err); !refused {
+			return ""
+		}
 	}
-	_, refused := errors.AsType[*objstore.RefusedError](readMarker(ctx, origin, source.ID))
-	return refused
+	return fmt.Sprintf("Folder %s of an earlier cluster cannot be read at %s: %s.", source.ID, source.URL, err)
+}
+
+// hasOriginal reports whether an object is also at a source's URL. Its copy is read in full before that URL is given up.
+func (c *comparison) hasOriginal(o tier.Object) bool {
+	return slices.ContainsFunc(c.reachable, func(s meta.BucketSource) bool { return s.ID == folderOf(o.Key) })
 }
 
 func readMarker(ctx context.Context, store objstore.Store, folder string) error {
@@ -87,9 +99,9 @@ func readMarker(ctx context.Context, store objstore.Store, folder string) error 
 }
 
 // describeSources adds the sources that have been copied here to moved, and notes which URLs are still needed.
-func (c *comparison) describeSources(ctx context.Context, reachable []meta.BucketSource) error {
+func (c *comparison) describeSources(ctx context.Context) error {
 	notes := &c.result.Notes
-	for _, source := range reachable {
+	for _, source := range c.reachable {
 		switch err := readMarker(ctx, c.store, source.ID); {
 		case err != nil && !isDamage(err):
 			return err
@@ -126,9 +138,7 @@ func (c *comparison) compareLogs(ctx context.Context, progress *jobs.Tracker, im
 		}
 	}
 	err := group.Wait()
-	slices.SortFunc(c.result.Lost, func(a, b bucketjob.Loss) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.From, b.From))
-	})
+	slices.SortFunc(c.result.Lost, compareLosses)
 	return err
 }
 
@@ -150,28 +160,40 @@ func (c *comparison) compareLog(ctx context.Context, progress *jobs.Tracker, id 
 			return nil
 		}
 		log := t.RemoteOf(n)
-		lacking, err := c.here.Check(ctx, log, tier.Check{From: t.StartOf(n), To: log.End, Checked: func() { progress.Add(1) }})
+		lacking, err := c.here.Check(ctx, log, tier.Check{From: t.StartOf(n), To: log.End, Suspect: c.hasOriginal, Checked: func() { progress.Add(1) }})
 		damage := lacking
 		if err == nil && len(lacking) > 0 && c.anywhere != nil {
-			damage, err = c.anywhere.Check(ctx, log, tier.Check{From: t.StartOf(n), To: log.End})
+			damage, err = c.anywhere.Check(ctx, log, tier.Check{From: t.StartOf(n), To: log.End, Suspect: hasDamagedCopy(lacking)})
 		}
 		if err != nil {
 			return err
 		}
 		if now := c.currentTopic(id); slices.Equal(lacking, before) || now != nil && now.RemoteOf(n).Manifest == log.Manifest {
-			return c.add(ctx, t, n, damage, !slices.Equal(lacking, damage))
+			return c.add(ctx, t, n, damage, lacking)
 		}
 		before = lacking
 	}
 	return errors.New("the nodes are repairing the store; run this command again")
 }
 
-// add records a partition's damage. elsewhere is set if it needs objects at a source's URL.
-func (c *comparison) add(ctx context.Context, t *meta.Topic, n model.Partition, damage []tier.Damage, elsewhere bool) error {
+// hasDamagedCopy selects the objects that are lacking although they exist.
+func hasDamagedCopy(lacking []tier.Damage) func(tier.Object) bool {
+	keys := make(map[string]bool)
+	for _, d := range lacking {
+		keys[d.Key] = d.Problem != tier.ProblemOf(objstore.ErrNotFound)
+	}
+	return func(o tier.Object) bool { return keys[o.Key] }
+}
+
+// add records a partition's damage. lacking is its damage without the sources' URLs.
+func (c *comparison) add(ctx context.Context, t *meta.Topic, n model.Partition, damage, lacking []tier.Damage) error {
 	lost, start, err := c.lostOf(ctx, t, n, damage)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if elsewhere {
+	if !slices.Equal(lacking, damage) {
+		if c.elsewhere < lossesNamedMax {
+			c.result.Notes = append(c.result.Notes, fmt.Sprintf("At %s, %s.", c.URL, lacking[0]))
+		}
 		c.elsewhere++
 	}
 	if len(damage) == 0 {
@@ -197,7 +219,8 @@ func (c *comparison) lostOf(
 ) (lost []bucketjob.Loss, start model.Offset, err error) {
 	start = t.StartOf(n)
 	for _, d := range damage {
-		if d.End = min(d.End, t.RemoteOf(n).LocalStart); d.Start >= d.End {
+		d.End = min(d.End, t.RemoteOf(n).LocalStart)
+		if d.Start >= d.End {
 			break
 		}
 		if last := len(lost) - 1; last >= 0 && lost[last].End == int64(d.Start) {

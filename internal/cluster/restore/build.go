@@ -20,7 +20,8 @@ type build struct {
 	tails    map[partitionID]point.TailPosition
 	progress jobs.Tracker
 	cancel   context.CancelFunc
-	done     chan struct{} // closed once err is set
+	done     chan struct{} // closed once aborted and err are set
+	aborted  abortedLogs
 	err      error
 }
 
@@ -61,6 +62,7 @@ func (s *Service) awaitBuild(ctx context.Context, r request) (response, error) {
 	case <-ctx.Done():
 	case <-b.done:
 		resp.Finished = true
+		resp.Aborted = b.aborted
 		err = b.err
 	}
 	if errors.Is(err, context.Canceled) {
@@ -133,6 +135,7 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 			logs = append(logs, partition.NewLog{Name: name, Topic: t.ID, Start: l.localStart, Values: &values})
 			f.replicas[partitionID{t.ID, n}] = &replica{
 				logPlan: l, name: name, epoch: t.Partitions[n].LeaderEpoch, gaps: wanted.Gaps[n], manifestLost: slices.Contains(wanted.LostManifests, n),
+				undecided: make(map[model.ProducerID][]gap),
 			}
 			claimed = append(claimed, builtLog{Name: name, Topic: t.ID, Gaps: len(wanted.Gaps[n]) > 0})
 			offsets += int64(l.end - l.localStart)
@@ -149,6 +152,7 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 				f.replicas[partitionID{l.Topic, l.Name.Partition}].log = opened[i]
 			}
 			loading = f.load(ctx, b.tails)
+			b.aborted = f.aborted()
 			return nil
 		})
 	}

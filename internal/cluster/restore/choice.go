@@ -78,12 +78,14 @@ func readCandidate(ctx context.Context, store objstore.Store, folder point.Clust
 		folder.Points = append(folder.Points, *folder.Missing)
 	}
 	newest := folder.Points[len(folder.Points)-1]
-	if c.Name, c.tooYoung = folder.At(at); c.tooYoung != nil {
+	c.Name, c.tooYoung = folder.At(at)
+	if c.tooYoung != nil {
 		c.Name = newest
 	}
 	c.listedOnly = c.Name == newest && folder.ClusterID == "" && folder.Missing == nil
 	var p *point.Point
-	if p, c.unreadable = readPoint(ctx, store, c.Key); c.unreadable != nil {
+	p, c.unreadable = readPoint(ctx, store, c.Key)
+	if c.unreadable != nil {
 		return c
 	}
 	c.clusterID = p.Image.ClusterID

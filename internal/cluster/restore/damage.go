@@ -80,7 +80,7 @@ func (v *survey) notes() (notes []string) {
 	notes = appendNote(notes, "Manifests of these partitions are missing or damaged, and are rebuilt from the objects", rebuilt)
 	damaged := v.damagedTopics()
 	notes = appendNote(notes, "These topics lose the offsets that cannot be read, and may have parts of transactions; "+
-		"one that is open where a gap begins may be aborted in that partition", damaged)
+		"one that is open where a gap begins may be aborted in that partition, which a dry run does not count", damaged)
 	effects := map[string]string{
 		"__consumer_offsets":  "groups may be at earlier offsets or have none: check them before you start consumers",
 		"__transaction_state": "transactions that were under way may be committed in some partitions and aborted in others",
@@ -181,7 +181,7 @@ func (s *Service) surveyEarlier(
 	if err != nil {
 		return nil, err
 	}
-	sources, err := sourcesOf(ctx, store, r.From, p)
+	sources, _, err := s.sourcesOf(ctx, store, r.From, p)
 	if err != nil {
 		return nil, err
 	}

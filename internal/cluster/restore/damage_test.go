@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -237,6 +238,7 @@ func resume(t *testing.T, lost lostCluster, restart bool) {
 			c.Stop()
 			c = start()
 		}
+		c.awaitProblem(survey.RestoreUnfinished)
 	}
 	failAt("compacted", 3)
 	store.keys.Store(lost.objectWith("compacted", 0).Key, true)
@@ -303,7 +305,16 @@ func TestALostMarkerDoesNotCommitAbortedRecords(t *testing.T) {
 	lost := old.lose(store)
 
 	c := startNode(t, lost.spoiled(lost.objectWith("t", 3).Key, "missing"))
-	c.restore(bucketjob.Restore{SkipDamaged: true})
+	r := c.restore(bucketjob.Restore{SkipDamaged: true})
+	var named []int64
+	for _, l := range r.Lost {
+		if l.Topic == "t" {
+			named = append(named, l.From, l.End)
+		}
+	}
+	if topic := r.Topics[len(r.Topics)-1]; !slices.Equal(named, []int64{1, 3, 3, 4, 5, 6}) || topic.LostOffsets != 4 || topic.Offsets != 5 {
+		t.Errorf("%+v has lost %+v", topic, r.Lost)
+	}
 	if got := c.read("t"); len(got) != 3 || got[1] != "7=committed" {
 		t.Errorf("the topic has %q", got)
 	}

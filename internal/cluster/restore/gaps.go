@@ -26,15 +26,24 @@ func (r *replica) passGaps(offset model.Offset, at model.Timestamp) error {
 			if _, err := r.log.AppendFollower(abortMarker(r.doomed[0], next, epoch, at)); err != nil {
 				return err
 			}
-			r.doomed = r.doomed[1:]
+			r.noteAborted(0)
 		}
 	}
 	return nil
 }
 
-// abortDoomed returns the batches with an abort marker in place of the marker of each doomed transaction.
-func (r *replica) abortDoomed(batches []byte) (changed []byte) {
-	if len(r.doomed) == 0 {
+// noteAborted records that a doomed transaction has got its abort marker.
+func (r *replica) noteAborted(i int) {
+	producer := r.doomed[i].Producer
+	r.aborted = append(r.aborted, r.undecided[producer]...)
+	delete(r.undecided, producer)
+	r.doomed = slices.Delete(r.doomed, i, i+1)
+}
+
+// followTransactions keeps undecided up to date. It returns the batches with an abort marker in place of the marker of each
+// doomed transaction.
+func (r *replica) followTransactions(batches []byte) (changed []byte) {
+	if len(r.doomed) == 0 && len(r.gaps) == 0 {
 		return batches
 	}
 	for {
@@ -43,14 +52,28 @@ func (r *replica) abortDoomed(batches []byte) (changed []byte) {
 			return append(changed, batches...)
 		}
 		i := slices.IndexFunc(r.doomed, func(t storage.OpenTxn) bool { return t.Producer == b.ProducerID() })
-		if i >= 0 && b.Attributes().Control() {
+		switch producer := b.ProducerID(); {
+		case i >= 0 && b.Attributes().Control():
 			r.doomed[i].Epoch = b.ProducerEpoch()
 			b = abortMarker(r.doomed[i], b.BaseOffset(), b.LeaderEpoch(), b.MaxTimestamp())
-			r.doomed = slices.Delete(r.doomed, i, i+1)
+			r.noteAborted(i)
+		case b.Attributes().Control():
+			delete(r.undecided, producer)
+		case b.Attributes().Transactional():
+			r.undecided[producer] = appendRange(r.undecided[producer], gap{From: max(b.BaseOffset(), r.start), End: b.LastOffset() + 1})
 		}
 		changed = append(changed, b...)
 		batches = rest
 	}
+}
+
+// appendRange appends a range, or extends the last one if they are adjacent.
+func appendRange(ranges []gap, next gap) []gap {
+	if last := len(ranges) - 1; last >= 0 && ranges[last].End == next.From {
+		ranges[last].End = next.End
+		return ranges
+	}
+	return append(ranges, next)
 }
 
 func abortMarker(t storage.OpenTxn, offset model.Offset, epoch model.LeaderEpoch, at model.Timestamp) record.Batch {

@@ -38,6 +38,10 @@ type replica struct {
 	gaps []gap
 	// doomed has the transactions whose next marker has to abort them; see passGaps.
 	doomed []storage.OpenTxn
+	// undecided has the offsets of each open transaction, for as long as a gap may abort it.
+	undecided map[model.ProducerID][]gap
+	// aborted has the offsets of the transactions that gaps have aborted.
+	aborted []gap
 }
 
 // logLoader downloads a restore point's records into the new logs.
@@ -165,7 +169,7 @@ func (f *logLoader) append(ctx context.Context, r *replica, batches []byte, inRe
 	if inRemoteLog {
 		batches = storage.MarkRemoteEpochs(r.remote, r.log.EndOffset(), batches)
 	}
-	end, err := r.log.AppendFollower(r.abortDoomed(batches))
+	end, err := r.log.AppendFollower(r.followTransactions(batches))
 	if err == nil {
 		f.progress.Add(int64(min(end, r.end) - min(before, r.end)))
 	}

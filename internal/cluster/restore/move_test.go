@@ -279,7 +279,8 @@ func TestOldDisksCannotDiscardThePointsThatHaveTheirRecords(t *testing.T) {
 
 	copyObjects(t, intact, store, root)
 	c.accept(bucketjob.Accept{DiscardOtherPoints: true})
-	if c.awaitPoint(); slices.Contains(store.Keys(), later) {
+	c.awaitPoint()
+	if slices.Contains(store.Keys(), later) {
 		t.Error("the other cluster's point is still there")
 	}
 	c.want("t", fourRecords)

@@ -69,6 +69,8 @@ type response struct {
 	Failure  string `json:"failure,omitempty"`
 	// Damaged is set if the failure is a missing or damaged object.
 	Damaged bool `json:"damaged,omitempty"`
+	// Aborted is set when a build has finished.
+	Aborted abortedLogs `json:"aborted,omitempty"`
 	// Defaults is point.DefaultsOf the node's static settings.
 	Defaults map[string]string `json:"defaults,omitempty"`
 }
@@ -111,7 +113,7 @@ func (w *workTopic) add(v *survey, t *meta.Topic, n model.Partition) {
 // buildOnAllNodes asks every node to build the logs of its replicas, and waits until all logs are durable.
 func (s *Service) buildOnAllNodes(
 	ctx context.Context, progress *jobs.Tracker, p *plan, cluster *meta.Image, attempt uint64,
-) error {
+) (abortedLogs, error) {
 	return s.pollNodes(ctx, progress, "copying records to the nodes", cluster, func(node model.NodeID) request {
 		w := &work{Point: p.point.Key, Sources: p.sources, LostTails: slices.Sorted(maps.Keys(p.survey.tails))}
 		for _, t := range p.topics {
@@ -130,15 +132,16 @@ func (s *Service) buildOnAllNodes(
 // awaitSync waits until every node reports that all its replicas are in sync.
 func (s *Service) awaitSync(ctx context.Context, progress *jobs.Tracker) error {
 	cluster := s.Relay.Image()
-	return s.pollNodes(ctx, progress, "waiting for replicas", cluster, func(model.NodeID) request {
+	_, err := s.pollNodes(ctx, progress, "waiting for replicas", cluster, func(model.NodeID) request {
 		return request{Index: cluster.Index}
 	})
+	return err
 }
 
 // pollNodes polls all nodes concurrently until all have finished or one has failed, and sums up their progress.
 func (s *Service) pollNodes(
 	ctx context.Context, progress *jobs.Tracker, step string, cluster *meta.Image, requestFor func(model.NodeID) request,
-) error {
+) (aborted abortedLogs, err error) {
 	var mu sync.Mutex
 	var done, total int64
 	progress.Set(step, 0, 0)
@@ -158,13 +161,15 @@ func (s *Service) pollNodes(
 				done += resp.Done - last.Done
 				total += resp.Total - last.Total
 				last = resp
+				aborted = append(aborted, resp.Aborted...)
 				progress.Set(step, done, total)
 				mu.Unlock()
 			}
 			return nil
 		})
 	}
-	return group.Wait()
+	err = group.Wait()
+	return aborted, err
 }
 
 // call sends one request to a node, which may be this node. A Failure in the response is returned as an error.

@@ -72,10 +72,14 @@ type plan struct {
 	// image is the point's metadata image, including the users unless --without-users is given.
 	image   *meta.Image
 	sources []meta.BucketSource
+	// gone says which sources cannot be read at their URLs.
+	gone []string
 	// topics lists the topics to restore. It excludes those that an earlier attempt has restored.
 	topics   []topicPlan
 	survey   *survey
 	defaults *defaults
+	// aborted is known once the nodes have built their logs.
+	aborted abortedLogs
 }
 
 // restoredName returns a topic's name after the restore. Only the source's audit topic is renamed, if this cluster
@@ -171,8 +175,9 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 	}
 	r.Checked = p.survey.objects
 	r.ReadAll = p.survey.depth == readAll
-	r.Notes = slices.Concat(r.Notes, p.defaults.notes(p.topics), p.survey.notes())
-	if r.Lost = p.survey.losses(); len(r.Lost) > lossesMax {
+	r.Notes = slices.Concat(r.Notes, p.gone, p.defaults.notes(p.topics), p.survey.notes())
+	r.Lost = p.survey.losses()
+	if len(r.Lost) > lossesMax {
 		r.Notes = append(r.Notes, fmt.Sprintf("Only the first %d of %d lost ranges are listed.", lossesMax, len(r.Lost)))
 		r.Lost = r.Lost[:lossesMax]
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
@@ -68,6 +69,7 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 			s.Logger.Warn("The restore has stopped; chronik cluster restore continues it", "point", p.point.Key, "error", err)
 			return nil, err
 		}
+		p.aborted.addTo(result)
 		for _, note := range result.Notes { // the client may have gone
 			s.Logger.Info("A note on the restore", "note", note)
 		}
@@ -169,7 +171,7 @@ func (s *Service) startPlan(
 	case isDamage(err):
 		err = s.refuseUnreadable(ctx, progress, store, r, name, err)
 	case err == nil:
-		p.sources, err = sourcesOf(ctx, store, r.From, p.point)
+		p.sources, p.gone, err = s.sourcesOf(ctx, store, r.From, p.point)
 	}
 	return p, notes, err
 }
@@ -183,6 +185,8 @@ func (s *Service) checkObjects(ctx context.Context, progress *jobs.Tracker, stor
 	switch p.survey, err = surveyPoint(ctx, p.point, storeOf, depthOf(r), progress); {
 	case err != nil || len(p.survey.lost) == 0:
 		return err
+	case !r.SkipDamaged && len(p.gone) > 0:
+		return fmt.Errorf("%s\nSo %w", strings.Join(p.gone, "\n"), s.refuseDamaged(ctx, store, r, p.survey))
 	case !r.SkipDamaged:
 		return s.refuseDamaged(ctx, store, r, p.survey)
 	case r.TakeOver && !r.AllowLoss:
@@ -237,7 +241,7 @@ func (s *Service) attempt(ctx context.Context, progress *jobs.Tracker, p *plan) 
 	if err != nil {
 		return err
 	}
-	if err := s.buildOnAllNodes(ctx, progress, p, cluster, begun.Attempt); err != nil {
+	if p.aborted, err = s.buildOnAllNodes(ctx, progress, p, cluster, begun.Attempt); err != nil {
 		return err
 	}
 	if err := s.markLeftOut(ctx, p.survey.damagedTopics()); err != nil {

@@ -77,18 +77,24 @@ func checkSamePoint(
 }
 
 // sourcesOf returns the folders that a cluster restored from p reads: p's folder, then the sources of p's cluster. If
-// an older source also exists under url, that location is used, since the whole bucket may have been copied.
-func sourcesOf(ctx context.Context, store objstore.Store, url string, p *point.Point) ([]meta.BucketSource, error) {
+// an older source also exists under url, that location is used, since the whole bucket may have been copied. It is also
+// used for one whose URL is gone, so that its objects count as missing; gone says why.
+func (s *Service) sourcesOf(
+	ctx context.Context, store objstore.Store, url string, p *point.Point,
+) (_ []meta.BucketSource, gone []string, _ error) {
 	sources := []meta.BucketSource{{ID: p.Folder, URL: url}}
 	if len(p.Image.Bucket.Sources) == 0 {
-		return sources, nil
+		return sources, nil, nil
 	}
 	here, err := store.Folders(ctx, "")
 	for _, older := range p.Image.Bucket.Sources {
 		if slices.Contains(here, older.ID) {
 			older.URL = url
+		} else if why := s.whyGone(ctx, older); why != "" {
+			older.URL = url
+			gone = append(gone, why+" It is looked for at "+url+" instead.")
 		}
 		sources = append(sources, meta.BucketSource{ID: older.ID, URL: older.URL})
 	}
-	return sources, err
+	return sources, gone, err
 }

@@ -106,7 +106,8 @@ func (s *Service) readFolder(ctx context.Context, store objstore.Store, id strin
 	} else if !isDamage(err) {
 		return nil, err
 	}
-	if f.newest = name.Time; name.Time <= model.TimestampOf(time.Now().Add(clockSkewMax)) {
+	f.newest = name.Time
+	if name.Time <= model.TimestampOf(time.Now().Add(clockSkewMax)) {
 		f.quietAt = name.Time.Time().Add(quiet)
 	}
 	return f, nil

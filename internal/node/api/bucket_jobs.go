@@ -72,6 +72,7 @@ func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 		}
 		tracker.record("Restore requested", changed, cluster, change.Text("from", r.From), change.Text("folder", r.Folder),
 			change.Text("at", at), change.Text("take_over", strconv.FormatBool(r.TakeOver)),
-			change.Text("take_from", r.TakeFrom), change.Text("allow_loss", strconv.FormatBool(r.AllowLoss)))
+			change.Text("take_from", r.TakeFrom), change.Text("allow_loss", strconv.FormatBool(r.AllowLoss)),
+			change.Text("skip_damaged", strconv.FormatBool(r.SkipDamaged)))
 	}
 }

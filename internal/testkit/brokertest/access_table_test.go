@@ -159,6 +159,7 @@ func clusterAccess() (rows []access) {
 		&kmsg.RemoveRaftVoterRequest{VoterID: 9})
 	for _, q := range []bucketjob.Request{
 		{List: new(bucketjob.List)}, {Restore: new(bucketjob.Restore)}, {Cancel: true}, {Verify: new(bucketjob.Verify)},
+		{Accept: new(bucketjob.Accept)}, {Verify: &bucketjob.Verify{AcceptLoss: []bucketjob.Loss{{Topic: "t", End: 1}}}},
 	} {
 		add(acl.Alter, q.Encode())
 	}

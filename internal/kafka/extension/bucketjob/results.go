@@ -51,7 +51,11 @@ type Loss struct {
 }
 
 func (l Loss) String() string {
-	return fmt.Sprintf("topic %s, partition %d, offsets %d to %d: %s %s", l.Topic, l.Partition, l.From, l.End-1, l.Key, l.Problem)
+	cause := l.Problem
+	if l.Key != "" {
+		cause = l.Key + " " + cause
+	}
+	return fmt.Sprintf("topic %s, partition %d, offsets %d to %d: %s", l.Topic, l.Partition, l.From, l.End-1, cause)
 }
 
 // Topic is a restored topic.

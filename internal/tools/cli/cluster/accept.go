@@ -45,7 +45,8 @@ func acceptStore(ctx context.Context, env *cli.Env, q bucketjob.Accept) error {
 	a, err := run(trial)
 	if err == nil && !q.DryRun {
 		question := fmt.Sprintf("Accept the store %s? No copy of this cluster may use it.", a.URL)
-		if q.AllowLoss = a.LostOffsets > 0; q.AllowLoss {
+		q.AllowLoss = a.LostOffsets > 0
+		if q.AllowLoss {
 			question += fmt.Sprintf(" %d offsets are given up.", a.LostOffsets)
 		}
 		if err = env.ConfirmList(acceptedLines(a), question); err == nil {
