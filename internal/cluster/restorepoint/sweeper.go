@@ -61,6 +61,11 @@ func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err
 	if _, err := s.Folder(ctx); err != nil {
 		return false, err
 	}
+	// Even if there is nothing to delete: a copy of the disks learns of an idle cluster only when that one finds the copy's
+	// stamps, which has to be before the copy's next sweep.
+	if err := s.Owner.Confirm(ctx); err != nil {
+		return false, err
+	}
 	run := sweep{
 		store: s.Store(image.Bucket.ID), bucket: s.Bucket, confirm: s.confirmer(), deleted: s.count,
 		neededBefore: s.needed, needed: make(map[groupDigest]bool),
