@@ -220,7 +220,7 @@ func (w *world) checkStable(v *view) {
 func (w *world) searchTimes(v *view) (map[int64]int64, error) {
 	asked := []int64{maxTimestamp, 0}
 	for i := 0; i < 2 && len(v.records) > 0; i++ {
-		asked = append(asked, v.records[int(w.nextNumber()*7)%len(v.records)].timestamp+int64(i))
+		asked = append(asked, max(v.records[int(w.nextNumber()*7)%len(v.records)].timestamp, 0)+int64(i))
 	}
 	found := map[int64]int64{}
 	for _, timestamp := range asked {

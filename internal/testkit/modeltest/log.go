@@ -30,6 +30,7 @@ type partition struct {
 	// deleteBelow is the greatest offset of a DeleteRecords that may have taken effect.
 	deleteBelow int64
 	// givenUp has the lost objects whose records the operator has given up. A node may serve those while its cache has them.
+	// Markers without timestamps may take their places.
 	givenUp []tier.Object
 	// gaps has the ranges of offsets, ends exclusive, whose records were not copied when a restore point was taken.
 	gaps      [][2]int64

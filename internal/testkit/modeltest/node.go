@@ -208,7 +208,7 @@ func (p *process) crash(power bool, seed uint64) {
 }
 
 // nodeLog is a process's slog.Handler. It writes to the trace, and reports each error as a failure, unless the disk
-// has failed, the object store has returned wrong bytes, or it is about damage that the scenario has done,
+// has failed, or it is about damage that the scenario has done,
 // a move to a full disk, a halt of a mirror, whose cause the model checks, or an unclean election, which the model has asked for.
 type nodeLog struct {
 	world   *world
@@ -232,21 +232,35 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 		return true
 	})
 	l.world.tracef("        node %d %s %s", l.node.id, r.Level, text)
-	garbled := l.process.store != nil && l.process.store.garbles.Load() && strings.Contains(text, "is damaged")
 	begins := func(prefixes ...string) bool {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(r.Message, prefix) })
 	}
 	provoked := begins("A mirrored partition has halted", "A topic is no longer mirrored", "Unclean election", "Elected leader uncleanly")
 	provoked = provoked || l.node.fullness.Load() == exhausted && strings.Contains(text, syscall.ENOSPC.Error()) &&
 		begins("Moving a partition to another log directory failed")
-	provoked = provoked || l.process.store != nil && (l.process.store.everHarmed.Load() || l.process.outdated) &&
-		begins("an object in the store is missing or damaged") || begins(lossMessage) && (l.world.losesRecords.Load() || l.node.cloned)
 	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged") ||
 		l.world.harmsDisks && begins("Refused to drop committed records")
-	if r.Level >= slog.LevelError && !garbled && !damaged && !provoked && !l.process.Killed() && l.process.failed.Load() == nil {
+	if r.Level >= slog.LevelError && !l.expectedOfStore(text) && !damaged && !provoked && !l.process.Killed() && l.process.failed.Load() == nil {
 		l.world.report(kindNode, "node %d has logged an error: %s", l.node.id, text)
 	}
 	return nil
+}
+
+// expectedOfStore reports whether an error follows from what the scenario has done to the object store.
+func (l *nodeLog) expectedOfStore(text string) bool {
+	s := l.process.store
+	switch {
+	case s == nil:
+		return false
+	case s.garbles.Load() && strings.Contains(text, "is damaged"):
+		return true
+	case strings.HasPrefix(text, lossMessage):
+		return l.world.losesRecords.Load() || l.node.cloned
+	case strings.HasPrefix(text, "an object in the store is missing or damaged"):
+		return s.everHarmed.Load() || l.process.outdated || s.hangs.Load() && strings.Contains(text, objstore.ErrNotFound.Error())
+	default:
+		return false
+	}
 }
 
 func (l *nodeLog) WithAttrs(attrs []slog.Attr) slog.Handler {

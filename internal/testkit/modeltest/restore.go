@@ -67,6 +67,7 @@ func (w *world) restore(a arguments) bool {
 		return false
 	}
 	asked := bucketjob.Restore{From: w.store.url, TakeOver: a["take-over"] == 1 && a["with"] != lostObject || a["with"] == formerCluster}
+	asked.AllowLoss = asked.TakeOver && w.counted(restorePastDamage) > 0
 	if len(w.store.foreign) > 0 {
 		asked.Folder = bucket.ID
 	}

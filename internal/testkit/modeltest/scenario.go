@@ -172,28 +172,7 @@ func generateSteps(seed uint64) Scenario {
 			pool = append(pool, slices.Repeat([]*operation{o}, o.weight)...)
 		}
 	}
-	s := Scenario{cluster: g.step(clusterLine())}
-	if seed%4 == 0 { // not by chance, so that every short run has some
-		s.cluster.args["windows"] = 1
-	}
-	if seed%12 == 2 || seed%36 == 3 {
-		s.cluster.args["nodes"] = 1
-	}
-	if Tiered(seed) {
-		s.cluster.args["tiered"] = allTiered
-		if Mirrored(seed) {
-			s.cluster.args["tiered"] = []int{allTiered, firstTiered, allTiered, secondTiered}[seed/48%4]
-		}
-	}
-	if Mirrored(seed) {
-		s.cluster.args["mirrored"] = 1
-	}
-	if HasSchemas(seed) {
-		s.cluster.args["schemas"] = []int{schemasOnly, schemasOfRecords, schemasOfRecords}[g.rand.IntN(3)]
-		if Mirrored(seed) { // a mirror leaves a registry alone whose source has no schemas
-			s.cluster.args["schemas"] = schemasOfRecords
-		}
-	}
+	s := Scenario{cluster: g.cluster(seed)}
 	add := func(names ...string) { s.steps = append(s.steps, g.step(named[names[g.rand.IntN(len(names))]])) }
 	some := func(count int) {
 		deleted := false
@@ -248,6 +227,33 @@ func generateSteps(seed uint64) Scenario {
 type generator struct {
 	rand   *rand.Rand
 	values map[string][]int // that this seed uses, by operation and parameter
+}
+
+// cluster returns a seed's first line.
+func (g *generator) cluster(seed uint64) step {
+	s := g.step(clusterLine())
+	if seed%4 == 0 { // not by chance, so that every short run has some
+		s.args["windows"] = 1
+	}
+	if seed%12 == 2 || seed%36 == 3 {
+		s.args["nodes"] = 1
+	}
+	if Tiered(seed) {
+		s.args["tiered"] = allTiered
+		if Mirrored(seed) {
+			s.args["tiered"] = []int{allTiered, firstTiered, allTiered, secondTiered}[seed/48%4]
+		}
+	}
+	if Mirrored(seed) {
+		s.args["mirrored"] = 1
+	}
+	if HasSchemas(seed) {
+		s.args["schemas"] = []int{schemasOnly, schemasOfRecords, schemasOfRecords}[g.rand.IntN(3)]
+		if Mirrored(seed) { // a mirror leaves a registry alone whose source has no schemas
+			s.args["schemas"] = schemasOfRecords
+		}
+	}
+	return s
 }
 
 // schemaHistory may add a history that leaves a leader of the registry with little to go by: the newest schema is deleted and

@@ -36,6 +36,8 @@ type store struct {
 	repaired time.Time
 	// garbles is set once it may return wrong bytes.
 	garbles atomic.Bool
+	// hangs is set once a call has hung. A read that waits behind it may ask for an object that has been swept meanwhile.
+	hangs atomic.Bool
 	// harmed is set while it may lack what the cluster needs, and everHarmed stays set. Points from wholeFrom on lack nothing.
 	harmed     bool
 	everHarmed atomic.Bool
@@ -105,6 +107,9 @@ func (w *world) viewOf(s *store, node int, p *process) objstore.Store {
 		w.tracef("        node %d: %s %s, with fault %d after %s", node, call.Op, call.Key, f.how, f.delay)
 		w.count(storeCallFails)
 		how, delay := f.how, f.delay
+		if how == memstore.Hang {
+			s.hangs.Store(true)
+		}
 		if how == memstore.Hang && call.Op == objstore.OpGet && call.Bytes == 0 {
 			how, delay = memstore.Fail, answerTimeout
 		}

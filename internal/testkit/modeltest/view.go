@@ -166,7 +166,7 @@ func (w *world) addBatch(v *view, b record.Batch, from int64, visible bool) (abo
 		s := served{offset: int64(r.Offset), timestamp: int64(r.Timestamp), epoch: int32(b.LeaderEpoch())}
 		if b.Attributes().Control() {
 			kind, _, err := record.ParseControl(r)
-			if other := v.partition.at[s.offset]; err != nil || other != nil {
+			if other := v.partition.at[s.offset]; err != nil || other != nil && !v.partition.gaveUp(s.offset) {
 				w.fail(kindDiverged, "%s has a marker at %d (%v) in the place of %v", v, s.offset, err, other)
 			}
 			aborts = kind == record.ControlAbort
