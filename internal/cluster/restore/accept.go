@@ -66,6 +66,11 @@ func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*buck
 			result.Notes = append(result.Notes, fmt.Sprintf("Some of them stay until they expire: %s.", err))
 		}
 	}
+	if err == nil && q.DiscardOtherPoints {
+		if err := s.deleteOtherUploads(ctx, c); err != nil {
+			result.Notes = append(result.Notes, fmt.Sprintf("Some of the other cluster's objects stay; run this command again: %s.", err))
+		}
+	}
 	if err == nil {
 		err = s.trimLost(ctx, c.trims)
 	}

@@ -79,6 +79,9 @@ func (w *world) cloneCluster(a arguments) bool {
 		return false
 	}
 	w.stabilize()
+	if a["same"] == 1 && w.store.hangs.Load() { // a cluster that cannot reach the store cannot make itself known there
+		time.Sleep(time.Until(w.store.repaired.Add(storeRecoveryMax)))
+	}
 	w.quiesce()
 	s := w.store
 	if a["same"] == 1 {

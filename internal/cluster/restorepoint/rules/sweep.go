@@ -59,6 +59,21 @@ func Settled(horizon *meta.Image, o LogObject) bool {
 	}
 }
 
+// Ahead reports whether an object in the cluster's own folder was uploaded under metadata that is neither the given image
+// nor an earlier one.
+func Ahead(image *meta.Image, o LogObject) bool {
+	switch t := topicOf(image, o.Topic); {
+	case o.Index > image.Index:
+		return true
+	case t == nil || t.Mirror != nil: // a mirror may have copied a purged topic anew, under the same id
+		return false
+	case o.Partition < 0 || int(o.Partition) >= len(t.Partitions):
+		return true
+	default:
+		return o.Generation > t.RemoteOf(o.Partition).Generation+1 || o.LeaderEpoch > t.Partitions[o.Partition].LeaderEpoch
+	}
+}
+
 // RemoteLog returns the horizon's remote log of an object's partition. A soft-deleted topic still has its remote logs.
 func RemoteLog(horizon *meta.Image, o LogObject) *model.RemoteLog {
 	if t := topicOf(horizon, o.Topic); t != nil && o.Partition >= 0 {
