@@ -270,6 +270,9 @@ func (w *world) configureAdopted(arguments) bool {
 	}
 	w.adopted, t.tiered, t.validated = nil, w.cluster["tiered"] > 0, w.validated()
 	w.must("change the settings of "+t.name, func() error { return w.putSettings(t) })
+	for _, p := range t.partitions {
+		p.since = time.Now()
+	}
 	if t.validated {
 		time.Sleep(staleMax)
 	}

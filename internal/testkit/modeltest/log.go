@@ -17,7 +17,7 @@ type partition struct {
 	number     int32
 	lastLeader *node     // the leader that clients use; nil if they have to look it up
 	epoch      int32     // the greatest leader epoch that was seen
-	since      time.Time // when clients learned that it exists, or is undeleted
+	since      time.Time // when clients learned that it exists with its settings, or is undeleted
 
 	batches []*batch         // in the order in which they were first sent
 	at      map[int64]*entry // the records whose offsets are known

@@ -52,7 +52,7 @@ func (w *world) checkPartitionOf(from *point.Point, p *partition, before time.Ti
 	t, number, has := from.Image.Topics.ByID(p.topic.id), model.Partition(p.number), &from.Partitions[p.topic.id][p.number]
 	// The copy of a compacted log may have to be rewritten before a point can cover it, which a calm leaves time for.
 	rewritten := p.compacted() && has.Coverage == point.FirstCopy && !calm
-	copied := !rewritten && !p.topic.had(before, func(s *settings) bool { return !s.copiesAtOnce() })
+	copied := !rewritten && p.since.Before(before) && !p.topic.had(before, func(s *settings) bool { return !s.copiesAtOnce() })
 	copied = copied || calm && p.topic.settings[len(p.topic.settings)-1].copiesAtOnce()
 	if copied && has.Coverage != point.Covered {
 		w.fail(kindRestore, "%s has %s as %+v, which is copied without delay", from.Key, p, has)
