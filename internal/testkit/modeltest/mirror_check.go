@@ -178,7 +178,8 @@ func (w *world) mendHalt(p *partition, resumed map[*partition]bool) error {
 		return err
 	}
 	w.tracef("    %s has halted: %s", p, reason)
-	unsafeCut := p.truncated && (p.compacted() || copied.start > 0)
+	tiered := w.standbyTopic(p.topic).RemoteOf(model.Partition(p.number)).Exists()
+	unsafeCut := p.truncated && (p.compacted() || tiered || copied.start > 0)
 	switch gap := source.start > copied.end; {
 	case !gap && !unsafeCut && !p.topic.wasDeleted:
 		w.fail(kindMirror, "%s has halted at %d, and the source has %d to %d: %s", p, copied.end, source.start, source.end, reason)

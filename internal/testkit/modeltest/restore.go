@@ -114,6 +114,14 @@ func (w *world) writeCalmly() bool {
 	if !w.awaitPoint() {
 		return false
 	}
+	w.must("complete the first copies", func() error { // after a fault of the store, they are retried later than points
+		for _, all := range w.readPoint(w.image().Bucket.Newest.Key).Partitions {
+			if slices.ContainsFunc(all, func(p point.Partition) bool { return p.Coverage == point.FirstCopy }) {
+				return fmt.Errorf("the newest point has %+v", all)
+			}
+		}
+		return nil
+	})
 	w.trickle(arguments{"batches": 1})
 	w.stabilize()
 	time.Sleep(w.cluster.duration("bucket-lag-ms"))
