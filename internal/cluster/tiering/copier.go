@@ -87,6 +87,8 @@ type leadership struct {
 	// uploadGeneration is the generation of the remote log for which this leader last started to upload. While it is
 	// above the committed generation, the store may hold uncommitted objects.
 	uploadGeneration atomic.Int64
+	// gaps counts the uploads in a row that have ended at a gap.
+	gaps atomic.Int64
 	// unreadableGeneration is the generation that has to be rewritten because of damage, or 0.
 	unreadableGeneration atomic.Int64
 	busy                 atomic.Bool // a job is running; a leadership has at most one

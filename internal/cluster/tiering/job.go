@@ -68,7 +68,9 @@ func (c *Copier) runJob(ctx context.Context, j *job) {
 	for {
 		err := c.attempt(ctx, j)
 		if err == nil && j.gap {
-			_ = retry.Sleep(ctx, backoffMax) // the next plan may hit the same gap, so avoid a busy loop
+			_ = retry.Sleep(ctx, backoff(j.gaps.Add(1))) // the next plan may hit the same gap, so avoid a busy loop
+		} else if err == nil && j.uploads() {
+			j.gaps.Store(0)
 		}
 		if err == nil || ctx.Err() != nil {
 			return
