@@ -107,10 +107,14 @@ func (w *world) restore(a arguments) bool {
 	return w.check(nil)
 }
 
+// doubtMax is how long a node in doubt may wait before it looks at the store again.
+const doubtMax = 5 * time.Second
+
 // writeCalmly waits until restore points are taken again, writes to all partitions, and waits for as long as the store
 // may lag. It reports whether there was anything to write to.
 func (w *world) writeCalmly() bool {
 	w.stabilize()
+	time.Sleep(time.Until(w.store.wholeFrom.Add(doubtMax)))
 	if !w.awaitPoint() {
 		return false
 	}
