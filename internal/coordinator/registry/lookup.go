@@ -207,9 +207,9 @@ func (q *request) sameReferences(references []rest.Reference) bool {
 	return slices.Equal(sorted(references), sorted(q.references))
 }
 
-// withContract returns the first of some versions that has the metadata and the rules of one of the definitions, or nil. An
+// findByContract returns the first of some versions that has the metadata and the rules of one of the definitions, or nil. An
 // earlier definition is preferred. The definitions have the spelling of Contract.JSON.
-func (q *request) withContract(versions []*version, deleted bool, definitions ...*definition) *version {
+func (q *request) findByContract(versions []*version, includeDeleted bool, definitions ...*definition) *version {
 	hashOf := func(metadata, ruleSet []byte) uint64 { return q.hashOf(string(metadata) + "\n" + string(ruleSet)) }
 	for _, d := range definitions {
 		hash := hashOf(d.metadata, d.ruleSet)
@@ -217,7 +217,7 @@ func (q *request) withContract(versions []*version, deleted bool, definitions ..
 			if v.contractHash.Load() == 0 {
 				v.contractHash.Store(hashOf(v.contract().JSON()))
 			}
-			if (deleted || !v.deleted) && v.contractHash.Load() == hash && v.sameContract(d) {
+			if (includeDeleted || !v.deleted) && v.contractHash.Load() == hash && v.sameContract(d) {
 				return v
 			}
 		}
@@ -225,7 +225,7 @@ func (q *request) withContract(versions []*version, deleted bool, definitions ..
 	return nil
 }
 
-// Lookup returns the version of a subject that is a schema. A serializer knows no metadata and no rules, so a request
+// Lookup returns the subject's version that equals s. A serializer knows no metadata and no rules, so a request
 // without them finds a version that has some, if it finds no other.
 func (r *Registry) Lookup(ctx context.Context, subject string, s rest.Schema, normalize, deleted bool) (rest.Schema, error) {
 	ctx, cancel := bounded(ctx)
@@ -242,7 +242,7 @@ func (r *Registry) Lookup(ctx context.Context, subject string, s rest.Schema, no
 		return rest.Schema{}, err
 	}
 	matches = slices.DeleteFunc(matches, func(v *version) bool { return v.deleted && !deleted })
-	if v := q.withContract(matches, deleted, &q.definition, q.with(q.merged())); v != nil {
+	if v := q.findByContract(matches, deleted, &q.definition, q.with(q.merged())); v != nil {
 		return v.schema(), nil
 	}
 	if len(matches) > 0 && q.given == (stored.Contract{}) {

@@ -19,21 +19,21 @@ const versionProperty = "confluent:version"
 // errStale says that a subject has changed since a request's snapshot.
 var errStale = errors.New("the subject has changed")
 
-// Register returns the live version of a subject that is a schema, and creates it if there is none. The mode IMPORT takes
+// Register returns the subject's live version that equals s, and creates one if there is none. The mode IMPORT takes
 // the id, the version and the text as they are given. In other modes, an id or a version that is given must be the one that
 // the schema gets anyway.
 func (r *Registry) Register(ctx context.Context, subject string, s rest.Schema, normalize bool) (_ rest.Schema, created bool, _ error) {
 	if err := checkSubject(stored.Canonical(subject)); err != nil {
 		return rest.Schema{}, false, err
 	}
-	work, cancel := bounded(ctx)
+	workCtx, cancel := bounded(ctx)
 	defer cancel()
 	for {
 		q, err := r.newRequest(ctx, subject, &s, normalize)
 		if err != nil {
 			return rest.Schema{}, false, err
 		}
-		found, next, err := q.plan(work, max(s.ID, 0), max(s.Version, 0))
+		found, next, err := q.plan(workCtx, max(s.ID, 0), max(s.Version, 0))
 		if err != nil {
 			return rest.Schema{}, false, err
 		} else if found != nil {
@@ -43,28 +43,32 @@ func (r *Registry) Register(ctx context.Context, subject string, s rest.Schema, 
 		if !errors.Is(err, errStale) {
 			return result, err == nil, err
 		}
-		if err := r.parser.work(work, work.Err); err != nil { // bounds the attempts, even if all that they need is cached
+		// This empty job fails once the time limit has passed. An attempt that parses nothing would never check the limit.
+		if err := r.parser.work(workCtx, workCtx.Err); err != nil {
 			return rest.Schema{}, false, err
 		}
 	}
 }
 
-// plan returns the version that the request's schema is, or else the one to create. That has an id only if it must have
-// a certain one. id and number are what the user has asked for, or 0.
+// plan returns either found, an existing version that equals the request, or next, the version to create. id and number
+// are what the user has asked for, or 0. next.ID is 0, and commit assigns it, unless the user has asked for an id or an
+// equal earlier version has one.
 func (q *request) plan(ctx context.Context, id, number int32) (found *version, next rest.Schema, _ error) {
 	matches, err := q.matches(ctx)
 	if err != nil {
 		return nil, next, err
 	}
-	importing, contract := q.mode == stored.Importing, q.given
+	importing := q.mode == stored.Importing
+	// The contract is the schema's metadata and rules. Except in an import, it inherits from the latest version and the config.
+	contract := q.given
 	if !importing {
 		contract = q.merged()
 	}
 	asked := slices.DeleteFunc(slices.Clone(matches), func(v *version) bool { return id > 0 && v.id != id || number > 0 && v.number != number })
-	if found := q.withContract(asked, false, &q.definition, q.with(contract)); found != nil {
+	if found := q.findByContract(asked, false, &q.definition, q.with(contract)); found != nil {
 		return found, next, nil
 	}
-	// A number in the metadata makes no new version, unless it is the next one.
+	// Unless versionProperty names the next version, its value is ignored in the search for an equal live version.
 	asksFor, numbered := contract.Property(versionProperty)
 	numbered = numbered && !importing
 	if numbered && asksFor != strconv.Itoa(int(q.next)) {
@@ -101,7 +105,7 @@ func (q *request) plan(ctx context.Context, id, number int32) (found *version, n
 			return nil, next, rest.Errorf(rest.Incompatible,
 				"Schema being registered is incompatible with an earlier schema for subject %q, details: [%s]", q.subject, strings.Join(reasons, "; "))
 		}
-		if old := q.withContract(matches, true, d); old != nil { // it keeps its id, however its text is spelled
+		if old := q.findByContract(matches, true, d); old != nil { // it keeps its id, however its text is spelled
 			next = old.schema()
 			next.Deleted = false
 			if id > 0 && id != old.id {
@@ -208,7 +212,8 @@ func (snap *snapshot) current(s *state) bool {
 		s.mode(snap.subject) == snap.mode && reflect.DeepEqual(s.config(snap.subject), snap.config)
 }
 
-// idFor returns the id that a schema has in its subject's context, or else the next. If it has an id, it must be that one.
+// idFor returns the id of an equal schema in the subject's context, or else allocates an id. If next.ID is set, it must be
+// such an existing id.
 func (e *edit) idFor(next *rest.Schema, restores int32) (int32, error) {
 	context, _ := stored.Split(next.Subject)
 	d := definitionOf(next)

@@ -361,8 +361,8 @@ func (d *Directories) Joined(cluster string) error {
 	return nil
 }
 
-// MarkClean writes the clean-shutdown markers, once everything else is durable. Unless recovered is set, it marks
-// only directories that were clean at startup.
+// MarkClean writes the clean-shutdown markers, once everything else is durable. recovered says that the node has
+// opened all its logs. Otherwise, only directories that were clean at startup are marked.
 func (d *Directories) MarkClean(recovered bool) error {
 	for _, each := range d.All() {
 		if !recovered && !each.Clean {

@@ -29,7 +29,7 @@ type commitState struct {
 
 	queued           bool       // the log is in Disk.commit's queue, or will be after the current commit
 	committing       bool       // a commit is under way
-	reporting        bool       // the log is in Disk.report's queue
+	inReportQueue    bool       // the log is in Disk.report's queue
 	unreported       bool       // durableEnd has grown, and Options.Durable was not called yet
 	checkpointQueued bool       // the log is in Disk.checkpointing's queue
 	sealedDirty      []*handle  // sealed segments that are not synced yet, oldest first
@@ -87,8 +87,8 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 	l.end = end
 	commit, tell := !journaled || l.journaledBytes >= writeBehindBytes, false
 	if c.Relaxed() {
-		tell = !l.reporting
-		l.reporting = true
+		tell = !l.inReportQueue
+		l.inReportQueue = true
 		commit = c.FlushMessages > 1 && c.FlushMessages != never && l.unsyncedCount >= c.FlushMessages
 		l.flushLaterLocked(c)
 	}
@@ -339,8 +339,8 @@ func (l *Log) syncAll() error {
 	}
 	l.mu.Lock()
 	l.setSyncedLocked(u.end)
-	grown := l.durableEnd < l.stableEndLocked() && !l.reporting
-	l.reporting = l.reporting || grown
+	grown := l.durableEnd < l.stableEndLocked() && !l.inReportQueue
+	l.inReportQueue = l.inReportQueue || grown
 	l.mu.Unlock()
 	if grown {
 		l.disk.report.add(l)

@@ -8,7 +8,8 @@ type logEnd struct {
 	end model.Offset
 }
 
-// report calls Options.Durable of logs that have become durable together, and then Options.Reported. No lock may be held.
+// report tells the owner of each log its new durable end (Options.Durable). Only then does it call Options.Reported for each,
+// so that one message can acknowledge all logs that have become durable together. No lock may be held.
 func report(grown []logEnd) {
 	for _, g := range grown {
 		g.log.durable(g.end)
@@ -24,8 +25,8 @@ func reportLater(grown []logEnd) {
 		l := g.log
 		l.mu.Lock()
 		l.unreported = true
-		add := !l.reporting
-		l.reporting = true
+		add := !l.inReportQueue
+		l.inReportQueue = true
 		l.mu.Unlock()
 		if add {
 			l.disk.report.add(l)
@@ -33,9 +34,9 @@ func reportLater(grown []logEnd) {
 	}
 }
 
-// reportWaiting calls Options.Durable where no commit does: for logs with relaxed flush settings, and after other syncs. It
-// reports a log together with those that wait behind it.
-func (d *Disk) reportWaiting(first *Log) {
+// reportQueued reports first and all other logs in the queue d.report as one batch. Logs are queued by reportLater, by
+// appends with relaxed flush settings, and by syncs outside a commit.
+func (d *Disk) reportQueued(first *Log) {
 	var room [64]logEnd
 	grown := first.appendUnreported(room[:0])
 	for range d.report.len() { // only this goroutine takes from the queue
@@ -55,6 +56,7 @@ func (l *Log) appendUnreported(grown []logEnd) []logEnd {
 	if !l.closed && l.disk.Err() == nil && (l.raiseDurableLocked(end) || l.unreported) {
 		grown = append(grown, logEnd{l, l.durableEnd})
 	}
-	l.reporting, l.unreported = false, false
+	l.inReportQueue = false
+	l.unreported = false
 	return grown
 }

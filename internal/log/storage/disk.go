@@ -139,7 +139,7 @@ func (d *Disk) Run(ctx context.Context) error {
 		g.Go(func() error { d.commit.serve(ctx, func(l *Log) { d.commitNext(l); d.maybeCheckSpace() }); return nil })
 	}
 	g.Go(func() error {
-		d.report.serve(ctx, func(l *Log) { d.reportWaiting(l); d.maybeCheckSpace() })
+		d.report.serve(ctx, func(l *Log) { d.reportQueued(l); d.maybeCheckSpace() })
 		return nil
 	})
 	g.Go(func() error { d.serveJournal(ctx.Done()); return nil })

@@ -108,7 +108,7 @@ func openFixture(t tester, fs vfs.FS, c Config, clean bool) (*fixture, error) {
 func (b *fixture) sync() {
 	report(b.disk.commitJournal(nil))
 	b.disk.commit.drain((*Log).commit)
-	b.disk.report.drain(b.disk.reportWaiting)
+	b.disk.report.drain(b.disk.reportQueued)
 }
 
 func (b *fixture) must(err error) {

@@ -160,7 +160,7 @@ func (w *journalWorld) commitJournal(l *journaledLog) {
 
 func (w *journalWorld) commitLogs(l *journaledLog) {
 	l.log.disk.commit.drain((*Log).commit)
-	l.log.disk.report.drain(l.log.disk.reportWaiting)
+	l.log.disk.report.drain(l.log.disk.reportQueued)
 }
 
 // leaving counts an operation that has to cancel writes, if the log has some.

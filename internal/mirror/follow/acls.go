@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	// aclNote is the key prefix of the notes that mark ACLs as copied by the mirror.
+	// aclNote is the key prefix of the notes that mark ACLs as copied by the mirror. Notes are the entries of Mirror.Notes,
+	// the mirror's key-value store in the metadata.
 	aclNote = "acl/"
 	// changesPerCommand keeps a command below the controller's limit.
 	changesPerCommand = 1000

@@ -65,7 +65,7 @@ func ParseURL(text string) (Location, error) {
 		return Location{}, errors.New("write an absolute path after three slashes, as in file:///mnt/archive")
 	case u.Scheme == File:
 		return Location{Scheme: File, Path: path.Clean(u.Path)}, nil
-	case u.Host == "" || strings.ContainsFunc(u.Host, isForeign):
+	case u.Host == "" || strings.ContainsFunc(u.Host, isInvalidKeyRune):
 		return Location{}, fmt.Errorf("write the name of a bucket after %s://; a server's address belongs in remote.storage.endpoint", u.Scheme)
 	}
 	l := Location{Scheme: u.Scheme, Bucket: u.Host}

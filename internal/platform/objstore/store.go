@@ -65,7 +65,7 @@ const keyBytesMax = 512
 func CheckKey(key string) error {
 	valid := len(key) <= keyBytesMax
 	for name := range strings.SplitSeq(key, "/") {
-		valid = valid && name != "" && name[0] != '.' && name[len(name)-1] != '.' && !strings.ContainsFunc(name, isForeign)
+		valid = valid && name != "" && name[0] != '.' && name[len(name)-1] != '.' && !strings.ContainsFunc(name, isInvalidKeyRune)
 	}
 	if !valid {
 		return retry.Permanent(fmt.Errorf("%.100q is not a valid key of an object", key))
@@ -73,7 +73,7 @@ func CheckKey(key string) error {
 	return nil
 }
 
-func isForeign(r rune) bool {
+func isInvalidKeyRune(r rune) bool {
 	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_.=+", r)
 }
 

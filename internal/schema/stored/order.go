@@ -34,8 +34,9 @@ func (p Position) Compare(other Position) int {
 	return cmp.Or(cmp.Compare(p.Subject, other.Subject), cmp.Compare(p.Version, other.Version))
 }
 
-// The ranks. The highest ids come first, so that a registry whose import was interrupted gives none of the source's ids. A
-// version ranks above all that it refers to, unless its references form a cycle.
+// Entries are exported by ascending rank. The entries with each context's id counter come first, so that a registry whose
+// import was interrupted assigns no id that the source has used. A version comes after every version that it references,
+// unless the references form a cycle.
 const (
 	rankHighestID = iota
 	rankSchema
@@ -78,7 +79,7 @@ func (o *Order) rank(k Key) int {
 	}
 	rank, known := o.ranks[k]
 	if !known {
-		o.ranks[k] = rankSchemaMax // what a cycle finds
+		o.ranks[k] = rankSchemaMax // provisional: it ends the recursion if the references lead back to k
 		for _, r := range references {
 			rank = max(rank, o.rank(Target(k.Subject, r))+1)
 		}

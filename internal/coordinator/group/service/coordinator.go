@@ -173,7 +173,7 @@ func (c *Coordinator) try(ctx context.Context, groupID string, e func(*group.Gro
 	return err
 }
 
-// read shows a partition's state machine to look. It returns nil once the state that look has seen is committed.
+// read calls look with a partition's state machine. It returns nil once the state that look has seen is committed.
 func (c *Coordinator) read(ctx context.Context, p model.Partition, look func(*group.Groups)) error {
 	err, _ := c.do(ctx, p, errorAsResponse, func(s *group.Groups, _ time.Time, w *waiter) outcome {
 		look(s)

@@ -190,8 +190,8 @@ func (c *Coordinator) Describe(ctx context.Context, id string) (description, err
 	})
 }
 
-// Ongoing describes the open transaction of an id that this node coordinates, committed or not; nil if there is none. It
-// does not wait.
+// Ongoing describes the open transaction of an id that this node coordinates; nil if there is none. It does not wait,
+// so the transaction's state record may not be replicated yet.
 func (c *Coordinator) Ongoing(id string) (found *description) {
 	c.runtime.Inspect(func(s *machine) { found = cmp.Or(found, s.DescribeOngoing(id)) })
 	return found

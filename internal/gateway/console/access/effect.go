@@ -104,7 +104,7 @@ func (c comparison) forPrincipal(b acl.Binding) (note, warning string) {
 		return "The ACL for " + right + " exists already.", ""
 	case slices.Contains(c.policy.SuperUsers, b.Principal):
 		return "The user is a super user, and may do everything either way.", ""
-	case !after && q.decide(c.policy, c.after).Allowed:
+	case !after && q.decide(c.policy, c.after).Allowed: // decide also counts CREATE and DELETE on the cluster
 		return "", "The permission " + b.Operation.String() + " on the cluster still allows it for every topic."
 	case added && b.Permission == acl.Deny:
 		return "", "The operation is refused from then on, whatever the resource's other ACLs allow."

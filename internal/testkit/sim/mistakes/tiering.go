@@ -6,8 +6,8 @@ const (
 	tierDir   = "internal/log/tier"
 )
 
-// tiering returns the mistakes in tiered storage, which only runs with an object store can find. A comment names the report
-// of a system that has had the bug.
+// tiering returns the bugs that can be planted in tiered storage. Only seeds with an object store can find them. A comment
+// above a row cites the same bug in another system.
 func tiering() []Mistake {
 	all := append(tieringRules(), tieringShells()...)
 	for i := range all {
@@ -16,6 +16,7 @@ func tiering() []Mistake {
 	return all
 }
 
+// tieringRules returns the bugs in the pure code that decides, which the simulator finds.
 func tieringRules() []Mistake {
 	const remoteLogs = controllerDir + "/remote_logs.go"
 	torn := simulated("cut-not-held", "takes a cut during which a coordinator has written",
@@ -66,6 +67,8 @@ func tieringRules() []Mistake {
 	}
 }
 
+// tieringShells returns the bugs that the model test finds, mostly in the code that does I/O. Each names the kind of failure
+// that the model test has to report.
 func tieringShells() []Mistake {
 	const offsets = partitionDir + "/remote_lookup.go"
 	return []Mistake{

@@ -102,8 +102,8 @@ func (p *plan) join(s *survey.State, ids []int32, vote *bool, balance bool) {
 	voters := len(s.IDs(survey.Node.Votes))
 	chosen := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return s.Node(id).Votes() })
 	switch all := slices.Concat(chosen, others(spare)); {
-	case vote != nil && *vote:
-	case vote == nil && voters < safeVoters && voters+len(all) >= safeVoters:
+	case vote != nil && *vote: // all joining nodes vote
+	case vote == nil && voters < safeVoters && voters+len(all) >= safeVoters: // fill up, joining nodes first
 		chosen = all[:safeVoters-voters]
 	default:
 		chosen = nil
