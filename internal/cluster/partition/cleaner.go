@@ -87,7 +87,8 @@ func (s *Set) compactionCandidates(now time.Time) (all []compactionCandidate, co
 		if s.uncleanable.inBackoff(p, n.config, now) {
 			continue
 		}
-		// A follower's log may also begin above the log start because it has heard of a deletion before its metadata has.
+		// On a follower HasRemoteOnly is not enough, so the metadata has to agree: the follower's log may also begin above
+		// the log start because the follower has learned of a deletion that its metadata does not have yet.
 		if state := p.State(); p.HasRemoteOnly() && (state.Leading || state.Remote.LocalStart > state.Start) {
 			s.markUncleanable(n, now, errRemoteOnly)
 			continue
@@ -139,7 +140,7 @@ func (s *Set) compact(n compactionCandidate, now time.Time) bool {
 		return false
 	}
 	took := time.Since(began)
-	if cleaned.SegmentsRead > 0 && p.State().Remote.Exists() { // which may have to be rewritten
+	if cleaned.SegmentsRead > 0 && p.State().Remote.Exists() { // the remote log may now have to be rewritten
 		p.notify()
 	}
 	if n.overdue {

@@ -11,17 +11,22 @@ import (
 
 // Tail describes the bytes from an invalid batch on.
 type Tail struct {
-	// Damaged is set if the batch was written whole, and has changed since. A crash cannot do that: it leaves a file too short, or
-	// with zeros in place of sectors.
+	// Damaged is set if the invalid batch was written whole, and has changed since. A crash cannot do that: a torn write
+	// leaves a file too short, or with zeros in place of sectors.
 	Damaged bool
-	// BatchesFollow is set if there is a valid batch behind it.
+	// BatchesFollow is set if there is a valid batch after the invalid one.
 	BatchesFollow bool
 }
 
 // tailBytesMax is how much of a tail is examined.
 const tailBytesMax = 16 << 20
 
-// ExamineTail is called after Next has returned ErrInvalid. In doubt a batch does not count as damaged.
+// ExamineTail tells a torn write from damage, after Next has returned ErrInvalid. In doubt a batch does not count as
+// damaged. The invalid batch is damaged in two cases:
+//
+//   - The batch fits into the examined bytes and lacks no sector. There must also be a sign that the bytes were a batch: a
+//     valid batch follows, or the header has the expected magic and base offset, or the CRC matches.
+//   - The batch's length field is wrong: the CRC matches the bytes up to the next valid batch, or to the end of the tail.
 func (s *Scanner) ExamineTail() (Tail, error) {
 	data := make([]byte, min(s.Size-s.Position, tailBytesMax))
 	if n, err := s.File.ReadAt(data, s.Position); n < len(data) {
@@ -35,10 +40,11 @@ func (s *Scanner) ExamineTail() (Tail, error) {
 	size, err := record.SizeOf(header)
 	switch {
 	case err == nil && size <= int64(len(data)) && bytes.HasPrefix(data[size-2:], make([]byte, vfs.LostBytesMin)):
-		// The zeros ahead may begin within it. A whole batch usually ends in one zero.
+		// Possibly torn: a run of zeros, as is written ahead of appends, covers the batch's last two bytes. A whole
+		// batch usually ends in only one zero.
 	case err == nil && size <= int64(len(data)) && !vfs.LacksSector(data[:size], s.Position):
 		tail.Damaged = tail.BatchesFollow || header.Magic() == 2 && header.BaseOffset() == s.NextOffset || header[:size].CheckCRC() == nil
-	case !vfs.LacksSector(data[:crcFrom], s.Position): // it may be whole, with a wrong size
+	case !vfs.LacksSector(data[:crcFrom], s.Position): // the batch may be whole, with a wrong length field
 		tail.Damaged = crc32.Checksum(data[crcFrom:next], castagnoli) == header.CRC() && size != int64(next)
 	}
 	return tail, nil

@@ -60,7 +60,8 @@ const (
 	removalFile  = "tombstone-removal-checkpoint"
 	metadataFile = "partition.metadata"
 
-	// ManifestFile is no temporary file. Its suffix makes release 0.4 remove it, which would leave it stale otherwise.
+	// ManifestFile is permanent, despite its suffix. Release 0.4 changes a log without updating the manifest, but removes
+	// *.tmp files when it opens the log. So a downgrade leaves no stale manifest.
 	ManifestFile = "manifest" + tempSuffix
 	// firstSnapshotFile has that suffix for the same reason.
 	firstSnapshotFile = "first-snapshot" + tempSuffix

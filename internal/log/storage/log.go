@@ -85,14 +85,15 @@ type published struct {
 	unstable    unstableTxns // what holds back the last stable offset
 	closed      bool
 	revision    int64 // of the manifest
-	cutting     bool  // between beginCut and endCut
+	cutting     bool  // the log is being truncated or started over: between beginCut and endCut
 }
 
 // config returns the settings in force.
 func (l *Log) config() *Config { return l.settings.Load() }
 
 // SetConfig changes the settings for what comes after. If they no longer relax syncing, records
-// that were written without a sync are synced. If they end compaction, the cleaner removes nothing once it has returned.
+// that were written without a sync are synced. If the settings turn compaction off, the cleaner removes nothing
+// after SetConfig has returned.
 func (l *Log) SetConfig(c Config) {
 	c = c.withDefaults()
 	if before := l.config(); before != nil && before.Compact && !c.Compact {

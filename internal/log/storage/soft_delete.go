@@ -16,9 +16,9 @@ import (
 //
 //	<topic>.<topic id>.<partition>.<recovery point>.<start>.<cleaned end>-kept
 //
-// The checkpoint files identify logs by name, and a new topic may reuse the name. So the log's points are stored in
-// the directory's name, and one atomic rename does everything. The topic's name is only there for operators, and may
-// be shortened or begin with an added underscore.
+// The checkpoint files identify logs by name, and a new topic may reuse the name. So the log's points (the three
+// offsets above) are stored in the directory's name, and one atomic rename does everything. The topic's name is only there
+// for operators, and may be shortened or begin with an added underscore.
 type SoftDeletedLog struct {
 	Topic     model.TopicID
 	Partition model.Partition

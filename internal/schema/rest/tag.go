@@ -40,7 +40,7 @@ func (r Response) Append(w codec.Writer) codec.Writer {
 // ReadResponse reads what Response.Append has appended.
 func ReadResponse(r *codec.Reader) Response { return Response{Status: int(r.Int16()), Body: r.Bytes()} }
 
-// Encode returns a request of Kafka's protocol that carries r.
+// Encode returns the carrier of r: a DescribeCluster request that has r in a tagged field.
 func (r Request) Encode() *kmsg.DescribeClusterRequest {
 	carrier := kmsg.NewPtrDescribeClusterRequest()
 	carrier.UnknownTags.Set(extension.SchemaRegistryTag, r.Append(nil))
@@ -60,12 +60,13 @@ func ParseRequest(carrier *kmsg.DescribeClusterRequest) (Request, error) {
 	return ReadRequest(r), r.Err()
 }
 
-// Put puts the response into that of the carrier.
+// Put stores r in a tagged field of a DescribeCluster response.
 func (r Response) Put(carrier *kmsg.DescribeClusterResponse) {
 	carrier.UnknownTags.Set(extension.SchemaRegistryTag, r.Append(nil))
 }
 
-// ParseResponse returns the response in that of the carrier. ok is false if there is none, or it is malformed.
+// ParseResponse returns the registry's response from a DescribeCluster response. ok is false if the tagged field is missing
+// or malformed.
 func ParseResponse(carrier *kmsg.DescribeClusterResponse) (_ Response, ok bool) {
 	field, found := wire.Tagged(&carrier.UnknownTags, extension.SchemaRegistryTag)
 	r := codec.NewReader(field)

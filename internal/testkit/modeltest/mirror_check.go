@@ -69,7 +69,7 @@ func (w *world) catchUp() {
 func (w *world) learnCopied() {
 	w.onStandby(func() {
 		for _, p := range w.partitions() {
-			l, _ := w.readLog(p) // what it has not read is not known
+			l, _ := w.readLog(p) // after an error, the unread records are simply not marked
 			for _, b := range l.batches {
 				w.eachRecord("the copy of "+p.String(), b, func(r record.Record) {
 					if e := p.at[int64(r.Offset)]; e != nil {
@@ -81,7 +81,7 @@ func (w *world) learnCopied() {
 	})
 }
 
-// expect ends the run with a failure of a kind unless a condition comes to hold in healthy clusters.
+// expect waits up to healthyTimeout until holds returns nil. Otherwise the run ends with a failure of the given kind.
 func (w *world) expect(kind Kind, holds func() error) {
 	var err error
 	if !w.within(healthyTimeout, func() bool { err = holds(); return err == nil }) {
@@ -145,7 +145,8 @@ func (w *world) removeDeleted(t *topic) {
 	w.onStandby(func() { w.discard(t) })
 }
 
-// mirroredGrace is how long two clusters keep a deleted topic. Until then the mirror cannot copy one with its id anew.
+// mirroredGrace is delete.topic.grace.ms in runs with a mirror. Until a deleted copy is purged, the mirror cannot copy a
+// topic with the same id anew.
 const mirroredGrace = 2 * time.Second
 
 // discard deletes a topic from a healthy cluster, and waits until it is purged.
@@ -170,7 +171,11 @@ func (w *world) discard(t *topic) {
 	}
 }
 
-// mendHalt checks that a partition has a cause to halt. It resumes it, and if that was tried, has the topic copied anew.
+// mendHalt takes one step to repair a halted partition, and always returns an error, so that the caller checks again.
+//
+// The run fails unless the halt has a cause: the source's log starts after the copy's end (a gap), the copy may need a
+// truncation that compaction, tiering or a raised log start makes unsafe, or the topic was deleted. The first step resumes
+// the mirror and skips gaps. If the partition halts again without a gap, the standby's topic is deleted, to be copied anew.
 func (w *world) mendHalt(p *partition, resumed map[*partition]bool) error {
 	reason := haltOf(w.standbyTopic(p.topic), p)
 	source, copied, err := w.readBoth(p)
@@ -192,7 +197,7 @@ func (w *world) mendHalt(p *partition, resumed map[*partition]bool) error {
 	return fmt.Errorf("%s has halted: %s", p, reason)
 }
 
-// rawLog is the committed batches of a log, which the model has not looked at.
+// rawLog is the batches of a log below its high watermark, as fetched and not checked against the model.
 type rawLog struct {
 	start, end int64
 	batches    []record.Batch
@@ -230,7 +235,9 @@ func (w *world) readBoth(p *partition) (source, copied rawLog, err error) {
 	return source, copied, err
 }
 
-// compare returns an error while the copy of a partition differs from it. Each side applies retention and compaction itself.
+// compare returns an error while a partition's copy differs from its source. Each cluster applies retention and compaction
+// itself. So the copy may start later, if the records that it lacks were removable, and the batches' CRCs are compared only
+// in topics without compaction.
 func (w *world) compare(p *partition) error {
 	source, copied, err := w.readBoth(p)
 	if err != nil {

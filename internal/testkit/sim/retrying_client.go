@@ -28,7 +28,8 @@ type retryingClient struct {
 // handler is the server's side of a request.
 type handler func(dst *process, answer func(any))
 
-// send sends a request, and repeats it until the response is not a retriable error. what builds each attempt.
+// send sends a request, and repeats it until the response is not a retriable error. The parameter what builds the request
+// of each attempt, and done gets the final response.
 func (k *retryingClient) send(what func(connection int64) handler, done func(answer any)) {
 	c := k.c
 	if *k.gone {

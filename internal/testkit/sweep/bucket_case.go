@@ -33,16 +33,17 @@ func (c BucketCase) String() string {
 	return fmt.Sprintf("bucket,%s,%s,%s", map[bool]string{false: "local", true: "evicted"}[c.Evicted], c.Damage, c.Target)
 }
 
-// bucketTrial is a cluster that goes on from a BucketPast.
+// bucketTrial is the cluster of one case, started from a copy of a BucketPast.
 type bucketTrial struct {
 	*trial
 	// mayLose has the evicted records whose bytes the test has found in the objects that it damaged.
 	mayLose []entry
 }
 
-// begin starts the cluster, and makes its bucket newer than the past.
+// begin starts a cluster from a copy of p, and writes more records, so that p's objects can serve as outdated versions.
+// If evict is set, begin also waits until records have left the disks.
 func (p *BucketPast) begin(evict bool, log io.Writer) (*bucketTrial, error) {
-	time.Sleep(time.Hour) // each bubble's clock begins at the same time
+	time.Sleep(time.Hour) // moves past the time of p: every synctest bubble's clock begins at the same time
 	t := &bucketTrial{trial: &trial{cluster: newCluster(p.disks, log), history: p.history.clone()}}
 	t.store = p.store.Clone()
 	t.history.named = map[string][]repair.Range{}
@@ -53,7 +54,7 @@ func (p *BucketPast) begin(evict bool, log io.Writer) (*bucketTrial, error) {
 	return t, inOrder(append(steps, idle)...)
 }
 
-// Cases lists the cases of the bucket.
+// Cases lists every combination of a target in the bucket and a kind of damage, before and after eviction.
 func (p *BucketPast) Cases(log io.Writer) (cases []BucketCase, err error) {
 	t, err := p.begin(false, log)
 	defer t.end()
@@ -68,8 +69,9 @@ func (p *BucketPast) Cases(log io.Writer) (cases []BucketCase, err error) {
 	return cases, nil
 }
 
-// Run runs a case, and returns what has gone wrong. The cluster has to repair its bucket unaided, unless the marker was
-// hit or records are gone. Then the records are read after a restart, which empties the caches, and after a restore.
+// Run runs a case, and returns what has gone wrong. The cluster has to repair its bucket unaided, unless records are
+// gone or the damage has changed the marker (the object FOLDER/cluster); those cases need an operator's command. Every case
+// ends by reading the records twice: after a restart, which empties the caches, and after a restore.
 func (p *BucketPast) Run(c BucketCase, seed uint64, log io.Writer) error {
 	t, err := p.begin(c.Evicted, log)
 	defer t.end()
@@ -102,7 +104,7 @@ func (p *BucketPast) Run(c BucketCase, seed uint64, log io.Writer) error {
 		t.stopAll, t.startAll, t.verify, t.restore, t.verify)...)
 }
 
-// reports returns an error unless the nodes' reports, from which health and doctor judge, have a kind of problem.
+// reports returns an error unless a node reports a store problem of the given kind. Health and doctor use the same reports.
 func (t *bucketTrial) reports(kind survey.StoreProblemKind) error {
 	return t.withClient(func(ctx context.Context, client *kgo.Client) error {
 		var reports []*nodeinfo.Report
@@ -117,7 +119,7 @@ func (t *bucketTrial) reports(kind survey.StoreProblemKind) error {
 	})
 }
 
-// checkDoubt demands that nothing is evicted or swept, and that the nodes say so.
+// checkDoubt checks a cluster whose marker is damaged: nothing is evicted or swept, and the store is reported as in doubt.
 func (t *bucketTrial) checkDoubt() error {
 	evicted := func() int {
 		return len(slices.DeleteFunc(slices.Clone(t.history.committed), func(e entry) bool { return !t.evicted(e) }))

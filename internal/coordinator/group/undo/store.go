@@ -66,7 +66,7 @@ type Offset struct {
 	Metadata    string
 }
 
-// Change is one reset or deletion, with the offsets from before it.
+// Change is one reset or deletion of a group's offsets, with the offsets from before it.
 type Change struct {
 	// Number counts a group's changes, from 1.
 	Number int64
@@ -85,7 +85,8 @@ func (c *Change) Partitions() []PartitionID {
 	})
 }
 
-// continues reports whether c counts as part of the same change as last.
+// continues reports whether c counts as part of the same change as last: both set or delete offsets, on the same
+// connection, within joinWithin, and for different partitions.
 func (c *Change) continues(last *Change) bool {
 	if c.By.Connection == 0 || c.By != last.By || c.Share != last.Share || max(c.Reason, last.Reason) > Deleted ||
 		c.At.Sub(last.At) > joinWithin {
