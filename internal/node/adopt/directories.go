@@ -254,7 +254,7 @@ func isBrokerEntry(e vfs.Info) bool {
 	name := strings.TrimSuffix(e.Name, ".tmp")
 	switch name {
 	case datadir.CleanFile, "bootstrap.checkpoint", "remote-log-index-cache", ".ballast", ".boot-id", ".damaged", journal.Dir,
-		inventory.Dir, quorum.SpareDir, diskwatch.ProbeFile, ".scrub", ".repair", "left-out", "mirror.truncated":
+		inventory.Dir, quorum.SpareDir, diskwatch.ProbeFile, ".scrub", ".repair", ".restore", "left-out", "mirror.truncated":
 		return true
 	}
 	if !e.IsDir && !e.Symlink {
