@@ -160,6 +160,9 @@ func TestEveryTopicSettingChangesTheTypedValues(t *testing.T) {
 				topic["compression.type"] = codec
 			}
 		}
+		if d.Name == "remote.log.delete.on.disable" {
+			topic["remote.storage.enable"] = "false"
+		}
 		before, err := Layers{Topic: topic}.TopicValues()
 		require.NoError(t, err)
 		topic[d.Name] = value
