@@ -21,7 +21,7 @@ import (
 // changingCluster is a cluster that nodes join and leave.
 type changingCluster struct {
 	mover
-	client *kgo.Client
+	client kmsg.Requestor
 }
 
 func startChangingCluster(t *testing.T) changingCluster {
@@ -216,8 +216,10 @@ func TestANodeUnregisteredWhilePausedExits(t *testing.T) {
 	fourth.Await(readyMessage)
 	r.wantQuorum(ctx, "[1 2 3] [4]")
 	leader := int(r.describeQuorum(ctx).LeaderID)
+	// From now on, ask node 1 directly. A client could pick the paused node, time out, and send a request twice.
+	r.client = r.c.Client().Broker(1)
+	r.wantQuorum(ctx, "[1 2 3] [4]") // lets the client learn the address of node 1 while all nodes answer
 	must(r, fourth.process.Pause())
-	// Ask node 1 directly. A client could pick the paused node, time out, and send the request twice.
 	unregistered := r.c.Nodes[0].Raw(t).Ask(&kmsg.UnregisterBrokerRequest{BrokerID: 4}).(*kmsg.UnregisterBrokerResponse)
 	must(r, kerr.ErrorForCode(unregistered.ErrorCode))
 	r.wantQuorum(ctx, "[1 2 3] []")
