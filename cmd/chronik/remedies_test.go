@@ -53,6 +53,10 @@ func scriptRemedy(ts *testscript.TestScript, args []string) {
 		ts.Check(ts.Exec("sh", "-c", command))
 	case strings.HasPrefix(command, "chronik doctor"):
 		_ = ts.Exec("sh", "-c", command) // its exit code depends on the machine
+	case command == "chronik cluster verify":
+		if ts.Exec("sh", "-c", command) == nil {
+			ts.Fatalf("%s finds no damage", command)
+		}
 	default:
 		ts.Check(ts.Exec("sh", "-c", command+" --yes"))
 	}
