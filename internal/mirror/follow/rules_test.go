@@ -28,6 +28,7 @@ func TestWhichSettingsComeAlong(t *testing.T) {
 	wanted, left := settingsFor(theirs, ours, map[string]string{"retention.bytes": "7"})
 	if want := map[string]string{
 		"retention.ms": "-1", "segment.bytes": "2000000", "retention.bytes": "7", fence.Setting: "5000", "local.retention.ms": "1",
+		"cleanup.policy": "delete",
 	}; !maps.Equal(wanted, want) {
 		t.Errorf("the topic gets %v, want %v", wanted, want)
 	}

@@ -19,12 +19,16 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// inheritedSettings decide which records a topic accepts and retains. They are copied even if the source's topic only
-// inherits them from its brokers, since this cluster's defaults may differ.
-var inheritedSettings = []string{
-	"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms",
-	"max.message.bytes", "compression.type", "message.timestamp.type",
-}
+// These settings are copied even if the source's topic only inherits them from its brokers.
+var (
+	// retentionSettings decide which records a topic keeps. They are copied also if they equal this cluster's defaults,
+	// since a later change of a default would otherwise delete records that the source keeps.
+	retentionSettings = []string{
+		"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms",
+	}
+	// produceSettings decide how a topic accepts records. They are copied if this cluster's defaults differ.
+	produceSettings = []string{"max.message.bytes", "compression.type", "message.timestamp.type"}
+)
 
 // isThrottle reports whether a setting configures replication throttling.
 func isThrottle(name string) bool { return strings.HasSuffix(name, ".replication.throttled.replicas") }
@@ -42,7 +46,7 @@ func settingsFor(atSource []site.Setting, local settings.Layers, overrides map[s
 		if overridden || isThrottle(s.Name) {
 			continue
 		}
-		if s.Source != kmsg.ConfigSourceDynamicTopicConfig && !differsFromDefault(s, local) {
+		if s.Source != kmsg.ConfigSourceDynamicTopicConfig && !isCopiedIfInherited(s, local) {
 			continue
 		}
 		if s.Name == fence.Setting && s.Value == fence.Value {
@@ -71,10 +75,10 @@ func settingsFor(atSource []site.Setting, local settings.Layers, overrides map[s
 	return wanted, skipped
 }
 
-// differsFromDefault reports whether s is one of inheritedSettings, and differs from this cluster's default.
-func differsFromDefault(s site.Setting, local settings.Layers) bool {
-	if !slices.Contains(inheritedSettings, s.Name) {
-		return false
+// isCopiedIfInherited reports whether a setting that the source's topic inherits becomes one of the copy's own.
+func isCopiedIfInherited(s site.Setting, local settings.Layers) bool {
+	if !slices.Contains(produceSettings, s.Name) {
+		return slices.Contains(retentionSettings, s.Name)
 	}
 	e, _ := local.TopicSetting(s.Name)
 	return e.Normalize(s.Value) != e.Normalize(e.Value)

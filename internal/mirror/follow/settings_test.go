@@ -25,3 +25,15 @@ func TestOthersValidationIsReportedWithOurEquivalent(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// A default that is equal today may be changed later, also while the source cannot be reached.
+func TestANewDefaultDoesNotShortenTheRetentionOfACopy(t *testing.T) {
+	theirs := []site.Setting{
+		{Name: "retention.ms", Value: "604800000", Source: kmsg.ConfigSourceDefaultConfig},
+		{Name: "compression.type", Value: "producer", Source: kmsg.ConfigSourceDefaultConfig},
+	}
+	wanted, _ := settingsFor(theirs, settings.Layers{}, nil)
+	if got := fmt.Sprint(wanted); got != "map[retention.ms:604800000]" {
+		t.Errorf("the copy's own settings are %s", got)
+	}
+}
