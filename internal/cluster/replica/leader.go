@@ -41,7 +41,8 @@ type progress struct {
 	hwSent, startSent model.Offset
 
 	// removals is the counter of Log.RemovedTombstones when the stream began. continues is set if an earlier stream
-	// has found the follower's log complete at the same count, so that it lacks no tombstone that it needs.
+	// of the same broker epoch has found the follower's log complete at the same count, so that it lacks no tombstone
+	// that it needs.
 	removals  int64
 	continues bool
 	// advanced is when its durable end last grew, or it was told to copy the log again.

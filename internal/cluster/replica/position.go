@@ -17,10 +17,13 @@ func (r *Replica) receivePosition(from model.NodeID, m Message, now time.Time) {
 		return // also for a duplicate of the newest Position: the follower has moved on since
 	}
 	removedTo, removals := r.log.RemovedTombstones()
+	// A follower that has restarted may have an old copy of its disk, of which the earlier stream has shown nothing.
+	sameLog := p.stream.BrokerEpoch == m.Stream.BrokerEpoch
+	wasComplete := p.ready || p.continues
 	*p = progress{
 		stream: m.Stream, caughtUp: r.caughtUp(r.view.index(from), now), mark: now, markEnd: r.log.EndOffset(),
 		hwSent: -1, startSent: -1,
-		removals: removals, continues: (p.ready || p.continues) && p.removals == removals, advanced: p.advanced,
+		removals: removals, continues: sameLog && wasComplete && p.removals == removals, advanced: p.advanced,
 	}
 	reply := Message{
 		Stream: m.Stream, Epoch: r.view.LeaderEpoch, ElectedEnd: r.lead.electedEnd, HighWatermark: r.hw, TakesProducers: m.TakesProducers,

@@ -44,6 +44,19 @@ func TestAFollowerBehindARemovedTombstoneStartsOver(t *testing.T) {
 	s.wantEffects("1 starts over at 0")
 }
 
+// The follower was in sync, and returns with an old copy of its disk, which has a key whose tombstone is gone.
+func TestARestartedFollowerBehindARemovedTombstoneStartsOver(t *testing.T) {
+	s := compactedScenario(t)
+	s.position(other, 1, 0, 10, 0)
+	s.wantEffects("1 agreed at 10")
+	s.acksIn(other, 1, 10)
+	s.r.Take()
+	restarted := stream(other, 1)
+	restarted.BrokerEpoch++
+	s.r.Receive(other, Message{Kind: Position, Stream: restarted, Epoch: 1, End: 5, TakesProducers: true}, s.now)
+	s.wantEffects("1 starts over at 0")
+}
+
 func TestATombstoneRemovedDuringACopyEndsTheStream(t *testing.T) {
 	s := compactedScenario(t)
 	s.position(other, 1, 0, 0, model.NoLeaderEpoch)
