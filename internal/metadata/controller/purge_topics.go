@@ -16,7 +16,8 @@ const softDeletedTopicsMax = 10_000
 // PurgeTopics permanently deletes the soft-deleted topics whose grace period has ended by the controller's clock, and
 // the oldest ones beyond softDeletedTopicsMax. Any node may send it, any number of times.
 type PurgeTopics struct {
-	// ForRoom is a soft-deleted topic to purge as well, because a disk needs its space.
+	// ForRoom is a soft-deleted topic to purge as well: a disk needs its space, or its grace period has passed although
+	// its deletion is dated in the future.
 	ForRoom model.TopicID
 }
 
