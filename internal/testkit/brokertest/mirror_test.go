@@ -93,7 +93,9 @@ func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
 	f.mirror(model.MirrorSpec{ExcludedTopics: []string{"priv.*"}, Settings: map[string]string{"segment.ms": "3600000"}})
 
 	mustBe(t, f.topic("orders").ID, f.source.Image().Topics.ByName("orders").ID)
-	for name, want := range map[string]string{"retention.ms": "86400000", "cleanup.policy": "compact", "segment.ms": "3600000", "retention.bytes": ""} {
+	for name, want := range map[string]string{
+		"retention.ms": "86400000", "cleanup.policy": "compact", "segment.ms": "3600000", "retention.bytes": "-1", "compression.type": "",
+	} {
 		mustBe(t, settingOfTopic(f.target, "orders", name), want)
 	}
 	if f.topic("private") != nil || f.topic("taken").Mirror != nil || !hasLeftOut(f.status().LeftOut, "taken") {
@@ -108,8 +110,8 @@ func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
 	}, "orders")
 	require.NoError(t, err)
 	require.Until(f.t, "the changes are copied", func() bool {
-		return f.topic("later") != nil && len(f.topic("orders").Partitions) == 3 && settingOfTopic(f.target, "orders", "retention.ms") == "" &&
-			hasLeftOut(f.status().LeftOut, "orders: min.insync.replicas")
+		return f.topic("later") != nil && len(f.topic("orders").Partitions) == 3 &&
+			settingOfTopic(f.target, "orders", "retention.ms") == "604800000" && hasLeftOut(f.status().LeftOut, "orders: min.insync.replicas")
 	})
 
 	id := f.topic("later").ID
