@@ -82,6 +82,9 @@ func (w *world) create(a arguments) bool {
 	if w.topics[number] != nil {
 		return false
 	}
+	if w.damaged && a["replicas"] == 1 { // see addPartition
+		w.check(nil)
+	}
 	t := &topic{name: topicName(number), settings: []*settings{{args: a}}, tiered: w.cluster["tiered"] > 0, validated: w.validated()}
 	asked := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: -1, ReplicationFactor: -1}
 	for i := range a["partitions"] {
@@ -114,10 +117,17 @@ func (w *world) createTopic(t kmsg.CreateTopicsRequestTopic) (id [16]byte, _ err
 	return resp.Topics[0].TopicID, kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 }
 
+// addPartition adds a partition to a topic. An only replica is not given to a node that has yet to report its damaged disk:
+// the controller would then have to count that replica as lost, which takes an operator.
 func (w *world) addPartition(a arguments) bool {
 	t := w.topics[a["topic"]%topicsMax]
 	if t == nil {
 		return false
+	}
+	if w.damaged {
+		if known := w.image().Topics.ByID(t.id); known == nil || len(known.Partitions[0].Replicas) == 1 {
+			w.check(nil)
+		}
 	}
 	count := len(t.partitions) + 1
 	acknowledged, now := w.changeTopic(t.name, func() error {
