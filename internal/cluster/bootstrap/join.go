@@ -91,8 +91,12 @@ func (n *Node) askToJoin(ctx context.Context, node model.NodeID) error {
 	joined, err := membership.Join(ctx, n.network, node, membership.JoinRequest{
 		Registration: n.o.Registration(), Empty: len(n.voters()) == 0,
 	})
-	if err == nil {
-		n.learned.Store(&joined.Addresses)
+	if err != nil {
+		return err
 	}
-	return err
+	n.learned.Store(&joined.Addresses)
+	if joined.Outdated && len(n.voters()) == 0 {
+		return n.quorum.Outdated(ctx, "it has none, and the cluster has this data directory as a voter's")
+	}
+	return nil
 }

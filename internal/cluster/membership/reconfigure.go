@@ -58,6 +58,9 @@ type JoinRequest struct {
 type JoinResponse struct {
 	// Addresses are the cluster ports of the registered nodes.
 	Addresses map[model.NodeID]string
+	// Outdated means that the node is a voter whose directory has had a metadata log in an earlier run, and has none now.
+	// It is a copy from before the node joined. Raft sends such a voter nothing, so it has to fetch the metadata.
+	Outdated bool `json:",omitempty"`
 }
 
 // Join admits a node as a broker and learner. kerr.NotController is retriable; any other *wire.Error is final.
@@ -67,6 +70,9 @@ func (r *reconfigurer) Join(ctx context.Context, j JoinRequest) (joined *JoinRes
 			return err
 		}
 		joined = &JoinResponse{Addresses: make(map[model.NodeID]string)}
+		before := image.Brokers.ByID(j.Registration.Node)
+		ranBefore := before != nil && before.Incarnation != j.Registration.Incarnation
+		joined.Outdated = j.Empty && ranBefore && slices.Contains(r.quorum.Members().Voters, before.ID)
 		for b := range image.Brokers.All() {
 			if b.ClusterAddress != "" {
 				joined.Addresses[b.ID] = b.ClusterAddress
@@ -86,7 +92,7 @@ func (r *reconfigurer) admit(ctx context.Context, j JoinRequest, image *meta.Ima
 	switch {
 	case image.ClusterID == "":
 		return wire.Errorf(kerr.NotController, "the cluster has just begun")
-	case voter && (!j.Empty || before == nil || !other): // it has lost nothing, and gets the log like any voter
+	case voter && (!j.Empty || before == nil || !other): // it gets the log like any voter, but see JoinResponse.Outdated
 		return nil
 	case image.Version < meta.Version2: // whose registrations have no addresses
 		return wire.Errorf(kerr.NotController, "%s", &meta.VersionNeededError{Needed: meta.Version2, InForce: image.Version})
