@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -40,6 +41,14 @@ const (
 
 // Bucket writes and reads the remote logs of a node. All methods may be called concurrently.
 type Bucket struct {
+	*shared
+	// patience is how long a failed request is repeated; see patient.
+	patience time.Duration
+	rebuilt  map[string]*manifest // by the keys of lost manifests; see Rebuilt
+}
+
+// shared is what a Bucket has in common with those that patient and Rebuilt derive from it.
+type shared struct {
 	store       objstore.Store
 	route       func(bucketID string) objstore.Store
 	objectBytes int
@@ -48,14 +57,13 @@ type Bucket struct {
 	cache       cache
 	ownRoots    ownRoots
 
-	probes, deepReads *semaphore.Weighted  // limit the requests of checks
-	rebuilt           map[string]*manifest // by the keys of lost manifests; see Rebuilt
+	probes, deepReads *semaphore.Weighted // limit the requests of checks
 	onDamage          atomic.Pointer[func(Name, model.Offset)]
 }
 
 // New returns a Bucket. It does not contact the store.
 func New(o Options) *Bucket {
-	b := &Bucket{store: o.Store, route: o.Route, objectBytes: cmp.Or(o.ObjectBytes, defaultObjectBytes)}
+	b := &Bucket{shared: &shared{store: o.Store, route: o.Route, objectBytes: cmp.Or(o.ObjectBytes, defaultObjectBytes)}}
 	b.probes, b.deepReads = semaphore.NewWeighted(probesMax), semaphore.NewWeighted(deepReadsMax)
 	b.blockBytes = min(blockBytesMax, b.objectBytes/4+1)
 	b.cache.setUp(cmp.Or(o.CacheBytes, defaultCacheBytes), &b.buffers, cmp.Or(o.Logger, slog.New(slog.DiscardHandler)))
@@ -124,8 +132,23 @@ func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[objstore.Ent
 	return b.storeOf(prefix).List(ctx, prefix)
 }
 
-// storeOf returns the store that holds an object.
-func (b *Bucket) storeOf(key string) objstore.Store {
+// patient returns a Bucket that repeats each failed request. It is for work that takes many requests and starts over
+// after an error, which would never finish on a store that fails some of them.
+func (b *Bucket) patient() *Bucket {
+	return &Bucket{shared: b.shared, patience: repairPatience, rebuilt: b.rebuilt}
+}
+
+// storeOf returns the store that holds an object, with b's patience.
+func (b *Bucket) storeOf(key string) objstore.Store { return b.withPatience(b.routeOf(key)) }
+
+func (b *Bucket) withPatience(store objstore.Store) objstore.Store {
+	if b.patience == 0 {
+		return store
+	}
+	return objstore.Retrying(store, b.patience)
+}
+
+func (b *Bucket) routeOf(key string) objstore.Store {
 	if b.route != nil {
 		id, _, _ := strings.Cut(key, "/")
 		if s := b.route(id); s != nil {

@@ -22,5 +22,7 @@ func FromAnyCopy(store objstore.Store, isDamaged func(error) bool, read func(obj
 }
 
 func (b *Bucket) fromAnyCopy(key string, read func(objstore.Store) error) error {
-	return FromAnyCopy(b.storeOf(key), func(err error) bool { return ProblemOf(err) != "" }, read)
+	return FromAnyCopy(b.routeOf(key), func(err error) bool { return ProblemOf(err) != "" }, func(store objstore.Store) error {
+		return read(b.withPatience(store))
+	})
 }

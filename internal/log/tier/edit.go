@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/segment"
-	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 // Source supplies the records to upload. It returns whole batches of [from, to), the aborted transactions that have
@@ -29,8 +27,6 @@ type Edit struct {
 	localStart model.Offset
 	root       manifest // its first entry is never a page, so that the oldest object is known
 	changes    int      // counts what Repair and GiveUp have replaced
-	// patience is how long a failed upload of a data object is repeated. It is 0 where the caller can resume the Edit.
-	patience time.Duration
 }
 
 // Edit starts an edit that is based on the remote log from, or on an empty log if from has no manifest. name determines
@@ -119,11 +115,7 @@ func (e *Edit) upload(ctx context.Context, source Source, offsets span, bytesMax
 		object.maxTimestamp = max(object.maxTimestamp, info.maxTimestamp)
 	}
 	if object.bytes > 0 {
-		store := b.storeOf(object.key)
-		if e.patience > 0 {
-			store = objstore.Retrying(store, e.patience)
-		}
-		if err := store.Put(ctx, object.key, buf); err != nil {
+		if err := b.storeOf(object.key).Put(ctx, object.key, buf); err != nil {
 			return entry{}, fmt.Errorf("upload offsets [%d, %d): %w", object.start, object.end, err)
 		}
 	}

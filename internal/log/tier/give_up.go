@@ -15,6 +15,7 @@ import (
 // over them. The Edit must have been started from log. The damage must be that of data objects, from a deep Check that
 // has also covered the blocks next to it and the rest of its objects; otherwise GiveUp may fail with their damage.
 func (e *Edit) GiveUp(ctx context.Context, log *model.RemoteLog, r Repair) error {
+	e.bucket = e.bucket.patient()
 	m := &mender{Edit: e, Repair: r, log: log}
 	var holes []hole
 	for _, d := range r.Damage {

@@ -21,13 +21,12 @@ const olderRootsMax = 3
 // Rebuilt returns a reader for which log's lost root or pages are rebuilt in memory. It writes nothing. Only the methods
 // that bypass the cache may be used. folders is as in Repair.
 func (b *Bucket) Rebuilt(ctx context.Context, log *model.RemoteLog, folders []string) (*Bucket, error) {
+	reader := &Bucket{shared: b.shared, rebuilt: map[string]*manifest{}}
+	b = b.patient()
 	lost, err := b.Check(ctx, log, Check{To: log.End, Skip: func(Object) bool { return true }})
 	if err != nil {
 		return nil, err
 	}
-	reader := New(Options{Store: b.store, Route: b.route, ObjectBytes: b.objectBytes})
-	reader.probes, reader.deepReads = b.probes, b.deepReads
-	reader.rebuilt = map[string]*manifest{}
 	for _, d := range lost {
 		self := rootEntry(log)
 		if d.Key != log.Manifest {

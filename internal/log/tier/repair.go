@@ -11,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// repairPatience is Edit.patience for a repair, which starts over after an error.
+// repairPatience is how long Repair, Rebuilt and GiveUp repeat a failed request.
 const repairPatience = 10 * time.Second
 
 // Repair holds the arguments of Bucket.PutBack and Bucket.Repair.
@@ -104,11 +104,11 @@ func (b *Bucket) reproduce(ctx context.Context, e *entry, r *Repair) []byte {
 //
 // If a compacted log has changed since its copy, parts of both do not fit together. So it must not be given as r.Disk.
 func (b *Bucket) Repair(ctx context.Context, log *model.RemoteLog, name Name, r Repair) (*Edit, error) {
+	b = b.patient()
 	e, err := b.newEdit(log, name)
 	if err != nil {
 		return nil, err
 	}
-	e.patience = repairPatience
 	m := &mender{Edit: e, Repair: r, log: log}
 	root, err := m.load(ctx, rootEntry(log), func() (*manifest, error) { return b.ownRoot(ctx, log) })
 	if err != nil {
