@@ -133,3 +133,21 @@ func TestAnUndeletedTopicFollowsItsMirrorOnlyIfThatIsStillThere(t *testing.T) {
 		}
 	}
 }
+
+func TestATieredTopicIsUndeletedWithoutItsReplicas(t *testing.T) {
+	c := newTiered(t, false)
+	must[DeleteTopicsResult](c.cluster, DeleteTopics{Topics: []DeleteTopic{{Name: "t"}}})
+	for node := range model.NodeID(3) {
+		emptied := register(node+1, 9)
+		emptied.Directory = model.NewUUID()
+		must[RegisteredBroker](c.cluster, emptied)
+	}
+	back := UndeleteTopic{Topic: "t", ID: c.id}
+	c.image.Version = meta.Version4
+	c.wantRefused(back, kerr.InvalidReplicaAssignment, "may lack acknowledged records")
+	c.image.Version = meta.Version5
+	must[CreateTopicsResult](c.cluster, back)
+	if topic := c.topic(); topic.Partitions[0].Leader != model.NoNode || topic.RemoteOf(0).End != 100 {
+		t.Errorf("got %+v with %+v", topic.Partitions[0], topic.RemoteOf(0))
+	}
+}

@@ -65,8 +65,8 @@ func (c UndeleteTopic) Decide(image *meta.Image, env Env) ([]meta.Record, any, e
 	return records, result, nil
 }
 
-// markMissingSoftDeleted marks the only replicas of soft-deleted partitions that a damaged node no longer has, so that CheckUndelete
-// refuses. Such a node may have forgotten that they had records, and would bring them back empty.
+// markMissingSoftDeleted marks the only replicas of soft-deleted partitions that a damaged node no longer has, so that they are not
+// elected. Such a node may have forgotten that they had records, and would bring them back empty.
 func (c MarkReplicasLost) markMissingSoftDeleted(image *meta.Image) (records []meta.Record) {
 	for _, item := range c.Replicas {
 		t := image.SoftDeleted.ByID(item.Topic)
@@ -83,18 +83,20 @@ func (c MarkReplicasLost) markMissingSoftDeleted(image *meta.Image) (records []m
 }
 
 // CheckUndelete returns why a soft-deleted topic cannot be undeleted now, or nil. A node that is merely down is no
-// obstacle: elections wait for it if they need it.
+// obstacle: elections wait for it if they need it. Neither are lost replicas if the object store has records of the topic:
+// their partitions come back offline, and an unclean election refills them.
 func CheckUndelete(image *meta.Image, t *meta.SoftDeletedTopic) *wire.Error {
 	if image.Bucket.Restoring() {
 		return errRestoring()
 	}
+	refillable := image.Version.HasRefills() && slices.ContainsFunc(t.Remotes, func(r *model.RemoteLog) bool { return r != nil && r.Exists() })
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		if at := slices.IndexFunc(p.Replicas, func(n model.NodeID) bool { return image.Brokers.ByID(n) == nil }); at >= 0 {
 			return wire.Errorf(kerr.InvalidReplicaAssignment,
 				"partition %d had a replica on node %d, which has left the cluster: let a node with that id join first", i, p.Replicas[at])
 		}
-		if len(p.ISR)-len(p.Lost) < isr.ElectionAnswers(len(p.ISR)) {
+		if !refillable && len(p.ISR)-len(p.Lost) < isr.ElectionAnswers(len(p.ISR)) {
 			return wire.Errorf(kerr.InvalidReplicaAssignment,
 				"partition %d may lack acknowledged records: of its in-sync replicas %v, %v have lost data", i, p.ISR, p.Lost)
 		}

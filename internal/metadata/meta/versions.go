@@ -74,6 +74,9 @@ func (v Version) HasGroupProtocols() bool { return v >= Version3 }
 // HasSoftDelete reports whether topics can be soft-deleted, which requires that every node retains their files.
 func (v Version) HasSoftDelete() bool { return v >= Version3 }
 
+// HasRefills reports whether every node refills its log from the object store before it leads.
+func (v Version) HasRefills() bool { return v >= Version5 }
+
 func (v Version) release() release {
 	for _, r := range releases {
 		if r.version == v {
