@@ -199,6 +199,13 @@ func (r *Refill) Cut(plan replica.StartPlan, keepFrom model.Offset) error {
 	})
 }
 
+// KeepAll sets all records of the log aside, until an operator removes them.
+func (r *Refill) KeepAll() error {
+	return r.edit(func(log *storage.Log) error {
+		return r.Partition.KeepUnreleased(max(r.Partition.State().Start, log.StartOffset()), log.EndOffset())
+	})
+}
+
 // Finish makes the log durable. The replica leads once the caller has had the metadata applied again. The records below
 // committed are the store's.
 func (r *Refill) Finish(ctx context.Context, committed model.Offset) error {

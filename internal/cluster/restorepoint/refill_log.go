@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"slices"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -38,6 +37,8 @@ type logRefill struct {
 	agreed   model.Offset
 	// superseded is set if the log has gone on since the point; see replica.StoredTail.
 	superseded bool
+	// repairedUnconfirmed is set if the store may lack records that SaveRepaired has moved out of the log.
+	repairedUnconfirmed bool
 	// gapped is set once lost offsets have been passed over.
 	gapped bool
 	// failures counts the failed attempts since the refill is overdue.
@@ -112,11 +113,20 @@ func (f *logRefill) copyRemoteLog(ctx context.Context) error {
 func (f *logRefill) downloadAroundDamage(ctx context.Context) error {
 	from := f.agreed
 	reader, damage, err := f.check(ctx, from, f.remote.End)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(damage) > 0 && f.maySkip():
-		return f.skipRemoteLog(ctx)
+	}
+	if len(damage) > 0 && f.maySkip() {
+		if skipped, err := f.skipIfConfirmed(ctx); skipped || err != nil {
+			return err
+		}
+		// Passing over a gap drops the remote log (see commit), which must not take evicted records with it.
+		if f.overdue && max(f.remote.LocalStart, f.Log().StartOffset()) > f.start {
+			if err := f.ReadRepaired(f.addRepaired); err != nil {
+				return err
+			}
+			return f.skipUnconfirmed()
+		}
 	}
 	for _, d := range damage {
 		if err := f.download(ctx, reader, from, d.Start); err != nil {
@@ -140,36 +150,6 @@ func (f *logRefill) download(ctx context.Context, reader *tier.Bucket, from, to 
 		}
 	}
 	return nil
-}
-
-// check reads a range of the remote log back. It returns the damage, and the reader for the rest.
-func (f *logRefill) check(ctx context.Context, from, to model.Offset) (*tier.Bucket, []tier.Damage, error) {
-	reader := f.service.Bucket
-	if from >= min(to, f.remote.End) {
-		return reader, nil, nil
-	}
-	c := tier.Check{From: from, To: to, Deep: true}
-	damage, err := reader.Check(ctx, f.remote, c)
-	if !slices.ContainsFunc(damage, func(d tier.Damage) bool { return d.Manifest }) {
-		return reader, damage, err
-	}
-	folders := []string{f.image.Bucket.ID}
-	for _, source := range f.image.Bucket.Sources {
-		folders = append(folders, source.ID)
-	}
-	if reader, err = reader.Rebuilt(ctx, f.remote, folders); err == nil {
-		damage, err = reader.Check(ctx, f.remote, c)
-	}
-	return reader, damage, err
-}
-
-// confirm returns an error unless the store has the log's records from an offset on, which are about to leave the disk.
-func (f *logRefill) confirm(ctx context.Context, from model.Offset) error {
-	_, damage, err := f.check(ctx, max(from, f.Log().StartOffset()), f.Log().EndOffset())
-	if len(damage) > 0 {
-		return fmt.Errorf("%w: %s", errUnreadable, damage[0])
-	}
-	return err
 }
 
 var (
@@ -197,10 +177,13 @@ func (f *logRefill) prepare(ctx context.Context) error {
 		plan, keepFrom = replica.PlanRefill(view, f.start, f.remote), replica.AgreedEnd(view, f.remote)
 		share := float64(f.remote.End-plan.Start) / float64(f.remote.End-f.remote.Start)
 		if share*float64(f.remote.Bytes) > downloadBytesMax && f.maySkip() {
-			return f.skipRemoteLog(ctx)
+			if skipped, err := f.skipIfConfirmed(ctx); skipped || err != nil {
+				return err
+			}
 		}
 		if err := f.confirm(ctx, plan.Start); errors.Is(err, errUnreadable) && f.overdue {
 			plan = replica.StartPlan{Start: max(keepFrom, plan.Start)} // the disk keeps what it has
+			f.repairedUnconfirmed = holes != nil
 		} else if err != nil {
 			return err
 		}
@@ -223,36 +206,6 @@ type logPrefix struct {
 
 func (l logPrefix) EndOffset() model.Offset { return min(l.end, l.Log.EndOffset()) }
 
-// maySkip reports whether the log may begin at the end of the remote log. That makes the other replicas give up their
-// records unchecked, so it is the last resort if there are any.
-func (f *logRefill) maySkip() bool {
-	return !f.whole && (f.overdue || f.Partition.State().ReplicaCount() == 1)
-}
-
-// skipRemoteLog starts the log over at the end of the remote log, whose records are then read from the store. What the
-// disk has of them is set aside, unless they can be read back.
-func (f *logRefill) skipRemoteLog(ctx context.Context) error {
-	keepFrom, end := replica.AgreedEnd(f.Log(), f.remote), f.remote.End
-	if f.Holes() != nil {
-		keepFrom = math.MaxInt64
-		if err := f.SaveRepaired(end); err != nil {
-			return err
-		}
-	}
-	if f.failures >= overdueFailuresMax {
-		keepFrom = 0
-	} else if err := f.confirm(ctx, f.start); errors.Is(err, errUnreadable) && f.overdue {
-		keepFrom = 0
-	} else if err != nil {
-		return err
-	}
-	if err := f.Cut(replica.StartPlan{Start: end, StartOver: true}, keepFrom); err != nil {
-		return err
-	}
-	f.agreed = end
-	return nil
-}
-
 // lacksTail reports whether the point's tail has to be read. If the log has it, agreed moves to its end.
 func (f *logRefill) lacksTail() bool {
 	if replica.HasRecord(f.Log(), f.tail.End-1, f.tail.Epoch) {
@@ -273,7 +226,7 @@ func (f *logRefill) finish(ctx context.Context) error {
 	if err != nil && f.overdue && ctx.Err() == nil && !errors.Is(err, partition.ErrNotLeader) {
 		f.failures++
 		if f.failures >= overdueFailuresMax {
-			err = f.giveUp(ctx, err)
+			err = f.giveUp(err)
 		}
 	}
 	if err == nil {
@@ -289,7 +242,7 @@ func (f *logRefill) finish(ctx context.Context) error {
 }
 
 // giveUp prepares the log for going on without the store.
-func (f *logRefill) giveUp(ctx context.Context, cause error) error {
+func (f *logRefill) giveUp(cause error) error {
 	// Only the store has the keys' values, and commit would drop them all. An outage is no reason for that.
 	outage := errors.Is(cause, errStoreAbsent) || !errors.Is(cause, errUnreadable) && tier.ProblemOf(cause) == "" && objstore.Transient(cause)
 	if outage && f.whole && replica.LacksRemote(f.Log(), f.start, f.remote) {
@@ -303,7 +256,7 @@ func (f *logRefill) giveUp(ctx context.Context, cause error) error {
 		return err
 	}
 	if !f.whole && replica.LacksRemote(f.Log(), f.start, f.remote) {
-		if err := f.skipRemoteLog(ctx); err != nil {
+		if err := f.skipUnconfirmed(); err != nil {
 			return err
 		}
 	}
