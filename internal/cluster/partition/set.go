@@ -327,7 +327,7 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 		name: model.TopicPartition{Topic: topic.Name, Partition: number}, topic: topic.ID,
 		next: next, start: topic.StartOf(number), remote: topic.RemoteOf(number), mirror: topic.Mirror, mirrored: topic.MirroredOf(number),
 		view: replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas), values: values, undeleted: topic.UndeletedIn(number),
-		activeISR: next.ActiveISR(image.Brokers), tiered: values.Remote.Enable || topic.Internal,
+		activeISR: next.ActiveISR(image.Brokers), tiered: values.Remote.Enable || topic.Internal || topic.RemoteOf(number).Exists(),
 	}
 	to.view.Cut = to.mirrored.Cut
 	elections := topic.UncleanIn(number)

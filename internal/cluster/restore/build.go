@@ -131,13 +131,13 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 			if l.cut == 0 {
 				continue // the partition never had records, so its log is created as for a new topic
 			}
-			name := model.TopicPartition{Topic: wanted.Name, Partition: n}
+			name, gaps := model.TopicPartition{Topic: wanted.Name, Partition: n}, l.gapsWith(wanted.Gaps[n])
 			logs = append(logs, partition.NewLog{Name: name, Topic: t.ID, Start: l.localStart, Values: &values})
 			f.replicas[partitionID{t.ID, n}] = &replica{
-				logPlan: l, name: name, epoch: t.Partitions[n].LeaderEpoch, gaps: wanted.Gaps[n], manifestLost: slices.Contains(wanted.LostManifests, n),
+				logPlan: l, name: name, epoch: t.Partitions[n].LeaderEpoch, gaps: gaps, manifestLost: slices.Contains(wanted.LostManifests, n),
 				undecided: make(map[model.ProducerID][]gap),
 			}
-			claimed = append(claimed, builtLog{Name: name, Topic: t.ID, Gaps: len(wanted.Gaps[n]) > 0})
+			claimed = append(claimed, builtLog{Name: name, Topic: t.ID, Gaps: len(gaps) > 0})
 			offsets += int64(l.end - l.localStart)
 		}
 	}

@@ -27,20 +27,30 @@ type logPlan struct {
 	// start is the log start offset, and cut the log end offset. Replicas have [localStart, cut) on disk.
 	start, localStart, cut model.Offset
 	// end is the offset after the restored records. It can be below cut only if the point does not cover the partition.
-	end    model.Offset
-	remote *model.RemoteLog // nil if the partition has no remote log
+	end     model.Offset
+	hasTail bool
+	remote  *model.RemoteLog // nil if the partition has no remote log
 }
 
 // downloads reports whether the replicas need records of the remote log on their disks.
 func (l *logPlan) downloads() bool { return l.remote != nil && l.localStart < l.remote.End }
 
+// gapsWith returns the lost ranges, and the offsets after a tail that ends below the cut. Those may have had the markers of
+// the tail's open transactions.
+func (l *logPlan) gapsWith(lost []gap) []gap {
+	if l.hasTail && l.end < l.cut {
+		return append(slices.Clip(lost), gap{From: l.end, End: l.cut})
+	}
+	return lost
+}
+
 // planLog returns the plan for partition n of a topic in the restore point.
 func planLog(p *point.Point, t *meta.Topic, n model.Partition) logPlan {
 	part := &p.Partitions[t.ID][n]
 	remote := *t.RemoteOf(n)
-	l := logPlan{start: t.StartOf(n), localStart: part.From, cut: part.Cut, end: part.Uploaded()}
+	l := logPlan{start: t.StartOf(n), localStart: part.From, cut: part.Cut, end: part.Uploaded(), hasTail: len(part.Runs) > 0}
 	switch {
-	case part.Coverage != point.Covered && !remote.Exists(): // no records were saved: an empty log at the cut
+	case part.Coverage != point.Covered && !remote.Exists() && len(part.Runs) == 0: // no records were saved: an empty log at the cut
 		return logPlan{start: l.cut, localStart: l.cut, cut: l.cut, end: l.cut}
 	case !remote.Exists():
 		return l
@@ -189,8 +199,9 @@ func (p *plan) describeTopic(t topicPlan) bucketjob.Topic {
 		Name: t.name, ID: t.source.ID.String(), Partitions: len(t.partitions), ReplicationFactor: len(t.partitions[0].Replicas),
 		Records: bucketjob.AllRecords,
 	}
-	// An untiered topic can still have remote logs, if tiering was switched off only through the cluster's default.
+	// An untiered topic can still have remote logs and tails, if tiering was switched off only through the cluster's default.
 	copied := slices.ContainsFunc(t.source.Remotes, func(r *model.RemoteLog) bool { return r != nil && r.Exists() })
+	copied = copied || slices.ContainsFunc(p.point.Partitions[t.source.ID], func(part point.Partition) bool { return len(part.Runs) > 0 })
 	for i, part := range p.point.Partitions[t.source.ID] {
 		l := planLog(p.point, t.source, model.Partition(i))
 		d.Offsets += int64(l.end - l.start)

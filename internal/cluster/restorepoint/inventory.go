@@ -28,8 +28,10 @@ type inventory struct {
 	generation int64
 	// digest is the hash of the point's image; see digestOf.
 	digest [sha256.Size]byte
-	// dirty calls for a new point: a round has reached its upload step, or a check has found an object lost.
+	// dirty calls for a new point: a round has reached its upload step or dropped a tail, or a check has found an object lost.
 	dirty bool
+	// tails has the extent of each of the point's tails. Unlike the runs, it stays when they are dropped to be uploaded anew.
+	tails map[partitionID]tailExtent
 }
 
 // isCurrent reports whether the inventory is loaded and valid for the bucket's generation. inv may be nil.
@@ -38,7 +40,7 @@ func (inv *inventory) isCurrent(bucket *meta.Bucket) bool {
 }
 
 func inventoryOf(p *point.Point, image *meta.Image, generation int64) *inventory {
-	inv := &inventory{Point: *p, generation: generation, digest: digestOf(image)}
+	inv := &inventory{Point: *p, generation: generation, digest: digestOf(image), tails: extentsOf(p)}
 	inv.Image = nil
 	return inv
 }

@@ -53,6 +53,8 @@ func (s *Service) serve(ctx context.Context, r *request) (response, error) {
 		return s.awaitCommitted(ctx, r.tasks, held), nil
 	case stepUpload:
 		return s.uploadTails(ctx, r), nil
+	case stepUploadKept:
+		return s.uploadKeptTails(ctx, r), nil
 	case stepReport:
 		s.applyReport(r)
 		return response{}, nil

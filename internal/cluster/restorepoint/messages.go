@@ -20,6 +20,8 @@ const (
 	stepRelease
 	stepUpload
 	stepReport
+	// stepUploadKept is stepUpload for kept tails. It needs meta.Version.HasKeptTails.
+	stepUploadKept
 )
 
 // request is the controller's message to a node in one step of a round. A node keeps no state between the steps, except
@@ -47,8 +49,11 @@ type task struct {
 	// to depends on the step:
 	//   - stepSurvey: model.NoOffset if the partition is about to join the cut, which asks for offsetReport.behind;
 	//   - stepUpload: the partition's offset in the new cut, so that the node uploads [from, to);
+	//   - stepUploadKept: the end of the kept tail, likewise;
 	//   - stepReport: the offset up to which the newest point has the partition's records.
 	to model.Offset
+	// kept is set by the node in stepUploadKept, and is not sent.
+	kept bool
 }
 
 // response is a node's response to a request.

@@ -13,7 +13,7 @@ import (
 func FuzzMessages(f *testing.F) {
 	r := &request{
 		step: stepUpload, index: 1, name: point.Name{Folder: "f", Generation: 2, Time: 3}, failure: "why", failingFor: 4 * time.Second,
-		tasks: []task{{partitionID{model.TopicID{5}, 6}, 7, 8, model.NoLeaderEpoch, 9}},
+		tasks: []task{{partitionID{model.TopicID{5}, 6}, 7, 8, model.NoLeaderEpoch, 9, false}},
 	}
 	a := response{problem: "why", offsets: []offsetReport{{model.NoOffset, true, false}, {1, false, true}}, uploads: []upload{{"key", 2, true, []tailExtension{{1, 3, 4}}}}}
 	gotRequest, _ := decodeRequest(r.encode())

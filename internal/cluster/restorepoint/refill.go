@@ -68,12 +68,17 @@ func (s *Service) readNewest(ctx context.Context, bucket *meta.Bucket) (*point.P
 
 // storedTail returns what a point, which may be nil, has of a partition that is not void by now.
 func storedTail(p *point.Point, t *meta.Topic, n model.Partition) replica.StoredTail {
-	if p == nil || int(n) >= len(p.Partitions[t.ID]) || p.Partitions[t.ID][n].Coverage != point.Covered {
+	if p == nil || int(n) >= len(p.Partitions[t.ID]) {
 		return replica.StoredTail{}
 	}
 	part, then := &p.Partitions[t.ID][n], p.Image.Topics.ByID(t.ID)
-	tail := replica.StoredTail{End: part.Cut, Epoch: part.Epoch, LeaderEpoch: then.Partitions[n].LeaderEpoch}
-	if len(part.Runs) == 0 {
+	tail := replica.StoredTail{End: part.Uploaded(), Epoch: part.Epoch, LeaderEpoch: then.Partitions[n].LeaderEpoch}
+	switch covered := part.Coverage == point.Covered; {
+	case !covered && len(part.Runs) == 0:
+		return replica.StoredTail{}
+	case !covered: // a kept tail is older than its point
+		tail.LeaderEpoch = part.Epoch
+	case len(part.Runs) == 0:
 		tail.Epoch, _ = replica.RemoteEpochAt(then.RemoteOf(n), tail.End-1)
 	}
 	if cut := t.MirroredOf(n).Cut; cut.Epoch > tail.LeaderEpoch && cut.Offset < tail.End {

@@ -113,8 +113,15 @@ func awaitAlarm(t *testing.T, b *brokertest.Broker, reason string) {
 	})
 }
 
-// wantRecords writes "new", and compares the committed records with their offsets. A point has to cover them too.
+// wantRecords is wantReadable, and waits for a point that covers the records.
 func wantRecords(t *testing.T, b *brokertest.Broker, store *memstore.Store, want string) {
+	t.Helper()
+	end := wantReadable(t, b, want)
+	awaitEach(t, store, "t", func(p point.Partition) bool { return p.Cut >= end })
+}
+
+// wantReadable writes "new", compares the committed records with their offsets, and returns the log end.
+func wantReadable(t *testing.T, b *brokertest.Broker, want string) model.Offset {
 	t.Helper()
 	client := b.Client(producing(kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
 	end := write(t, client, "new") + 1
@@ -125,7 +132,7 @@ func wantRecords(t *testing.T, b *brokertest.Broker, store *memstore.Store, want
 	if !strings.HasPrefix(got, " "+want) || strings.Count(got[min(len(want)+1, len(got)):], ":") > 1 {
 		t.Fatalf("got%s, want %s", got, want)
 	}
-	awaitEach(t, store, "t", func(p point.Partition) bool { return p.Cut >= end })
+	return end
 }
 
 func eachPolicy(t *testing.T, test func(t *testing.T, policy string)) {

@@ -38,6 +38,10 @@ type entry struct {
 	// released is the log end of a coordinator's partition at the release step, or model.NoOffset. The consistent cut
 	// is valid only if released equals cut.
 	released model.Offset
+	// keepsTail is set if the tail stays when the partition is not covered. kept is the newest point's tail, if the settings
+	// rule out covering the partition.
+	keepsTail bool
+	kept      tailExtent
 }
 
 func (e *entry) name() model.TopicPartition {
@@ -52,7 +56,7 @@ func (e *entry) joins() bool {
 	return e.coverage == point.Covered && e.stored.Coverage != point.Covered && !e.topic.Internal
 }
 
-func (e *entry) task() task {
+func (e *entry) task(s step) task {
 	t := task{
 		partitionID: partitionID{e.topic.ID, e.number}, leaderEpoch: e.topic.Partitions[e.number].LeaderEpoch,
 		from: e.stored.Uploaded(), tailEpoch: model.NoLeaderEpoch, to: max(e.cut, 0),
@@ -62,6 +66,12 @@ func (e *entry) task() task {
 	}
 	if e.cut == model.NoOffset && e.joins() {
 		t.to = model.NoOffset
+	}
+	switch {
+	case s == stepUploadKept:
+		t.to = e.kept.end
+	case s == stepSurvey && e.lacksKeptTail():
+		t.from, t.tailEpoch = e.kept.end, e.kept.epoch
 	}
 	return t
 }
@@ -97,15 +107,19 @@ func (w *pointWriter) newRound(image *meta.Image, sched schedule, began model.Ti
 		for n := range model.Partition(len(topic.Partitions)) {
 			e := &entry{
 				topic: topic, number: n, stored: &stored[n], coverage: coverage, cut: model.NoOffset, released: model.NoOffset,
+				keepsTail: image.Version.HasKeptTails() && !values.Remote.Discard,
 			}
 			e.stored.BeginAt(rules.TailStart(topic, n))
+			if tail := inv.tails[partitionID{topic.ID, n}]; coverage != point.Covered && tail.from <= e.stored.From {
+				e.kept = tail
+			}
 			// The copier normally moves a tail into the remote log within one copy interval, but a hanging transaction
-			// prevents that. Upload such an old tail again, so that its shared objects, which may hold other
-			// partitions' deleted records, can be swept.
+			// prevents that, and a kept tail stays. Upload such an old tail again, so that its shared objects, which may
+			// hold other partitions' deleted records, can be swept.
 			if len(e.stored.Runs) > 0 {
 				age := int64(now - inv.firstWritten(e.stored)) // negative if a clock was ahead
 				if age < 0 || age/2 > sched.CopyInterval.Milliseconds() {
-					e.stored.Runs = nil
+					e.stored.Runs, inv.dirty = nil, true
 				}
 			}
 			next.entries = append(next.entries, e)
@@ -121,7 +135,10 @@ func (r *round) run(ctx context.Context) (*point.Point, error) {
 	}
 	after, err := r.takeCut(ctx)
 	if err == nil {
-		err = r.upload(ctx)
+		err = r.upload(ctx, stepUpload, func(e *entry) bool { return e.coverage == point.Covered && e.stored.Uploaded() != e.cut })
+	}
+	if err == nil {
+		err = r.upload(ctx, stepUploadKept, (*entry).lacksKeptTail)
 	}
 	if err != nil {
 		return nil, err
@@ -141,8 +158,8 @@ func (r *round) survey(ctx context.Context) error {
 				"nodes before it expires", "partition", e.name(), "from", e.stored.From, "to", e.stored.Uploaded(),
 				"point_time", r.image.Bucket.Newest.Time.Time().UTC())
 		}
-		if m.diverged || e.coverage != point.Covered {
-			e.stored.Runs = nil
+		if m.diverged || e.coverage != point.Covered && !e.keepsTail {
+			r.dropTail(e)
 		}
 		e.cut = m.offset
 	})
@@ -153,7 +170,7 @@ func (r *round) changed() bool {
 	for _, e := range r.entries {
 		upToDate := e.cut == e.stored.Cut && e.cut == e.stored.Uploaded()
 		recordsChanged := e.coverage == point.Covered && !upToDate
-		if e.coverage != e.stored.Coverage || recordsChanged {
+		if e.coverage != e.stored.Coverage || recordsChanged || e.lacksKeptTail() {
 			return true
 		}
 	}
@@ -196,7 +213,7 @@ func (r *round) takeCut(ctx context.Context) (*meta.Image, error) {
 }
 
 // collectOffsets runs a step on the leaders of the selected partitions, and passes each partition's report to take. It
-// returns an error if a covered partition has reported no offset.
+// returns an error if a partition has reported no offset, and is covered or lacks its kept tail.
 func (r *round) collectOffsets(
 	ctx context.Context, s step, selected func(*entry) bool, take func(*entry, offsetReport),
 ) (err error) {
@@ -207,7 +224,7 @@ func (r *round) collectOffsets(
 				m = reply.offsets[i]
 			}
 			take(e, m)
-			if err == nil && m.offset == model.NoOffset && e.coverage == point.Covered {
+			if err == nil && m.offset == model.NoOffset && (e.coverage == point.Covered || e.lacksKeptTail()) {
 				err = reply.failure(e)
 			}
 		}
@@ -217,9 +234,8 @@ func (r *round) collectOffsets(
 
 // upload asks the leaders to upload the missing parts of the tails. Successful uploads are recorded in the inventory
 // even if others fail.
-func (r *round) upload(ctx context.Context) (err error) {
-	lacks := func(e *entry) bool { return e.coverage == point.Covered && e.stored.Uploaded() != e.cut }
-	for _, reply := range r.callLeaders(ctx, stepUpload, lacks) {
+func (r *round) upload(ctx context.Context, s step, lacks func(*entry) bool) (err error) {
+	for _, reply := range r.callLeaders(ctx, s, lacks) {
 		for i := range reply.uploads {
 			tail := r.inventory.add(&reply.uploads[i], r.name.Time)
 			for _, to := range reply.uploads[i].extensions {
@@ -252,7 +268,7 @@ func (r *round) point(after *meta.Image) *point.Point {
 			part.Cut = e.cut
 		}
 		part.Coverage = e.coverage
-		part.Cut = max(part.Cut, part.From)
+		part.Cut = max(part.Cut, part.Uploaded())
 		p.Partitions[e.topic.ID] = append(p.Partitions[e.topic.ID], part)
 	}
 	return p
@@ -283,7 +299,7 @@ func (r *round) callLeaders(ctx context.Context, s step, selected func(*entry) b
 	for _, e := range r.entries {
 		if selected(e) {
 			leader := e.leader()
-			tasks[leader] = append(tasks[leader], e.task())
+			tasks[leader] = append(tasks[leader], e.task(s))
 			entries[leader] = append(entries[leader], e)
 		}
 	}

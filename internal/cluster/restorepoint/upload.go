@@ -131,6 +131,7 @@ func (u *uploader) read(ctx context.Context, t *task) (piece point.Piece, epoch 
 		}
 		// Compaction has left gaps in the piece. Check that the removed records are not needed.
 		switch {
+		case t.kept: // its end never moves, so it loses them as the remote log does
 		case p.SealedEnd() > t.to:
 			return errCleanedPastCut
 		case p.LacksTombstonesFrom(t.from):
@@ -155,7 +156,7 @@ func pieceOf(t *task, batches []byte) (piece point.Piece, epoch model.LeaderEpoc
 		switch {
 		case err != nil:
 			return piece, epoch, false, err
-		case b.BaseOffset() >= t.to:
+		case b.BaseOffset() >= t.to, t.kept && b.NextOffset() > t.to: // a repair may have put a hole across its end
 			piece.End = t.to
 			whole = false
 		case b.NextOffset() > t.to:

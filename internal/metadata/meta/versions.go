@@ -77,6 +77,9 @@ func (v Version) HasSoftDelete() bool { return v >= Version3 }
 // HasRefills reports whether every node refills its log from the object store before it leads.
 func (v Version) HasRefills() bool { return v >= Version5 }
 
+// HasKeptTails reports whether a restore point may have the tail of a partition that it does not cover.
+func (v Version) HasKeptTails() bool { return v >= Version5 }
+
 func (v Version) release() release {
 	for _, r := range releases {
 		if r.version == v {

@@ -274,7 +274,7 @@ func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemot
 	switch {
 	case covered && has.Cut > has.From:
 		w.count(restoreWithTail)
-	case !covered && hasRemoteLog:
+	case !covered && (hasRemoteLog || len(has.Runs) > 0):
 		p.gaps = append(p.gaps, [2]int64{end, int64(has.Cut)})
 		p.noteReplaced(end)
 	}
@@ -292,6 +292,9 @@ func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemot
 		}
 		return true
 	})
+	if len(has.Runs) > 0 && end < int64(has.Cut) {
+		p.doubtLastTransactions(int64(has.From))
+	}
 	for _, g := range w.groups {
 		for _, c := range g.commits[p] {
 			if covered && c.after > end {

@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -81,8 +82,8 @@ func restoredRange(start int64, has *point.Partition, hasRemoteLog bool) (from, 
 	switch {
 	case has.Coverage == point.Covered:
 		return start, int64(has.Cut)
-	case hasRemoteLog:
-		return start, int64(has.From)
+	case hasRemoteLog, len(has.Runs) > 0:
+		return start, int64(has.Uploaded())
 	default:
 		return int64(has.Cut), int64(has.Cut)
 	}
@@ -98,5 +99,25 @@ func (p *partition) noteReplaced(from int64) {
 		e.replaced = e.replaced || slices.ContainsFunc(all, func(lost *entry) bool {
 			return lost != e && lost.key == e.key && (lost.offset >= from || lost.offset == unknown) && (lost.committed() || lost.doubtful())
 		})
+	}
+}
+
+// doubtLastTransactions makes the outcome of each producer's last transaction in a kept tail uncertain, in this partition
+// only. Its marker may lie beyond the tail, and a restore then aborts it.
+func (p *partition) doubtLastTransactions(from int64) {
+	last, doubted := make(map[*producer]*transaction), make(map[*transaction]*transaction)
+	for _, b := range p.batches {
+		if b.txn != nil && b.entries[len(b.entries)-1].offset >= from {
+			last[b.txn.producer] = b.txn
+		}
+	}
+	for _, t := range last {
+		if t.outcome == committed || t.outcome == undecided {
+			doubted[t] = new(*t)
+			doubted[t].outcome = undecided
+		}
+	}
+	for _, b := range p.batches {
+		b.txn = cmp.Or(doubted[b.txn], b.txn)
 	}
 }

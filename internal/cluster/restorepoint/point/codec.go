@@ -168,9 +168,7 @@ func readPartition(r *codec.Reader, from model.Offset) Partition {
 		run.Small = r.Varint() != 0
 		p.Runs = append(p.Runs, run)
 	}
-	incompleteTail := p.Coverage == Covered && p.Uploaded() != p.Cut
-	unexpectedTail := p.Coverage != Covered && len(p.Runs) > 0
-	if incompleteTail || unexpectedTail {
+	if p.Coverage == Covered && p.Uploaded() != p.Cut {
 		r.Fail(errors.New("a partition's tail does not fit its cut"))
 	}
 	return p

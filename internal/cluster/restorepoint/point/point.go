@@ -26,15 +26,16 @@ type Point struct {
 // Coverage says which of a partition's records a restore point includes. The values are part of the stored format.
 type Coverage int8
 
-// The values of Coverage. Transactions are restored atomically only across Covered partitions.
+// The values of Coverage. Transactions are restored atomically only across Covered partitions. The others have
+// what the store had when they were last covered, and what their remote logs have got since.
 const (
 	// Covered: all records below the cut.
 	Covered Coverage = iota
-	// Untiered: none, since remote.storage.enable is off.
+	// Untiered: remote.storage.enable is off.
 	Untiered
-	// Delayed: only those of the remote log, since copying is delayed or disabled.
+	// Delayed: copying is delayed or disabled.
 	Delayed
-	// FirstCopy: only those of the remote log, since the first copy has not caught up.
+	// FirstCopy: the first copy has not caught up.
 	FirstCopy
 )
 
@@ -53,7 +54,7 @@ type Partition struct {
 	// Cut is the partition's end offset (exclusive) in the consistent cut. For an uncovered partition without a leader,
 	// it is the last known end offset.
 	Cut model.Offset
-	// Runs locates the tail in the tail objects, in offset order. It is empty unless the partition is Covered.
+	// Runs locates the tail in the tail objects, in offset order. They may end below Cut unless the partition is Covered.
 	Runs []Run
 	// Epoch is the leader epoch of the last offset in Runs. A log with a different epoch at that offset has diverged
 	// from the tail.

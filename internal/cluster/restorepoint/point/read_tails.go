@@ -17,7 +17,7 @@ import (
 const downloadsMax = 8
 
 // ReadTails calls take with the pieces of the selected partitions' tails. A partition's pieces come in offset order,
-// and cover [Partition.From, Partition.Cut) without gaps. Each required object is downloaded once, and verified.
+// and cover [Partition.From, Partition.Uploaded()) without gaps. Each required object is downloaded once, and verified.
 func (p *Point) ReadTails(ctx context.Context, store objstore.Store, want Selection, take func(Piece) error) error {
 	r := TailReader{Take: take, Download: func(t *Tail) ([]Piece, error) { return t.Read(ctx, store) }}
 	return r.Read(p, func(topic model.TopicID, n model.Partition) *TailPosition {
@@ -54,7 +54,7 @@ type TailPosition struct {
 // PositionAt returns the position of a log that ends at an offset. last is where an earlier read of this tail has stopped,
 // or zero. If it is at that offset, fewer objects are downloaded again.
 func (p *Partition) PositionAt(end model.Offset, last TailPosition) TailPosition {
-	at := TailPosition{next: min(max(end, p.From), p.Cut)}
+	at := TailPosition{next: min(max(end, p.From), p.Uploaded())}
 	if i := slices.IndexFunc(p.Runs, func(r Run) bool { return r.End > at.next }); i >= 0 {
 		at.sequence = p.Runs[i].First
 	}
@@ -72,7 +72,7 @@ func (r *TailReader) Read(p *Point, position func(model.TopicID, model.Partition
 	needed := p.TailsOf(func(topic model.TopicID, n model.Partition) bool {
 		part := &p.Partitions[topic][n]
 		at := position(topic, n)
-		if at == nil || len(part.Runs) == 0 || at.next == part.Cut {
+		if at == nil || len(part.Runs) == 0 || at.next == part.Uploaded() {
 			return false
 		}
 		at.next = max(at.next, part.From)
@@ -106,9 +106,9 @@ func (r *TailReader) Read(p *Point, position func(model.TopicID, model.Partition
 		}
 	}
 	for id, at := range r.positions {
-		if cut := p.Partitions[id.topic][id.partition].Cut; !r.skipTo(id, cut) {
-			return fmt.Errorf("read %s: %w: the tail of %s ends at %d, and its cut is %d",
-				p.Key, ErrCorrupt, r.name(id), at.next, cut)
+		if end := p.Partitions[id.topic][id.partition].Uploaded(); !r.skipTo(id, end) {
+			return fmt.Errorf("read %s: %w: the tail of %s ends at %d instead of %d",
+				p.Key, ErrCorrupt, r.name(id), at.next, end)
 		}
 	}
 	return nil
@@ -183,9 +183,9 @@ func (r *TailReader) deliver(t *Tail, pieces []Piece) error {
 		if !part.uses(t) {
 			continue // the piece belongs to an abandoned tail, as after an unclean election
 		}
-		if piece.End > part.Cut || !r.skipTo(id, piece.From) {
+		if piece.End > part.Uploaded() || !r.skipTo(id, piece.From) {
 			return fmt.Errorf("read %s: %w: it has [%d, %d) of %s, which does not continue at %d up to %d",
-				t.Key, ErrCorrupt, piece.From, piece.End, r.name(id), at.next, part.Cut)
+				t.Key, ErrCorrupt, piece.From, piece.End, r.name(id), at.next, part.Uploaded())
 		}
 		rest, err := piece.from(at.next)
 		if err != nil {
