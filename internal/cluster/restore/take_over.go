@@ -78,10 +78,40 @@ func (s *Service) planTakeOver(ctx context.Context, r bucketjob.Restore, sources
 		}
 		p.folders = append(p.folders, f)
 	}
+	if r.From != s.URL {
+		if p.untakenHere, err = s.untakenHere(ctx, p.own, sources); err != nil {
+			return nil, err
+		}
+	}
 	if err := p.decide(); err != nil {
 		return nil, err
 	}
 	return p, s.checkLeftOut(ctx, p)
+}
+
+// untakenHere returns the sources that exist in this cluster's own store, and whose only owner there is not this cluster.
+func (s *Service) untakenHere(ctx context.Context, own string, sources []meta.BucketSource) (untaken []string, _ error) {
+	store, err := s.openRetrying(s.URL)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := store.Folders(ctx, "")
+	if err != nil {
+		return nil, fmt.Errorf("list the clusters at %s: %w", s.URL, err)
+	}
+	for _, source := range sources {
+		if source.URL != s.URL && !slices.Contains(ids, source.ID) {
+			continue
+		}
+		owners, _, err := tiering.Owners(ctx, store, source.ID)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Equal(owners, []string{own}) {
+			untaken = append(untaken, source.ID)
+		}
+	}
+	return untaken, nil
 }
 
 // readFolder tolerates a damaged point, which would otherwise block the take-over for ever.

@@ -38,6 +38,8 @@ type takeOverPlan struct {
 	own, ownURL string
 	sources     []meta.BucketSource
 	folders     []*folderState // all below the request's URL
+	// untakenHere is the result of Service.untakenHere, if the request is for another URL than ownURL.
+	untakenHere []string
 	now         time.Time
 
 	taken []*folderState // in the order of sources
@@ -66,6 +68,14 @@ func (p *takeOverPlan) decide() error {
 		switch {
 		case f == nil:
 			objection = fmt.Errorf("folder %s is not below %s", source.ID, r.From)
+			url = source.URL
+		case slices.Contains(p.untakenHere, f.id): // Owned would apply to a folder that was neither checked nor fenced
+			objection = fmt.Errorf("this cluster would delete in folder %s at its own remote.storage.url, which a take-over at %s "+
+				"neither checks nor fences: take it over with --from %s first", f.id, r.From, p.ownURL)
+			url = p.ownURL
+		case r.From != p.ownURL && r.From != source.URL:
+			objection = fmt.Errorf("this cluster does not read folder %s at %s, which may be a copy: take it over with --from %s",
+				f.id, r.From, source.URL)
 			url = source.URL
 		case required || source.Owned:
 			objection = p.objection(f)

@@ -36,9 +36,12 @@ func TestWhatATakeOverGets(t *testing.T) {
 		},
 		"at a's URL": {
 			func(p *takeOverPlan, _, _ *folderState) {
-				p.folders, p.sources[0].Owned, p.request.From = p.folders[:1], true, "far"
+				p.folders, p.sources[0].Owned, p.sources[1].URL, p.request.From = p.folders[:1], true, "far", "far"
 			},
 			"a", "Nothing is deleted at far",
+		},
+		"a is also at the own URL": {
+			func(p *takeOverPlan, _, _ *folderState) { p.ownURL, p.untakenHere = "own", []string{"a"} }, "b", "--from own --folder=a",
 		},
 		"a before b":       {func(p *takeOverPlan, _, _ *folderState) { p.folders = p.folders[:1] }, "", "folder b is not below"},
 		"no source":        {func(p *takeOverPlan, _, _ *folderState) { p.request.Folder = "x" }, "", "only that folder"},
