@@ -46,6 +46,8 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 			sources = p.sources
 		}
 		err = s.checkTakeOver(ctx, r, sources, result)
+	} else if err == nil {
+		err = noteLaterPoint(ctx, store, result)
 	}
 	if err != nil {
 		return nil, err

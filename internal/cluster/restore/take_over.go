@@ -45,7 +45,11 @@ func takesOtherFolders(r bucketjob.Restore, direct meta.BucketSource) bool {
 
 // checkTakeOver adds to result what a take-over would do, or returns why it would be refused. It changes nothing.
 func (s *Service) checkTakeOver(ctx context.Context, r bucketjob.Restore, sources []meta.BucketSource, result *bucketjob.Restored) error {
-	p, err := s.planTakeOver(ctx, r, sources)
+	restore := s.Relay.Image().Bucket.Restore
+	if restore.Point.Key != result.Point.Key { // the restore is about to begin
+		restore = meta.Restore{Point: pointOf(result), Began: model.TimestampOf(time.Now())}
+	}
+	p, err := s.planTakeOver(ctx, r, sources, restore)
 	if err != nil {
 		return err
 	}
@@ -56,7 +60,9 @@ func (s *Service) checkTakeOver(ctx context.Context, r bucketjob.Restore, source
 	return nil
 }
 
-func (s *Service) planTakeOver(ctx context.Context, r bucketjob.Restore, sources []meta.BucketSource) (*takeOverPlan, error) {
+func (s *Service) planTakeOver(
+	ctx context.Context, r bucketjob.Restore, sources []meta.BucketSource, restore meta.Restore,
+) (*takeOverPlan, error) {
 	store, err := s.openRetrying(r.From)
 	if err != nil {
 		return nil, err
@@ -70,7 +76,7 @@ func (s *Service) planTakeOver(ctx context.Context, r bucketjob.Restore, sources
 			ids = append(ids, source.ID)
 		}
 	}
-	p := &takeOverPlan{request: r, own: s.Relay.Image().Bucket.ID, ownURL: s.URL, sources: sources, now: time.Now()}
+	p := &takeOverPlan{request: r, own: s.Relay.Image().Bucket.ID, ownURL: s.URL, sources: sources, restore: restore, now: time.Now()}
 	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return id == p.own || !isFolder(id) }) {
 		f, err := s.readFolder(ctx, store, id)
 		if err != nil {
@@ -124,6 +130,7 @@ func (s *Service) readFolder(ctx context.Context, store objstore.Store, id strin
 	if err != nil && !isDamage(err) {
 		return nil, err
 	}
+	f.last = lastPoint(c)
 	if len(c.Points) == 0 {
 		return f, nil
 	}
@@ -157,7 +164,8 @@ func (s *Service) takeOver(ctx context.Context, progress *jobs.Tracker, r bucket
 	if err != nil {
 		return err
 	}
-	p, err := s.planTakeOver(ctx, r, s.Relay.Image().Bucket.Sources)
+	bucket := s.Relay.Image().Bucket
+	p, err := s.planTakeOver(ctx, r, bucket.Sources, bucket.Restore)
 	if err != nil {
 		return err
 	}

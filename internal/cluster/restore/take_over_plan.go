@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -19,6 +20,8 @@ type folderState struct {
 	// newest is the time of the newest restore point, or 0. Until quietAt that suggests that the cluster runs.
 	newest  model.Timestamp
 	quietAt time.Time
+	// last is the result of lastPoint.
+	last point.Name
 	// bucket is from the newest point, if that can be read.
 	bucket meta.Bucket
 }
@@ -37,6 +40,7 @@ type takeOverPlan struct {
 	request     bucketjob.Restore
 	own, ownURL string
 	sources     []meta.BucketSource
+	restore     meta.Restore   // of this cluster
 	folders     []*folderState // all below the request's URL
 	// untakenHere is the result of Service.untakenHere, if the request is for another URL than ownURL.
 	untakenHere []string
@@ -108,6 +112,9 @@ func (p *takeOverPlan) decide() error {
 func (p *takeOverPlan) addNotes() {
 	var readers []string
 	for _, f := range p.taken {
+		if later := describeLater(f.last, p.restoreFrom(f).Point); later != "" {
+			p.notes = append(p.notes, "The old cluster's "+later+". A take-over gives up what was written in between.")
+		}
 		for _, reader := range p.readersOf(f) {
 			readers = append(readers, reader.id)
 		}
@@ -120,6 +127,18 @@ func (p *takeOverPlan) addNotes() {
 			"For retention to apply, copy the fenced folders to %s after the take-over, and run chronik cluster store accept. "+
 			"It says when the originals can be deleted.", from, p.ownURL))
 	}
+}
+
+// restoreFrom returns the restore by which the chain has left a source, or the zero value if no point shows it any more.
+func (p *takeOverPlan) restoreFrom(f *folderState) meta.Restore {
+	i := slices.IndexFunc(p.sources, func(s meta.BucketSource) bool { return s.ID == f.id })
+	if i == 0 {
+		return p.restore
+	}
+	if successor := findFolder(p.folders, p.sources[i-1].ID); successor != nil {
+		return successor.bucket.Restore
+	}
+	return meta.Restore{}
 }
 
 // isOurs reports whether a folder is this cluster's own, or is taken over, or is to be.
@@ -152,7 +171,7 @@ func (p *takeOverPlan) readersOf(f *folderState) []*folderState {
 func (p *takeOverPlan) objection(f *folderState) error {
 	owners := p.ownersOf(f)
 	if slices.Equal(owners, []string{p.own}) {
-		return nil // an earlier run got as far as the fence
+		return p.objectionToLoss(f) // an earlier run got as far as the fence
 	}
 	for _, owner := range owners {
 		if !p.isOurs(owner) && !slices.Contains(strings.Split(p.request.TakeFrom, ","), owner) {
@@ -170,7 +189,30 @@ func (p *takeOverPlan) objection(f *folderState) error {
 				user.id, formatTime(user.newest), formatTime(model.TimestampOf(user.quietAt)))
 		}
 	}
-	return nil
+	return p.objectionToLoss(f)
+}
+
+// objectionToLoss returns an error if a folder's cluster has written a restore point after the restore from it began. The
+// operator has passed over earlier ones with --at, but may not know of this one.
+func (p *takeOverPlan) objectionToLoss(f *folderState) error {
+	restore := p.restoreFrom(f)
+	later := describeLater(f.last, restore.Point)
+	if later == "" || f.last.Time <= restore.Began || p.request.AllowLoss || p.isGivenUp(f) {
+		return nil
+	}
+	return fmt.Errorf("%s: its cluster has gone on after the restore began, and a take-over gives up what it has written. To keep that, "+
+		"restore --folder=%s into nodes with empty directories. Otherwise add --allow-loss", later, f.id)
+}
+
+// isGivenUp reports whether a finished take-over by this cluster, or by one that it was restored from, has got a folder.
+func (p *takeOverPlan) isGivenUp(f *folderState) bool {
+	return slices.ContainsFunc(p.ownersOf(f), func(owner string) bool {
+		if other := findFolder(p.taken, owner); other != nil {
+			s := other.source(f.id)
+			return s != nil && s.Owned
+		}
+		return owner == p.own && slices.ContainsFunc(p.sources, func(s meta.BucketSource) bool { return s.ID == f.id && s.Owned })
+	})
 }
 
 // owned returns a copy of sources in which the taken folders are Owned.

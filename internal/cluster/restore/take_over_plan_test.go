@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -18,6 +20,11 @@ func TestWhatATakeOverGets(t *testing.T) {
 		p.folders = append(p.folders, f)
 		return f
 	}
+	// goesOn gives a a later point than the one from which b was restored at 15.
+	goesOn := func(a, b *folderState, at model.Timestamp) {
+		a.newest, a.last = at, point.NewName("a", 2, at)
+		b.bucket.Restore.Point = meta.RestorePoint{Key: point.NewName("a", 1, 10).Key, Time: 10}
+	}
 	for name, c := range map[string]struct {
 		change      func(p *takeOverPlan, a, b *folderState)
 		taken, says string
@@ -27,10 +34,20 @@ func TestWhatATakeOverGets(t *testing.T) {
 		"what b of an earlier release owned": {
 			func(_ *takeOverPlan, a, b *folderState) { b.bucket.Sources[0].Owned, a.newest = true, 0 }, "ba", "",
 		},
-		"after a crash":  {func(_ *takeOverPlan, a, b *folderState) { b.owners, a.owners = []string{"c"}, []string{"b", "c"} }, "ba", ""},
-		"a went on":      {func(_ *takeOverPlan, a, _ *folderState) { a.newest = 16 }, "b", "--folder=a --take-over"},
-		"a is named":     {func(p *takeOverPlan, a, _ *folderState) { a.newest, p.request.Folder = 16, "a" }, "ba", ""},
-		"a is another's": {func(_ *takeOverPlan, a, _ *folderState) { a.owners = []string{"x"} }, "b", "--take-from=x"},
+		"after a crash": {func(_ *takeOverPlan, a, b *folderState) { b.owners, a.owners = []string{"c"}, []string{"b", "c"} }, "ba", ""},
+		"a went on":     {func(_ *takeOverPlan, a, _ *folderState) { a.newest = 16 }, "b", "--folder=a --take-over"},
+		"a is named":    {func(p *takeOverPlan, a, _ *folderState) { a.newest, p.request.Folder = 16, "a" }, "ba", ""},
+		"a is named, and has a later point": {
+			func(p *takeOverPlan, a, b *folderState) { goesOn(a, b, 16); p.request.Folder = "a" }, "", "--allow-loss",
+		},
+		"b has given that up": {
+			func(_ *takeOverPlan, a, b *folderState) {
+				goesOn(a, b, 16)
+				a.owners, b.bucket.Sources[0].Owned = []string{"b"}, true
+			}, "ba", "",
+		},
+		"b went back in time": {func(_ *takeOverPlan, a, b *folderState) { goesOn(a, b, 14) }, "ba", "later restore point"},
+		"a is another's":      {func(_ *takeOverPlan, a, _ *folderState) { a.owners = []string{"x"} }, "b", "--take-from=x"},
 		"a is at another URL": {
 			func(p *takeOverPlan, _, _ *folderState) { p.folders, p.sources[1].URL = p.folders[1:], "far" }, "b", "--from far --folder=a",
 		},

@@ -77,7 +77,7 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&at, "at", "", "restore the last point up to this `time`, such as 2026-12-18T10:00 or -1h (default: the newest)")
 	f.BoolVar(&r.TakeOver, "take-over", false, "fence the lost cluster, and apply retention and deletions in its folder")
 	f.StringVar(&r.TakeFrom, "take-from", "", "with --take-over: the `folder` of a lost cluster that has taken it over before")
-	f.BoolVar(&r.AllowLoss, "allow-loss", false, "with --take-over: give up records that were skipped, or cannot be read")
+	f.BoolVar(&r.AllowLoss, "allow-loss", false, "with --take-over: give up records that were skipped, are unreadable, or came later")
 	f.BoolVar(&r.WithoutUsers, "without-users", false, "do not restore users, if their remote.restore.secret.key is lost")
 	f.BoolVar(&r.ReadAll, "read-all", false, "first download every byte, and verify its checksum")
 	f.BoolVar(&r.SkipDamaged, "skip-damaged", false, "restore all that is intact, even if some records cannot be read")
