@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -18,6 +19,10 @@ import (
 // foldersNamedMax limits the number of folders that an error message lists.
 const foldersNamedMax = 10
 
+// sharedAdvice ends a sentence about a folder that two clusters have written to.
+const sharedAdvice = "one of them on a copy or an old snapshot of the other's disks, so its latest restore points may be either's. " +
+	"--list shows the points, and --at selects one from before the copy was started"
+
 // candidate summarizes a cluster that could be restored, as of the restore point that a request selects.
 type candidate struct {
 	point.Name
@@ -25,6 +30,8 @@ type candidate struct {
 	tooYoung error
 	// listedOnly is set if only the listing, which may be out of date, says that this point is the newest.
 	listedOnly bool
+	// shared is set if the folder records a conflict that has not been ended. Its points may then be a clone's.
+	shared bool
 	// unreadable is set if the point cannot be read. The remaining fields are then unknown.
 	unreadable error
 	clusterID  string
@@ -58,6 +65,9 @@ func choosePoint(
 			if next.unreadable != nil && !isDamage(next.unreadable) {
 				return point.Name{}, nil, fmt.Errorf("%w; try again, or choose another with --at or --folder", next.unreadable)
 			}
+			if next.shared, err = tiering.HasConflict(ctx, store, c.Folder, lastPoint(c).Generation); err != nil {
+				return point.Name{}, nil, err
+			}
 			candidates = append(candidates, next)
 		}
 	}
@@ -66,6 +76,13 @@ func choosePoint(
 			"exactly, and any folder with --folder", strings.TrimSuffix(r.From+"/"+r.Folder, "/"))
 	}
 	chosen, notes, err := choose(candidates)
+	if err == nil && chosen.shared {
+		if r.Folder == "" {
+			return point.Name{}, nil, fmt.Errorf("two clusters have written to folder %s, %s. Confirm the choice with:\n  --folder=%[1]s  %[3]s",
+				chosen.Folder, sharedAdvice, chosen.describe())
+		}
+		notes = append(notes, fmt.Sprintf("Folder %s was written by two clusters, %s.", chosen.Folder, sharedAdvice))
+	}
 	if chosen.listedOnly {
 		notes = append(notes, fmt.Sprintf("%s is missing, damaged or outdated, so a later restore point may have been lost unnoticed.",
 			point.NewestKey(chosen.Folder)))
@@ -123,7 +140,7 @@ func choose(all []candidate) (_ candidate, notes []string, _ error) {
 	passOver("another cluster has taken them over", func(old candidate) bool {
 		return slices.ContainsFunc(all, func(c candidate) bool { return c.tooYoung == nil && c.source(old.Folder).Owned })
 	})
-	passOver("their clusters have no topics", func(c candidate) bool { return c.unreadable == nil && c.topics == 0 })
+	passOver("their clusters have no topics", func(c candidate) bool { return c.unreadable == nil && c.topics == 0 && !c.shared })
 	passOver("their clusters were restored from this one, and have no point as early as --at", func(c candidate) bool {
 		return c.tooYoung != nil &&
 			slices.ContainsFunc(left, func(old candidate) bool { return old.tooYoung == nil && c.source(old.Folder).ID != "" })
@@ -135,6 +152,9 @@ func choose(all []candidate) (_ candidate, notes []string, _ error) {
 	var lines strings.Builder
 	for _, c := range left[:min(len(left), foldersNamedMax)] {
 		fmt.Fprintf(&lines, "\n  --folder=%s  %s", c.Folder, c.describe())
+		if c.shared {
+			lines.WriteString("; written by two clusters, " + sharedAdvice)
+		}
 	}
 	if len(left) > foldersNamedMax {
 		lines.WriteString("\n  --list shows the older ones")
