@@ -56,7 +56,7 @@ func (m machine) run(t *testing.T, ahead time.Duration, do func(*cluster)) machi
 			<-p.Ended()
 			time.Sleep(time.Minute) // for goroutines that end with a timeout
 		}()
-		do(&cluster{t: t, kafka: k, admin: kadm.NewClient(k), jobs: client.BucketJobs{Node: k.SeedBrokers()[0]}})
+		do(&cluster{t: t, store: m.store, kafka: k, admin: kadm.NewClient(k), jobs: client.BucketJobs{Node: k.SeedBrokers()[0]}})
 		time.Sleep(30 * time.Second)
 	})
 	return m

@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/metrics"
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -102,7 +103,7 @@ func (b *Broker) storeState() *nodeinfo.Store {
 	}
 	values := b.remoteValues(image)
 	bucket := &image.Bucket
-	s := &nodeinfo.Store{Folder: bucket.ID, LagMax: -1, DeletionMillis: deletionMillis(&values, bucket.Newest.Key != "")}
+	s := &nodeinfo.Store{Folder: bucket.ID, LagMax: -1, DeletionMillis: deletionMillis(&values, bucket, time.Now())}
 	if bucket.Newest.Key != "" {
 		s.NewestPoint = int64(bucket.Newest.Time)
 		s.OldestPoint = int64(bucket.Oldest.Time)
@@ -180,15 +181,19 @@ func describeDamage(found []tiering.Damage) *nodeinfo.Failure {
 }
 
 // deletionMillis bounds how long deleted records stay in the store; docs/internals/restore-points.md derives it.
-func deletionMillis(v *settings.RemoteValues, hasPoints bool) int64 {
+func deletionMillis(v *settings.RemoteValues, bucket *meta.Bucket, now time.Time) int64 {
 	interval := v.CopyInterval.Milliseconds()
 	sweep := v.SweepInterval.Milliseconds()
 	kept := v.RestoreRetention.Milliseconds()
-	if v.LagMax < 0 && hasPoints { // the last point has to expire first
+	if v.LagMax < 0 && bucket.Newest.Key != "" { // the last point has to expire first
 		return max(interval, kept+sweep) + 2*sweep
 	}
 	if v.LagMax < 0 {
-		return interval + 2*sweep
+		var spared int64 // for how much longer the sweep leaves the folders that were taken over whole
+		if slices.ContainsFunc(bucket.Sources, func(s meta.BucketSource) bool { return s.Owned }) {
+			spared = kept - max(now.UnixMilli()-int64(bucket.Restore.Began), 0)
+		}
+		return max(interval, spared) + 2*sweep
 	}
 	return 2*interval + v.LagMax.Milliseconds() + kept + kept/32 + sweep
 }

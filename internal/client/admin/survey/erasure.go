@@ -17,7 +17,9 @@ type Erasure struct {
 	Tiered, others []string
 	millis         int64 // 0: unknown, or there is no store
 	obstacles      []string
-	borrowed       []string
+	// url is the cluster's remote.storage.url, and borrowed is nodeinfo.Store.Borrowed.
+	url      string
+	borrowed []string
 }
 
 // AskErasure asks all nodes: their settings may differ, and only the controller knows whether the sweep works. The result
@@ -63,7 +65,7 @@ func erasureOf(reports []*nodeinfo.Report, topics []string) (e Erasure) {
 	if reports[0].Store == nil {
 		return e
 	}
-	e.borrowed = reports[0].Store.Borrowed
+	e.url, e.borrowed = reports[0].Store.URL, reports[0].Store.Borrowed
 	for _, r := range reports {
 		if r != nil && r.Store != nil {
 			e.millis = max(e.millis, r.Store.DeletionMillis)
@@ -119,7 +121,12 @@ func (e Erasure) Sentences(from string) (all []string) {
 			Some(e.others))
 	}
 	for _, url := range e.borrowed {
-		say("What was restored from %s stays there until this cluster takes it over.", url)
+		if url == e.url {
+			say("What was restored from %s stays there until this cluster takes it over.", url)
+		} else {
+			say("What was restored from %s stays there until you delete it, since this cluster deletes only at its own "+
+				"remote.storage.url. chronik doctor shows what to do first.", url)
+		}
 	}
 	return all
 }

@@ -29,5 +29,7 @@ func TestErasureHasADeadlineOnlyWhileAllNodesCanKeepIt(t *testing.T) {
 	f("t", nodeinfo.Store{URL: "u", SweepFailure: failure}, "the sweep")
 	f("off", nodeinfo.Store{URL: "u"}, "What was copied earlier")
 	first.Store.Borrowed = []string{"old"}
-	f("off", nodeinfo.Store{URL: "u"}, "restored from old stays")
+	f("off", nodeinfo.Store{URL: "u"}, "restored from old stays there until you delete it")
+	first.Store.Borrowed = []string{"u"}
+	f("off", nodeinfo.Store{URL: "u"}, "restored from u stays there until this cluster takes it over")
 }
