@@ -46,7 +46,9 @@ func choosePoint(
 ) (_ point.Name, notes []string, err error) {
 	clusters := make([]point.Cluster, 1)
 	if r.Folder == "" {
-		clusters, err = point.ListAll(ctx, store)
+		if clusters, err = point.ListAll(ctx, store); isRefusal(err) {
+			err = fmt.Errorf("%w. If only other data below the URL cannot be read, name the lost cluster's folder with --folder", err)
+		}
 	} else {
 		clusters[0], err = point.List(ctx, store, r.Folder)
 	}

@@ -77,13 +77,20 @@ func (s *Service) planTakeOver(
 		}
 	}
 	p := &takeOverPlan{request: r, own: s.Relay.Image().Bucket.ID, ownURL: s.URL, sources: sources, restore: restore, now: time.Now()}
+	var refused []string
 	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return id == p.own || !isFolder(id) }) {
 		f, err := s.readFolder(ctx, store, id)
-		if err != nil {
+		switch {
+		case err == nil:
+			p.folders = append(p.folders, f)
+		case isRefusal(err) && !slices.ContainsFunc(sources, func(s meta.BucketSource) bool { return s.ID == id }):
+			refused = append(refused, id) // the bucket may have other people's data
+		default:
 			return nil, err
 		}
-		p.folders = append(p.folders, f)
 	}
+	p.notes = appendNote(p.notes, "These folders were passed over, since the store refuses to show them. If one is of a cluster that "+
+		"was restored from the same records, that cluster will lose some", refused)
 	if r.From != s.URL {
 		if p.untakenHere, err = s.untakenHere(ctx, p.own, sources); err != nil {
 			return nil, err
@@ -93,6 +100,11 @@ func (s *Service) planTakeOver(
 		return nil, err
 	}
 	return p, s.checkLeftOut(ctx, p)
+}
+
+func isRefusal(err error) bool {
+	_, refused := errors.AsType[*objstore.RefusedError](err)
+	return refused
 }
 
 // untakenHere returns the sources that exist in this cluster's own store, and whose only owner there is not this cluster.
