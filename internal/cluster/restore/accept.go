@@ -42,6 +42,8 @@ func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*buck
 	result.DryRun = q.DryRun
 	var others []string
 	switch {
+	case result.LostOffsets > 0 && len(c.denied) > 0:
+		return nil, fmt.Errorf("%s\n%s", c.describeLost(), strings.Join(c.denied, "\n"))
 	case result.LostOffsets > 0 && behind != nil:
 		return nil, fmt.Errorf("%s\nThe later restore points may be the only way to them, so they cannot be discarded. On new nodes, run "+
 			"`chronik cluster restore --from %s --folder=%s`; or give this cluster another store", c.describeLost(), s.URL, result.Folder)

@@ -27,9 +27,10 @@ type comparison struct {
 	// here reads only the configured store. anywhere also reads at the sources' URLs, and is nil if there are no others.
 	here, anywhere *tier.Bucket
 	folders        []string
-	// reachable lists the sources that can be read at another URL, and unreachable says why the others cannot.
-	reachable   []meta.BucketSource
-	unreachable []string
+	// reachable lists the sources that can be read at another URL. unreachable describes those that are gone there, and
+	// denied those that may still have their records.
+	reachable           []meta.BucketSource
+	unreachable, denied []string
 
 	mu     sync.Mutex
 	result bucketjob.Accepted
@@ -57,11 +58,8 @@ func (s *Service) compareStore(ctx context.Context, progress *jobs.Tracker, imag
 		if source.URL == s.URL {
 			continue
 		}
-		if why := s.whyGone(ctx, source); why != "" {
-			c.moved = append(c.moved, source)
-			c.unreachable = append(c.unreachable, why)
-		} else {
-			c.reachable = append(c.reachable, source)
+		if err := c.addSource(ctx, source); err != nil {
+			return nil, err
 		}
 	}
 	if c.storeOf, err = s.routeRetrying(c.reachable); err != nil {
@@ -77,16 +75,25 @@ func (s *Service) compareStore(ctx context.Context, progress *jobs.Tracker, imag
 	return c, c.describeSources(ctx)
 }
 
-// whyGone returns a sentence if a source's URL cannot be opened, or is refused for good, and otherwise "".
-func (s *Service) whyGone(ctx context.Context, source meta.BucketSource) string {
-	origin, err := s.Open(source.URL)
-	if err == nil {
-		err = readMarker(ctx, origin, source.ID)
-		if _, refused := errors.AsType[*objstore.RefusedError](err); !refused {
-			return ""
+// addSource finds out whether a source at another URL can be read there. Access to an old bucket is often withdrawn after
+// a move, so a denial is no obstacle once the folder has been copied here.
+func (c *comparison) addSource(ctx context.Context, source meta.BucketSource) error {
+	gone, refusal := c.probeSource(ctx, source)
+	if refusal == nil {
+		c.reachable = append(c.reachable, source)
+		return nil
+	}
+	if !gone {
+		if err := readMarker(ctx, c.store, source.ID); isDamage(err) {
+			c.denied = append(c.denied, describeDenied(source, refusal, c.URL))
+			return nil
+		} else if err != nil {
+			return err
 		}
 	}
-	return fmt.Sprintf("Folder %s of an earlier cluster cannot be read at %s: %s.", source.ID, source.URL, err)
+	c.moved = append(c.moved, source)
+	c.unreachable = append(c.unreachable, describeRefused(source, refusal))
+	return nil
 }
 
 // hasOriginal reports whether an object is also at a source's URL. Its copy is read in full before that URL is given up.
@@ -101,6 +108,7 @@ func readMarker(ctx context.Context, store objstore.Store, folder string) error 
 // describeSources adds the sources that have been copied here to moved, and notes which URLs are still needed.
 func (c *comparison) describeSources(ctx context.Context) error {
 	notes := &c.result.Notes
+	*notes = append(*notes, c.denied...)
 	for _, source := range c.reachable {
 		switch err := readMarker(ctx, c.store, source.ID); {
 		case err != nil && !isDamage(err):

@@ -181,11 +181,11 @@ func (s *Service) surveyEarlier(
 	if err != nil {
 		return nil, err
 	}
-	sources, _, err := s.sourcesOf(ctx, store, r.From, p)
+	c, err := s.chainOf(ctx, store, r.From, p)
 	if err != nil {
 		return nil, err
 	}
-	storeOf, err := s.routeRetrying(sources)
+	storeOf, err := s.routeRetrying(c.sources)
 	if err != nil {
 		return nil, err
 	}

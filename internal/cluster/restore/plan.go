@@ -80,10 +80,8 @@ type topicPlan struct {
 type plan struct {
 	point *point.Point
 	// image is the point's metadata image, including the users unless --without-users is given.
-	image   *meta.Image
-	sources []meta.BucketSource
-	// gone says which sources cannot be read at their URLs.
-	gone []string
+	image *meta.Image
+	chain
 	// topics lists the topics to restore. It excludes those that an earlier attempt has restored.
 	topics   []topicPlan
 	survey   *survey
@@ -185,7 +183,7 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 	}
 	r.Checked = p.survey.objects
 	r.ReadAll = p.survey.depth == readAll
-	r.Notes = slices.Concat(r.Notes, p.gone, p.defaults.notes(p.topics), p.survey.notes())
+	r.Notes = slices.Concat(r.Notes, p.gone, p.denied, p.defaults.notes(p.topics), p.survey.notes())
 	r.Lost = p.survey.losses()
 	if len(r.Lost) > lossesMax {
 		r.Notes = append(r.Notes, fmt.Sprintf("Only the first %d of %d lost ranges are listed.", lossesMax, len(r.Lost)))

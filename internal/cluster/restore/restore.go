@@ -158,7 +158,7 @@ func (s *Service) prepare(
 func (s *Service) startPlan(
 	ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, bucket *meta.Bucket,
 ) (p *plan, notes []string, err error) {
-	p = &plan{sources: bucket.Sources}
+	p = &plan{chain: chain{sources: bucket.Sources}}
 	if len(p.sources) > 0 { // an interrupted restore has committed metadata, and must be resumed with the same point
 		if _, err = checkSamePoint(ctx, store, r, bucket); err == nil {
 			p.point, err = readPoint(ctx, store, bucket.Restore.Point.Key)
@@ -173,7 +173,7 @@ func (s *Service) startPlan(
 	case isDamage(err):
 		err = s.refuseUnreadable(ctx, progress, store, r, name, err)
 	case err == nil:
-		p.sources, p.gone, err = s.sourcesOf(ctx, store, r.From, p.point)
+		p.chain, err = s.chainOf(ctx, store, r.From, p.point)
 	}
 	return p, notes, err
 }
@@ -185,8 +185,12 @@ func (s *Service) checkObjects(ctx context.Context, progress *jobs.Tracker, stor
 		return err
 	}
 	switch p.survey, err = surveyPoint(ctx, p.point, storeOf, depthOf(r), progress); {
+	case err != nil && len(p.denied) > 0:
+		return fmt.Errorf("%s\n%w", strings.Join(p.denied, "\n"), err)
 	case err != nil || len(p.survey.lost) == 0:
 		return err
+	case len(p.denied) > 0: // the rebuild of a manifest passes over such a folder
+		return fmt.Errorf("%s\n%s", p.survey.losses()[0], strings.Join(p.denied, "\n"))
 	case !r.SkipDamaged && len(p.gone) > 0:
 		return fmt.Errorf("%s\nSo %w", strings.Join(p.gone, "\n"), s.refuseDamaged(ctx, store, r, p.survey))
 	case !r.SkipDamaged:

@@ -2,14 +2,18 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 func describePoint(n point.Name) bucketjob.Point {
@@ -76,25 +80,63 @@ func checkSamePoint(
 		"to restore another point, start its nodes with empty directories", source.URL, source.ID, formatTime(restored.Time))
 }
 
-// sourcesOf returns the folders that a cluster restored from p reads: p's folder, then the sources of p's cluster. If
-// an older source also exists under url, that location is used, since the whole bucket may have been copied. It is also
-// used for one whose URL is gone, so that its objects count as missing; gone says why.
-func (s *Service) sourcesOf(
-	ctx context.Context, store objstore.Store, url string, p *point.Point,
-) (_ []meta.BucketSource, gone []string, _ error) {
-	sources := []meta.BucketSource{{ID: p.Folder, URL: url}}
+// chain has the folders that a cluster restored from a point reads.
+type chain struct {
+	// sources has the point's folder, then the sources of the point's cluster.
+	sources []meta.BucketSource
+	// gone describes the sources whose URLs no longer exist, and denied those whose URLs refuse to be read.
+	gone, denied []string
+}
+
+// chainOf locates the folders of p. If an older source also exists under url, that location is used, since the whole bucket
+// may have been copied. It is also used for one whose URL is gone, so that its objects count as missing.
+func (s *Service) chainOf(ctx context.Context, store objstore.Store, url string, p *point.Point) (chain, error) {
+	c := chain{sources: []meta.BucketSource{{ID: p.Folder, URL: url}}}
 	if len(p.Image.Bucket.Sources) == 0 {
-		return sources, nil, nil
+		return c, nil
 	}
 	here, err := store.Folders(ctx, "")
 	for _, older := range p.Image.Bucket.Sources {
 		if slices.Contains(here, older.ID) {
 			older.URL = url
-		} else if why := s.whyGone(ctx, older); why != "" {
+		} else if gone, refusal := s.probeSource(ctx, older); gone {
+			c.gone = append(c.gone, describeRefused(older, refusal)+" It is looked for at "+url+" instead.")
 			older.URL = url
-			gone = append(gone, why+" It is looked for at "+url+" instead.")
+		} else if refusal != nil {
+			c.denied = append(c.denied, describeDenied(older, refusal, url))
 		}
-		sources = append(sources, meta.BucketSource{ID: older.ID, URL: older.URL})
+		c.sources = append(c.sources, meta.BucketSource{ID: older.ID, URL: older.URL})
 	}
-	return sources, gone, err
+	return c, err
+}
+
+// refusalPause is the time between the reads that confirm a refusal.
+const refusalPause = 500 * time.Millisecond
+
+// probeSource returns the error with which a source's URL keeps refusing to be read, or nil. gone is set only if the URL cannot
+// be opened, or its bucket or directory does not exist. Any other refusal, such as denied access, says nothing about the records.
+func (s *Service) probeSource(ctx context.Context, source meta.BucketSource) (gone bool, refusal error) {
+	origin, err := s.Open(source.URL)
+	if err != nil {
+		return true, err
+	}
+	for reads := 1; ; reads++ {
+		refused, ok := errors.AsType[*objstore.RefusedError](readMarker(ctx, origin, source.ID))
+		if !ok {
+			return false, nil
+		}
+		if reads == badReadsMin || retry.Sleep(ctx, refusalPause) != nil {
+			return refused.NoBucket || refused.NoDirectory, refused
+		}
+	}
+}
+
+func describeRefused(source meta.BucketSource, refusal error) string {
+	return fmt.Sprintf("Folder %s of an earlier cluster cannot be read at %s: %s.", source.ID, source.URL, refusal)
+}
+
+// describeDenied adds the remedies. A folder that exists at url is not looked for elsewhere.
+func describeDenied(source meta.BucketSource, refusal error, url string) string {
+	return fmt.Sprintf("%s Its records may still be there, so none are given up. Get access, or copy the folder to %s. Only if it is "+
+		"gone for good, put a file with any text at %s there.", describeRefused(source, refusal), url, tiering.MarkerKey(source.ID))
 }

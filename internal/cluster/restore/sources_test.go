@@ -51,14 +51,14 @@ type removable struct {
 
 func (r *removable) Get(ctx context.Context, key string, offset int64, into []byte) error {
 	if r.gone.Load() {
-		return &objstore.RefusedError{Problem: "no such bucket"}
+		return &objstore.RefusedError{Problem: "no such bucket", NoBucket: true}
 	}
 	return r.Store.Get(ctx, key, offset, into)
 }
 
 func (r *removable) GetAll(ctx context.Context, key string, maxBytes int64) ([]byte, error) {
 	if r.gone.Load() {
-		return nil, &objstore.RefusedError{Problem: "no such bucket"}
+		return nil, &objstore.RefusedError{Problem: "no such bucket", NoBucket: true}
 	}
 	return r.Store.GetAll(ctx, key, maxBytes)
 }

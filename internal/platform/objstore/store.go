@@ -53,6 +53,8 @@ type RefusedError struct {
 	Remedy  string // such as "create it, or correct remote.storage.url"
 	// NoDirectory is set for a missing directory. To a node that has used it before, that is an outage of the mount.
 	NoDirectory bool
+	// NoBucket is set for a missing bucket or container.
+	NoBucket bool
 }
 
 func (e *RefusedError) Error() string { return e.Problem + "; " + e.Remedy }

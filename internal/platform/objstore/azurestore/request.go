@@ -159,7 +159,9 @@ func (s *Store) explain(resp *http.Response, a account) error {
 	case strings.HasPrefix(code, "BlobImmutable"), code == "LeaseIdMissing", code == "SnapshotsPresent":
 		return fmt.Errorf("%w (%s)", objstore.ErrImmutable, httpstore.Quote(code))
 	case code == "ContainerNotFound", code == "InvalidResourceName":
-		return refusal("the container "+s.container+" does not exist", "create it, or correct remote.storage.url")
+		return &objstore.RefusedError{
+			Problem: "the container " + s.container + " does not exist", Remedy: "create it, or correct remote.storage.url", NoBucket: true,
+		}
 	case resp.StatusCode == http.StatusUnauthorized, resp.StatusCode == http.StatusForbidden:
 		return refusal("access is denied ("+httpstore.Quote(code)+")",
 			"correct "+a.source+", or allow reading, writing, deleting and listing in the container "+s.container)

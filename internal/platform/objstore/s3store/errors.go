@@ -69,7 +69,10 @@ func (s *Store) explainAnswer(action string, a minio.ErrorResponse) error {
 	case "InvalidRange":
 		return io.ErrUnexpectedEOF
 	case "NoSuchBucket", "InvalidBucketName":
-		return refused("the bucket "+s.bucket+" does not exist", "create it, or correct remote.storage.url or remote.storage.endpoint")
+		return &objstore.RefusedError{
+			Problem: "the bucket " + s.bucket + " does not exist", Remedy: "create it, or correct remote.storage.url or remote.storage.endpoint",
+			NoBucket: true,
+		}
 	case "InvalidAccessKeyId", "InvalidToken", "InvalidTokenId", "Unauthorized":
 		return refused("the store does not know the access key", "correct "+s.source+", or remote.storage.endpoint")
 	case "SignatureDoesNotMatch":
