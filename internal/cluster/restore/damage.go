@@ -11,7 +11,6 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -47,28 +46,6 @@ func (v *survey) damagedTopics() (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// repairs returns the damage in the remote logs that stay in the store. The restored leaders have to rebuild their
-// manifests, and give up these offsets, so that consumers pass over them. A lost manifest is an empty range.
-func (p *plan) repairs() (all []bucketjob.Loss) {
-	for _, t := range p.topics {
-		for n := range model.Partition(len(t.partitions)) {
-			id, l := partitionID{t.source.ID, n}, planLog(p.point, t.source, n)
-			if l.localStart == l.start {
-				continue // see topicRecords
-			}
-			if p.survey.manifests[id] != "" {
-				all = append(all, bucketjob.Loss{Topic: t.name, Partition: int32(n)})
-			}
-			for _, d := range p.survey.lost[id] {
-				if d.Start < l.localStart {
-					all = append(all, bucketjob.Loss{Topic: t.name, Partition: int32(n), From: int64(d.Start), End: int64(min(d.End, l.localStart))})
-				}
-			}
-		}
-	}
-	return all
 }
 
 // notes says what the damage means.

@@ -12,7 +12,8 @@
 //     other records stay in the source cluster's folder.
 //  4. Commit the metadata in several ContinueRestore commands: settings, users, quotas and ACLs; then the topics; last
 //     the coordinators' topics and the ACLs on the cluster resource. The last command lifts the block of step 2.
-//  5. Wait until every replica is in sync. With --take-over, go on with the steps in take_over.go.
+//  5. Wait until every replica is in sync, and have the leaders give up the skipped offsets (skipped.go). With
+//     --take-over, go on with the steps in take_over.go.
 //
 // Invariant: a partition is added to the metadata only if all its replicas have made their logs durable, and none of
 // their nodes has restarted since. From then on, normal replication protects the partition.

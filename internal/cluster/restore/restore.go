@@ -18,7 +18,7 @@ import (
 )
 
 // restore runs or resumes a restore, in the steps that the package comment lists. If the cluster is already restored,
-// only the last step runs.
+// only the last step and the repairs run.
 func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (result *bucketjob.Restored, _ error) {
 	store, err := s.openRetrying(r.From)
 	if err != nil {
@@ -29,14 +29,9 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 		return nil, err
 	}
 	var p *plan // stays nil if an earlier run has completed the restore
+	var omitted skipped
 	if bucket := &cluster.Bucket; len(bucket.Sources) > 0 && !bucket.Restoring() {
-		name, _ := point.ParseKey(bucket.Restore.Point.Key)
-		result = &bucketjob.Restored{
-			Point: describePoint(name), Already: true, TakenOver: bucket.Sources[0].Owned, Topics: []bucketjob.Topic{}, Lost: []bucketjob.Loss{},
-		}
-		if !takesOtherFolders(r, bucket.Sources[0]) {
-			result.ClusterID, err = checkSamePoint(ctx, store, r, bucket)
-		}
+		result, omitted, err = s.describeCompleted(ctx, store, r, bucket)
 	} else {
 		p, result, err = s.prepare(ctx, &j.progress, store, r, cluster)
 	}
@@ -71,6 +66,7 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 			s.Logger.Warn("The restore has stopped; chronik cluster restore continues it", "point", p.point.Key, "error", err)
 			return nil, err
 		}
+		omitted = p.skipped()
 		p.aborted.addTo(result)
 		for _, note := range result.Notes { // the client may have gone
 			s.Logger.Info("A note on the restore", "note", note)
@@ -79,19 +75,15 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 			s.Logger.Warn("The restore has skipped records that cannot be read", "lost", loss.String())
 		}
 	}
-	var repairs []bucketjob.Loss
-	if p != nil {
-		repairs = p.repairs()
-	}
-	j.changing.Store(r.TakeOver || len(repairs) > 0)
+	j.changing.Store(r.TakeOver || len(omitted.Repairs) > 0)
 	if err := s.awaitSync(ctx, &j.progress); err != nil {
 		return nil, fmt.Errorf("the cluster is restored, but not all partitions are in sync: %s. Run this command again to wait for them",
 			errorText(err))
 	}
-	if len(repairs) > 0 {
+	if repairs := omitted.repairsIn(s.Relay.Image()); len(repairs) > 0 {
 		if err := s.acceptLoss(ctx, &j.progress, repairs); err != nil {
-			return nil, fmt.Errorf("the cluster is restored, but consumers may stop at the damage: %s. chronik cluster verify says what to do",
-				errorText(err))
+			return nil, fmt.Errorf("the cluster is restored, but consumers may stop at the damage: %s. Run this command again; "+
+				"if that fails too, chronik cluster verify says what to do", errorText(err))
 		}
 	}
 	if r.TakeOver {
@@ -100,6 +92,22 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 		}
 	}
 	return result, nil
+}
+
+// describeCompleted returns the summary of a restore whose metadata an earlier run has committed, and what that has skipped.
+func (s *Service) describeCompleted(
+	ctx context.Context, store objstore.Store, r bucketjob.Restore, bucket *meta.Bucket,
+) (*bucketjob.Restored, skipped, error) {
+	name, _ := point.ParseKey(bucket.Restore.Point.Key)
+	omitted, err := s.readSkipped(ctx, name.Key)
+	result := &bucketjob.Restored{
+		Point: describePoint(name), Already: true, TakenOver: bucket.Sources[0].Owned, Topics: []bucketjob.Topic{},
+		Lost: append([]bucketjob.Loss{}, omitted.Lost...),
+	}
+	if err == nil && !takesOtherFolders(r, bucket.Sources[0]) {
+		result.ClusterID, err = checkSamePoint(ctx, store, r, bucket)
+	}
+	return result, omitted, err
 }
 
 // prepare reads the restore point, checks the preconditions, and returns the plan and its summary. It changes nothing.
@@ -251,6 +259,9 @@ func (s *Service) attempt(ctx context.Context, progress *jobs.Tracker, p *plan) 
 		return err
 	}
 	if err := s.markLeftOut(ctx, p.survey.damagedTopics()); err != nil {
+		return err
+	}
+	if err := s.writeSkipped(ctx, p.skipped()); err != nil {
 		return err
 	}
 	command := controller.ContinueRestore{

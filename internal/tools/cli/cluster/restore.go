@@ -213,6 +213,8 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 		p.Line("This was a dry run: nothing has changed.")
 	case r.Already && r.TakenOver:
 		p.Line("The cluster is restored from this point, and has taken the folder over.")
+	case r.Already && len(r.Lost) > 0:
+		p.Line("%s", cli.Warn("The cluster is restored from this point already, without the lost offsets."))
 	case r.Already:
 		p.Line("The cluster is restored from this point already.")
 	case len(r.Lost) > 0:
