@@ -56,20 +56,11 @@ var errKept = errors.New("objects stay in the store")
 // groupDigest is a hash of a manifest's key and of a group of keys that were listed for the same partition.
 type groupDigest [16]byte
 
-// run sweeps each folder. Points are deleted first, so that a restore cannot choose a point whose objects are being
-// deleted.
+// run sweeps each folder.
 func (s *sweep) run(ctx context.Context, folders []string) error {
 	var errs []error
 	for _, s.folder = range folders {
-		s.toDelete = nil
-		err := s.sweepRounds(ctx, point.PointsPrefix(s.folder))
-		if err == nil {
-			err = s.sweepRounds(ctx, point.TailsPrefix(s.folder))
-		}
-		if err == nil {
-			err = s.sweepLogs(ctx)
-		}
-		if err != nil {
+		if err := s.sweepFolder(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("sweep %s: %w", s.folder, err))
 		}
 	}
@@ -78,6 +69,18 @@ func (s *sweep) run(ctx context.Context, folders []string) error {
 		errs = append(errs, fmt.Errorf("%d %w: %w", s.refused, errKept, s.refusal))
 	}
 	return cmp.Or(errs...)
+}
+
+// sweepFolder deletes points first, so that a restore cannot choose a point whose objects are being deleted. Tails name
+// nothing, so the logs are swept even if deleting tails fails.
+func (s *sweep) sweepFolder(ctx context.Context) error {
+	s.toDelete = nil
+	if err := s.sweepRounds(ctx, point.PointsPrefix(s.folder)); err != nil {
+		return err
+	}
+	tailsErr := s.sweepRounds(ctx, point.TailsPrefix(s.folder))
+	s.toDelete = nil
+	return cmp.Or(tailsErr, s.sweepLogs(ctx))
 }
 
 // sweepRounds deletes the points or tail objects under prefix that neither the oldest kept point nor a later point needs.

@@ -99,12 +99,21 @@ func (s *Store) attempt(ctx context.Context, a account, r request) (retriable bo
 	}
 	defer resp.Body.Close()
 	switch {
+	case r.method == http.MethodDelete && isDefinite(resp.StatusCode):
+		return false, retry.Permanent(s.explain(resp, a))
 	case resp.StatusCode >= http.StatusMultipleChoices:
 		return resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests, s.explain(resp, a)
 	case r.read == nil:
 		return false, nil
 	}
 	return false, r.read(resp)
+}
+
+// isDefinite reports whether a status shows that the store works, and declines the request. Azure has many codes for a blob
+// that cannot be deleted in its present state. A proxy's answer does not get past httpstore.Guard.
+func isDefinite(status int) bool {
+	return status >= http.StatusBadRequest && status < http.StatusInternalServerError &&
+		status != http.StatusRequestTimeout && status != http.StatusTooManyRequests
 }
 
 // authorize adds a token, or a signature by the scheme Shared Key. A shared access signature is in the URL already.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"testing"
+	"testing/synctest"
 
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
@@ -16,6 +17,18 @@ func TestAMissingBucketIsToldFromDeniedAccess(t *testing.T) {
 			err := store.Get(t.Context(), "k", 0, make([]byte, 1))
 			if refused, ok := errors.AsType[*objstore.RefusedError](err); !ok || refused.NoBucket != (code == missing) {
 				t.Errorf("%s: %#v", code, err)
+			}
+		}
+	})
+}
+
+func TestABlobThatAzureDeclinesToDeleteIsNoOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for status, outage := range map[int]bool{400: false, 409: false, 412: false, 408: true, 429: true, 500: true} {
+			store := served(func(w http.ResponseWriter, _ *http.Request) { refuse(w, status, "Unlisted") }).open(t, azureURL)
+			err := store.Delete(t.Context(), []string{"k"})
+			if _, kept := errors.AsType[*objstore.UndeletedError](err); kept == outage || objstore.Transient(err) != outage {
+				t.Errorf("%d: %v", status, err)
 			}
 		}
 	})
