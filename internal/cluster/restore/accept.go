@@ -16,7 +16,6 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/platform/objstore"
 )
 
 // accept is `chronik cluster store accept`. It compares the configured store with the metadata, and then ends the
@@ -34,28 +33,32 @@ func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*buck
 	if behind != nil && (!q.DiscardOtherPoints || !errors.Is(behind, tiering.ErrBehind)) {
 		return nil, behind
 	}
-	c, err := s.compareStore(ctx, &j.progress, image)
+	var others []string
+	if behind != nil {
+		if others, err = s.laterPoints(ctx); err != nil {
+			return nil, err
+		}
+	}
+	c, err := s.compareStore(ctx, &j.progress, image, len(others) == 0)
 	if err != nil {
 		return nil, err
 	}
 	result := &c.result
 	result.DryRun = q.DryRun
-	var others []string
 	switch {
 	case result.LostOffsets > 0 && len(c.denied) > 0:
 		return nil, fmt.Errorf("%s\n%s", c.describeLost(), strings.Join(c.denied, "\n"))
-	case result.LostOffsets > 0 && behind != nil:
+	case result.LostOffsets > 0 && len(others) > 0:
 		return nil, fmt.Errorf("%s\nThe later restore points may be the only way to them, so they cannot be discarded. On new nodes, run "+
 			"`chronik cluster restore --from %s --folder=%s`; or give this cluster another store", c.describeLost(), s.URL, result.Folder)
 	case result.LostOffsets > 0 && !q.AllowLoss:
 		return nil, fmt.Errorf("%s\nCopy the old store's objects here, or correct remote.storage.url. Only if they are gone for good, "+
 			"add --allow-loss; with --dry-run that lists them all", c.describeLost())
-	case behind != nil:
-		if others, err = laterPoints(ctx, c.store, &s.Relay.Image().Bucket); err != nil {
-			return nil, err
-		}
+	case len(others) > 0:
 		result.Notes = append(result.Notes, fmt.Sprintf("%d later restore points of another cluster are deleted, with all "+
 			"records that only they have.", len(others)))
+	case behind != nil:
+		result.Notes = append(result.Notes, "The folder has a later state, but no restore point of it. Records that only that state has are given up.")
 	}
 	if q.DryRun {
 		return result, nil
@@ -169,7 +172,12 @@ func movedTo(url string, sources, moved []meta.BucketSource) []meta.BucketSource
 }
 
 // laterPoints returns the keys of the points that a copy of this cluster has written after this one's newest.
-func laterPoints(ctx context.Context, store objstore.Store, bucket *meta.Bucket) (keys []string, _ error) {
+func (s *Service) laterPoints(ctx context.Context) (keys []string, _ error) {
+	store, err := s.openRetrying(s.URL)
+	if err != nil {
+		return nil, err
+	}
+	bucket := &s.Relay.Image().Bucket
 	c, err := point.List(ctx, store, bucket.ID)
 	for _, name := range c.Points {
 		// A quorum recovery has skipped the generations of the points that it lacks.

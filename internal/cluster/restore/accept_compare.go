@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,9 @@ type comparison struct {
 	// here reads only the configured store. anywhere also reads at the sources' URLs, and is nil if there are no others.
 	here, anywhere *tier.Bucket
 	folders        []string
+	// rebuilds is set if a manifest that can be rebuilt is no loss. It is not if later restore points would be discarded:
+	// a missing manifest then suggests old disks, for which a restore gets more back.
+	rebuilds bool
 	// reachable lists the sources that can be read at another URL. unreachable describes those that are gone there, and
 	// denied those that may still have their records.
 	reachable           []meta.BucketSource
@@ -44,9 +48,9 @@ type comparison struct {
 	moved []meta.BucketSource
 }
 
-func (s *Service) compareStore(ctx context.Context, progress *jobs.Tracker, image *meta.Image) (c *comparison, err error) {
+func (s *Service) compareStore(ctx context.Context, progress *jobs.Tracker, image *meta.Image, rebuilds bool) (c *comparison, err error) {
 	c = &comparison{
-		Service: s, folders: []string{image.Bucket.ID}, trims: make(map[partitionID]model.Offset),
+		Service: s, rebuilds: rebuilds, folders: []string{image.Bucket.ID}, trims: make(map[partitionID]model.Offset),
 		damaged: make(map[partitionID]tier.Damage),
 		result:  bucketjob.Accepted{URL: s.URL, Folder: image.Bucket.ID, Lost: []bucketjob.Loss{}, Notes: []string{}},
 	}
@@ -220,11 +224,27 @@ func (c *comparison) add(ctx context.Context, t *meta.Topic, n model.Partition, 
 	return err
 }
 
+// afterRebuild returns the damage below the local start that is left once the leader has rebuilt the lost manifests.
+func (c *comparison) afterRebuild(ctx context.Context, t *meta.Topic, n model.Partition, damage []tier.Damage) ([]tier.Damage, error) {
+	log := t.RemoteOf(n)
+	if !c.rebuilds || !slices.ContainsFunc(damage, func(d tier.Damage) bool { return d.Manifest && d.Start < log.LocalStart }) {
+		return damage, nil
+	}
+	reader, err := cmp.Or(c.anywhere, c.here).Rebuilt(ctx, log, c.folders)
+	if err != nil {
+		return nil, err
+	}
+	return reader.Check(ctx, log, tier.Check{From: t.StartOf(n), To: log.LocalStart, Suspect: hasDamagedCopy(damage)})
+}
+
 // lostOf returns the damage below the local start, and the first offset that may still be read. The records of a lost
-// manifest may be, for as long as the partition has data objects.
+// manifest may be, for as long as the partition has data objects: a listing may be out of date.
 func (c *comparison) lostOf(
 	ctx context.Context, t *meta.Topic, n model.Partition, damage []tier.Damage,
 ) (lost []bucketjob.Loss, start model.Offset, err error) {
+	if damage, err = c.afterRebuild(ctx, t, n, damage); err != nil {
+		return nil, 0, err
+	}
 	start = t.StartOf(n)
 	for _, d := range damage {
 		d.End = min(d.End, t.RemoteOf(n).LocalStart)
@@ -239,7 +259,7 @@ func (c *comparison) lostOf(
 			})
 		}
 		keep := d.Start > start
-		if !keep && d.Manifest {
+		if !keep && (d.Manifest || d.Unlisted()) {
 			if keep, err = c.hasData(ctx, t.ID, n); err != nil {
 				return nil, 0, err
 			}

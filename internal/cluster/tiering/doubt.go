@@ -140,6 +140,7 @@ func (f *Folder) shared(later int64) error {
 	}
 	return fmt.Errorf("%w %s, and has written a later state, so one of the two runs on a copy of the other's disks. If these disks "+
 		"are the copy or an old snapshot, stop this cluster, and leave the store as it is. To get the later state back, start nodes "+
-		"with new data directories, and run `chronik cluster restore --from %s --folder=%s`. If this cluster is the original, stop "+
-		"the copy for good, and then run `chronik cluster store accept`", ErrShared, id, f.options.URL, id)
+		"with new data directories, and run `chronik cluster restore --from %s --folder=%s`; if it has no restore point, give it "+
+		"up with `chronik cluster store accept --discard-other-points`. If this cluster is the original, stop the copy for good, and "+
+		"then run `chronik cluster store accept`", ErrShared, id, f.options.URL, id)
 }

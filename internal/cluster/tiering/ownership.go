@@ -235,7 +235,8 @@ func (f *Folder) planReclaim(ctx context.Context, discardLater bool) (evidence p
 	}
 	if evidence, err = f.examine(ctx, names); err == nil && evidence.Later > 0 && !discardLater {
 		err = fmt.Errorf("%w. If these disks are an old snapshot, get that state back on new nodes with `chronik cluster restore "+
-			"--from %s --folder=%s`. Only if a copy of this cluster wrote it, and nobody needs its records, add --discard-other-points",
+			"--from %s --folder=%s`. Only if a copy of this cluster wrote it and nobody needs its records, or if it has no restore point, "+
+			"add --discard-other-points",
 			ErrBehind, f.options.URL, id)
 	}
 	return evidence, err
