@@ -78,6 +78,9 @@ func commandFor(r bucketjob.Restore, name point.Name) string {
 	if r.WithoutUsers {
 		command += " --without-users"
 	}
+	for _, topic := range r.WithoutTopics {
+		command += " --without-topic " + topic
+	}
 	if r.KeepExpired {
 		command += " --keep-expired"
 	}
@@ -152,6 +155,9 @@ func (s *Service) surveyEarlier(
 	ctx context.Context, store objstore.Store, r bucketjob.Restore, name point.Name, last *survey,
 ) (*survey, error) {
 	p, err := readPoint(ctx, store, name.Key)
+	if err == nil {
+		err = removeTopics(p, r.WithoutTopics)
+	}
 	if isDamage(err) || err == nil && (checkContent(p) != nil || last.spoils(ctx, p)) {
 		return nil, nil
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -46,7 +48,7 @@ func (s *Service) Start(request bucketjob.Request) (id string, err error) {
 		return "", wire.Errorf(kerr.InvalidRequest, "%s", err)
 	}
 	sameRestore := func(j *job) bool {
-		return j.changing.Load() && request.Restore != nil && j.restore != nil && *j.restore == *request.Restore
+		return j.changing.Load() && request.Restore != nil && reflect.DeepEqual(j.restore, request.Restore)
 	}
 	if id, found := s.jobs.Find(sameRestore); found {
 		return id, nil
@@ -80,7 +82,8 @@ func (s *Service) workFor(q bucketjob.Request) (work func(context.Context, *job)
 		}
 		return work, checkLocation(&q.List.From, q.List.Folder)
 	case q.Restore != nil:
-		q.Restore.At = q.Restore.At.UTC() // so that Start can compare requests with ==
+		q.Restore.At = q.Restore.At.UTC() // so that Start can compare requests
+		q.Restore.WithoutTopics = slices.Compact(slices.Sorted(slices.Values(q.Restore.WithoutTopics)))
 		work = func(ctx context.Context, j *job) (err error) {
 			j.response.Restored, err = s.restore(ctx, j, *q.Restore)
 			return err

@@ -82,6 +82,8 @@ type plan struct {
 	// image is the point's metadata image, including the users unless --without-users is given.
 	image *meta.Image
 	chain
+	// without names the topics that were removed from the point.
+	without []string
 	// topics lists the topics to restore. It excludes those that an earlier attempt has restored.
 	topics   []topicPlan
 	survey   *survey
@@ -181,6 +183,7 @@ func (p *plan) describe(cluster *meta.Image) *bucketjob.Restored {
 	if p.image.Tokens.Len() > 0 {
 		r.Notes = append(r.Notes, "Delegation tokens are not restored.")
 	}
+	r.WithoutTopics = p.without
 	r.Checked = p.survey.objects
 	r.ReadAll = p.survey.depth == readAll
 	r.Notes = slices.Concat(r.Notes, p.gone, p.denied, p.defaults.notes(p.topics), p.survey.notes())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -102,7 +103,7 @@ func (s *Service) describeCompleted(
 	omitted, err := s.readSkipped(ctx, name.Key)
 	result := &bucketjob.Restored{
 		Point: describePoint(name), Already: true, TakenOver: bucket.Sources[0].Owned, Topics: []bucketjob.Topic{},
-		Lost: append([]bucketjob.Loss{}, omitted.Lost...),
+		Lost: append([]bucketjob.Loss{}, omitted.Lost...), WithoutTopics: omitted.Topics,
 	}
 	if err == nil && !takesOtherFolders(r, bucket.Sources[0]) {
 		result.ClusterID, err = checkSamePoint(ctx, store, r, bucket)
@@ -120,6 +121,9 @@ func (s *Service) prepare(
 	p, notes, err := s.startPlan(ctx, progress, store, r, &cluster.Bucket)
 	if err == nil {
 		err = checkContent(p.point)
+	}
+	if err == nil {
+		err = p.leaveOut(r, cluster)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -192,7 +196,8 @@ func (s *Service) checkObjects(ctx context.Context, progress *jobs.Tracker, stor
 	if err != nil {
 		return err
 	}
-	switch p.survey, err = surveyPoint(ctx, p.point, storeOf, depthOf(r), progress); {
+	p.survey, err = surveyPoint(ctx, p.point, storeOf, depthOf(r), progress)
+	switch err = offerWithout(err, r, p.point.Name); {
 	case err != nil && len(p.denied) > 0:
 		return fmt.Errorf("%s\n%w", strings.Join(p.denied, "\n"), err)
 	case err != nil || len(p.survey.lost) == 0:
@@ -258,7 +263,7 @@ func (s *Service) attempt(ctx context.Context, progress *jobs.Tracker, p *plan) 
 	if p.aborted, err = s.buildOnAllNodes(ctx, progress, p, cluster, begun.Attempt); err != nil {
 		return err
 	}
-	if err := s.markLeftOut(ctx, p.survey.damagedTopics()); err != nil {
+	if err := s.markLeftOut(ctx, slices.Concat(p.without, p.survey.damagedTopics())); err != nil {
 		return err
 	}
 	if err := s.writeSkipped(ctx, p.skipped()); err != nil {

@@ -21,7 +21,9 @@ func skippedKey(folder string) string { return folder + "/skipped" }
 // because the repairs come after that. A later run can then report the same losses, and give up exactly those.
 type skipped struct {
 	// Point is the key of the restore point. The object may be left from a restore that was cancelled.
-	Point   string           `json:"point"`
+	Point string `json:"point"`
+	// Topics names the topics that are left out altogether.
+	Topics  []string         `json:"topics,omitempty"`
 	Lost    []bucketjob.Loss `json:"lost"`
 	Repairs []repair         `json:"repairs"`
 }
@@ -39,7 +41,7 @@ func (p *plan) skipped() skipped {
 	lost := p.survey.losses()
 	listed := bucketjob.Restored{Lost: lost[:min(len(lost), lossesMax)]}
 	p.aborted.addTo(&listed)
-	k := skipped{Point: p.point.Key, Lost: listed.Lost}
+	k := skipped{Point: p.point.Key, Topics: p.without, Lost: listed.Lost}
 	for _, t := range p.point.Image.Topics.Sorted() {
 		for n := range model.Partition(len(t.Partitions)) {
 			id, l := partitionID{t.ID, n}, planLog(p.point, t, n)
@@ -71,7 +73,7 @@ func (k skipped) repairsIn(image *meta.Image) (all []bucketjob.Loss) {
 
 // writeSkipped stores k, unless it is empty and no earlier attempt has stored anything else.
 func (s *Service) writeSkipped(ctx context.Context, k skipped) error {
-	if len(k.Lost)+len(k.Repairs) == 0 {
+	if len(k.Topics)+len(k.Lost)+len(k.Repairs) == 0 {
 		if earlier, err := s.readSkipped(ctx, k.Point); err != nil || earlier.Point == "" {
 			return err
 		}

@@ -81,7 +81,7 @@ func (v *survey) checkLogs(ctx context.Context) error {
 	group.SetLimit(checksMax)
 	rebuilds := make(chan struct{}, downloadsMax) // a semaphore: a rebuild downloads objects
 	for id, l := range logs {
-		group.Go(func() error { return v.checkLog(ctx, reader, id, l, rebuilds) })
+		group.Go(func() error { return v.logError(id.topic, v.checkLog(ctx, reader, id, l, rebuilds)) })
 	}
 	return group.Wait()
 }
@@ -148,7 +148,7 @@ func (v *survey) checkTails(ctx context.Context) error {
 			defer v.progress.Add(1)
 			pieces, err := readTail(ctx, store, t)
 			if !isDamage(err) {
-				return pieces, err
+				return pieces, v.tailError(t, err)
 			}
 			v.mu.Lock()
 			defer v.mu.Unlock()
@@ -173,7 +173,7 @@ func (v *survey) probeTails(ctx context.Context, store objstore.Store, tails []p
 	for _, t := range tails {
 		group.Go(func() error {
 			defer v.progress.Add(1)
-			return store.Get(ctx, t.Key, max(t.Bytes-1, 0), make([]byte, 1))
+			return v.tailError(&t, store.Get(ctx, t.Key, max(t.Bytes-1, 0), make([]byte, 1)))
 		})
 	}
 	return group.Wait()

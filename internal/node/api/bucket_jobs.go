@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -73,6 +74,6 @@ func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 		tracker.record("Restore requested", changed, cluster, change.Text("from", r.From), change.Text("folder", r.Folder),
 			change.Text("at", at), change.Text("take_over", strconv.FormatBool(r.TakeOver)),
 			change.Text("take_from", r.TakeFrom), change.Text("allow_loss", strconv.FormatBool(r.AllowLoss)),
-			change.Text("skip_damaged", strconv.FormatBool(r.SkipDamaged)))
+			change.Text("skip_damaged", strconv.FormatBool(r.SkipDamaged)), change.Text("without_topics", strings.Join(r.WithoutTopics, ",")))
 	}
 }

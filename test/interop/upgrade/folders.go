@@ -61,6 +61,7 @@ func (b builds) movesRestored(c *harness.Check) {
 	s.runs(b.old, 1)
 	s.operator = b.now
 	c.Matches(c.Fails(s.line("cluster restore --keep-expired --from", s.url())), `earlier release`)
+	c.Matches(c.Fails(s.line("cluster restore --without-topic orders --from", s.url())), `earlier release`)
 	s.takesOver()
 	s.evict("orders", 3)
 

@@ -4,7 +4,7 @@ package point
 func (p *Point) DropTail(t *Tail) {
 	for _, partitions := range p.Partitions {
 		for n := range partitions {
-			if partitions[n].uses(t) {
+			if partitions[n].Uses(t) {
 				partitions[n].Runs = nil
 			}
 		}

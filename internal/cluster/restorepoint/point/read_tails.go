@@ -129,7 +129,7 @@ func (r *TailReader) stopAt(t *Tail) {
 // skippedOf returns the first skipped object that may have a partition's next offset, or nil.
 func (r *TailReader) skippedOf(id partitionID) *Tail {
 	for i := range r.skipped {
-		if t := &r.skipped[i]; t.Sequence >= r.positions[id].sequence && r.point.Partitions[id.topic][id.partition].uses(t) {
+		if t := &r.skipped[i]; t.Sequence >= r.positions[id].sequence && r.point.Partitions[id.topic][id.partition].Uses(t) {
 			return t
 		}
 	}
@@ -153,7 +153,8 @@ func (r *TailReader) skipTo(id partitionID, offset model.Offset) bool {
 	return true
 }
 
-func (p *Partition) uses(t *Tail) bool {
+// Uses reports whether a tail object may have a piece of the partition.
+func (p *Partition) Uses(t *Tail) bool {
 	return slices.ContainsFunc(p.Runs, func(run Run) bool { return run.includes(t) })
 }
 
@@ -180,7 +181,7 @@ func (r *TailReader) deliver(t *Tail, pieces []Piece) error {
 			continue
 		}
 		part := &r.point.Partitions[id.topic][id.partition]
-		if !part.uses(t) {
+		if !part.Uses(t) {
 			continue // the piece belongs to an abandoned tail, as after an unclean election
 		}
 		if piece.End > part.Uploaded() || !r.skipTo(id, piece.From) {

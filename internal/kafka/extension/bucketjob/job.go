@@ -56,6 +56,8 @@ type Restore struct {
 	AllowLoss bool `json:"allow_loss,omitempty"`
 	// WithoutUsers skips the users, which allows a restore if their encryption secret is lost.
 	WithoutUsers bool `json:"without_users,omitempty"`
+	// WithoutTopics names topics that are neither checked nor restored.
+	WithoutTopics []string `json:"without_topics,omitempty"`
 	// ReadAll makes the check before the restore read every byte.
 	ReadAll bool `json:"read_all,omitempty"`
 	// SkipDamaged restores what is intact. Without it, a restore fails if records of its point cannot be read.

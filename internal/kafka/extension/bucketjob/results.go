@@ -35,6 +35,8 @@ type Restored struct {
 	ReadAll bool  `json:"read_all"`
 	// Lost lists the offsets that Restore.SkipDamaged leaves out.
 	Lost []Loss `json:"lost"`
+	// WithoutTopics lists the topics that Restore.WithoutTopics leaves out.
+	WithoutTopics []string `json:"without_topics,omitempty"`
 	// Notes tells the operator, in sentences, how the restored cluster differs from the source.
 	Notes []string `json:"notes"`
 }

@@ -25,8 +25,9 @@ This cluster must have no records, and all its nodes must be up. The nodes read 
 their own endpoint and credentials. The command needs ALTER on the cluster.
 
 It first checks that every object of the restore point exists in full size. If records are lost,
-it names them and fails, unless you add --skip-damaged. Where this cluster's defaults would keep
-less than the lost cluster's did, the topics get the old values as settings of their own.
+it names them and fails, unless you add --skip-damaged. If the store does not serve a topic's
+objects, --without-topic leaves that topic out. Where this cluster's defaults would keep less
+than the lost cluster's did, the topics get the old values as settings of their own.
 
 The command returns when all partitions have leaders and are in sync. Ctrl+C does not stop the
 restore. To resume after an interruption or a failure, run the same command again.
@@ -46,6 +47,7 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 		Use: "restore --from URL", Short: "Restore a lost cluster from its object store", Long: restoreDescription,
 		Example: `  chronik cluster restore --from $URL --list
   chronik cluster restore --from $URL --dry-run
+  chronik cluster restore --from $URL --without-topic clicks --dry-run
   chronik cluster restore --from $URL
   chronik cluster restore --from $URL --take-over --yes`,
 		Args: cobra.NoArgs,
@@ -79,13 +81,14 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&r.TakeFrom, "take-from", "", "with --take-over: the `folder` of a lost cluster that has taken it over before")
 	f.BoolVar(&r.AllowLoss, "allow-loss", false, "with --take-over: give up records that were skipped, are unreadable, or came later")
 	f.BoolVar(&r.WithoutUsers, "without-users", false, "do not restore users, if their remote.restore.secret.key is lost")
+	f.StringSliceVar(&r.WithoutTopics, "without-topic", nil, "neither check nor restore this `topic`; may be repeated")
 	f.BoolVar(&r.ReadAll, "read-all", false, "first download every byte, and verify its checksum")
 	f.BoolVar(&r.SkipDamaged, "skip-damaged", false, "restore all that is intact, even if some records cannot be read")
 	f.BoolVar(&r.KeepExpired, "keep-expired", false, "set retention.ms=-1 on topics whose retention would delete records within an hour")
 	f.BoolVar(&r.DryRun, "dry-run", false, "only show what would be restored, and what would not")
 	f.BoolVar(&list, "list", false, "only list the restore points")
 	f.BoolVar(&cancel, "cancel", false, "cancel a restore that has not created anything yet")
-	for _, other := range []string{"at", "take-over", "without-users", "read-all", "skip-damaged", "keep-expired", "dry-run"} {
+	for _, other := range []string{"at", "take-over", "without-users", "without-topic", "read-all", "skip-damaged", "keep-expired", "dry-run"} {
 		c.MarkFlagsMutuallyExclusive("list", "cancel", other)
 	}
 	return c
@@ -205,6 +208,9 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 	for _, loss := range r.Lost {
 		p.Line("%s %s", cli.Warn("Lost:"), loss)
 	}
+	for _, topic := range r.WithoutTopics {
+		p.Line("%s topic %s, with all its records", cli.Warn("Left out:"), topic)
+	}
 	for _, note := range r.Notes {
 		p.Line("%s", note)
 	}
@@ -219,6 +225,8 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 		p.Line("The cluster is restored from this point already.")
 	case len(r.Lost) > 0:
 		p.Line("%s", cli.Warn("The cluster is restored without the lost offsets: all partitions are led and in sync."))
+	case len(r.WithoutTopics) > 0:
+		p.Line("%s", cli.Warn("The cluster is restored without the topics that were left out: all partitions are led and in sync."))
 	default:
 		p.Line("%s", cli.Good("The cluster is restored: all partitions are led and in sync."))
 	}
