@@ -20,6 +20,12 @@ func NewestGeneration(ctx context.Context, store objstore.Store, folder string) 
 	return newest.Generation, nil
 }
 
+// GenerationOf is tiering.FolderOptions.PointGeneration.
+func GenerationOf(key string) int64 {
+	name, _ := point.ParseKey(key)
+	return name.Generation
+}
+
 // announce shows a cluster that writes no points to copies of its disks, once for each time that this node becomes the
 // active controller.
 func (w *pointWriter) announce(ctx context.Context) error {

@@ -126,6 +126,9 @@ var errBucketChanged = errors.New("another node has changed the metadata of the 
 // setPoints commits the newest and the oldest kept point. It is a compare-and-swap: if the metadata's Bucket has
 // changed since bucket was read, it returns errBucketChanged. It must follow an Owner.Confirm.
 func (s *Service) setPoints(ctx context.Context, bucket meta.Bucket, newest, oldest meta.RestorePoint) error {
+	if err := s.Owner.Stamp(ctx); err != nil { // as in Owner.Advance
+		return err
+	}
 	limited, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	bucket.Generation++

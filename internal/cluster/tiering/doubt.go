@@ -14,6 +14,7 @@ import (
 // The reasons for doubt. The errors of Folder wrap them, and add the remedy.
 var (
 	ErrNoMarker     = errors.New("it is not the one that this cluster uses, or has lost objects")
+	ErrOutdated     = errors.New("it is an older copy of the one that this cluster uses, or has lost its newest objects")
 	ErrTakenOver    = errors.New("a restored cluster has taken over this cluster's folder")
 	ErrShared       = errors.New("another cluster uses this cluster's folder")
 	ErrStoresDiffer = errors.New("the nodes do not see the same object store")
@@ -118,6 +119,12 @@ func (f *Folder) noMarker(problem string) error {
 	return fmt.Errorf("the object store %s, so %w. Mount a file:// directory on all nodes, and give all the same remote.storage.url "+
 		"and remote.storage.endpoint. If the bucket has moved, copy all its objects. If the marker or the whole bucket is lost, run "+
 		"`chronik cluster store accept`", problem, ErrNoMarker)
+}
+
+func outdated(absent string) error {
+	return fmt.Errorf("the object store lacks %s and the cluster's last stamps, so %w. Mount a file:// directory on all nodes, and "+
+		"check remote.storage.url and remote.storage.endpoint. If the bucket has moved, copy all its objects again. If the newer "+
+		"objects are lost, run `chronik cluster store accept`", absent, ErrOutdated)
 }
 
 func (f *Folder) takenOver(by string) error {

@@ -41,6 +41,8 @@ type FolderOptions struct {
 	Ask func(ctx context.Context, node model.NodeID, body []byte) ([]byte, error)
 	// NewestPoint returns the generation in which the store's newest restore point of a folder was written, or 0.
 	NewestPoint func(ctx context.Context, store objstore.Store, folder string) (int64, error)
+	// PointGeneration returns the generation in which the restore point with a key was written.
+	PointGeneration func(key string) int64
 	// CheckInterval is the time between the checks of a node that does nothing else with the store.
 	CheckInterval time.Duration
 	Logger        *slog.Logger
@@ -72,8 +74,9 @@ type Folder struct {
 		since      time.Time // when the doubt began
 		doubts     int64
 		markerSeen time.Time
-		agreed     time.Time // when this node last knew that it sees the same store as others
-		stamp      string    // the name of the last stamp that is known to be in the store
+		agreed     time.Time   // when this node last knew that it sees the same store as others
+		stamp      string      // the name of the last stamp that is known to be in the store
+		listed     meta.Bucket // the last state whose stamp a check has listed
 	}
 }
 

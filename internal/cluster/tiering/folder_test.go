@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/peer"
+	"github.com/chronik/chronik/internal/cluster/restorepoint"
 	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/cluster/tiering/policy"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -46,7 +47,7 @@ func startHistory(t *testing.T, store objstore.Store, image *meta.Image) *histor
 	h.image.Store(image)
 	h.options = tiering.FolderOptions{
 		Node: 1, Store: store, URL: "s3://b", Image: h.image.Load, Metadata: h, NewestPoint: noPoint, CheckInterval: time.Minute,
-		Logger: slog.New(slog.DiscardHandler),
+		PointGeneration: restorepoint.GenerationOf, Logger: slog.New(slog.DiscardHandler),
 	}
 	h.restart()
 	return h

@@ -53,9 +53,9 @@ func readName(ctx context.Context, store objstore.Store, key string) error {
 	return store.Get(ctx, key, 0, make([]byte, 1))
 }
 
-// Confirm checks that the store has the cluster's marker now, that the folder is not taken over, and that no other
-// cluster uses it. It also fails for as long as nodes are known to see different stores. It usually takes two requests,
-// which concurrent callers share. A cluster without a folder has nothing to confirm.
+// Confirm checks that the store has the cluster's marker now, that it is no older copy, that the folder is not taken
+// over, and that no other cluster uses it. It also fails for as long as nodes are known to see different stores. It usually
+// takes two requests, which concurrent callers share. A cluster without a folder has nothing to confirm.
 func (f *Folder) Confirm(ctx context.Context) error {
 	if err := f.confirmOwner(ctx); err != nil || f.found().nodes == nil {
 		return err
@@ -82,6 +82,7 @@ func (f *Folder) checkOwner(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	bucket := f.options.Image().Bucket
 	evidence, err := f.examine(ctx, append(names, f.conflict))
 	var found error
 	switch by := policy.Fences(names); {
@@ -95,6 +96,16 @@ func (f *Folder) checkOwner(ctx context.Context) error {
 		if !slices.Contains(names, f.conflict) { // tells the other cluster, and outlasts a restart
 			_ = putName(ctx, f.options.Store, OwnerPrefix(id)+f.conflict) // the next check tries again
 		}
+	default:
+		absent, err := f.findOutdated(ctx, names)
+		if err != nil {
+			return err
+		}
+		if absent != "" {
+			found = outdated(absent)
+		} else {
+			f.noteListing(bucket, names)
+		}
 	}
 	f.examined.Store(true)
 	f.crowded.Store(len(names) == ownerNamesMax)
@@ -102,17 +113,24 @@ func (f *Folder) checkOwner(ctx context.Context) error {
 	return found
 }
 
+// noteListing records whether a listing has a bucket's stamp, so that Stamp writes a lost one again. The store must have
+// passed its check, since a new stamp would make an older copy look current.
+func (f *Folder) noteListing(bucket meta.Bucket, names []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.mu.stamp = ""
+	if name := policy.StampName(bucket.Generation, bucket.Newest.Key); slices.Contains(names, name) {
+		f.mu.stamp, f.mu.listed = name, bucket
+	}
+}
+
 // examine looks for other clusters in the names below OwnerPrefix.
 func (f *Folder) examine(ctx context.Context, names []string) (policy.Evidence, error) {
 	image := f.options.Image()
-	stamp := policy.StampName(image.Bucket.Generation, image.Bucket.Newest.Key)
-	if !slices.Contains(names, stamp) {
-		stamp = ""
-	}
-	f.update(func() { f.mu.stamp = stamp })
+	stamped := slices.Contains(names, policy.StampName(image.Bucket.Generation, image.Bucket.Newest.Key))
 	// The newest point is the only evidence if the listing is stale, or the other cluster's release writes no stamps.
 	var written int64
-	if stamp == "" || !f.examined.Load() || f.found().owner != nil || image.Version < meta.Version5 {
+	if !stamped || !f.examined.Load() || f.found().owner != nil || image.Version < meta.Version5 {
 		var err error
 		if written, err = f.options.NewestPoint(ctx, f.options.Store, image.Bucket.ID); err != nil {
 			return policy.Evidence{}, err
@@ -124,13 +142,21 @@ func (f *Folder) examine(ctx context.Context, names []string) (policy.Evidence, 
 	if evidence := examine(&image.Bucket); evidence.Conflict == 0 {
 		return evidence, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
-	defer cancel()
-	image, err := f.options.Metadata.Newest(ctx) // this node's image may merely be stale
+	image, err := f.newestImage(ctx) // this node's image may merely be stale
 	if err != nil {
-		return policy.Evidence{}, fmt.Errorf("confirm the metadata: %w", err)
+		return policy.Evidence{}, err
 	}
 	return examine(&image.Bucket), nil
+}
+
+func (f *Folder) newestImage(ctx context.Context) (*meta.Image, error) {
+	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
+	defer cancel()
+	image, err := f.options.Metadata.Newest(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("confirm the metadata: %w", err)
+	}
+	return image, nil
 }
 
 // Stamp records the bucket's committed generation in the store, unless it is there. A copy of the disks from before that
@@ -155,6 +181,9 @@ func (f *Folder) Stamp(ctx context.Context) error {
 
 // Advance raises the bucket's generation and stamps it, as a restore point would. It must follow a Confirm.
 func (f *Folder) Advance(ctx context.Context) error {
+	if err := f.Stamp(ctx); err != nil { // two missing stamps in a row would look like an older copy
+		return err
+	}
 	next := f.options.Image().Bucket
 	next.Generation++
 	return f.raise(ctx, controller.UpdateBucket{Next: next}) // if another node was first, its generation serves as well
@@ -223,7 +252,8 @@ func (f *Folder) planReclaim(ctx context.Context, discardLater bool) (evidence p
 	if id == "" {
 		return evidence, errors.New("the cluster has not used an object store yet")
 	}
-	if err := f.confirmOwner(ctx); err != nil && !errors.Is(err, ErrNoMarker) && !errors.Is(err, ErrShared) {
+	err = f.confirmOwner(ctx)
+	if err != nil && !errors.Is(err, ErrNoMarker) && !errors.Is(err, ErrShared) && !errors.Is(err, ErrOutdated) {
 		return evidence, err
 	}
 	names, err := listOwner(ctx, f.options.Store, id)
@@ -243,9 +273,9 @@ func (f *Folder) planReclaim(ctx context.Context, discardLater bool) (evidence p
 }
 
 // Reclaim ends a doubt on an operator's word that this node's store is the right one, and that no other cluster uses
-// the folder any more. It writes a missing marker, and ends a conflict by skipping generations, which also stops the
-// other cluster if that comes back. It deletes nothing, but the sweep later removes what the other cluster has written.
-// After a crash it can be repeated.
+// the folder any more. It writes a missing marker. It ends a conflict, or makes an older copy the current store,
+// by skipping generations, which also stops the other cluster if that comes back. It deletes nothing, but the sweep later
+// removes what the other cluster has written. After a crash it can be repeated.
 func (f *Folder) Reclaim(ctx context.Context, discardLater bool) error {
 	evidence, err := f.planReclaim(ctx, discardLater)
 	if err != nil {
@@ -255,6 +285,9 @@ func (f *Folder) Reclaim(ctx context.Context, discardLater bool) error {
 	if errors.Is(found.marker, ErrNoMarker) {
 		if err := f.options.Store.Put(ctx, MarkerKey(bucket.ID), f.marker()); err != nil {
 			return fmt.Errorf("write %s: %w", MarkerKey(bucket.ID), err)
+		}
+		if err := f.confirmOwner(ctx); errors.Is(err, ErrOutdated) { // the check had ended at the marker
+			found.owner = err
 		}
 	}
 	if evidence.Conflict > 0 || found.owner != nil {

@@ -24,9 +24,10 @@ func (b *Broker) newFolder(store objstore.Store) *tiering.Folder {
 		Ask: func(ctx context.Context, node model.NodeID, body []byte) ([]byte, error) {
 			return b.relay.Send(ctx, model.Protocol5, node, membership.KindStoreProbe, body)
 		},
-		NewestPoint:   restorepoint.NewestGeneration,
-		CheckInterval: min(max(b.config.Storage.RetentionCheckInterval, folderCheckMin), folderCheckMax),
-		Logger:        b.logger,
+		NewestPoint:     restorepoint.NewestGeneration,
+		PointGeneration: restorepoint.GenerationOf,
+		CheckInterval:   min(max(b.config.Storage.RetentionCheckInterval, folderCheckMin), folderCheckMax),
+		Logger:          b.logger,
 	})
 }
 

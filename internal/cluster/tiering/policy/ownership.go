@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"math"
@@ -69,6 +70,19 @@ func Fences(names []string) (by []string) {
 	return by
 }
 
+// Stamped returns the least and the greatest generation of the stamps among names, or zeros.
+func Stamped(names []string) (first, last int64) {
+	for _, name := range names {
+		if kind, at, _ := parseOwnerName(name); kind == stampKind {
+			first, last = min(cmp.Or(first, at), at), max(last, at)
+		}
+	}
+	return first, last
+}
+
+// KeepsStamp reports whether a cluster in a generation cannot have deleted the stamp of an earlier one.
+func KeepsStamp(stamped, generation int64) bool { return stamped > generation-namesKept }
+
 // Evidence is what a folder shows of other clusters.
 type Evidence struct {
 	// Later is the greatest generation of a history that this cluster's metadata lacks, or 0.
@@ -85,12 +99,9 @@ func Examine(names []string, written, generation int64, newest string) (e Eviden
 		e.Later = written
 	}
 	stamps := map[int64]string{generation: StampName(generation, newest)}
-	var last int64 // the generation of the newest stamp
+	_, last := Stamped(names)
 	for _, name := range names {
 		kind, at, _ := parseOwnerName(name)
-		if kind == stampKind {
-			last = max(last, at)
-		}
 		switch {
 		case at <= generation-ReclaimGap/2:
 		case kind == conflictKind:
