@@ -26,7 +26,9 @@ type asides struct {
 func (a *asides) add(found storage.Aside) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.all = append(a.all, found)
+	if !slices.Contains(a.all, found) {
+		a.all = append(a.all, found)
+	}
 }
 
 // existingAsides returns the directories that an operator has not removed.
@@ -103,6 +105,10 @@ func (s *Set) asideAlarm(a storage.Aside) nodeinfo.Alarm {
 		alarm.Reason = fmt.Sprintf("An election has cut records that may have been acknowledged. They are kept until %s.",
 			a.Expires.UTC().Format(time.RFC3339))
 		alarm.Remedy = "Produce again what is needed. " + read
+	case storage.AsideUnconfirmed:
+		alarm.Kind = nodeinfo.RecordsSetAside
+		alarm.Reason = "The replica has started over while the object store was down. Its old records are kept until the store confirms them."
+		alarm.Remedy = "Bring the object store back. The node then removes the directory."
 	}
 	return alarm
 }

@@ -47,13 +47,60 @@ func (p *Partition) ReadUnreleased(from, to model.Offset, maxBytes int, buf []by
 	return read.Batches, read.Aborted, read.NextOffset, err
 }
 
+const onlyCopyMessage = "Set aside records that cannot be read from the object store; this may be their only copy"
+
 // KeepUnreleased sets records below the local start aside, until an operator removes them.
 func (p *Partition) KeepUnreleased(from, to model.Offset) error {
 	a, ok, err := p.log().CopyRangeAside(from, to, time.Time{})
 	if ok {
 		p.set.asides.add(a)
-		p.set.logger.Warn("Set aside records that cannot be read from the object store; this may be their only copy",
-			"partition", p.name, "from", from, "to", to, "dir", a.Path)
+		p.set.logger.Warn(onlyCopyMessage, "partition", p.name, "from", from, "to", to, "dir", a.Path)
+	}
+	return err
+}
+
+// SetUnconfirmedAside sets the Unconfirmed records aside, until the store can be asked for them.
+func (p *Partition) SetUnconfirmedAside() error {
+	_, to, ok := p.Unconfirmed()
+	if !ok {
+		return nil
+	}
+	// An object that begins below the log start can only be put back whole.
+	e := storage.Evicted{Topic: p.TopicID(), Partition: p.name.Partition, From: p.FirstSegment(), To: to}
+	a, ok, err := p.log().CopyUnconfirmedAside(e)
+	if ok {
+		p.set.asides.add(a)
+		p.set.logger.Info("Set old records aside until the object store confirms their copy", "partition", p.name, "from", e.From, "to", to,
+			"dir", a.Path)
+	}
+	return err
+}
+
+// UnconfirmedAsides returns the directories of SetUnconfirmedAside, including those from before a restart.
+func (s *Set) UnconfirmedAsides() []storage.Aside {
+	return slices.DeleteFunc(s.existingAsides(), func(a storage.Aside) bool { return a.Kind != storage.AsideUnconfirmed })
+}
+
+// OpenAside is storage.OpenAside for one of UnconfirmedAsides.
+func (s *Set) OpenAside(a storage.Aside) *storage.AsideReader {
+	return storage.OpenAside(s.options.FS, a.Path)
+}
+
+// RemoveAside removes one of UnconfirmedAsides.
+func (s *Set) RemoveAside(a storage.Aside) error {
+	err := s.options.FS.RemoveAll(a.Path)
+	if err == nil {
+		s.logger.Info("Removed records that were set aside; the object store has them, or they are deleted", "dir", a.Path)
+	}
+	return err
+}
+
+// KeepAside keeps one of UnconfirmedAsides until an operator removes it.
+func (s *Set) KeepAside(a storage.Aside) error {
+	kept, err := a.KeepForEver(s.options.FS)
+	s.asides.add(kept) // it may exist despite an error
+	if err == nil {
+		s.logger.Warn(onlyCopyMessage, "partition", a.Of, "from", a.Evicted.From, "to", a.Evicted.To, "dir", kept.Path)
 	}
 	return err
 }

@@ -61,6 +61,7 @@ type Copier struct {
 	commits        chan *commitRequest
 	runningJobs    atomic.Int64 // the number of running jobs
 	evictions      evictions
+	newAside       chan struct{} // wakes asideLoop
 
 	repairQueue         *partitionQueue // partitions that have a new suspicion
 	repairSlots         *semaphore.Weighted
@@ -113,7 +114,7 @@ func New(o Options) *Copier {
 	c := &Copier{
 		options: o, watch: partition.NewWatch(), checkQueue: newPartitionQueue(), retentionQueue: newPartitionQueue(),
 		uploadSlots: semaphore.NewWeighted(slotUnits), quota: partition.NewRateLimiter(), commits: make(chan *commitRequest),
-		repairQueue: newPartitionQueue(), repairSlots: semaphore.NewWeighted(repairsMax),
+		repairQueue: newPartitionQueue(), repairSlots: semaphore.NewWeighted(repairsMax), newAside: make(chan struct{}, 1),
 	}
 	c.mu.led = make(map[*partition.Partition]*leadership)
 	c.mu.suspicions = make(map[*partition.Partition]*suspicion)
@@ -176,6 +177,7 @@ func (c *Copier) Run(ctx context.Context) error {
 	defer running.Wait()
 	running.Go(func() { c.commitLoop(ctx) })
 	running.Go(func() { c.localRetentionLoop(ctx) })
+	running.Go(func() { c.asideLoop(ctx) })
 	running.Go(func() { c.totalRetentionLoop(ctx) })
 	running.Go(func() { c.repairLoop(ctx) })
 	running.Go(func() { c.scrubLoop(ctx) })

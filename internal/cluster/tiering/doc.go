@@ -24,7 +24,7 @@
 // # Goroutines
 //
 // Copier.Run checks the changed partitions, and owns the other goroutines: one for each job, one that commits the jobs'
-// results in batches, three for local retention, and one for the part of total retention that needs the store. A job
+// results in batches, four for local retention, and one for the part of total retention that needs the store. A job
 // takes an upload slot for one object at a time, so a long backlog does not starve other partitions. Only a job with a
 // slot holds an object in memory. The scrub has a goroutine, and so has each suspected partition.
 //

@@ -80,12 +80,7 @@ func (f *Folder) update(change func()) {
 	}
 }
 
-func (f *Folder) checkSoon() {
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
-}
+func (f *Folder) checkSoon() { signal(f.wake) }
 
 // Run checks the folder regularly until ctx ends, so that a node notices a doubt, and its end, even if it leads nothing.
 // It compares the nodes' stores only at the start and on suspicion, since that takes a write.

@@ -106,16 +106,48 @@ func TestANodeWithACopyOfTheBucketKeepsItsRecords(t *testing.T) {
 }
 
 func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
-	f, c := startThree(t)
-	c.Stop(3)
-	f.produce(1)
-	f.alter("local.retention.ms=1")
-	f.awaitEvicted()
-	f.breakStore(memstore.Fail)
-	c.Start(3)
-	f.await("a full ISR", func() bool {
-		return len(f.topic().Partitions[0].ISR) == 3 && !slices.Contains(f.segments(c.Nodes[2]), 0)
-	})
+	for _, store := range []string{"intact", "damaged", "damaged and refusing"} {
+		t.Run(store, func(t *testing.T) {
+			f, c := startThree(t)
+			c.Stop(3)
+			f.produce(1)
+			f.alter("local.retention.ms=1")
+			f.awaitEvicted()
+			if store != "intact" {
+				f.removeObjects(f.objectAt(3).Key)
+			}
+			f.breakStore(memstore.Fail)
+			c.Start(3)
+			f.await("a full ISR", func() bool {
+				return len(f.topic().Partitions[0].ISR) == 3 && !slices.Contains(f.segments(c.Nodes[2]), 0)
+			})
+			setAside := func(kind string) bool {
+				files, _ := filepath.Glob(filepath.Join(c.Nodes[2].Dir, "*-"+kind, "*.log"))
+				return len(files) > 0
+			}
+			if !setAside("unconfirmed") {
+				t.Fatal("node 3 has deleted its records")
+			}
+			if store == "damaged" {
+				c.Stop(3)
+				c.Start(3)
+			}
+			refusing := store == "damaged and refusing"
+			f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+				if refusing && isLogWrite(call) {
+					return memstore.Fail
+				}
+				return memstore.None
+			})
+			f.await("the end of the wait", func() bool { return !setAside("unconfirmed") })
+			if setAside("diverged") != refusing {
+				t.Errorf("node 3 keeps its records for ever: %t", !refusing)
+			}
+			if !refusing {
+				f.checkRemote(0)
+			}
+		})
+	}
 }
 
 func TestAReturningReplicaSavesWhatTheStoreHasLost(t *testing.T) {

@@ -25,8 +25,13 @@ func (q *partitionQueue) add(p *partition.Partition) {
 	q.mu.Lock()
 	q.waiting[p] = struct{}{}
 	q.mu.Unlock()
+	signal(q.wake)
+}
+
+// signal wakes the goroutine that waits on a channel of capacity 1. It does not block.
+func signal(wake chan<- struct{}) {
 	select {
-	case q.wake <- struct{}{}:
+	case wake <- struct{}{}:
 	default:
 	}
 }

@@ -57,14 +57,16 @@ func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
 }
 
 // releasable returns nil if a partition's segments below its local start may go. folderErr is the result of the folder's
-// check. A follower that has to start over waits neither for other nodes, nor for a store that is down.
+// check. A follower that has to start over waits neither for other nodes, nor for a store that is down: it
+// sets its records aside for asideLoop.
 func (c *Copier) releasable(ctx context.Context, p *partition.Partition, folderErr error, down bool) error {
 	switch state := p.State(); {
 	case folderErr == nil:
 	case !p.StartOverAwaitsRelease(), c.options.Folder.found().own() != nil, down && state.Leader == model.NoNode:
 		return folderErr
 	case down:
-		return nil
+		defer signal(c.newAside)
+		return p.SetUnconfirmedAside()
 	}
 	return c.saveUnconfirmed(ctx, p)
 }
@@ -76,35 +78,61 @@ func (c *Copier) saveUnconfirmed(ctx context.Context, p *partition.Partition) er
 	if !ok {
 		return nil
 	}
+	found, left, err := c.putBackLost(ctx, from, to, oldRecords{
+		log: func() (*model.RemoteLog, model.Offset) {
+			state := p.State()
+			return state.Remote, state.Start
+		},
+		open:  func() (tier.Source, func()) { return p.ReadUnreleased, func() {} },
+		start: p.FirstSegment(),
+	})
+	if len(found) > 0 {
+		c.suspect(p, RangesOf(found...)...)
+	}
+	if err != nil || len(left) == 0 {
+		return err
+	}
+	return p.KeepUnreleased(left[0].Start, left[len(left)-1].End)
+}
+
+// oldRecords is a replica's copy of evicted records.
+type oldRecords struct {
+	// log returns the partition's current remote log and log start.
+	log func() (*model.RemoteLog, model.Offset)
+	// open returns a reader for one pass over the records, which begin at start.
+	open  func() (_ tier.Source, done func())
+	start model.Offset
+}
+
+// putBackLost returns the damage that the store had in a range, and what is left of it after writing objects again.
+func (c *Copier) putBackLost(ctx context.Context, from, to model.Offset, old oldRecords) (found, left []tier.Damage, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
 	defer cancel()
-	if _, found, err := c.findLost(ctx, p.State().Remote, from, to); err != nil || len(found) == 0 {
-		return err
+	remote, start := old.log()
+	if _, found, err := c.findLost(ctx, remote, max(from, start), to); err != nil || len(found) == 0 {
+		return nil, nil, err
 	}
 	// The mount may have gone, or the records may have been deleted.
 	if err := errors.Join(c.options.Folder.confirmOwner(ctx), c.confirmMetadata(ctx)); err != nil {
-		return err
+		return nil, nil, err
 	}
-	state := p.State()
-	bucket, found, err := c.findLost(ctx, state.Remote, max(from, state.Start), to)
+	remote, start = old.log()
+	bucket, found, err := c.findLost(ctx, remote, max(from, start), to)
 	if err != nil || len(found) == 0 {
-		return err
+		return nil, nil, err
 	}
-	left, repair := found, tier.Repair{Start: state.Start, Disk: p.ReadUnreleased, DiskStart: p.FirstSegment(), Folders: c.folders()}
+	left = found
 	for attempt := 0; attempt < putBackAttempts && len(left) > 0; attempt++ {
-		repair.Damage = left
-		left = bucket.PutBack(ctx, state.Remote, repair)
+		disk, done := old.open()
+		left = bucket.PutBack(ctx, remote, tier.Repair{Damage: left, Start: start, Disk: disk, DiskStart: old.start, Folders: c.folders()})
+		done()
 	}
-	c.suspect(p, RangesOf(found...)...)
-	if err := c.options.Folder.CheckMarker(ctx); err != nil {
-		return err
-	}
-	if len(left) > 0 {
-		return p.KeepUnreleased(left[0].Start, left[len(left)-1].End)
+	if err := c.options.Folder.CheckMarker(ctx); err != nil || len(left) > 0 {
+		return found, left, err
 	}
 	c.noteRepair()
-	c.options.Logger.Info("Put lost objects back from this replica's old segments", "partition", p.Name(), "first_object", found[0].Key)
-	return nil
+	c.options.Logger.Info("Put lost objects back from this replica's old segments", "first_object", found[0].Key)
+	return found, nil, nil
 }
 
 // putBackAttempts keeps one failed request from having records set aside.

@@ -18,12 +18,14 @@ import (
 //	<topic>-<partition>.<uuid>-damaged             a whole replica that another has replaced
 //	<topic>-<partition>.<uuid>-diverged            committed records that the leader lacks, for no recorded reason
 //	<topic>-<partition>.<uuid>-<expiry>-truncated  what an election has cut; expiry is in Unix seconds
+//	<topic>-<partition>.<uuid>-<range>-unconfirmed evicted records that left the log while the object store was down
 //	.journal.<uuid>-unreplayed-damaged             what is left of a journal that was needed after a power loss
 const (
-	damagedDirSuffix    = "-damaged"
-	divergedDirSuffix   = "-diverged"
-	truncatedDirSuffix  = "-truncated"
-	unreplayedDirSuffix = "-unreplayed" + damagedDirSuffix
+	damagedDirSuffix     = "-damaged"
+	divergedDirSuffix    = "-diverged"
+	truncatedDirSuffix   = "-truncated"
+	unconfirmedDirSuffix = "-unconfirmed"
+	unreplayedDirSuffix  = "-unreplayed" + damagedDirSuffix
 )
 
 // AsideKind says why records were set aside.
@@ -34,6 +36,7 @@ const (
 	AsideDamaged AsideKind = iota + 1
 	AsideDiverged
 	AsideTruncated
+	AsideUnconfirmed
 	AsideUnreplayed
 )
 
@@ -43,8 +46,9 @@ type Aside struct {
 	Kind AsideKind
 	// Of is the zero value for a journal, and for a name that had to be shortened.
 	Of model.TopicPartition
-	// Expires is set for AsideTruncated. The others stay until an operator removes them.
+	// Expires is set for AsideTruncated, and Evicted for AsideUnconfirmed. The others stay until an operator removes them.
 	Expires time.Time
+	Evicted Evicted
 }
 
 // FindAside returns what an entry of the disk's directory holds, if it was set aside.
@@ -68,7 +72,11 @@ func (d *Disk) FindAside(name string) (Aside, bool) {
 		}
 		a.Kind, a.Expires = AsideTruncated, time.Unix(seconds, 0)
 	default:
-		return a, false
+		e, ok := parseEvicted(name[dot+1:])
+		if !ok {
+			return a, false
+		}
+		a.Kind, a.Evicted = AsideUnconfirmed, e
 	}
 	if tp, ok := ParsePartitionDir(name[:dot]); ok && name[:dot] != MetadataLogDir {
 		a.Of = tp
@@ -99,16 +107,20 @@ func (l *Log) CopyAside(from model.Offset, expires time.Time) (a Aside, ok bool,
 
 // CopyRangeAside is CopyAside without the segments that begin at or after to. from may be below the start.
 func (l *Log) CopyRangeAside(from, to model.Offset, expires time.Time) (a Aside, ok bool, err error) {
+	suffix := divergedDirSuffix
+	if !expires.IsZero() {
+		suffix = "-" + strconv.FormatInt(expires.Unix(), 10) + truncatedDirSuffix
+	}
+	return l.copyAside(from, to, suffix)
+}
+
+func (l *Log) copyAside(from, to model.Offset, suffix string) (a Aside, ok bool, err error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	v := l.view()
 	defer v.release()
 	if from >= min(to, l.EndOffset()) {
 		return a, false, nil
-	}
-	suffix := divergedDirSuffix
-	if !expires.IsZero() {
-		suffix = "-" + strconv.FormatInt(expires.Unix(), 10) + truncatedDirSuffix
 	}
 	a, _ = l.disk.FindAside(uniqueName(l.tp, suffix))
 	err = l.fs.MkdirAll(a.Path)

@@ -121,7 +121,7 @@ func alarmWords(kind nodeinfo.AlarmKind) string {
 	case nodeinfo.CommittedRecordsKept:
 		return "has committed records that the leader lacks"
 	case nodeinfo.RecordsSetAside:
-		return "keeps records that an election has cut"
+		return "keeps records that it has set aside"
 	case nodeinfo.DamagedCopyKept:
 		return "keeps a damaged copy"
 	case nodeinfo.SlowDisk:

@@ -27,7 +27,8 @@ const (
 	DamagedReplica AlarmKind = "damaged_replica"
 	// CommittedRecordsKept means that a leader lacks committed records which this node has, for no recorded reason.
 	CommittedRecordsKept AlarmKind = "committed_records_kept"
-	// RecordsSetAside is a copy of the records that an unclean or doubtful election has cut, until it expires.
+	// RecordsSetAside is a copy of the records that an unclean or doubtful election has cut, until it expires, or of
+	// evicted ones, until the object store confirms them.
 	RecordsSetAside AlarmKind = "records_set_aside"
 	// DamagedCopyKept is the directory of a damaged replica or journal that has been replaced, until an operator removes it.
 	DamagedCopyKept AlarmKind = "damaged_copy_kept"
