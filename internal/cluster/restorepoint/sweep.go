@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -80,7 +81,10 @@ func (s *sweep) sweepFolder(ctx context.Context) error {
 	}
 	tailsErr := s.sweepRounds(ctx, point.TailsPrefix(s.folder))
 	s.toDelete = nil
-	return cmp.Or(tailsErr, s.sweepLogs(ctx))
+	if err := cmp.Or(tailsErr, s.sweepLogs(ctx)); err != nil {
+		return err
+	}
+	return s.sweepNotes(ctx)
 }
 
 // sweepRounds deletes the points or tail objects under prefix that neither the oldest kept point nor a later point needs.
@@ -142,6 +146,23 @@ func (s *sweep) sweepLogs(ctx context.Context) error {
 	}
 	if err := s.sweepGroup(ctx, rules.RemoteLog(s.horizon, first), group); err != nil {
 		return err
+	}
+	return s.flush(ctx)
+}
+
+// sweepNotes deletes the notes of damage that no leader will look at again.
+func (s *sweep) sweepNotes(ctx context.Context) error {
+	for entry, err := range s.store.List(ctx, tiering.NotesPrefix(s.folder)) {
+		if err != nil {
+			return err
+		}
+		n, ok := tiering.ParseNote(entry.Key)
+		if !ok || !rules.NoteObsolete(s.horizon, rules.LogObject{Folder: n.Folder, Topic: n.Topic, Partition: n.Partition, Index: n.Index}) {
+			continue
+		}
+		if err := s.delete(ctx, entry); err != nil {
+			return err
+		}
 	}
 	return s.flush(ctx)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
+	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/segment"
@@ -97,6 +98,21 @@ func TestSweepDeletesInASourceOnlyAfterTheTakeOver(t *testing.T) {
 	f = newSweepFixture(t, true)
 	require.NoError(t, f.run(t))
 	f.want(t, f.needed)
+}
+
+func TestSweepDeletesTheNotesOfLogsThatAreGone(t *testing.T) {
+	f := newSweepFixture(t, true)
+	live, other := f.sweep.horizon.Topics.ByName("t").ID, model.NewUUID()
+	kept := []string{
+		tiering.Note{Folder: "own", Topic: live, Index: 9}.Key(), tiering.Note{Folder: "own", Topic: other, Index: 10}.Key(),
+		tiering.NotesPrefix("own") + "unknown",
+	}
+	gone := []string{tiering.Note{Folder: "own", Topic: other, Index: 9}.Key(), tiering.Note{Folder: "source", Topic: live, Index: 99}.Key()}
+	for _, key := range slices.Concat(kept, gone) {
+		require.NoError(t, f.Put(t.Context(), key, nil))
+	}
+	require.NoError(t, f.run(t))
+	f.want(t, f.needed, kept)
 }
 
 func TestSweepInDoubtDeletesNothing(t *testing.T) {

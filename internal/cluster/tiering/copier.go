@@ -65,7 +65,8 @@ type Copier struct {
 
 	repairQueue         *partitionQueue // partitions that have a new suspicion
 	repairSlots         *semaphore.Weighted
-	scrubNow, scrubSoon atomic.Bool // a scrub is due at once, or after scrubDelay
+	scrubNow, scrubSoon atomic.Bool   // a scrub is due at once, or after scrubDelay
+	notesDue            chan struct{} // wakes notesLoop
 	sourceFailure       atomic.Pointer[sourceFailure]
 
 	mu struct {
@@ -102,6 +103,8 @@ type leadership struct {
 	// damage is what is known to be unreadable, ascending. It changes only while editing is held.
 	damage   atomic.Pointer[[]tier.Damage]
 	scrubbed scrubbed
+	// notes has the notes of the last listing, which were all suspected. Only the goroutine of notesLoop uses it.
+	notes map[Note]bool
 
 	// timer schedules the next tiering check. Only the goroutine of Copier.Run uses it.
 	timer *time.Timer
@@ -114,7 +117,8 @@ func New(o Options) *Copier {
 	c := &Copier{
 		options: o, watch: partition.NewWatch(), checkQueue: newPartitionQueue(), retentionQueue: newPartitionQueue(),
 		uploadSlots: semaphore.NewWeighted(slotUnits), quota: partition.NewRateLimiter(), commits: make(chan *commitRequest),
-		repairQueue: newPartitionQueue(), repairSlots: semaphore.NewWeighted(repairsMax), newAside: make(chan struct{}, 1),
+		repairQueue: newPartitionQueue(), repairSlots: semaphore.NewWeighted(repairsMax),
+		newAside: make(chan struct{}, 1), notesDue: make(chan struct{}, 1),
 	}
 	c.mu.led = make(map[*partition.Partition]*leadership)
 	c.mu.suspicions = make(map[*partition.Partition]*suspicion)
@@ -181,6 +185,7 @@ func (c *Copier) Run(ctx context.Context) error {
 	running.Go(func() { c.totalRetentionLoop(ctx) })
 	running.Go(func() { c.repairLoop(ctx) })
 	running.Go(func() { c.scrubLoop(ctx) })
+	running.Go(func() { c.notesLoop(ctx) })
 	c.options.Bucket.OnDamage(c.noteFailedRead)
 	var reported []*partition.Partition
 	var paused <-chan time.Time
@@ -265,12 +270,13 @@ func (c *Copier) track(p *partition.Partition) *leadership {
 			partition: p, epoch: state.LeaderEpoch, internal: topic.Internal, editing: semaphore.NewWeighted(1),
 			phase: crc32.ChecksumIEEE(id[:]) + uint32(p.Name().Partition)*spread,
 		}
-		if state.Remote.Exists() {
-			c.scrubSoon.Store(true)
-		}
 		c.mu.Lock()
 		c.mu.led[p] = l
 		c.mu.Unlock()
+		if state.Remote.Exists() {
+			c.scrubSoon.Store(true)
+			signal(c.notesDue)
+		}
 	case l != nil && !needed && !l.busy.Load() && l.uploadGeneration.Load() <= state.Remote.Generation:
 		c.untrack(l)
 		return nil

@@ -73,7 +73,9 @@ func (c *Copier) noteDamage(l *leadership, found []tier.Damage) {
 	for _, d := range classify(l.partition, l.knownDamage()) {
 		known[d] = true
 	}
-	l.damage.Store(&found)
+	if before := l.damage.Swap(&found); len(found) > 0 && (before == nil || !slices.Equal(*before, found)) {
+		signal(c.notesDue)
+	}
 	if len(found) == 0 && len(known) > 0 {
 		logger.Info("The copy in the object store can be read again", "partition", name)
 	}

@@ -19,14 +19,15 @@
 // # Repair
 //
 // A failed read, ReadBack, the scrub and `chronik cluster verify` only raise a suspicion. The partition's leader checks the
-// suspected offsets itself, mends what it can, and remembers the rest as lost (docs/internals/objects.md).
+// suspected offsets itself, mends what it can, and remembers the rest as lost (docs/internals/objects.md). A Note in
+// the store makes the next leader suspect the same offsets.
 //
 // # Goroutines
 //
 // Copier.Run checks the changed partitions, and owns the other goroutines: one for each job, one that commits the jobs'
 // results in batches, four for local retention, and one for the part of total retention that needs the store. A job
 // takes an upload slot for one object at a time, so a long backlog does not starve other partitions. Only a job with a
-// slot holds an object in memory. The scrub has a goroutine, and so has each suspected partition.
+// slot holds an object in memory. The scrub and the notes have a goroutine each, and so has each suspected partition.
 //
 // No other lock is taken while Copier.mu is held.
 package tiering

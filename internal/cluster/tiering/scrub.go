@@ -19,8 +19,8 @@ import (
 const (
 	// scrubTick is how often scrubLoop looks at its interval and at the folder's doubt, which takes no request.
 	scrubTick = 2 * time.Second
-	// scrubDelay is the time between two scrubs if the first has failed, or if this node has become a leader since: it does
-	// not know what damage the previous leader has found.
+	// scrubDelay is the time between two scrubs if the first has failed, or if this node has become a leader since. A
+	// node's first scrub does not wait for it.
 	scrubDelay = time.Minute
 	// A scrub downloads scrubBytesPerHour for the time since the previous one, and at least scrubBytesMin.
 	scrubBytesPerHour = 256 << 20
@@ -43,19 +43,18 @@ func (c *Copier) Scrub() { c.scrubNow.Store(true) }
 // about the store has ended, until ctx ends.
 func (c *Copier) scrubLoop(ctx context.Context) {
 	seed, last, doubts := maphash.MakeSeed(), time.Now(), int64(0)
+	var delay time.Duration
 	var unread time.Duration // the sum of the intervals since the last downloads
 	for retry.Sleep(ctx, min(scrubTick, c.values.Load().SweepInterval)) == nil {
 		folder, elapsed := c.options.Folder, time.Since(last)
-		due := elapsed >= c.values.Load().SweepInterval || elapsed >= scrubDelay && c.scrubSoon.Load()
+		due := elapsed >= c.values.Load().SweepInterval || elapsed >= delay && c.scrubSoon.Load()
 		if _, doubt := folder.Doubt(); doubt != nil || !c.scrubNow.Swap(false) && !due && folder.Doubts() == doubts {
 			continue
 		}
 		c.scrubSoon.Store(false)
 		doubts = folder.Doubts()
-		led := slices.DeleteFunc(c.leaderships(), func(l *leadership) bool {
-			state := l.partition.State()
-			return !state.Leading || !state.Remote.Exists() || !c.isOpen(l.partition)
-		})
+		led := c.ledRemoteLogs()
+		signal(c.notesDue)
 		var budget int64
 		unread += min(c.values.Load().SweepInterval, scrubReadInterval)
 		if unread >= scrubReadInterval {
@@ -65,8 +64,16 @@ func (c *Copier) scrubLoop(ctx context.Context) {
 			c.options.Logger.Debug("a scrub of the object store has failed", "error", err)
 			c.scrubSoon.Store(true)
 		}
-		last = time.Now()
+		last, delay = time.Now(), scrubDelay
 	}
+}
+
+// ledRemoteLogs returns the current leaderships of partitions that have a remote log.
+func (c *Copier) ledRemoteLogs() []*leadership {
+	return slices.DeleteFunc(c.leaderships(), func(l *leadership) bool {
+		state := l.partition.State()
+		return !state.Leading || !state.Remote.Exists() || !c.isOpen(l.partition)
+	})
 }
 
 // scrub suspects the objects that a listing lacks, and those that fail a download. It returns an error if it could not

@@ -59,6 +59,15 @@ func Settled(horizon *meta.Image, o LogObject) bool {
 	}
 }
 
+// NoteObsolete reports whether a note of damage is about a remote log that is gone, or is in a folder that was taken over.
+// The other notes are deleted by their partitions' leaders.
+func NoteObsolete(horizon *meta.Image, o LogObject) bool {
+	if o.Folder != horizon.Bucket.ID {
+		return slices.Contains(Folders(horizon), o.Folder)
+	}
+	return o.Index < horizon.Index && !RemoteLog(horizon, o).Exists()
+}
+
 // Ahead reports whether an object in the cluster's own folder was uploaded under metadata that is neither the given image
 // nor an earlier one.
 func Ahead(image *meta.Image, o LogObject) bool {
