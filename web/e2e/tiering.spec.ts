@@ -30,7 +30,7 @@ test("tiered topics show what is where, and the overview shows the store", async
   await expect(page.locator('td[data-title="Local start"]')).toHaveText(/^[34]\d$/);
   await screenshots(page, "tiered-topic");
   await page.getByRole("button", { name: /^Delete/ }).click();
-  await expect(page.getByRole("dialog")).toContainText("stay in the object store");
+  await expect(page.getByRole("dialog")).toContainText("leave the object store within 26 hours");
 
   await page.goto(cluster.url("/topics"));
   await expect(page.locator('td[data-title="Remote size"]')).toHaveText([/MiB$/, "–"]);
