@@ -158,11 +158,12 @@ func (s *Service) surveyEarlier(
 	if err == nil {
 		err = removeTopics(p, r.WithoutTopics)
 	}
-	if isDamage(err) || err == nil && (checkContent(p) != nil || last.spoils(ctx, p)) {
-		return nil, nil
-	}
-	if err != nil {
+	if err != nil && !isDamage(err) {
 		return nil, err
+	}
+	usable := err == nil && checkContent(p) == nil && !last.spoils(ctx, p)
+	if !usable {
+		return nil, nil
 	}
 	c, err := s.chainOf(ctx, store, r.From, p)
 	if err != nil {

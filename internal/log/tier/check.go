@@ -224,17 +224,17 @@ func (b *Bucket) checkBlocks(ctx context.Context, e *entry, all blockRange) (fou
 		return nil, err
 	}
 	defer b.deepReads.Release(1)
-	read := func(r blockRange) (struct{}, error) {
+	read := func(r blockRange) error {
 		_, buf, err := b.getRange(ctx, r)
 		b.buffers.put(buf)
-		return struct{}{}, err
+		return err
 	}
-	if _, err := read(all); ProblemOf(err) == "" {
+	if err := read(all); ProblemOf(err) == "" {
 		return nil, err
 	}
 	for _, k := range all.blocks {
 		if restIsGone := errors.Is(err, objstore.ErrNotFound) || errors.Is(err, io.ErrUnexpectedEOF); !restIsGone {
-			_, err = reread(func() (struct{}, error) { return read(e.rangeAt(k.start, k.end, 0)) })
+			_, err = reread(func() (struct{}, error) { return struct{}{}, read(e.rangeAt(k.start, k.end, 0)) })
 		}
 		switch problem := ProblemOf(err); {
 		case err == nil:

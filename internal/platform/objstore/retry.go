@@ -73,7 +73,7 @@ func (r retrying) List(ctx context.Context, prefix string) iter.Seq2[Entry, erro
 			for entry, err := range r.store.List(ctx, prefix) {
 				switch {
 				case Transient(err) && last != after:
-					return nil //nolint:nilerr // the listing is not done, and is tried again with a new limit
+					return nil // the listing is not done, and is tried again with a new limit
 				case err != nil:
 					return err
 				case entry.Key <= after:

@@ -23,7 +23,7 @@ func (b builds) writesOrders(s *site) {
 	s.runs(b.old, 1)
 	s.do("topic create orders -p 1 -c local.retention.ms=1")
 	for offset := range 3 {
-		s.evict("orders", offset)
+		s.evict(offset)
 	}
 	s.awaitPoint()
 	s.stop()
@@ -47,7 +47,7 @@ func (b builds) takesOver(c *harness.Check) {
 	c.Await(func() error {
 		return harness.ErrorUnless(refusal.MatchString(c.ReadLog(lost.Node(1))), "the old node is not fenced")
 	})
-	next.evict("orders", 3)
+	next.evict(3)
 	next.do("cluster verify --read-all")
 	next.neverDoubted()
 }
@@ -63,11 +63,11 @@ func (b builds) movesRestored(c *harness.Check) {
 	c.Matches(c.Fails(s.line("cluster restore --keep-expired --from", s.url())), `earlier release`)
 	c.Matches(c.Fails(s.line("cluster restore --without-topic orders --from", s.url())), `earlier release`)
 	s.takesOver()
-	s.evict("orders", 3)
+	s.evict(3)
 
 	s.flags = fastSweep()
 	s.runs(b.now, 1)
-	s.evict("orders", 4)
+	s.evict(4)
 	s.stop()
 	s.bucket += "-moved"
 	c.NoError(os.Rename(lost.bucket, s.bucket))
@@ -94,7 +94,7 @@ func (b builds) rollsBackRepairs(c *harness.Check) {
 	s.runs(b.now, 1)
 	s.do("cluster store accept --allow-loss --yes")
 	s.await("cluster verify orders --accept-loss --yes", "")
-	s.evict("orders", 3)
+	s.evict(3)
 	s.awaitPoint()
 	s.stop()
 
@@ -107,7 +107,7 @@ func (b builds) rollsBackRepairs(c *harness.Check) {
 	c.WriteFile(filepath.Join(s.Node(1).DataDir, "orders-0", "holes-checkpoint"), "")
 	s.flags = fastSweep()
 	s.runs(b.old, 1)
-	s.evict("orders", 4)
+	s.evict(4)
 	s.has("orders", "0", "2", "3", "4")
 	s.do("cluster verify orders --read-all")
 	s.sweeps("orders")

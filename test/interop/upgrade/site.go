@@ -106,10 +106,10 @@ func (s *site) write(topic string, offset int) {
 	s.await("topic describe "+topic, fmt.Sprintf(`LOCAL-START.*\n0 +\d+ +%d `, offset+1))
 }
 
-// evict is write, and waits until the record has left the disks.
-func (s *site) evict(topic string, offset int) {
-	s.write(topic, offset)
-	s.await("topic describe "+topic, fmt.Sprintf(`LOCAL-START.*\n0 +%d `, offset+1))
+// evict is write for the topic orders, and waits until the record has left the disks.
+func (s *site) evict(offset int) {
+	s.write("orders", offset)
+	s.await("topic describe orders", fmt.Sprintf(`LOCAL-START.*\n0 +%d `, offset+1))
 }
 
 // has checks that a topic has exactly these values.

@@ -6,7 +6,7 @@ import "slices"
 // Unlike Examine, it is for a reader that has no history of its own to compare the stamps with.
 func HasConflict(names []string, generation int64) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
-		kind, at, _ := parseOwnerName(name)
+		kind, at := parseOwnerName(name)
 		return kind == conflictKind && at > generation-ReclaimGap/2
 	})
 }

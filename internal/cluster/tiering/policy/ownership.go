@@ -33,15 +33,15 @@ func ownerName(kind string, generation int64, detail string) string {
 }
 
 // parseOwnerName returns an empty kind for a name that ownerName does not write.
-func parseOwnerName(name string) (kind string, generation int64, detail string) {
+func parseOwnerName(name string) (kind string, generation int64) {
 	kind, rest, _ := strings.Cut(name, "-")
 	number, detail, _ := strings.Cut(rest, "-")
 	inverted, _ := strconv.ParseInt(number, 10, 64) // an invalid number fails the comparison below
 	generation = math.MaxInt64 - inverted
 	if name != ownerName(kind, generation, detail) {
-		return "", 0, ""
+		return "", 0
 	}
-	return kind, generation, detail
+	return kind, generation
 }
 
 // StampName names the stamp of a committed generation. newest is the key of that generation's newest restore point.
@@ -73,7 +73,7 @@ func Fences(names []string) (by []string) {
 // Stamped returns the least and the greatest generation of the stamps among names, or zeros.
 func Stamped(names []string) (first, last int64) {
 	for _, name := range names {
-		if kind, at, _ := parseOwnerName(name); kind == stampKind {
+		if kind, at := parseOwnerName(name); kind == stampKind {
 			first, last = min(cmp.Or(first, at), at), max(last, at)
 		}
 	}
@@ -101,7 +101,7 @@ func Examine(names []string, written, generation int64, newest string) (e Eviden
 	stamps := map[int64]string{generation: StampName(generation, newest)}
 	_, last := Stamped(names)
 	for _, name := range names {
-		kind, at, _ := parseOwnerName(name)
+		kind, at := parseOwnerName(name)
 		switch {
 		case at <= generation-ReclaimGap/2:
 		case kind == conflictKind:
@@ -134,7 +134,7 @@ func Examine(names []string, written, generation int64, newest string) (e Eviden
 func Obsolete() func(name string) bool {
 	seen := make(map[string]int)
 	return func(name string) bool {
-		kind, _, _ := parseOwnerName(name)
+		kind, _ := parseOwnerName(name)
 		if kind != stampKind && kind != probeKind {
 			return false
 		}
