@@ -264,7 +264,7 @@ func isBrokerEntry(e vfs.Info) bool {
 	if isPartition || strings.HasPrefix(name, datadir.MetadataLog) { // the prefix also matches renamed metadata logs
 		return true
 	}
-	return slices.ContainsFunc([]string{"-delete", "-stray", futureSuffix, "-damaged", "-diverged", "-truncated", "-kept"},
+	return slices.ContainsFunc([]string{"-delete", "-stray", futureSuffix, "-damaged", "-diverged", "-truncated", "-unconfirmed", "-kept"},
 		func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
