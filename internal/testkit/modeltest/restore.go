@@ -118,6 +118,7 @@ const doubtMax = 5 * time.Second
 func (w *world) writeCalmly() bool {
 	w.stabilize()
 	time.Sleep(time.Until(w.store.wholeFrom.Add(doubtMax)))
+	time.Sleep(time.Until(w.store.recoveredAt())) // a call that hangs outlasts the repair, and holds up a node's tails
 	if !w.awaitPoint() {
 		return false
 	}

@@ -220,6 +220,13 @@ func (w *world) repairStore(arguments) bool {
 	return faulty
 }
 
+// recoveredAt returns when the last faults of a repaired store have no effect any more.
+func (s *store) recoveredAt() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.repaired.Add(storeRecoveryMax)
+}
+
 // healthySince reports whether no call has gone wrong since a time, nor waited because one had before.
 func (s *store) healthySince(t time.Time) bool {
 	s.mu.Lock()
