@@ -3,6 +3,7 @@ package tiering
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -27,7 +28,7 @@ func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
 		if len(held) == 0 {
 			continue
 		}
-		folderErr := c.options.Folder.confirmUnlessRecent(ctx)
+		folderErr := c.confirmForRelease(ctx, held)
 		down := folderErr != nil && !c.options.Folder.hasResponded()
 		var group errgroup.Group
 		group.SetLimit(readBackParallelism)
@@ -54,6 +55,17 @@ func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
 		}
 		_ = retry.Sleep(ctx, backoff(failures))
 	}
+}
+
+// confirmForRelease confirms the folder. A follower that has to start over stays out of the ISR meanwhile, so it does not
+// wait for requests that hang: after responseAgeMax the store counts as down.
+func (c *Copier) confirmForRelease(ctx context.Context, held partition.Evictions) error {
+	if slices.ContainsFunc(slices.Collect(maps.Keys(held)), (*partition.Partition).StartOverAwaitsRelease) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, responseAgeMax)
+		defer cancel()
+	}
+	return c.options.Folder.confirmUnlessRecent(ctx)
 }
 
 // releasable returns nil if a partition's segments below its local start may go. folderErr is the result of the folder's
@@ -162,11 +174,14 @@ func (c *Copier) findLost(ctx context.Context, remote *model.RemoteLog, from, to
 	return bucket, found, err
 }
 
+// responseAgeMax is how long a check of a store that works may take after it has read the marker.
+const responseAgeMax = probeTimeout + markerAgeMax
+
 // hasResponded reports whether the marker was read at about the time of the last check.
 func (f *Folder) hasResponded() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return time.Since(f.mu.markerSeen) < probeTimeout+markerAgeMax
+	return time.Since(f.mu.markerSeen) < responseAgeMax
 }
 
 // confirmUnlessRecent is ConfirmAll, unless this node is in doubt or has just taken part in one.
