@@ -186,7 +186,7 @@ func TestMistakesFailTheTest(t *testing.T) {
 			}()
 			mistake(s)
 		}()
-		if want == "named twice" && !strings.Contains(s.log.String(), "chronik is ready") {
+		if want == "named twice" && !strings.Contains(s.log.String(), "Raft cluster initialized") {
 			t.Errorf("the failed test has printed %q", s.log.String())
 		}
 	}
