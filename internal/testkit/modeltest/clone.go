@@ -80,7 +80,7 @@ func (w *world) cloneCluster(a arguments) bool {
 	}
 	w.stabilize()
 	if a["same"] == 1 && w.store.hangs.Load() { // a cluster that cannot reach the store cannot make itself known there
-		time.Sleep(time.Until(w.store.repaired.Add(storeRecoveryMax)))
+		time.Sleep(time.Until(w.store.recoveredAt()))
 	}
 	w.quiesce()
 	s := w.store

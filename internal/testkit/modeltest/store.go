@@ -221,15 +221,11 @@ func (w *world) repairStore(arguments) bool {
 }
 
 // recoveredAt returns when the last faults of a repaired store have no effect any more.
-func (s *store) recoveredAt() time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.repaired.Add(storeRecoveryMax)
-}
+func (s *store) recoveredAt() time.Time { return s.repaired.Add(storeRecoveryMax) }
 
 // healthySince reports whether no call has gone wrong since a time, nor waited because one had before.
 func (s *store) healthySince(t time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.faults) == 0 && !s.harmed && s.repaired.Add(storeRecoveryMax).Before(t)
+	return len(s.faults) == 0 && !s.harmed && s.recoveredAt().Before(t)
 }
