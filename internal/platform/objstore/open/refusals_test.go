@@ -22,6 +22,22 @@ func TestAMissingBucketIsToldFromDeniedAccess(t *testing.T) {
 	})
 }
 
+func TestAnUploadIsRefusedOnlyWhenS3DeniesItTwice(t *testing.T) {
+	for denials, wantRefusal := range map[int]bool{1: false, 2: true} {
+		store := served(func(w http.ResponseWriter, r *http.Request) {
+			if denials--; denials >= 0 {
+				refuse(w, http.StatusForbidden, "AccessDenied")
+				return
+			}
+			accept(w, r)
+		}).open(t, s3URL)
+		err := store.Put(t.Context(), "k", []byte("data"))
+		if _, refused := errors.AsType[*objstore.RefusedError](err); refused != wantRefusal || !refused && err != nil {
+			t.Errorf("got %v; want a refusal: %v", err, wantRefusal)
+		}
+	}
+}
+
 func TestABlobThatAzureDeclinesToDeleteIsNoOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for status, outage := range map[int]bool{400: false, 409: false, 412: false, 408: true, 429: true, 500: true} {

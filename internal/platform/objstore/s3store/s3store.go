@@ -89,11 +89,21 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	if err := s.prepare(ctx, objstore.CheckKey(key)); err != nil {
 		return err
 	}
+	err := s.upload(ctx, key, data)
+	// MinIO denies a few uploads in 10,000 while the last other object under their prefix is being deleted.
+	if minio.ToErrorResponse(err).Code == "AccessDenied" {
+		err = s.upload(ctx, key, data)
+	}
+	return httpstore.UnlessStored(ctx, s, key, data, s.explain("PutObject", key, err))
+}
+
+// upload returns the library's error.
+func (s *Store) upload(ctx context.Context, key string, data []byte) error {
 	body := httpstore.NewBody(data)
 	defer body.Release()
 	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+key, body, int64(len(data)), httpstore.MD5(data), "",
 		minio.PutObjectOptions{ServerSideEncryption: s.encryption, DisableContentSha256: true})
-	return httpstore.UnlessStored(ctx, s, key, data, s.explain("PutObject", key, err))
+	return err
 }
 
 func (s *Store) Get(ctx context.Context, key string, offset int64, into []byte) error {
