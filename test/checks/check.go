@@ -112,7 +112,9 @@ func (c *Check) AnyCode(line command.Line) command.Output {
 func (c *Check) Exec(line command.Line) string {
 	out := c.AnyCode(line)
 	if out.Code != 0 {
-		c.Failf("%s: exit code %d", line.Title(), out.Code)
+		// The cause is in the first line too, since a summary of failures leaves out the end of the trace.
+		stderr := strings.TrimSpace(out.Stderr)
+		c.Failf("%s: exit code %d: %s", line.Title(), out.Code, shortened(stderr[strings.LastIndexByte(stderr, '\n')+1:], traceColumnsMax))
 	}
 	return out.Stdout
 }
