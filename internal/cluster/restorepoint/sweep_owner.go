@@ -30,6 +30,25 @@ func (s *sweeper) confirmer() func(ctx context.Context, folder string) error {
 	}
 }
 
+// fenceSources adds the fences that take-overs by earlier releases lack. It does not wait for the first deletion in such
+// a folder, which may be a day away, since ConfirmSource cannot add the fence once the bucket has been moved. After a
+// failure, the next sweep tries again.
+func (s *sweeper) fenceSources(ctx context.Context, bucket *meta.Bucket) {
+	store := s.Store(bucket.ID)
+	for _, source := range bucket.Sources {
+		if !source.Owned || source.URL != s.URL {
+			continue
+		}
+		c, err := point.List(ctx, store, source.ID)
+		if err == nil && len(c.Points) > 0 {
+			err = ConfirmSource(ctx, store, s.URL, bucket.ID, source)
+		}
+		if err != nil {
+			s.Logger.Debug("the fence of a folder that was taken over is not confirmed", "folder", source.ID, "error", err)
+		}
+	}
+}
+
 // ConfirmSource checks that the cluster whose folder is own may delete in a folder that it has taken over, in the store
 // at url. Earlier releases wrote no fence, so it adds a missing one. It does not if the take-over was at another URL and
 // the folder still has restore points here, since this may be the original, with a cluster that runs.

@@ -66,6 +66,7 @@ func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err
 	if err := s.Owner.Confirm(ctx); err != nil {
 		return false, err
 	}
+	s.fenceSources(ctx, &image.Bucket)
 	run := sweep{
 		store: s.Store(image.Bucket.ID), bucket: s.Bucket, confirm: s.confirmer(), deleted: s.count,
 		neededBefore: s.needed, needed: make(map[groupDigest]bool),

@@ -13,6 +13,7 @@ import (
 func (b builds) checkBuckets(s *harness.Suite) {
 	s.Check("an old bucket is restored without its manifests, and the take-over stops the old node", b.takesOver)
 	s.Check("a cluster that the old release has restored is upgraded, and moves its bucket", b.movesRestored)
+	s.Check("a cluster that the old release has restored moves its bucket as it is upgraded", b.movesRestoredAtOnce)
 	s.Check("the old release reads and restores what this build has repaired", b.rollsBackRepairs)
 	s.Check("a new controller sweeps among old nodes, and elects an old one uncleanly", b.electsOld)
 	s.Check("an old controller sweeps with a new node, and elects it uncleanly", b.electsNew)
@@ -65,20 +66,50 @@ func (b builds) movesRestored(c *harness.Check) {
 	s.takesOver()
 	s.evict(3)
 
-	s.flags = fastSweep()
-	s.runs(b.now, 1)
+	s.runs(b.now, 1) // the old cluster's points have not expired, so the sweep has nothing to delete in its folder
+	c.Await(func() error {
+		return harness.ErrorUnless(len(s.files("*/owner/"+policy.FenceName("*"))) > 0, "the old cluster's folder has no fence")
+	})
 	s.evict(4)
-	s.stop()
-	s.bucket += "-moved"
-	c.NoError(os.Rename(lost.bucket, s.bucket))
-	s.runs(b.now, 1)
+	s.movesBucket(b.now)
 	s.do("cluster store accept --yes")
 	s.has("orders", "0", "1", "2", "3", "4")
+	s.flags = fastSweep()
 	s.runs(b.old, 1)
 	s.has("orders", "0", "1", "2", "3", "4")
 	s.runs(b.now, 1)
 	s.sweeps("orders")
 	s.neverDoubted()
+}
+
+func (b builds) movesRestoredAtOnce(c *harness.Check) {
+	lost, s := singleSite(c), singleSite(c)
+	defer lost.close()
+	defer s.close()
+	b.writesOrders(lost)
+	s.bucket = lost.bucket
+	s.runs(b.old, 1)
+	s.takesOver()
+	s.evict(3)
+
+	s.movesBucket(b.now)
+	refusal, remedy := c.Fails(s.line("cluster store accept --yes")), "run `chronik (cluster restore [^`]*--take-over)`"
+	c.Matches(refusal, remedy)
+	s.do(regexp.MustCompile(remedy).FindStringSubmatch(refusal)[1], "--yes")
+	s.do("cluster store accept --yes")
+	s.has("orders", "0", "1", "2", "3")
+	s.flags = fastSweep()
+	s.runs(b.now, 1)
+	s.sweeps("orders")
+	s.neverDoubted()
+}
+
+// movesBucket stops the site's only node, renames the bucket, and starts the node with a build.
+func (s *site) movesBucket(server string) {
+	s.stop()
+	s.c.NoError(os.Rename(s.bucket, s.bucket+"-moved"))
+	s.bucket += "-moved"
+	s.runs(server, 1)
 }
 
 func (b builds) rollsBackRepairs(c *harness.Check) {
