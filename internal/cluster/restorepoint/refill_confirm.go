@@ -26,19 +26,10 @@ func (f *logRefill) check(ctx context.Context, from, to model.Offset) (*tier.Buc
 	if !slices.ContainsFunc(damage, func(d tier.Damage) bool { return d.Manifest }) {
 		return reader, damage, err
 	}
-	if reader, err = reader.Rebuilt(ctx, f.remote, f.folders()); err == nil {
+	if reader, err = reader.Rebuilt(ctx, f.remote, f.image.Bucket.Folders()); err == nil {
 		damage, err = reader.Check(ctx, f.remote, c)
 	}
 	return reader, damage, err
-}
-
-// folders returns the cluster's folder, followed by those that it was restored from.
-func (f *logRefill) folders() []string {
-	folders := []string{f.image.Bucket.ID}
-	for _, source := range f.image.Bucket.Sources {
-		folders = append(folders, source.ID)
-	}
-	return folders
 }
 
 // confirm returns an error unless the store has the log's records from an offset on. It writes lost objects again if the
@@ -51,7 +42,8 @@ func (f *logRefill) confirm(ctx context.Context, from model.Offset) error {
 	// The objects must go neither into another cluster's folder, nor into an empty mount point.
 	if owner := f.service.Owner; owner.Confirm(ctx) == nil {
 		left := reader.PutBack(ctx, f.remote, tier.Repair{
-			Damage: damage, Start: f.start, Disk: f.Partition.ReadUnreleased, DiskStart: f.Partition.FirstSegment(), Folders: f.folders(),
+			Damage: damage, Start: f.start, Disk: f.Partition.ReadUnreleased, DiskStart: f.Partition.FirstSegment(),
+			Folders: f.image.Bucket.Folders(),
 		})
 		if len(left) < len(damage) && owner.CheckMarker(ctx) == nil {
 			f.service.Logger.Info("Put lost objects back from the elected replica's log", "partition", f.Partition.Name())

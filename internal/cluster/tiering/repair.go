@@ -274,14 +274,7 @@ func (c *Copier) editDamaged(
 }
 
 // folders returns the cluster's folder, followed by those that it was restored from.
-func (c *Copier) folders() []string {
-	bucket := &c.image.Load().Bucket
-	folders := []string{bucket.ID}
-	for _, source := range bucket.Sources {
-		folders = append(folders, source.ID)
-	}
-	return folders
-}
+func (c *Copier) folders() []string { return c.image.Load().Bucket.Folders() }
 
 func (c *Copier) noteRepair() {
 	c.mu.Lock()

@@ -38,6 +38,15 @@ type Restore struct {
 // Restoring reports whether a restore has begun, and is neither complete nor cancelled.
 func (b *Bucket) Restoring() bool { return b.Restore.Attempt != 0 }
 
+// Folders returns the folders that the cluster's manifests may refer to: its own, and then those of Sources.
+func (b *Bucket) Folders() []string {
+	folders := []string{b.ID}
+	for _, source := range b.Sources {
+		folders = append(folders, source.ID)
+	}
+	return folders
+}
+
 // Predates reports whether a producer id was assigned before the restore. Such a producer may depend on records that
 // were not restored.
 func (r *Restore) Predates(id model.ProducerID) bool { return 0 <= id && id < r.FirstProducerID }
