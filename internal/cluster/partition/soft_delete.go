@@ -241,6 +241,9 @@ func (s *Set) undelete(placements []placement) []placement {
 // would rely on it. A replica without a normal epoch has never acknowledged anything. remains is what is left of the
 // log, or zero.
 func (s *Set) handleMissingLog(to *placement, remains softDeletedLog) error {
+	if remains.at == nil && to.next.ReplicaCount() == 1 && to.remote.Exists() {
+		return nil // it is refilled like any only replica whose directory is missing; see checkPresent
+	}
 	counts := to.next.Trusts(s.node)
 	if counts && s.justUndeleted(to) && s.normalEpochs.of(to.id()) != model.NoLeaderEpoch {
 		s.noteLoss(to.name, loss{kind: incomplete, topic: to.topic, cause: errReplicaMissing})

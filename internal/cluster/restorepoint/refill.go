@@ -140,16 +140,22 @@ func (s *Service) refillGroup(ctx context.Context, group []*logRefill, lead func
 	timeout := s.scheduleIn(image).RefillTimeout
 	overdue := timeout >= 0 && time.Since(group[0].Since) >= timeout
 	p, err := s.pointForRefill(ctx, &image.Bucket, overdue)
+	points, errs := s.pointsWithTails(ctx, &image.Bucket, p, group, overdue)
 	eachRefill(group, func(f *logRefill) {
-		f.begin(image, p, overdue)
-		if f.err == nil {
-			f.err = err
-		}
+		f.begin(image, points[f.Partition.TopicID()], overdue)
+		f.err = cmp.Or(f.err, err, errs[f.Partition.TopicID()])
 		if f.err == nil {
 			f.err = f.copyRemoteLog(ctx)
 		}
 	})
-	s.refillTails(ctx, p, group)
+	byPoint := make(map[*point.Point][]*logRefill)
+	for _, f := range group {
+		p := points[f.Partition.TopicID()]
+		byPoint[p] = append(byPoint[p], f)
+	}
+	for p, refills := range byPoint {
+		s.refillTails(ctx, p, refills)
+	}
 	eachRefill(group, func(f *logRefill) { f.err = f.finish(ctx) })
 	var finished []*partition.Partition
 	for _, f := range group {
