@@ -25,7 +25,8 @@ func TestAMissingBucketIsToldFromDeniedAccess(t *testing.T) {
 func TestAnUploadIsRefusedOnlyWhenS3DeniesItTwice(t *testing.T) {
 	for denials, wantRefusal := range map[int]bool{1: false, 2: true} {
 		store := served(func(w http.ResponseWriter, r *http.Request) {
-			if denials--; denials >= 0 {
+			denials--
+			if denials >= 0 {
 				refuse(w, http.StatusForbidden, "AccessDenied")
 				return
 			}
