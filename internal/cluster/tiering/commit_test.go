@@ -144,7 +144,8 @@ func TestACommitWithoutAnAnswer(t *testing.T) {
 		want := func(copies int) {
 			t.Helper()
 			remote, keys, stats := n.current().Topics.ByName(topic).RemoteOf(0), n.store.Keys(), n.copier.Stats()
-			if int(remote.Generation) != copies || int(remote.End) != copies || len(keys) != 1+2*copies || stats.Failing > 0 {
+			const markerAndStamp = 2
+			if int(remote.Generation) != copies || int(remote.End) != copies || len(keys) != markerAndStamp+2*copies || stats.Failing > 0 {
 				t.Fatalf("after %d copies: %+v, %v, %+v", copies, remote, keys, stats)
 			}
 		}

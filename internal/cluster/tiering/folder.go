@@ -125,7 +125,13 @@ func (f *Folder) open(ctx context.Context) error {
 	if err := f.confirmOwner(ctx); err != nil {
 		return err
 	}
-	if f.proposed != "" && f.proposed != id {
+	switch {
+	case f.proposed == id:
+		// Without a stamp, a copy from before the first restore point would not be recognized as an older one.
+		if err := f.Stamp(ctx); err != nil {
+			return err
+		}
+	case f.proposed != "":
 		_ = f.options.Store.Delete(ctx, []string{MarkerKey(f.proposed)}) // another node was first; a marker that stays does no harm
 	}
 	_ = f.nodesCheck.do(ctx) // a node that does not respond must not stop uploads

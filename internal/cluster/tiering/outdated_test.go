@@ -71,6 +71,18 @@ func TestAnOlderCopyOfTheBucketIsInDoubt(t *testing.T) {
 	}
 }
 
+func TestACopyFromBeforeTheFirstPointIsAnOlderCopy(t *testing.T) {
+	current := memstore.New()
+	m := &mount{current}
+	h := newHistory(t, m)
+	older := current.Clone()
+	h.goOn(true)
+	h.goOn(true)
+	m.Store = older
+	h.restart()
+	h.expect(tiering.ErrOutdated)
+}
+
 func TestAPointThatIsUnderWayDoesNotHideAnOlderCopy(t *testing.T) {
 	h, m, _, older := withOlderCopy(t, true)
 	h.expect(nil)
