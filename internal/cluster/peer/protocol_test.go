@@ -110,9 +110,15 @@ func TestWhatANodeDoesNotKnowIsNotSent(t *testing.T) {
 			t.Fatal(answer, err)
 		}
 	}
-	if link := a.link(2); len(link.slots) > 0 || link.mu.bytes != 0 {
-		t.Errorf("%d slots and %d bytes are taken", len(link.slots), link.mu.bytes)
+	link := a.link(2)
+	if len(link.slots) > 0 {
+		t.Errorf("%d slots are taken", len(link.slots))
 	}
+	require.Until(t, "the queued bytes are released", func() bool { // an answer may come before the write has returned
+		link.mu.Lock()
+		defer link.mu.Unlock()
+		return link.mu.bytes == 0
+	})
 }
 
 // The golden file holds the handshake, the frame headers and a Raft message. Other releases read these bytes: lines may
