@@ -11,7 +11,6 @@ import (
 
 	chronik "github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -21,7 +20,7 @@ import (
 
 // softDelete deletes topic t, waits for two points without it, and returns its id.
 func softDelete(t *testing.T, b *brokertest.Broker, store *memstore.Store) string {
-	id := model.UUID(b.Image().Topics.ByName("t").ID).String()
+	id := b.Image().Topics.ByName("t").ID.String()
 	_, err := kadm.NewClient(b.Client()).DeleteTopic(t.Context(), "t")
 	require.NoError(t, err)
 	for _, other := range []string{"a", "b"} {

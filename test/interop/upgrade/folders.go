@@ -78,7 +78,7 @@ func (b builds) movesRestored(c *harness.Check) {
 	s.runs(b.old, 1)
 	s.has("orders", "0", "1", "2", "3", "4")
 	s.runs(b.now, 1)
-	s.sweeps("orders")
+	s.sweepsOrders()
 	s.neverDoubted()
 }
 
@@ -100,7 +100,7 @@ func (b builds) movesRestoredAtOnce(c *harness.Check) {
 	s.has("orders", "0", "1", "2", "3")
 	s.flags = fastSweep()
 	s.runs(b.now, 1)
-	s.sweeps("orders")
+	s.sweepsOrders()
 	s.neverDoubted()
 }
 
@@ -141,5 +141,5 @@ func (b builds) rollsBackRepairs(c *harness.Check) {
 	s.evict(4)
 	s.has("orders", "0", "2", "3", "4")
 	s.do("cluster verify orders --read-all")
-	s.sweeps("orders")
+	s.sweepsOrders()
 }

@@ -141,11 +141,11 @@ func (s *site) awaitPoint() {
 	}
 }
 
-// sweeps deletes a topic, and waits until the data objects have left the bucket. No other topic may have any.
-func (s *site) sweeps(topic string) {
+// sweepsOrders deletes the topic orders, and waits until the data objects have left the bucket. No other topic may have any.
+func (s *site) sweepsOrders() {
 	paths := s.files(dataFiles)
 	s.c.Equal("there are data objects", len(paths) > 0, true)
-	s.do("topic delete --yes", topic)
+	s.do("topic delete --yes orders")
 	s.c.Await(func() error {
 		return harness.ErrorUnless(!slices.ContainsFunc(paths, install.Exists), "not all are swept of %v", paths)
 	})

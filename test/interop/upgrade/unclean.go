@@ -29,7 +29,7 @@ func (b builds) electsUncleanly(c *harness.Check, controller, elected string, ke
 	s.runs(elected, 3) // also ends its time as the controller
 	s.do("topic create orders -p 1 -r 3 -c local.retention.ms=1")
 	s.evict(0)
-	s.sweeps("orders")
+	s.sweepsOrders()
 
 	s.do("node cordon 1 --yes")
 	topics := []string{"delete", "compact"}
