@@ -29,6 +29,12 @@ func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*buck
 	if image.Bucket.Restoring() {
 		return nil, errors.New("the cluster is being restored: finish that first, or end it with chronik cluster restore --cancel")
 	}
+	if image.Bucket.ID == "" && len(image.Bucket.Sources) > 0 { // a restore has just ended, and the node is about to create its folder
+		if _, err := s.Folder.ID(ctx); err != nil {
+			return nil, err
+		}
+		image = s.Relay.Image()
+	}
 	behind := s.Folder.Reclaimable(ctx, false)
 	if behind != nil && (!q.DiscardOtherPoints || !errors.Is(behind, tiering.ErrBehind)) {
 		return nil, behind
