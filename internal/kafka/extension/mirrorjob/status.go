@@ -43,6 +43,15 @@ type MirrorStatus struct {
 	LeftOut []LeftOut `json:"left_out,omitempty"`
 	// Errors has the current errors that do not belong to a single partition.
 	Errors []string `json:"errors,omitempty"`
+	// Warnings has the conditions that last until the operator decides, each with what to do.
+	Warnings []Condition `json:"warnings,omitempty"`
+}
+
+// Condition is a state of a mirror that needs the operator's attention, although nothing fails.
+type Condition struct {
+	// Kind is a noun, such as fence, group, acl or drill.
+	Kind string `json:"kind"`
+	Text string `json:"text"`
 }
 
 // SchemaStatus is the state of a registry that follows a source's.

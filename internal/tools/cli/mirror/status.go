@@ -169,6 +169,9 @@ func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
 	for _, failure := range m.Errors {
 		p.Line("%s %s", cli.Bad("Error:"), failure)
 	}
+	for _, w := range m.Warnings {
+		p.Line("%s %s", cli.Warn("Warning:"), w.Text)
+	}
 	partitionLines(p, m.Topics, cli.Bad("Halted:"), func(s mirrorjob.PartitionStatus) string { return s.Halt })
 	partitionLines(p, m.Topics, cli.Bad("Failing:"), func(s mirrorjob.PartitionStatus) string { return s.Error })
 	partitionLines(p, m.Topics, cli.Bad("Diverged:"), func(s mirrorjob.PartitionStatus) string {

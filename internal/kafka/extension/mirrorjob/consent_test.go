@@ -1,0 +1,25 @@
+package mirrorjob
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestConsentHasToCoverEveryException(t *testing.T) {
+	exceptions := []LeftOut{{Kind: "topic", Name: "a", Reason: "absent"}, {Kind: "group", Name: "x:y", Reason: "denied"}}
+	for _, c := range []struct {
+		consent Consent
+		missing string
+	}{
+		{nil, `topic "a": absent; group "x:y": denied; remove`},
+		{Consent{"topic"}, `incomplete: group "x:y": denied; remove`},
+		{Consent{"topic:b", "group:x:y"}, `incomplete: topic "a": absent; remove`},
+		{Consent{"topic:a", "group"}, ""},
+		{Consent{AcceptAll}, ""},
+	} {
+		err := c.consent.Require(exceptions)
+		if (err == nil) != (c.missing == "") || err != nil && !strings.Contains(err.Error(), c.missing) {
+			t.Errorf("%q: got %v, want %q", c.consent, err, c.missing)
+		}
+	}
+}
