@@ -49,14 +49,15 @@ func ACLs(ctx context.Context, cluster kmsg.Requestor) (acl.Set, error) {
 	return acl.Set{}.With(all, nil), client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// createDenyACLs creates the fence ACL of each topic, and returns the errors by topic.
-func createDenyACLs(ctx context.Context, cluster kmsg.Requestor, topics []string) map[string]error {
+// createACLs creates bindings, at most one for each topic, and returns the errors by topic.
+func createACLs(ctx context.Context, cluster kmsg.Requestor, bindings []acl.Binding) map[string]error {
 	var r kmsg.CreateACLsRequest
-	for _, topic := range topics {
-		b := Binding(topic)
+	var topics []string
+	for _, b := range bindings {
+		topics = append(topics, b.Name)
 		r.Creations = append(r.Creations, kmsg.CreateACLsRequestCreation{
 			ResourceType:        kmsg.ACLResourceTypeTopic,
-			ResourceName:        topic,
+			ResourceName:        b.Name,
 			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 			Principal:           b.Principal,
 			Host:                b.Host,
@@ -71,14 +72,15 @@ func createDenyACLs(ctx context.Context, cluster kmsg.Requestor, topics []string
 	})
 }
 
-// deleteDenyACLs deletes the fence ACL of each topic, and returns the errors by topic.
-func deleteDenyACLs(ctx context.Context, cluster kmsg.Requestor, topics []string) map[string]error {
+// deleteACLs deletes bindings, at most one for each topic, and returns the errors by topic.
+func deleteACLs(ctx context.Context, cluster kmsg.Requestor, bindings []acl.Binding) map[string]error {
 	var r kmsg.DeleteACLsRequest
-	for _, topic := range topics {
-		b := Binding(topic)
+	var topics []string
+	for _, b := range bindings {
+		topics = append(topics, b.Name)
 		r.Filters = append(r.Filters, kmsg.DeleteACLsRequestFilter{
 			ResourceType:        kmsg.ACLResourceTypeTopic,
-			ResourceName:        &topic,
+			ResourceName:        &b.Name,
 			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 			Principal:           &b.Principal,
 			Host:                &b.Host,

@@ -7,6 +7,8 @@
 //     allow.everyone.if.no.acl.found, a topic's first ACL would lock its consumers out.
 //   - A very low max.message.bytes. It also stops super users, and works without an authorizer.
 //
+// Other mirrors of the cluster must not copy a fence. They recognize the setting by its value, and the ACL by a mark.
+//
 // The Requestor must fail with kerr.UnsupportedVersion if the cluster lacks an API.
 package fence
 
@@ -16,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,6 +43,7 @@ func Plan(ctx context.Context, cluster kmsg.Requestor, topics []string) ([]mirro
 			f.Setting = true
 			f.Previous = overrides[topic][Setting]
 		}
+		f.Mark = markFor(f, acls)
 		if failed[topic] != nil && !f.ACL && !acls.Has(Binding(topic)) {
 			return nil, fenceError(topic, failed[topic])
 		}
@@ -69,9 +73,10 @@ func fenceError(topic string, err error) error {
 // Apply creates the fences' ACLs and settings. It fails if all parts of some fence have failed. It is idempotent. Even
 // with an error it returns the fences, minus the parts that the cluster has definitely rejected.
 func Apply(ctx context.Context, cluster kmsg.Requestor, fences []mirrorjob.Fence) (applied []mirrorjob.Fence, failure error) {
-	denied, values := splitParts(fences, func(mirrorjob.Fence) string { return Value })
-	aclErrs := createDenyACLs(ctx, cluster, denied)
-	settingErrs := setSizeLimits(ctx, cluster, values)
+	p := partsOf(fences, func(mirrorjob.Fence) string { return Value })
+	markErrs := createACLs(ctx, cluster, p.marks) // a fence works without its mark, so these errors are no failure
+	aclErrs := createACLs(ctx, cluster, p.denials)
+	settingErrs := setSizeLimits(ctx, cluster, p.limits)
 	for _, f := range fences {
 		aclErr := aclErrs[f.Topic]
 		settingErr := settingErrs[f.Topic]
@@ -82,6 +87,9 @@ func Apply(ctx context.Context, cluster kmsg.Requestor, fences []mirrorjob.Fence
 		}
 		f.ACL = f.ACL && !rejected(aclErr)
 		f.Setting = f.Setting && !rejected(settingErr)
+		if rejected(markErrs[f.Topic]) {
+			f.Mark = ""
+		}
 		applied = append(applied, f)
 	}
 	return applied, failure
@@ -93,32 +101,53 @@ func rejected(err error) bool {
 	return ok && !code.Retriable && code != kerr.UnknownServerError
 }
 
-// Lift deletes the fences' ACLs and restores max.message.bytes. It is idempotent, and ignores deleted topics.
-func Lift(ctx context.Context, cluster kmsg.Requestor, fences []mirrorjob.Fence) error {
-	denied, values := splitParts(fences, func(f mirrorjob.Fence) string { return f.Previous })
-	aclErrs := deleteDenyACLs(ctx, cluster, denied)
-	settingErrs := setSizeLimits(ctx, cluster, values)
+// Lift deletes the fences' ACLs and restores max.message.bytes. It is idempotent, and ignores deleted topics. Even with
+// an error it returns the topics whose fences are gone.
+func Lift(ctx context.Context, cluster kmsg.Requestor, fences []mirrorjob.Fence) (lifted []string, failure error) {
+	p := partsOf(fences, func(f mirrorjob.Fence) string { return f.Previous })
+	// A limit that someone else has set since is kept. One that reads as the previous limit is set again all the same:
+	// the broker that answers may not have seen the fence yet.
+	overrides, _ := topicOverrides(ctx, cluster, slices.Sorted(maps.Keys(p.limits)))
+	maps.DeleteFunc(p.limits, func(topic, previous string) bool {
+		return !slices.Contains([]string{Value, previous, ""}, overrides[topic][Setting])
+	})
+	errs := setSizeLimits(ctx, cluster, p.limits)
+	maps.DeleteFunc(errs, func(_ string, err error) bool { return errors.Is(err, kerr.UnknownTopicOrPartition) })
+	maps.Copy(errs, deleteACLs(ctx, cluster, p.denials))
+	// A mark stays as long as a part of its fence does.
+	marks := slices.DeleteFunc(p.marks, func(b acl.Binding) bool { return errs[b.Name] != nil })
+	maps.Copy(errs, deleteACLs(ctx, cluster, marks))
 	for _, f := range fences {
-		if err := cmp.Or(aclErrs[f.Topic], settingErrs[f.Topic]); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return fmt.Errorf("lift the fence of %s at the source: %w", f.Topic, err)
+		if errs[f.Topic] == nil {
+			lifted = append(lifted, f.Topic)
+		} else if failure == nil {
+			failure = fmt.Errorf("lift the fence of %s at the source: %w", f.Topic, errs[f.Topic])
 		}
 	}
-	return nil
+	return lifted, failure
 }
 
-// splitParts returns the topics whose fences include the ACL, and value(f) by topic for the fences that include the
-// setting.
-func splitParts(fences []mirrorjob.Fence, value func(mirrorjob.Fence) string) (denied []string, values map[string]string) {
-	values = make(map[string]string)
+// parts has the parts of several fences, by kind.
+type parts struct {
+	marks, denials []acl.Binding
+	limits         map[string]string // values of max.message.bytes, by topic
+}
+
+// partsOf returns the parts of fences, with limit(f) as the value of each setting.
+func partsOf(fences []mirrorjob.Fence, limit func(mirrorjob.Fence) string) parts {
+	p := parts{limits: make(map[string]string)}
 	for _, f := range fences {
+		if f.Mark != "" {
+			p.marks = append(p.marks, mark(f.Topic, f.Mark))
+		}
 		if f.ACL {
-			denied = append(denied, f.Topic)
+			p.denials = append(p.denials, Binding(f.Topic))
 		}
 		if f.Setting {
-			values[f.Topic] = value(f)
+			p.limits[f.Topic] = limit(f)
 		}
 	}
-	return denied, values
+	return p
 }
 
 // requestForTopics sends a request about topics, unless there are none, and returns the errors by topic. read must

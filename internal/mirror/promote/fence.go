@@ -58,20 +58,7 @@ func fencesOf(m *site.Mirror, topics map[string]bool) []mirrorjob.Fence {
 // source if there is no fence.
 func Unfence(ctx context.Context, m *site.Mirror) error { return liftFences(ctx, m, nil) }
 
-// liftFences lifts the fences of topics, or all fences if topics is nil, and then removes their notes.
+// liftFences lifts the fences of topics, or all fences if topics is nil.
 func liftFences(ctx context.Context, m *site.Mirror, topics map[string]bool) error {
-	fences := fencesOf(m, topics)
-	if len(fences) == 0 {
-		return nil
-	}
-	if _, err := m.DescribeOwn(ctx); err != nil {
-		return err
-	}
-	if err := fence.Lift(ctx, m.Optional(), fences); err != nil {
-		return err
-	}
-	for i, f := range fences {
-		fences[i] = mirrorjob.Fence{Topic: f.Topic}
-	}
-	return m.NoteFences(ctx, fences)
+	return m.LiftFences(ctx, fencesOf(m, topics))
 }

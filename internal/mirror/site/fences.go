@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fence"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 // fenceNote is the key prefix of the mirror's notes that record fences: the ACLs and settings that make the source
@@ -28,15 +32,75 @@ func Fences(mirror *meta.Mirror) (fences []mirrorjob.Fence) {
 	return fences
 }
 
-// NoteFences records fences in the mirror's notes. A fence with neither an ACL nor a setting removes its topic's note.
+// NoteFences records fences in the mirror's notes. A fence without parts removes its topic's note.
 func (m *Mirror) NoteFences(ctx context.Context, fences []mirrorjob.Fence) error {
 	notes := make(map[string]string, len(fences))
 	for _, f := range fences {
 		var text []byte
-		if f.ACL || f.Setting {
+		if f.ACL || f.Setting || f.Mark != "" {
 			text, _ = json.Marshal(f) // cannot fail: a fence has only strings and bools
 		}
 		notes[fenceNote+f.Topic] = string(text)
 	}
 	return m.Note(ctx, notes)
+}
+
+// FencesOf returns the fences of the named topics, sorted by topic.
+func FencesOf(mirror *meta.Mirror, topics []string) []mirrorjob.Fence {
+	sorted := slices.Sorted(slices.Values(topics))
+	return slices.DeleteFunc(Fences(mirror), func(f mirrorjob.Fence) bool {
+		_, named := slices.BinarySearch(sorted, f.Topic)
+		return !named
+	})
+}
+
+// LiftFences lifts fences at the source, and then removes their notes. It is idempotent, and does not contact the source
+// if there is no fence. The caller holds the mirror's lock.
+func (m *Mirror) LiftFences(ctx context.Context, fences []mirrorjob.Fence) error {
+	if len(fences) == 0 {
+		return nil
+	}
+	if _, err := m.DescribeOwn(ctx); err != nil {
+		return err
+	}
+	lifted, failure := fence.Lift(ctx, m.Optional(), fences)
+	notes := make(map[string]string, len(lifted))
+	for _, topic := range lifted {
+		notes[fenceNote+topic] = ""
+	}
+	return errors.Join(failure, m.Note(ctx, notes))
+}
+
+// SourceACLs returns the source's ACLs without those of fences, which no mirror copies.
+//
+// A denial that is only likely to be a fence's counts as the operator's if this cluster has it already, since it was
+// then there before the fence. Otherwise it is returned as left out.
+func (m *Mirror) SourceACLs(ctx context.Context) (_ acl.Set, leftOut []mirrorjob.LeftOut, _ error) {
+	// The mirror's own fences are read before and after the request, because the response may include one that is lifted
+	// or applied meanwhile.
+	own := Fences(m.Meta())
+	atSource, err := fence.ACLs(ctx, m.Optional())
+	if err != nil {
+		return acl.Set{}, nil, err
+	}
+	var denials []acl.Binding
+	for _, f := range append(own, Fences(m.Meta())...) {
+		if f.ACL {
+			denials = append(denials, fence.Binding(f.Topic))
+		}
+	}
+	atSource = atSource.With(nil, denials)
+	omitted, likely, err := fence.Recognize(ctx, m.Optional(), atSource)
+	for _, b := range likely {
+		if m.Image().ACLs.Has(b) {
+			continue
+		}
+		omitted = append(omitted, b)
+		if In(m.Image().Topics.ByName(b.Name), m.Name, model.MirrorFollowing) {
+			leftOut = append(leftOut, mirrorjob.LeftOut{
+				Kind: "acl", Name: b.String(), Reason: "it seems to be another mirror's fence; create it by hand if it is wanted",
+			})
+		}
+	}
+	return atSource.With(nil, omitted), leftOut, err
 }

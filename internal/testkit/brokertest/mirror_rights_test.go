@@ -117,6 +117,7 @@ func TestAFenceLocksNoReaderOutAndIsNotCopied(t *testing.T) {
 		require.NoError(t, f.source.Client(kgo.ConsumeTopics(topic)).PollRecords(f.ctx, 1).Err())
 	}
 
-	require.NoError(t, fence.Lift(f.ctx, f.source.Client(), site.Fences(f.target.Image().Mirrors.ByName("m"))))
+	_, liftErr := fence.Lift(f.ctx, f.source.Client(), site.Fences(f.target.Image().Mirrors.ByName("m")))
+	require.NoError(t, liftErr)
 	require.NoError(t, errors.Join(f.write(f.source, "orders", 1), f.write(f.source, "open", 1)))
 }

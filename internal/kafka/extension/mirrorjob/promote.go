@@ -45,4 +45,6 @@ type Fence struct {
 	// Setting is set if max.message.bytes was lowered. Previous is the topic's own value before that, or "".
 	Setting  bool   `json:"setting,omitempty"`
 	Previous string `json:"previous,omitempty"`
+	// Mark is the principal of an added ACL that affects nobody, and by which other mirrors recognize the fence, or "".
+	Mark string `json:"mark,omitempty"`
 }
