@@ -51,7 +51,7 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 	status := mirrorjob.MirrorStatus{
 		Name: m.Name, Spec: m.Spec, SourceID: m.SourceID, Created: timeOf(m.Created), Topics: []mirrorjob.TopicStatus{},
 		Synced: found.Synced, Groups: found.Groups, MovedGroups: site.Moved(m), LeftOutGroups: found.LeftOutGroups,
-		LeftOut: found.LeftOut,
+		LeftOut: found.LeftOut, Fences: site.Fences(m),
 	}
 	if !m.Spec.Paused {
 		status.Errors = found.Errors
@@ -76,7 +76,9 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 		status.CheckpointAgeSeconds = time.Since(timeOf(c.Time)).Seconds()
 	}
 	for _, t := range image.Topics.OfMirror(m.Name) {
-		topic := mirrorjob.TopicStatus{Name: t.Name, Phase: t.Mirror.Phase.String(), Since: timeOf(t.Mirror.Since)}
+		topic := mirrorjob.TopicStatus{
+			Name: t.Name, Phase: t.Mirror.Phase.String(), Owner: site.OwnerOf(m, t), Since: timeOf(t.Mirror.Since),
+		}
 		for p := range model.Partition(len(t.Partitions)) {
 			one := partitionStatus(t, p, states[fetch.ID{Topic: t.ID, Partition: p}])
 			one.WrittenAtSource = found.Written[model.TopicPartition{Topic: t.Name, Partition: p}]

@@ -121,6 +121,8 @@ const (
 	MirrorHolds   Kind = "mirror_holds"
 	MirrorPaused  Kind = "mirror_paused"
 	MirrorSkipped Kind = "mirror_skipped"
+	MirrorWarns   Kind = "mirror_warns"
+	SourceFenced  Kind = "mirror_source_fenced"
 )
 
 // class is what the findings of a kind have in common. A check may find that a case is milder.
@@ -170,6 +172,8 @@ func classes() map[Kind]class {
 		MirrorHolds:   {Mirrors, Healthy, Warning},
 		MirrorPaused:  {Mirrors, Healthy, Note},
 		MirrorSkipped: {Mirrors, Healthy, Note},
+		MirrorWarns:   {Mirrors, Healthy, Warning},
+		SourceFenced:  {Mirrors, Healthy, Note},
 	}
 	for _, kind := range nodeinfo.AlarmKinds() {
 		all[Kind(kind)] = classOfAlarm(kind)

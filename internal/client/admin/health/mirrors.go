@@ -20,7 +20,7 @@ func (e *examination) checkMirrors() {
 }
 
 // checkMirror reports a mirror that is halted, held, paused, failing or lagging, records that it has truncated or
-// skipped, and writes at its source after a promotion.
+// skipped, writes at its source after a promotion, its warnings, and its fences.
 func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 	add := func(f Finding) {
 		f.What = "mirror " + m.Name + f.What
@@ -45,6 +45,18 @@ func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 			Kind: MirrorSkipped, What: " has truncated or skipped records of " + some("topic", topics),
 			Meaning: "Consumers may have read records that no longer exist, or have missed records.",
 			Remedy:  "The status has the offsets.",
+		})
+	}
+	for _, w := range m.Warnings {
+		add(Finding{
+			Kind: MirrorWarns, What: " needs attention: " + w.Text, Meaning: "This lasts until an operator acts.",
+			Remedy: "The status has all warnings.",
+		})
+	}
+	if fenced := m.FencedTopics(); len(fenced) > 0 {
+		add(Finding{
+			Kind: SourceFenced, What: " has fenced " + some("topic", fenced) + " at its source",
+			Meaning: "The source refuses writes there.", Remedy: "That is right for topics that have moved here.",
 		})
 	}
 	var held []string

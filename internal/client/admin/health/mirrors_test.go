@@ -26,4 +26,9 @@ func TestMirrors(t *testing.T) {
 	expect(t, Healthy, with("held", false, partition{}), "holds topic orders")
 	expect(t, Degraded, with("promoted", false, partition{WrittenAtSource: 1}), "has accepted writes")
 	expect(t, Healthy, with("closed", true, partition{}), "!mirror")
+	expect(t, Healthy, func(c cluster) {
+		c.Mirrors = []mirrorjob.MirrorStatus{{
+			Name: "old", Warnings: []mirrorjob.Condition{{Text: "one"}, {Text: "two"}}, Fences: []mirrorjob.Fence{{Topic: "orders"}},
+		}}
+	}, "warning", "needs attention: one", "needs attention: two", "has fenced topic orders")
 }

@@ -43,8 +43,18 @@ type MirrorStatus struct {
 	LeftOut []LeftOut `json:"left_out,omitempty"`
 	// Errors has the current errors that do not belong to a single partition.
 	Errors []string `json:"errors,omitempty"`
+	// Fences has what the mirror may have changed at its source, sorted by topic.
+	Fences []Fence `json:"fences,omitempty"`
 	// Warnings has the conditions that last until the operator decides, each with what to do.
 	Warnings []Condition `json:"warnings,omitempty"`
+}
+
+// FencedTopics returns the topics of Fences.
+func (m *MirrorStatus) FencedTopics() (topics []string) {
+	for _, f := range m.Fences {
+		topics = append(topics, f.Topic)
+	}
+	return topics
 }
 
 // Condition is a state of a mirror that needs the operator's attention, although nothing fails.
@@ -73,10 +83,25 @@ type LeftOut struct {
 type TopicStatus struct {
 	Name string `json:"name"`
 	// Phase is the name of the topic's model.MirrorPhase, such as "following".
-	Phase      string            `json:"phase"`
+	Phase string `json:"phase"`
+	// Owner is the side that takes the topic's writes. A controller of an older version leaves it empty.
+	Owner      Owner             `json:"owner"`
 	Since      time.Time         `json:"since,omitzero"`
 	Partitions []PartitionStatus `json:"partitions"`
 }
+
+// Owner says which side takes a topic's writes.
+type Owner string
+
+// The owners.
+const (
+	// OwnerSource: the topic follows the source, or has been returned to it.
+	OwnerSource Owner = "source"
+	// OwnerNobody: the topic is held or closed, because a command that changes its owner has not ended.
+	OwnerNobody Owner = "nobody"
+	// OwnerHere: the topic is promoted.
+	OwnerHere Owner = "here"
+)
 
 // PartitionStatus is the state of a partition. An offset that is not known is NoOffset.
 type PartitionStatus struct {

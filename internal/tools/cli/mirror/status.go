@@ -147,6 +147,9 @@ func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
 	if len(m.MovedGroups) > 0 {
 		p.Field("Moved", joinNames(m.MovedGroups))
 	}
+	if len(m.Fences) > 0 {
+		p.Field("Fenced", joinNames(m.FencedTopics())+" (at the source)")
+	}
 	if m.Schemas != nil {
 		p.Field("Schemas", fmt.Sprintf("%d versions copied; the registry here refuses writes until the promotion",
 			m.Schemas.Versions))
@@ -159,11 +162,11 @@ func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
 	if partitions {
 		partitionTable(p, m.Topics)
 	} else {
-		rows := p.Table("topic", "phase", "partitions", "halted", "lag", "behind")
+		rows := p.Table("topic", "phase", "partitions", "halted", "lag", "behind", "owner")
 		for _, t := range m.Topics {
 			s := mirrorjob.Summarize(t)
 			records, behind := lagOf(s)
-			rows.Row(t.Name, t.Phase, s.Partitions, s.Halted, records, behind)
+			rows.Row(t.Name, t.Phase, s.Partitions, s.Halted, records, behind, string(t.Owner))
 		}
 	}
 	for _, failure := range m.Errors {

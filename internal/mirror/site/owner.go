@@ -1,0 +1,19 @@
+package site
+
+import (
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// OwnerOf returns the side that takes the writes to one of a mirror's topics.
+func OwnerOf(_ *meta.Mirror, t *meta.Topic) mirrorjob.Owner {
+	switch t.Mirror.Phase {
+	case model.MirrorFollowing:
+		return mirrorjob.OwnerSource
+	case model.MirrorPromoted:
+		return mirrorjob.OwnerHere
+	default:
+		return mirrorjob.OwnerNobody
+	}
+}
