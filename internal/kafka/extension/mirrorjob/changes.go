@@ -97,6 +97,15 @@ func replace[T any](field, with *T) {
 type Resume struct {
 	// SkipGaps lets each halted partition skip, once, records that the source has deleted before they were copied.
 	SkipGaps bool `json:"skip_gaps,omitempty"`
+	// Truncate lets each partition that has halted because the source has lost records save its own copies of them, cut
+	// them off, and follow again. It does not apply to a later loss.
+	Truncate bool `json:"truncate,omitempty"`
+	// Recopy lets each partition that has halted because its copy differs from the source's log save all its records, and
+	// copy that log anew.
+	Recopy bool `json:"recopy,omitempty"`
+	// Topics limits the command to the halted partitions of the topics with these names. A paused mirror is resumed as
+	// a whole.
+	Topics []string `json:"topics,omitempty"`
 }
 
 // Delete deletes a mirror. Its topics stay.
