@@ -32,8 +32,8 @@ func Fences(mirror *meta.Mirror) (fences []mirrorjob.Fence) {
 	return fences
 }
 
-// NoteFences records fences in the mirror's notes. A fence without parts removes its topic's note.
-func (m *Mirror) NoteFences(ctx context.Context, fences []mirrorjob.Fence) error {
+// noteFences records fences in the mirror's notes. A fence without parts removes its topic's note.
+func (m *Mirror) noteFences(ctx context.Context, fences []mirrorjob.Fence) error {
 	notes := make(map[string]string, len(fences))
 	for _, f := range fences {
 		var text []byte
@@ -52,6 +52,33 @@ func FencesOf(mirror *meta.Mirror, topics []string) []mirrorjob.Fence {
 		_, named := slices.BinarySearch(sorted, f.Topic)
 		return !named
 	})
+}
+
+// PlanFences stores fences for those of the named topics that the source has, and returns the function that applies them.
+// The caller holds the mirror's lock.
+//
+// A fence that an earlier attempt has stored is reused, not planned again: only it has the topic's original
+// max.message.bytes.
+func (m *Mirror) PlanFences(ctx context.Context, topics []string) (apply func(context.Context) error, _ error) {
+	source, err := m.DescribeOwn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	topics = slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return source.Topics[name].Name == "" })
+	stored := FencesOf(m.Meta(), topics)
+	unplanned := slices.DeleteFunc(topics, func(name string) bool { return m.Meta().Notes[fenceNote+name] != "" })
+	planned, err := fence.Plan(ctx, m.Optional(), unplanned)
+	if err == nil {
+		err = m.noteFences(ctx, planned)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) error {
+		applied, failure := fence.Apply(ctx, m.Optional(), slices.Concat(stored, planned))
+		// Only the new fences are updated. An earlier attempt's fence may be in effect even if the source rejects it now.
+		return errors.Join(failure, m.noteFences(ctx, applied[len(stored):]))
+	}, nil
 }
 
 // LiftFences lifts fences at the source, and then removes their notes. It is idempotent, and does not contact the source
