@@ -44,6 +44,8 @@ func (s *Service) runJob(ctx context.Context, j *job) (err error) {
 		_, err = runExclusive(ctx, s, j, j.Resume, resume)
 	case j.Delete != nil:
 		_, err = runExclusive(ctx, s, j, j.Delete, remove)
+	case j.Reverse != nil && j.Reverse.DryRun:
+		response.Reverse, err = runOnMirror(ctx, s, j, j.Reverse, steps.Run)
 	case j.Reverse != nil:
 		_, err = runExclusive(ctx, s, j, j.Reverse, steps.Run)
 	case j.Verify != nil:

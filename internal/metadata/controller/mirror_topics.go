@@ -186,3 +186,38 @@ func (c SetMirrorPhase) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 	}
 	return records, MirrorChanged{}, nil
 }
+
+// JoinMirror adds topics that no mirror has to a mirror, all or none, as promoted ones. A reversal does so with the
+// topics that were created since the promotion.
+type JoinMirror struct {
+	Mirror string
+	Topics []string
+}
+
+// Name implements Command.
+func (JoinMirror) Name() string { return "JoinMirror" }
+
+// Decide implements Command.
+func (c JoinMirror) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
+	if _, err := findMirror(image, c.Mirror); err != nil {
+		return nil, nil, err
+	}
+	var records []meta.Record
+	for _, name := range c.Topics {
+		switch t := image.Topics.ByName(name); {
+		case t == nil || isInternal(name, image.Version):
+			return nil, nil, wire.Errorf(kerr.UnknownTopicOrPartition, "there is no topic %.249q, or it is internal", name)
+		case t.MirroredBy(c.Mirror):
+		case t.Mirror != nil && t.Mirror.Name != "":
+			return nil, nil, wire.Errorf(kerr.InvalidRequest, "topic %q belongs to mirror %q", name, t.Mirror.Name)
+		default:
+			record := &meta.TopicMirrorRecord{Topic: t.ID}
+			if t.Mirror != nil {
+				record = t.Mirror.Record(t.ID)
+			}
+			record.Mirror, record.Phase, record.Since = c.Mirror, model.MirrorPromoted, model.TimestampOf(env.Now)
+			records = append(records, record)
+		}
+	}
+	return records, MirrorChanged{}, nil
+}

@@ -6,6 +6,9 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -19,11 +22,15 @@ type FollowPlan struct {
 	Kept        []string     `json:"kept_topics"`
 	New         []string     `json:"new_topics"`
 	Truncations []Truncation `json:"cuts"`
+	// Last is set if no other topic remains in the promoted cluster's mirror, which is then deleted.
+	Last bool `json:"deletes_mirror"`
 
 	spec      model.MirrorSpec         // the spec of the old side's mirror
-	exists    bool                     // an earlier run has created the mirror
 	adoptions []*mirrorjob.TopicStatus // the kept topics that do not follow yet
+	home      []string                 // the topics that were reversed earlier, and that the old side owns again
 }
+
+func (p *FollowPlan) topics() []string { return slices.Concat(p.Kept, p.New) }
 
 // Truncation is a range [From, To) of offsets whose records only the old side has. The reversal saves and deletes them.
 type Truncation struct {
@@ -36,69 +43,150 @@ type Truncation struct {
 }
 
 // planFollow plans a reversal in which the old side becomes a mirror, and sets Plan.Follow. mirrors are the old side's
-// existing mirrors, one of which may come from an interrupted run.
-func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorStatus) error {
-	plan := &FollowPlan{Address: r.options.Address, Kept: []string{}, New: []string{}, spec: r.status.Spec}
-	if len(plan.Address) == 0 {
-		for _, b := range r.promotedMetadata.Brokers {
-			plan.Address = append(plan.Address, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
-		}
-	}
-	// The old side's topics keep their own replication factor and settings.
-	plan.spec.Source = plan.Address
-	plan.spec.Paused = true
-	plan.spec.ReplicationFactor = 0
-	plan.spec.Settings = nil
-	// Schemas now come from the promoted cluster's built-in registry.
-	plan.spec.SchemaRegistry = ""
-	plan.spec.SchemaTopic = ""
-	plan.spec.ExcludedTopics = slices.Concat(plan.spec.ExcludedTopics, r.options.ExcludedTopics)
+// existing mirrors. One of them may follow this cluster already, or have done so.
+func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorStatus) (err error) {
+	plan := &FollowPlan{Kept: []string{}, New: []string{}}
 	r.Plan.Follow = plan
-	earlier := &mirrorjob.MirrorStatus{}
+	oldFacts := &mirrorjob.ReverseResult{}
 	if i := slices.IndexFunc(mirrors, func(m mirrorjob.MirrorStatus) bool { return m.Name == r.options.Mirror }); i >= 0 {
-		earlier = &mirrors[i]
-		plan.exists = true
-		if earlier.SourceID != r.promotedMetadata.Cluster {
+		r.opposite = &mirrors[i]
+		if r.opposite.SourceID != r.promotedMetadata.Cluster {
 			return fmt.Errorf("the old side has a mirror %q of another cluster; delete it there", r.options.Mirror)
+		}
+		if oldFacts, err = r.describe(ctx, r.old); err != nil {
+			return fmt.Errorf("the old side: %w", err)
 		}
 	}
 	topics, err := r.selectTopics()
 	if err != nil {
 		return err
 	}
+	here, there := reversalsOf(r.facts), reversalsOf(oldFacts)
 	for _, t := range topics {
-		inPromotedMirror := topicStatus(r.status, t.Topic)
-		inOldMirror := topicStatus(earlier, t.Topic)
-		oldTopic := r.oldMetadata.Topics[t.Topic]
-		switch {
-		case !r.oldMetadata.Topics.Has(t.Topic):
-			plan.New = append(plan.New, t.Topic)
-		case inOldMirror != nil && inOldMirror.Phase == model.MirrorFollowing.String():
-			plan.Kept = append(plan.Kept, t.Topic)
-		case inOldMirror != nil && inOldMirror.Phase != model.MirrorHeld.String():
-			return fmt.Errorf("the old side's mirror %q has promoted topic %s, so both sides accept writes; "+
-				"delete the mirror on the side whose records are to be truncated, and reverse the other", r.options.Mirror, t.Topic)
-		case inPromotedMirror == nil || oldTopic.ID != t.ID:
-			r.leaveOut(t.Topic, "the old side has another topic of this name; delete it there to have this one copied")
-		case len(oldTopic.Partitions) > len(t.Partitions):
-			return fmt.Errorf("topic %s has %d partitions on the old side and %d here; add the rest here with chronik topic alter",
-				t.Topic, len(oldTopic.Partitions), len(t.Partitions))
-		default:
-			plan.Kept = append(plan.Kept, t.Topic)
-			plan.adoptions = append(plan.adoptions, inPromotedMirror)
+		if err := r.planTopic(t, mirrors, here[t.Topic], there[t.Topic]); err != nil {
+			return err
 		}
 	}
-	groups, _ := r.old.ListGroups(ctx) // an error only costs the warnings below
-	for _, g := range groups.Sorted() {
-		if g.State != "Empty" && g.State != "Dead" {
-			r.Plan.LeftOut = append(r.Plan.LeftOut, mirrorjob.LeftOut{
-				Kind: "group", Name: g.Group,
-				Reason: "it has members on the old side; unless they stop first, its offsets are not copied",
-			})
-		}
+	if err := r.planSpec(); err != nil {
+		return err
 	}
 	_, plan.Truncations, err = r.findTruncations(ctx)
 	return err
+}
+
+// progress says how far a mirror has got in giving a promoted topic to the other side.
+type progress int
+
+const (
+	notBegun progress = iota
+	begun
+	complete
+)
+
+func reversalsOf(facts *mirrorjob.ReverseResult) map[string]progress {
+	states := map[string]progress{}
+	for _, name := range facts.Reversing {
+		states[name] = begun
+	}
+	for _, name := range facts.Reversed {
+		states[name] = complete
+	}
+	return states
+}
+
+// planTopic adds a topic to the plan. here and there say how far each side's mirror has got in reversing it. They tell
+// which side is the owner if both have promoted the topic, one after the other.
+func (r *Reversal) planTopic(t kadm.TopicDetail, oldMirrors []mirrorjob.MirrorStatus, here, there progress) error {
+	plan := r.Plan.Follow
+	oldTopic, exists := r.oldMetadata.Topics[t.Topic]
+	named := slices.Contains(r.options.Topics, t.Topic)
+	oldPhase := ""
+	if r.opposite != nil && topicStatus(r.opposite, t.Topic) != nil {
+		oldPhase = topicStatus(r.opposite, t.Topic).Phase
+	}
+	promotedThere := oldPhase == model.MirrorPromoted.String() || oldPhase == model.MirrorClosed.String()
+	wentHome := here == complete && oldPhase != model.MirrorHeld.String() || promotedThere && here > there
+	copiesAnother := slices.ContainsFunc(oldMirrors, func(m mirrorjob.MirrorStatus) bool {
+		return m.Name != r.options.Mirror && topicStatus(&m, t.Topic) != nil && isCopied(*topicStatus(&m, t.Topic))
+	})
+	switch status := topicStatus(r.status, t.Topic); {
+	case oldPhase == model.MirrorFollowing.String():
+		plan.Kept = append(plan.Kept, t.Topic)
+	case wentHome && named && exists:
+		return fmt.Errorf("topic %s has been reversed, and the old side has promoted it since; "+
+			"to have this cluster follow it, run chronik mirror reverse there", t.Topic)
+	case wentHome && !named:
+		r.keep(t.Topic, "it has been reversed, and the old side has promoted or deleted it since")
+		plan.home = append(plan.home, t.Topic)
+	case !exists:
+		plan.New = append(plan.New, t.Topic)
+	case promotedThere && here == there:
+		return fmt.Errorf("the old side's mirror %q has promoted topic %s, so both sides accept writes; "+
+			"delete the mirror on the side whose records are to be truncated, and reverse the other", r.options.Mirror, t.Topic)
+	case copiesAnother:
+		r.leaveOut(t.Topic, "the old side copies it from a third cluster; promote it there, or fail it over")
+	case status == nil || oldTopic.ID != t.ID:
+		r.leaveOut(t.Topic, "the old side has another topic of this name; delete it there to have this one copied")
+	case len(oldTopic.Partitions) > len(t.Partitions):
+		return fmt.Errorf("topic %s has %d partitions on the old side and %d here; add the rest here with chronik topic alter",
+			t.Topic, len(oldTopic.Partitions), len(t.Partitions))
+	default:
+		plan.Kept = append(plan.Kept, t.Topic)
+		plan.adoptions = append(plan.adoptions, status)
+	}
+	return nil
+}
+
+// planSpec decides whether this cluster's mirror ends, and what the old side's mirror copies.
+func (r *Reversal) planSpec() (err error) {
+	plan := r.Plan.Follow
+	h := handover{here: r.status.Spec, taken: plan.topics(), excluded: r.options.ExcludedTopics, last: true}
+	if r.opposite != nil {
+		h.there = &r.opposite.Spec
+	}
+	for _, t := range slices.Concat(r.Plan.Staying, r.Plan.LeftOut) {
+		h.staying = append(h.staying, t.Name)
+	}
+	reversed := setOf(slices.Concat(h.taken, plan.home, r.facts.Reversed))
+	for _, t := range r.status.Topics {
+		h.last = h.last && reversed[t.Name]
+		h.following = h.following || isCopied(t)
+	}
+	if len(h.taken) == 0 && !h.last {
+		return fmt.Errorf("no topic can be reversed: %s", reasonsOf(slices.Concat(r.Plan.LeftOut, r.Plan.Staying)))
+	}
+	plan.Last = h.last
+	if plan.spec, err = h.spec(); err != nil {
+		return err
+	}
+	selected, err := newSelection(plan.spec.Topics, plan.spec.ExcludedTopics)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(plan.New, func(name string) bool { return !selected(name) }); i >= 0 {
+		return fmt.Errorf("topic %s matches the excluded topics %q, so the old side would not copy it; "+
+			"change them with chronik mirror update", plan.New[i], plan.spec.ExcludedTopics)
+	}
+	if len(r.options.Address) > 0 {
+		plan.spec.Source = r.options.Address
+	}
+	if len(plan.spec.Source) == 0 {
+		for _, b := range r.promotedMetadata.Brokers {
+			plan.spec.Source = append(plan.spec.Source, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+		}
+	}
+	plan.Address = plan.spec.Source
+	return nil
+}
+
+// reasonsOf describes the first of some topics that are not reversed.
+func reasonsOf(topics []mirrorjob.LeftOut) string {
+	const shown = 3
+	var reasons []string
+	for _, t := range topics[:min(len(topics), shown)] {
+		reasons = append(reasons, t.Name+": "+t.Reason)
+	}
+	return strings.Join(reasons, "; ")
 }
 
 // findTruncations returns the common points of the topics to adopt, by topic and partition, and the ranges that the old
@@ -118,37 +206,73 @@ func (r *Reversal) findTruncations(ctx context.Context) (map[string][]model.Offs
 	return points, truncations, err
 }
 
-// mirrorBack executes Plan.Follow: steps 2 to 4 of the package comment's first list.
+// mirrorBack executes Plan.Follow: the package comment's first list, from step 2 on.
 func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	plan := r.Plan.Follow
-	old := r.jobs(r.old)
 	result := &Result{}
-	if !plan.exists {
-		if _, err := old.Create(ctx, r.options.Mirror, mirrorjob.Create{Spec: plan.spec}, r.options.Login); err != nil {
-			return nil, fmt.Errorf("create the old side's mirror: %w; "+
-				"--address and --address-config set how the old side connects to this cluster", err)
-		}
-	} else if err := old.Update(ctx, r.options.Mirror, mirrorjob.Update{ExcludedTopics: &plan.spec.ExcludedTopics}, nil); err != nil {
+	if err := r.connectOldSide(ctx); err != nil {
+		return nil, fmt.Errorf("set up the old side's mirror: %w; "+
+			"--address and --address-config set how the old side connects to this cluster", err)
+	}
+	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepBegin, Topics: plan.topics()}); err != nil {
 		return nil, err
 	}
+	var points map[string][]model.Offset
 	if len(plan.adoptions) > 0 {
 		var err error
-		if result.Truncations, err = r.adopt(ctx); err != nil {
+		if points, result.Truncations, err = r.holdAndSave(ctx); err != nil {
 			return nil, err
 		}
 	}
-	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Unfence: true}); err != nil {
+	// The old side's topics are held, so the fence is no longer needed. Lifting it later would overwrite copied settings.
+	fenced := plan.topics()
+	if plan.Last {
+		fenced = r.status.FencedTopics()
+	}
+	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepUnfence, Topics: fenced}); err != nil {
 		return nil, fmt.Errorf("lift the fence: %w", err)
 	}
-	if err := old.Resume(ctx, r.options.Mirror, mirrorjob.Resume{}); err != nil {
+	if len(points) > 0 {
+		if err := r.runStep(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepFollow, Points: points}); err != nil {
+			return nil, fmt.Errorf("truncate the old side's logs: %w", err)
+		}
+	}
+	// Empty lists are not nil, which JSON would make an omitted field.
+	s := plan.spec
+	update := mirrorjob.Update{
+		Topics: new(append([]string{}, s.Topics...)), ExcludedTopics: new(append([]string{}, s.ExcludedTopics...)),
+		NoACLs: &s.NoACLs, NoQuotas: &s.NoQuotas, NoSchemas: &s.NoSchemas, Paused: new(false),
+	}
+	if err := r.jobs(r.old).Update(ctx, r.options.Mirror, update, nil); err != nil {
 		return nil, err
+	}
+	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepFinish, Topics: plan.topics()}); err != nil || !plan.Last {
+		return result, err
 	}
 	return result, r.jobs(r.promoted).Delete(ctx, r.options.Mirror, mirrorjob.Delete{})
 }
 
-// adopt puts the old side's existing topics under its new mirror. It stops writes to them, saves their records above
-// the common points, and truncates them there.
-func (r *Reversal) adopt(ctx context.Context) ([]Truncation, error) {
+// connectOldSide gives the old side a paused mirror of this cluster. One that exists keeps its address and its login,
+// unless the options have others.
+func (r *Reversal) connectOldSide(ctx context.Context) error {
+	spec := r.Plan.Follow.spec
+	if r.opposite == nil {
+		spec.Paused = true
+		if _, err := r.jobs(r.old).Create(ctx, r.options.Mirror, mirrorjob.Create{Spec: spec}, r.options.Login); err != nil {
+			return err
+		}
+		_, err := r.describe(ctx, r.old)
+		return err
+	}
+	if len(r.options.Address) == 0 && len(r.options.Login) == 0 {
+		return nil
+	}
+	return r.jobs(r.old).Update(ctx, r.options.Mirror, mirrorjob.Update{Source: spec.Source}, r.options.Login)
+}
+
+// holdAndSave puts the old side's existing topics under its mirror, which stops writes to them, and saves their records
+// above the common points. It returns those points by topic and partition.
+func (r *Reversal) holdAndSave(ctx context.Context) (map[string][]model.Offset, []Truncation, error) {
 	var adoptions []mirrorjob.Adoption
 	for _, t := range r.Plan.Follow.adoptions {
 		topic := r.promotedMetadata.Topics[t.Name]
@@ -158,22 +282,19 @@ func (r *Reversal) adopt(ctx context.Context) ([]Truncation, error) {
 		}
 		adoptions = append(adoptions, a)
 	}
-	if err := r.runStep(ctx, r.old, mirrorjob.Reverse{Adopt: adoptions}); err != nil {
-		return nil, fmt.Errorf("stop writes to the old side: %w", err)
+	if err := r.runStep(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepHold, Adoptions: adoptions}); err != nil {
+		return nil, nil, fmt.Errorf("stop writes to the old side: %w", err)
 	}
 	points, truncations, err := r.findTruncations(ctx) // the old side may have accepted writes since the plan was made
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for i := range truncations {
 		if err := r.save(ctx, &truncations[i]); err != nil {
-			return nil, fmt.Errorf("save %s-%d from offset %d on: %w; nothing was truncated",
+			return nil, nil, fmt.Errorf("save %s-%d from offset %d on: %w; nothing was truncated",
 				truncations[i].Topic, truncations[i].Partition, truncations[i].From, err)
 		}
 		r.options.Progress("Partitions saved", int64(i+1), int64(len(truncations)))
 	}
-	if err := r.runStep(ctx, r.old, mirrorjob.Reverse{Follow: points}); err != nil {
-		return nil, fmt.Errorf("truncate the old side's logs: %w", err)
-	}
-	return truncations, nil
+	return points, truncations, nil
 }

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
-	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,7 +13,6 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 )
 
@@ -25,8 +21,11 @@ type Options struct {
 	Mirror string
 	// Promoted connects to the promoted cluster, and Old to its former source. Old.Servers defaults to the mirror's
 	// source.
-	Promoted, Old  client.Options
-	ExcludedTopics []string
+	Promoted, Old client.Options
+	// Topics names the topics to reverse; the default is all that have moved. ExcludedTopics has regular expressions.
+	Topics, ExcludedTopics []string
+	// Accept must cover Plan.LeftOut, or Run changes nothing.
+	Accept mirrorjob.Consent
 
 	// Address and Login are the bootstrap servers and credentials with which the old side's nodes connect to the
 	// promoted cluster. Address defaults to all nodes of the promoted cluster.
@@ -39,6 +38,8 @@ type Options struct {
 	Copy bool
 	// Translate lets copied records get lower offsets, instead of filling offset gaps with transaction markers.
 	Translate bool
+	// DeleteRecords lets a copy delete the old side's records below the promoted cluster's log start offsets.
+	DeleteRecords bool
 
 	// Progress, if not nil, is called with the progress of the current step. total is 0 if it is unknown.
 	Progress func(step string, done, total int64)
@@ -49,9 +50,12 @@ type Plan struct {
 	Mirror string   `json:"mirror"`
 	Old    []string `json:"old_side"`
 	// Exactly one is set: Follow if the old side becomes a mirror, and Copy if the records are produced to it.
-	Follow  *FollowPlan         `json:"follow,omitempty"`
-	Copy    *copyback.Plan      `json:"copy,omitempty"`
+	Follow *FollowPlan    `json:"follow,omitempty"`
+	Copy   *copyback.Plan `json:"copy,omitempty"`
+	// LeftOut has the exceptions, which need the operator's consent.
 	LeftOut []mirrorjob.LeftOut `json:"left_out,omitempty"`
+	// Staying has the topics that match the mirror's patterns, but that the reversal is not meant for.
+	Staying []mirrorjob.LeftOut `json:"staying,omitempty"`
 }
 
 // Result says what a reversal has done.
@@ -69,7 +73,10 @@ type Reversal struct {
 
 	options       Options
 	promoted, old *client.Cluster
-	status        *mirrorjob.MirrorStatus // the promoted cluster's mirror
+	status        *mirrorjob.MirrorStatus  // the promoted cluster's mirror
+	facts         *mirrorjob.ReverseResult // of that mirror
+	mirrors       []mirrorjob.MirrorStatus // all mirrors of the promoted cluster
+	opposite      *mirrorjob.MirrorStatus  // the old side's mirror of the promoted cluster, or nil
 	// Both clusters' metadata, as of the time of planning.
 	promotedMetadata, oldMetadata kadm.Metadata
 	copier                        *copyback.Copier
@@ -101,11 +108,11 @@ func (r *Reversal) prepare(ctx context.Context) (err error) {
 	if r.status, err = r.jobs(r.promoted).Status(ctx, r.options.Mirror); err != nil {
 		return err
 	}
-	for _, t := range r.status.Topics {
-		if t.Phase != model.MirrorPromoted.String() && t.Phase != model.MirrorClosed.String() {
-			return fmt.Errorf("topic %s is %s, and only a mirror whose topics are all promoted can be reversed: "+
-				"run chronik mirror promote %s, or chronik mirror failover", t.Name, t.Phase, r.options.Mirror)
-		}
+	if r.facts, err = r.describe(ctx, r.promoted); err != nil {
+		return err
+	}
+	if r.mirrors, err = r.jobs(r.promoted).List(ctx, mirrorjob.Status{Brief: true}); err != nil {
+		return err
 	}
 	if len(r.options.Old.Servers) == 0 {
 		r.options.Old.Servers = r.status.Spec.Source
@@ -163,10 +170,12 @@ func (r *Reversal) oldMirrors(ctx context.Context) ([]mirrorjob.MirrorStatus, bo
 	return listed, true, err
 }
 
-// Run executes the plan.
+// Check returns the error with which Run would refuse to begin, or nil.
+func (r *Reversal) Check() error { return r.options.Accept.Require(r.Plan.LeftOut) }
+
+// Run executes the plan. It changes nothing unless Options.Accept covers the plan's exceptions.
 func (r *Reversal) Run(ctx context.Context) (*Result, error) {
-	// A running mirror would mistake the topics and records that go to the old side for new activity at its source.
-	if err := r.jobs(r.promoted).Pause(ctx, r.options.Mirror); err != nil {
+	if err := r.Check(); err != nil {
 		return nil, err
 	}
 	if r.Plan.Copy != nil {
@@ -198,66 +207,12 @@ func (r *Reversal) runStep(ctx context.Context, c *client.Cluster, step mirrorjo
 	return err
 }
 
-func (r *Reversal) leaveOut(topic, reason string) {
-	r.Plan.LeftOut = append(r.Plan.LeftOut, mirrorjob.LeftOut{Kind: "topic", Name: topic, Reason: reason})
-}
-
-// topicStatus returns the status of a topic in a mirror, or nil if the mirror has no such topic.
-func topicStatus(m *mirrorjob.MirrorStatus, topic string) *mirrorjob.TopicStatus {
-	i, found := slices.BinarySearchFunc(m.Topics, topic, func(t mirrorjob.TopicStatus, name string) int {
-		return strings.Compare(t.Name, name)
-	})
-	if !found {
-		return nil
+// describe returns what a cluster's mirror knows about reversals.
+func (r *Reversal) describe(ctx context.Context, c *client.Cluster) (*mirrorjob.ReverseResult, error) {
+	request := mirrorjob.Request{Mirror: r.options.Mirror, Reverse: &mirrorjob.Reverse{Step: mirrorjob.StepDescribe, DryRun: true}}
+	facts, err := mirrors.Result(ctx, r.jobs(c), request, func(r mirrorjob.Response) *mirrorjob.ReverseResult { return r.Reverse })
+	if errors.Is(err, kerr.InvalidRequest) {
+		return nil, errors.New("the controller runs an older release; upgrade all nodes first")
 	}
-	return &m.Topics[i]
-}
-
-// selectTopics returns the promoted cluster's topics to reverse: the mirror's own topics, and other topics that match
-// its patterns. Topics that Options.ExcludedTopics matches are added to Plan.LeftOut instead.
-func (r *Reversal) selectTopics() (topics []kadm.TopicDetail, _ error) {
-	matches, err := newSelection(r.status.Spec.Topics, r.status.Spec.ExcludedTopics)
-	if err != nil {
-		return nil, err
-	}
-	wanted, err := newSelection(nil, r.options.ExcludedTopics)
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range r.promotedMetadata.Topics.Sorted() {
-		switch {
-		case t.IsInternal || strings.HasPrefix(t.Topic, copyback.JournalPrefix):
-		case topicStatus(r.status, t.Topic) == nil && !matches(t.Topic):
-		case !wanted(t.Topic):
-			r.leaveOut(t.Topic, "--exclude-topics names it")
-		default:
-			topics = append(topics, t)
-		}
-	}
-	for _, t := range r.status.Topics {
-		if wanted(t.Name) && len(r.promotedMetadata.Topics[t.Name].Partitions) != len(t.Partitions) {
-			return nil, fmt.Errorf("topic %s has just changed, or the user lacks DESCRIBE on it", t.Name)
-		}
-	}
-	return topics, nil
-}
-
-// newSelection compiles regular expressions into a predicate. A name is selected if it fully matches an included
-// pattern, or there is none, and matches no excluded pattern.
-func newSelection(included, excluded []string) (func(name string) bool, error) {
-	var lists [2][]*regexp.Regexp
-	for i, patterns := range [][]string{included, excluded} {
-		for _, pattern := range patterns {
-			compiled, err := regexp.Compile("^(?:" + pattern + ")$")
-			if err != nil {
-				return nil, err
-			}
-			lists[i] = append(lists[i], compiled)
-		}
-	}
-	return func(name string) bool {
-		matches := func(r *regexp.Regexp) bool { return r.MatchString(name) }
-		isIncluded := len(included) == 0 || slices.ContainsFunc(lists[0], matches)
-		return isIncluded && !slices.ContainsFunc(lists[1], matches)
-	}, nil
+	return facts, err
 }

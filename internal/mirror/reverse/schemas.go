@@ -7,19 +7,16 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
-// planSchemas adds warnings to the plan about schemas that will not reach the old side. A copy to Kafka includes no
-// schemas. An old side that becomes a mirror copies them all, unless its own schemas conflict.
+// planSchemas adds an exception to the plan for each schema that keeps the old side's mirror from copying the registry.
 func (r *Reversal) planSchemas(ctx context.Context) {
+	if r.Plan.Follow == nil || r.Plan.Follow.spec.NoSchemas {
+		return
+	}
 	leaveOut := func(name, reason string) {
 		r.Plan.LeftOut = append(r.Plan.LeftOut, mirrorjob.LeftOut{Kind: "schema", Name: name, Reason: reason})
 	}
 	promoted, err := schemacopy.Read(ctx, schemacopy.From{Registry: schemacopy.OfCluster(r.promoted)})
-	switch {
-	case err != nil || promoted.Versions() == 0 || r.status.Spec.NoSchemas: // an error only costs the warnings
-		return
-	case r.Plan.Copy != nil:
-		leaveOut("all", "schemas registered here since the promotion are not in the old registry. Keep the clients' "+
-			"schema.registry.url at this cluster, or register them there with their ids, in the mode IMPORT")
+	if err != nil || promoted.Versions() == 0 { // an error only costs the warnings
 		return
 	}
 	if old, err := schemacopy.Read(ctx, schemacopy.From{Registry: schemacopy.OfCluster(r.old)}); err == nil {

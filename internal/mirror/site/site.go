@@ -217,6 +217,9 @@ func (m *Mirror) SetPhase(ctx context.Context, phase model.MirrorPhase, topics [
 	if phase == model.MirrorPromoted && len(topics) == 0 {
 		promoted[promotedNote] = "1"
 	}
+	if phase == model.MirrorPromoted && !AnyPromoted(m.Meta()) && m.Meta().Notes[ownNote] == "" {
+		promoted[ownNote] = ownTopicsNote(m.Image(), m.Name)
+	}
 	if err := m.Note(ctx, promoted); err != nil {
 		return err
 	}

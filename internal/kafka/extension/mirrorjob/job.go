@@ -64,6 +64,7 @@ type Response struct {
 
 	Promote  *PromoteResult  `json:"promote,omitempty"`
 	Failover *FailoverResult `json:"failover,omitempty"`
+	Reverse  *ReverseResult  `json:"reverse,omitempty"`
 }
 
 // Progress is how far a job is in its current step.

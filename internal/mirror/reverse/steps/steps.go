@@ -6,6 +6,8 @@ package steps
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,8 +16,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
-	"github.com/chronik/chronik/internal/mirror/promote"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
@@ -28,41 +30,90 @@ const (
 	coordinatorWaitMax = 30 * time.Second
 )
 
-// Run executes one step. The result is always nil; it gives Run the same form as the other mirror jobs.
-func Run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress func(mirrorjob.Progress)) (*struct{}, error) {
+// Run executes one step. Only StepDescribe has a result.
+func Run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress func(mirrorjob.Progress)) (*mirrorjob.ReverseResult, error) {
+	if step.Step == mirrorjob.StepDescribe {
+		return describe(m), nil
+	}
+	if step.DryRun {
+		return nil, wire.Errorf(kerr.InvalidRequest, "this step of a reversal has no dry run")
+	}
 	return nil, run(ctx, m, step, progress)
 }
 
 func run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress func(mirrorjob.Progress)) error {
 	switch {
+	case step.Step == mirrorjob.StepBegin:
+		return begin(ctx, m, step.Topics)
+	case step.Step == mirrorjob.StepUnfence:
+		return m.LiftFences(ctx, site.FencesOf(m.Meta(), step.Topics))
+	case step.Step == mirrorjob.StepFinish:
+		return m.NoteReversal(ctx, site.Reversed, named(m, step.Topics, model.MirrorPromoted, model.MirrorClosed))
 	case step.Unfence:
-		return promote.Unfence(ctx, m)
+		return m.LiftFences(ctx, site.Fences(m.Meta()))
 	case len(step.Reopen) > 0:
 		_, err := m.Submit(ctx, controller.CloseTopics{Mirror: m.Name, Topics: step.Reopen, Reopen: true})
 		return err
-	case !m.Meta().Spec.Paused:
-		return wire.Errorf(kerr.InvalidRequest,
-			"mirror %q has been resumed during its reversal; pause it, and run the command again", m.Name)
 	case len(step.Close) > 0:
 		if _, err := m.Submit(ctx, controller.CloseTopics{Mirror: m.Name, Topics: step.Close}); err != nil {
 			return err
 		}
-		return awaitQuiet(ctx, m, model.MirrorClosed, progress)
-	case len(step.Adopt) > 0:
-		if err := adopt(ctx, m, step.Adopt); err != nil {
-			return err
-		}
-		return awaitQuiet(ctx, m, model.MirrorHeld, progress)
+		return AwaitQuiet(ctx, m, named(m, step.Close, model.MirrorClosed), progress)
+	case step.Step == mirrorjob.StepHold || len(step.Adopt) > 0:
+		return hold(ctx, m, slices.Concat(step.Adoptions, step.Adopt), progress)
+	case step.Step == mirrorjob.StepFollow:
+		return truncateAndFollow(ctx, m, step.Points)
 	case len(step.Follow) > 0:
 		return truncateAndFollow(ctx, m, step.Follow)
 	}
 	return wire.Errorf(kerr.InvalidRequest, "the request names no step of a reversal")
 }
 
-// adopt adds existing topics of this cluster to the mirror, in the held phase, which stops writes to them.
-func adopt(ctx context.Context, m *site.Mirror, adoptions []mirrorjob.Adoption) error {
+// named returns those of the named topics that are in the mirror, and in one of the phases.
+func named(m *site.Mirror, names []string, phases ...model.MirrorPhase) (topics []*meta.Topic) {
+	image := m.Image()
+	for _, name := range names {
+		if t := image.Topics.ByName(name); site.In(t, m.Name, phases...) {
+			topics = append(topics, t)
+		}
+	}
+	return topics
+}
+
+func describe(m *site.Mirror) *mirrorjob.ReverseResult {
+	r := new(mirrorjob.ReverseResult)
+	r.Own, r.OwnKnown = site.OwnTopics(m.Image(), m.Meta())
+	for _, t := range m.Topics(model.MirrorPromoted, model.MirrorClosed) {
+		switch site.ReversalOf(m.Meta(), t) {
+		case site.Reversing:
+			r.Reversing = append(r.Reversing, t.Name)
+		case site.Reversed:
+			r.Reversed = append(r.Reversed, t.Name)
+		case site.NotReversed, site.Receiving:
+		}
+	}
+	return r
+}
+
+// begin records that topics are being reversed, before anything changes at the source.
+func begin(ctx context.Context, m *site.Mirror, names []string) error {
+	if _, err := m.Submit(ctx, controller.JoinMirror{Mirror: m.Name, Topics: names}); err != nil {
+		return err
+	}
+	topics := named(m, names, model.MirrorPromoted, model.MirrorClosed)
+	if len(topics) != len(names) {
+		return wire.Errorf(kerr.InvalidRequest, "not all of the topics are promoted any more; run the command again")
+	}
+	complete := func(t *meta.Topic) bool { return site.ReversalOf(m.Meta(), t) == site.Reversed }
+	return m.NoteReversal(ctx, site.Reversing, slices.DeleteFunc(topics, complete))
+}
+
+// hold adds existing topics of this cluster to the mirror, in the held phase, which stops writes to them.
+func hold(ctx context.Context, m *site.Mirror, adoptions []mirrorjob.Adoption, progress func(mirrorjob.Progress)) error {
+	var names []string
 	command := controller.MirrorTopics{Mirror: m.Name}
 	for _, a := range adoptions {
+		names = append(names, a.Topic)
 		command.Topics = append(command.Topics, controller.MirrorTopic{
 			Name: a.Topic, ID: a.ID, Partitions: a.Partitions, ReplicationFactor: -1, SourceEpoch: a.Epoch, Adopt: true,
 		})
@@ -75,18 +126,26 @@ func adopt(ctx context.Context, m *site.Mirror, adoptions []mirrorjob.Adoption) 
 			}
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	held := named(m, names, model.MirrorHeld)
+	if err := m.NoteReversal(ctx, site.Receiving, held); err != nil {
+		return err
+	}
+	return AwaitQuiet(ctx, m, held, progress)
 }
 
-// awaitQuiet waits until, in all topics of a phase, every leader has applied the phase and its high watermark has
+// AwaitQuiet waits until every leader of the topics has applied their phase, and its high watermark has
 // reached the log end offset. Closed topics must also have no open transaction. Held topics may have one: it will be
 // truncated, or ended by a marker from the source.
-func awaitQuiet(ctx context.Context, m *site.Mirror, phase model.MirrorPhase, progress func(mirrorjob.Progress)) error {
+func AwaitQuiet(ctx context.Context, m *site.Mirror, topics []*meta.Topic, progress func(mirrorjob.Progress)) error {
 	for began := time.Now(); ; {
 		states := m.Leaders.Report(ctx, m.Name)
 		waitingFor := ""
 		p := mirrorjob.Progress{Step: "Partitions without writes and open transactions"}
-		for _, t := range m.Topics(phase) {
+		for _, t := range topics {
+			phase := t.Mirror.Phase
 			for i := range t.Partitions {
 				name := model.TopicPartition{Topic: t.Name, Partition: model.Partition(i)}
 				switch s := states[fetch.ID{Topic: t.ID, Partition: name.Partition}]; {
@@ -119,12 +178,11 @@ func awaitQuiet(ctx context.Context, m *site.Mirror, phase model.MirrorPhase, pr
 func truncateAndFollow(ctx context.Context, m *site.Mirror, points map[string][]model.Offset) error {
 	var changes []controller.MirroredLogChange
 	truncateTo := map[fetch.ID]model.Offset{}
-	held := m.Topics(model.MirrorHeld)
+	held := named(m, slices.Sorted(maps.Keys(points)), model.MirrorHeld)
 	for _, t := range held {
 		if len(points[t.Name]) != len(t.Partitions) {
 			return wire.Errorf(kerr.InvalidRequest,
-				"topic %q is held here, but the reversal leaves it out or it has other partitions; "+
-					"include it, or delete it here", t.Name)
+				"topic %q has %d partitions by now; run the command again", t.Name, len(t.Partitions))
 		}
 		for i, point := range points[t.Name] {
 			truncateTo[fetch.ID{Topic: t.ID, Partition: model.Partition(i)}] = point
@@ -144,6 +202,9 @@ func truncateAndFollow(ctx context.Context, m *site.Mirror, points map[string][]
 	}
 	if err := lowerOffsets(ctx, m, points); err != nil {
 		return fmt.Errorf("lower the groups' offsets to the truncation offsets: %w", err)
+	}
+	if err := m.NoteReversal(ctx, site.NotReversed, held); err != nil {
+		return err
 	}
 	return m.SetPhase(ctx, model.MirrorFollowing, held, nil)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 	"github.com/chronik/chronik/internal/mirror/source"
-	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -54,21 +53,16 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 		Args:    oneMirrorName, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Mirror = args[0]
-			if !o.reopen {
-				return o.run(cmd.Context(), env)
+			if o.reopen {
+				return o.reopenTopics(cmd, env)
 			}
-			names, err := runWithProgress(cmd, env, func(c mirrors.Client) ([]string, error) {
-				return reverse.Reopen(cmd.Context(), c, o.Mirror)
-			})
-			if err == nil {
-				env.Notef("These topics accept writes again: %s.", joinNames(names))
-			}
-			return err
+			return o.run(cmd.Context(), env)
 		},
 	}
 	f := c.Flags()
 	f.StringSliceVar(&o.source, "source", nil, "`host:port,...` of the old side (default: the mirror's source)")
 	f.StringVar(&o.sourceConfig, "source-config", "", "`file` of Kafka client properties for the old side")
+	f.StringSliceVar(&o.Topics, "topics", nil, "reverse only the topics with these `names`; the others go on as they are")
 	f.StringSliceVar(&o.ExcludedTopics, "exclude-topics", nil, "leave out the topics that match these regular `expressions`")
 	f.StringSliceVar(&o.Address, "address", nil,
 		"`host:port,...` at which a chronik old side reaches this cluster (default: all nodes)")
@@ -78,8 +72,10 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 	f.BoolVar(&o.Copy, "copy", false, "produce the records to the old side as if it were Kafka, even if it is chronik")
 	f.BoolVar(&o.Translate, "translate", false,
 		"translate offsets instead of preserving them at Kafka; faster for transactional topics")
+	f.BoolVar(&o.DeleteRecords, "delete-records", false, "with a copy, also delete at Kafka the records below the log starts here")
 	f.BoolVar(&o.reopen, "reopen", false, "copy nothing, and reopen the topics that a copy to Kafka has closed to writes")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the plan, and change nothing")
+	acceptFlag(c, &o.Accept)
 	c.MarkFlagsMutuallyExclusive("reopen", "dry-run")
 	return c
 }
@@ -158,6 +154,9 @@ func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
 			return err
 		}
 	}
+	if err := r.Check(); err != nil {
+		return err
+	}
 	question := fmt.Sprintf("Make %s a read-only mirror of this cluster?", joinNames(r.Plan.Old))
 	if r.Plan.Copy != nil {
 		question = fmt.Sprintf("Copy the new records to %s, and close %d topics here to writes?", joinNames(r.Plan.Old),
@@ -198,57 +197,16 @@ func (o *reverseFlags) planPage(p *cli.Page, plan reverse.Plan) {
 			p.Line("Only the old side has these records. They are saved to %s, and then truncated.", o.Save)
 		}
 	}
-	leftOutLines(p, plan.LeftOut)
-}
-
-func copyPlanPage(p *cli.Page, plan *copyback.Plan) {
-	rows := p.Table("topic", "partitions", "new partitions", "records", "size", "offsets")
-	for _, t := range plan.Topics {
-		rows.Row(t.Topic, t.Partitions, t.NewPartitions, t.Records, printable.Bytes(t.Bytes), offsetsCell(t.Translated == ""))
-	}
-	for _, t := range plan.Topics {
-		if t.Translated != "" {
-			p.Line("%s %s: %s.", cli.Warn("Translated:"), t.Topic, t.Translated)
-		}
-		if t.Strays > 0 {
-			p.Line("%s %s has %d offsets at Kafka that this cluster lacks. They stay, before the copied records; "+
-				"a group that has read new records here skips them.", cli.Warn("Stray writes:"), t.Topic, t.Strays)
-		}
-		if t.NewTimestamps {
-			p.Line("%s %s has message.timestamp.type=LogAppendTime at Kafka.", cli.Warn("New timestamps:"), t.Topic)
-		}
-	}
-}
-
-func offsetsCell(same bool) cli.Cell {
-	if same {
-		return cli.Good("same")
-	}
-	return cli.Warn("translated")
+	leftOutLines(p, slices.Concat(plan.Staying, plan.LeftOut))
 }
 
 func resultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
-	if plan.Copy == nil {
-		for _, c := range r.Truncations {
-			p.Line("Saved offsets %d to %d of %s-%d in %s", c.From, c.To-1, c.Topic, c.Partition, c.File)
-		}
-		p.Line("The old side follows this cluster. Watch it with: chronik mirror status %s --brokers %s", plan.Mirror,
-			plan.Old[0])
+	if plan.Copy != nil {
+		copyResultPage(p, plan, r)
 		return
 	}
-	p.Line("")
-	rows := p.Table("topic", "records copied", "offsets")
-	for _, t := range r.Topics {
-		rows.Row(t.Topic, t.Records, offsetsCell(t.SameOffsets))
+	for _, c := range r.Truncations {
+		p.Line("Saved offsets %d to %d of %s-%d in %s", c.From, c.To-1, c.Topic, c.Partition, c.File)
 	}
-	if len(r.Groups) > 0 {
-		rows = p.Table("group", "offsets committed", "problem")
-	}
-	for _, g := range r.Groups {
-		rows.Row(g.Group, g.Offsets, cli.Warn(g.Problem))
-	}
-	if slices.ContainsFunc(r.Topics, func(t copyback.Result) bool { return !t.SameOffsets }) {
-		p.Line("For offsets that are kept outside Kafka, topic %s maps each record to its new offset.", r.Journal)
-	}
-	p.Line("The topics here are closed. Restart the clients with the address %s.", joinNames(plan.Old))
+	p.Line("The old side follows this cluster. Watch it with: chronik mirror status %s --brokers %s", plan.Mirror, plan.Old[0])
 }

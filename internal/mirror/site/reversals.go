@@ -1,0 +1,76 @@
+package site
+
+import (
+	"context"
+	"strings"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+const (
+	// reversalNote is the key prefix of the notes that have a topic's Reversal, by topic id.
+	reversalNote = "reversal/"
+	// ownNote lists the ids of the topics that this cluster had of its own at the mirror's first promotion. They have
+	// not moved here, so a reversal leaves them alone.
+	ownNote = "own-topics"
+)
+
+// Reversal says how far a topic is on its way back to the old side.
+type Reversal string
+
+// The states of a reversal.
+const (
+	NotReversed Reversal = ""
+	// Reversing: the command has begun. The fence may be lifted, and the source may get the topic's records.
+	Reversing Reversal = "begun"
+	// Reversed: the source follows the promoted topic, or has got all records of the closed topic.
+	Reversed Reversal = "done"
+	// Receiving: this cluster is the old side, and holds the topic until it is truncated and follows.
+	Receiving Reversal = "receiving"
+)
+
+// ReversalOf returns the state of a topic's reversal. Unless it is NotReversed, records that the source gets are no sign
+// of a stray producer.
+func ReversalOf(mirror *meta.Mirror, t *meta.Topic) Reversal {
+	state := Reversal(mirror.Notes[reversalNote+t.ID.String()])
+	switch {
+	case In(t, mirror.Name, model.MirrorHeld) && state != NotReversed:
+		return Receiving
+	case In(t, mirror.Name, model.MirrorPromoted, model.MirrorClosed) && state != Receiving:
+		return state
+	}
+	return NotReversed
+}
+
+// NoteReversal records the state of the topics' reversal.
+func (m *Mirror) NoteReversal(ctx context.Context, state Reversal, topics []*meta.Topic) error {
+	notes := make(map[string]string, len(topics))
+	for _, t := range topics {
+		notes[reversalNote+t.ID.String()] = string(state)
+	}
+	return m.Note(ctx, notes)
+}
+
+// ownTopicsNote returns the value of ownNote. It is never empty, since an empty note does not exist.
+func ownTopicsNote(image *meta.Image, mirror string) string {
+	var text strings.Builder
+	text.WriteString("-")
+	for t := range image.Topics.All() {
+		if !t.Internal && !t.MirroredBy(mirror) {
+			text.WriteString(" " + t.ID.String())
+		}
+	}
+	return text.String()
+}
+
+// OwnTopics returns the existing topics that this cluster had of its own at the mirror's first promotion. known is false
+// if the mirror has no record of them.
+func OwnTopics(image *meta.Image, mirror *meta.Mirror) (names []string, known bool) {
+	for text := range strings.FieldsSeq(mirror.Notes[ownNote]) {
+		if id, err := model.ParseUUID(text); err == nil && image.Topics.ByID(id) != nil {
+			names = append(names, image.Topics.ByID(id).Name)
+		}
+	}
+	return names, mirror.Notes[ownNote] != ""
+}
