@@ -18,6 +18,7 @@ import (
 
 // status runs chronik mirror status for the mirror that the job names, or for all mirrors if it names none.
 func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, error) {
+	result := &mirrorjob.StatusResult{Mirrors: []mirrorjob.MirrorStatus{}}
 	mirrors := s.Image().Mirrors.All()
 	if j.Mirror != "" {
 		m, err := s.find(j.Mirror)
@@ -25,9 +26,13 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 			return nil, err
 		}
 		mirrors = []*meta.Mirror{m}
+		if j.Status.Committed {
+			if result.Committed, err = s.CommittedHere(ctx, m.Name); err != nil {
+				return nil, err
+			}
+		}
 	}
 	j.report(mirrorjob.Progress{Step: "asking the partitions' leaders"})
-	result := &mirrorjob.StatusResult{Mirrors: []mirrorjob.MirrorStatus{}}
 	for _, m := range mirrors {
 		var states map[fetch.ID]fetch.State
 		if !j.Status.Brief {
@@ -51,7 +56,7 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 	status := mirrorjob.MirrorStatus{
 		Name: m.Name, Spec: m.Spec, SourceID: m.SourceID, Created: timeOf(m.Created), Topics: []mirrorjob.TopicStatus{},
 		Synced: found.Synced, Groups: found.Groups, MovedGroups: site.Moved(m), LeftOutGroups: found.LeftOutGroups,
-		LeftOut: found.LeftOut, Fences: site.Fences(m),
+		LeftOut: found.LeftOut, Moves: site.Moves(m), Warnings: found.GroupWarnings(image, m), Fences: site.Fences(m),
 	}
 	if !m.Spec.Paused {
 		status.Errors = found.Errors

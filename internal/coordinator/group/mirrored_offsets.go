@@ -1,7 +1,8 @@
 package group
 
 import (
-	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,36 +20,76 @@ type MirroredOffset struct {
 	Metadata string
 }
 
-// ErrCommittedHere means that a group's consumers have committed in this cluster, so the group has moved here from the
-// mirror's source.
-var ErrCommittedHere = errors.New("it has committed offsets in this cluster")
+// MirrorWrite is a mirror's write of one group's offsets.
+type MirrorWrite struct {
+	Mirror *meta.Mirror
+	Copies []MirroredOffset
+	// Overwrite also replaces offsets that clients have committed here.
+	Overwrite bool
+}
 
-// MirrorOffsets returns the records that store copied offsets for the group id, omitting unchanged offsets. It refuses
-// a group that has members or pending transactional offsets, or that has committed to one of the mirror's topics since
-// the mirror was created. The previous offsets are not saved for undo.
+// KeptTopics has the topics in which a MirrorWrite has left a group's offsets as they are.
+type KeptTopics struct {
+	// Committed has the topics in which a client has committed here.
+	Committed []string
+	// InUse has the topics that the group's members consume, or in which an open transaction has offsets.
+	InUse []string
+}
+
+// MirrorOffsets returns the records that store copied offsets for the group id, omitting unchanged offsets. It decides
+// for each topic separately, so a group that runs here on one topic still gets its offsets in the others. The previous
+// offsets are not saved for undo.
 //
 // The offsets are stored without a leader epoch, because the source's epochs differ from this cluster's.
-func (s *Groups) MirrorOffsets(now time.Time, id string, mirror *meta.Mirror, copies []MirroredOffset) (outcome, error) {
-	var had offsets
-	switch g := s.groups[id]; {
+func (s *Groups) MirrorOffsets(now time.Time, id string, w MirrorWrite) (out outcome, kept KeptTopics, err error) {
+	g := s.groups[id]
+	switch {
 	case len(id) > stringBytesMax:
-		return outcome{}, kerr.InvalidGroupID
+		return out, kept, kerr.InvalidGroupID
 	case g == nil:
-	case s.hasCommittedTo(g, mirror):
-		return outcome{}, ErrCommittedHere
+		g = newGroup(id, now)
 	case g.managed[Share] != nil:
-		return outcome{}, errorf(kerr.GroupIDNotFound, "Group %s is a share group in this cluster.", id)
-	case !g.empty() || len(g.pending) > 0:
-		return outcome{}, nonEmptyError(id)
-	default:
-		had = g.offsets
+		return out, kept, errorf(kerr.GroupIDNotFound, "Group %s is a share group in this cluster.", id)
 	}
-	out := outcome{Divisible: true}
-	for _, c := range copies {
-		out.Records = s.appendMirrored(out.Records, now, id, had, c)
+	out.Divisible = true
+	writable := make(map[string]bool)
+	for _, c := range w.Copies {
+		if _, decided := writable[c.Topic]; !decided {
+			writable[c.Topic] = false
+			switch {
+			case !w.Overwrite && s.hasCommittedTo(g, w.Mirror, c.Topic):
+				kept.Committed = append(kept.Committed, c.Topic)
+			case g.uses(c.Topic):
+				kept.InUse = append(kept.InUse, c.Topic)
+			default:
+				writable[c.Topic] = true
+			}
+		}
+		if writable[c.Topic] {
+			out.Records = s.appendMirrored(out.Records, now, id, g.offsets, c)
+		}
 	}
-	return out, nil
+	slices.Sort(kept.Committed)
+	slices.Sort(kept.InUse)
+	return out, kept, nil
 }
+
+// uses reports whether the group's members may be consuming a topic, or an open transaction has offsets in it. A member
+// that is still joining does not count: it reads the offsets only after its subscription is known.
+func (g *group) uses(topic string) bool {
+	for p := range g.pending {
+		if p.Topic == topic {
+			return true
+		}
+	}
+	if g.empty() {
+		return false
+	}
+	return g.membership().subscribesTo(topic) || g.activeManaged() == nil && !g.classic.subscribedKnown
+}
+
+// Uses reports whether the members of the group id may be consuming a topic, or an open transaction has offsets in it.
+func (s *Groups) Uses(id, topic string) bool { return s.groups[id] != nil && s.groups[id].uses(topic) }
 
 // appendMirrored appends the record or tombstone for one copied offset, if one is needed. had is the group's stored
 // offsets.
@@ -77,19 +118,59 @@ func (s *Groups) appendMirrored(
 	}))
 }
 
-// hasCommittedTo reports whether a client has committed an offset of the group for one of the mirror's topics. Commits
-// from before the mirror's creation do not count: after a reversal, the former source still has its own old commits.
-func (s *Groups) hasCommittedTo(g *group, mirror *meta.Mirror) bool {
-	for name, partitions := range g.offsets {
-		t := s.image.Topics.ByName(name)
-		if t == nil || t.Mirror == nil || t.Mirror.Name != mirror.Name {
-			continue
-		}
-		for _, o := range partitions {
-			if !o.mirrored && o.isOf(t.ID) && o.committed > mirror.Created {
-				return true
-			}
+// hasCommittedTo reports whether a client has committed an offset of the group in a topic.
+func (s *Groups) hasCommittedTo(g *group, mirror *meta.Mirror, topic string) bool {
+	t := s.image.Topics.ByName(topic)
+	for _, o := range g.offsets[topic] {
+		if t != nil && o.isOf(t.ID) && o.committedHere(mirror) {
+			return true
 		}
 	}
 	return false
+}
+
+// committedHere reports whether a client has committed the offset. Commits from before the mirror's creation do not
+// count: after a reversal, the former source still has its own old commits. If a topic joins an older mirror, its old
+// commits have to be overwritten instead.
+func (o *offset) committedHere(mirror *meta.Mirror) bool {
+	return !o.mirrored && o.committed > mirror.Created
+}
+
+// StoredOffset is a group's offset in one partition of a mirror's topic.
+type StoredOffset struct {
+	MirroredOffset
+	// Here is set if a client has committed the offset.
+	Here bool
+}
+
+// MirrorState is what one group has in a mirror's topics.
+type MirrorState struct {
+	Group string
+	// Share is set for a share group, whose offsets are in the share coordinator.
+	Share   bool
+	Offsets []StoredOffset
+	// Pending has the partitions, of any topic, in which an open transaction has an offset.
+	Pending []model.TopicPartition
+	// InUse has the topics for which Uses is true.
+	InUse []string
+}
+
+// MirrorStates returns the state of every group in topics of a mirror.
+func (s *Groups) MirrorStates(mirror *meta.Mirror, topics map[string]*meta.Topic) (all []MirrorState) {
+	for id, g := range s.groups {
+		state := MirrorState{Group: id, Share: g.managed[Share] != nil, Pending: slices.Collect(maps.Keys(g.pending))}
+		for name, partitions := range g.offsets {
+			for p, o := range partitions {
+				if t := topics[name]; t != nil && o.isOf(t.ID) && o.offset >= 0 {
+					at := model.TopicPartition{Topic: name, Partition: p}
+					state.Offsets = append(state.Offsets, StoredOffset{MirroredOffset{at, o.offset, o.metadata}, o.committedHere(mirror)})
+				}
+			}
+		}
+		if !g.empty() || len(g.pending) > 0 {
+			state.InUse = slices.DeleteFunc(slices.Collect(maps.Keys(topics)), func(name string) bool { return !g.uses(name) })
+		}
+		all = append(all, state)
+	}
+	return all
 }

@@ -51,6 +51,8 @@ type Follower struct {
 	// missing counts, by topic, the consecutive Metadata responses of the source that lack the topic. The lock of
 	// topicsStep guards it.
 	missing map[model.TopicID]int
+	// copied is what the earlier rounds have seen of the source's groups. The lock of groupsStep guards it.
+	copied copiedGroups
 
 	// mu guards the fields below, which Findings returns.
 	mu      sync.Mutex
@@ -58,6 +60,7 @@ type Follower struct {
 	errors  [stepCount]string
 	synced  time.Time
 	groups  int
+	moved   site.OffsetSums                // immutable, like written
 	written map[model.TopicPartition]int64 // immutable: an update replaces the map
 }
 
@@ -80,13 +83,15 @@ type Findings struct {
 	Errors                 []string
 	// Written counts, for promoted partitions, the offsets that the source has above the promotion offset.
 	Written map[model.TopicPartition]int64
+	// moved has the source's positions of the groups that have moved here.
+	moved site.OffsetSums
 }
 
 // Findings returns the latest results.
 func (f *Follower) Findings() Findings {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	found := Findings{Synced: f.synced, Groups: f.groups, LeftOutGroups: f.leftOut[groupsStep], Written: f.written}
+	found := Findings{Synced: f.synced, Groups: f.groups, LeftOutGroups: f.leftOut[groupsStep], Written: f.written, moved: f.moved}
 	for s := range stepCount {
 		if s != groupsStep {
 			found.LeftOut = append(found.LeftOut, f.leftOut[s]...)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,19 +20,20 @@ import (
 type SourceGroups struct {
 	// Offsets has the committed offsets of consumer groups, and ShareStarts the start offsets of share groups.
 	Offsets, ShareStarts site.GroupOffsets
+	// Moved has the offsets of either kind that have moved to this cluster. The two fields above lack them.
+	Moved site.GroupOffsets
 	// Refused has the groups for which the source denies or does not support the request. Failed has the groups with
 	// other errors, whose offsets may be incomplete this time.
 	Refused, Failed map[string]error
 }
 
-// FetchGroups fetches the groups' offsets from the source, for the topics that keep selects. It skips groups that have
-// moved to this cluster, or that the mirror's patterns exclude.
+// FetchGroups fetches the groups' offsets from the source, for the topics that keep selects. It skips groups that the
+// mirror's patterns exclude.
 func FetchGroups(ctx context.Context, m *site.Mirror, groups []site.Group, keep func(topic string) bool) SourceGroups {
 	var consumerGroups, shareGroups []string
-	mirror := m.Meta()
 	for _, g := range groups {
 		switch {
-		case !m.Filter.Group(g.ID) || site.HasMoved(mirror, g.ID):
+		case !m.Filter.Group(g.ID):
 		case g.Share:
 			shareGroups = append(shareGroups, g.ID)
 		default:
@@ -45,15 +45,30 @@ func FetchGroups(ctx context.Context, m *site.Mirror, groups []site.Group, keep 
 	found.Offsets, found.Failed = m.FetchOffsets(ctx, consumerGroups)
 	found.ShareStarts, failed = m.FetchShareStarts(ctx, shareGroups)
 	maps.Copy(found.Failed, failed)
+	mirror := m.Meta()
+	copies := func(key site.GroupTopic) bool { return keep(key.Topic) && !site.HasMoved(mirror, key.Group, key.Topic) }
+	moved := func(key site.GroupTopic) bool { return keep(key.Topic) && !copies(key) }
 	for id, err := range found.Failed {
-		if site.Refused(err) {
-			found.Refused[id] = err
-			delete(found.Failed, id)
-		} else if unstable, ok := errors.AsType[*site.UnstableError](err); ok && !slices.ContainsFunc(unstable.Topics, keep) {
-			delete(found.Failed, id) // the pending transactional commits are all in other topics
+		unstable, isUnstable := errors.AsType[*site.UnstableError](err)
+		if isUnstable { // a topic's position would lack the partitions with pending offsets
+			maps.DeleteFunc(found.Offsets[id], func(p model.TopicPartition, _ site.Committed) bool {
+				return slices.Contains(unstable.Topics, p.Topic) && moved(site.GroupTopic{Group: id, Topic: p.Topic})
+			})
 		}
+		switch {
+		case m.HasMovedEntirely(id):
+		case isUnstable && !slices.ContainsFunc(unstable.Topics, func(t string) bool { return copies(site.GroupTopic{Group: id, Topic: t}) }):
+		case site.Refused(err):
+			found.Refused[id] = err
+		default:
+			continue
+		}
+		delete(found.Failed, id)
 	}
-	found.Clamp(func(p model.TopicPartition) (model.Offset, bool) { return math.MaxInt64, keep(p.Topic) })
+	found.Moved = found.Offsets.Select(moved)
+	maps.Copy(found.Moved, found.ShareStarts.Select(moved))
+	found.Offsets = found.Offsets.Select(copies)
+	found.ShareStarts = found.ShareStarts.Select(copies)
 	return found
 }
 
@@ -84,9 +99,11 @@ func (f *Follower) copyGroups(ctx context.Context, m *site.Mirror) (skipped left
 		skipped, failure = leftOutIfRefused("group", failure)
 	}
 	image := m.Image()
-	found := FetchGroups(ctx, m, groups, func(topic string) bool {
-		return site.In(image.Topics.ByName(topic), m.Name, model.MirrorFollowing)
-	})
+	following := make(map[string]bool)
+	for _, t := range image.Topics.OfMirror(m.Name) {
+		following[t.Name] = t.Mirror.Phase == model.MirrorFollowing
+	}
+	found := FetchGroups(ctx, m, groups, func(topic string) bool { return following[topic] })
 	for id, err := range found.Refused {
 		skipped = append(skipped, mirrorjob.LeftOut{
 			Kind: "group", Name: id, Reason: "cannot fetch its offsets from the source: " + err.Error(),
@@ -97,6 +114,8 @@ func (f *Follower) copyGroups(ctx context.Context, m *site.Mirror) (skipped left
 			failure = fmt.Errorf("fetch offsets of group %q from the source: %w", id, err)
 		}
 	}
+	positions := site.SumsOf(found.Offsets, found.ShareStarts, found.Moved) // before they are lowered
+	maps.DeleteFunc(positions, func(key site.GroupTopic, _ int64) bool { return found.Failed[key.Group] != nil })
 	if len(found.Offsets)+len(found.ShareStarts) > 0 {
 		states := m.Leaders.Report(ctx, m.Name)
 		found.Clamp(func(p model.TopicPartition) (model.Offset, bool) {
@@ -112,8 +131,14 @@ func (f *Follower) copyGroups(ctx context.Context, m *site.Mirror) (skipped left
 	for id, reason := range refused {
 		skipped = append(skipped, mirrorjob.LeftOut{Kind: "group", Name: id, Reason: reason})
 	}
+	moved, before := f.copied.advance(m.Meta(), positions, refused)
+	if failure == nil && len(found.Failed) == 0 {
+		f.copied.topics = following
+	}
+	err = cmp.Or(err, m.NoteSums(ctx, before))
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.groups = len(found.Offsets) + len(found.ShareStarts) - len(refused)
+	f.moved = moved
 	return skipped, cmp.Or(failure, err)
 }

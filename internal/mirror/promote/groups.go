@@ -23,7 +23,7 @@ func (p *promotion) moveGroups(ctx context.Context) error {
 		}
 	}
 	err := p.retry(ctx, func() error {
-		ids := slices.DeleteFunc(slices.Clone(p.request.Groups), func(id string) bool { return site.HasMoved(p.Meta(), id) })
+		ids := slices.DeleteFunc(slices.Clone(p.request.Groups), func(id string) bool { return p.HasMovedEntirely(id) })
 		if len(ids) == 0 {
 			return nil
 		}
@@ -31,7 +31,7 @@ func (p *promotion) moveGroups(ctx context.Context) error {
 			return err
 		}
 		for _, id := range ids {
-			if !site.HasMoved(p.Meta(), id) {
+			if !p.HasMovedEntirely(id) {
 				return fmt.Errorf("group %q has not moved: %s", id, p.result.LeftOutGroups[id])
 			}
 		}
@@ -57,7 +57,7 @@ func (p *promotion) tryMoveGroups(ctx context.Context, ids []string) error {
 		if err := last.groups.Refused[id]; err != nil {
 			return fmt.Errorf("fetch offsets of group %q from the source: %w", id, err)
 		}
-		if last.groups.Offsets[id] == nil && last.groups.ShareStarts[id] == nil {
+		if last.groups.Offsets[id] == nil && last.groups.ShareStarts[id] == nil && last.groups.Moved[id] == nil {
 			return fmt.Errorf("the source has no group %.250q with offsets in the topics that the mirror copies", id)
 		}
 		for _, offsets := range []site.GroupOffsets{last.groups.Offsets, last.groups.ShareStarts} {

@@ -337,12 +337,19 @@ func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snap
 
 // commit commits the source's group offsets here, lowered to ends, and lists the groups in the result.
 func (p *promotion) commit(ctx context.Context, phase model.MirrorPhase, groups follow.SourceGroups, ends site.Offsets) error {
+	var moves site.OffsetSums
+	if len(p.request.Groups) > 0 {
+		moves = site.SumsOf(groups.Offsets, groups.ShareStarts, groups.Moved)
+		for _, id := range p.request.Groups {
+			moves[site.GroupTopic{Group: id}] = 0
+		}
+	}
 	groups.Clamp(func(name model.TopicPartition) (model.Offset, bool) {
 		end, ok := ends[name]
 		return end, ok
 	})
 	skipped, err := p.Commit(ctx, site.Commits{
-		Phase: phase, Offsets: groups.Offsets, ShareStarts: groups.ShareStarts, Move: len(p.request.Groups) > 0,
+		Phase: phase, Offsets: groups.Offsets, ShareStarts: groups.ShareStarts, Moves: moves,
 	})
 	if err != nil {
 		return retriable(err)
@@ -368,12 +375,18 @@ func (p *promotion) releaseHeld(ctx context.Context) error {
 	return p.clearHeldNote(ctx)
 }
 
+// Forget removes the note of an interrupted promotion, so that its held topics no longer count as Interrupted. A
+// failover calls it when it takes all of them over.
+func Forget(ctx context.Context, m *site.Mirror) error {
+	return m.Note(ctx, map[string]string{heldNote: ""})
+}
+
 // clearHeldNote removes heldNote, unless one of its topics is still held.
 func (p *promotion) clearHeldNote(ctx context.Context) error {
 	if len(Interrupted(p.Image(), p.Meta())) > 0 {
 		return nil
 	}
-	return p.Note(ctx, map[string]string{heldNote: ""})
+	return Forget(ctx, p.Mirror)
 }
 
 // rollBack resumes mirroring of the topics, lifts their fences, and returns the error for the client. It does nothing

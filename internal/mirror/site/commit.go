@@ -1,83 +1,162 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/metadata/meta"
 )
-
-// movedNote is the key prefix of the mirror's notes that mark groups as moved to this cluster.
-const movedNote = "moved/"
-
-// HasMoved reports whether a group has moved to this cluster, by committing here or by being promoted. A move is final:
-// the mirror never writes the group's offsets again.
-func HasMoved(mirror *meta.Mirror, group string) bool {
-	return mirror.Notes[movedNote+url.PathEscape(group)] != ""
-}
-
-// Moved returns the groups that have moved to this cluster, sorted.
-func Moved(mirror *meta.Mirror) (groups []string) {
-	for key := range mirror.Notes {
-		if escaped, ok := strings.CutPrefix(key, movedNote); ok {
-			id, _ := url.PathUnescape(escaped) // Commit has escaped it
-			groups = append(groups, id)
-		}
-	}
-	slices.Sort(groups)
-	return groups
-}
 
 // Commits are offsets for this cluster's groups.
 type Commits struct {
 	// Phase restricts the write to topics in this phase. Offsets of other topics are ignored.
 	Phase model.MirrorPhase
 	// Offsets has the committed offsets of consumer groups, and ShareStarts the start offsets of share groups. No
-	// offset may exceed the local log end. In Offsets, model.NoOffset deletes an offset.
+	// offset may exceed the local log end. model.NoOffset deletes an offset.
 	Offsets, ShareStarts GroupOffsets
-	// Move marks each group that is written successfully as moved.
-	Move bool
+	// Moves has offsets that move to this cluster unless their group is skipped, with their positions at the source. An
+	// empty topic stands for all topics.
+	Moves OffsetSums
 }
 
-// Commit writes changed offsets to this cluster's group coordinators, without leader epochs. It ignores groups that
-// have moved, and marks a group as moved if its consumers have committed here. skipped has the reason for every other
-// group that was not written. After an error some groups may have been written, and the call can be repeated.
+// Commit writes changed offsets to this cluster's group coordinators, without leader epochs. It ignores offsets that
+// have moved, and records a move for each topic in which a group's clients have committed here. skipped has the reason
+// for every group of which another offset was not written. After an error some groups may have been written, and the
+// call can be repeated.
 func (m *Mirror) Commit(ctx context.Context, c Commits) (skipped map[string]string, err error) {
-	select {
-	case m.Groups.lock <- struct{}{}:
-		defer func() { <-m.Groups.lock }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+	err = m.Groups.locked(ctx, func() error {
+		notes := make(map[string]string)
+		var failure error
+		skipped, failure = m.write(ctx, c, false, notes)
+		moves := func(key GroupTopic) bool {
+			_, ok := c.Moves[key]
+			return ok && skipped[key.Group] == ""
+		}
+		for key, value := range moveNotes(m.Meta()) {
+			if value == noteGivenBack && moves(GroupTopic{Group: key.Group}) {
+				notes[key.note()] = ""
+			}
+		}
+		for key, position := range c.Moves {
+			if moves(key) {
+				notes[key.note()] = positionNote(position)
+			}
+		}
+		return cmp.Or(m.Note(ctx, notes), failure)
+	})
+	return skipped, err
+}
+
+// write sends offsets to the coordinators, and adds the moves that they have found to notes. The caller holds the lock.
+func (m *Mirror) write(ctx context.Context, c Commits, overwrite bool, notes map[string]string) (skipped map[string]string, err error) {
 	skipped = make(map[string]string)
-	moves := make(map[string]string)
 	mirror := m.Meta()
-	for i, groups := range []GroupOffsets{c.Offsets, c.ShareStarts} {
+	for i, all := range []GroupOffsets{c.Offsets, c.ShareStarts} {
+		// The coordinators check this too, but those of an older release know only moves of whole groups.
+		groups := all.Select(func(key GroupTopic) bool { return overwrite || !HasMoved(mirror, key.Group, key.Topic) })
 		if len(groups) == 0 {
 			continue
 		}
-		verdicts := m.Groups.send(ctx, commitRequest{Mirror: m.Name, Phase: c.Phase, Share: i == 1, Groups: groups})
-		for id := range groups {
-			v, refused := verdicts[id]
-			movesNow := c.Move && !refused
+		r := commitRequest{Mirror: m.Name, Phase: c.Phase, Share: i == 1, Groups: groups, Overwrite: overwrite}
+		for id, v := range m.Groups.send(ctx, r) {
+			for _, topic := range v.Kept.Committed {
+				notes[GroupTopic{id, topic}.note()] = noteMoved
+			}
 			switch {
-			case HasMoved(mirror, id):
-			case v.Moved || movesNow:
-				moves[movedNote+url.PathEscape(id)] = "1"
-			case v.Retry:
+			case v.Moved:
+				skipped[id] = "it has committed in this cluster, and its coordinator runs an older release, which then copies " +
+					"none of its offsets: upgrade all nodes"
+			case v.Reason != "":
 				skipped[id] = v.Reason
+			case len(v.Kept.InUse) > 0:
+				skipped[id] = fmt.Sprintf("it has members in this cluster that consume %.250s, or an open transaction",
+					strings.Join(v.Kept.InUse, ", "))
+			}
+			if v.Retry {
 				err = fmt.Errorf("commit the offsets of group %q: %s", id, v.Reason)
-			case refused:
-				skipped[id] = v.Reason
 			}
 		}
 	}
-	if failure := m.Note(ctx, moves); failure != nil {
-		return skipped, failure
+	return skipped, err
+}
+
+// Select returns a copy that has only the offsets that keep selects, and no group without offsets.
+func (o GroupOffsets) Select(keep func(GroupTopic) bool) GroupOffsets {
+	selected := make(GroupOffsets)
+	for id, offsets := range o {
+		kept := make(map[string]bool)
+		for p, c := range offsets {
+			if _, decided := kept[p.Topic]; !decided {
+				kept[p.Topic] = keep(GroupTopic{id, p.Topic})
+			}
+			if kept[p.Topic] {
+				selected.Set(id, p, c)
+			}
+		}
 	}
+	return selected
+}
+
+// Return selects offsets that GiveBack returns to the source.
+type Return struct {
+	// Phase is the phase of the topics.
+	Phase model.MirrorPhase
+	// Topics and Groups name the topics and groups. No groups means all groups.
+	Topics, Groups []string
+	// Replace returns what a stored offset becomes. model.NoOffset deletes it. The mirror overwrites only the offsets
+	// that the source has, so this is the caller's chance to remove the others.
+	Replace func(group string, p model.TopicPartition, stored Committed) Committed
+}
+
+// GiveBack makes the source the owner of groups' offsets in topics again: whatever clients have committed here so far
+// counts as a copy, and is overwritten. skipped has the reason for each group that stays as it is in at least one of the
+// topics, such as members that consume it.
+//
+// The offsets are written before the notes change. So an interrupted call leaves them moved, and can be repeated.
+func (m *Mirror) GiveBack(ctx context.Context, r Return) (skipped map[string]string, err error) {
+	topics := make(map[string]bool, len(r.Topics))
+	for _, name := range r.Topics {
+		topics[name] = In(m.Image().Topics.ByName(name), m.Name, r.Phase)
+	}
+	selects := func(id string) bool { return len(r.Groups) == 0 || slices.Contains(r.Groups, id) }
+	replaced := func(all GroupOffsets) GroupOffsets {
+		groups := all.Select(func(key GroupTopic) bool { return topics[key.Topic] && selects(key.Group) })
+		for id, offsets := range groups {
+			for p, c := range offsets {
+				offsets[p] = r.Replace(id, p, c)
+			}
+		}
+		return groups
+	}
+	err = m.Groups.locked(ctx, func() error {
+		stored, err := m.Groups.readAll(ctx, m.Name, r.Phase)
+		if err != nil {
+			return err
+		}
+		if !stored.Exact {
+			return errOlderNode
+		}
+		notes := make(map[string]string)
+		skipped, err = m.write(ctx, Commits{Phase: r.Phase, Offsets: replaced(stored.Offsets), ShareStarts: replaced(stored.ShareStarts)}, true, notes)
+		had := moveNotes(m.Meta())
+		for key := range had {
+			_, whole := had[GroupTopic{Group: key.Group}]
+			switch {
+			case !selects(key.Group) || skipped[key.Group] != "":
+			case key.Topic == "":
+				for name, selected := range topics {
+					if selected {
+						notes[GroupTopic{key.Group, name}.note()] = noteGivenBack
+					}
+				}
+			case topics[key.Topic] && !whole:
+				notes[key.note()] = ""
+			}
+		}
+		return cmp.Or(m.Note(ctx, notes), err)
+	})
 	return skipped, err
 }

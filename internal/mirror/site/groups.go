@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/gob"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,8 +39,8 @@ type Groups struct {
 	coordinator *groupservice.Coordinator
 	shares      *sharestate.Coordinator
 	createTopic func(context.Context) error
-	// lock serializes Mirror.Commit and Mirror.Stored. It is a channel of capacity 1, so that the wait can be
-	// cancelled.
+	// lock serializes the reads and writes of offsets, and the changes of their owners. It is a channel of
+	// capacity 1, so that the wait can be cancelled.
 	//
 	// Coordinators check a write against metadata that is at least as new as the sender's when it took the lock. So
 	// offsets that were read from the source before a phase change, or before a group moved, cannot overwrite offsets
@@ -56,6 +55,17 @@ func NewGroups(
 	return &Groups{relay: r, coordinator: c, shares: shares, createTopic: createTopic, lock: make(chan struct{}, 1)}
 }
 
+// locked calls run with the lock.
+func (g *Groups) locked(ctx context.Context, run func() error) error {
+	select {
+	case g.lock <- struct{}{}:
+		defer func() { <-g.lock }()
+		return run()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // commitRequest is the body of a membership.KindMirrorGroups request, encoded with gob. The response to a write is a
 // map from group id to verdict.
 type commitRequest struct {
@@ -64,18 +74,24 @@ type commitRequest struct {
 	Phase  model.MirrorPhase
 	Share  bool // Groups has the start offsets of share groups
 	Groups GroupOffsets
-	Read   bool // write nothing, and respond with the Commits that the node has stored
+	// Overwrite also replaces the offsets of groups that have moved here.
+	Overwrite bool
+	Read      bool // write nothing, and respond with the stored offsets; a zero Phase then means all phases
 }
 
-// verdict is a coordinator's result for one group. The zero value means that the offsets were written. Otherwise the
-// group has Moved here, or Reason describes the failure, which is temporary if Retry is set.
+// verdict is a coordinator's result for one group. Reason describes a failure, which is temporary if Retry is set.
+// Otherwise the offsets were written, except in the topics of Kept.
 type verdict struct {
-	Moved, Retry bool
-	Reason       string
+	Retry  bool
+	Reason string
+	Kept   group.KeptTopics
+	// Moved is only set by a node of an older release, which writes nothing for a group that has committed here in
+	// any topic.
+	Moved bool
 }
 
 // send sends the request's groups to their coordinators, and retries temporary failures for up to commitTimeout. It
-// returns the verdicts of the groups that were not written.
+// returns a verdict for each group.
 func (g *Groups) send(ctx context.Context, r commitRequest) map[string]verdict {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
@@ -107,7 +123,6 @@ func (g *Groups) send(ctx context.Context, r commitRequest) map[string]verdict {
 		todo = slices.DeleteFunc(todo, func(id string) bool { return !verdicts[id].Retry })
 		return len(todo) == 0
 	})
-	maps.DeleteFunc(verdicts, func(_ string, v verdict) bool { return v == verdict{} })
 	return verdicts
 }
 
@@ -208,70 +223,23 @@ func (g *Groups) writeGroup(ctx context.Context, image *meta.Image, r commitRequ
 	if mirror == nil {
 		return verdict{Reason: "the mirror has been deleted"}
 	}
-	if HasMoved(mirror, id) {
-		return verdict{Moved: true}
-	}
-	var copies []group.MirroredOffset
+	w := group.MirrorWrite{Mirror: mirror, Overwrite: r.Overwrite}
 	for p, c := range r.Groups[id] {
-		if t := image.Topics.ByName(p.Topic); In(t, r.Mirror, r.Phase) && p.Partition >= 0 && int(p.Partition) < len(t.Partitions) {
-			copies = append(copies, group.MirroredOffset{TopicPartition: p, Offset: c.Offset, Metadata: c.Metadata})
+		t := image.Topics.ByName(p.Topic)
+		exists := In(t, r.Mirror, r.Phase) && p.Partition >= 0 && int(p.Partition) < len(t.Partitions)
+		if exists && (r.Overwrite || !HasMoved(mirror, id, p.Topic)) {
+			w.Copies = append(w.Copies, group.MirroredOffset{TopicPartition: p, Offset: c.Offset, Metadata: c.Metadata})
 		}
 	}
+	var v verdict
 	var err error
 	if r.Share {
-		err = g.writeShareStarts(ctx, image, id, copies)
+		v.Kept, err = g.writeShareStarts(ctx, image, id, w)
 	} else {
-		err = g.coordinator.MirrorOffsets(ctx, id, mirror, copies)
+		v.Kept, err = g.coordinator.MirrorOffsets(ctx, id, w)
 	}
-	switch {
-	case err == nil:
-		return verdict{}
-	case errors.Is(err, group.ErrCommittedHere), r.Share && errors.Is(err, kerr.NonEmptyGroup):
-		return verdict{Moved: true}
-	case errors.Is(err, kerr.NonEmptyGroup):
-		return verdict{Reason: "it has members in this cluster"}
-	}
-	return verdict{Retry: coordinator.CodeOf(err).Retriable, Reason: err.Error()}
-}
-
-// writeShareStarts sets the start offsets of a share group that has no members.
-func (g *Groups) writeShareStarts(ctx context.Context, image *meta.Image, id string, copies []group.MirroredOffset) error {
-	// Members cannot join while the group is locked, so it is locked only for a change.
-	if starts, err := g.changedStarts(ctx, image, id, copies); err != nil || len(starts) == 0 {
-		return err
-	}
-	return g.coordinator.WhileShareGroupEmpty(ctx, id, true, func(ctx context.Context) error {
-		starts, err := g.changedStarts(ctx, image, id, copies)
-		if err != nil || len(starts) == 0 {
-			return err
-		}
-		return g.shares.Alter(ctx, id, starts)
-	})
-}
-
-// changedStarts returns the copied start offsets that have to be written, sorted.
-//
-// A share group's state does not record whether the mirror or a member wrote it. So start offsets normally only move
-// forward, which preserves the progress of members that joined and left between two writes. They move back only while
-// the topic is held, as in a failover.
-func (g *Groups) changedStarts(
-	ctx context.Context, image *meta.Image, id string, copies []group.MirroredOffset,
-) ([]sharestate.State, error) {
-	states, err := g.shares.Describe(ctx, id)
 	if err != nil {
-		return nil, err
+		return verdict{Retry: coordinator.CodeOf(err).Retriable, Reason: err.Error()}
 	}
-	var starts []sharestate.State
-	for _, c := range copies {
-		t := image.Topics.ByName(c.Topic)
-		key := sharestate.Key{Topic: t.ID, Partition: c.Partition}
-		i, ok := slices.BinarySearchFunc(states, key, sharestate.Result.Compare)
-		advances := ok && states[i].Start < c.Offset
-		rewinds := ok && states[i].Start > c.Offset && t.Mirror.Phase == model.MirrorHeld
-		if !ok || advances || rewinds {
-			starts = append(starts, sharestate.State{Key: key, Start: c.Offset})
-		}
-	}
-	slices.SortFunc(starts, func(a, b sharestate.State) int { return a.Key.Compare(b.Key) })
-	return starts, nil
+	return v
 }

@@ -44,6 +44,8 @@ func (m *Mirror) ListGroups(ctx context.Context) (groups []Group, err error) {
 type Committed struct {
 	Offset   model.Offset
 	Metadata string
+	// Here is set by Stored if a client of this cluster has committed the offset, and not the mirror.
+	Here bool
 }
 
 // GroupOffsets has the offsets of groups, by their ids.

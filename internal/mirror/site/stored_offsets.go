@@ -10,39 +10,138 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// Stored returns the offsets that this cluster's groups have for the mirror's topics in the given phase. It waits for a
-// running Commit, and then asks each coordinator node. If a coordinator changes meanwhile, Stored starts again, so that
-// no group is missed.
-func (m *Mirror) Stored(ctx context.Context, phase model.MirrorPhase) (all Commits, err error) {
-	g := m.Groups
-	select {
-	case g.lock <- struct{}{}:
-		defer func() { <-g.lock }()
-	case <-ctx.Done():
-		return all, ctx.Err()
+// storedOffsets is the response to a commitRequest that reads.
+type storedOffsets struct {
+	Offsets, ShareStarts GroupOffsets
+	// Pending has an empty entry for each partition in which an open transaction has an offset.
+	Pending GroupOffsets
+	// InUse has the topics that groups' members consume, or in which they have pending offsets.
+	InUse map[GroupTopic]bool
+	// Exact is not set by a node of an older release, which reports neither Pending, InUse nor Committed.Here.
+	Exact bool
+}
+
+func newStoredOffsets() storedOffsets {
+	return storedOffsets{
+		Offsets: GroupOffsets{}, ShareStarts: GroupOffsets{}, Pending: GroupOffsets{}, InUse: map[GroupTopic]bool{}, Exact: true,
 	}
+}
+
+var errOlderNode = errors.New("a node that coordinates groups runs an older release, which cannot tell copied offsets " +
+	"from committed ones: upgrade all nodes first")
+
+// Stored returns the offsets that this cluster's groups have for the mirror's topics in the given phase. It waits for a
+// running Commit.
+func (m *Mirror) Stored(ctx context.Context, phase model.MirrorPhase) (Commits, error) {
+	var all storedOffsets
+	err := m.Groups.locked(ctx, func() (err error) {
+		all, err = m.Groups.readAll(ctx, m.Name, phase)
+		return err
+	})
+	return Commits{Phase: phase, Offsets: all.Offsets, ShareStarts: all.ShareStarts}, err
+}
+
+// Local is the state of this cluster's groups in a mirror's topics of any phase. It tells what a Commit would leave as it
+// is, without writing anything.
+type Local struct {
+	Offsets, ShareStarts GroupOffsets
+	// InUse has the topics that a group's members consume, or in which it has offsets in an open transaction.
+	InUse map[GroupTopic]bool
+
+	mirror    *meta.Mirror
+	committed map[GroupTopic]bool
+}
+
+// Local asks the coordinators for the state of their groups.
+func (m *Mirror) Local(ctx context.Context) (*Local, error) {
+	all, err := m.Groups.readAll(ctx, m.Name, 0)
+	if err != nil {
+		return nil, err
+	}
+	l := &Local{Offsets: all.Offsets, ShareStarts: all.ShareStarts, InUse: all.InUse, mirror: m.Meta(), committed: map[GroupTopic]bool{}}
+	for _, groups := range []GroupOffsets{all.Offsets, all.ShareStarts} {
+		for id, offsets := range groups {
+			for p, c := range offsets {
+				if c.Here {
+					l.committed[GroupTopic{id, p.Topic}] = true
+				}
+			}
+		}
+	}
+	return l, nil
+}
+
+// HasMoved is the function HasMoved, but also counts commits that the mirror has not noticed yet.
+func (l *Local) HasMoved(key GroupTopic) bool {
+	return l.committed[key] || HasMoved(l.mirror, key.Group, key.Topic)
+}
+
+// CommittedHere returns where clients of this cluster have committed in a mirror's topics of any phase, sorted by group
+// and topic. It asks the coordinators, so it includes every commit that was acknowledged before the call. The result is
+// not nil.
+func (c *Cluster) CommittedHere(ctx context.Context, mirror string) ([]mirrorjob.LocalCommits, error) {
+	all, err := c.Groups.readAll(ctx, mirror, 0)
+	if err != nil {
+		return nil, err
+	}
+	if !all.Exact {
+		return nil, errOlderNode
+	}
+	found := make(map[GroupTopic]mirrorjob.LocalCommits)
+	for _, kind := range []struct {
+		groups         GroupOffsets
+		share, pending bool
+	}{{groups: all.Offsets}, {groups: all.ShareStarts, share: true}, {groups: all.Pending, pending: true}} {
+		for id, offsets := range kind.groups {
+			for p, committed := range offsets {
+				if !committed.Here && !kind.pending {
+					continue
+				}
+				one := found[GroupTopic{id, p.Topic}]
+				one.Group, one.Topic, one.Share, one.Pending = id, p.Topic, kind.share, kind.pending
+				if committed.Here {
+					one.Partitions = append(one.Partitions, p.Partition)
+				}
+				found[GroupTopic{id, p.Topic}] = one
+			}
+		}
+	}
+	sorted := make([]mirrorjob.LocalCommits, 0, len(found))
+	for _, key := range slices.SortedFunc(maps.Keys(found), GroupTopic.Compare) {
+		slices.Sort(found[key].Partitions)
+		sorted = append(sorted, found[key])
+	}
+	return sorted, nil
+}
+
+// readAll asks each coordinator node for its offsets. If a coordinator changes meanwhile, it starts again, so that no
+// group is missed.
+func (g *Groups) readAll(ctx context.Context, mirror string, phase model.MirrorPhase) (all storedOffsets, err error) {
 	g.relay.Retry(ctx, func(image *meta.Image) bool {
-		all = Commits{Phase: phase, Offsets: GroupOffsets{}, ShareStarts: GroupOffsets{}}
+		all = newStoredOffsets()
 		err = nil
 		targets := coordinators(image)
 		for i, to := range targets {
 			if slices.ContainsFunc(targets[:i], func(t relay.Target) bool { return t.Leader == to.Leader }) {
 				continue
 			}
-			var some Commits
-			if some, err = ask(ctx, g, to, commitRequest{Index: image.Index, Mirror: m.Name, Phase: phase, Read: true}, g.read); err != nil {
+			var some storedOffsets
+			if some, err = ask(ctx, g, to, commitRequest{Index: image.Index, Mirror: mirror, Phase: phase, Read: true}, g.read); err != nil {
 				return false
 			}
 			maps.Copy(all.Offsets, some.Offsets)
 			maps.Copy(all.ShareStarts, some.ShareStarts)
+			maps.Copy(all.Pending, some.Pending)
+			maps.Copy(all.InUse, some.InUse)
+			all.Exact = all.Exact && some.Exact
 		}
 		if !slices.Equal(targets, coordinators(g.relay.Image())) {
 			err = kerr.NotCoordinator
@@ -76,20 +175,35 @@ func (g *Groups) handleRead(ctx context.Context, r commitRequest) ([]byte, error
 }
 
 // read returns the offsets of the groups that this node coordinates.
-func (g *Groups) read(ctx context.Context, r commitRequest) (Commits, error) {
-	c := Commits{Offsets: GroupOffsets{}, ShareStarts: GroupOffsets{}}
+func (g *Groups) read(ctx context.Context, r commitRequest) (storedOffsets, error) {
+	c := newStoredOffsets()
 	image, err := g.relay.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= r.Index })
+	if err != nil || image.Mirrors.ByName(r.Mirror) == nil {
+		return c, err
+	}
+	topics := make(map[string]*meta.Topic)
+	for _, t := range image.Topics.OfMirror(r.Mirror) {
+		if r.Phase == 0 || t.Mirror.Phase == r.Phase {
+			topics[t.Name] = t
+		}
+	}
+	groups, err := g.coordinator.MirrorStates(ctx, image.Mirrors.ByName(r.Mirror), topics)
 	if err != nil {
 		return c, err
 	}
-	listed := g.coordinator.ListGroups(ctx, kmsg.NewPtrListGroupsRequest())
-	request := kmsg.NewPtrOffsetFetchRequest()
-	request.Version = 9 // supports several groups, and identifies topics by name
-	for _, one := range listed.Groups {
-		if one.ProtocolType != "share" {
-			asked := kmsg.NewOffsetFetchRequestGroup()
-			asked.Group = one.Group
-			request.Groups = append(request.Groups, asked)
+	for _, one := range groups {
+		for _, o := range one.Offsets {
+			c.Offsets.Set(one.Group, o.TopicPartition, Committed{Offset: o.Offset, Metadata: o.Metadata, Here: o.Here})
+		}
+		for _, p := range one.Pending {
+			if topics[p.Topic] != nil {
+				c.Pending.Set(one.Group, p, Committed{})
+			}
+		}
+		for _, topic := range one.InUse {
+			c.InUse[GroupTopic{one.Group, topic}] = true
+		}
+		if !one.Share {
 			continue
 		}
 		states, err := g.shares.Describe(ctx, one.Group)
@@ -97,18 +211,11 @@ func (g *Groups) read(ctx context.Context, r commitRequest) (Commits, error) {
 			return c, err
 		}
 		for _, s := range states {
-			if t := image.Topics.ByID(s.Topic); In(t, r.Mirror, r.Phase) {
+			if t := image.Topics.ByID(s.Topic); t != nil && topics[t.Name] != nil {
 				name := model.TopicPartition{Topic: t.Name, Partition: s.Partition}
-				c.ShareStarts.Set(one.Group, name, Committed{Offset: s.Start})
+				c.ShareStarts.Set(one.Group, name, Committed{Offset: s.Start, Here: consumedHere(s)})
 			}
 		}
 	}
-	err = kerr.ErrorForCode(listed.ErrorCode)
-	for _, answer := range g.coordinator.OffsetFetch(ctx, request).Groups {
-		err = errors.Join(err, c.Offsets.add(answer))
-		maps.DeleteFunc(c.Offsets[answer.Group], func(p model.TopicPartition, _ Committed) bool {
-			return !In(image.Topics.ByName(p.Topic), r.Mirror, r.Phase)
-		})
-	}
-	return c, err
+	return c, nil
 }

@@ -12,11 +12,15 @@ type Status struct {
 	Brief bool `json:"brief,omitempty"`
 	// Fresh lists the source's current end offsets, instead of using those from the last Fetch responses.
 	Fresh bool `json:"fresh,omitempty"`
+	// Committed also asks the group coordinators where clients have committed in the named mirror's topics.
+	Committed bool `json:"committed,omitempty"`
 }
 
 // StatusResult has mirrors in the order of their names.
 type StatusResult struct {
 	Mirrors []MirrorStatus `json:"mirrors"`
+	// Committed answers Status.Committed. It is nil if the controller is too old for that.
+	Committed []LocalCommits `json:"committed,omitzero"`
 }
 
 // MirrorStatus is the state of a mirror.
@@ -32,11 +36,12 @@ type MirrorStatus struct {
 	// Checkpoint is the time of the source's consistent cut to which a failover would truncate; zero if there is none.
 	Checkpoint           time.Time `json:"checkpoint,omitzero"`
 	CheckpointAgeSeconds float64   `json:"checkpoint_age_seconds,omitempty"`
-	// Groups counts the groups whose offsets are copied. MovedGroups now commit in this cluster, and are no longer
-	// copied.
-	Groups        int       `json:"groups"`
-	MovedGroups   []string  `json:"moved_groups,omitempty"`
-	LeftOutGroups []LeftOut `json:"left_out_groups,omitempty"`
+	// Groups counts the groups whose offsets are copied. Moves says which are no longer copied in some or all topics,
+	// because they have moved to this cluster. MovedGroups has the ids of those groups.
+	Groups        int          `json:"groups"`
+	MovedGroups   []string     `json:"moved_groups,omitempty"`
+	Moves         []MovedGroup `json:"moves,omitempty"`
+	LeftOutGroups []LeftOut    `json:"left_out_groups,omitempty"`
 	// Schemas is set while this cluster's registry follows the source's.
 	Schemas *SchemaStatus `json:"schemas,omitempty"`
 	// LeftOut lists the items other than groups that are not copied.
