@@ -5,124 +5,185 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// logReader reads the batches of the local log or the source's log in order.
-type logReader struct {
-	name string // for error messages: "here" or "at the source"
-	// read returns complete batches from an offset on, or nothing at the end of the log.
-	read func(from model.Offset) ([]byte, error)
-
-	batch record.Batch // the current batch, whose CRC has been checked
-	rest  []byte       // the buffered batches after the current one
-	ended bool
+// comparison does one round's work on a task, with readers of both logs. Each step advances the task's To towards its
+// End.
+type comparison struct {
+	*task
+	logs [2]logReader
 }
 
-// at returns the batch that contains an offset, or else the next batch, or nil at the end of the log. The offset must
-// not decrease from call to call.
-func (s *logReader) at(offset model.Offset) (_ record.Batch, err error) {
-	for asked := false; !s.ended; {
-		if s.batch != nil && s.batch.NextOffset() > offset {
-			break
-		}
-		switch {
-		case len(s.rest) > 0:
-			if s.batch, s.rest, err = record.Split(s.rest); err == nil {
-				err = s.batch.CheckCRC()
-			}
-		case asked:
-			err = fmt.Errorf("the read has returned only earlier batches: %w", record.ErrCorrupt)
+// runWithin works on as much of the task as the local log has, until a difference is found or a read fails, or until
+// stop returns true after a step. local has the local log's present bounds, and promotedAt the offset of its promotion,
+// or 0.
+func (c *comparison) runWithin(local bounds, promotedAt model.Offset, stop func() bool) error {
+	for side := range c.logs {
+		c.logs[side].side = side
+		c.logs[side].bounds = c.Logs[side]
+	}
+	wanted, ours := c.Logs[here], &c.logs[here]
+	ours.End = min(wanted.End, local.End)
+	if local.Stable < wanted.Stable {
+		ours.Stable, ours.End = local.Stable, local.Stable
+	}
+	if c.Stage == rechecking {
+		return c.recheck(stop)
+	}
+	for c.To < c.End && c.Difference == "" {
+		switch lacks := c.To >= ours.End && c.To < wanted.End; {
+		case c.Stage == comparing && c.To >= c.Logs[atSource].End:
+			c.Difference = "the source's log ends there, and the copy goes on: the source has lost records"
+		case lacks && c.Stage == comparing && local.End >= wanted.End:
+			// The copy has all the markers that the source had when its transactions below wanted.Stable had ended.
+			c.Difference = "a transaction that has ended at the source is open here, and hides what follows"
+			return nil
+		case lacks:
+			return fmt.Errorf("the copy has not reached offset %d; chronik mirror status shows why", wanted.End)
 		default:
-			s.rest, err = s.read(offset)
-			s.batch = nil
-			s.ended = len(s.rest) == 0
-			asked = true
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read offset %d %s: %w", offset, s.name, err)
+			if err := c.step(); err != nil || (c.Difference == "" && stop()) {
+				return err
+			}
 		}
 	}
-	return s.batch, nil
+	if c.Difference != "" && c.To < promotedAt && ours.hasOnlyMarkers(c.To, promotedAt) {
+		// A failover has written these markers to end open transactions, so the source is not expected to have them.
+		c.Difference, c.End, c.FailedOver = "", c.To, true
+	}
+	return nil
 }
 
-// comparison compares one partition's local log with the source's. Invariant: the logs are equal in [From, To), except
-// for records that compaction has removed from one of them. Each step advances To towards end.
-type comparison struct {
-	*mirrorjob.VerifiedPartition
-	local, source logReader
-	end           model.Offset
-	compacted     bool
-}
-
-// run compares batch by batch until it reaches c.end, finds a difference or fails, or until stop returns true after a
-// step.
-func (c *comparison) run(stop func() bool) error {
-	for c.To < c.end && c.Difference == "" {
-		ours, err := c.local.at(c.To)
+// step compares up to the next end of a batch, or the next bound.
+func (c *comparison) step() error {
+	var batches [2]record.Batch
+	end := c.End
+	for side := range c.logs {
+		log := &c.logs[side]
+		b, err := log.at(c.To)
 		if err != nil {
 			return err
 		}
-		theirs, err := c.source.at(c.To)
-		if err != nil {
-			return err
+		if b != nil && c.To >= log.Start {
+			batches[side] = b
+			end = min(end, b.NextOffset())
 		}
-		end := c.end
-		for _, b := range [...]record.Batch{ours, theirs} {
-			if b != nil {
-				end = min(end, b.NextOffset())
+		for _, bound := range [...]model.Offset{log.Start, log.Stable, log.End} {
+			if bound > c.To {
+				end = min(end, bound)
 			}
 		}
-		if ours != nil && theirs != nil && ours.SameAs(theirs) {
-			c.To = end
-		} else if err := c.compareRecords(ours, theirs, end); err != nil {
+	}
+	sameBytes := batches[here] != nil && batches[atSource] != nil && batches[here].SameAs(batches[atSource])
+	if sameBytes && !c.Compacted && c.logs[here].aborted == c.logs[atSource].aborted {
+		c.To = end
+		return nil
+	}
+	return c.compareRecords(batches, end)
+}
+
+// compareRecords compares the records of two batches in [c.To, end), and advances c.To to end or to the first
+// difference. Either batch may be nil.
+func (c *comparison) compareRecords(batches [2]record.Batch, end model.Offset) error {
+	ours := openRecords(batches[here], c.To, end)
+	theirs := openRecords(batches[atSource], c.To, end)
+	defer ours.close()
+	defer theirs.close()
+	for ours.err == nil && theirs.err == nil {
+		c.To = min(ours.Offset, theirs.Offset)
+		if c.To == end {
+			return nil
+		}
+		present := [2]bool{ours.Offset == c.To, theirs.Offset == c.To}
+		visible := [2]bool{present[here] && c.isVisible(here), present[atSource] && c.isVisible(atSource)}
+		if c.Stage == comparing {
+			c.Difference = c.judge(ours, theirs, present, visible)
+		}
+		if c.Difference != "" {
+			return nil
+		}
+		if visible[here] {
+			c.noteKey(&ours.Record, visible)
+		} else if visible[atSource] {
+			c.noteKey(&theirs.Record, visible)
+		}
+		if present[here] {
+			ours.next()
+		}
+		if present[atSource] {
+			theirs.next()
+		}
+		c.To++
+	}
+	if ours.err != nil {
+		return c.logs[here].failure(c.To, ours.err)
+	}
+	return c.logs[atSource].failure(c.To, theirs.err)
+}
+
+// isVisible reports whether a read_committed consumer gets the record that a log has at c.To.
+func (c *comparison) isVisible(side int) bool {
+	log := &c.logs[side]
+	return c.To < log.Stable && !log.aborted && !log.batch.Attributes().Control()
+}
+
+// judge returns how the logs differ at c.To, or "". In a compacted topic, a record that only one log has is counted
+// here, and judged later by its key.
+func (c *comparison) judge(ours, theirs *recordCursor, present, visible [2]bool) string {
+	switch {
+	case present[here] && present[atSource]:
+		if difference := differenceOf(ours, theirs); difference != "" || visible[here] == visible[atSource] {
+			return difference
+		}
+		if visible[here] {
+			return "the record is committed here, and aborted at the source"
+		}
+		return "the record is aborted here, and committed at the source"
+	case c.Compacted && present[here]:
+		c.OnlyHere++
+	case c.Compacted:
+		c.OnlyAtSource++
+	case present[here]:
+		return "the source has no record there"
+	case c.To >= c.logs[here].Start:
+		return "the source's record is missing here"
+	case visible[atSource]:
+		return "the source has a record there, but the copy starts later, which its retention does not explain"
+	}
+	return ""
+}
+
+// noteKey reports a visible record of a compacted topic to the controller, if its key is in the task's shard.
+func (c *comparison) noteKey(r *record.Record, in [2]bool) {
+	if !c.Compacted || r.Key == nil {
+		return
+	}
+	if hash := c.Shard.hash(r.Key); c.Shard.has(hash) {
+		c.Keys = append(c.Keys, keyEvent{Hash: hash, Offset: r.Offset, In: in, Tombstone: r.Value == nil})
+	}
+}
+
+// recheck removes the task's suspects whose records are gone. The first that is still there is a difference.
+func (c *comparison) recheck(stop func() bool) error {
+	for len(c.Suspects) > 0 {
+		s := c.Suspects[0]
+		exists, err := c.logs[s.Side].has(s.Offset)
+		if err != nil {
 			return err
 		}
+		if exists {
+			c.To = s.Offset
+			c.Difference = "the record is its key's last value " + placeOf(s.Side) + ", and the key has another value or none " +
+				placeOf(1-s.Side)
+			break
+		}
+		c.Suspects = c.Suspects[1:]
 		if stop() {
 			break
 		}
 	}
 	return nil
-}
-
-// compareRecords compares the records of two batches in [c.To, end), and advances c.To to end or to the first
-// difference. Either batch may be nil. In a compacted topic, a record that only one batch has is counted, and is not a
-// difference.
-func (c *comparison) compareRecords(ours, theirs record.Batch, end model.Offset) error {
-	a := openRecords(ours, c.To, end)
-	b := openRecords(theirs, c.To, end)
-	defer a.close()
-	defer b.close()
-	for a.err == nil && b.err == nil {
-		switch c.To = min(a.Offset, b.Offset); {
-		case c.To == end:
-			return nil
-		case a.Offset == b.Offset:
-			c.Difference = differenceOf(a, b)
-			a.next()
-			b.next()
-		case !c.compacted && a.Offset < b.Offset:
-			c.Difference = "the source has no record there"
-		case !c.compacted:
-			c.Difference = "the source's record is missing here"
-		case a.Offset < b.Offset:
-			c.OnlyHere++
-			a.next()
-		default:
-			c.OnlyAtSource++
-			b.next()
-		}
-		if c.Difference != "" {
-			return nil
-		}
-		c.To++
-	}
-	if a.err != nil {
-		return fmt.Errorf("read offset %d %s: %w", c.To, c.local.name, a.err)
-	}
-	return fmt.Errorf("read offset %d %s: %w", c.To, c.source.name, b.err)
 }
 
 // differenceOf names the first part in which two records differ, or returns "". It never quotes their content, because
@@ -158,42 +219,3 @@ func sameKeyAndValue(a, b *recordCursor) bool {
 
 // equalNullable reports whether two byte strings are equal. Null and empty are different.
 func equalNullable(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
-
-// recordCursor iterates over a batch's records below the offset end. After the last record, Offset equals end.
-type recordCursor struct {
-	record.Record
-	batch  record.Batch
-	reader *record.Reader
-	end    model.Offset
-	err    error
-}
-
-// openRecords returns a cursor at the first record of b in [from, end). b may be nil.
-func openRecords(b record.Batch, from, end model.Offset) *recordCursor {
-	r := &recordCursor{Record: record.Record{Offset: end}, batch: b, end: end}
-	if b == nil || b.BaseOffset() >= end {
-		return r
-	}
-	r.reader, r.err = b.Records(record.Limits{})
-	if r.err != nil {
-		return r
-	}
-	for r.next(); r.Offset < from; {
-		r.next()
-	}
-	return r
-}
-
-func (r *recordCursor) next() {
-	var more bool
-	r.Record, more, r.err = r.reader.Next()
-	if !more || r.err != nil || r.Offset > r.end {
-		r.Offset = r.end
-	}
-}
-
-func (r *recordCursor) close() {
-	if r.reader != nil {
-		r.reader.Close()
-	}
-}

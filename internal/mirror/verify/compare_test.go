@@ -28,24 +28,37 @@ func at(base model.Offset, values string) record.Batch {
 
 type log []record.Batch
 
-// side returns two batches at a time.
-func (l log) side() logReader {
-	return logReader{read: func(from model.Offset) (read []byte, _ error) {
-		rest := slices.DeleteFunc(slices.Clone(l), func(b record.Batch) bool { return b.NextOffset() <= from })
-		return slices.Concat(rest[:min(len(rest), 2)]...), nil
-	}}
+// read returns two batches at a time, and all transactions that an abort marker ends at or after the offset.
+func (l log) read(from model.Offset, committed bool) (f fetched, _ error) {
+	rest := slices.DeleteFunc(slices.Clone(l), func(b record.Batch) bool { return b.NextOffset() <= from })
+	f.batches = slices.Concat(rest[:min(len(rest), 2)]...)
+	open := make(map[model.ProducerID]model.Offset)
+	for _, b := range l {
+		first, isOpen := open[b.ProducerID()]
+		switch {
+		case b.Attributes().Control():
+			if committed && isOpen && isAbortMarker(b) && b.BaseOffset() >= from {
+				f.aborted = append(f.aborted, abortedTransaction{b.ProducerID(), first})
+			}
+			delete(open, b.ProducerID())
+		case b.Attributes().Transactional() && !isOpen:
+			open[b.ProducerID()] = b.BaseOffset()
+		}
+	}
+	return f, nil
 }
 
 // compare compares the offsets from 1 to 8, in rounds of one step.
 func compare(ours, theirs log, compacted bool) (mirrorjob.VerifiedPartition, error) {
-	p := mirrorjob.VerifiedPartition{To: 1}
-	for p.To < 8 && p.Equal() {
-		c := comparison{VerifiedPartition: &p, local: ours.side(), source: theirs.side(), end: 8, compacted: compacted}
-		if err := c.run(func() bool { return true }); err != nil {
-			return p, err
+	all := bounds{Stable: 8, End: 8}
+	t := task{VerifiedPartition: mirrorjob.VerifiedPartition{To: 1}, End: 8, Logs: [2]bounds{all, all}, Compacted: compacted}
+	for t.To < 8 && t.Equal() {
+		c := comparison{task: &t, logs: [2]logReader{{read: ours.read}, {read: theirs.read}}}
+		if err := c.runWithin(all, 0, func() bool { return true }); err != nil {
+			return t.VerifiedPartition, err
 		}
 	}
-	return p, nil
+	return t.VerifiedPartition, nil
 }
 
 func TestTheFirstDifferenceIsNamed(t *testing.T) {

@@ -7,18 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/wire"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
@@ -26,171 +21,114 @@ import (
 const (
 	// tasksPerRequest bounds a request to a leader.
 	tasksPerRequest = 1000
-	// retryTimeout is how long a partition may keep failing without progress, as during an election.
+	// retryTimeout is how long a partition may keep failing or waiting without progress, as during an election.
 	retryTimeout = 30 * time.Second
 	// retryPause is the pause after a round in which no partition has made progress.
 	retryPause = 250 * time.Millisecond
+	// keysMax bounds the keys that are kept for one partition, at about 50 bytes each. While all partitions together have
+	// more, only the largest goes on. So a job holds about twice as many at most.
+	keysMax = 2_000_000
 )
 
 // job is the controller's state of one run of chronik mirror verify.
 type job struct {
 	*Service
 	mirror *site.Mirror
-	// pending has the unfinished tasks. Those that failed in the last round come last, so that they do not starve the
-	// others.
-	pending []*task
-	// hasRange marks the tasks whose start and end offsets at the source are known.
-	hasRange map[*task]bool
-	// failingSince has the time of each task's first failure since its last progress.
-	failingSince map[*task]time.Time
+	// pending has the unfinished partitions. Those that failed in the last round come last, so that they do not starve
+	// the others.
+	pending []*verification
+	// failingSince has the time of each partition's first failure since its last progress.
+	failingSince map[*verification]time.Time
 }
 
-// Run compares the mirror's topics with the source's. Each partition is compared up to the lower of the two high
-// watermarks, and at most up to the offset of its promotion. Reading from the source is limited to the mirror's rate.
+// Run compares the topics that the mirror selects with the source's. Reading from the source is limited to the mirror's
+// rate.
 func (s *Service) Run(
 	ctx context.Context, m *site.Mirror, q mirrorjob.Verify, progress func(mirrorjob.Progress),
 ) (*mirrorjob.VerifyResult, error) {
-	tasks, err := plan(ctx, m, q)
+	all, err := plan(ctx, m, q)
 	if err != nil {
 		return nil, err
 	}
-	j := &job{
-		Service: s, mirror: m, pending: slices.Clone(tasks), hasRange: make(map[*task]bool),
-		failingSince: make(map[*task]time.Time),
-	}
-	for j.fetchRanges(ctx); ; j.fetchRanges(ctx) {
-		j.pending = slices.DeleteFunc(j.pending, (*task).done)
-		progress(j.progress(tasks))
-		if len(j.pending) == 0 {
-			break
-		}
+	j := &job{Service: s, mirror: m, pending: slices.Clone(all), failingSince: make(map[*verification]time.Time)}
+	for j.refresh(ctx); len(j.pending) > 0; j.refresh(ctx) {
+		progress(progressOf(all))
 		if err := retry.Sleep(ctx, j.round(ctx)); err != nil {
 			return nil, err
 		}
 	}
-	result := &mirrorjob.VerifyResult{Partitions: make([]mirrorjob.VerifiedPartition, len(tasks))}
-	for i, t := range tasks {
-		result.Partitions[i] = t.VerifiedPartition
+	result := &mirrorjob.VerifyResult{Partitions: make([]mirrorjob.VerifiedPartition, len(all))}
+	for i, v := range all {
+		result.Partitions[i] = v.result
 	}
-	return result, nil
+	return result, ctx.Err()
 }
 
-// plan returns a task for each partition of the requested topics, or of all the mirror's topics if none is named.
-func plan(ctx context.Context, m *site.Mirror, q mirrorjob.Verify) (tasks []*task, _ error) {
-	image := m.Image()
-	topics := image.Topics.OfMirror(m.Name)
-	for _, name := range q.Topics {
-		if t := image.Topics.ByName(name); t == nil || !t.MirroredBy(m.Name) {
-			return nil, wire.Errorf(kerr.UnknownTopicOrPartition,
-				"mirror %q has no topic %.250q; chronik mirror status lists them", m.Name, name)
-		}
+// refresh gives new facts to the partitions that need them, and drops the finished ones. A partition that has failed
+// needs them too, because either cluster may have deleted records meanwhile.
+func (j *job) refresh(ctx context.Context) {
+	isFinished := func(v *verification) bool { return v.stage == finished }
+	j.pending = slices.DeleteFunc(j.pending, isFinished)
+	asked := slices.DeleteFunc(slices.Clone(j.pending), func(v *verification) bool { return !v.needsFacts() && v.failure == "" })
+	if len(asked) == 0 {
+		return
 	}
-	topics = slices.DeleteFunc(topics, func(t *meta.Topic) bool { return len(q.Topics) > 0 && !slices.Contains(q.Topics, t.Name) })
-	source, err := m.Describe(ctx)
-	if err == nil {
-		err = m.CheckIdentity(source)
-	}
-	if err != nil {
-		return nil, err
-	}
-	names := make([]string, len(topics))
-	for i, t := range topics {
-		names[i] = t.Name
-	}
-	settings, _ := m.Settings(ctx, names) // on failure, the local settings alone say whether a topic is compacted
-	for _, t := range topics {
-		compacted := slices.ContainsFunc(settings[t.Name], func(s site.Setting) bool {
-			return s.Name == "cleanup.policy" && strings.Contains(s.Value, "compact")
-		})
-		for p := range model.Partition(len(t.Partitions)) {
-			one := &task{ID: t.ID, End: unbounded, Compacted: compacted}
-			one.Topic = t.Name
-			one.Partition = p
-			if end := t.MirroredOf(p).End; end > 0 || !t.ReadOnly() { // the topic is or was promoted
-				one.End = end
-			}
-			if !one.done() {
-				one.Error = whyIncomparable(t, p, source)
-			}
-			tasks = append(tasks, one)
-		}
-	}
-	return tasks, nil
-}
-
-// unbounded is a task's End until the source's high watermark is known.
-const unbounded = model.Offset(1<<63 - 1)
-
-// whyIncomparable returns the reason why a partition has no counterpart at the source, or "" if it has one.
-func whyIncomparable(t *meta.Topic, p model.Partition, source *site.Description) string {
-	switch theirs, ok := source.Topics[t.Name]; {
-	case !ok:
-		return "the source has no such topic, or the mirror's login may not describe it"
-	case !theirs.ID.IsZero() && !t.Mirror.SourceID.IsZero() && theirs.ID != t.Mirror.SourceID:
-		return "the source has deleted the topic, and created another of that name"
-	case theirs.Err == nil && int(p) >= theirs.Partitions:
-		return "the source has no such partition"
-	}
-	return ""
-}
-
-// fetchRanges restricts new tasks to the offsets that the source has. It repeats that for tasks that have failed,
-// because the source may have deleted records meanwhile.
-func (j *job) fetchRanges(ctx context.Context) {
-	var asked []*task
-	var names []model.TopicPartition
-	for _, t := range j.pending {
-		needsRange := !j.hasRange[t] || t.Failure != ""
-		if !t.done() && needsRange {
-			asked = append(asked, t)
-			names = append(names, model.TopicPartition{Topic: t.Topic, Partition: t.Partition})
-		}
-	}
-	starts, startsErr := j.mirror.Offsets(ctx, names, site.Start)
-	ends, endsErr := j.mirror.Offsets(ctx, names, site.End)
-	for i, t := range asked {
-		start, hasStart := starts[names[i]]
-		end, hasEnd := ends[names[i]]
-		j.hasRange[t] = hasStart && hasEnd
-		if j.hasRange[t] {
-			t.skipTo(start)
-			t.End = min(t.End, end)
+	found := survey(ctx, j.mirror, asked)
+	for _, v := range asked {
+		if f, err := found.factsOf(ctx, v); err != nil {
+			v.failure = err.Error()
 		} else {
-			t.Failure = errors.Join(startsErr, endsErr).Error()
-			j.noteFailure(t)
+			v.learn(f)
 		}
+		j.noteFailure(v)
 	}
+	j.pending = slices.DeleteFunc(j.pending, isFinished)
 }
 
-// noteFailure records that a task has failed. After retryTimeout without progress, the failure becomes the task's final
-// error.
-func (j *job) noteFailure(t *task) {
-	if since, ok := j.failingSince[t]; !ok {
-		j.failingSince[t] = time.Now()
+// noteFailure ends a verification that has been failing for retryTimeout without progress.
+func (j *job) noteFailure(v *verification) {
+	if v.failure == "" || v.stage == finished {
+		return
+	}
+	if since, ok := j.failingSince[v]; !ok {
+		j.failingSince[v] = time.Now()
 	} else if time.Since(since) > retryTimeout {
-		t.Error, _, _ = strings.Cut(t.Failure, "\n")
+		v.giveUp()
 	}
 }
 
-// round sends the pending tasks to their leaders, and merges the results. It returns the pause before the next round,
-// which enforces the mirror's rate.
+// admitted returns the partitions that get a task in the next round.
+func admitted(pending []*verification, limit int) []*verification {
+	largest := slices.MaxFunc(pending, func(a, b *verification) int { return a.size() - b.size() })
+	total := 0
+	for _, v := range pending {
+		total += v.size()
+	}
+	return slices.DeleteFunc(slices.Clone(pending), func(v *verification) bool {
+		grows := v.compacted && v.stage == comparing
+		return v.needsFacts() || (grows && total > limit && v != largest)
+	})
+}
+
+// round sends tasks to the leaders, and merges the answers. It returns the pause before the next round, which enforces
+// the mirror's rate.
 func (j *job) round(ctx context.Context) (pause time.Duration) {
 	began := time.Now()
 	image := j.mirror.Image()
 	rate := j.mirror.Meta().Spec.Rate
-	byLeader := make(map[model.NodeID][]*task)
-	for _, t := range j.pending {
-		if leader := relay.TargetIn(image, t.ID, t.Partition).Leader; j.hasRange[t] && len(byLeader[leader]) < tasksPerRequest {
-			byLeader[leader] = append(byLeader[leader], t)
+	byLeader := make(map[model.NodeID][]*verification)
+	for _, v := range admitted(j.pending, keysMax) {
+		if leader := relay.TargetIn(image, v.id, v.result.Partition).Leader; len(byLeader[leader]) < tasksPerRequest {
+			byLeader[leader] = append(byLeader[leader], v)
 		}
 	}
 	requests := make(map[model.NodeID]*request)
 	var calls sync.WaitGroup
-	for leader, tasks := range byLeader {
-		r := &request{Index: image.Index, Mirror: j.mirror.Name, Bytes: (rate + int64(len(byLeader)) - 1) / int64(len(byLeader))}
-		for _, t := range tasks {
-			t.Failure = ""
-			r.Tasks = append(r.Tasks, *t)
+	for leader, partitions := range byLeader {
+		leaders := int64(len(byLeader))
+		r := &request{Index: image.Index, Mirror: j.mirror.Name, Bytes: (rate + leaders - 1) / leaders, HasBounds: true}
+		for _, v := range partitions {
+			r.Tasks = append(r.Tasks, v.next())
 		}
 		requests[leader] = r
 		calls.Go(func() {
@@ -204,21 +142,18 @@ func (j *job) round(ctx context.Context) (pause time.Duration) {
 	calls.Wait()
 	var read int64
 	pause = retryPause
-	for leader, tasks := range byLeader {
-		for i, t := range tasks {
-			after := requests[leader].Tasks[i]
-			if after.To > t.To || after.done() {
-				delete(j.failingSince, t)
+	for leader, partitions := range byLeader {
+		for i, v := range partitions {
+			answer := &requests[leader].Tasks[i]
+			read += answer.Bytes
+			if v.merge(answer) {
+				delete(j.failingSince, v)
 				pause = 0
 			}
-			read += after.Bytes - t.Bytes
-			*t = after
-			if t.Failure != "" {
-				j.noteFailure(t)
-			}
+			j.noteFailure(v)
 		}
 	}
-	slices.SortStableFunc(j.pending, func(a, b *task) int { return min(len(a.Failure), 1) - min(len(b.Failure), 1) })
+	slices.SortStableFunc(j.pending, func(a, b *verification) int { return min(len(a.failure), 1) - min(len(b.failure), 1) })
 	if rate > 0 {
 		pause = max(pause, time.Duration(float64(read)/float64(rate)*float64(time.Second))-time.Since(began))
 	}
@@ -251,13 +186,13 @@ func (j *job) ask(ctx context.Context, leader model.NodeID, r *request) error {
 	return nil
 }
 
-// progress returns how many offsets have been compared, out of the total that is known so far.
-func (j *job) progress(tasks []*task) mirrorjob.Progress {
+// progressOf returns how many offsets have been compared, out of the total that is known so far.
+func progressOf(all []*verification) mirrorjob.Progress {
 	p := mirrorjob.Progress{Step: "comparing offsets"}
-	for _, t := range tasks {
-		p.Done += int64(t.To - t.From)
-		if j.hasRange[t] && !t.done() {
-			p.Total += int64(t.End - t.To)
+	for _, v := range all {
+		p.Done += int64(v.result.To - v.result.From)
+		if v.stage != finished {
+			p.Total += int64(max(v.target[here].End-v.result.To, 0))
 		}
 	}
 	p.Total += p.Done

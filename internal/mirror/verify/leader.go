@@ -27,6 +27,8 @@ const (
 	// A leader compares partitionsAtOnce partitions, each with readBytes of both logs in memory.
 	partitionsAtOnce = 4
 	readBytes        = 4 << 20
+	// keysPerRound bounds a leader's answer to a few MiB, apart from the last batches.
+	keysPerRound = 200_000
 )
 
 // Service runs the verification job on the active controller, and the comparisons on the leaders. Its methods may be
@@ -37,18 +39,30 @@ type Service struct {
 	Connect func(*meta.Mirror) (client.Options, error)
 }
 
-// task is the state of one partition's comparison. It travels to the leader and back in each round.
+// task is one round's work on a partition. It travels to the leader and back. Its VerifiedPartition has the round's own
+// counts, and To is the next offset to read. The field names are part of the protocol between nodes.
 type task struct {
 	mirrorjob.VerifiedPartition
-	ID model.TopicID
-	// End is where the comparison ends. The first leader that is asked lowers it to its high watermark.
+	ID        model.TopicID
 	End       model.Offset
 	Compacted bool
-	// Failure is the error that ended the last round early. Unlike Error, it is not final: the next round retries.
+	Stage     stage
+	// Logs has the ranges to read. Below Stable, they are read with the isolation level read_committed.
+	Logs  [2]bounds
+	Shard shard
+	// Suspects are the records to recheck. The leader removes those that are gone.
+	Suspects []suspect
+	// Understood is sent as true. A leader whose release knows only the fields above Stage drops it from its answer.
+	Understood bool
+
+	// The leader sets the other fields.
+
+	Keys []keyEvent
+	// FailedOver says that the source's records end at To, and only a failover's transaction markers follow.
+	FailedOver bool
+	// Failure is the error that has ended the round early. It is not final: the next round retries.
 	Failure string
 }
-
-func (t *task) done() bool { return t.To >= t.End || !t.Equal() }
 
 // request is the body of a membership.KindMirrorVerify request, encoded with gob. The response is the updated Tasks.
 type request struct {
@@ -57,6 +71,8 @@ type request struct {
 	// Bytes is the approximate limit on what the leader reads from the source in this round; 0 is unlimited.
 	Bytes int64
 	Tasks []task
+	// HasBounds is false if the controller runs a release whose tasks have no Logs.
+	HasBounds bool
 }
 
 // Handle serves membership.KindMirrorVerify.
@@ -90,18 +106,16 @@ func (s *Service) serve(ctx context.Context, r *request) error {
 		return err
 	}
 	defer source.Close()
-	began := time.Now()
-	budgetSpent := func() bool { return r.Bytes > 0 && source.bytes.Load() >= r.Bytes }
-	stop := func() bool { return time.Since(began) > roundTime || budgetSpent() }
+	round := &round{request: r, source: source, began: time.Now()}
 	var next atomic.Int64
 	var workers errgroup.Group
 	for range partitionsAtOnce {
 		workers.Go(func() error {
 			for i := next.Add(1) - 1; i < int64(len(r.Tasks)); i = next.Add(1) - 1 {
-				if i > 0 && stop() { // the first task always runs, so that every round can make progress
+				if i > 0 && round.isOver() { // the first task always runs, so that every round can make progress
 					break
 				}
-				if err := s.advance(ctx, source, &r.Tasks[i], stop); err != nil {
+				if err := s.advance(ctx, round, &r.Tasks[i]); err != nil {
 					r.Tasks[i].Failure = err.Error()
 				}
 			}
@@ -111,9 +125,33 @@ func (s *Service) serve(ctx context.Context, r *request) error {
 	return workers.Wait()
 }
 
-// advance continues the comparison of a partition that this node leads. Once stop returns true, it only finishes the
-// batches that it has already fetched.
-func (s *Service) advance(ctx context.Context, source *source, t *task, stop func() bool) error {
+// round is a leader's work on one request.
+type round struct {
+	*request
+	source *source
+	began  time.Time
+	keys   atomic.Int64
+}
+
+func (r *round) isOver() bool {
+	budgetSpent := r.Bytes > 0 && r.source.bytes.Load() >= r.Bytes
+	return time.Since(r.began) > roundTime || budgetSpent || r.keys.Load() >= keysPerRound
+}
+
+// stopFor returns the function that ends a comparison's part of the round. Unless the answer is full, the batches that
+// were fetched already are finished first.
+func (r *round) stopFor(c *comparison) func() bool {
+	counted := 0
+	return func() bool {
+		full := r.keys.Add(int64(len(c.Keys)-counted)) >= keysPerRound
+		counted = len(c.Keys)
+		drained := len(c.logs[atSource].rest.batches) == 0
+		return full || (drained && r.isOver())
+	}
+}
+
+// advance works on the task of a partition that this node leads.
+func (s *Service) advance(ctx context.Context, r *round, t *task) error {
 	p := s.Relay.Partitions.Find(t.ID, t.Partition)
 	if p == nil {
 		return fmt.Errorf("the partition is not open on node %d", s.Relay.Node)
@@ -123,51 +161,37 @@ func (s *Service) advance(ctx context.Context, source *source, t *task, stop fun
 	if err != nil {
 		return err
 	}
-	t.skipTo(o.Start)
-	t.End = min(t.End, o.HighWatermark)
-	t.Compacted = t.Compacted || p.Values().Compact
-	c := comparison{VerifiedPartition: &t.VerifiedPartition, end: t.End, compacted: t.Compacted}
-	c.local = logReader{name: "here", read: func(from model.Offset) ([]byte, error) {
-		return read(ctx, p, state.LeaderEpoch, from)
-	}}
-	c.source = logReader{name: "at the source", read: func(from model.Offset) ([]byte, error) { return source.fetch(ctx, t, from) }}
-	if err := c.run(func() bool { return len(c.source.rest) == 0 && stop() }); err != nil {
-		return err
+	if !r.HasBounds {
+		if o.Start > t.To {
+			t.From, t.To = o.Start, o.Start
+		}
+		t.End = min(t.End, o.HighWatermark)
+		t.Logs = [2]bounds{{End: t.End}, {End: t.End}}
+		t.Compacted = t.Compacted || p.Values().Compact
 	}
-	if t.Difference != "" && t.To < state.Mirrored.End && onlyMarkers(&c.local, t.To, state.Mirrored.End) {
-		// A failover has written these markers to end open transactions, so the source is not expected to have them.
-		t.Difference = ""
-		t.End = t.To
+	c := comparison{task: t}
+	c.logs[here].read = func(from model.Offset, committed bool) (fetched, error) {
+		return read(ctx, p, state.LeaderEpoch, from, committed)
 	}
-	return nil
-}
-
-// skipTo restarts the compared range at start, if one of the clusters has deleted the records that were to be compared
-// next.
-func (t *task) skipTo(start model.Offset) {
-	if start > t.To {
-		t.From = start
-		t.To = start
+	c.logs[atSource].read = func(from model.Offset, committed bool) (fetched, error) {
+		return r.source.fetch(ctx, t, from, committed)
 	}
+	return c.runWithin(bounds{o.Start, o.LastStable, o.HighWatermark}, state.Mirrored.End, r.stopFor(&c))
 }
 
 // read returns the local log's batches from an offset on.
-func read(ctx context.Context, p *partition.Partition, epoch model.LeaderEpoch, from model.Offset) ([]byte, error) {
-	result, err := p.ReadWait(ctx, partition.Read{
-		From: from, MaxBytes: readBytes, MinOneBatch: true, Epoch: epoch, LastEpoch: model.NoLeaderEpoch,
-	})
+func read(ctx context.Context, p *partition.Partition, epoch model.LeaderEpoch, from model.Offset, committed bool) (fetched, error) {
+	r := partition.Read{From: from, MaxBytes: readBytes, MinOneBatch: true, Epoch: epoch, LastEpoch: model.NoLeaderEpoch}
+	if committed {
+		r.Isolation = partition.ReadCommitted
+	}
+	result, err := p.ReadWait(ctx, r)
 	if err == nil {
 		err = p.CheckLeader(epoch) // a concurrent truncation changes the epoch, and must not count as a difference
 	}
-	return result.Batches, err
-}
-
-// onlyMarkers reports whether a log has a transaction marker at each offset of a range.
-func onlyMarkers(s *logReader, from, end model.Offset) bool {
-	for offset := from; offset < end; offset++ {
-		if b, err := s.at(offset); err != nil || b == nil || b.BaseOffset() != offset || !b.Attributes().Control() {
-			return false
-		}
+	found := fetched{batches: result.Batches}
+	for _, a := range result.Aborted {
+		found.aborted = append(found.aborted, abortedTransaction{a.ProducerID, a.FirstOffset})
 	}
-	return true
+	return found, err
 }

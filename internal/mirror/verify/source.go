@@ -21,6 +21,7 @@ const (
 	lastFetchByName = 12
 	// fetchWaitMillis gives a source with tiered storage time to download records from its object store.
 	fetchWaitMillis = 1000
+	readCommitted   = 1
 )
 
 // source reads a mirror's source during one round.
@@ -67,16 +68,19 @@ func (s *Service) openSource(ctx context.Context, mirror *meta.Mirror, tasks []t
 }
 
 // fetch returns the source's batches from an offset on, in format 2.
-func (s *source) fetch(ctx context.Context, t *task, from model.Offset) ([]byte, error) {
+func (s *source) fetch(ctx context.Context, t *task, from model.Offset, committed bool) (fetched, error) {
 	leader, ok := s.leaders[model.TopicPartition{Topic: t.Topic, Partition: t.Partition}]
 	if !ok {
-		return nil, kerr.LeaderNotAvailable
+		return fetched{}, kerr.LeaderNotAvailable
 	}
 	r := kmsg.NewPtrFetchRequest()
 	asked := kmsg.NewFetchRequestTopicPartition()
 	asked.Partition = int32(t.Partition)
 	asked.FetchOffset = int64(from)
 	asked.PartitionMaxBytes = readBytes
+	if committed {
+		r.IsolationLevel = readCommitted
+	}
 	r.MinBytes = 1
 	r.MaxBytes = readBytes
 	r.MaxWaitMillis = fetchWaitMillis
@@ -86,22 +90,30 @@ func (s *source) fetch(ctx context.Context, t *task, from model.Offset) ([]byte,
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return nil, err
+		return fetched{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the partition is missing from the Fetch response; a quota may be exceeded")
+		return fetched{}, errors.New("the partition is missing from the Fetch response; a quota may be exceeded")
 	}
 	p := resp.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-		return nil, err
+		return fetched{}, err
 	}
 	t.Bytes += int64(len(p.RecordBatches))
 	s.bytes.Add(int64(len(p.RecordBatches)))
 	batches, err := record.UpgradeFetched(p.RecordBatches, record.Limits{})
 	// Below the high watermark, a response may be empty only if compaction has removed all remaining records.
-	compactedAway := t.Compacted && len(p.RecordBatches) == 0 && model.Offset(p.HighWatermark) >= t.End
+	reached := model.Offset(p.HighWatermark) >= t.Logs[atSource].End
+	if committed {
+		reached = model.Offset(p.LastStableOffset) >= t.Logs[atSource].Stable
+	}
+	compactedAway := t.Compacted && len(p.RecordBatches) == 0 && reached
 	if err == nil && len(batches) == 0 && !compactedAway {
 		err = fmt.Errorf("the Fetch response has no batch, and the high watermark is %d", p.HighWatermark)
 	}
-	return batches, err
+	found := fetched{batches: batches}
+	for _, a := range p.AbortedTransactions {
+		found.aborted = append(found.aborted, abortedTransaction{model.ProducerID(a.ProducerID), model.Offset(a.FirstOffset)})
+	}
+	return found, err
 }

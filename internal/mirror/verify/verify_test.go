@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -102,4 +103,47 @@ func TestAChangedRecordWithAValidChecksumIsFound(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, log, 0o600))
 
 	await(t, brokertest.Mirrors(t, brokertest.Start(t, dir).Addr), "0-1the values differ")
+}
+
+func TestWhatIsNotCopiedIsNotEqual(t *testing.T) {
+	t.Parallel()
+	source, target, ctx := startSource(t, 1), brokertest.Start(t, t.TempDir()), brokertest.Context(t)
+	jobs := target.Mirror("m", source, model.MirrorSpec{})
+	await(t, jobs, "0-3")
+	for _, cluster := range []*brokertest.Broker{target, source} {
+		_, err := kadm.NewClient(cluster.Client()).CreateTopic(ctx, 1, 1, nil, "u")
+		require.NoError(t, err)
+	}
+	const leftOut = "0-0the mirror selects the topic, but leaves it out, because this cluster has another topic with this name"
+	await(t, jobs, "0-3", leftOut)
+
+	_, err := jobs.Run(ctx, mirrorjob.Request{Mirror: "m", Update: &mirrorjob.Update{Paused: new(true)}})
+	require.NoError(t, err)
+	var before kadm.Offsets
+	before.AddOffset("t", 0, 2, -1)
+	require.Eventually(t, func() error { // the fetcher may still get the first of these records
+		write(t, source.Client(plain()...), 0, "more")
+		r, err := jobs.Verify(ctx, "m", mirrorjob.Verify{Topics: []string{"t"}})
+		if err == nil && !strings.HasSuffix(r.Partitions[0].Error, "are not copied: the mirror is paused") {
+			err = fmt.Errorf("got %+v", r.Partitions)
+		}
+		return err
+	})
+	_, err = kadm.NewClient(source.Client()).DeleteRecords(ctx, before)
+	require.NoError(t, err)
+	await(t, jobs, "0-0the source has deleted the records below offset 2, and the copy still has them", leftOut)
+}
+
+func TestTransactionsAreReadAsAConsumerReadsThem(t *testing.T) {
+	t.Parallel()
+	source, target, ctx := startSource(t, 1), brokertest.Start(t, t.TempDir()), brokertest.Context(t)
+	producer := source.Client(append(plain(), kgo.TransactionalID("x"))...)
+	for _, outcome := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+		require.NoError(t, producer.BeginTransaction())
+		write(t, producer, 0, "ended")
+		require.NoError(t, producer.EndTransaction(ctx, outcome))
+	}
+	require.NoError(t, producer.BeginTransaction())
+	write(t, producer, 0, "open")
+	await(t, target.Mirror("m", source, model.MirrorSpec{}), "0-8")
 }

@@ -12,14 +12,16 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const verifyDescription = `Verify that the mirrored logs equal the source's, over the offsets that both clusters have. In a
-promoted topic, the comparison ends at the offset of the promotion.
+const verifyDescription = `Verify that a read_committed consumer sees the same here as at the source: the same records, the
+same outcome of each transaction, the same start, and in a compacted topic the same last value of
+each key. It waits for the copy to reach the source's present end. In a promoted topic, the
+comparison ends at the offset of the promotion.
 
-Each partition's leader reads both logs completely, throttled by the mirror's --rate. It checks
-every batch's checksum, and compares the bytes. If either cluster has compacted a batch, the leader
-compares the records instead, and counts those that only one cluster still has.
+Each partition's leader reads both logs completely, throttled by the mirror's --rate, and checks
+every batch's checksum. Producers may go on writing.
 
-The command changes nothing. The exit code is 1 if a partition differs or could not be compared.`
+The command changes nothing. The exit code is 1 if a partition differs or is not proved equal, such
+as one that has halted, or whose topic the mirror selects but has left out.`
 
 func verifyCommand(env *cli.Env) *cobra.Command {
 	var v mirrorjob.Verify
@@ -73,6 +75,8 @@ func verifyPage(page *cli.Page, r *mirrorjob.VerifyResult) {
 		case p.Error != "":
 			unknown++
 			page.Line("%s %s-%d from offset %d on: %s", cli.Warn("Not compared:"), p.Topic, p.Partition, p.To, p.Error)
+		case p.Note != "":
+			page.Line("Not expected on both sides, and not compared: %s-%d: %s", p.Topic, p.Partition, p.Note)
 		}
 	}
 	if compacted > 0 {
