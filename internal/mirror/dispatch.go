@@ -63,7 +63,7 @@ func (s *Service) runJob(ctx context.Context, j *job) (err error) {
 	setsNoSchemas := j.Update != nil && j.Update.NoSchemas != nil
 	mayStopSchemas := j.Promote != nil || failsOver || setsNoSchemas || j.Delete != nil
 	if mayStopSchemas && !schemas.ShouldFollow(s.Image(), j.Mirror) {
-		if failure := s.registryLock.Release(ctx, j.Promote == nil); err == nil && failure != nil {
+		if failure := s.registryLock.Release(ctx); err == nil && failure != nil {
 			return fmt.Errorf("the command is carried out, but %w", failure)
 		}
 	}

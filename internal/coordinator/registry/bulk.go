@@ -201,7 +201,11 @@ func (e *edit) importEntry(entry stored.Entry, follow bool) error {
 		if entry.HighestID <= e.highest[context] {
 			return nil
 		}
-		return cmp.Or(e.raise(context, entry.HighestID), e.grow())
+		entry.Restores = old.Restores
+		if !follow { // a registry that is followed gives the next id itself, so this one has to skip again
+			entry.Seed = old.Seed
+		}
+		return cmp.Or(e.put(entry), e.grow())
 	case entry.Removed && entry.Kind == stored.KindSchema && !follow:
 		return rest.Errorf(rest.NotPermitted, "An import cannot remove %v: delete it.", entry.Key)
 	case entry.Removed:

@@ -75,7 +75,7 @@ func (e *edit) raise(context string, id int32) error {
 	if old.HighestID >= id {
 		return nil
 	}
-	return e.put(stored.Entry{Key: highestKey(context), HighestID: id, Restores: old.Restores})
+	return e.put(stored.Entry{Key: highestKey(context), HighestID: id, Restores: old.Restores, Seed: old.Seed})
 }
 
 func highestKey(context string) stored.Key {
@@ -85,16 +85,35 @@ func highestKey(context string) stored.Key {
 // restoredIDGap is more ids than a context can have given after a restore point. Clients may still have those in their caches.
 const restoredIDGap = 1_000_000
 
-// newID returns an id that a context has never had. restores is Options.Restores.
-func (e *edit) newID(context string, restores int32) (int32, error) {
+// history says why other registries may have given ids that this one does not know. See Options.
+type history struct {
+	restores int32
+	seed     uint64
+}
+
+// mirrorGap returns how many ids a context skips so that it gives none that a mirror's source gives, which goes on from
+// the same highest id. The distance is random, because another copy of that source skips too. It is a share of the ids
+// that are left, at first 1 to 18 million, so that many switches do not use them up.
+func mirrorGap(highest int64, seed uint64) int64 {
+	left := max(math.MaxInt32-highest, 0)
+	return left>>11 + int64(seed%uint64(left>>7+1))
+}
+
+// newID returns an id that a context has never had.
+func (e *edit) newID(context string, h history) (int32, error) {
+	old := e.settings[highestKey(context)]
 	highest := int64(e.highest[context])
-	skipped := int64(max(restores-e.settings[highestKey(context)].Restores, 0)) * restoredIDGap
+	skipped := int64(max(h.restores-old.Restores, 0)) * restoredIDGap
+	if h.seed != 0 && h.seed != old.Seed {
+		skipped += mirrorGap(highest+skipped, h.seed)
+	}
 	highest += skipped
 	if highest >= math.MaxInt32 {
 		return 0, rest.Errorf(rest.NotPermitted, "The context %s has no id left: use another context.", context)
 	}
 	if skipped > 0 {
-		if err := e.put(stored.Entry{Key: highestKey(context), HighestID: int32(highest), Restores: restores}); err != nil {
+		entry := stored.Entry{Key: highestKey(context), HighestID: int32(highest), Restores: h.restores, Seed: h.seed}
+		if err := e.put(entry); err != nil {
 			return 0, err
 		}
 	}

@@ -186,7 +186,7 @@ func (q *request) commit(e *edit, next rest.Schema) (rest.Schema, error) {
 	if q.mode == stored.Importing {
 		err = e.checkFits(&next)
 	} else {
-		next.ID, err = e.idFor(&next, q.restores())
+		next.ID, err = e.idFor(&next, q.history())
 	}
 	if err == nil {
 		err = e.put(stored.SchemaEntry(next))
@@ -214,7 +214,7 @@ func (snap *snapshot) current(s *state) bool {
 
 // idFor returns the id of an equal schema in the subject's context, or else allocates an id. If next.ID is set, it must be
 // such an existing id.
-func (e *edit) idFor(next *rest.Schema, restores int32) (int32, error) {
+func (e *edit) idFor(next *rest.Schema, h history) (int32, error) {
 	context, _ := stored.Split(next.Subject)
 	d := definitionOf(next)
 	if c := e.byID[contextID{context, next.ID}]; c != nil && c.equal(&d) {
@@ -238,7 +238,7 @@ func (e *edit) idFor(next *rest.Schema, restores int32) (int32, error) {
 	case id > 0:
 		return id, nil
 	}
-	return e.newID(context, restores)
+	return e.newID(context, h)
 }
 
 // checkFits refuses a version with a given id and number, if another schema has either.

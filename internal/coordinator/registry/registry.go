@@ -33,6 +33,9 @@ type Options struct {
 	Parse  func(context.Context, schema.Source) (schema.Schema, error)
 	// Restores returns a number that grows with each restore from a bucket, and is 0 before the first. It may be nil.
 	Restores func() int32
+	// Seed returns a large random number once the cluster has had a mirror, and 0 before. It may be nil. A new value makes
+	// each context skip ids.
+	Seed func() uint64
 }
 
 // Registry serves the state while this node leads Topic. All methods may be called concurrently, and return once their
@@ -42,9 +45,9 @@ type Options struct {
 // A refusal is a *rest.Error, and has changed nothing. After coordinator.ErrNotLeader, ErrLoading or ErrUnavailable the call
 // may be repeated; a write may have been made, or a part of it.
 type Registry struct {
-	runtime  *coordinator.Runtime[*state] // nil if Empty
-	parser   *parser
-	restores func() int32
+	runtime *coordinator.Runtime[*state] // nil if Empty
+	parser  *parser
+	history func() history
 }
 
 // New returns a registry that leads nothing yet.
@@ -52,7 +55,11 @@ func New(o Options) *Registry {
 	if o.Restores == nil {
 		o.Restores = func() int32 { return 0 }
 	}
-	return &Registry{parser: newParser(o.Parse), restores: o.Restores, runtime: coordinator.New(coordinator.Options[*state]{
+	if o.Seed == nil {
+		o.Seed = func() uint64 { return 0 }
+	}
+	past := func() history { return history{restores: o.Restores(), seed: o.Seed()} }
+	return &Registry{parser: newParser(o.Parse), history: past, runtime: coordinator.New(coordinator.Options[*state]{
 		Logger: o.Logger.With("component", "registry"), Open: o.Open, Gate: o.Gate, Budget: o.Budget,
 		New: func(model.Partition, model.LeaderEpoch) *state { return newState(rand.Text()) },
 		// Budget is charged one byte for each byte of a record's value, instead of coordinator.UsualWeight: the state is
@@ -62,7 +69,7 @@ func New(o Options) *Registry {
 }
 
 // Empty returns a registry that answers for a cluster in which Topic does not exist. It is not run.
-func (r *Registry) Empty() *Registry { return &Registry{parser: r.parser, restores: r.restores} }
+func (r *Registry) Empty() *Registry { return &Registry{parser: r.parser, history: r.history} }
 
 // Run serves until ctx ends.
 func (r *Registry) Run(ctx context.Context) error { return r.runtime.Run(ctx) }

@@ -291,6 +291,22 @@ func TestARestoredRegistrySkipsTheIDsThatItMayHaveLost(t *testing.T) {
 	h.wantRegistered(":.new:a", avro("R"), restoredIDGap+1, 1)
 }
 
+func TestARegistrySkipsIDsOnceForEachSeed(t *testing.T) {
+	var seed atomic.Uint64
+	h := start(t, func(o *Options) { o.Seed = seed.Load })
+	h.register("a", avro("R"))
+	seed.Store(5)
+	const gap = 1<<20 - 1 + 5
+	h.wantRegistered("b", avro("R"), 1, 1)
+	h.wantRegistered("c", avro("S"), gap+2, 1)
+	h.purge("c")
+	h.reload()
+	h.wantRegistered("c", avro("T"), gap+3, 1)
+	h.wantRegistered(":.new:a", avro("R"), gap+1, 1)
+	seed.Store(6)
+	h.wantRegistered("d", avro("U"), int32(gap+4+mirrorGap(gap+3, 6)), 1)
+}
+
 func TestAnEmptyRegistryAsksForItsTopicOnlyToWrite(t *testing.T) {
 	h := start(t)
 	h.Registry = h.Empty()

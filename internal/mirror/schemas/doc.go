@@ -4,9 +4,11 @@
 // and rejects users' writes, whose ids would collide with the source's. The lock is taken when the source has its first
 // schema, and only if the two registries do not conflict. One mirror holds the lock at a time.
 //
-// If the copying ends without a final sync, the source may have assigned ids that were never copied, and records may
-// refer to them. The registry then leaves an id gap. For example, if ids up to 41 were copied, new schemas get ids
-// above 1,000,041, so that a record with the source's id 42 is never decoded with the wrong schema.
+// When the copying ends, the source may have assigned ids that were never copied, and it may go on assigning more. So
+// unlocking leaves an id gap. For example, if ids up to 41 were copied, new schemas get ids above 1,000,041, so that a
+// record with the source's id 42 is never decoded with the wrong schema. The registry itself adds a random distance
+// before it gives its next id (registry.Options.Seed). That separates two copies of one source, and covers contexts that
+// do not exist yet, and a registry that was never locked.
 //
 // Invariants:
 //
@@ -16,9 +18,10 @@
 //     RegistryLock.mutex serializes the two.
 //  3. No lock outlives its mirror. The job that ends the copying releases the lock. RegistryLock.Run does so if the job
 //     has failed, the controller has changed, or the registry's topic was restored from the object store.
-//  4. Only a promotion releases the lock without an id gap. A failover leaves a gap even if there was no lock: a note
-//     in the mirror's metadata asks for the gap until it is written.
-//  5. Nothing is removed from a registry that had schema versions of its own when it was locked.
+//  4. The lock is never released without an id gap. A failover leaves one even if there was no lock, since an older
+//     node may lead the registry: a note in the mirror's metadata asks for the gap until it is written.
+//  5. Nothing is removed from a registry that had schema versions of its own when it was locked. Those that it got
+//     between a failover and FollowAgain do not count.
 //
 // The package starts no goroutines. Lock order: Follower.mutex → RegistryLock.mutex.
 package schemas

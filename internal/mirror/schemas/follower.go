@@ -180,12 +180,11 @@ func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) 
 	case err != nil:
 		return Findings{}, err
 	case strings.Contains(atSource.Followed, fromCluster(m.Image().ClusterID)):
-		return Findings{}, nil // the source's registry is a copy of this one, and one of the two must accept writes
+		return f.checkNotCircular(ctx, m)
 	case atSource != f.compared.source && atSource.Versions() == 0:
 		return Findings{}, nil // if the source has lost its schemas, the copies are kept
 	}
-	localRegistry := schemacopy.From{Registry: m.Registry, OnlyExport: true}
-	local, err := f.localReader.Read(ctx, localRegistry)
+	local, err := f.localReader.Read(ctx, localRegistry(m))
 	if err != nil || f.compared == (registryStates{atSource, local}) {
 		return f.Findings(), err
 	}
@@ -195,25 +194,44 @@ func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) 
 		}
 	}
 	if local.Followed == "" {
-		if conflicts := schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Merge).Conflicts(); len(conflicts) > 0 {
+		again := m.Meta().Notes[againNote] != ""
+		if conflicts := schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Merge).Conflicts(); len(conflicts) > 0 && !again {
 			f.compared = registryStates{atSource, local}
 			return incomplete(m, conflicts,
 				"no schema is copied, since this cluster's registry has other schemas with the same ids or versions. "+
 					"Delete those permanently"), nil
 		}
-		if err := m.Note(ctx, map[string]string{ownNote: ""}); err != nil {
-			return Findings{}, err
+		if !again {
+			if err := m.Note(ctx, map[string]string{ownNote: ""}); err != nil {
+				return Findings{}, err
+			}
 		}
 		if err := f.registryLock.acquire(ctx, m); err != nil {
 			return Findings{}, err
 		}
-		if local, err = f.localReader.Read(ctx, localRegistry); err != nil || local.Followed == "" {
+		if local, err = f.localReader.Read(ctx, localRegistry(m)); err != nil || local.Followed == "" {
 			return Findings{}, err
 		}
 	}
 	found, err := f.write(ctx, m, atSource, local)
 	f.compared = registryStates{atSource, local}
 	return found, err
+}
+
+// localRegistry returns where to read this cluster's schemas.
+func localRegistry(m *site.Mirror) schemacopy.From {
+	return schemacopy.From{Registry: m.Registry, OnlyExport: true}
+}
+
+// checkNotCircular returns the findings for a source whose registry is a copy of this one. There is nothing to copy, and
+// this registry must accept writes. It does not if two mirrors in opposite directions have locked at the same moment.
+func (f *Follower) checkNotCircular(ctx context.Context, m *site.Mirror) (Findings, error) {
+	local, err := f.localReader.Read(ctx, localRegistry(m))
+	if err == nil && holderOf(local.Followed) == m.Name {
+		err = fmt.Errorf("the two registries follow each other, and neither takes writes: "+
+			"run chronik mirror update %s --no-schemas on the side that is to take them", m.Name)
+	}
+	return Findings{}, err
 }
 
 // write copies the differences into the locked registry. It writes nothing if another mirror holds the lock.
@@ -233,9 +251,9 @@ func (f *Follower) write(ctx context.Context, m *site.Mirror, atSource, local *s
 		if plan.Own > 0 {
 			own = yes
 		}
-		if err := m.Note(ctx, map[string]string{ownNote: own}); err != nil {
-			return found, err
-		}
+	}
+	if err := m.Note(ctx, map[string]string{ownNote: own, againNote: ""}); err != nil {
+		return found, err
 	}
 	if own == no {
 		plan = schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Replicate)

@@ -105,7 +105,7 @@ func (l *RegistryLock) Run(ctx context.Context) {
 		if _, err := l.cluster.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= index }); err != nil {
 			return
 		}
-		if l.Release(ctx, true) != nil && retry.Sleep(ctx, releaseRetryPause) != nil { // a failed Release signals recheck
+		if l.Release(ctx) != nil && retry.Sleep(ctx, releaseRetryPause) != nil { // a failed Release signals recheck
 			return
 		}
 	}
@@ -138,10 +138,10 @@ func (l *RegistryLock) acquire(ctx context.Context, m *site.Mirror) error {
 	return nil
 }
 
-// Release unlocks the registry if ShouldFollow is false for the mirror that holds the lock. With gap, unlocking also
-// leaves an id gap. Release writes a gap that a failover has asked for too, even if there was no lock. After a failure,
-// Run keeps trying.
-func (l *RegistryLock) Release(ctx context.Context, gap bool) (err error) {
+// Release unlocks the registry if ShouldFollow is false for the mirror that holds the lock. Unlocking also leaves an id
+// gap. Release writes a gap that a failover has asked for too, even if there was no lock. After a failure, Run keeps
+// trying.
+func (l *RegistryLock) Release(ctx context.Context) (err error) {
 	defer func() {
 		if err != nil {
 			l.wake()
@@ -183,9 +183,7 @@ func (l *RegistryLock) Release(ctx context.Context, gap bool) (err error) {
 		}
 	}
 	var entries []stored.Entry
-	unlockWithGap := gap && holder != ""
-	gap = unlockWithGap || len(mirrorsNeedingGap) > 0
-	if gap {
+	if holder != "" || len(mirrorsNeedingGap) > 0 {
 		entries = gapEntries(page)
 	}
 	if holder != "" { // the unlock comes after the gap, since a failed import may apply only its first entries
@@ -202,7 +200,7 @@ func (l *RegistryLock) Release(ctx context.Context, gap bool) (err error) {
 	case err != nil:
 		return err
 	case holder != "":
-		l.cluster.Logger.InfoContext(ctx, "The schema registry takes writes again", "mirror", holder, "gap_in_ids", gap)
+		l.cluster.Logger.InfoContext(ctx, "The schema registry takes writes again", "mirror", holder)
 	}
 	for _, name := range mirrorsNeedingGap {
 		if _, err := l.cluster.Submit(ctx, controller.NoteMirror{Mirror: name, Notes: map[string]string{gapNote: ""}}); err != nil {

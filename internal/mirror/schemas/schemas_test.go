@@ -33,16 +33,17 @@ type side struct {
 	mirrors  mirrors.Client
 }
 
+func startSide(t *testing.T, settings ...string) side {
+	b := brokertest.Start(t, t.TempDir(), append(settings, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")...)
+	return side{b, t, brokertest.Context(t), schemaclient.Over(b.Client()), brokertest.Mirrors(t, b.Addr)}
+}
+
 // sides returns a source with the topic "orders", and a target.
 func sides(t *testing.T, ofTarget ...string) (east, west side) {
 	t.Parallel()
-	start := func(settings ...string) side {
-		b := brokertest.Start(t, t.TempDir(), append(settings, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")...)
-		return side{b, t, brokertest.Context(t), schemaclient.Over(b.Client()), brokertest.Mirrors(t, b.Addr)}
-	}
-	east = start()
+	east = startSide(t)
 	east.CreateTopic(t, "orders", 1)
-	return east, start(ofTarget...)
+	return east, startSide(t, ofTarget...)
 }
 
 func fixed(name string) string { return `{"type":"fixed","name":"` + name + `","size":1}` }
@@ -57,6 +58,16 @@ func (s side) register(subject, name string, want int32) {
 	if id, err := s.tryRegister(subject, name); id != want {
 		s.t.Fatalf("%s has id %d, %v; want %d", name, id, err, want)
 	}
+}
+
+// registerAfterGap registers a schema, which must get an id far above highest, and returns the id.
+func (s side) registerAfterGap(subject, name string, highest int32) int32 {
+	s.t.Helper()
+	id, err := s.tryRegister(subject, name)
+	if id < highest+1_000_000 {
+		s.t.Fatalf("%s has id %d, %v; want one far above %d", name, id, err, highest)
+	}
+	return id
 }
 
 func (s side) remove(subject string) {
@@ -116,7 +127,7 @@ func TestARegistryFollowsIsPromotedAndGoesBack(t *testing.T) {
 	east.register("last", "L", 3)
 	west.run(promotion())
 	west.register("last", "L", 3)
-	west.register("new", "N", 4)
+	given := west.registerAfterGap("new", "N", 3)
 
 	r, err := reverse.Prepare(west.ctx, reverse.Options{Mirror: "m", Promoted: client.Options{Servers: []string{west.Addr}, Timeout: time.Minute}})
 	require.NoError(t, err)
@@ -124,6 +135,9 @@ func TestARegistryFollowsIsPromotedAndGoesBack(t *testing.T) {
 	_, err = r.Run(west.ctx)
 	require.NoError(t, err)
 	east.awaitSubjects("a last new")
+	east.run(promotion())
+	west.register("next", "W", given+1)
+	east.registerAfterGap("next", "E", given)
 }
 
 func TestEveryOtherEndLeavesAGapInTheIDs(t *testing.T) {
@@ -147,7 +161,7 @@ func TestEveryOtherEndLeavesAGapInTheIDs(t *testing.T) {
 			west.Mirror("m", east.Broker, model.MirrorSpec{})
 			west.awaitSubjects("a")
 			end(east, west)
-			west.register("new", "N", 1_000_002)
+			west.registerAfterGap("new", "N", 1)
 		})
 	}
 }
@@ -160,7 +174,22 @@ func TestAFailoverLeavesAGapAlsoIfNothingWasCopied(t *testing.T) {
 	for range 2 {
 		west.run(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true}})
 	}
-	west.register("new", "N", 1_000_001)
+	west.registerAfterGap("new", "N", 0)
+}
+
+func TestTwoCopiesOfARegistryGiveDifferentIDs(t *testing.T) {
+	east, west := sides(t)
+	east.register("a", "A", 1)
+	given := map[int32]bool{}
+	for _, s := range []side{west, startSide(t)} {
+		s.Mirror("m", east.Broker, model.MirrorSpec{})
+		s.run(promotion())
+		given[s.registerAfterGap("new", "N", 1)] = true
+		given[s.registerAfterGap(":.context:new", "N", 0)] = true
+	}
+	if len(given) != 4 {
+		t.Errorf("the ids are %v", given)
+	}
 }
 
 func TestAMirrorWithoutTopicsIsPromoted(t *testing.T) {
@@ -169,16 +198,16 @@ func TestAMirrorWithoutTopicsIsPromoted(t *testing.T) {
 	west.Mirror("m", east.Broker, model.MirrorSpec{Topics: []string{"none"}})
 	west.awaitSubjects("a")
 	west.run(promotion())
-	west.register("new", "N", 2)
+	west.registerAfterGap("new", "N", 1)
 }
 
 func TestASourceWithoutSchemasLocksNothing(t *testing.T) {
 	east, west := sides(t)
 	west.Mirror("m", east.Broker, model.MirrorSpec{})
 	west.awaitStatus("it has run", func(s *mirrorjob.MirrorStatus) bool { return !s.Synced.IsZero() })
-	west.register("own", "O", 1)
+	own := west.registerAfterGap("own", "O", 0)
 	west.run(promotion())
-	west.register("next", "N", 2)
+	west.register("next", "N", own+1)
 }
 
 func TestAConflictIsShownAndHaltsNoRecord(t *testing.T) {
@@ -198,7 +227,7 @@ func TestAConflictIsShownAndHaltsNoRecord(t *testing.T) {
 	_, err = west.mirrors.Run(west.ctx, promotion())
 	wantError(t, err, "--no-schemas")
 
-	west.register("own", "W", 2)
+	west.registerAfterGap("own", "W", 1)
 	west.remove("other")
 	west.awaitSubjects("a own")
 	west.run(promotion())
@@ -220,7 +249,7 @@ func TestARegistryIsFollowedByItsTopic(t *testing.T) {
 	west.awaitSubjects("a")
 	write("b", 8)
 	west.run(promotion())
-	west.register("c", "c", 9)
+	west.registerAfterGap("c", "c", 8)
 }
 
 func TestARegistryIsFollowedByItsURL(t *testing.T) {
@@ -253,5 +282,5 @@ func TestARegistryIsFollowedByItsURL(t *testing.T) {
 	wantError(t, err, "401") // the stored password goes to no new address
 	east.register("b", "B", 2)
 	west.run(promotion())
-	west.register("c", "C", 3)
+	west.registerAfterGap("c", "C", 2)
 }

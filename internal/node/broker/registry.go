@@ -19,6 +19,7 @@ func (b *Broker) newRegistry() (*schemastore.Registry, *registry.Service) {
 	state := schemastore.New(schemastore.Options{
 		Gate: b.partitions.Gate(), Budget: b.budget, Logger: b.logger, Parse: formats.Parse,
 		Restores: func() int32 { return controller.Restores(&b.quorum.Applied().Bucket) },
+		Seed:     func() uint64 { return uint64(b.quorum.Applied().Mirrors.Producers().First) },
 		Open: func(p model.Partition, epoch model.LeaderEpoch) (coordinator.Log, error) {
 			return coordinator.OpenLog(b.partitions, model.TopicPartition{Topic: schemastore.Topic, Partition: p}, epoch)
 		},

@@ -49,6 +49,9 @@ type Entry struct {
 	HighestID int32        `json:"highestId,omitempty"`
 	// Restores is how many restores from a bucket HighestID has left room for. It is neither exported nor imported.
 	Restores int32 `json:"-"`
+	// Seed is the cluster's seed for which HighestID has left room for other registries, or 0. It is neither exported nor
+	// imported.
+	Seed uint64 `json:"-"`
 	// Followed tells a user whose write is refused who keeps the copy, and how that ends.
 	Followed string `json:"followed,omitempty"`
 	Removed  bool   `json:"removed,omitempty"`

@@ -34,6 +34,7 @@ type settingValue struct {
 	Mode      Mode   `json:"mode,omitempty"`
 	HighestID int32  `json:"id,omitempty"`
 	Restores  int32  `json:"restores,omitempty"`
+	Seed      uint64 `json:"seed,omitempty"`
 	Followed  string `json:"reason,omitempty"`
 	Version   int32  `json:"version,omitempty"`
 }
@@ -52,7 +53,9 @@ func Encode(e Entry) (key, value []byte) {
 	case e.Kind == KindSchema:
 		value = marshal(e.Schema)
 	default:
-		v := settingValue{Subject: e.Subject, Mode: e.Mode, HighestID: e.HighestID, Restores: e.Restores, Followed: e.Followed}
+		v := settingValue{
+			Subject: e.Subject, Mode: e.Mode, HighestID: e.HighestID, Restores: e.Restores, Seed: e.Seed, Followed: e.Followed,
+		}
 		if e.Config != nil {
 			v.Config = *e.Config
 		}
@@ -116,6 +119,7 @@ func Decode(key, value []byte) (Entry, error) {
 		e.Version = v.Version
 	default:
 		e.Mode, e.HighestID, e.Restores, e.Followed = v.Mode, v.HighestID, v.Restores, v.Followed
+		e.Seed = v.Seed
 	}
 	return e, nil
 }
