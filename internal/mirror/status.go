@@ -76,6 +76,7 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 			"a promotion was interrupted, and %d topics such as %s are neither copied nor writable: run chronik mirror promote %s again",
 			len(held), held[0], m.Name))
 	}
+	status.Warnings = append(status.Warnings, failover.Warnings(image, m, len(st.exclusive) > 0)...)
 	if c := m.Checkpoint; c != nil {
 		status.Checkpoint = timeOf(c.Time)
 		status.CheckpointAgeSeconds = time.Since(timeOf(c.Time)).Seconds()

@@ -144,6 +144,8 @@ func (p *Partition) CheckTruncation(offset model.Offset) error {
 		return fmt.Errorf("%w: %s has deleted its records below %d, and so those at %d", ErrUnsafeTruncation, p.name, o.Start, offset)
 	case offset < remote.End:
 		return fmt.Errorf("%w: the records of %s from %d to %d are in the object store", ErrUnsafeTruncation, p.name, offset, remote.End)
+	case offset == o.Start: // no record stays, so none can have been replaced
+		return nil
 	case offset < cleaned:
 		return fmt.Errorf("%w: %s is compacted up to %d, so records below %d may have been replaced by later ones",
 			ErrUnsafeTruncation, p.name, cleaned, offset)

@@ -186,43 +186,6 @@ func (c NoteMirror) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error)
 	return records, MirrorChanged{}, nil
 }
 
-// SetMirrorCheckpoint replaces a mirror's checkpoint, or removes it if Checkpoint is nil. A checkpoint is rejected if
-// it is older than the stored one, or covers a topic that is no longer following. So a failover that has held the
-// topics finds the same checkpoint when it is repeated.
-type SetMirrorCheckpoint struct {
-	Mirror     string
-	Checkpoint *model.MirrorCheckpoint
-}
-
-// Name implements Command.
-func (SetMirrorCheckpoint) Name() string { return "SetMirrorCheckpoint" }
-
-// Decide implements Command.
-func (c SetMirrorCheckpoint) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
-	m, err := findMirror(image, c.Mirror)
-	if err != nil {
-		return nil, nil, err
-	}
-	if next := c.Checkpoint; next != nil {
-		outdated := m.Checkpoint != nil && next.Time < m.Checkpoint.Time
-		if len(next.Detail) > CheckpointBytesMax || outdated {
-			return nil, nil, wire.Errorf(kerr.InvalidRequest, "the checkpoint is outdated, or has more than %d bytes",
-				CheckpointBytesMax)
-		}
-		for id, t := range next.Topics {
-			topic := image.Topics.ByID(id)
-			deleted := topic == nil
-			following := !deleted && topic.MirroredBy(m.Name) && topic.Mirror.Phase == model.MirrorFollowing
-			noLongerCopied := !deleted && !following
-			if len(t.Starts) != len(t.Ends) || noLongerCopied {
-				return nil, nil, wire.Errorf(kerr.InvalidRequest,
-					"the checkpoint is malformed, or has a topic that is no longer copied")
-			}
-		}
-	}
-	return []meta.Record{&meta.MirrorCheckpointRecord{Mirror: m.Name, Checkpoint: c.Checkpoint}}, MirrorChanged{}, nil
-}
-
 // DeleteMirror deletes a mirror whose topics are all promoted or deleted.
 type DeleteMirror struct{ Mirror string }
 

@@ -73,7 +73,7 @@ func (c *checkpointer) checkCopy(ctx context.Context, goals map[fetch.ID]fetch.G
 			return fmt.Errorf("%s-%d is changing its leader", topic.Name, id.Partition)
 		case divergedBelow(topic.MirroredOf(id.Partition), goal.End, goal.SourceEpoch):
 			return fmt.Errorf("the source has lost records of %s-%d", topic.Name, id.Partition)
-		case goal.End < state.TruncationFloor:
+		case goal.End < state.TruncationFloor && !c.gaps.allows(topic.Name): // CheckTruncations finds the other causes
 			return fmt.Errorf("%s-%d was compacted, deleted or tiered beyond the next checkpoint before it was copied",
 				topic.Name, id.Partition)
 		}

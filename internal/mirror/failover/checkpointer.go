@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
@@ -34,7 +35,7 @@ const (
 	// checkpoint blocks compaction and tiering.
 	dropAfter = 10 * time.Minute
 	// preferExactFor is how long a checkpoint with exact group offsets is preferred to newer ones in which some groups'
-	// offsets may be too low (detail.Behind).
+	// offsets may be too low (detail.Behind). The same holds for schemas that may be missing, and for unexplained gaps.
 	preferExactFor = 10 * time.Second
 
 	// problemNote is the key of Problem's text in the mirror's notes.
@@ -48,10 +49,14 @@ func Problem(m *meta.Mirror) string { return m.Notes[problemNote] }
 // checkpointer takes the checkpoints of one mirror.
 type checkpointer struct {
 	*site.Mirror
-	search search.Searcher
+	search   search.Searcher
+	registry *schemas.Follower
+	gaps     gaps
 	// renewed is when the stored checkpoint was last replaced, or confirmed to be current. lastExact is the last such
 	// time at which all group offsets were exact.
 	renewed, lastExact time.Time
+	// syncTime is how long the current attempt has spent copying schemas.
+	syncTime time.Duration
 	// reachableSince is the start of the current series of attempts in which the source's leaders have responded. It is
 	// zero if they did not respond in the last attempt.
 	reachableSince time.Time
@@ -60,45 +65,60 @@ type checkpointer struct {
 	missingSince map[model.TopicPartition]time.Time
 }
 
-// Checkpoints keeps a mirror's checkpoint current, until ctx ends.
-func Checkpoints(ctx context.Context, m *site.Mirror) error {
-	c := newCheckpointer(m, time.Now())
-	for {
-		if err := retry.Sleep(ctx, c.step(ctx)); err != nil {
-			return err
+// Checkpoints is the loop of CheckpointsWith, without copying schemas.
+func Checkpoints(ctx context.Context, m *site.Mirror) error { return CheckpointsWith(nil)(ctx, m) }
+
+// CheckpointsWith returns the loop that keeps a mirror's checkpoint current, until its context ends. registry copies the
+// mirror's schemas.
+func CheckpointsWith(registry *schemas.Follower) func(context.Context, *site.Mirror) error {
+	return func(ctx context.Context, m *site.Mirror) error {
+		c := newCheckpointer(m, time.Now())
+		c.registry = registry
+		for {
+			if err := retry.Sleep(ctx, c.step(ctx)); err != nil {
+				return err
+			}
 		}
 	}
 }
 
 func newCheckpointer(m *site.Mirror, now time.Time) *checkpointer {
-	return &checkpointer{Mirror: m, renewed: now, search: search.Searcher{
+	c := &checkpointer{Mirror: m, renewed: now, search: search.Searcher{
 		Cluster: m.Client, Reader: &scan.Reader{Cluster: m.Client, RetryTimeout: time.Second}, Physical: true,
 	}}
+	c.search.AllowsGap = c.gaps.allows
+	return c
 }
 
 // step tries once to renew the checkpoint, and returns how long to wait before the next attempt.
 func (c *checkpointer) step(ctx context.Context) time.Duration {
 	switch {
-	case len(c.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0:
+	case !needsCheckpoint(c.Mirror):
 		// No topic is left to fail over. Drop the checkpoint, which would be wrong if the topics were ever mirrored
 		// again.
 		c.renewed = time.Now()
-		c.logFailure(errors.Join(dropCheckpoint(ctx, c.Mirror), c.Note(ctx, map[string]string{problemNote: ""})))
+		c.logFailure(errors.Join(dropCheckpoint(ctx, c.Mirror), c.Note(ctx, map[string]string{problemNote: "", schemaProblemNote: ""})))
 		return c.Interval()
 	case len(c.Topics(model.MirrorFollowing)) == 0:
-		// The remaining topics are held, and a failover may be using the checkpoint.
+		// The remaining topics are held or in a drill, and a failover may be using the checkpoint.
 		c.renewed = time.Now()
 		return c.Interval()
 	}
+	c.logFailure(c.noteSchemas(ctx))
 	fetched := c.search.Reader.Fetched()
+	c.gaps.begin(time.Now())
+	c.syncTime = 0
 	written, err := c.renew(ctx)
+	if err != nil {
+		c.logFailure(c.gaps.explain(ctx, c.Mirror, nil))
+	}
 	c.recordOutcome(ctx, time.Now(), err)
 	reading := min(time.Duration(c.search.Reader.Fetched()-fetched)*time.Second/readPerSecond, readPauseMax)
-	return max(c.Interval(), reading, time.Duration(written)*time.Second/writtenPerSecond)
+	return max(c.Interval(), reading, min(syncPauseFactor*c.syncTime, schemaWait), time.Duration(written)*time.Second/writtenPerSecond)
 }
 
-// renew finds a consistent cut of the source. Unless it equals the stored checkpoint, renew waits until its records are
-// copied, and stores it. It returns the approximate number of bytes written to the metadata log.
+// renew finds a consistent cut of the source. Unless it equals the stored checkpoint, renew copies the schemas, waits
+// until the records are copied, and stores it. It returns the approximate number of bytes written to the metadata log.
 func (c *checkpointer) renew(ctx context.Context) (written int, _ error) {
 	next, d, err := c.find(ctx)
 	if err != nil {
@@ -107,17 +127,29 @@ func (c *checkpointer) renew(ctx context.Context) (written int, _ error) {
 	if len(d.Behind) > 0 && time.Since(c.lastExact) < preferExactFor {
 		return 0, search.ErrOffsetsMove
 	}
-	if next.Detail, err = pack(d); err != nil {
-		return 0, err
+	stored := c.Meta().Checkpoint
+	before, _ := targetsOf(stored) // a checkpoint that cannot be decoded is replaced
+	command := controller.SetMirrorCheckpoint{Mirror: c.Name, Checkpoint: next}
+	held := controller.HeldInCheckpoint(c.Image(), c.Name)
+	for _, t := range held {
+		command.Held = append(command.Held, t.ID)
 	}
-	if stored := c.Meta().Checkpoint; !sameState(stored, next) {
-		if err := c.awaitCopy(ctx, next, d); err != nil {
+	d.Held = before.carry(held)
+	d.SchemasSynced = schemas.ShouldFollow(c.Image(), c.Name)
+	changed := func() bool {
+		next.Detail, err = pack(d)
+		return err == nil && !sameState(stored, next, command.Held)
+	}
+	if changed() {
+		if err := c.complete(ctx, next, d, before.newest); err != nil {
 			return 0, err
 		}
+	}
+	if changed() {
 		if stored != nil {
 			next.Time = max(next.Time, stored.Time) // an earlier controller's clock may have been ahead
 		}
-		if _, err := c.Submit(ctx, controller.SetMirrorCheckpoint{Mirror: c.Name, Checkpoint: next}); err != nil {
+		if _, err := c.Submit(ctx, command); err != nil {
 			return 0, fmt.Errorf("store the checkpoint: %w", err)
 		}
 		written = len(next.Detail)
@@ -125,18 +157,36 @@ func (c *checkpointer) renew(ctx context.Context) (written int, _ error) {
 			written += partitionBytes * len(topic.Ends)
 		}
 	}
-	if len(d.Behind) == 0 {
+	if err == nil && len(d.Behind) == 0 {
 		c.lastExact = time.Now()
 	}
-	return written, nil
+	return written, err
 }
 
-// sameState reports whether two checkpoints are equal except for their time. stored may be nil.
-func sameState(stored, next *model.MirrorCheckpoint) bool {
-	return stored != nil && bytes.Equal(stored.Detail, next.Detail) && maps.EqualFunc(stored.Topics, next.Topics,
-		func(a, b model.CheckpointTopic) bool {
-			return slices.Equal(a.Starts, b.Starts) && slices.Equal(a.Ends, b.Ends)
-		})
+// complete waits until this cluster has everything that a candidate checkpoint needs, and records in d what remains
+// in doubt. stored may be nil.
+func (c *checkpointer) complete(ctx context.Context, next *model.MirrorCheckpoint, d *detail, stored *target) error {
+	if err := c.syncSchemas(ctx, d, stored); err != nil {
+		return err
+	}
+	if err := c.awaitCopy(ctx, next, d); err != nil {
+		return err
+	}
+	return c.gaps.explain(ctx, c.Mirror, d)
+}
+
+// sameState reports whether two checkpoints are equal except for their time, and for the held topics. stored may be nil.
+func sameState(stored, next *model.MirrorCheckpoint, held []model.TopicID) bool {
+	if stored == nil || !bytes.Equal(stored.Detail, next.Detail) {
+		return false
+	}
+	others := maps.Clone(stored.Topics)
+	for _, id := range held {
+		delete(others, id)
+	}
+	return maps.EqualFunc(others, next.Topics, func(a, b model.CheckpointTopic) bool {
+		return slices.Equal(a.Starts, b.Starts) && slices.Equal(a.Ends, b.Ends)
+	})
 }
 
 // recordOutcome updates the mirror's Problem after an attempt, and drops a checkpoint that has not been renewed for
@@ -158,7 +208,7 @@ func (c *checkpointer) recordOutcome(ctx context.Context, now time.Time, failure
 		c.logFailure(failure)
 	}
 	outdated := now.Sub(c.renewed) >= dropAfter && !c.reachableSince.IsZero() && now.Sub(c.reachableSince) >= dropAfter
-	if outdated && c.Meta().Checkpoint != nil && len(c.Topics(model.MirrorHeld)) == 0 {
+	if outdated && c.Meta().Checkpoint != nil && len(controller.HeldInCheckpoint(c.Image(), c.Name)) == 0 {
 		c.Logger.Error("Dropping a mirror's outdated checkpoint; until there is a new one, a failover is not consistent",
 			"error", failure)
 		c.logFailure(dropCheckpoint(ctx, c.Mirror))
@@ -170,6 +220,11 @@ func (c *checkpointer) logFailure(err error) {
 	if err != nil {
 		c.Logger.Debug("A checkpoint has failed", "error", err)
 	}
+}
+
+// needsCheckpoint reports whether a topic is left that may fail over.
+func needsCheckpoint(m *site.Mirror) bool {
+	return len(m.Topics(model.MirrorFollowing)) > 0 || len(controller.HeldInCheckpoint(m.Image(), m.Name)) > 0
 }
 
 func dropCheckpoint(ctx context.Context, m *site.Mirror) (err error) {

@@ -19,15 +19,29 @@ const detailBytesMax = 256 << 20
 type detail struct {
 	// Patterns has the mirror's topic and group patterns at the time of the checkpoint.
 	Patterns model.MirrorSpec `json:"patterns"`
-	// Absent lists the source's topics that matched the patterns, but were not being copied. So a matching topic that
-	// is neither in Topics nor in Absent was created after the checkpoint.
-	Absent []string `json:"absent,omitempty"`
+	// Absent lists the topics that were not being copied, of those that the mirror had here or selected at the source.
+	// Deleted lists those of them that the source is known to have deleted.
+	Absent  []string `json:"absent,omitempty"`
+	Deleted []string `json:"deleted,omitempty"`
 	// Topics has the covered topics, by name.
 	Topics map[string]topicDetail `json:"topics"`
 	// NoGroups is true if the source has refused the requests for group offsets.
 	NoGroups bool `json:"no_groups,omitempty"`
 	// Behind lists, sorted, the groups whose offsets may lack commits of transactions that the checkpoint includes.
 	Behind []string `json:"behind,omitempty"`
+	// Refused lists, sorted, the groups whose offsets the mirror's login may not read.
+	Refused []string `json:"refused,omitempty"`
+	// SchemasSynced is true if all of the source's schemas were copied after the cut had been found.
+	SchemasSynced bool `json:"schemas_synced,omitempty"`
+	// Held has the states of the held topics, which do not change while the other topics get new checkpoints.
+	Held []heldDetail `json:"held,omitempty"`
+}
+
+// heldDetail is the detail of an earlier checkpoint, for some topics.
+type heldDetail struct {
+	Names  []string        `json:"names"`
+	Time   model.Timestamp `json:"time"`
+	Detail *detail         `json:"detail"`
 }
 
 // topicDetail is one topic's part of a detail.
@@ -38,6 +52,8 @@ type topicDetail struct {
 	// the partition's end. A failover writes these markers itself.
 	Commit map[model.Partition][]model.ProducerID `json:"commit,omitempty"`
 	Groups map[string]groupDetail                 `json:"groups,omitempty"`
+	// Gaps is true if offsets near the ends have no record, and compaction may be the cause; see gaps.
+	Gaps bool `json:"gaps,omitempty"`
 }
 
 // groupDetail has a group's offsets in a topic.

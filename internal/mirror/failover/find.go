@@ -1,16 +1,22 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/cut/search"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
@@ -22,13 +28,20 @@ const (
 	// checkpoint without that partition could split transactions. The wait is limited because the topic may never be
 	// created, for example if its name is in use here.
 	creationWait = 15 * time.Second
+
+	// uncopiedNote is the key of the mirror's note that lists, separated by spaces, the topics that it selects and has no
+	// copy of. A failover needs them even if there is no checkpoint.
+	uncopiedNote = "checkpoint/uncopied"
 )
 
 // scope is the set of partitions that the search for a consistent cut covers.
 type scope struct {
 	source *site.Description
 	filter *site.Filter
+	local  []*meta.Topic          // all of the mirror's topics
 	topics map[string]*meta.Topic // the following topics that still exist at the source, by name
+	// deleted has the following topics that the source is known to have deleted, sorted.
+	deleted []string
 }
 
 // copies reports whether a partition exists here, follows the source, and is not halted.
@@ -60,6 +73,7 @@ func (c *checkpointer) find(ctx context.Context) (*model.MirrorCheckpoint, *deta
 	if err := c.checkComplete(s, time.Now()); err != nil {
 		return nil, nil, err
 	}
+	before := c.Leaders.Report(ctx, c.Name)
 	c.search.Deadline = time.Now().Add(searchWait)
 	found, err := c.search.Find(ctx)
 	if errors.Is(err, search.ErrGroups) && site.Refused(err) {
@@ -76,7 +90,24 @@ func (c *checkpointer) find(ctx context.Context) (*model.MirrorCheckpoint, *deta
 		Topics: spec.Topics, ExcludedTopics: spec.ExcludedTopics, Groups: spec.Groups, ExcludedGroups: spec.ExcludedGroups,
 	}
 	d.NoGroups = c.search.Groups == nil
-	return checkpoint, d, nil
+	return checkpoint, d, s.checkEnds(checkpoint, before)
+}
+
+// checkEnds fails if a log had more records before the search than the cut has. The source has lost records then, and
+// a failover to that cut would remove their only copy. The partition is about to halt, and then no longer counts.
+func (s *scope) checkEnds(cut *model.MirrorCheckpoint, before map[fetch.ID]fetch.State) error {
+	for _, t := range s.topics {
+		for p := range model.Partition(len(t.Partitions)) {
+			state := before[fetch.ID{Topic: t.ID, Partition: p}]
+			switch _, end, ok := cut.Bounds(t.ID, p); {
+			case ok && !state.Led:
+				return fmt.Errorf("%s-%d is offline in this cluster: %s", t.Name, p, state.Error)
+			case ok && end < state.End:
+				return fmt.Errorf("the source has lost records of %s-%d: it ends at %d, and the copy at %d", t.Name, p, end, state.End)
+			}
+		}
+	}
+	return nil
 }
 
 // recordReachable updates reachableSince after a search.
@@ -98,22 +129,81 @@ func (c *checkpointer) prepareSearch(ctx context.Context) (*scope, error) {
 	if err := c.CheckIdentity(source); err != nil {
 		return nil, err
 	}
-	s := &scope{source: source, filter: c.Filter, topics: map[string]*meta.Topic{}}
-	for _, topic := range c.Topics(model.MirrorFollowing) {
-		theirs, exists := source.Topics[topic.Name]
-		sameTopic := topic.Mirror.SourceID.IsZero() || theirs.ID == topic.Mirror.SourceID
-		if exists && sameTopic {
+	s := &scope{source: source, filter: c.Filter, local: c.Image().Topics.OfMirror(c.Name), topics: map[string]*meta.Topic{}}
+	var missing []*meta.Topic
+	for _, topic := range s.local {
+		switch theirs, exists := source.Topics[topic.Name]; {
+		case topic.Mirror.Phase != model.MirrorFollowing:
+		case exists && (topic.Mirror.SourceID.IsZero() || theirs.ID == topic.Mirror.SourceID):
 			s.topics[topic.Name] = topic
+		default:
+			missing = append(missing, topic)
 		}
 	}
-	mirror := c.Meta()
+	c.logFailure(c.Note(ctx, map[string]string{uncopiedNote: strings.Join(s.uncopied(), " ")}))
+	if s.deleted, err = c.confirmDeletions(ctx, missing); err != nil {
+		return nil, err
+	}
 	c.search.Covers = s.covers
-	c.search.Groups = func(id string) bool { return c.Filter.Group(id) && !site.HasMoved(mirror, id) }
+	c.search.Groups = func(id string) bool { return c.Filter.Group(id) && !c.HasMovedEntirely(id) }
 	if c.search.Layout, err = c.search.FetchLayout(ctx, c.Source); err != nil {
 		return nil, err
 	}
 	c.search.Reader.Known = c.search.Layout.Topics
 	return s, c.search.Layout.CheckLeaders()
+}
+
+// uncopied returns the topics that the mirror selects and has no copy of, sorted.
+func (s *scope) uncopied() (names []string) {
+	for name, theirs := range s.source.Topics {
+		_, copied := slices.BinarySearchFunc(s.local, name, func(t *meta.Topic, name string) int { return strings.Compare(t.Name, name) })
+		if !copied && s.filter.Topic(theirs) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// confirmDeletions returns those of the missing topics that the source has deleted. The others are hidden from the
+// mirror's login. Unless all of them are halted, it asks every broker and fails if one has a topic, since the metadata
+// of a broker that has just started must not cost the checkpoint.
+func (c *checkpointer) confirmDeletions(ctx context.Context, missing []*meta.Topic) (deleted []string, _ error) {
+	if len(missing) == 0 {
+		return nil, nil
+	}
+	request := kmsg.NewPtrMetadataRequest()
+	ids := map[string]model.TopicID{}
+	for _, t := range missing {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &t.Name})
+		ids[t.Name] = t.Mirror.SourceID
+	}
+	nodes := []kmsg.Requestor{c.Source}
+	if slices.ContainsFunc(missing, func(t *meta.Topic) bool { return t.MirroredOf(0).Halt == "" }) {
+		for _, broker := range c.Source.DiscoveredBrokers() {
+			nodes = append(nodes, broker)
+		}
+	}
+	for i, node := range nodes {
+		response, err := request.RequestWith(ctx, node)
+		if err != nil && i > 0 {
+			continue
+		} else if err != nil {
+			return nil, fmt.Errorf("ask the source for missing topics: %w", err)
+		}
+		for _, t := range response.Topics {
+			name := *cmp.Or(t.Topic, new(""))
+			replaced := t.ErrorCode == 0 && !ids[name].IsZero() && t.TopicID != [16]byte{} && t.TopicID != ids[name]
+			switch {
+			case t.ErrorCode == 0 && !replaced:
+				return nil, fmt.Errorf("not all of the source's brokers know topic %s", name)
+			case i == 0 && (replaced || t.ErrorCode == kerr.UnknownTopicOrPartition.Code):
+				deleted = append(deleted, name)
+			}
+		}
+	}
+	slices.Sort(deleted)
+	return deleted, nil
 }
 
 // checkComplete fails if a checkpoint would omit a topic or partition that the source has created within about the last
@@ -156,18 +246,22 @@ func (c *checkpointer) checkComplete(s *scope, now time.Time) (err error) {
 // not being copied, so that a failover can distinguish them from those that were created later.
 func (s *scope) checkpoint(found *search.Result, layout search.Layout) (*model.MirrorCheckpoint, *detail) {
 	c := &model.MirrorCheckpoint{Time: model.TimestampOf(found.Time), Topics: model.CheckpointTopics{}}
-	d := &detail{Topics: map[string]topicDetail{}, Behind: slices.Sorted(maps.Keys(found.Groups.Behind))}
-	for name, theirs := range s.source.Topics {
+	d := &detail{
+		Topics: map[string]topicDetail{}, Absent: s.uncopied(), Deleted: s.deleted,
+		Behind: slices.Sorted(maps.Keys(found.Groups.Behind)), Refused: slices.Sorted(slices.Values(found.Groups.Refused)),
+	}
+	for _, ours := range s.local {
+		name := ours.Name
 		if s.topics[name] == nil {
-			if s.filter.Topic(theirs) {
-				d.Absent = append(d.Absent, name)
-			}
+			d.Absent = append(d.Absent, name)
 			continue
 		}
-		none := slices.Repeat([]model.Offset{model.NoOffset}, theirs.Partitions)
+		// A partition that exists only here must not pass for one that was created later.
+		partitions := max(s.source.Topics[name].Partitions, len(ours.Partitions))
+		none := slices.Repeat([]model.Offset{model.NoOffset}, partitions)
 		bounds := model.CheckpointTopic{Starts: none, Ends: slices.Clone(none)}
 		topic := topicDetail{
-			Epochs: make([]model.LeaderEpoch, theirs.Partitions), Commit: map[model.Partition][]model.ProducerID{},
+			Epochs: make([]model.LeaderEpoch, partitions), Commit: map[model.Partition][]model.ProducerID{},
 			Groups: map[string]groupDetail{},
 		}
 		for index, sampled := range layout.Topics[name].Partitions {
@@ -180,7 +274,7 @@ func (s *scope) checkpoint(found *search.Result, layout search.Layout) (*model.M
 				topic.Commit[p.Partition] = bound.Commit
 			}
 		}
-		c.Topics[s.topics[name].ID] = bounds
+		c.Topics[ours.ID] = bounds
 		d.Topics[name] = topic
 	}
 	slices.Sort(d.Absent)

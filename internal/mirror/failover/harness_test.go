@@ -116,12 +116,17 @@ func (s *side) awaitEnd(topic string, partition int32, end int64) {
 	})
 }
 
-func (s *side) mirror(source string) {
+func (s *side) mirror(source string, changes ...func(*model.MirrorSpec)) {
 	s.t.Helper()
 	create := mirrorjob.Create{Spec: model.MirrorSpec{Source: []string{source}, IntervalMs: 100, NoACLs: true}}
+	for _, change := range changes {
+		change(&create.Spec)
+	}
 	_, err := mirrors.Client{Cluster: s.Cluster}.Create(s.ctx, mirrorName, create, nil)
 	require.NoError(s.t, err)
 }
+
+func noSchemas(spec *model.MirrorSpec) { spec.NoSchemas = true }
 
 func (s *side) failover(ctx context.Context, f mirrorjob.Failover) (*mirrorjob.FailoverResult, error) {
 	return mirrors.Result(ctx, mirrors.Client{Cluster: s.Cluster}, mirrorjob.Request{Mirror: mirrorName, Failover: &f},

@@ -2,7 +2,7 @@ package failover
 
 import (
 	"context"
-	"encoding/base64"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/promote"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
@@ -22,220 +23,262 @@ const (
 	probeTimeout = time.Second
 	// runTimeout limits a failover, which may have to wait for leaders and coordinators of this cluster.
 	runTimeout = 5 * time.Minute
-
-	// journalNote is the key of the journal in the mirror's notes.
-	journalNote = "failover"
 )
 
-// journal is the persistent state of a failover, from which an interrupted run continues. It is kept after the failover
-// has finished, so that a repeated command returns the same result.
-type journal struct {
-	// Held is when the last of the topics entered the held phase. It distinguishes this failover from an earlier one of
-	// the same topics, before the mirror was reversed.
-	Held    model.Timestamp `json:"held"`
-	KeepAll bool            `json:"keep_all"`
-	// Truncated is true once all logs are truncated to the ends in Result. From then on the plan is final.
-	Truncated bool                      `json:"cut"`
-	Result    *mirrorjob.FailoverResult `json:"result"`
+// Job runs failovers. The zero value is ready.
+type Job struct {
+	// BeforePromotion, if set, is called when the held topics and their groups' offsets have their final state. A run that
+	// continues an interrupted one calls it again.
+	BeforePromotion func(context.Context) error
 }
 
-// journalOf returns the journal of a mirror's last failover; its Result is nil if there was none.
-func journalOf(mirror *meta.Mirror) (j journal, err error) {
-	if note := mirror.Notes[journalNote]; note != "" {
-		var packed []byte
-		if packed, err = base64.StdEncoding.DecodeString(note); err == nil {
-			err = unpack(packed, &j)
-		}
-	}
-	return j, err
+// job is one run of the command.
+type job struct {
+	Job
+	*site.Mirror
+	request  mirrorjob.Failover
+	progress func(mirrorjob.Progress)
+	journal  *journal
 }
 
-func (j *journal) store(ctx context.Context, m *site.Mirror) error {
-	packed, err := pack(j)
-	if err != nil {
-		return err
-	}
-	return m.Note(ctx, map[string]string{journalNote: base64.StdEncoding.EncodeToString(packed)})
-}
-
-// continues reports whether the journal is that of an unfinished failover of exactly these topics.
-func (j *journal) continues(topics []*meta.Topic) bool {
-	held := !slices.ContainsFunc(topics, func(t *meta.Topic) bool { return t.Mirror.Phase != model.MirrorHeld })
-	return j.Result != nil && held && j.Held == heldSince(topics) && slices.EqualFunc(site.Partitions(topics), j.Result.Partitions,
-		func(a model.TopicPartition, b mirrorjob.FailoverPartition) bool {
-			return a.Topic == b.Topic && a.Partition == b.Partition
-		})
-}
-
-// heldSince returns the time of the most recent phase change among the topics.
-func heldSince(topics []*meta.Topic) (last model.Timestamp) {
-	for _, t := range topics {
-		last = max(last, t.Mirror.Since)
-	}
-	return last
-}
-
-// Run fails a mirror over, or continues an interrupted failover. The source need not be reachable. A dry run only
-// returns the plan, and reports whether the source still responds.
+// Run is the Run of the zero Job.
 func Run(
 	ctx context.Context, m *site.Mirror, f mirrorjob.Failover, progress func(mirrorjob.Progress),
 ) (*mirrorjob.FailoverResult, error) {
+	return Job{}.Run(ctx, m, f, progress)
+}
+
+// Run fails over the requested topics, or continues their interrupted failover. The source need not be reachable. A dry
+// run only returns the plan, and reports whether the source still responds. The caller runs no other job on the mirror
+// meanwhile.
+func (o Job) Run(
+	ctx context.Context, m *site.Mirror, f mirrorjob.Failover, progress func(mirrorjob.Progress),
+) (_ *mirrorjob.FailoverResult, err error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	j, err := journalOf(m.Meta())
-	topics := m.Topics(model.MirrorFollowing, model.MirrorHeld)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("read the note of an earlier failover: %w", err)
-	case len(topics) == 0 && j.Result == nil:
-		return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q has no read-only topic, so there is nothing to fail over", m.Name)
-	case len(topics) == 0:
-		j.Result.Finished = true
-		return j.Result, nil
+	j := &job{Job: o, Mirror: m, request: f, progress: progress}
+	if j.journal, err = journalOf(m.Image(), m.Meta()); err != nil {
+		return nil, err
 	}
-	if !j.continues(topics) {
-		j = journal{}
+	if err := j.checkNames(); err != nil {
+		return nil, err
 	}
-	if !j.Truncated {
-		// Plan before holding the topics, so that a failover that cannot succeed does not stop the copying.
-		progress(mirrorjob.Progress{Step: "checking the logs"})
-		j.KeepAll = f.KeepAll
-		if err := j.replan(ctx, m, topics); err != nil {
-			return nil, err
-		}
+	if len(j.selected(model.MirrorFollowing, model.MirrorHeld)) == 0 {
+		return j.earlierResult()
+	}
+	// Plan before holding the topics, so that a failover that cannot succeed does not stop the copying.
+	progress(mirrorjob.Progress{Step: "checking the logs"})
+	p, err := j.plan(ctx)
+	if err != nil {
+		return nil, err
 	}
 	if f.DryRun {
 		probing, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		source, err := m.Describe(probing)
-		j.Result.SourceAnswers = err == nil && m.CheckIdentity(source) == nil
-		return j.Result, nil
+		_, err := m.DescribeOwn(probing)
+		r := p.result()
+		r.SourceAnswers = err == nil
+		return r, nil
 	}
-	if err := j.finish(ctx, m, topics, progress); err != nil {
-		return nil, fmt.Errorf("the failover is unfinished; repeat the command to continue it: %w", err)
+	if err := f.Accept.Require(p.result().Exceptions); err != nil {
+		return nil, err
 	}
-	m.Logger.Info("A mirror has failed over", "topics", len(topics), "checkpoint", j.Result.Checkpoint, "keep_all", j.KeepAll)
-	return j.Result, nil
+	if p, err = j.begin(ctx, p); err != nil {
+		return nil, err
+	}
+	if err := j.finish(ctx, p); err != nil {
+		return nil, unfinished(err)
+	}
+	r := j.journal.Result
+	m.Logger.Info("A mirror has failed over", "topics", r.Topics, "checkpoint", r.Checkpoint, "keep_all", f.KeepAll,
+		"exceptions", len(r.Exceptions), "following", r.Following)
+	return r, nil
 }
 
-// replan computes j.Result from the current logs. The counts of truncated records include those that an interrupted run
-// has already removed.
-func (j *journal) replan(ctx context.Context, m *site.Mirror, topics []*meta.Topic) error {
-	to, err := targetOf(m.Meta(), j.KeepAll)
-	if err != nil {
-		return err
-	}
-	r, err := plan(ctx, m, topics, to)
-	if err != nil {
-		return err
-	}
-	if j.continues(topics) {
-		for i, before := range j.Result.Partitions {
-			if p := &r.Partitions[i]; p.End == before.End {
-				p.Truncated = max(p.Truncated, before.Truncated)
-			}
+func unfinished(cause error) error {
+	return fmt.Errorf("the failover is unfinished; repeat the command to continue it: %w", cause)
+}
+
+// checkNames fails if a requested topic is not the mirror's, or if another kind of command holds it.
+func (j *job) checkNames() error {
+	for _, name := range j.request.Topics {
+		t := j.Image().Topics.ByName(name)
+		if t == nil || !t.MirroredBy(j.Name) {
+			return wire.Errorf(kerr.InvalidRequest, "mirror %s has no topic %.250q; chronik mirror status %[1]s lists its topics",
+				j.Name, name)
+		}
+		heldByOthers := t.Mirror.Phase == model.MirrorHeld && j.journal.Topics[name] == nil
+		if heldByOthers || t.Mirror.Phase == model.MirrorClosed {
+			return wire.Errorf(kerr.InvalidRequest, "topic %s is %s by a promotion or a reversal: run that command again",
+				name, t.Mirror.Phase)
 		}
 	}
-	j.Result = r
 	return nil
 }
 
-// finish runs the remaining steps of the failover, which the package comment lists.
-func (j *journal) finish(ctx context.Context, m *site.Mirror, topics []*meta.Topic, progress func(mirrorjob.Progress)) (err error) {
-	step := func(name string) {
-		m.Logger.InfoContext(ctx, "A mirror is failing over", "step", name)
-		progress(mirrorjob.Progress{Step: name})
+// selected returns the requested topics that are in one of the phases, sorted by name.
+func (j *job) selected(phases ...model.MirrorPhase) []*meta.Topic {
+	return slices.DeleteFunc(j.Topics(phases...), func(t *meta.Topic) bool {
+		return len(j.request.Topics) > 0 && !slices.Contains(j.request.Topics, t.Name)
+	})
+}
+
+// earlierResult answers a command that finds no topic left to fail over.
+func (j *job) earlierResult() (*mirrorjob.FailoverResult, error) {
+	r := j.journal.Result
+	lacks := func(name string) bool {
+		return r == nil || !slices.ContainsFunc(r.Partitions, func(p mirrorjob.FailoverPartition) bool { return p.Topic == name })
 	}
-	if !j.Truncated {
-		if topics, err = j.begin(ctx, m); err != nil {
-			return err
+	if slices.ContainsFunc(j.request.Topics, lacks) { // only the last result is kept
+		r = &mirrorjob.FailoverResult{}
+		for _, t := range j.selected(model.MirrorPromoted) {
+			r.Topics++
+			for n := range model.Partition(len(t.Partitions)) {
+				r.Partitions = append(r.Partitions, mirrorjob.FailoverPartition{Topic: t.Name, Partition: n, End: t.MirroredOf(n).End})
+			}
 		}
 	}
-	to, err := targetOf(m.Meta(), j.KeepAll)
+	if r == nil {
+		return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q has no read-only topic, so there is nothing to fail over", j.Name)
+	}
+	r.Finished = true
+	r.Following = len(j.Topics(model.MirrorFollowing))
+	return r, nil
+}
+
+func (j *job) step(ctx context.Context, name string) {
+	j.Logger.InfoContext(ctx, "A mirror is failing over", "step", name)
+	j.progress(mirrorjob.Progress{Step: name})
+}
+
+// begin holds the topics, plans again, and stores that plan: only now have the logs and the checkpoint stopped changing.
+// If the new plan fails or lacks consent, the topics that nothing has changed yet follow again.
+func (j *job) begin(ctx context.Context, p *plan) (_ *plan, err error) {
+	for topics := j.selected(model.MirrorFollowing); len(topics) > 0; topics = j.selected(model.MirrorFollowing) {
+		for _, t := range topics {
+			j.journal.Topics[t.Name] = &entry{}
+		}
+		if err := j.journal.store(ctx, j.Mirror); err != nil {
+			return nil, err
+		}
+		j.step(ctx, "holding the topics")
+		if err := j.SetPhase(ctx, model.MirrorHeld, topics, nil); err != nil {
+			return nil, unfinished(err)
+		}
+	}
+	j.step(ctx, "checking the held logs")
+	if p, err = j.plan(ctx); err == nil {
+		err = j.request.Accept.Require(p.result().Exceptions)
+	}
+	if err != nil {
+		untouched := slices.DeleteFunc(j.selected(model.MirrorHeld), func(t *meta.Topic) bool {
+			e := j.journal.Topics[t.Name]
+			return e == nil || e.Held != 0
+		})
+		if failure := j.SetPhase(ctx, model.MirrorFollowing, untouched, nil); failure != nil {
+			return nil, unfinished(errors.Join(err, failure))
+		}
+		return nil, err
+	}
+	for _, t := range p.topics {
+		t.Held = t.Mirror.Since
+		j.journal.Topics[t.Name] = t.entry
+	}
+	err = j.journal.store(ctx, j.Mirror)
+	if err == nil && len(j.request.Topics) == 0 {
+		err = promote.Forget(ctx, j.Mirror) // its rollback would let truncated logs follow
+	}
+	if err != nil {
+		return nil, unfinished(err)
+	}
+	return p, nil
+}
+
+// finish runs the steps of the package comment that follow the plan.
+func (j *job) finish(ctx context.Context, p *plan) error {
+	j.step(ctx, "truncating the logs")
+	if err := j.truncate(ctx, slices.DeleteFunc(slices.Clone(p.topics), func(t *topicPlan) bool { return t.Truncated })); err != nil {
+		return err
+	}
+	j.step(ctx, "ending transactions")
+	var topics []*meta.Topic
+	commit := map[fetch.ID][]model.ProducerID{}
+	ends := site.Offsets{}
+	for _, t := range p.topics {
+		topics = append(topics, t.Topic)
+		for _, one := range t.entry.Partitions {
+			commit[t.id(one)] = nil
+			ends[model.TopicPartition{Topic: t.Name, Partition: one.Partition}] = one.End
+			if t.restores(one) {
+				commit[t.id(one)] = t.to.Topics[t.Name].Commit[one.Partition]
+			}
+		}
+	}
+	if err := j.Leaders.EndTransactions(ctx, commit); err != nil {
+		return err
+	}
+	j.step(ctx, "committing the groups' offsets")
+	if err := j.rewindGroups(ctx, p); err != nil {
+		return err
+	}
+	j.journal.Result = p.result()
+	// A group may have got members here since the plan.
+	err := j.request.Accept.Require(j.journal.Result.Exceptions)
+	if err == nil {
+		err = j.journal.store(ctx, j.Mirror)
+	}
+	if err == nil && j.BeforePromotion != nil {
+		err = j.BeforePromotion(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	ids := make(map[string]model.TopicID, len(topics))
-	for _, t := range topics {
-		ids[t.Name] = t.ID
-	}
-	if !j.Truncated {
-		step("truncating the logs")
-		if err := j.truncate(ctx, m, ids); err != nil {
-			return err
-		}
-	}
-	step("ending transactions")
-	commit := map[fetch.ID][]model.ProducerID{}
-	ends := site.Offsets{}
-	for _, p := range j.Result.Partitions {
-		id := fetch.ID{Topic: ids[p.Topic], Partition: p.Partition}
-		commit[id] = nil
-		ends[model.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p.End
-		if to != nil && p.Inconsistent == "" {
-			commit[id] = to.detail.Topics[p.Topic].Commit[p.Partition]
-		}
-	}
-	if err := m.Leaders.EndTransactions(ctx, commit); err != nil {
-		return err
-	}
-	step("committing the groups' offsets")
-	if j.Result.LeftOutGroups, err = rewindGroups(ctx, m, to, j.Result.Partitions); err != nil {
-		return err
-	}
-	if err := j.store(ctx, m); err != nil {
-		return err
-	}
-	step("promoting the topics")
+	j.step(ctx, "promoting the topics")
+	m := j.Mirror
 	if err := m.SetPhase(ctx, model.MirrorPromoted, topics, ends); err != nil {
 		return err
 	}
 	// Wait until the leaders accept writes: a leader responds to Report only after it has applied the promotion.
 	m.Leaders.Report(ctx, m.Name)
+	if needsCheckpoint(m) {
+		return nil
+	}
 	return dropCheckpoint(ctx, m)
 }
 
-// begin moves all following topics to the held phase, and returns the held topics. It then plans again and stores the
-// journal, because only now have the logs and the checkpoint stopped changing.
-func (j *journal) begin(ctx context.Context, m *site.Mirror) (topics []*meta.Topic, err error) {
-	for topics = m.Topics(model.MirrorFollowing); len(topics) > 0; topics = m.Topics(model.MirrorFollowing) {
-		if err := m.SetPhase(ctx, model.MirrorHeld, topics, nil); err != nil {
-			return nil, err
-		}
-	}
-	topics = m.Topics(model.MirrorHeld)
-	if err := j.replan(ctx, m, topics); err != nil {
-		return nil, err
-	}
-	j.Held = heldSince(topics)
-	return topics, j.store(ctx, m)
-}
-
-// truncate truncates all partitions to their planned ends, and records that in the journal. It includes partitions that
+// truncate truncates the topics to their planned ends, and records that in the journal. It includes partitions that
 // lose no records: their new leader epoch lets a consumer that has read further at the source detect the truncation.
-func (j *journal) truncate(ctx context.Context, m *site.Mirror, ids map[string]model.TopicID) error {
+func (j *job) truncate(ctx context.Context, topics []*topicPlan) error {
 	truncateTo := map[fetch.ID]model.Offset{}
 	kept := map[fetch.ID]fetch.Goal{}
-	for _, p := range j.Result.Partitions {
-		id := fetch.ID{Topic: ids[p.Topic], Partition: p.Partition}
-		truncateTo[id] = p.End
-		kept[id] = fetch.Goal{End: p.End, SourceEpoch: model.NoLeaderEpoch}
+	for _, t := range topics {
+		for _, one := range t.entry.Partitions {
+			truncateTo[t.id(one)] = one.End
+			kept[t.id(one)] = fetch.Goal{End: one.End, SourceEpoch: model.NoLeaderEpoch}
+		}
 	}
 	// Records that are kept beyond the checkpoint may not be committed yet. Wait for them, so that a leader change
 	// cannot leave a log shorter than planned.
-	if err := m.Leaders.Await(ctx, kept); err != nil {
+	if err := j.Leaders.Await(ctx, kept); err != nil {
 		return err
 	}
-	if _, err := m.Leaders.Truncate(ctx, truncateTo); err != nil {
+	if _, err := j.Leaders.Truncate(ctx, truncateTo); err != nil {
 		return err
 	}
-	image := m.Image()
-	for i := range j.Result.Partitions {
-		p := &j.Result.Partitions[i]
-		if topic := image.Topics.ByID(ids[p.Topic]); topic != nil && p.Truncated > 0 {
-			p.Saved = topic.MirroredOf(p.Partition).Notice
+	states, err := j.awaitLeaders(ctx, topics)
+	if err != nil {
+		return err
+	}
+	image := j.Image()
+	for _, t := range topics {
+		for i := range t.entry.Partitions {
+			one := &t.entry.Partitions[i]
+			one.End = min(one.End, states[t.id(*one)].End) // a log that is truncated within a gap ends before the gap
+			if topic := image.Topics.ByID(t.ID); topic != nil && one.Truncated > 0 {
+				one.Saved = topic.MirroredOf(one.Partition).Notice
+			}
 		}
+		t.Truncated = true
 	}
-	j.Truncated = true
-	return j.store(ctx, m)
+	return j.journal.store(ctx, j.Mirror)
 }

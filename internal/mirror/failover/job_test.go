@@ -62,7 +62,7 @@ func (s *sites) openTransaction(t *testing.T) {
 // diverge takes a checkpoint with two records and one offset, lets the mirror copy more of everything, and stops the source.
 func (s *sites) diverge(t *testing.T) {
 	source, target := s.source, s.target
-	target.mirror(s.sourceNode.Addr)
+	target.mirror(s.sourceNode.Addr, noSchemas)
 	source.commit("g", "t", 0)
 	for i, value := range []string{"a", "b"} { // the second search begins after the commit
 		source.write("t", 0, value)
@@ -110,9 +110,14 @@ func (s stall) Handle(ctx context.Context, r slog.Record) error {
 	return nil
 }
 
+var steps = []string{
+	"holding the topics", "checking the held logs", "truncating the logs", "ending transactions", "committing the groups' offsets",
+	"promoting the topics",
+}
+
 func TestAFailoverContinuesAfterARestartAtEachStep(t *testing.T) {
 	t.Parallel()
-	for _, step := range []string{"truncating the logs", "ending transactions", "committing the groups' offsets", "promoting the topics"} {
+	for _, step := range steps {
 		t.Run(step, func(t *testing.T) {
 			t.Parallel()
 			stalled := stall{slog.DiscardHandler, step, make(chan struct{})}
@@ -185,7 +190,7 @@ func TestWithoutACheckpointAFailoverHasToKeepAll(t *testing.T) {
 	s := startSites(t, slog.DiscardHandler)
 	s.openTransaction(t)
 	s.source.write("t", 0, "a")
-	s.target.mirror(s.sourceNode.Addr)
+	s.target.mirror(s.sourceNode.Addr, noSchemas)
 	s.target.awaitEnd("t", 0, 2)
 	s.sourceNode.Stop()
 	_, err := s.target.failover(s.target.ctx, mirrorjob.Failover{})

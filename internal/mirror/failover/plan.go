@@ -4,15 +4,18 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/promote"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
@@ -25,122 +28,202 @@ const (
 	keepAllRemedy = "--keep-all keeps every copied record instead, but may split transactions"
 )
 
-// target is the decoded checkpoint that a failover restores. A nil *target stands for --keep-all, which keeps all
-// copied records.
-type target struct {
-	*model.MirrorCheckpoint
-	*detail
-	filter *site.Filter // the mirror's patterns at the time of the checkpoint
+// plan says where a failover truncates each log, and what its result lacks.
+type plan struct {
+	topics []*topicPlan // sorted by name
+	states map[fetch.ID]fetch.State
+	// following counts the mirror's other topics that are still copied.
+	following int
+	// exceptions has those of all kinds but groups. leftOutGroups has the reasons for the groups whose offsets are not
+	// set, and inexactGroups for those that will skip or repeat records, by id.
+	exceptions                   []mirrorjob.LeftOut
+	leftOutGroups, inexactGroups map[string]string
 }
 
-// targetOf decodes a mirror's checkpoint. It returns nil if keepAll is set.
-func targetOf(mirror *meta.Mirror, keepAll bool) (*target, error) {
-	if keepAll {
-		return nil, nil
-	}
-	if mirror.Checkpoint == nil {
-		why := "the first is taken once the copy has caught up"
-		if Problem(mirror) != "" {
-			why = Problem(mirror)
-		}
-		return nil, wire.Errorf(kerr.PolicyViolation, "mirror %q has no checkpoint (%s); %s", mirror.Name, why, keepAllRemedy)
-	}
-	d, err := detailOf(mirror.Checkpoint)
-	if err != nil {
-		return nil, fmt.Errorf("%w; %s", err, keepAllRemedy)
-	}
-	filter, err := site.NewFilter(d.Patterns)
-	return &target{mirror.Checkpoint, d, filter}, err
+// topicPlan is one topic's part of a plan.
+type topicPlan struct {
+	*meta.Topic
+	*entry
+	// to is the topic's checkpoint. With KeepAll it is not restored, and may be nil.
+	to *target
 }
 
-// endOf returns the offset to which a failover truncates a partition: its end in the checkpoint, or 0 if the partition
-// was created after the checkpoint. If the checkpoint cannot be applied, the partition keeps all its records, and
-// inconsistent gives the reason.
-func (t *target) endOf(topic *meta.Topic, p model.Partition, state fetch.State) (end model.Offset, inconsistent string) {
-	if t == nil {
-		return state.End, ""
-	}
-	if topic.MirroredOf(p).End > 0 {
-		return state.End, "it has been promoted before"
-	}
-	// The copy to the object store does not wait for a partition's first checkpoint, since a long first copy would fill the disks.
-	unlessCopied := func(end model.Offset) (model.Offset, string) {
-		if end < topic.RemoteOf(p).End {
-			return state.End, "later records were copied to the object store before a checkpoint covered it"
-		}
-		return end, ""
-	}
-	if _, end, ok := t.Bounds(topic.ID, p); ok {
-		epochs := t.detail.Topics[topic.Name].Epochs
-		if state.End < end || int(p) >= len(epochs) || divergedBelow(topic.MirroredOf(p), end, epochs[p]) {
-			return state.End, "the source has lost some of the checkpoint's records since"
-		}
-		return unlessCopied(end)
-	}
-	bounds, known := t.MirrorCheckpoint.Topics[topic.ID]
-	newPartition := known && int(p) >= len(bounds.Ends)
-	newTopic := !known && t.filter.Topic(site.Topic{Name: topic.Name}) && !slices.Contains(t.Absent, topic.Name)
-	createdLater := newPartition || newTopic
-	if createdLater && state.Start == 0 && topic.MirroredOf(p).Halt == "" {
-		return unlessCopied(0)
-	}
-	return state.End, "the checkpoint does not cover it, since it was halted or not mirrored then"
+func (t *topicPlan) id(p mirrorjob.FailoverPartition) fetch.ID {
+	return fetch.ID{Topic: t.ID, Partition: p.Partition}
 }
 
-// plan computes where a failover would truncate each log, and changes nothing. It fails if a partition has no leader
-// after leaderWait, or if a log cannot be truncated safely.
-func plan(ctx context.Context, m *site.Mirror, topics []*meta.Topic, to *target) (*mirrorjob.FailoverResult, error) {
+// restores reports whether a partition gets the checkpoint's transactions and group offsets.
+func (t *topicPlan) restores(p mirrorjob.FailoverPartition) bool {
+	return !t.KeepAll && p.Inconsistent == ""
+}
+
+// plan plans the failover of the selected topics from the current logs, and changes nothing. It fails if a partition
+// has no leader after leaderWait.
+func (j *job) plan(ctx context.Context) (*plan, error) {
+	mirror := j.Meta()
+	all, undecodable := targetsOf(mirror.Checkpoint)
+	p := &plan{following: len(j.Topics(model.MirrorFollowing)) - len(j.selected(model.MirrorFollowing))}
+	promoting := promote.Interrupted(j.Image(), mirror)
+	var open []*topicPlan // the topics whose plan is not final
+	for _, topic := range j.selected(model.MirrorFollowing, model.MirrorHeld) {
+		t := &topicPlan{Topic: topic, entry: j.journal.Topics[topic.Name], to: all.of(topic.Name)}
+		p.topics = append(p.topics, t)
+		if t.entry == nil {
+			t.entry = &entry{Foreign: topic.Mirror.Phase == model.MirrorHeld && !slices.Contains(promoting, topic.Name)}
+		}
+		switch {
+		case t.Truncated && (t.KeepAll || t.to != nil && t.to.time == t.Checkpoint):
+		case j.request.KeepAll || t.to != nil:
+			open = append(open, t)
+		case undecodable != nil:
+			return nil, fmt.Errorf("%w; %s", undecodable, keepAllRemedy)
+		default:
+			return nil, errNoCheckpoint(mirror)
+		}
+	}
+	var err error
+	if p.states, err = j.awaitLeaders(ctx, p.topics); err != nil {
+		return nil, err
+	}
+	for _, t := range open {
+		t.entry = t.replan(p.states, j.request.KeepAll, !j.request.KeepAll && j.provesNew(ctx, t))
+	}
+	if err := j.keepWhatCannotBeTruncated(ctx, open, p.states); err != nil {
+		return nil, err
+	}
+	p.exceptions = slices.Concat(j.topicExceptions(p, all.newest), j.transactionExceptions(ctx, p), partitionExceptions(p),
+		j.schemaExceptions(p))
+	return p, j.planGroups(ctx, p)
+}
+
+func errNoCheckpoint(mirror *meta.Mirror) error {
+	why := "the first is taken once the copy has caught up"
+	if Problem(mirror) != "" {
+		why = Problem(mirror)
+	}
+	return wire.Errorf(kerr.PolicyViolation, "mirror %q has no checkpoint (%s); %s", mirror.Name, why, keepAllRemedy)
+}
+
+// awaitLeaders returns the states of the mirror's partitions, once each partition of the topics has a leader.
+func (j *job) awaitLeaders(ctx context.Context, topics []*topicPlan) (map[fetch.ID]fetch.State, error) {
 	for began := time.Now(); ; {
-		r := &mirrorjob.FailoverResult{Topics: len(topics)}
-		truncateTo := map[fetch.ID]model.Offset{}
-		states := m.Leaders.Report(ctx, m.Name)
+		states := j.Leaders.Report(ctx, j.Name)
 		var err error
-		for _, topic := range topics {
-			for index := range topic.Partitions {
-				id := fetch.ID{Topic: topic.ID, Partition: model.Partition(index)}
-				if !states[id].Led {
+		for _, t := range topics {
+			for n := range model.Partition(len(t.Topic.Partitions)) {
+				if state := states[fetch.ID{Topic: t.ID, Partition: n}]; !state.Led {
 					err = wire.Errorf(kerr.LeaderNotAvailable,
-						"%s-%d is offline in this cluster (%s); start its nodes, and repeat the command",
-						topic.Name, index, states[id].Error)
+						"%s-%d is offline in this cluster (%s); start its nodes, and repeat the command", t.Name, n, state.Error)
 				}
-				p := mirrorjob.FailoverPartition{Topic: topic.Name, Partition: id.Partition}
-				p.End, p.Inconsistent = to.endOf(topic, id.Partition, states[id])
-				p.Truncated = int64(states[id].End - p.End)
-				if p.Truncated > 0 {
-					truncateTo[id] = p.End
-				}
-				r.Partitions = append(r.Partitions, p)
 			}
 		}
-		if err == nil {
-			to.describe(r)
-			return r, checkTruncations(ctx, m, truncateTo)
-		}
-		if time.Since(began) > leaderWait || retry.Sleep(ctx, retryPause) != nil {
-			return nil, err
+		if err == nil || time.Since(began) > leaderWait || retry.Sleep(ctx, retryPause) != nil {
+			return states, err
 		}
 	}
 }
 
-func checkTruncations(ctx context.Context, m *site.Mirror, truncateTo map[fetch.ID]model.Offset) error {
-	for _, reason := range m.Leaders.CheckTruncations(ctx, truncateTo) {
-		return wire.Errorf(kerr.PolicyViolation, "go back to the checkpoint: %s; %s", reason, keepAllRemedy)
+// provesNew reports whether a topic was created after its checkpoint: nobody had seen it then, and none of its logs
+// begins with an earlier timestamp.
+func (j *job) provesNew(ctx context.Context, t *topicPlan) bool {
+	return t.to.isNew(t.Topic) && len(j.Leaders.CheckNewer(ctx, t.ids(), t.to.time)) == 0
+}
+
+func (t *topicPlan) ids() (all []fetch.ID) {
+	for n := range model.Partition(len(t.Topic.Partitions)) {
+		all = append(all, fetch.ID{Topic: t.ID, Partition: n})
+	}
+	return all
+}
+
+// replan returns the topic's entry for the current logs. The counts of truncated records include those that an
+// interrupted run has already removed.
+func (t *topicPlan) replan(states map[fetch.ID]fetch.State, keepAll, isNew bool) *entry {
+	next := &entry{KeepAll: keepAll, Foreign: t.Foreign}
+	if !keepAll {
+		next.Checkpoint = t.to.time
+	}
+	for i, id := range t.ids() {
+		state := states[id]
+		one := mirrorjob.FailoverPartition{Topic: t.Name, Partition: id.Partition, End: state.End}
+		switch {
+		case keepAll:
+		case t.Foreign:
+			one.Inconsistent = "it may have been written in this cluster"
+		default:
+			one.End, one.Inconsistent = t.to.endOf(t.Topic, id.Partition, state, isNew)
+		}
+		one.Deleted = one.Inconsistent == keptDeleted
+		one.Truncated = int64(state.End - one.End)
+		if i < len(t.entry.Partitions) {
+			before := t.entry.Partitions[i]
+			if done := before.Truncated > 0 && state.End <= before.End; done && next.Checkpoint == t.Checkpoint {
+				one = before
+				one.End = state.End
+			} else if done {
+				one.Truncated += before.Truncated
+			}
+		}
+		next.Partitions = append(next.Partitions, one)
+	}
+	return next
+}
+
+// keepWhatCannotBeTruncated changes the plan for the logs that compaction, retention or tiering have changed beyond
+// their planned ends, so that they keep all records.
+func (j *job) keepWhatCannotBeTruncated(ctx context.Context, topics []*topicPlan, states map[fetch.ID]fetch.State) error {
+	truncateTo := map[fetch.ID]model.Offset{}
+	type truncation struct {
+		*mirrorjob.FailoverPartition
+		from *model.MirrorCheckpoint
+	}
+	planned := map[fetch.ID]truncation{}
+	for _, t := range topics {
+		for i, one := range t.entry.Partitions {
+			if id := t.id(one); one.End < states[id].End {
+				truncateTo[id] = one.End
+				planned[id] = truncation{&t.entry.Partitions[i], t.to.checkpoint}
+			}
+		}
+	}
+	for id, reason := range j.Leaders.CheckTruncations(ctx, truncateTo) {
+		one := planned[id]
+		if !strings.HasPrefix(reason, partition.ErrUnsafeTruncation.Error()) {
+			return wire.Errorf(kerr.LeaderNotAvailable, "check %s-%d: %s; repeat the command", one.Topic, one.Partition, reason)
+		}
+		if t := j.Image().Topics.ByID(id.Topic); site.In(t, j.Name, model.MirrorFollowing) && j.Meta().Checkpoint != one.from {
+			continue // a newer checkpoint has allowed that, and the plan after the hold will use it
+		}
+		one.End = states[id].End
+		one.Truncated = 0
+		one.Inconsistent = "its " + reason
 	}
 	return nil
 }
 
-// describe adds the checkpoint's time and groups to a result.
-func (t *target) describe(r *mirrorjob.FailoverResult) {
-	if t == nil {
-		return
-	}
+// result describes the plan, or what has been carried out of it.
+func (p *plan) result() *mirrorjob.FailoverResult {
+	r := &mirrorjob.FailoverResult{Topics: len(p.topics), Following: p.following, LeftOutGroups: groupExceptions(p.leftOutGroups)}
 	groups := map[string]bool{}
-	for _, topic := range t.detail.Topics {
-		for id := range topic.Groups {
+	for _, t := range p.topics {
+		r.Partitions = append(r.Partitions, t.entry.Partitions...)
+		if t.KeepAll {
+			continue
+		}
+		if at := time.UnixMilli(int64(t.Checkpoint)).UTC(); r.Checkpoint.IsZero() || at.Before(r.Checkpoint) {
+			r.Checkpoint = at
+		}
+		for id := range t.to.Topics[t.Name].Groups {
 			groups[id] = true
 		}
 	}
-	r.Checkpoint = time.UnixMilli(int64(t.Time)).UTC()
 	r.Groups = len(groups)
-	r.BehindGroups = t.Behind
+	inexact := groupExceptions(p.inexactGroups)
+	for _, e := range inexact {
+		if e.Reason == groupBehind {
+			r.BehindGroups = append(r.BehindGroups, e.Name)
+		}
+	}
+	r.Exceptions = slices.Concat(p.exceptions, r.LeftOutGroups, inexact)
+	return r
 }

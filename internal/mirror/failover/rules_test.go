@@ -28,16 +28,17 @@ func testTarget(t *testing.T) *target {
 	})
 	require.NoError(t, err)
 	bounds := model.CheckpointTopic{Starts: []model.Offset{0, model.NoOffset}, Ends: []model.Offset{10, model.NoOffset}}
-	to, err := targetOf(&meta.Mirror{Checkpoint: &model.MirrorCheckpoint{Topics: model.CheckpointTopics{{1}: bounds}, Detail: packed}}, false)
+	all, err := targetsOf(&model.MirrorCheckpoint{Topics: model.CheckpointTopics{{1}: bounds}, Detail: packed})
 	require.NoError(t, err)
-	return to
+	return all.newest
 }
 
 func TestOnlyWhatIsNewerThanTheCheckpointIsEmptied(t *testing.T) {
 	to := testTarget(t)
 	f := func(name string, id byte, p model.Partition, state fetch.State, want model.Offset, consistent bool) {
 		t.Helper()
-		if end, why := to.endOf(&meta.Topic{Name: name, ID: model.TopicID{id}}, p, state); end != want || (why == "") != consistent {
+		topic := &meta.Topic{Name: name, ID: model.TopicID{id}}
+		if end, why := to.endOf(topic, p, state, to.isNew(topic)); end != want || (why == "") != consistent {
 			t.Errorf("it ends at %d: %q", end, why)
 		}
 	}
@@ -62,7 +63,10 @@ func TestOffsetsGoBackToTheCheckpointOrTheEnd(t *testing.T) {
 		Offsets:     site.GroupOffsets{"g": {cut: at(15), kept: at(15)}, "new": {cut: at(3)}, "excluded": {cut: at(15)}},
 		ShareStarts: site.GroupOffsets{"share": {cut: at(15)}},
 	}
-	testTarget(t).rewind(c, []mirrorjob.FailoverPartition{{Topic: "t", End: 10}, {Topic: "t", Partition: 1, End: 20, Inconsistent: "halted"}})
+	topics := map[string]*topicPlan{"t": {Topic: &meta.Topic{Name: "t"}, to: testTarget(t), entry: &entry{
+		Partitions: []mirrorjob.FailoverPartition{{Topic: "t", End: 10}, {Topic: "t", Partition: 1, End: 20, Inconsistent: "halted"}},
+	}}}
+	c.Offsets, c.ShareStarts = rewind(c.Offsets, topics, true), rewind(c.ShareStarts, topics, false)
 	want := site.GroupOffsets{"g": {cut: at(7), kept: at(15)}, "new": {cut: at(model.NoOffset)}, "excluded": {cut: at(10)}, "ahead": {cut: at(10)}}
 	if !reflect.DeepEqual(c.Offsets, want) || c.ShareStarts["share"][cut] != at(10) {
 		t.Errorf("%+v", c)
@@ -102,7 +106,7 @@ func TestACheckpointIsDroppedOnlyWhileTheSourceAnswers(t *testing.T) {
 func TestWhatWasTieredBeforeItsFirstCheckpointIsKept(t *testing.T) {
 	for _, topic := range []*meta.Topic{{Name: "t", ID: model.TopicID{1}}, {Name: "new", ID: model.TopicID{2}}} {
 		topic.Remotes = []*model.RemoteLog{{End: 11}}
-		if end, why := testTarget(t).endOf(topic, 0, fetch.State{End: 20}); end != 20 || why == "" {
+		if end, why := testTarget(t).endOf(topic, 0, fetch.State{End: 20}, topic.Name == "new"); end != 20 || why == "" {
 			t.Errorf("%s ends at %d: %q", topic.Name, end, why)
 		}
 	}

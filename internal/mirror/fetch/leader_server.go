@@ -44,6 +44,8 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 		return s.forEachPartition(r.items, func(p *partition.Partition, _ *item) outcome { return s.committedEnd(p) }), nil
 	case opTruncate:
 		return s.truncate(ctx, r.items), nil
+	case opCheckNewer, opCheckNoTransactions:
+		return s.checkContent(r), nil
 	case opCheckTruncation, opCheckReversal:
 		check := (*partition.Partition).CheckTruncation
 		if r.op == opCheckReversal {

@@ -1,8 +1,10 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -33,7 +35,7 @@ func RangeOf(name model.TopicPartition, from, to model.Offset) scan.Range {
 }
 
 // feed reads the offsets [from, to) of each partition, and passes the batches and offset commits to the finder. It
-// fails with ErrRemoved if any offset is missing.
+// fails with ErrRemoved if an offset is missing, unless AllowsGap allows that.
 func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, commitEnds Offsets) error {
 	var covered, commits []scan.Range
 	seen := map[model.TopicPartition]*Continuity{}
@@ -49,7 +51,9 @@ func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, commi
 		name := model.TopicPartition{Topic: in.Topic, Partition: model.Partition(in.Partition)}
 		seen[name].Add(b)
 		if seen[name].Gap {
-			return Removed(name)
+			if err := s.checkGap(name); err != nil || b.BaseOffset() >= to[name] {
+				return err
+			}
 		}
 		// Commits for topics that are not covered must not delay the cut, so addCommit adds only the batches that matter.
 		a := b.Attributes()
@@ -62,6 +66,11 @@ func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, commi
 			s.Transactional = true
 		}
 		return addBatch(finder, name, b)
+	}, Step: func(step scan.Step) error {
+		if step.Deleted {
+			return Removed(model.TopicPartition{Topic: step.Topic, Partition: model.Partition(step.Partition)})
+		}
+		return nil
 	}}
 	err := s.Reader.Read(ctx, covered, visitor)
 	if err == nil {
@@ -76,8 +85,20 @@ func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, commi
 	}
 	for name, c := range seen {
 		if !c.Reaches(to[name]) {
-			return Removed(name)
+			err = cmp.Or(err, s.checkGap(name))
 		}
+	}
+	return err
+}
+
+// checkGap returns nil if the search can go on after offsets that have no record.
+func (s *Searcher) checkGap(name model.TopicPartition) error {
+	if s.AllowsGap == nil || !s.AllowsGap(name.Topic) {
+		return Removed(name)
+	}
+	if name.Topic == offsetsTopic {
+		s.offsetsDeniedUntil = time.Now().Add(deniedRetryInterval)
+		return Removed(name)
 	}
 	return nil
 }

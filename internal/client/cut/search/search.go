@@ -43,6 +43,10 @@ type Searcher struct {
 	// Physical requests a cut that can be reached by truncation (cut.Finder.PhysicalCut). Mirrors search for such cuts
 	// repeatedly, so this mode also reads as little of the logs as possible.
 	Physical bool
+	// AllowsGap, if set, is asked when offsets of a topic have no record although they were not deleted. Unless it returns
+	// true, compaction may have removed a part of a transaction, and the attempt fails with ErrRemoved. If it allows a gap
+	// in __consumer_offsets, the attempt fails too, and the next ones do without that topic.
+	AllowsGap func(topic string) bool
 	// Deadline is when Find gives up waiting for a transaction. Waiting, if set, is called again and again during a long wait.
 	Deadline time.Time
 	Waiting  func(*cut.Pending)

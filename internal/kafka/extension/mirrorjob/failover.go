@@ -6,11 +6,42 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// Failover makes all of a mirror's topics writable without its source. Repeating it continues an interrupted failover.
+// Failover makes a mirror's topics writable without its source. Repeating it continues an interrupted failover.
 type Failover struct {
+	// Topics names the topics to fail over. The others go on following. If it is empty, all topics fail over.
+	Topics []string `json:"topics,omitempty"`
+	// Accept has to cover FailoverResult.Exceptions.
+	Accept Consent `json:"accept,omitempty"`
 	DryRun bool `json:"dry_run,omitempty"`
 	// KeepAll keeps every copied record instead of truncating to the checkpoint. Transactions may then be split.
 	KeepAll bool `json:"keep_all,omitempty"`
+}
+
+// wireRequest is the encoding of a Request. A failover of some topics has a name of its own there, because a controller
+// that does not know Failover.Topics would fail over all. It refuses a request that names no job that it knows.
+type wireRequest struct {
+	Request
+	FailoverTopics *Failover `json:"failover_topics,omitempty"`
+}
+
+func (q Request) toWire() wireRequest {
+	w := wireRequest{Request: q}
+	if q.Failover != nil && len(q.Failover.Topics) > 0 {
+		w.FailoverTopics, w.Failover = q.Failover, nil
+	}
+	return w
+}
+
+// request returns the zero Request if w is malformed.
+func (w wireRequest) request() Request {
+	if w.FailoverTopics == nil {
+		return w.Request
+	}
+	if w.Failover != nil || len(w.FailoverTopics.Topics) == 0 {
+		return Request{}
+	}
+	w.Failover = w.FailoverTopics
+	return w.Request
 }
 
 // FailoverResult says what a failover has done, or would do.
@@ -30,6 +61,11 @@ type FailoverResult struct {
 	BehindGroups []string `json:"behind_groups,omitempty"`
 	// LeftOutGroups keep the offsets that they have in this cluster.
 	LeftOutGroups []LeftOut `json:"left_out_groups,omitempty"`
+	// Exceptions has everything that needs the operator's consent. The kinds are topic, partition, transaction (by
+	// topic), group and schema.
+	Exceptions []LeftOut `json:"exceptions,omitempty"`
+	// Following counts the mirror's topics that are still copied.
+	Following int `json:"following,omitempty"`
 }
 
 // FailoverPartition is a partition after a failover.
@@ -44,4 +80,6 @@ type FailoverPartition struct {
 	Saved string `json:"saved,omitempty"`
 	// Inconsistent says why the partition keeps all its records, and may not match the checkpoint.
 	Inconsistent string `json:"inconsistent,omitempty"`
+	// Deleted is set if that is because the source has deleted the topic.
+	Deleted bool `json:"deleted_at_source,omitempty"`
 }

@@ -81,20 +81,21 @@ func (Login) String() string { return "(login)" }
 func (q Request) Encode() *kmsg.UpdateFeaturesRequest {
 	r := kmsg.NewPtrUpdateFeaturesRequest()
 	r.TimeoutMillis = int32(PollWait.Milliseconds())
-	wire.PutJSON(&r.UnknownTags, extension.MirrorJobTag, q)
+	wire.PutJSON(&r.UnknownTags, extension.MirrorJobTag, q.toWire())
 	return r
 }
 
 // ParseRequest returns the Request that a Kafka request carries. ok is false if there is none. A malformed request is
 // returned as the zero value.
 func ParseRequest(r *kmsg.UpdateFeaturesRequest) (q Request, ok bool) {
-	q, ok, _ = wire.TaggedJSON[Request](&r.UnknownTags, extension.MirrorJobTag, RequestBytesMax)
-	return q, ok && len(r.FeatureUpdates) == 0
+	w, ok, _ := wire.TaggedJSON[wireRequest](&r.UnknownTags, extension.MirrorJobTag, RequestBytesMax)
+	return w.request(), ok && len(r.FeatureUpdates) == 0
 }
 
 // OnlyDescribes reports whether a request asks for the status or polls a job, and nothing else.
 func OnlyDescribes(r *kmsg.UpdateFeaturesRequest) bool {
-	q, _, _ := wire.TaggedJSON[Request](&r.UnknownTags, extension.MirrorJobTag, describeBytesMax)
+	w, _, _ := wire.TaggedJSON[wireRequest](&r.UnknownTags, extension.MirrorJobTag, describeBytesMax)
+	q := w.request()
 	verb, _ := q.Verb()
 	readOnly := q.Job != "" || verb == "status"
 	return len(r.FeatureUpdates) == 0 && readOnly

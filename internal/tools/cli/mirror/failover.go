@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,23 +12,33 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const failoverDescription = `Make all of a mirror's topics writable when the source cluster is unavailable. If the source is
+const failoverDescription = `Make a mirror's topics writable when the source cluster is unavailable. If the source is
 still running, use promote, which loses no records.
 
 The topics and the groups' offsets are rolled back to the mirror's checkpoint: a consistent state
 of the source, with only whole transactions. Records that were copied after the checkpoint are
-saved in the nodes' data directories, and truncated. If the command is interrupted, run it again.`
+saved in the nodes' data directories, and truncated. If the command is interrupted, run it again.
+
+A topic that the source has deleted keeps all its records. --topics makes it writable while the
+others go on following. If the result would be incomplete, such as with a halted partition or a
+group that is left out, the command changes nothing unless --accept names that.`
 
 func failoverCommand(env *cli.Env) *cobra.Command {
 	var f mirrorjob.Failover
 	c := &cobra.Command{
 		Use: "failover NAME", Short: "Fail over from an unavailable source, at a consistent state", Long: failoverDescription,
-		Example: "  chronik mirror failover old --dry-run", Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
+		Example: "  chronik mirror failover old --dry-run\n  chronik mirror failover old --topics orders --dry-run",
+		Args:    oneMirrorName, ValidArgsFunction: completeMirrors(env),
 	}
+	c.Flags().StringSliceVar(&f.Topics, "topics", nil, "fail over only the topics with these `names`")
+	acceptFlag(c, &f.Accept)
 	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "show what would be truncated, and change nothing")
 	c.Flags().BoolVar(&f.KeepAll, "keep-all", false,
 		"keep every copied record; transactions may be split, and offsets may not match")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("topics") && len(f.Topics) == 0 {
+			return cli.Usagef("--topics is empty; leave it out to fail over all topics")
+		}
 		runFailover := func(f mirrorjob.Failover) (*mirrorjob.FailoverResult, error) {
 			return runWithProgress(cmd, env, func(c mirrors.Client) (*mirrorjob.FailoverResult, error) {
 				q := mirrorjob.Request{Mirror: args[0], Failover: &f}
@@ -36,15 +47,18 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 				})
 			})
 		}
-		r, err := runFailover(mirrorjob.Failover{DryRun: true, KeepAll: f.KeepAll})
+		r, err := runFailover(mirrorjob.Failover{DryRun: true, KeepAll: f.KeepAll, Topics: f.Topics})
 		if err != nil {
 			return err
 		}
-		if r.SourceAnswers {
+		if r.SourceAnswers && slices.ContainsFunc(r.Partitions, func(p mirrorjob.FailoverPartition) bool { return !p.Deleted }) {
 			env.Notef("The source still answers. Stop its clients first, or both clusters accept writes; %s loses nothing.",
 				env.Suggest("chronik mirror promote "+args[0]))
 		}
 		if !f.DryRun && !r.Finished {
+			if err := f.Accept.Require(exceptionsOf(r)); err != nil {
+				return err
+			}
 			if err := env.Confirm(failoverPrompt(args[0], r)); err != nil {
 				return err
 			}
@@ -65,11 +79,15 @@ func truncatedOffsets(r *mirrorjob.FailoverResult) (offsets int64) {
 }
 
 func failoverPrompt(name string, r *mirrorjob.FailoverResult) string {
-	if r.Checkpoint.IsZero() {
-		return fmt.Sprintf("Fail mirror %s over with all copied records? Transactions may be split.", name)
+	what := "mirror " + name
+	if r.Following > 0 {
+		what = fmt.Sprintf("%d of the topics of mirror %s", r.Topics, name)
 	}
-	return fmt.Sprintf("Fail mirror %s over to the source's state of %s? That truncates %d offsets.",
-		name, r.Checkpoint.Local().Format(time.DateTime), truncatedOffsets(r))
+	if r.Checkpoint.IsZero() {
+		return fmt.Sprintf("Fail %s over with all copied records? Transactions may be split.", what)
+	}
+	return fmt.Sprintf("Fail %s over to the source's state of %s? That truncates %d offsets.",
+		what, r.Checkpoint.Local().Format(time.DateTime), truncatedOffsets(r))
 }
 
 // failoverPage prints the result of a failover or, if planned is set, of a dry run.
@@ -91,29 +109,53 @@ func failoverPage(p *cli.Page, name string, r *mirrorjob.FailoverResult, planned
 			}
 		}
 	}
-	var inconsistent []mirrorjob.LeftOut
+	var deleted, topics []string
 	for _, one := range r.Partitions {
-		partition := fmt.Sprintf("%s-%d", one.Topic, one.Partition)
 		if one.Saved != "" {
-			p.Line("%s: %s", partition, one.Saved)
+			p.Line("%s-%d: %s", one.Topic, one.Partition, one.Saved)
 		}
-		if one.Inconsistent != "" {
-			inconsistent = append(inconsistent, mirrorjob.LeftOut{
-				Kind: "partition", Name: partition, Reason: "it keeps all records: " + one.Inconsistent,
-			})
+		if one.Partition == 0 {
+			topics = append(topics, one.Topic)
+		}
+		if one.Partition == 0 && one.Deleted {
+			deleted = append(deleted, one.Topic)
 		}
 	}
-	leftOutLines(p, append(inconsistent, r.LeftOutGroups...))
-	if len(r.BehindGroups) > 0 {
-		p.Line("%s %s may process a few records again, since the mirror's login may not read __consumer_offsets.",
-			cli.Warn("Groups:"), joinNames(r.BehindGroups))
+	if len(deleted) > 0 {
+		p.Line("Deleted at the source, and kept with all records: %s.", joinNames(deleted))
 	}
+	leftOutLines(p, exceptionsOf(r))
 	switch {
+	case planned && len(r.Exceptions) > 0:
+		p.Line("Nothing was changed. The failover needs --accept for what is left out.")
 	case planned:
 		p.Line("Nothing was changed.")
+	case r.Finished && r.Following > 0:
+		p.Line("These topics were made writable before: %s.", joinNames(topics))
 	case r.Finished:
 		p.Line("Mirror %s has failed over before.", name)
+	case r.Following > 0:
+		p.Line("%s %s. Restart their clients with this cluster's address. The other topics go on following.",
+			cli.Good("Failed over:"), joinNames(topics))
 	default:
 		p.Line("Mirror %s has failed over. Its topics accept writes: restart the clients with this cluster's address.", name)
 	}
+}
+
+// exceptionsOf returns a result's exceptions. A controller of an older release reports them only in the other fields.
+func exceptionsOf(r *mirrorjob.FailoverResult) []mirrorjob.LeftOut {
+	if len(r.Exceptions) > 0 {
+		return r.Exceptions
+	}
+	all := slices.Clone(r.LeftOutGroups)
+	for _, id := range r.BehindGroups {
+		all = append(all, mirrorjob.LeftOut{Kind: "group", Name: id, Reason: "it may process a few records again"})
+	}
+	for _, p := range r.Partitions {
+		if p.Inconsistent != "" && !p.Deleted {
+			name := fmt.Sprintf("%s-%d", p.Topic, p.Partition)
+			all = append(all, mirrorjob.LeftOut{Kind: "partition", Name: name, Reason: "it keeps all records: " + p.Inconsistent})
+		}
+	}
+	return all
 }

@@ -1,0 +1,110 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client/cut/search"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/site"
+)
+
+// gapAttemptsMin is how many attempts in a row must meet unexplained gaps before a checkpoint is stored with them. A
+// mirror that catches up with a compacted topic meets them in one or two.
+const gapAttemptsMin = 5
+
+// gaps decides whether offsets without a record, near the end of a cut, spoil it.
+//
+// Redpanda leaves such an offset for each transaction, which is harmless. But if compaction has made the gap, the
+// record that has replaced the missing one may lie beyond the cut, and a failover would lose the key. The logs do not
+// tell the two apart. So a gap is explained if the source does not compact the topic, both before and after the attempt.
+// Other gaps fail the attempt. If they persist, the checkpoint is stored anyway, and a failover names their topics.
+type gaps struct {
+	// uncompacted has the topics that the source did not compact after the last attempt that met a gap.
+	uncompacted map[string]bool
+	// met has the topics with a gap in the current attempt.
+	met map[string]bool
+	// since and attempts describe the series of attempts that have met unexplained gaps. persist is set once it is long
+	// enough.
+	since    time.Time
+	attempts int
+	persist  bool
+}
+
+// begin starts an attempt.
+func (g *gaps) begin(now time.Time) {
+	g.met = map[string]bool{}
+	g.persist = g.attempts >= gapAttemptsMin && now.Sub(g.since) >= preferExactFor
+}
+
+// allows records a gap, and reports whether the attempt may go on.
+func (g *gaps) allows(topic string) bool {
+	g.met[topic] = true
+	return g.uncompacted[topic] || g.persist
+}
+
+// explain ends an attempt. If it has met gaps, explain asks the source which topics it compacts, and marks the
+// unexplained ones in d, or fails. d is nil if the attempt has failed already.
+func (g *gaps) explain(ctx context.Context, m *site.Mirror, d *detail) error {
+	if len(g.met) == 0 {
+		if d != nil {
+			g.attempts = 0
+		}
+		return nil
+	}
+	before := g.uncompacted
+	g.uncompacted = uncompactedTopics(ctx, m)
+	unexplained := ""
+	for name := range g.met {
+		if before[name] && g.uncompacted[name] {
+			continue
+		}
+		unexplained = name
+		if d != nil {
+			topic := d.Topics[name]
+			topic.Gaps = true
+			d.Topics[name] = topic
+		}
+	}
+	clear(g.met)
+	if unexplained == "" {
+		g.attempts = 0
+		return nil
+	}
+	if g.attempts++; g.attempts == 1 {
+		g.since = time.Now()
+	}
+	if g.persist {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", unexplained, search.ErrRemoved)
+}
+
+// uncompactedTopics returns the following topics of which the source says that it does not compact them.
+func uncompactedTopics(ctx context.Context, m *site.Mirror) map[string]bool {
+	const policy = "cleanup.policy"
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	for _, t := range m.Topics(model.MirrorFollowing) {
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: []string{policy},
+		})
+	}
+	response, err := request.RequestWith(ctx, m.Source)
+	if err != nil {
+		m.Logger.Debug("The source does not say which topics it compacts", "error", err)
+		return nil
+	}
+	uncompacted := map[string]bool{}
+	for _, topic := range response.Resources {
+		for _, c := range topic.Configs {
+			if topic.ErrorCode == 0 && c.Name == policy && c.Value != nil {
+				uncompacted[topic.ResourceName] = !strings.Contains(*c.Value, "compact")
+			}
+		}
+	}
+	return uncompacted
+}

@@ -1,0 +1,69 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/chronik/chronik/internal/mirror/schemas"
+)
+
+const (
+	// schemaWait is how long a checkpoint waits for the schemas. A registry that is slower goes on being copied by its own
+	// loop.
+	schemaWait = 10 * time.Second
+	// syncPauseFactor is the least ratio of the pause after an attempt to the time in which it has read the registry.
+	syncPauseFactor = 4
+
+	// hasSchemasNote is the key of the mirror's note that is set once the source has had a schema. schemaProblemNote says
+	// why checkpoints are stored without their schemas. Both outlast the source and the controller.
+	hasSchemasNote    = "checkpoint/schemas"
+	schemaProblemNote = "checkpoint/schema-problem"
+)
+
+// noteSchemas records that the source has schemas, as soon as that is known.
+func (c *checkpointer) noteSchemas(ctx context.Context) error {
+	if c.registry == nil {
+		return nil
+	}
+	if found := c.registry.Findings(); found.Status == nil && len(found.LeftOut) == 0 {
+		return nil
+	}
+	return c.Note(ctx, map[string]string{hasSchemasNote: "1"})
+}
+
+// syncSchemas copies the source's schemas, after a cut has been found. A producer registers a schema before it uses it,
+// so this cluster then has the schemas of all of the cut's records.
+//
+// A registry that fails must not cost all checkpoints. So the attempt fails only for preferExactFor, and only in favour
+// of a stored checkpoint that has its schemas. Otherwise d.SchemasSynced is cleared, and the status says why.
+func (c *checkpointer) syncSchemas(ctx context.Context, d *detail, stored *target) error {
+	problem := ""
+	if c.registry != nil && schemas.ShouldFollow(c.Image(), c.Name) {
+		copying, cancel := context.WithTimeout(ctx, schemaWait)
+		defer cancel()
+		began := time.Now()
+		err := c.registry.Copy(copying, c.Mirror, false)
+		c.syncTime = time.Since(began)
+		leftOut := c.registry.Findings().LeftOut
+		switch {
+		case err != nil && copying.Err() != nil:
+			err = fmt.Errorf("copying the source's schemas takes more than %s", schemaWait)
+		case err == nil && len(leftOut) > 0:
+			err = fmt.Errorf("schemas are left out (%s): %s", leftOut[0].Name, leftOut[0].Reason)
+		}
+		if err != nil && stored != nil && stored.SchemasSynced && time.Since(c.renewed) < preferExactFor {
+			return err
+		}
+		if err != nil {
+			d.SchemasSynced = false
+			if problem = c.Meta().Notes[schemaProblemNote]; problem == "" { // the text may differ at each attempt
+				problem = fmt.Sprintf("%.500s", err)
+			}
+		}
+	}
+	if err := c.noteSchemas(ctx); err != nil {
+		return err
+	}
+	return c.Note(ctx, map[string]string{schemaProblemNote: problem})
+}

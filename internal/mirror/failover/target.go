@@ -1,0 +1,139 @@
+package failover
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/site"
+)
+
+// target is a decoded state of the source that a failover restores.
+type target struct {
+	*detail
+	checkpoint *model.MirrorCheckpoint
+	time       model.Timestamp
+	filter     *site.Filter // the mirror's patterns at that time
+}
+
+// targets is a decoded checkpoint. The zero value stands for none.
+type targets struct {
+	newest *target
+	// held has the earlier states of the topics that were held when the checkpoint was taken, by name.
+	held map[string]*target
+}
+
+func targetsOf(c *model.MirrorCheckpoint) (all targets, _ error) {
+	if c == nil {
+		return all, nil
+	}
+	d, err := detailOf(c)
+	if err != nil {
+		return all, err
+	}
+	all.held = map[string]*target{}
+	for _, part := range append(slices.Clone(d.Held), heldDetail{Time: c.Time, Detail: d}) {
+		t := &target{detail: part.Detail, checkpoint: c, time: part.Time}
+		if t.filter, err = site.NewFilter(t.Patterns); err != nil {
+			return targets{}, err
+		}
+		for _, name := range part.Names {
+			all.held[name] = t
+		}
+		all.newest = t
+	}
+	return all, nil
+}
+
+// of returns the state that the checkpoint has for a topic, or nil if there is no checkpoint.
+func (all targets) of(topic string) *target {
+	if t := all.held[topic]; t != nil {
+		return t
+	}
+	return all.newest
+}
+
+// carry returns what the checkpoint says about held topics, for the next checkpoint.
+func (all targets) carry(held []*meta.Topic) (parts []heldDetail) {
+	index := map[*target]int{}
+	for _, topic := range held {
+		t := all.of(topic.Name)
+		if t == nil {
+			return nil
+		}
+		if _, ok := index[t]; !ok {
+			index[t] = len(parts)
+			part := *t.detail
+			part.Held = nil
+			part.Topics = map[string]topicDetail{}
+			parts = append(parts, heldDetail{Time: t.time, Detail: &part})
+		}
+		part := &parts[index[t]]
+		part.Names = append(part.Names, topic.Name)
+		if one, ok := t.Topics[topic.Name]; ok {
+			part.Detail.Topics[topic.Name] = one
+		}
+	}
+	return parts
+}
+
+// Reasons why a partition keeps all its records.
+const (
+	keptDeleted   = "the source has deleted the topic"
+	keptUncovered = "the checkpoint does not cover it, since it was halted, not visible or not mirrored then"
+)
+
+// endOf returns the offset to which a failover truncates a partition: its end in the checkpoint, or 0 if the partition
+// was created after the checkpoint. If the checkpoint cannot be applied, the partition keeps all its records, and
+// inconsistent gives the reason. isNew is the result of isNew for the topic, as confirmed by its records.
+func (t *target) endOf(topic *meta.Topic, p model.Partition, state fetch.State, isNew bool) (end model.Offset, inconsistent string) {
+	log := topic.MirroredOf(p)
+	bounds, known := t.checkpoint.Topics[topic.ID]
+	_, end, covered := t.checkpoint.Bounds(topic.ID, p)
+	epochs := t.Topics[topic.Name].Epochs
+	createdLater := isNew || known && int(p) >= len(bounds.Ends)
+	switch {
+	case !known && slices.Contains(t.Deleted, topic.Name):
+		return state.End, keptDeleted
+	case !covered && createdLater && state.Start == 0 && log.Halt == "":
+		end = 0
+	case !covered:
+		return state.End, keptUncovered
+	case state.End > end && log.Halt != "":
+		return state.End, "it is halted, so the source may no longer have the records after the checkpoint"
+	case state.End < end || int(p) >= len(epochs) || divergedBelow(log, end, epochs[p]):
+		return state.End, "the source has lost some of the checkpoint's records since"
+	}
+	// The copy to the object store does not wait for a partition's first checkpoint, since a long first copy would fill the disks.
+	if end < topic.RemoteOf(p).End {
+		return state.End, "later records were copied to the object store before a checkpoint covered it"
+	}
+	return end, ""
+}
+
+// isNew reports whether neither cluster showed a topic at the time of the checkpoint, although it would have been
+// mirrored. That does not prove it newer: the mirror's login may have been allowed to see it only later.
+func (t *target) isNew(topic *meta.Topic) bool {
+	_, known := t.checkpoint.Topics[topic.ID]
+	return !known && t.filter.Topic(site.Topic{Name: topic.Name}) && !slices.Contains(t.Absent, topic.Name)
+}
+
+// hasSchemasOf reports whether this cluster is known to have the schemas of a partition's records below end.
+func (t *target) hasSchemasOf(topic *meta.Topic, p model.Partition, end model.Offset) bool {
+	if t == nil || !t.SchemasSynced {
+		return false
+	}
+	_, covered, _ := t.checkpoint.Bounds(topic.ID, p)
+	return end <= covered || slices.Contains(t.Deleted, topic.Name)
+}
+
+// behindIn returns the groups that may be behind in a topic: those with offsets in it, and those whose first offsets
+// the checkpoint lacks.
+func (t *target) behindIn(topic string) []string {
+	return slices.DeleteFunc(slices.Clone(t.Behind), func(id string) bool {
+		hasGroup := func(d topicDetail) bool { return d.Groups[id].Offsets != nil }
+		return !hasGroup(t.Topics[topic]) && slices.ContainsFunc(slices.Collect(maps.Values(t.Topics)), hasGroup)
+	})
+}
