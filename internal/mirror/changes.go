@@ -210,26 +210,6 @@ func (s *Service) failOver(
 	return failover.Run(ctx, m, *j.Failover, progress)
 }
 
-// resume unpauses a mirror, and clears the halts of its partitions so that their leaders try again.
-func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, _ func(mirrorjob.Progress)) (*noResult, error) {
-	var changes []controller.MirroredLogChange
-	for _, t := range m.Topics(model.MirrorFollowing) {
-		for p := range model.Partition(len(t.Partitions)) {
-			if t.MirroredOf(p).Halt != "" {
-				changes = append(changes, controller.MirroredLogChange{
-					Topic: t.ID, Partition: p, Halt: new(""), SkipGap: &r.SkipGaps,
-				})
-			}
-		}
-	}
-	err := m.AlterLogs(ctx, changes)
-	if spec := m.Meta().Spec; err == nil && spec.Paused {
-		spec.Paused = false
-		_, err = m.Submit(ctx, controller.AlterMirror{Mirror: m.Name, Spec: spec})
-	}
-	return nil, err
-}
-
 // remove deletes a mirror.
 func remove(ctx context.Context, m *site.Mirror, _ mirrorjob.Delete, _ func(mirrorjob.Progress)) (*noResult, error) {
 	_, err := m.Submit(ctx, controller.DeleteMirror{Mirror: m.Name})

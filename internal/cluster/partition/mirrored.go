@@ -241,3 +241,26 @@ func (s *Set) notifyTieredMirrors() {
 func (p *Partition) sharedIDs(state *State) storage.SharedIDs {
 	return storage.SharedIDs{Below: p.set.image.Load().Mirrors.Producers().Earlier, End: state.Mirrored.End}
 }
+
+// SettledBelow returns the highest offset up to end at which the log has no open transaction, or else the log start offset.
+func (p *Partition) SettledBelow(end model.Offset) (model.Offset, error) {
+	for start := p.Offsets().Start; end > start; {
+		stable, err := p.log().StableAt(end)
+		if err != nil || stable == end {
+			return end, err
+		}
+		end = max(stable, start)
+	}
+	return end, nil
+}
+
+// awaitsOperator reports whether the partition is halted, and has the retention of its source. That must not delete
+// records of which this may be the last copy.
+func (p *Partition) awaitsOperator() bool {
+	state := p.State()
+	if state.Mirrored.Halt == "" || !state.ReadOnly() {
+		return false
+	}
+	m := p.set.image.Load().Mirrors.ByName(state.Mirror.Name)
+	return m == nil || !m.Spec.OwnRetention()
+}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -16,8 +17,9 @@ const (
 	// ignores metadata with a lower epoch than it has seen, so it could not otherwise move here from the source. The
 	// margin covers elections at the source that the mirror did not observe before a failover.
 	EpochLead = 100
-	// epochJump is the distance after a raise. It is much larger than EpochLead, so that raises are rare.
-	epochJump = 1000
+	// EpochJump is the distance after a raise. It is much larger than EpochLead, so that raises are rare. No
+	// mirrored partition has a lower epoch.
+	EpochJump = 1000
 	// sourceEpochMax caps the source's epoch in this calculation, so that local elections cannot overflow an int32.
 	sourceEpochMax = math.MaxInt32 - 1<<24
 	// sourceEpochsMax is how many of its source's epochs a partition remembers.
@@ -29,7 +31,7 @@ const (
 func stayAhead(log *model.MirroredLog, ours, source model.LeaderEpoch) {
 	source = min(max(source, 0), sourceEpochMax)
 	if ours < source+EpochLead {
-		log.Floor = source + epochJump
+		log.Floor = source + EpochJump
 	}
 }
 
@@ -47,7 +49,11 @@ type MirroredLogChange struct {
 	Partition   model.Partition
 	LeaderEpoch model.LeaderEpoch
 	// Cut truncates the log to this offset, and begins a new leader epoch; see model.LogCut.
+	// The partition leaves the mirror's checkpoint if that ends above the offset.
 	Cut *model.Offset
+	// Anew goes with a Cut after which the source's log is copied again. The source's epochs are forgotten, and a remote
+	// log that reaches beyond the cut is dropped, unless it has the only copy of some records.
+	Anew bool `json:",omitzero"`
 	// Start raises the log start offset, and clears the log's SkipGap. A log that ends below Start restarts there,
 	// empty.
 	Start model.Offset
@@ -64,10 +70,27 @@ type MirroredLogChange struct {
 // Name implements Command.
 func (AlterMirroredLogs) Name() string { return "AlterMirroredLogs" }
 
+func (c AlterMirroredLogs) since() model.Protocol {
+	if slices.ContainsFunc(c.Changes, func(change MirroredLogChange) bool { return change.Anew }) {
+		return model.Protocol5
+	}
+	return model.Protocol4
+}
+
+// before implements extendedCommand. An earlier release carries out the cut alone, or refuses it for a remote log.
+func (c AlterMirroredLogs) before(model.Protocol) Command {
+	c.Changes = slices.Clone(c.Changes)
+	for i := range c.Changes {
+		c.Changes[i].Anew = false
+	}
+	return c
+}
+
 // Decide implements Command.
 func (c AlterMirroredLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
 	result := TopicsMirrored{Errors: make([]*wire.Error, len(c.Changes))}
 	decided := make(map[partitionKey]bool, len(c.Changes))
+	checkpoints := checkpointCuts{}
 	var records []meta.Record
 	for i := range c.Changes {
 		change := &c.Changes[i]
@@ -86,9 +109,60 @@ func (c AlterMirroredLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any,
 			of, result.Errors[i] = change.records(t, p)
 			records = append(records, of...)
 			decided[key] = true
+			if change.Cut != nil && result.Errors[i] == nil {
+				checkpoints.add(image.Mirrors.ByName(t.Mirror.Name), key, *change.Cut)
+			}
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(checkpoints)) {
+		records = append(records, &meta.MirrorCheckpointRecord{Mirror: name, Checkpoint: checkpoints[name]})
+	}
 	return records, result, nil
+}
+
+// checkpointCuts has the checkpoints that a command's truncations change, by the mirror's name.
+type checkpointCuts map[string]*model.MirrorCheckpoint
+
+// add takes a partition out of its mirror's checkpoint if it is cut below its end there. Whatever is copied to those
+// offsets later is not the state that the checkpoint describes.
+func (c checkpointCuts) add(m *meta.Mirror, key partitionKey, cut model.Offset) {
+	if m == nil {
+		return
+	}
+	if _, end, ok := m.Checkpoint.Bounds(key.topic, key.partition); !ok || end <= cut {
+		return
+	}
+	if c[m.Name] == nil {
+		own := *m.Checkpoint
+		own.Topics = maps.Clone(own.Topics)
+		c[m.Name] = &own
+	}
+	t := c[m.Name].Topics[key.topic]
+	t.Starts, t.Ends = slices.Clone(t.Starts), slices.Clone(t.Ends)
+	t.Starts[key.partition], t.Ends[key.partition] = model.NoOffset, model.NoOffset
+	c[m.Name].Topics[key.topic] = t
+}
+
+// checkCut returns the records that have to precede the change's truncation, or the reason why it is impossible.
+func (c *MirroredLogChange) checkCut(t *meta.Topic) (records []meta.Record, _ *wire.Error) {
+	// The operator's decision is in the halt. It may have been withdrawn, or a failover may be keeping the records.
+	if c.Halt != nil && (t.Mirror.Phase != model.MirrorFollowing || t.MirroredOf(c.Partition).Halt == "") {
+		return nil, wire.Errorf(kerr.InvalidRequest, "%s-%d no longer waits for a truncation", t.Name, c.Partition)
+	}
+	floor := t.StartOf(c.Partition)
+	switch remote := t.RemoteOf(c.Partition); {
+	case !remote.Exists() || remote.End <= *c.Cut:
+	case c.Anew && !t.HasRemoteOnly(c.Partition):
+		records = dropRemoteLog(t, c.Partition)
+	default:
+		floor = max(floor, remote.End)
+	}
+	if *c.Cut < floor {
+		return nil, wire.Errorf(kerr.OffsetOutOfRange,
+			"%s-%d cannot be truncated to %d: its records below %d are deleted, or in the object store",
+			t.Name, c.Partition, *c.Cut, floor)
+	}
+	return records, nil
 }
 
 // records returns the metadata records that apply the change to partition p of topic t.
@@ -98,17 +172,13 @@ func (c *MirroredLogChange) records(t *meta.Topic, p *meta.Partition) (records [
 	log := *was
 	log.Epochs = slices.Clone(was.Epochs)
 	if c.Cut != nil {
-		floor := start
-		if remote := t.RemoteOf(c.Partition); remote.Exists() {
-			floor = max(floor, remote.End)
-		}
-		if *c.Cut < floor {
-			return nil, wire.Errorf(kerr.OffsetOutOfRange,
-				"%s-%d cannot be truncated to %d: its records below %d are deleted, or in the object store",
-				t.Name, c.Partition, *c.Cut, floor)
+		var refused *wire.Error
+		records, refused = c.checkCut(t)
+		if refused != nil {
+			return nil, refused
 		}
 		log.Cut = model.LogCut{Offset: *c.Cut, Epoch: p.LeaderEpoch + 1}
-		log.Epochs = slices.DeleteFunc(log.Epochs, func(e model.EpochStart) bool { return e.Start >= *c.Cut })
+		log.Epochs = slices.DeleteFunc(log.Epochs, func(e model.EpochStart) bool { return c.Anew || e.Start >= *c.Cut })
 	}
 	if c.Start > start {
 		start = c.Start

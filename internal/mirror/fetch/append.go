@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -30,7 +31,9 @@ type fetchResults struct {
 	partitions []partitionResponse // all partitions without an error code
 	appends    []pendingAppend     // batches to append
 	probes     []probeResult       // divergence checks that need resolveProbes
+	halts      []logChange         // partitions whose batches must not be appended
 	bytes      int                 // total size of the fetched batches
+	asOf       time.Time           // the response shows the source's state at this time or later; zero if it shows none
 }
 
 // partitionResponse is the part of a Fetch response that belongs to one task.
@@ -43,6 +46,7 @@ type partitionResponse struct {
 type pendingAppend struct {
 	task *task
 	rules.Scanned
+	suspect bool // tombstones may be missing from the batches
 }
 
 // uncommittedAppend is an append to a local log that may not be replicated yet. It is committed once the high watermark
@@ -93,10 +97,12 @@ func (f *fetcher) readPartition(results *fetchResults, a partitionResponse, own 
 		return fmt.Errorf("read the source's records from offset %d: %w", t.next, err)
 	}
 	if t.stage == probing {
-		if t.partition.Values().Compact && t.common > 0 && !t.probed {
+		compacted := t.partition.Values().Compact || t.partition.State().Mirrored.Unchecked()
+		if compacted && t.common > 0 && !t.probed {
 			t.compactionHorizon.Store(a.HighWatermark)
 		}
 		t.probed = true
+		t.backlogEnd = model.Offset(a.HighWatermark)
 		p, canCopy, err := f.checkProbe(results, a, batches)
 		if p.task != nil {
 			results.probes = append(results.probes, p)
@@ -109,28 +115,46 @@ func (f *fetcher) readPartition(results *fetchResults, a partitionResponse, own 
 	if err != nil {
 		return fmt.Errorf("read the source's records: %w", err)
 	}
-	if scanned.HasGaps {
+	if len(scanned.Batches) == 0 {
+		return nil
+	}
+	pending := pendingAppend{task: t, Scanned: scanned}
+	if scanned.HasGaps || t.lacksEpochs {
 		t.compactionHorizon.Store(a.HighWatermark)
+		var halt string
+		pending.suspect, halt, err = f.judgeGaps(t, scanned.Batches)
+		if halt != "" {
+			results.halts = append(results.halts, haltChange(t, halt))
+		}
+		if halt != "" || err != nil {
+			return cmp.Or(err, errHalted)
+		}
 	}
-	if len(scanned.Batches) > 0 {
-		results.appends = append(results.appends, pendingAppend{t, scanned})
-		t.next = scanned.Next
-	}
+	results.appends = append(results.appends, pending)
+	t.next = scanned.Next
+	t.lacksEpochs = false
 	return nil
 }
 
 // appendAll appends fetched batches to the local logs. First it commits the metadata that the batches depend on: new
-// source epochs, and a new range of local producer ids if a batch's producer id collides with the current range. Errors
-// are stored in the tasks.
+// source epochs, the mark of a log that may lack tombstones, and a new range of local producer ids if a batch's producer
+// id collides with the current range. Errors are stored in the tasks.
 func (f *fetcher) appendAll(ctx context.Context, appends []pendingAppend) {
 	var changes []logChange
 	collision := model.NoProducerID
 	for i := range appends {
 		p := &appends[i]
 		collision = max(collision, p.Collision)
-		if len(p.Epochs) > 0 {
-			changes = append(changes, logChange{task: p.task, MirroredLogChange: p.task.newChange()})
-			changes[len(changes)-1].Epochs = p.Epochs
+		change := logChange{task: p.task, MirroredLogChange: p.task.newChange()}
+		change.Epochs = p.Epochs
+		if p.suspect {
+			p.task.suspectGaps++
+			if log := p.task.partition.State().Mirrored; !log.Unchecked() {
+				change.Notice = new(model.UncheckedNotice + log.Notice)
+			}
+		}
+		if len(change.Epochs) > 0 || change.Notice != nil {
+			changes = append(changes, change)
 		}
 	}
 	f.submitChanges(ctx, changes)
@@ -211,8 +235,8 @@ func (f *fetcher) updateProgress(results *fetchResults, now time.Time) {
 	for _, p := range results.appends {
 		if progress := &p.task.progress; p.task.err == nil {
 			progress.bytes += int64(len(p.Batches))
-			if !progress.measured && p.Time > 0 {
-				progress.caughtUp = time.UnixMilli(int64(p.Time))
+			if !progress.catchUp.measured && p.Time > 0 {
+				progress.catchUp.at = time.UnixMilli(int64(p.Time))
 			}
 		}
 	}
@@ -232,15 +256,20 @@ func (f *fetcher) updateProgress(results *fetchResults, now time.Time) {
 		progress.verified = true
 		progress.epoch = t.epoch
 		progress.sourceEpoch = t.sourceEpoch
-		progress.lastError = ""
+		progress.lastError = t.audit.problem()
 		t.failures = 0
-		progress.recordResponse(now, t.next)
+		progress.lastResponse = now
+		progress.catchUp.record(now, t.next, progress.sourceEnd)
+		if !results.asOf.IsZero() {
+			t.catchUp.record(results.asOf, t.next, progress.sourceEnd)
+			t.completeAt = later(t.completeAt, t.catchUp.at)
+		}
 	}
 	f.mu.Unlock()
 	if newlyVerified {
 		f.broadcast()
 	}
-	if sourceStartAhead && now.Sub(f.startsSignalled) >= longPoll/2 {
+	if sourceStartAhead && !f.current().Spec.OwnRetention() && now.Sub(f.startsSignalled) >= longPoll/2 {
 		f.startsSignalled = now
 		signal(f.wake)
 	}

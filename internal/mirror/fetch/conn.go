@@ -74,6 +74,9 @@ func dial(ctx context.Context, o *client.Options, address string, b *bufferPool)
 	return c, nil
 }
 
+// expired reports whether the SASL session is about to end.
+func (c *conn) expired() bool { return !c.expires.IsZero() && time.Now().After(c.expires) }
+
 func (c *conn) close() {
 	c.stopCloseOnCancel()
 	c.net.Close()

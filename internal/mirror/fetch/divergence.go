@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,12 +21,12 @@ import (
 //     common offset: the logs can be equal only below it.
 //  2. The task's first fetch is a probe: it requests the batch just below the common offset, and checkProbe compares
 //     that batch with the local one. Epochs alone cannot detect a recreated topic, and some sources report none.
-//  3. If copying cannot simply continue at the local log end, resolveProbes truncates the log, skips a gap, or halts
-//     the partition.
+//  3. If copying cannot simply continue at the local log end, resolveProbes halts the partition, skips a gap, or
+//     truncates the log as the operator has decided (resolve.go).
 //
 // Example: the local log ends at 100, and all its records have the source's epoch 4. The source, now in epoch 5, reports
-// that epoch 4 ended at 90. So the common offset is 90, and the probe fetches offset 89. If that batch equals the local
-// one, the log is truncated to 90. If it differs, the partition halts.
+// that epoch 4 ended at 90. So the common offset is 90, and the probe fetches offset 89. The partition halts. If that batch
+// equals the local one, the operator can have the log truncated to 90. If it differs, the log has to be copied anew.
 
 var errMissingInResponse = errors.New("the partition is missing from the source's response")
 
@@ -147,7 +146,12 @@ func (f *fetcher) checkProbe(results *fetchResults, a partitionResponse, batches
 		f.session.reset()
 		return probeResult{}, false, nil
 	}
-	if action, _ := rules.Decide(f.findings(p, model.NoOffset)); action != rules.Copy {
+	if p.comparison != rules.Different {
+		if err := f.passCompactedEpochs(t); err != nil {
+			return probeResult{}, false, err
+		}
+	}
+	if rules.Decide(f.findings(p)).Action != rules.Copy {
 		return p, false, nil
 	}
 	t.stage = copying
@@ -155,114 +159,22 @@ func (f *fetcher) checkProbe(results *fetchResults, a partitionResponse, batches
 	return probeResult{}, true, nil
 }
 
-// findings collects the input of rules.Decide for a probed task.
-func (f *fetcher) findings(p probeResult, sourceStart model.Offset) *rules.Findings {
-	t := p.task
-	role := p.task.partition.State()
-	o := p.task.partition.Offsets()
-	mirror := f.image.Load().Mirrors.ByName(t.mirror)
-	return &rules.Findings{
-		Topic: t.partition.Name().Topic, Log: role.Mirrored, Start: o.Start, Common: t.common, End: o.End, Comparison: p.comparison,
-		OutOfRange: p.outOfRange, SourceStart: sourceStart, SourceEpoch: t.sourceEpoch,
-		SkipGaps:  mirror != nil && mirror.Spec.SkipGaps,
-		SameTopic: t.sourceID != model.TopicID{} && role.Mirror != nil && t.sourceID == role.Mirror.SourceID,
+// passCompactedEpochs raises the common offset to the log end again if the source has no record in between. A replica
+// that was filled from a compacted log does not know the epochs whose records are all gone, although nothing is lost. If
+// it is a loss after all, the audit finds it.
+func (f *fetcher) passCompactedEpochs(t *task) error {
+	end := t.partition.Offsets().End
+	if t.common == end {
+		return nil
 	}
-}
-
-// resolveProbes handles the probes that did not allow copying to continue at once. It submits the truncation, the new
-// log start or the halt that rules.Decide asks for, and ends the attempts of the changed partitions.
-func (f *fetcher) resolveProbes(ctx context.Context, probes []probeResult) error {
-	starts, err := f.listStartOffsets(probes)
-	if err != nil {
+	source, err := f.compactionOf(t.partition.Name().Topic)
+	if err != nil || !source.compact && !t.partition.Values().Compact {
 		return err
 	}
-	var changes []logChange
-	for _, p := range probes {
-		t := p.task
-		if !t.fetchable() {
-			continue
-		}
-		findings := f.findings(p, starts[t])
-		change := logChange{task: t, MirroredLogChange: t.newChange()}
-		switch action, text := rules.Decide(findings); action {
-		case rules.Copy: // the probed batch is deleted at the source, but nothing after it is
-			t.stage = copying
-			t.next = t.common
-			f.session.reset()
-			continue
-		case rules.Truncate:
-			const cause = "the source has lost records in an election"
-			if err := t.partition.CheckTruncation(t.common); err != nil {
-				change = haltChange(t, cause+", and the "+err.Error()+rules.Remedy)
-			} else {
-				change, _, t.err = f.prepareTruncation(t, findings.End, cause)
-			}
-		case rules.Skip:
-			change.Start = findings.SourceStart
-			if text != "" {
-				change.Notice = &text
-			}
-		case rules.Halt:
-			change = haltChange(t, text)
-		}
-		if t.err == nil {
-			changes = append(changes, change)
-		}
+	b, err := f.conn.batchAt(t, t.common)
+	if b != nil && b.BaseOffset() >= end {
+		t.common = end
+		t.lacksEpochs = true
 	}
-	f.submitChanges(ctx, changes)
-	for _, change := range changes {
-		change.task.err = change.err
-		if change.err == nil {
-			// End the attempt without reporting a failure. The next attempt starts from the changed log.
-			change.task.err = errNewEpoch
-			change.task.failures = 0
-		}
-	}
-	return nil
-}
-
-// listStartOffsets requests the source's log start offsets for the probes that were out of range. A task for which the
-// source returns no offset gets an error.
-func (f *fetcher) listStartOffsets(probes []probeResult) (map[*task]model.Offset, error) {
-	const earliest = -2
-	request := kmsg.NewPtrListOffsetsRequest()
-	asked := make(map[model.TopicPartition]*task)
-	request.ReplicaID = -1
-	slices.SortFunc(probes, func(a, b probeResult) int { return byName(a.task, b.task) })
-	for _, p := range probes {
-		name := p.task.partition.Name()
-		if !p.outOfRange {
-			continue
-		}
-		if k := len(request.Topics); k == 0 || request.Topics[k-1].Topic != name.Topic {
-			request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: name.Topic})
-		}
-		last := &request.Topics[len(request.Topics)-1]
-		last.Partitions = append(last.Partitions, kmsg.ListOffsetsRequestTopicPartition{
-			Partition: int32(name.Partition), CurrentLeaderEpoch: int32(p.task.sourceEpoch), Timestamp: earliest,
-		})
-		asked[name] = p.task
-		p.task.err = errMissingInResponse
-	}
-	if len(asked) == 0 {
-		return nil, nil
-	}
-	r, err := roundTrip[*kmsg.ListOffsetsResponse](f.conn, request, 1, 7)
-	if err != nil {
-		return nil, err
-	}
-	starts := make(map[*task]model.Offset, len(asked))
-	for _, topic := range r.Topics {
-		for _, p := range topic.Partitions {
-			switch t := asked[model.TopicPartition{Topic: topic.Topic, Partition: model.Partition(p.Partition)}]; {
-			case t == nil:
-			case p.ErrorCode != 0:
-				t.err = sourceError(p.ErrorCode)
-			case p.Offset >= 0:
-				starts[t] = model.Offset(p.Offset)
-				t.err = nil
-			}
-		}
-	}
-	return starts, nil
+	return err
 }

@@ -67,7 +67,7 @@ func TestAnIdleFetcherNamesNoPartitionsAndARecordWaitsForNothing(t *testing.T) {
 	})
 }
 
-func TestAnUncleanElectionIsFollowedAndSaved(t *testing.T) {
+func TestAnUncleanElectionIsFollowedOnRequestAndSaved(t *testing.T) {
 	run(t, 1, abc, func(n *node) {
 		n.change(func() { n.log.elect(3); n.log.elect(3); n.log.add("d", "e") })
 		n.pause(true)
@@ -80,6 +80,10 @@ func TestAnUncleanElectionIsFollowedAndSaved(t *testing.T) {
 		})
 		n.pause(false)
 		pass(time.Second)
+		n.wantHalt("--topics t --truncate to move the records from offset 2 on", 5)
+		n.resume("")
+		n.wantHalt("--truncate", 5)
+		n.resume("--truncate")
 		n.wantCopy()
 		_, path, _ := strings.Cut(n.mirrored().Notice, "from offset 2 to 5 were truncated, and node 1 has saved them in ")
 		saved, err := vfs.ReadFile(n.FS, path, 1<<20)
@@ -87,6 +91,8 @@ func TestAnUncleanElectionIsFollowedAndSaved(t *testing.T) {
 		if b, _, _ := record.Split(saved); b.BaseOffset() != 2 || len(saved) != 3*len(b) || filepath.Base(path) != "00000000000000000002.log" {
 			t.Errorf("%s has %d bytes", path, len(saved))
 		}
+		n.change(func() { n.log.elect(5) })
+		n.wantHalt("from offset 5 to 6", 6)
 	})
 }
 
@@ -128,6 +134,9 @@ func TestOneGapIsSkippedOnRequest(t *testing.T) {
 		n.wantCopy()
 		n.change(gap)
 		n.wantHalt("from offset 5 to 6", 5)
+		n.resume("--skip-gaps")
+		n.wantCopy()
+		n.wantNotice("from offset 5 to 6 before they were copied; earlier, the source deleted its records from offset 3 to 4")
 	})
 }
 
@@ -266,8 +275,9 @@ func TestAwaitTakesNoDivergedLogForACopy(t *testing.T) {
 		if err := n.Await(ctx, goals); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("too early: %v", err)
 		}
-		require.NoError(n.t, n.Await(n.t.Context(), goals))
-		n.wantCopy()
+		if err := n.Await(n.t.Context(), goals); err == nil || !strings.Contains(err.Error(), "lost records") {
+			t.Errorf("after the check: %v", err)
+		}
 	})
 }
 

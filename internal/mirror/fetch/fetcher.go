@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 )
 
 const (
@@ -43,6 +43,10 @@ type fetcher struct {
 	session session
 	// inFlight is true between sending a Fetch request and reading its response.
 	inFlight bool
+	// sentAt is when the last Fetch request was sent.
+	sentAt time.Time
+	// compaction has the source's settings of the topics that have had gaps, by name.
+	compaction map[string]sourceCompaction
 	// throttledUntil is the end of the pause that the source's quota demands (KIP-219).
 	throttledUntil time.Time
 	// startsSignalled is when the fetcher last woke the manager to advance the log start offsets.
@@ -98,12 +102,10 @@ func (f *fetcher) fetchLoop(ctx context.Context) (err error) {
 // failed tasks to the manager, and starts the divergence check of newly assigned tasks.
 func (f *fetcher) prepare(ctx context.Context) error {
 	f.awaitCommits(ctx)
-	for from, _ := f.limiter.allowance(); later(from, f.throttledUntil).After(time.Now()); from, _ = f.limiter.allowance() {
-		if err := retry.Sleep(ctx, time.Until(later(from, f.throttledUntil))); err != nil {
-			return err
-		}
+	if err := f.limiter.wait(ctx, f.throttledUntil); err != nil {
+		return err
 	}
-	if f.sessionExpired() {
+	if f.conn.expired() {
 		return errExpired
 	}
 	for {
@@ -133,17 +135,13 @@ func (f *fetcher) prepare(ctx context.Context) error {
 	}
 }
 
-func (f *fetcher) sessionExpired() bool {
-	return !f.conn.expires.IsZero() && time.Now().After(f.conn.expires)
-}
-
 // fetchable reports whether the task's attempt can continue. If it cannot, t.err is set to the reason.
 func (t *task) fetchable() bool {
 	switch role := t.partition.State(); {
 	case t.err != nil:
 	case role.LeaderEpoch != t.epoch || t.ended.Load():
 		t.err = errNewEpoch
-	case role.Mirrored.Halt != "":
+	case rules.Stopped(role.Mirrored):
 		t.err = errHalted
 	}
 	return t.err == nil
@@ -157,6 +155,7 @@ func (f *fetcher) send() error {
 	}
 	_, bytes := f.limiter.allowance()
 	f.inFlight = true
+	f.sentAt = time.Now()
 	return f.conn.send(f.session.request(f.tasks, newest, bytes, f.laggingTasks))
 }
 
@@ -182,10 +181,14 @@ func (f *fetcher) receive(ctx context.Context) error {
 		return fmt.Errorf("fetch: %w", kerr.ErrorForCode(code))
 	}
 	f.session.advance(r.SessionID)
-	if r.ThrottleMillis > 0 && len(r.Topics) == 0 && f.hasProbingTask() {
-		f.session.reset() // Kafka withholds all partitions from a throttled response
+	withheld := r.ThrottleMillis > 0 && len(r.Topics) == 0 // Kafka withholds all partitions from a throttled response
+	if withheld && f.hasProbingTask() {
+		f.session.reset()
 	}
 	results := f.readResponse(r)
+	if !withheld {
+		results.asOf = f.sentAt
+	}
 	f.limiter.record(results.bytes, now)
 	if results.bytes >= prefetchBytesMin && f.mayPrefetch(results) {
 		if err := f.send(); err != nil {
@@ -195,7 +198,9 @@ func (f *fetcher) receive(ctx context.Context) error {
 	if err := f.resolveProbes(ctx, results.probes); err != nil {
 		return err
 	}
+	f.submitChanges(ctx, results.halts) // after a failure, the next attempt finds the cause again
 	f.appendAll(ctx, results.appends)
+	f.advanceAudits(ctx)
 	f.updateProgress(results, now)
 	return nil
 }
@@ -211,7 +216,7 @@ func (f *fetcher) mayPrefetch(results *fetchResults) bool {
 	from, _ := f.limiter.allowance()
 	f.dropCommitted()
 	mustWait := f.uncommittedBytes+results.bytes > uncommittedBytesMax || later(from, f.throttledUntil).After(time.Now())
-	if mustWait || f.sessionExpired() ||
+	if mustWait || f.conn.expired() ||
 		slices.ContainsFunc(f.tasks, func(t *task) bool { return t.stage != copying || !t.fetchable() }) {
 		return false
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -25,7 +26,8 @@ const (
 type logChange struct {
 	task *task
 	controller.MirroredLogChange
-	err error // set by submitChanges; nil if the change is committed
+	loss string // the part of Notice that this change adds
+	err  error  // set by submitChanges; nil if the change is committed
 }
 
 // haltChange returns a change that stops copying the task's partition until an operator resumes the mirror.
@@ -33,6 +35,12 @@ func haltChange(t *task, reason string) logChange {
 	change := logChange{task: t, MirroredLogChange: t.newChange()}
 	change.Halt = &reason
 	return change
+}
+
+// noteLoss adds a truncation or a skipped gap to the partition's notice.
+func (c *logChange) noteLoss(text string) {
+	c.loss = text
+	c.Notice = new(rules.AddNotice(c.task.partition.State().Mirrored, text))
 }
 
 // submitChanges submits changes to the controller, and stores each result in the change's err field. It logs halts and
@@ -51,12 +59,12 @@ func (s *Service) submitChanges(ctx context.Context, changes []logChange) {
 				change.err = err
 			case i < len(altered.Errors) && altered.Errors[i] != nil:
 				change.err = altered.Errors[i]
-			case change.Halt != nil:
+			case change.Halt != nil && *change.Halt != "":
 				s.Logger.Error("A mirrored partition has halted",
 					"mirror", change.task.mirror, "partition", change.task.partition.Name(), "reason", *change.Halt)
-			case change.Notice != nil:
+			case change.loss != "":
 				s.Logger.Warn("A mirrored partition has lost records",
-					"mirror", change.task.mirror, "partition", change.task.partition.Name(), "notice", *change.Notice)
+					"mirror", change.task.mirror, "partition", change.task.partition.Name(), "notice", change.loss)
 			}
 		}
 	}
@@ -88,7 +96,7 @@ func (s *Service) prepareTruncation(t *task, end model.Offset, cause string) (_ 
 	if err := s.saveBatches(t.partition, t.common, end, file); err != nil {
 		return logChange{}, "", fmt.Errorf("%s; save the records from offset %d in %s: %w", cause, t.common, file, err)
 	}
-	change.Notice = new(fmt.Sprintf("%s; the records from offset %d to %d were truncated, and node %d has saved them in %s",
+	change.noteLoss(fmt.Sprintf("%s; the records from offset %d to %d were truncated, and node %d has saved them in %s",
 		cause, t.common, end, s.Relay.Node, file))
 	return change, file, nil
 }

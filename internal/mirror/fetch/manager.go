@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -29,6 +30,8 @@ type manager struct {
 	wake    chan struct{}
 	cancel  context.CancelFunc
 	group   sync.WaitGroup
+	// auditSlots has an element for each audit that is reading.
+	auditSlots chan struct{}
 
 	// These fields belong to the manager's goroutine.
 	options      *client.Options // nil until the first connection
@@ -45,7 +48,7 @@ type manager struct {
 }
 
 func newManager(s *Service, mirror *meta.Mirror) *manager {
-	m := &manager{Service: s, mirror: mirror, wake: make(chan struct{}, 1)}
+	m := &manager{Service: s, mirror: mirror, wake: make(chan struct{}, 1), auditSlots: make(chan struct{}, auditsMax)}
 	m.queue.fetchers = make(map[string][]*fetcher)
 	return m
 }
@@ -60,6 +63,11 @@ func (m *manager) stop() {
 	m.cancel()
 	m.group.Wait()
 	m.markStopped(m.mirror.Name)
+}
+
+// current returns the mirror's newest metadata, or the last that the manager knows if the mirror is deleted.
+func (m *manager) current() *meta.Mirror {
+	return cmp.Or(m.image.Load().Mirrors.ByName(m.mirror.Name), m.mirror)
 }
 
 // enqueue adds tasks to the queue, and wakes the manager. Without tasks, it only makes the manager examine the queue
@@ -105,7 +113,7 @@ func (m *manager) takeDue(now time.Time) (due []*task, next time.Time) {
 		switch {
 		case t.ended.Load():
 			return true
-		case t.partition.State().Mirrored.Halt != "":
+		case rules.Stopped(t.partition.State().Mirrored):
 		case t.retryAt.Sub(now) < backoffMin/2: // the tolerance lets tasks that failed together retry together
 			due = append(due, t)
 			return true
@@ -163,11 +171,11 @@ func (m *manager) takeAssigned(f *fetcher, kept int, exiting bool) []*task {
 }
 
 // advanceLogStarts raises the local log start offsets towards the source's, so that records which the source has
-// deleted are deleted here too; rules.LogStart has the limits. Failures are ignored, because the fetchers keep waking
-// the manager while a local log start is behind.
+// deleted are deleted here too, unless the copy has its own retention; rules.LogStart has the limits. Failures are
+// ignored, because the fetchers keep waking the manager while a local log start is behind.
 func (m *manager) advanceLogStarts(ctx context.Context) {
-	mirror := m.image.Load().Mirrors.ByName(m.mirror.Name)
-	if mirror == nil {
+	mirror := m.current()
+	if mirror.Spec.OwnRetention() {
 		return
 	}
 	var changes []logChange

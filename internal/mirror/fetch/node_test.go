@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -68,6 +70,7 @@ func run(t *testing.T, partitions int, prepare func(*source), test func(*node)) 
 		}
 		n.apply(records...)
 		n.do(controller.CreateMirror{Mirror: mirror, Spec: n.spec(), SourceID: "theirs"})
+		n.do(controller.NoteMirror{Mirror: mirror, Notes: map[string]string{rules.FirstStartsNote + topic: fmt.Sprint(n.log.start)}})
 		n.apply(&meta.TopicMirrorRecord{Topic: topicID, Mirror: mirror, Phase: model.MirrorFollowing, SourceID: id})
 		pass(2 * time.Second)
 		test(n)
@@ -172,6 +175,32 @@ func (n *node) alterSpec(change func(*model.MirrorSpec)) {
 }
 
 func (n *node) pause(paused bool) { n.alterSpec(func(s *model.MirrorSpec) { s.Paused = paused }) }
+
+// resume does to partition 0 what chronik mirror resume does with a flag, and lets the node follow.
+func (n *node) resume(flag string) {
+	halt := rules.Resumed(n.mirrored().Halt, flag == "--truncate", flag == "--recopy")
+	n.do(controller.AlterMirroredLogs{
+		Node: model.NoNode, Changes: []controller.MirroredLogChange{{Topic: topicID, Halt: &halt, SkipGap: new(flag == "--skip-gaps")}},
+	})
+	pass(4 * time.Second)
+}
+
+// apart changes the source while the mirror is paused for a time, and lets the node follow.
+func (n *node) apart(d time.Duration, do func()) {
+	spec := n.metadata().Mirrors.ByName(mirror).Spec
+	n.alterSpec(func(s *model.MirrorSpec) { *s = spec; s.Paused = true })
+	n.source.change(do)
+	pass(d)
+	n.alterSpec(func(s *model.MirrorSpec) { *s = spec })
+	pass(4 * time.Second)
+}
+
+func (n *node) wantNotice(text string) {
+	n.t.Helper()
+	if notice := n.mirrored().Notice; !strings.Contains(notice, text) || (text == "") != (notice == "") {
+		n.t.Fatalf("want a notice with %q: %q", text, notice)
+	}
+}
 
 func pass(d time.Duration) {
 	<-time.After(d)

@@ -1,8 +1,11 @@
 package fetch
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
@@ -39,6 +42,16 @@ func (l *rateLimiter) allowance() (from time.Time, bytes int32) {
 		return time.Time{}, responseBytesMax
 	}
 	return l.nextFetch, int32(min(max(l.rate/fetchersPerBroker, responseBytesMin), responseBytesMax))
+}
+
+// wait blocks until the rate allows the next fetch, and at least until notBefore.
+func (l *rateLimiter) wait(ctx context.Context, notBefore time.Time) error {
+	for from, _ := l.allowance(); later(from, notBefore).After(time.Now()); from, _ = l.allowance() {
+		if err := retry.Sleep(ctx, time.Until(later(from, notBefore))); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // record charges the bytes of a response against the rate.

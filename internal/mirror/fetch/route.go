@@ -16,7 +16,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
-	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 )
 
 // deletedAfter is how long a partition must be missing from the source's metadata before it counts as deleted. One
@@ -76,6 +75,10 @@ func (t *task) begin() error {
 	}
 	t.epoch = role.LeaderEpoch
 	t.common = o.End
+	if o.Start == o.End { // no record that a tombstone could delete
+		t.catchUp.at = time.Now()
+		t.completeAt = t.catchUp.at
+	}
 	return nil
 }
 
@@ -122,7 +125,7 @@ func (m *manager) findLeaders(ctx context.Context, tasks []*task) (addresses map
 		addresses[t], halt, t.err = source.findLeader(t)
 		switch {
 		case halt != "":
-			changes = append(changes, haltChange(t, halt+rules.Remedy))
+			changes = append(changes, haltChange(t, halt+t.names().Kept()))
 		case t.err == nil && int64(t.epoch) < int64(max(t.sourceEpoch, 0))+controller.EpochLead:
 			// Even an empty change carries the source's epoch, and so makes the controller raise the local one.
 			changes = append(changes, logChange{task: t, MirroredLogChange: t.newChange()})

@@ -30,11 +30,13 @@ type source struct {
 	logs    []*sourceLog
 	// old is Kafka 2.1, without topic ids. It tells a consumer no epochs' ends, and grants no sessions.
 	old, down bool
+	// settings are the topic's. Without any, the source refuses to describe them.
+	settings map[string]string
 	// delay is the time of a round trip. throttleMs and lifetimeMs go into responses.
 	delay                  time.Duration
 	throttleMs, lifetimeMs int32
-	// fetches and logins count requests, and named the partitions in fetches.
-	fetches, named, logins int
+	// fetches and logins count requests, and named the partitions in fetches. rereads counts fetches without a session.
+	fetches, named, logins, rereads int
 }
 
 type sourceLog struct {
@@ -141,7 +143,7 @@ func (s *source) answer(request kmsg.Request, session map[int32]kmsg.FetchReques
 	response := request.ResponseKind()
 	switch r := response.(type) {
 	case *kmsg.ApiVersionsResponse:
-		for key, newest := range map[int16][2]int16{1: {10, 17}, 2: {4, 9}, 3: {7, 13}, 17: {1, 1}, 23: {2, 4}, 36: {1, 2}} {
+		for key, newest := range map[int16][2]int16{1: {10, 17}, 2: {4, 9}, 3: {7, 13}, 17: {1, 1}, 23: {2, 4}, 32: {2, 4}, 36: {1, 2}} {
 			r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: newest[boolToInt(!s.old)]})
 		}
 	case *kmsg.SASLAuthenticateResponse:
@@ -157,12 +159,20 @@ func (s *source) answer(request kmsg.Request, session map[int32]kmsg.FetchReques
 		r.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: topic}}
 		for _, p := range request.(*kmsg.ListOffsetsRequest).Topics[0].Partitions {
 			answer := kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, Offset: int64(s.logs[p.Partition].start)}
+			if p.Timestamp == latest {
+				answer.Offset = int64(s.logs[p.Partition].end)
+			}
 			r.Topics[0].Partitions = append(r.Topics[0].Partitions, answer)
 		}
 	case *kmsg.OffsetForLeaderEpochResponse:
 		r.Topics = []kmsg.OffsetForLeaderEpochResponseTopic{{Topic: topic}}
 		for _, p := range request.(*kmsg.OffsetForLeaderEpochRequest).Topics[0].Partitions {
 			r.Topics[0].Partitions = append(r.Topics[0].Partitions, s.epochEnd(p))
+		}
+	case *kmsg.DescribeConfigsResponse:
+		r.Resources = make([]kmsg.DescribeConfigsResponseResource, 1)
+		for name, value := range s.settings {
+			r.Resources[0].Configs = append(r.Resources[0].Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: name, Value: &value})
 		}
 	case *kmsg.FetchResponse:
 		s.fetch(request.(*kmsg.FetchRequest), r, session)
@@ -195,6 +205,10 @@ func (s *source) fetch(q *kmsg.FetchRequest, r *kmsg.FetchResponse, session map[
 	s.fetches++
 	if q.SessionEpoch == 0 {
 		clear(session)
+	}
+	if q.SessionEpoch < 0 {
+		s.rereads++
+		session = make(map[int32]kmsg.FetchRequestTopicPartition)
 	}
 	id := s.id
 	for _, t := range q.Topics {

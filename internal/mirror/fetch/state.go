@@ -30,7 +30,8 @@ type State struct {
 	// SourceEnd and SourceStable are the source's high watermark and last stable offset, as of its last response.
 	SourceEnd, SourceStable model.Offset
 	// Verified is true while the local log is known to be a prefix of the source's log in the source's leader epoch
-	// SourceEpoch: the divergence check has passed, and fetching has not failed or stopped since.
+	// SourceEpoch: the divergence check has passed, and fetching has not failed or stopped since. It is false while the
+	// log is model.MirroredLog.Unchecked.
 	Verified    bool
 	SourceEpoch model.LeaderEpoch
 	// Lag is the time since the source last had no records beyond the current local log end. It is 0 while the log is

@@ -7,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -43,6 +44,13 @@ type task struct {
 	// probed is true once the source has answered a probe of this task without an error, in any attempt.
 	probed bool
 
+	// completeAt is the newest value of attempt.catchUp.at in any attempt, or zero.
+	completeAt time.Time
+	// suspectGaps counts the appends that may have lacked tombstones. audit is the comparison with the source's log that
+	// is under way or has failed last, or nil; see audit.go.
+	suspectGaps int
+	audit       *audit
+
 	failures int       // the number of consecutive failed attempts
 	retryAt  time.Time // when the next attempt is due
 	// missingSince is when the source began to report that the partition does not exist. It is zero while the partition
@@ -69,6 +77,13 @@ type attempt struct {
 	// sent is the fetch offset that the source's fetch session remembers. An incremental request omits the partition
 	// while sent equals next.
 	sent model.Offset
+	// backlogEnd is the source's high watermark at the probe.
+	backlogEnd model.Offset
+	// catchUp says when the source last had no record that the log lacks now. It only counts what this attempt has seen,
+	// and times at which requests were sent, so it is never too late.
+	catchUp catchUp
+	// lacksEpochs is set until the next append if the source has compacted away whole epochs of the copied records.
+	lacksEpochs bool
 	// err is the reason why the attempt has ended, or nil while it continues.
 	err error
 }
@@ -92,15 +107,9 @@ type progress struct {
 	epoch, sourceEpoch model.LeaderEpoch
 	// lastResponse is when the source last responded in the stage copying.
 	lastResponse time.Time
-	// caughtUp is the latest known time at which the source had only records that are copied by now. The lag is the
-	// time since caughtUp. Until measured is true, caughtUp is estimated from the timestamp of the last copied batch.
-	caughtUp time.Time
-	measured bool
-	// sampleEnd is the source's high watermark at sampleTime, or model.NoOffset while the log is caught up. The sample
-	// lets caughtUp advance although the log never reaches the source's moving end. For example, if the source ended at
-	// 500 at 12:00:00, and the local log reaches 500 at 12:00:03, then caughtUp becomes 12:00:00 and the lag is 3 s.
-	sampleEnd  model.Offset
-	sampleTime time.Time
+	// catchUp gives the lag, which is the time since catchUp.at. Until that is measured, it is estimated from the
+	// timestamp of the last copied batch.
+	catchUp catchUp
 
 	bytes     int64  // the total size of the appended batches
 	lastError string // see State.Error
@@ -109,9 +118,13 @@ type progress struct {
 func newTask(mirror string, p *partition.Partition) *task {
 	const none = model.NoOffset
 	return &task{mirror: mirror, partition: p, progress: progress{
-		sourceStart: none, sourceStable: none, sourceEnd: none, sampleEnd: none, sourceEpoch: model.NoLeaderEpoch,
-		caughtUp: time.Now(),
+		sourceStart: none, sourceStable: none, sourceEnd: none, sourceEpoch: model.NoLeaderEpoch, catchUp: catchUp{at: time.Now()},
 	}}
+}
+
+// names returns the names that the remedies of a halt need.
+func (t *task) names() rules.Names {
+	return rules.Names{Mirror: t.mirror, Topic: t.partition.Name().Topic}
 }
 
 // newChange returns a metadata change for the task's partition in which only the attempt's leader epochs are set.
@@ -121,22 +134,27 @@ func (t *task) newChange() controller.MirroredLogChange {
 	}
 }
 
-// recordResponse updates the lag measurement after a response of the source. end is the local log end after the append.
-func (p *progress) recordResponse(now time.Time, end model.Offset) {
-	p.lastResponse = now
+// catchUp tracks the latest known time at which the source had only records that are copied by now.
+type catchUp struct {
+	at       time.Time
+	measured bool
+	// sampleEnd is the source's high watermark at sampleTime, or 0 while the log is caught up. The sample lets at advance
+	// although the log never reaches the source's moving end. For example, if the source ended at 500 at 12:00:00, and
+	// the local log reaches 500 at 12:00:03, then at becomes 12:00:00.
+	sampleEnd  model.Offset
+	sampleTime time.Time
+}
+
+// record takes the source's high watermark at a time, and the local log end after the append of that response.
+func (c *catchUp) record(now time.Time, end, sourceEnd model.Offset) {
 	switch {
-	case end >= p.sourceEnd:
-		p.caughtUp = now
-		p.measured = true
-		p.sampleEnd = model.NoOffset
-	case p.sampleEnd == model.NoOffset:
-		p.sampleEnd = p.sourceEnd
-		p.sampleTime = now
-	case end >= p.sampleEnd:
-		p.caughtUp = p.sampleTime
-		p.measured = true
-		p.sampleEnd = p.sourceEnd
-		p.sampleTime = now
+	case end >= sourceEnd:
+		*c = catchUp{at: now, measured: true}
+	case c.sampleEnd == 0:
+		c.sampleEnd = sourceEnd
+		c.sampleTime = now
+	case end >= c.sampleEnd:
+		*c = catchUp{at: c.sampleTime, measured: true, sampleEnd: sourceEnd, sampleTime: now}
 	}
 }
 
@@ -158,8 +176,10 @@ func (s *Service) addProgress(state *State, p *partition.Partition, epoch model.
 	state.Bytes = progress.bytes
 	state.Error = progress.lastError
 	if !state.Verified || state.End < progress.sourceEnd || now.Sub(progress.lastResponse) > 4*longPoll {
-		state.Lag = max(now.Sub(progress.caughtUp), 0)
+		state.Lag = max(now.Sub(progress.catchUp.at), 0)
 	}
+	// Read after the offsets: the mark is set before the append.
+	state.Verified = state.Verified && !p.State().Mirrored.Unchecked()
 }
 
 // recordFailure marks a task's attempt as failed, and schedules the next one. The error is reported only from the

@@ -71,6 +71,11 @@ func settingsFor(atSource []site.Setting, local settings.Layers, overrides map[s
 			wanted[name] = value
 		}
 	}
+	if overrides["retention.ms"] != "" || overrides["retention.bytes"] != "" {
+		// The source's other limit would delete records that the copy's retention keeps.
+		wanted["retention.ms"] = "-1"
+		wanted["retention.bytes"] = "-1"
+	}
 	maps.Copy(wanted, overrides)
 	return wanted, skipped
 }

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
@@ -22,12 +24,11 @@ const (
 	partitionsPerCommand = 2000
 )
 
-// The reasons for which this package halts partitions. The texts are stored in the metadata, and haltChanges recognizes
-// its own halts by them, so they must not change.
+// The causes for which this package halts partitions. They begin the halts' reasons in the metadata, and haltChanges
+// recognizes its own halts by them, so they must not change.
 const (
-	haltDeleted = "the topic is deleted at the source, or the mirror's login may no longer describe it; the copy is kept: " +
-		"delete it, or make it writable with chronik mirror failover --keep-all"
-	haltRecreated = "the source has deleted the topic and created another with its name; the copy is kept: delete it to copy the new one"
+	haltDeleted   = "the topic is deleted at the source, or the mirror's login may no longer describe it"
+	haltRecreated = "the source has deleted the topic and created another with its name"
 )
 
 // syncTopics returns the step that halts topics which the source has deleted, and creates missing topics and
@@ -45,6 +46,9 @@ func (f *Follower) syncTopics(force bool) func(context.Context, *site.Mirror) (l
 		wanted, skipped := missingTopics(m, d)
 		addInitialSettings(ctx, m, wanted)
 		following := func() bool { return !fullyPromoted(m) && len(m.Topics(model.MirrorHeld)) == 0 }
+		if err := m.Note(ctx, firstStarts(ctx, m, wanted)); err != nil {
+			return nil, fmt.Errorf("note where the source's logs start: %w", err)
+		}
 		for len(wanted) > 0 {
 			if !force && !following() {
 				break
@@ -90,10 +94,13 @@ func (f *Follower) haltChanges(m *site.Mirror, d *site.Description) (changes []c
 		case atSource.ID != t.Mirror.SourceID:
 			halt = haltRecreated
 		}
+		if halt != "" {
+			halt += rules.Names{Mirror: m.Name, Topic: t.Name}.Kept()
+		}
 		before := len(changes)
 		for p := range model.Partition(len(t.Partitions)) {
 			current := t.MirroredOf(p).Halt
-			replaceable := current == "" || current == haltDeleted || current == haltRecreated
+			replaceable := current == "" || strings.HasPrefix(current, haltDeleted) || strings.HasPrefix(current, haltRecreated)
 			if current != halt && replaceable {
 				changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: p, Halt: &halt})
 			}

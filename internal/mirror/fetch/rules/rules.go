@@ -1,11 +1,10 @@
 // Package rules has the decisions of a mirror's fetchers, as pure functions: up to which offset a local log matches the
-// source's, what to do if the logs have diverged, and which metadata must be committed before a batch is appended.
+// source's, what to do if the logs have diverged, which metadata must be committed before a batch is appended, and
+// whether a copy has missed tombstones or transaction markers.
 package rules
 
 import (
 	"bytes"
-	"fmt"
-	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -107,78 +106,6 @@ func compareRecords(a, b *record.Reader) Comparison {
 		return Different
 	}
 	return result
-}
-
-// Findings are the facts that a fetcher's divergence check has collected about one partition.
-type Findings struct {
-	Topic string
-	Log   *model.MirroredLog
-	// Start and End are the bounds of the local log. Common is the result of LowerCommon, and at most End: according to
-	// the leader epochs, the source does not have the local records in [Common, End).
-	Start, Common, End model.Offset
-	// Comparison is the result for the batch just below Common.
-	Comparison Comparison
-	// OutOfRange is true if fetching that batch has failed with OFFSET_OUT_OF_RANGE. SourceStart is then the source's
-	// log start offset, requested after the fetch.
-	OutOfRange  bool
-	SourceStart model.Offset
-	// SourceEpoch is the source's current leader epoch.
-	SourceEpoch model.LeaderEpoch
-	// SameTopic is true if topic ids prove that the source's topic has not been recreated.
-	SameTopic bool
-	// SkipGaps is the mirror's setting --skip-gaps.
-	SkipGaps bool
-}
-
-// Action is what a fetcher does with its findings.
-type Action int8
-
-// Values of Action.
-const (
-	Copy     Action = iota // continue copying at Findings.End
-	Truncate               // truncate to Findings.Common
-	Skip                   // restart the log at Findings.SourceStart
-	Halt                   // stop copying until an operator intervenes
-)
-
-// Remedy is the advice that ends the reason of a halt if resuming the mirror would not help.
-const Remedy = "; the copy is kept: promote the topic, or delete it here to copy it again"
-
-// Decide returns the action for a partition. text is for the operator: the reason of a Halt, or the notice of a Skip
-// that loses records.
-func Decide(f *Findings) (_ Action, text string) {
-	const cause = ": its topic was recreated, or it has lost records" + Remedy
-	switch {
-	case f.Comparison == Different:
-		return Halt, fmt.Sprintf("the source has other records before offset %d than were copied", f.Common) + cause
-	case f.OutOfRange && f.SourceStart < f.Common:
-		return Halt, fmt.Sprintf("the source's log ends below offset %d, which was copied", f.Common) + cause
-	case f.Common < f.End:
-		// Truncate only if an election explains the missing records. A leader never truncates within its own epoch. And
-		// without topic ids, only equal records distinguish an election from a recreated topic.
-		noElection := f.Log.SourceEpochAt(f.End-1) == f.SourceEpoch
-		maybeRecreated := !f.SameTopic && f.Comparison != Same
-		if noElection || maybeRecreated {
-			return Halt, fmt.Sprintf("the source lacks the copied records from offset %d to %d", f.Common, f.End) + cause
-		}
-		return Truncate, ""
-	case f.OutOfRange && f.SourceStart > f.End:
-		return decideGap(f)
-	}
-	return Copy, ""
-}
-
-// decideGap handles a source that has deleted the records in [End, SourceStart) before they were copied. The gap is
-// skipped if it is expected, if nothing has been copied yet, or if the operator has allowed it.
-func decideGap(f *Findings) (Action, string) {
-	gap := fmt.Sprintf("the source deleted its records from offset %d to %d before they were copied", f.End, f.SourceStart)
-	switch {
-	case f.End == 0, strings.HasSuffix(f.Topic, "-repartition"): // Kafka Streams deletes what it has processed
-		return Skip, ""
-	case f.Start == f.End && len(f.Log.Epochs) == 0, f.SkipGaps, f.Log.SkipGap:
-		return Skip, gap
-	}
-	return Halt, gap + "; to go on without them, run chronik mirror resume with --skip-gaps"
 }
 
 // LogStart returns the start offset that a local log should have: the source's log start, but at most the local high

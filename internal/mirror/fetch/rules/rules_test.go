@@ -97,26 +97,66 @@ func TestDecide(t *testing.T) {
 		{"nothing to compare", func(f *Findings) { f.Comparison = Unknown }, Copy, ""},
 		{"other records", func(f *Findings) { f.Comparison = Different }, Halt, "other records before offset 100"},
 		{"other records before a truncation", func(f *Findings) { f.Common, f.Comparison = 70, Different }, Halt, "other records before offset 70"},
-		{"an unclean election", func(f *Findings) { f.Common = 70 }, Truncate, ""},
-		{"an empty replica was elected", func(f *Findings) { f.Common, f.Comparison = 0, Unknown }, Truncate, ""},
-		{"the same without ids", func(f *Findings) { f.Common, f.Comparison, f.SameTopic = 0, Unknown, false }, Halt, "from offset 0 to 100"},
-		{"an election without ids", func(f *Findings) { f.Common, f.SameTopic = 70, false }, Truncate, ""},
+		{"an unclean election", func(f *Findings) { f.Common = 70 }, Halt, "resume m --topics t --truncate to move the records from offset 70"},
+		{"an empty replica was elected", func(f *Findings) { f.Common, f.Comparison = 0, Unknown }, Halt, "from offset 0 to 100"},
 		{"shorter without an election", func(f *Findings) { f.Common, f.SourceEpoch = 70, 2 }, Halt, "from offset 70 to 100"},
+		{"an older epoch", func(f *Findings) { gap(f); f.SourceEpoch, f.SkipGaps = 1, true }, Halt, "gone back from 2 to 1"},
+		{"a truncation is allowed", func(f *Findings) { f.Common, f.Log.Halt = 70, allowedTruncation }, Truncate, "lost records"},
+		{"it is not needed", func(f *Findings) { f.Log.Halt = allowedTruncation }, Forget, ""},
+		{"it would lose keys", func(f *Findings) { f.Common, f.Log.Halt, f.Reversible = 70, allowedTruncation, false }, Recopy, "anew"},
+		{"the topic may be another", func(f *Findings) {
+			f.Common, f.Log.Halt, f.Comparison, f.SameTopic = 70, allowedTruncation, Unknown, false
+		}, Recopy, "anew"},
+		{"the source ends below our start", func(f *Findings) {
+			f.Common, f.Start, f.Floor, f.SourceEnd, f.Reversible, f.Log.Halt = 0, 50, 50, 10, false, allowedTruncation
+		}, Halt, "kept: run chronik mirror failover m --topics t"},
+		{"a new copy is allowed", func(f *Findings) { f.Log.Halt = allowedRecopy }, Recopy, "anew"},
+		{"it would lose remote records", func(f *Findings) { f.Log.Halt, f.Floor = allowedRecopy, 40 }, Halt, "kept: run chronik mirror failover"},
 		{"shorter without epochs", func(f *Findings) { gap(f); f.SourceStart = 99 }, Halt, "ends below offset 100"},
 		{"all that was copied is deleted", func(f *Findings) { gap(f); f.SourceStart = 100 }, Copy, ""},
 		{"a gap", func(f *Findings) { gap(f); f.SourceStart = 101 }, Halt, "--skip-gaps"},
 		{"a gap after all was deleted here", func(f *Findings) { gap(f); f.Start = 100 }, Halt, "from offset 100 to 150"},
-		{"a gap after a truncation", func(f *Findings) { gap(f); f.Common = 70 }, Truncate, ""},
-		{"a new mirror", func(f *Findings) { gap(f); f.Common, f.End, f.Log = 0, 0, history() }, Skip, ""},
+		{"a gap after a truncation", func(f *Findings) { gap(f); f.Common = 70 }, Halt, "--truncate"},
+		{"a new mirror", func(f *Findings) { gap(f); f.Common, f.End, f.Log, f.FirstStart = 0, 0, history(), 150 }, Skip, ""},
+		{"a gap in an empty copy", func(f *Findings) { gap(f); f.Common, f.End, f.Log = 0, 0, history() }, Skip, "from offset 0 to 150"},
+		{"a gap after the first start", func(f *Findings) { gap(f); f.Common, f.End, f.Log, f.FirstStart = 0, 0, history(), 20 }, Skip, "20 to 150"},
+		{"a gap with an own retention", func(f *Findings) { gap(f); f.SkipGaps, f.OwnRetention = true, true }, Pass, "from offset 100 to 150"},
+		{"a gap is allowed, and there is none", func(f *Findings) { f.Log.SkipGap = true }, Forget, ""},
 		{"nothing was copied yet", func(f *Findings) { gap(f); f.Start, f.Log = 100, history() }, Skip, "from offset 100 to 150"},
 		{"Kafka Streams has purged", func(f *Findings) { gap(f); f.Topic = "app-by-key-repartition" }, Skip, ""},
 		{"gaps are allowed", func(f *Findings) { gap(f); f.SkipGaps = true }, Skip, "from offset 100 to 150"},
 		{"one gap is allowed", func(f *Findings) { gap(f); f.Log.SkipGap = true }, Skip, "from offset 100 to 150"},
 	} {
-		f := &Findings{Topic: "t", Log: history(0, 0, 2, 50), Common: 100, End: 100, Comparison: Same, SourceStart: -1, SourceEpoch: 3, SameTopic: true}
+		f := &Findings{
+			Names: Names{"m", "t"}, Log: history(0, 0, 2, 50), Common: 100, End: 100, Comparison: Same, SourceEnd: 200, SourceEpoch: 3,
+			SameTopic: true, Reversible: true,
+		}
 		c.change(f)
-		if action, text := Decide(f); action != c.want || !strings.Contains(text, c.text) || (text == "") != (c.text == "") {
-			t.Errorf("%s: %d, %q; want %d, %q", c.name, action, text, c.want, c.text)
+		if p := Decide(f); p.Action != c.want || !strings.Contains(p.Text, c.text) || (p.Text == "") != (c.text == "") {
+			t.Errorf("%s: %+v; want %d, %q", c.name, p, c.want, c.text)
+		}
+	}
+}
+
+func TestResumed(t *testing.T) {
+	const ofRelease4 = "the source lacks the copied records from offset 2 to 3: its topic was recreated, or it has lost records; the copy is kept"
+	missed := Names{}.Missed("something", true)
+	for _, c := range []struct {
+		halt             string
+		truncate, recopy bool
+		want             string
+	}{
+		{ofRelease4, false, false, ""},
+		{ofRelease4, true, true, allowedTruncation},
+		{ofRelease4, false, true, allowedRecopy},
+		{allowedTruncation, true, false, allowedTruncation},
+		{allowedTruncation, false, false, ""},
+		{missed, true, false, missed},
+		{missed, true, true, allowedRecopy},
+		{"the source has deleted the topic" + Names{}.Kept(), true, true, ""},
+	} {
+		if got := Resumed(c.halt, c.truncate, c.recopy); got != c.want {
+			t.Errorf("%+v: %q", c, got)
 		}
 	}
 }

@@ -63,7 +63,7 @@ func Scan(batches []byte, next model.Offset, log *model.MirroredLog, own OwnProd
 		if id := b.ProducerID(); id > s.Collision && own.Collides(id) {
 			s.Collision = id
 		}
-		s.HasGaps = s.HasGaps || b.NextOffset()-s.Next > model.Offset(b.Count())
+		s.HasGaps = s.HasGaps || hasGap(s.Next, b)
 		s.Next = b.NextOffset()
 		s.Time = b.MaxTimestamp()
 	}

@@ -35,6 +35,6 @@ func mirroring() []Mistake {
 	return append(all, Mistake{
 		Name: "gap-unnoticed", What: "skips records that the source has deleted before they were copied",
 		Package: "internal/testkit/modeltest", Test: "TestScenarios",
-		Edits: []Edit{{mirrorDir + "/fetch/rules/rules.go", `f.SkipGaps, f.Log.SkipGap:`, `true:`}},
+		Edits: []Edit{{mirrorDir + "/fetch/rules/decide.go", `f.SkipGaps, f.Log.SkipGap:`, `true:`}},
 	})
 }

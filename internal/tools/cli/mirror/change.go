@@ -61,17 +61,32 @@ func pauseCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
+const resumeDescription = `Resume a paused mirror, and let its halted partitions try again. A partition halts again unless
+the cause is gone, or a flag decides what to do. chronik mirror status names the flag for each.
+
+--truncate and --recopy remove records from the copy. The partition's leader first saves them to a
+file, which status names. The command waits for that, and each flag applies once.`
+
 func resumeCommand(env *cli.Env) *cobra.Command {
 	var r mirrorjob.Resume
 	c := &cobra.Command{
-		Use: "resume NAME", Short: "Resume a paused mirror, and retry halted partitions",
-		Example: "  chronik mirror resume old\n  chronik mirror resume old --skip-gaps", Args: oneMirrorName,
-		ValidArgsFunction: completeMirrors(env),
+		Use: "resume NAME", Short: "Resume a paused mirror, and retry halted partitions", Long: resumeDescription,
+		Example: "  chronik mirror resume old\n  chronik mirror resume old --skip-gaps\n" +
+			"  chronik mirror resume old --topics orders --truncate --yes",
+		Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if r.Truncate || r.Recopy {
+				if err := env.Confirm("Remove records from the halted partitions of mirror " + args[0] + "?"); err != nil {
+					return err
+				}
+			}
 			return change(cmd, env, mirrorjob.Request{Mirror: args[0], Resume: &r}, "resumed")
 		},
 	}
 	c.Flags().BoolVar(&r.SkipGaps, "skip-gaps", false, "let halted partitions skip, once, records that the source has deleted")
+	c.Flags().BoolVar(&r.Truncate, "truncate", false, "cut the records that the source has lost from halted partitions")
+	c.Flags().BoolVar(&r.Recopy, "recopy", false, "copy halted partitions anew that differ from the source")
+	c.Flags().StringSliceVar(&r.Topics, "topics", nil, "only the halted partitions of the topics with these `names`")
 	return c
 }
 

@@ -1,0 +1,181 @@
+package fetch
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
+)
+
+// This file judges the gaps that the source's cleaner leaves in fetched batches. A gap may have had a tombstone or a
+// transaction marker for records that the local log has. The source does not say so, as the leader of a replica does
+// (ADR 32). Two facts help: the cleaner keeps both for delete.retention.ms, and it removes them only after the records
+// that they affect.
+//
+//   - A missed marker has to be found before the append, since the producer's next marker could commit aborted records.
+//   - A missed tombstone leaves a key as it was. So the batches are appended, and an audit follows (audit.go).
+
+// compactionAgeMax is how long a fetcher relies on the settings that it has read from the source.
+const compactionAgeMax = 5 * time.Second
+
+// sourceCompaction has the settings of a topic at the source. The local ones will not do: they may be overridden, or older.
+type sourceCompaction struct {
+	asked time.Time
+	// known is false if the source does not tell the settings. The other fields are zero then.
+	known, compact  bool
+	deleteRetention time.Duration
+}
+
+// judgeGaps is called before batches with gaps are appended. suspect means that the log needs an audit afterwards. If halt
+// is not empty, the partition has to halt for that reason instead.
+func (f *fetcher) judgeGaps(t *task, batches []byte) (suspect bool, halt string, _ error) {
+	o := t.partition.Offsets()
+	if o.Start == o.End {
+		return false, "", nil
+	}
+	source, err := f.compactionOf(t.partition.Name().Topic)
+	if err != nil {
+		return false, "", err
+	}
+	// Other brokers than Kafka leave gaps in any topic, all the time.
+	mayCompact := source.compact || t.partition.Values().Compact || !source.known && t.next < t.backlogEnd
+	if !mayCompact {
+		return false, "", nil
+	}
+	completeAt := t.completeAt
+	checkpoint := f.current().Checkpoint
+	if _, end, ok := checkpoint.Bounds(t.partition.TopicID(), t.partition.Name().Partition); ok && end <= o.End {
+		completeAt = later(completeAt, checkpoint.Time.Time())
+	}
+	if !within(completeAt, source.deleteRetention) {
+		halt, err = f.findMissedMarker(t, batches)
+	}
+	// The clock saves an audit only with a margin for the cleaner's pass, and for one connection, since the setting may
+	// have been lower in between. A source that is a mirror removes tombstones at the time that its own source has set.
+	recent := within(t.catchUp.at, source.deleteRetention/2) && t.sourceEpoch < controller.EpochJump
+	return !recent || t.lacksEpochs, halt, err
+}
+
+// within reports whether less than d has passed since a time, also by the wall clock, which goes on in a suspended machine.
+func within(since time.Time, d time.Duration) bool {
+	return !since.IsZero() && max(time.Since(since), time.Since(since.Round(0))) < d
+}
+
+// findMissedMarker returns the reason for a halt unless the source still has the first batch of each transaction at
+// risk, and therefore its marker.
+func (f *fetcher) findMissedMarker(t *task, batches []byte) (halt string, _ error) {
+	var open []rules.Txn
+	for _, txn := range t.partition.OpenTransactions(nil) {
+		if txn.First >= t.partition.Offsets().Start {
+			open = append(open, rules.Txn{Producer: txn.Producer, First: txn.First})
+		}
+	}
+	for _, txn := range rules.AtRisk(open, batches, t.next) {
+		b, err := f.conn.batchAt(t, txn.First)
+		if err != nil {
+			return "", err
+		}
+		if b == nil || b.BaseOffset() > txn.First || b.ProducerID() != txn.Producer {
+			return t.missed(fmt.Sprintf("the outcome of the transaction at offset %d", txn.First)), nil
+		}
+	}
+	return "", nil
+}
+
+func (t *task) missed(what string) string {
+	return t.names().Missed(what, !t.partition.HasRemoteOnly())
+}
+
+// compactionOf returns a topic's settings at the source. No Fetch request may be in flight.
+func (f *fetcher) compactionOf(topic string) (sourceCompaction, error) {
+	if c := f.compaction[topic]; within(c.asked, compactionAgeMax) {
+		return c, nil
+	}
+	const policy, retention = "cleanup.policy", "delete.retention.ms"
+	c := sourceCompaction{asked: time.Now()}
+	r, err := roundTrip[*kmsg.DescribeConfigsResponse](f.conn, &kmsg.DescribeConfigsRequest{
+		Resources: []kmsg.DescribeConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{policy, retention},
+		}},
+	}, 0, 4)
+	switch {
+	case errors.Is(err, errUnsupported):
+	case err != nil:
+		return c, err
+	case len(r.Resources) == 1:
+		for _, setting := range r.Resources[0].Configs {
+			switch {
+			case setting.Value == nil:
+			case setting.Name == policy:
+				c.known = true
+				c.compact = strings.Contains(*setting.Value, "compact")
+			case setting.Name == retention:
+				ms, _ := strconv.ParseInt(*setting.Value, 10, 64)
+				c.deleteRetention = time.Duration(min(ms, 1<<40)) * time.Millisecond
+			}
+		}
+	}
+	if f.compaction == nil {
+		f.compaction = make(map[string]sourceCompaction)
+	}
+	f.compaction[topic] = c
+	return c, nil
+}
+
+// fetched is the response to a Fetch request for one partition, without a session.
+type fetched struct {
+	batches       []byte
+	highWatermark model.Offset
+	throttle      time.Duration
+}
+
+// fetchOnce reads whole batches of a partition from an offset on: at least one, unless the source has none or throttles.
+func (c *conn) fetchOnce(name model.TopicPartition, epoch model.LeaderEpoch, from model.Offset, bytes int32) (fetched, error) {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition = int32(name.Partition)
+	p.FetchOffset = int64(from)
+	p.CurrentLeaderEpoch = int32(epoch)
+	p.PartitionMaxBytes = bytes
+	request := kmsg.NewPtrFetchRequest()
+	request.MaxBytes = bytes
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: name.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	r, err := roundTrip[*kmsg.FetchResponse](c, request, 4, fetchByName)
+	if err != nil {
+		return fetched{}, err
+	}
+	result := fetched{highWatermark: model.NoOffset, throttle: min(time.Duration(r.ThrottleMillis)*time.Millisecond, throttleMax)}
+	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return result, nil
+	}
+	answer := &r.Topics[0].Partitions[0]
+	if answer.ErrorCode != 0 {
+		return result, sourceError(answer.ErrorCode)
+	}
+	result.highWatermark = model.Offset(answer.HighWatermark)
+	result.batches, err = record.UpgradeFetched(answer.RecordBatches, record.Limits{})
+	return result, err
+}
+
+// batchAt returns the source's first batch that ends above an offset, or nil if the offset is outside its log.
+func (c *conn) batchAt(t *task, offset model.Offset) (record.Batch, error) {
+	r, err := c.fetchOnce(t.partition.Name(), t.sourceEpoch, offset, 1)
+	switch {
+	case errors.Is(err, kerr.OffsetOutOfRange):
+		return nil, nil
+	case err != nil, r.highWatermark != model.NoOffset && r.highWatermark <= offset:
+		return nil, err
+	case len(r.batches) == 0:
+		return nil, fmt.Errorf("the source has not returned the batch at offset %d", offset)
+	}
+	b, _, err := record.Split(r.batches)
+	return b, err
+}

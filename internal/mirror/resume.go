@@ -1,0 +1,103 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
+)
+
+const (
+	// repairFailingMax is how long resume waits for a leader that reports errors. Without errors it waits however long
+	// saving the records takes.
+	repairFailingMax = 30 * time.Second
+	repairPoll       = 200 * time.Millisecond
+)
+
+// resume unpauses a mirror, and lets its halted partitions try again. It waits for the leaders of those that are to be
+// truncated or copied anew.
+func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, progress func(mirrorjob.Progress)) (*noResult, error) {
+	changes, repairs, err := planResume(m.Image(), m.Name, r)
+	if err == nil {
+		err = m.AlterLogs(ctx, changes)
+	}
+	if spec := m.Meta().Spec; err == nil && spec.Paused {
+		spec.Paused = false
+		_, err = m.Submit(ctx, controller.AlterMirror{Mirror: m.Name, Spec: spec})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, awaitRepairs(ctx, m, repairs, progress)
+}
+
+// planResume returns the changes of the halted partitions. repairs has those that a flag is meant for, and that therefore
+// have to follow the source again for the command to succeed.
+func planResume(
+	image *meta.Image, mirror string, r mirrorjob.Resume,
+) (changes []controller.MirroredLogChange, repairs []fetch.ID, _ error) {
+	for _, name := range r.Topics {
+		if !site.In(image.Topics.ByName(name), mirror, model.MirrorFollowing) {
+			return nil, nil, fmt.Errorf("mirror %s does not copy a topic %.250q; chronik mirror status %[1]s lists its topics", mirror, name)
+		}
+	}
+	for _, t := range image.Topics.OfMirror(mirror) {
+		if t.Mirror.Phase != model.MirrorFollowing || len(r.Topics) > 0 && !slices.Contains(r.Topics, t.Name) {
+			continue
+		}
+		for p := range model.Partition(len(t.Partitions)) {
+			halt := t.MirroredOf(p).Halt
+			if halt == "" {
+				continue
+			}
+			halt = rules.Resumed(halt, r.Truncate, r.Recopy)
+			changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: p, Halt: &halt, SkipGap: &r.SkipGaps})
+			if halt == "" || !r.Truncate && !r.Recopy {
+				continue
+			}
+			repairs = append(repairs, fetch.ID{Topic: t.ID, Partition: p})
+			if b := image.Brokers.ByID(t.Partitions[p].Leader); b != nil && b.Supports.Newest < meta.Version5 {
+				return nil, nil, fmt.Errorf("node %d leads %s-%d, and its release knows neither --truncate nor --recopy: upgrade it",
+					t.Partitions[p].Leader, t.Name, p)
+			}
+		}
+	}
+	return changes, repairs, nil
+}
+
+// awaitRepairs waits until the leaders have carried out the operator's decisions. It fails if a partition is halted
+// afterwards.
+func awaitRepairs(ctx context.Context, m *site.Mirror, repairs []fetch.ID, progress func(mirrorjob.Progress)) error {
+	lastGood := time.Now()
+	for done := 0; done < len(repairs); {
+		id := repairs[done]
+		t := m.Image().Topics.ByID(id.Topic)
+		if t == nil || t.MirroredOf(id.Partition).Halt == "" {
+			done++
+			lastGood = time.Now()
+			continue
+		}
+		if log := t.MirroredOf(id.Partition); !rules.Decided(log) {
+			return fmt.Errorf("%s-%d is still halted: %s", t.Name, id.Partition, log.Halt)
+		}
+		progress(mirrorjob.Progress{Step: "saving and truncating records", Done: int64(done), Total: int64(len(repairs))})
+		if problem := m.Leaders.Report(ctx, m.Name)[id].Error; problem == "" {
+			lastGood = time.Now()
+		} else if time.Since(lastGood) > repairFailingMax {
+			return fmt.Errorf("%s-%d is not truncated yet, and its leader keeps trying: %s", t.Name, id.Partition, problem)
+		}
+		if err := retry.Sleep(ctx, repairPoll); err != nil {
+			return err
+		}
+	}
+	return nil
+}
