@@ -149,17 +149,20 @@ type MirrorState struct {
 	// Share is set for a share group, whose offsets are in the share coordinator.
 	Share   bool
 	Offsets []StoredOffset
+	// Topics has all topics, of the mirror or not, in which the group has offsets.
+	Topics []string
 	// Pending has the partitions, of any topic, in which an open transaction has an offset.
 	Pending []model.TopicPartition
 	// InUse has the topics for which Uses is true.
 	InUse []string
 }
 
-// MirrorStates returns the state of every group in topics of a mirror.
+// MirrorStates returns the state of every group in topics of a mirror. Without topics, mirror may be nil.
 func (s *Groups) MirrorStates(mirror *meta.Mirror, topics map[string]*meta.Topic) (all []MirrorState) {
 	for id, g := range s.groups {
 		state := MirrorState{Group: id, Share: g.managed[Share] != nil, Pending: slices.Collect(maps.Keys(g.pending))}
 		for name, partitions := range g.offsets {
+			state.Topics = append(state.Topics, name)
 			for p, o := range partitions {
 				if t := topics[name]; t != nil && o.isOf(t.ID) && o.offset >= 0 {
 					at := model.TopicPartition{Topic: name, Partition: p}

@@ -65,8 +65,8 @@ func moveNotes(mirror *meta.Mirror) map[GroupTopic]string {
 
 // HasMoved reports whether a group's offsets in a topic have moved to this cluster. The mirror does not write them
 // then. For the topic "", it reports whether the group has moved as a whole.
-func HasMoved(mirror *meta.Mirror, group string, topic ...string) bool {
-	value := cmp.Or(mirror.Notes[GroupTopic{group, strings.Join(topic, "")}.note()], mirror.Notes[GroupTopic{Group: group}.note()])
+func HasMoved(mirror *meta.Mirror, group, topic string) bool {
+	value := cmp.Or(mirror.Notes[GroupTopic{group, topic}.note()], mirror.Notes[GroupTopic{Group: group}.note()])
 	return value != "" && value != noteGivenBack
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -25,13 +26,16 @@ type storedOffsets struct {
 	Pending GroupOffsets
 	// InUse has the topics that groups' members consume, or in which they have pending offsets.
 	InUse map[GroupTopic]bool
-	// Exact is not set by a node of an older release, which reports neither Pending, InUse nor Committed.Here.
+	// Topics has, for each group, all topics in which it has offsets. It is only filled in if the request names no mirror.
+	Topics map[string][]string
+	// Exact is not set by a node of an older release, which reports only the offsets, without Committed.Here.
 	Exact bool
 }
 
 func newStoredOffsets() storedOffsets {
 	return storedOffsets{
-		Offsets: GroupOffsets{}, ShareStarts: GroupOffsets{}, Pending: GroupOffsets{}, InUse: map[GroupTopic]bool{}, Exact: true,
+		Offsets: GroupOffsets{}, ShareStarts: GroupOffsets{}, Pending: GroupOffsets{}, InUse: map[GroupTopic]bool{},
+		Topics: map[string][]string{}, Exact: true,
 	}
 }
 
@@ -122,6 +126,15 @@ func (c *Cluster) CommittedHere(ctx context.Context, mirror string) ([]mirrorjob
 	return sorted, nil
 }
 
+// TopicsByGroup returns every group of this cluster, with the sorted topics in which it has offsets.
+func (g *Groups) TopicsByGroup(ctx context.Context) (map[string][]string, error) {
+	all, err := g.readAll(ctx, "", 0)
+	if err == nil && !all.Exact {
+		err = errOlderNode
+	}
+	return all.Topics, err
+}
+
 // readAll asks each coordinator node for its offsets. If a coordinator changes meanwhile, it starts again, so that no
 // group is missed.
 func (g *Groups) readAll(ctx context.Context, mirror string, phase model.MirrorPhase) (all storedOffsets, err error) {
@@ -141,6 +154,7 @@ func (g *Groups) readAll(ctx context.Context, mirror string, phase model.MirrorP
 			maps.Copy(all.ShareStarts, some.ShareStarts)
 			maps.Copy(all.Pending, some.Pending)
 			maps.Copy(all.InUse, some.InUse)
+			maps.Copy(all.Topics, some.Topics)
 			all.Exact = all.Exact && some.Exact
 		}
 		if !slices.Equal(targets, coordinators(g.relay.Image())) {
@@ -178,16 +192,17 @@ func (g *Groups) handleRead(ctx context.Context, r commitRequest) ([]byte, error
 func (g *Groups) read(ctx context.Context, r commitRequest) (storedOffsets, error) {
 	c := newStoredOffsets()
 	image, err := g.relay.AwaitImage(ctx, func(i *meta.Image) bool { return i.Index >= r.Index })
-	if err != nil || image.Mirrors.ByName(r.Mirror) == nil {
+	if err != nil {
 		return c, err
 	}
+	mirror := image.Mirrors.ByName(r.Mirror)
 	topics := make(map[string]*meta.Topic)
 	for _, t := range image.Topics.OfMirror(r.Mirror) {
-		if r.Phase == 0 || t.Mirror.Phase == r.Phase {
+		if mirror != nil && (r.Phase == 0 || t.Mirror.Phase == r.Phase) {
 			topics[t.Name] = t
 		}
 	}
-	groups, err := g.coordinator.MirrorStates(ctx, image.Mirrors.ByName(r.Mirror), topics)
+	groups, err := g.coordinator.MirrorStates(ctx, mirror, topics)
 	if err != nil {
 		return c, err
 	}
@@ -203,18 +218,26 @@ func (g *Groups) read(ctx context.Context, r commitRequest) (storedOffsets, erro
 		for _, topic := range one.InUse {
 			c.InUse[GroupTopic{one.Group, topic}] = true
 		}
-		if !one.Share {
-			continue
-		}
-		states, err := g.shares.Describe(ctx, one.Group)
-		if err != nil {
-			return c, err
+		var states []sharestate.Result
+		if one.Share {
+			if states, err = g.shares.Describe(ctx, one.Group); err != nil {
+				return c, err
+			}
 		}
 		for _, s := range states {
-			if t := image.Topics.ByID(s.Topic); t != nil && topics[t.Name] != nil {
+			t := image.Topics.ByID(s.Topic)
+			if t == nil {
+				continue
+			}
+			one.Topics = append(one.Topics, t.Name)
+			if topics[t.Name] != nil {
 				name := model.TopicPartition{Topic: t.Name, Partition: s.Partition}
 				c.ShareStarts.Set(one.Group, name, Committed{Offset: s.Start, Here: consumedHere(s)})
 			}
+		}
+		if r.Mirror == "" {
+			slices.Sort(one.Topics)
+			c.Topics[one.Group] = slices.Compact(one.Topics)
 		}
 	}
 	return c, nil
