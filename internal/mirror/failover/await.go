@@ -10,8 +10,11 @@ import (
 	"github.com/chronik/chronik/internal/mirror/fetch"
 )
 
-// progressWait is how long awaitCopy waits without any progress before it gives up.
-const progressWait = 10 * time.Second
+const (
+	// progressWait is how long awaitCopy waits without any progress before it gives up. It looks every progressPoll.
+	progressWait = 10 * time.Second
+	progressPoll = time.Second
+)
 
 var errTopicDeleted = errors.New("a topic has been deleted")
 
@@ -34,8 +37,9 @@ func (c *checkpointer) awaitCopy(ctx context.Context, checkpoint *model.MirrorCh
 			}
 		}
 	}
-	for before := model.NoOffset; ; {
-		waiting, cancel := context.WithTimeout(ctx, progressWait)
+	var before map[fetch.ID]fetch.State
+	for progressed := time.Now(); ; {
+		waiting, cancel := context.WithTimeout(ctx, progressPoll)
 		err := c.Leaders.Await(waiting, goals)
 		cancel()
 		if err == nil {
@@ -45,14 +49,16 @@ func (c *checkpointer) awaitCopy(ctx context.Context, checkpoint *model.MirrorCh
 		if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
-		var copied model.Offset
-		for id, state := range c.Leaders.Report(ctx, c.Name) {
-			copied += max(0, min(state.HighWatermark, ends[id]))
+		states := c.Leaders.Report(ctx, c.Name)
+		for id, end := range ends {
+			if min(states[id].HighWatermark, end) > before[id].HighWatermark {
+				progressed = time.Now()
+			}
 		}
-		if copied <= before {
+		if c.findFinalGaps(ctx, ends, before, states) || time.Since(progressed) > progressWait {
 			return err
 		}
-		before = copied
+		before = states
 		c.recordOutcome(ctx, time.Now(), err)
 	}
 	return c.checkCopy(ctx, goals, ends)

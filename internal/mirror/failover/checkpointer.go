@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -55,6 +56,8 @@ type checkpointer struct {
 	// renewed is when the stored checkpoint was last replaced, or confirmed to be current. lastExact is the last such
 	// time at which all group offsets were exact.
 	renewed, lastExact time.Time
+	// finalGaps has the offsets without a record at which logs of the source were found to end.
+	finalGaps map[fetch.ID]finalGap
 	// syncTime is how long the current attempt has spent copying schemas.
 	syncTime time.Duration
 	// reachableSince is the start of the current series of attempts in which the source's leaders have responded. It is
@@ -83,7 +86,7 @@ func CheckpointsWith(registry *schemas.Follower) func(context.Context, *site.Mir
 }
 
 func newCheckpointer(m *site.Mirror, now time.Time) *checkpointer {
-	c := &checkpointer{Mirror: m, renewed: now, search: search.Searcher{
+	c := &checkpointer{Mirror: m, renewed: now, finalGaps: map[fetch.ID]finalGap{}, search: search.Searcher{
 		Cluster: m.Client, Reader: &scan.Reader{Cluster: m.Client, RetryTimeout: time.Second}, Physical: true,
 	}}
 	c.search.AllowsGap = c.gaps.allows
@@ -124,6 +127,7 @@ func (c *checkpointer) renew(ctx context.Context) (written int, _ error) {
 	if err != nil {
 		return 0, err
 	}
+	c.endBeforeFinalGaps(next)
 	if len(d.Behind) > 0 && time.Since(c.lastExact) < preferExactFor {
 		return 0, search.ErrOffsetsMove
 	}

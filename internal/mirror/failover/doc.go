@@ -9,13 +9,25 @@
 // While a checkpoint is stored, retention, compaction and tiering stay below its end offsets, and deletions at the
 // source are copied only up to its start offsets.
 //
-// A failover has these steps. Each is idempotent, so running the command again continues an interrupted failover.
+// Invariants:
 //
-//  1. The topics enter the held phase. Copying stops, and the controller accepts no newer checkpoint.
-//  2. The plan is stored in the failover's journal, so that a repeated run can still report what was truncated.
-//  3. The leaders save the records above the checkpoint to files, and truncate the logs. The journal records that,
-//     because a repeated truncation would remove the markers of step 4.
-//  4. The leaders commit the open transactions that the checkpoint includes, and abort the others.
-//  5. The groups' offsets are reset to those of the checkpoint.
-//  6. The topics are promoted, all in one command.
+//  1. A failover truncates only what is newer than the checkpoint. No end is below what the copy had when the search
+//     began, and a partition that the checkpoint lacks keeps its records unless it was provably created later.
+//  2. The source's schemas are copied between finding a cut and storing it, or the checkpoint says that they were not.
+//  3. A held topic keeps its part of the checkpoint while the other topics get new ones.
+//  4. A failover succeeds only if the operator has accepted all its exceptions (exceptions.go, groups.go).
+//
+// A failover takes all topics or the named ones, in these steps. Each is idempotent, and the journal has an entry for
+// each topic, so running the command again continues an interrupted failover.
+//
+//  1. The failover is planned, and the operator's consent is checked.
+//  2. The journal names the topics, which tells them from those that a promotion or a reversal holds. They enter the
+//     held phase, in which copying stops.
+//  3. The failover is planned and checked again. If that fails, the topics follow again. Otherwise the plan is stored in
+//     the journal, so that a repeated run can still report what was truncated.
+//  4. The leaders save the records above the checkpoint to files, and truncate the logs. The journal records that,
+//     because a repeated truncation would remove the markers of step 5.
+//  5. The leaders commit the open transactions that the checkpoint includes, and abort the others.
+//  6. The groups' offsets in the topics are reset to those of the checkpoint.
+//  7. The topics are promoted, all in one command.
 package failover

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -275,7 +276,7 @@ func (j *job) truncate(ctx context.Context, topics []*topicPlan) error {
 			one := &t.entry.Partitions[i]
 			one.End = min(one.End, states[t.id(*one)].End) // a log that is truncated within a gap ends before the gap
 			if topic := image.Topics.ByID(t.ID); topic != nil && one.Truncated > 0 {
-				one.Saved = topic.MirroredOf(one.Partition).Notice
+				one.Saved, _, _ = strings.Cut(topic.MirroredOf(one.Partition).Losses(), "; earlier, ")
 			}
 		}
 		t.Truncated = true

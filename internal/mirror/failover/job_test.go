@@ -50,7 +50,7 @@ func startSites(t *testing.T, log slog.Handler) *sites {
 }
 
 func (s *sites) startTarget(t *testing.T, log slog.Handler) {
-	s.targetNode = brokertest.StartWith(t, s.targetDir, broker.Options{Logger: slog.New(log)}, small()...)
+	s.targetNode = brokertest.StartWith(t, s.targetDir, broker.Options{Logger: slog.New(log)}, small("log.cleaner.backoff.ms=20")...)
 	s.target = sideOf(t, s.targetNode.Addr)
 }
 
@@ -123,22 +123,7 @@ func TestAFailoverContinuesAfterARestartAtEachStep(t *testing.T) {
 			stalled := stall{slog.DiscardHandler, step, make(chan struct{})}
 			s := startSites(t, stalled)
 			s.diverge(t)
-			ctx, cancel := context.WithCancel(s.target.ctx)
-			defer cancel()
-			ended := make(chan error, 1)
-			go func() {
-				_, err := s.target.failover(ctx, mirrorjob.Failover{})
-				ended <- err
-			}()
-			select {
-			case <-stalled.reached:
-			case err := <-ended:
-				t.Fatalf("the failover has not reached the step: %v", err)
-			}
-			s.targetNode.Stop()
-			cancel()
-			<-ended
-			s.startTarget(t, slog.DiscardHandler)
+			s.interrupt(t, stalled, mirrorjob.Failover{})
 			s.checkRewound(t, s.target.mustFailover(mirrorjob.Failover{}))
 		})
 	}

@@ -1,0 +1,70 @@
+package failover
+
+import (
+	"context"
+	"maps"
+
+	"github.com/chronik/chronik/internal/client/cut/search"
+	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+)
+
+// finalGapMax is the most offsets that findFinalGaps reads of a partition. More are taken for lag.
+const finalGapMax = 16
+
+// finalGap is the range [from, to) at the end of a log of the source, in which no offset has a batch. The copy ends at
+// from until the source writes again, so a checkpoint has to end there too.
+type finalGap struct{ from, to model.Offset }
+
+// findFinalGaps looks at the copies that have stayed just below their ends between two reports, and reads what they lack
+// from the source. It reports whether it has found a gap that was not known.
+func (c *checkpointer) findFinalGaps(ctx context.Context, ends map[fetch.ID]model.Offset, before, now map[fetch.ID]fetch.State) bool {
+	var ranges []scan.Range
+	ids := map[model.TopicPartition]fetch.ID{}
+	for id, end := range ends {
+		state := now[id]
+		stalled := before[id].Led && before[id].End == state.End && state.Verified
+		if t := c.Image().Topics.ByID(id.Topic); t != nil && stalled && state.End < end && end-state.End <= finalGapMax {
+			name := model.TopicPartition{Topic: t.Name, Partition: id.Partition}
+			ranges = append(ranges, search.RangeOf(name, state.End, end))
+			ids[name] = id
+		}
+	}
+	notAGap := func(r scan.Range) {
+		delete(ids, model.TopicPartition{Topic: r.Topic, Partition: model.Partition(r.Partition)})
+	}
+	ctx, cancel := context.WithTimeout(ctx, progressWait)
+	defer cancel()
+	err := c.search.Reader.Read(ctx, ranges, scan.Visitor{
+		Batch: func(in scan.Range, _ record.Batch) error {
+			notAGap(in)
+			return nil
+		},
+		Step: func(step scan.Step) error {
+			if step.Deleted {
+				notAGap(step.Range)
+			}
+			return nil
+		},
+	})
+	if err != nil {
+		return false
+	}
+	for _, id := range ids {
+		c.finalGaps[id] = finalGap{now[id].End, ends[id]}
+	}
+	return len(ids) > 0
+}
+
+// endBeforeFinalGaps lowers the ends of a candidate checkpoint that follow a known gap, and forgets the other gaps.
+func (c *checkpointer) endBeforeFinalGaps(next *model.MirrorCheckpoint) {
+	maps.DeleteFunc(c.finalGaps, func(id fetch.ID, gap finalGap) bool {
+		start, end, _ := next.Bounds(id.Topic, id.Partition)
+		return end != gap.to || start > gap.from
+	})
+	for id, gap := range c.finalGaps {
+		next.Topics[id.Topic].Ends[id.Partition] = gap.from
+	}
+}

@@ -1,0 +1,72 @@
+package failover_test
+
+import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// startWithRegistry starts a source with the topic t, and a mirror that reads its registry over HTTP. The mirror's loop
+// reads that only every ten intervals. If broken is set, only the request that tests the address is answered.
+func startWithRegistry(t *testing.T, broken bool) (_ *sites, register func(subject string)) {
+	s := &sites{targetDir: t.TempDir(), sourceNode: brokertest.Start(t, t.TempDir(), small()...)}
+	s.source = sideOf(t, s.sourceNode.Addr)
+	s.source.create("t", 1)
+	registry := schemaclient.Over(s.source.kafka)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		response, err := registry(r.Context(), rest.Request{Method: r.Method, Target: r.RequestURI})
+		if err != nil || broken && !strings.HasSuffix(r.RequestURI, "limit=1") {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		w.WriteHeader(response.Status)
+		_, _ = w.Write(response.Body)
+	}))
+	t.Cleanup(server.Close)
+	s.startTarget(t, slog.DiscardHandler)
+	s.target.mirror(s.sourceNode.Addr, func(spec *model.MirrorSpec) { spec.SchemaRegistry = server.URL })
+	return s, func(subject string) {
+		schema := rest.Schema{Text: `{"type":"fixed","name":"` + subject + `","size":1}`}
+		_, err := rest.Call[rest.Schema](s.source.ctx, registry, "POST", "/subjects/"+subject+"/versions", schema)
+		require.NoError(t, err)
+	}
+}
+
+func TestACheckpointHasItsSchemas(t *testing.T) {
+	t.Parallel()
+	s, register := startWithRegistry(t, false)
+	for i, subject := range []string{"a", "b", "c"} {
+		register(subject)
+		s.source.write("t", 0, subject)
+		s.target.awaitCheckpoint(s.targetNode, "t", model.Offset(i+1))
+		if got, err := rest.Get[[]string](s.target.ctx, schemaclient.Over(s.target.kafka), "/subjects"); !slices.Contains(got, subject) {
+			t.Fatalf("a checkpoint has a record of subject %s, and the registry has %q, %v", subject, got, err)
+		}
+	}
+	s.sourceNode.Stop()
+	s.target.mustFailover(mirrorjob.Failover{KeepAll: true}) // it keeps nothing beyond the checkpoint
+}
+
+func TestABrokenRegistryNeedsConsentAndCostsNoCheckpoint(t *testing.T) {
+	t.Parallel()
+	s, _ := startWithRegistry(t, true)
+	s.source.write("t", 0, "a")
+	s.target.awaitCheckpoint(s.targetNode, "t", 1)
+	status, err := mirrors.Client{Cluster: s.target.Cluster}.Status(s.target.ctx, mirrorName)
+	require.NoError(t, err)
+	if !slices.ContainsFunc(status.Warnings, func(c mirrorjob.Condition) bool { return c.Kind == "schema" }) {
+		t.Errorf("the warnings are %+v", status.Warnings)
+	}
+	s.needsConsent(mirrorjob.Failover{}, "schema:all")
+}
