@@ -138,6 +138,7 @@ func (c *checkpointer) renew(ctx context.Context) (written int, _ error) {
 	for _, t := range held {
 		command.Held = append(command.Held, t.ID)
 	}
+	before.newest.keepMissingGroups(d, time.Now())
 	d.Held = before.carry(held)
 	d.SchemasSynced = schemas.ShouldFollow(c.Image(), c.Name)
 	changed := func() bool {

@@ -60,6 +60,8 @@ type topicDetail struct {
 type groupDetail struct {
 	Offsets  map[model.Partition]model.Offset `json:"offsets"`
 	Metadata map[model.Partition][]byte       `json:"metadata,omitempty"`
+	// Missing is set once the source no longer shows the offsets, to the time when that was first seen.
+	Missing model.Timestamp `json:"missing,omitempty"`
 }
 
 // pack returns a value as compressed JSON.

@@ -138,9 +138,14 @@ func rewind(stored site.GroupOffsets, topics map[string]*topicPlan, consumers bo
 				continue
 			}
 			for id, group := range t.to.Topics[t.Name].Groups {
-				if offset, ok := group.Offsets[one.Partition]; ok {
-					wanted.Set(id, model.TopicPartition{Topic: t.Name, Partition: one.Partition},
-						site.Committed{Offset: min(offset, one.End), Metadata: string(group.Metadata[one.Partition])})
+				name := model.TopicPartition{Topic: t.Name, Partition: one.Partition}
+				offset, ok := group.Offsets[one.Partition]
+				if group.Missing != 0 { // what was deleted or lowered here stays so
+					c, exists := stored[id][name]
+					offset, ok = min(offset, c.Offset), ok && exists
+				}
+				if ok {
+					wanted.Set(id, name, site.Committed{Offset: min(offset, one.End), Metadata: string(group.Metadata[one.Partition])})
 				}
 			}
 		}

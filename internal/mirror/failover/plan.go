@@ -213,8 +213,10 @@ func (p *plan) result() *mirrorjob.FailoverResult {
 		if at := time.UnixMilli(int64(t.Checkpoint)).UTC(); r.Checkpoint.IsZero() || at.Before(r.Checkpoint) {
 			r.Checkpoint = at
 		}
-		for id := range t.to.Topics[t.Name].Groups {
-			groups[id] = true
+		for id, group := range t.to.Topics[t.Name].Groups {
+			if group.Missing == 0 {
+				groups[id] = true
+			}
 		}
 	}
 	r.Groups = len(groups)

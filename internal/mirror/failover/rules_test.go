@@ -2,6 +2,8 @@ package failover
 
 import (
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"reflect"
@@ -9,8 +11,10 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
@@ -109,5 +113,60 @@ func TestWhatWasTieredBeforeItsFirstCheckpointIsKept(t *testing.T) {
 		if end, why := testTarget(t).endOf(topic, 0, fetch.State{End: 20}, topic.Name == "new"); end != 20 || why == "" {
 			t.Errorf("%s ends at %d: %q", topic.Name, end, why)
 		}
+	}
+}
+
+func TestUnexplainedGapsAreAllowedOnlyOnceTheyPersist(t *testing.T) {
+	began := time.Now()
+	f := func(topic string, attempts int, after time.Duration, want bool) {
+		t.Helper()
+		g := gaps{uncompacted: map[string]bool{"plain": true}, since: began, attempts: attempts}
+		g.begin(began.Add(after))
+		if g.allows(topic) != want {
+			t.Errorf("want %t", want)
+		}
+	}
+	f("plain", 0, 0, true)
+	f("compacted", 1, time.Hour, false)
+	f("compacted", 100, time.Second, false)
+	f("compacted", gapAttemptsMin, preferExactFor, true)
+}
+
+func TestACutBelowTheCopyIsNoCheckpoint(t *testing.T) {
+	topic := &meta.Topic{Name: "t", ID: model.TopicID{1}, Partitions: make([]meta.Partition, 1)}
+	s := scope{topics: map[string]*meta.Topic{"t": topic}}
+	f := func(copied model.Offset, ok bool) {
+		t.Helper()
+		if err := s.checkEnds(testTarget(t).checkpoint, map[fetch.ID]fetch.State{{Topic: topic.ID}: {Led: true, End: copied}}); (err == nil) != ok {
+			t.Error(err)
+		}
+	}
+	f(10, true)
+	f(11, false)
+}
+
+func TestAJournalOfAllTopicsGoesOnByTopic(t *testing.T) {
+	image, _, err := new(meta.Image).Apply(1, []meta.Record{
+		&meta.TopicRecord{Name: "t", ID: model.TopicID{1}},
+		&meta.TopicMirrorRecord{Topic: model.TopicID{1}, Mirror: "m", Phase: model.MirrorHeld, Since: 5},
+	})
+	require.NoError(t, err)
+	packed, err := pack(json.RawMessage(`{"held":5,"keep_all":false,"cut":true,"result":{"checkpoint":"1970-01-01T00:00:01Z",
+		"topics":1,"partitions":[{"topic":"t","partition":0,"end":2,"cut_off":3}],"groups":0}}`))
+	require.NoError(t, err)
+	j, err := journalOf(image, &meta.Mirror{Name: "m", Notes: map[string]string{journalNote: base64.StdEncoding.EncodeToString(packed)}})
+	require.NoError(t, err)
+	want := &entry{Held: 5, Checkpoint: 1000, Truncated: true, Partitions: []mirrorjob.FailoverPartition{{Topic: "t", End: 2, Truncated: 3}}}
+	if !reflect.DeepEqual(j.Topics["t"], want) {
+		t.Errorf("%+v", j.Topics["t"])
+	}
+}
+
+func TestAnOlderControllerFindsNoJobInAFailoverOfSomeTopics(t *testing.T) {
+	q := mirrorjob.Request{Mirror: "m", Failover: &mirrorjob.Failover{Topics: []string{"t"}}}
+	older, _, _ := wire.TaggedJSON[mirrorjob.Request](&q.Encode().UnknownTags, extension.MirrorJobTag, mirrorjob.RequestBytesMax)
+	parsed, _ := mirrorjob.ParseRequest(q.Encode())
+	if verb, _ := older.Verb(); verb != "" || !reflect.DeepEqual(parsed, q) {
+		t.Errorf("an older controller runs %q, and this one %+v", verb, parsed)
 	}
 }

@@ -1,14 +1,20 @@
 package failover
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
+
+// missingKeptFor is how long checkpoints keep offsets that the source no longer shows. Their copies expire after that
+// time too, by default.
+const missingKeptFor = 7 * 24 * time.Hour
 
 // target is a decoded state of the source that a failover restores.
 type target struct {
@@ -77,6 +83,23 @@ func (all targets) carry(held []*meta.Topic) (parts []heldDetail) {
 		}
 	}
 	return parts
+}
+
+// keepMissingGroups adds the offsets to a candidate checkpoint that t has, and the source no longer shows. Otherwise a
+// failover would take their copies for commits after the checkpoint, and delete them, although the source may only have
+// lost them or hidden the group. t may be nil.
+func (t *target) keepMissingGroups(next *detail, now time.Time) {
+	if t == nil {
+		return
+	}
+	for name, topic := range next.Topics {
+		for id, group := range t.Topics[name].Groups {
+			group.Missing = cmp.Or(group.Missing, model.TimestampOf(now))
+			if topic.Groups[id].Offsets == nil && group.Missing > model.TimestampOf(now.Add(-missingKeptFor)) {
+				topic.Groups[id] = group
+			}
+		}
+	}
 }
 
 // Reasons why a partition keeps all its records.

@@ -273,3 +273,19 @@ func TestConsentIsCheckedAgainAfterTheHold(t *testing.T) {
 	}
 	s.needsConsent(mirrorjob.Failover{}, "group:g")
 }
+
+func TestOffsetsThatTheSourceHasLostStay(t *testing.T) {
+	t.Parallel()
+	s := startPair(t, slog.DiscardHandler, "t")
+	s.awaitOffset("g", "t", 1)
+	_, err := s.source.DeleteGroup(s.source.ctx, "g")
+	require.NoError(t, err)
+	for end := range model.Offset(2) { // the second search begins after the deletion
+		s.source.write("t", 0, "b")
+		s.target.awaitCheckpoint(s.targetNode, "t", end+2)
+	}
+	s.target.mustFailover(mirrorjob.Failover{})
+	if got := s.target.committed("g", "t", 0).At; got != 1 {
+		t.Errorf("the group is at %d", got)
+	}
+}
