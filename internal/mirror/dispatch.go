@@ -18,7 +18,7 @@ func loops(st *mirrorState) []func(context.Context, *site.Mirror) error {
 	return []func(context.Context, *site.Mirror) error{
 		st.follower.Run,
 		st.schemas.Run,
-		failover.Checkpoints,
+		failover.Checkpoints(st.schemas),
 	}
 }
 

@@ -68,12 +68,9 @@ type checkpointer struct {
 	missingSince map[model.TopicPartition]time.Time
 }
 
-// Checkpoints is the loop of CheckpointsWith, without copying schemas.
-func Checkpoints(ctx context.Context, m *site.Mirror) error { return CheckpointsWith(nil)(ctx, m) }
-
-// CheckpointsWith returns the loop that keeps a mirror's checkpoint current, until its context ends. registry copies the
+// Checkpoints returns the loop that keeps a mirror's checkpoint current, until its context ends. registry copies the
 // mirror's schemas.
-func CheckpointsWith(registry *schemas.Follower) func(context.Context, *site.Mirror) error {
+func Checkpoints(registry *schemas.Follower) func(context.Context, *site.Mirror) error {
 	return func(ctx context.Context, m *site.Mirror) error {
 		c := newCheckpointer(m, time.Now())
 		c.registry = registry

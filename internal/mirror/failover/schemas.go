@@ -23,9 +23,6 @@ const (
 
 // noteSchemas records that the source has schemas, as soon as that is known.
 func (c *checkpointer) noteSchemas(ctx context.Context) error {
-	if c.registry == nil {
-		return nil
-	}
 	if found := c.registry.Findings(); found.Status == nil && len(found.LeftOut) == 0 {
 		return nil
 	}
@@ -39,7 +36,7 @@ func (c *checkpointer) noteSchemas(ctx context.Context) error {
 // of a stored checkpoint that has its schemas. Otherwise d.SchemasSynced is cleared, and the status says why.
 func (c *checkpointer) syncSchemas(ctx context.Context, d *detail, stored *target) error {
 	problem := ""
-	if c.registry != nil && schemas.ShouldFollow(c.Image(), c.Name) {
+	if schemas.ShouldFollow(c.Image(), c.Name) {
 		copying, cancel := context.WithTimeout(ctx, schemaWait)
 		defer cancel()
 		began := time.Now()
