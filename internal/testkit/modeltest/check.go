@@ -39,6 +39,9 @@ func (w *world) check(arguments) bool {
 	for _, p := range w.partitions() {
 		w.checkCopy(p)
 	}
+	if w.mirror != nil && !w.calm {
+		w.mirror.apart = true
+	}
 	w.calm, w.damaged, w.checkedAt = true, false, time.Now()
 	if w.following() {
 		w.checkMirror()

@@ -107,7 +107,10 @@ func exchange(conn net.Conn, req kmsg.Request) ([]byte, error) {
 
 // operatorOptions returns the options of a real client on the operator's machine.
 func (w *world) operatorOptions(bootstrap ...*node) client.Options {
-	host := w.network.Attach(operatorMachine)
+	return optionsOn(w.network.Attach(operatorMachine), bootstrap)
+}
+
+func optionsOn(host *inprocess.Host, bootstrap []*node) client.Options {
 	return client.Options{
 		Servers: clientAddresses(bootstrap), Timeout: clientTimeout,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return host.Dial(ctx, address) },

@@ -40,6 +40,12 @@ type partition struct {
 	floor int32
 	// truncated is set if the standby may have records that this log has not.
 	truncated bool
+	// gapped is set if the mirror may have skipped records that were deleted before it could copy them.
+	gapped bool
+	// diverged is set if the former source has lost records that it had at the failover.
+	diverged bool
+	// copiedLog is what the standby had when it was last read, and safe has the bounds that a checkpoint is known to cover.
+	copiedLog, safe rawLog
 }
 
 func newPartition(t *topic, number int32) *partition {

@@ -3,6 +3,7 @@ package modeltest
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -15,7 +16,17 @@ type mirror struct {
 	paused   bool // it may be
 	reversed bool // the standby has been the source
 	linkCut  bool // between all nodes
+	replaced bool // the source has come back as a new cluster
 	owners   map[int64]producerOwner
+
+	// checked is the world's counter at the end of the mirror's last check, and checkedAt the time.
+	checked   int64
+	checkedAt time.Time
+	// apart is set if something may have kept the mirror from copying since then, and routesCut while a route between the clusters is cut.
+	apart, routesCut bool
+
+	interruption arguments // of the next command; nil: none
+	interrupted  bool      // one has struck
 }
 
 type mirrorState int
@@ -30,11 +41,12 @@ const (
 type producerOwner struct {
 	site     *site
 	producer *producer
+	early    bool // before its first mirror, from a range that every cluster uses
 }
 
 // beginMirrored starts the second cluster. Groups have no members, since sessions do not move between clusters.
 func (w *world) beginMirrored() {
-	w.mirror = &mirror{standby: w.site, owners: map[int64]producerOwner{}}
+	w.mirror = &mirror{standby: w.site, owners: map[int64]producerOwner{}, checked: 1, checkedAt: time.Now(), apart: true}
 	w.startSite(secondSite, nil)
 	w.exchangeSites()
 	w.groups = []*group{newGroup("first", nil), newGroup("second", nil)}
@@ -64,6 +76,7 @@ func (w *world) healStandby() {
 
 // cutLink cuts the routes between the standby and one node of the other cluster, or all of them with node=0.
 func (w *world) cutLink(a arguments) bool {
+	w.mirror.apart, w.mirror.routesCut = true, true
 	if a["node"] == 0 {
 		w.setLink(w.nodes, true)
 		w.mirror.linkCut = true
@@ -78,7 +91,7 @@ func (w *world) cutLink(a arguments) bool {
 
 func (w *world) repairLink(arguments) bool {
 	w.setLink(w.nodes, false)
-	w.mirror.linkCut = false
+	w.mirror.linkCut, w.mirror.routesCut = false, false
 	return true
 }
 
@@ -96,8 +109,8 @@ func (w *world) checkProducerID(p *producer, id int64) {
 	if w.mirror == nil {
 		return
 	}
-	owner := producerOwner{w.site, p}
-	if before, given := w.mirror.owners[id]; given && before != owner {
+	owner := producerOwner{w.site, p, w.image().Mirrors.Producers().First == 0}
+	if before, given := w.mirror.owners[id]; given && (before.site != w.site || before.producer != p) {
 		w.fail(kindProducerID, "producer %q gets the id %d, which %q has had", p.transactionalID, id, before.producer.transactionalID)
 	}
 	w.mirror.owners[id] = owner
@@ -109,7 +122,7 @@ func (w *world) atAnyLeader(p *partition, request func(leader) error) error {
 }
 
 // visitStandby sends clients to the standby. A mirror has to refuse their writes and to keep a consumer's position, also if
-// it lags. A former source takes the write, which a reversal has to remove.
+// it lags. A former source takes the write unless it is fenced, and a reversal has to remove it.
 func (w *world) visitStandby(a arguments) (visited bool) {
 	p := w.partition(a)
 	if p == nil || w.mirror.state == notCreated {
@@ -122,8 +135,11 @@ func (w *world) visitStandby(a arguments) (visited bool) {
 				w.checkReadOnly(l, p)
 				return w.checkPositions(l, p)
 			}
-			p.truncated = true
-			return w.writeInVain(l, p)
+			err := w.writeInVain(l, p)
+			if err == nil && p.topic.fenced && w.healthy() {
+				w.fail(kindFence, "%s at node %d takes a write after a promotion with a fence", p, l.id)
+			}
+			return err
 		}) == nil
 	})
 	return visited
@@ -157,7 +173,9 @@ func (w *world) checkPositions(l leader, p *partition) error {
 		if err != nil {
 			return err
 		}
-		if ends[0].end <= e.offset && !p.cleanable(e) { // an epoch may end early in a gap, where nothing is read again
+		if end := ends[0].end; end <= e.offset && slices.ContainsFunc(p.entries(), func(again *entry) bool {
+			return end <= again.offset && again.offset <= e.offset && !p.cleanable(again) // it may end early in a gap
+		}) {
 			w.report(kindRewound, "%s answers %+v for epoch %d, in which a consumer has read %s", v, ends[0], e.epoch, e)
 		}
 		if e.offset < v.end {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -16,6 +15,7 @@ import (
 // stable.
 func (w *world) checkMirror() {
 	w.catchUp()
+	caughtUp := time.Now()
 	w.onStandby(func() {
 		w.leadInTurn(placements(w.awaitInSync()), func(led []*partition) {
 			for _, p := range led {
@@ -27,6 +27,21 @@ func (w *world) checkMirror() {
 		}
 	})
 	w.checkMirroredOffsets()
+	w.checkEqual()
+	w.checkNoFence()
+	w.onStandby(func() {
+		if c := w.image().Mirrors.ByName(mirrorName).Checkpoint; c != nil && c.Time.Time().After(caughtUp) {
+			w.noteSafe()
+		}
+		for _, p := range w.partitions() {
+			p.topic.settings[len(p.topic.settings)-1].copied = w.unequalSetting(p.topic) == nil
+		}
+	})
+	m := w.mirror
+	m.apart, m.standby.calm, m.checked, m.checkedAt = false, true, int64(w.counter), time.Now()
+	for _, p := range w.partitions() {
+		p.truncated = false
+	}
 }
 
 // catchUp repairs the standby and the link, and waits until the mirror has all that the source has. It does what an
@@ -48,37 +63,112 @@ func (w *world) catchUp() {
 			w.expect(kindMirror, func() error { return w.halted(p) })
 		}
 	}
-	resumed := map[*partition]bool{}
-	w.expect(kindMirror, func() (err error) {
+	w.expect(kindMirror, func() error {
+		err := w.mendHalts()
 		for _, p := range w.partitions() {
-			if w.halted(p) == nil {
-				return w.mendHalt(p, resumed)
+			if err == nil {
+				err = w.compare(p)
 			}
-			err = errors.Join(err, w.compare(p))
 		}
 		return err
 	})
 	for _, p := range w.partitions() {
-		p.topic.copied, p.truncated = true, false
+		p.topic.copied = true
 	}
 	w.learnCopied()
 	w.awaitMirroredSchemas()
+}
+
+// checkpointAgeMax is how long a healthy mirror may take to have a checkpoint of an idle source.
+const checkpointAgeMax = 5 * time.Second
+
+// awaitSafeCopy waits until a failover would lose nothing.
+func (w *world) awaitSafeCopy() {
+	w.commitTransactions()
+	w.catchUp()
+	w.awaitMirroredSettings()
+	time.Sleep(checkpointAgeMax)
+	w.noteSafe()
+}
+
+// noteSafe notes that a checkpoint covers what the last catchUp has found.
+func (w *world) noteSafe() {
+	for _, p := range w.partitions() {
+		p.topic.covered, p.safe = true, rawLog{start: p.start, end: p.copiedLog.end}
+	}
 }
 
 // learnCopied notes the records that the mirror serves now.
 func (w *world) learnCopied() {
 	w.onStandby(func() {
 		for _, p := range w.partitions() {
-			l, _ := w.readLog(p) // after an error, the unread records are simply not marked
-			for _, b := range l.batches {
-				w.eachRecord("the copy of "+p.String(), b, func(r record.Record) {
-					if e := p.at[int64(r.Offset)]; e != nil {
-						e.copied = true
-					}
-				})
+			p.gapped = p.mayHaveGap()
+			p.copiedLog, _ = w.readLog(p) // after an error, the unread records are simply not marked
+			for _, e := range w.recordsOf(p, p.copiedLog) {
+				e.copied = true
 			}
 		}
 	})
+}
+
+// unequalSetting returns an error if a cluster has another retention or compaction for a topic than its last settings have. A
+// cluster with an object store may be unable to compact.
+func (w *world) unequalSetting(t *topic) error {
+	has, wanted := w.image().Configs.Of(meta.Resource{Type: meta.TopicResource, Name: t.name}), t.values(false)
+	for _, name := range []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "segment.ms"} {
+		if has[name] != wanted[name] && (w.store == nil || !t.settings[len(t.settings)-1].compacts()) {
+			return fmt.Errorf("the copy of %s has %s=%s instead of %s", t.name, name, has[name], wanted[name])
+		}
+	}
+	return nil
+}
+
+// awaitMirroredSettings waits until the mirror has the topics' last settings, which it copies less often than the rest.
+func (w *world) awaitMirroredSettings() {
+	for _, p := range w.partitions() {
+		w.expect(kindMirror, func() (err error) {
+			w.onStandby(func() { err = w.unequalSetting(p.topic) })
+			return err
+		})
+	}
+}
+
+// verifyMirror returns the partitions as the command verify finds them, by name.
+func (w *world) verifyMirror() (map[string]mirrorjob.VerifiedPartition, error) {
+	a, err := w.command(mirrorjob.Request{Verify: &mirrorjob.Verify{}})
+	if err != nil {
+		return nil, err
+	}
+	found := map[string]mirrorjob.VerifiedPartition{}
+	for _, p := range a.Verify.Partitions {
+		found[fmt.Sprintf("%s-%d", p.Topic, p.Partition)] = p
+	}
+	w.tracef("    %+v", found)
+	return found, nil
+}
+
+// checkEqual requires that verify agrees with a check that has found the mirror equal to its source.
+func (w *world) checkEqual() {
+	if len(w.partitions()) == 0 {
+		return
+	}
+	w.expect(kindVerify, func() error {
+		found, err := w.verifyMirror()
+		for _, p := range w.partitions() {
+			if v, ok := found[p.String()]; err == nil && (!ok || !v.Equal()) {
+				return fmt.Errorf("%s equals its copy, and verify says %+v", p, v)
+			}
+		}
+		return err
+	})
+}
+
+// checkNotEqual requires that verify does not call a partition equal whose copy differs.
+func (w *world) checkNotEqual(p *partition, difference string) {
+	found, _ := w.verifyMirror() // an error claims nothing
+	if v, ok := found[p.String()]; ok && v.Equal() {
+		w.report(kindVerify, "verify says %+v, although %s", v, difference)
+	}
 }
 
 // expect waits up to healthyTimeout until holds returns nil. Otherwise the run ends with a failure of the given kind.
@@ -94,107 +184,6 @@ func (w *world) expect(kind Kind, holds func() error) {
 func (w *world) standbyTopic(t *topic) (found *meta.Topic) {
 	w.onStandby(func() { found = w.image().Topics.ByID(t.id) })
 	return found
-}
-
-// haltOf returns why a partition of a mirror has halted, or "". t may be nil.
-func haltOf(t *meta.Topic, p *partition) string {
-	if t == nil || t.Mirror == nil || int(p.number) >= len(t.Partitions) {
-		return ""
-	}
-	return t.MirroredOf(model.Partition(p.number)).Halt
-}
-
-// halted returns an error unless the copy of a partition has halted.
-func (w *world) halted(p *partition) error {
-	if haltOf(w.standbyTopic(p.topic), p) == "" {
-		return fmt.Errorf("the source has lost records of %s, and the mirror has not halted", p)
-	}
-	return nil
-}
-
-// certainGaps returns the partitions of which the source has deleted records that the mirror cannot have copied.
-func (w *world) certainGaps() (gaps []*partition) {
-	if !w.mirror.linkCut {
-		return nil
-	}
-	w.network.Reset(betweenSites)
-	for _, p := range w.partitions() {
-		w.onStandby(func() {
-			if !p.topic.copied || !w.try(func() error { return w.allCommitted(newPartition(p.topic, p.number)) }) {
-				return
-			}
-			if l, err := w.readLog(p); err == nil && l.start < l.end && l.end < p.start {
-				gaps = append(gaps, p)
-			}
-		})
-	}
-	return gaps
-}
-
-// removeDeleted checks that the mirror keeps and halts a topic that the source has deleted, and then deletes it there too.
-func (w *world) removeDeleted(t *topic) {
-	if w.standbyTopic(t) == nil {
-		if t.copied {
-			w.fail(kindMirror, "the mirror has deleted %s along with its source", t.name)
-		}
-		return
-	}
-	for _, p := range t.partitions[:min(len(t.partitions), len(w.standbyTopic(t).Partitions))] {
-		w.expect(kindMirror, func() error { return w.halted(p) })
-	}
-	w.onStandby(func() { w.discard(t) })
-}
-
-// mirroredGrace is delete.topic.grace.ms in runs with a mirror. Until a deleted copy is purged, the mirror cannot copy a
-// topic with the same id anew.
-const mirroredGrace = 2 * time.Second
-
-// discard deletes a topic from a healthy cluster, and waits until it is purged.
-func (w *world) discard(t *topic) {
-	w.must("delete the copy of "+t.name, func() error {
-		if w.image().Topics.ByID(t.id) == nil {
-			return nil
-		}
-		return w.deleteByID(t.id)
-	})
-	w.within(2*mirroredGrace, func() bool { return !w.image().Holds(t.id) })
-	t.copied = false
-	for _, p := range t.partitions {
-		for _, e := range p.entries() {
-			e.copied = false
-		}
-	}
-	for _, g := range w.groups {
-		if g.moved {
-			g.topicDeleted(t)
-		}
-	}
-}
-
-// mendHalt takes one step to repair a halted partition, and always returns an error, so that the caller checks again.
-//
-// The run fails unless the halt has a cause: the source's log starts after the copy's end (a gap), the copy may need a
-// truncation that compaction, tiering or a raised log start makes unsafe, or the topic was deleted. The first step resumes
-// the mirror and skips gaps. If the partition halts again without a gap, the standby's topic is deleted, to be copied anew.
-func (w *world) mendHalt(p *partition, resumed map[*partition]bool) error {
-	reason := haltOf(w.standbyTopic(p.topic), p)
-	source, copied, err := w.readBoth(p)
-	if err != nil {
-		return err
-	}
-	w.tracef("    %s has halted: %s", p, reason)
-	tiered := w.standbyTopic(p.topic).RemoteOf(model.Partition(p.number)).Exists()
-	unsafeCut := p.truncated && (p.compacted() || tiered || copied.start > 0)
-	switch gap := source.start > copied.end; {
-	case !gap && !unsafeCut && !p.topic.wasDeleted:
-		w.fail(kindMirror, "%s has halted at %d, and the source has %d to %d: %s", p, copied.end, source.start, source.end, reason)
-	case resumed[p] && !gap:
-		w.onStandby(func() { w.discard(p.topic) })
-	default:
-		resumed[p] = w.runResume(mirrorjob.Resume{SkipGaps: true}) == nil
-	}
-	w.count(mirrorHalts)
-	return fmt.Errorf("%s has halted: %s", p, reason)
 }
 
 // rawLog is the batches of a log below its high watermark, as fetched and not checked against the model.
@@ -228,6 +217,28 @@ func (w *world) readLog(p *partition) (l rawLog, _ error) {
 	return l, err
 }
 
+func (w *world) mustReadLog(p *partition) (l rawLog) {
+	w.must("read "+p.String(), func() (err error) {
+		if err = w.allCommitted(newPartition(p.topic, p.number)); err == nil {
+			l, err = w.readLog(p)
+		}
+		return err
+	})
+	return l
+}
+
+// recordsOf returns the models of a log's records, without its markers.
+func (w *world) recordsOf(p *partition, l rawLog) (all []*entry) {
+	for _, b := range l.batches {
+		w.eachRecord("a copy of "+p.String(), b, func(r record.Record) {
+			if len(r.Headers) == 1 && int64(r.Offset) >= l.start {
+				all = append(all, w.records[string(r.Headers[0].Value)])
+			}
+		})
+	}
+	return all
+}
+
 func (w *world) readBoth(p *partition) (source, copied rawLog, err error) {
 	if source, err = w.readLog(p); err == nil {
 		w.onStandby(func() { copied, err = w.readLog(p) })
@@ -236,8 +247,8 @@ func (w *world) readBoth(p *partition) (source, copied rawLog, err error) {
 }
 
 // compare returns an error while a partition's copy differs from its source. Each cluster applies retention and compaction
-// itself. So the copy may start later, if the records that it lacks were removable, and the batches' CRCs are compared only
-// in topics without compaction.
+// itself. So the copy may start later, if the records that it lacks were removable, and compaction may have removed or
+// rewritten a batch on either side.
 func (w *world) compare(p *partition) error {
 	source, copied, err := w.readBoth(p)
 	if err != nil {
@@ -253,16 +264,33 @@ func (w *world) compare(p *partition) error {
 	}
 	for _, b := range copied.batches {
 		i := slices.IndexFunc(source.batches, func(other record.Batch) bool { return other.BaseOffset() == b.BaseOffset() })
-		if !p.compacted() && (i < 0 || source.batches[i].CRC() != b.CRC()) {
+		if i < 0 && !p.compacted() || i >= 0 && !sameBatch(source.batches[i], b, p.compacted()) {
 			return fmt.Errorf("%s and its copy differ in the batch at %d", p, b.BaseOffset())
 		}
-		w.eachRecord("the copy of "+p.String(), b, func(r record.Record) {
-			if len(r.Headers) == 1 && w.records[string(r.Headers[0].Value)].batch.refused {
-				err = fmt.Errorf("the copy of %s has %s at %d, which the source has not", p, r.Headers[0].Value, r.Offset)
-			}
-		})
 	}
-	return err
+	for _, e := range w.recordsOf(p, copied) {
+		if e.batch.refused {
+			return fmt.Errorf("the copy of %s has %s, which the source has not", p, e)
+		}
+	}
+	if e := w.revivedIn(p, source, copied); e != nil {
+		return fmt.Errorf("the copy of %s has %s, and the source has no record of that key", p, e)
+	}
+	return nil
+}
+
+// sameBatch reports whether two batches with the same base offset are equal. If compaction has rewritten one, only their
+// producers can be compared. checkCopyAtLeader compares the records that are left.
+func sameBatch(a, b record.Batch, compacted bool) bool {
+	rewritten := func(b record.Batch) bool { return b.Count() <= b.LastOffsetDelta() || b.Attributes().DeleteHorizon() }
+	switch {
+	case !compacted || !rewritten(a) && !rewritten(b):
+		return a.CRC() == b.CRC()
+	case a.Count() == 0 || b.Count() == 0: // it may only hold the place of others
+		return true
+	}
+	return a.LastOffset() == b.LastOffset() && a.ProducerID() == b.ProducerID() && a.ProducerEpoch() == b.ProducerEpoch() &&
+		a.BaseSequence() == b.BaseSequence()
 }
 
 // checkCopyAtLeader compares what the mirror's leader serves with the model.

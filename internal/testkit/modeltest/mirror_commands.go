@@ -2,37 +2,44 @@ package modeltest
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/testkit/inprocess"
 )
 
 const (
 	mirrorName = "m"
-	// promoteTimeout is when a promotion gives up, and commandTimeout when the operator does.
+	// promoteTimeout is when a promotion among obstacles gives up, and commandTimeout when the operator does.
 	promoteTimeout = 6 * time.Second
 	commandTimeout = 15 * time.Second
+	// shortIdle is less than a mirror's interval, so that only the promotion itself can copy the last commits.
+	shortIdle = 20 * time.Millisecond
+	// abandonedJobMax is how long a controller goes on with a command that has been killed.
+	abandonedJobMax = 12 * time.Second
 )
 
 // command runs one of the operator's commands against the standby.
-func (w *world) command(q mirrorjob.Request) (mirrorjob.Response, error) {
-	cluster, err := client.New(w.operatorOptions(w.mirror.standby.nodes...))
-	if err != nil {
-		w.fail(kindMirror, "no client for the operator: %v", err)
-	}
-	defer cluster.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
-	defer cancel()
+func (w *world) command(q mirrorjob.Request) (a mirrorjob.Response, _ error) {
 	q.Mirror = mirrorName
-	a, err := mirrors.Client{Cluster: cluster}.Run(ctx, q)
+	timeout, nodes := commandTimeout, w.mirror.standby.nodes
+	if q.Promote != nil {
+		timeout += time.Duration(q.Promote.TimeoutMs) * time.Millisecond
+	}
+	changes := q.Status == nil && q.Verify == nil && q.Update == nil
+	err := w.operate(changes, timeout, func(ctx context.Context, host *inprocess.Host) error {
+		cluster, err := client.New(optionsOn(host, nodes))
+		if err != nil {
+			return err
+		}
+		defer cluster.Close()
+		a, err = mirrors.Client{Cluster: cluster}.Run(ctx, q)
+		return err
+	})
 	verb, arguments := q.Verb()
 	w.tracef("    mirror %s %s: %v", verb, arguments, err)
 	return a, err
@@ -67,7 +74,7 @@ func (w *world) pause(arguments) bool {
 	if !w.following() {
 		return false
 	}
-	w.mirror.paused = true
+	w.mirror.paused, w.mirror.apart = true, true
 	_, err := w.command(mirrorjob.Request{Update: &mirrorjob.Update{Paused: new(true)}})
 	if err != nil { // a late pause could follow the next resume
 		w.healStandby()
@@ -94,52 +101,36 @@ func (w *world) runResume(r mirrorjob.Resume) error {
 	return err
 }
 
-// runPromote promotes all topics, or moves only some groups.
-func (w *world) runPromote(groups ...string) error {
-	_, err := w.command(mirrorjob.Request{Promote: &mirrorjob.Promote{Groups: groups, TimeoutMs: promoteTimeout.Milliseconds()}})
+// runPromote promotes all topics, or moves some groups. The operator accepts nothing but that groups have moved before, and
+// gaps that were skipped.
+func (w *world) runPromote(q mirrorjob.Promote, timeout time.Duration) error {
+	q.TimeoutMs = timeout.Milliseconds()
+	for _, p := range w.partitions() {
+		if p.mayHaveGap() {
+			_ = "partition:"+p.String()
+		}
+	}
+	_, err := w.command(mirrorjob.Request{Promote: &q})
 	return err
 }
 
-// runFailover returns the topics that it says may not match the others. If there is no checkpoint, that is all of them.
-func (w *world) runFailover() (inconsistent []string, _ error) {
-	keepAll := false
-	w.onStandby(func() {
-		m := w.image().Mirrors.ByName(mirrorName)
-		keepAll = m != nil && m.Checkpoint == nil && slices.ContainsFunc(w.image().Topics.OfMirror(mirrorName), (*meta.Topic).ReadOnly)
-	})
-	a, err := w.command(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: keepAll}})
-	if err != nil && strings.Contains(err.Error(), "has deleted its records below") { // it has skipped a gap since the checkpoint
-		a, err = w.command(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true}})
-	}
-	if err != nil {
-		return nil, err
-	}
-	w.tracef("    %+v", *a.Failover)
-	if a.Failover.Checkpoint.IsZero() {
-		return topicNames(), nil
-	}
-	for _, p := range a.Failover.Partitions {
-		if p.Inconsistent != "" {
-			inconsistent = append(inconsistent, p.Topic)
-		}
-	}
-	return inconsistent, nil
-}
-
+// runReverse runs the command, unless an earlier attempt has completed it. The operator accepts no exception.
 func (w *world) runReverse() error {
-	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
-	defer cancel()
-	r, err := reverse.Prepare(ctx, reverse.Options{
-		Mirror: mirrorName, Promoted: w.operatorOptions(w.nodes...), Old: w.operatorOptions(w.mirror.standby.nodes...),
-		Address: clientAddresses(w.nodes), Save: w.t.TempDir(),
-	})
-	if err == nil {
+	if w.image().Mirrors.ByName(mirrorName) == nil {
+		return nil
+	}
+	promoted, old, save := w.nodes, w.mirror.standby.nodes, w.t.TempDir()
+	err := w.operate(true, commandTimeout, func(ctx context.Context, host *inprocess.Host) error {
+		r, err := reverse.Prepare(ctx, reverse.Options{
+			Mirror: mirrorName, Promoted: optionsOn(host, promoted), Old: optionsOn(host, old), Address: clientAddresses(promoted), Save: save,
+		})
+		if err != nil {
+			return err
+		}
 		defer r.Close()
 		_, err = r.Run(ctx)
-	}
+		return err
+	})
 	w.tracef("    mirror reverse: %v", err)
-	if errors.Is(err, mirrors.ErrNoMirror) {
-		return nil // an earlier attempt has succeeded
-	}
 	return err
 }

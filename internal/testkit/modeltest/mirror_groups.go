@@ -3,10 +3,8 @@ package modeltest
 import (
 	"fmt"
 	"slices"
-	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
 // encodeCommit returns the offset and the metadata that stand for a commit's unique number. A mirror copies no offset
@@ -25,18 +23,19 @@ func (w *world) decodeCommit(offset int64, metadata *string) int64 {
 		return offset
 	}
 	var number int64
-	var sent string
-	if _, err := fmt.Sscan(*metadata, &number, &sent); err != nil || sent != strconv.FormatInt(offset, 10) && !w.commits[number].group.cutBack {
+	var sent int64
+	if _, err := fmt.Sscan(*metadata, &number, &sent); err != nil || offset > sent || offset < sent && !w.commits[number].lowered {
 		w.tracef("    offset %d has the metadata %q", offset, *metadata)
 		return 0
 	}
 	return number
 }
 
-// moveGroup moves a group to the mirror, which has to have its last commits at once.
+// moveGroup moves a group to the mirror. After the command, the mirror has to have its last commits at once. With by-commit=1
+// the group just commits there, which moves it in one topic only.
 func (w *world) moveGroup(a arguments) bool {
-	g := w.group(a)
-	if !w.following() || g.moved {
+	g, p := w.group(a), w.partition(a)
+	if p == nil || !w.following() || g.hasMoved(p.topic) {
 		return false
 	}
 	w.commitTransactions()
@@ -44,35 +43,59 @@ func (w *world) moveGroup(a arguments) bool {
 	if !w.commitOffset(a) {
 		return false
 	}
-	w.must("move group "+g.name, func() error { return w.runPromote(g.name) })
-	g.moved = true
-	w.onStandby(func() { w.checkGroup(g) })
-	w.commitOffset(a)
+	if a["by-commit"] == 1 {
+		w.checkOffsets()
+		w.checkMirroredOffsets()
+		c := w.newCommit(g, p, nil)
+		w.onStandby(func() { w.must("commit to the mirror", func() error { return w.sendCommit(g, g.member, p, c.offset) }) })
+		c.acknowledged, g.movedIn = true, append(g.movedIn, p.topic)
+	} else {
+		move := mirrorjob.Promote{Groups: []string{g.name}, IdleMs: shortIdle.Milliseconds()}
+		w.must("move group "+g.name, func() error { return w.runPromote(move, promoteTimeout) })
+		g.moved = true
+	}
+	w.onStandby(func() { w.checkGroup(g, true) })
+	if a["then"] == 1 {
+		w.commitOffset(a)
+	} else {
+		w.commitLeftBehind(g, p)
+	}
 	return true
 }
 
-// commitMoved sends a moved group's commit to the mirror. A member that was left behind then commits to the source, which
-// must not be copied.
+// commitMoved sends a moved group's commit to the mirror.
 func (w *world) commitMoved(c *offsetCommit) bool {
 	g, p := c.group, c.partition
 	w.onStandby(func() {
 		c.acknowledged = w.try(func() error { return w.sendCommit(g, g.member, p, c.offset) })
 	})
-	stale := &offsetCommit{group: g, partition: p, offset: int64(w.nextNumber())}
-	w.commits[stale.offset] = stale
-	_ = w.sendCommit(g, g.member, p, stale.offset) // it only tempts the mirror
+	w.commitLeftBehind(g, p)
 	return c.acknowledged
 }
 
+// commitLeftBehind has a member of a moved group commit to the source, which must not be copied.
+func (w *world) commitLeftBehind(g *group, p *partition) {
+	stale := &offsetCommit{group: g, partition: p, offset: int64(w.nextNumber())}
+	w.commits[stale.offset] = stale
+	_ = w.sendCommit(g, g.member, p, stale.offset) // it only tempts the mirror
+}
+
+// movedGroups returns the exceptions that a group causes by having moved: it may have read ahead, or run on both sides.
+func (w *world) movedGroups() (accepted mirrorjob.Consent) {
+	for _, g := range w.groups {
+		if g.moved || len(g.movedIn) > 0 {
+			accepted = append(accepted, "group:"+g.name)
+		}
+	}
+	return accepted
+}
+
 // checkMirroredOffsets waits until the mirror has the offsets that the last check has found at the source, and checks those
-// of the groups that have moved.
+// that have moved.
 func (w *world) checkMirroredOffsets() {
 	for _, g := range w.groups {
-		if g.moved {
-			continue
-		}
 		for _, p := range w.partitions() {
-			if len(g.commits[p]) == 0 || slices.ContainsFunc(w.producers, func(p *producer) bool { return p.txn != nil }) {
+			if len(g.commits[p]) == 0 || g.hasMoved(p.topic) || slices.ContainsFunc(w.producers, func(p *producer) bool { return p.txn != nil }) {
 				continue // a group with offsets in an open transaction has to wait
 			}
 			w.expect(kindOffsets, func() error {
@@ -89,45 +112,26 @@ func (w *world) checkMirroredOffsets() {
 		}
 	}
 	for _, g := range w.groups {
-		if g.moved {
-			w.onStandby(func() { w.checkGroup(g) })
-		}
+		w.onStandby(func() { w.checkGroup(g, true) })
 	}
 }
 
-// removeLeftOffsets checks that a reversal has left no offset beyond a cut. As the operator has to, it then deletes those that
-// only the former source has: a failover has lost them, and deletions do not follow.
-func (w *world) removeLeftOffsets(cuts map[*topic][]int64) {
+// checkNoLeftOffsets checks that a reversal has left no offset that only the former source has. The rest of its transaction may
+// be truncated, and the group would skip records after a promotion.
+func (w *world) checkNoLeftOffsets() {
 	for _, g := range w.groups {
 		for _, p := range w.partitions() {
-			w.must("remove what is left of group "+g.name, func() error {
+			w.expect(kindOffsets, func() error {
 				source, _, err := w.fetchPosition(g, p, true)
+				left := source
 				if err == nil && source == unknown {
-					w.onStandby(func() { err = w.removeLeftOffset(g, p, cuts[p.topic]) })
+					w.onStandby(func() { left, _, err = w.fetchPosition(g, p, true) })
+				}
+				if err == nil && left != source {
+					err = fmt.Errorf("group %s keeps offset %d for %s after the reversal, and has none at the source", g.name, left, p)
 				}
 				return err
 			})
 		}
 	}
-}
-
-// removeLeftOffset gets no cuts for a topic that was copied anew.
-func (w *world) removeLeftOffset(g *group, p *partition, cuts []int64) error {
-	left, _, err := w.fetchPosition(g, p, true)
-	if err != nil || left == unknown {
-		return err
-	}
-	if cuts != nil && left > cuts[p.number] {
-		w.report(kindOffsets, "group %s keeps offset %d for %s, which the reversal has cut at %d", g.name, left, p, cuts[p.number])
-	}
-	resp, err := ask[*kmsg.OffsetDeleteResponse](w, w.coordinator(groupKey, g.name), 0, &kmsg.OffsetDeleteRequest{
-		Group: g.name, Topics: []kmsg.OffsetDeleteRequestTopic{{
-			Topic: p.topic.name, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: p.number}},
-		}},
-	})
-	if err == nil {
-		err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
-	}
-	w.tracef("    group %s loses offset %d for %s: %v", g.name, left, p, err)
-	return err
 }

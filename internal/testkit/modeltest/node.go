@@ -64,6 +64,7 @@ type plannedCrash struct {
 	victims []*process
 	power   bool
 	seed    uint64
+	then    func() // may be nil
 }
 
 // configure returns a node's configuration. Intervals are short, so that retention and compaction run within seconds of
@@ -189,6 +190,9 @@ func (c *plannedCrash) countDown() {
 		if victim.Running() {
 			victim.crash(c.power, c.seed)
 		}
+	}
+	if c.then != nil {
+		c.then()
 	}
 }
 

@@ -14,8 +14,8 @@ type group struct {
 	name     string
 	protocol protocol // nil: it has no members
 	member   member
-	moved    bool                           // it commits to the mirror
-	cutBack  bool                           // a failover may have lowered its offsets
+	moved    bool                           // it commits to the mirror in all topics
+	movedIn  []*topic                       // or in these
 	commits  map[*partition][]*offsetCommit // in the order in which they were sent
 }
 
@@ -26,6 +26,7 @@ type offsetCommit struct {
 	offset       int64 // unknown: the offset was deleted
 	after        int64 // the partition's committed end when it was sent
 	acknowledged bool
+	lowered      bool         // a mirror may have lowered it to the end of a log that has lost records
 	txn          *transaction // nil: none
 }
 
@@ -46,6 +47,9 @@ func newGroups() []*group {
 func newGroup(name string, p protocol) *group {
 	return &group{name: name, protocol: p, member: member{id: "bWVtYmVyLW9mLWEtZ3JvdQ"}, commits: map[*partition][]*offsetCommit{}}
 }
+
+// hasMoved reports whether the mirror owns the group's offsets in a topic.
+func (g *group) hasMoved(t *topic) bool { return g.moved || slices.Contains(g.movedIn, t) }
 
 func (w *world) group(a arguments) *group { return w.groups[a["group"]%len(w.groups)] }
 
@@ -70,7 +74,7 @@ func (w *world) commitOffset(a arguments) bool {
 		return false
 	}
 	c := w.newCommit(g, p, nil)
-	if g.moved {
+	if g.hasMoved(p.topic) {
 		return w.commitMoved(c)
 	}
 	c.acknowledged = w.try(func() error {
@@ -102,7 +106,7 @@ func (w *world) sendCommit(g *group, m member, p *partition, offset int64) error
 
 func (w *world) commitInTransaction(a arguments) bool {
 	producer, g, p := w.transactional(a), w.group(a), w.partition(a)
-	if p == nil || g.moved {
+	if p == nil || g.hasMoved(p.topic) {
 		return false
 	}
 	t := w.openTransaction(producer, p.topic)
@@ -161,15 +165,14 @@ func (w *world) fetchPosition(g *group, p *partition, stable bool) (position int
 // checkOffsets compares the committed offsets of the cluster's groups with the model.
 func (w *world) checkOffsets() {
 	for _, g := range w.groups {
-		if !g.moved {
-			w.checkGroup(g)
-		}
+		w.checkGroup(g, false)
 	}
 }
 
-func (w *world) checkGroup(g *group) {
+// checkGroup checks a group's offsets in the topics in which it has moved, or in the others.
+func (w *world) checkGroup(g *group, moved bool) {
 	for _, p := range w.partitions() {
-		if len(g.commits[p]) == 0 {
+		if len(g.commits[p]) == 0 || g.hasMoved(p.topic) != moved {
 			continue
 		}
 		pending := slices.ContainsFunc(g.commits[p], func(c *offsetCommit) bool { return c.txn != nil && c.txn.outcome == open })

@@ -226,21 +226,31 @@ func schemaOperations() []*operation {
 // mirrorOperations returns the operations that only scenarios with two clusters have. Those that begin with standby- are
 // the faults and moves of operations, in the cluster that clients do not use.
 func mirrorOperations() []*operation {
-	partition := shared("partition", 0, 0, 1, 2)
+	var (
+		partition = shared("partition", 0, 0, 1, 2)
+		group     = shared("group", 0, 1, 2, 3)
+		node      = oneOf("node", 1, 2, 3)
+		written   = oneOf("written", 0, 1, 3, 5)
+		cutLink   = oneOf("cut-link", 0, 1)
+	)
 	all := []*operation{
-		row("mirror", 0, 0, (*world).createMirror, oneOf("interval-ms", 1000, 300), oneOf("replicas", 0, 0, 2, 3)),
+		interruptible(row("mirror", 0, 0, (*world).createMirror, oneOf("interval-ms", 1000, 300), oneOf("replicas", 0, 0, 2, 3)), 0),
 		row("cut-link", 70, 3, (*world).cutLink, oneOf("node", 0, 0, 0, 1, 2), oneOf("reset", 0, 1)),
 		row("repair-link", 60, 2, (*world).repairLink),
 		row("pause", 20, 1, (*world).pause),
-		row("resume", 90, 2, (*world).pauseAndResume),
+		interruptible(row("resume", 90, 2, (*world).pauseAndResume), 0),
 		row("visit-standby", 60, 3, (*world).visitStandby, partition),
-		row("move-group", 35, 2, (*world).moveGroup, shared("group", 0, 1, 2, 3)),
-		row("elect-uncleanly", 30, 1, (*world).electUncleanly,
-			partition, oneOf("lost", 1, 3), oneOf("written", 0, 1, 3, 5), oneOf("cut-link", 0, 1)),
-		row("promote", 0, 0, (*world).promote, oneOf("heal", 0, 1), oneOf("end", commit, abort, leaveOpen)),
-		row("failover", 0, 0, (*world).failover,
-			oneOf("calm", 0, 0, 0, 1), oneOf("crash", 0, 1), shared("producer", 0, 1, 2, 3), oneOf("busy-ms", 0, 0, 400, 1100, 2300)),
-		row("reverse", 0, 0, (*world).reverse),
+		row("move-group", 45, 2, (*world).moveGroup, group, partition, oneOf("by-commit", 0, 1), oneOf("then", 1, 0)),
+		interruptible(row("elect-uncleanly", 30, 1, (*world).electUncleanly, partition, oneOf("lost", 1, 3), written, cutLink), 0),
+		interruptible(row("lose-source", 20, 1, (*world).loseSource, partition, oneOf("lost", lostPartition, lostWrites), node, written, cutLink), 0),
+		row("separate", 0, 0, (*world).separate,
+			partition, oneOf("by", byPause, byLink, byOutage), shared("key", 0, 1, 2), oneOf("txn", 0, 1), oneOf("producer", 0, 1)),
+		interruptible(row("promote", 0, 0, (*world).promote, oneOf("heal", 0, 1, healBoth), oneOf("end", commit, abort, leaveOpen),
+			oneOf("fence", 0, 1), oneOf("give-up", 0, 0, 1), group, partition), 0, 0, 1),
+		interruptible(row("failover", 0, 0, (*world).failover,
+			oneOf("calm", 0, 0, 0, 1), oneOf("crash", 0, 1), shared("producer", 0, 1, 2, 3), oneOf("busy-ms", 0, 0, 400, 1100, 2300),
+			oneOf("lost", 0, 0, 0, 0, 0, 0, 0, 0, lostPartition, lostWrites, lostCluster, lostTopic), partition, node, written, cutLink), 0),
+		interruptible(row("reverse", 0, 0, (*world).reverse), 0, 0, 1),
 	}
 	faults := []string{"crash", "crash-later", "crash-all", "stop", "isolate", "slow", "repair", "elect", "reassign", "fail-store"}
 	for _, o := range slices.Concat(operations(), storeOperations()) {

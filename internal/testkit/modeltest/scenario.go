@@ -160,8 +160,9 @@ func generateSteps(seed uint64) Scenario {
 		all = slices.DeleteFunc(append(all, mirrorOperations()...), func(o *operation) bool {
 			return o.name == "backup" || o.name == "consume-shared" || o.name == "standby-fail-store" && !Tiered(seed)
 		})
-		// A mirror that lags beyond delete.retention.ms misses tombstones and markers.
-		g.values = map[string][]int{"cluster nodes": {3}, "min-isr": {0, 1}, "delete-retention-ms": {3_600_000}}
+		g.values = map[string][]int{
+			"cluster nodes": {3}, "min-isr": {0, 1}, "delete-retention-ms": {[]int{3_600_000, 3_600_000, 500, 3000}[g.rand.IntN(4)]},
+		}
 		if Tiered(seed) { // these seeds are few, so most should evict
 			g.values["policy"], g.values["segment-ms"] = []int{policyDelete, policyDelete, policyDelete, policyBoth}, []int{1, 100}
 		}
@@ -300,6 +301,9 @@ func (g *generator) mirrorRounds(add func(...string), some func(int)) {
 			add("delete-records", "trickle", "end-txn", "commit", "delete-topic")
 			some(g.rand.IntN(5))
 		}
+		if g.rand.IntN(6) == 0 {
+			add("separate")
+		}
 		if g.rand.IntN(2) == 0 {
 			add("check")
 			some(g.rand.IntN(8))
@@ -307,6 +311,9 @@ func (g *generator) mirrorRounds(add func(...string), some func(int)) {
 		add("write", "write-idempotent", "commit", "offsets-txn")
 		add("promote", "failover")
 		some(g.rand.IntN(8))
+		if g.rand.IntN(8) == 0 {
+			add("separate")
+		}
 	}
 	add("reverse", "wait")
 }

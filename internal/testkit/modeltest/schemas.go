@@ -315,9 +315,7 @@ func (w *world) takeBackSchemas(calm bool) {
 	}
 	w.must("read the registry", func() error { return w.readRegistry(w.anyNode()) })
 	r.states, r.unanswered = r.states[:r.known+1], time.Time{}
-	if w.mirror == nil {
-		w.checkRecordSchemas()
-	}
+	w.checkRecordSchemas()
 	w.provideRecordSchemas()
 }
 

@@ -39,6 +39,7 @@ type settings struct {
 	args    arguments
 	until   time.Time // when they were certainly out of force; zero: they may still be in force
 	unknown bool      // the request had no answer, and may still take effect
+	copied  bool      // the mirror has been seen to have them
 	sent    bool      // in a request that may have changed the topic's settings
 }
 

@@ -64,6 +64,11 @@ const (
 
 	mirrorHalts             Situation = "mirror halted"
 	mirrorTruncates         Situation = "mirror truncated"
+	mirrorMissesTombstone   Situation = "mirror missed a tombstone"
+	sourceLosesRecords      Situation = "source lost records"
+	commandInterrupted      Situation = "command interrupted"
+	fenceLeftBehind         Situation = "fence left behind"
+	failoverKeepsAll        Situation = "failover kept a whole log"
 	mirrorReadsFromStore    Situation = "mirror read from its store"
 	promotedAtOnce          Situation = "promoted at the first attempt"
 	failoverCutsTransaction Situation = "failover cut a transaction"
@@ -77,6 +82,7 @@ func Situations() []Situation {
 		readFromStore, storeCallFails, storeSwept, restoreWithTail, restoreInTransaction, schemasCompacted,
 		restorePastDamage, storeRepaired, lossLogged, bucketMoved, bucketReplaced, folderShared, outdatedClusterRuns, replicaLost,
 		mirrorHalts, mirrorTruncates, mirrorReadsFromStore, promotedAtOnce, failoverCutsTransaction,
+		mirrorMissesTombstone, sourceLosesRecords, commandInterrupted, fenceLeftBehind, failoverKeepsAll,
 		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, hungLeaderReplaced, writeFindsNoSpace,
 		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied,
 	}

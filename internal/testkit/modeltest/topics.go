@@ -30,6 +30,8 @@ type topic struct {
 	validated  bool  // it checks its values against the registry
 	restored   bool  // from the object store
 	copied     bool  // the mirror had it at its last check
+	fenced     bool  // at the former source
+	covered    bool  // a checkpoint has had all of it, and its copy has not halted since
 }
 
 func topicName(number int) string { return fmt.Sprint("t", number) }
@@ -143,6 +145,7 @@ func (w *world) addPartition(a arguments) bool {
 		return false
 	}
 	t.grow(count)
+	t.covered = false
 	return true
 }
 
@@ -163,7 +166,7 @@ func (w *world) deleteTopic(a arguments) bool {
 	if _, now := w.changeTopic(t.name, func() error { return w.deleteByID(t.id) }); now != nil {
 		return false
 	}
-	t.deleted, t.wasDeleted, t.deletedAt = true, true, int64(w.counter)
+	t.deleted, t.wasDeleted, t.covered, t.deletedAt = true, true, false, int64(w.nextNumber())
 	w.topics[number], w.deleted[number], w.calm = nil, t, false
 	w.share.topicDeleted(t)
 	for _, p := range w.producers {

@@ -11,7 +11,8 @@ import (
 // lostKey is the key of records that will be lost. No other record has it, so compaction removes none for their sake.
 const lostKey = 20
 
-// electUncleanly has the source lose records that the mirror has had time to copy, and write others at their offsets.
+// electUncleanly has the source lose records that the mirror has had time to copy, and write others at their offsets. The
+// mirror has to halt, until the operator lets it truncate them.
 func (w *world) electUncleanly(a arguments) bool {
 	p := w.partition(a)
 	if p == nil || !w.following() || w.store != nil {
@@ -32,6 +33,7 @@ func (w *world) electUncleanly(a arguments) bool {
 		w.write(arguments{"partition": a["partition"], "key": lostKey, "acks": -1})
 	}
 	time.Sleep(time.Second)
+	w.learnCopied()
 	if a["cut-link"] == 1 {
 		w.cutLink(nil)
 	}
@@ -43,6 +45,9 @@ func (w *world) electUncleanly(a arguments) bool {
 		w.write(arguments{"partition": a["partition"], "acks": -1})
 	}
 	w.stabilize()
+	if p.copiedLog.end > end {
+		w.checkKeptCopy(p)
+	}
 	w.catchUp()
 	w.count(mirrorTruncates)
 	return true
@@ -65,6 +70,7 @@ func (p *partition) loseFrom(kept int, end int64) {
 		p.lose(b)
 	}
 	p.batches, p.end, p.truncated, p.lastLeader = p.batches[:kept], end, true, nil
+	p.safe = rawLog{}
 	clear(p.epochEnds)
 }
 

@@ -48,6 +48,8 @@ const (
 	kindRewound      Kind = "rewound"       // a client that moves meets a lower leader epoch, or loses its position
 	kindProducerID   Kind = "producer-id"   // two producers get the same id
 	kindSwitch       Kind = "switch"        // a promotion or a failover is incomplete when it answers, or loses too much
+	kindVerify       Kind = "verify"        // verify calls a copy equal that differs, or the reverse
+	kindFence        Kind = "fence"         // a fence lets a write pass, is not shown, or stays
 	kindSchemas      Kind = "schemas"       // the registry gives a stale or a wrong answer, or lacks the schema of a record
 	kindSchemaID     Kind = "schema-id"     // two schemas get the same id
 	kindValidation   Kind = "validation"    // a topic takes a record that does not fit its schema, or refuses one that does
@@ -156,7 +158,7 @@ func Run(t *testing.T, s Scenario, trace io.Writer) Result {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, cluster: s.cluster.args, began: time.Now(), trace: trace, result: &result}
-		w.stalls, w.harmsDisks = stalled, s.has("damage", "replace-disk", "lose-replica")
+		w.stalls, w.harmsDisks = stalled, s.has("damage", "replace-disk", "lose-replica") || s.losesSourceDisk()
 		if stalled != nil {
 			defer stalled.enter()()
 		}

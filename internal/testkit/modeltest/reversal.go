@@ -1,0 +1,105 @@
+package modeltest
+
+import (
+	"slices"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// reverse makes the former source a mirror. The operator first deletes the topics there that have no counterpart. The command
+// may refuse only for a log that cannot be cut back, whose topic the operator then deletes too.
+func (w *world) reverse(arguments) bool {
+	if w.mirror.state != switched {
+		return false
+	}
+	w.healStandby()
+	w.repairLink(nil)
+	w.commitTransactions()
+	if w.mirror.replaced {
+		return w.mirrorAnew()
+	}
+	w.onStandby(w.uncordon)
+	w.onStandby(w.abortLeftTransactions)
+	for _, t := range w.created {
+		if old := w.standbyTopic(t); old != nil && (t.deleted || len(old.Partitions) > len(t.partitions)) {
+			w.onStandby(func() { w.discard(t) })
+		}
+	}
+	if len(w.partitions()) == 0 {
+		return false
+	}
+	w.onStandby(w.emptyRegistry)
+	uncuttable := slices.DeleteFunc(w.partitions(), func(p *partition) bool { return !w.mayRefuseCut(p) })
+	w.mirror.interrupted = false
+	err := w.runReverse()
+	if err != nil && w.mirror.interrupted {
+		w.healStandby()
+		w.stabilize()
+		err = w.runReverse()
+	}
+	if err != nil {
+		if len(uncuttable) == 0 {
+			w.fail(kindSwitch, "a reversal fails without an obstacle: %v", err)
+		}
+		for _, p := range uncuttable {
+			w.onStandby(func() { w.discard(p.topic) })
+		}
+		w.must("reverse the mirror", w.runReverse)
+	}
+	w.mirror.state, w.mirror.reversed = following, true
+	for _, p := range w.partitions() {
+		p.truncated, p.diverged, p.topic.fenced = false, false, false
+	}
+	w.catchUp()
+	w.checkNoFence()
+	w.checkNoLeftOffsets()
+	return true
+}
+
+// mayRefuseCut reports whether the former source has records beyond the common point that it may be unable to truncate. It may
+// have deleted, compacted or tiered them, or deleted the beginning of a transaction that would be open again.
+func (w *world) mayRefuseCut(p *partition) bool {
+	t, number := w.standbyTopic(p.topic), model.Partition(p.number)
+	if t == nil || int(number) >= len(t.Partitions) {
+		return false
+	}
+	var old rawLog
+	w.onStandby(func() { old = w.mustReadLog(p) })
+	common := int64(w.image().Topics.ByID(p.topic.id).MirroredOf(number).End)
+	if p.diverged {
+		common = 0
+	}
+	reopens := slices.ContainsFunc(p.batches, func(b *batch) bool { return b.txn != nil && b.entries[0].offset < old.start })
+	return old.end > common && (old.start > common || p.compacted() || int64(t.RemoteOf(number).End) > common || reopens)
+}
+
+// mirrorAnew makes a cluster that has replaced the source a mirror. It has nothing to reverse.
+func (w *world) mirrorAnew() bool {
+	w.onStandby(func() {
+		w.must("delete the mirror", func() error {
+			_, err := w.command(mirrorjob.Request{Delete: &mirrorjob.Delete{}})
+			if err != nil && !w.standbyHasMirror() {
+				return nil
+			}
+			return err
+		})
+	})
+	w.mirror.state, w.mirror.replaced = notCreated, false
+	return w.createMirror(arguments{"interval-ms": 1000})
+}
+
+func (w *world) standbyHasMirror() (has bool) {
+	w.onStandby(func() { has = w.image().Mirrors.ByName(mirrorName) != nil })
+	return has
+}
+
+// abortLeftTransactions ends the transactions that clients have left open in a cluster, as their timeouts would.
+func (w *world) abortLeftTransactions() {
+	for _, p := range newProducers()[idempotentProducers:] {
+		w.must("fence "+p.transactionalID, func() error {
+			_, err := w.initProducerID(p)
+			return err
+		})
+	}
+}
