@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,6 +29,8 @@ const (
 	intervalMin  = 10 * time.Millisecond
 	intervalMax  = time.Hour
 )
+
+var errRights = errors.New("--rights must be mirrored or all")
 
 // noResult is the result type of jobs that only succeed or fail.
 type noResult struct{}
@@ -57,6 +60,8 @@ func (s *Service) checkSpec(spec model.MirrorSpec) error {
 		return fmt.Errorf("--replication-factor must be from 1 to %d, the number of nodes", nodes)
 	case spec.SchemaRegistry != "" && spec.SchemaTopic != "":
 		return errors.New("give only one of --schema-registry and --schema-topic")
+	case spec.Rights != model.RightsUnlimited && spec.Rights != model.RightsDefault && !spec.Rights.Chosen():
+		return errRights
 	case spec.Rate < 0:
 		return errors.New("--rate cannot be negative")
 	case spec.IntervalMs != 0 && !intervalInRange:
@@ -76,6 +81,9 @@ func (s *Service) openWithLogin(ctx context.Context, mirror *meta.Mirror, login 
 		return nil, err
 	}
 	o, err := s.optionsFor(mirror.Spec.Source, login)
+	if err == nil {
+		err = s.options.Allowed.CheckLogin(login)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("--source-config: %w", err)
 	}
@@ -116,6 +124,11 @@ func probeRegistry(ctx context.Context, m *site.Mirror) (err error) {
 // spec exists, so that a client can retry.
 func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, error) {
 	spec := j.Create.Spec
+	if existing := s.Image().Mirrors.ByName(j.Mirror); existing != nil { // a retry without --rights keeps the choice
+		spec.Rights = cmp.Or(spec.Rights, existing.Spec.Rights)
+	} else {
+		spec.Rights = cmp.Or(spec.Rights, model.RightsDefault)
+	}
 	login, err := source.Seal(s.options.SecretKey, j.Login)
 	if err != nil {
 		return nil, err
@@ -140,7 +153,10 @@ func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, 
 		}
 		m.Logger.Info("Created a mirror", "source", spec.Source, "source_cluster_id", d.ClusterID)
 	}
-	result := &mirrorjob.CreateResult{SourceID: d.ClusterID}
+	if err := noteSafeguards(ctx, m, j.Login, !isRetry); err != nil {
+		return nil, err
+	}
+	result := &mirrorjob.CreateResult{SourceID: d.ClusterID, Rights: site.Rights(m.Meta())}
 	if !spec.Paused {
 		j.report(mirrorjob.Progress{Step: "creating topics"})
 		if result.LeftOut, err = s.stateOf(j.term, j.Mirror).follower.AddTopics(ctx, m); err != nil {
@@ -155,6 +171,9 @@ func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, 
 
 // update changes a mirror's spec. A new address or new credentials are tested before they are stored.
 func (s *Service) update(ctx context.Context, m *site.Mirror, j *job, _ func(mirrorjob.Progress)) (*noResult, error) {
+	if j.Update.Rights != nil && !j.Update.Rights.Chosen() {
+		return nil, errRights
+	}
 	next := *m.Meta()
 	next.Spec = j.Update.Apply(next.Spec)
 	command := controller.AlterMirror{Mirror: m.Name, Spec: next.Spec, SetLogin: j.Update.ReplacesLogin()}
@@ -166,6 +185,9 @@ func (s *Service) update(ctx context.Context, m *site.Mirror, j *job, _ func(mir
 	}
 	if err == nil {
 		_, err = s.Submit(ctx, command)
+	}
+	if err == nil {
+		err = noteSafeguards(ctx, m, j.Login, command.SetLogin)
 	}
 	samePatterns := j.Update.Topics == nil && j.Update.ExcludedTopics == nil
 	if err != nil || next.Spec.Paused || samePatterns {

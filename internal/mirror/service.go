@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/check"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/schemas"
@@ -43,6 +44,11 @@ type Options struct {
 	// Static has the node's settings, and SecretKey is mirror.secret.key.
 	Static    map[string]string
 	SecretKey string
+	// Allowed has the URLs that mirrors may call.
+	Allowed source.Allowed
+	Audit   site.Auditor
+	// Logins says which users this node can authenticate.
+	Logins func() check.Logins
 	// FreeBytes returns the disk space that a node has for new replicas.
 	FreeBytes func(context.Context, model.NodeID) (int64, error)
 	// FS and Dir are the data directory.
@@ -96,7 +102,7 @@ func New(o Options) *Service {
 	s := &Service{options: o, changed: make(chan struct{}, 1)}
 	s.Cluster = &site.Cluster{
 		Node: o.Relay.Node, Image: o.Relay.Image, AwaitImage: o.Relay.AwaitImage, Submit: o.SubmitHere, Groups: o.Groups,
-		Static: o.Static, Connect: s.connect, Logger: o.Logger,
+		Static: o.Static, Connect: s.connect, Audit: o.Audit, Logger: o.Logger,
 		Newest: o.Relay.Newest, Registry: o.Registry, ConnectRegistry: s.connectRegistry,
 		Leaders: fetch.New(fetch.Options{
 			Relay: o.Relay, Submit: o.Submit, Connect: s.connect, Dir: o.Dir, FS: o.FS, Logger: o.Logger,
@@ -109,7 +115,7 @@ func New(o Options) *Service {
 
 // connect returns the options for a mirror's source, with its stored login.
 func (s *Service) connect(m *meta.Mirror) (client.Options, error) {
-	login, err := source.Open(s.options.SecretKey, m.Login)
+	login, err := s.storedLogin(m)
 	if err != nil {
 		return client.Options{}, err
 	}
@@ -147,13 +153,20 @@ func (s *Service) connectRegistry(m *meta.Mirror) (rest.Transport, error) {
 
 func (s *Service) registryAt(url string, login mirrorjob.Login) (rest.Transport, error) {
 	e, err := source.Registry(url, login)
+	if err == nil {
+		err = s.options.Allowed.CheckRegistry(url)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if dial := s.options.Dial; dial != nil {
 		e.Dial = func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) }
 	}
-	return schemaclient.ToURL(e)
+	transport, err := schemaclient.ToURL(e)
+	if err != nil {
+		return nil, err
+	}
+	return source.WithoutForeignAnswers(transport), nil
 }
 
 // Lead tells the service that this node is the active controller in the given term, or with 0 that it no longer is. It

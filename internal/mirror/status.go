@@ -39,6 +39,7 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 			states = s.Leaders.Report(ctx, m.Name)
 		}
 		status := s.stateOf(j.term, m.Name).status(s.Image(), m, states)
+		status.Warnings = slices.Concat(status.Warnings, site.RightsWarnings(s.Image(), m), s.loginWarnings(m))
 		if j.Status.Fresh && !m.Spec.Paused {
 			s.refreshLag(ctx, m, &status)
 		}

@@ -23,6 +23,8 @@ type MirrorSpec struct {
 	Settings map[string]string `json:"settings,omitzero"`
 	NoACLs   bool              `json:"no_acls,omitzero"`
 	NoQuotas bool              `json:"no_quotas,omitzero"`
+	// Rights limits the ACLs and quotas that are copied. In a request, the zero value means RightsDefault.
+	Rights MirrorRights `json:"rights,omitzero"`
 	// SchemaRegistry is the URL of the source's schema registry. Alternatively, SchemaTopic is the source's topic in
 	// which that registry stores its schemas. If both are empty, the built-in registry of a chronik source is copied.
 	// NoSchemas turns off the copying of schemas.

@@ -137,9 +137,14 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "The format of the node's log; auto is text on a terminal and JSON elsewhere."},
 	{Name: "log.level", Type: String, Default: "info", rule: oneOf("debug", "info", "warn", "error"),
 		Doc: "The minimum level of the node's log."},
+	{Name: "mirror.schema.registry.allowed.urls", Type: List, Default: "",
+		Doc: "The only URLs of schema registries that mirrors may read. If it is empty, a mirror may name any."},
 	{Name: "mirror.secret.key", Type: Password, Null: true, Sensitive: true,
 		Doc: "A secret that encrypts the logins of mirrors in the metadata. Without it, a mirror's source can have no password, token or " +
 			"client key. Use the same value on all nodes."},
+	{Name: "org.apache.kafka.sasl.oauthbearer.allowed.urls", Type: List, Default: "",
+		Doc: "The OAuth token endpoints that a mirror's login may name. Use the same list on all nodes. " +
+			"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls in KAFKA_OPTS sets it too."},
 	{Name: "peers", Type: List, Default: "",
 		Doc: "The other nodes of the cluster, as id@host:port,id@host:port, with the ports of their raft.addr. " +
 			"It makes this node part of a cluster, as the command raft-cluster does."},

@@ -43,13 +43,7 @@ func (c *checker) checkGroups(ctx context.Context) {
 // checkAccess reports which of the source's ACLs, quotas, SCRAM users and delegation tokens would not be copied.
 func (c *checker) checkAccess(ctx context.Context) {
 	c.checkACLs(ctx)
-	if !c.spec.NoQuotas {
-		resp, err := site.Ask[*kmsg.DescribeClientQuotasResponse](ctx, c.Mirror, kmsg.NewPtrDescribeClientQuotasRequest())
-		if err == nil {
-			err = kerr.ErrorForCode(resp.ErrorCode)
-		}
-		c.reportFailure(err, requirement{"quotas", "DESCRIBE_CONFIGS on the cluster", mirrorjob.Warning, "they are not copied"})
-	}
+	c.checkRights(ctx)
 	c.checkUsers(ctx)
 	if c.requireAPI(kmsg.DescribeDelegationToken) == nil {
 		// The error is ignored: the request fails wherever delegation tokens are disabled, as at most sources.

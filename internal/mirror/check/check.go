@@ -32,16 +32,24 @@ const (
 	kindWriters  = "writers"
 	kindSchemas  = "schemas"
 	kindLeftOut  = "left-out"
+	kindAccess   = "access"
 )
 
 // Disks returns the free bytes that a node of this cluster has for new replicas, or a negative number if unknown.
 type Disks func(context.Context, model.NodeID) (int64, error)
+
+// Node has what the check needs to know about this cluster, besides its metadata.
+type Node struct {
+	Disks  Disks
+	Logins Logins
+}
 
 // checker is the state of one check.
 type checker struct {
 	*site.Mirror
 	spec     model.MirrorSpec
 	disks    Disks
+	logins   Logins
 	progress func(mirrorjob.Progress)
 	admin    *kadm.Client
 	result   mirrorjob.CheckResult
@@ -80,10 +88,10 @@ type partition struct {
 
 // Run checks the source of m, a mirror that need not exist in the metadata. The findings are sorted by severity.
 func Run(
-	ctx context.Context, m *site.Mirror, request mirrorjob.Check, disks Disks, progress func(mirrorjob.Progress),
+	ctx context.Context, m *site.Mirror, request mirrorjob.Check, node Node, progress func(mirrorjob.Progress),
 ) (*mirrorjob.CheckResult, error) {
 	c := &checker{
-		Mirror: m, spec: request.Spec, disks: disks, progress: progress, admin: kadm.NewClient(m.Source),
+		Mirror: m, spec: request.Spec, disks: node.Disks, logins: node.Logins, progress: progress, admin: kadm.NewClient(m.Source),
 		findingIndex: map[string]int{},
 	}
 	c.result.Topics = []mirrorjob.CheckedTopic{}

@@ -40,7 +40,7 @@ func (r trial) run(t *testing.T) *mirrorjob.CheckResult {
 	require.NoError(t, err)
 	defer m.Close()
 	disks := func(context.Context, model.NodeID) (int64, error) { return r.free, nil }
-	result, err := check.Run(brokertest.Context(t), m, mirrorjob.Check{Spec: r.spec}, disks, func(p mirrorjob.Progress) {
+	result, err := check.Run(brokertest.Context(t), m, mirrorjob.Check{Spec: r.spec}, check.Node{Disks: disks}, func(p mirrorjob.Progress) {
 		if r.step != nil {
 			r.step(p.Step)
 		}

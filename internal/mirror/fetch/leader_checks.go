@@ -73,7 +73,9 @@ func checkNewer(p *partition.Partition, since model.Timestamp) error {
 
 func checkNoTransactions(p *partition.Partition) error {
 	producers, err := p.Producers()
-	transactional := func(s storage.ProducerState) bool { return s.CoordinatorEpoch >= 0 || s.TxnStartOffset != model.NoOffset }
+	transactional := func(s storage.ProducerState) bool {
+		return s.CoordinatorEpoch >= 0 || s.TxnStartOffset != model.NoOffset
+	}
 	if slices.ContainsFunc(producers, transactional) {
 		return errors.New("the log has transactions")
 	}

@@ -6,23 +6,22 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
-	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/mirror/fence"
+	"github.com/chronik/chronik/internal/mirror/rights"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
 const (
 	// aclNote is the key prefix of the notes that mark ACLs as copied by the mirror. Notes are the entries of Mirror.Notes,
-	// the mirror's key-value store in the metadata.
+	// the mirror's key-value store in the metadata. A note is written before its ACL is created, and removed after it.
 	aclNote = "acl/"
 	// changesPerCommand keeps a command below the controller's limit.
 	changesPerCommand = 1000
@@ -40,166 +39,116 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 	if m.Meta().Spec.NoACLs {
 		return nil, nil
 	}
-	// A promotion's fence ACLs must not be copied. The fences are read before and after the request, because the
-	// response may include one that is lifted or applied meanwhile.
-	fences := site.Fences(m.Meta())
-	atSource, err := fence.ACLs(ctx, m.Optional())
+	atSource, doubtful, err := m.SourceACLs(ctx)
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
 		return nil, nil
 	case err != nil:
 		return leftOutIfRefused("acl", fmt.Errorf("describe the source's ACLs: %w", err))
 	}
-	for _, f := range append(fences, site.Fences(m.Meta())...) {
-		if f.ACL {
-			atSource = atSource.With(nil, []acl.Binding{fence.Binding(f.Topic)}) // removes the fence's ACL
-		}
-	}
-	plan := planACLs(m.Image(), m.Meta(), aclScope{m.Filter, m.Static}, atSource)
-	if err := m.Note(ctx, plan.addNotes); err != nil {
+	scope := ScopeOf(m)
+	if err := AddGroups(ctx, m, scope, atSource); err != nil {
 		return nil, err
 	}
-	for bindings := range slices.Chunk(plan.create, changesPerCommand) {
-		result, err := m.Submit(ctx, controller.CreateACLs{Bindings: bindings})
+	plan := scope.PlanACLs(atSource)
+	refused, missing, err := createACLs(ctx, m, plan.Create)
+	if err != nil {
+		return nil, fmt.Errorf("create ACLs: %w", err)
+	}
+	// An ALLOW that was copied earlier must go as well, if the controller has refused a DENY that limits it.
+	for _, b := range plan.Wanted {
+		limited := slices.ContainsFunc(missing, func(denial acl.Binding) bool { return rights.Limits(denial, b) })
+		if limited && scope.Here.Has(b) && scope.IsCopy(b) {
+			plan.Remove = slices.Insert(plan.Remove, 0, b)
+		}
+	}
+	if err := removeACLs(ctx, m, plan.Remove); err != nil {
+		return nil, fmt.Errorf("delete ACLs: %w", err)
+	}
+	return slices.Concat(doubtful, plan.Skipped, refused, explainWithheld(plan.Withheld)), noteWithheld(ctx, m, "acl", plan.Withheld)
+}
+
+// createACLs creates ACLs, of which the DENYs come first. It returns those that are not created, and among them the
+// DENYs that the controller has refused.
+func createACLs(ctx context.Context, m *site.Mirror, all []acl.Binding) (skipped leftOut, missing []acl.Binding, _ error) {
+	allows := slices.IndexFunc(all, func(b acl.Binding) bool { return b.Permission == acl.Allow })
+	if allows < 0 {
+		allows = len(all)
+	}
+	for _, part := range [][]acl.Binding{all[:allows], all[allows:]} {
+		part, limited := rights.WithoutLimited(part, missing)
+		skipped = append(skipped, limited...)
+		for bindings := range slices.Chunk(part, changesPerCommand) {
+			notes := make(map[string]string)
+			for _, b := range bindings {
+				notes[aclNoteKey(b)] = "1"
+			}
+			if err := m.Note(ctx, notes); err != nil {
+				return nil, nil, err
+			}
+			result, err := m.Submit(ctx, controller.CreateACLs{Bindings: bindings})
+			created, _ := result.(controller.ACLsCreated)
+			for i, b := range bindings {
+				if err != nil || created.Errs[i] == nil {
+					m.Audit.ACL(m.Name, b, true, err)
+					continue
+				}
+				skipped = append(skipped, mirrorjob.LeftOut{Kind: "acl", Name: b.String(), Reason: created.Errs[i].Message})
+				if b.Permission == acl.Deny {
+					missing = append(missing, b)
+				}
+			}
+			if err != nil {
+				return nil, nil, err
+			}
+		}
+	}
+	return skipped, missing, nil
+}
+
+// removeACLs removes ACLs, and then all notes whose ACLs do not exist.
+func removeACLs(ctx context.Context, m *site.Mirror, all []acl.Binding) error {
+	for bindings := range slices.Chunk(all, changesPerCommand) {
+		var command controller.DeleteACLs
+		for _, b := range bindings {
+			command.Filters = append(command.Filters, acl.Filter{
+				Type: b.Type, Name: &b.Name, Pattern: b.Pattern, Principal: &b.Principal, Host: &b.Host, Operation: b.Operation,
+				Permission: b.Permission,
+			})
+		}
+		result, err := m.Submit(ctx, command)
+		deleted, _ := result.(controller.ACLsDeleted)
+		for i, b := range bindings {
+			if err != nil || len(deleted.Filters[i].Bindings) > 0 {
+				m.Audit.ACL(m.Name, b, false, err)
+			}
+		}
+		for _, matched := range deleted.Filters {
+			if matched.Err != nil {
+				err = matched.Err
+			}
+		}
 		if err != nil {
-			return nil, fmt.Errorf("create ACLs: %w", err)
-		}
-		for i, refused := range result.(controller.ACLsCreated).Errs {
-			if refused != nil {
-				plan.skip(bindings[i], refused.Message)
-			}
+			return err
 		}
 	}
-	for filters := range slices.Chunk(plan.remove, changesPerCommand) {
-		if _, err := m.Submit(ctx, controller.DeleteACLs{Filters: filters}); err != nil {
-			return nil, fmt.Errorf("delete ACLs: %w", err)
-		}
-	}
-	return plan.skipped, m.Note(ctx, plan.removeNotes)
-}
-
-// aclPlan has the changes that bring this cluster's ACLs up to date, in the order in which they are applied.
-type aclPlan struct {
-	addNotes    map[string]string
-	create      []acl.Binding
-	remove      []acl.Filter
-	removeNotes map[string]string
-	skipped     leftOut
-}
-
-func (p *aclPlan) skip(b acl.Binding, reason string) {
-	p.skipped = append(p.skipped, mirrorjob.LeftOut{Kind: "acl", Name: b.String(), Reason: reason})
-}
-
-// aclScope decides which ACLs are relevant to a mirror, and which are safe to copy.
-type aclScope struct {
-	filter *site.Filter
-	static map[string]string // this node's static settings
-}
-
-// planACLs compares the source's ACLs with this cluster's. It removes only ACLs that the mirror has copied. Without
-// super.users, it never removes the last ACL that allows ALTER on the cluster.
-func planACLs(image *meta.Image, mirror *meta.Mirror, scope aclScope, atSource acl.Set) aclPlan {
-	p := aclPlan{addNotes: make(map[string]string), removeNotes: make(map[string]string)}
-	// Every ACL note starts out as one to remove. The loops below keep the notes of the ACLs that will exist.
-	for key := range mirror.Notes {
+	stale := make(map[string]string)
+	for key := range m.Meta().Notes {
 		if strings.HasPrefix(key, aclNote) {
-			p.removeNotes[key] = ""
+			stale[key] = ""
 		}
 	}
-	var admins int // counts the ACLs that will still allow someone to change ACLs here
-	var obsolete []acl.Binding
-	for b := range image.ACLs.All() {
-		key := aclNoteKey(b)
-		if mirror.Notes[key] != "" && !atSource.Has(b) && !namesLocalTopic(image, mirror.Name, b) {
-			obsolete = append(obsolete, b)
-			continue
-		}
-		delete(p.removeNotes, key)
-		if allowsClusterAlter(b) {
-			admins++
-		}
+	for b := range m.Image().ACLs.All() {
+		delete(stale, aclNoteKey(b))
 	}
-	for b := range atSource.All() {
-		if image.ACLs.Has(b) || !scope.relevant(image, mirror, b) {
-			continue
+	for keys := range slices.Chunk(slices.Collect(maps.Keys(stale)), changesPerCommand) {
+		notes := make(map[string]string)
+		for _, key := range keys {
+			notes[key] = ""
 		}
-		if reason := scope.skipReason(image, b); reason != "" {
-			p.skip(b, reason)
-			continue
-		}
-		p.addNotes[aclNoteKey(b)] = "1"
-		p.create = append(p.create, b)
-		delete(p.removeNotes, aclNoteKey(b))
-		if allowsClusterAlter(b) {
-			admins++
+		if err := m.Note(ctx, notes); err != nil {
+			return err
 		}
 	}
-	for _, b := range obsolete {
-		if allowsClusterAlter(b) && admins == 0 && scope.static["super.users"] == "" {
-			p.skip(b, "the source has removed it, but without it nobody could administer this cluster")
-			delete(p.removeNotes, aclNoteKey(b))
-			continue
-		}
-		p.remove = append(p.remove, acl.Filter{
-			Type: b.Type, Name: &b.Name, Pattern: b.Pattern, Principal: &b.Principal, Host: &b.Host, Operation: b.Operation,
-			Permission: b.Permission,
-		})
-	}
-	return p
-}
-
-// allowsClusterAlter reports whether an ACL grants ALTER on the cluster, which is the permission to change ACLs.
-func allowsClusterAlter(b acl.Binding) bool {
-	includesAlter := b.Operation == acl.Alter || b.Operation == acl.All
-	return b.Type == acl.Cluster && b.Permission == acl.Allow && includesAlter
-}
-
-// namesLocalTopic reports whether an ACL names a topic that exists here, but does not follow this mirror's source, such
-// as a promoted topic. The mirror neither creates nor removes such ACLs.
-func namesLocalTopic(image *meta.Image, mirror string, b acl.Binding) bool {
-	t := image.Topics.ByName(b.Name)
-	return b.Type == acl.Topic && b.Pattern == acl.Literal && t != nil && !site.In(t, mirror, model.MirrorFollowing)
-}
-
-// relevant reports whether an ACL may apply to something that the mirror copies.
-func (s aclScope) relevant(image *meta.Image, mirror *meta.Mirror, b acl.Binding) bool {
-	named := b.Pattern == acl.Literal && b.Name != "*"
-	switch {
-	case b.Type == acl.Topic && named:
-		return s.filter.Topic(site.Topic{Name: b.Name}) && !namesLocalTopic(image, mirror.Name, b)
-	case b.Type == acl.Topic && b.Pattern == acl.Prefixed && len(mirror.Spec.Topics) > 0:
-		for t := range image.Topics.All() {
-			if t.MirroredBy(mirror.Name) && strings.HasPrefix(t.Name, b.Name) {
-				return true
-			}
-		}
-		return false
-	case b.Type == acl.Group && named:
-		return s.filter.Group(b.Name)
-	}
-	return true
-}
-
-// skipReason returns why an ACL must not be copied, or "". A copied ACL must never take away a permission on the
-// cluster resource, so that the operator can always correct the other ACLs.
-func (s aclScope) skipReason(image *meta.Image, b acl.Binding) string {
-	if err := b.Validate(); err != nil {
-		return err.Error()
-	}
-	if b.Type != acl.Cluster {
-		return ""
-	}
-	if b.Permission == acl.Deny {
-		return "it could lock this cluster's operator out; create it by hand if it is wanted"
-	}
-	if strings.EqualFold(strings.TrimSpace(s.static["allow.everyone.if.no.acl.found"]), "true") {
-		for own := range image.ACLs.All() {
-			if own.Type == acl.Cluster {
-				return ""
-			}
-		}
-		return "with allow.everyone.if.no.acl.found, the first ACL on the cluster locks all others out; create one for the operator first"
-	}
-	return ""
+	return nil
 }

@@ -108,15 +108,27 @@ func (f *Follower) Findings() Findings {
 func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 	var slow sync.WaitGroup
 	defer slow.Wait()
+	grown := make(chan struct{}, 1) // a new topic needs its ACLs at once
 	slow.Go(func() {
-		for err := ctx.Err(); err == nil; err = retry.Sleep(ctx, slowFactor*m.Interval()) {
+		for ctx.Err() == nil {
 			if !fullyPromoted(m) {
 				_ = f.copyConfiguration(ctx, m) // Findings reports failed steps
 			}
+			select {
+			case <-time.After(slowFactor * m.Interval()):
+			case <-grown:
+			case <-ctx.Done():
+			}
 		}
 	})
+	topics := 0
 	for err := ctx.Err(); err == nil; err = retry.Sleep(ctx, m.Interval()) {
 		f.round(ctx, m)
+		before := topics
+		topics = len(m.Topics(model.MirrorFollowing))
+		if topics > before && len(grown) == 0 {
+			grown <- struct{}{}
+		}
 	}
 	return ctx.Err()
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/mirror/rights"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/security/quota"
 )
@@ -72,7 +73,12 @@ func copyQuotas(ctx context.Context, m *site.Mirror) (skipped leftOut, err error
 	if err != nil {
 		return leftOutIfRefused("quota", fmt.Errorf("describe the source's quotas: %w", err))
 	}
+	scope := ScopeOf(m)
+	withheld := withholdQuotas(scope, scope.Users(scope.Here), atSource)
 	table := m.Image().Quotas
+	withheld = slices.DeleteFunc(withheld, func(q withheldQuota) bool { // the operator has set a value by hand
+		return q.lookup(table).Set && m.Meta().Notes[q.noteKey()] == ""
+	})
 	notes := m.Meta().Notes
 	addNotes := make(map[string]string)
 	removeNotes := make(map[string]string)
@@ -109,7 +115,51 @@ func copyQuotas(ctx context.Context, m *site.Mirror) (skipped leftOut, err error
 	if err != nil {
 		return nil, fmt.Errorf("change quotas: %w", err)
 	}
-	return append(skipped, refused...), m.Note(ctx, removeNotes)
+	if err := m.Note(ctx, removeNotes); err != nil {
+		return nil, err
+	}
+	return slices.Concat(skipped, refused, explainWithheld(listOf(withheld))), noteWithheld(ctx, m, "quota", listOf(withheld))
+}
+
+// withheldQuota is a quota that only model.RightsAll copies.
+type withheldQuota struct {
+	quotaID
+	reason string
+}
+
+func listOf(withheld []withheldQuota) (list leftOut) {
+	for _, q := range withheld {
+		list = append(list, mirrorjob.LeftOut{Kind: "quota", Name: q.String(), Reason: q.reason})
+	}
+	return list
+}
+
+// withholdQuotas removes the quotas that the scope does not cover from atSource, and returns them.
+func withholdQuotas(scope *rights.Scope, users map[string]bool, atSource map[string]sourceQuota) (withheld []withheldQuota) {
+	for key, q := range atSource {
+		if reason := scope.WhyQuotaIsWithheld(q.Entity, users); reason != "" {
+			withheld = append(withheld, withheldQuota{q.quotaID, reason})
+			delete(atSource, key)
+		}
+	}
+	return withheld
+}
+
+// PreviewQuotas returns the source's quotas that a new mirror would withhold, and the users that its quotas name. users
+// is the result of scope.Users for the ACLs that the mirror would copy.
+func PreviewQuotas(
+	ctx context.Context, m *site.Mirror, scope *rights.Scope, users map[string]bool,
+) (withheld []mirrorjob.LeftOut, named []string, _ error) {
+	atSource, err := sourceQuotas(ctx, m)
+	withheld = listOf(withholdQuotas(scope, users, atSource))
+	for _, q := range atSource {
+		for _, part := range q.Entity {
+			if part.Type == "user" && part.Name != nil {
+				named = append(named, *part.Name)
+			}
+		}
+	}
+	return withheld, named, err
 }
 
 // sourceQuota is a quota with its value at the source. removed is set if the source no longer has the quota.
@@ -164,14 +214,19 @@ func alterQuotas(ctx context.Context, m *site.Mirror, changes map[string]sourceQ
 				op := controller.QuotaOp{Key: key, Remove: q.removed, RateBits: math.Float64bits(q.rate)}
 				command.Entries = append(command.Entries, controller.QuotaEntry{Entity: q.Entity, Ops: []controller.QuotaOp{op}})
 			}
+			before := m.Image().Quotas
 			result, err := m.Submit(ctx, command)
+			altered, _ := result.(controller.QuotasAltered)
+			for i, q := range quotas {
+				old, now := q.lookup(before), quota.Limit{Rate: q.rate, Set: !q.removed}
+				if err == nil && altered.Errs[i] != nil {
+					refused = append(refused, mirrorjob.LeftOut{Kind: "quota", Name: q.String(), Reason: altered.Errs[i].Message})
+				} else if old.Set || now.Set {
+					m.Audit.Quota(m.Name, q.Entity, key, old, now, err)
+				}
+			}
 			if err != nil {
 				return nil, err
-			}
-			for i, why := range result.(controller.QuotasAltered).Errs {
-				if why != nil {
-					refused = append(refused, mirrorjob.LeftOut{Kind: "quota", Name: quotas[i].String(), Reason: why.Message})
-				}
 			}
 		}
 	}

@@ -7,13 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fence"
 	"github.com/chronik/chronik/internal/mirror/site"
-	"github.com/chronik/chronik/internal/security/acl"
-	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func TestWhichSettingsComeAlong(t *testing.T) {
@@ -35,26 +31,5 @@ func TestWhichSettingsComeAlong(t *testing.T) {
 	want := []string{"confluent.tier.enable", "message.format.version", "min.insync.replicas", "remote.storage.enable"}
 	if !slices.Equal(slices.Sorted(maps.Keys(left)), want) {
 		t.Errorf("left out are %v, want %v", left, want)
-	}
-}
-
-func TestTheOperatorIsNotLockedOut(t *testing.T) {
-	admin := acl.Binding{
-		Type: acl.Cluster, Name: acl.ClusterName, Pattern: acl.Literal, Principal: "User:ann", Host: "*", Operation: acl.Alter, Permission: acl.Allow,
-	}
-	denial, successor := admin, admin
-	denial.Permission, successor.Principal = acl.Deny, "User:bob"
-	filter, err := site.NewFilter(model.MirrorSpec{})
-	require.NoError(t, err)
-	image := &meta.Image{ACLs: acl.Set{}.With([]acl.Binding{admin}, nil)}
-	mirror := &meta.Mirror{Name: "m", Notes: map[string]string{aclNoteKey(admin): "1"}}
-
-	plan := planACLs(image, mirror, aclScope{filter: filter}, acl.Set{}.With([]acl.Binding{denial}, nil))
-	if len(plan.create)+len(plan.remove)+len(plan.removeNotes) > 0 || len(plan.skipped) != 2 {
-		t.Errorf("a denial is copied, or the last administrator removed: %+v", plan)
-	}
-	plan = planACLs(image, mirror, aclScope{filter: filter}, acl.Set{}.With([]acl.Binding{successor}, nil))
-	if len(plan.create) != 1 || len(plan.remove) != 1 || len(plan.removeNotes) != 1 {
-		t.Errorf("the administrator is not replaced: %+v", plan)
 	}
 }

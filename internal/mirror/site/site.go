@@ -42,6 +42,7 @@ type Cluster struct {
 	Submit  func(context.Context, controller.Command) (any, error)
 	Leaders *fetch.Service
 	Groups  *Groups
+	Audit   Auditor
 	// Static has this node's settings.
 	Static map[string]string
 	// Connect returns the options for a mirror's source.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"log/slog"
 	"strconv"
 	"strings"
 	"time"
@@ -20,8 +21,14 @@ import (
 
 // recordACL records all that is needed to create the ACL again. Its principal is called "for", because "principal" is the client.
 func (c *changeTracker) recordACL(action string, o outcome, b acl.Binding) {
-	c.record(action, o, change.OfACL(b), change.Text("for", b.Principal), change.Text("host", b.Host),
-		change.Text("operation", b.Operation.String()), change.Text("permission", b.Permission.String()))
+	c.record(action, o, change.OfACL(b), aclDetails(b)...)
+}
+
+func aclDetails(b acl.Binding) []change.Detail {
+	return []change.Detail{
+		change.Text("for", b.Principal), change.Text("host", b.Host),
+		change.Text("operation", b.Operation.String()), change.Text("permission", b.Permission.String()),
+	}
 }
 
 func (c *changeTracker) aclsCreated(r *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
@@ -88,17 +95,23 @@ func (c *changeTracker) quotasAltered(r *kmsg.AlterClientQuotasRequest, resp *km
 		if err != nil || r.ValidateOnly {
 			continue
 		}
-		var parts []string
-		for _, p := range describeEntity(entity) {
-			parts = append(parts, p.Type+"="+*cmp.Or(p.Name, new("(default)")))
-		}
 		for _, op := range r.Entries[i].Ops {
 			if key, known := quota.KeyOf(op.Key); known {
 				old, now := c.before.Quotas.Get(entity)[key], quota.Limit{Rate: op.Value, Set: !op.Remove}
-				c.recordConfig("Quota altered", c.outcomeOf(result.ErrorCode), change.QuotaEntity.Named(strings.Join(parts, " ")),
-					change.Text("quota", op.Key), change.Text("old", limitText(old)), change.Text("new", limitText(now)))
+				c.publish(slog.LevelInfo, c.outcomeOf(result.ErrorCode), quotaAltered(entity, op.Key, old, now))
 			}
 		}
+	}
+}
+
+func quotaAltered(entity quota.Entity, key string, old, now quota.Limit) change.Event {
+	var parts []string
+	for _, p := range describeEntity(entity) {
+		parts = append(parts, p.Type+"="+*cmp.Or(p.Name, new("(default)")))
+	}
+	return change.Event{
+		Action: "Quota altered", Resource: change.QuotaEntity.Named(strings.Join(parts, " ")), OfConfig: true,
+		Details: []change.Detail{change.Text("quota", key), change.Text("old", limitText(old)), change.Text("new", limitText(now))},
 	}
 }
 

@@ -64,6 +64,9 @@ func (c call) startMirrorJob(ctx context.Context, q mirrorjob.Request) (string, 
 	for _, name := range slices.Sorted(maps.Keys(arguments)) {
 		details = append(details, change.Text(name, string(arguments[name])))
 	}
+	if endpoint := q.Login.TokenURLToShow(); endpoint != "" {
+		details = append(details, change.Text("token_url", endpoint))
+	}
 	tracker.record("Mirror command requested", changed, change.Mirror.Named(q.Mirror), details...)
 	return job, nil
 }

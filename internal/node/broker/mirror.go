@@ -2,9 +2,17 @@ package broker
 
 import (
 	"context"
+	"crypto/tls"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/chronik/chronik/internal/mirror"
+	"github.com/chronik/chronik/internal/mirror/check"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/mirror/source"
+	"github.com/chronik/chronik/internal/node/api"
+	"github.com/chronik/chronik/internal/security/sasl"
 )
 
 // newMirrors builds the node's mirror service. The coordinators and the table of internal topics must be built first.
@@ -15,6 +23,32 @@ func (b *Broker) newMirrors() *mirror.Service {
 		Groups:   site.NewGroups(b.relay, b.groups, b.shares.states, createOffsetsTopic),
 		Registry: b.registry.Transport,
 		Static:   b.config.Static, SecretKey: string(b.config.MirrorSecretKey),
+		Allowed: source.Allowed{TokenURLs: b.config.MirrorTokenURLs, RegistryURLs: b.config.MirrorRegistryURLs},
+		Audit:   api.MirrorAuditor{Handler: func() *api.Handler { return b.handler }}, Logins: b.logins,
 		FS: b.fs, Dir: b.dir.Path, Dial: b.dialSource, Logger: b.logger,
 	})
+}
+
+// logins says which users this node's listeners can authenticate.
+func (b *Broker) logins() (all check.Logins) {
+	for _, l := range b.config.Listeners {
+		if l.SASL == nil {
+			certificates := l.TLS != nil && l.TLS.ClientAuth != tls.NoClientCert
+			all.Anonymous = all.Anonymous || !certificates || l.TLS.ClientAuth != tls.RequireAndVerifyClientCert
+			all.Subjects = all.Subjects || certificates
+			all.AnyName = all.AnyName || (certificates && l.MappingRules != nil)
+			continue
+		}
+		for _, mechanism := range b.authenticators[l.Name].Mechanisms() {
+			switch {
+			case mechanism == sasl.Plain:
+				all.Plain = slices.AppendSeq(all.Plain, maps.Keys(l.SASL.Plain))
+			case strings.HasPrefix(mechanism, "SCRAM-"):
+				all.SCRAM = true
+			default:
+				all.AnyName = true
+			}
+		}
+	}
+	return all
 }

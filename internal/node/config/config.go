@@ -61,6 +61,8 @@ type Config struct {
 	TelemetryBytesMax int
 	// MirrorSecretKey encrypts the logins of mirrors; "" if there is none.
 	MirrorSecretKey Secret
+	// MirrorTokenURLs are the token endpoints that mirrors may call, and MirrorRegistryURLs, if any, the schema registries.
+	MirrorTokenURLs, MirrorRegistryURLs []string
 	// Limits bounds what clients can make the server hold.
 	Limits  server.Limits
 	Sockets Sockets

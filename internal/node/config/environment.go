@@ -93,6 +93,9 @@ func (v *variables) addOwn(variable, text string) error {
 	return nil
 }
 
+// tokenURLsSetting is a system property in Kafka.
+const tokenURLsSetting = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
+
 // addKafka adds a variable of a Kafka image.
 func (v *variables) addKafka(variable, text string) {
 	rest, bitnamis := strings.CutPrefix(variable, bitnamiPrefix)
@@ -104,8 +107,10 @@ func (v *variables) addKafka(variable, text string) {
 	case "ssl.key.credentials", "ssl.keystore.credentials", "ssl.truststore.credentials":
 		name, given.Text, given.InFile = strings.TrimSuffix(name, "credentials")+"password", path.Join(kafkaSecrets, text), true
 	case "opts":
-		if file := jaas.Property(text, krb5ConfSetting); file != "" {
-			v.kafka[krb5ConfSetting] = value{Text: file, Origin: variable, Rank: fromKafkaVariable}
+		for _, property := range [...]string{krb5ConfSetting, tokenURLsSetting} {
+			if found := jaas.Property(text, property); found != "" {
+				v.kafka[property] = value{Text: found, Origin: variable, Rank: fromKafkaVariable}
+			}
 		}
 		if file := jaas.Property(text, loginFileSetting); file != "" {
 			name, given.Text = loginFileSetting, file

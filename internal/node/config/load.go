@@ -80,6 +80,8 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	c := build(g, readMemory(s))
 	c.ClusterID, c.InImage, c.NotifySocket = from.clusterID, s.inImage(), s.NotifySocket()
 	c.MirrorSecretKey = Secret(g.text("mirror.secret.key"))
+	c.MirrorTokenURLs = settings.SplitList(g.text(tokenURLsSetting))
+	c.MirrorRegistryURLs = settings.SplitList(g.text("mirror.schema.registry.allowed.urls"))
 	c.KafkaMetadataDir = strings.TrimSpace(g.values["metadata.log.dir"].Text)
 	c.Listeners, c.Cluster = listening.listeners, clustering.cluster
 	var moved []string

@@ -2,7 +2,9 @@ package brokertest
 
 import (
 	"errors"
+	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -64,7 +66,7 @@ func TestAMirrorRemovesOnlyTheACLsAndQuotasThatItHasCopied(t *testing.T) {
 	f.setQuota(f.from, "ann", 1000)
 	f.setQuota(f.from, "bob", 1000)
 	f.setQuota(f.to, "bob", 2000)
-	f.mirror(model.MirrorSpec{})
+	f.mirror(model.MirrorSpec{Rights: model.RightsAll})
 	require.Until(f.t, "they are copied", func() bool {
 		left := f.status().LeftOut
 		return f.target.Image().ACLs.Has(copied) && f.quotaOf("ann") == 1000 &&
@@ -79,7 +81,9 @@ func TestAMirrorRemovesOnlyTheACLsAndQuotasThatItHasCopied(t *testing.T) {
 	f.setQuota(f.from, "ann", 0)
 	require.Until(f.t, "the copies and their notes are removed", func() bool {
 		image := f.target.Image()
-		return !image.ACLs.Has(copied) && f.quotaOf("ann") == 0 && len(image.Mirrors.ByName("m").Notes) == 0
+		return !image.ACLs.Has(copied) && f.quotaOf("ann") == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(image.Mirrors.ByName("m").Notes)), func(key string) bool {
+			return strings.HasPrefix(key, "acl/") || strings.HasPrefix(key, "quota/")
+		})
 	})
 	if !slices.Equal(slices.Collect(f.target.Image().ACLs.All()), []acl.Binding{own}) || f.quotaOf("bob") != 2000 {
 		t.Error("the cluster's own ACLs or quotas have changed")

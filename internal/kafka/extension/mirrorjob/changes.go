@@ -16,6 +16,8 @@ type CreateResult struct {
 	SourceID   string `json:"source_cluster_id"`
 	Topics     int    `json:"topics"`
 	Partitions int    `json:"partitions"`
+	// Rights is the mirror's. It is empty if the controller's release does not limit them.
+	Rights model.MirrorRights `json:"rights,omitempty"`
 	// LeftOut has the matching topics that are not mirrored.
 	LeftOut []LeftOut `json:"left_out,omitempty"`
 }
@@ -41,6 +43,8 @@ type Update struct {
 	SchemaRegistry *string `json:"schema_registry,omitempty"`
 	SchemaTopic    *string `json:"schema_topic,omitempty"`
 	NoSchemas      *bool   `json:"no_schemas,omitempty"`
+	// Rights must be a value that the operator can choose.
+	Rights *model.MirrorRights `json:"rights,omitempty"`
 	// NewLogin replaces the stored login with Request.Login.
 	NewLogin bool `json:"new_login,omitempty"`
 }
@@ -64,6 +68,7 @@ func (u Update) Apply(s model.MirrorSpec) model.MirrorSpec {
 	replace(&s.ReplicationFactor, u.ReplicationFactor)
 	replace(&s.NoACLs, u.NoACLs)
 	replace(&s.NoQuotas, u.NoQuotas)
+	replace(&s.Rights, u.Rights)
 	if u.SchemaRegistry != nil || u.SchemaTopic != nil {
 		s.SchemaRegistry = ""
 		s.SchemaTopic = ""

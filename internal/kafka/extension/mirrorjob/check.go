@@ -56,7 +56,7 @@ const (
 // Finding is one result of a check.
 type Finding struct {
 	Severity Severity `json:"severity"`
-	// Kind is one of cluster, size, rights, format, settings, writers, schemas and left-out.
+	// Kind is one of cluster, size, rights, format, settings, writers, schemas, access and left-out.
 	Kind string `json:"kind"`
 	Text string `json:"text"`
 	// Names has the topics, groups, users or producers that the finding is about.

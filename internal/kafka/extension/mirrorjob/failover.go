@@ -12,36 +12,9 @@ type Failover struct {
 	Topics []string `json:"topics,omitempty"`
 	// Accept has to cover FailoverResult.Exceptions.
 	Accept Consent `json:"accept,omitempty"`
-	DryRun bool `json:"dry_run,omitempty"`
+	DryRun bool    `json:"dry_run,omitempty"`
 	// KeepAll keeps every copied record instead of truncating to the checkpoint. Transactions may then be split.
 	KeepAll bool `json:"keep_all,omitempty"`
-}
-
-// wireRequest is the encoding of a Request. A failover of some topics has a name of its own there, because a controller
-// that does not know Failover.Topics would fail over all. It refuses a request that names no job that it knows.
-type wireRequest struct {
-	Request
-	FailoverTopics *Failover `json:"failover_topics,omitempty"`
-}
-
-func (q Request) toWire() wireRequest {
-	w := wireRequest{Request: q}
-	if q.Failover != nil && len(q.Failover.Topics) > 0 {
-		w.FailoverTopics, w.Failover = q.Failover, nil
-	}
-	return w
-}
-
-// request returns the zero Request if w is malformed.
-func (w wireRequest) request() Request {
-	if w.FailoverTopics == nil {
-		return w.Request
-	}
-	if w.Failover != nil || len(w.FailoverTopics.Topics) == 0 {
-		return Request{}
-	}
-	w.Failover = w.FailoverTopics
-	return w.Request
 }
 
 // FailoverResult says what a failover has done, or would do.

@@ -15,6 +15,9 @@ The topics are read-only here until they are promoted. A pattern must match a wh
 OAUTHBEARER, Kerberos or AWS_MSK_IAM. This command reads the keystores and keys, and sends them to
 the cluster, which stores them encrypted with mirror.secret.key.
 
+ACLs are copied only for the mirrored topics and groups. If this cluster stands in for the whole
+source, use --rights all, which also copies wildcards, ACLs on the cluster and default quotas.
+
 Schemas are copied too, and this cluster's schema registry is read-only until the promotion. A
 chronik source needs no flag for that. For other sources, use --schema-topic, or set the registry's
 URL with --schema-registry or schema.registry.url. Put the registry's credentials in
@@ -42,6 +45,10 @@ func createCommand(env *cli.Env) *cobra.Command {
 		return env.Print(created, func(p *cli.Page) {
 			p.Line("Created mirror %s. Topics: %d, partitions: %d.", args[0], created.Topics, created.Partitions)
 			leftOutLines(p, created.LeftOut)
+			if !created.Rights.Narrow() && !created.Rights.Chosen() {
+				p.Line("%s", cli.Warn("This mirror also copies wildcard and cluster-wide ACLs. With all nodes upgraded, "+
+					"chronik mirror update --rights limits that."))
+			}
 			if created.Topics == 0 {
 				p.Line("%s",
 					cli.Warn("No topic is copied yet. Check the patterns, and the DESCRIBE permission on the source's topics."))

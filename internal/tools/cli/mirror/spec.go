@@ -45,6 +45,8 @@ func addSpecFlags(c *cobra.Command) *specFlags {
 	f.set.Int64Var(&s.Rate, "rate", 0, "throttle the mirror across all nodes, in `bytes` per second (0: no limit)")
 	f.set.BoolVar(&s.NoACLs, "no-acls", false, "do not copy ACLs")
 	f.set.BoolVar(&s.NoQuotas, "no-quotas", false, "do not copy quotas")
+	f.set.StringVar((*string)(&s.Rights), "rights", "",
+		"`reach` of ACLs and quotas: mirrored (default), or all, with wildcards, cluster ACLs and default quotas")
 	f.set.StringVar(&s.SchemaRegistry, "schema-registry", "",
 		"`URL` of the source's schema registry (default: --source-config's, or a chronik source's own)")
 	f.set.StringVar(&s.SchemaTopic, "schema-topic", "",
@@ -72,6 +74,8 @@ func (f *specFlags) parse() (s model.MirrorSpec, login mirrorjob.Login, err erro
 		return s, nil, cli.Usagef("--rate and --replication-factor cannot be negative")
 	case f.set.Changed("interval") && !intervalInRange:
 		return s, nil, cli.Usagef("--interval must be from %s to %s", intervalMin, intervalMax)
+	case f.set.Changed("rights") && !s.Rights.Chosen():
+		return s, nil, cli.Usagef("--rights must be mirrored or all")
 	case f.set.Changed("source") && len(s.Source) == 0:
 		return s, nil, cli.Usagef("--source is empty")
 	case f.set.Changed("source-config") && f.file == "":
@@ -140,6 +144,7 @@ func (f *specFlags) parseUpdate() (mirrorjob.Update, mirrorjob.Login, error) {
 		ReplicationFactor: given(f, "replication-factor", s.ReplicationFactor),
 		NoACLs:            given(f, "no-acls", s.NoACLs),
 		NoQuotas:          given(f, "no-quotas", s.NoQuotas),
+		Rights:            given(f, "rights", s.Rights),
 		SkipGaps:          given(f, "skip-gaps", s.SkipGaps),
 		Rate:              given(f, "rate", s.Rate),
 		IntervalMs:        given(f, "interval", s.IntervalMs),
@@ -174,6 +179,7 @@ func optionsOf(s model.MirrorSpec) string {
 	add(s.IntervalMs > 0, fmt.Sprint("--interval ", time.Duration(s.IntervalMs)*time.Millisecond))
 	add(s.NoACLs, "--no-acls")
 	add(s.NoQuotas, "--no-quotas")
+	add(s.Rights.Chosen(), "--rights "+string(s.Rights))
 	add(s.SchemaRegistry != "", "--schema-registry "+s.SchemaRegistry)
 	add(s.SchemaTopic != "", "--schema-topic "+s.SchemaTopic)
 	add(s.NoSchemas, "--no-schemas")

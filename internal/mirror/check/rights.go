@@ -1,0 +1,110 @@
+package check
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/follow"
+	"github.com/chronik/chronik/internal/mirror/rights"
+	"github.com/chronik/chronik/internal/security/acl"
+)
+
+// Logins says which users this cluster's listeners can authenticate.
+type Logins struct {
+	// Anonymous is set if a listener needs no login, and Subjects if one takes client certificates.
+	Anonymous, Subjects bool
+	// SCRAM is set if a listener takes the users in the metadata. Plain has the users of PLAIN.
+	SCRAM bool
+	Plain []string
+	// AnyName is set if names come from elsewhere: from tokens, from Kerberos, or from rules for certificates.
+	AnyName bool
+}
+
+// confluentAccount matches the numeric ids and the resource ids of Confluent Cloud's accounts and identity pools.
+var confluentAccount = regexp.MustCompile(`^(\d+|(sa|u|pool|group)-[0-9A-Za-z]{3,8})$`)
+
+// whyNobody returns the text and the remedy of a finding if no client of this cluster will be a principal. scramUsers
+// is sorted.
+func (l *Logins) whyNobody(principal string, scramUsers []string) (text, remedy string) {
+	const replace = "create ACLs and quotas for the users that the applications will have here"
+	name, isUser := strings.CutPrefix(principal, "User:")
+	_, hasSCRAM := slices.BinarySearch(scramUsers, name)
+	switch {
+	case !isUser:
+		return "Principals of other types than User will match nobody here", replace
+	case name == "*", l.SCRAM && hasSCRAM, slices.Contains(l.Plain, name):
+	case confluentAccount.MatchString(name):
+		return "Principals that look like Confluent Cloud's accounts will match nobody here", replace + ", or users with these names"
+	case name == "ANONYMOUS" && !l.Anonymous:
+		return "The anonymous user will match nobody here, since every listener needs a login", replace
+	case name == "ANONYMOUS", l.AnyName, l.Subjects && strings.Contains(name, "="):
+	default:
+		return "Principals will match nobody here, since no listener can authenticate them",
+			"create these users and enable their mechanisms, or " + replace
+	}
+	return "", ""
+}
+
+// checkRights reports the ACLs and quotas that reach beyond what is mirrored, and those that will apply to nobody.
+func (c *checker) checkRights(ctx context.Context) {
+	scope := follow.ScopeOf(c.Mirror)
+	for _, t := range c.topics {
+		if scope.Topics[t.Name] != rights.Own {
+			scope.Topics[t.Name] = rights.Copied
+		}
+	}
+	var plan rights.Plan
+	if !c.spec.NoACLs && len(c.acls) > 0 {
+		atSource, _, err := c.SourceACLs(ctx)
+		if err == nil {
+			err = follow.AddGroups(ctx, c.Mirror, scope, atSource)
+		}
+		c.reportFailure(err, requirement{"ACLs", "DESCRIBE on the cluster", mirrorjob.Warning, "they are not copied"})
+		plan = scope.PlanACLs(atSource)
+	}
+	for _, skipped := range plan.Skipped {
+		c.add(mirrorjob.Warning, kindAccess, "ACLs cannot be copied", "chronik mirror status will say why", skipped.Name)
+	}
+	c.reportWithheld("ACLs", plan.Withheld)
+	var principals []string
+	for _, b := range plan.Wanted {
+		principals = append(principals, b.Principal)
+		if b.Permission == acl.Allow && (b.Type == acl.Cluster || b.Pattern != acl.Literal || b.Name == "*") {
+			c.add(mirrorjob.Note, kindAccess, "With --rights all, ACLs also apply to this cluster's own resources", "", b.String())
+		}
+	}
+	if !c.spec.NoQuotas {
+		withheld, users, err := follow.PreviewQuotas(ctx, c.Mirror, scope, scope.Users(scope.Here.With(plan.Create, nil)))
+		c.reportFailure(err, requirement{"quotas", "DESCRIBE_CONFIGS on the cluster", mirrorjob.Warning, "they are not copied"})
+		c.reportWithheld("Quotas", withheld)
+		for _, user := range users {
+			principals = append(principals, "User:"+user)
+		}
+	}
+	c.reportNobodies(slices.Concat(principals, plan.WithheldFrom))
+}
+
+func (c *checker) reportWithheld(what string, withheld []mirrorjob.LeftOut) {
+	severity := mirrorjob.Warning
+	if c.spec.Rights == model.RightsMirrored {
+		severity = mirrorjob.Note
+	}
+	for _, one := range withheld {
+		c.add(severity, kindAccess, what+" are not copied as they are ("+one.Reason+")",
+			"create what the applications need by hand, or copy them with --rights all", one.Name)
+	}
+}
+
+func (c *checker) reportNobodies(principals []string) {
+	scramUsers := slices.Sorted(slices.Values(c.Image().Users.Names()))
+	slices.Sort(principals)
+	for _, principal := range slices.Compact(principals) {
+		if text, remedy := c.logins.whyNobody(principal, scramUsers); text != "" {
+			c.add(mirrorjob.Warning, kindAccess, text, remedy, principal)
+		}
+	}
+}

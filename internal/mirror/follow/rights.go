@@ -1,0 +1,130 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/rights"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/security/acl"
+)
+
+// ScopeOf returns a mirror's scope, without the groups.
+func ScopeOf(m *site.Mirror) *rights.Scope {
+	image, mirror := m.Image(), m.Meta()
+	s := &rights.Scope{
+		Choice: site.Rights(mirror), Spec: mirror.Spec, Static: m.Static, Here: image.ACLs,
+		SelectsTopic: func(name string) bool { return m.Filter.Topic(site.Topic{Name: name}) }, SelectsGroup: m.Filter.Group,
+		IsCopy: func(b acl.Binding) bool { return mirror.Notes[aclNoteKey(b)] != "" },
+		Topics: make(map[string]rights.Standing), Groups: make(map[string]rights.Standing),
+	}
+	for _, name := range site.PromotedNames(mirror) {
+		s.Topics[name] = rights.Moved
+	}
+	for t := range image.Topics.All() {
+		switch {
+		case site.In(t, m.Name, model.MirrorFollowing):
+			s.Topics[t.Name] = rights.Copied
+		case t.MirroredBy(m.Name):
+			s.Topics[t.Name] = rights.Moved
+		case s.Topics[t.Name] != rights.Moved:
+			s.Topics[t.Name] = rights.Own
+		}
+	}
+	return s
+}
+
+// AddGroups adds the groups of both clusters to a scope, if its decisions depend on them.
+func AddGroups(ctx context.Context, m *site.Mirror, s *rights.Scope, atSource acl.Set) error {
+	needed := false
+	for _, all := range []acl.Set{atSource, s.Here} {
+		for b := range all.Candidates(acl.Filter{Type: acl.Group}) {
+			needed = needed || atSource.Has(b) || s.IsCopy(b)
+		}
+	}
+	if !needed || !s.Choice.Narrow() {
+		return nil
+	}
+	listed, err := m.ListGroups(ctx)
+	if err != nil && !site.Refused(err) {
+		return err
+	}
+	local, err := m.Local(ctx)
+	if err != nil {
+		return err
+	}
+	here := make(map[string][]string)
+	for id, offsets := range local.Offsets {
+		for p := range offsets {
+			here[id] = append(here[id], p.Topic)
+		}
+	}
+	var found SourceGroups
+	copies := func(topic string) bool { return s.Topics[topic] == rights.Copied }
+	if !rights.TakesAllGroups(s.Spec) {
+		found = FetchGroups(ctx, m, listed, copies)
+	}
+	image := m.Image()
+	isMirrored := make(map[string]bool)
+	for _, g := range listed {
+		reads := len(found.Offsets[g.ID])+len(found.ShareStarts[g.ID])+len(found.Moved[g.ID]) > 0
+		if unstable, ok := errors.AsType[*site.UnstableError](found.Failed[g.ID]); ok {
+			reads = reads || slices.ContainsFunc(unstable.Topics, copies)
+		}
+		unknown := found.Failed[g.ID] != nil
+		if m.Filter.Group(g.ID) && (reads || rights.TakesAllGroups(s.Spec) || (unknown && s.HasCopies(g.ID))) {
+			isMirrored[g.ID] = true
+			s.Groups[g.ID] = rights.Copied
+		}
+	}
+	for id, topics := range here { // a group's copy outlives its expiry at the source
+		s.Groups[id] = standingOfGroup(image, s, topics, isMirrored[id] || (m.Filter.Group(id) && s.HasCopies(id)))
+	}
+	return nil
+}
+
+// standingOfGroup returns the standing of a group that has offsets in the given topics in this cluster. isMirrored
+// says whether the mirror takes a group of that name from the source.
+func standingOfGroup(image *meta.Image, s *rights.Scope, topics []string, isMirrored bool) rights.Standing {
+	var readsOurs, readsOwn, readsPromoted bool
+	for _, name := range topics {
+		t := image.Topics.ByName(name)
+		ours := s.Topics[name] == rights.Copied || s.Topics[name] == rights.Moved
+		readsOurs = readsOurs || ours
+		readsOwn = readsOwn || (!ours && t != nil && !t.ReadOnly())
+		readsPromoted = readsPromoted || s.Topics[name] == rights.Moved
+	}
+	switch {
+	case readsOurs && (readsOwn || readsPromoted):
+		return rights.Moved
+	case isMirrored && !readsOwn:
+		return rights.Copied
+	}
+	return rights.Own
+}
+
+// explainWithheld adds the remedy to the reasons.
+func explainWithheld(withheld leftOut) leftOut {
+	explained := slices.Clone(withheld)
+	for i := range explained {
+		explained[i].Reason += "; --rights all copies it"
+	}
+	return explained
+}
+
+// noteWithheld stores a summary of the ACLs or quotas that are withheld, so that it is known without the source, as
+// before a failover.
+func noteWithheld(ctx context.Context, m *site.Mirror, kind string, withheld leftOut) error {
+	var summary string
+	if len(withheld) > 0 {
+		first := slices.MinFunc(withheld, func(a, b mirrorjob.LeftOut) int { return cmp.Compare(a.Name, b.Name) })
+		summary = fmt.Sprintf("%d, such as %.200q", len(withheld), first.Name)
+	}
+	return m.NoteWithheld(ctx, kind, summary)
+}

@@ -1,0 +1,264 @@
+package rights
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/acl"
+)
+
+// narrowedMax bounds the ACLs that one mirror derives from wildcards and prefixes. Each needs room in the metadata.
+const narrowedMax = 100_000
+
+// Plan has the changes that bring this cluster's ACLs up to date.
+type Plan struct {
+	// Create has the DENYs first, and Remove has them last. So no state in between allows more than the first or the last.
+	Create, Remove []acl.Binding
+	// Wanted has the ACLs that follow the source, whether they exist here or not.
+	Wanted []acl.Binding
+	// Skipped has the ACLs that cannot be copied or removed. Withheld has those that model.RightsAll would copy unchanged.
+	Skipped, Withheld []mirrorjob.LeftOut
+	// WithheldFrom has the principal of each entry of Withheld.
+	WithheldFrom []string
+}
+
+func leftOut(b acl.Binding, reason string) mirrorjob.LeftOut {
+	return mirrorjob.LeftOut{Kind: "acl", Name: b.String(), Reason: reason}
+}
+
+// PlanACLs compares the source's ACLs with this cluster's. It removes only ACLs that the mirror has copied. Without
+// super.users, it never removes the last ACL that allows ALTER on the cluster.
+func (s *Scope) PlanACLs(atSource acl.Set) Plan {
+	var p Plan
+	if s.Choice.Narrow() {
+		p.Wanted, p.Skipped = s.narrow(atSource)
+		p.Withheld, p.WithheldFrom = s.withheld(atSource, UsersOf(p.Wanted))
+	} else {
+		p.Wanted = s.unchanged(atSource)
+	}
+	s.dropUnsafe(&p)
+	wanted := acl.Set{}.With(p.Wanted, nil)
+	p.Create = slices.DeleteFunc(slices.Collect(wanted.All()), s.Here.Has)
+	for b := range s.Here.All() {
+		if s.IsCopy(b) && !wanted.Has(b) && !s.isSettled(b) {
+			p.Remove = append(p.Remove, b)
+		}
+	}
+	if s.Static["super.users"] == "" && !hasAdministrator(s.Here.With(p.Create, p.Remove)) {
+		p.Remove = slices.DeleteFunc(p.Remove, func(b acl.Binding) bool {
+			if allowsClusterAlter(b) {
+				p.Skipped = append(p.Skipped, leftOut(b, "its copy is kept, because without it nobody could administer this cluster"))
+			}
+			return allowsClusterAlter(b)
+		})
+	}
+	slices.SortStableFunc(p.Create, func(a, b acl.Binding) int { return cmp.Compare(a.Permission, b.Permission) })
+	slices.SortStableFunc(p.Remove, func(a, b acl.Binding) int { return cmp.Compare(b.Permission, a.Permission) })
+	return p
+}
+
+// allowsClusterAlter reports whether an ACL grants ALTER on the cluster, which is the permission to change ACLs.
+func allowsClusterAlter(b acl.Binding) bool {
+	includesAlter := b.Operation == acl.Alter || b.Operation == acl.All
+	return b.Type == acl.Cluster && b.Permission == acl.Allow && includesAlter
+}
+
+func hasAdministrator(all acl.Set) bool {
+	return slices.ContainsFunc(applyingTo(all, acl.Cluster, acl.ClusterName), allowsClusterAlter)
+}
+
+// applyingTo returns the ACLs that apply to a resource.
+func applyingTo(all acl.Set, t acl.ResourceType, name string) (found []acl.Binding) {
+	filter := acl.Filter{Type: t, Name: &name, Pattern: acl.Match, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
+	for b := range all.Candidates(filter) {
+		if filter.Matches(b) {
+			found = append(found, b)
+		}
+	}
+	return found
+}
+
+// narrow returns, as literal ACLs, those that apply to the copied resources. A moved resource gets the literal form of
+// the wildcards and prefixes that were copied before, since those are about to be removed.
+func (s *Scope) narrow(atSource acl.Set) (wanted []acl.Binding, skipped []mirrorjob.LeftOut) {
+	names := map[acl.ResourceType]map[string]Standing{acl.Topic: {}, acl.Group: {}, acl.TransactionalID: {}}
+	maps.Copy(names[acl.Topic], s.Topics)
+	maps.Copy(names[acl.Group], s.Groups)
+	for b := range atSource.All() {
+		if s.standingOf(b) == Copied {
+			names[b.Type][b.Name] = Copied
+		}
+	}
+	room := narrowedMax
+	for _, t := range slices.Sorted(maps.Keys(names)) {
+		for _, name := range slices.Sorted(maps.Keys(names[t])) {
+			var applying []acl.Binding
+			switch standing := names[t][name]; {
+			case name == "*": // a group may have this name, but an ACL cannot name it
+			case standing == Copied:
+				applying = applyingTo(atSource, t, name)
+			case standing == Moved:
+				applying = slices.DeleteFunc(applyingTo(s.Here, t, name), func(b acl.Binding) bool { return isLiteral(b) || !s.IsCopy(b) })
+			}
+			derived := len(slices.DeleteFunc(slices.Clone(applying), isLiteral))
+			if derived > room {
+				skipped = append(skipped, mirrorjob.LeftOut{Kind: "acl", Name: fmt.Sprintf("all on %s:%s", t, name), Reason: fmt.Sprintf(
+					"the source's wildcards and prefixes stand for more than %d ACLs; copy them unchanged with --rights all", narrowedMax)})
+				continue
+			}
+			room -= derived
+			for _, b := range applying {
+				b.Name, b.Pattern = name, acl.Literal
+				wanted = append(wanted, b)
+			}
+		}
+	}
+	return wanted, skipped
+}
+
+// withheld returns the source's ALLOWs that the mirror's applications may miss here, and their principals. users are the
+// principals that have rights on the mirror's topics.
+func (s *Scope) withheld(atSource acl.Set, users map[string]bool) (all []mirrorjob.LeftOut, principals []string) {
+	for b := range atSource.All() {
+		standing := s.standingOf(b)
+		madeByHand := s.Here.Has(b) && !s.IsCopy(b)
+		if b.Permission != acl.Allow || madeByHand || standing == Copied || s.isSettled(b) || !s.isRelevant(b) {
+			continue
+		}
+		var reason string
+		switch ofApplication := s.wholeCluster() || users[b.Principal] || users["User:*"] || b.Principal == "User:*"; {
+		case b.Type != acl.Topic && b.Type != acl.Group && b.Type != acl.TransactionalID:
+			reason = "it applies to the whole cluster"
+		case !ofApplication && b.Name != "*" && b.Type != acl.Topic:
+			continue
+		case standing == Own:
+			reason = "this cluster uses that name itself"
+		case b.Type == acl.TransactionalID:
+			reason = "it could apply to this cluster's own transactional ids"
+		case isLiteral(b):
+			reason = "nothing with that name is copied"
+		default:
+			reason = "it is copied for each mirrored name, and not for other or new names"
+		}
+		all = append(all, leftOut(b, reason))
+		principals = append(principals, b.Principal)
+	}
+	return all, principals
+}
+
+// unchanged returns the source's ACLs that may apply to what the mirror copies, and those that it has copied before.
+func (s *Scope) unchanged(atSource acl.Set) (wanted []acl.Binding) {
+	var patterns, denials []acl.Binding
+	for b := range atSource.All() {
+		isOwnTopic := b.Type == acl.Topic && s.standingOf(b) == Own
+		switch {
+		case s.IsCopy(b) && s.Here.Has(b), s.isRelevant(b) && !isOwnTopic && !s.isSettled(b):
+			wanted = append(wanted, b)
+			if b.Permission == acl.Allow && !isLiteral(b) {
+				patterns = append(patterns, b)
+			}
+		case b.Permission == acl.Deny && s.standingOf(b) != Moved && s.Choice == model.RightsAll:
+			denials = append(denials, b)
+		}
+	}
+	for _, denial := range denials {
+		if slices.ContainsFunc(patterns, func(b acl.Binding) bool { return Limits(denial, b) }) {
+			wanted = append(wanted, denial)
+		}
+	}
+	return wanted
+}
+
+// isRelevant reports whether an ACL may apply to something that the mirror's patterns select.
+func (s *Scope) isRelevant(b acl.Binding) bool {
+	switch {
+	case b.Type == acl.Topic && isLiteral(b):
+		return s.SelectsTopic(b.Name)
+	case b.Type == acl.Topic && b.Pattern == acl.Prefixed && !s.wholeCluster():
+		for name, standing := range s.Topics {
+			if standing != Own && strings.HasPrefix(name, b.Name) {
+				return true
+			}
+		}
+		return false
+	case b.Type == acl.Group && isLiteral(b):
+		return s.SelectsGroup(b.Name)
+	}
+	return true
+}
+
+// dropUnsafe moves the ACLs that must not be created from p.Wanted to p.Skipped, along with the ALLOWs that they limit.
+func (s *Scope) dropUnsafe(p *Plan) {
+	var denials []acl.Binding
+	p.Wanted = slices.DeleteFunc(p.Wanted, func(b acl.Binding) bool {
+		reason := s.whyUnsafe(b)
+		if reason != "" {
+			p.Skipped = append(p.Skipped, leftOut(b, reason))
+			denials = append(denials, b)
+		}
+		return reason != ""
+	})
+	if s.Choice != model.RightsUnlimited {
+		var skipped []mirrorjob.LeftOut
+		p.Wanted, skipped = WithoutLimited(p.Wanted, denials)
+		p.Skipped = append(p.Skipped, skipped...)
+	}
+}
+
+// whyUnsafe returns why an ACL must not be copied, or "". A copied ACL must never take away a permission on the cluster
+// resource, so that the operator can always correct the other ACLs.
+func (s *Scope) whyUnsafe(b acl.Binding) string {
+	err := b.Validate()
+	openWithoutACLs := strings.EqualFold(strings.TrimSpace(s.Static["allow.everyone.if.no.acl.found"]), "true")
+	switch {
+	case s.Here.Has(b):
+	case err != nil:
+		return err.Error()
+	case b.Type != acl.Cluster:
+	case b.Permission == acl.Deny:
+		return "it could lock this cluster's operator out; create it by hand if it is wanted"
+	case openWithoutACLs && len(applyingTo(s.Here, acl.Cluster, acl.ClusterName)) == 0:
+		return "with allow.everyone.if.no.acl.found, the first ACL on the cluster locks all others out; create one for the operator first"
+	}
+	return ""
+}
+
+// WithoutLimited removes from all the ALLOWs that one of the missing ACLs limits, and returns those as left out.
+func WithoutLimited(all, missing []acl.Binding) (_ []acl.Binding, skipped []mirrorjob.LeftOut) {
+	all = slices.DeleteFunc(all, func(b acl.Binding) bool {
+		at := slices.IndexFunc(missing, func(denial acl.Binding) bool { return Limits(denial, b) })
+		if at >= 0 {
+			skipped = append(skipped, leftOut(b, "it would allow more than at the source without "+missing[at].String()))
+		}
+		return at >= 0
+	})
+	return all, skipped
+}
+
+// Limits reports whether a DENY may override an ALLOW for some request. It ignores hosts, so it errs towards true.
+func Limits(denial, allow acl.Binding) bool {
+	covers := func(a, b acl.Binding) bool {
+		return a.Name == b.Name || (a.Pattern == acl.Literal && a.Name == "*") || (a.Pattern == acl.Prefixed && strings.HasPrefix(b.Name, a.Name))
+	}
+	isDescribe := denial.Operation == acl.Describe || denial.Operation == acl.DescribeConfigs // which other operations imply
+	operations := denial.Operation == allow.Operation || denial.Operation == acl.All || allow.Operation == acl.All || isDescribe
+	principals := denial.Principal == allow.Principal || denial.Principal == "User:*" || allow.Principal == "User:*"
+	return denial.Permission == acl.Deny && allow.Permission == acl.Allow && denial.Type == allow.Type && operations && principals &&
+		(covers(denial, allow) || covers(allow, denial))
+}
+
+// UsersOf returns the principals that ACLs allow something on a topic.
+func UsersOf(all []acl.Binding) map[string]bool {
+	users := make(map[string]bool)
+	for _, b := range all {
+		if b.Type == acl.Topic && b.Permission == acl.Allow {
+			users[b.Principal] = true
+		}
+	}
+	return users
+}

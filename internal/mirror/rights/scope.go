@@ -1,0 +1,75 @@
+package rights
+
+import (
+	"slices"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/acl"
+)
+
+// Standing is what a topic or a group is to a mirror.
+type Standing int8
+
+// The standings.
+const (
+	// Unknown is that of a name which the mirror does not copy, and which is not in use here.
+	Unknown Standing = iota
+	// Copied: its ACLs follow the source's.
+	Copied
+	// Moved: it was copied, and belongs to this cluster now. Its ACLs stay as they are.
+	Moved
+	// Own: it belongs to this cluster, and the mirror grants nothing on it.
+	Own
+)
+
+// Scope is what a mirror copies, and what this cluster has besides.
+type Scope struct {
+	Choice model.MirrorRights
+	// Spec's patterns are compiled in SelectsTopic and SelectsGroup.
+	Spec                       model.MirrorSpec
+	SelectsTopic, SelectsGroup func(name string) bool
+	Topics, Groups             map[string]Standing
+	// Static has this node's settings.
+	Static map[string]string
+	// Here has this cluster's ACLs, and IsCopy tells those that the mirror has created.
+	Here   acl.Set
+	IsCopy func(acl.Binding) bool
+}
+
+// wholeCluster reports whether the mirror has no list of topics. Then the source's applications all belong to it.
+func (s *Scope) wholeCluster() bool { return len(s.Spec.Topics) == 0 }
+
+// TakesAllGroups reports whether the patterns alone make a group the mirror's, even if it reads none of its topics.
+func TakesAllGroups(spec model.MirrorSpec) bool { return len(spec.Topics) == 0 || len(spec.Groups) > 0 }
+
+func isLiteral(b acl.Binding) bool { return b.Pattern == acl.Literal && b.Name != "*" }
+
+// standingOf returns the standing of the resource that a literal ACL names.
+func (s *Scope) standingOf(b acl.Binding) Standing {
+	switch {
+	case !isLiteral(b):
+	case b.Type == acl.Topic:
+		return s.Topics[b.Name]
+	case b.Type == acl.Group && s.Groups[b.Name] == Unknown && TakesAllGroups(s.Spec) && s.SelectsGroup(b.Name):
+		return Copied
+	case b.Type == acl.Group:
+		return s.Groups[b.Name]
+	case b.Type == acl.TransactionalID && s.wholeCluster():
+		return Copied
+	}
+	return Unknown
+}
+
+// HasCopies reports whether the mirror has copied an ACL that names a group.
+func (s *Scope) HasCopies(group string) bool {
+	return slices.ContainsFunc(applyingTo(s.Here, acl.Group, group), func(b acl.Binding) bool { return isLiteral(b) && s.IsCopy(b) })
+}
+
+// isSettled reports whether a copied ACL stays whatever the source does, because clients here depend on it.
+func (s *Scope) isSettled(b acl.Binding) bool {
+	standing := s.standingOf(b)
+	if s.Choice.Narrow() {
+		return standing == Moved
+	}
+	return b.Type == acl.Topic && (standing == Moved || standing == Own)
+}
