@@ -187,8 +187,9 @@ func TestScan(t *testing.T) {
 		{"the probed batch and more", history(1, 0), [][]byte{batch(8, 1, first, "ab"), batch(10, 1, 7, "c")}, 1, 11, history(), -1, false},
 		{"a first batch before the start", history(), [][]byte{batch(8, 0, -1, "abc")}, 0, 11, history(0, 10), -1, false},
 		{"new epochs", history(1, 0), [][]byte{batch(10, 1, -1, "a"), batch(11, 3, -1, "b"), batch(12, 3, -1, "c"), batch(15, 4, -1, "d")},
-			0, 16, history(3, 11, 4, 13), -1, true},
+			0, 16, history(3, 11, 4, 15), -1, true},
 		{"an entry that was never appended", history(1, 0, 5, 12), [][]byte{batch(10, 1, -1, "abcd")}, 0, 14, history(1, 10), -1, false},
+		{"a first batch after a gap", history(), [][]byte{batch(16, 4, -1, "a")}, 0, 17, history(4, 16), -1, true},
 		{"no epochs", history(), [][]byte{batch(10, -1, -1, "a")}, 0, 11, history(), -1, false},
 		{"a thinned batch", history(1, 0), [][]byte{batch(10, 1, -1, "a.")}, 0, 12, history(), -1, true},
 		{"ids beside ours", history(1, 0), [][]byte{batch(10, 1, first-1, "a"), batch(11, 1, first+1000+1<<32, "b")}, 0, 12, history(), -1, false},
@@ -199,6 +200,10 @@ func TestScan(t *testing.T) {
 			!slices.Equal(s.Epochs, c.epochs.Epochs) || s.Collision != c.collision || s.HasGaps != c.thinned {
 			t.Errorf("%s: %+v, %v", c.name, s, err)
 		}
+	}
+	s, err := Scan(slices.Concat(batch(5, 1, -1, "......."), batch(12, 1, -1, "a")), 10, history(1, 0), own)
+	if err != nil || !s.HasGaps || !bytes.Equal(s.Batches, slices.Concat(batch(10, 1, -1, ".."), batch(12, 1, -1, "a"))) {
+		t.Errorf("a placeholder across the log end: %+v, %v", s, err)
 	}
 	if _, err := Scan(batch(10, 1, -1, "abc")[:30], 10, history(), own); err == nil {
 		t.Error("a torn batch has passed")

@@ -53,10 +53,16 @@ func Scan(batches []byte, next model.Offset, log *model.MirroredLog, own OwnProd
 			s.Batches = rest
 			continue
 		}
+		if s.Next == next && b.BaseOffset() < next && isPlaceholder(b) { // it also stands for batches that the log has
+			shorter := record.NewBuilder(record.BuildOptions{BaseOffset: next, LeaderEpoch: b.LeaderEpoch()})
+			shorter.SetLastOffset(b.LastOffset())
+			s.Batches = append(shorter.Build(), rest...)
+		}
+		// A gap counts towards the earlier epoch. A consumer that has read a record in it must not be sent back.
 		e := max(b.LeaderEpoch(), epoch)
 		replacesStale := stale && e != model.NoLeaderEpoch
 		if e > epoch || replacesStale {
-			s.Epochs = append(s.Epochs, model.EpochStart{Epoch: e, Start: s.Next})
+			s.Epochs = append(s.Epochs, model.EpochStart{Epoch: e, Start: max(s.Next, b.BaseOffset())})
 			epoch = e
 			stale = false
 		}
