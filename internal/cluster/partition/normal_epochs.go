@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -54,6 +55,8 @@ type normalEpochs struct {
 	mu    struct {
 		sync.Mutex
 		epochs map[partitionID]replicaPoint // including those that are being saved
+		// dropped is set while the file may have entries that drop has removed.
+		dropped bool
 	}
 }
 
@@ -125,6 +128,30 @@ func (n *normalEpochs) drop(key partitionID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.mu.epochs, key)
+	n.mu.dropped = true
+}
+
+// forgetPurged removes the epochs of purged topics, also of those whose entries a restart has brought back. A mirror creates
+// a topic with the id that it had before, and an old entry would make the new partition count as lost.
+func (s *Set) forgetPurged(image *meta.Image) {
+	n := s.normalEpochs
+	if !s.started {
+		held := sync.OnceValue(s.heldPartitions)
+		for id := range n.points() {
+			if !image.Holds(id.topic) && !held()[id] {
+				n.drop(id)
+			}
+		}
+	}
+	if image.Mirrors == nil {
+		return
+	}
+	n.mu.Lock()
+	dropped := n.mu.dropped
+	n.mu.Unlock()
+	if dropped {
+		_ = n.rewrite() // a failure fences the disk, which stops the node
+	}
 }
 
 // forget durably removes the epoch of a partition that has no directory, and so has lost the records that the epoch
@@ -177,6 +204,7 @@ func (n *normalEpochs) saveWaiting(waiting []normalWaiter) (entries int, err err
 	}
 	data := formatPoints(n.mu.epochs, false)
 	entries = len(n.mu.epochs)
+	n.mu.dropped = false
 	n.mu.Unlock()
 	err = n.disk.WriteFile(normalFile, data)
 	n.write.Unlock()

@@ -233,6 +233,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	s.softDelete(delta.SoftDeleted)
 	s.remove(s.removedPartitions(delta))
 	s.purgeSoftDeleted(image)
+	s.forgetPurged(image)
 	if !s.started {
 		if err := s.setStraysAside(image); err != nil {
 			s.logger.Warn("Logs of partitions that were moved away may be left", "error", err)

@@ -123,3 +123,25 @@ func testRemovedByHand(t *testing.T, file string) {
 		t.Errorf("outside the ISR the replica is not created again: %v", n.set.Offline(name))
 	}
 }
+
+// A mirror creates a topic again with the id that it has at the source.
+func TestAPurgedTopicLeavesNoEpochForItsID(t *testing.T) {
+	before := newNode(t, vfs.NewMem())
+	before.startDisk()
+	before.apply(&meta.VersionRecord{Version: meta.Newest})
+	before.create(self)
+	before.commit("a")
+	before.apply(&meta.SoftDeleteTopicRecord{ID: topicID})
+	before.apply(&meta.PurgeTopicRecord{ID: topicID})
+	before.stop()
+
+	n := newNode(t, before.fs)
+	require.NoError(t, n.set.loadNormalEpochs())
+	n.image = before.image
+	n.set.Apply(meta.Diff(nil, n.image), n.image)
+	n.startDisk()
+	n.create(self)
+	if losses := n.set.losses.snapshot(); len(losses) > 0 {
+		t.Errorf("the new partition counts as lost: %+v", losses)
+	}
+}
