@@ -87,6 +87,7 @@ func suites() []suite {
 		{name: "mirror-3.9", install: sites.Kafka39().Install, run: mirroring.RunMirror(sites.Kafka39()), stage: ownNodes, nightly: true},
 		{name: "mirror-2.1", install: sites.Kafka21().Install, run: mirroring.RunMirror(sites.Kafka21()), stage: ownNodes, nightly: true},
 		{name: "move", install: toolchain.InstallStreams, run: mirroring.RunMove, stage: ownNodes, nightly: true},
+		{name: "move-teams", install: toolchain.InstallKafka, run: mirroring.RunTeamMove, stage: ownNodes},
 		{name: "move-guide", install: toolchain.InstallKafka, run: mirroring.RunMoveGuide, stage: ownNodes},
 		{name: "client-metrics", install: monitoring.InstallClientMetrics, run: monitoring.RunClientMetrics, stage: ownNodes},
 		{name: "differential", install: toolchain.InstallTelemetry, run: differential.Run, stage: ownNodes},

@@ -1,6 +1,8 @@
 package upgrade
 
 import (
+	"errors"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -29,20 +31,29 @@ func (d *upgradeData) beginsMirrors(c *harness.Check) {
 	d.AwaitFullISR(c, carriedIn)
 }
 
-// extendsMirrors has a batch mirrored each way, by another node in each round.
+// extendsMirrors has a batch mirrored each way, by another node in each round, and a group's offset inwards.
 func (d *upgradeData) extendsMirrors(c *harness.Check) {
 	d.leads(c, 1+d.round%cluster.Size, carriedIn, carriedOut)
 	d.writeBatch(c, d.atOther, carriedIn, d.round-1)
 	d.writeBatch(c, d.plain, carriedOut, d.round-1)
+	var offsets kadm.Offsets
+	offsets.AddOffset(carriedIn, 0, int64(d.round), -1)
+	c.Await(func() error { return kadm.NewClient(d.atOther).CommitAllOffsets(c.Ctx, carriedIn, offsets) })
 	for mirror, at := range map[string]string{carriedIn: d.Bootstrap(), carriedOut: d.other.Bootstrap()} {
 		c.Exec(harness.ChronikLine(d.operators(), at, "mirror", "status", mirror, "--wait"))
 		c.Exec(harness.ChronikLine(d.operators(), at, "mirror", "verify", mirror))
 	}
 	d.counts(c, carriedIn, 0, d.round*batchRecords)
+	c.Await(func() error {
+		copied, err := kadm.NewClient(d.plain).FetchOffsets(c.Ctx, carriedIn)
+		at := copied[carriedIn][0].At
+		return errors.Join(err, harness.ErrorUnless(at == int64(d.round), "the group's copied offset is %d, want %d", at, d.round))
+	})
 }
 
-// promotes the cluster's mirror, and writes on where the source has ended.
+// promotes the cluster's mirror, which could also fail over, and writes on where the source has ended.
 func (d *upgradeData) promotes(c *harness.Check) {
+	d.chronik(c, d.now, "mirror", "failover", carriedIn, "--dry-run")
 	d.chronik(c, d.now, "mirror", "promote", carriedIn)
 	d.writeBatch(c, d.plain, carriedIn, d.round)
 	d.counts(c, carriedIn, 0, (d.round+1)*batchRecords)
