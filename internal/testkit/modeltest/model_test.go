@@ -26,6 +26,7 @@ var (
 	only     = flag.String("model.kind", "", "ignore failures of other kinds than these, as kind,kind")
 	tiered   = flag.Bool("model.tiered", false, "skip the seeds without an object store")
 	mirrored = flag.Bool("model.mirrored", false, "skip the seeds without a second cluster")
+	staged   = flag.Bool("model.staged", false, "skip the seeds that do not move topics one at a time")
 	schemas  = flag.Bool("model.schemas", false, "skip the seeds without the schema registry")
 	adopted  = flag.Bool("model.adopted", false, "skip the seeds that do not begin with Kafka's directories")
 	disks    = flag.Bool("model.disks", false, "skip the seeds without faulty disks")
@@ -84,7 +85,7 @@ func TestSeeds(t *testing.T) {
 		if *shrinks {
 			t.Logf("shrunk; save it, and run make model REPLAY=file\n%s", shrink(Generate(failed[0]), first.Kind))
 		}
-	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted && !*disks:
+	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted && !*disks && !*staged:
 		for _, o := range allOperations() {
 			if found.effective[o.name] == 0 {
 				t.Errorf("%s has never had an effect", o.name)
@@ -116,7 +117,7 @@ func runSeeds(t *testing.T, count uint64) *tally {
 				}
 				seed := *from + n - 1
 				if *tiered && !Tiered(seed) || *mirrored && !Mirrored(seed) || *schemas && !HasSchemas(seed) || *adopted && !Adopted(seed) ||
-					*disks && !FaultyDisks(seed) {
+					*disks && !FaultyDisks(seed) || *staged && !Staged(seed) {
 					continue
 				}
 				for _, f := range found.add(seed, w.run(Generate(seed))) {

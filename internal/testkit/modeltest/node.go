@@ -27,6 +27,8 @@ const (
 	operatorMachine = nodesMax + 1
 	// secondSite is added to the ids of a second cluster. Every number of nodes divides it, so that ids wrap around alike.
 	secondSite = 60
+	// thirdSite is added to those of the end of a chain, which has three nodes.
+	thirdSite = secondSite / 2
 )
 
 // node is a machine with a disk. It runs one broker process after another.
@@ -72,7 +74,7 @@ type plannedCrash struct {
 func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 	var ids []int
 	for i := range cluster["nodes"] {
-		ids = append(ids, id/secondSite*secondSite+i+1)
+		ids = append(ids, id/thirdSite*thirdSite+i+1)
 	}
 	dirs := logDirs(cluster["log-dirs"])
 	values := map[string]any{
@@ -102,7 +104,7 @@ func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 			"delete.topic.grace.ms":           cluster["grace-ms"],
 		})
 	}
-	if cluster["mirrored"] == 1 {
+	if cluster["mirrored"]+cluster["staged"] > 0 {
 		values["delete.topic.grace.ms"] = mirroredGrace.Milliseconds()
 	}
 	return inprocess.Configure(id, ids, values)

@@ -72,7 +72,7 @@ func Parse(text string) (Scenario, error) {
 		if (s.operation.run == nil) != (len(steps) == 0) {
 			return Scenario{}, fmt.Errorf("line %d: the first line, and no other, has to begin with cluster", i+1)
 		}
-		for needed, by := range map[string][]*operation{"mirrored": mirrorOperations(), "schemas": schemaOperations()} {
+		for needed, by := range map[string][]*operation{"mirrored": mirrorOperations(), "schemas": schemaOperations(), "staged": stagedOperations()} {
 			if slices.ContainsFunc(by, func(o *operation) bool { return o.name == words[0] }) && steps[0].args[needed] == 0 {
 				return Scenario{}, fmt.Errorf("line %d: %s needs %s=1 in the first line", i+1, words[0], needed)
 			}
@@ -123,6 +123,9 @@ func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 }
 // Generate returns a seed's scenario. In one of three, settings of the nodes change now and then. If it is adopted, Kafka has
 // created its first topic.
 func Generate(seed uint64) Scenario {
+	if Staged(seed) {
+		return generateStaged(seed)
+	}
 	s, added := generateSteps(seed), addedOperations()
 	adopt, tune := added[0], added[1]
 	g := generator{rand: rand.New(rand.NewPCG(seed, 1)), values: map[string][]int{}}

@@ -115,6 +115,7 @@ type world struct {
 	*site     // the cluster that clients use
 	network   *inprocess.Network
 	mirror    *mirror   // nil: the scenario has one cluster
+	stages    *stages   // nil: topics do not move one at a time
 	registry  *registry // nil: the scenario has no schemas
 	adopted   *topic    // Kafka's, until it has all its settings
 	undeleted bool      // a topic was undeleted since the last check
@@ -176,7 +177,11 @@ func Run(t *testing.T, s Scenario, trace io.Writer) Result {
 			}
 		}
 		w.tracef("check, at the end")
-		w.check(nil)
+		if w.stages != nil {
+			w.finishStages()
+		} else {
+			w.check(nil)
+		}
 	})
 	return result
 }
@@ -202,6 +207,9 @@ func (w *world) begin(s Scenario) {
 	w.startSite(0, adoption)
 	if w.cluster["mirrored"] == 1 {
 		w.beginMirrored()
+	}
+	if w.cluster["staged"] > 0 {
+		w.beginStaged()
 	}
 	if w.registry != nil {
 		w.provideRecordSchemas()
@@ -249,6 +257,9 @@ func (w *world) end() {
 		for _, n := range w.mirror.standby.nodes {
 			n.process.crash(false, 0)
 		}
+	}
+	if w.stages != nil {
+		w.endStaged()
 	}
 	w.client.host.Detach(false)
 	w.processes.Wait()
