@@ -48,6 +48,10 @@ func (s *Service) runJob(ctx context.Context, j *job) (err error) {
 		response.Reverse, err = runOnMirror(ctx, s, j, j.Reverse, steps.Run)
 	case j.Reverse != nil:
 		_, err = runExclusive(ctx, s, j, j.Reverse, steps.Run)
+	case j.CopyBack != nil && j.CopyBack.DryRun:
+		response.CopyBack, err = runOnMirror(ctx, s, j, j.CopyBack, steps.CopyBack)
+	case j.CopyBack != nil:
+		response.CopyBack, err = runExclusive(ctx, s, j, j.CopyBack, steps.CopyBack)
 	case j.Verify != nil:
 		response.Verify, err = runOnMirror(ctx, s, j, j.Verify, s.Verifier.Run)
 	case j.Promote != nil:

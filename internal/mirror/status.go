@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/failover"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/promote"
+	"github.com/chronik/chronik/internal/mirror/reverse/steps"
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
@@ -78,6 +79,7 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 			len(held), held[0], m.Name))
 	}
 	status.Warnings = append(status.Warnings, failover.Warnings(image, m, len(st.exclusive) > 0)...)
+	status.Warnings = append(status.Warnings, steps.Warnings(image, m)...)
 	if c := m.Checkpoint; c != nil {
 		status.Checkpoint = timeOf(c.Time)
 		status.CheckpointAgeSeconds = time.Since(timeOf(c.Time)).Seconds()
@@ -85,6 +87,9 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 	for _, t := range image.Topics.OfMirror(m.Name) {
 		topic := mirrorjob.TopicStatus{
 			Name: t.Name, Phase: t.Mirror.Phase.String(), Owner: site.OwnerOf(m, t), Since: timeOf(t.Mirror.Since),
+		}
+		if w := site.WayBackOf(m, t); w != nil {
+			topic.WayBack = &w.WayBack
 		}
 		for p := range model.Partition(len(t.Partitions)) {
 			one := partitionStatus(t, p, states[fetch.ID{Topic: t.ID, Partition: p}])

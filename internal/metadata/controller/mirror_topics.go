@@ -27,6 +27,9 @@ type MirrorTopic struct {
 	Configs           map[string]*string
 	// SourceEpoch is the highest leader epoch among the source's partitions. The local epochs begin above it.
 	SourceEpoch model.LeaderEpoch
+	// OwnID gives a new local topic a new id, although the source has one. So nothing that is left of an earlier copy, in
+	// the metadata or on a node that is down, can be taken for this one's.
+	OwnID bool
 	// Adopt lets the mirror take over an existing, writable topic with this name and id, as in a reversal. The topic
 	// enters the held phase.
 	Adopt bool
@@ -72,13 +75,13 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 // createMirrored returns the records that create a topic in the following phase, with the source's topic id if there is
 // one.
 func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Record, *wire.Error) {
-	if d.image.Holds(t.ID) {
+	if d.image.Holds(t.ID) && !t.OwnID {
 		return nil, wire.Errorf(kerr.TopicAlreadyExists,
 			"a deleted topic still has the id of %q: undelete it, or wait until delete.topic.grace.ms is over", t.Name)
 	}
 	newID := d.env.NewID
 	defer func() { d.env.NewID = newID }()
-	if !t.ID.IsZero() {
+	if !t.ID.IsZero() && !t.OwnID {
 		d.env.NewID = func() model.UUID { return t.ID }
 	}
 	created, records := d.create(&CreateTopic{

@@ -133,10 +133,11 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 	return ctx.Err()
 }
 
-// fullyPromoted reports whether the mirror was promoted, and has no following or held topic left. Such a mirror copies
-// nothing.
+// fullyPromoted reports whether the mirror was promoted, and has no topic left that follows, is held, or is to be
+// mirrored anew. Such a mirror copies nothing.
 func fullyPromoted(m *site.Mirror) bool {
-	return len(m.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0 && site.AnyPromoted(m.Meta())
+	return len(m.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0 && site.AnyPromoted(m.Meta()) &&
+		!site.AwaitsReturned(m.Image(), m.Meta())
 }
 
 // round does the work of one interval: it syncs topics and groups, and checks promoted topics for writes at the source.

@@ -146,7 +146,7 @@ func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.Mir
 		factor := cmp.Or(int(mirror.Spec.ReplicationFactor), min(atSource.Replicas, image.Brokers.Len()), -1)
 		wanted = append(wanted, controller.MirrorTopic{
 			Name: name, ID: atSource.ID, Partitions: int32(atSource.Partitions), ReplicationFactor: int16(factor),
-			SourceEpoch: atSource.Epoch,
+			SourceEpoch: atSource.Epoch, OwnID: site.WasReturned(mirror, name),
 		})
 	}
 	return wanted, skipped

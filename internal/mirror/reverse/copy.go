@@ -2,10 +2,11 @@ package reverse
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -19,39 +20,111 @@ func (r *Reversal) journalTopic() string {
 	return fmt.Sprintf("%s%s.%d", copyback.JournalPrefix, r.options.Mirror, r.status.Created.UnixMilli())
 }
 
-// planCopy plans a reversal that produces the new records to the old side, and sets Plan.Copy.
-func (r *Reversal) planCopy(ctx context.Context) error {
-	all, err := r.selectTopics()
-	if err != nil {
-		return err
+// copyBackStep runs one of the steps that only a copy to Kafka has.
+func (r *Reversal) copyBackStep(ctx context.Context, step mirrorjob.CopyBackStep, topics []mirrorjob.WayBack) (*mirrorjob.CopyBackResult, error) {
+	q := mirrorjob.CopyBack{
+		Step: step, Topics: topics, Accept: r.options.Accept, DryRun: step == mirrorjob.CopyBackSurvey || step == mirrorjob.CopyBackGroups,
 	}
-	allMirrors, err := r.jobs(r.promoted).List(ctx, mirrorjob.Status{Brief: true})
+	return mirrors.Result(ctx, r.jobs(r.promoted), mirrorjob.Request{Mirror: r.options.Mirror, CopyBack: &q},
+		func(r mirrorjob.Response) *mirrorjob.CopyBackResult { return r.CopyBack })
+}
+
+// unchanged returns a record without changes for each topic.
+func unchanged(topics []string) (records []mirrorjob.WayBack) {
+	for _, name := range topics {
+		records = append(records, mirrorjob.WayBack{Topic: name})
+	}
+	return records
+}
+
+// copyMirror implements copyback.Mirror for one run.
+type copyMirror struct {
+	*Reversal
+	began bool
+}
+
+func (m *copyMirror) Record(ctx context.Context, changes []mirrorjob.WayBack) error {
+	step := mirrorjob.CopyBackRecord
+	if !m.began {
+		step, m.began = mirrorjob.CopyBackBegin, true
+	}
+	_, err := m.copyBackStep(ctx, step, changes)
+	return err
+}
+
+func (m *copyMirror) Unfence(ctx context.Context, topics []string) error {
+	return m.runStep(ctx, m.promoted, mirrorjob.Reverse{Step: mirrorjob.StepUnfence, Topics: topics})
+}
+
+func (m *copyMirror) Commits(ctx context.Context, topics []string) (*mirrorjob.CopyBackResult, error) {
+	return m.copyBackStep(ctx, mirrorjob.CopyBackGroups, unchanged(topics))
+}
+
+// openCopier sets r.copier.
+func (r *Reversal) openCopier(ctx context.Context) error {
+	groups, err := newSelection(r.status.Spec.Groups, r.status.Spec.ExcludedGroups)
 	if err != nil {
 		return err
 	}
 	r.copier, err = copyback.Open(ctx, copyback.Options{
 		From: r.options.Promoted, To: r.options.Old, Journal: r.journalTopic(), Translate: r.options.Translate,
+		DeleteRecords: r.options.DeleteRecords, Accept: r.options.Accept, Groups: groups, Mirror: &copyMirror{Reversal: r},
 		Progress: r.options.Progress,
 	})
+	return err
+}
+
+// isReturned reports whether a topic, which may be nil, has completed its way back to Kafka.
+func isReturned(t *mirrorjob.TopicStatus) bool {
+	return t != nil && t.Phase == model.MirrorClosed.String() && t.Owner == mirrorjob.OwnerSource
+}
+
+// selectForCopy returns the names of the topics to copy. Returned topics are taken only by name, or if there is no other.
+func (r *Reversal) selectForCopy() (names []string, _ error) {
+	all, err := r.selectTopics()
+	if err != nil {
+		return nil, err
+	}
+	skipsReturned := len(r.options.Topics) == 0 &&
+		slices.ContainsFunc(all, func(t kadm.TopicDetail) bool { return !isReturned(topicStatus(r.status, t.Topic)) })
+	for _, t := range all {
+		switch status := topicStatus(r.status, t.Topic); {
+		case skipsReturned && isReturned(status):
+			r.keep(t.Topic, "it has gone back already")
+		case status == nil && r.oldMetadata.Topics.Has(t.Topic) && !r.copier.Began(t.Topic):
+			r.leaveOut(t.Topic, "Kafka has another topic of this name; delete it at Kafka to have this one copied")
+		default:
+			names = append(names, t.Topic)
+		}
+	}
+	return names, nil
+}
+
+// planCopy plans a reversal that produces the new records to the old side, and sets Plan.Copy.
+func (r *Reversal) planCopy(ctx context.Context) error {
+	if err := r.openCopier(ctx); err != nil {
+		return err
+	}
+	names, err := r.selectForCopy()
 	if err != nil {
 		return err
 	}
+	survey, err := r.copyBackStep(ctx, mirrorjob.CopyBackSurvey, unchanged(names))
+	if err != nil {
+		return err
+	}
+	movedAgain := setOf(survey.MovedAgain)
 	var topics []copyback.Topic
-	var shared []*mirrorjob.TopicStatus // the topics whose common points must be searched for
-	for _, t := range all {
-		status := topicStatus(r.status, t.Topic)
-		existsAtKafka := r.oldMetadata.Topics.Has(t.Topic)
-		switch {
-		case status == nil && slices.ContainsFunc(allMirrors, func(m mirrorjob.MirrorStatus) bool { return topicStatus(&m, t.Topic) != nil }):
-			continue // the topic belongs to another mirror
-		case r.copier.Began(t.Topic) || !existsAtKafka: // the common points are in the journal, or are 0
-		case status == nil:
-			r.leaveOut(t.Topic, "Kafka has another topic of this name; delete it at Kafka to have this one copied")
-			continue
-		default:
+	var shared []*mirrorjob.TopicStatus // the topics whose common points are neither 0 nor in the journal
+	for _, name := range names {
+		t, status := r.promotedMetadata.Topics[name], topicStatus(r.status, name)
+		if status != nil && r.oldMetadata.Topics.Has(name) && (movedAgain[name] || !r.copier.Began(name)) {
 			shared = append(shared, status)
 		}
-		topics = append(topics, copyback.Topic{Name: t.Topic, ID: t.ID.String(), Common: make([]int64, len(t.Partitions))})
+		topics = append(topics, copyback.Topic{
+			Name: name, ID: t.ID.String(), Common: make([]int64, len(t.Partitions)),
+			MovedAgain: movedAgain[name], Returned: isReturned(status),
+		})
 	}
 	searches, err := r.commonPoints(ctx, shared)
 	if err != nil {
@@ -62,45 +135,78 @@ func (r *Reversal) planCopy(ctx context.Context) error {
 			t.Common[i] = s.common
 		}
 	}
-	r.Plan.Copy, err = r.copier.Plan(ctx, topics)
-	return err
+	if r.Plan.Copy, err = r.copier.Plan(ctx, topics); err != nil {
+		return err
+	}
+	r.Plan.LeftOut = slices.Concat(r.Plan.LeftOut, r.Plan.Copy.Exceptions, survey.LeftOut)
+	return nil
 }
 
-// copyBack executes Plan.Copy: it lifts the fence, catches up, closes the topics to writes, copies the remaining
-// records, and commits the groups' offsets at Kafka.
+// copyBack executes Plan.Copy.
 func (r *Reversal) copyBack(ctx context.Context) (*Result, error) {
-	selected, err := newSelection(r.status.Spec.Groups, r.status.Spec.ExcludedGroups)
+	result := &Result{Journal: r.journalTopic()}
+	err := r.copier.CatchUp(ctx)
+	if err == nil {
+		err = r.handOver(ctx, result)
+	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; the way back is unfinished: run the command again to continue, "+
+			"or with --reopen to stay on this cluster", err)
 	}
-	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Unfence: true}); err != nil {
-		return nil, fmt.Errorf("lift the fence: %w", err)
-	}
-	if err := r.copier.CatchUp(ctx); err != nil {
-		return nil, err
-	}
+	return result, r.pauseIfSpent(ctx)
+}
+
+// handOver closes the topics to writes, copies the remaining records, commits the groups' offsets at Kafka, and makes
+// Kafka the topics' owner.
+func (r *Reversal) handOver(ctx context.Context, result *Result) (err error) {
 	var names []string
 	for _, t := range r.Plan.Copy.Topics {
 		names = append(names, t.Topic)
 	}
 	if len(names) > 0 {
-		err = r.runStep(ctx, r.promoted, mirrorjob.Reverse{Close: names})
+		if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Close: names}); err != nil {
+			return err
+		}
 	}
-	result := &Result{Journal: r.journalTopic()}
-	if err == nil {
-		result.Topics, err = r.copier.Finish(ctx)
+	if result.Topics, err = r.copier.Finish(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		result.Groups, err = r.copier.CommitGroups(ctx, selected)
+	if result.Groups, err = r.copier.CommitGroups(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		err = r.checkNoNewTopic(ctx)
+	if err := r.checkNoNewSchema(ctx, names); err != nil {
+		return err
 	}
+	if len(r.options.Topics) == 0 {
+		if err := r.checkNoNewTopic(ctx); err != nil {
+			return err
+		}
+	}
+	_, err = r.copyBackStep(ctx, mirrorjob.CopyBackReturn, r.copier.Changes())
+	return err
+}
+
+// pauseIfSpent pauses the mirror if all of it has gone back. It would otherwise copy each topic anew that the operator
+// deletes here in order to delete the mirror.
+func (r *Reversal) pauseIfSpent(ctx context.Context) error {
+	if len(r.options.Topics) > 0 {
+		return nil
+	}
+	jobs := r.jobs(r.promoted)
+	status, err := jobs.Status(ctx, r.options.Mirror)
+	if err != nil || slices.ContainsFunc(status.Topics, func(t mirrorjob.TopicStatus) bool { return !isReturned(&t) }) {
+		return err
+	}
+	return jobs.Pause(ctx, r.options.Mirror)
+}
+
+// checkNoNewSchema fails if a schema has been registered since the plan, unless the operator has accepted that.
+func (r *Reversal) checkNoNewSchema(ctx context.Context, topics []string) error {
+	survey, err := r.copyBackStep(ctx, mirrorjob.CopyBackSurvey, unchanged(topics))
 	if err != nil {
-		return nil, fmt.Errorf("%w; the topics are closed to writes: run the command again to continue, "+
-			"or with --reopen to stay on this cluster", err)
+		return err
 	}
-	return result, nil
+	return r.options.Accept.Require(survey.LeftOut)
 }
 
 // checkNoNewTopic fails if a matching topic was created after the plan was made. The copy would silently miss that
@@ -117,24 +223,4 @@ func (r *Reversal) checkNoNewTopic(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-// Reopen makes the topics that a copy to Kafka has closed writable again, and returns their names. It does not connect
-// to Kafka.
-func Reopen(ctx context.Context, jobs mirrors.Client, mirror string) ([]string, error) {
-	status, err := jobs.Status(ctx, mirror)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, t := range status.Topics {
-		if t.Phase == model.MirrorClosed.String() {
-			names = append(names, t.Name)
-		}
-	}
-	if len(names) == 0 {
-		return nil, errors.New("no topic of the mirror is closed")
-	}
-	_, err = jobs.Run(ctx, mirrorjob.Request{Mirror: mirror, Reverse: &mirrorjob.Reverse{Reopen: names}})
-	return names, err
 }

@@ -114,22 +114,11 @@ func (r *Reversal) prepare(ctx context.Context) (err error) {
 	if r.mirrors, err = r.jobs(r.promoted).List(ctx, mirrorjob.Status{Brief: true}); err != nil {
 		return err
 	}
-	if len(r.options.Old.Servers) == 0 {
-		r.options.Old.Servers = r.status.Spec.Source
-		r.options.Old.Origin = "the mirror's source"
-	}
-	if r.old, err = client.Open(ctx, r.options.Old); err != nil {
-		return fmt.Errorf("%w; set the old side's address with --source, and its credentials with --source-config", err)
+	if err := r.openOld(ctx); err != nil {
+		return err
 	}
 	if r.promotedMetadata, err = r.promoted.Metadata(ctx); err != nil {
 		return err
-	}
-	if r.oldMetadata, err = r.old.Metadata(ctx); err != nil {
-		return fmt.Errorf("describe the old side: %w", err)
-	}
-	if r.status.SourceID != "" && r.oldMetadata.Cluster != r.status.SourceID {
-		return fmt.Errorf("the cluster at %s has the id %s, and the mirror's source had %s; a new cluster needs no reversal: "+
-			"run chronik mirror create there", r.options.Old.Servers[0], r.oldMetadata.Cluster, r.status.SourceID)
 	}
 	r.Plan = Plan{Mirror: r.options.Mirror, Old: r.options.Old.Servers}
 	// A journal means that an earlier run has begun to copy. Switching to a mirror would truncate the copied records.
@@ -143,6 +132,25 @@ func (r *Reversal) prepare(ctx context.Context) (err error) {
 		return r.planFollow(ctx, mirrors)
 	}
 	return r.planCopy(ctx)
+}
+
+// openOld connects to the old side, and checks that it is the mirror's source.
+func (r *Reversal) openOld(ctx context.Context) (err error) {
+	if len(r.options.Old.Servers) == 0 {
+		r.options.Old.Servers = r.status.Spec.Source
+		r.options.Old.Origin = "the mirror's source"
+	}
+	if r.old, err = client.Open(ctx, r.options.Old); err != nil {
+		return fmt.Errorf("%w; set the old side's address with --source, and its credentials with --source-config", err)
+	}
+	if r.oldMetadata, err = r.old.Metadata(ctx); err != nil {
+		return fmt.Errorf("describe the old side: %w", err)
+	}
+	if r.status.SourceID != "" && r.oldMetadata.Cluster != r.status.SourceID {
+		return fmt.Errorf("the cluster at %s has the id %s, and the mirror's source had %s; a new cluster needs no reversal: "+
+			"run chronik mirror create there", r.options.Old.Servers[0], r.oldMetadata.Cluster, r.status.SourceID)
+	}
+	return nil
 }
 
 // oldMirrors returns the old side's mirrors, and whether the old side supports mirroring at all.

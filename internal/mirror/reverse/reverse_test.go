@@ -14,12 +14,10 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
-	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/mirror/reverse"
-	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -160,60 +158,6 @@ func TestACutBelowTheLogStartIsRefused(t *testing.T) {
 	_, _, err = s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
 	s.expect(s.east, "orders", "0a 1b 2c")
-}
-
-func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
-	s := promoted(t, true)
-	s.west.CreateTopic(s, "new", 1)
-	producer := s.west.Client(kgo.TransactionalID("t"))
-	require.NoError(t, producer.BeginTransaction())
-	s.write(producer, "orders", "d")
-	s.write(producer, "new", "n")
-	s.write(s.west.Client(), "orders", "e")
-	s.commit(s.west, 4)
-
-	ended := make(chan error, 1)
-	go func() {
-		_, _, err := s.reverse(s.west, reverse.Options{Copy: true})
-		ended <- err
-	}()
-	require.Until(s, "the topic is closed", func() bool { return s.west.Image().Topics.ByName("orders").ReadOnly() || len(ended) > 0 })
-	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
-	require.NoError(t, <-ended)
-	s.write(s.east.Client(), "orders", "f")
-	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 6f")
-	s.expect(s.east, "new", "0n")
-	s.expectOffset(s.east, 4)
-
-	// A repetition copies nothing, and after --reopen only what is new.
-	_, result, err := s.reverse(s.west, reverse.Options{})
-	require.NoError(t, err)
-	if got := fmt.Sprint(result.Topics); got != "[{new 1 true} {orders 2 true}]" {
-		t.Errorf("result: %s", got)
-	}
-	_, err = reverse.Reopen(s.ctx, brokertest.Mirrors(t, s.west.Addr), "m")
-	require.NoError(t, err)
-	s.write(s.west.Client(), "orders", "g")
-	s.commit(s.west, 7)
-	_, _, err = s.reverse(s.west, reverse.Options{})
-	require.NoError(t, err)
-	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 6f 7g")
-	s.expectOffset(s.east, 8)
-}
-
-func TestKafkaGetsNoSettingOfOursAndIsToldOfSchemas(t *testing.T) {
-	s := promoted(t, false)
-	_, err := kadm.NewClient(s.west.Client()).CreateTopic(s.ctx, 1, 1, map[string]*string{"schema.validation.action": new("log")}, "new")
-	require.NoError(t, err)
-	_, err = rest.Call[rest.Schema](s.ctx, schemaclient.Over(s.west.Client()), "POST", "/subjects/a/versions", rest.Schema{Text: `"int"`})
-	require.NoError(t, err)
-	plan, _, err := s.reverse(s.west, reverse.Options{Copy: true})
-	require.NoError(t, err)
-	copied, err := kadm.NewClient(s.east.Client()).DescribeTopicConfigs(s.ctx, "new")
-	require.NoError(t, err)
-	if copied[0].Err != nil || strings.Contains(fmt.Sprint(copied), "schema.validation") || !strings.Contains(fmt.Sprint(plan.LeftOut), "IMPORT") {
-		t.Errorf("%v, %v", copied, plan.LeftOut)
-	}
 }
 
 func TestAFailoversMarkersAreNotTakenForTheSources(t *testing.T) {

@@ -7,7 +7,10 @@ import (
 )
 
 // OwnerOf returns the side that takes the writes to one of a mirror's topics.
-func OwnerOf(_ *meta.Mirror, t *meta.Topic) mirrorjob.Owner {
+func OwnerOf(mirror *meta.Mirror, t *meta.Topic) mirrorjob.Owner {
+	if Returned(mirror, t) {
+		return mirrorjob.OwnerSource
+	}
 	switch t.Mirror.Phase {
 	case model.MirrorFollowing:
 		return mirrorjob.OwnerSource

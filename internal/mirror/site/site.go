@@ -221,6 +221,9 @@ func (m *Mirror) SetPhase(ctx context.Context, phase model.MirrorPhase, topics [
 	if phase == model.MirrorPromoted && !AnyPromoted(m.Meta()) && m.Meta().Notes[ownNote] == "" {
 		promoted[ownNote] = ownTopicsNote(m.Image(), m.Name)
 	}
+	if phase == model.MirrorPromoted {
+		m.addSumsNotes(ctx, topics, promoted)
+	}
 	if err := m.Note(ctx, promoted); err != nil {
 		return err
 	}

@@ -48,7 +48,8 @@ type Request struct {
 	Status *Status `json:"status,omitempty"`
 	Verify *Verify `json:"verify,omitempty"`
 
-	Reverse *Reverse `json:"reverse,omitempty"`
+	Reverse  *Reverse  `json:"reverse,omitempty"`
+	CopyBack *CopyBack `json:"copy_back,omitempty"`
 }
 
 // Response is the state of a job. A failed job is reported by the error code and message of the Kafka response instead.
@@ -65,6 +66,7 @@ type Response struct {
 	Promote  *PromoteResult  `json:"promote,omitempty"`
 	Failover *FailoverResult `json:"failover,omitempty"`
 	Reverse  *ReverseResult  `json:"reverse,omitempty"`
+	CopyBack *CopyBackResult `json:"copy_back,omitempty"`
 }
 
 // Progress is how far a job is in its current step.

@@ -93,6 +93,8 @@ type TopicStatus struct {
 	Owner      Owner             `json:"owner"`
 	Since      time.Time         `json:"since,omitzero"`
 	Partitions []PartitionStatus `json:"partitions"`
+	// WayBack is set if a reversal to Kafka has begun since the promotion.
+	WayBack *WayBack `json:"way_back,omitempty"`
 }
 
 // Owner says which side takes a topic's writes.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -40,8 +41,25 @@ type Options struct {
 	// Translate turns the filling of offset gaps off. Records after a gap get lower offsets at Kafka, and the groups'
 	// offsets are translated.
 	Translate bool
+	// DeleteRecords deletes at Kafka the records that are below the log starts in chronik.
+	DeleteRecords bool
+	// Accept must also cover the exceptions that arise during the copy, or Finish or CommitGroups fails.
+	Accept mirrorjob.Consent
+	// Groups says which groups' offsets may be copied.
+	Groups func(id string) bool
+	Mirror Mirror
 	// Progress is called with the number of offsets that a step has processed. It must not be nil.
 	Progress func(step string, done, total int64)
+}
+
+// Mirror is the promoted cluster's mirror, as far as a copy needs it. Each method may be repeated.
+type Mirror interface {
+	// Record stores changes that are about to be made at Kafka, for the mirror's status.
+	Record(context.Context, []mirrorjob.WayBack) error
+	// Unfence lifts the topics' write fences at Kafka.
+	Unfence(ctx context.Context, topics []string) error
+	// Commits returns the result of mirrorjob.CopyBackGroups.
+	Commits(ctx context.Context, topics []string) (*mirrorjob.CopyBackResult, error)
 }
 
 // Copier copies topics from chronik to Kafka. Call Plan, CatchUp, Finish and CommitGroups, in that order. After an
@@ -53,13 +71,18 @@ type Copier struct {
 	journalEnd     int64       // the offset that the next journal entry must get
 	// histories has the partitions that were in the journal when Open read it.
 	histories map[partitionKey]*history
+	// ownProducers has the producer ids with which any run has written to Kafka.
+	ownProducers map[int64]bool
 
 	plan       *Plan
-	began      time.Time // when this run began to produce
+	planned    time.Time       // when Plan began
+	unfenced   map[string]bool // the topics whose fences this run has lifted
+	unfencedAt time.Time       // when it last did so
 	partitions map[partitionKey]*partition
 	leaders    kadm.TopicDetails // cached metadata of Kafka; nil after a failed Produce request
 	producer   producer          // the newest idempotent producer id from Kafka, with sequence number 0
-	fillers    []*filler
+	fillers    [2][]*filler      // two teams, which take turns
+	fillRounds int               // how often fillOnce has run
 	// journaledFillers is how many transactional ids the journal lists as used, by this run or an earlier one.
 	journaledFillers int
 }
@@ -75,14 +98,18 @@ func (k partitionKey) String() string { return fmt.Sprintf("%s-%d", k.topic, k.i
 type partition struct {
 	partitionKey
 	*history
+	of      *TopicPlan
+	backlog backlog
+	strays  strays
+	erasure erasure
+	// deleted counts the offsets that chronik had deleted when they were to be read.
+	deleted int64
 	// fillsGaps is set if offsets without a committed record are filled at Kafka, so that records keep their offsets.
 	fillsGaps bool
-	// batchBytesMax bounds a batch, so that it passes the topic's max.message.bytes at Kafka.
-	batchBytesMax int
 	// producer has the id, epoch and sequence number for the next batch.
 	producer producer
-	// finishedEarlier is set if an earlier run had copied every record. Consumers may then be at Kafka already.
-	finishedEarlier bool
+	// handedOver is set if an earlier run has completed the way back, so that clients may be at Kafka already.
+	handedOver bool
 	// producerExpired is set if Kafka has dropped its state for producer. The next attempt needs a new producer id.
 	producerExpired bool
 	// readOffset is the next offset to read from chronik. Every committed record below it is at Kafka, or in queue.
@@ -91,11 +118,16 @@ type partition struct {
 	queue []*batch
 	// kafkaEnd is the log end offset at Kafka, as last seen.
 	kafkaEnd int64
+	// ownEnd is where Kafka's log would end if only this run had written to it since the plan. It is never too high.
+	ownEnd int64
 }
 
 // Open returns a Copier that has read the journal of earlier runs. It changes nothing in either cluster.
 func Open(ctx context.Context, o Options) (_ *Copier, err error) {
-	c := &Copier{Options: o, histories: map[partitionKey]*history{}, partitions: map[partitionKey]*partition{}}
+	c := &Copier{
+		Options: o, histories: map[partitionKey]*history{}, partitions: map[partitionKey]*partition{},
+		ownProducers: map[int64]bool{}, unfenced: map[string]bool{},
+	}
 	defer func() {
 		if err != nil {
 			c.Close()
@@ -106,6 +138,7 @@ func Open(ctx context.Context, o Options) (_ *Copier, err error) {
 	versions.SetMaxKeyVersion(kmsg.AddPartitionsToTxn.Int16(), addPartitionsVersionMax)
 	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), produceVersionMax)
 	o.To.Tuning = append(slices.Clip(o.To.Tuning), kgo.MaxVersions(versions))
+	c.To = o.To
 	if c.kafka, err = client.New(o.To); err != nil {
 		return nil, err
 	}
@@ -145,11 +178,52 @@ func (c *Copier) topicNames() (names []string) {
 	return names
 }
 
+// all returns the plan's partitions, in order.
+func (c *Copier) all() (all []*partition) {
+	for _, t := range c.plan.Topics {
+		all = append(all, c.partitionsOf(t)...)
+	}
+	return all
+}
+
+func (c *Copier) partitionsOf(t TopicPlan) (partitions []*partition) {
+	for index := range t.Partitions {
+		partitions = append(partitions, c.partitions[partitionKey{t.Topic, index}])
+	}
+	return partitions
+}
+
+// topicsOf returns the topics of partitions, sorted.
+func topicsOf(partitions []*partition) (names []string) {
+	for _, p := range partitions {
+		names = append(names, p.topic)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// unfence lifts the fences of the partitions' topics. It is called just before a write, so a topic that has nothing to
+// copy keeps its fence until it is closed in chronik.
+func (c *Copier) unfence(ctx context.Context, partitions []*partition) error {
+	fenced := topicsOf(slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool { return c.unfenced[p.topic] }))
+	if len(fenced) == 0 {
+		return nil
+	}
+	if err := c.Mirror.Unfence(ctx, fenced); err != nil {
+		return fmt.Errorf("lift the fence: %w", err)
+	}
+	for _, name := range fenced {
+		c.unfenced[name] = true
+	}
+	c.unfencedAt = time.Now()
+	return nil
+}
+
 // retriableIfFenced strips the Kafka error code from an error that the recently lifted write fence may have caused, so
 // that withRetries repeats the request. It returns other errors unchanged.
 func (c *Copier) retriableIfFenced(err error) error {
 	typicalOfFence := errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.TopicAuthorizationFailed)
-	if time.Since(c.began) < fencePropagationMax && typicalOfFence {
+	if time.Since(c.unfencedAt) < fencePropagationMax && typicalOfFence {
 		return errors.New(err.Error())
 	}
 	return err
@@ -201,12 +275,7 @@ func ListOffsets(ctx context.Context, list Lister, topics ...string) (all kadm.L
 
 // refreshEnds sets each partition's kafkaEnd to its current log end offset at Kafka.
 func (c *Copier) refreshEnds(ctx context.Context, partitions []*partition) error {
-	var names []string
-	for _, p := range partitions {
-		names = append(names, p.topic)
-	}
-	slices.Sort(names)
-	ends, err := ListOffsets(ctx, c.kafka.ListEndOffsets, slices.Compact(names)...)
+	ends, err := ListOffsets(ctx, c.kafka.ListEndOffsets, topicsOf(partitions)...)
 	if err != nil {
 		return err
 	}

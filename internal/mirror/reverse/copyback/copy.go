@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -40,7 +39,7 @@ type batch struct {
 // Result is the outcome of copying one topic.
 type Result struct {
 	Topic string `json:"topic"`
-	// Records counts the copied records, including those of earlier runs.
+	// Records counts the copied records, including those of earlier runs, and tombstones in the offsets of removed ones.
 	Records     int64 `json:"records"`
 	SameOffsets bool  `json:"same_offsets"`
 }
@@ -64,10 +63,13 @@ func (c *Copier) CatchUp(ctx context.Context) error {
 	}
 }
 
-// Finish copies the records that CatchUp has left. The topics must be closed to writes, and have no open transactions.
+// Finish copies the records that CatchUp has left, and erases at Kafka what chronik has erased. The topics must be
+// closed to writes, and have no open transactions.
 func (c *Copier) Finish(ctx context.Context) ([]Result, error) {
-	if err := c.drain(ctx); err != nil {
-		return nil, err
+	for _, step := range []func(context.Context) error{c.drain, c.eraseRest, c.journalEnds, c.checkCopy} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
 	}
 	results := []Result{}
 	for _, t := range c.plan.Topics {
@@ -75,17 +77,14 @@ func (c *Copier) Finish(ctx context.Context) ([]Result, error) {
 		for index := range t.Partitions {
 			m := &c.partitions[partitionKey{t.Topic, index}].offsets
 			r.SameOffsets = r.SameOffsets && !m.shifted()
-			for _, run := range m.runs {
-				r.Records += run.Count
-			}
+			r.Records += m.records()
 		}
 		results = append(results, r)
 	}
 	return results, nil
 }
 
-// drain runs the final pass, checks that no record is left, fills the gap after each partition's last record, and
-// writes both clusters' log end offsets to the journal.
+// drain runs the final pass, checks that no record is left, and fills the gap after each partition's last record.
 func (c *Copier) drain(ctx context.Context) error {
 	if err := c.copyPass(ctx); err != nil {
 		return err
@@ -101,15 +100,23 @@ func (c *Copier) drain(ctx context.Context) error {
 	}
 	targets := map[*partition]int64{}
 	for _, p := range c.partitions {
-		targets[p] = p.readOffset
+		if !p.handedOver {
+			targets[p] = p.readOffset
+		}
 		if ends[p.topic][p.index].Offset > p.readOffset {
 			return fmt.Errorf("%s has grown, or has an open transaction", p)
 		}
 	}
-	if err := c.fillGaps(ctx, targets); err != nil {
+	behind, err := c.prepareFill(ctx, c.all(), targets)
+	if err != nil {
 		return err
 	}
-	all := slices.Collect(maps.Values(c.partitions))
+	return c.fill(ctx, behind, targets)
+}
+
+// journalEnds writes both clusters' log end offsets to the journal.
+func (c *Copier) journalEnds(ctx context.Context) error {
+	all := c.all()
 	if err := c.refreshEnds(ctx, all); err != nil {
 		return err
 	}
@@ -121,13 +128,28 @@ func (c *Copier) drain(ctx context.Context) error {
 			})
 			p.unconfirmedBatch = nil
 		}
-		p.finishedEarlier = p.finalEnds != nil && p.finalEnds.Chronik == p.readOffset
-		if !p.finishedEarlier {
+		if !p.handedOver {
 			p.finalEnds = &offsetRun{Chronik: p.readOffset, Kafka: p.kafkaEnd}
 			entries = append(entries, entry{Topic: p.topic, Partition: p.index, End: p.finalEnds})
 		}
 	}
 	return c.appendJournal(ctx, entries...)
+}
+
+// checkCopy fails if the copy has exceptions that the operator has not accepted. Others may have written to Kafka since
+// the plan, and chronik may have deleted records.
+func (c *Copier) checkCopy(ctx context.Context) error {
+	disturbed := slices.DeleteFunc(c.all(), func(p *partition) bool { return p.kafkaEnd == p.ownEnd })
+	if err := c.findStrays(ctx, disturbed); err != nil {
+		return err
+	}
+	if err := c.findUndeleted(ctx, c.all()); err != nil {
+		return err
+	}
+	if err := c.Accept.Require(c.recordExceptions()); err != nil {
+		return err
+	}
+	return c.deleteRecords(ctx)
 }
 
 // copyPass copies every partition up to its current last stable offset in chronik.
@@ -189,14 +211,24 @@ func (c *Copier) readIntoQueues(ctx context.Context, ranges []scan.Range) error 
 	reader := scan.Reader{Cluster: c.chronik, RetryTimeout: retryTimeout}
 	err := reader.Read(ctx, ranges, scan.Visitor{
 		Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
-			queued += c.partitions[partitionKey{r.Topic, r.Partition}].enqueue(r)
+			p := c.partitions[partitionKey{r.Topic, r.Partition}]
+			queued += p.enqueueTombstones(r.Offset, r.Timestamp) + p.enqueue(r)
+			if r.Offset < p.backlog.end {
+				p.erasure.recordsRead++
+			}
 			if queued > queuedBytesMax {
 				return errFull
 			}
 			return nil
 		},
 		Step: func(s scan.Step) error {
-			c.partitions[partitionKey{s.Topic, s.Partition}].readOffset = s.To
+			p := c.partitions[partitionKey{s.Topic, s.Partition}]
+			if s.Deleted {
+				p.deleted += s.To - s.From
+			} else {
+				queued += p.enqueueTombstones(s.To, time.Now())
+			}
+			p.readOffset = s.To
 			return nil
 		},
 	})
@@ -238,7 +270,7 @@ func (p *partition) fitsBatch(b *batch, offset int64, size int) bool {
 	contiguous := offset == last.Chronik+last.Count
 	maySpanGap := !p.fillsGaps && len(b.runs) < runsMax // a gap can be filled only between batches
 	offsetFits := contiguous || maySpanGap
-	return b.bytes+size <= p.batchBytesMax && offsetFits
+	return b.bytes+size <= p.of.batchBytesMax && offsetFits
 }
 
 // encode returns a batch in Kafka's format.

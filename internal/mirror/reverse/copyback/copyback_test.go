@@ -15,6 +15,8 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -99,11 +101,27 @@ func (p *pair) read(b *brokertest.Broker) (records [2][]visible, ends [2]int64) 
 	return records, ends
 }
 
+// anyGroup is a mirror without fences, in which every group has committed.
+type anyGroup struct{ *pair }
+
+func (anyGroup) Record(context.Context, []mirrorjob.WayBack) error { return nil }
+func (anyGroup) Unfence(context.Context, []string) error           { return nil }
+
+func (m anyGroup) Commits(ctx context.Context, _ []string) (*mirrorjob.CopyBackResult, error) {
+	listed, err := kadm.NewClient(m.ours.Client()).ListGroups(ctx)
+	r := new(mirrorjob.CopyBackResult)
+	for id := range listed {
+		r.Commits = append(r.Commits, mirrorjob.LocalCommits{Group: id, Topic: "t", Partitions: []model.Partition{0, 1}})
+	}
+	return r, err
+}
+
 // copy runs all steps. dial may be nil.
 func (p *pair) copy(ctx context.Context, translate bool, dial func(context.Context, string, string) (net.Conn, error)) (*copyback.Plan, error) {
 	c, err := copyback.Open(ctx, copyback.Options{
 		From: client.Options{Servers: []string{p.ours.Addr}, Timeout: time.Minute}, Journal: copyback.JournalPrefix + "test", Translate: translate,
 		To: client.Options{Servers: []string{p.kafka.Addr}, Timeout: time.Minute, Dial: dial}, Progress: func(string, int64, int64) {},
+		Accept: mirrorjob.Consent{mirrorjob.AcceptAll}, Groups: func(string) bool { return true }, Mirror: anyGroup{p},
 	})
 	if err != nil {
 		return nil, err
@@ -117,7 +135,7 @@ func (p *pair) copy(ctx context.Context, translate bool, dial func(context.Conte
 		_, err = c.Finish(ctx)
 	}
 	if err == nil {
-		_, err = c.CommitGroups(ctx, func(string) bool { return true })
+		_, err = c.CommitGroups(ctx)
 	}
 	return plan, err
 }

@@ -20,6 +20,11 @@
 //  2. An unconfirmed batch is resolved by searching Kafka's log for its producer id and sequence number. A missing
 //     batch is sent again with the same id and number, so Kafka drops one copy if the first attempt still arrives.
 //  3. The journal has the offset that Kafka has assigned to each record. Offset translation uses nothing else.
+//  4. Every other change at Kafka is in the journal and in the mirror's status before it is made, so Undo finds it.
+//  5. Every producer id that writes to Kafka is in the journal first, so any other record there is a stray one.
+//
+// Kafka's log cannot be truncated, and chronik's no longer has all that happened. What that leaves different is either
+// mended (erased_keys.go, deleted_records.go), or is an exception that needs consent (exceptions.go, group_plan.go).
 //
 // A Copier belongs to one goroutine. No goroutine outlives the call that starts it.
 package copyback

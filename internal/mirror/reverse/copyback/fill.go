@@ -25,12 +25,13 @@ type filler struct {
 	producer
 }
 
-// addFillers initializes fillers until there are n. InitProducerId first ends any open transaction of the same id.
-func (c *Copier) addFillers(ctx context.Context, n int) error {
+// addFillers initializes a team's fillers until there are n. InitProducerId first ends any open transaction of the same
+// id.
+func (c *Copier) addFillers(ctx context.Context, team, n int) error {
 	group, ctx := errgroup.WithContext(ctx)
-	for len(c.fillers) < n {
-		f := &filler{name: c.Journal + "." + strconv.Itoa(len(c.fillers))}
-		c.fillers = append(c.fillers, f)
+	for i := len(c.fillers[team]); i < n; i++ {
+		f := &filler{name: c.Journal + "." + strconv.Itoa(i*len(c.fillers)+team)}
+		c.fillers[team] = append(c.fillers[team], f)
 		group.Go(func() (err error) {
 			f.producer, err = c.initProducer(ctx, &f.name)
 			return err
@@ -46,19 +47,40 @@ func (c *Copier) addFillers(ctx context.Context, n int) error {
 // resetFillers initializes all journaled fillers again. That ends the transactions which an interrupted run or a failed
 // request has left open, and whose markers would otherwise take an offset at an unpredictable time.
 func (c *Copier) resetFillers(ctx context.Context) error {
-	c.fillers = nil
-	return c.addFillers(ctx, c.journaledFillers)
-}
-
-// fillGaps appends markers until each partition's log end offset at Kafka has reached its target. It skips partitions
-// that do not fill gaps, and gaps of more than gapsMax offsets.
-func (c *Copier) fillGaps(ctx context.Context, targets map[*partition]int64) error {
-	var behind []*partition
-	for p, target := range targets {
-		if p.fillsGaps && p.kafkaEnd < target && target-p.kafkaEnd <= gapsMax {
-			behind = append(behind, p)
+	for team := range c.fillers {
+		c.fillers[team] = nil
+		if err := c.addFillers(ctx, team, (c.journaledFillers+1)/len(c.fillers)); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// canFill reports whether markers are to take the partition's log at Kafka up to target. Gaps of more than gapsMax
+// offsets are not filled.
+func (p *partition) canFill(target int64) bool {
+	return p.fillsGaps && p.kafkaEnd < target && target-p.kafkaEnd <= gapsMax
+}
+
+// prepareFill returns the partitions that need markers to reach their targets. It lifts their fences, and enters the
+// fillers for them into the journal.
+func (c *Copier) prepareFill(ctx context.Context, partitions []*partition, targets map[*partition]int64) ([]*partition, error) {
+	behind := slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool { return !p.canFill(targets[p]) })
+	needed := 0
+	for _, p := range behind {
+		needed = max(needed, len(c.fillers)*int(min(targets[p]-p.kafkaEnd, fillersMax)))
+	}
+	if needed > c.journaledFillers {
+		if err := c.appendJournal(ctx, entry{Fillers: needed}); err != nil {
+			return nil, err
+		}
+		c.journaledFillers = needed
+	}
+	return behind, c.unfence(ctx, behind)
+}
+
+// fill appends markers until each partition that prepareFill has returned ends at its target. It does not use the journal.
+func (c *Copier) fill(ctx context.Context, behind []*partition, targets map[*partition]int64) error {
 	for failures := 0; len(behind) > 0; {
 		failure := c.fillOnce(ctx, behind, targets)
 		if failure != nil {
@@ -81,6 +103,9 @@ func (c *Copier) fillGaps(ctx context.Context, targets map[*partition]int64) err
 // fillOnce fills up to fillersMax offsets in each partition, with one transaction per filler, and waits for the
 // markers. Filler i writes to the partitions that lack more than i offsets. For example, if A must grow from 102 to 105
 // and B from 40 to 41, filler 0 writes to A and B, and fillers 1 and 2 only to A.
+//
+// Two teams of fillers take turns, because Kafka refuses a filler's next transaction until it has logged the end of the
+// previous one, which it does after the markers.
 func (c *Copier) fillOnce(ctx context.Context, behind []*partition, targets map[*partition]int64) error {
 	expected := map[*partition]int64{}
 	needed := 0
@@ -88,17 +113,13 @@ func (c *Copier) fillOnce(ctx context.Context, behind []*partition, targets map[
 		expected[p] = min(targets[p], p.kafkaEnd+fillersMax)
 		needed = max(needed, int(expected[p]-p.kafkaEnd))
 	}
-	if needed > c.journaledFillers {
-		if err := c.appendJournal(ctx, entry{Fillers: needed}); err != nil {
-			return err
-		}
-		c.journaledFillers = needed
-	}
-	if err := c.addFillers(ctx, needed); err != nil {
+	team := c.fillRounds % len(c.fillers)
+	c.fillRounds++
+	if err := c.addFillers(ctx, team, needed); err != nil {
 		return err
 	}
 	var group errgroup.Group
-	for i, f := range c.fillers[:needed] {
+	for i, f := range c.fillers[team][:needed] {
 		partitions := slices.DeleteFunc(slices.Clone(behind), func(p *partition) bool {
 			return p.kafkaEnd+int64(i) >= expected[p]
 		})
@@ -106,6 +127,9 @@ func (c *Copier) fillOnce(ctx context.Context, behind []*partition, targets map[
 	}
 	if err := group.Wait(); err != nil {
 		return err
+	}
+	for _, p := range behind {
+		p.ownEnd += expected[p] - p.kafkaEnd
 	}
 	return withRetries(ctx, func() error {
 		err := c.refreshEnds(ctx, behind)

@@ -4,125 +4,153 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
 
-// groupsAtOnce is how many groups are copied at the same time.
-const groupsAtOnce = 16
+const (
+	// groupsAtOnce is how many groups are read or written at the same time.
+	groupsAtOnce = 16
+	// noOffset is the offset of a group that has not committed.
+	noOffset = -1
+)
 
-// Group is the outcome of copying one group's offsets.
+// Group is the plan for one group's offsets, or the outcome.
 type Group struct {
 	Group   string `json:"group"`
-	Offsets int    `json:"offsets"` // how many were committed at Kafka
+	Offsets int    `json:"offsets"` // how many are committed at Kafka
 	// Problem, if not empty, says why the group might not resume at Kafka from its position in chronik.
 	Problem string `json:"problem,omitempty"`
 }
 
-// CommitGroups translates the selected groups' offsets and commits them at Kafka. Call it after Finish. Groups without
-// offsets in the copied topics are omitted. If an earlier run had finished a partition, a higher offset at Kafka is
-// kept, since a consumer may have advanced there.
-func (c *Copier) CommitGroups(ctx context.Context, selected func(group string) bool) ([]Group, error) {
-	var listed kadm.ListedGroups
-	err := withRetries(ctx, func() (err error) {
-		listed, err = c.chronik.ListGroups(ctx)
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list the groups: %w", err)
-	}
-	all := listed.Sorted()
-	results := make([]*Group, len(all))
-	running, ctx := errgroup.WithContext(ctx)
-	running.SetLimit(groupsAtOnce)
-	for i, g := range all {
-		if !selected(g.Group) {
-			continue
-		}
-		running.Go(func() error {
-			err := withRetries(ctx, func() (err error) {
-				results[i], err = c.commitGroup(ctx, g)
-				return err
-			})
-			if refusal, ok := errors.AsType[*kerr.Error](err); ok && !refusal.Retriable {
-				results[i] = &Group{Group: g.Group, Problem: err.Error()}
-				err = nil
-			}
-			return err
-		})
-	}
-	if err := running.Wait(); err != nil {
-		return nil, fmt.Errorf("copy the groups' offsets: %w", err)
-	}
-	groups := []Group{}
-	for _, g := range results {
-		if g != nil {
-			groups = append(groups, *g)
+// summarize returns the groups that have something to commit, or a problem.
+func summarize(plans []*groupPlan) (groups []Group) {
+	for _, g := range plans {
+		if len(g.commits) > 0 || len(g.problems) > 0 {
+			groups = append(groups, Group{Group: g.id, Offsets: len(g.commits), Problem: g.problem()})
 		}
 	}
-	return groups, nil
+	return groups
 }
 
-// commitGroup copies one group's offsets. It returns nil if the group has no offset in the copied partitions.
-func (c *Copier) commitGroup(ctx context.Context, g kadm.ListedGroup) (*Group, error) {
-	if g.ProtocolType == "share" {
-		return &Group{Group: g.Group, Problem: "a share group's state is not copied"}, nil
+func groupExceptions(plans []*groupPlan) (exceptions []mirrorjob.LeftOut) {
+	for _, g := range plans {
+		if len(g.problems) > 0 {
+			exceptions = append(exceptions, mirrorjob.LeftOut{Kind: "group", Name: g.id, Reason: g.problem()})
+		}
 	}
-	atChronik, err := fetchOffsets(kadm.RequireStable(ctx), c.chronik, g.Group)
+	return exceptions
+}
+
+// CommitGroups translates the offsets that clients have committed in chronik, and commits them at Kafka. Call it after
+// Finish. Each offset is in the journal, with the one that it replaces, before it is committed.
+func (c *Copier) CommitGroups(ctx context.Context) ([]Group, error) {
+	plans, err := c.planGroups(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	atChronik.KeepFunc(func(o kadm.OffsetResponse) bool {
-		return o.At >= 0 && c.partitions[partitionKey{o.Topic, o.Partition}] != nil
-	})
-	if len(atChronik) == 0 {
-		return nil, nil
-	}
-	atKafka, err := fetchOffsets(ctx, c.kafka, g.Group)
-	if err != nil {
+	if err := c.Accept.Require(groupExceptions(plans)); err != nil {
 		return nil, err
 	}
-	result := &Group{Group: g.Group}
-	offsets := kadm.Offsets{}
-	atChronik.Each(func(o kadm.OffsetResponse) {
-		p := c.partitions[partitionKey{o.Topic, o.Partition}]
-		translated := p.offsets.translate(o.At, p.finalEnds.Kafka)
-		if existing, ok := atKafka.Lookup(o.Topic, o.Partition); !ok || !p.finishedEarlier || existing.At < translated {
+	var entries []entry
+	for _, g := range plans {
+		for _, o := range g.commits {
+			o.partition.commits[g.id] = &o.journaledCommit
+			entries = append(entries, entry{Topic: o.partition.topic, Partition: o.partition.index, Commit: &o.journaledCommit})
+		}
+	}
+	if err := c.appendJournal(ctx, entries...); err != nil {
+		return nil, err
+	}
+	if err := c.record(ctx); err != nil {
+		return nil, err
+	}
+	err = forEachGroup(ctx, plans, func(ctx context.Context, g *groupPlan) error {
+		offsets := kadm.Offsets{}
+		for _, o := range g.commits {
 			// Kafka knows none of chronik's leader epochs.
 			offsets.Add(kadm.Offset{
-				Topic: o.Topic, Partition: o.Partition, At: translated, LeaderEpoch: -1, Metadata: o.Metadata,
+				Topic: o.partition.topic, Partition: o.partition.index, At: o.Kafka, LeaderEpoch: -1, Metadata: o.metadata,
 			})
-			result.Offsets++
 		}
+		return c.commit(ctx, g.id, offsets)
 	})
-	if g.State != "Empty" && g.State != "Dead" {
-		result.Problem = "it still has members at chronik; stop them, and run the command again before they start at Kafka"
+	if err != nil {
+		return nil, fmt.Errorf("commit the groups' offsets at Kafka: %w", err)
 	}
+	return summarize(plans), c.Accept.Require(groupExceptions(plans))
+}
+
+// commit commits offsets at Kafka.
+func (c *Copier) commit(ctx context.Context, group string, offsets kadm.Offsets) error {
 	if len(offsets) == 0 {
-		return result, nil
+		return nil
 	}
-	committed, err := c.kafka.CommitOffsets(ctx, g.Group, offsets)
+	committed, err := c.kafka.CommitOffsets(ctx, group, offsets)
 	if err == nil {
 		err = committed.Error()
 	}
 	if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress) {
-		return &Group{Group: g.Group, Problem: "it has members at Kafka, and keeps its offsets there"}, nil
+		return fmt.Errorf("it has members at Kafka: %w", err)
 	}
-	return result, err
+	return err
 }
 
-// fetchOffsets returns a group's committed offsets. An unknown group has none.
-func fetchOffsets(ctx context.Context, c *client.Cluster, group string) (kadm.OffsetResponses, error) {
+// forEachGroup calls do for several groups at once, with retries. A cluster's refusal becomes a problem of the group,
+// which then commits nothing.
+func forEachGroup(ctx context.Context, plans []*groupPlan, do func(context.Context, *groupPlan) error) error {
+	running, ctx := errgroup.WithContext(ctx)
+	running.SetLimit(groupsAtOnce)
+	for _, g := range plans {
+		running.Go(func() error {
+			err := withRetries(ctx, func() error { return do(ctx, g) })
+			if refusal, ok := errors.AsType[*kerr.Error](err); ok && !refusal.Retriable {
+				g.commits = nil
+				g.problems = append(g.problems, err.Error())
+				return nil
+			}
+			return err
+		})
+	}
+	return running.Wait()
+}
+
+// fetchOffsets returns those of a group's committed offsets that are wanted. An unknown group has none.
+func fetchOffsets(ctx context.Context, c *client.Cluster, group string, wanted func(partitionKey) bool) (kadm.OffsetResponses, error) {
 	offsets, err := c.FetchOffsets(ctx, group)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}
-	if err == nil {
-		err = offsets.Error()
+	if err != nil {
+		return nil, err
 	}
-	return offsets, err
+	offsets.KeepFunc(func(o kadm.OffsetResponse) bool {
+		return (o.At >= 0 || o.Err != nil) && wanted(partitionKey{o.Topic, o.Partition})
+	})
+	return offsets, offsets.Error()
+}
+
+// listGroups returns a cluster's groups.
+func listGroups(ctx context.Context, c *client.Cluster) (listed kadm.ListedGroups, _ error) {
+	err := withRetries(ctx, func() (err error) {
+		listed, err = c.ListGroups(ctx)
+		return err
+	})
+	return listed, err
+}
+
+// hasMembers reports whether one of a cluster's listed groups has members.
+func hasMembers(ctx context.Context, c *client.Cluster, listed kadm.ListedGroups, id string) (bool, error) {
+	g, exists := listed[id]
+	if !exists || g.State != "" {
+		return exists && !slices.Contains([]string{"Empty", "Dead"}, g.State), nil
+	}
+	described, err := c.DescribeGroups(ctx, id) // Kafka lists states from 2.6 on
+	return len(described[id].Members) > 0, err
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/scan"
 )
 
-// entry is one record of the journal, stored as JSON. Exactly one of Begin, Batch, End and Fillers is set.
+// entry is one record of the journal, stored as JSON. Exactly one of the fields from Begin on is set.
 type entry struct {
 	Topic     string      `json:"topic,omitempty"`
 	Partition int32       `json:"partition"`
@@ -26,12 +26,33 @@ type entry struct {
 	End *offsetRun `json:"end,omitempty"`
 	// Fillers is the number of transactional ids in use. Such an entry belongs to no partition.
 	Fillers int `json:"fillers,omitempty"`
+	// Commit describes a group's offset before it is committed at Kafka.
+	Commit *journaledCommit `json:"commit,omitempty"`
+	// Trim is the offset below which records are about to be deleted at Kafka.
+	Trim int64 `json:"trim,omitempty"`
+	// Eraser is the id of a producer that is about to append tombstones. Such an entry belongs to no partition.
+	Eraser *int64 `json:"eraser,omitempty"`
+	// Void ends the partition's history, because the topic that was created at Kafka has been deleted again.
+	Void bool `json:"void,omitempty"`
 }
 
-// beginEntry is a partition's first entry in the journal.
+// beginEntry is a partition's first entry in the journal. Another one begins a new history, for a later promotion.
 type beginEntry struct {
 	TopicID string `json:"topic_id"` // in chronik
 	Common  int64  `json:"common"`   // both logs are equal below this offset
+	// KafkaPartitions is how many partitions the topic had at Kafka. An older release has not recorded it.
+	KafkaPartitions *int32 `json:"kafka_partitions,omitempty"`
+}
+
+// journaledCommit is a group's offset in one partition. The group's last entry counts.
+type journaledCommit struct {
+	Group string `json:"group"`
+	// Chronik is the group's offset there, and Kafka its translation. If Kafka is noOffset, the commit has been undone.
+	Chronik int64 `json:"chronik"`
+	Kafka   int64 `json:"kafka"`
+	// Before is the offset that the group had at Kafka, or noOffset.
+	Before         int64  `json:"before"`
+	BeforeMetadata string `json:"before_metadata,omitempty"`
 }
 
 // journaledBatch describes one batch for Kafka: who produces it, and which offsets its records have in both clusters.
@@ -65,7 +86,7 @@ func (b *journaledBatch) setKafkaBase(base int64) {
 
 // history is the part of a partition's state that can be rebuilt from the journal.
 type history struct {
-	topicID string
+	begin beginEntry
 	// offsets maps the records of all confirmed batches.
 	offsets offsetMap
 	// unconfirmedBatch is the last journaled batch until it is confirmed, and nil otherwise. Its records are not in
@@ -76,6 +97,13 @@ type history struct {
 	unconfirmedBatch *journaledBatch
 	// finalEnds is the last End entry, or nil if no run has finished the partition.
 	finalEnds *offsetRun
+	// commits has, by group, the offsets that were committed at Kafka, or were about to be.
+	commits map[string]*journaledCommit
+	trimmed bool // records were deleted at Kafka, or were about to be
+}
+
+func newHistory(b beginEntry) *history {
+	return &history{begin: b, offsets: offsetMap{common: b.Common}, commits: map[string]*journaledCommit{}}
 }
 
 // confirm moves the unconfirmed batch into the offset map.
@@ -124,21 +152,32 @@ func (c *Copier) replay(e entry) {
 	key := partitionKey{e.Topic, e.Partition}
 	switch h := c.histories[key]; {
 	case e.Fillers > 0:
-		c.journaledFillers = min(e.Fillers, fillersMax)
+		c.journaledFillers = min(e.Fillers, len(c.fillers)*fillersMax)
+	case e.Eraser != nil:
+		c.ownProducers[*e.Eraser] = true
+	case e.Void:
+		delete(c.histories, key)
+	case e.Trim > 0 && h != nil:
+		h.trimmed = true
+	case e.Commit != nil && h != nil && e.Commit.Kafka == noOffset:
+		delete(h.commits, e.Commit.Group)
+	case e.Commit != nil && h != nil:
+		h.commits[e.Commit.Group] = e.Commit
 	case e.End != nil && h != nil:
 		h.finalEnds = e.End
 		if h.unconfirmedBatch != nil {
 			h.confirm()
 		}
 	case e.Begin != nil:
-		c.histories[key] = &history{topicID: e.Begin.TopicID, offsets: offsetMap{common: e.Begin.Common}}
+		c.histories[key] = newHistory(*e.Begin)
 	case e.Batch != nil && h != nil:
 		if h.unconfirmedBatch != nil && h.unconfirmedBatch.After != e.Batch.After {
 			h.confirm()
 		}
-		h.unconfirmedBatch = e.Batch
-		if len(e.Batch.Runs) == 0 {
-			h.unconfirmedBatch = nil
+		h.unconfirmedBatch = nil
+		if len(e.Batch.Runs) > 0 {
+			h.unconfirmedBatch = e.Batch
+			c.ownProducers[e.Batch.ID] = true
 		}
 	}
 }

@@ -42,6 +42,24 @@ func (m *offsetMap) shifted() bool {
 	return slices.ContainsFunc(m.runs, func(r offsetRun) bool { return r.Chronik != r.Kafka })
 }
 
+// records counts the copied records.
+func (m *offsetMap) records() (n int64) {
+	for _, r := range m.runs {
+		n += r.Count
+	}
+	return n
+}
+
+// below returns the lowest Kafka offset below which lie all records that are below an offset in chronik.
+func (m *offsetMap) below(offset int64) int64 {
+	i, _ := slices.BinarySearchFunc(m.runs, offset, func(r offsetRun, o int64) int { return cmp.Compare(r.Chronik, o) })
+	if i == 0 {
+		return min(offset, m.common)
+	}
+	last := m.runs[i-1]
+	return last.Kafka + min(offset-last.Chronik, last.Count)
+}
+
 // translate converts a consumer's offset in chronik to an offset in Kafka, whose log ends at end. The same copied
 // records lie before both offsets, so the consumer neither skips nor repeats one. If several Kafka offsets qualify,
 // translate returns the one nearest to offset.

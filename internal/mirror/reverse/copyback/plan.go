@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
+	"slices"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
@@ -22,11 +24,22 @@ type Topic struct {
 	Name, ID string
 	// Common has, for each partition, the offset below which Kafka has the same records.
 	Common []int64
+	// MovedAgain is set if what the journal has about the topic belongs to an earlier promotion.
+	MovedAgain bool
+	// Returned is set if an earlier run has completed the topic's way back.
+	Returned bool
 }
 
 // Plan describes what a copy will do, based on the records that exist at the time of planning.
 type Plan struct {
 	Topics []TopicPlan `json:"topics"`
+	// Groups has the groups whose offsets will be committed at Kafka.
+	Groups []Group `json:"groups,omitempty"`
+	// Seconds is a rough estimate of the copy's duration, and TranslatedSeconds that for Options.Translate.
+	Seconds           float64 `json:"estimated_seconds"`
+	TranslatedSeconds float64 `json:"estimated_seconds_with_translate"`
+	// Exceptions need the operator's consent.
+	Exceptions []mirrorjob.LeftOut `json:"-"`
 }
 
 // TopicPlan is the plan for one topic.
@@ -37,6 +50,10 @@ type TopicPlan struct {
 	NewPartitions int32 `json:"new_partitions"`
 	Records       int64 `json:"records"`
 	Bytes         int64 `json:"bytes"`
+	// Tombstones counts the keys that Kafka has, and whose tombstones chronik's compaction has removed.
+	Tombstones int64 `json:"tombstones,omitempty"`
+	// DeletesRecords is set if records will be deleted at Kafka, because of Options.DeleteRecords.
+	DeletesRecords bool `json:"deletes_records,omitempty"`
 	// Strays counts the offsets that other producers have written at Kafka above the common point. Their records stay.
 	Strays int64 `json:"stray_offsets"`
 	// Translated is the reason why records get different offsets at Kafka. It is empty if all keep their offsets.
@@ -44,61 +61,100 @@ type TopicPlan struct {
 	// NewTimestamps is set if the topic at Kafka has LogAppendTime, which replaces the records' timestamps.
 	NewTimestamps bool `json:"new_timestamps,omitempty"`
 
-	id string
+	topicSettings
 }
 
-// backlog counts what remains to be copied of a partition. records counts only committed records, so offsets minus
-// records minus markers is the number of aborted, compacted and deleted records.
-type backlog struct{ offsets, records, markers, bytes int64 }
+// backlog describes what remains to be copied of a partition at the time of planning.
+type backlog struct {
+	end int64 // the last stable offset
+	// records counts only committed records, so offsets minus records minus markers is the number of aborted, compacted
+	// and deleted records.
+	offsets, records, markers, bytes int64
+	// compacted and deleted count the offsets whose records chronik no longer has.
+	compacted, deleted int64
+	// recordsEnd follows the last committed record, or is the start of the backlog if there is none.
+	recordsEnd int64
+	// fillRounds is how often fillOnce has to run for the partition.
+	fillRounds int64
+}
 
-// Plan reads all records that remain to be copied, and decides which partitions can keep their offsets. It changes
-// nothing in either cluster.
+// Plan reads all records that remain to be copied, decides which partitions can keep their offsets, and finds the
+// exceptions. It changes nothing in either cluster.
 func (c *Copier) Plan(ctx context.Context, topics []Topic) (*Plan, error) {
-	c.plan = &Plan{Topics: []TopicPlan{}}
+	c.planned = time.Now()
+	if err := c.load(ctx, topics); err != nil {
+		return nil, err
+	}
+	if err := c.readSettings(ctx); err != nil {
+		return nil, err
+	}
+	if err := c.countBacklogs(ctx); err != nil {
+		return nil, err
+	}
+	for _, p := range c.all() {
+		if err := c.planPartition(p); err != nil {
+			return nil, err
+		}
+	}
+	for _, step := range []func(context.Context) error{c.planErasures, c.estimate} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.findUndeleted(ctx, c.existing()); err != nil {
+		return nil, err
+	}
+	groups, err := c.planGroups(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	c.plan.Groups = summarize(groups)
+	c.plan.Exceptions = append(c.recordExceptions(), groupExceptions(groups)...)
+	return c.plan, nil
+}
+
+// load sets up the partitions from the journal, and finds out how far they are at Kafka.
+func (c *Copier) load(ctx context.Context, topics []Topic) error {
+	c.plan = &Plan{Topics: make([]TopicPlan, len(topics))}
 	atKafka, err := c.kafka.ListTopics(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list Kafka's topics: %w", err)
+		return fmt.Errorf("list Kafka's topics: %w", err)
 	}
-	var existing []*partition
-	for _, t := range topics {
-		n := int32(len(t.Common))
-		plan := TopicPlan{Topic: t.Name, Partitions: n, NewPartitions: max(n-int32(len(atKafka[t.Name].Partitions)), 0), id: t.ID}
-		for i, common := range t.Common {
-			key := partitionKey{t.Name, int32(i)}
-			p := &partition{
-				partitionKey: key, history: cmp.Or(c.histories[key], &history{topicID: t.ID, offsets: offsetMap{common: common}}),
+	for i, t := range topics {
+		n, nAtKafka := int32(len(t.Common)), int32(len(atKafka[t.Name].Partitions))
+		c.plan.Topics[i] = TopicPlan{Topic: t.Name, Partitions: n, NewPartitions: max(n-nAtKafka, 0)}
+		for index, common := range t.Common {
+			key := partitionKey{t.Name, int32(index)}
+			if t.MovedAgain {
+				delete(c.histories, key)
 			}
-			if p.topicID != t.ID {
-				return nil, fmt.Errorf("topic %s was recreated after an earlier run had begun to copy it; "+
+			p := &partition{partitionKey: key, history: c.histories[key], of: &c.plan.Topics[i], handedOver: t.Returned}
+			if p.history == nil {
+				p.history = newHistory(beginEntry{TopicID: t.ID, Common: common, KafkaPartitions: &nAtKafka})
+			}
+			if p.begin.TopicID != t.ID {
+				return fmt.Errorf("topic %s was recreated after an earlier run had begun to copy it; "+
 					"exclude it with --exclude-topics", t.Name)
 			}
+			if t.Returned && p.finalEnds == nil {
+				return fmt.Errorf("topic %s has gone back already, and topic %s no longer says how; "+
+					"exclude it with --exclude-topics", t.Name, c.Journal)
+			}
 			c.partitions[key] = p
-			if key.index < n-plan.NewPartitions {
-				existing = append(existing, p)
-			}
-		}
-		c.plan.Topics = append(c.plan.Topics, plan)
-	}
-	if err := c.refreshEnds(ctx, existing); err != nil {
-		return nil, err
-	}
-	if err := c.findUnconfirmed(ctx, existing); err != nil {
-		return nil, err
-	}
-	counts, err := c.countBacklogs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for i := range c.plan.Topics {
-		t := &c.plan.Topics[i]
-		for index := range t.Partitions {
-			key := partitionKey{t.Topic, index}
-			if err := c.planPartition(t, c.partitions[key], counts[key]); err != nil {
-				return nil, err
-			}
 		}
 	}
-	return c.plan, c.readSettings(ctx)
+	if err := c.refreshEnds(ctx, c.existing()); err != nil {
+		return err
+	}
+	for _, p := range c.partitions {
+		p.ownEnd = p.kafkaEnd
+	}
+	return c.findUnconfirmed(ctx, c.existing())
+}
+
+// existing returns the partitions that Kafka had at the time of planning.
+func (c *Copier) existing() []*partition {
+	return slices.DeleteFunc(c.all(), func(p *partition) bool { return p.index >= p.of.Partitions-p.of.NewPartitions })
 }
 
 // position returns the chronik and Kafka offsets that follow the last record which is known to be at Kafka.
@@ -110,13 +166,13 @@ func (p *partition) position() (chronik, kafka int64) {
 	return p.offsets.next()
 }
 
-// countBacklogs reads each partition from its position to its last stable offset, and counts what it finds.
-func (c *Copier) countBacklogs(ctx context.Context) (map[partitionKey]*backlog, error) {
+// countBacklogs reads each partition from its position to its last stable offset, and counts what it finds. It first
+// looks for stray writes at Kafka, whose transaction markers it compares with chronik's.
+func (c *Copier) countBacklogs(ctx context.Context) error {
 	ends, err := ListOffsets(ctx, c.chronik.ListCommittedOffsets, c.topicNames()...)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	counts := map[partitionKey]*backlog{}
 	var ranges []scan.Range
 	var done, total int64
 	for key, p := range c.partitions {
@@ -124,23 +180,40 @@ func (c *Copier) countBacklogs(ctx context.Context) (map[partitionKey]*backlog, 
 		to := max(from, ends[key.topic][key.index].Offset)
 		ranges = append(ranges, scan.Range{Topic: key.topic, Partition: key.index, From: from, To: to})
 		total += to - from
-		counts[key] = &backlog{offsets: to - from}
+		p.backlog = backlog{end: to, offsets: to - from, compacted: to - from, recordsEnd: from}
+		// An older release has no record of a complete way back, other than the journal's last entry.
+		p.handedOver = p.handedOver || p.begin.KafkaPartitions == nil && p.finalEnds != nil && p.finalEnds.Chronik == to
+	}
+	if err := c.findStrays(ctx, c.existing()); err != nil {
+		return err
 	}
 	reader := scan.Reader{Cluster: c.chronik, RetryTimeout: retryTimeout}
-	return counts, reader.Read(ctx, ranges, scan.Visitor{
+	return reader.Read(ctx, ranges, scan.Visitor{
 		Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
-			counts[partitionKey{r.Topic, r.Partition}].records++
+			n := &c.partitions[partitionKey{r.Topic, r.Partition}].backlog
+			n.records++
+			n.fillRounds += (r.Offset - n.recordsEnd + fillersMax - 1) / fillersMax
+			n.recordsEnd = r.Offset + 1
 			return nil
 		},
 		Batch: func(r scan.Range, b record.Batch) error {
-			if n := counts[partitionKey{r.Topic, r.Partition}]; b.Attributes().Control() {
-				n.markers++
-			} else {
-				n.bytes += int64(len(b))
+			p := c.partitions[partitionKey{r.Topic, r.Partition}]
+			// Of a batch that the range cuts, only so many records are certain to be inside.
+			outside := max(r.From-int64(b.BaseOffset()), 0) + max(int64(b.NextOffset())-r.To, 0)
+			p.backlog.compacted -= max(int64(b.Count())-outside, 0)
+			if !b.Attributes().Control() {
+				p.backlog.bytes += int64(len(b))
+				return nil
 			}
+			p.backlog.markers++
+			p.strays.compareMarker(b)
 			return nil
 		},
 		Step: func(s scan.Step) error {
+			if n := &c.partitions[partitionKey{s.Topic, s.Partition}].backlog; s.Deleted {
+				n.deleted += s.To - s.From
+				n.compacted -= s.To - s.From
+			}
 			done += s.To - s.From
 			c.Progress("Offsets examined", done, total)
 			return nil
@@ -149,7 +222,8 @@ func (c *Copier) countBacklogs(ctx context.Context) (map[partitionKey]*backlog, 
 }
 
 // planPartition decides whether a partition's offset gaps will be filled, and adds its backlog to the topic's plan.
-func (c *Copier) planPartition(t *TopicPlan, p *partition, n *backlog) error {
+func (c *Copier) planPartition(p *partition) error {
+	t, n := p.of, &p.backlog
 	chronikNext, kafkaNext := p.position()
 	if p.kafkaEnd < kafkaNext {
 		return fmt.Errorf("at Kafka, %s ends at %d, though it had records up to %d: it has lost records, or was recreated; "+
@@ -158,7 +232,7 @@ func (c *Copier) planPartition(t *TopicPlan, p *partition, n *backlog) error {
 	p.fillsGaps = !c.Translate && n.offsets-n.records-n.markers <= gapsMax && kafkaNext >= chronikNext
 	strays := p.kafkaEnd - kafkaNext
 	if c.histories[p.partitionKey] != nil {
-		strays = 0 // the extra offsets may be an earlier run's markers; Result.SameOffsets will show any shift
+		strays = p.strays.records // the other offsets may be an earlier run's markers
 	}
 	t.Records += n.records
 	t.Bytes += n.bytes
@@ -166,7 +240,7 @@ func (c *Copier) planPartition(t *TopicPlan, p *partition, n *backlog) error {
 	reason := ""
 	switch unused := n.offsets - n.records; {
 	case strays > 0:
-		reason = fmt.Sprintf("others have written to partition %d at Kafka, from offset %d on", p.index, kafkaNext)
+		reason = fmt.Sprintf("others have written to partition %d at Kafka", p.index)
 	case p.offsets.shifted() || chronikNext != kafkaNext:
 		reason = fmt.Sprintf("an earlier run has assigned different offsets in partition %d", p.index)
 	case unused > 0 && c.Translate:
@@ -179,28 +253,30 @@ func (c *Copier) planPartition(t *TopicPlan, p *partition, n *backlog) error {
 	return nil
 }
 
-// readSettings reads the timestamp type and the batch size limit of the topics at Kafka. It ignores a failed request,
-// because a hosted service may refuse DescribeConfigs.
-func (c *Copier) readSettings(ctx context.Context) error {
-	described, _ := c.kafka.DescribeTopicConfigs(ctx, c.topicNames()...)
-	settings := map[string][]kadm.Config{}
-	for _, d := range described {
-		settings[d.Name] = d.Configs
-	}
-	for i := range c.plan.Topics {
-		t := &c.plan.Topics[i]
-		size := batchBytesMax
-		for _, s := range settings[t.Topic] {
-			if s.Key == "message.timestamp.type" && s.MaybeValue() == "LogAppendTime" {
-				t.NewTimestamps = true
-			}
-			if limit, err := strconv.Atoi(s.MaybeValue()); err == nil && s.Key == "max.message.bytes" && limit > record.HeaderSize {
-				size = min(size, limit*3/4) // leaves room, since compression can enlarge a batch
-			}
+// estimate sets the plan's durations. The partitions are copied in step, so the one with the most gaps decides.
+func (c *Copier) estimate(ctx context.Context) error {
+	const (
+		bytesPerSecond = 20 << 20
+		// A round of markers with its batch takes about four requests in a row, and Kafka's time to write the markers.
+		requestsPerRound = 4
+		markerTime       = 4 * time.Millisecond
+	)
+	roundTrip := time.Hour
+	for range 3 { // the first request may have to connect
+		began := time.Now()
+		if _, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.kafka); err != nil {
+			return fmt.Errorf("describe Kafka: %w", err)
 		}
-		for index := range t.Partitions {
-			c.partitions[partitionKey{t.Topic, index}].batchBytesMax = size
+		roundTrip = min(roundTrip, time.Since(began))
+	}
+	var bytes, rounds int64
+	for _, p := range c.partitions {
+		bytes += p.backlog.bytes
+		if p.fillsGaps {
+			rounds = max(rounds, p.backlog.fillRounds)
 		}
 	}
-	return context.Cause(ctx)
+	c.plan.TranslatedSeconds = 1 + float64(bytes)/bytesPerSecond
+	c.plan.Seconds = c.plan.TranslatedSeconds + float64(rounds)*(requestsPerRound*roundTrip+markerTime).Seconds()
+	return nil
 }

@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
 
@@ -23,17 +22,16 @@ func (c *Copier) prepare(ctx context.Context) error {
 		return err
 	}
 	var entries []entry
-	all := slices.Collect(maps.Values(c.partitions))
-	for _, t := range c.plan.Topics {
-		for index := range t.Partitions {
-			if p := c.partitions[partitionKey{t.Topic, index}]; c.histories[p.partitionKey] == nil {
-				entries = append(entries, entry{
-					Topic: p.topic, Partition: index, Begin: &beginEntry{TopicID: t.id, Common: p.offsets.common},
-				})
-			}
+	all := c.all()
+	for _, p := range all {
+		if c.histories[p.partitionKey] != p.history {
+			entries = append(entries, entry{Topic: p.topic, Partition: p.index, Begin: &p.begin})
 		}
 	}
 	if err := c.appendJournal(ctx, entries...); err != nil {
+		return err
+	}
+	if err := c.record(ctx); err != nil {
 		return err
 	}
 	for _, t := range c.plan.Topics {
@@ -60,8 +58,37 @@ func (c *Copier) prepare(ctx context.Context) error {
 			p.producer = p.unconfirmedBatch.producer
 		}
 	}
-	c.began = time.Now()
 	return c.readSettings(ctx)
+}
+
+// record tells the mirror of the changes that the journal describes. It is called before they are made.
+func (c *Copier) record(ctx context.Context) error {
+	if err := c.Mirror.Record(ctx, c.Changes()); err != nil {
+		return fmt.Errorf("record the changes at Kafka: %w", err)
+	}
+	return nil
+}
+
+// Changes returns what this run and earlier ones have changed at Kafka, or are about to.
+func (c *Copier) Changes() (changes []mirrorjob.WayBack) {
+	for _, t := range c.plan.Topics {
+		w := mirrorjob.WayBack{Topic: t.Topic}
+		partitions := c.partitionsOf(t)
+		if before := partitions[0].begin.KafkaPartitions; before != nil && *before == 0 {
+			w.Created = true
+		} else if before != nil {
+			w.AddedPartitions = max(t.Partitions-*before, 0)
+		}
+		for _, p := range partitions {
+			w.Offsets += len(p.commits)
+			w.Trimmed = w.Trimmed || p.trimmed
+			if p.finalEnds != nil {
+				w.Ends = append(w.Ends, model.Offset(p.finalEnds.Kafka))
+			}
+		}
+		changes = append(changes, w)
+	}
+	return changes
 }
 
 // createAtKafka creates a topic at Kafka with its settings from chronik, or adds the partitions that Kafka lacks.

@@ -21,10 +21,11 @@ import (
 // requestBytesMax bounds the batches of one Produce request, well below what brokers and hosted services accept.
 const requestBytesMax = 1 << 20
 
-// send writes the first queued batch of each partition to Kafka exactly once. It fills the offset gap before each
-// batch, and then repeats these steps until every batch is confirmed:
+// send writes the first queued batch of each partition to Kafka exactly once. It repeats these steps until every
+// batch is confirmed:
 //
-//  1. Describe the batches in the journal, with the offsets that Kafka is expected to assign.
+//  1. Describe the batches in the journal, with the offsets that Kafka is expected to assign. Meanwhile, fill the offset
+//     gap before each batch.
 //  2. Produce the batches.
 //  3. Confirm the batches that Kafka has acknowledged.
 //
@@ -36,7 +37,7 @@ func (c *Copier) send(ctx context.Context, partitions []*partition) error {
 	for _, p := range partitions {
 		targets[p] = p.queue[0].runs[0].Chronik
 	}
-	if err := c.fillGaps(ctx, targets); err != nil {
+	if err := c.unfence(ctx, partitions); err != nil {
 		return err
 	}
 	confirmed := func(p *partition) bool { return p.unconfirmedBatch == nil }
@@ -50,7 +51,7 @@ func (c *Copier) send(ctx context.Context, partitions []*partition) error {
 			pending = slices.DeleteFunc(pending, confirmed)
 		}
 		isRetry = true
-		if err := c.journalBatches(ctx, pending); err != nil {
+		if err := c.journalBatches(ctx, pending, targets); err != nil {
 			return retry.Permanent(err)
 		}
 		produceErr := c.produce(ctx, pending)
@@ -63,8 +64,13 @@ func (c *Copier) send(ctx context.Context, partitions []*partition) error {
 }
 
 // journalBatches describes each partition's first queued batch in the journal, and makes it the partition's unconfirmed
-// batch. The entry predicts that Kafka will append the batch at its current log end offset.
-func (c *Copier) journalBatches(ctx context.Context, partitions []*partition) error {
+// batch. At the same time it fills the partitions up to their targets. The entry predicts that Kafka will append the batch
+// right after that.
+func (c *Copier) journalBatches(ctx context.Context, partitions []*partition, targets map[*partition]int64) error {
+	behind, err := c.prepareFill(ctx, partitions, targets)
+	if err != nil {
+		return err
+	}
 	var entries []entry
 	for _, p := range partitions {
 		if p.producerExpired {
@@ -75,10 +81,17 @@ func (c *Copier) journalBatches(ctx context.Context, partitions []*partition) er
 		b := &journaledBatch{producer: p.producer, Runs: slices.Clone(p.queue[0].runs)}
 		b.After, _ = p.offsets.next()
 		b.setKafkaBase(p.kafkaEnd)
+		if p.canFill(targets[p]) {
+			b.setKafkaBase(targets[p])
+		}
+		c.ownProducers[b.ID] = true
 		p.unconfirmedBatch = b
 		entries = append(entries, entry{Topic: p.topic, Partition: p.index, Batch: b})
 	}
-	return c.appendJournal(ctx, entries...)
+	journaled := make(chan error, 1)
+	go func() { journaled <- c.appendJournal(ctx, entries...) }()
+	err = c.fill(ctx, behind, targets)
+	return cmp.Or(<-journaled, err)
 }
 
 // renewProducer replaces a partition's expired producer id, and restarts its sequence at 0. Partitions share ids, so a
@@ -172,6 +185,7 @@ func (c *Copier) produceToLeader(ctx context.Context, leader int32, partitions [
 			failure = fmt.Errorf("write %s to Kafka: the Produce response has no offset", p)
 		case err == nil:
 			p.unconfirmedBatch.markInKafka(result.BaseOffset)
+			p.ownEnd += p.unconfirmedBatch.recordCount()
 		case errors.Is(err, kerr.UnknownProducerID) || errors.Is(err, kerr.OutOfOrderSequenceNumber):
 			p.producerExpired = true
 			failure = fmt.Errorf("write %s to Kafka: unknown producer id, or out of order sequence number", p)

@@ -52,7 +52,7 @@ func run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress f
 	case step.Unfence:
 		return m.LiftFences(ctx, site.Fences(m.Meta()))
 	case len(step.Reopen) > 0:
-		_, err := m.Submit(ctx, controller.CloseTopics{Mirror: m.Name, Topics: step.Reopen, Reopen: true})
+		_, err := reopen(ctx, m, named(m, step.Reopen, model.MirrorPromoted, model.MirrorClosed), nil)
 		return err
 	case len(step.Close) > 0:
 		if _, err := m.Submit(ctx, controller.CloseTopics{Mirror: m.Name, Topics: step.Close}); err != nil {

@@ -13,8 +13,11 @@ func Warnings(image *meta.Image, mirror *meta.Mirror) (warnings []mirrorjob.Cond
 	topics := map[site.Reversal][]string{}
 	for _, t := range image.Topics.OfMirror(mirror.Name) {
 		state := site.ReversalOf(mirror, t)
-		topics[state] = append(topics[state], t.Name)
+		if site.WayBackOf(mirror, t) == nil {
+			topics[state] = append(topics[state], t.Name)
+		}
 	}
+	warnings = wayBackWarnings(image, mirror)
 	if names := topics[site.Reversing]; len(names) > 0 {
 		warnings = append(warnings, mirrorjob.Condition{Kind: "reversal", Text: fmt.Sprintf(
 			"the reversal of %d topics such as %s has not ended, and both sides may take writes to them; "+

@@ -1,11 +1,12 @@
 package mirror
 
 import (
+	"math"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 	"github.com/chronik/chronik/internal/platform/printable"
@@ -23,12 +24,32 @@ func copyPlanPage(p *cli.Page, plan *copyback.Plan) {
 			p.Line("%s %s: %s.", cli.Warn("Translated:"), t.Topic, t.Translated)
 		}
 		if t.Strays > 0 {
-			p.Line("%s %s has %d offsets at Kafka that this cluster lacks. They stay, before the copied records; "+
-				"a group that has read new records here skips them.", cli.Warn("Stray writes:"), t.Topic, t.Strays)
+			p.Line("%s %s has %d offsets at Kafka that this cluster lacks. They stay, before the copied records.",
+				cli.Warn("Stray writes:"), t.Topic, t.Strays)
+		}
+		if t.Tombstones > 0 {
+			p.Line("%s %s gets tombstones for %d keys that are erased here.", cli.Warn("Erased keys:"), t.Topic, t.Tombstones)
+		}
+		if t.DeletesRecords {
+			p.Line("%s %s loses the records at Kafka that are deleted here.", cli.Warn("Deleted records:"), t.Topic)
 		}
 		if t.NewTimestamps {
 			p.Line("%s %s has message.timestamp.type=LogAppendTime at Kafka.", cli.Warn("New timestamps:"), t.Topic)
 		}
+	}
+	var groups []string
+	for _, g := range plan.Groups {
+		if g.Offsets > 0 {
+			groups = append(groups, g.Group)
+		}
+	}
+	if len(groups) > 0 {
+		p.Line("These groups get new offsets at Kafka: %s.", joinNames(groups))
+	}
+	rounded := func(seconds float64) time.Duration { return time.Duration(math.Ceil(seconds)) * time.Second }
+	p.Line("The copy takes about %s.", rounded(plan.Seconds))
+	if plan.Seconds > 2*plan.TranslatedSeconds {
+		p.Line("With --translate it takes about %s, but records get other offsets.", rounded(plan.TranslatedSeconds))
 	}
 }
 
@@ -60,11 +81,23 @@ func copyResultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
 
 // reopenTopics runs --reopen.
 func (o *reverseFlags) reopenTopics(cmd *cobra.Command, env *cli.Env) error {
-	names, err := runWithProgress(cmd, env, func(c mirrors.Client) ([]string, error) {
-		return reverse.Reopen(cmd.Context(), c, o.Mirror)
-	})
-	if err == nil {
-		env.Notef("These topics accept writes again: %s.", joinNames(names))
+	if err := o.resolve(cmd.Context(), env); err != nil {
+		return err
 	}
-	return err
+	r, err := reverse.Reopen(cmd.Context(), o.Options)
+	if err != nil {
+		return err
+	}
+	return env.Print(r, func(p *cli.Page) {
+		p.Line("These topics accept writes again: %s.", joinNames(r.Topics))
+		for _, e := range r.Staying {
+			p.Line("%s %s %s: %s.", cli.Warn("Cannot be undone:"), e.Kind, e.Name, e.Reason)
+		}
+		for _, e := range r.Failed {
+			p.Line("%s %s %s: %s.", cli.Warn("Not undone:"), e.Kind, e.Name, e.Reason)
+		}
+		if o.Accept.Require(r.Failed) != nil {
+			p.Line("The status warns until the command has undone these, or is run with --accept all.")
+		}
+	})
 }

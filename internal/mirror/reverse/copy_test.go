@@ -1,0 +1,387 @@
+package reverse_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// In these tests east stands in for Kafka.
+
+func (s *sites) copyBack(o reverse.Options) (reverse.Plan, *reverse.Result, error) {
+	o.Copy = true
+	return s.reverse(s.west, o)
+}
+
+// refusedCopy checks that a copy fails with exactly these exceptions, and that it has not begun.
+func (s *sites) refusedCopy(want string) {
+	s.Helper()
+	plan, _, err := s.copyBack(reverse.Options{})
+	var got []string
+	for _, e := range plan.LeftOut {
+		got = append(got, e.Kind+":"+e.Name)
+	}
+	if err == nil || strings.Join(got, " ") != want || s.westTopic("orders").Phase != "promoted" {
+		s.Fatalf("error %v, exceptions %v, want %s", err, plan.LeftOut, want)
+	}
+}
+
+func (s *sites) mustCopyBack(o reverse.Options) *reverse.Result {
+	s.Helper()
+	_, result, err := s.copyBack(o)
+	require.NoError(s, err)
+	return result
+}
+
+func (s *sites) reopen(o reverse.Options) (*reverse.Reopened, error) {
+	o.Mirror, o.Promoted = "m", client.Options{Servers: []string{s.west.Addr}, Timeout: time.Minute}
+	return reverse.Reopen(s.ctx, o)
+}
+
+func (s *sites) westStatus() *mirrorjob.MirrorStatus {
+	status, err := brokertest.Mirrors(s.T, s.west.Addr).Status(s.ctx, "m")
+	require.NoError(s, err)
+	return status
+}
+
+func (s *sites) westTopic(name string) mirrorjob.TopicStatus {
+	topics := s.westStatus().Topics
+	return topics[slices.IndexFunc(topics, func(t mirrorjob.TopicStatus) bool { return t.Name == name })]
+}
+
+func (s *sites) wayBackWarning() (text string) {
+	for _, w := range s.westStatus().Warnings {
+		if w.Kind == "reversal" {
+			text += w.Text
+		}
+	}
+	return text
+}
+
+func (s *sites) expectFences(want string) {
+	s.Helper()
+	if got := strings.Join(s.westStatus().FencedTopics(), " "); got != want {
+		s.Fatalf("the fences are %q, want %q", got, want)
+	}
+}
+
+func (s *sites) promoteFenced(topics ...string) {
+	s.Helper()
+	for _, name := range topics {
+		require.Until(s, name+" is mirrored", func() bool { return s.west.Image().Topics.ByName(name) != nil })
+	}
+	q := &mirrorjob.Promote{Topics: topics, Fence: true, IdleMs: 20}
+	_, err := brokertest.Mirrors(s.T, s.west.Addr).Run(s.ctx, mirrorjob.Request{Mirror: "m", Promote: q})
+	require.NoError(s, err)
+}
+
+func (s *sites) commitAs(b *brokertest.Broker, group string, offset int64) {
+	s.Helper()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, offset, -1)
+	require.NoError(s, kadm.NewClient(b.Client()).CommitAllOffsets(s.ctx, group, offsets))
+}
+
+// expectAtKafka checks groups' offsets, given as group=offset. A group without one has 0.
+func (s *sites) expectAtKafka(want string) {
+	s.Helper()
+	var got []string
+	for pair := range strings.FieldsSeq(want) {
+		group, _, _ := strings.Cut(pair, "=")
+		offsets, _ := kadm.NewClient(s.east.Client()).FetchOffsets(s.ctx, group)
+		got = append(got, fmt.Sprint(group, "=", offsets["orders"][0].At))
+	}
+	if strings.Join(got, " ") != want {
+		s.Fatalf("the groups are at %v, want %s", got, want)
+	}
+}
+
+func (s *sites) trimWest(below int64) {
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, below, -1)
+	deleted, err := kadm.NewClient(s.west.Client()).DeleteRecords(s.ctx, offsets)
+	require.NoError(s, errors.Join(err, deleted.Error()))
+}
+
+func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
+	s := promoted(t, true)
+	s.west.CreateTopic(s, "new", 1)
+	producer := s.west.Client(kgo.TransactionalID("t"))
+	require.NoError(t, producer.BeginTransaction())
+	s.write(producer, "orders", "d")
+	s.write(producer, "new", "n")
+	s.write(s.west.Client(), "orders", "e")
+	s.commit(s.west, 4)
+
+	ended := make(chan error, 1)
+	go func() {
+		_, _, err := s.copyBack(reverse.Options{})
+		ended <- err
+	}()
+	require.Until(s, "the topic is closed", func() bool { return s.west.Image().Topics.ByName("orders").ReadOnly() || len(ended) > 0 })
+	if len(site.Fences(s.west.Image().Mirrors.ByName("m"))) != 1 {
+		t.Error("the fence was lifted before there was anything to copy")
+	}
+	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
+	require.NoError(t, <-ended)
+	s.write(s.east.Client(), "orders", "f")
+	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 6f")
+	s.expect(s.east, "new", "0n")
+	s.expectOffset(s.east, 4)
+
+	// A repetition copies nothing, and after --reopen only what is new.
+	if got := fmt.Sprint(s.mustCopyBack(reverse.Options{}).Topics); got != "[{new 1 true} {orders 2 true}]" {
+		t.Errorf("result: %s", got)
+	}
+	if _, err := s.reopen(reverse.Options{}); err == nil || !strings.Contains(err.Error(), "has written 1 offsets") {
+		t.Fatalf("reopening what Kafka has written to: %v", err)
+	}
+	_, err := s.reopen(reverse.Options{Accept: mirrorjob.Consent{"records:orders"}})
+	require.NoError(t, err)
+	s.write(s.west.Client(), "orders", "g")
+	s.commit(s.west, 7)
+	s.refusedCopy("duplicate:orders skip:orders")
+	s.mustCopyBack(reverse.Options{Accept: mirrorjob.Consent{"duplicate", "skip"}})
+	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 6f 7g")
+	s.expect(s.east, "new", "0n")
+	s.expectOffset(s.east, 8)
+}
+
+func TestKafkaGetsNoSettingOfOursAndLacksOnlyNewSchemas(t *testing.T) {
+	s := mirrored(t)
+	register := func(b *brokertest.Broker, subject, text string) {
+		_, err := rest.Call[rest.Schema](s.ctx, schemaclient.Over(b.Client()), "POST", "/subjects/"+subject+"/versions", rest.Schema{Text: text})
+		require.NoError(t, err)
+	}
+	register(s.east, "old", `"long"`)
+	s.promote(s.west, false)
+	_, err := kadm.NewClient(s.west.Client()).CreateTopic(s.ctx, 1, 1, map[string]*string{"schema.validation.action": new("log")}, "new")
+	require.NoError(t, err)
+	register(s.west, "new-value", `"int"`)
+	s.mustCopyBack(reverse.Options{Topics: []string{"orders"}})
+	if plan, _, err := s.copyBack(reverse.Options{}); err == nil || len(plan.LeftOut) != 1 || !strings.Contains(err.Error(), "new-value") {
+		t.Fatalf("%v, %v", plan.LeftOut, err)
+	}
+	s.mustCopyBack(reverse.Options{Accept: mirrorjob.Consent{"schema"}})
+	copied, err := kadm.NewClient(s.east.Client()).DescribeTopicConfigs(s.ctx, "new")
+	require.NoError(t, err)
+	if copied[0].Err != nil || strings.Contains(fmt.Sprint(copied), "schema.validation") || !s.westStatus().Spec.Paused {
+		t.Errorf("%v, %+v", copied, s.westStatus().Spec)
+	}
+}
+
+func TestOneTopicGoesBackAndMovesAgain(t *testing.T) {
+	s := mirrored(t)
+	s.east.CreateTopic(s, "stays", 1)
+	s.east.CreateTopic(s, "follows", 1)
+	s.commit(s.west, 2) // the group moves before its topic
+	s.promoteFenced("orders", "stays")
+	s.write(s.west.Client(), "orders", "d")
+	one := reverse.Options{Topics: []string{"orders"}}
+	s.mustCopyBack(one)
+	s.expectFences("stays")
+	if got := s.westTopic("orders"); got.Owner != mirrorjob.OwnerSource || got.Phase != "closed" || s.wayBackWarning() != "" {
+		t.Fatalf("%+v, %s", got, s.wayBackWarning())
+	}
+	s.write(s.east.Client(), "follows", "x")
+	s.expect(s.west, "follows", "0x")
+	s.promoteFenced("follows")
+
+	s.write(s.east.Client(), "orders", "e")
+	s.commit(s.east, 5)
+	_, err := kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "orders")
+	require.NoError(t, err)
+	s.expectOffset(s.west, 5)
+	s.promoteFenced("orders")
+	s.write(s.west.Client(), "orders", "f")
+	s.mustCopyBack(one)
+	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 5f")
+	s.expectFences("follows stays")
+}
+
+func TestACopyTouchesOnlyGroupsThatHaveMoved(t *testing.T) {
+	s := mirrored(t)
+	for _, group := range []string{"stayed", "rewound", "ahead", "behind"} {
+		s.commitAs(s.east, group, 1)
+	}
+	s.promote(s.west, true)
+	s.write(s.west.Client(), "orders", "d")
+	s.commitAs(s.east, "stayed", 3)
+	s.commitAs(s.west, "rewound", 0)
+	s.commitAs(s.west, "new", 4)
+	s.commitAs(s.east, "ahead", 3)
+	s.commitAs(s.west, "ahead", 2)
+	s.commitAs(s.east, "behind", 2)
+	s.commitAs(s.west, "behind", 4)
+	s.commitAs(s.west, "busy", 4)
+	member := s.east.Client(kgo.ConsumerGroup("busy"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	member.PollFetches(s.ctx)
+
+	s.refusedCopy("group:ahead group:behind group:busy")
+	s.mustCopyBack(reverse.Options{Accept: mirrorjob.Consent{"group"}})
+	s.expectAtKafka("stayed=3 rewound=0 new=4 ahead=3 behind=4 busy=0")
+}
+
+func TestDeletedRecordsNeedADecision(t *testing.T) {
+	s := promoted(t, true)
+	s.write(s.west.Client(), "orders", "d", "e")
+	s.trimWest(2)
+	s.refusedCopy("erasure:orders")
+	s.trimWest(4)
+	s.refusedCopy("records:orders erasure:orders")
+	s.mustCopyBack(reverse.Options{DeleteRecords: true, Accept: mirrorjob.Consent{"records"}})
+	s.expect(s.east, "orders", "4e")
+}
+
+func TestATransactionThatOnlyKafkaHasCommittedIsAnException(t *testing.T) {
+	s := mirrored(t)
+	producer := s.east.Client(kgo.TransactionalID("t"))
+	require.NoError(t, producer.BeginTransaction())
+	s.write(producer, "orders", "open")
+	require.Until(s, "the open transaction is copied", func() bool { return s.westTopic("orders").Partitions[0].HighWatermark == 4 })
+	failover := &mirrorjob.Failover{KeepAll: true, Accept: mirrorjob.Consent{mirrorjob.AcceptAll}}
+	_, err := brokertest.Mirrors(t, s.west.Addr).Run(s.ctx, mirrorjob.Request{Mirror: "m", Failover: failover})
+	require.NoError(t, err)
+	s.refusedCopy("transaction:orders")
+	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
+	s.expect(s.east, "orders", "0a 1b 2c 3open")
+	s.refusedCopy("transaction:orders")
+}
+
+// interrupting is a connection that calls before ahead of each request that changes something at Kafka or in the mirror.
+type interrupting struct {
+	net.Conn
+	before func() error
+}
+
+func (c interrupting) Write(b []byte) (int, error) {
+	const produce, offsetCommit, createTopics, endTxn, createPartitions, mirrorJob = 0, 8, 19, 26, 37, 57
+	isStep := b[5] == mirrorJob && strings.Contains(string(b), `"mirror":`) && !strings.Contains(string(b), `"dry_run"`) &&
+		!strings.Contains(string(b), `"status"`)
+	if isStep || slices.Contains([]byte{produce, offsetCommit, createTopics, endTxn, createPartitions}, b[5]) {
+		if err := c.before(); err != nil {
+			return 0, err
+		}
+	}
+	return c.Conn.Write(b)
+}
+
+// copyUntil runs a copy, and calls at before each change, with its number. The copy is killed once at returns true.
+func (s *sites) copyUntil(at func(change int64) bool) (killed bool, _ error) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	var changes atomic.Int64
+	dial := func(dialing context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(dialing, network, address)
+		return interrupting{conn, func() error {
+			if at(changes.Add(1)) {
+				cancel()
+			}
+			return ctx.Err()
+		}}, err
+	}
+	r, err := reverse.Prepare(ctx, reverse.Options{
+		Mirror: "m", Copy: true, Promoted: client.Options{Servers: []string{s.west.Addr}, Timeout: time.Minute, Dial: dial},
+		Old: client.Options{Timeout: time.Minute, Dial: dial},
+	})
+	require.NoError(s, err)
+	defer r.Close()
+	_, err = r.Run(ctx)
+	return ctx.Err() != nil, err
+}
+
+func TestAKilledCopyIsShownAndCanBeUndoneOrFinished(t *testing.T) {
+	s := promoted(t, true)
+	s.west.CreateTopic(s, "new", 1)
+	s.write(s.west.Client(), "new", "n")
+	s.write(s.west.Client(), "orders", "d")
+	s.commit(s.west, 4)
+	for kill := int64(1); ; kill++ {
+		killed, err := s.copyUntil(func(change int64) bool { return change == kill })
+		if !killed {
+			require.NoError(t, err)
+			break
+		}
+		orders := s.westTopic("orders")
+		if orders.Owner == mirrorjob.OwnerSource || orders.WayBack != nil && orders.WayBack.Copying {
+			if orders.WayBack.Copying && !strings.Contains(s.wayBackWarning(), "chronik mirror reverse m --topics new,orders --reopen") {
+				t.Fatalf("after kill %d: %q", kill, s.wayBackWarning())
+			}
+			reopened, err := s.reopen(reverse.Options{})
+			require.NoError(t, err)
+			if len(reopened.Failed) > 0 {
+				t.Fatalf("after kill %d: %+v", kill, reopened)
+			}
+		}
+		s.expectFences("orders")
+		s.expectAtKafka("g=1")
+		if s.east.Image().Topics.ByName("new") != nil || s.wayBackWarning() != "" || s.westTopic("orders").Phase != "promoted" {
+			t.Fatalf("after kill %d: %+v", kill, s.westStatus())
+		}
+	}
+	s.write(s.east.Client(), "orders", "e")
+	s.write(s.east.Client(), "new", "o")
+	s.expect(s.east, "orders", "0a 1b 2c 3d 4e")
+	s.expect(s.east, "new", "0n 1o")
+	s.expectAtKafka("g=4")
+}
+
+func TestAStrayWriteDuringTheCopyIsAnException(t *testing.T) {
+	s := promoted(t, false)
+	s.write(s.west.Client(), "orders", "d")
+	stray := s.east.Client()
+	_, err := s.copyUntil(func(change int64) bool {
+		if change == 1 {
+			_ = stray.ProduceSync(s.ctx, &kgo.Record{Topic: "orders", Value: []byte("stray")})
+		}
+		return false
+	})
+	if err == nil || !strings.Contains(err.Error(), "twice") || s.westTopic("orders").Owner != mirrorjob.OwnerNobody {
+		t.Fatal(err)
+	}
+	s.mustCopyBack(reverse.Options{Accept: mirrorjob.Consent{"duplicate", "skip"}})
+	s.expect(s.east, "orders", "0a 1b 2c 3stray 4d")
+}
+
+func TestReopeningNeedsNoKafkaAndWarnsOfWhatIsLeft(t *testing.T) {
+	s := promoted(t, true)
+	s.write(s.west.Client(), "orders", "d")
+	s.commit(s.west, 4)
+	s.mustCopyBack(reverse.Options{})
+	gone := client.Options{Servers: []string{s.west.Addr}} // not the mirror's source
+	reopened, err := s.reopen(reverse.Options{Old: gone})
+	require.NoError(t, err)
+	if len(reopened.Failed) != 1 || !strings.Contains(s.wayBackWarning(), "--reopen") {
+		t.Fatalf("%+v, %s", reopened, s.wayBackWarning())
+	}
+	s.write(s.west.Client(), "orders", "e")
+	s.expectFences("orders")
+
+	reopened, err = s.reopen(reverse.Options{})
+	require.NoError(t, err)
+	s.expectAtKafka("g=1")
+	image := s.west.Image()
+	ends := site.SourceEnds(image.Mirrors.ByName("m"), image.Topics.ByName("orders"))
+	if len(reopened.Staying) != 1 || s.wayBackWarning() != "" || !slices.Equal(ends, []model.Offset{4}) {
+		t.Fatalf("%+v, %s, %v", reopened, s.wayBackWarning(), ends)
+	}
+}

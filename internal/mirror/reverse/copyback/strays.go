@@ -1,0 +1,95 @@
+package copyback
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+)
+
+// strays describes what a partition has at Kafka above the common point, apart from the copies: the tail that a failover
+// has left behind, or the writes of a forgotten producer. Kafka's log cannot be truncated, so all of it stays.
+type strays struct {
+	// records counts the committed records.
+	records int64
+	// open is set if a transaction is open.
+	open bool
+	// markers has each producer's first transaction marker, until chronik's is compared with it.
+	markers map[model.ProducerID]record.ControlType
+	// disputed counts the transactions that were open at the common point, and have ended differently in the clusters.
+	disputed int
+}
+
+// findStrays reads the partitions' logs at Kafka above their common points, and sets strays. It skips the partitions
+// that were handed over, where others are meant to write.
+func (c *Copier) findStrays(ctx context.Context, partitions []*partition) error {
+	suspects := slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool { return p.handedOver })
+	stable, err := ListOffsets(ctx, c.kafka.ListCommittedOffsets, topicsOf(suspects)...)
+	if err != nil {
+		return err
+	}
+	var ranges []scan.Range
+	for _, p := range suspects {
+		end := min(stable[p.topic][p.index].Offset, p.kafkaEnd)
+		p.strays = strays{open: end < p.kafkaEnd, markers: map[model.ProducerID]record.ControlType{}, disputed: p.strays.disputed}
+		if p.kafkaEnd > p.offsets.common+p.offsets.records() {
+			ranges = append(ranges, scan.Range{Topic: p.topic, Partition: p.index, From: p.offsets.common, To: end})
+		}
+	}
+	reader := scan.Reader{Cluster: c.kafka, RetryTimeout: retryTimeout}
+	err = reader.Read(ctx, ranges, scan.Visitor{
+		Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
+			if !c.ownProducers[r.ProducerID] {
+				c.partitions[partitionKey{r.Topic, r.Partition}].strays.records++
+			}
+			return nil
+		},
+		Batch: func(r scan.Range, b record.Batch) error {
+			markers := c.partitions[partitionKey{r.Topic, r.Partition}].strays.markers
+			_, seen := markers[b.ProducerID()]
+			if outcome, ok := outcomeOf(b); ok && !seen {
+				markers[b.ProducerID()] = outcome
+			}
+			return nil
+		},
+	})
+	if err != nil {
+		return fmt.Errorf("look for others' records at Kafka: %w", err)
+	}
+	return nil
+}
+
+// compareMarker compares one of chronik's markers, which must come in order, with Kafka's for the same transaction.
+func (s *strays) compareMarker(b record.Batch) {
+	theirs, found := s.markers[b.ProducerID()]
+	if !found {
+		return
+	}
+	delete(s.markers, b.ProducerID())
+	if ours, ok := outcomeOf(b); ok && ours != theirs {
+		s.disputed++
+	}
+}
+
+// outcomeOf returns whether a marker commits or aborts. ok is false for any other batch.
+func outcomeOf(b record.Batch) (outcome record.ControlType, ok bool) {
+	if !b.Attributes().Control() {
+		return outcome, false
+	}
+	records, err := b.Records(record.Limits{DecompressedBytesMax: len(b)})
+	if err != nil {
+		return outcome, false
+	}
+	defer records.Close()
+	r, ok, err := records.Next()
+	if err != nil || !ok {
+		return outcome, false
+	}
+	outcome, _, err = record.ParseControl(r)
+	return outcome, err == nil && outcome.EndsTransaction()
+}

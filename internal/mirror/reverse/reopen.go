@@ -1,0 +1,118 @@
+package reverse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
+)
+
+// Reopened says what Reopen has done.
+type Reopened struct {
+	// Topics accept writes here again.
+	Topics []string `json:"topics"`
+	// Staying has the changes at Kafka that nothing can undo.
+	Staying []mirrorjob.LeftOut `json:"staying,omitempty"`
+	// Failed has those that another run may undo. The mirror's status warns until then, unless Options.Accept covers them.
+	Failed []mirrorjob.LeftOut `json:"failed,omitempty"`
+}
+
+// Reopen gives up a copy to Kafka. It restores the fences, makes the topics writable here, and then undoes the other
+// changes at Kafka. The topics become writable even if Kafka is down, since that is a reason to stay. Only a returned
+// topic that Kafka may have written to needs consent. Reopen can be repeated after any interruption.
+func Reopen(ctx context.Context, o Options) (_ *Reopened, err error) {
+	if o.Progress == nil {
+		o.Progress = func(string, int64, int64) {}
+	}
+	r := &Reversal{options: o}
+	defer r.Close()
+	if r.promoted, err = client.Open(ctx, o.Promoted); err != nil {
+		return nil, err
+	}
+	if r.status, err = r.jobs(r.promoted).Status(ctx, o.Mirror); err != nil {
+		return nil, err
+	}
+	names, err := r.selectForReopen()
+	if err != nil {
+		return nil, err
+	}
+	fences, err := r.copyBackStep(ctx, mirrorjob.CopyBackReopen, unchanged(names))
+	if err != nil {
+		return nil, err
+	}
+	undone, err := r.undo(ctx, names)
+	if err != nil {
+		undone = &copyback.Undone{Failed: []mirrorjob.LeftOut{{Kind: "source", Name: "all", Reason: "nothing else is undone there: " + err.Error()}}}
+	}
+	result := &Reopened{Topics: names, Staying: undone.Staying, Failed: slices.Concat(fences.LeftOut, undone.Failed)}
+	if slices.ContainsFunc(result.Failed, func(e mirrorjob.LeftOut) bool { return !o.Accept.Covers(e) }) {
+		return result, context.Cause(ctx)
+	}
+	_, err = r.copyBackStep(ctx, mirrorjob.CopyBackUndone, r.remainingChanges(names, undone))
+	return result, err
+}
+
+// selectForReopen returns the topics whose way back is to be given up. Returned topics are taken only by name, or if there
+// is no other.
+func (r *Reversal) selectForReopen() ([]string, error) {
+	wanted, err := newSelection(nil, r.options.ExcludedTopics)
+	if err != nil {
+		return nil, fmt.Errorf("--exclude-topics takes regular expressions: %w", err)
+	}
+	named := setOf(r.options.Topics)
+	var unfinished, returned []string
+	for _, t := range r.status.Topics {
+		switch {
+		case !wanted(t.Name) || len(named) > 0 && !named[t.Name]:
+		case isReturned(&t):
+			returned = append(returned, t.Name)
+		case t.Phase == model.MirrorClosed.String(), t.WayBack != nil && (t.WayBack.Undoing || t.WayBack.Copying):
+			unfinished = append(unfinished, t.Name)
+		}
+	}
+	if len(named) > 0 || len(unfinished) == 0 {
+		unfinished = append(unfinished, returned...)
+	}
+	for _, name := range r.options.Topics {
+		if !slices.Contains(unfinished, name) {
+			return nil, fmt.Errorf("topic %.249q is neither closed nor on its way back to Kafka", name)
+		}
+	}
+	if len(unfinished) == 0 {
+		return nil, errors.New("no topic of the mirror is closed, or on its way back to Kafka")
+	}
+	return unfinished, nil
+}
+
+// undo connects to Kafka, and undoes what the journal describes.
+func (r *Reversal) undo(ctx context.Context, names []string) (*copyback.Undone, error) {
+	if err := r.openOld(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.openCopier(ctx); err != nil {
+		return nil, err
+	}
+	return r.copier.Undo(ctx, names)
+}
+
+// remainingChanges returns what stays changed at Kafka. Where undone does not say, that is all that was recorded.
+func (r *Reversal) remainingChanges(names []string, undone *copyback.Undone) []mirrorjob.WayBack {
+	known := map[string]mirrorjob.WayBack{}
+	for _, w := range undone.Changes {
+		known[w.Topic] = w
+	}
+	changes := unchanged(names)
+	for i, name := range names {
+		if w, ok := known[name]; ok {
+			changes[i] = w
+		} else if recorded := topicStatus(r.status, name).WayBack; recorded != nil {
+			changes[i] = *recorded
+		}
+	}
+	return changes
+}

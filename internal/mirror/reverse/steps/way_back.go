@@ -1,0 +1,241 @@
+package steps
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
+)
+
+// CopyBack executes one of the steps that only a reversal to Kafka has.
+func CopyBack(ctx context.Context, m *site.Mirror, q mirrorjob.CopyBack, _ func(mirrorjob.Progress)) (*mirrorjob.CopyBackResult, error) {
+	names := make([]string, len(q.Topics))
+	for i, w := range q.Topics {
+		names[i] = w.Topic
+	}
+	if q.Step == mirrorjob.CopyBackBegin && !q.DryRun {
+		if _, err := m.Submit(ctx, controller.JoinMirror{Mirror: m.Name, Topics: names}); err != nil {
+			return nil, err
+		}
+	}
+	topics := named(m, names, model.MirrorPromoted, model.MirrorClosed)
+	result := new(mirrorjob.CopyBackResult)
+	var err error
+	switch {
+	case q.Step == mirrorjob.CopyBackSurvey || q.Step == mirrorjob.CopyBackGroups:
+		return survey(ctx, m, names, q.Step == mirrorjob.CopyBackSurvey)
+	case q.DryRun:
+		err = wire.Errorf(kerr.InvalidRequest, "this step of a reversal has no dry run")
+	case len(topics) != len(names):
+		err = wire.Errorf(kerr.InvalidRequest, "not all of the topics are promoted or closed any more; run the command again")
+	case q.Step == mirrorjob.CopyBackBegin:
+		if err = record(ctx, m, q, topics); err == nil {
+			err = begin(ctx, m, names)
+		}
+	case q.Step == mirrorjob.CopyBackRecord:
+		err = record(ctx, m, q, topics)
+	case q.Step == mirrorjob.CopyBackReturn:
+		err = handOver(ctx, m, q, names, topics)
+	case q.Step == mirrorjob.CopyBackReopen:
+		result.LeftOut, err = reopen(ctx, m, topics, q.Accept)
+	case q.Step == mirrorjob.CopyBackUndone:
+		err = m.NoteWayBacks(ctx, recordsOf(m, q, topics), false)
+	default:
+		err = wire.Errorf(kerr.InvalidRequest, "this node's version does not support the step %.80q", q.Step)
+	}
+	return result, err
+}
+
+// recordsOf returns the records that a request has for topics, with what only the controller knows.
+func recordsOf(m *site.Mirror, q mirrorjob.CopyBack, topics []*meta.Topic) []*site.WayBack {
+	mirror := m.Meta()
+	unfencing := map[string]bool{}
+	if q.Step != mirrorjob.CopyBackUndone {
+		for _, f := range site.Fences(mirror) {
+			unfencing[f.Topic] = true
+		}
+	}
+	records := make([]*site.WayBack, len(topics))
+	for i, t := range topics {
+		before := site.WayBackOf(mirror, t)
+		records[i] = &site.WayBack{WayBack: q.Topics[i], Accept: q.Accept}
+		records[i].Unfenced = unfencing[t.Name] || before != nil && before.Unfenced
+		records[i].Undoing = false
+	}
+	return records
+}
+
+// record stores the changes that the client is about to make. Returned topics stay returned.
+func record(ctx context.Context, m *site.Mirror, q mirrorjob.CopyBack, topics []*meta.Topic) error {
+	mirror := m.Meta()
+	records := map[bool][]*site.WayBack{}
+	for i, w := range recordsOf(m, q, topics) {
+		if site.ReversalOf(mirror, topics[i]) == site.NotReversed && q.Step != mirrorjob.CopyBackBegin {
+			return errReopened(w.Topic)
+		}
+		returned := site.Returned(mirror, topics[i])
+		records[returned] = append(records[returned], w)
+	}
+	return errors.Join(m.NoteWayBacks(ctx, records[false], false), m.NoteWayBacks(ctx, records[true], true))
+}
+
+func errReopened(topic string) error {
+	return wire.Errorf(kerr.InvalidRequest, "topic %q has been reopened during its reversal", topic)
+}
+
+// handOver makes the source the owner of closed topics. The note for that is written after the source has all that it
+// needs, and the topics may be mirrored anew only after that note.
+func handOver(ctx context.Context, m *site.Mirror, q mirrorjob.CopyBack, names []string, topics []*meta.Topic) error {
+	for _, t := range topics {
+		if t.Mirror.Phase != model.MirrorClosed {
+			return errReopened(t.Name)
+		}
+	}
+	if err := record(ctx, m, q, topics); err != nil {
+		return err
+	}
+	if err := m.LiftFences(ctx, site.FencesOf(m.Meta(), names)); err != nil {
+		return err
+	}
+	if err := m.ForgetMoves(ctx, names); err != nil {
+		return err
+	}
+	// A new range of producer ids also makes this cluster's registry skip ids, which the source's may now give out.
+	if _, err := m.Submit(ctx, controller.RaiseProducerIDs{Above: m.Image().NextProducerID}); err != nil {
+		return err
+	}
+	if err := m.NoteReversal(ctx, site.Reversed, topics); err != nil {
+		return err
+	}
+	return record(ctx, m, q, topics)
+}
+
+// reopen ends the reversal of topics, and makes them writable here. It first restores their fences, and returns those
+// that it could not: the source may be down, which is a reason to stay. Undoing is set first, so that the status asks
+// for the rest after a crash.
+func reopen(ctx context.Context, m *site.Mirror, topics []*meta.Topic, accept mirrorjob.Consent) (open []mirrorjob.LeftOut, _ error) {
+	if err := accept.Require(writtenSinceReturn(ctx, m, topics)); err != nil {
+		return nil, err
+	}
+	var records []*site.WayBack
+	var names, unfenced []string
+	for _, t := range topics {
+		w := site.WayBackOf(m.Meta(), t)
+		if w == nil {
+			w = &site.WayBack{WayBack: mirrorjob.WayBack{Topic: t.Name}}
+		}
+		w.Undoing = true
+		records, names = append(records, w), append(names, t.Name)
+		if w.Unfenced {
+			unfenced = append(unfenced, t.Name)
+		}
+	}
+	if err := m.NoteWayBacks(ctx, records, false); err != nil {
+		return nil, err
+	}
+	failure := restoreFences(ctx, m, unfenced)
+	for _, w := range records {
+		if w.Unfenced && failure != nil {
+			open = append(open, mirrorjob.LeftOut{
+				Kind: "fence", Name: w.Topic, Reason: "the source may take writes too: " + failure.Error(),
+			})
+		} else {
+			w.Unfenced = false
+		}
+	}
+	if err := m.NoteWayBacks(ctx, records, false); err != nil {
+		return nil, err
+	}
+	if err := m.NoteReversal(ctx, site.NotReversed, topics); err != nil {
+		return nil, err
+	}
+	_, err := m.Submit(ctx, controller.CloseTopics{Mirror: m.Name, Topics: names, Reopen: true})
+	return open, err
+}
+
+func restoreFences(ctx context.Context, m *site.Mirror, topics []string) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	apply, err := m.PlanFences(ctx, topics)
+	if err != nil {
+		return err
+	}
+	return apply(ctx)
+}
+
+// writtenSinceReturn returns an exception for each returned topic that has, or may have, new records at the source.
+func writtenSinceReturn(ctx context.Context, m *site.Mirror, topics []*meta.Topic) (exceptions []mirrorjob.LeftOut) {
+	mirror := m.Meta()
+	returned := slices.DeleteFunc(slices.Clone(topics), func(t *meta.Topic) bool { return !site.Returned(mirror, t) })
+	if len(returned) == 0 {
+		return nil
+	}
+	var ends site.Offsets
+	_, err := m.DescribeOwn(ctx)
+	if err == nil {
+		ends, err = m.Offsets(ctx, site.Partitions(returned), site.End)
+	}
+	for _, t := range returned {
+		var written model.Offset
+		known := true
+		for p, copied := range site.SourceEnds(mirror, t) {
+			end, ok := ends[model.TopicPartition{Topic: t.Name, Partition: model.Partition(p)}]
+			written += max(end-copied, 0)
+			known = known && ok
+		}
+		reason := fmt.Sprintf("the source owns it, and has written %d offsets since the way back, which this cluster lacks", written)
+		if written == 0 {
+			reason = fmt.Sprintf("the source owns it, and may have records that this cluster lacks (%v)", err)
+		}
+		if written > 0 || !known {
+			exceptions = append(exceptions, mirrorjob.LeftOut{Kind: "records", Name: t.Name, Reason: reason})
+		}
+	}
+	return exceptions
+}
+
+// wayBackWarnings reports the unfinished reversals to Kafka, each with the commands that finish or undo it.
+func wayBackWarnings(image *meta.Image, mirror *meta.Mirror) (warnings []mirrorjob.Condition) {
+	var copying, undoing, accept []string
+	for _, t := range image.Topics.OfMirror(mirror.Name) {
+		switch w := site.WayBackOf(mirror, t); {
+		case w != nil && w.Undoing:
+			undoing = append(undoing, t.Name)
+		case w != nil && w.Copying:
+			copying, accept = append(copying, t.Name), append(accept, w.Accept...)
+		case t.Mirror.Phase == model.MirrorClosed && site.ReversalOf(mirror, t) == site.NotReversed: // closed by an older release
+			copying = append(copying, t.Name)
+		}
+	}
+	command := func(topics []string) string {
+		return fmt.Sprintf("chronik mirror reverse %s --topics %s", mirror.Name, strings.Join(topics, ","))
+	}
+	if len(copying) > 0 {
+		finish := command(copying)
+		slices.Sort(accept)
+		for _, one := range slices.Compact(accept) {
+			finish += printable.Command(" --accept %s", one)
+		}
+		warnings = append(warnings, mirrorjob.Condition{Kind: "reversal", Text: fmt.Sprintf(
+			"the way back of %d topics is unfinished, and the source may take writes to them; unless the command is running, "+
+				"finish it with %s, or undo it with %s --reopen", len(copying), finish, command(copying))})
+	}
+	if len(undoing) > 0 {
+		warnings = append(warnings, mirrorjob.Condition{Kind: "reversal", Text: fmt.Sprintf(
+			"the way back of %d topics is given up, but not all is undone at the source, which may take writes to them; "+
+				"run %s --reopen, with --accept all if the source is gone", len(undoing), command(undoing))})
+	}
+	return warnings
+}
