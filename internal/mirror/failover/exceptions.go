@@ -3,7 +3,6 @@ package failover
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -96,7 +95,7 @@ func partitionExceptions(p *plan) (all []mirrorjob.LeftOut) {
 			switch state := p.states[t.id(one)]; {
 			case !t.restores(one) && t.MirroredOf(one.Partition).Unchecked():
 				add(one.Partition, "it may have keys that the source has deleted while the mirror was behind")
-			case one.Deleted && state.LastStable < state.HighWatermark:
+			case one.Deleted && !t.KeepAll && state.LastStable < state.HighWatermark:
 				add(one.Partition, "the source has deleted the topic, and the copy ends within a transaction, which is aborted")
 			case !one.Deleted && one.Inconsistent != "":
 				add(one.Partition, "it keeps all records, which may not match the other partitions or the groups' offsets: "+
@@ -110,24 +109,28 @@ func partitionExceptions(p *plan) (all []mirrorjob.LeftOut) {
 	return all
 }
 
-// schemaExceptions names the schemas if the source has some, and a record is kept that was not followed by a successful
-// sync of schemas.
-func (j *job) schemaExceptions(p *plan) []mirrorjob.LeftOut {
+// schemaExceptions names the schemas if a record is kept that was not followed by a successful sync of schemas. If the
+// source's registry was empty at the last sync, that counts only if one of the newest records has a schema id.
+func (j *job) schemaExceptions(ctx context.Context, p *plan) []mirrorjob.LeftOut {
 	mirror := j.Meta()
 	problem := mirror.Notes[schemaProblemNote]
 	named := mirror.Spec.SchemaRegistry != "" || mirror.Spec.SchemaTopic != ""
-	hasSchemas := named || problem != "" || mirror.Notes[hasSchemasNote] != ""
-	if !hasSchemas || !schemas.ShouldFollow(j.Image(), j.Name) {
+	hasSchemas := named || problem != "" || mirror.Notes[registryNote] == registryUsed
+	absent := !hasSchemas && mirror.Notes[registryNote] == registryAbsent
+	if absent || !schemas.ShouldFollow(j.Image(), j.Name) {
 		return nil
 	}
+	unsynced := map[fetch.ID]model.Offset{}
 	for _, t := range p.topics {
 		for _, one := range t.entry.Partitions {
-			if one.End > p.states[t.id(one)].Start && !t.to.hasSchemasOf(t.Topic, one.Partition, one.End) {
-				return []mirrorjob.LeftOut{{Kind: "schema", Name: "all", Reason: fmt.Sprintf(
-					"records are kept whose schemas may not have been copied, as in %s-%d: %s",
-					t.Name, one.Partition, cmp.Or(problem, "no checkpoint covers them"))}}
+			if from := max(p.states[t.id(one)].Start, t.to.schemasEnd(t.Topic, one.Partition)); from < one.End {
+				unsynced[t.id(one)] = from
 			}
 		}
 	}
-	return nil
+	if len(unsynced) == 0 || !hasSchemas && len(j.Leaders.CheckNoSchemaIDs(ctx, unsynced)) == 0 {
+		return nil
+	}
+	return []mirrorjob.LeftOut{{Kind: "schema", Name: "all", Reason: "records are kept whose schemas may not have been copied: " +
+		cmp.Or(problem, "no checkpoint covers them")}}
 }

@@ -84,7 +84,7 @@ func (o Job) Run(
 	if err := f.Accept.Require(p.result().Exceptions); err != nil {
 		return nil, err
 	}
-	if p, err = j.begin(ctx, p); err != nil {
+	if p, err = j.begin(ctx); err != nil {
 		return nil, err
 	}
 	if err := j.finish(ctx, p); err != nil {
@@ -154,7 +154,13 @@ func (j *job) step(ctx context.Context, name string) {
 
 // begin holds the topics, plans again, and stores that plan: only now have the logs and the checkpoint stopped changing.
 // If the new plan fails or lacks consent, the topics that nothing has changed yet follow again.
-func (j *job) begin(ctx context.Context, p *plan) (_ *plan, err error) {
+func (j *job) begin(ctx context.Context) (p *plan, err error) {
+	// A promotion that was interrupted before its hold must not take this hold for its own.
+	if len(promote.Interrupted(j.Image(), j.Meta())) == 0 {
+		if err := promote.Forget(ctx, j.Mirror); err != nil {
+			return nil, err
+		}
+	}
 	for topics := j.selected(model.MirrorFollowing); len(topics) > 0; topics = j.selected(model.MirrorFollowing) {
 		for _, t := range topics {
 			j.journal.Topics[t.Name] = &entry{}

@@ -92,7 +92,7 @@ func (j *job) plan(ctx context.Context) (*plan, error) {
 		return nil, err
 	}
 	p.exceptions = slices.Concat(j.topicExceptions(p, all.newest), j.transactionExceptions(ctx, p), partitionExceptions(p),
-		j.schemaExceptions(p))
+		j.schemaExceptions(ctx, p))
 	return p, j.planGroups(ctx, p)
 }
 
@@ -153,7 +153,7 @@ func (t *topicPlan) replan(states map[fetch.ID]fetch.State, keepAll, isNew bool)
 		default:
 			one.End, one.Inconsistent = t.to.endOf(t.Topic, id.Partition, state, isNew)
 		}
-		one.Deleted = one.Inconsistent == keptDeleted
+		one.Deleted = !t.Foreign && t.to != nil && slices.Contains(t.to.Deleted, t.Name)
 		one.Truncated = int64(state.End - one.End)
 		if i < len(t.entry.Partitions) {
 			before := t.entry.Partitions[i]

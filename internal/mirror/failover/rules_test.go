@@ -146,10 +146,11 @@ func TestACutBelowTheCopyIsNoCheckpoint(t *testing.T) {
 }
 
 func TestAJournalOfAllTopicsGoesOnByTopic(t *testing.T) {
-	image, _, err := new(meta.Image).Apply(1, []meta.Record{
+	image, _, err := new(meta.Image).Apply([]meta.Record{
+		&meta.VersionRecord{Version: meta.Version4},
 		&meta.TopicRecord{Name: "t", ID: model.TopicID{1}},
 		&meta.TopicMirrorRecord{Topic: model.TopicID{1}, Mirror: "m", Phase: model.MirrorHeld, Since: 5},
-	})
+	}, 1)
 	require.NoError(t, err)
 	packed, err := pack(json.RawMessage(`{"held":5,"keep_all":false,"cut":true,"result":{"checkpoint":"1970-01-01T00:00:01Z",
 		"topics":1,"partitions":[{"topic":"t","partition":0,"end":2,"cut_off":3}],"groups":0}}`))

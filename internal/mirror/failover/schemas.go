@@ -15,18 +15,24 @@ const (
 	// syncPauseFactor is the least ratio of the pause after an attempt to the time in which it has read the registry.
 	syncPauseFactor = 4
 
-	// hasSchemasNote is the key of the mirror's note that is set once the source has had a schema. schemaProblemNote says
-	// why checkpoints are stored without their schemas. Both outlast the source and the controller.
-	hasSchemasNote    = "checkpoint/schemas"
+	// registryNote is the key of the mirror's note that says whether the source's registry has had a schema, or does not
+	// exist. schemaProblemNote says why checkpoints are stored without their schemas. Both outlast the source and the
+	// controller.
+	registryNote      = "checkpoint/registry"
+	registryUsed      = "used"
+	registryAbsent    = "absent"
 	schemaProblemNote = "checkpoint/schema-problem"
 )
 
-// noteSchemas records that the source has schemas, as soon as that is known.
+// noteSchemas updates registryNote from the last sync.
 func (c *checkpointer) noteSchemas(ctx context.Context) error {
-	if found := c.registry.Findings(); found.Status == nil && len(found.LeftOut) == 0 {
-		return nil
+	switch found := c.registry.Findings(); {
+	case found.Status != nil || len(found.LeftOut) > 0:
+		return c.Note(ctx, map[string]string{registryNote: registryUsed})
+	case found.Absent():
+		return c.Note(ctx, map[string]string{registryNote: registryAbsent})
 	}
-	return c.Note(ctx, map[string]string{hasSchemasNote: "1"})
+	return nil
 }
 
 // syncSchemas copies the source's schemas, after a cut has been found. A producer registers a schema before it uses it,

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -69,4 +71,22 @@ func TestABrokenRegistryNeedsConsentAndCostsNoCheckpoint(t *testing.T) {
 		t.Errorf("the warnings are %+v", status.Warnings)
 	}
 	s.needsConsent(mirrorjob.Failover{}, "schema:all")
+}
+
+// No checkpoint is taken while the transaction is open, and the source's registry is empty.
+func TestKeepingARecordWithAnUnknownSchemaNeedsConsent(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, slog.DiscardHandler)
+	_, err := s.source.CreateACLs(s.source.ctx, kadm.NewACLs().Clusters().ResourcePatternType(kadm.ACLPatternLiteral).
+		Allow("User:ANONYMOUS").Operations(kadm.OpDescribeConfigs))
+	require.NoError(t, err)
+	s.openTransaction(t)
+	s.target.mirror(s.sourceNode.Addr)
+	s.target.awaitEnd("t", 0, 1)
+	if plan := s.target.mustFailover(mirrorjob.Failover{KeepAll: true, DryRun: true}); len(plan.Exceptions) > 0 {
+		t.Errorf("a record without a schema id has %+v", plan.Exceptions)
+	}
+	s.source.write("t", 0, "\x00\x00\x00\x00\x01a")
+	s.target.awaitEnd("t", 0, 2)
+	s.needsConsent(mirrorjob.Failover{KeepAll: true}, "schema:all")
 }

@@ -3,6 +3,7 @@ package failover
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -102,15 +103,9 @@ func (t *target) keepMissingGroups(next *detail, now time.Time) {
 	}
 }
 
-// Reasons why a partition keeps all its records.
-const (
-	keptDeleted   = "the source has deleted the topic"
-	keptUncovered = "the checkpoint does not cover it, since it was halted, not visible or not mirrored then"
-)
-
 // endOf returns the offset to which a failover truncates a partition: its end in the checkpoint, or 0 if the partition
 // was created after the checkpoint. If the checkpoint cannot be applied, the partition keeps all its records, and
-// inconsistent gives the reason. isNew is the result of isNew for the topic, as confirmed by its records.
+// inconsistent gives the reason. isNew says that the topic is proved to be newer than the checkpoint.
 func (t *target) endOf(topic *meta.Topic, p model.Partition, state fetch.State, isNew bool) (end model.Offset, inconsistent string) {
 	log := topic.MirroredOf(p)
 	bounds, known := t.checkpoint.Topics[topic.ID]
@@ -119,11 +114,11 @@ func (t *target) endOf(topic *meta.Topic, p model.Partition, state fetch.State, 
 	createdLater := isNew || known && int(p) >= len(bounds.Ends)
 	switch {
 	case !known && slices.Contains(t.Deleted, topic.Name):
-		return state.End, keptDeleted
+		return state.End, "the source has deleted the topic"
 	case !covered && createdLater && state.Start == 0 && log.Halt == "":
 		end = 0
 	case !covered:
-		return state.End, keptUncovered
+		return state.End, "the checkpoint does not cover it, since it was halted, not visible or not mirrored then"
 	case state.End > end && log.Halt != "":
 		return state.End, "it is halted, so the source may no longer have the records after the checkpoint"
 	case state.End < end || int(p) >= len(epochs) || divergedBelow(log, end, epochs[p]):
@@ -143,13 +138,17 @@ func (t *target) isNew(topic *meta.Topic) bool {
 	return !known && t.filter.Topic(site.Topic{Name: topic.Name}) && !slices.Contains(t.Absent, topic.Name)
 }
 
-// hasSchemasOf reports whether this cluster is known to have the schemas of a partition's records below end.
-func (t *target) hasSchemasOf(topic *meta.Topic, p model.Partition, end model.Offset) bool {
-	if t == nil || !t.SchemasSynced {
-		return false
+// schemasEnd returns the offset below which this cluster is known to have the schemas of a partition's records. t may be
+// nil.
+func (t *target) schemasEnd(topic *meta.Topic, p model.Partition) model.Offset {
+	switch {
+	case t == nil || !t.SchemasSynced:
+		return 0
+	case slices.Contains(t.Deleted, topic.Name):
+		return math.MaxInt64
 	}
-	_, covered, _ := t.checkpoint.Bounds(topic.ID, p)
-	return end <= covered || slices.Contains(t.Deleted, topic.Name)
+	_, end, _ := t.checkpoint.Bounds(topic.ID, p)
+	return end
 }
 
 // behindIn returns the groups that may be behind in a topic: those with offsets in it, and those whose first offsets

@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/schema/serde"
 )
 
 // The questions that a failover's plan asks about the content of logs. A leader of an older release fails them, which
@@ -16,7 +17,11 @@ import (
 const (
 	opCheckNewer operation = iota + 20 // the item's End is a timestamp
 	opCheckNoTransactions
+	opCheckNoSchemaIDs
 )
+
+// schemaSample is how many offsets at the end of a log CheckNoSchemaIDs reads.
+const schemaSample = 100
 
 // CheckNewer asks each leader once whether its logs are empty, or begin with a batch from the given time or later. It
 // returns a reason for each other partition, and for those whose leader has not responded.
@@ -31,6 +36,12 @@ func (s *Service) CheckNoTransactions(ctx context.Context, partitions []ID) map[
 	return s.askOnce(ctx, opCheckNoTransactions, sameArgument(partitions, 0))
 }
 
+// CheckNoSchemaIDs asks each leader once whether the newest records of its logs, from the given offsets on, are free of
+// schema ids. It returns a reason for each other partition, and for those whose leader has not responded.
+func (s *Service) CheckNoSchemaIDs(ctx context.Context, from map[ID]model.Offset) map[ID]string {
+	return s.askOnce(ctx, opCheckNoSchemaIDs, from)
+}
+
 func sameArgument(partitions []ID, argument model.Offset) map[ID]model.Offset {
 	arguments := make(map[ID]model.Offset, len(partitions))
 	for _, id := range partitions {
@@ -39,13 +50,17 @@ func sameArgument(partitions []ID, argument model.Offset) map[ID]model.Offset {
 	return arguments
 }
 
-// checkContent serves opCheckNewer and opCheckNoTransactions.
+// checkContent serves the operations of this file.
 func (s *Service) checkContent(r *request) []outcome {
 	return s.forEachPartition(r.items, func(p *partition.Partition, it *item) outcome {
 		err := p.CheckLeader(model.NoLeaderEpoch)
-		if err == nil && r.op == opCheckNewer {
+		switch {
+		case err != nil:
+		case r.op == opCheckNewer:
 			err = checkNewer(p, model.Timestamp(it.goal.End))
-		} else if err == nil {
+		case r.op == opCheckNoSchemaIDs:
+			err = checkNoSchemaIDs(p, it.goal.End)
+		default:
 			err = checkNoTransactions(p)
 		}
 		if err != nil {
@@ -80,4 +95,47 @@ func checkNoTransactions(p *partition.Partition) error {
 		return errors.New("the log has transactions")
 	}
 	return err
+}
+
+func checkNoSchemaIDs(p *partition.Partition, from model.Offset) error {
+	o := p.Offsets()
+	for from = max(from, o.LocalStart, o.End-schemaSample); from < o.End; {
+		batches, _, next, err := p.ReadLocal(from, o.End, 1, nil)
+		if err != nil || len(batches) == 0 {
+			return err
+		}
+		b, _, err := record.Split(batches)
+		if err == nil && !b.Attributes().Control() {
+			err = checkNoSchemaID(b)
+		}
+		if err != nil {
+			return err
+		}
+		from = next
+	}
+	return nil
+}
+
+func checkNoSchemaID(b record.Batch) error {
+	records, err := b.Records(record.Limits{})
+	if err != nil {
+		return err
+	}
+	defer records.Close()
+	hasID := func(data []byte) bool {
+		_, err := serde.Field{Data: data}.Frame()
+		return err == nil
+	}
+	isID := func(h record.Header) bool {
+		return string(h.Key) == serde.HeaderName(true) || string(h.Key) == serde.HeaderName(false)
+	}
+	for {
+		r, ok, err := records.Next()
+		if !ok || err != nil {
+			return err
+		}
+		if hasID(r.Key) || hasID(r.Value) || slices.ContainsFunc(r.Headers, isID) {
+			return errors.New("a record has a schema id")
+		}
+	}
 }

@@ -44,7 +44,7 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 		return s.forEachPartition(r.items, func(p *partition.Partition, _ *item) outcome { return s.committedEnd(p) }), nil
 	case opTruncate:
 		return s.truncate(ctx, r.items), nil
-	case opCheckNewer, opCheckNoTransactions:
+	case opCheckNewer, opCheckNoTransactions, opCheckNoSchemaIDs:
 		return s.checkContent(r), nil
 	case opCheckTruncation, opCheckReversal:
 		check := (*partition.Partition).CheckTruncation

@@ -53,6 +53,6 @@ type FailoverPartition struct {
 	Saved string `json:"saved,omitempty"`
 	// Inconsistent says why the partition keeps all its records, and may not match the checkpoint.
 	Inconsistent string `json:"inconsistent,omitempty"`
-	// Deleted is set if that is because the source has deleted the topic.
+	// Deleted is set if the source has deleted the topic, which then keeps all its records too.
 	Deleted bool `json:"deleted_at_source,omitempty"`
 }

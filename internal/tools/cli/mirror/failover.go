@@ -3,6 +3,7 @@ package mirror
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -52,8 +53,12 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 			return err
 		}
 		if r.SourceAnswers && slices.ContainsFunc(r.Partitions, func(p mirrorjob.FailoverPartition) bool { return !p.Deleted }) {
+			promote := "chronik mirror promote " + args[0]
+			if len(f.Topics) > 0 {
+				promote += " --topics " + strings.Join(f.Topics, ",")
+			}
 			env.Notef("The source still answers. Stop its clients first, or both clusters accept writes; %s loses nothing.",
-				env.Suggest("chronik mirror promote "+args[0]))
+				env.Suggest(promote))
 		}
 		if !f.DryRun && !r.Finished {
 			if err := f.Accept.Require(exceptionsOf(r)); err != nil {
