@@ -33,7 +33,8 @@ type plan struct {
 	topics []*topicPlan // sorted by name
 	states map[fetch.ID]fetch.State
 	// following counts the mirror's other topics that are still copied.
-	following int
+	following     int
+	missingRights string
 	// exceptions has those of all kinds but groups. leftOutGroups has the reasons for the groups whose offsets are not
 	// set, and inexactGroups for those that will skip or repeat records, by id.
 	exceptions                   []mirrorjob.LeftOut
@@ -63,6 +64,7 @@ func (j *job) plan(ctx context.Context) (*plan, error) {
 	mirror := j.Meta()
 	all, undecodable := targetsOf(mirror.Checkpoint)
 	p := &plan{following: len(j.Topics(model.MirrorFollowing)) - len(j.selected(model.MirrorFollowing))}
+	p.missingRights = site.MissingRights(mirror)
 	promoting := promote.Interrupted(j.Image(), mirror)
 	var open []*topicPlan // the topics whose plan is not final
 	for _, topic := range j.selected(model.MirrorFollowing, model.MirrorHeld) {
@@ -204,6 +206,7 @@ func (j *job) keepWhatCannotBeTruncated(ctx context.Context, topics []*topicPlan
 // result describes the plan, or what has been carried out of it.
 func (p *plan) result() *mirrorjob.FailoverResult {
 	r := &mirrorjob.FailoverResult{Topics: len(p.topics), Following: p.following, LeftOutGroups: groupExceptions(p.leftOutGroups)}
+	r.MissingRights = p.missingRights
 	groups := map[string]bool{}
 	for _, t := range p.topics {
 		r.Partitions = append(r.Partitions, t.entry.Partitions...)

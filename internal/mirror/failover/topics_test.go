@@ -42,7 +42,9 @@ func (s *sites) phase(topic string) model.MirrorPhase {
 
 func (s *sites) awaitOffset(group, topic string, offset int64) {
 	s.target.t.Helper()
-	require.Eventually(s.target.t, func() error { return unless(s.target.committed(group, topic, 0).At == offset, "the offset is not copied") })
+	require.Eventually(s.target.t, func() error {
+		return unless(s.target.committed(group, topic, 0).At == offset, "the offset is not copied")
+	})
 }
 
 // awaitUncovered waits until a checkpoint lacks a topic.

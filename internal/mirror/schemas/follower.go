@@ -48,6 +48,9 @@ type Findings struct {
 	absent bool
 }
 
+// Absent reports whether the source has no registry that the mirror can read.
+func (f Findings) Absent() bool { return f.absent }
+
 // Follower copies the schemas of one mirror's source. Its methods may be called concurrently.
 type Follower struct {
 	registryLock *RegistryLock

@@ -37,6 +37,8 @@ type FailoverResult struct {
 	// Exceptions has everything that needs the operator's consent. The kinds are topic, partition, transaction (by
 	// topic), group and schema.
 	Exceptions []LeftOut `json:"exceptions,omitempty"`
+	// MissingRights describes the ACLs and quotas that applications have at the source, and lack here.
+	MissingRights string `json:"missing_rights,omitempty"`
 	// Following counts the mirror's topics that are still copied.
 	Following int `json:"following,omitempty"`
 }

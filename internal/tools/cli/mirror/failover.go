@@ -130,6 +130,9 @@ func failoverPage(p *cli.Page, name string, r *mirrorjob.FailoverResult, planned
 		p.Line("Deleted at the source, and kept with all records: %s.", joinNames(deleted))
 	}
 	leftOutLines(p, exceptionsOf(r))
+	if r.MissingRights != "" {
+		p.Line("%s %s", cli.Warn("Warning:"), r.MissingRights)
+	}
 	switch {
 	case planned && len(r.Exceptions) > 0:
 		p.Line("Nothing was changed. The failover needs --accept for what is left out.")
