@@ -99,6 +99,7 @@ var commandTypes = commandTable{
 	"SetMirrorCheckpoint": {model.Protocol4, decode[SetMirrorCheckpoint]},
 	"SetMirrorPhase":      {model.Protocol4, decode[SetMirrorPhase]},
 
+	"JoinMirror":            {model.Protocol5, decode[JoinMirror]},
 	"MarkReplicasLost":      {model.Protocol5, decode[MarkReplicasLost]},
 	"SkipBucketGenerations": {model.Protocol5, decode[SkipBucketGenerations]},
 	"YieldLeaders":          {model.Protocol5, decode[YieldLeaders]},

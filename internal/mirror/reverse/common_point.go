@@ -53,7 +53,7 @@ type commonPointSearch struct {
 	atPromotion model.MirroredLog
 	// oldStart and oldEnd are the old side's log start and end offsets. floor is the higher of the two clusters' log
 	// start offsets: nothing below it can be compared.
-	oldStart, oldEnd, floor int64
+	oldStart, oldEnd, promotedStart, floor int64
 	// windowEnd is the exclusive end of the next window. It moves down towards floor.
 	windowEnd int64
 	// common is an upper bound for the common point. It never rises, and is the result once the search has ended.
@@ -140,7 +140,8 @@ func (r *Reversal) commonPoints(ctx context.Context, topics []*mirrorjob.TopicSt
 			}
 			s.oldStart = oldStarts[t.Name][s.partition].Offset
 			s.oldEnd = oldEnds[t.Name][s.partition].Offset
-			s.floor = max(promotedStarts[t.Name][s.partition].Offset, s.oldStart)
+			s.promotedStart = promotedStarts[t.Name][s.partition].Offset
+			s.floor = max(s.promotedStart, s.oldStart)
 			s.common = min(int64(s.atPromotion.End), s.oldEnd)
 			s.windowEnd = s.common
 			searches[t.Name] = append(searches[t.Name], s)

@@ -2,13 +2,16 @@
 // failover back to the mirror's former source, called the old side. It runs in the command line, as a client of both
 // clusters. A partition's common point is the offset below which both clusters' logs are equal.
 //
-// If the old side is chronik, it becomes a mirror of the promoted cluster, and clients stay where they are (follow.go):
+// If the old side is chronik, it mirrors the reversed topics, and clients stay where they are (follow.go):
 //
-//  1. The promoted cluster's mirror is paused.
-//  2. The old side gets a paused mirror of the same name. The topics that both clusters have enter its held phase, in
-//     which they accept no writes and fetch nothing.
-//  3. The old side's records above the common point are saved to files, and then truncated.
-//  4. The promotion's write fence is lifted, the new mirror is resumed, and the original mirror is deleted.
+//  1. The old side gets a paused mirror of the same name, unless it has one. The promoted cluster records that the
+//     topics are being reversed, and its status warns from then on.
+//  2. The topics that both clusters have enter the held phase at the old side, in which they accept no writes.
+//  3. The old side's records above the common point are saved to files, and the promotion's fence is lifted.
+//  4. The old side's offsets are reset (offsets.go), its logs are truncated, and the topics follow.
+//  5. The old side's mirror gets its new spec (spec.go), with which it creates the new topics.
+//  6. The promoted cluster records that the topics are reversed. They stay in its mirror, as promoted topics, until
+//     that has no others. Then it is deleted.
 //
 // If the old side is Kafka, package copyback produces the new records to it, and clients move back (copy.go):
 //

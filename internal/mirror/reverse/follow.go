@@ -19,9 +19,12 @@ type FollowPlan struct {
 	// Address has the bootstrap servers at which the old side reaches the promoted cluster.
 	Address []string `json:"address"`
 	// Kept topics exist on both sides, and are mirrored from their common points. New topics are copied in full.
-	Kept        []string     `json:"kept_topics"`
-	New         []string     `json:"new_topics"`
-	Truncations []Truncation `json:"cuts"`
+	Kept        []string            `json:"kept_topics"`
+	New         []string            `json:"new_topics"`
+	Truncations []Truncation        `json:"cuts"`
+	Restarts    []mirrorjob.Restart `json:"restarts,omitempty"`
+	// Offsets has the old side's offsets that are ahead of the promoted cluster's.
+	Offsets []mirrorjob.OffsetChange `json:"offsets,omitempty"`
 	// Last is set if no other topic remains in the promoted cluster's mirror, which is then deleted.
 	Last bool `json:"deletes_mirror"`
 
@@ -31,16 +34,6 @@ type FollowPlan struct {
 }
 
 func (p *FollowPlan) topics() []string { return slices.Concat(p.Kept, p.New) }
-
-// Truncation is a range [From, To) of offsets whose records only the old side has. The reversal saves and deletes them.
-type Truncation struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	From      int64  `json:"from"`
-	To        int64  `json:"to"`
-	// File is the path of the saved records. It is empty in a plan.
-	File string `json:"file,omitempty"`
-}
 
 // planFollow plans a reversal in which the old side becomes a mirror, and sets Plan.Follow. mirrors are the old side's
 // existing mirrors. One of them may follow this cluster already, or have done so.
@@ -53,7 +46,7 @@ func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorSta
 		if r.opposite.SourceID != r.promotedMetadata.Cluster {
 			return fmt.Errorf("the old side has a mirror %q of another cluster; delete it there", r.options.Mirror)
 		}
-		if oldFacts, err = r.describe(ctx, r.old); err != nil {
+		if oldFacts, err = r.ask(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepDescribe}); err != nil {
 			return fmt.Errorf("the old side: %w", err)
 		}
 	}
@@ -70,8 +63,32 @@ func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorSta
 	if err := r.planSpec(); err != nil {
 		return err
 	}
-	_, plan.Truncations, err = r.findTruncations(ctx)
-	return err
+	oldOffsets, err := r.fetchOldOffsets(ctx)
+	if err != nil {
+		return err
+	}
+	c, err := r.compare(ctx, oldOffsets)
+	if err != nil {
+		return err
+	}
+	plan.Truncations, plan.Restarts, plan.Offsets = c.truncations, c.restarts, c.offsets
+	r.Plan.LeftOut = append(r.Plan.LeftOut, r.exceptionsOf(c)...)
+	return nil
+}
+
+// exceptionsOf returns the results of a comparison that need the operator's consent.
+func (r *Reversal) exceptionsOf(c *comparison) []mirrorjob.LeftOut {
+	exceptions := slices.Clone(c.busy)
+	if !r.Plan.Follow.spec.OwnRetention() {
+		return exceptions
+	}
+	for _, p := range c.restarts {
+		exceptions = append(exceptions, mirrorjob.LeftOut{
+			Kind: "partition", Name: fmt.Sprintf("%s-%d", p.Topic, p.Partition),
+			Reason: "the old side has missed deletions, and starts the partition anew, although its mirror has a retention of its own",
+		})
+	}
+	return exceptions
 }
 
 // progress says how far a mirror has got in giving a promoted topic to the other side.
@@ -189,27 +206,9 @@ func reasonsOf(topics []mirrorjob.LeftOut) string {
 	return strings.Join(reasons, "; ")
 }
 
-// findTruncations returns the common points of the topics to adopt, by topic and partition, and the ranges that the old
-// side has above them.
-func (r *Reversal) findTruncations(ctx context.Context) (map[string][]model.Offset, []Truncation, error) {
-	searches, err := r.commonPoints(ctx, r.Plan.Follow.adoptions)
-	points := map[string][]model.Offset{}
-	truncations := []Truncation{}
-	for _, t := range r.Plan.Follow.adoptions {
-		for _, s := range searches[t.Name] {
-			points[t.Name] = append(points[t.Name], model.Offset(s.common))
-			if s.common < s.oldEnd {
-				truncations = append(truncations, Truncation{Topic: t.Name, Partition: s.partition, From: s.common, To: s.oldEnd})
-			}
-		}
-	}
-	return points, truncations, err
-}
-
 // mirrorBack executes Plan.Follow: the package comment's first list, from step 2 on.
 func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	plan := r.Plan.Follow
-	result := &Result{}
 	if err := r.connectOldSide(ctx); err != nil {
 		return nil, fmt.Errorf("set up the old side's mirror: %w; "+
 			"--address and --address-config set how the old side connects to this cluster", err)
@@ -217,13 +216,11 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepBegin, Topics: plan.topics()}); err != nil {
 		return nil, err
 	}
-	var points map[string][]model.Offset
-	if len(plan.adoptions) > 0 {
-		var err error
-		if points, result.Truncations, err = r.holdAndSave(ctx); err != nil {
-			return nil, err
-		}
+	c, err := r.holdAndSave(ctx)
+	if err != nil {
+		return nil, err
 	}
+	result := &Result{Truncations: c.truncations, Offsets: c.offsets}
 	// The old side's topics are held, so the fence is no longer needed. Lifting it later would overwrite copied settings.
 	fenced := plan.topics()
 	if plan.Last {
@@ -232,10 +229,9 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepUnfence, Topics: fenced}); err != nil {
 		return nil, fmt.Errorf("lift the fence: %w", err)
 	}
-	if len(points) > 0 {
-		if err := r.runStep(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepFollow, Points: points}); err != nil {
-			return nil, fmt.Errorf("truncate the old side's logs: %w", err)
-		}
+	follow := mirrorjob.Reverse{Step: mirrorjob.StepFollow, Points: c.points, Restarts: c.restarts, Offsets: c.offsets, Cuts: c.cut}
+	if err := r.runStep(ctx, r.old, follow); err != nil {
+		return nil, fmt.Errorf("truncate the old side's logs: %w", err)
 	}
 	// Empty lists are not nil, which JSON would make an omitted field.
 	s := plan.spec
@@ -258,10 +254,7 @@ func (r *Reversal) connectOldSide(ctx context.Context) error {
 	spec := r.Plan.Follow.spec
 	if r.opposite == nil {
 		spec.Paused = true
-		if _, err := r.jobs(r.old).Create(ctx, r.options.Mirror, mirrorjob.Create{Spec: spec}, r.options.Login); err != nil {
-			return err
-		}
-		_, err := r.describe(ctx, r.old)
+		_, err := r.jobs(r.old).Create(ctx, r.options.Mirror, mirrorjob.Create{Spec: spec}, r.options.Login)
 		return err
 	}
 	if len(r.options.Address) == 0 && len(r.options.Login) == 0 {
@@ -271,8 +264,9 @@ func (r *Reversal) connectOldSide(ctx context.Context) error {
 }
 
 // holdAndSave puts the old side's existing topics under its mirror, which stops writes to them, and saves their records
-// above the common points. It returns those points by topic and partition.
-func (r *Reversal) holdAndSave(ctx context.Context) (map[string][]model.Offset, []Truncation, error) {
+// above the common points. It compares the sides again, since the old side may have changed since the plan was made.
+func (r *Reversal) holdAndSave(ctx context.Context) (*comparison, error) {
+	var names []string
 	var adoptions []mirrorjob.Adoption
 	for _, t := range r.Plan.Follow.adoptions {
 		topic := r.promotedMetadata.Topics[t.Name]
@@ -280,21 +274,29 @@ func (r *Reversal) holdAndSave(ctx context.Context) (map[string][]model.Offset, 
 		for _, p := range topic.Partitions {
 			a.Epoch = max(a.Epoch, model.LeaderEpoch(p.LeaderEpoch))
 		}
+		names = append(names, t.Name)
 		adoptions = append(adoptions, a)
 	}
 	if err := r.runStep(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepHold, Adoptions: adoptions}); err != nil {
-		return nil, nil, fmt.Errorf("stop writes to the old side: %w", err)
+		return nil, fmt.Errorf("stop writes to the old side: %w", err)
 	}
-	points, truncations, err := r.findTruncations(ctx) // the old side may have accepted writes since the plan was made
+	old, err := r.ask(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepOffsets, Topics: names})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	for i := range truncations {
-		if err := r.save(ctx, &truncations[i]); err != nil {
-			return nil, nil, fmt.Errorf("save %s-%d from offset %d on: %w; nothing was truncated",
-				truncations[i].Topic, truncations[i].Partition, truncations[i].From, err)
+	c, err := r.compare(ctx, old.Offsets)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.options.Accept.Require(r.exceptionsOf(c)); err != nil {
+		return nil, fmt.Errorf("the old side takes no more writes, and nothing was truncated; %w", err)
+	}
+	for i := range c.truncations {
+		t := &c.truncations[i]
+		if err := r.save(ctx, t); err != nil {
+			return nil, fmt.Errorf("save %s-%d from offset %d on: %w; nothing was truncated", t.Topic, t.Partition, t.From, err)
 		}
-		r.options.Progress("Partitions saved", int64(i+1), int64(len(truncations)))
+		r.options.Progress("Partitions saved", int64(i+1), int64(len(c.truncations)))
 	}
-	return points, truncations, nil
+	return c, nil
 }

@@ -60,9 +60,10 @@ type Plan struct {
 
 // Result says what a reversal has done.
 type Result struct {
-	Truncations []Truncation      `json:"cuts,omitempty"`
-	Topics      []copyback.Result `json:"topics,omitempty"`
-	Groups      []copyback.Group  `json:"groups,omitempty"`
+	Truncations []Truncation             `json:"cuts,omitempty"`
+	Offsets     []mirrorjob.OffsetChange `json:"offsets,omitempty"`
+	Topics      []copyback.Result        `json:"topics,omitempty"`
+	Groups      []copyback.Group         `json:"groups,omitempty"`
 	// Journal is the chronik topic that maps each copied record to its offset in Kafka.
 	Journal string `json:"journal,omitempty"`
 }
@@ -108,7 +109,7 @@ func (r *Reversal) prepare(ctx context.Context) (err error) {
 	if r.status, err = r.jobs(r.promoted).Status(ctx, r.options.Mirror); err != nil {
 		return err
 	}
-	if r.facts, err = r.describe(ctx, r.promoted); err != nil {
+	if r.facts, err = r.ask(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepDescribe}); err != nil {
 		return err
 	}
 	if r.mirrors, err = r.jobs(r.promoted).List(ctx, mirrorjob.Status{Brief: true}); err != nil {
@@ -215,12 +216,15 @@ func (r *Reversal) runStep(ctx context.Context, c *client.Cluster, step mirrorjo
 	return err
 }
 
-// describe returns what a cluster's mirror knows about reversals.
-func (r *Reversal) describe(ctx context.Context, c *client.Cluster) (*mirrorjob.ReverseResult, error) {
-	request := mirrorjob.Request{Mirror: r.options.Mirror, Reverse: &mirrorjob.Reverse{Step: mirrorjob.StepDescribe, DryRun: true}}
-	facts, err := mirrors.Result(ctx, r.jobs(c), request, func(r mirrorjob.Response) *mirrorjob.ReverseResult { return r.Reverse })
-	if errors.Is(err, kerr.InvalidRequest) {
-		return nil, errors.New("the controller runs an older release; upgrade all nodes first")
+// ask runs a step that changes nothing, and returns its result.
+func (r *Reversal) ask(ctx context.Context, c *client.Cluster, step mirrorjob.Reverse) (*mirrorjob.ReverseResult, error) {
+	step.DryRun = true
+	request := mirrorjob.Request{Mirror: r.options.Mirror, Reverse: &step}
+	result, err := mirrors.Result(ctx, r.jobs(c), request, func(r mirrorjob.Response) *mirrorjob.ReverseResult { return r.Reverse })
+	// An older controller finds no step in the request, or no mirror, which StepCheck does not need.
+	refused := errors.Is(err, kerr.InvalidRequest) && step.Step != mirrorjob.StepOffsets
+	if refused || errors.Is(err, mirrors.ErrNoMirror) && step.Step == mirrorjob.StepCheck {
+		return nil, fmt.Errorf("the controller does not know this version's reversal, so upgrade all nodes first (%w)", err)
 	}
-	return facts, err
+	return result, err
 }

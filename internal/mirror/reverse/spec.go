@@ -28,7 +28,7 @@ func (h handover) spec() (model.MirrorSpec, error) {
 	// The old side's topics keep their own replication factor and settings. Schemas come from the built-in registry.
 	s := model.MirrorSpec{
 		Groups: h.here.Groups, ExcludedGroups: h.here.ExcludedGroups, SkipGaps: h.here.SkipGaps, Rate: h.here.Rate,
-		IntervalMs: h.here.IntervalMs, NoACLs: true, NoQuotas: true, NoSchemas: true,
+		IntervalMs: h.here.IntervalMs, Rights: h.here.Rights, NoACLs: true, NoQuotas: true, NoSchemas: true,
 	}
 	selected := func(string) bool { return false }
 	if h.there != nil {

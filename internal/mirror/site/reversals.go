@@ -52,6 +52,15 @@ func (m *Mirror) NoteReversal(ctx context.Context, state Reversal, topics []*met
 	return m.Note(ctx, notes)
 }
 
+// NoteMoved records that groups' offsets in topics belong to this cluster, so that the mirror does not overwrite them.
+func (m *Mirror) NoteMoved(ctx context.Context, keys []GroupTopic) error {
+	notes := make(map[string]string, len(keys))
+	for _, key := range keys {
+		notes[key.note()] = noteMoved
+	}
+	return m.Groups.locked(ctx, func() error { return m.Note(ctx, notes) })
+}
+
 // ownTopicsNote returns the value of ownNote. It is never empty, since an empty note does not exist.
 func ownTopicsNote(image *meta.Image, mirror string) string {
 	var text strings.Builder

@@ -15,6 +15,11 @@ type Reverse struct {
 	Adoptions []Adoption `json:"adoptions,omitempty"`
 	// Points is for StepCheck and StepFollow. It has each partition's new end offset, by topic.
 	Points map[string][]model.Offset `json:"points,omitempty"`
+	// Restarts is for both too, and the rest for StepFollow. Cuts says that the old side loses records, in these topics or
+	// in others.
+	Restarts []Restart      `json:"restarts,omitempty"`
+	Offsets  []OffsetChange `json:"offsets,omitempty"`
+	Cuts     bool           `json:"cuts,omitempty"`
 
 	// Close stops writes to promoted topics, and returns when their transactions have ended.
 	Close []string `json:"close,omitempty"`
@@ -33,8 +38,10 @@ type ReverseStep string
 
 // The steps at the promoted cluster.
 const (
-	// StepDescribe returns a ReverseResult. It is also for the old side.
+	// StepDescribe returns how far the topics are reversed. It is also for the old side.
 	StepDescribe ReverseStep = "describe"
+	// StepOffsets returns the groups' offsets in Topics. It is also for the old side.
+	StepOffsets ReverseStep = "offsets"
 	// StepBegin records that Topics are being reversed. Those that no mirror has join this one.
 	StepBegin ReverseStep = "begin"
 	// StepUnfence lifts the fences of Topics at the source.
@@ -45,9 +52,11 @@ const (
 
 // The steps at an old side that becomes a mirror.
 const (
+	// StepCheck says whether topics can be truncated to Points. The mirror need not exist yet.
+	StepCheck ReverseStep = "check"
 	// StepHold puts existing topics under the mirror in the held phase, and returns when their logs no longer grow.
 	StepHold ReverseStep = "hold"
-	// StepFollow truncates held topics to Points, and starts to mirror them.
+	// StepFollow resets offsets in held topics, truncates the topics to Points, and starts to mirror them.
 	StepFollow ReverseStep = "follow"
 )
 
@@ -60,7 +69,73 @@ type ReverseResult struct {
 	// Reversing has the topics whose reversal has begun, and Reversed those for which it is complete.
 	Reversing []string `json:"reversing,omitempty"`
 	Reversed  []string `json:"reversed,omitempty"`
+
+	// Offsets is the result of StepOffsets.
+	Offsets []GroupOffset `json:"offsets,omitempty"`
+
+	// Uncuttable and HasCut are the result of StepCheck. HasCut is set if an earlier StepFollow had Cuts.
+	Uncuttable []Uncuttable `json:"uncuttable,omitempty"`
+	HasCut     bool         `json:"has_cut,omitempty"`
 }
+
+// GroupPartition identifies a group's offset in a partition.
+type GroupPartition struct {
+	Group     string          `json:"group"`
+	Topic     string          `json:"topic"`
+	Partition model.Partition `json:"partition"`
+}
+
+// GroupOffset is a committed offset, or a share group's start offset.
+type GroupOffset struct {
+	GroupPartition
+	Offset model.Offset `json:"offset"`
+	// Moved is set if the group's offsets in the topic are no copies. InUse is set if it has members that consume the
+	// topic, or offsets in an open transaction.
+	Moved bool `json:"moved,omitempty"`
+	InUse bool `json:"in_use,omitempty"`
+}
+
+// OffsetChange is what a reversal does with an offset of the old side.
+type OffsetChange struct {
+	GroupPartition
+	// To is model.NoOffset if the offset is deleted.
+	From model.Offset `json:"from"`
+	To   model.Offset `json:"to"`
+	// Stays is set if the group never moved, and keeps the progress that it has made at the old side. Its offsets in the
+	// topic are not copied from the promoted cluster.
+	Stays bool `json:"stays,omitempty"`
+}
+
+// Restart is a partition whose records the old side deletes, to copy the promoted cluster's from its log start. So what
+// was erased there is erased at the old side too.
+type Restart struct {
+	Topic     string          `json:"topic"`
+	Partition model.Partition `json:"partition"`
+	Start     model.Offset    `json:"start"`
+	// Compacted is set if the cause is tombstones that are gone. Otherwise the log start has passed the common point.
+	Compacted bool `json:"compacted,omitempty"`
+}
+
+// Uncuttable is a partition of the old side that cannot be truncated to its common point.
+type Uncuttable struct {
+	Topic     string          `json:"topic"`
+	Partition model.Partition `json:"partition"`
+	Point     model.Offset    `json:"point"`
+	Cause     UncuttableCause `json:"cause"`
+	Reason    string          `json:"reason"`
+}
+
+// UncuttableCause is what has passed the common point, and cannot be undone.
+type UncuttableCause string
+
+// The causes.
+const (
+	CauseTrimmed   UncuttableCause = "trimmed"
+	CauseCompacted UncuttableCause = "compacted"
+	CauseTiered    UncuttableCause = "tiered"
+	// CauseTransaction: a transaction is open at the point, and its first records are deleted, compacted or tiered.
+	CauseTransaction UncuttableCause = "transaction"
+)
 
 // Adoption identifies a topic that exists in both clusters, and that the mirror continues instead of copying it in
 // full.

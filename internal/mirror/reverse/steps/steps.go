@@ -6,7 +6,6 @@ package steps
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -26,16 +25,18 @@ const (
 	// quietWaitMax is how long logs may take to stop growing. It covers a transaction with Kafka's default timeout.
 	quietWaitMax = 2 * time.Minute
 	quietPoll    = 20 * time.Millisecond
-	// coordinatorWaitMax is how long lowerOffsets waits for this cluster's group coordinators.
+	// coordinatorWaitMax is how long a step waits for this cluster's group coordinators.
 	coordinatorWaitMax = 30 * time.Second
 )
 
-// Run executes one step. Only StepDescribe has a result.
+// Run executes one step other than StepCheck. Only those that change nothing have a result.
 func Run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress func(mirrorjob.Progress)) (*mirrorjob.ReverseResult, error) {
-	if step.Step == mirrorjob.StepDescribe {
+	switch {
+	case step.Step == mirrorjob.StepDescribe:
 		return describe(m), nil
-	}
-	if step.DryRun {
+	case step.Step == mirrorjob.StepOffsets:
+		return storedOffsets(ctx, m, step.Topics)
+	case step.DryRun:
 		return nil, wire.Errorf(kerr.InvalidRequest, "this step of a reversal has no dry run")
 	}
 	return nil, run(ctx, m, step, progress)
@@ -62,9 +63,9 @@ func run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress f
 	case step.Step == mirrorjob.StepHold || len(step.Adopt) > 0:
 		return hold(ctx, m, slices.Concat(step.Adoptions, step.Adopt), progress)
 	case step.Step == mirrorjob.StepFollow:
-		return truncateAndFollow(ctx, m, step.Points)
+		return truncateAndFollow(ctx, m, step)
 	case len(step.Follow) > 0:
-		return truncateAndFollow(ctx, m, step.Follow)
+		return truncateAndFollow(ctx, m, mirrorjob.Reverse{Points: step.Follow})
 	}
 	return wire.Errorf(kerr.InvalidRequest, "the request names no step of a reversal")
 }
@@ -170,70 +171,4 @@ func AwaitQuiet(ctx context.Context, m *site.Mirror, topics []*meta.Topic, progr
 			return err
 		}
 	}
-}
-
-// truncateAndFollow truncates the held topics to their common points, lowers the groups' offsets, and starts mirroring.
-// If any partition cannot be truncated, none is. The truncations are only recorded in the metadata here: each leader
-// applies its own before it fetches.
-func truncateAndFollow(ctx context.Context, m *site.Mirror, points map[string][]model.Offset) error {
-	var changes []controller.MirroredLogChange
-	truncateTo := map[fetch.ID]model.Offset{}
-	held := named(m, slices.Sorted(maps.Keys(points)), model.MirrorHeld)
-	for _, t := range held {
-		if len(points[t.Name]) != len(t.Partitions) {
-			return wire.Errorf(kerr.InvalidRequest,
-				"topic %q has %d partitions by now; run the command again", t.Name, len(t.Partitions))
-		}
-		for i, point := range points[t.Name] {
-			truncateTo[fetch.ID{Topic: t.ID, Partition: model.Partition(i)}] = point
-			changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: model.Partition(i), Cut: &point})
-		}
-	}
-	if len(held) == 0 {
-		return nil
-	}
-	for _, reason := range m.Leaders.CheckReversal(ctx, truncateTo) {
-		return wire.Errorf(kerr.PolicyViolation,
-			"%s; nothing was truncated. If the problem persists, delete the topic on the old side, and run "+
-				"the command again: it is copied from its start, once delete.topic.grace.ms has passed there", reason)
-	}
-	if err := m.AlterLogs(ctx, changes); err != nil {
-		return err
-	}
-	if err := lowerOffsets(ctx, m, points); err != nil {
-		return fmt.Errorf("lower the groups' offsets to the truncation offsets: %w", err)
-	}
-	if err := m.NoteReversal(ctx, site.NotReversed, held); err != nil {
-		return err
-	}
-	return m.SetPhase(ctx, model.MirrorFollowing, held, nil)
-}
-
-// lowerOffsets lowers this cluster's committed offsets to the offsets at which the held topics are truncated.
-//
-// Example: a group has committed 120, and the log is truncated to 100. The mirror then copies different records to the
-// offsets from 100 on. It overwrites the group's offset only if the source has one, so the group could skip 20 records.
-func lowerOffsets(ctx context.Context, m *site.Mirror, points map[string][]model.Offset) error {
-	ctx, cancel := context.WithTimeout(ctx, coordinatorWaitMax)
-	defer cancel()
-	stored, err := m.Stored(ctx, model.MirrorHeld)
-	if err != nil {
-		return err
-	}
-	lower := func(groups site.GroupOffsets) site.GroupOffsets {
-		lowered := site.GroupOffsets{}
-		for id, offsets := range groups {
-			for p, c := range offsets {
-				if ends := points[p.Topic]; int(p.Partition) < len(ends) && c.Offset > ends[p.Partition] {
-					lowered.Set(id, p, site.Committed{Offset: ends[p.Partition], Metadata: c.Metadata})
-				}
-			}
-		}
-		return lowered
-	}
-	// Commit skips groups that have members. The plan has already warned about them.
-	_, err = m.Commit(ctx, site.Commits{
-		Phase: model.MirrorHeld, Offsets: lower(stored.Offsets), ShareStarts: lower(stored.ShareStarts),
-	})
-	return err
 }

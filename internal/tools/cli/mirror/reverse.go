@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 	"github.com/chronik/chronik/internal/mirror/source"
@@ -19,9 +21,13 @@ const reverseDescription = `Copy records produced since the promotion back to th
 command shows its plan, and asks for confirmation. If it is interrupted, run it again to resume.
 It connects to both clusters, and needs ALTER on each chronik cluster.
 
-If the old side is chronik, it becomes a mirror of this cluster with the same name, and this
-cluster's mirror is deleted. Records that only the old side has are saved to --save, and then
-truncated; chronik log dump reads the saved files. Clients stay here until you promote the old side.
+It takes the mirror's topics and those created since the promotion, or the ones that --topics names.
+They must be promoted. The mirror's other topics go on as they are.
+
+If the old side is chronik, it gets a mirror of this cluster with the same name, and this cluster's
+mirror is deleted with its last topic. Records that only the old side has are saved to --save, and
+then truncated; chronik log dump reads the saved files. The plan lists the groups' offsets that are
+reset with them. Clients stay here until you promote the old side.
 
 If the old side is Kafka, the new committed records are copied while clients still produce. Then the
 topics here are closed to writes, the remaining records are copied, and the groups' offsets are
@@ -49,10 +55,13 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 	var o reverseFlags
 	c := &cobra.Command{
 		Use: "reverse NAME", Short: "Copy records produced since the promotion back to the source", Long: reverseDescription,
-		Example: "  chronik mirror reverse old --dry-run\n  chronik mirror reverse old --source-config old.properties --yes",
+		Example: "  chronik mirror reverse old --dry-run\n  chronik mirror reverse old --topics orders --dry-run\n  chronik mirror reverse old --source-config old.properties --yes",
 		Args:    oneMirrorName, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Mirror = args[0]
+			if cmd.Flags().Changed("topics") && len(o.Topics) == 0 {
+				return cli.Usagef("--topics is empty; leave it out to reverse all topics")
+			}
 			if o.reopen {
 				return o.reopenTopics(cmd, env)
 			}
@@ -157,7 +166,7 @@ func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
 	if err := r.Check(); err != nil {
 		return err
 	}
-	question := fmt.Sprintf("Make %s a read-only mirror of this cluster?", joinNames(r.Plan.Old))
+	question := fmt.Sprintf("Make these topics read-only at %s, as a mirror of this cluster?", joinNames(r.Plan.Old))
 	if r.Plan.Copy != nil {
 		question = fmt.Sprintf("Copy the new records to %s, and close %d topics here to writes?", joinNames(r.Plan.Old),
 			len(r.Plan.Copy.Topics))
@@ -183,21 +192,53 @@ func (o *reverseFlags) planPage(p *cli.Page, plan reverse.Plan) {
 	if plan.Copy != nil {
 		copyPlanPage(p, plan.Copy)
 	} else {
-		f := plan.Follow
-		p.Field("New source", f.Address)
-		p.Field("Existing topics", joinNames(f.Kept))
-		p.Field("New topics", joinNames(f.New))
-		if len(f.Truncations) == 0 {
-			p.Line("The old side has no records that this cluster lacks.")
-		} else {
-			rows := p.Table("topic", "partition", "truncate from", "offsets")
-			for _, c := range f.Truncations {
-				rows.Row(c.Topic, c.Partition, c.From, c.To-c.From)
-			}
-			p.Line("Only the old side has these records. They are saved to %s, and then truncated.", o.Save)
-		}
+		o.followPlanPage(p, plan.Follow)
 	}
 	leftOutLines(p, slices.Concat(plan.Staying, plan.LeftOut))
+}
+
+func (o *reverseFlags) followPlanPage(p *cli.Page, f *reverse.FollowPlan) {
+	p.Field("New source", f.Address)
+	p.Field("Existing topics", joinNames(f.Kept))
+	p.Field("New topics", joinNames(f.New))
+	if len(f.Truncations) == 0 {
+		p.Line("The old side has no records that this cluster lacks.")
+	} else {
+		rows := p.Table("topic", "partition", "truncate from", "offsets")
+		for _, c := range f.Truncations {
+			rows.Row(c.Topic, c.Partition, c.From, c.To-c.From)
+		}
+		p.Line("Only the old side has these records. They are saved to %s, and then truncated.", o.Save)
+	}
+	for _, r := range f.Restarts {
+		cause := fmt.Sprint("begins at offset ", r.Start, " here")
+		if r.Compacted {
+			cause = "may have lost tombstones that the old side lacks"
+		}
+		p.Line("%s-%d %s, so the old side deletes its records, and copies it anew.", r.Topic, r.Partition, cause)
+	}
+	offsetChangesPage(p, f.Offsets)
+	if !f.Last {
+		p.Line("This cluster's mirror goes on for its other topics.")
+	}
+}
+
+// offsetChangesPage prints what becomes of the old side's offsets that are ahead of this cluster's.
+func offsetChangesPage(p *cli.Page, changes []mirrorjob.OffsetChange) {
+	if len(changes) == 0 {
+		return
+	}
+	rows := p.Table("group", "topic", "partition", "offset on the old side", "becomes")
+	for _, c := range changes {
+		becomes := cli.Warn(fmt.Sprint(c.To))
+		switch {
+		case c.Stays:
+			becomes = cli.Good(fmt.Sprint(c.To, " (the group never moved, and stays)"))
+		case c.To == model.NoOffset:
+			becomes = cli.Warn("deleted")
+		}
+		rows.Row(c.Group, c.Topic, c.Partition, c.From, becomes)
+	}
 }
 
 func resultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
@@ -207,6 +248,9 @@ func resultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
 	}
 	for _, c := range r.Truncations {
 		p.Line("Saved offsets %d to %d of %s-%d in %s", c.From, c.To-1, c.Topic, c.Partition, c.File)
+	}
+	if !slices.Equal(r.Offsets, plan.Follow.Offsets) {
+		offsetChangesPage(p, r.Offsets)
 	}
 	p.Line("The old side follows this cluster. Watch it with: chronik mirror status %s --brokers %s", plan.Mirror, plan.Old[0])
 }

@@ -1,0 +1,254 @@
+package reverse_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// addTopic creates a topic at east, and waits until west mirrors it.
+func (s *sites) addTopic(name string, settings ...string) {
+	s.Helper()
+	s.east.CreateTopic(s, name, 1, settings...)
+	require.Until(s, name+" is mirrored", func() bool { return s.west.Image().Topics.ByName(name) != nil })
+}
+
+func (s *sites) runJob(b *brokertest.Broker, request mirrorjob.Request) {
+	s.Helper()
+	request.Mirror = "m"
+	_, err := brokertest.Mirrors(s.T, b.Addr).Run(s.ctx, request)
+	require.NoError(s, err)
+}
+
+func (s *sites) promoteTopics(b *brokertest.Broker, topics ...string) {
+	s.Helper()
+	s.runJob(b, mirrorjob.Request{Promote: &mirrorjob.Promote{Topics: topics, Fence: true, IdleMs: 20}})
+}
+
+func (s *sites) mirrorStatus(b *brokertest.Broker) *mirrorjob.MirrorStatus {
+	s.Helper()
+	status, err := brokertest.Mirrors(s.T, b.Addr).Status(s.ctx, "m")
+	require.NoError(s, err)
+	return status
+}
+
+// expectCalm waits for two rounds of a mirror, and checks that it has nothing to report.
+func (s *sites) expectCalm(b *brokertest.Broker) {
+	s.Helper()
+	for range 2 {
+		before := s.mirrorStatus(b).Synced
+		require.Until(s, "the mirror has synced", func() bool { return s.mirrorStatus(b).Synced.After(before) })
+	}
+	m := s.mirrorStatus(b)
+	if n := mirrorjob.Summarize(m.Topics...).WrittenAtSource; n > 0 || len(m.Warnings)+len(m.Errors)+len(m.LeftOut)+len(m.LeftOutGroups) > 0 {
+		s.Errorf("%d written at the source; %v %v %v %v", n, m.Warnings, m.Errors, m.LeftOut, m.LeftOutGroups)
+	}
+}
+
+func (s *sites) trimTo(b *brokertest.Broker, offset int64) {
+	s.Helper()
+	trim := kadm.Offsets{}
+	trim.AddOffset("orders", 0, offset, -1)
+	_, err := kadm.NewClient(b.Client()).DeleteRecords(s.ctx, trim)
+	require.NoError(s, err)
+}
+
+func TestOneTopicGoesHomeAndComesBackWhileTheRestFollows(t *testing.T) {
+	s := mirrored(t)
+	s.addTopic("rest")
+	s.promoteTopics(s.west, "orders")
+	s.write(s.west.Client(), "orders", "d")
+	s.commit(s.west, 4)
+	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || !strings.Contains(err.Error(), "--topics") {
+		t.Fatalf("with a topic that follows: %v", err)
+	}
+	one := reverse.Options{Topics: []string{"orders"}}
+	for range 2 {
+		_, _, err := s.reverse(s.west, one)
+		require.NoError(t, err)
+	}
+	s.write(s.east.Client(), "rest", "r")
+	s.expect(s.west, "rest", "0r")
+	s.expect(s.east, "orders", "0a 1b 2c 3d")
+	s.expectOffset(s.east, 4)
+	s.expectCalm(s.west)
+	s.expectCalm(s.east)
+
+	s.promoteTopics(s.east, "orders")
+	s.write(s.east.Client(), "orders", "e")
+	s.commit(s.east, 5)
+	if _, _, err := s.reverse(s.west, one); err == nil || !strings.Contains(err.Error(), "run chronik mirror reverse there") {
+		t.Fatalf("at the side that is no longer the owner: %v", err)
+	}
+	plan, _, err := s.reverse(s.east, reverse.Options{})
+	require.NoError(t, err)
+	if !plan.Follow.Last || s.east.Image().Mirrors.Len() != 0 {
+		t.Errorf("east's mirror is left: %+v", plan.Follow)
+	}
+	s.expect(s.west, "orders", "0a 1b 2c 3d 4e")
+	s.expectOffset(s.west, 5)
+	s.addTopic("later")
+	s.expectCalm(s.west)
+}
+
+func TestTheLastTopicHandsThePatternsOver(t *testing.T) {
+	s := mirrored(t)
+	s.addTopic("rest")
+	s.west.CreateTopic(s, "own", 1)
+	s.promote(s.west, true)
+	s.west.CreateTopic(s, "new", 1)
+	plan, _, err := s.reverse(s.west, reverse.Options{ExcludedTopics: []string{"rest"}})
+	require.NoError(t, err)
+	if got := fmt.Sprint(plan.Follow.Kept, plan.Follow.New, s.mirrorStatus(s.west).FencedTopics()); got != "[orders] [new] [rest]" {
+		t.Fatalf("kept, new and still fenced: %s", got)
+	}
+	_, _, err = s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	s.west.CreateTopic(s, "later", 1)
+	s.write(s.west.Client(), "later", "l")
+	s.expect(s.east, "later", "0l")
+	s.expectCalm(s.east)
+	if s.east.Image().Topics.ByName("own") != nil || s.west.Image().Mirrors.Len() != 0 {
+		t.Error("west's own topic was taken, or its mirror is left")
+	}
+}
+
+func TestAnUnfinishedReversalIsShownAtBothSides(t *testing.T) {
+	s := promoted(t, false)
+	s.write(s.east.Client(), "orders", "stray")
+	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil {
+		t.Fatal("a record was cut without being saved")
+	}
+	for _, b := range []*brokertest.Broker{s.west, s.east} {
+		if warnings := s.mirrorStatus(b).Warnings; !strings.Contains(fmt.Sprint(warnings), "run it again") {
+			t.Errorf("warnings: %v", warnings)
+		}
+	}
+}
+
+func TestALeftOutTopicNeedsConsentBeforeAnyChange(t *testing.T) {
+	s := promoted(t, false)
+	s.east.CreateTopic(s, "twin", 1)
+	s.west.CreateTopic(s, "twin", 1)
+	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || s.east.Image().Mirrors.Len() > 0 {
+		t.Fatalf("without consent: %v", err)
+	}
+	_, _, err := s.reverse(s.west, reverse.Options{Accept: mirrorjob.Consent{"topic:twin"}})
+	require.NoError(t, err)
+}
+
+// The output is in another topic than the offset, and that topic is reversed first.
+func TestAnOffsetWhoseOutputIsCutIsDeleted(t *testing.T) {
+	s := mirrored(t)
+	s.addTopic("out")
+	s.promote(s.west, false)
+	s.write(s.east.Client(), "out", "A", "B")
+	admin := kadm.NewClient(s.east.Client())
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, 2, -1)
+	require.NoError(t, admin.CommitAllOffsets(s.ctx, "app", offsets))
+	s.commit(s.east, 3)
+	_, _, err := s.reverse(s.west, reverse.Options{Topics: []string{"out"}, Save: t.TempDir()})
+	require.NoError(t, err)
+	plan, _, err := s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	if got := fmt.Sprint(plan.Follow.Offsets); got != "[{{app orders 0} 2 -1 false} {{g orders 0} 3 1 false}]" {
+		t.Errorf("plan: %s", got)
+	}
+	if left, _ := admin.FetchOffsets(s.ctx, "app"); len(left) > 0 {
+		t.Errorf("app has %v", left)
+	}
+	s.expectOffset(s.east, 1)
+}
+
+func TestAGroupThatStayedKeepsItsProgress(t *testing.T) {
+	s := promoted(t, true)
+	s.commit(s.east, 3)
+	plan, _, err := s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	if got := fmt.Sprint(plan.Follow.Offsets); got != "[{{g orders 0} 3 3 true}]" {
+		t.Errorf("plan: %s", got)
+	}
+	require.Until(t, "east has copied offsets", func() bool { return !s.mirrorStatus(s.east).Synced.IsZero() })
+	s.expectOffset(s.east, 3)
+}
+
+func TestRecordsThatWereDeletedHereAreDeletedThere(t *testing.T) {
+	f := func(name string, strays ...string) {
+		t.Run(name, func(t *testing.T) {
+			s := promoted(t, false)
+			s.write(s.east.Client(), "orders", strays...)
+			s.write(s.west.Client(), "orders", "d", "e")
+			s.trimTo(s.west, 4)
+			plan, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
+			require.NoError(t, err)
+			if got := fmt.Sprint(plan.Follow.Restarts); got != "[{orders 0 4 false}]" {
+				t.Errorf("plan: %s", got)
+			}
+			s.promote(s.east, false)
+			s.expect(s.east, "orders", "4e")
+		})
+	}
+	f("beyond the old end")
+	f("below the old end", "x", "y", "z")
+}
+
+func TestALogThatCannotBeCutIsFoundInThePlan(t *testing.T) {
+	s := promoted(t, false)
+	s.write(s.east.Client(), "orders", "x", "y")
+	s.trimTo(s.east, 4)
+	_, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
+	refusal, ok := errors.AsType[*reverse.UncuttableError](err)
+	if !ok || refusal.Partitions[0].Cause != mirrorjob.CauseTrimmed || s.east.Image().Mirrors.Len() > 0 {
+		t.Fatal(err)
+	}
+}
+
+// compactAway writes to a compacted topic until its cleaner has removed the record at an offset.
+func (s *sites) compactAway(b *brokertest.Broker, topic string, offset int64) {
+	s.Helper()
+	producer := b.Client()
+	require.Until(s, fmt.Sprint("offset ", offset, " is compacted"), func() bool {
+		require.NoError(s, producer.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Key: []byte("filler"), Value: []byte("f")}).FirstErr())
+		return s.firstOffsetFrom(b, topic, offset) > offset
+	})
+}
+
+func (s *sites) firstOffsetFrom(b *brokertest.Broker, topic string, offset int64) int64 {
+	consumer := b.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(offset)}}))
+	defer consumer.Close()
+	for s.ctx.Err() == nil {
+		if records := consumer.PollRecords(s.ctx, 1).Records(); len(records) > 0 {
+			return records[0].Offset
+		}
+	}
+	return int64(model.NoOffset)
+}
+
+func TestAKeyWhoseTombstoneIsGoneIsDeletedThere(t *testing.T) {
+	s := mirrored(t)
+	s.addTopic("table", "cleanup.policy=compact", "delete.retention.ms=1", "segment.ms=10", "min.cleanable.dirty.ratio=0.001")
+	require.NoError(t, s.east.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "table", Key: []byte("k"), Value: []byte("v")}).FirstErr())
+	s.promote(s.west, false)
+	require.NoError(t, s.west.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "table", Key: []byte("k")}).FirstErr())
+	s.compactAway(s.west, "table", 1)
+	plan, _, err := s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	if len(plan.Follow.Restarts) != 1 {
+		t.Errorf("plan: %+v", plan.Follow)
+	}
+	s.promote(s.east, false)
+	if first := s.firstOffsetFrom(s.east, "table", 0); first < 2 {
+		t.Errorf("the old side has offset %d", first)
+	}
+}
