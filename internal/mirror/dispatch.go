@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/mirror/failover"
 	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/promote"
@@ -44,6 +45,10 @@ func (s *Service) runJob(ctx context.Context, j *job) (err error) {
 		_, err = runExclusive(ctx, s, j, j.Resume, resume)
 	case j.Delete != nil:
 		_, err = runExclusive(ctx, s, j, j.Delete, remove)
+	case j.Drill != nil:
+		response.Drill, err = runExclusive(ctx, s, j, &j, s.drill)
+	case j.Reverse != nil && j.Reverse.Step == mirrorjob.StepCheck:
+		response.Reverse, err = steps.Check(ctx, s.Cluster, j.Mirror, *j.Reverse)
 	case j.Reverse != nil && j.Reverse.DryRun:
 		response.Reverse, err = runOnMirror(ctx, s, j, j.Reverse, steps.Run)
 	case j.Reverse != nil:
@@ -63,7 +68,7 @@ func (s *Service) runJob(ctx context.Context, j *job) (err error) {
 	}
 	// Make the schema registry writable if the command has stopped the copying of schemas. Even a command that has
 	// failed may have got that far.
-	failsOver := j.Failover != nil && !j.Failover.DryRun
+	failsOver := j.Failover != nil && !j.Failover.DryRun || j.Drill != nil && !j.Drill.DryRun && !j.Drill.End
 	setsNoSchemas := j.Update != nil && j.Update.NoSchemas != nil
 	mayStopSchemas := j.Promote != nil || failsOver || setsNoSchemas || j.Delete != nil
 	if mayStopSchemas && !schemas.ShouldFollow(s.Image(), j.Mirror) {

@@ -24,6 +24,7 @@
 //	promote           makes topics writable once the source is idle
 //	fence             makes the source reject writes to topics that are promoted
 //	failover          takes checkpoints, and restores the last one when the source is lost
+//	drill             fails over for a trial, and undoes that
 //	reverse/steps     runs the steps of a reversal that need a cluster's metadata or leaders
 //
 // In the command line:

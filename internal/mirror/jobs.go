@@ -106,6 +106,9 @@ func runOnMirror[Q, R any](ctx context.Context, s *Service, j *job, q *Q, run mi
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkDrill(j, mirror); err != nil {
+		return nil, err
+	}
 	m, err := s.Open(mirror)
 	if err != nil {
 		return nil, err

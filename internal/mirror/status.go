@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/drill"
 	"github.com/chronik/chronik/internal/mirror/failover"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/promote"
@@ -80,6 +81,7 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 	}
 	status.Warnings = append(status.Warnings, failover.Warnings(image, m, len(st.exclusive) > 0)...)
 	status.Warnings = append(status.Warnings, steps.Warnings(image, m)...)
+	status.Warnings = append(status.Warnings, drill.Warnings(image, m)...)
 	if c := m.Checkpoint; c != nil {
 		status.Checkpoint = timeOf(c.Time)
 		status.CheckpointAgeSeconds = time.Since(timeOf(c.Time)).Seconds()

@@ -200,12 +200,20 @@ func (p *Partition) applyTruncation(to *placement) error {
 // belowCheckpoint caps an offset at the partition's end in the mirror's checkpoint, to which a failover would truncate
 // the log. Retention must not pass that end. If the topic is writable or no checkpoint covers the partition, the offset
 // is returned unchanged.
+//
+// In a drill the cap is the log start. The drill's records would otherwise replace real ones, or push them out by size.
 func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
-	if state := p.State(); state.ReadOnly() {
-		if m := p.set.image.Load().Mirrors.ByName(state.Mirror.Name); m != nil {
-			if _, end, ok := m.Checkpoint.Bounds(p.topic, p.name.Partition); ok {
-				return min(offset, end)
-			}
+	state := p.State()
+	if state.Mirror == nil {
+		return offset
+	}
+	m := p.set.image.Load().Mirrors.ByName(state.Mirror.Name)
+	if m.Drills(p.topic) {
+		return min(offset, p.Offsets().Start)
+	}
+	if m != nil && state.ReadOnly() {
+		if _, end, ok := m.Checkpoint.Bounds(p.topic, p.name.Partition); ok {
+			return min(offset, end)
 		}
 	}
 	return offset

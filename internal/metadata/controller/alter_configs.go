@@ -106,6 +106,9 @@ func (c AlterConfigs) alter(image *meta.Image, r *AlterResource, room *configRoo
 	}
 	if resource.Type == meta.TopicResource {
 		topic := image.Topics.ByName(resource.Name)
+		if err := CheckNoDrill(image, topic); err != nil && !maps.Equal(before, after) {
+			return nil, err
+		}
 		if err := checkTieringChange(image, topic, after); err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -75,7 +76,7 @@ func grow(image *meta.Image, placer *placer, t *GrowTopic, room int32) ([]meta.R
 	if topic == nil {
 		return nil, unknownTopic(t.Name)
 	}
-	if err := CheckGrowable(topic); err != nil {
+	if err := cmp.Or(CheckGrowable(topic), CheckNoDrill(image, topic)); err != nil {
 		return nil, err
 	}
 	return addPartitions(image, placer, topic, t, room)

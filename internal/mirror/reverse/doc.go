@@ -15,9 +15,10 @@
 //
 // If the old side is Kafka, package copyback produces the new records to it, and clients move back (copy.go):
 //
-//  1. The mirror is paused, and the write fence is lifted.
-//  2. The copy catches up while clients still produce.
-//  3. The topics are closed to writes, the remaining records are copied, and the groups' offsets are committed.
+//  1. The changes at Kafka are recorded, and the copy catches up while clients still produce. A topic's fence is lifted
+//     just before its first write.
+//  2. The topics are closed to writes, the remaining records are copied, and the groups' offsets are committed.
+//  3. Kafka becomes the topics' owner. Instead, reopen.go gives the way back up.
 //
 // Every step is idempotent, and all state is in the clusters, so running the command again resumes after any
 // interruption. A Reversal belongs to one goroutine. No goroutine outlives the call that starts it.

@@ -218,7 +218,7 @@ func (m *Mirror) SetPhase(ctx context.Context, phase model.MirrorPhase, topics [
 	if phase == model.MirrorPromoted && len(topics) == 0 {
 		promoted[promotedNote] = "1"
 	}
-	if phase == model.MirrorPromoted && !AnyPromoted(m.Meta()) && m.Meta().Notes[ownNote] == "" {
+	if phase == model.MirrorPromoted && !AnyPromoted(m.Meta()) {
 		promoted[ownNote] = ownTopicsNote(m.Image(), m.Name)
 	}
 	if phase == model.MirrorPromoted {

@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
 // DeleteRecords (key 21), v0–v2 (KIP-107).
@@ -67,6 +68,9 @@ func (c call) deletable(name model.TopicPartition) (*partition.Partition, error)
 	}
 	if err := partition.CheckWritable(topic.Name, topic.Mirror); err != nil {
 		return nil, wire.Errorf(kerr.PolicyViolation, "%s", err)
+	}
+	if err := controller.CheckNoDrill(c.image, topic); err != nil {
+		return nil, err
 	}
 	values, err := c.h.topicLayers(c.image, topic).TopicValues()
 	if err != nil {

@@ -39,6 +39,7 @@ type Request struct {
 	// Exactly one of these is set.
 	Promote  *Promote  `json:"promote,omitempty"`
 	Failover *Failover `json:"failover,omitempty"`
+	Drill    *Drill    `json:"drill,omitempty"`
 
 	Check  *Check  `json:"check,omitempty"`
 	Create *Create `json:"create,omitempty"`
@@ -65,6 +66,7 @@ type Response struct {
 
 	Promote  *PromoteResult  `json:"promote,omitempty"`
 	Failover *FailoverResult `json:"failover,omitempty"`
+	Drill    *DrillResult    `json:"drill,omitempty"`
 	Reverse  *ReverseResult  `json:"reverse,omitempty"`
 	CopyBack *CopyBackResult `json:"copy_back,omitempty"`
 }

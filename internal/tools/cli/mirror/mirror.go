@@ -27,7 +27,7 @@ func Command(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "mirror", Short: "Replicate another cluster, for migration or disaster recovery", Long: description}
 	c.AddCommand(checkCommand(env), createCommand(env), listCommand(env), statusCommand(env), verifyCommand(env))
 	c.AddCommand(updateCommand(env), pauseCommand(env), resumeCommand(env), deleteCommand(env))
-	c.AddCommand(promoteCommand(env), failoverCommand(env), reverseCommand(env))
+	c.AddCommand(promoteCommand(env), failoverCommand(env), reverseCommand(env), drillCommand(env))
 	return c
 }
 

@@ -1,0 +1,275 @@
+package drill_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/tools/cli"
+	"github.com/chronik/chronik/internal/tools/cli/mirror"
+)
+
+// sites are two clusters. West mirrors east's topics t and u. t has the records a and b, and group g is at 1.
+type sites struct {
+	*testing.T
+	ctx        context.Context
+	east, west *brokertest.Broker
+}
+
+func mirrored(t *testing.T, topicSettings ...string) *sites {
+	t.Parallel()
+	settings := []string{
+		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0",
+		"log.cleaner.backoff.ms=10", "log.retention.check.interval.ms=10",
+	}
+	s := &sites{t, brokertest.Context(t), brokertest.Start(t, t.TempDir(), settings...), brokertest.Start(t, t.TempDir(), settings...)}
+	s.east.CreateTopic(s, "t", 1, topicSettings...)
+	s.east.CreateTopic(s, "u", 1)
+	s.register(s.east, "real")
+	s.commit(s.east, "g", 1)
+	s.write(s.east.Client(), "t", "a", "b")
+	s.west.Mirror("dr", s.east, model.MirrorSpec{})
+	s.awaitCheckpoint("t", 2)
+	return s
+}
+
+func (s *sites) awaitCheckpoint(topic string, want model.Offset) {
+	s.Helper()
+	require.Until(s, fmt.Sprint("the checkpoint of ", topic, " ends at ", want), func() bool {
+		image := s.west.Image()
+		_, end, _ := image.Mirrors.ByName("dr").Checkpoint.Bounds(image.Topics.ByName(topic).ID, 0)
+		return end == want
+	})
+}
+
+// write produces records whose keys are their values in lower case.
+func (s *sites) write(c *kgo.Client, topic string, values ...string) {
+	s.Helper()
+	for _, v := range values {
+		require.NoError(s, c.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Key: []byte(strings.ToLower(v)), Value: []byte(v)}).FirstErr())
+	}
+}
+
+func (s *sites) commit(b *brokertest.Broker, group string, offset int64) {
+	s.Helper()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("t", 0, offset, -1)
+	require.NoError(s, kadm.NewClient(b.Client()).CommitAllOffsets(s.ctx, group, offsets))
+}
+
+func (s *sites) register(b *brokertest.Broker, subject string) {
+	s.Helper()
+	schema := rest.Schema{Text: fmt.Sprintf(`{"type":"fixed","size":1,"name":%q}`, subject)}
+	_, err := rest.Call[rest.Schema](s.ctx, schemaclient.Over(b.Client()), "POST", "/subjects/"+subject+"/versions", schema)
+	require.NoError(s, err)
+}
+
+// expect checks west's committed records of a topic.
+func (s *sites) expect(topic, want string) {
+	s.Helper()
+	consumer := s.west.Client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer consumer.Close()
+	got := ""
+	for len(got) < len(want) && s.ctx.Err() == nil {
+		consumer.PollFetches(s.ctx).EachRecord(func(r *kgo.Record) { got += string(r.Value) })
+	}
+	if got != want {
+		s.Fatalf("%s has %q, want %q", topic, got, want)
+	}
+}
+
+// offset returns a group's offset at west, or -1.
+func (s *sites) offset(group string) int64 {
+	offsets, _ := kadm.NewClient(s.west.Client()).FetchOffsets(s.ctx, group)
+	if o, ok := offsets.Lookup("t", 0); ok {
+		return o.At
+	}
+	return -1
+}
+
+func (s *sites) run(request mirrorjob.Request) (mirrorjob.Response, error) {
+	request.Mirror = "dr"
+	return brokertest.Mirrors(s.T, s.west.Addr).Run(s.ctx, request)
+}
+
+func (s *sites) drill(d mirrorjob.Drill) *mirrorjob.DrillResult {
+	s.Helper()
+	r, err := s.run(mirrorjob.Request{Drill: &d})
+	require.NoError(s, err)
+	return r.Drill
+}
+
+var command = regexp.MustCompile(`(?m)^chronik .*$`)
+
+// follow runs the commands under a heading of the manual's page, and returns their output.
+func (s *sites) follow(heading string) string {
+	s.Helper()
+	text, err := os.ReadFile("../../../docs/operate/drill.md")
+	require.NoError(s, err)
+	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var out bytes.Buffer
+	for _, line := range command.FindAllString(section, -1) {
+		out.WriteString("$ " + line + "\n")
+		env, root := &cli.Env{Out: &out, Err: &out}, &cobra.Command{Use: "chronik"}
+		env.AddFlags(root)
+		root.AddCommand(mirror.Command(env))
+		if code := env.Run(s.ctx, root, strings.Fields(strings.ReplaceAll(line, "$WEST", s.west.Addr))[1:]); code != 0 {
+			s.Fatalf("exit code %d:\n%s", code, &out)
+		}
+	}
+	if out.Len() == 0 {
+		s.Fatalf("the page has no commands under %q", heading)
+	}
+	s.Log(&out)
+	return out.String()
+}
+
+func TestTheGuide(t *testing.T) {
+	s := mirrored(t)
+	if out := s.follow("Start"); !strings.Contains(out, "are in a drill") {
+		t.Error("the status does not warn")
+	}
+	s.write(s.east.Client(), "t", "c")
+	s.commit(s.east, "g", 3)
+	s.write(s.west.Client(), "t", "x", "y")
+	open := s.west.Client(kgo.TransactionalID("app"))
+	require.NoError(t, open.BeginTransaction())
+	s.write(open, "t", "z")
+	s.commit(s.west, "g", 4)
+	s.commit(s.west, "trial", 4)
+	s.register(s.west, "trial")
+	s.west.CreateTopic(s, "scratch", 1)
+
+	if out := s.follow("End"); !strings.Contains(out, "scratch") || !strings.Contains(out, "trial") {
+		t.Error("the new topic or the dropped schema is not named")
+	}
+	s.expect("t", "abc")
+	require.Until(t, "the group follows again", func() bool { return s.offset("g") == 3 })
+	require.Until(t, "the registry follows again", func() bool {
+		subjects, _ := rest.Get[[]string](s.ctx, schemaclient.Over(s.west.Client()), "/subjects")
+		return fmt.Sprint(subjects) == "[real]"
+	})
+	if at := s.offset("trial"); at != -1 {
+		t.Errorf("the drill's group is at %d", at)
+	}
+
+	s.write(s.east.Client(), "t", "d")
+	s.awaitCheckpoint("t", 4)
+	s.follow("Start")
+	s.write(s.west.Client(), "t", "x")
+	_, err := kadm.NewClient(s.west.Client()).DeleteGroup(s.ctx, "g")
+	require.NoError(t, err)
+	s.east.Stop()
+	if _, err := s.run(mirrorjob.Request{Failover: &mirrorjob.Failover{}}); !errors.Is(err, kerr.PolicyViolation) {
+		t.Errorf("a failover during the drill: %v", err)
+	}
+	s.follow("A disaster during the drill")
+	s.write(s.west.Client(), "t", "e")
+	s.expect("t", "abcde")
+	if at := s.offset("g"); at != 3 {
+		t.Errorf("the group is at %d", at)
+	}
+}
+
+func TestOtherTopicsGoOnFollowing(t *testing.T) {
+	s := mirrored(t)
+	for range 2 {
+		s.drill(mirrorjob.Drill{Topics: []string{"t"}})
+	}
+	s.write(s.west.Client(), "t", "x")
+	s.write(s.east.Client(), "t", "c")
+	s.write(s.east.Client(), "u", "n")
+	s.awaitCheckpoint("u", 1)
+	if _, err := s.run(mirrorjob.Request{Drill: &mirrorjob.Drill{}}); err == nil {
+		t.Error("a second drill has started")
+	}
+	s.east.Stop()
+	for range 2 {
+		s.drill(mirrorjob.Drill{End: true})
+	}
+	_, err := s.run(mirrorjob.Request{Failover: &mirrorjob.Failover{Accept: mirrorjob.Consent{"topic:t"}}})
+	require.NoError(t, err)
+	s.write(s.west.Client(), "t", "e")
+	s.expect("t", "abe")
+	s.expect("u", "n")
+}
+
+// A topic outside the drill has the same settings and records, and shows when the cleaner and retention have run.
+func TestApplicationsCannotHarmTheCopy(t *testing.T) {
+	f := func(name string, settings ...string) {
+		t.Run(name, func(t *testing.T) {
+			settings = append(settings, "segment.ms=1")
+			s := mirrored(t, settings...)
+			admin := s.west.CreateTopic(s, "witness", 1, settings...)
+			s.drill(mirrorjob.Drill{})
+			producer := s.west.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+			s.write(producer, "witness", "a", "b")
+			require.Until(t, "the witness has lost its first record", func() bool {
+				for _, topic := range []string{"t", "witness"} {
+					s.write(producer, topic, "A", strings.Repeat("z", 500))
+				}
+				consumer := s.west.Client(kgo.ConsumeTopics("witness"))
+				defer consumer.Close()
+				records := consumer.PollRecords(s.ctx, 1).Records()
+				return len(records) > 0 && records[0].Offset > 0
+			})
+
+			trim := kadm.Offsets{}
+			trim.AddOffset("t", 0, 1, -1)
+			trimmed, _ := admin.DeleteRecords(s.ctx, trim)
+			_, deleted := admin.DeleteTopic(s.ctx, "t")
+			grown, _ := admin.CreatePartitions(s.ctx, 1, "t")
+			altered, _ := admin.AlterTopicConfigs(s.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new("1")}}, "t")
+			for i, err := range []error{trimmed["t"][0].Err, deleted, grown["t"].Err, altered[0].Err} {
+				if !errors.Is(err, kerr.PolicyViolation) {
+					t.Errorf("request %d: %v", i, err)
+				}
+			}
+			s.drill(mirrorjob.Drill{End: true})
+			s.write(s.east.Client(), "t", "c")
+			s.expect("t", "abc")
+		})
+	}
+	f("compaction", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.001")
+	f("retention", "retention.bytes=2000")
+}
+
+func TestAGroupThatRunsHereNeedsConsentAndStaysMoved(t *testing.T) {
+	s := mirrored(t)
+	s.commit(s.west, "g", 2)
+	member := s.west.Client(kgo.ConsumerGroup("reader"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+	member.PollRecords(s.ctx, 1)
+	if _, err := s.run(mirrorjob.Request{Drill: &mirrorjob.Drill{}}); err == nil || s.west.Image().InDrill(s.west.Image().Topics.ByName("t")) {
+		t.Fatalf("without consent: %v", err)
+	}
+	s.drill(mirrorjob.Drill{Accept: mirrorjob.Consent{"group:reader"}})
+	s.write(s.west.Client(), "t", "x")
+	s.commit(s.west, "g", 3)
+	if busy := s.drill(mirrorjob.Drill{End: true, DryRun: true}).BusyGroups; fmt.Sprint(busy) != "[reader]" {
+		t.Errorf("busy: %v", busy)
+	}
+	member.Close()
+	s.drill(mirrorjob.Drill{End: true})
+	s.commit(s.east, "other", 1)
+	require.Until(t, "offsets are copied", func() bool { return s.offset("other") == 1 })
+	if at := s.offset("g"); at != 2 {
+		t.Errorf("the group is at %d", at)
+	}
+}

@@ -1,0 +1,172 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/reverse/steps"
+	"github.com/chronik/chronik/internal/mirror/schemas"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
+)
+
+const (
+	// endTimeout limits the end of a drill, which may have to wait for leaders, coordinators and transactions.
+	endTimeout = 5 * time.Minute
+	// idleWait is how long the end waits for groups that are in use: long enough for the markers of transactions that
+	// were just aborted. It asks every idlePoll.
+	idleWait = 3 * time.Second
+	idlePoll = 50 * time.Millisecond
+	// sourceWait is how long the list of dropped schemas may delay the end.
+	sourceWait = 2 * time.Second
+)
+
+// end undoes the drill.
+func (j Job) end(ctx context.Context, m *site.Mirror, dryRun bool, progress func(mirrorjob.Progress)) (*mirrorjob.DrillResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	topics := Topics(m.Image(), m.Meta())
+	r := &mirrorjob.DrillResult{Topics: namesOf(topics)}
+	if len(Topics(m.Image(), m.Meta(), model.MirrorFollowing)) == len(topics) { // there is nothing to undo
+		if dryRun {
+			return r, nil
+		}
+		return r, resume(ctx, m, topics)
+	}
+	if err := describe(ctx, m, topics, r); err != nil || dryRun {
+		return r, err
+	}
+	if err := awaitIdle(ctx, m, r); err != nil {
+		return nil, err
+	}
+	// An interrupted start is finished first, since only then are the ends of the source's records recorded.
+	if !isEnding(m.Meta(), topics) && slices.ContainsFunc(topics, (*meta.Topic).ReadOnly) {
+		if _, err := j.failOver(ctx, m, r.Topics); err != nil {
+			return nil, err
+		}
+	}
+	if err := note(ctx, m, topics, ending); err != nil {
+		return nil, err
+	}
+	if err := undo(ctx, m, progress); err != nil {
+		return nil, fmt.Errorf("the drill has not ended yet; repeat the command to continue: %w", err)
+	}
+	m.Logger.Info("A drill has ended", "topics", len(topics))
+	return r, nil
+}
+
+// describe adds to r what ending the drill discards, and what it leaves.
+func describe(ctx context.Context, m *site.Mirror, topics []*meta.Topic, r *mirrorjob.DrillResult) (err error) {
+	states := m.Leaders.Report(ctx, m.Name)
+	for _, t := range topics {
+		if t.ReadOnly() && !isEnding(m.Meta(), topics) {
+			continue // it was never writable
+		}
+		for p := range model.Partition(len(t.Partitions)) {
+			if from, to := t.MirroredOf(p).End, states[fetch.ID{Topic: t.ID, Partition: p}].End; to > from {
+				r.Discarded = append(r.Discarded, mirrorjob.Discarded{Topic: t.Name, Partition: p, From: from, To: to})
+			}
+		}
+	}
+	r.Created = createdTopics(m.Image(), m.Meta())
+	if r.BusyGroups, err = busyGroups(ctx, m, r.Topics); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, sourceWait)
+	defer cancel()
+	r.Schemas, _ = schemas.Surplus(ctx, m) // only the list needs the source, which may be lost
+	return nil
+}
+
+// createdTopics returns the topics that no mirror has, and that were created since the mirror's first promotion, sorted.
+func createdTopics(image *meta.Image, mirror *meta.Mirror) (names []string) {
+	own, known := site.OwnTopics(image, mirror)
+	slices.Sort(own)
+	for t := range image.Topics.All() {
+		if _, old := slices.BinarySearch(own, t.Name); known && !old && !t.Internal && t.Mirror == nil {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// awaitIdle fails if groups go on using the drill's topics. Their offsets could not be restored.
+func awaitIdle(ctx context.Context, m *site.Mirror, r *mirrorjob.DrillResult) (err error) {
+	for began := time.Now(); len(r.BusyGroups) > 0; {
+		if time.Since(began) > idleWait || retry.Sleep(ctx, idlePoll) != nil {
+			return wire.Errorf(kerr.NonEmptyGroup, "these groups still have members or an open transaction in the drill's topics: "+
+				"%.1000s; stop their applications, wait until their sessions have timed out, and run the command again",
+				strings.Join(r.BusyGroups, ", "))
+		}
+		if r.BusyGroups, err = busyGroups(ctx, m, r.Topics); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// undo runs the steps of the package comment.
+func undo(ctx context.Context, m *site.Mirror, progress func(mirrorjob.Progress)) error {
+	drilled := func(phases ...model.MirrorPhase) []*meta.Topic { return Topics(m.Image(), m.Meta(), phases...) }
+	if writable := drilled(model.MirrorPromoted); len(writable) > 0 {
+		if err := schemas.FollowAgain(ctx, m); err != nil {
+			return err
+		}
+		if _, err := m.Submit(ctx, controller.CloseTopics{Mirror: m.Name, Topics: namesOf(writable)}); err != nil {
+			return err
+		}
+	}
+	if err := steps.AwaitQuiet(ctx, m, drilled(model.MirrorClosed), progress); err != nil {
+		return err
+	}
+	if err := m.SetPhase(ctx, model.MirrorHeld, drilled(), nil); err != nil {
+		return err
+	}
+	topics := drilled()
+	ends := site.Offsets{}
+	points := map[fetch.ID]model.Offset{}
+	var cuts []controller.MirroredLogChange
+	for _, t := range topics {
+		for p := range model.Partition(len(t.Partitions)) {
+			end := t.MirroredOf(p).End
+			ends[model.TopicPartition{Topic: t.Name, Partition: p}] = end
+			points[fetch.ID{Topic: t.ID, Partition: p}] = end
+			cuts = append(cuts, controller.MirroredLogChange{Topic: t.ID, Partition: p, Cut: &end})
+		}
+	}
+	for _, reason := range m.Leaders.CheckTruncations(ctx, points) {
+		return wire.Errorf(kerr.PolicyViolation, "%s", reason)
+	}
+	progress(mirrorjob.Progress{Step: "restoring the groups' offsets"})
+	if err := restoreOffsets(ctx, m, namesOf(topics), ends); err != nil {
+		return fmt.Errorf("restore the groups' offsets: %w", err)
+	}
+	progress(mirrorjob.Progress{Step: "discarding the drill's records"})
+	if err := m.AlterLogs(ctx, cuts); err != nil {
+		return err
+	}
+	// Empty ends set MirroredLog.End to 0, as in a topic that was never promoted.
+	if err := m.SetPhase(ctx, model.MirrorFollowing, topics, site.Offsets{}); err != nil {
+		return err
+	}
+	return resume(ctx, m, topics)
+}
+
+// resume removes the notes of a drill whose topics follow.
+func resume(ctx context.Context, m *site.Mirror, topics []*meta.Topic) error {
+	// A leader answers only after it has applied the truncation, and so has no record of the drill left to compact.
+	m.Leaders.Report(ctx, m.Name)
+	return forget(ctx, m, topics)
+}

@@ -1,0 +1,109 @@
+package drill
+
+import (
+	"bytes"
+	"compress/flate"
+	"context"
+	"encoding/base64"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/site"
+)
+
+// offsetsNote is the key of the note that has savedOffsets: encoded with gob, compressed, and in base64.
+const offsetsNote = "drill-offsets"
+
+// savedOffsets is the state of the groups in a drill's topics just before these became writable. The source cannot supply
+// it afterwards: it may be lost by then, and it lacks the groups that only the drill has used.
+type savedOffsets struct {
+	Offsets, ShareStarts site.GroupOffsets
+	// Moved has the offsets that belonged to this cluster.
+	Moved []site.GroupTopic
+}
+
+// saveOffsets stores the groups' offsets in the topics, whose names are sorted.
+func saveOffsets(ctx context.Context, m *site.Mirror, topics []string) error {
+	local, err := m.Local(ctx)
+	if err != nil {
+		return err
+	}
+	var saved savedOffsets
+	keep := func(key site.GroupTopic) bool {
+		_, drilled := slices.BinarySearch(topics, key.Topic)
+		if drilled && local.HasMoved(key) {
+			saved.Moved = append(saved.Moved, key)
+		}
+		return drilled
+	}
+	saved.Offsets = local.Offsets.Select(keep)
+	saved.ShareStarts = local.ShareStarts.Select(keep)
+	var packed bytes.Buffer
+	w, err := flate.NewWriter(&packed, flate.BestSpeed)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(gob.NewEncoder(w).Encode(saved), w.Close()); err != nil {
+		return err
+	}
+	return m.Note(ctx, map[string]string{offsetsNote: base64.StdEncoding.EncodeToString(packed.Bytes())})
+}
+
+// restoreOffsets gives the groups the saved offsets in the held topics, and deletes all others. No offset stays beyond
+// the offset at which its log is truncated.
+func restoreOffsets(ctx context.Context, m *site.Mirror, topics []string, ends site.Offsets) error {
+	var saved savedOffsets
+	packed := base64.NewDecoder(base64.StdEncoding, strings.NewReader(m.Meta().Notes[offsetsNote]))
+	if err := gob.NewDecoder(flate.NewReader(packed)).Decode(&saved); err != nil {
+		return fmt.Errorf("read the saved offsets: %w", err)
+	}
+	all := site.GroupOffsets{}
+	for _, groups := range []site.GroupOffsets{saved.Offsets, saved.ShareStarts} {
+		for id, offsets := range groups {
+			for p, c := range offsets {
+				offsets[p] = site.Committed{Offset: min(c.Offset, ends[p]), Metadata: c.Metadata}
+				all.Set(id, p, offsets[p])
+			}
+		}
+	}
+	skipped, err := m.GiveBack(ctx, site.Return{
+		Phase: model.MirrorHeld, Topics: topics,
+		Replace: func(group string, p model.TopicPartition, _ site.Committed) site.Committed {
+			if c, ok := all[group][p]; ok {
+				return c
+			}
+			return site.Committed{Offset: model.NoOffset}
+		},
+	})
+	if err == nil && len(skipped) == 0 { // write the offsets that the drill has deleted
+		skipped, err = m.Commit(ctx, site.Commits{Phase: model.MirrorHeld, Offsets: saved.Offsets, ShareStarts: saved.ShareStarts})
+	}
+	if err != nil {
+		return err
+	}
+	if len(skipped) > 0 {
+		id := slices.Min(slices.Collect(maps.Keys(skipped)))
+		return fmt.Errorf("group %.250q: %s; stop its members, or delete it", id, skipped[id])
+	}
+	return m.NoteMoved(ctx, saved.Moved)
+}
+
+// busyGroups returns the groups that have members or an open transaction in the topics, whose names are sorted.
+func busyGroups(ctx context.Context, m *site.Mirror, topics []string) (groups []string, _ error) {
+	local, err := m.Local(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for key := range local.InUse {
+		if _, drilled := slices.BinarySearch(topics, key.Topic); drilled {
+			groups = append(groups, key.Group)
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups), nil
+}

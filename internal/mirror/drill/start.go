@@ -1,0 +1,167 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/site"
+)
+
+// The values of meta.DrillNote.
+const (
+	started = "started"
+	ending  = "ending"
+)
+
+// Job runs the commands of a drill.
+type Job struct {
+	// Failover runs a failover. It calls beforePromotion when the logs and the offsets are final, and still read-only.
+	Failover func(
+		ctx context.Context, m *site.Mirror, f mirrorjob.Failover, beforePromotion func(context.Context) error,
+	) (*mirrorjob.FailoverResult, error)
+}
+
+// Run starts or ends a drill, or continues an interrupted command.
+func (j Job) Run(ctx context.Context, m *site.Mirror, d mirrorjob.Drill, progress func(mirrorjob.Progress)) (*mirrorjob.DrillResult, error) {
+	if !d.End {
+		return j.start(ctx, m, d)
+	}
+	if len(d.Topics) > 0 {
+		return nil, wire.Errorf(kerr.InvalidRequest, "a drill ends for all its topics together")
+	}
+	return j.end(ctx, m, d.DryRun, progress)
+}
+
+// start records the drill, and then fails its topics over.
+func (j Job) start(ctx context.Context, m *site.Mirror, d mirrorjob.Drill) (*mirrorjob.DrillResult, error) {
+	topics, err := selectTopics(m, d.Topics)
+	if err != nil {
+		return nil, err
+	}
+	r := &mirrorjob.DrillResult{Topics: namesOf(topics)}
+	if !slices.ContainsFunc(topics, (*meta.Topic).ReadOnly) {
+		return r, nil // an earlier command has started it
+	}
+	if r.Failover, err = j.Failover(ctx, m, mirrorjob.Failover{Topics: r.Topics, DryRun: true}, nil); err != nil {
+		return nil, err
+	}
+	if r.BusyGroups, err = busyGroups(ctx, m, r.Topics); err != nil || d.DryRun {
+		return r, err
+	}
+	if err := d.Accept.Require(r.StartExceptions()); err != nil {
+		return nil, err
+	}
+	if err := note(ctx, m, topics, started); err != nil {
+		return nil, err
+	}
+	if r.Failover, err = j.failOver(ctx, m, r.Topics); err != nil {
+		if len(Topics(m.Image(), m.Meta(), model.MirrorFollowing)) == len(topics) { // it was refused
+			return nil, errors.Join(err, forget(ctx, m, topics))
+		}
+		return nil, fmt.Errorf("%w; or give the drill up with chronik mirror drill end %s", err, m.Name)
+	}
+	m.Logger.Info("A drill has started", "topics", len(topics))
+	return r, nil
+}
+
+// failOver makes the drill's topics writable. It saves the groups' offsets just before. The failover's exceptions
+// need no consent, since its result is discarded: they are what the drill has found.
+func (j Job) failOver(ctx context.Context, m *site.Mirror, topics []string) (*mirrorjob.FailoverResult, error) {
+	return j.Failover(ctx, m, mirrorjob.Failover{Topics: topics, Accept: mirrorjob.Consent{mirrorjob.AcceptAll}}, func(ctx context.Context) error {
+		return saveOffsets(ctx, m, topics)
+	})
+}
+
+// selectTopics returns the topics with which a drill starts, sorted by name: the named ones, or all that follow. If a
+// drill has started, they must be its topics.
+func selectTopics(m *site.Mirror, names []string) ([]*meta.Topic, error) {
+	image, mirror := m.Image(), m.Meta()
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	running := Topics(image, mirror)
+	switch {
+	case !image.Version.HasDrills():
+		return nil, wire.Errorf(kerr.UnsupportedVersion,
+			"a drill needs metadata.version %d: upgrade all nodes, and then raise it", meta.Version5.Level())
+	case len(running) > 0 && (isEnding(mirror, running) || !sameSelection(m, running, names)):
+		return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q is in another drill; end it first with chronik mirror drill end %s", m.Name, m.Name)
+	case len(running) > 0:
+		return running, nil
+	case len(m.Topics(model.MirrorHeld)) > 0:
+		return nil, wire.Errorf(kerr.InvalidRequest, "an unfinished command holds topics of mirror %q; see chronik mirror status %s", m.Name, m.Name)
+	case len(names) == 0:
+		names = namesOf(m.Topics(model.MirrorFollowing))
+	}
+	var topics []*meta.Topic
+	for _, name := range names {
+		t := image.Topics.ByName(name)
+		if !site.In(t, m.Name, model.MirrorFollowing) {
+			return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q copies no topic %.249q", m.Name, name)
+		}
+		for p := range model.Partition(len(t.Partitions)) {
+			// A halted copy may have records that the source has lost, and could not get them back after the truncation.
+			if halt := t.MirroredOf(p).Halt; halt != "" {
+				return nil, wire.Errorf(kerr.PolicyViolation, "%s-%d has halted (%s); resolve that, or name the other topics with --topics", name, p, halt)
+			}
+		}
+		topics = append(topics, t)
+	}
+	if len(topics) == 0 {
+		return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q copies no topic, so there is nothing to drill", m.Name)
+	}
+	return topics, nil
+}
+
+// sameSelection reports whether sorted names, or none for all topics, select the topics of the running drill.
+func sameSelection(m *site.Mirror, running []*meta.Topic, names []string) bool {
+	if len(names) > 0 {
+		return slices.Equal(names, namesOf(running))
+	}
+	return !slices.ContainsFunc(m.Topics(model.MirrorFollowing), func(t *meta.Topic) bool { return !m.Meta().Drills(t.ID) })
+}
+
+// Topics returns the topics that are in a mirror's drill, sorted by name. If phases are given, they must be in one.
+func Topics(image *meta.Image, mirror *meta.Mirror, phases ...model.MirrorPhase) []*meta.Topic {
+	return slices.DeleteFunc(image.Topics.OfMirror(mirror.Name), func(t *meta.Topic) bool {
+		return !mirror.Drills(t.ID) || len(phases) > 0 && !slices.Contains(phases, t.Mirror.Phase)
+	})
+}
+
+func isEnding(mirror *meta.Mirror, topics []*meta.Topic) bool {
+	return mirror.Notes[meta.DrillNote(topics[0].ID)] == ending
+}
+
+// note sets the state of all topics of a drill at once.
+func note(ctx context.Context, m *site.Mirror, topics []*meta.Topic, state string) error {
+	return m.Note(ctx, notesOf(topics, state))
+}
+
+// forget removes all notes of a drill at once.
+func forget(ctx context.Context, m *site.Mirror, topics []*meta.Topic) error {
+	notes := notesOf(topics, "")
+	notes[offsetsNote] = ""
+	return m.Note(ctx, notes)
+}
+
+func notesOf(topics []*meta.Topic, state string) map[string]string {
+	notes := make(map[string]string, len(topics))
+	for _, t := range topics {
+		notes[meta.DrillNote(t.ID)] = state
+	}
+	return notes
+}
+
+func namesOf(topics []*meta.Topic) []string {
+	names := make([]string, len(topics))
+	for i, t := range topics {
+		names[i] = t.Name
+	}
+	return names
+}

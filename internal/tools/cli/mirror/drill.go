@@ -1,0 +1,181 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const drillStartDescription = `Fail a mirror's topics over for a trial, so that applications can be tried on this cluster.
+Nothing is changed at the source, and its clients go on. The topics are not copied until the
+drill ends, and what is written to them here is discarded then.
+
+In a real disaster, end the drill, and then fail over. Neither needs the source.`
+
+const drillEndDescription = `End a drill. Stop its applications first. Their records, offsets and schemas are discarded, and
+their open transactions are aborted. The mirror then goes on where it has stopped. Topics that
+were created in the drill stay. If the command is interrupted, run it again.`
+
+func drillCommand(env *cli.Env) *cobra.Command {
+	c := &cobra.Command{Use: "drill", Short: "Try a failover, and follow the source again afterwards"}
+	c.AddCommand(drillStartCommand(env), drillEndCommand(env))
+	return c
+}
+
+func runDrill(cmd *cobra.Command, env *cli.Env, name string, d mirrorjob.Drill) (*mirrorjob.DrillResult, error) {
+	return runWithProgress(cmd, env, func(c mirrors.Client) (*mirrorjob.DrillResult, error) {
+		request := mirrorjob.Request{Mirror: name, Drill: &d}
+		return mirrors.Result(cmd.Context(), c, request, func(r mirrorjob.Response) *mirrorjob.DrillResult { return r.Drill })
+	})
+}
+
+func drillStartCommand(env *cli.Env) *cobra.Command {
+	var d mirrorjob.Drill
+	c := &cobra.Command{
+		Use: "start NAME", Short: "Make a mirror's topics writable for a trial", Long: drillStartDescription,
+		Example: "  chronik mirror drill start old --dry-run", Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
+	}
+	c.Flags().StringSliceVar(&d.Topics, "topics", nil, "drill only the topics with these `names`; the others go on following")
+	c.Flags().BoolVar(&d.DryRun, "dry-run", false, "show the plan, and change nothing")
+	acceptFlag(c, &d.Accept)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("topics") && len(d.Topics) == 0 {
+			return cli.Usagef("--topics is empty; leave it out to drill all topics")
+		}
+		r, err := runDrill(cmd, env, args[0], mirrorjob.Drill{Topics: d.Topics, DryRun: true})
+		if err != nil {
+			return err
+		}
+		if !d.DryRun && r.Failover != nil {
+			if err := d.Accept.Require(r.StartExceptions()); err != nil {
+				return err
+			}
+			if err := env.Confirm(fmt.Sprintf("Stop copying %d topics, and make them writable for a drill?", len(r.Topics))); err != nil {
+				return err
+			}
+			if r, err = runDrill(cmd, env, args[0], d); err != nil {
+				return err
+			}
+		}
+		return env.Print(r, func(p *cli.Page) { drillStartPage(p, args[0], r, d.DryRun) })
+	}
+	return c
+}
+
+func drillStartPage(p *cli.Page, name string, r *mirrorjob.DrillResult, planned bool) {
+	p.Field("Topics", joinNames(r.Topics))
+	if f := r.Failover; f != nil {
+		p.Field("Checkpoint", f.Checkpoint.Local().Format(time.RFC3339))
+		p.Field("Groups", f.Groups)
+		if len(f.Exceptions) > 0 {
+			p.Line("A real failover of these topics would be incomplete:")
+			leftOutLines(p, f.Exceptions)
+		}
+	}
+	switch {
+	case !planned || r.Failover == nil:
+		p.Line("The drill runs, and its topics accept writes. End it with: chronik mirror drill end %s", name)
+	case len(r.BusyGroups) > 0:
+		p.Line("Nothing was changed. The drill needs --accept for the groups that consume here: %s.", joinNames(r.BusyGroups))
+	default:
+		p.Line("Nothing was changed.")
+	}
+}
+
+func drillEndCommand(env *cli.Env) *cobra.Command {
+	dryRun := false
+	c := &cobra.Command{
+		Use: "end NAME", Short: "Discard what a drill has written, and follow the source again", Long: drillEndDescription,
+		Example: "  chronik mirror drill end old --dry-run", Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
+	}
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be discarded, and change nothing")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		r, err := runDrill(cmd, env, args[0], mirrorjob.Drill{End: true, DryRun: true})
+		if err != nil {
+			return err
+		}
+		if !dryRun && len(r.Topics) > 0 {
+			question := fmt.Sprintf("Discard everything that was written to %d topics here since the drill began? It is not saved.", len(r.Topics))
+			if err := env.Confirm(question); err != nil {
+				return err
+			}
+			if err := abortTransactions(cmd.Context(), env, r.Topics); err != nil {
+				env.Notef("The drill's transactions were not aborted, so it ends when they have: %v", err)
+			}
+			if r, err = runDrill(cmd, env, args[0], mirrorjob.Drill{End: true}); err != nil {
+				return err
+			}
+		}
+		return env.Print(r, func(p *cli.Page) { drillEndPage(p, args[0], r, dryRun) })
+	}
+	return c
+}
+
+// abortTransactions aborts the open transactions that include one of the topics, whose names are sorted. An application
+// that was killed would otherwise hold the drill's end up until its transaction times out.
+func abortTransactions(ctx context.Context, env *cli.Env, topics []string) error {
+	c, err := env.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	listed, err := c.ListTransactions(ctx, nil, []string{"Ongoing"})
+	if err != nil || len(listed) == 0 {
+		return err
+	}
+	described, err := c.DescribeTransactions(ctx, listed.TransactionalIDs()...)
+	for _, t := range described.Sorted() {
+		drilled := slices.ContainsFunc(t.Topics.Topics(), func(name string) bool {
+			_, found := slices.BinarySearch(topics, name)
+			return found
+		})
+		if !drilled {
+			continue
+		}
+		failure := transactions.Fence(ctx, c, t.TxnID, t.StartTimestamp)
+		if _, ended := errors.AsType[transactions.StateError](failure); !ended {
+			err = errors.Join(err, failure)
+		}
+	}
+	return err
+}
+
+func drillEndPage(p *cli.Page, name string, r *mirrorjob.DrillResult, planned bool) {
+	if len(r.Topics) == 0 {
+		p.Line("Mirror %s is in no drill.", name)
+		return
+	}
+	p.Field("Topics", joinNames(r.Topics))
+	if len(r.Discarded) > 0 {
+		rows := p.Table("topic", "partition", "discarded from", "offsets")
+		for _, d := range r.Discarded {
+			rows.Row(d.Topic, d.Partition, d.From, d.To-d.From)
+		}
+	}
+	var versions []string
+	for _, s := range r.Schemas {
+		versions = append(versions, s.Name)
+	}
+	if len(versions) > 0 {
+		p.Line("%s %s", cli.Warn("Dropped schemas:"), joinNames(versions))
+	}
+	if len(r.Created) > 0 {
+		p.Line("%s %s. Delete those that are the drill's.", cli.Warn("New topics, which stay:"), joinNames(r.Created))
+	}
+	if len(r.BusyGroups) > 0 {
+		p.Line("%s %s. Stop their applications first.", cli.Warn("Groups in use:"), joinNames(r.BusyGroups))
+	}
+	if planned {
+		p.Line("Nothing was changed.")
+	} else {
+		p.Line("The drill has ended, and mirror %s follows its source again.", name)
+	}
+}
