@@ -55,15 +55,9 @@ func AddGroups(ctx context.Context, m *site.Mirror, s *rights.Scope, atSource ac
 	if err != nil && !site.Refused(err) {
 		return err
 	}
-	local, err := m.Local(ctx)
+	here, err := m.Groups.TopicsByGroup(ctx)
 	if err != nil {
 		return err
-	}
-	here := make(map[string][]string)
-	for id, offsets := range local.Offsets {
-		for p := range offsets {
-			here[id] = append(here[id], p.Topic)
-		}
 	}
 	var found SourceGroups
 	copies := func(topic string) bool { return s.Topics[topic] == rights.Copied }
@@ -83,15 +77,15 @@ func AddGroups(ctx context.Context, m *site.Mirror, s *rights.Scope, atSource ac
 			s.Groups[g.ID] = rights.Copied
 		}
 	}
-	for id, topics := range here { // a group's copy outlives its expiry at the source
-		s.Groups[id] = standingOfGroup(image, s, topics, isMirrored[id] || (m.Filter.Group(id) && s.HasCopies(id)))
+	for id, topics := range here {
+		s.Groups[id] = standingOfGroup(image, s, id, topics, isMirrored[id])
 	}
 	return nil
 }
 
 // standingOfGroup returns the standing of a group that has offsets in the given topics in this cluster. isMirrored
 // says whether the mirror takes a group of that name from the source.
-func standingOfGroup(image *meta.Image, s *rights.Scope, topics []string, isMirrored bool) rights.Standing {
+func standingOfGroup(image *meta.Image, s *rights.Scope, id string, topics []string, isMirrored bool) rights.Standing {
 	var readsOurs, readsOwn, readsPromoted bool
 	for _, name := range topics {
 		t := image.Topics.ByName(name)
@@ -101,9 +95,10 @@ func standingOfGroup(image *meta.Image, s *rights.Scope, topics []string, isMirr
 		readsPromoted = readsPromoted || s.Topics[name] == rights.Moved
 	}
 	switch {
-	case readsOurs && (readsOwn || readsPromoted):
+	case readsPromoted, readsOurs && readsOwn && s.HasCopies(id):
 		return rights.Moved
-	case isMirrored && !readsOwn:
+	case readsOwn:
+	case isMirrored, s.SelectsGroup(id) && s.HasCopies(id): // the copy of a group outlives its expiry at the source
 		return rights.Copied
 	}
 	return rights.Own
