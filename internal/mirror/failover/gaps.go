@@ -75,7 +75,8 @@ func (g *gaps) explain(ctx context.Context, m *site.Mirror, d *detail) error {
 		g.attempts = 0
 		return nil
 	}
-	if g.attempts++; g.attempts == 1 {
+	g.attempts++
+	if g.attempts == 1 {
 		g.since = time.Now()
 	}
 	if g.persist {

@@ -86,8 +86,7 @@ func withoutHidden(frame []byte, version int16) []byte {
 	return r.AppendTo(slices.Clone(frame[:header]))
 }
 
-// An open transaction makes each search read the gaps. The checkpoint first ends after a gap, and the failover
-// truncates there.
+// An open transaction makes each search read the gaps.
 func TestGapsInAnUncompactedTopicDoNotStopCheckpoints(t *testing.T) {
 	t.Parallel()
 	s := &sites{sourceNode: brokertest.Start(t, t.TempDir(), small()...)}
