@@ -1,5 +1,7 @@
 package mirrorjob
 
+import "reflect"
+
 // wireRequest is the encoding of a Request. A failover of some topics has a name of its own there, because a controller
 // that does not know Failover.Topics would fail over all. It refuses a request that names no job that it knows.
 type wireRequest struct {
@@ -7,6 +9,8 @@ type wireRequest struct {
 	FailoverTopics *Failover `json:"failover_topics,omitempty"`
 	// WithRights has a request that chooses model.MirrorRights, which such a controller would ignore as well.
 	WithRights *Request `json:"with_rights,omitempty"`
+	// ResumeWith has a Resume with more than SkipGaps, which such a controller would take for a plain one.
+	ResumeWith *Resume `json:"resume_with,omitempty"`
 }
 
 func (q Request) toWire() wireRequest {
@@ -14,6 +18,9 @@ func (q Request) toWire() wireRequest {
 		return wireRequest{WithRights: &q}
 	}
 	w := wireRequest{Request: q}
+	if r := q.Resume; r != nil && !reflect.DeepEqual(*r, Resume{SkipGaps: r.SkipGaps}) {
+		w.ResumeWith, w.Resume = r, nil
+	}
 	if q.Failover != nil && len(q.Failover.Topics) > 0 {
 		w.FailoverTopics, w.Failover = q.Failover, nil
 	}
@@ -24,6 +31,9 @@ func (q Request) toWire() wireRequest {
 func (w wireRequest) request() Request {
 	if w.WithRights != nil {
 		return *w.WithRights
+	}
+	if w.ResumeWith != nil {
+		w.Resume = w.ResumeWith
 	}
 	if w.FailoverTopics == nil {
 		return w.Request
