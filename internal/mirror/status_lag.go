@@ -11,7 +11,7 @@ import (
 
 // refreshLag requests the source's current high watermarks, and adds the records that were produced since the leaders'
 // last fetches to the lag in status. A following partition for which the source returns no offset gets the lag -1, for
-// unknown.
+// unknown. So does one that may still lack tombstones, since it has not caught up before it is checked.
 func (s *Service) refreshLag(ctx context.Context, mirror *meta.Mirror, status *mirrorjob.MirrorStatus) {
 	var ends site.Offsets
 	m, err := s.Open(mirror)
@@ -22,12 +22,14 @@ func (s *Service) refreshLag(ctx context.Context, mirror *meta.Mirror, status *m
 	if err != nil {
 		status.Errors = append([]string{err.Error()}, status.Errors...)
 	}
+	image := s.Image()
 	for _, t := range status.Topics {
+		local := image.Topics.ByName(t.Name)
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			switch end, known := ends[model.TopicPartition{Topic: t.Name, Partition: p.Partition}]; {
 			case t.Phase != model.MirrorFollowing.String():
-			case !known:
+			case !known, local != nil && local.MirroredOf(p.Partition).Unchecked():
 				p.LagRecords = -1
 			case p.LagRecords >= 0 && end > p.SourceEnd:
 				p.LagRecords += int64(end - p.SourceEnd)

@@ -262,11 +262,11 @@ func (p *Partition) SettledBelow(end model.Offset) (model.Offset, error) {
 	return end, nil
 }
 
-// awaitsOperator reports whether the partition is halted, and has the retention of its source. That must not delete
-// records of which this may be the last copy.
-func (p *Partition) awaitsOperator() bool {
+// followsSourceStart reports whether only the source's log start deletes the partition's records. The copied retention
+// must not: it may be outdated, and while the partition is halted or the source is gone, this may be the last copy.
+func (p *Partition) followsSourceStart() bool {
 	state := p.State()
-	if state.Mirrored.Halt == "" || !state.ReadOnly() {
+	if !state.ReadOnly() || state.Mirror.Phase == model.MirrorClosed {
 		return false
 	}
 	m := p.set.image.Load().Mirrors.ByName(state.Mirror.Name)

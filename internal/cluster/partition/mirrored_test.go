@@ -170,6 +170,8 @@ func TestWhatCannotBeUndoneStaysBelowTheCheckpoint(t *testing.T) {
 		}
 		n.set.compactRound(t.Context(), time.Now())
 	}
+	f(3, model.NoOffset) // the source's log start decides
+	n.apply(&meta.MirrorRecord{Name: "m", Spec: model.MirrorSpec{Settings: map[string]string{"retention.ms": "1"}}})
 	f(3, 3)
 	require.NoError(t, p.CheckTruncation(3))
 	wantError(t, "a cut into what is compacted", p.CheckTruncation(2), ErrUnsafeTruncation)

@@ -89,7 +89,7 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 		// A follower with a full disk does not listen to its leader, and would never get room.
 		decided, decides = log.StartOffset(), decides || log.Full() != nil
 	}
-	if !decides || p.awaitsOperator() {
+	if !decides || p.followsSourceStart() {
 		return model.NoOffset
 	}
 	start, err := log.RetentionStart(now, p.belowCheckpoint(p.Offsets().HighWatermark))

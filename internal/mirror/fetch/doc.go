@@ -16,9 +16,10 @@
 // # Copying a partition
 //
 //  1. The manager looks up the source's leader, and waits until the whole local log is committed (route.go).
-//  2. The fetcher checks whether the local log has diverged from the source's. If so, it truncates the log, or halts
-//     the partition until an operator intervenes (divergence.go).
-//  3. The fetcher fetches and appends in a loop (fetcher.go, append.go).
+//  2. The fetcher checks whether the source still has what was copied (divergence.go). If not, the partition halts, and
+//     is truncated only once the operator has decided so (resolve.go).
+//  3. The fetcher fetches and appends in a loop (fetcher.go, append.go). Where the source has compacted records before
+//     they were copied, it makes sure that no marker (gaps.go) and no tombstone (audit.go) was among them.
 //
 // One pass through these steps is an attempt. After any error, or a leader change in either cluster, the task returns
 // to the manager, which starts a new attempt after a backoff. An attempt starts from the log and the metadata alone, so
@@ -31,8 +32,10 @@
 //   - Before a batch is appended, the metadata has the batch's source epoch, and this cluster's producer ids have been
 //     moved out of the way of the batch's producer id.
 //   - Records are saved to a file before the command that truncates them is submitted.
+//   - Before batches that may lack a tombstone are appended, the metadata says that the log is unchecked. Such a log is
+//     not State.Verified, so neither a promotion nor a checkpoint includes it.
 //
 // # Concurrency
 //
-// Run, each manager and each fetcher have one goroutine. No other lock is taken while Service.mu is held.
+// Run, each manager, each fetcher and each audit have one goroutine. No other lock is taken while Service.mu is held.
 package fetch

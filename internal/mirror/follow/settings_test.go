@@ -37,3 +37,11 @@ func TestANewDefaultDoesNotShortenTheRetentionOfACopy(t *testing.T) {
 		t.Errorf("the copy's own settings are %s", got)
 	}
 }
+
+func TestTheSourcesOtherLimitDoesNotShortenAnOwnRetention(t *testing.T) {
+	theirs := []site.Setting{{Name: "retention.bytes", Value: "1000", Source: kmsg.ConfigSourceDynamicTopicConfig}}
+	wanted, _ := settingsFor(theirs, settings.Layers{}, map[string]string{"retention.ms": "5000"})
+	if got := fmt.Sprint(wanted); got != "map[retention.bytes:-1 retention.ms:5000]" {
+		t.Errorf("the copy's own settings are %s", got)
+	}
+}

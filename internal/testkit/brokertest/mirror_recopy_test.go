@@ -1,0 +1,81 @@
+package brokertest
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// The source deletes a key, and its cleaner removes the tombstone, while the mirror is paused.
+func TestACopyThatHasMissedATombstoneIsCopiedAnew(t *testing.T) {
+	t.Parallel()
+	few := "offsets.topic.num.partitions=1"
+	target := StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, few)
+	f := followedOf(t, Start(t, t.TempDir(), few, "log.cleaner.backoff.ms=10"), target.Nodes[0])
+	CreateTopic(t, f.from, "users", 1, 1, "cleanup.policy=compact", "delete.retention.ms=1", "segment.ms=1", "min.cleanable.dirty.ratio=0")
+	producer := f.source.Client()
+	put := func(key string, value []byte) {
+		require.NoError(t, producer.ProduceSync(f.ctx, &kgo.Record{Topic: "users", Key: []byte(key), Value: value}).FirstErr())
+	}
+	firstKey := func(b *Broker) string {
+		consumer := b.Client(kgo.ConsumeTopics("users"))
+		defer consumer.Close()
+		fetches := consumer.PollRecords(f.ctx, 1)
+		require.NoError(t, fetches.Err())
+		return string(fetches.Records()[0].Key)
+	}
+	put("erased", []byte("v"))
+	f.mirror(model.MirrorSpec{ReplicationFactor: 3})
+	mustBe(t, firstKey(f.target), "erased")
+
+	require.NoError(t, f.mirrors.Pause(f.ctx, "m"))
+	require.Until(t, "the leaders have stopped", func() bool { return mirrorjob.Summarize(f.status().Topics...).Unknown == 3 })
+	put("erased", nil)
+	require.Until(t, "the tombstone is gone", func() bool { put("other", []byte("v")); return firstKey(f.source) == "other" })
+	require.NoError(t, f.mirrors.Resume(f.ctx, "m", mirrorjob.Resume{}))
+	require.Until(t, "the partition halts", func() bool { return strings.Contains(f.topic("users").MirroredOf(0).Halt, "--recopy") })
+
+	if _, err := f.mirrors.Promote(f.ctx, "m", mirrorjob.Promote{}); err == nil {
+		t.Fatal("the topic was promoted")
+	}
+	for _, r := range []mirrorjob.Resume{{Truncate: true}, {Recopy: true, Topics: []string{"absent"}}} {
+		if err := f.mirrors.Resume(f.ctx, "m", r); err == nil {
+			t.Errorf("%+v has succeeded", r)
+		}
+	}
+	require.NoError(t, f.mirrors.Resume(f.ctx, "m", mirrorjob.Resume{Recopy: true, Topics: []string{"users"}}))
+	_, err := f.mirrors.Promote(f.ctx, "m", mirrorjob.Promote{})
+	require.NoError(t, err)
+	mustBe(t, firstKey(f.target), "other")
+}
+
+func TestOnlyRecordsThatAreGoneBeforeTheMirrorBeginsLeaveNoNotice(t *testing.T) {
+	t.Parallel()
+	f := newFollowed(t)
+	trim := func(to int64) {
+		require.NoError(t, f.write(f.source, "orders", 5))
+		var offsets kadm.Offsets
+		offsets.Add(kadm.Offset{Topic: "orders", At: to})
+		_, err := f.from.DeleteRecords(f.ctx, offsets)
+		require.NoError(t, err)
+	}
+	noticeAt := func(start model.Offset) string {
+		require.Until(t, "the gap is passed", func() bool { return f.topic("orders").StartOf(0) == start })
+		return f.topic("orders").MirroredOf(0).Notice
+	}
+	trim(5)
+	f.mirror(model.MirrorSpec{})
+	mustBe(t, noticeAt(5), "")
+	require.NoError(t, f.mirrors.Pause(f.ctx, "m"))
+	require.Until(t, "the leaders have stopped", func() bool { return mirrorjob.Summarize(f.status().Topics...).Unknown == 2 })
+	trim(8)
+	require.NoError(t, f.mirrors.Resume(f.ctx, "m", mirrorjob.Resume{}))
+	mustBe(t, noticeAt(8), "the source deleted its records from offset 5 to 8 before they were copied")
+}
