@@ -115,6 +115,43 @@ func (w *world) failOverStaged(a arguments) bool {
 	return true
 }
 
+// drillStaged tries a topic's copy, while its owner goes on. Nothing that is done in the drill may be left afterwards. With late=1 an
+// interruption is for the drill's end. The operator pauses a chain meanwhile.
+func (w *world) drillStaged(a arguments) bool {
+	t := w.nextStagedTopic(a, true)
+	if t == nil {
+		return false
+	}
+	at := w.stages.otherSideOf(t)
+	w.awaitStagedCopy(at, t, t.mayHalt)
+	w.awaitCheckpoint()
+	pauseChain := func(paused bool) {
+		if w.stages.chain != nil {
+			w.finishCommand(w.stages.chain, mirrorjob.Request{Update: &mirrorjob.Update{Paused: &paused}})
+		}
+	}
+	pauseChain(true)
+	var late arguments
+	if a["late"] == 1 {
+		late, w.mirror.interruption = w.mirror.interruption, nil
+	}
+	w.finishCommand(at, mirrorjob.Request{Drill: &mirrorjob.Drill{Topics: []string{t.name}}})
+	w.checkContent(at, t)
+	kept := t.clone()
+	w.writeTo(at, t, arguments{"key": a["key"], "tombstone": 1})
+	w.writeTo(at, t, arguments{"key": lostKey, "end": commit})
+	w.commitTo(at, t, a["group"])
+	time.Sleep(a.duration("ms"))
+	w.checkContent(at, t)
+	t.stagedContent, t.mayHalt = kept, t.compacted
+	w.writeTo(w.stages.ownerOf(t), t, arguments{})
+	w.mirror.interruption = late
+	w.finishCommand(at, mirrorjob.Request{Drill: &mirrorjob.Drill{End: true}})
+	w.awaitStagedCopy(at, t, t.mayHalt)
+	pauseChain(false)
+	return true
+}
+
 // reverseStaged makes the former owner follow a topic. With copy=1 it gets the topic back instead, as Kafka would. The operator
 // then deletes the closed topic, so that it is mirrored anew.
 func (w *world) reverseStaged(a arguments) bool {

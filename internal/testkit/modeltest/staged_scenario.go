@@ -23,6 +23,7 @@ func stagedOperations() []*operation {
 		row("stage-astray", 50, 2, (*world).writeAstray, team),
 		interruptible(row("stage-promote", 100, 4, (*world).promoteStaged, team, oneOf("fence", 0, 1), group), 0, 0, 1),
 		interruptible(row("stage-failover", 70, 3, (*world).failOverStaged, team, oneOf("lost", 0, 1), group), 0, 0, 1),
+		interruptible(row("stage-drill", 60, 2, (*world).drillStaged, team, key, group, oneOf("late", 0, 1), oneOf("ms", 0, 5000)), 0),
 		interruptible(row("stage-reverse", 100, 5, (*world).reverseStaged, team, oneOf("copy", 0, 0, 1)), 0, 0, 1),
 	}
 }
