@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,6 +24,8 @@ const (
 	// inboundTopic is written at the standby, and mirrored by the cluster.
 	inboundTopic = "inbound"
 	inboundEvery = 10 * time.Millisecond
+	// drillEvery is the pause between two drills of the cluster's mirror.
+	drillEvery = 3 * time.Second
 )
 
 // mirrors has the cluster as the source of the mirror "out", and as the target of the mirror "in". The standby is at the
@@ -81,12 +84,23 @@ func startMirrors(ctx context.Context, e *environment, c *cluster.Cluster, serve
 		m.producer.Close()
 		failed <- err
 	}()
+	var drills sync.WaitGroup
+	drills.Go(func() { m.drill(writing) })
 	m.stop = func() (int64, error) {
 		end()
+		drills.Wait()
 		err := <-failed
 		return written, err
 	}
 	return m, nil
+}
+
+// drill starts and ends drills of the cluster's mirror until ctx ends. Faults may fail any command, so check ends the last drill.
+func (m *mirrors) drill(ctx context.Context) {
+	for sleepUntil(ctx, time.Now().Add(drillEvery)) {
+		_ = m.run(ctx, m.brokers, "drill", "start", "in", "--yes")
+		_ = m.run(ctx, m.brokers, "drill", "end", "in", "--yes")
+	}
 }
 
 // run runs a command of chronik mirror.
@@ -105,6 +119,7 @@ func (m *mirrors) check(ctx context.Context, o load.Options, written int64) erro
 	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
 	err := errors.Join(
+		m.run(ctx, m.brokers, "drill", "end", "in", "--yes"),
 		m.run(ctx, m.standby.Address, "status", "out", "--wait"), m.run(ctx, m.standby.Address, "verify", "out"),
 		m.run(ctx, m.brokers, "status", "in", "--wait"), m.run(ctx, m.brokers, "verify", "in"), m.run(ctx, m.brokers, "promote", "in"))
 	if err != nil {

@@ -22,6 +22,7 @@ const guideGroup = "billing"
 // RunMoveGuide runs the commands of docs/start/move-from-kafka.md unchanged, and checks what each section promises.
 func RunMoveGuide(s *harness.Suite) {
 	m := &twoSites{sites.Pair{Suite: s}}
+	team := []string{"payments", "refunds"}
 	section := func(title string, then func(*harness.Check)) sites.Step {
 		return sites.Step{Name: title, Run: func(c *harness.Check) { m.runSection(c, title); then(c) }}
 	}
@@ -29,7 +30,9 @@ func RunMoveGuide(s *harness.Suite) {
 		{Name: "Kafka has a topic, a group and a login", Run: func(c *harness.Check) {
 			m.start(c, sites.NewestKafka(), 1)
 			addMirrorUser(m.Kafka, c, m.Programs.Dir)
-			m.Kafka.CreateTopic(c, ordersTopic, 1)
+			for _, topic := range append(team, ordersTopic) {
+				m.Kafka.CreateTopic(c, topic, 1)
+			}
 			sites.WriteNumbers(c, m.Kafka.Client, workload.Write{Topic: ordersTopic, Partition: 0, First: 1, Last: 20}, time.Time{})
 			commit(m.Kafka.Site, c, 5)
 		}},
@@ -43,6 +46,12 @@ func RunMoveGuide(s *harness.Suite) {
 			commit(m.Chronik, c, 20)
 			sites.WriteNumbers(c, m.Kafka.Client, workload.Write{Topic: ordersTopic, Partition: 0, First: 21, Last: 30}, time.Time{})
 		}),
+		section("Move team by team", func(c *harness.Check) {
+			c.Await(func() error { return m.tryWrite(c, m.Kafka.Site, team[0]) })
+			deleted, err := m.Chronik.Admin.DeleteTopics(c.Ctx, team...)
+			c.NoError(errors.Join(err, deleted.Error()))
+			m.awaitCopies(c, team...)
+		}),
 		section("Move the producers", func(c *harness.Check) {
 			m.awaitCopies(c, ordersTopic)
 			hasCommitted(m.Chronik, c, 20)
@@ -53,8 +62,8 @@ func RunMoveGuide(s *harness.Suite) {
 			m.awaitCopiedBack(c, ordersTopic)
 			hasCommitted(m.Kafka.Site, c, 35)
 			c.Await(func() error { return m.tryWrite(c, m.Kafka.Site, ordersTopic) })
-			_, err := m.Chronik.Admin.DeleteTopic(c.Ctx, ordersTopic)
-			c.NoError(err)
+			deleted, err := m.Chronik.Admin.DeleteTopics(c.Ctx, append(team, ordersTopic)...)
+			c.NoError(errors.Join(err, deleted.Error()))
 		}),
 		section("Finish", func(c *harness.Check) {
 			c.Await(func() error {

@@ -101,7 +101,7 @@ func (m *mirrored) checks(c *harness.Check) {
 }
 
 func (m *mirrored) creates(c *harness.Check) {
-	m.mirror(c, "create "+mirrorName+" --replication-factor 3", m.flags...)
+	m.mirror(c, "create "+mirrorName+" --replication-factor 3 --rights all", m.flags...)
 	m.awaitCopies(c, m.topics...)
 	wanted, err := m.Kafka.Admin.ListTopics(c.Ctx)
 	c.NoError(err)
