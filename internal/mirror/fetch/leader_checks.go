@@ -127,7 +127,7 @@ func checkNoSchemaID(b record.Batch) error {
 		return err == nil
 	}
 	isID := func(h record.Header) bool {
-		return string(h.Key) == serde.HeaderName(true) || string(h.Key) == serde.HeaderName(false)
+		return h.Key == serde.HeaderName(true) || h.Key == serde.HeaderName(false)
 	}
 	for {
 		r, ok, err := records.Next()
