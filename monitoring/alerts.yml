@@ -405,6 +405,14 @@ groups:
           summary: 'Mirror {{ $labels.mirror }} cannot copy some records, groups or settings, or take a checkpoint.'
           description: 'Run "chronik mirror status {{ $labels.mirror }}".'
 
+      - alert: ChronikMirrorNeedsAttention
+        expr: max by (job, namespace, mirror) (chronik_mirror_warnings) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} has a warning, such as a fence that was left at its source.'
+          description: 'Run "chronik mirror status {{ $labels.mirror }}".'
+
       - alert: ChronikMirrorSourceWritten
         expr: max by (job, namespace, mirror) (chronik_mirror_written_at_source_records) > 0
         labels: {severity: critical}

@@ -571,6 +571,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'chronik_mirror_warnings{job="j", instance="a", mirror="m"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikMirrorNeedsAttention, eval_time: 14m}
+      - alertname: ChronikMirrorNeedsAttention
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, mirror: m}
+            exp_annotations:
+              summary: 'Mirror m has a warning, such as a fence that was left at its source.'
+              description: 'Run "chronik mirror status m".'
+
+  - interval: 1m
+    input_series:
       - {series: 'chronik_mirror_written_at_source_records{job="j", instance="a", mirror="m"}', values: 0x9 3x50}
     alert_rule_test:
       - {alertname: ChronikMirrorSourceWritten, eval_time: 9m}

@@ -233,7 +233,10 @@ func (s *Service) failOver(
 }
 
 // remove deletes a mirror.
-func remove(ctx context.Context, m *site.Mirror, _ mirrorjob.Delete, _ func(mirrorjob.Progress)) (*noResult, error) {
+func remove(ctx context.Context, m *site.Mirror, d mirrorjob.Delete, _ func(mirrorjob.Progress)) (*noResult, error) {
+	if err := settleFences(ctx, m, d.Accept); err != nil {
+		return nil, err
+	}
 	_, err := m.Submit(ctx, controller.DeleteMirror{Mirror: m.Name})
 	return nil, err
 }

@@ -14,9 +14,13 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// loops returns the background loops that the active controller runs for each mirror that is not paused.
-func loops(st *mirrorState) []func(context.Context, *site.Mirror) error {
+// loops returns the background loops that the active controller runs for a mirror. A paused mirror is only watched.
+func loops(st *mirrorState, paused bool) []func(context.Context, *site.Mirror) error {
+	if paused {
+		return []func(context.Context, *site.Mirror) error{st.watcher.Run}
+	}
 	return []func(context.Context, *site.Mirror) error{
+		st.watcher.Run,
 		st.follower.Run,
 		st.schemas.Run,
 		failover.Checkpoints(st.schemas),
@@ -43,6 +47,8 @@ func (s *Service) runJob(ctx context.Context, j *job) (err error) {
 		_, err = runExclusive(ctx, s, j, &j, s.update)
 	case j.Resume != nil:
 		_, err = runExclusive(ctx, s, j, j.Resume, resume)
+	case j.Unfence != nil:
+		response.Unfence, err = runExclusive(ctx, s, j, j.Unfence, unfence)
 	case j.Delete != nil:
 		_, err = runExclusive(ctx, s, j, j.Delete, remove)
 	case j.Drill != nil:

@@ -23,6 +23,7 @@
 //	verify            compares the local logs with the source's
 //	promote           makes topics writable once the source is idle
 //	fence             makes the source reject writes to topics that are promoted
+//	watch             reports writes at the source to topics that are promoted
 //	failover          takes checkpoints, and restores the last one when the source is lost
 //	drill             fails over for a trial, and undoes that
 //	reverse/steps     runs the steps of a reversal that need a cluster's metadata or leaders

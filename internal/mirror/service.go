@@ -24,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/mirror/source"
 	"github.com/chronik/chronik/internal/mirror/verify"
+	"github.com/chronik/chronik/internal/mirror/watch"
 	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/schema/rest"
@@ -88,6 +89,7 @@ type term struct {
 type mirrorState struct {
 	follower *follow.Follower
 	schemas  *schemas.Follower
+	watcher  watch.Watcher
 	// exclusive is the lock that a job holds while it changes the mirror. It is a channel of capacity 1, so that the
 	// wait can be cancelled.
 	exclusive chan struct{}
@@ -303,12 +305,8 @@ func (s *Service) restartLoops(t *term, image *meta.Image) {
 	}
 }
 
-// startLoops starts a mirror's loops, unless the mirror is paused. The returned function stops the loops and waits for
-// them.
+// startLoops starts a mirror's loops. The returned function stops the loops and waits for them.
 func (s *Service) startLoops(t *term, st *mirrorState, mirror *meta.Mirror) (stop func()) {
-	if mirror.Spec.Paused {
-		return func() {}
-	}
 	m, err := s.Open(mirror)
 	if err != nil {
 		s.Logger.Error("A mirror's topics and groups are not followed", "mirror", mirror.Name, "error", err)
@@ -319,7 +317,7 @@ func (s *Service) startLoops(t *term, st *mirrorState, mirror *meta.Mirror) (sto
 	t.running.Go(func() {
 		defer close(done)
 		var running sync.WaitGroup
-		for _, loop := range loops(st) {
+		for _, loop := range loops(st, mirror.Spec.Paused) {
 			running.Go(func() { _ = loop(ctx, m) }) // a loop reports its own failures, and returns only when ctx ends
 		}
 		<-ctx.Done()

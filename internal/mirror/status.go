@@ -59,7 +59,7 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 	status := mirrorjob.MirrorStatus{
 		Name: m.Name, Spec: m.Spec, SourceID: m.SourceID, Created: timeOf(m.Created), Topics: []mirrorjob.TopicStatus{},
 		Synced: found.Synced, Groups: found.Groups, MovedGroups: site.Moved(m), LeftOutGroups: found.LeftOutGroups,
-		LeftOut: found.LeftOut, Moves: site.Moves(m), Warnings: found.GroupWarnings(image, m), Fences: site.Fences(m),
+		LeftOut: found.LeftOut, Moves: site.Moves(m), Warnings: found.GroupWarnings(image, m), Fences: fencesOf(image, m),
 	}
 	if !m.Spec.Paused {
 		status.Errors = found.Errors
@@ -94,11 +94,13 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 			topic.WayBack = &w.WayBack
 		}
 		for p := range model.Partition(len(t.Partitions)) {
-			one := partitionStatus(t, p, states[fetch.ID{Topic: t.ID, Partition: p}])
-			one.WrittenAtSource = found.Written[model.TopicPartition{Topic: t.Name, Partition: p}]
-			topic.Partitions = append(topic.Partitions, one)
+			topic.Partitions = append(topic.Partitions, partitionStatus(t, p, states[fetch.ID{Topic: t.ID, Partition: p}]))
 		}
 		status.Topics = append(status.Topics, topic)
+	}
+	st.watcher.Report(image, m, &status)
+	if len(st.exclusive) == 0 {
+		status.Warnings = append(status.Warnings, fenceWarnings(image, m)...)
 	}
 	return status
 }

@@ -16,5 +16,7 @@ func TestMirrors(t *testing.T) {
 		"chronik_mirror_failing_partitions":        {"mirror=old,topic=orders": 0},
 		"chronik_mirror_checkpoint_age_seconds":    {"mirror=old": 2},
 		"chronik_mirror_written_at_source_records": {"mirror=old": 0, "mirror=promoted": 4},
+		"chronik_mirror_warnings":                  {"mirror=old": 1, "mirror=promoted": 0},
+		"chronik_mirror_fenced_topics":             {"mirror=old": 0, "mirror=promoted": 3},
 	})
 }

@@ -16,6 +16,11 @@ test("a mirror shows its lag, marks its topics, and says why one has halted", as
   await page.goto(cluster.url("/topics/orders"));
   await page.getByRole("link", { name: "Mirrored" }).click();
   await expect(page.locator('td[data-title="Topic"]')).toHaveText(["gone", "orders"]);
+  await expect(page.locator('td[data-title="Owner"]')).toHaveText(["The source", "The source"]);
+
+  await cluster.chronik("mirror promote old --topics orders --fence");
+  await expect(page.locator('td[data-title="Owner"]')).toHaveText(["The source", "This cluster"]);
+  await expect(page.locator('td[data-title="At the source"]')).toHaveText(["", "Fenced"]);
 
   await source.chronik("topic delete gone --yes");
   await expect(page.locator('td[data-title="Partition"]')).toHaveText("gone-0");

@@ -1,6 +1,5 @@
 // Package follow copies everything but records and schemas from a mirror's source: topics and partitions, their
-// settings, ACLs, quotas, and groups' offsets. It runs on the active controller. After a promotion it detects writes at
-// the source.
+// settings, ACLs, quotas, and groups' offsets. It runs on the active controller.
 //
 // Each step compares the source with this cluster's metadata, so it can be repeated at any time. If the source denies
 // or does not support a step's request, the status lists that subject as left out, and the other steps continue.

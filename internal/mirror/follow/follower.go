@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -60,8 +59,7 @@ type Follower struct {
 	errors  [stepCount]string
 	synced  time.Time
 	groups  int
-	moved   site.OffsetSums                // immutable, like written
-	written map[model.TopicPartition]int64 // immutable: an update replaces the map
+	moved   site.OffsetSums // immutable: an update replaces the map
 }
 
 // New returns a Follower. Run starts it.
@@ -81,8 +79,6 @@ type Findings struct {
 	Groups                 int
 	LeftOut, LeftOutGroups []mirrorjob.LeftOut
 	Errors                 []string
-	// Written counts, for promoted partitions, the offsets that the source has above the promotion offset.
-	Written map[model.TopicPartition]int64
 	// moved has the source's positions of the groups that have moved here.
 	moved site.OffsetSums
 }
@@ -91,7 +87,7 @@ type Findings struct {
 func (f *Follower) Findings() Findings {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	found := Findings{Synced: f.synced, Groups: f.groups, LeftOutGroups: f.leftOut[groupsStep], Written: f.written, moved: f.moved}
+	found := Findings{Synced: f.synced, Groups: f.groups, LeftOutGroups: f.leftOut[groupsStep], moved: f.moved}
 	for s := range stepCount {
 		if s != groupsStep {
 			found.LeftOut = append(found.LeftOut, f.leftOut[s]...)
@@ -140,9 +136,8 @@ func fullyPromoted(m *site.Mirror) bool {
 		!site.AwaitsReturned(m.Image(), m.Meta())
 }
 
-// round does the work of one interval: it syncs topics and groups, and checks promoted topics for writes at the source.
+// round does the work of one interval: it syncs topics and groups.
 func (f *Follower) round(ctx context.Context, m *site.Mirror) {
-	defer f.detectSourceWrites(ctx, m)
 	if fullyPromoted(m) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -231,46 +226,4 @@ func leftOutIfRefused(kind string, err error) (leftOut, error) {
 		return leftOut{{Kind: kind, Name: "all", Reason: "cannot read them from the source: " + err.Error()}}, nil
 	}
 	return nil, err
-}
-
-// detectSourceWrites counts the offsets that the source has appended to promoted partitions, and warns when a topic
-// first has any. For example, a partition that was promoted at 100 and ends at 103 at the source counts 3. An
-// unreachable source is not an error, since it may have been shut down after the promotion.
-func (f *Follower) detectSourceWrites(ctx context.Context, m *site.Mirror) {
-	promoted := m.Topics(model.MirrorPromoted)
-	written := make(map[model.TopicPartition]int64)
-	f.mu.Lock()
-	before := f.written
-	f.mu.Unlock()
-	var ends site.Offsets
-	if len(promoted) > 0 {
-		if d, err := m.DescribeOwn(ctx); err == nil {
-			known := slices.DeleteFunc(site.Partitions(promoted), func(p model.TopicPartition) bool {
-				return int(p.Partition) >= d.Topics[p.Topic].Partitions
-			})
-			ends, _ = m.Offsets(ctx, known, site.End) // a partition without a result keeps its previous count
-		}
-	}
-	for _, t := range promoted {
-		var previousTotal, total int64
-		for p := range model.Partition(len(t.Partitions)) {
-			name := model.TopicPartition{Topic: t.Name, Partition: p}
-			n := before[name]
-			previousTotal += n
-			if end, ok := ends[name]; ok {
-				n = max(int64(end-t.MirroredOf(p).End), 0)
-			}
-			written[name] = n
-			total += n
-		}
-		if previousTotal == 0 && total > 0 {
-			m.Logger.Warn("The source has records beyond the promotion of a topic, which are not copied", "topic", t.Name,
-				"offsets", total,
-				"advice", "stop the topic's producers at the source, and point them to this cluster")
-		}
-	}
-	maps.DeleteFunc(written, func(_ model.TopicPartition, n int64) bool { return n == 0 })
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.written = written
 }

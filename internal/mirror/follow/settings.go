@@ -144,6 +144,7 @@ func addInitialSettings(ctx context.Context, m *site.Mirror, topics []controller
 		names = append(names, t.Name)
 	}
 	atSource, failed := m.Settings(ctx, names)
+	_ = noteHiddenLimits(ctx, m, atSource) // a note that cannot be written must not keep topics from being copied
 	layers := image.TopicLayers(new(meta.Topic), m.Node, m.Static)
 	for i := range topics {
 		t := &topics[i]
@@ -168,6 +169,7 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 		}
 	}
 	atSource, failed := m.Settings(ctx, names)
+	skipped, failure = hiddenLimits(ctx, m, atSource)
 	image := m.Image()
 	overrides := m.Meta().Spec.Settings
 	var command controller.AlterConfigs

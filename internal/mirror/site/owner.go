@@ -6,9 +6,10 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// OwnerOf returns the side that takes the writes to one of a mirror's topics.
+// OwnerOf returns the side that takes the writes to one of a mirror's topics. What a drill writes here is discarded, so
+// its topics stay the source's.
 func OwnerOf(mirror *meta.Mirror, t *meta.Topic) mirrorjob.Owner {
-	if Returned(mirror, t) {
+	if Returned(mirror, t) || In(t, mirror.Name, model.MirrorPromoted) && mirror.Drills(t.ID) {
 		return mirrorjob.OwnerSource
 	}
 	switch t.Mirror.Phase {

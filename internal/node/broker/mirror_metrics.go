@@ -27,6 +27,7 @@ func (b *Broker) mirrorMetrics() (all metrics.Mirrors) {
 		}
 		all.Watched = append(all.Watched, metrics.WatchedMirror{
 			Name: m.Name, CheckpointAge: age, WrittenAtSource: sum.WrittenAtSource, Errors: len(m.Errors), Paused: m.Spec.Paused,
+			Warnings: len(m.Warnings), Fences: len(m.Fences),
 		})
 	}
 	return all

@@ -27,10 +27,10 @@ type MirroredPartition struct {
 type WatchedMirror struct {
 	Name string
 	// CheckpointAge is negative if there is no checkpoint, or no topic is following.
-	CheckpointAge   time.Duration
-	WrittenAtSource int64
-	Errors          int
-	Paused          bool
+	CheckpointAge            time.Duration
+	WrittenAtSource          int64
+	Errors, Warnings, Fences int
+	Paused                   bool
 }
 
 // mirroredTopic sums up the partitions of a topic that this node leads.
@@ -88,6 +88,10 @@ func mirrorFamilies() []family {
 		byMirror("chronik_mirror_paused", "1 if the mirror is paused.", func(m WatchedMirror) float64 { return number(m.Paused) }),
 		byMirror("chronik_mirror_errors", "How many of the mirror's tasks fail, such as copying groups' offsets or taking a checkpoint.",
 			func(m WatchedMirror) float64 { return float64(m.Errors) }),
+		byMirror("chronik_mirror_warnings", "How many of the mirror's conditions need an operator, such as a fence that was left behind.",
+			func(m WatchedMirror) float64 { return float64(m.Warnings) }),
+		byMirror("chronik_mirror_fenced_topics", "Topics for which the mirror has made its source refuse writes.",
+			func(m WatchedMirror) float64 { return float64(m.Fences) }),
 		byMirror("chronik_mirror_checkpoint_age_seconds", "Age of the state that a failover goes back to. It also grows while the source is idle.",
 			func(m WatchedMirror) float64 { return m.CheckpointAge.Seconds() }),
 		byMirror("chronik_mirror_written_at_source_records", "Offsets that the source has written since the promotion. They are not copied.",

@@ -7,6 +7,7 @@ import { figureColumns, State } from "./cells";
 
 const crumbs = [{ label: "Mirrors", href: href(["mirrors"]) }];
 const tones = { halted: "bad", failing: "warn", notice: "neutral" } as const;
+const owners = { source: "The source", nobody: "Nobody", here: "This cluster", "": "Not known" } as const;
 
 export function MirrorPage({ name }: { name: string }) {
   const mirror = useResource<Description>("mirror", { name }, refreshMs);
@@ -18,6 +19,7 @@ export function MirrorPage({ name }: { name: string }) {
 }
 
 function Details({ of }: { of: Description }) {
+  const fenced = new Set(of.fenced);
   return (
     <>
       {of.written_at_source > 0 && (
@@ -30,12 +32,18 @@ function Details({ of }: { of: Description }) {
           {error}
         </Notice>
       ))}
+      {of.warnings.map(({ kind, text }) => (
+        <Notice key={text} tone={kind === "fence" ? "bad" : "warn"}>
+          <Text value={text} />
+        </Notice>
+      ))}
       <Card title="Summary">
         <Facts
           items={[
             ["Source", <Text key="source" value={of.source.join(", ")} />],
             ["Groups", count(of.groups)],
             ["Schemas", of.schemas === null ? "not followed" : `${plural(of.schemas, "version")}, read-only until the promotion`],
+            ["Fenced at the source", plural(fenced.size, "topic")],
             ["Lag", count(of.lag_records)],
             ["Behind by", duration(of.lag_ms)],
             ["Checkpoint age", duration(of.checkpoint_age_ms)],
@@ -53,6 +61,8 @@ function Details({ of }: { of: Description }) {
         columns={[
           { title: "Topic", cell: (t) => <a href={href(["topics", t.name])}>{t.name}</a>, sort: (t) => t.name },
           { title: "State", cell: (t) => <State of={{ ...t, paused: of.paused }} phases={[t.phase]} />, sort: (t) => t.phase },
+          { title: "Owner", cell: (t) => owners[t.owner], sort: (t) => t.owner },
+          { title: "At the source", cell: (t) => fenced.has(t.name) && <Badge>Fenced</Badge>, sort: (t) => Number(fenced.has(t.name)) },
           ...figureColumns,
         ]}
       />

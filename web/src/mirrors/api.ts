@@ -19,10 +19,14 @@ export type Mirror = Figures & {
   groups: number;
   checkpoint_age_ms: number | null;
   errors: string[];
+  /** What lasts until an operator acts. Each text has its remedy. */
+  warnings: { kind: string; text: string }[];
 };
 
 export type Description = Mirror & {
-  topics: (Figures & { name: string; phase: string })[];
+  topics: (Figures & { name: string; phase: string; owner: "source" | "nobody" | "here" | "" })[];
+  /** The topics for which the source refuses writes. */
+  fenced: string[];
   /** The gravest hundred. */
   problems: { partition: string; kind: "halted" | "failing" | "notice"; text: string }[];
   /** The versions that are copied. Null unless the registry follows the source's. */

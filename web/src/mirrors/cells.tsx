@@ -14,7 +14,7 @@ export function MirrorMark({ of: { mirror } }: { of: Topic }) {
   );
 }
 
-type StateProps = { of: Figures & { paused?: boolean; errors?: string[] }; phases: string[] };
+type StateProps = { of: Figures & { paused?: boolean; errors?: string[]; warnings?: unknown[] }; phases: string[] };
 
 /** The gravest thing that can be said of a mirror or one of its topics. */
 export function State({ of, phases }: StateProps) {
@@ -22,6 +22,7 @@ export function State({ of, phases }: StateProps) {
   if (of.written_at_source > 0) return <Badge tone="bad">Written at the source</Badge>;
   if (of.paused && of.following > 0) return <Badge tone="warn">Paused</Badge>;
   if (of.failing > 0 || of.errors?.length) return <Badge tone="warn">Failing</Badge>;
+  if (of.warnings?.length) return <Badge tone="warn">Needs attention</Badge>;
   const text = phases.join(", ") || "no topics";
   const tone = phases.includes("held") ? "warn" : of.following > 0 ? "good" : "neutral";
   return <Badge tone={tone}>{text.charAt(0).toUpperCase() + text.slice(1)}</Badge>;

@@ -18,7 +18,7 @@ func TestEachFaultHasAnAlert(t *testing.T) {
 		UnderReplicated: "UnderReplicated", ReplicasUnopened: "ReplicaOffline", DiskFull: "DiskFull", CertificateInvalid: "CertificateExpires",
 		StoreMissing: "StoreMissing", StoreFails: "StoreFails", SweepFails: "StoreSweepFails", PointOld: "RestorePointOld",
 		StoreInDoubt: "StoreInDoubt", StoreDamaged: "StoreNotRepaired", RecordsLost: "StoreRecordsLost", Restoring: "RestoreUnfinished",
-		MirrorHalted: "MirrorHalted", SourceWritten: "MirrorSourceWritten", MirrorFails: "MirrorFails",
+		MirrorHalted: "MirrorHalted", SourceWritten: "MirrorSourceWritten", MirrorFails: "MirrorFails", FenceStray: "MirrorNeedsAttention",
 	}
 	text, err := os.ReadFile("../../../../monitoring/alerts.yml")
 	require.NoError(t, err)

@@ -123,6 +123,7 @@ const (
 	MirrorSkipped Kind = "mirror_skipped"
 	MirrorWarns   Kind = "mirror_warns"
 	SourceFenced  Kind = "mirror_source_fenced"
+	FenceStray    Kind = "mirror_fence_stray"
 )
 
 // class is what the findings of a kind have in common. A check may find that a case is milder.
@@ -167,6 +168,7 @@ func classes() map[Kind]class {
 
 		MirrorHalted:  {Mirrors, Degraded, Critical},
 		SourceWritten: {Mirrors, Degraded, Critical},
+		FenceStray:    {Mirrors, Degraded, Critical},
 		MirrorFails:   {Mirrors, Degraded, Warning},
 		MirrorLags:    {Mirrors, Healthy, Warning},
 		MirrorHolds:   {Mirrors, Healthy, Warning},

@@ -34,9 +34,18 @@ func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 			Remedy:  "The status has the cause and its remedy for each partition.",
 		})
 	}
-	if topics, _ := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.WrittenAtSource > 0 }); len(topics) > 0 {
+	var written, held []string
+	for _, t := range m.Topics {
+		if mirrorjob.Summarize(t).WrittenAtSource > 0 {
+			written = append(written, t.Name)
+		}
+		if t.Phase == model.MirrorHeld.String() {
+			held = append(held, t.Name)
+		}
+	}
+	if len(written) > 0 {
 		add(Finding{
-			Kind: SourceWritten, What: " is promoted, and its source has accepted writes to " + some("topic", topics),
+			Kind: SourceWritten, What: " is promoted, and its source has accepted writes to " + some("topic", written),
 			Meaning: "Those records are not copied.", Remedy: "Move their producers to this cluster.",
 		})
 	}
@@ -47,23 +56,8 @@ func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 			Remedy:  "The status has the offsets.",
 		})
 	}
-	for _, w := range m.Warnings {
-		add(Finding{
-			Kind: MirrorWarns, What: " needs attention: " + w.Text, Meaning: "This lasts until an operator acts.",
-			Remedy: "The status has all warnings.",
-		})
-	}
-	if fenced := m.FencedTopics(); len(fenced) > 0 {
-		add(Finding{
-			Kind: SourceFenced, What: " has fenced " + some("topic", fenced) + " at its source",
-			Meaning: "The source refuses writes there.", Remedy: "That is right for topics that have moved here.",
-		})
-	}
-	var held []string
-	for _, t := range m.Topics {
-		if t.Phase == model.MirrorHeld.String() {
-			held = append(held, t.Name)
-		}
+	for _, f := range warningsAndFences(m) {
+		add(f)
 	}
 	if len(held) > 0 {
 		add(Finding{
@@ -91,6 +85,29 @@ func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 			Remedy:  "That is normal during the first copy. Otherwise look at the mirror's rate, and at the network.",
 		})
 	}
+}
+
+// warningsAndFences returns a finding for each of a mirror's warnings, and one for the fences of its promoted topics.
+func warningsAndFences(m *mirrorjob.MirrorStatus) (all []Finding) {
+	for _, w := range m.Warnings {
+		f := Finding{
+			Kind: MirrorWarns, What: " needs attention: " + w.Text, Meaning: "This lasts until its cause is removed.",
+			Remedy: "The status has all warnings.",
+		}
+		if w.Kind == mirrorjob.FenceKind {
+			f.Kind = FenceStray
+			f.Meaning = "Neither side takes writes to these topics."
+		}
+		all = append(all, f)
+	}
+	fences := slices.DeleteFunc(slices.Clone(m.Fences), func(f mirrorjob.Fence) bool { return f.Stray })
+	if len(fences) > 0 {
+		all = append(all, Finding{
+			Kind: SourceFenced, What: " has fenced " + some("topic", mirrorjob.TopicsOf(fences)) + " at its source",
+			Meaning: "The source refuses writes there.", Remedy: "That is right for topics that have moved here.",
+		})
+	}
+	return all
 }
 
 // mirroredWhere returns a mirror's topics that have a matching partition, and the first matching partition.

@@ -31,4 +31,7 @@ func TestMirrors(t *testing.T) {
 			Name: "old", Warnings: []mirrorjob.Condition{{Text: "one"}, {Text: "two"}}, Fences: []mirrorjob.Fence{{Topic: "orders"}},
 		}}
 	}, "warning", "needs attention: one", "needs attention: two", "has fenced topic orders")
+	expect(t, Degraded, func(c cluster) {
+		c.Mirrors = []mirrorjob.MirrorStatus{{Name: "old", Warnings: []mirrorjob.Condition{{Kind: mirrorjob.FenceKind, Text: "stray"}}}}
+	}, "critical", "Neither side takes writes")
 }

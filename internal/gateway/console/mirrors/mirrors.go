@@ -52,17 +52,18 @@ type mirror struct {
 	Source []string `json:"source"`
 	Paused bool     `json:"paused"`
 	// Phases has the distinct phases of its topics.
-	Phases          []string `json:"phases"`
-	Groups          int      `json:"groups"`
-	CheckpointAgeMs *float64 `json:"checkpoint_age_ms"`
-	Errors          []string `json:"errors"`
+	Phases          []string              `json:"phases"`
+	Groups          int                   `json:"groups"`
+	CheckpointAgeMs *float64              `json:"checkpoint_age_ms"`
+	Errors          []string              `json:"errors"`
+	Warnings        []mirrorjob.Condition `json:"warnings"`
 }
 
 func mirrorOf(s *mirrorjob.MirrorStatus) mirror {
 	m := mirror{
 		totals: totalsOf(s.Topics...), Name: s.Name, Source: s.Spec.Source, Paused: s.Spec.Paused, Phases: []string{},
 		Groups: s.Groups,
-		Errors: append([]string{}, s.Errors...),
+		Errors: append([]string{}, s.Errors...), Warnings: append([]mirrorjob.Condition{}, s.Warnings...),
 	}
 	for _, t := range s.Topics {
 		if !slices.Contains(m.Phases, t.Phase) {
@@ -92,12 +93,15 @@ type description struct {
 	LeftOut  []mirrorjob.LeftOut `json:"left_out"`
 	// Schemas counts the versions that are copied. It is nil unless the registry follows the source's.
 	Schemas *int `json:"schemas"`
+	// Fenced has the topics for which the source refuses writes.
+	Fenced []string `json:"fenced"`
 }
 
 type topic struct {
 	totals
-	Name  string `json:"name"`
-	Phase string `json:"phase"`
+	Name  string          `json:"name"`
+	Phase string          `json:"phase"`
+	Owner mirrorjob.Owner `json:"owner"`
 }
 
 // problem is a message about a partition. Kind is halted, failing or notice.
@@ -123,6 +127,7 @@ func describe(ctx context.Context, c endpoint.Call) (none description, _ error) 
 	d := description{
 		mirror:   mirrorOf(s),
 		Topics:   []topic{},
+		Fenced:   append([]string{}, s.FencedTopics()...),
 		Problems: []problem{},
 		LeftOut:  append(append([]mirrorjob.LeftOut{}, s.LeftOut...), s.LeftOutGroups...),
 	}
@@ -131,7 +136,7 @@ func describe(ctx context.Context, c endpoint.Call) (none description, _ error) 
 	}
 	var halted, failing, notices []problem
 	for _, t := range s.Topics {
-		d.Topics = append(d.Topics, topic{totalsOf(t), t.Name, t.Phase})
+		d.Topics = append(d.Topics, topic{totalsOf(t), t.Name, t.Phase, t.Owner})
 		for _, p := range t.Partitions {
 			partition := fmt.Sprintf("%s-%d", t.Name, p.Partition)
 			if p.Halt != "" {

@@ -114,4 +114,7 @@ type Resume struct {
 }
 
 // Delete deletes a mirror. Its topics stay.
-type Delete struct{}
+type Delete struct {
+	// Accept must cover each stray fence that cannot be lifted.
+	Accept Consent `json:"accept,omitempty"`
+}

@@ -40,6 +40,7 @@ type Request struct {
 	Promote  *Promote  `json:"promote,omitempty"`
 	Failover *Failover `json:"failover,omitempty"`
 	Drill    *Drill    `json:"drill,omitempty"`
+	Unfence  *Unfence  `json:"unfence,omitempty"`
 
 	Check  *Check  `json:"check,omitempty"`
 	Create *Create `json:"create,omitempty"`
@@ -67,6 +68,7 @@ type Response struct {
 	Promote  *PromoteResult  `json:"promote,omitempty"`
 	Failover *FailoverResult `json:"failover,omitempty"`
 	Drill    *DrillResult    `json:"drill,omitempty"`
+	Unfence  *UnfenceResult  `json:"unfence,omitempty"`
 	Reverse  *ReverseResult  `json:"reverse,omitempty"`
 	CopyBack *CopyBackResult `json:"copy_back,omitempty"`
 }

@@ -47,4 +47,6 @@ type Fence struct {
 	Previous string `json:"previous,omitempty"`
 	// Mark is the principal of an added ACL that affects nobody, and by which other mirrors recognize the fence, or "".
 	Mark string `json:"mark,omitempty"`
+	// Stray is set in a status if the topic has not moved here, so that neither side takes its writes.
+	Stray bool `json:"stray,omitempty"`
 }

@@ -50,17 +50,18 @@ type MirrorStatus struct {
 	Errors []string `json:"errors,omitempty"`
 	// Fences has what the mirror may have changed at its source, sorted by topic.
 	Fences []Fence `json:"fences,omitempty"`
+	// Unchecked counts the topics that are writable here, and for which it is not known whether the source takes writes.
+	Unchecked int `json:"unchecked_topics,omitempty"`
+	// Pending and Outdated answer Status.Fresh. Pending has the source's topics that are still to be created here, or to
+	// get partitions. Outdated is set if the source has not listed its topics.
+	Pending  []string `json:"pending_topics,omitempty"`
+	Outdated bool     `json:"outdated,omitempty"`
 	// Warnings has the conditions that last until the operator decides, each with what to do.
 	Warnings []Condition `json:"warnings,omitempty"`
 }
 
 // FencedTopics returns the topics of Fences.
-func (m *MirrorStatus) FencedTopics() (topics []string) {
-	for _, f := range m.Fences {
-		topics = append(topics, f.Topic)
-	}
-	return topics
-}
+func (m *MirrorStatus) FencedTopics() []string { return TopicsOf(m.Fences) }
 
 // Condition is a state of a mirror that needs the operator's attention, although nothing fails.
 type Condition struct {
@@ -95,6 +96,8 @@ type TopicStatus struct {
 	Partitions []PartitionStatus `json:"partitions"`
 	// WayBack is set if a reversal to Kafka has begun since the promotion.
 	WayBack *WayBack `json:"way_back,omitempty"`
+	// WrittenInNewPartitions counts the offsets of a promoted topic's partitions that only the source has.
+	WrittenInNewPartitions int64 `json:"written_in_new_partitions,omitempty"`
 }
 
 // Owner says which side takes a topic's writes.
@@ -102,7 +105,7 @@ type Owner string
 
 // The owners.
 const (
-	// OwnerSource: the topic follows the source, or has been returned to it.
+	// OwnerSource: the topic follows the source, is in a drill, or has been returned.
 	OwnerSource Owner = "source"
 	// OwnerNobody: the topic is held or closed, because a command that changes its owner has not ended.
 	OwnerNobody Owner = "nobody"
@@ -129,6 +132,8 @@ type PartitionStatus struct {
 	Epochs []model.EpochStart `json:"source_epochs,omitempty"`
 	// WrittenAtSource counts the offsets that the source has written since the promotion. They are not copied.
 	WrittenAtSource int64 `json:"written_at_source,omitempty"`
+	// TailAtSource counts those of them that the source had when it was first reached after a failover.
+	TailAtSource int64 `json:"tail_at_source,omitempty"`
 }
 
 // Summary has totals over a set of partitions.
@@ -145,6 +150,7 @@ type Summary struct {
 // Summarize adds up the partitions of topics.
 func Summarize(topics ...TopicStatus) (s Summary) {
 	for _, t := range topics {
+		s.WrittenAtSource += t.WrittenInNewPartitions
 		for _, p := range t.Partitions {
 			s.Partitions++
 			s.WrittenAtSource += p.WrittenAtSource

@@ -181,7 +181,9 @@ func Sources(t testing.TB) metrics.Sources {
 					{Mirror: "old", Topic: "orders", Behind: 5, Lag: time.Second},
 					{Mirror: "old", Topic: "orders", Behind: 7, Lag: 3 * time.Second, Halted: true, Failing: true},
 				},
-				Watched: []metrics.WatchedMirror{{Name: "old", CheckpointAge: 2 * time.Second}, {Name: "promoted", CheckpointAge: -1, WrittenAtSource: 4}},
+				Watched: []metrics.WatchedMirror{
+					{Name: "old", CheckpointAge: 2 * time.Second, Warnings: 1}, {Name: "promoted", CheckpointAge: -1, WrittenAtSource: 4, Fences: 3},
+				},
 			}
 		},
 		Elections: elections, Replication: r, Transactions: metrics.NewTransactions(), Registry: usedRegistry, Clients: pushingClients,

@@ -18,7 +18,7 @@ const healthDescription = `Query every node, and report whether the cluster serv
   1     unknown      the cluster, its quorum or its mirrors could not be queried
   3     degraded     all partitions are served, but a node is down, a voter is missing, a
                      replica is out of sync, lost or damaged, a disk is slow, the object
-                     store fails, or a mirror has halted or fails
+                     store fails, or a mirror has halted, fails or has left a stray fence
   4     unavailable  the metadata quorum or a partition has no leader, a partition is below
                      min.insync.replicas, or its leader's disk is full
 

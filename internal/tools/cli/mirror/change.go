@@ -89,18 +89,3 @@ func resumeCommand(env *cli.Env) *cobra.Command {
 	c.Flags().StringSliceVar(&r.Topics, "topics", nil, "only the halted partitions of the topics with these `names`")
 	return c
 }
-
-func deleteCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use: "delete NAME", Short: "Delete a mirror whose topics are promoted or deleted",
-		Long: "Delete a mirror and its credentials. Its topics stay, and must have been promoted, failed over or deleted.\n" +
-			"Writes at the source are no longer detected, and the mirror cannot be reversed.",
-		Example: "  chronik mirror delete cloud --yes", Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := env.Confirm("Delete mirror " + args[0] + "? It cannot be reversed afterwards."); err != nil {
-				return err
-			}
-			return change(cmd, env, mirrorjob.Request{Mirror: args[0], Delete: &mirrorjob.Delete{}}, "deleted")
-		},
-	}
-}

@@ -28,6 +28,7 @@ func Command(env *cli.Env) *cobra.Command {
 	c.AddCommand(checkCommand(env), createCommand(env), listCommand(env), statusCommand(env), verifyCommand(env))
 	c.AddCommand(updateCommand(env), pauseCommand(env), resumeCommand(env), deleteCommand(env))
 	c.AddCommand(promoteCommand(env), failoverCommand(env), reverseCommand(env), drillCommand(env))
+	c.AddCommand(unfenceCommand(env))
 	return c
 }
 

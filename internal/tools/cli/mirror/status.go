@@ -53,10 +53,11 @@ func listCommand(env *cli.Env) *cobra.Command {
 }
 
 const statusDescription = `Show how far each topic is behind the source, in records (LAG) and in time (BEHIND), which
-partitions are halted and why, and what is not copied.
+side takes its writes (OWNER), which partitions are halted and why, what is not copied, and
+which topics are fenced at the source.
 
---wait returns once everything that the source has now is copied. It fails if the mirror is
-paused, or a partition is halted.`
+--wait returns once every record that the source has now is copied. It fails if the mirror is
+paused, a partition is halted, or a topic is held or left out.`
 
 func statusCommand(env *cli.Env) *cobra.Command {
 	var wait, partitions bool
@@ -97,6 +98,11 @@ func stateOf(m mirrorjob.MirrorStatus) cli.Cell {
 	in := func(phase model.MirrorPhase) bool {
 		return slices.ContainsFunc(m.Topics, func(t mirrorjob.TopicStatus) bool { return t.Phase == phase.String() })
 	}
+	sourceOwns := func(phase model.MirrorPhase) bool {
+		return slices.ContainsFunc(m.Topics, func(t mirrorjob.TopicStatus) bool {
+			return t.Phase == phase.String() && t.Owner == mirrorjob.OwnerSource
+		})
+	}
 	switch s := mirrorjob.Summarize(m.Topics...); {
 	case s.WrittenAtSource > 0:
 		return cli.Bad("diverged")
@@ -104,10 +110,18 @@ func stateOf(m mirrorjob.MirrorStatus) cli.Cell {
 		return cli.Bad("halted")
 	case in(model.MirrorHeld):
 		return cli.Warn("held")
+	case slices.ContainsFunc(m.Warnings, func(w mirrorjob.Condition) bool { return w.Kind == mirrorjob.FenceKind }):
+		return cli.Bad("fenced")
+	case sourceOwns(model.MirrorPromoted):
+		return cli.Warn("drill")
 	case s.Following == 0 && in(model.MirrorPromoted):
 		return cli.Good("promoted")
 	case m.Spec.Paused:
 		return cli.Warn("paused")
+	case s.Following == 0 && sourceOwns(model.MirrorClosed):
+		return cli.Good("returned")
+	case s.Following == 0 && in(model.MirrorClosed):
+		return cli.Warn("closed")
 	case s.Failing > 0 || len(m.Errors) > 0:
 		return cli.Bad("failing")
 	}
@@ -145,10 +159,13 @@ func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
 	}
 	p.Field("Groups", fmt.Sprintf("%d copied, %d moved, %d left out", m.Groups, len(m.MovedGroups), len(m.LeftOutGroups)))
 	if len(m.MovedGroups) > 0 {
-		p.Field("Moved", joinNames(m.MovedGroups))
+		p.Field("Moved", joinNames(movesOf(m)))
 	}
 	if len(m.Fences) > 0 {
 		p.Field("Fenced", joinNames(m.FencedTopics())+" (at the source)")
+	}
+	if m.Unchecked > 0 {
+		p.Field("Unchecked", cli.Warn(fmt.Sprintf("%d topics, for writes at the source", m.Unchecked)))
 	}
 	if m.Schemas != nil {
 		p.Field("Schemas", fmt.Sprintf("%d versions copied; the registry here refuses writes until the promotion",
@@ -177,15 +194,65 @@ func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
 	}
 	partitionLines(p, m.Topics, cli.Bad("Halted:"), func(s mirrorjob.PartitionStatus) string { return s.Halt })
 	partitionLines(p, m.Topics, cli.Bad("Failing:"), func(s mirrorjob.PartitionStatus) string { return s.Error })
-	partitionLines(p, m.Topics, cli.Bad("Diverged:"), func(s mirrorjob.PartitionStatus) string {
-		if s.WrittenAtSource == 0 {
-			return ""
+	partitionLines(p, m.Topics, cli.Bad("Diverged:"), divergence)
+	for _, t := range m.Topics {
+		if t.WrittenInNewPartitions > 0 {
+			p.Line("%s %s, in partitions that only the source has: %s", cli.Bad("Diverged:"), t.Name,
+				divergence(mirrorjob.PartitionStatus{WrittenAtSource: t.WrittenInNewPartitions}))
 		}
-		return fmt.Sprintf("offsets written at the source since the promotion: %d. They are not copied: repoint or stop the producer",
-			s.WrittenAtSource)
-	})
+	}
+	wayBackLines(p, m.Topics)
 	partitionLines(p, m.Topics, cli.Warn("Notice:"), func(s mirrorjob.PartitionStatus) string { return s.Notice })
 	leftOutLines(p, slices.Concat(m.LeftOutGroups, m.LeftOut))
+}
+
+// wayBackLines prints what the way back to Kafka has changed there, for each topic that it has begun.
+func wayBackLines(p *cli.Page, topics []mirrorjob.TopicStatus) {
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t mirrorjob.TopicStatus) bool { return t.WayBack == nil })
+	for _, t := range topics[:min(len(topics), namesShown)] {
+		name := t.Name
+		if t.Phase == model.MirrorClosed.String() && t.Owner == mirrorjob.OwnerSource {
+			name += " (returned)"
+		}
+		p.Line("At the source: %s: %s", name, t.WayBack.Changes())
+	}
+	if len(topics) > namesShown {
+		p.Line("At the source: %d more, which --format json shows", len(topics)-namesShown)
+	}
+}
+
+// movesOf names the groups that have moved, each with its topics unless it has moved in all.
+func movesOf(m mirrorjob.MirrorStatus) (names []string) {
+	if m.Moves == nil { // an older controller
+		return m.MovedGroups
+	}
+	for _, g := range m.Moves {
+		switch {
+		case !g.AllTopics:
+			names = append(names, fmt.Sprintf("%s (%s)", g.Group, joinNames(g.Topics)))
+		case len(g.Except) > 0:
+			names = append(names, fmt.Sprintf("%s (except %s)", g.Group, joinNames(g.Except)))
+		default:
+			names = append(names, g.Group)
+		}
+	}
+	return names
+}
+
+// divergence describes the offsets of a partition that only the source has, or returns "".
+func divergence(s mirrorjob.PartitionStatus) string {
+	const remedy = "They are not copied: repoint or stop the producer"
+	switch {
+	case s.WrittenAtSource == 0:
+		return ""
+	case s.TailAtSource == 0:
+		return fmt.Sprintf("offsets written at the source since the promotion: %d. %s", s.WrittenAtSource, remedy)
+	case s.TailAtSource == s.WrittenAtSource:
+		return fmt.Sprintf("offsets beyond the failover when the source was first reached again: %d, and none since. "+
+			"They are not copied: see chronik mirror reverse --dry-run", s.TailAtSource)
+	}
+	return fmt.Sprintf("offsets beyond the failover when the source was first reached again: %d, and written there since: %d. %s",
+		s.TailAtSource, s.WrittenAtSource-s.TailAtSource, remedy)
 }
 
 func partitionTable(p *cli.Page, topics []mirrorjob.TopicStatus) {

@@ -2,7 +2,9 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -52,16 +54,14 @@ func pollStatus(ctx context.Context, env *cli.Env, c mirrors.Client, request mir
 type targetOffsets map[model.TopicPartition]model.Offset
 
 // remaining adds new partitions to the targets, and returns how many offsets are still to be copied. done is false
-// while any partition's lag is unknown.
+// while any partition's lag is unknown, or a topic is still to be created.
 func (targets targetOffsets) remaining(all []mirrorjob.MirrorStatus) (left int64, done bool, _ error) {
 	done = true
 	for _, m := range all {
-		switch s := mirrorjob.Summarize(m.Topics...); {
-		case s.Halted > 0:
-			return 0, false, fmt.Errorf("mirror %s cannot catch up, because it has halted partitions", m.Name)
-		case m.Spec.Paused && s.Following > 0:
-			return 0, false, fmt.Errorf("mirror %[1]s cannot catch up, because it is paused; run chronik mirror resume %[1]s", m.Name)
+		if err := checkCanCatchUp(m); err != nil {
+			return 0, false, fmt.Errorf("mirror %s cannot catch up, because %w", m.Name, err)
 		}
+		done = done && len(m.Pending) == 0 && !m.Outdated
 		for _, t := range m.Topics {
 			if t.Phase != model.MirrorFollowing.String() {
 				continue
@@ -80,4 +80,22 @@ func (targets targetOffsets) remaining(all []mirrorjob.MirrorStatus) (left int64
 		}
 	}
 	return left, done && left == 0, nil
+}
+
+// checkCanCatchUp returns why a mirror will not copy all that it selects unless an operator acts.
+func checkCanCatchUp(m mirrorjob.MirrorStatus) error {
+	held := slices.IndexFunc(m.Topics, func(t mirrorjob.TopicStatus) bool { return t.Phase == model.MirrorHeld.String() })
+	leftOut := slices.IndexFunc(m.LeftOut, func(l mirrorjob.LeftOut) bool { return l.Kind == "topic" })
+	switch s := mirrorjob.Summarize(m.Topics...); {
+	case s.Halted > 0:
+		return errors.New("it has halted partitions")
+	case m.Spec.Paused && (s.Following > 0 || len(m.Topics) == 0):
+		return fmt.Errorf("it is paused; run chronik mirror resume %s", m.Name)
+	case held >= 0:
+		return fmt.Errorf("topic %s is held by a promotion, failover or reversal that has not ended", m.Topics[held].Name)
+	case leftOut >= 0:
+		return fmt.Errorf("topic %s is left out: %s; if that is intended, add it to chronik mirror update %s --exclude-topics",
+			m.LeftOut[leftOut].Name, m.LeftOut[leftOut].Reason, m.Name)
+	}
+	return nil
 }

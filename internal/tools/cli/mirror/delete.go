@@ -1,0 +1,106 @@
+package mirror
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/mirror/fence"
+	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const deleteDescription = `Delete a mirror and its credentials. Its topics stay, and must have been promoted, failed over
+or deleted. Writes at the source are no longer detected, and the mirror cannot be reversed.
+
+The fences of promoted topics stay at the source, and the commands that lift them are printed.
+Other fences are lifted.`
+
+// deletion is the result of chronik mirror delete.
+type deletion struct {
+	Mirror string `json:"mirror"`
+	Result string `json:"result"`
+	// Fences has the fences that stay at the source, and Lift the commands that lift them.
+	Fences []mirrorjob.Fence `json:"fences,omitempty"`
+	Lift   []string          `json:"lift_commands,omitempty"`
+}
+
+func deleteCommand(env *cli.Env) *cobra.Command {
+	var q mirrorjob.Delete
+	c := &cobra.Command{
+		Use: "delete NAME", Short: "Delete a mirror whose topics are promoted or deleted", Long: deleteDescription,
+		Example: "  chronik mirror delete cloud --yes", Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			// The fences are read first, because their record goes with the mirror.
+			status, err := runWithProgress(cmd, env, func(c mirrors.Client) (*mirrorjob.MirrorStatus, error) {
+				return c.Status(cmd.Context(), args[0])
+			})
+			if err != nil {
+				return err
+			}
+			d := deletionOf(status, q.Accept)
+			question := "Delete mirror " + args[0] + "? It cannot be reversed afterwards."
+			if len(d.Fences) > 0 {
+				question += " Its fences stay at the source, unless chronik mirror unfence lifts them first."
+			}
+			if err := env.Confirm(question); err != nil {
+				return err
+			}
+			_, err = runWithProgress(cmd, env, func(c mirrors.Client) (struct{}, error) {
+				return struct{}{}, c.Delete(cmd.Context(), args[0], q)
+			})
+			if err != nil {
+				return err
+			}
+			return env.Print(d, d.page)
+		},
+	}
+	acceptFlag(c, &q.Accept)
+	return c
+}
+
+// deletionOf returns the result of deleting a mirror. A stray fence may stay only if the operator has accepted that.
+func deletionOf(m *mirrorjob.MirrorStatus, accept mirrorjob.Consent) deletion {
+	d := deletion{Mirror: m.Name, Result: "deleted"}
+	d.Fences = slices.DeleteFunc(m.Fences, func(f mirrorjob.Fence) bool {
+		return f.Stray && !accept.Covers(mirrorjob.LeftOut{Kind: mirrorjob.FenceKind, Name: f.Topic})
+	})
+	for _, f := range d.Fences {
+		d.Lift = append(d.Lift, liftCommands(m.Spec.Source[0], f)...)
+	}
+	return d
+}
+
+// liftCommands returns the commands that lift a fence without its mirror.
+func liftCommands(source string, f mirrorjob.Fence) (commands []string) {
+	add := func(format string, args ...any) {
+		commands = append(commands, printable.Command(format+" -b %s", append(args, source)...))
+	}
+	const deleteDenial = "chronik acl delete --deny --principal %s --host %s --operation write --topic %s --pattern literal"
+	if f.Setting && f.Previous == "" {
+		add("chronik topic alter %s --unset %s", f.Topic, fence.Setting)
+	} else if f.Setting {
+		add("chronik topic alter %s -c %s", f.Topic, fmt.Sprintf("%s=%s", fence.Setting, f.Previous))
+	}
+	denial := fence.Binding(f.Topic)
+	if f.ACL {
+		add(deleteDenial, denial.Principal, denial.Host, f.Topic)
+	}
+	if f.Mark != "" {
+		add(deleteDenial, f.Mark, denial.Host, f.Topic)
+	}
+	return commands
+}
+
+func (d deletion) page(p *cli.Page) {
+	p.Line("Mirror %s is deleted.", d.Mirror)
+	if len(d.Fences) > 0 {
+		p.Line("The source stays fenced for: %s. These commands lift the fences:", joinNames(mirrorjob.TopicsOf(d.Fences)))
+	}
+	for _, command := range d.Lift {
+		p.Line("  %s", command)
+	}
+}

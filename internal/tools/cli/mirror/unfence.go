@@ -1,0 +1,55 @@
+package mirror
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+const unfenceDescription = `Undo what promote --fence has changed at the source, so that the source takes writes again.
+
+A topic that is writable here needs --accept, because both sides then take writes. To move
+such a topic back, use reverse, which lifts its fence too.`
+
+func unfenceCommand(env *cli.Env) *cobra.Command {
+	var q mirrorjob.Unfence
+	c := &cobra.Command{
+		Use: "unfence NAME", Short: "Lift a mirror's fences at its source", Long: unfenceDescription,
+		Example: "  chronik mirror unfence old --dry-run\n  chronik mirror unfence old --topics orders --accept topic:orders",
+		Args:    oneMirrorName, ValidArgsFunction: completeMirrors(env),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("topics") && (len(q.Topics) == 0 || slices.Contains(q.Topics, "")) {
+				return cli.Usagef("--topics is empty, or has an empty name")
+			}
+			r, err := runWithProgress(cmd, env, func(c mirrors.Client) (*mirrorjob.UnfenceResult, error) {
+				return c.Unfence(cmd.Context(), args[0], q)
+			})
+			if err != nil {
+				return err
+			}
+			return env.Print(r, func(p *cli.Page) { unfencePage(p, r, q.DryRun) })
+		},
+	}
+	c.Flags().StringSliceVar(&q.Topics, "topics", nil, "lift only the fences of the topics with these `names`")
+	c.Flags().BoolVar(&q.DryRun, "dry-run", false, "show the fences, and change nothing")
+	acceptFlag(c, &q.Accept)
+	return c
+}
+
+func unfencePage(p *cli.Page, r *mirrorjob.UnfenceResult, dryRun bool) {
+	switch topics := joinNames(mirrorjob.TopicsOf(r.Lifted)); {
+	case topics == "":
+		p.Line("There is no fence to lift.")
+	case dryRun:
+		p.Line("Would lift the fences of: %s.", topics)
+	default:
+		p.Line("Lifted the fences of: %s.", topics)
+	}
+	for _, e := range r.Exceptions {
+		p.Line("%s %s %s: %s", cli.Warn("Warning:"), e.Kind, e.Name, e.Reason)
+	}
+}
