@@ -94,7 +94,7 @@ func (c *checker) reportWithheld(what string, withheld []mirrorjob.LeftOut) {
 		severity = mirrorjob.Note
 	}
 	for _, one := range withheld {
-		c.add(severity, kindAccess, what+" are not copied as they are ("+one.Reason+")",
+		c.add(severity, kindAccess, what+" are narrowed or left out ("+one.Reason+")",
 			"create what the applications need by hand, or copy them with --rights all", one.Name)
 	}
 }

@@ -143,7 +143,7 @@ func (s *Scope) withheld(atSource acl.Set, users map[string]bool) (all []mirrorj
 		case isLiteral(b):
 			reason = "nothing with that name is copied"
 		default:
-			reason = "it is copied for each mirrored name, and not for other or new names"
+			reason = "only the mirrored names get this right, and no other or new ones"
 		}
 		all = append(all, leftOut(b, reason))
 		principals = append(principals, b.Principal)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/failover"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
@@ -75,7 +76,7 @@ func (s *surveyed) factsOf(ctx context.Context, v *verification) (f facts, err e
 	case mirror.Spec.Paused:
 		f.stopped = "the mirror is paused"
 	}
-	f.keeps = s.whyItKeeps(t, name.Partition, ours.Start)
+	f.keeps = s.whyItKeeps(t, name.Partition, ours.Start, f.catchesUp())
 	if ours.Start > start {
 		f.unexpired, err = s.unexpired(ctx, t, name.Partition, end)
 	}
@@ -83,15 +84,15 @@ func (s *surveyed) factsOf(ctx context.Context, v *verification) (f facts, err e
 }
 
 // whyItKeeps returns why a copy that starts at the given offset may have records that the source has deleted, or "".
-func (s *surveyed) whyItKeeps(t *meta.Topic, p model.Partition, start model.Offset) string {
+func (s *surveyed) whyItKeeps(t *meta.Topic, p model.Partition, start model.Offset, copying bool) string {
 	mirror := s.mirror.Meta()
-	if mirror.Spec.Settings["retention.ms"] != "" || mirror.Spec.Settings["retention.bytes"] != "" {
+	if mirror.Spec.OwnRetention() {
 		return "the copy has a retention of its own"
 	}
 	// The start follows with the next checkpoint. The job waits for that, unless checkpoints are too rare.
-	interval := s.mirror.Interval()
+	rare := s.mirror.Interval() > retryTimeout/3
 	kept, _, ok := mirror.Checkpoint.Bounds(t.ID, p)
-	if ok && start >= kept && interval > retryTimeout/3 && time.Since(time.UnixMilli(int64(mirror.Checkpoint.Time))) < 2*interval {
+	if ok && start >= kept && rare && copying && failover.Problem(mirror) == "" {
 		return "the copy keeps them until the next checkpoint"
 	}
 	return ""
