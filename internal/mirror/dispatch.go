@@ -7,7 +7,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/mirror/failover"
-	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/promote"
 	"github.com/chronik/chronik/internal/mirror/reverse/steps"
 	"github.com/chronik/chronik/internal/mirror/schemas"
@@ -65,10 +64,10 @@ func (s *Service) runJob(ctx context.Context, j *job) (err error) {
 		response.CopyBack, err = runExclusive(ctx, s, j, j.CopyBack, steps.CopyBack)
 	case j.Verify != nil:
 		response.Verify, err = runOnMirror(ctx, s, j, j.Verify, s.Verifier.Run)
-	case j.Promote != nil:
-		follower := func() *follow.Follower { return s.stateOf(j.term, j.Mirror).follower }
-		registry := func() *schemas.Follower { return s.stateOf(j.term, j.Mirror).schemas }
-		response.Promote, err = runExclusive(ctx, s, j, j.Promote, promote.Job{Follower: follower, Schemas: registry}.Run)
+	case j.Promote != nil, j.PlanPromotion != nil:
+		response.Promote, err = s.promote(ctx, j)
+	case j.ResumeGroups != nil:
+		_, err = runExclusive(ctx, s, j, j.ResumeGroups, promote.ResumeGroups)
 	default:
 		err = errors.New("this node's version does not support the command")
 	}

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -74,10 +73,8 @@ func (st *mirrorState) status(image *meta.Image, m *meta.Mirror, states map[fetc
 	if problem := failover.Problem(m); problem != "" {
 		status.Errors = append([]string{problem}, status.Errors...)
 	}
-	if held := promote.Interrupted(image, m); len(held) > 0 && len(st.exclusive) == 0 {
-		status.Errors = append(status.Errors, fmt.Sprintf(
-			"a promotion was interrupted, and %d topics such as %s are neither copied nor writable: run chronik mirror promote %s again",
-			len(held), held[0], m.Name))
+	if advice := promote.InterruptedAdvice(image, m); advice != "" && len(st.exclusive) == 0 {
+		status.Errors = append(status.Errors, advice)
 	}
 	status.Warnings = append(status.Warnings, failover.Warnings(image, m, len(st.exclusive) > 0)...)
 	status.Warnings = append(status.Warnings, steps.Warnings(image, m)...)
@@ -111,6 +108,9 @@ func partitionStatus(t *meta.Topic, p model.Partition, state fetch.State) mirror
 	status := mirrorjob.PartitionStatus{
 		Partition: p, Start: unknown, HighWatermark: unknown, SourceEnd: unknown, LagRecords: -1, End: unknown,
 		Halt: log.Halt, Notice: log.Notice, Error: state.Error,
+	}
+	if t.Mirror.Phase == model.MirrorFollowing {
+		status.Notice = log.Losses() // a pending check for deleted keys is no loss
 	}
 	if state.Led {
 		status.Start = state.Start

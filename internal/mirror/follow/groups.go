@@ -25,11 +25,16 @@ type SourceGroups struct {
 	// Refused has the groups for which the source denies or does not support the request. Failed has the groups with
 	// other errors, whose offsets may be incomplete this time.
 	Refused, Failed map[string]error
+
+	// incomplete has all groups with an error, even if that does not affect Offsets or ShareStarts.
+	incomplete map[string]error
 }
 
 // FetchGroups fetches the groups' offsets from the source, for the topics that keep selects. It skips groups that the
-// mirror's patterns exclude.
-func FetchGroups(ctx context.Context, m *site.Mirror, groups []site.Group, keep func(topic string) bool) SourceGroups {
+// mirror's patterns exclude. If last has the topics' partitions, it reads as site.Mirror.FetchLastOffsets does.
+func FetchGroups(
+	ctx context.Context, m *site.Mirror, groups []site.Group, keep func(topic string) bool, last ...model.TopicPartition,
+) SourceGroups {
 	var consumerGroups, shareGroups []string
 	for _, g := range groups {
 		switch {
@@ -42,9 +47,10 @@ func FetchGroups(ctx context.Context, m *site.Mirror, groups []site.Group, keep 
 	}
 	found := SourceGroups{Refused: make(map[string]error)}
 	var failed map[string]error
-	found.Offsets, found.Failed = m.FetchOffsets(ctx, consumerGroups)
+	found.Offsets, found.Failed = m.FetchLastOffsets(ctx, consumerGroups, last)
 	found.ShareStarts, failed = m.FetchShareStarts(ctx, shareGroups)
 	maps.Copy(found.Failed, failed)
+	found.incomplete = maps.Clone(found.Failed)
 	mirror := m.Meta()
 	copies := func(key site.GroupTopic) bool { return keep(key.Topic) && !site.HasMoved(mirror, key.Group, key.Topic) }
 	moved := func(key site.GroupTopic) bool { return keep(key.Topic) && !copies(key) }
@@ -75,10 +81,11 @@ func FetchGroups(ctx context.Context, m *site.Mirror, groups []site.Group, keep 
 // Clamp lowers each offset to at most endOf its partition. It removes the offsets of partitions for which endOf returns
 // false, and then the groups that have no offset left.
 func (s SourceGroups) Clamp(endOf func(model.TopicPartition) (model.Offset, bool)) {
-	for _, groups := range []site.GroupOffsets{s.Offsets, s.ShareStarts} {
+	for _, groups := range []site.GroupOffsets{s.Offsets, s.ShareStarts, s.Moved} {
 		for id, offsets := range groups {
 			for p, c := range offsets {
-				if end, ok := endOf(p); !ok {
+				end, ok := endOf(p)
+				if !ok {
 					delete(offsets, p)
 				} else if c.Offset > end {
 					offsets[p] = site.Committed{Offset: end, Metadata: c.Metadata}
@@ -139,6 +146,12 @@ func (f *Follower) copyGroups(ctx context.Context, m *site.Mirror) (skipped left
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.groups = len(found.Offsets) + len(found.ShareStarts) - len(refused)
+	for key, position := range f.moved { // a warning must not come and go with the source's errors
+		_, fresh := moved[key]
+		if !fresh && (failure != nil || found.incomplete[key.Group] != nil) {
+			moved[key] = position
+		}
+	}
 	f.moved = moved
 	return skipped, cmp.Or(failure, err)
 }

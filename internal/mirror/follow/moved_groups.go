@@ -57,10 +57,10 @@ func (f Findings) GroupWarnings(image *meta.Image, mirror *meta.Mirror) (warning
 		follows := site.In(image.Topics.ByName(key.Topic), mirror.Name, model.MirrorFollowing)
 		if follows && site.RanAtSource(mirror, key, f.moved[key]) && len(warnings) < groupWarningsMax {
 			warnings = append(warnings, mirrorjob.Condition{Kind: "group", Text: fmt.Sprintf(
-				"group %.250q has moved here in topic %s, but has committed at the source since, which is not copied: "+
+				"group %q has moved here in topic %s, but has committed at the source since, which is not copied: "+
 					"copy its offsets again with chronik mirror resume %s --groups %[1]q --topics %[2]s, or stop it at the source "+
-					"and keep the offsets here with chronik mirror promote %[3]s --groups %[1]q --topics %[2]s",
-				key.Group, key.Topic, mirror.Name)})
+					"and keep the offsets here with chronik mirror promote %[3]s --groups %[1]q --topics %[2]s --accept %[4]q",
+				key.Group, key.Topic, mirror.Name, "group:"+key.Group)})
 		}
 	}
 	return warnings

@@ -6,110 +6,161 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/mirror/follow"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// moveGroups moves the requested groups to this cluster, with retries. The mirror never writes the offsets of a moved
-// group again.
-func (p *promotion) moveGroups(ctx context.Context) error {
-	for _, id := range p.request.Groups {
-		if !p.Filter.Group(id) {
+// checkGroupsAndTopics fails unless the mirror copies the groups, and the topics follow the source.
+func checkGroupsAndTopics(m *site.Mirror, groups, topics []string) error {
+	for _, id := range groups {
+		if !m.Filter.Group(id) {
 			return fmt.Errorf("the mirror does not copy group %.250q; change its patterns with chronik mirror update", id)
 		}
 	}
-	err := p.retry(ctx, func() error {
-		ids := slices.DeleteFunc(slices.Clone(p.request.Groups), func(id string) bool { return p.HasMovedEntirely(id) })
-		if len(ids) == 0 {
-			return nil
+	for _, name := range topics {
+		switch t := m.Image().Topics.ByName(name); {
+		case t == nil || !t.MirroredBy(m.Name):
+			return errNoTopic(m.Name, name)
+		case t.Mirror.Phase != model.MirrorFollowing:
+			return fmt.Errorf("topic %s is %s, and offsets are copied only in topics that follow the source", name, t.Mirror.Phase)
 		}
-		if err := p.tryMoveGroups(ctx, ids); err != nil {
-			return err
-		}
-		for _, id := range ids {
-			if !p.HasMovedEntirely(id) {
-				return fmt.Errorf("group %q has not moved: %s", id, p.result.LeftOutGroups[id])
-			}
-		}
-		return nil
-	})
+	}
+	return nil
+}
+
+// moveGroups moves the requested groups to this cluster, in the requested topics or else in all, with retries.
+func (p *promotion) moveGroups(ctx context.Context) error {
+	err := p.retry(ctx, func() error { return p.tryMoveGroups(ctx) })
 	p.result.Groups = slices.Compact(slices.Sorted(slices.Values(p.request.Groups)))
 	return err
 }
 
-// tryMoveGroups waits until the groups have no members at the source and the mirrored logs have reached their offsets.
-// Then it commits those offsets here, and marks the groups as moved.
-func (p *promotion) tryMoveGroups(ctx context.Context, ids []string) error {
-	if _, err := p.DescribeOwn(ctx); err != nil {
+// hasMoved reports whether a group has moved in all requested topics.
+func (p *promotion) hasMoved(id string) bool {
+	if len(p.request.Topics) == 0 {
+		return p.HasMovedEntirely(id)
+	}
+	return !slices.ContainsFunc(p.request.Topics, func(topic string) bool { return !site.HasMoved(p.Meta(), id, topic) })
+}
+
+// tryMoveGroups waits until the groups no longer consume the topics at the source, and the mirrored logs have reached
+// their offsets. Then it commits those offsets here, and records the moves.
+func (p *promotion) tryMoveGroups(ctx context.Context) error {
+	source, err := p.DescribeOwn(ctx)
+	if err != nil && !slices.ContainsFunc(p.request.Groups, func(id string) bool { return !p.hasMoved(id) }) {
+		p.result.Warnings = []mirrorjob.Condition{{Kind: groupKind, Text: "the groups have moved before, and were not compared: " + err.Error()}}
+		return nil
+	}
+	if err != nil {
 		return retriable(err)
 	}
-	topics := p.Topics(model.MirrorFollowing)
-	last, err := p.awaitIdle(ctx, func() (*snapshot, error) { return p.observeGroups(ctx, ids, namesOf(topics)) })
+	topics := p.selected(model.MirrorFollowing)
+	last, err := p.lastOffsets(ctx, source, topics)
 	if err != nil {
 		return err
 	}
-	wanted := make(site.Offsets) // the highest offset of any group in each partition
-	for _, id := range ids {
-		if err := last.groups.Refused[id]; err != nil {
-			return fmt.Errorf("fetch offsets of group %q from the source: %w", id, err)
-		}
-		if last.groups.Offsets[id] == nil && last.groups.ShareStarts[id] == nil && last.groups.Moved[id] == nil {
-			return fmt.Errorf("the source has no group %.250q with offsets in the topics that the mirror copies", id)
-		}
-		for _, offsets := range []site.GroupOffsets{last.groups.Offsets, last.groups.ShareStarts} {
-			for name, c := range offsets[id] {
-				wanted[name] = max(wanted[name], c.Offset)
+	if err := p.review(ctx, last, nil, nil); err != nil || p.request.DryRun {
+		return err
+	}
+	p.progress(mirrorjob.Progress{Step: "waiting until the logs have reached the groups' offsets"})
+	goals := make(map[model.TopicPartition]site.Position) // the highest offset of any group in each partition
+	for _, groups := range []site.GroupOffsets{last.groups.Offsets, last.groups.ShareStarts} {
+		for _, offsets := range groups {
+			for name, c := range offsets {
+				goals[name] = site.Position{Offset: max(goals[name].Offset, c.Offset), Epoch: last.ends[name].Epoch}
 			}
 		}
 	}
-	p.progress(mirrorjob.Progress{Step: "waiting until the logs have reached the groups' offsets"})
-	ends, err := p.Positions(ctx, slices.Collect(maps.Keys(wanted)), site.End)
+	if err := p.Leaders.Await(ctx, goalsOf(topics, goals)); err != nil {
+		return err
+	}
+	skipped, err := p.Commit(ctx, site.Commits{
+		Phase: model.MirrorFollowing, Offsets: last.groups.Offsets, ShareStarts: last.groups.ShareStarts, Moves: p.moves(last.positions),
+	})
 	if err != nil {
 		return retriable(err)
 	}
-	for name, end := range ends {
-		wanted[name] = min(wanted[name], end.Offset)
-		ends[name] = site.Position{Offset: wanted[name], Epoch: end.Epoch}
+	for _, id := range p.request.Groups {
+		if skipped[id] != "" {
+			return fmt.Errorf("group %q has not moved: %s", id, skipped[id])
+		}
 	}
-	if err := p.Leaders.Await(ctx, goalsOf(topics, ends)); err != nil {
-		return err
-	}
-	return p.commit(ctx, model.MirrorFollowing, last.groups, wanted)
+	return nil
 }
 
-// observeGroups returns a snapshot of the groups' offsets in topics. It fails if the source reports members in a group.
-func (p *promotion) observeGroups(ctx context.Context, ids []string, topics map[string]bool) (*snapshot, error) {
-	listed, err := p.ListGroups(ctx)
-	if err != nil && !site.Refused(err) {
+// moves returns the requested moves, with the source's positions.
+func (p *promotion) moves(positions site.OffsetSums) site.OffsetSums {
+	moves := maps.Clone(positions)
+	for _, id := range p.request.Groups {
+		if len(p.request.Topics) == 0 {
+			moves[site.GroupTopic{Group: id}] = 0
+		}
+		for _, topic := range p.request.Topics {
+			moves[site.GroupTopic{Group: id, Topic: topic}] = positions[site.GroupTopic{Group: id, Topic: topic}]
+		}
+	}
+	return moves
+}
+
+// lastOffsets returns a lowered snapshot of the requested groups in topics. Unless this is a dry run, it first waits
+// until they are idle.
+func (p *promotion) lastOffsets(ctx context.Context, source *site.Description, topics []*meta.Topic) (last *snapshot, err error) {
+	// The topics are still written, so their ends are read last. Until then, ends only names the source's partitions.
+	ends := make(map[model.TopicPartition]site.Position)
+	for _, name := range site.Partitions(topics) {
+		if int(name.Partition) < source.Topics[name.Topic].Partitions {
+			ends[name] = site.Position{}
+		}
+	}
+	if p.request.DryRun {
+		last, err = p.readGroups(ctx, topics, ends, false)
+		err = retriable(err)
+	} else {
+		last, err = p.awaitIdle(ctx, func() (*snapshot, error) { return p.observeGroups(ctx, topics, ends) })
+	}
+	if err != nil {
 		return nil, err
 	}
-	groups := make([]site.Group, len(ids))
-	for i, id := range ids {
-		groups[i].ID = id
-		if at := slices.IndexFunc(listed, func(g site.Group) bool { return g.ID == id }); at >= 0 {
-			groups[i] = listed[at]
+	used := make(map[model.TopicPartition]bool)
+	for _, id := range p.request.Groups {
+		found := last.groups
+		switch {
+		case found.Refused[id] != nil:
+			return nil, fmt.Errorf("fetch offsets of group %q from the source: %w", id, found.Refused[id])
+		case found.Offsets[id] == nil && found.ShareStarts[id] == nil && found.Moved[id] == nil && !p.hasMoved(id):
+			return nil, errNoOffsets(id)
 		}
-		if state := p.groupState(ctx, groups[i]); state != "" && state != "Empty" && state != "Dead" {
+		for _, groups := range []site.GroupOffsets{found.Offsets, found.ShareStarts, found.Moved} {
+			for name := range groups[id] {
+				used[name] = true
+			}
+		}
+	}
+	if last.ends, err = p.Positions(ctx, slices.Collect(maps.Keys(used)), site.End); err != nil {
+		return nil, retriable(err)
+	}
+	last.lower()
+	return last, nil
+}
+
+func errNoOffsets(group string) error {
+	return fmt.Errorf("the source has no group %.250q with offsets in these topics of the mirror", group)
+}
+
+// observeGroups returns a snapshot of the requested groups' offsets in topics. It fails if a group has members at the
+// source: any, or with --topics, members that consume one of those.
+func (p *promotion) observeGroups(ctx context.Context, topics []*meta.Topic, ends map[model.TopicPartition]site.Position) (*snapshot, error) {
+	s, err := p.readGroups(ctx, topics, ends, true)
+	if err != nil {
+		return nil, err
+	}
+	for id, subscribed := range p.subscriptions(ctx, s.listed) {
+		hasMembers := subscribed.any || len(subscribed.topics) > 0
+		if hasMembers && len(p.request.Topics) == 0 || slices.ContainsFunc(p.request.Topics, subscribed.has) {
 			return nil, fmt.Errorf("group %q has members at the source; stop them", id)
 		}
 	}
-	s := &snapshot{groups: follow.FetchGroups(ctx, p.Mirror, groups, func(topic string) bool { return topics[topic] })}
-	return s, anyFetchError(s.groups)
-}
-
-// groupState returns a group's state at the source, or "" if it is unknown. ListGroups includes the state only since
-// Kafka 2.6, so DescribeGroups is the fallback.
-func (p *promotion) groupState(ctx context.Context, g site.Group) string {
-	if g.State != "" {
-		return g.State
-	}
-	resp, err := site.Ask[*kmsg.DescribeGroupsResponse](ctx, p.Mirror, &kmsg.DescribeGroupsRequest{Groups: []string{g.ID}})
-	if err != nil || len(resp.Groups) == 0 || resp.Groups[0].ErrorCode != 0 {
-		return ""
-	}
-	return resp.Groups[0].State
+	return s, nil
 }

@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/follow"
-	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
@@ -27,7 +29,7 @@ type retriableError struct{ error }
 
 // retriable wraps err in a retriableError. It returns nil, and errors that no retry can cure, unchanged.
 func retriable(err error) error {
-	if err == nil || site.Refused(err) || errors.Is(err, site.ErrOtherCluster) || errors.Is(err, schemas.ErrIncomplete) {
+	if err == nil || site.Refused(err) || errors.Is(err, site.ErrOtherCluster) {
 		return err
 	}
 	return retriableError{err}
@@ -50,47 +52,97 @@ func (p *promotion) retry(ctx context.Context, try func() error) (err error) {
 	return err
 }
 
-// snapshot has the source's log end offsets and committed offsets, read while no transaction was open in those logs.
+// snapshot has the source's log end offsets and committed offsets.
 type snapshot struct {
 	ends   map[model.TopicPartition]site.Position
 	groups follow.SourceGroups
+	// unlisted is the source's refusal to list its groups, or nil.
+	unlisted error
+	listed   []site.Group
+	// positions is set by lower. It has the groups' positions from before.
+	positions site.OffsetSums
 }
 
-// observe returns a snapshot of topics and their groups at the source. It fails if a partition's last stable offset
-// differs from its log end offset, which means an open transaction, or a write between the two requests.
+// lower lowers the groups' offsets to the logs' ends.
+func (s *snapshot) lower() {
+	s.positions = site.SumsOf(s.groups.Offsets, s.groups.ShareStarts, s.groups.Moved)
+	s.groups.Clamp(func(name model.TopicPartition) (model.Offset, bool) {
+		end, ok := s.ends[name]
+		return end.Offset, ok
+	})
+}
+
+// observe returns a snapshot of topics and their groups at the source, read while no transaction was open in them. It
+// fails if a partition's last stable offset differs from its log end offset, which means an open transaction, or a
+// write between the two requests.
 func (p *promotion) observe(ctx context.Context, topics []*meta.Topic) (*snapshot, error) {
 	partitions := site.Partitions(topics)
 	stable, err := p.Offsets(ctx, partitions, site.Stable)
 	if err != nil {
 		return nil, err
 	}
-	s := new(snapshot)
-	if s.ends, err = p.Positions(ctx, partitions, site.End); err != nil {
+	ends, err := p.Positions(ctx, partitions, site.End)
+	if err != nil {
 		return nil, err
 	}
 	for _, name := range partitions {
-		if stable[name] != s.ends[name].Offset {
+		if stable[name] != ends[name].Offset {
 			return nil, fmt.Errorf("%s is being written at the source, or has an open transaction from offset %d on; %s",
 				name, stable[name], stopProducersAdvice)
 		}
 	}
-	groups, err := p.ListGroups(ctx)
-	if err != nil && !site.Refused(err) {
-		return nil, err
-	}
-	names := namesOf(topics)
-	s.groups = follow.FetchGroups(ctx, p.Mirror, groups, func(topic string) bool { return names[topic] })
-	return s, anyFetchError(s.groups)
+	return p.readGroups(ctx, topics, ends, true)
 }
 
 const stopProducersAdvice = "stop its producers, or use --fence"
 
-// anyFetchError returns the error of one group whose offsets could not be fetched, or nil if there is no such group.
-func anyFetchError(groups follow.SourceGroups) error {
-	for id, err := range groups.Failed {
-		return fmt.Errorf("fetch the last offsets of group %q from the source: %w", id, err)
+// readGroups returns a snapshot with ends, and the source's offsets in topics: those of the requested groups, or else of
+// all. With last, it fails while an open transaction has such an offset.
+func (p *promotion) readGroups(
+	ctx context.Context, topics []*meta.Topic, ends map[model.TopicPartition]site.Position, last bool,
+) (*snapshot, error) {
+	s := &snapshot{ends: ends}
+	if len(topics) == 0 {
+		return s, nil
 	}
-	return nil
+	if s.listed, s.unlisted = p.ListGroups(ctx); s.unlisted != nil && !site.Refused(s.unlisted) {
+		return nil, s.unlisted
+	}
+	if len(p.request.Groups) > 0 {
+		s.listed, s.unlisted = pickGroups(s.listed, p.request.Groups), nil
+	}
+	var named []model.TopicPartition
+	if last {
+		named = slices.DeleteFunc(site.Partitions(topics), func(name model.TopicPartition) bool { _, ok := ends[name]; return !ok })
+	}
+	names := namesOf(topics)
+	s.groups = follow.FetchGroups(ctx, p.Mirror, s.listed, func(topic string) bool { return names[topic] }, named...)
+	for id, err := range s.groups.Failed {
+		unstable := errors.Is(err, kerr.UnstableOffsetCommit)
+		switch {
+		case unstable && !last:
+		case slices.Contains(p.request.Accept, groupKind+":"+id): // a wider consent is no reason not to wait
+			s.groups.Refused[id] = err
+		case unstable || len(p.request.Groups) > 0:
+			return nil, fmt.Errorf("fetch the last offsets of group %q from the source: %w", id, err)
+		default:
+			return nil, fmt.Errorf("fetch the last offsets of group %q from the source: %w; --accept %q goes on without them",
+				id, err, groupKind+":"+id)
+		}
+	}
+	return s, nil
+}
+
+// pickGroups returns the groups with the given ids. One that is not listed may still exist.
+func pickGroups(listed []site.Group, ids []string) []site.Group {
+	groups := make([]site.Group, len(ids))
+	for i, id := range ids {
+		groups[i].ID = id
+		if at := slices.IndexFunc(listed, func(g site.Group) bool { return g.ID == id }); at >= 0 {
+			groups[i] = listed[at]
+		}
+	}
+	return groups
 }
 
 // compare returns an error that describes a difference between s and a later snapshot, or nil if the source was idle.

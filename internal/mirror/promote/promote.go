@@ -54,6 +54,11 @@ type promotion struct {
 	waitReason error
 	// pausedSince is when producers stopped: the time of the fence or, without a fence, the start of the idle period.
 	pausedSince time.Time
+	// schemasLeftOut has the schemas that the last copy has left out, and schemasErr its advice, if any.
+	schemasLeftOut []mirrorjob.LeftOut
+	schemasErr     error
+	// hidesGroups is set if the source may omit groups from its list.
+	hidesGroups bool
 	result      mirrorjob.PromoteResult
 }
 
@@ -78,13 +83,10 @@ func (j Job) Run(
 		err = p.promote(timeoutCtx)
 	}
 	if err != nil && timeoutCtx.Err() != nil {
-		if p.waitReason != nil {
-			err = p.waitReason
-		}
-		err = fmt.Errorf("gave up after %s: %w", timeout, err)
+		err = fmt.Errorf("gave up after %s: %w%s", timeout, cmp.Or(p.waitReason, err), p.blockingTransactions(ctx))
 	}
 	switch {
-	case len(request.Groups) > 0:
+	case len(request.Groups) > 0 || request.DryRun:
 	case err != nil:
 		err = p.rollBack(ctx, err)
 	default:
@@ -94,6 +96,9 @@ func (j Job) Run(
 		return nil, err
 	}
 	p.result.Following = len(m.Topics(model.MirrorFollowing))
+	if request.DryRun && len(request.Groups) == 0 {
+		p.result.Following -= len(p.selected(model.MirrorFollowing))
+	}
 	return &p.result, nil
 }
 
@@ -111,20 +116,22 @@ func (p *promotion) validate() (timeout time.Duration, err error) {
 	if request.IdleMs != 0 {
 		p.idle = time.Duration(min(request.IdleMs, timeoutMax.Milliseconds())) * time.Millisecond
 	}
-	affectsTopics := len(request.Topics) > 0 || request.Fence
 	switch {
 	case request.TimeoutMs < 0 || request.IdleMs < 0:
 		return 0, errors.New("--timeout and --idle cannot be negative")
 	case request.IdleMs != 0 && p.idle >= timeout:
 		return 0, errors.New("--idle must be shorter than --timeout")
-	case len(request.Groups) > 0 && affectsTopics:
-		return 0, errors.New("--groups moves only groups, and cannot be combined with --topics or --fence")
+	case len(request.Groups) > 0 && request.Fence:
+		return 0, errors.New("--groups moves only groups, and cannot be combined with --fence")
 	case len(request.Groups) > 0:
-		return timeout, nil
+		return timeout, checkGroupsAndTopics(p.Mirror, request.Groups, request.Topics)
 	}
 	for _, name := range request.Topics {
-		if t := p.Image().Topics.ByName(name); t == nil || !t.MirroredBy(p.Name) {
-			return 0, fmt.Errorf("mirror %s has no topic %.250q; chronik mirror status %[1]s lists its topics", p.Name, name)
+		switch t := p.Image().Topics.ByName(name); {
+		case t == nil || !t.MirroredBy(p.Name):
+			return 0, errNoTopic(p.Name, name)
+		case t.Mirror.Phase == model.MirrorClosed:
+			return 0, fmt.Errorf("topic %s is closed by chronik mirror reverse, and cannot be promoted", name)
 		}
 	}
 	interrupted := Interrupted(p.Image(), p.Meta())
@@ -135,6 +142,10 @@ func (p *promotion) validate() (timeout time.Duration, err error) {
 		}
 	}
 	return timeout, nil
+}
+
+func errNoTopic(mirror, topic string) error {
+	return fmt.Errorf("mirror %s has no topic %.250q; chronik mirror status %[1]s lists its topics, and those that it leaves out", mirror, topic)
 }
 
 // Interrupted returns the topics that a promotion has put into the held phase, and that are still held. If no promotion
@@ -149,6 +160,22 @@ func Interrupted(image *meta.Image, mirror *meta.Mirror) (topics []string) {
 		}
 	}
 	return topics
+}
+
+// InterruptedAdvice returns the status's error for an interrupted promotion, or "". Its command names the topics unless
+// they are all that the mirror still copies, so that it promotes no other.
+func InterruptedAdvice(image *meta.Image, mirror *meta.Mirror) string {
+	held := Interrupted(image, mirror)
+	if len(held) == 0 {
+		return ""
+	}
+	slices.Sort(held)
+	flags := ""
+	if slices.ContainsFunc(image.Topics.OfMirror(mirror.Name), func(t *meta.Topic) bool { return t.Mirror.Phase == model.MirrorFollowing }) {
+		flags = " --topics " + strings.Join(held, ",")
+	}
+	return fmt.Sprintf("a promotion was interrupted, and %d topics such as %s are neither copied nor writable: "+
+		"run chronik mirror promote %s%s again", len(held), held[0], mirror.Name, flags)
 }
 
 // promotionOffsets returns, for each partition of a promoted topic, the offset at which the source's records end.
@@ -168,9 +195,20 @@ func (p *promotion) selects(topic string) bool {
 	return len(p.request.Topics) == 0 || slices.Contains(p.request.Topics, topic)
 }
 
-// promote runs the steps of the package comment, except for the final wait for the leaders.
+// promote runs the steps of the package comment, except for the final wait for the leaders. A dry run ends after the
+// plan.
 func (p *promotion) promote(ctx context.Context) error {
-	if err := p.releaseHeld(ctx); err != nil {
+	if !p.request.DryRun {
+		if err := p.releaseHeld(ctx); err != nil {
+			return err
+		}
+	}
+	done := len(p.selected(model.MirrorFollowing, model.MirrorHeld)) == 0 && site.AnyPromoted(p.Meta())
+	plan := p.plan
+	if done {
+		plan = p.planRepetition
+	}
+	if err := plan(ctx); err != nil || p.request.DryRun {
 		return err
 	}
 	// Topics that are promoted already are fenced too: producers may have appeared at the source since their promotion.
@@ -178,19 +216,8 @@ func (p *promotion) promote(ctx context.Context) error {
 		return err
 	}
 	p.pausedSince = time.Time{}
-	if len(p.selected(model.MirrorFollowing)) == 0 && site.AnyPromoted(p.Meta()) {
+	if done {
 		return nil
-	}
-	if err := p.checkCopying(p.selected(model.MirrorFollowing)); err != nil {
-		return err
-	}
-	p.progress(mirrorjob.Progress{Step: "copying settings, ACLs and quotas"})
-	if err := p.retry(ctx, func() error { return retriable(p.follower.Sync(ctx, p.Mirror)) }); err != nil {
-		return err
-	}
-	p.progress(mirrorjob.Progress{Step: "copying schemas"})
-	if err := p.retry(ctx, func() error { return retriable(p.schemas.Copy(ctx, p.Mirror, true)) }); err != nil {
-		return err
 	}
 	if err := p.retry(ctx, func() error { return p.catchUp(ctx) }); err != nil {
 		return err
@@ -250,12 +277,9 @@ func (p *promotion) attempt(ctx context.Context) error {
 	if err := p.releaseHeld(ctx); err != nil {
 		return err
 	}
-	described, err := p.Describe(ctx) // before AddTopics, so that AddTopics sees every topic in this description
-	if err == nil {
-		_, err = p.follower.AddTopics(ctx, p.Mirror)
-	}
+	described, leftOut, err := p.addTopics(ctx)
 	if err != nil {
-		return retriable(err)
+		return err
 	}
 	topics := p.selected(model.MirrorFollowing)
 	if err := p.checkCopying(topics); err != nil {
@@ -277,12 +301,12 @@ func (p *promotion) attempt(ctx context.Context) error {
 		err = cmp.Or(idle.compare(last), p.compareTopics(ctx, described, topics))
 	}
 	if err == nil {
-		err = p.schemas.Copy(ctx, p.Mirror, false)
+		err = p.copySchemas(ctx, false)
 	}
 	if err != nil {
 		return retriable(err)
 	}
-	return p.finish(ctx, topics, last)
+	return p.finish(ctx, topics, last, leftOut)
 }
 
 // hold waits until the topics have reached goals, puts them into the held phase, and waits until no leader fetches.
@@ -305,8 +329,8 @@ func (p *promotion) hold(ctx context.Context, topics []*meta.Topic, goals map[fe
 }
 
 // finish checks that the held logs end where the source's do, commits the groups' last offsets, and promotes the
-// topics.
-func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snapshot) error {
+// topics if the operator accepts all exceptions. leftOut has the topics that are not copied.
+func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snapshot, leftOut []mirrorjob.LeftOut) error {
 	copied, err := p.Leaders.Ends(ctx, maps.Keys(goalsOf(topics, last.ends)))
 	if err != nil {
 		return retriable(err)
@@ -322,7 +346,13 @@ func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snap
 			}
 		}
 	}
-	if err := p.commit(ctx, model.MirrorHeld, last.groups, ends); err != nil {
+	last.lower()
+	skipped, err := p.Commit(ctx, site.Commits{Phase: model.MirrorHeld, Offsets: last.groups.Offsets, ShareStarts: last.groups.ShareStarts})
+	if err != nil {
+		return retriable(err)
+	}
+	// The offsets are read back, so that the check does not depend on why one was not written.
+	if err := p.review(ctx, last, skipped, slices.Concat(leftOut, p.lostRecordsAndSchemas())); err != nil {
 		return err
 	}
 	// The job's timeout must not interrupt this command, because its outcome would then be unknown.
@@ -332,35 +362,6 @@ func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snap
 		return err
 	}
 	p.Logger.Info("Promoted mirrored topics", "topics", len(topics), "partitions", len(ends), "fenced", p.request.Fence)
-	return nil
-}
-
-// commit commits the source's group offsets here, lowered to ends, and lists the groups in the result.
-func (p *promotion) commit(ctx context.Context, phase model.MirrorPhase, groups follow.SourceGroups, ends site.Offsets) error {
-	var moves site.OffsetSums
-	if len(p.request.Groups) > 0 {
-		moves = site.SumsOf(groups.Offsets, groups.ShareStarts, groups.Moved)
-		for _, id := range p.request.Groups {
-			moves[site.GroupTopic{Group: id}] = 0
-		}
-	}
-	groups.Clamp(func(name model.TopicPartition) (model.Offset, bool) {
-		end, ok := ends[name]
-		return end, ok
-	})
-	skipped, err := p.Commit(ctx, site.Commits{
-		Phase: phase, Offsets: groups.Offsets, ShareStarts: groups.ShareStarts, Moves: moves,
-	})
-	if err != nil {
-		return retriable(err)
-	}
-	for id, err := range groups.Refused {
-		skipped[id] = "cannot fetch its offsets from the source: " + err.Error()
-	}
-	ids := slices.AppendSeq(slices.AppendSeq([]string{}, maps.Keys(groups.Offsets)), maps.Keys(groups.ShareStarts))
-	slices.Sort(ids)
-	p.result.Groups = slices.DeleteFunc(ids, func(id string) bool { return skipped[id] != "" })
-	p.result.LeftOutGroups = skipped
 	return nil
 }
 

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/coordinator"
+	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
@@ -59,20 +62,36 @@ func (o GroupOffsets) Set(group string, p model.TopicPartition, c Committed) {
 	o[group][p] = c
 }
 
-// groupsPerRequest bounds the size of the source's answers.
-const groupsPerRequest = 500
+// These bound the size of the source's answers.
+const (
+	groupsPerRequest     = 500
+	partitionsPerRequest = 100_000
+)
 
-// FetchOffsets asks the source for all offsets of groups other than share groups. failed has the groups whose offsets are
-// incomplete. A partition with an offset in an open transaction is left out, with an UnstableError.
-func (m *Mirror) FetchOffsets(ctx context.Context, groups []string) (found GroupOffsets, failed map[string]error) {
+// FetchOffsets asks the source for the offsets of groups other than share groups, in the named partitions or else in
+// all. failed has the groups whose offsets are incomplete.
+//
+// A partition with an offset in an open transaction is left out, with an UnstableError. If the group has no earlier
+// offset in it, the source reports that only if the partition is named.
+func (m *Mirror) FetchOffsets(
+	ctx context.Context, groups []string, named ...model.TopicPartition,
+) (found GroupOffsets, failed map[string]error) {
 	found = make(GroupOffsets, len(groups))
 	failed = make(map[string]error)
-	for ids := range slices.Chunk(groups, groupsPerRequest) {
+	var topics []kmsg.OffsetFetchRequestGroupTopic
+	for i, p := range named {
+		if i == 0 || p.Topic != named[i-1].Topic {
+			topics = append(topics, kmsg.OffsetFetchRequestGroupTopic{Topic: p.Topic})
+		}
+		topics[len(topics)-1].Partitions = append(topics[len(topics)-1].Partitions, int32(p.Partition))
+	}
+	for ids := range slices.Chunk(groups, min(groupsPerRequest, 1+partitionsPerRequest/(1+len(named)))) {
 		r := kmsg.NewPtrOffsetFetchRequest()
 		r.RequireStable = true
 		for _, id := range ids {
 			g := kmsg.NewOffsetFetchRequestGroup()
 			g.Group = id
+			g.Topics = topics
 			failed[id] = kerr.CoordinatorNotAvailable
 			r.Groups = append(r.Groups, g)
 		}
@@ -92,6 +111,49 @@ func (m *Mirror) FetchOffsets(ctx context.Context, groups []string) (found Group
 		}
 	}
 	return found, failed
+}
+
+// FetchLastOffsets is FetchOffsets that also notices a group's first commit to one of the partitions while its
+// transaction is open. The source's producer may have been told long ago that the transaction is committed.
+//
+// If naming every partition for every group is too much, it does so only for the groups whose partition of the offsets
+// topic may have an open transaction.
+func (m *Mirror) FetchLastOffsets(
+	ctx context.Context, groups []string, partitions []model.TopicPartition,
+) (found GroupOffsets, failed map[string]error) {
+	var settled []string
+	if len(groups)*len(partitions) > partitionsPerRequest {
+		settled, groups = m.splitSettled(ctx, groups)
+	}
+	found, failed = m.FetchOffsets(ctx, groups, partitions...)
+	more, moreFailed := m.FetchOffsets(ctx, settled)
+	maps.Copy(found, more)
+	maps.Copy(failed, moreFailed)
+	return found, failed
+}
+
+// splitSettled separates the groups that are known to have no offset in an open transaction from the others.
+func (m *Mirror) splitSettled(ctx context.Context, groups []string) (settled, others []string) {
+	d, err := m.Describe(ctx)
+	if err != nil || d.Topics[group.OffsetsTopic].Partitions == 0 { // the login need not be allowed to see it
+		return nil, groups
+	}
+	logs := make([]model.TopicPartition, d.Topics[group.OffsetsTopic].Partitions)
+	for i := range logs {
+		logs[i] = model.TopicPartition{Topic: group.OffsetsTopic, Partition: model.Partition(i)}
+	}
+	ends, _ := m.Offsets(ctx, logs, End) // a partition without a result is not settled
+	stable, _ := m.Offsets(ctx, logs, Stable)
+	for _, id := range groups {
+		log := logs[coordinator.PartitionFor(id, len(logs))]
+		end, hasEnd := ends[log]
+		if at, ok := stable[log]; ok && hasEnd && at >= end {
+			settled = append(settled, id)
+		} else {
+			others = append(others, id)
+		}
+	}
+	return settled, others
 }
 
 // UnstableError has the topics in which a group has offsets in an open transaction. It matches kerr.UnstableOffsetCommit.

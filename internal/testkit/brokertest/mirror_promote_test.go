@@ -106,15 +106,18 @@ func TestAGroupMovesBeforeItsTopics(t *testing.T) {
 		_, err := f.promote(mirrorjob.Promote{Groups: []string{"g"}})
 		require.NoError(t, err)
 		mustBe(t, f.committed("g", 0), 4)
-		f.commit(f.from, "g", 0, 1)
 	}
+	f.commit(f.from, "g", 0, 1)
 	mustBe(t, f.topic("orders").Mirror.Phase, model.MirrorFollowing)
 	for _, q := range []mirrorjob.Promote{{Groups: []string{"nobody"}}, {Topics: []string{"nothing"}}, {Groups: []string{"g"}, Fence: true}} {
 		if _, err := f.promote(q); err == nil {
 			t.Errorf("%+v is accepted", q)
 		}
 	}
-	_, err := f.promote(mirrorjob.Promote{})
+	mustBe(t, strings.Join(f.exceptions(mirrorjob.Promote{}), ","), "group:g") // it has gone on at the source
+	_, err := f.promote(mirrorjob.Promote{Groups: []string{"g"}, Accept: mirrorjob.Consent{"group:g"}})
+	require.NoError(t, err)
+	_, err = f.promote(mirrorjob.Promote{})
 	require.NoError(t, err)
 	mustBe(t, f.committed("g", 0), 4)
 }

@@ -217,7 +217,7 @@ func TestAPromotedTopicThatIsDeletedStaysDeleted(t *testing.T) {
 	_, err = f.to.DeleteTopic(f.ctx, "other")
 	require.NoError(t, err)
 	CreateTopic(f.t, f.from, "later", 1, 1)
-	_, err = f.promote(mirrorjob.Promote{})
+	_, err = f.promote(mirrorjob.Promote{Accept: mirrorjob.Consent{"topic:later"}})
 	require.NoError(t, err)
 	mustBe(t, len(f.status().Topics), 0)
 }

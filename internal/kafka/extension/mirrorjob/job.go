@@ -42,6 +42,10 @@ type Request struct {
 	Drill    *Drill    `json:"drill,omitempty"`
 	Unfence  *Unfence  `json:"unfence,omitempty"`
 
+	// These are jobs of their own, so that an older controller refuses them instead of promoting or resuming.
+	PlanPromotion *Promote      `json:"plan_promotion,omitempty"`
+	ResumeGroups  *ResumeGroups `json:"resume_groups,omitempty"`
+
 	Check  *Check  `json:"check,omitempty"`
 	Create *Create `json:"create,omitempty"`
 	Update *Update `json:"update,omitempty"`

@@ -6,7 +6,8 @@ import "github.com/chronik/chronik/internal/kafka/model"
 type Promote struct {
 	// Topics names the topics to promote. If Topics and Groups are both empty, all topics are promoted.
 	Topics []string `json:"topics,omitempty"`
-	// Groups names groups to move to this cluster: their offsets are copied one last time. No topic is promoted then.
+	// Groups names groups to move to this cluster: their offsets are copied one last time. No topic is promoted then,
+	// and Topics limits the move to the offsets in those topics.
 	Groups []string `json:"groups,omitempty"`
 	// Fence makes the source refuse writes to the topics.
 	Fence bool `json:"fence,omitempty"`
@@ -14,9 +15,22 @@ type Promote struct {
 	IdleMs int64 `json:"idle_ms,omitempty"`
 	// TimeoutMs is the time after which the promotion is rolled back, and mirroring resumes. 0 means one minute.
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
+	// DryRun only returns the plan. Such a request goes into Request.PlanPromotion, since an older controller would
+	// ignore this field.
+	DryRun bool `json:"dry_run,omitempty"`
+	// Accept has the exceptions that the operator accepts.
+	Accept Consent `json:"accept,omitempty"`
 }
 
-// PromoteResult lists the promoted topics, or the moved groups.
+// ResumeGroups gives groups' offsets back to the source: it replaces those that were committed in this cluster, and
+// copies the source's again.
+type ResumeGroups struct {
+	Groups []string `json:"groups"`
+	// Topics limits the command to the offsets in these topics. Otherwise it applies to all that follow the source.
+	Topics []string `json:"topics,omitempty"`
+}
+
+// PromoteResult lists the promoted topics, or the moved groups. After a dry run, it lists what would be.
 type PromoteResult struct {
 	Topics []PromotedTopic `json:"topics"`
 	// Groups has the groups whose last offsets were copied. LeftOutGroups has the reason for each other group, by id.
@@ -28,6 +42,14 @@ type PromoteResult struct {
 	PauseMs int64 `json:"pause_ms"`
 	// Following counts the mirror's topics that are still copied.
 	Following int `json:"following"`
+	// Exceptions has what is left out, and the groups that will skip or repeat records. Each needs consent.
+	Exceptions []LeftOut `json:"exceptions,omitempty"`
+	// KeptGroups has the groups that have moved here before and gone on, and so keep their offsets.
+	KeptGroups []LeftOut `json:"kept_groups,omitempty"`
+	// ActiveGroups has the groups whose members still consume the topics at the source.
+	ActiveGroups []string `json:"active_groups,omitempty"`
+	// Warnings has what the operator should know, although nothing is lost.
+	Warnings []Condition `json:"warnings,omitempty"`
 }
 
 // PromotedTopic is a topic that has become writable.

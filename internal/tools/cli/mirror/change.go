@@ -69,12 +69,16 @@ file, which status names. The command waits for that, and each flag applies once
 
 func resumeCommand(env *cli.Env) *cobra.Command {
 	var r mirrorjob.Resume
+	var groups []string
 	c := &cobra.Command{
 		Use: "resume NAME", Short: "Resume a paused mirror, and retry halted partitions", Long: resumeDescription,
 		Example: "  chronik mirror resume old\n  chronik mirror resume old --skip-gaps\n" +
-			"  chronik mirror resume old --topics orders --truncate --yes",
+			"  chronik mirror resume old --topics orders --truncate --yes\n  chronik mirror resume old --groups billing",
 		Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("groups") {
+				return resumeGroups(cmd, env, args[0], mirrorjob.ResumeGroups{Groups: groups, Topics: r.Topics})
+			}
 			if r.Truncate || r.Recopy {
 				if err := env.Confirm("Remove records from the halted partitions of mirror " + args[0] + "?"); err != nil {
 					return err
@@ -86,6 +90,10 @@ func resumeCommand(env *cli.Env) *cobra.Command {
 	c.Flags().BoolVar(&r.SkipGaps, "skip-gaps", false, "let halted partitions skip, once, records that the source has deleted")
 	c.Flags().BoolVar(&r.Truncate, "truncate", false, "cut the records that the source has lost from halted partitions")
 	c.Flags().BoolVar(&r.Recopy, "recopy", false, "copy halted partitions anew that differ from the source")
-	c.Flags().StringSliceVar(&r.Topics, "topics", nil, "only the halted partitions of the topics with these `names`")
+	c.Flags().StringSliceVar(&r.Topics, "topics", nil, "only the halted partitions, or offsets, of the topics with these `names`")
+	c.Flags().StringSliceVar(&groups, "groups", nil, "only give the groups with these `ids` the source's offsets, and copy them again")
+	for _, other := range []string{"skip-gaps", "truncate", "recopy"} {
+		c.MarkFlagsMutuallyExclusive("groups", other)
+	}
 	return c
 }

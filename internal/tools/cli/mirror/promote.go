@@ -21,18 +21,24 @@ max.message.bytes at the source to the size of a transaction marker, so only a s
 to 10 bytes is still accepted. On topics that have ACLs, it also denies WRITE to all users.
 Consumers are not affected.
 
+The command changes nothing if the result would be incomplete: if a topic, a schema or a group's
+offsets are left out, if records were skipped, or if a group would skip or repeat records here.
+--dry-run lists these exceptions, and --accept goes on despite them.
+
 After --timeout (one minute by default), the promotion is rolled back: the fence is lifted, and
 mirroring continues. If the command is interrupted, run it again.
 
 With --groups, no topic is promoted. The command waits until these groups have no members at the
-source, and copies their offsets one last time. Their consumers can then read from this cluster.`
+source, and copies their offsets one last time. Their consumers can then read from this cluster.
+With --topics too, they move only in those topics.`
 
 func promoteCommand(env *cli.Env) *cobra.Command {
 	var request mirrorjob.Promote
 	var idle time.Duration
 	c := &cobra.Command{
 		Use: "promote NAME", Short: "Make a mirror's topics writable, once the source is idle", Long: promoteDescription,
-		Example: "  chronik mirror promote old --fence\n  chronik mirror promote old --topics orders,payments\n" +
+		Example: "  chronik mirror promote old --dry-run\n  chronik mirror promote old --fence\n" +
+			"  chronik mirror promote old --topics orders,payments\n" +
 			"  chronik mirror promote old --groups billing",
 		Args: oneMirrorName, ValidArgsFunction: completeMirrors(env),
 	}
@@ -40,7 +46,8 @@ func promoteCommand(env *cli.Env) *cobra.Command {
 	c.Flags().StringSliceVar(&request.Groups, "groups", nil, "move only the groups with these `ids`, and no topic")
 	c.Flags().BoolVar(&request.Fence, "fence", false, "make the source refuse writes to the topics")
 	c.Flags().DurationVar(&idle, "idle", 0, "how long the source must be idle (default 1s, or 500ms with --fence)")
-	c.MarkFlagsMutuallyExclusive("groups", "topics")
+	c.Flags().BoolVar(&request.DryRun, "dry-run", false, "show the plan and its exceptions, and change nothing")
+	acceptFlag(c, &request.Accept)
 	c.MarkFlagsMutuallyExclusive("groups", "fence")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		given := cmd.Flags().Changed
@@ -65,27 +72,64 @@ func promoteCommand(env *cli.Env) *cobra.Command {
 }
 
 func promotePage(p *cli.Page, name string, request mirrorjob.Promote, r *mirrorjob.PromoteResult) {
-	if len(request.Groups) > 0 {
-		p.Line("%s %s. Point their consumers to this cluster.", cli.Good("Moved groups:"), joinNames(r.Groups))
-		return
-	}
-	if len(r.Topics) == 0 {
-		p.Line("The mirror has no topic to promote.")
-		return
-	}
 	var topics []string
 	for _, t := range r.Topics {
 		topics = append(topics, t.Name)
 	}
-	p.Line("%s %s. Point their clients to this cluster.", cli.Good("Promoted topics:"), joinNames(topics))
-	if len(r.Groups) > 0 {
-		p.Line("Copied the last offsets of groups: %s.", joinNames(r.Groups))
+	groups := joinNames(r.Groups)
+	if len(request.Groups) > 0 && len(request.Topics) > 0 {
+		groups += " (in " + joinNames(request.Topics) + ")"
 	}
-	var left []mirrorjob.LeftOut
-	for _, id := range slices.Sorted(maps.Keys(r.LeftOutGroups)) {
-		left = append(left, mirrorjob.LeftOut{Kind: "group", Name: id, Reason: r.LeftOutGroups[id]})
+	switch {
+	case len(request.Groups) > 0 && request.DryRun:
+		p.Line("Would move groups: %s.", groups)
+	case len(request.Groups) > 0:
+		p.Line("%s %s. Point their consumers to this cluster.", cli.Good("Moved groups:"), groups)
+	case len(topics) == 0:
+		p.Line("The mirror has no topic to promote.")
+	case request.DryRun:
+		p.Line("Would promote topics: %s.", joinNames(topics))
+	default:
+		p.Line("%s %s. Point their clients to this cluster.", cli.Good("Promoted topics:"), joinNames(topics))
+	}
+	switch {
+	case len(request.Groups) > 0 || len(r.Groups) == 0:
+	case request.DryRun:
+		p.Line("Would copy the last offsets of groups: %s.", groups)
+	default:
+		p.Line("Copied the last offsets of groups: %s.", groups)
+	}
+	promoteFindings(p, r)
+	switch {
+	case request.DryRun && request.Accept.Require(r.Exceptions) != nil:
+		p.Line("Nothing was changed. Remove the causes of the exceptions, or go on with --accept KIND:NAME.")
+	case request.DryRun:
+		p.Line("Nothing was changed.")
+	case len(topics) > 0:
+		promotedSourceLines(p, name, r)
+	}
+}
+
+// promoteFindings prints what a promotion leaves out, and what is still going on at the source.
+func promoteFindings(p *cli.Page, r *mirrorjob.PromoteResult) {
+	left := slices.Concat(r.Exceptions, r.KeptGroups)
+	if len(r.Exceptions) == 0 { // an older controller reports only these
+		for _, id := range slices.Sorted(maps.Keys(r.LeftOutGroups)) {
+			left = append(left, mirrorjob.LeftOut{Kind: "group", Name: id, Reason: r.LeftOutGroups[id]})
+		}
 	}
 	leftOutLines(p, left)
+	if len(r.ActiveGroups) > 0 {
+		p.Line("%s %s. What they consume there after the switch, they get again here.",
+			cli.Warn("Groups with members at the source:"), joinNames(r.ActiveGroups))
+	}
+	for _, w := range r.Warnings {
+		p.Line("%s %s", cli.Warn("Warning:"), w.Text)
+	}
+}
+
+// promotedSourceLines prints the source's state after a promotion.
+func promotedSourceLines(p *cli.Page, name string, r *mirrorjob.PromoteResult) {
 	if r.Following > 0 {
 		p.Line("Topics that still follow the source: %d.", r.Following)
 	}
@@ -95,4 +139,12 @@ func promotePage(p *cli.Page, name string, request mirrorjob.Promote, r *mirrorj
 		p.Line("%s the source still accepts writes, which are not copied. chronik mirror status %s shows any, and --fence stops them.",
 			cli.Warn("Not fenced:"), name)
 	}
+}
+
+// resumeGroups runs chronik mirror resume --groups, which undoes the move of groups.
+func resumeGroups(cmd *cobra.Command, env *cli.Env, name string, r mirrorjob.ResumeGroups) error {
+	if len(r.Groups) == 0 || cmd.Flags().Changed("topics") && len(r.Topics) == 0 {
+		return cli.Usagef("--groups or --topics is empty")
+	}
+	return change(cmd, env, mirrorjob.Request{Mirror: name, ResumeGroups: &r}, "copying the offsets of "+joinNames(r.Groups)+" again")
 }
