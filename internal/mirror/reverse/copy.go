@@ -123,7 +123,7 @@ func (r *Reversal) planCopy(ctx context.Context) error {
 		}
 		topics = append(topics, copyback.Topic{
 			Name: name, ID: t.ID.String(), Common: make([]int64, len(t.Partitions)),
-			MovedAgain: movedAgain[name], Returned: isReturned(status),
+			MovedAgain: movedAgain[name], Closed: status != nil && status.Phase == model.MirrorClosed.String(), Returned: isReturned(status),
 		})
 	}
 	searches, err := r.commonPoints(ctx, shared)

@@ -241,6 +241,17 @@ func TestACopyTouchesOnlyGroupsThatHaveMoved(t *testing.T) {
 	s.expectAtKafka("stayed=3 rewound=0 new=4 ahead=3 behind=4 busy=0")
 }
 
+func TestBatchesPassTheSizeLimitThatTheFenceHasHidden(t *testing.T) {
+	s := mirrored(t)
+	_, err := kadm.NewClient(s.east.Client()).CreateTopic(s.ctx, 1, 1, map[string]*string{"max.message.bytes": new("1000")}, "small")
+	require.NoError(t, err)
+	s.promoteFenced("small")
+	s.write(s.west.Client(kgo.ProducerBatchCompression(kgo.NoCompression())), "small", slices.Repeat([]string{strings.Repeat("x", 400)}, 4)...)
+	if got := fmt.Sprint(s.mustCopyBack(reverse.Options{Topics: []string{"small"}}).Topics); got != "[{small 4 true}]" {
+		t.Errorf("result: %s", got)
+	}
+}
+
 func TestDeletedRecordsNeedADecision(t *testing.T) {
 	s := promoted(t, true)
 	s.write(s.west.Client(), "orders", "d", "e")

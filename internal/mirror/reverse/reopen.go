@@ -69,7 +69,7 @@ func (r *Reversal) selectForReopen() ([]string, error) {
 	for _, t := range r.status.Topics {
 		switch {
 		case !wanted(t.Name) || len(named) > 0 && !named[t.Name]:
-		case isReturned(&t):
+		case isReturned(&t) && (t.WayBack == nil || !t.WayBack.Undoing):
 			returned = append(returned, t.Name)
 		case t.Phase == model.MirrorClosed.String(), t.WayBack != nil && (t.WayBack.Undoing || t.WayBack.Copying):
 			unfinished = append(unfinished, t.Name)

@@ -19,7 +19,7 @@ type WayBack struct {
 	mirrorjob.WayBack
 	// Promotion identifies the promotion that is reversed. The record is void once the topic has had another.
 	Promotion string `json:"promotion"`
-	// Accept is the consent with which the command was run.
+	// Accept is the consent with which the command was run. Only the first of its topics has it.
 	Accept mirrorjob.Consent `json:"accept,omitempty"`
 }
 
@@ -60,8 +60,8 @@ func MovedAgain(mirror *meta.Mirror, t *meta.Topic) bool {
 	return storedWayBack(mirror, t.Name) != nil && WayBackOf(mirror, t) == nil
 }
 
-// NoteWayBacks stores the records of existing topics. returned says whether the source owns them now: a returned topic
-// no longer counts for WasPromoted, so that it is mirrored anew if it is deleted here.
+// NoteWayBacks stores the records of existing topics. If returned is set, the same command makes the source their
+// owner. A returned topic no longer counts for WasPromoted, so that it is mirrored anew if it is deleted here.
 func (m *Mirror) NoteWayBacks(ctx context.Context, records []*WayBack, returned bool) error {
 	notes := make(map[string]string, 2*len(records))
 	for _, w := range records {
@@ -75,6 +75,7 @@ func (m *Mirror) NoteWayBacks(ctx context.Context, records []*WayBack, returned 
 		notes[promotedNote+w.Topic] = "1"
 		if returned {
 			notes[promotedNote+w.Topic] = ""
+			notes[reversalNote+t.ID.String()] = string(Reversed)
 		}
 	}
 	return m.Note(ctx, notes)

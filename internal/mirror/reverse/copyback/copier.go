@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -202,8 +203,8 @@ func topicsOf(partitions []*partition) (names []string) {
 	return slices.Compact(names)
 }
 
-// unfence lifts the fences of the partitions' topics. It is called just before a write, so a topic that has nothing to
-// copy keeps its fence until it is closed in chronik.
+// unfence lifts the fences of the partitions' topics. It is called once there is something to write, so a topic that has
+// nothing to copy keeps its fence until it is closed in chronik.
 func (c *Copier) unfence(ctx context.Context, partitions []*partition) error {
 	fenced := topicsOf(slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool { return c.unfenced[p.topic] }))
 	if len(fenced) == 0 {
@@ -216,7 +217,19 @@ func (c *Copier) unfence(ctx context.Context, partitions []*partition) error {
 		c.unfenced[name] = true
 	}
 	c.unfencedAt = time.Now()
-	return nil
+	// The fence has hidden the topics' max.message.bytes, and a broker may still report the fence's.
+	for {
+		if err := c.readSettings(ctx); err != nil {
+			return err
+		}
+		stale := slices.ContainsFunc(partitions, func(p *partition) bool { return p.of.batchBytesMax <= record.HeaderSize })
+		if !stale || time.Since(c.unfencedAt) > fencePropagationMax {
+			return nil
+		}
+		if err := retry.Sleep(ctx, 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
 }
 
 // retriableIfFenced strips the Kafka error code from an error that the recently lifted write fence may have caused, so

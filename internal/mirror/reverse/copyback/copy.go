@@ -158,6 +158,10 @@ func (c *Copier) copyPass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	behind := slices.DeleteFunc(c.all(), func(p *partition) bool { return ends[p.topic][p.index].Offset <= p.readOffset })
+	if err := c.unfence(ctx, behind); err != nil {
+		return err
+	}
 	var total int64
 	for {
 		ranges, left := c.unread(ends)

@@ -131,16 +131,22 @@ func (c *Copier) findErased(ctx context.Context, partitions []*partition, bytesM
 	}
 	seed := maphash.MakeSeed()
 	for first := uint64(0); ; {
-		set := &keySet{seed: seed, first: first, last: math.MaxUint64, room: bytesMax, keys: map[keyIn]struct{}{}}
+		set := &keySet{seed: seed, first: first, last: math.MaxUint64, room: bytesMax, keys: map[keyIn]int64{}}
 		if err := c.addKafkaKeys(ctx, partitions, set); err != nil {
 			return fmt.Errorf("read the keys at Kafka: %w", err)
 		}
 		if err := c.removeChronikKeys(ctx, partitions, set); err != nil {
 			return fmt.Errorf("read the keys: %w", err)
 		}
+		starts, err := ListOffsets(ctx, c.chronik.ListStartOffsets, topicsOf(partitions)...) // after the keys were read
+		if err != nil {
+			return err
+		}
 		erased := map[*partition][]string{}
-		for k := range set.keys {
-			erased[k.partition] = append(erased[k.partition], k.key)
+		for k, offset := range set.keys {
+			if p := k.partition; offset >= p.offsets.below(starts[p.topic][p.index].Offset) {
+				erased[p] = append(erased[p], k.key)
+			}
 		}
 		for p, keys := range erased {
 			slices.Sort(keys)
@@ -157,25 +163,20 @@ func (c *Copier) findErased(ctx context.Context, partitions []*partition, bytesM
 
 // addKafkaKeys adds the keys that have a value at Kafka which chronik has had too.
 func (c *Copier) addKafkaKeys(ctx context.Context, partitions []*partition, set *keySet) error {
-	starts, err := ListOffsets(ctx, c.chronik.ListStartOffsets, topicsOf(partitions)...)
-	if err != nil {
-		return err
-	}
 	stable, err := ListOffsets(ctx, c.kafka.ListCommittedOffsets, topicsOf(partitions)...)
 	if err != nil {
 		return err
 	}
 	var ranges []scan.Range
 	for _, p := range partitions {
-		from := p.offsets.below(starts[p.topic][p.index].Offset)
-		ranges = append(ranges, scan.Range{Topic: p.topic, Partition: p.index, From: from, To: stable[p.topic][p.index].Offset})
+		ranges = append(ranges, scan.Range{Topic: p.topic, Partition: p.index, To: stable[p.topic][p.index].Offset})
 	}
 	return c.readKeys(ctx, scan.Reader{Cluster: c.kafka}, ranges, func(p *partition, r *kgo.Record) {
 		switch {
 		case r.Value == nil:
 			set.remove(p, r.Key)
 		case r.Offset < p.offsets.common || c.ownProducers[r.ProducerID]:
-			set.add(p, r.Key)
+			set.add(p, r.Key, r.Offset)
 		case p.finalEnds != nil && r.Offset >= p.finalEnds.Kafka: // written while Kafka owned the topic
 			set.remove(p, r.Key)
 		}
@@ -238,23 +239,22 @@ type keySet struct {
 	seed        maphash.Seed
 	first, last uint64
 	room        int
-	keys        map[keyIn]struct{}
+	keys        map[keyIn]int64 // the offsets of their values at Kafka
 }
 
-func (s *keySet) add(p *partition, key []byte) {
+func (s *keySet) add(p *partition, key []byte, offset int64) {
 	hash := maphash.Bytes(s.seed, key)
 	if hash < s.first || hash > s.last {
 		return
 	}
 	k := keyIn{p, string(key)}
-	if _, has := s.keys[k]; has {
-		return
+	if _, has := s.keys[k]; !has {
+		s.room -= len(key) + keyMemory
 	}
-	s.keys[k] = struct{}{}
-	s.room -= len(key) + keyMemory
+	s.keys[k] = offset
 	for s.room < 0 && s.first < s.last {
 		s.last -= (s.last-s.first)/4 + 1
-		maps.DeleteFunc(s.keys, func(k keyIn, _ struct{}) bool {
+		maps.DeleteFunc(s.keys, func(k keyIn, _ int64) bool {
 			dropped := maphash.String(s.seed, k.key) > s.last
 			if dropped {
 				s.room += len(k.key) + keyMemory

@@ -143,8 +143,9 @@ func (c *Copier) planGroup(ctx context.Context, g *groupPlan, listed, listedAtKa
 		stable = kadm.RequireStable(ctx)
 	}
 	atChronik, err := fetchOffsets(stable, c.chronik, g.id, func(key partitionKey) bool {
-		p, local := c.partitions[key], g.local[key.topic]
-		return p != nil && (p.isNew() || local.Pending || slices.Contains(local.Partitions, model.Partition(key.index)))
+		_, moved := g.local[key.topic]
+		p := c.partitions[key]
+		return p != nil && (moved || p.isNew())
 	})
 	if err != nil || len(atChronik) == 0 {
 		return err
@@ -186,6 +187,13 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 		theirs, exists := atKafka.Lookup(ours.Topic, ours.Partition)
 		if exists {
 			o.kafka = theirs.At
+		}
+		// Where the group has only the mirror's copy, Kafka needs it only if its own has expired. A transaction that was
+		// pending may have committed in any partition by now.
+		local := g.local[p.topic]
+		committedHere := p.isNew() || slices.Contains(local.Partitions, model.Partition(p.index)) || local.Pending
+		if exists && !committedHere {
+			continue
 		}
 		commits, bothSides := o.decide()
 		if commits {

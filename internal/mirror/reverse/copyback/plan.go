@@ -26,8 +26,8 @@ type Topic struct {
 	Common []int64
 	// MovedAgain is set if what the journal has about the topic belongs to an earlier promotion.
 	MovedAgain bool
-	// Returned is set if an earlier run has completed the topic's way back.
-	Returned bool
+	// Closed is set if an earlier run has closed the topic, and Returned if it has also completed the way back.
+	Closed, Returned bool
 }
 
 // Plan describes what a copy will do, based on the records that exist at the time of planning.
@@ -61,6 +61,7 @@ type TopicPlan struct {
 	// NewTimestamps is set if the topic at Kafka has LogAppendTime, which replaces the records' timestamps.
 	NewTimestamps bool `json:"new_timestamps,omitempty"`
 
+	closed bool
 	topicSettings
 }
 
@@ -122,7 +123,7 @@ func (c *Copier) load(ctx context.Context, topics []Topic) error {
 	}
 	for i, t := range topics {
 		n, nAtKafka := int32(len(t.Common)), int32(len(atKafka[t.Name].Partitions))
-		c.plan.Topics[i] = TopicPlan{Topic: t.Name, Partitions: n, NewPartitions: max(n-nAtKafka, 0)}
+		c.plan.Topics[i] = TopicPlan{Topic: t.Name, Partitions: n, NewPartitions: max(n-nAtKafka, 0), closed: t.Closed}
 		for index, common := range t.Common {
 			key := partitionKey{t.Name, int32(index)}
 			if t.MovedAgain {
@@ -182,7 +183,7 @@ func (c *Copier) countBacklogs(ctx context.Context) error {
 		total += to - from
 		p.backlog = backlog{end: to, offsets: to - from, compacted: to - from, recordsEnd: from}
 		// An older release has no record of a complete way back, other than the journal's last entry.
-		p.handedOver = p.handedOver || p.begin.KafkaPartitions == nil && p.finalEnds != nil && p.finalEnds.Chronik == to
+		p.handedOver = p.handedOver || p.of.closed && p.begin.KafkaPartitions == nil && p.finalEnds != nil && p.finalEnds.Chronik == to
 	}
 	if err := c.findStrays(ctx, c.existing()); err != nil {
 		return err
@@ -257,18 +258,20 @@ func (c *Copier) planPartition(p *partition) error {
 func (c *Copier) estimate(ctx context.Context) error {
 	const (
 		bytesPerSecond = 20 << 20
-		// A round of markers with its batch takes about four requests in a row, and Kafka's time to write the markers.
-		requestsPerRound = 4
+		// A round of markers with its batch takes about six requests in a row, and Kafka's time to write the markers.
+		requestsPerRound = 6
 		markerTime       = 4 * time.Millisecond
 	)
-	roundTrip := time.Hour
-	for range 3 { // the first request may have to connect
+	var roundTrips [9]time.Duration
+	for i := range roundTrips {
 		began := time.Now()
 		if _, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.kafka); err != nil {
 			return fmt.Errorf("describe Kafka: %w", err)
 		}
-		roundTrip = min(roundTrip, time.Since(began))
+		roundTrips[i] = time.Since(began)
 	}
+	slices.Sort(roundTrips[:])
+	roundTrip := roundTrips[len(roundTrips)/2]
 	var bytes, rounds int64
 	for _, p := range c.partitions {
 		bytes += p.backlog.bytes

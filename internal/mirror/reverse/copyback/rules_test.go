@@ -41,9 +41,9 @@ func TestKeySetsStayInTheirRoomAndMissNoKey(t *testing.T) {
 	const keys, room = 1000, 50 * keyMemory
 	seed, seen := maphash.MakeSeed(), map[string]int{}
 	for first := uint64(0); ; {
-		set := &keySet{seed: seed, first: first, last: math.MaxUint64, room: room, keys: map[keyIn]struct{}{}}
+		set := &keySet{seed: seed, first: first, last: math.MaxUint64, room: room, keys: map[keyIn]int64{}}
 		for i := range 2 * keys {
-			set.add(nil, fmt.Append(nil, i%keys))
+			set.add(nil, fmt.Append(nil, i%keys), 0)
 			if len(set.keys)*keyMemory > room {
 				t.Fatalf("the set has %d keys", len(set.keys))
 			}

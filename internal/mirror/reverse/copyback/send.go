@@ -37,9 +37,6 @@ func (c *Copier) send(ctx context.Context, partitions []*partition) error {
 	for _, p := range partitions {
 		targets[p] = p.queue[0].runs[0].Chronik
 	}
-	if err := c.unfence(ctx, partitions); err != nil {
-		return err
-	}
 	confirmed := func(p *partition) bool { return p.unconfirmedBatch == nil }
 	pending := slices.Clone(partitions)
 	isRetry := false

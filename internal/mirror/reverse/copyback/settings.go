@@ -79,8 +79,7 @@ func (c *Copier) readSettings(ctx context.Context) error {
 			t.kafkaRetention = theirs.duration("retention.ms")
 		}
 		t.batchBytesMax = batchBytesMax
-		// A fence's limit has no room for a record, and is gone when the batch is sent.
-		if limit, err := strconv.Atoi(theirs["max.message.bytes"]); err == nil && limit > 2*record.HeaderSize {
+		if limit, err := strconv.Atoi(theirs["max.message.bytes"]); err == nil && limit > record.HeaderSize {
 			t.batchBytesMax = min(batchBytesMax, limit*3/4) // leaves room, since compression can enlarge a batch
 		}
 	}

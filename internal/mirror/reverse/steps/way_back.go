@@ -69,7 +69,10 @@ func recordsOf(m *site.Mirror, q mirrorjob.CopyBack, topics []*meta.Topic) []*si
 	records := make([]*site.WayBack, len(topics))
 	for i, t := range topics {
 		before := site.WayBackOf(mirror, t)
-		records[i] = &site.WayBack{WayBack: q.Topics[i], Accept: q.Accept}
+		records[i] = &site.WayBack{WayBack: q.Topics[i]}
+		if i == 0 {
+			records[i].Accept = q.Accept
+		}
 		records[i].Unfenced = unfencing[t.Name] || before != nil && before.Unfenced
 		records[i].Undoing = false
 	}
@@ -94,8 +97,7 @@ func errReopened(topic string) error {
 	return wire.Errorf(kerr.InvalidRequest, "topic %q has been reopened during its reversal", topic)
 }
 
-// handOver makes the source the owner of closed topics. The note for that is written after the source has all that it
-// needs, and the topics may be mirrored anew only after that note.
+// handOver makes the source the owner of closed topics. That is recorded last, once the source has all that it needs.
 func handOver(ctx context.Context, m *site.Mirror, q mirrorjob.CopyBack, names []string, topics []*meta.Topic) error {
 	for _, t := range topics {
 		if t.Mirror.Phase != model.MirrorClosed {
@@ -115,10 +117,7 @@ func handOver(ctx context.Context, m *site.Mirror, q mirrorjob.CopyBack, names [
 	if _, err := m.Submit(ctx, controller.RaiseProducerIDs{Above: m.Image().NextProducerID}); err != nil {
 		return err
 	}
-	if err := m.NoteReversal(ctx, site.Reversed, topics); err != nil {
-		return err
-	}
-	return record(ctx, m, q, topics)
+	return m.NoteWayBacks(ctx, recordsOf(m, q, topics), true)
 }
 
 // reopen ends the reversal of topics, and makes them writable here. It first restores their fences, and returns those
