@@ -60,8 +60,11 @@ func (m *copyMirror) Commits(ctx context.Context, topics []string) (*mirrorjob.C
 	return m.copyBackStep(ctx, mirrorjob.CopyBackGroups, unchanged(topics))
 }
 
-// openCopier sets r.copier.
+// openCopier sets r.copier, unless it is set.
 func (r *Reversal) openCopier(ctx context.Context) error {
+	if r.copier != nil {
+		return nil
+	}
 	groups, err := newSelection(r.status.Spec.Groups, r.status.Spec.ExcludedGroups)
 	if err != nil {
 		return err
@@ -77,6 +80,29 @@ func (r *Reversal) openCopier(ctx context.Context) error {
 // isReturned reports whether a topic, which may be nil, has completed its way back to Kafka.
 func isReturned(t *mirrorjob.TopicStatus) bool {
 	return t != nil && t.Phase == model.MirrorClosed.String() && t.Owner == mirrorjob.OwnerSource
+}
+
+// splitByCopy divides the selected topics into those for which an earlier run has begun to copy, and the others. The
+// former must go on that way, since a mirror at the old side would truncate the copied records. Both are empty if the
+// mirror has no journal.
+func (r *Reversal) splitByCopy(ctx context.Context) (copied, other []string, _ error) {
+	if !r.promotedMetadata.Topics.Has(r.journalTopic()) {
+		return nil, nil, nil
+	}
+	if err := r.openCopier(ctx); err != nil {
+		return nil, nil, err
+	}
+	trial := *r // selectTopics adds to the plan
+	topics, err := trial.selectTopics()
+	for _, t := range topics {
+		status := topicStatus(r.status, t.Topic)
+		if status != nil && status.WayBack != nil || r.copier.BeganUnrecorded(t.Topic, t.ID.String()) {
+			copied = append(copied, t.Topic)
+		} else {
+			other = append(other, t.Topic)
+		}
+	}
+	return copied, other, err
 }
 
 // selectForCopy returns the names of the topics to copy. Returned topics are taken only by name, or if there is no other.

@@ -206,9 +206,20 @@ func TestOneTopicGoesBackAndMovesAgain(t *testing.T) {
 	s.expect(s.west, "follows", "0x")
 	s.promoteFenced("follows")
 
+	// The other topics need not go the same way.
+	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || !strings.Contains(err.Error(), "separately") {
+		t.Fatalf("a mix of both ways: %v", err)
+	}
+	r, err := reverse.Prepare(s.ctx, reverse.Options{Mirror: "m", Topics: []string{"stays"}, Promoted: client.Options{Servers: []string{s.west.Addr}}})
+	require.NoError(t, err)
+	r.Close()
+	if r.Plan.Follow == nil {
+		t.Fatalf("plan: %+v", r.Plan)
+	}
+
 	s.write(s.east.Client(), "orders", "e")
 	s.commit(s.east, 5)
-	_, err := kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "orders")
+	_, err = kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "orders")
 	require.NoError(t, err)
 	s.expectOffset(s.west, 5)
 	s.promoteFenced("orders")

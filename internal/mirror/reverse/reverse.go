@@ -122,13 +122,19 @@ func (r *Reversal) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	r.Plan = Plan{Mirror: r.options.Mirror, Old: r.options.Old.Servers}
-	// A journal means that an earlier run has begun to copy. Switching to a mirror would truncate the copied records.
-	if r.options.Copy || r.promotedMetadata.Topics.Has(r.journalTopic()) {
+	copied, other, err := r.splitByCopy(ctx)
+	if err != nil {
+		return err
+	}
+	if r.options.Copy || len(copied) > 0 && len(other) == 0 {
 		return r.planCopy(ctx)
 	}
 	switch mirrors, canMirror, err := r.oldMirrors(ctx); {
 	case err != nil:
 		return fmt.Errorf("list the old side's mirrors: %w; if it is Kafka, give --copy", err)
+	case canMirror && len(copied) > 0:
+		return fmt.Errorf("topic %s has gone back by a copy, or has begun to, and %s has not: give --copy to copy both, "+
+			"or reverse them separately with --topics", copied[0], other[0])
 	case canMirror:
 		return r.planFollow(ctx, mirrors)
 	}

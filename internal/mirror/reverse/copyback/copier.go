@@ -172,6 +172,12 @@ func (c *Copier) Close() {
 // Began reports whether an earlier run has begun to copy a topic.
 func (c *Copier) Began(topic string) bool { return c.histories[partitionKey{topic, 0}] != nil }
 
+// BeganUnrecorded is Began for a run of an older release, of which the mirror has no record.
+func (c *Copier) BeganUnrecorded(topic, id string) bool {
+	h := c.histories[partitionKey{topic, 0}]
+	return h != nil && h.begin.TopicID == id && h.begin.KafkaPartitions == nil
+}
+
 func (c *Copier) topicNames() (names []string) {
 	for _, t := range c.plan.Topics {
 		names = append(names, t.Topic)
