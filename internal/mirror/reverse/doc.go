@@ -7,11 +7,13 @@
 //  1. The old side gets a paused mirror of the same name, unless it has one. The promoted cluster records that the
 //     topics are being reversed, and its status warns from then on.
 //  2. The topics that both clusters have enter the held phase at the old side, in which they accept no writes.
-//  3. The old side's records above the common point are saved to files, and the promotion's fence is lifted.
+//  3. The old side's records above the common point are saved to files.
 //  4. The old side's offsets are reset (offsets.go), its logs are truncated, and the topics follow.
-//  5. The old side's mirror gets its new spec (spec.go), with which it creates the new topics.
+//  5. The promotion's fence is lifted. The old side's mirror gets its new spec (spec.go), and creates the new topics.
 //  6. The promoted cluster records that the topics are reversed. They stay in its mirror, as promoted topics, until
 //     that has no others. Then it is deleted.
+//
+// Until the topics follow, give_up.go can undo the steps.
 //
 // If the old side is Kafka, package copyback produces the new records to it, and clients move back (copy.go):
 //

@@ -63,6 +63,9 @@ func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorSta
 	if err := r.planSpec(); err != nil {
 		return err
 	}
+	if err := r.checkNoneHeld(); err != nil {
+		return err
+	}
 	oldOffsets, err := r.fetchOldOffsets(ctx)
 	if err != nil {
 		return err
@@ -122,7 +125,7 @@ func (r *Reversal) planTopic(t kadm.TopicDetail, oldMirrors []mirrorjob.MirrorSt
 		oldPhase = topicStatus(r.opposite, t.Topic).Phase
 	}
 	promotedThere := oldPhase == model.MirrorPromoted.String() || oldPhase == model.MirrorClosed.String()
-	wentHome := here == complete && oldPhase != model.MirrorHeld.String() || promotedThere && here > there
+	wentHome := here == complete || promotedThere && here > there
 	copiesAnother := slices.ContainsFunc(oldMirrors, func(m mirrorjob.MirrorStatus) bool {
 		return m.Name != r.options.Mirror && topicStatus(&m, t.Topic) != nil && isCopied(*topicStatus(&m, t.Topic))
 	})
@@ -196,6 +199,21 @@ func (r *Reversal) planSpec() (err error) {
 	return nil
 }
 
+// checkNoneHeld fails if an interrupted run has held a topic at the old side that this cluster has deleted since. No
+// reversal would ever let it go.
+func (r *Reversal) checkNoneHeld() error {
+	if r.opposite == nil {
+		return nil
+	}
+	for _, t := range r.opposite.Topics {
+		if t.Phase == model.MirrorHeld.String() && !r.promotedMetadata.Topics.Has(t.Name) {
+			return fmt.Errorf("topic %s is held on the old side, and this cluster no longer has it; "+
+				"delete it there, or make it writable there with chronik mirror failover", t.Name)
+		}
+	}
+	return nil
+}
+
 // reasonsOf describes the first of some topics that are not reversed.
 func reasonsOf(topics []mirrorjob.LeftOut) string {
 	const shown = 3
@@ -221,17 +239,20 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	result := &Result{Truncations: c.truncations, Offsets: c.offsets}
-	// The old side's topics are held, so the fence is no longer needed. Lifting it later would overwrite copied settings.
+	follow := mirrorjob.Reverse{
+		Step: mirrorjob.StepFollow, Points: c.points, Restarts: c.restarts, Offsets: c.offsets, Cuts: c.cut,
+		SchemasOpposite: plan.spec.NoSchemas && !r.status.Spec.NoSchemas,
+	}
+	if err := r.runStep(ctx, r.old, follow); err != nil {
+		return nil, fmt.Errorf("truncate the old side's logs: %w", err)
+	}
+	// The fence stays until here, so that a reversal that is given up leaves the old side as it was.
 	fenced := plan.topics()
 	if plan.Last {
 		fenced = r.status.FencedTopics()
 	}
 	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepUnfence, Topics: fenced}); err != nil {
 		return nil, fmt.Errorf("lift the fence: %w", err)
-	}
-	follow := mirrorjob.Reverse{Step: mirrorjob.StepFollow, Points: c.points, Restarts: c.restarts, Offsets: c.offsets, Cuts: c.cut}
-	if err := r.runStep(ctx, r.old, follow); err != nil {
-		return nil, fmt.Errorf("truncate the old side's logs: %w", err)
 	}
 	// Empty lists are not nil, which JSON would make an omitted field.
 	s := plan.spec

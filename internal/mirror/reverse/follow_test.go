@@ -5,13 +5,17 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -123,7 +127,7 @@ func TestTheLastTopicHandsThePatternsOver(t *testing.T) {
 	}
 }
 
-func TestAnUnfinishedReversalIsShownAtBothSides(t *testing.T) {
+func TestAnUnfinishedReversalIsShownAndCanBeGivenUp(t *testing.T) {
 	s := promoted(t, false)
 	s.write(s.east.Client(), "orders", "stray")
 	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil {
@@ -134,6 +138,39 @@ func TestAnUnfinishedReversalIsShownAtBothSides(t *testing.T) {
 			t.Errorf("warnings: %v", warnings)
 		}
 	}
+	west := client.Options{Servers: []string{s.west.Addr}, Timeout: time.Minute}
+	_, err := reverse.Reopen(s.ctx, reverse.Options{Mirror: "m", Promoted: west})
+	require.NoError(t, err)
+	s.write(s.east.Client(), "orders", "again")
+	if warnings := s.mirrorStatus(s.west).Warnings; s.east.Image().Mirrors.Len() > 0 || strings.Contains(fmt.Sprint(warnings), "run it again") {
+		t.Errorf("east's mirror is left, or west warns: %v", warnings)
+	}
+	_, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
+	require.NoError(t, err)
+	if c := result.Truncations[0]; c.From != 3 || c.To != 5 {
+		t.Errorf("cut: %+v", c)
+	}
+}
+
+func TestATopicDoesNotGoHomeWithoutItsSchemas(t *testing.T) {
+	s := mirrored(t)
+	s.addTopic("rest")
+	s.promoteTopics(s.west, "orders")
+	one := reverse.Options{Topics: []string{"orders"}}
+	_, _, err := s.reverse(s.west, one)
+	require.NoError(t, err)
+	s.promote(s.west, false)
+	_, err = rest.Call[rest.Schema](s.ctx, schemaclient.Over(s.west.Client()), "POST", "/subjects/a/versions", rest.Schema{Text: `"int"`})
+	require.NoError(t, err)
+	_, err = brokertest.Mirrors(t, s.east.Addr).Run(s.ctx, mirrorjob.Request{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 20}})
+	if err == nil || !strings.Contains(err.Error(), "repeat chronik mirror reverse") {
+		t.Fatal(err)
+	}
+	_, _, err = s.reverse(s.west, one)
+	require.NoError(t, err)
+	s.promote(s.east, false)
+	_, err = rest.Get[rest.Schema](s.ctx, schemaclient.Over(s.east.Client()), "/subjects/a/versions/1")
+	require.NoError(t, err)
 }
 
 func TestALeftOutTopicNeedsConsentBeforeAnyChange(t *testing.T) {

@@ -25,6 +25,8 @@ type Reopened struct {
 // Reopen gives up a copy to Kafka. It restores the fences, makes the topics writable here, and then undoes the other
 // changes at Kafka. The topics become writable even if Kafka is down, since that is a reason to stay. Only a returned
 // topic that Kafka may have written to needs consent. Reopen can be repeated after any interruption.
+//
+// If a reversal to a chronik old side is unfinished, Reopen gives that up instead.
 func Reopen(ctx context.Context, o Options) (_ *Reopened, err error) {
 	if o.Progress == nil {
 		o.Progress = func(string, int64, int64) {}
@@ -37,7 +39,14 @@ func Reopen(ctx context.Context, o Options) (_ *Reopened, err error) {
 	if r.status, err = r.jobs(r.promoted).Status(ctx, o.Mirror); err != nil {
 		return nil, err
 	}
-	names, err := r.selectForReopen()
+	names, err := r.unfinishedFollows(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(names) > 0 {
+		return r.giveUp(ctx, names)
+	}
+	names, err = r.selectForReopen()
 	if err != nil {
 		return nil, err
 	}

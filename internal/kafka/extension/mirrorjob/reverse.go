@@ -20,6 +20,8 @@ type Reverse struct {
 	Restarts []Restart      `json:"restarts,omitempty"`
 	Offsets  []OffsetChange `json:"offsets,omitempty"`
 	Cuts     bool           `json:"cuts,omitempty"`
+	// SchemasOpposite says that the mirror copies no schemas only because the promoted cluster's still does.
+	SchemasOpposite bool `json:"schemas_opposite,omitempty"`
 
 	// Close stops writes to promoted topics, and returns when their transactions have ended.
 	Close []string `json:"close,omitempty"`
@@ -48,6 +50,8 @@ const (
 	StepUnfence ReverseStep = "unfence"
 	// StepFinish records that the reversal of Topics is complete.
 	StepFinish ReverseStep = "finish"
+	// StepGiveUp removes the record of StepBegin.
+	StepGiveUp ReverseStep = "give_up"
 )
 
 // The steps at an old side that becomes a mirror.
@@ -58,6 +62,8 @@ const (
 	StepHold ReverseStep = "hold"
 	// StepFollow resets offsets in held topics, truncates the topics to Points, and starts to mirror them.
 	StepFollow ReverseStep = "follow"
+	// StepRelease makes Topics that StepHold has held writable again.
+	StepRelease ReverseStep = "release"
 )
 
 // ReverseResult has what a reversal needs to know of a mirror, besides its status.

@@ -124,13 +124,15 @@ func truncateAndFollow(ctx context.Context, m *site.Mirror, step mirrorjob.Rever
 		return wire.Errorf(kerr.PolicyViolation, "%s; nothing was truncated. Delete the topic on the old side, and run "+
 			"the command again: it is copied from its start, once delete.topic.grace.ms has passed there", checked.Uncuttable[0].Reason)
 	}
-	if step.Cuts {
-		if err := m.Note(ctx, map[string]string{cutNote: "1"}); err != nil {
-			return err
-		}
+	notes := map[string]string{site.SchemasOppositeNote: ""}
+	if step.SchemasOpposite {
+		notes[site.SchemasOppositeNote] = "1"
 	}
-	if len(held) == 0 {
-		return nil
+	if step.Cuts {
+		notes[cutNote] = "1"
+	}
+	if err := m.Note(ctx, notes); err != nil || len(held) == 0 {
+		return err
 	}
 	if err := resetOffsets(ctx, m, step); err != nil {
 		return fmt.Errorf("reset the groups' offsets: %w", err)

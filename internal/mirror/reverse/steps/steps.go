@@ -50,6 +50,10 @@ func run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress f
 		return m.LiftFences(ctx, site.FencesOf(m.Meta(), step.Topics))
 	case step.Step == mirrorjob.StepFinish:
 		return m.NoteReversal(ctx, site.Reversed, named(m, step.Topics, model.MirrorPromoted, model.MirrorClosed))
+	case step.Step == mirrorjob.StepGiveUp:
+		return m.NoteReversal(ctx, site.NotReversed, named(m, step.Topics, model.MirrorPromoted))
+	case step.Step == mirrorjob.StepRelease:
+		return release(ctx, m, step.Topics)
 	case step.Unfence:
 		return m.LiftFences(ctx, site.Fences(m.Meta()))
 	case len(step.Reopen) > 0:
@@ -135,6 +139,18 @@ func hold(ctx context.Context, m *site.Mirror, adoptions []mirrorjob.Adoption, p
 		return err
 	}
 	return AwaitQuiet(ctx, m, held, progress)
+}
+
+// release makes the topics that hold has held writable again. They count as reversed, since the other side owns them.
+func release(ctx context.Context, m *site.Mirror, names []string) error {
+	held := named(m, names, model.MirrorHeld)
+	if len(held) == 0 {
+		return nil
+	}
+	if err := m.NoteReversal(ctx, site.Reversed, held); err != nil {
+		return err
+	}
+	return m.SetPhase(ctx, model.MirrorPromoted, held, nil)
 }
 
 // AwaitQuiet waits until every leader of the topics has applied their phase, and its high watermark has

@@ -82,7 +82,7 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 	f.BoolVar(&o.Translate, "translate", false,
 		"translate offsets instead of preserving them at Kafka; faster for transactional topics")
 	f.BoolVar(&o.DeleteRecords, "delete-records", false, "with a copy, also delete at Kafka the records below the log starts here")
-	f.BoolVar(&o.reopen, "reopen", false, "copy nothing, and reopen the topics that a copy to Kafka has closed to writes")
+	f.BoolVar(&o.reopen, "reopen", false, "give up an unfinished reversal, or a copy to Kafka: the topics stay here")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the plan, and change nothing")
 	acceptFlag(c, &o.Accept)
 	c.MarkFlagsMutuallyExclusive("reopen", "dry-run")

@@ -1,0 +1,75 @@
+package reverse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// errFollowing refuses to give up a reversal that has only its last steps left.
+var errFollowing = errors.New("the old side follows this cluster already; run the command without --reopen to finish")
+
+// unfinishedFollows returns the selected topics whose reversal to a chronik old side has begun, and has not ended.
+func (r *Reversal) unfinishedFollows(ctx context.Context) ([]string, error) {
+	facts, err := r.ask(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepDescribe})
+	if err != nil {
+		return nil, err
+	}
+	wanted, err := newSelection(literals(r.options.Topics), r.options.ExcludedTopics)
+	if err != nil {
+		return nil, fmt.Errorf("--exclude-topics takes regular expressions: %w", err)
+	}
+	return slices.DeleteFunc(facts.Reversing, func(name string) bool {
+		t := topicStatus(r.status, name)
+		return t == nil || t.WayBack != nil || t.Phase != model.MirrorPromoted.String() || !wanted(name)
+	}), nil
+}
+
+// giveUp undoes the unfinished reversal of topics to a chronik old side. Their fences are still in place. The record of the
+// reversal goes last, so that the status warns for as long as something is left to undo.
+func (r *Reversal) giveUp(ctx context.Context, names []string) (*Reopened, error) {
+	result := &Reopened{Topics: names}
+	switch err := r.releaseOldSide(ctx, names); {
+	case errors.Is(err, errFollowing):
+		return nil, err
+	case err != nil:
+		result.Failed = []mirrorjob.LeftOut{{Kind: "source", Name: "all", Reason: "its topics may stay read-only: " + err.Error()}}
+		if !r.options.Accept.Covers(result.Failed[0]) {
+			return result, context.Cause(ctx)
+		}
+	}
+	return result, r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepGiveUp, Topics: names})
+}
+
+// releaseOldSide makes the topics writable at the old side again, and deletes its mirror if that has never run.
+func (r *Reversal) releaseOldSide(ctx context.Context, names []string) error {
+	if err := r.openOld(ctx); err != nil {
+		return err
+	}
+	opposite, err := r.jobs(r.old).Status(ctx, r.options.Mirror)
+	if errors.Is(err, mirrors.ErrNoMirror) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	given, others := setOf(names), false
+	for _, t := range opposite.Topics {
+		if given[t.Name] && t.Phase == model.MirrorFollowing.String() {
+			return errFollowing
+		}
+		others = others || !given[t.Name]
+	}
+	if err := r.runStep(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepRelease, Topics: names}); err != nil {
+		return err
+	}
+	if others || !opposite.Spec.Paused {
+		return nil
+	}
+	return r.jobs(r.old).Delete(ctx, r.options.Mirror, mirrorjob.Delete{})
+}
