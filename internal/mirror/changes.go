@@ -229,7 +229,8 @@ func (s *Service) failOver(
 			return nil, err
 		}
 	}
-	return failover.Run(ctx, m, *j.Failover, progress)
+	mark := func(ctx context.Context) error { return m.NoteFailedOver(ctx, failover.Interrupted(m.Image(), m.Meta())) }
+	return failover.Job{BeforePromotion: mark}.Run(ctx, m, *j.Failover, progress)
 }
 
 // remove deletes a mirror.

@@ -146,7 +146,9 @@ func (s *Groups) appendRestored(records []coordinator.Record, now time.Time, id 
 		if t == nil {
 			continue
 		}
-		wanted := was.Offset != model.NoOffset
+		// A mirror creates a topic again with its former id. That is no undeletion: the log may have other records now.
+		recreated := t.Mirror != nil && t.Undeleted == nil
+		wanted := was.Offset != model.NoOffset && !recreated
 		if g := s.groups[id]; g != nil {
 			wanted = wanted && g.managed[Share] == nil && g.offsets[t.Name][p.Partition].topicID != t.ID
 		}

@@ -84,7 +84,8 @@ func (c *comparison) add(s *commonPointSearch, missedTombstones bool) {
 	if from := max(s.common, s.oldStart); from < s.oldEnd {
 		c.truncations = append(c.truncations, Truncation{Topic: s.topic, Partition: s.partition, From: from, To: s.oldEnd})
 	}
-	if missedTombstones || s.promotedStart > s.common {
+	// A log start cannot go back, so a log that begins above both offsets is refused as trimmed.
+	if (missedTombstones || s.promotedStart > s.common) && s.oldStart <= max(s.common, s.promotedStart) {
 		c.restarts = append(c.restarts, mirrorjob.Restart{
 			Topic: s.topic, Partition: model.Partition(s.partition), Start: model.Offset(s.promotedStart), Compacted: missedTombstones,
 		})
@@ -99,11 +100,11 @@ func (c *comparison) add(s *commonPointSearch, missedTombstones bool) {
 // was deleted, or because it has records beyond the promotion, which a later reversal cuts.
 func (r *Reversal) cutsElsewhere(ctx context.Context) (bool, error) {
 	isNew, kept := setOf(r.Plan.Follow.New), setOf(slices.Concat(r.Plan.Follow.Kept, r.Plan.Follow.home, r.facts.Reversed))
+	joined := setOf(r.facts.Joined)
 	var later []string
 	for _, t := range r.status.Topics {
-		hadRecords := slices.ContainsFunc(t.Partitions, func(p mirrorjob.PartitionStatus) bool { return p.End > 0 })
 		switch {
-		case isNew[t.Name] && hadRecords:
+		case isNew[t.Name] && !joined[t.Name]:
 			return true, nil
 		case t.Phase == model.MirrorPromoted.String() && !kept[t.Name] && r.oldMetadata.Topics.Has(t.Name):
 			later = append(later, t.Name)

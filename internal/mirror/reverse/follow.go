@@ -240,7 +240,7 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	}
 	result := &Result{Truncations: c.truncations, Offsets: c.offsets}
 	follow := mirrorjob.Reverse{
-		Step: mirrorjob.StepFollow, Points: c.points, Restarts: c.restarts, Offsets: c.offsets, Cuts: c.cut,
+		Step: mirrorjob.StepFollow, Topics: plan.New, Points: c.points, Restarts: c.restarts, Offsets: c.offsets, Cuts: c.cut,
 		SchemasOpposite: plan.spec.NoSchemas && !r.status.Spec.NoSchemas,
 	}
 	if err := r.runStep(ctx, r.old, follow); err != nil {
@@ -263,10 +263,35 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	if err := r.jobs(r.old).Update(ctx, r.options.Mirror, update, nil); err != nil {
 		return nil, err
 	}
+	if err := r.checkCreated(ctx); err != nil {
+		return nil, err
+	}
 	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepFinish, Topics: plan.topics()}); err != nil || !plan.Last {
 		return result, err
 	}
 	return result, r.jobs(r.promoted).Delete(ctx, r.options.Mirror, mirrorjob.Delete{})
+}
+
+// checkCreated fails unless the old side's mirror has created the new topics.
+func (r *Reversal) checkCreated(ctx context.Context) error {
+	if len(r.Plan.Follow.New) == 0 {
+		return nil
+	}
+	opposite, err := r.jobs(r.old).Status(ctx, r.options.Mirror)
+	if err != nil {
+		return err
+	}
+	for _, name := range r.Plan.Follow.New {
+		if topicStatus(opposite, name) != nil {
+			continue
+		}
+		reason := "its login may not describe it"
+		if i := slices.IndexFunc(opposite.LeftOut, func(l mirrorjob.LeftOut) bool { return l.Kind == "topic" && l.Name == name }); i >= 0 {
+			reason = opposite.LeftOut[i].Reason
+		}
+		return fmt.Errorf("the old side follows, but has not created topic %s: %s; then run the command again", name, reason)
+	}
+	return nil
 }
 
 // connectOldSide gives the old side a paused mirror of this cluster. One that exists keeps its address and its login,

@@ -199,7 +199,7 @@ func TestAnOffsetWhoseOutputIsCutIsDeleted(t *testing.T) {
 	require.NoError(t, err)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
-	if got := fmt.Sprint(plan.Follow.Offsets); got != "[{{app orders 0} 2 -1 false} {{g orders 0} 3 1 false}]" {
+	if got := fmt.Sprint(plan.Follow.Offsets); got != "[{{app orders 0} 2 -1 false false} {{g orders 0} 3 1 false false}]" {
 		t.Errorf("plan: %s", got)
 	}
 	if left, _ := admin.FetchOffsets(s.ctx, "app"); len(left) > 0 {
@@ -213,7 +213,7 @@ func TestAGroupThatStayedKeepsItsProgress(t *testing.T) {
 	s.commit(s.east, 3)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
-	if got := fmt.Sprint(plan.Follow.Offsets); got != "[{{g orders 0} 3 3 true}]" {
+	if got := fmt.Sprint(plan.Follow.Offsets); got != "[{{g orders 0} 3 3 true true}]" {
 		t.Errorf("plan: %s", got)
 	}
 	require.Until(t, "east has copied offsets", func() bool { return !s.mirrorStatus(s.east).Synced.IsZero() })
@@ -243,12 +243,45 @@ func TestRecordsThatWereDeletedHereAreDeletedThere(t *testing.T) {
 func TestALogThatCannotBeCutIsFoundInThePlan(t *testing.T) {
 	s := promoted(t, false)
 	s.write(s.east.Client(), "orders", "x", "y")
-	s.trimTo(s.east, 4)
+	s.commit(s.east, 5)
+	s.trimTo(s.east, 5)
+	s.write(s.west.Client(), "orders", "d")
+	s.trimTo(s.west, 4) // the old side cannot start anew there
 	_, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
 	refusal, ok := errors.AsType[*reverse.UncuttableError](err)
 	if !ok || refusal.Partitions[0].Cause != mirrorjob.CauseTrimmed || s.east.Image().Mirrors.Len() > 0 {
 		t.Fatal(err)
 	}
+
+	// The remedy. The topic comes back with its id, but must not get its former offsets.
+	admin := kadm.NewClient(s.east.Client())
+	_, err = kadm.NewClient(s.west.Client()).DeleteGroup(s.ctx, "g")
+	require.NoError(t, err)
+	_, err = admin.DeleteTopic(s.ctx, "orders")
+	require.NoError(t, err)
+	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || !strings.Contains(err.Error(), "delete.topic.grace.ms") {
+		t.Fatalf("while the deleted topic is kept: %v", err)
+	}
+	_, err = admin.AlterBrokerConfigs(s.ctx, []kadm.AlterConfig{{Name: "delete.topic.grace.ms", Value: new("0")}})
+	require.NoError(t, err)
+	require.Until(t, "the topic is copied anew", func() bool { return s.east.Image().Topics.ByName("orders") != nil })
+	_, _, err = s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	if left, _ := admin.FetchOffsets(s.ctx, "g"); len(left) > 0 {
+		t.Errorf("the group has %v", left)
+	}
+}
+
+func TestAFailoverMovesAllGroups(t *testing.T) {
+	s := mirrored(t)
+	s.expectOffset(s.west, 1)
+	s.expect(s.west, "orders", "0a 1b 2c")
+	s.runJob(s.west, mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true}})
+	s.commit(s.east, 2)
+	_, _, err := s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	s.commit(s.west, 3)
+	s.expectOffset(s.east, 3)
 }
 
 // compactAway writes to a compacted topic until its cleaner has removed the record at an offset.

@@ -24,6 +24,8 @@ type offsetRules struct {
 	points   map[string][]model.Offset
 	// cut is set if the old side loses records in any of the mirror's topics, now, earlier or later.
 	cut bool
+	// failedOver has the topics that a failover has moved. It moves all groups, apart from those that still run at the old side.
+	failedOver map[string]bool
 	// mirrored reports whether the mirror copies a group. The others' offsets are only lowered to the common points.
 	mirrored func(group string) bool
 }
@@ -48,8 +50,8 @@ func (o offsetRules) changes(old []mirrorjob.GroupOffset) []mirrorjob.OffsetChan
 		there, exists := promoted[stored.GroupPartition]
 		switch {
 		case !o.mirrored(stored.Group), exists && there >= c.To:
-		case !o.cut && !moved[groupTopic{stored.Group, stored.Topic}]:
-			c.Stays = true
+		case !o.cut && !moved[groupTopic{stored.Group, stored.Topic}] && (stored.InUse || !o.failedOver[stored.Topic]):
+			c.Stays, c.Pinned = true, exists
 		case exists:
 			c.To = there
 		default:
@@ -102,7 +104,8 @@ func (r *Reversal) planOffsets(ctx context.Context, c *comparison, old []mirrorj
 	if err != nil {
 		return err
 	}
-	c.offsets = offsetRules{promoted: promoted.Offsets, points: c.points, cut: c.cut, mirrored: mirrored}.changes(old)
+	rules := offsetRules{promoted: promoted.Offsets, points: c.points, cut: c.cut, failedOver: setOf(r.facts.FailedOver), mirrored: mirrored}
+	c.offsets = rules.changes(old)
 	c.busy = busyGroups(old, c.offsets, c.truncations)
 	return nil
 }

@@ -12,16 +12,17 @@ import (
 // The common point is 10 in every case.
 func TestWhatBecomesOfAnOldOffset(t *testing.T) {
 	const none = model.NoOffset
-	type facts struct{ cut, moved, excluded bool }
+	type facts struct{ cut, moved, excluded, failedOver, inUse bool }
 	f := func(old, promoted model.Offset, is facts, want string) {
 		t.Helper()
 		at := mirrorjob.GroupPartition{Group: "g", Topic: "t"}
 		rules := offsetRules{points: map[string][]model.Offset{"t": {10}}, cut: is.cut, mirrored: func(string) bool { return !is.excluded }}
+		rules.failedOver = map[string]bool{"t": is.failedOver}
 		if promoted != none {
 			rules.promoted = []mirrorjob.GroupOffset{{GroupPartition: at, Offset: promoted, Moved: is.moved}}
 		}
 		got := "as it is"
-		for _, c := range rules.changes([]mirrorjob.GroupOffset{{GroupPartition: at, Offset: old}}) {
+		for _, c := range rules.changes([]mirrorjob.GroupOffset{{GroupPartition: at, Offset: old, InUse: is.inUse}}) {
 			got = fmt.Sprint(c.To, " stays=", c.Stays)
 		}
 		if got != want {
@@ -36,6 +37,8 @@ func TestWhatBecomesOfAnOldOffset(t *testing.T) {
 	f(0, none, facts{cut: true}, "-1 stays=false")
 	f(8, 5, facts{}, "8 stays=true")
 	f(8, none, facts{}, "8 stays=true")
+	f(8, 5, facts{failedOver: true}, "5 stays=false")
+	f(8, 5, facts{failedOver: true, inUse: true}, "8 stays=true")
 	f(8, 5, facts{moved: true}, "5 stays=false")
 	f(8, none, facts{cut: true, excluded: true}, "as it is")
 	f(12, none, facts{cut: true, excluded: true}, "10 stays=false")

@@ -2,6 +2,7 @@ package site
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -14,6 +15,9 @@ const (
 	// ownNote lists the ids of the topics that this cluster had of its own at the mirror's first promotion. They have
 	// not moved here, so a reversal leaves them alone.
 	ownNote = "own-topics"
+	// failedOverNote is the key prefix of the notes that mark a topic as failed over, by topic id. The value is the epoch of
+	// the failover's truncation. A topic is truncated again before it follows again, which makes the note obsolete.
+	failedOverNote = "failed-over/"
 )
 
 // Reversal says how far a topic is on its way back to the old side.
@@ -48,6 +52,34 @@ func (m *Mirror) NoteReversal(ctx context.Context, state Reversal, topics []*met
 	notes := make(map[string]string, len(topics))
 	for _, t := range topics {
 		notes[reversalNote+t.ID.String()] = string(state)
+	}
+	return m.Note(ctx, notes)
+}
+
+// NoteFailedOver records that the named topics, which a failover has truncated, are about to be promoted by it.
+func (m *Mirror) NoteFailedOver(ctx context.Context, names []string) error {
+	image := m.Image()
+	notes := make(map[string]string, len(names))
+	for _, name := range names {
+		if t := image.Topics.ByName(name); t != nil {
+			notes[failedOverNote+t.ID.String()] = fmt.Sprint(t.MirroredOf(0).Cut.Epoch)
+		}
+	}
+	return m.Note(ctx, notes)
+}
+
+// HasFailedOver reports whether a promoted topic has become writable by a failover.
+func HasFailedOver(mirror *meta.Mirror, t *meta.Topic) bool {
+	return mirror.Notes[failedOverNote+t.ID.String()] == fmt.Sprint(t.MirroredOf(0).Cut.Epoch)
+}
+
+// CopyAgain lets the mirror create topics again that were promoted here, and deleted since.
+func (m *Mirror) CopyAgain(ctx context.Context, names []string) error {
+	notes := make(map[string]string, len(names))
+	for _, name := range names {
+		if m.Image().Topics.ByName(name) == nil {
+			notes[promotedNote+name] = ""
+		}
 	}
 	return m.Note(ctx, notes)
 }

@@ -60,7 +60,8 @@ const (
 	StepCheck ReverseStep = "check"
 	// StepHold puts existing topics under the mirror in the held phase, and returns when their logs no longer grow.
 	StepHold ReverseStep = "hold"
-	// StepFollow resets offsets in held topics, truncates the topics to Points, and starts to mirror them.
+	// StepFollow resets offsets in held topics, truncates the topics to Points, and starts to mirror them. Topics
+	// has the ones that the mirror is to create.
 	StepFollow ReverseStep = "follow"
 	// StepRelease makes Topics that StepHold has held writable again.
 	StepRelease ReverseStep = "release"
@@ -75,6 +76,9 @@ type ReverseResult struct {
 	// Reversing has the topics whose reversal has begun, and Reversed those for which it is complete.
 	Reversing []string `json:"reversing,omitempty"`
 	Reversed  []string `json:"reversed,omitempty"`
+	// FailedOver has the topics that a failover has made writable, and Joined those that never followed the source.
+	FailedOver []string `json:"failed_over,omitempty"`
+	Joined     []string `json:"joined,omitempty"`
 
 	// Offsets is the result of StepOffsets.
 	Offsets []GroupOffset `json:"offsets,omitempty"`
@@ -107,9 +111,10 @@ type OffsetChange struct {
 	// To is model.NoOffset if the offset is deleted.
 	From model.Offset `json:"from"`
 	To   model.Offset `json:"to"`
-	// Stays is set if the group never moved, and keeps the progress that it has made at the old side. Its offsets in the
-	// topic are not copied from the promoted cluster.
-	Stays bool `json:"stays,omitempty"`
+	// Stays is set if the group never moved, and keeps the progress that it has made at the old side. Pinned is set if
+	// the promoted cluster has an older offset. The group then counts as moved to the old side, so that it is not copied.
+	Stays  bool `json:"stays,omitempty"`
+	Pinned bool `json:"pinned,omitempty"`
 }
 
 // Restart is a partition whose records the old side deletes, to copy the promoted cluster's from its log start. So what

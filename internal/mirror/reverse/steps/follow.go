@@ -124,6 +124,9 @@ func truncateAndFollow(ctx context.Context, m *site.Mirror, step mirrorjob.Rever
 		return wire.Errorf(kerr.PolicyViolation, "%s; nothing was truncated. Delete the topic on the old side, and run "+
 			"the command again: it is copied from its start, once delete.topic.grace.ms has passed there", checked.Uncuttable[0].Reason)
 	}
+	if err := m.CopyAgain(ctx, step.Topics); err != nil {
+		return err
+	}
 	notes := map[string]string{site.SchemasOppositeNote: ""}
 	if step.SchemasOpposite {
 		notes[site.SchemasOppositeNote] = "1"
@@ -158,7 +161,7 @@ func resetOffsets(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse) e
 	var staying []site.GroupTopic
 	for _, c := range step.Offsets {
 		changes[c.GroupPartition] = c.To
-		if c.Stays {
+		if c.Pinned {
 			staying = append(staying, site.GroupTopic{Group: c.Group, Topic: c.Topic})
 		}
 	}

@@ -89,6 +89,12 @@ func describe(m *site.Mirror) *mirrorjob.ReverseResult {
 	r := new(mirrorjob.ReverseResult)
 	r.Own, r.OwnKnown = site.OwnTopics(m.Image(), m.Meta())
 	for _, t := range m.Topics(model.MirrorPromoted, model.MirrorClosed) {
+		if site.HasFailedOver(m.Meta(), t) {
+			r.FailedOver = append(r.FailedOver, t.Name)
+		}
+		if t.Mirror.SourceID.IsZero() {
+			r.Joined = append(r.Joined, t.Name)
+		}
 		switch site.ReversalOf(m.Meta(), t) {
 		case site.Reversing:
 			r.Reversing = append(r.Reversing, t.Name)
