@@ -89,7 +89,7 @@ type MirroredLog struct {
 	Halt string
 	// SkipGap allows the partition, once, to skip records that the source has deleted before they were copied.
 	SkipGap bool
-	// Notice describes the most recent truncation or skipped gap, for the operator.
+	// Notice describes the truncations and skipped gaps for the operator, the newest first; see also Unchecked.
 	Notice string
 }
 

@@ -95,7 +95,10 @@ func TestAPermissionThatIsNotNeededCoversNoLaterLoss(t *testing.T) {
 
 func TestAHaltedCopyOutlivesTheRetentionOfItsSource(t *testing.T) {
 	run(t, 1, abc, func(n *node) {
-		n.apart(0, func() { *n.log = sourceLog{epoch: 1} })
+		n.source.restart(func() { n.source.down = true })
+		pass(time.Minute)
+		n.change(func() { n.source.down = false; *n.log = sourceLog{epoch: 1} })
+		n.wantHalt("--truncate", 3)
 		pass(8 * 24 * time.Hour)
 		if state := n.state(); state.Start != 0 || state.End != 3 {
 			t.Errorf("%+v", state)

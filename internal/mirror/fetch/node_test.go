@@ -244,7 +244,7 @@ func (n *node) wantCopy() {
 // wantHalt checks that partition 0 has halted, and still has its records up to an end.
 func (n *node) wantHalt(reason string, end model.Offset) {
 	n.t.Helper()
-	if state, halt := n.state(), n.mirrored().Halt; !strings.Contains(halt, reason) || state.End != end || state.Verified {
+	if state, halt := n.state(), n.mirrored().Halt; !strings.Contains(halt, reason) || state.End != end || state.Verified || state.Error != "" {
 		n.t.Fatalf("want a halt with %q at %d: %q, %+v", reason, end, halt, state)
 	}
 }

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -183,14 +184,15 @@ func (s *Service) addProgress(state *State, p *partition.Partition, epoch model.
 }
 
 // recordFailure marks a task's attempt as failed, and schedules the next one. The error is reported only from the
-// second consecutive failure on, because every leader change causes one failure.
+// second consecutive failure on, because every leader change causes one failure. A halt has its own reason.
 func (s *Service) recordFailure(t *task, err error) {
 	t.retryAt = time.Now().Add(retry.Backoff{Min: backoffMin, Max: backoffMax}.Delay(t.failures))
 	t.failures++
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.progress.verified = false
-	if t.failures > 1 {
+	t.progress.lastError = ""
+	if t.failures > 1 && !errors.Is(err, errHalted) {
 		t.progress.lastError = err.Error()
 	}
 }

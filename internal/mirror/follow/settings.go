@@ -189,7 +189,7 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 				failure = fmt.Errorf("describe the settings of %s at the source: %w", name, err)
 			}
 			skipped = append(skipped, mirrorjob.LeftOut{Kind: "setting", Name: name + ": all",
-				Reason: "cannot read them from the source, so set them with chronik mirror update --set: " + err.Error()})
+				Reason: "cannot read them from the source, so set them with chronik topic alter: " + err.Error()})
 			maps.Copy(wanted, layers.Topic)
 			maps.Copy(wanted, overrides)
 		}

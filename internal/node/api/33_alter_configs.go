@@ -1,11 +1,13 @@
 package api
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -55,7 +57,7 @@ func (c call) alterAllowed(
 			}
 			return c.checkOnNode(command, &r)
 		}
-		if err := c.checkGroupBounds(command, &r); err != nil {
+		if err := cmp.Or(c.checkGroupBounds(command, &r), c.checkMirroredRetention(command, &r)); err != nil {
 			return err
 		}
 		return c.checkDeadLetterRights(ctx, command, &r)
@@ -66,6 +68,27 @@ func (c call) alterAllowed(
 		c.h.refreshNode(command, errs)
 		return errs, nil
 	})
+}
+
+// checkMirroredRetention refuses a client's change to the retention of a topic that follows a source. The mirror would
+// undo it.
+func (c call) checkMirroredRetention(command controller.AlterConfigs, r *controller.AlterResource) error {
+	t := c.image.Topics.ByName(r.Resource.Name)
+	if r.Resource.Type != meta.TopicResource || t == nil || t.Mirror == nil || t.Mirror.Phase != model.MirrorFollowing {
+		return nil
+	}
+	before := c.image.Configs.Of(r.Resource)
+	after, refused := command.After(r, before)
+	if refused != nil {
+		return refused
+	}
+	for _, name := range []string{"retention.ms", "retention.bytes"} {
+		if value, set := after[name]; set && value != before[name] {
+			return wire.Errorf(kerr.PolicyViolation, "the mirror %s decides the retention of %s: change it at the source, "+
+				"or with chronik mirror update %[1]s --set %[3]s=%[4]s", t.Mirror.Name, t.Name, name, value)
+		}
+	}
+	return nil
 }
 
 // checkGroupBounds validates a group's settings against the bounds in this node's configuration, which the controller

@@ -79,3 +79,14 @@ func TestOnlyRecordsThatAreGoneBeforeTheMirrorBeginsLeaveNoNotice(t *testing.T) 
 	require.NoError(t, f.mirrors.Resume(f.ctx, "m", mirrorjob.Resume{}))
 	mustBe(t, noticeAt(8), "the source deleted its records from offset 5 to 8 before they were copied")
 }
+
+func TestTheRetentionOfACopyIsNotAlteredInVain(t *testing.T) {
+	t.Parallel()
+	f := newFollowed(t)
+	f.mirror(model.MirrorSpec{})
+	for value, refused := range map[string]bool{"-1": true, "86400000": false} {
+		altered, err := f.to.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: &value}}, "orders")
+		require.NoError(t, err)
+		mustBe(t, strings.Contains(altered[0].ErrMessage, "chronik mirror update m --set retention.ms="+value), refused)
+	}
+}

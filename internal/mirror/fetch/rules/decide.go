@@ -75,7 +75,7 @@ func Decide(f *Findings) Plan {
 	switch {
 	case f.Log.Halt == allowedRecopy && possible(anew):
 		return anew
-	case f.Log.Halt == allowedRecopy:
+	case f.Log.Halt == allowedRecopy && loss == "":
 		return Plan{Action: Halt, Text: missedCause + " changes of the source" + f.beyondRepair()}
 	case loss != "" && !possible(repair):
 		return Plan{Action: Halt, Text: loss + lostCause + f.beyondRepair()}

@@ -110,6 +110,9 @@ func TestDecide(t *testing.T) {
 		{"the source ends below our start", func(f *Findings) {
 			f.Common, f.Start, f.Floor, f.SourceEnd, f.Reversible, f.Log.Halt = 0, 50, 50, 10, false, allowedTruncation
 		}, Halt, "kept: run chronik mirror failover m --topics t"},
+		{"a new copy is impossible", func(f *Findings) {
+			f.Common, f.Floor, f.Reversible, f.Log.Halt = 0, 40, false, allowedRecopy
+		}, Halt, "lost records"},
 		{"a new copy is allowed", func(f *Findings) { f.Log.Halt = allowedRecopy }, Recopy, "anew"},
 		{"it would lose remote records", func(f *Findings) { f.Log.Halt, f.Floor = allowedRecopy, 40 }, Halt, "kept: run chronik mirror failover"},
 		{"shorter without epochs", func(f *Findings) { gap(f); f.SourceStart = 99 }, Halt, "ends below offset 100"},
