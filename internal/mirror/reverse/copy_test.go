@@ -246,10 +246,20 @@ func TestACopyTouchesOnlyGroupsThatHaveMoved(t *testing.T) {
 	s.commitAs(s.west, "busy", 4)
 	member := s.east.Client(kgo.ConsumerGroup("busy"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 	member.PollFetches(s.ctx)
+	s.commitAs(s.west, "elsewhere", 2)
+	for _, b := range []*brokertest.Broker{s.east, s.west} { // its members consume another topic
+		name := "at-" + strings.NewReplacer(":", "-").Replace(b.Addr)
+		b.CreateTopic(s, name, 1)
+		s.write(b.Client(), name, "x")
+		b.Client(kgo.ConsumerGroup("elsewhere"), kgo.ConsumeTopics(name), kgo.DisableAutoCommit()).PollFetches(s.ctx)
+	}
 
 	s.refusedCopy("group:ahead group:behind group:busy")
-	s.mustCopyBack(reverse.Options{Accept: mirrorjob.Consent{"group"}})
-	s.expectAtKafka("stayed=3 rewound=0 new=4 ahead=3 behind=4 busy=0")
+	s.mustCopyBack(reverse.Options{Topics: []string{"orders"}, Accept: mirrorjob.Consent{"group:ahead", "group:behind", "group:busy"}})
+	s.expectAtKafka("stayed=3 rewound=0 new=4 ahead=3 behind=4 busy=0 elsewhere=2")
+	_, err := s.reopen(reverse.Options{})
+	require.NoError(t, err)
+	s.expectAtKafka("stayed=3 rewound=1 new=0 ahead=3 behind=2 busy=0 elsewhere=0")
 }
 
 func TestBatchesPassTheSizeLimitThatTheFenceHasHidden(t *testing.T) {

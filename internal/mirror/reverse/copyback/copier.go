@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -26,8 +27,9 @@ const (
 	fencePropagationMax = 10 * time.Second
 	// These versions select the transaction protocol from before KIP-890, in which a client can add a partition to a
 	// transaction without producing to it. Fillers depend on that.
-	endTxnVersionMax        = 3
-	addPartitionsVersionMax = 3
+	endTxnVersionMax          = 3
+	addPartitionsVersionMax   = 3
+	txnOffsetCommitVersionMax = 3
 	// produceVersionMax keeps Produce at a version that identifies topics by name, since not every Kafka has topic ids.
 	produceVersionMax = 11
 )
@@ -86,6 +88,8 @@ type Copier struct {
 	fillRounds int               // how often fillOnce has run
 	// journaledFillers is how many transactional ids the journal lists as used, by this run or an earlier one.
 	journaledFillers int
+	// committing is held by the one group at a time that is committed in a transaction.
+	committing sync.Mutex
 }
 
 type partitionKey struct {
@@ -137,6 +141,7 @@ func Open(ctx context.Context, o Options) (_ *Copier, err error) {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.EndTxn.Int16(), endTxnVersionMax)
 	versions.SetMaxKeyVersion(kmsg.AddPartitionsToTxn.Int16(), addPartitionsVersionMax)
+	versions.SetMaxKeyVersion(kmsg.TxnOffsetCommit.Int16(), txnOffsetCommitVersionMax)
 	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), produceVersionMax)
 	o.To.Tuning = append(slices.Clip(o.To.Tuning), kgo.MaxVersions(versions))
 	c.To = o.To

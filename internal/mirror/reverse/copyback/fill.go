@@ -168,8 +168,12 @@ func (c *Copier) commitEmptyTransaction(ctx context.Context, f *filler, partitio
 	if err != nil {
 		return err
 	}
+	return c.endTransaction(ctx, f, true)
+}
+
+func (c *Copier) endTransaction(ctx context.Context, f *filler, commit bool) error {
 	return withRetries(ctx, func() error {
-		end := &kmsg.EndTxnRequest{TransactionalID: f.name, ProducerID: f.ID, ProducerEpoch: f.Epoch, Commit: true}
+		end := &kmsg.EndTxnRequest{TransactionalID: f.name, ProducerID: f.ID, ProducerEpoch: f.Epoch, Commit: commit}
 		response, err := end.RequestWith(ctx, c.kafka)
 		if err != nil {
 			return err

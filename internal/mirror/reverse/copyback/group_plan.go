@@ -155,25 +155,29 @@ func (c *Copier) planGroup(ctx context.Context, g *groupPlan, listed, listedAtKa
 		return err
 	}
 	unread := c.compareOffsets(g, atChronik, atKafka, final)
-	activeHere, err := hasMembers(ctx, c.chronik, listed, g.id)
+	consumed, err := subscriptionOf(ctx, c.chronik, listed, g.id)
 	if err != nil {
 		return err
 	}
-	if activeHere && unread != nil {
+	if i := slices.IndexFunc(unread, func(p *partition) bool { return consumed.has(p.topic) }); i >= 0 {
 		g.problems = append(g.problems, fmt.Sprintf("it has members here, and what they still read of %s, "+
-			"it reads again at Kafka; stop them first", unread))
+			"it reads again at Kafka; stop them first", unread[i]))
 	}
-	activeAtKafka, err := hasMembers(ctx, c.kafka, listedAtKafka, g.id)
-	if activeAtKafka && len(g.commits) > 0 {
-		g.commits = nil
-		g.problems = append(g.problems, "it has members at Kafka, and keeps its offsets there; stop them first")
+	if consumed, err = subscriptionOf(ctx, c.kafka, listedAtKafka, g.id); err != nil {
+		return err
 	}
-	return err
+	inUse := func(o *commit) bool { return consumed.has(o.partition.topic) }
+	if i := slices.IndexFunc(g.commits, inUse); i >= 0 {
+		g.problems = append(g.problems, fmt.Sprintf("it has members at Kafka that consume %s, and keeps its offsets there; "+
+			"stop them first", g.commits[i].partition.topic))
+		g.commits = slices.DeleteFunc(g.commits, inUse)
+	}
+	return nil
 }
 
 // compareOffsets adds a commit to g for each offset that Kafka is to get, and a problem if the group has committed on
-// both sides. It returns a partition in which the group has not read all records, or nil.
-func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResponses, final bool) (unread *partition) {
+// both sides. It returns the partitions in which the group has not read all records.
+func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResponses, final bool) (unread []*partition) {
 	ran := map[string]*bool{}
 	for topic := range atChronik {
 		ran[topic] = c.ranAtKafka(g, topic, atKafka)
@@ -210,7 +214,7 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 				"and so has read records twice; it goes on from the higher offset", p, o.chronik, o.kafka))
 		}
 		if !p.handedOver && ours.At < p.backlog.recordsEnd {
-			unread = p
+			unread = append(unread, p)
 		}
 	}
 	return unread

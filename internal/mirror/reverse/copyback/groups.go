@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -87,21 +86,6 @@ func (c *Copier) CommitGroups(ctx context.Context) ([]Group, error) {
 	return summarize(plans), c.Accept.Require(groupExceptions(plans))
 }
 
-// commit commits offsets at Kafka.
-func (c *Copier) commit(ctx context.Context, group string, offsets kadm.Offsets) error {
-	if len(offsets) == 0 {
-		return nil
-	}
-	committed, err := c.kafka.CommitOffsets(ctx, group, offsets)
-	if err == nil {
-		err = committed.Error()
-	}
-	if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress) {
-		return fmt.Errorf("it has members at Kafka: %w", err)
-	}
-	return err
-}
-
 // forEachGroup calls do for several groups at once, with retries. A cluster's refusal becomes a problem of the group,
 // which then commits nothing.
 func forEachGroup(ctx context.Context, plans []*groupPlan, do func(context.Context, *groupPlan) error) error {
@@ -143,14 +127,4 @@ func listGroups(ctx context.Context, c *client.Cluster) (listed kadm.ListedGroup
 		return err
 	})
 	return listed, err
-}
-
-// hasMembers reports whether one of a cluster's listed groups has members.
-func hasMembers(ctx context.Context, c *client.Cluster, listed kadm.ListedGroups, id string) (bool, error) {
-	g, exists := listed[id]
-	if !exists || g.State != "" {
-		return exists && !slices.Contains([]string{"Empty", "Dead"}, g.State), nil
-	}
-	described, err := c.DescribeGroups(ctx, id) // Kafka lists states from 2.6 on
-	return len(described[id].Members) > 0, err
 }

@@ -139,7 +139,7 @@ func (c *Copier) restoreOffsets(ctx context.Context, u *Undone) error {
 
 // restoreGroup undoes g's commits. It drops those from g after which the group has gone on at Kafka.
 func (c *Copier) restoreGroup(ctx context.Context, g *groupPlan) error {
-	atKafka, err := fetchOffsets(ctx, c.kafka, g.id, func(key partitionKey) bool { return c.partitions[key] != nil })
+	atKafka, err := fetchOffsets(kadm.RequireStable(ctx), c.kafka, g.id, func(key partitionKey) bool { return c.partitions[key] != nil })
 	if err != nil {
 		return err
 	}
