@@ -52,13 +52,8 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if r.SourceAnswers && slices.ContainsFunc(r.Partitions, func(p mirrorjob.FailoverPartition) bool { return !p.Deleted }) {
-			promote := "chronik mirror promote " + args[0]
-			if len(f.Topics) > 0 {
-				promote += " --topics " + strings.Join(f.Topics, ",")
-			}
-			env.Notef("The source still answers. Stop its clients first, or both clusters accept writes; %s loses nothing.",
-				env.Suggest(promote))
+		if r.SourceAnswers {
+			warnOfLiveSource(env, args[0], f.Topics, r)
 		}
 		if !f.DryRun && !r.Finished {
 			if err := f.Accept.Require(exceptionsOf(r)); err != nil {
@@ -74,6 +69,23 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 		return env.Print(r, func(p *cli.Page) { failoverPage(p, args[0], r, f.DryRun && !r.Finished) })
 	}
 	return c
+}
+
+// warnOfLiveSource says that both clusters may take writes. It suggests a promotion unless a partition is out of step
+// with the source, which promote would refuse.
+func warnOfLiveSource(env *cli.Env, name string, topics []string, r *mirrorjob.FailoverResult) {
+	const warning = "The source still answers. Stop its clients first, or both clusters accept writes"
+	promote := "chronik mirror promote " + name
+	if len(topics) > 0 {
+		promote += " --topics " + strings.Join(topics, ",")
+	}
+	switch {
+	case !slices.ContainsFunc(r.Partitions, func(p mirrorjob.FailoverPartition) bool { return !p.Deleted }):
+	case slices.ContainsFunc(r.Partitions, func(p mirrorjob.FailoverPartition) bool { return p.Deleted || p.Inconsistent != "" }):
+		env.Notef("%s.", warning)
+	default:
+		env.Notef("%s; %s loses nothing.", warning, env.Suggest(promote))
+	}
 }
 
 func truncatedOffsets(r *mirrorjob.FailoverResult) (offsets int64) {
