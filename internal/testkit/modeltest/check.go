@@ -190,7 +190,7 @@ func (w *world) checkRecords(v *view) {
 		}
 		if there || !p.compactable(e, v.stable) {
 			w.report(e.batch.txn.kindOr(kindLost), "%s does not serve %s under read_committed (in the log: %t)", v, e, there)
-		} else if older := newest[e.key]; older != nil && !p.gaveUp(e.offset) && older.offset < e.offset {
+		} else if older := newest[e.key]; older != nil && !e.missed && !p.gaveUp(e.offset) && older.offset < e.offset {
 			w.report(kindDeletedKey, "%s serves %s, and no longer %s", v, older, e)
 		}
 	}

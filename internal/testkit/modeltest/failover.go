@@ -109,9 +109,14 @@ func (w *world) failoverExceptions(calm bool) mirrorjob.Consent {
 			if !t.covered || !calm && (p.start > p.safe.end || w.hasHalted(p) || w.mayMissDeletions(p)) {
 				accepted = append(accepted, "partition:"+p.String(), "topic:"+t.name, "schema:all")
 			}
+			if !calm && p.compacted() { // the source may have compacted records before they were copied
+				accepted = append(accepted, "topic:"+t.name)
+			}
+			// The checkpoint may have met a group's transaction, or the copy start after its offset.
+			startsLater := p.mayHaveGap() || w.mirror.reversed && (p.deleteBelow > 0 || p.expires())
 			for _, g := range w.groups {
-				if !calm && slices.ContainsFunc(g.commits[p], func(c *offsetCommit) bool { return c.txn != nil }) {
-					accepted = append(accepted, "group:"+g.name) // the checkpoint may have met its transaction
+				if slices.ContainsFunc(g.commits[p], func(c *offsetCommit) bool { return startsLater || !calm && c.txn != nil }) {
+					accepted = append(accepted, "group:"+g.name)
 				}
 			}
 		}
@@ -139,16 +144,20 @@ func (w *world) keepCopied(t *topic, calm bool, result *mirrorjob.FailoverResult
 		keptWhole := result.Checkpoint.IsZero() || slices.ContainsFunc(result.Partitions, func(r mirrorjob.FailoverPartition) bool {
 			return fmt.Sprintf("%s-%d", r.Topic, r.Partition) == p.String() && r.Inconsistent != ""
 		})
-		if keptWhole && !calm {
-			w.detach(p, slices.ContainsFunc(result.Exceptions, func(e mirrorjob.LeftOut) bool { return e.Kind == "schema" }))
+		listed := func(kind, name string) bool {
+			return slices.ContainsFunc(result.Exceptions, func(e mirrorjob.LeftOut) bool { return e.Kind == kind && e.Name == name })
+		}
+		if !calm && (keptWhole || listed("topic", t.name)) {
+			w.detach(p, listed("schema", "all"), listed("partition", p.String()))
 		}
 		w.cutCopy(p, end)
 	}
 }
 
-// detach is for a partition that a failover has kept whole, with the operator's consent. Its transactions and offsets need not
-// match those of other partitions, and if the failover has said so, its records may lack their schemas. All else is checked.
-func (w *world) detach(p *partition, lacksSchemas bool) {
+// detach is for a partition that a failover has not cut at a whole checkpoint, with the operator's consent. Its transactions and
+// offsets need not match those of other partitions. If the failover has listed the schemas, its records may lack theirs, and if it has
+// listed the partition, that may lack tombstones which have expired. All else is checked.
+func (w *world) detach(p *partition, lacksSchemas, lacksTombstones bool) {
 	w.count(failoverKeepsAll)
 	parts := map[*transaction]*transaction{}
 	for _, b := range p.batches {
@@ -158,6 +167,9 @@ func (w *world) detach(p *partition, lacksSchemas bool) {
 		b.txn = parts[b.txn]
 		if lacksSchemas {
 			b.schema = 0
+		}
+		for _, e := range b.entries {
+			e.missed = e.missed || lacksTombstones && !e.copied && w.mayMissDeletions(p)
 		}
 	}
 	for _, g := range w.groups {

@@ -49,8 +49,21 @@ func (w *world) mendHalts() error {
 		p.forgetCopy()
 	}
 	w.count(mirrorHalts)
-	_ = w.runResume(resume) // the caller sees whether it has helped
+	if w.runResume(resume) != nil && (resume.Truncate || resume.Recopy) {
+		for _, p := range halted {
+			if w.hasHalted(p) && w.cannotGoBack(p) {
+				w.onStandby(func() { w.discard(p.topic) })
+			}
+		}
+	}
 	return fmt.Errorf("%s has halted: %s", halted[0], reason)
+}
+
+// cannotGoBack reports whether a copy has deleted records beyond the source's end, or has records in the object store. The
+// operator then has to delete its topic, which is copied anew.
+func (w *world) cannotGoBack(p *partition) bool {
+	source, copied, err := w.readBoth(p)
+	return err == nil && (copied.start > source.end || w.standbyTopic(p.topic).RemoteOf(model.Partition(p.number)).Exists())
 }
 
 // remedyFor returns what the operator allows for a halted partition. The run fails unless the halt has one of these causes:

@@ -54,7 +54,7 @@ func (w *world) loseSourceForGood(a arguments, p *partition) {
 	w.haveAccident(a, p)
 	if a["lost"] == lostCluster {
 		w.mirror.replaced = true
-	} else if a["lost"] != lostTopic {
+	} else if a["lost"] != lostTopic && !p.expires() { // a source that has deleted all that it loses may be followed
 		for range a["written"] {
 			w.try(func() error { return w.atAnyLeader(p, func(l leader) error { return w.writeInVain(l, p) }) })
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -155,12 +156,24 @@ func (w *world) checkEqual() {
 	w.expect(kindVerify, func() error {
 		found, err := w.verifyMirror()
 		for _, p := range w.partitions() {
-			if v, ok := found[p.String()]; err == nil && (!ok || !v.Equal()) {
+			if v, ok := found[p.String()]; err == nil && (!ok || !v.Equal() && !w.differsForACause(p)) {
 				return fmt.Errorf("%s equals its copy, and verify says %+v", p, v)
 			}
 		}
 		return err
 	})
+}
+
+// differsForACause reports whether consumers see other records in a copy that has caught up. It may start later, because it has
+// deleted records as the source, or the source has gone back to old disks. Or the two cleaners have removed different records
+// of a topic that is no longer compacted.
+func (w *world) differsForACause(p *partition) bool {
+	source, copied, err := w.readBoth(p)
+	startsLater := copied.start > source.start && (w.mirror.reversed || w.counted(sourceLosesRecords) > 0)
+	wasCompacted := p.compacted() && !p.topic.settings[len(p.topic.settings)-1].compacts()
+	return err == nil && (startsLater || wasCompacted && !slices.EqualFunc(source.batches, copied.batches, func(a, b record.Batch) bool {
+		return a.BaseOffset() == b.BaseOffset() && a.CRC() == b.CRC()
+	}))
 }
 
 // checkNotEqual requires that verify does not call a partition equal whose copy differs.
@@ -246,13 +259,15 @@ func (w *world) readBoth(p *partition) (source, copied rawLog, err error) {
 	return source, copied, err
 }
 
-// compare returns an error while a partition's copy differs from its source. Each cluster applies retention and compaction
-// itself. So the copy may start later, if the records that it lacks were removable, and compaction may have removed or
-// rewritten a batch on either side.
+// compare returns an error while a partition's copy differs from its source. The copy may start later, if the records
+// that it lacks were removable. Each cluster compacts by itself, so a batch may be removed or rewritten on either side.
 func (w *world) compare(p *partition) error {
 	source, copied, err := w.readBoth(p)
 	if err != nil {
 		return err
+	}
+	if t := w.standbyTopic(p.topic); t.MirroredOf(model.Partition(p.number)).Unchecked() || haltOf(t, p) != "" {
+		return fmt.Errorf("the copy of %s is being checked for deleted keys, or has halted", p)
 	}
 	if copied.end != source.end || copied.start < source.start {
 		return fmt.Errorf("%s has %d to %d, and its copy %d to %d", p, source.start, source.end, copied.start, copied.end)

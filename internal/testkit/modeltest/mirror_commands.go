@@ -104,10 +104,10 @@ func (w *world) runResume(r mirrorjob.Resume) error {
 // runPromote promotes all topics, or moves some groups. The operator accepts nothing but that groups have moved before, and
 // gaps that were skipped.
 func (w *world) runPromote(q mirrorjob.Promote, timeout time.Duration) error {
-	q.TimeoutMs = timeout.Milliseconds()
+	q.TimeoutMs, q.Accept = timeout.Milliseconds(), w.movedGroups()
 	for _, p := range w.partitions() {
 		if p.mayHaveGap() {
-			_ = "partition:"+p.String()
+			q.Accept = append(q.Accept, "partition:"+p.String())
 		}
 	}
 	_, err := w.command(mirrorjob.Request{Promote: &q})

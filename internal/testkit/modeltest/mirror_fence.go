@@ -47,7 +47,7 @@ func (w *world) liftStrayFences() {
 		w.count(fenceLeftBehind)
 	}
 	w.must("lift the fences", func() error {
-		_, err := w.command(mirrorjob.Request{Reverse: &mirrorjob.Reverse{Unfence: true}})
+		_, err := w.command(mirrorjob.Request{Unfence: &mirrorjob.Unfence{}})
 		return err
 	})
 	w.checkNoFence()

@@ -10,6 +10,15 @@ func mirroring() []Mistake {
 		modelled("offset-zero-not-mirrored", "does not copy a group's offset if it is 0", "offsets",
 			Edit{mirrorDir + "/site/source_groups.go", `case p.Offset < 0:`, `case p.Offset <= 0:`},
 		),
+		// redpanda-data/connect#3503
+		modelled("moved-group-overwritten", "writes the source's offsets over those of a group that has moved", "offsets",
+			Edit{mirrorDir + "/follow/groups.go", `&& !site.HasMoved(mirror, key.Group, key.Topic)`, `&& mirror != nil`},
+			Edit{mirrorDir + "/site/commit.go", `m.write(ctx, c, false, notes)`, `m.write(ctx, c, true, notes)`},
+		),
+		// confluentinc/kcp#381
+		modelled("last-commits-not-copied", "promotes topics without the groups' last commits", "offsets",
+			Edit{mirrorDir + "/promote/promote.go", `Phase: model.MirrorHeld, Offsets: last.groups.Offsets,`, `Phase: model.MirrorHeld,`},
+		),
 		// redpanda-data/redpanda#31659
 		modelled("producer-ids-shared", "hands out the producer ids that the source does", "producer-id",
 			Edit{controllerDir + "/mirrors.go", `Next: own.First,`, `Next: image.NextProducerID,`},
