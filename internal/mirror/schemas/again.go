@@ -3,21 +3,39 @@ package schemas
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/chronik/chronik/internal/client/schemacopy"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/schema/stored"
 )
 
 // againNote is the key of the mirror's note that lets the next lock go on with an exact copy, although the registry has
-// taken writes in between. It is removed once the mirror holds the lock.
+// taken writes in between. It is removed once the mirror holds the lock. Its value has the registry's highest ids, so
+// that it is void once another id is given, as after a real failover that comes before the lock.
 const againNote = "schemas/again"
 
-// wasExactCopy reports whether the registry had only the source's schemas until the mirror's last topic was promoted.
+// highestIDs returns the highest id of each context, in the form of againNote.
+func highestIDs(s *schemacopy.State) string {
+	var text strings.Builder
+	for _, e := range s.Entries {
+		if e.Kind == stored.KindHighestID {
+			fmt.Fprintf(&text, "%q=%d ", e.Subject, e.HighestID)
+		}
+	}
+	return text.String()
+}
+
+// wasExactCopy reports whether the registry had only the source's schemas until a drill made it writable. That does not
+// count if a topic has really moved here, since its records may need the schemas that were registered meanwhile.
 func wasExactCopy(m *site.Mirror) bool {
 	mirror := m.Meta()
-	return mirror.Notes[ownNote] == no && !mirror.Spec.NoSchemas && !ShouldFollow(m.Image(), m.Name)
+	moved := slices.ContainsFunc(m.Topics(model.MirrorPromoted), func(t *meta.Topic) bool { return !mirror.Drills(t.ID) })
+	return mirror.Notes[ownNote] == no && !mirror.Spec.NoSchemas && !moved && !ShouldFollow(m.Image(), m.Name)
 }
 
 // FollowAgain prepares the registry for topics that are about to follow the source again, and that lose what was written
@@ -27,7 +45,11 @@ func FollowAgain(ctx context.Context, m *site.Mirror) error {
 	if !wasExactCopy(m) {
 		return nil
 	}
-	return m.Note(ctx, map[string]string{againNote: yes})
+	local, err := schemacopy.Read(ctx, localRegistry(m))
+	if err != nil {
+		return fmt.Errorf("read this cluster's schemas: %w", err)
+	}
+	return m.Note(ctx, map[string]string{againNote: highestIDs(local)})
 }
 
 // Surplus returns the schema versions that the registry loses after FollowAgain.

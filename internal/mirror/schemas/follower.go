@@ -197,7 +197,8 @@ func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) 
 		}
 	}
 	if local.Followed == "" {
-		again := m.Meta().Notes[againNote] != ""
+		note := m.Meta().Notes[againNote]
+		again := note != "" && note == highestIDs(local)
 		if conflicts := schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Merge).Conflicts(); len(conflicts) > 0 && !again {
 			f.compared = registryStates{atSource, local}
 			return incomplete(m, conflicts,
