@@ -11,8 +11,13 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// fence makes the source reject writes to topics, if the request asks for that.
+// fence makes the source reject writes to topics, if the request asks for that. It skips those in a drill, whose writes
+// still belong to the source, and those that are on their way back to it.
 func (p *promotion) fence(ctx context.Context, topics []*meta.Topic) error {
+	mirror := p.Meta()
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t *meta.Topic) bool {
+		return mirror.Drills(t.ID) || site.ReversalOf(mirror, t) != site.NotReversed
+	})
 	if !p.request.Fence || len(topics) == 0 {
 		return nil
 	}
@@ -28,16 +33,7 @@ func (p *promotion) fence(ctx context.Context, topics []*meta.Topic) error {
 	return retriable(apply(p.jobContext))
 }
 
-// fencesOf returns the fences that the mirror's notes have for topics, or all fences if topics is nil.
-func fencesOf(m *site.Mirror, topics map[string]bool) []mirrorjob.Fence {
-	return slices.DeleteFunc(site.Fences(m.Meta()), func(f mirrorjob.Fence) bool { return topics != nil && !topics[f.Topic] })
-}
-
-// Unfence lifts all write fences that the mirror has applied at its source. It is idempotent, and does not contact the
-// source if there is no fence.
-func Unfence(ctx context.Context, m *site.Mirror) error { return liftFences(ctx, m, nil) }
-
-// liftFences lifts the fences of topics, or all fences if topics is nil.
+// liftFences lifts the fences of topics.
 func liftFences(ctx context.Context, m *site.Mirror, topics map[string]bool) error {
-	return m.LiftFences(ctx, fencesOf(m, topics))
+	return m.LiftFences(ctx, site.FencesOf(m.Meta(), slices.Collect(maps.Keys(topics))))
 }

@@ -181,9 +181,7 @@ func Sources(t testing.TB) metrics.Sources {
 					{Mirror: "old", Topic: "orders", Behind: 5, Lag: time.Second},
 					{Mirror: "old", Topic: "orders", Behind: 7, Lag: 3 * time.Second, Halted: true, Failing: true},
 				},
-				Watched: []metrics.WatchedMirror{
-					{Name: "old", CheckpointAge: 2 * time.Second, Warnings: 1}, {Name: "promoted", CheckpointAge: -1, WrittenAtSource: 4, Fences: 3},
-				},
+				Watched: watchedMirrors(),
 			}
 		},
 		Elections: elections, Replication: r, Transactions: metrics.NewTransactions(), Registry: usedRegistry, Clients: pushingClients,
@@ -227,4 +225,11 @@ func LagWithCauses() insight.Lag {
 	lag := insight.Lag{Lagging("t", 0, 1, 7), Lagging("t", 1, 1000, 9)}
 	lag[0].Blocked, lag[0].Deleted, lag[1].Offset = true, 5, model.NoOffset
 	return lag
+}
+
+func watchedMirrors() []metrics.WatchedMirror {
+	return []metrics.WatchedMirror{
+		{Name: "old", CheckpointAge: 2 * time.Second, Warnings: 1},
+		{Name: "promoted", CheckpointAge: -1, WrittenAtSource: 4, Fences: 3},
+	}
 }
