@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -194,7 +195,16 @@ func (o *reverseFlags) planPage(p *cli.Page, plan reverse.Plan) {
 	} else {
 		o.followPlanPage(p, plan.Follow)
 	}
-	leftOutLines(p, slices.Concat(plan.Staying, plan.LeftOut))
+	if len(o.Topics) == 0 { // otherwise the operator has chosen
+		topicsByReason := map[string][]string{}
+		for _, t := range plan.Staying {
+			topicsByReason[t.Reason] = append(topicsByReason[t.Reason], t.Name)
+		}
+		for _, reason := range slices.Sorted(maps.Keys(topicsByReason)) {
+			p.Line("Stays as it is: %s: %s.", joinNames(topicsByReason[reason]), reason)
+		}
+	}
+	leftOutLines(p, plan.LeftOut)
 }
 
 func (o *reverseFlags) followPlanPage(p *cli.Page, f *reverse.FollowPlan) {
