@@ -71,7 +71,7 @@ func restrictions() []Restriction {
 		{
 			Imports: []string{"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm"},
 			Except: []string{"internal/client", "internal/gateway", "internal/mirror", "internal/tools", "internal/testkit/brokertest",
-				"internal/testkit/sweep", "chroniktest", "packaging/check", "test"},
+				"internal/testkit/modeltest", "internal/testkit/sweep", "chroniktest", "packaging/check", "test"},
 			Why: "a broker is a client only of a mirror's source",
 		},
 		{

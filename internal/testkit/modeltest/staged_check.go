@@ -74,7 +74,8 @@ func (w *world) awaitStagedCopy(s *site, t *stagedTopic, mayHalt bool) {
 		var got stagedContent
 		var err error
 		w.at(s, func() { got, err = w.readStaged(t) })
-		if _, difference = t.compare(got); err != nil {
+		_, difference = t.compare(got)
+		if err != nil {
 			difference = err.Error()
 		}
 		status := w.stagedStatus(s, t)
