@@ -12,7 +12,8 @@
 //  3. Wait until the source is idle: no write, no offset commit and no open transaction.
 //  4. Store the topics' ids in a note, and put the topics into the held phase, in which they neither fetch nor accept
 //     writes. Then check the source again. If it has changed, resume mirroring, and go back to step 3.
-//  5. Copy the last schemas, and commit the groups' last offsets. List and check the exceptions again.
+//  5. Copy the last schemas, and commit the groups' last offsets. List and check the exceptions again. Raise the
+//     logs' starts to the source's.
 //  6. Promote the topics with one controller command, and wait until their leaders have applied it.
 //
 // Until step 6 the logs contain only the source's records. So a failed promotion can resume mirroring and lift the

@@ -355,6 +355,9 @@ func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snap
 	if err := p.review(ctx, last, skipped, slices.Concat(leftOut, p.lostRecordsAndSchemas())); err != nil {
 		return err
 	}
+	if err := p.copyStarts(ctx, topics, ends); err != nil {
+		return retriable(err)
+	}
 	// The job's timeout must not interrupt this command, because its outcome would then be unknown.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()

@@ -1,0 +1,33 @@
+package promote
+
+import (
+	"context"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/site"
+)
+
+// copyStarts raises the starts of held logs, which have the given ends, to the source's, unless the copy has a retention
+// of its own. A following log lags in this, because it keeps the records of the mirror's checkpoint. After the promotion
+// nothing would delete the records that the source has deleted since.
+func (p *promotion) copyStarts(ctx context.Context, topics []*meta.Topic, ends site.Offsets) error {
+	if p.Meta().Spec.OwnRetention() {
+		return nil
+	}
+	starts, err := p.Offsets(ctx, site.Partitions(topics), site.Start)
+	if err != nil {
+		return err
+	}
+	var changes []controller.MirroredLogChange
+	for _, t := range topics {
+		for n := range model.Partition(len(t.Partitions)) {
+			name := model.TopicPartition{Topic: t.Name, Partition: n}
+			if start := min(starts[name], ends[name]); start > t.StartOf(n) {
+				changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: n, Start: start})
+			}
+		}
+	}
+	return p.AlterLogs(ctx, changes)
+}
