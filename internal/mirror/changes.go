@@ -229,7 +229,9 @@ func (s *Service) failOver(
 			return nil, err
 		}
 	}
-	mark := func(ctx context.Context) error { return m.NoteFailedOver(ctx, failover.Interrupted(m.Image(), m.Meta())) }
+	mark := func(ctx context.Context) error {
+		return m.NoteFailedOver(ctx, failover.Interrupted(m.Image(), m.Meta()))
+	}
 	return failover.Job{BeforePromotion: mark}.Run(ctx, m, *j.Failover, progress)
 }
 
