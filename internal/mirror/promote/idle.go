@@ -105,7 +105,8 @@ func (p *promotion) readGroups(
 	if len(topics) == 0 {
 		return s, nil
 	}
-	if s.listed, s.unlisted = p.ListGroups(ctx); s.unlisted != nil && !site.Refused(s.unlisted) {
+	s.listed, s.unlisted = p.ListGroups(ctx)
+	if s.unlisted != nil && !site.Refused(s.unlisted) {
 		return nil, s.unlisted
 	}
 	if len(p.request.Groups) > 0 {

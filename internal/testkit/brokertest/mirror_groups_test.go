@@ -58,7 +58,8 @@ func (f *followed) exceptions(q mirrorjob.Promote) (all []string) {
 	for _, e := range r.Exceptions {
 		all = append(all, e.Kind+":"+e.Name)
 	}
-	if q.DryRun = false; len(all) > 0 {
+	q.DryRun = false
+	if len(all) > 0 {
 		if _, err := f.promote(q); err == nil || !strings.Contains(err.Error(), "--accept") {
 			f.t.Fatalf("a promotion with the exceptions %v: %v", all, err)
 		}
