@@ -9,6 +9,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 )
 
 // These tests change the source in ways that a copy must not follow blindly.
@@ -277,5 +279,66 @@ func TestAnEpochThatIsCompactedAwayIsNoLoss(t *testing.T) {
 		n.apart(0, func() { n.log.elect(2); n.log.put(0, "k=2"); n.log.clean(1) })
 		n.wantCopy()
 		n.wantNotice("")
+	})
+}
+
+// The source loses a tombstone, writes other records at its offset, and compacts them away.
+func TestALossIsNotTakenForCompaction(t *testing.T) {
+	run(t, 1, func(s *source) { compacted(s); s.logs[0].put(0, "k=1", "k") }, func(n *node) {
+		n.apart(0, func() { n.log.elect(1); n.log.began = 1; n.log.put(0, "a=1", "a=2"); n.log.clean(1) })
+		n.wantHalt("--truncate", 2)
+		n.resume("--truncate")
+		n.wantCopy()
+		n.wantNotice("from offset 1 to 2 were truncated")
+	})
+}
+
+func TestKeysThatOnlyTheCopyKeepsAreInDoubtAfterALongTimeApart(t *testing.T) {
+	for apart, notice := range map[time.Duration]string{time.Second: "", 2 * deleteRetention: rules.UncheckableNotice} {
+		run(t, 1, func(s *source) { compacted(s); s.logs[0].put(0, "k=1", "a=1") }, func(n *node) {
+			n.do(controller.AlterConfigs{Resources: []controller.AlterResource{{
+				Resource: meta.Resource{Type: meta.TopicResource, Name: topic},
+				Ops:      []controller.ConfigOp{{Name: "cleanup.policy", Op: controller.SetConfig, Value: new("compact,delete")}},
+			}}})
+			n.alterSpec(func(s *model.MirrorSpec) { s.Settings = map[string]string{"retention.ms": "-1"} })
+			n.apart(apart, func() { n.log.put(0, "k", "b=1"); n.log.clean(2); n.log.start = 1 })
+			n.wantNotice(notice)
+		})
+	}
+}
+
+func TestAHaltReplacesTheLastError(t *testing.T) {
+	run(t, 1, abc, func(n *node) {
+		n.source.restart(func() { n.source.down = true })
+		pass(4 * time.Second)
+		n.do(controller.AlterMirroredLogs{Node: model.NoNode, Changes: []controller.MirroredLogChange{{Topic: topicID, Halt: new("deleted")}}})
+		pass(4 * time.Second)
+		n.wantHalt("deleted", 3)
+	})
+}
+
+// A topic in a drill keeps its part of the checkpoint, whose time advances with the other topics.
+func TestACheckpointSaysNothingOfTheTimeThatATopicWasHeld(t *testing.T) {
+	run(t, 1, func(s *source) { compacted(s); s.logs[0].put(7, "k=aborted") }, func(n *node) {
+		enter := func(phase model.MirrorPhase) {
+			n.do(controller.SetMirrorPhase{Mirror: mirror, Phase: phase, Topics: []controller.PhasedTopic{{ID: topicID}}})
+			pass(4 * time.Second)
+		}
+		n.do(controller.SetMirrorCheckpoint{Mirror: mirror, Checkpoint: &model.MirrorCheckpoint{
+			Topics: model.CheckpointTopics{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{1}}},
+		}})
+		enter(model.MirrorHeld)
+		n.change(func() {
+			n.log.mark(7, record.ControlAbort)
+			n.log.put(7, "other=1")
+			n.log.mark(7, record.ControlCommit)
+			n.log.clean(0, 1)
+		})
+		pass(2 * deleteRetention)
+		n.do(controller.SetMirrorCheckpoint{
+			Mirror: mirror, Held: []model.TopicID{topicID}, Checkpoint: &model.MirrorCheckpoint{Time: model.TimestampOf(time.Now())},
+		})
+		enter(model.MirrorFollowing)
+		n.wantHalt("the outcome of the transaction at offset 0", 1)
 	})
 }

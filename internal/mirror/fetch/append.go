@@ -47,6 +47,8 @@ type pendingAppend struct {
 	task *task
 	rules.Scanned
 	suspect bool // tombstones may be missing from the batches
+	// beyondAudit is true if they may be meant for records that only the copy keeps, which no audit can tell.
+	beyondAudit bool
 }
 
 // uncommittedAppend is an append to a local log that may not be replicated yet. It is committed once the high watermark
@@ -121,8 +123,7 @@ func (f *fetcher) readPartition(results *fetchResults, a partitionResponse, own 
 	pending := pendingAppend{task: t, Scanned: scanned}
 	if scanned.HasGaps || t.lacksEpochs {
 		t.compactionHorizon.Store(a.HighWatermark)
-		var halt string
-		pending.suspect, halt, err = f.judgeGaps(t, scanned.Batches)
+		halt, err := f.judgeGaps(&pending, model.Offset(a.LogStartOffset))
 		if halt != "" {
 			results.halts = append(results.halts, haltChange(t, halt))
 		}
@@ -149,8 +150,16 @@ func (f *fetcher) appendAll(ctx context.Context, appends []pendingAppend) {
 		change.Epochs = p.Epochs
 		if p.suspect {
 			p.task.suspectGaps++
-			if log := p.task.partition.State().Mirrored; !log.Unchecked() {
-				change.Notice = new(model.UncheckedNotice + log.Notice)
+			log := p.task.partition.State().Mirrored
+			notice := log.Notice
+			if p.beyondAudit {
+				notice = rules.AddNotice(log, rules.UncheckableNotice)
+			}
+			if !log.Unchecked() {
+				notice = model.UncheckedNotice + notice
+			}
+			if notice != log.Notice {
+				change.Notice = &notice
 			}
 		}
 		if len(change.Epochs) > 0 || change.Notice != nil {

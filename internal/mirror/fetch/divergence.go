@@ -105,6 +105,9 @@ func (f *fetcher) requestEpochEnds(tasks []*task) (again []*task, _ error) {
 				t.err = sourceError(p.ErrorCode)
 			default:
 				end := rules.EpochEnd{Epoch: model.LeaderEpoch(p.LeaderEpoch), End: model.Offset(p.EndOffset)}
+				if t.common == t.partition.Offsets().End { // the first answer
+					t.epochEnd = end.End
+				}
 				common, more := rules.LowerCommon(t.partition.State().Mirrored, t.common, end)
 				t.common = common
 				if more {
@@ -161,10 +164,11 @@ func (f *fetcher) checkProbe(results *fetchResults, a partitionResponse, batches
 
 // passCompactedEpochs raises the common offset to the log end again if the source has no record in between. A replica
 // that was filled from a compacted log does not know the epochs whose records are all gone, although nothing is lost. If
-// it is a loss after all, the audit finds it.
+// it is a loss after all, the audit finds the lost values, but not the lost tombstones. So the loss stands if the source
+// knows of a later epoch that began below the log end.
 func (f *fetcher) passCompactedEpochs(t *task) error {
 	end := t.partition.Offsets().End
-	if t.common == end {
+	if t.common == end || t.epochEnd < end {
 		return nil
 	}
 	source, err := f.compactionOf(t.partition.Name().Topic)

@@ -35,34 +35,39 @@ type sourceCompaction struct {
 	deleteRetention time.Duration
 }
 
-// judgeGaps is called before batches with gaps are appended. suspect means that the log needs an audit afterwards. If halt
-// is not empty, the partition has to halt for that reason instead.
-func (f *fetcher) judgeGaps(t *task, batches []byte) (suspect bool, halt string, _ error) {
+// judgeGaps is called before batches with gaps are appended. It sets p.suspect and p.beyondAudit. If halt is not empty,
+// the partition has to halt for that reason instead.
+func (f *fetcher) judgeGaps(p *pendingAppend, sourceStart model.Offset) (halt string, _ error) {
+	t := p.task
 	o := t.partition.Offsets()
 	if o.Start == o.End {
-		return false, "", nil
+		return "", nil
 	}
 	source, err := f.compactionOf(t.partition.Name().Topic)
 	if err != nil {
-		return false, "", err
+		return "", err
 	}
 	// Other brokers than Kafka leave gaps in any topic, all the time.
 	mayCompact := source.compact || t.partition.Values().Compact || !source.known && t.next < t.backlogEnd
 	if !mayCompact {
-		return false, "", nil
+		return "", nil
 	}
 	completeAt := t.completeAt
 	checkpoint := f.current().Checkpoint
-	if _, end, ok := checkpoint.Bounds(t.partition.TopicID(), t.partition.Name().Partition); ok && end <= o.End {
+	_, end, covered := checkpoint.Bounds(t.partition.TopicID(), t.partition.Name().Partition)
+	// A checkpoint from the time when the topic was held, or in a drill, has only its earlier state.
+	if phase := t.partition.State().Mirror; covered && end <= o.End && phase != nil && checkpoint.Time > phase.Since {
 		completeAt = later(completeAt, checkpoint.Time.Time())
 	}
 	if !within(completeAt, source.deleteRetention) {
-		halt, err = f.findMissedMarker(t, batches)
+		halt, err = f.findMissedMarker(t, p.Batches)
+		p.beyondAudit = o.Start < sourceStart && f.current().Spec.OwnRetention() && t.partition.Values().Compact
 	}
 	// The clock saves an audit only with a margin for the cleaner's pass, and for one connection, since the setting may
 	// have been lower in between. A source that is a mirror removes tombstones at the time that its own source has set.
 	recent := within(t.catchUp.at, source.deleteRetention/2) && t.sourceEpoch < controller.EpochJump
-	return !recent || t.lacksEpochs, halt, err
+	p.suspect = !recent || t.lacksEpochs
+	return halt, err
 }
 
 // within reports whether less than d has passed since a time, also by the wall clock, which goes on in a suspended machine.

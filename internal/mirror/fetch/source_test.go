@@ -43,6 +43,8 @@ type sourceLog struct {
 	start, end model.Offset
 	epoch      model.LeaderEpoch
 	entries    []entry
+	// began is where the current epoch began, if the leader remembers that beyond the epoch's first batch; else 0.
+	began model.Offset
 }
 
 // entry is a batch, or a message of an old format.
@@ -195,6 +197,9 @@ func (s *source) epochEnd(p kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg
 				break
 			}
 			a.LeaderEpoch = int32(e.epoch)
+		}
+		if l.began > 0 {
+			a.EndOffset = min(a.EndOffset, int64(l.began))
 		}
 	}
 	return a

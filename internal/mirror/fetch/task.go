@@ -83,6 +83,8 @@ type attempt struct {
 	// catchUp says when the source last had no record that the log lacks now. It only counts what this attempt has seen,
 	// and times at which requests were sent, so it is never too late.
 	catchUp catchUp
+	// epochEnd is where the source's first leader epoch after that of the last copied record begins.
+	epochEnd model.Offset
 	// lacksEpochs is set until the next append if the source has compacted away whole epochs of the copied records.
 	lacksEpochs bool
 	// err is the reason why the attempt has ended, or nil while it continues.
@@ -175,7 +177,9 @@ func (s *Service) addProgress(state *State, p *partition.Partition, epoch model.
 	state.SourceEpoch = progress.sourceEpoch
 	state.Verified = progress.verified && progress.epoch == epoch
 	state.Bytes = progress.bytes
-	state.Error = progress.lastError
+	if !rules.Stopped(p.State().Mirrored) { // a halted task keeps the error of its last attempt
+		state.Error = progress.lastError
+	}
 	if !state.Verified || state.End < progress.sourceEnd || now.Sub(progress.lastResponse) > 4*longPoll {
 		state.Lag = max(now.Sub(progress.catchUp.at), 0)
 	}

@@ -67,6 +67,9 @@ func Decide(f *Findings) Plan {
 	if f.OwnRetention { // the source cannot give the older records again
 		anew.Offset = min(max(f.Start, f.SourceStart), f.End)
 	}
+	if !f.OwnRetention && f.SourceStart < f.Start { // a log's start never goes back
+		anew.Text += fmt.Sprintf(", %s %d to %d, which are below its start", belowStartMark, f.SourceStart, f.Start)
+	}
 	repair := anew
 	if commonKnown && f.Reversible {
 		repair = Plan{Truncate, f.Common, "the source has lost records"}
@@ -116,8 +119,8 @@ func (f *Findings) loss() (_ string, commonKnown bool) {
 // decideGap handles a source that has deleted the records in [End, SourceStart) before they were copied. The gap is
 // skipped if it is expected, if nothing has been copied yet, or if the operator has allowed it.
 func decideGap(f *Findings) Plan {
-	plan := Plan{Skip, f.SourceStart, fmt.Sprintf("the source deleted its records from offset %d to %d before they were copied",
-		max(f.End, f.FirstStart), f.SourceStart)}
+	plan := Plan{Skip, f.SourceStart, fmt.Sprintf("%s %d to %d before they were copied",
+		gapMark, max(f.End, f.FirstStart), f.SourceStart)}
 	if f.OwnRetention && f.Start < f.End {
 		plan.Action = Pass
 	}

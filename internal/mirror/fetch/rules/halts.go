@@ -26,6 +26,22 @@ const (
 	allowedRecopy     = missedCause + " changes of the source; it is copied anew as soon as the source answers"
 )
 
+// Parts of notices, which are in the metadata too.
+const (
+	gapMark        = "the source deleted its records from offset"
+	belowStartMark = "without the source's records from offset"
+
+	// UncheckableNotice is for a copy that has met gaps, and has older records than the source can vouch for.
+	UncheckableNotice = "the copy was behind for longer than delete.retention.ms, so it may have missed the deletion of " +
+		"keys whose records are older than the source's log start"
+)
+
+// Incomplete reports whether a log's notice says that records or tombstones of the source may never have been copied.
+func Incomplete(log *model.MirroredLog) bool {
+	return strings.Contains(log.Notice, gapMark) || strings.Contains(log.Notice, belowStartMark) ||
+		strings.Contains(log.Notice, UncheckableNotice)
+}
+
 // noticeBytesMax bounds a partition's notice.
 const noticeBytesMax = 2000
 

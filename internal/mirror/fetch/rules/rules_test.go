@@ -114,6 +114,7 @@ func TestDecide(t *testing.T) {
 			f.Common, f.Floor, f.Reversible, f.Log.Halt = 0, 40, false, allowedRecopy
 		}, Halt, "lost records"},
 		{"a new copy is allowed", func(f *Findings) { f.Log.Halt = allowedRecopy }, Recopy, "anew"},
+		{"a new copy cannot have all", func(f *Findings) { f.Log.Halt, f.Start, f.Floor = allowedRecopy, 40, 40 }, Recopy, "from offset 0 to 40"},
 		{"it would lose remote records", func(f *Findings) { f.Log.Halt, f.Floor = allowedRecopy, 40 }, Halt, "kept: run chronik mirror failover"},
 		{"shorter without epochs", func(f *Findings) { gap(f); f.SourceStart = 99 }, Halt, "ends below offset 100"},
 		{"all that was copied is deleted", func(f *Findings) { gap(f); f.SourceStart = 100 }, Copy, ""},
