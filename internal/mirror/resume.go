@@ -50,6 +50,7 @@ func planResume(
 			return nil, nil, fmt.Errorf("mirror %s does not copy a topic %.250q; chronik mirror status %[1]s lists its topics", mirror, name)
 		}
 	}
+	var unsuited error
 	for _, t := range image.Topics.OfMirror(mirror) {
 		if t.Mirror.Phase != model.MirrorFollowing || len(r.Topics) > 0 && !slices.Contains(r.Topics, t.Name) {
 			continue
@@ -61,7 +62,11 @@ func planResume(
 			}
 			halt = rules.Resumed(halt, r.Truncate, r.Recopy)
 			changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: p, Halt: &halt, SkipGap: &r.SkipGaps})
-			if halt == "" || !r.Truncate && !r.Recopy {
+			if !r.Truncate && !r.Recopy {
+				continue
+			}
+			if halt == "" {
+				unsuited = fmt.Errorf("neither --truncate nor --recopy helps %s-%d: %s", t.Name, p, t.MirroredOf(p).Halt)
 				continue
 			}
 			repairs = append(repairs, fetch.ID{Topic: t.ID, Partition: p})
@@ -70,6 +75,9 @@ func planResume(
 					t.Partitions[p].Leader, t.Name, p)
 			}
 		}
+	}
+	if unsuited != nil && len(repairs) == 0 && len(r.Topics) > 0 && !r.SkipGaps {
+		return nil, nil, unsuited
 	}
 	return changes, repairs, nil
 }
