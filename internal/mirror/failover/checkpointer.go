@@ -30,6 +30,9 @@ const (
 	readPauseMax  = 30 * time.Second
 	// partitionBytes is the approximate encoded size of a partition in a checkpoint, without the detail.
 	partitionBytes = 12
+	// retryAfter caps the interval after an attempt that has failed, or has found no topic. Otherwise a mirror with a long
+	// interval would have no checkpoint for that long after its creation.
+	retryAfter = 2 * time.Second
 	// problemAfter is how long attempts may fail before the mirror's status says why.
 	problemAfter = 30 * time.Second
 	// dropAfter is how long a checkpoint is kept if it cannot be renewed although the source responds. An old
@@ -98,7 +101,7 @@ func (c *checkpointer) step(ctx context.Context) time.Duration {
 		// again.
 		c.renewed = time.Now()
 		c.logFailure(errors.Join(dropCheckpoint(ctx, c.Mirror), c.Note(ctx, map[string]string{problemNote: "", schemaProblemNote: ""})))
-		return c.Interval()
+		return min(c.Interval(), retryAfter)
 	case len(c.Topics(model.MirrorFollowing)) == 0:
 		// The remaining topics are held or in a drill, and a failover may be using the checkpoint.
 		c.renewed = time.Now()
@@ -109,12 +112,14 @@ func (c *checkpointer) step(ctx context.Context) time.Duration {
 	c.gaps.begin(time.Now())
 	c.syncTime = 0
 	written, err := c.renew(ctx)
+	interval := c.Interval()
 	if err != nil {
+		interval = min(interval, retryAfter)
 		c.logFailure(c.gaps.explain(ctx, c.Mirror, nil))
 	}
 	c.recordOutcome(ctx, time.Now(), err)
 	reading := min(time.Duration(c.search.Reader.Fetched()-fetched)*time.Second/readPerSecond, readPauseMax)
-	return max(c.Interval(), reading, min(syncPauseFactor*c.syncTime, schemaWait), time.Duration(written)*time.Second/writtenPerSecond)
+	return max(interval, reading, min(syncPauseFactor*c.syncTime, schemaWait), time.Duration(written)*time.Second/writtenPerSecond)
 }
 
 // renew finds a consistent cut of the source. Unless it equals the stored checkpoint, renew copies the schemas, waits

@@ -27,7 +27,8 @@
 //     the journal, so that a repeated run can still report what was truncated.
 //  4. The leaders save the records above the checkpoint to files, and truncate the logs. The journal records that,
 //     because a repeated truncation would remove the markers of step 5.
-//  5. The leaders commit the open transactions that the checkpoint includes, and abort the others.
+//  5. The leaders commit the open transactions that the checkpoint includes, and abort the others. The logs' starts
+//     are raised to the checkpoint's.
 //  6. The groups' offsets in the topics are reset to those of the checkpoint.
 //  7. The topics are promoted, all in one command.
 package failover

@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
@@ -92,8 +93,9 @@ func partitionExceptions(p *plan) (all []mirrorjob.LeftOut) {
 			all = append(all, mirrorjob.LeftOut{Kind: "partition", Name: name.String(), Reason: reason})
 		}
 		for _, one := range t.entry.Partitions {
+			log := t.MirroredOf(one.Partition)
 			switch state := p.states[t.id(one)]; {
-			case !t.restores(one) && t.MirroredOf(one.Partition).Unchecked():
+			case !t.restores(one) && log.Unchecked(), strings.Contains(log.Notice, rules.UncheckableNotice):
 				add(one.Partition, "it may have keys that the source has deleted while the mirror was behind")
 			case one.Deleted && !t.KeepAll && state.LastStable < state.HighWatermark:
 				add(one.Partition, "the source has deleted the topic, and the copy ends within a transaction, which is aborted")

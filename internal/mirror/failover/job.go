@@ -210,18 +210,23 @@ func (j *job) finish(ctx context.Context, p *plan) error {
 	j.step(ctx, "ending transactions")
 	var topics []*meta.Topic
 	commit := map[fetch.ID][]model.ProducerID{}
-	ends := site.Offsets{}
+	starts, ends := site.Offsets{}, site.Offsets{}
 	for _, t := range p.topics {
 		topics = append(topics, t.Topic)
 		for _, one := range t.entry.Partitions {
 			commit[t.id(one)] = nil
-			ends[model.TopicPartition{Topic: t.Name, Partition: one.Partition}] = one.End
+			name := model.TopicPartition{Topic: t.Name, Partition: one.Partition}
+			ends[name] = one.End
 			if t.restores(one) {
+				starts[name], _, _ = t.to.checkpoint.Bounds(t.ID, one.Partition)
 				commit[t.id(one)] = t.to.Topics[t.Name].Commit[one.Partition]
 			}
 		}
 	}
 	if err := j.Leaders.EndTransactions(ctx, commit); err != nil {
+		return err
+	}
+	if err := j.RaiseStarts(ctx, topics, starts, ends); err != nil {
 		return err
 	}
 	j.step(ctx, "committing the groups' offsets")

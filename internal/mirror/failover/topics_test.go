@@ -291,3 +291,48 @@ func TestOffsetsThatTheSourceHasLostStay(t *testing.T) {
 		t.Errorf("the group is at %d", got)
 	}
 }
+
+// The copy has not followed the source's start yet when the source is lost.
+func TestAFailoverRestoresTheCheckpointsStart(t *testing.T) {
+	t.Parallel()
+	s := startPair(t, slog.DiscardHandler, "t")
+	update := func(u mirrorjob.Update) {
+		require.NoError(t, mirrors.Client{Cluster: s.target.Cluster}.Update(s.target.ctx, mirrorName, u, nil))
+	}
+	update(mirrorjob.Update{Set: map[string]string{"retention.ms": "-1"}})
+	_, err := s.source.DeleteRecords(s.source.ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 1}}})
+	require.NoError(t, err)
+	for end := range model.Offset(2) { // the second search begins after the deletion
+		s.source.write("t", 0, "b")
+		s.target.awaitCheckpoint(s.targetNode, "t", end+2)
+	}
+	s.sourceNode.Stop()
+	update(mirrorjob.Update{Unset: []string{"retention.ms"}, Paused: new(true)})
+	s.target.mustFailover(mirrorjob.Failover{})
+	if got := valuesOf(s.target.read("t")[0]); !slices.Equal(got, []string{"b", "b"}) {
+		t.Errorf("the topic has %q", got)
+	}
+}
+
+func TestTheFirstCheckpointDoesNotWaitForALongInterval(t *testing.T) {
+	t.Parallel()
+	s := &sites{targetDir: t.TempDir(), sourceNode: brokertest.Start(t, t.TempDir(), small()...)}
+	s.source = sideOf(t, s.sourceNode.Addr)
+	s.source.create("t", 1)
+	s.source.write("t", 0, "a")
+	s.startTarget(t, slog.DiscardHandler)
+	s.target.mirror(s.sourceNode.Addr, func(spec *model.MirrorSpec) { spec.IntervalMs = 600_000 })
+	s.target.awaitCheckpoint(s.targetNode, "t", 1)
+}
+
+func TestResumeRefusesAFlagThatDoesNotHelpTheNamedTopic(t *testing.T) {
+	t.Parallel()
+	s := startPair(t, slog.DiscardHandler, "t")
+	_, err := s.source.DeleteTopics(s.source.ctx, "t")
+	require.NoError(t, err)
+	require.Until(t, "the copy halts", func() bool { return s.targetNode.Image().Topics.ByName("t").MirroredOf(0).Halt != "" })
+	err = mirrors.Client{Cluster: s.target.Cluster}.Resume(s.target.ctx, mirrorName, mirrorjob.Resume{Topics: []string{"t"}, Truncate: true})
+	if err == nil || !strings.Contains(err.Error(), "chronik mirror failover") {
+		t.Errorf("resume returns %v", err)
+	}
+}
