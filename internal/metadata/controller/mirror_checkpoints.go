@@ -18,7 +18,7 @@ type SetMirrorCheckpoint struct {
 	Mirror     string
 	Checkpoint *model.MirrorCheckpoint
 	// Held has the result of HeldInCheckpoint. These topics keep their offsets from the stored checkpoint.
-	Held []model.TopicID
+	Held []model.TopicID `json:",omitzero"`
 }
 
 // HeldInCheckpoint returns the topics that get no new checkpoints but may still need the stored one, sorted by name:

@@ -29,7 +29,8 @@ type MirrorTopic struct {
 	SourceEpoch model.LeaderEpoch
 	// OwnID gives a new local topic a new id, although the source has one. So nothing that is left of an earlier copy, in
 	// the metadata or on a node that is down, can be taken for this one's.
-	OwnID bool
+	// With Adopt, it says that the existing topic has another id than the source's.
+	OwnID bool `json:",omitzero"`
 	// Adopt lets the mirror take over an existing, writable topic with this name and id, as in a reversal. The topic
 	// enters the held phase.
 	Adopt bool
@@ -103,7 +104,7 @@ func (d *topicCreation) extendMirrored(mirror string, t *MirrorTopic) ([]meta.Re
 	var records []meta.Record
 	switch {
 	case topic.MirroredBy(mirror) && topic.ReadOnly():
-	case t.Adopt && !topic.ReadOnly() && topic.ID == t.ID:
+	case t.Adopt && !topic.ReadOnly() && (topic.ID == t.ID || t.OwnID):
 		records = append(records, &meta.TopicMirrorRecord{
 			Topic: topic.ID, Mirror: mirror, Phase: model.MirrorHeld, SourceID: t.ID, Since: model.TimestampOf(d.env.Now),
 		})
