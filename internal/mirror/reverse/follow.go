@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -145,7 +146,7 @@ func (r *Reversal) planTopic(t kadm.TopicDetail, oldMirrors []mirrorjob.MirrorSt
 			"delete the mirror on the side whose records are to be truncated, and reverse the other", r.options.Mirror, t.Topic)
 	case copiesAnother:
 		r.leaveOut(t.Topic, "the old side copies it from a third cluster; promote it there, or fail it over")
-	case status == nil || oldTopic.ID != t.ID:
+	case status == nil || model.TopicID(oldTopic.ID) != cmp.Or(r.facts.SourceIDs[t.Topic], model.TopicID(t.ID)):
 		r.leaveOut(t.Topic, "the old side has another topic of this name; delete it there to have this one copied")
 	case len(oldTopic.Partitions) > len(t.Partitions):
 		return fmt.Errorf("topic %s has %d partitions on the old side and %d here; add the rest here with chronik topic alter",
@@ -317,6 +318,7 @@ func (r *Reversal) holdAndSave(ctx context.Context) (*comparison, error) {
 	for _, t := range r.Plan.Follow.adoptions {
 		topic := r.promotedMetadata.Topics[t.Name]
 		a := mirrorjob.Adoption{Topic: t.Name, ID: model.TopicID(topic.ID), Partitions: int32(len(topic.Partitions))}
+		_, a.OwnID = r.facts.SourceIDs[t.Name]
 		for _, p := range topic.Partitions {
 			a.Epoch = max(a.Epoch, model.LeaderEpoch(p.LeaderEpoch))
 		}

@@ -79,6 +79,8 @@ type ReverseResult struct {
 	// FailedOver has the topics that a failover has made writable, and Joined those that never followed the source.
 	FailedOver []string `json:"failed_over,omitempty"`
 	Joined     []string `json:"joined,omitempty"`
+	// SourceIDs has the source's id of each topic that has another one here.
+	SourceIDs map[string]model.TopicID `json:"source_ids,omitempty"`
 
 	// Offsets is the result of StepOffsets.
 	Offsets []GroupOffset `json:"offsets,omitempty"`
@@ -156,4 +158,6 @@ type Adoption struct {
 	// Partitions is the topic's partition count at the source, and Epoch its highest leader epoch there.
 	Partitions int32             `json:"partitions"`
 	Epoch      model.LeaderEpoch `json:"epoch"`
+	// OwnID is set if the topic has another id here than at the source.
+	OwnID bool `json:"own_id,omitempty"`
 }

@@ -86,7 +86,7 @@ func named(m *site.Mirror, names []string, phases ...model.MirrorPhase) (topics 
 }
 
 func describe(m *site.Mirror) *mirrorjob.ReverseResult {
-	r := new(mirrorjob.ReverseResult)
+	r := &mirrorjob.ReverseResult{SourceIDs: map[string]model.TopicID{}}
 	r.Own, r.OwnKnown = site.OwnTopics(m.Image(), m.Meta())
 	for _, t := range m.Topics(model.MirrorPromoted, model.MirrorClosed) {
 		if site.HasFailedOver(m.Meta(), t) {
@@ -94,6 +94,8 @@ func describe(m *site.Mirror) *mirrorjob.ReverseResult {
 		}
 		if t.Mirror.SourceID.IsZero() {
 			r.Joined = append(r.Joined, t.Name)
+		} else if t.Mirror.SourceID != t.ID {
+			r.SourceIDs[t.Name] = t.Mirror.SourceID
 		}
 		switch site.ReversalOf(m.Meta(), t) {
 		case site.Reversing:
@@ -126,7 +128,7 @@ func hold(ctx context.Context, m *site.Mirror, adoptions []mirrorjob.Adoption, p
 	for _, a := range adoptions {
 		names = append(names, a.Topic)
 		command.Topics = append(command.Topics, controller.MirrorTopic{
-			Name: a.Topic, ID: a.ID, Partitions: a.Partitions, ReplicationFactor: -1, SourceEpoch: a.Epoch, Adopt: true,
+			Name: a.Topic, ID: a.ID, Partitions: a.Partitions, ReplicationFactor: -1, SourceEpoch: a.Epoch, Adopt: true, OwnID: a.OwnID,
 		})
 	}
 	result, err := m.Submit(ctx, command)
