@@ -28,6 +28,9 @@ const (
 func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, progress func(mirrorjob.Progress)) (*noResult, error) {
 	changes, repairs, err := planResume(m.Image(), m.Name, r)
 	if err == nil {
+		err = dropOffsets(ctx, m, changes)
+	}
+	if err == nil {
 		err = m.AlterLogs(ctx, changes)
 	}
 	if spec := m.Meta().Spec; err == nil && spec.Paused {
@@ -80,6 +83,43 @@ func planResume(
 		return nil, nil, unsuited
 	}
 	return changes, repairs, nil
+}
+
+// dropOffsets deletes the copied offsets in the partitions that are to be truncated. The source's are copied again afterwards. An
+// offset that the source has lost would otherwise stay, and its group would skip the records that replace the truncated ones.
+func dropOffsets(ctx context.Context, m *site.Mirror, changes []controller.MirroredLogChange) error {
+	image := m.Image()
+	truncated := map[model.TopicPartition]bool{}
+	for _, c := range changes {
+		if t := image.Topics.ByID(c.Topic); t != nil && rules.LosesRecords(t.MirroredOf(c.Partition).Halt, *c.Halt) {
+			truncated[model.TopicPartition{Topic: t.Name, Partition: c.Partition}] = true
+		}
+	}
+	if len(truncated) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, repairFailingMax)
+	defer cancel()
+	stored, err := m.Stored(ctx, model.MirrorFollowing)
+	if err != nil {
+		return fmt.Errorf("read the groups' offsets: %w", err)
+	}
+	deletions := func(groups site.GroupOffsets) site.GroupOffsets {
+		deleted := site.GroupOffsets{}
+		for id, offsets := range groups {
+			for p := range offsets {
+				if truncated[p] {
+					deleted.Set(id, p, site.Committed{Offset: model.NoOffset})
+				}
+			}
+		}
+		return deleted
+	}
+	// Commit leaves alone the offsets that have moved here, or are in use.
+	_, err = m.Commit(ctx, site.Commits{
+		Phase: model.MirrorFollowing, Offsets: deletions(stored.Offsets), ShareStarts: deletions(stored.ShareStarts),
+	})
+	return err
 }
 
 // awaitRepairs waits until the leaders have carried out the operator's decisions. It fails if a partition is halted

@@ -69,6 +69,11 @@ func Resumed(halt string, truncate, recopy bool) string {
 	return ""
 }
 
+// LosesRecords reports whether a partition gives up records that its source has lost, if its halt becomes resumed.
+func LosesRecords(halt, resumed string) bool {
+	return strings.Contains(halt, lostMark) && (resumed == allowedTruncation || resumed == allowedRecopy)
+}
+
 // Names has the names that the commands in a remedy need.
 type Names struct{ Mirror, Topic string }
 
