@@ -18,6 +18,7 @@
 //
 //	site              gives loops and jobs access to the source and to this cluster
 //	follow            copies topics, settings, ACLs, quotas and group offsets
+//	rights            decides which of the source's ACLs and quotas are copied
 //	schemas           copies the source's schema registry
 //	check             checks whether a cluster can be migrated
 //	verify            compares the local logs with the source's
