@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/failover"
+	"github.com/chronik/chronik/internal/mirror/reverse/steps"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/mirror/source"
 	"github.com/chronik/chronik/internal/schema/rest"
@@ -235,8 +236,15 @@ func (s *Service) failOver(
 	return failover.Job{BeforePromotion: mark}.Run(ctx, m, *j.Failover, progress)
 }
 
-// remove deletes a mirror.
+// remove deletes a mirror. An unfinished reversal needs consent, since only the mirror can finish or undo it.
 func remove(ctx context.Context, m *site.Mirror, d mirrorjob.Delete, _ func(mirrorjob.Progress)) (*noResult, error) {
+	var unfinished []mirrorjob.LeftOut
+	for _, w := range steps.Warnings(m.Image(), m.Meta()) {
+		unfinished = append(unfinished, mirrorjob.LeftOut{Kind: w.Kind, Name: m.Name, Reason: w.Text})
+	}
+	if err := d.Accept.Require(unfinished); err != nil {
+		return nil, err
+	}
 	if err := settleFences(ctx, m, d.Accept); err != nil {
 		return nil, err
 	}
