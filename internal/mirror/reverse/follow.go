@@ -41,21 +41,22 @@ func (p *FollowPlan) topics() []string { return slices.Concat(p.Kept, p.New) }
 func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorStatus) (err error) {
 	plan := &FollowPlan{Kept: []string{}, New: []string{}}
 	r.Plan.Follow = plan
-	oldFacts := &mirrorjob.ReverseResult{}
 	if i := slices.IndexFunc(mirrors, func(m mirrorjob.MirrorStatus) bool { return m.Name == r.options.Mirror }); i >= 0 {
 		r.opposite = &mirrors[i]
 		if r.opposite.SourceID != r.promotedMetadata.Cluster {
 			return fmt.Errorf("the old side has a mirror %q of another cluster; delete it there", r.options.Mirror)
 		}
-		if oldFacts, err = r.ask(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepDescribe}); err != nil {
+		facts, err := r.ask(ctx, r.old, mirrorjob.Reverse{Step: mirrorjob.StepDescribe})
+		if err != nil {
 			return fmt.Errorf("the old side: %w", err)
 		}
+		r.oppositeFacts = *facts
 	}
 	topics, err := r.selectTopics()
 	if err != nil {
 		return err
 	}
-	here, there := reversalsOf(r.facts), reversalsOf(oldFacts)
+	here, there := reversalsOf(r.facts), reversalsOf(&r.oppositeFacts)
 	for _, t := range topics {
 		if err := r.planTopic(t, mirrors, here[t.Topic], there[t.Topic]); err != nil {
 			return err
@@ -270,7 +271,8 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	if err := r.runStep(ctx, r.promoted, mirrorjob.Reverse{Step: mirrorjob.StepFinish, Topics: plan.topics()}); err != nil || !plan.Last {
 		return result, err
 	}
-	return result, r.jobs(r.promoted).Delete(ctx, r.options.Mirror, mirrorjob.Delete{})
+	// A topic that has gone home after an interrupted run still counts as unfinished.
+	return result, r.jobs(r.promoted).Delete(ctx, r.options.Mirror, mirrorjob.Delete{Accept: mirrorjob.Consent{"reversal"}})
 }
 
 // checkCreated fails unless the old side's mirror has created the new topics.

@@ -138,6 +138,9 @@ func TestAnUnfinishedReversalIsShownAndCanBeGivenUp(t *testing.T) {
 			t.Errorf("warnings: %v", warnings)
 		}
 	}
+	if err := brokertest.Mirrors(t, s.west.Addr).Delete(s.ctx, "m", mirrorjob.Delete{}); err == nil || !strings.Contains(err.Error(), "run it again") {
+		t.Fatalf("deleting the only record of the reversal: %v", err)
+	}
 	west := client.Options{Servers: []string{s.west.Addr}, Timeout: time.Minute}
 	_, err := reverse.Reopen(s.ctx, reverse.Options{Mirror: "m", Promoted: west})
 	require.NoError(t, err)
@@ -181,6 +184,22 @@ func TestALeftOutTopicNeedsConsentBeforeAnyChange(t *testing.T) {
 		t.Fatalf("without consent: %v", err)
 	}
 	_, _, err := s.reverse(s.west, reverse.Options{Accept: mirrorjob.Consent{"topic:twin"}})
+	require.NoError(t, err)
+}
+
+func TestATopicThatWasDeletedHereDoesNotComeBackUnnoticed(t *testing.T) {
+	s := mirrored(t)
+	s.addTopic("gone")
+	s.promote(s.west, false)
+	_, err := kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "gone")
+	require.NoError(t, err)
+	s.refusedCopy("erasure:gone")
+	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || s.east.Image().Mirrors.Len() > 0 {
+		t.Fatalf("without consent: %v", err)
+	}
+	_, err = kadm.NewClient(s.east.Client()).DeleteTopic(s.ctx, "gone")
+	require.NoError(t, err)
+	_, _, err = s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
 }
 

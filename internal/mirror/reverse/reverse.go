@@ -78,6 +78,7 @@ type Reversal struct {
 	facts         *mirrorjob.ReverseResult // of that mirror
 	mirrors       []mirrorjob.MirrorStatus // all mirrors of the promoted cluster
 	opposite      *mirrorjob.MirrorStatus  // the old side's mirror of the promoted cluster, or nil
+	oppositeFacts mirrorjob.ReverseResult  // of that mirror
 	// Both clusters' metadata, as of the time of planning.
 	promotedMetadata, oldMetadata kadm.Metadata
 	copier                        *copyback.Copier
@@ -93,6 +94,7 @@ func Prepare(ctx context.Context, o Options) (*Reversal, error) {
 		r.Close()
 		return nil, err
 	}
+	r.planDeletedTopics()
 	r.planSchemas(ctx)
 	return r, nil
 }

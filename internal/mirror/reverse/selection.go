@@ -68,6 +68,20 @@ func (r *Reversal) selectTopics() (topics []kadm.TopicDetail, _ error) {
 	return topics, r.checkPromoted(topics)
 }
 
+// planDeletedTopics adds an exception for each topic that was deleted here after its promotion, and that the old side
+// still has. Clients that go back would see its records again.
+func (r *Reversal) planDeletedTopics() {
+	wanted, _ := newSelection(nil, r.options.ExcludedTopics) // prepare has checked the patterns
+	for _, name := range r.facts.Deleted {
+		// The old side's mirror reports the deletion of a topic that it follows, and one that it has promoted is its own.
+		takenOver := r.opposite != nil && topicStatus(r.opposite, name) != nil && !slices.Contains(r.oppositeFacts.Reversed, name)
+		if len(r.options.Topics) == 0 && wanted(name) && r.oldMetadata.Topics.Has(name) && !takenOver {
+			r.Plan.LeftOut = append(r.Plan.LeftOut, mirrorjob.LeftOut{Kind: "erasure", Name: name,
+				Reason: "the topic was deleted here after its promotion, and the old side still has it; delete it there, or consent to keep it"})
+		}
+	}
+}
+
 // checkPromoted fails unless there are topics to reverse, and this cluster owns them. A mirror without any topic can be
 // reversed, since it has ACLs, quotas and schemas.
 func (r *Reversal) checkPromoted(topics []kadm.TopicDetail) error {

@@ -81,6 +81,8 @@ type ReverseResult struct {
 	Joined     []string `json:"joined,omitempty"`
 	// SourceIDs has the source's id of each topic that has another one here.
 	SourceIDs map[string]model.TopicID `json:"source_ids,omitempty"`
+	// Deleted has the topics that were deleted after their promotion.
+	Deleted []string `json:"deleted,omitempty"`
 
 	// Offsets is the result of StepOffsets.
 	Offsets []GroupOffset `json:"offsets,omitempty"`

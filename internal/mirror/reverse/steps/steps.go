@@ -88,6 +88,8 @@ func named(m *site.Mirror, names []string, phases ...model.MirrorPhase) (topics 
 func describe(m *site.Mirror) *mirrorjob.ReverseResult {
 	r := &mirrorjob.ReverseResult{SourceIDs: map[string]model.TopicID{}}
 	r.Own, r.OwnKnown = site.OwnTopics(m.Image(), m.Meta())
+	r.Deleted = slices.DeleteFunc(site.PromotedNames(m.Meta()), func(name string) bool { return m.Image().Topics.ByName(name) != nil })
+	slices.Sort(r.Deleted)
 	for _, t := range m.Topics(model.MirrorPromoted, model.MirrorClosed) {
 		if site.HasFailedOver(m.Meta(), t) {
 			r.FailedOver = append(r.FailedOver, t.Name)
