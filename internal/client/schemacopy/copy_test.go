@@ -135,7 +135,12 @@ func TestWhatCannotBeCopiedIsNamedAndStopsNothing(t *testing.T) {
 
 func TestAReplicaKeepsItsSchemasIfTheSourceHasBegunAnew(t *testing.T) {
 	ours := []stored.Entry{version("a", 1, 1, "A"), version("b", 1, 2, "B")}
-	if p := schemacopy.Compare(ours[:1], ours, schemacopy.Replicate); len(p.Changes) != 1 || !p.Changes[0].Removed {
+	if p := schemacopy.Compare(ours[:1], ours, schemacopy.Replicate); len(p.Changes) > 0 {
+		t.Errorf("a source that is restored from an older copy: %+v", p)
+	}
+	deleted := []stored.Entry{ours[0], {Key: stored.Key{Kind: stored.KindHighestID}, HighestID: ours[1].Schema.ID}}
+	ours = append(ours, deleted[1])
+	if p := schemacopy.Compare(deleted, ours, schemacopy.Replicate); len(p.Changes) != 1 || !p.Changes[0].Removed {
 		t.Errorf("after a deletion: %+v", p)
 	}
 	if p := schemacopy.Compare([]stored.Entry{version("c", 1, 1, "C")}, ours, schemacopy.Replicate); len(p.Changes) > 0 || len(p.Problems) != 1 {

@@ -34,7 +34,8 @@ const (
 	// Merge is Import for a target that is followed. It also copies whether a version is soft-deleted.
 	Merge
 	// Replicate is Merge for a target that has only what came from the source. It removes what the source has deleted for
-	// good, unless they disagree about an id: the source has then begun anew, and records need the old schemas.
+	// good, unless they disagree about an id, or the source has forgotten that it gave one: it has then begun anew or was
+	// restored, and records need the old schemas.
 	Replicate
 )
 
@@ -108,7 +109,7 @@ func Compare(source, target []stored.Entry, purpose Purpose) *Plan {
 			p.Own++
 		}
 	}
-	if purpose == Replicate && slices.ContainsFunc(source, p.redefinesID) {
+	if purpose == Replicate && (slices.ContainsFunc(source, p.redefinesID) || p.forgetsID(source)) {
 		p.purpose = Merge
 	}
 	offered := make(map[stored.Key]bool, len(source))
@@ -136,6 +137,25 @@ func (p *planner) redefinesID(e stored.Entry) bool {
 	}
 	other := p.ours[idOf(e.Schema)]
 	return other != nil && !same(other, e.Schema)
+}
+
+// forgetsID reports whether the target has an id that the source has yet to give. A deletion does not lower the highest
+// id. Ids beyond idGap do not count, since the target has given those itself, as in a drill.
+func (p *planner) forgetsID(source []stored.Entry) bool {
+	highest := map[string]int32{}
+	for _, e := range source {
+		context, _ := stored.Split(e.Subject)
+		highest[context] = max(highest[context], e.HighestID)
+		if e.Schema != nil {
+			highest[context] = max(highest[context], e.Schema.ID)
+		}
+	}
+	for id := range p.ours {
+		if ahead := id.id - highest[id.context]; ahead > 0 && ahead < idGap {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *planner) addVersion(e stored.Entry) {
