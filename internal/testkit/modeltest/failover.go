@@ -40,7 +40,15 @@ func (w *world) failover(a arguments) bool {
 	}
 	w.topics = [topicsMax]*topic{}
 	for _, t := range w.created {
-		w.keepCopied(t, calm, result)
+		w.keepCopied(t, calm)
+	}
+	for _, p := range w.partitions() {
+		if !calm {
+			w.detachIfListed(p, result)
+		}
+	}
+	for _, p := range w.partitions() { // only now, since a cut aborts the transactions that are still shared
+		w.cutCopy(p, w.copiedEnd(p))
 	}
 	w.arrive(calm)
 	w.takeBackSchemas(calm)
@@ -125,8 +133,8 @@ func (w *world) failoverExceptions(calm bool) mirrorjob.Consent {
 	return slices.Compact(accepted)
 }
 
-// keepCopied takes a topic back to what a failover has left of it. A topic that the source has deleted comes back.
-func (w *world) keepCopied(t *topic, calm bool, result *mirrorjob.FailoverResult) {
+// keepCopied gives a topic the partitions that a failover has left of it. A topic that the source has deleted comes back.
+func (w *world) keepCopied(t *topic, calm bool) {
 	copied := w.image().Topics.ByID(t.id)
 	if calm && !t.deleted && (copied == nil || len(copied.Partitions) != len(t.partitions)) || t.copied && copied == nil {
 		w.fail(kindSwitch, "the failover has not kept all of %s", t.name)
@@ -136,21 +144,18 @@ func (w *world) keepCopied(t *topic, calm bool, result *mirrorjob.FailoverResult
 		return
 	}
 	w.topics[slices.Index(topicNames(), t.name)], t.partitions = t, t.partitions[:len(copied.Partitions)]
-	for _, p := range t.partitions {
-		end := w.copiedEnd(p)
-		if end < p.safe.end {
-			w.fail(kindSwitch, "the failover has cut %s to %d, and a checkpoint had it up to %d", p, end, p.safe.end)
-		}
-		keptWhole := result.Checkpoint.IsZero() || slices.ContainsFunc(result.Partitions, func(r mirrorjob.FailoverPartition) bool {
-			return fmt.Sprintf("%s-%d", r.Topic, r.Partition) == p.String() && r.Inconsistent != ""
-		})
-		listed := func(kind, name string) bool {
-			return slices.ContainsFunc(result.Exceptions, func(e mirrorjob.LeftOut) bool { return e.Kind == kind && e.Name == name })
-		}
-		if !calm && (keptWhole || listed("topic", t.name)) {
-			w.detach(p, listed("schema", "all"), listed("partition", p.String()))
-		}
-		w.cutCopy(p, end)
+}
+
+// detachIfListed detaches a partition of which the failover says that it may not match the checkpoint.
+func (w *world) detachIfListed(p *partition, result *mirrorjob.FailoverResult) {
+	keptWhole := result.Checkpoint.IsZero() || slices.ContainsFunc(result.Partitions, func(r mirrorjob.FailoverPartition) bool {
+		return fmt.Sprintf("%s-%d", r.Topic, r.Partition) == p.String() && r.Inconsistent != ""
+	})
+	listed := func(kind, name string) bool {
+		return slices.ContainsFunc(result.Exceptions, func(e mirrorjob.LeftOut) bool { return e.Kind == kind && e.Name == name })
+	}
+	if keptWhole || listed("topic", p.topic.name) {
+		w.detach(p, listed("schema", "all"), listed("partition", p.String()))
 	}
 }
 
@@ -194,6 +199,9 @@ func (w *world) copiedEnd(p *partition) int64 {
 
 // cutCopy takes a partition back to an end as a restore does, but keeps what clients and the source have deleted or seen.
 func (w *world) cutCopy(p *partition, end int64) {
+	if end < p.safe.end {
+		w.fail(kindSwitch, "the failover has cut %s to %d, and a checkpoint had it up to %d", p, end, p.safe.end)
+	}
 	start, deleteBelow, epoch := p.start, p.deleteBelow, p.epoch
 	for _, e := range p.entries() {
 		if e.batch.deleteAsked {

@@ -44,6 +44,13 @@ func (w *world) operate(changes bool, timeout time.Duration, run func(context.Co
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	host, a := w.network.Attach(operatorMachine), w.mirror.interruption
+	if meanwhile := w.mirror.meanwhile; meanwhile != nil {
+		w.mirror.meanwhile = nil
+		done := make(chan error, 1)
+		go func() { done <- run(ctx, host) }()
+		meanwhile()
+		return <-done
+	}
 	if !changes || a == nil {
 		return run(ctx, host)
 	}

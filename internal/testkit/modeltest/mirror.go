@@ -26,6 +26,7 @@ type mirror struct {
 	apart, routesCut bool
 
 	interruption arguments // of the next command; nil: none
+	meanwhile    func()    // what clients do during the next command, which is not interrupted; nil: nothing
 	interrupted  bool      // one has struck
 }
 

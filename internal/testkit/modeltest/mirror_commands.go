@@ -18,7 +18,7 @@ const (
 	promoteTimeout = 6 * time.Second
 	commandTimeout = 15 * time.Second
 	// shortIdle is less than a mirror's interval, so that only the promotion itself can copy the last commits.
-	shortIdle = 20 * time.Millisecond
+	shortIdle = 100 * time.Millisecond
 	// abandonedJobMax is how long a controller goes on with a command that has been killed.
 	abandonedJobMax = 12 * time.Second
 )

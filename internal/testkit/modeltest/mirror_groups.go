@@ -3,6 +3,7 @@ package modeltest
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 )
@@ -61,6 +62,21 @@ func (w *world) moveGroup(a arguments) bool {
 		w.commitLeftBehind(g, p)
 	}
 	return true
+}
+
+// commitLate has a group commit now, and again during the next command, unless that is to be interrupted. By then a promotion has
+// copied the offsets once, and waits for shortIdle.
+func (w *world) commitLate(a arguments) {
+	g, p := w.group(a), w.partition(a)
+	if !w.commitOffset(a) || g.hasMoved(p.topic) || w.mirror.interruption != nil {
+		return
+	}
+	w.mirror.meanwhile = func() {
+		began := time.Now()
+		time.Sleep(shortIdle / 2)
+		c := w.newCommit(g, p, nil)
+		c.acknowledged = w.sendCommit(g, g.member, p, c.offset) == nil && time.Since(began) < shortIdle
+	}
 }
 
 // commitMoved sends a moved group's commit to the mirror.

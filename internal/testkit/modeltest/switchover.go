@@ -23,7 +23,7 @@ func (w *world) commitTransactions() {
 const healBoth = 2
 
 // promote moves the clients to the mirror, which must lose nothing. The first attempt meets the faults, the halts and with
-// end=0 the open transactions that there are. Without any, it has to succeed, and to copy a commit that is only a moment old.
+// end=0 the open transactions that there are. Without any, it has to succeed, and to copy a commit that comes while it runs.
 // If it fails, the operator removes the obstacles and tries again, or with give-up=1 stays with the source.
 func (w *world) promote(a arguments) bool {
 	if !w.following() {
@@ -33,7 +33,7 @@ func (w *world) promote(a arguments) bool {
 	q, timeout := mirrorjob.Promote{Fence: a["fence"] == 1}, promoteTimeout
 	unhindered := w.unhindered()
 	if unhindered {
-		w.commitOffset(a)
+		w.commitLate(a)
 		q.IdleMs, timeout = shortIdle.Milliseconds(), healthyTimeout
 	}
 	w.mirror.interrupted = false
