@@ -12,12 +12,10 @@ import (
 )
 
 // fence makes the source reject writes to topics, if the request asks for that. It skips those in a drill, whose writes
-// still belong to the source, and those that are on their way back to it.
+// still belong to the source.
 func (p *promotion) fence(ctx context.Context, topics []*meta.Topic) error {
 	mirror := p.Meta()
-	topics = slices.DeleteFunc(slices.Clone(topics), func(t *meta.Topic) bool {
-		return mirror.Drills(t.ID) || site.ReversalOf(mirror, t) != site.NotReversed
-	})
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t *meta.Topic) bool { return mirror.Drills(t.ID) })
 	if !p.request.Fence || len(topics) == 0 {
 		return nil
 	}

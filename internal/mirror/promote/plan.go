@@ -99,12 +99,13 @@ func (p *promotion) planRepetition(ctx context.Context) error {
 	if len(p.request.Topics) > 0 {
 		return nil
 	}
+	p.result.Exceptions, _ = p.reversedTopics()
 	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
 	source, err := p.DescribeOwn(ctx)
 	if err != nil {
 		p.result.Warnings = []mirrorjob.Condition{{Kind: topicKind, Text: "the source was not checked for new topics: " + err.Error()}}
-		return nil
+		return p.requireConsent()
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.Topics)) {
 		if p.Filter.Topic(source.Topics[name]) && p.neverCopied(name) {
@@ -140,6 +141,7 @@ func (p *promotion) addTopics(ctx context.Context) (described *site.Description,
 	if err != nil {
 		return nil, nil, retriable(err)
 	}
+	leftOut, _ = p.reversedTopics()
 	for _, one := range skipped {
 		switch atSource := described.Topics[one.Name]; {
 		case one.Kind != topicKind || !p.selects(one.Name) || !p.neverCopied(one.Name):

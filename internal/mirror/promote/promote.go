@@ -130,8 +130,8 @@ func (p *promotion) validate() (timeout time.Duration, err error) {
 		switch t := p.Image().Topics.ByName(name); {
 		case t == nil || !t.MirroredBy(p.Name):
 			return 0, errNoTopic(p.Name, name)
-		case t.Mirror.Phase == model.MirrorClosed:
-			return 0, fmt.Errorf("topic %s is closed by chronik mirror reverse, and cannot be promoted", name)
+		case whyReversed(p.Meta(), t) != "":
+			return 0, fmt.Errorf("topic %s cannot be promoted: %s", name, whyReversed(p.Meta(), t))
 		}
 	}
 	interrupted := Interrupted(p.Image(), p.Meta())
@@ -186,9 +186,10 @@ func promotionOffsets(t *meta.Topic) (ends []model.Offset) {
 	return ends
 }
 
-// selected returns the requested topics that are in one of the phases.
+// selected returns the requested topics that are in one of the phases, without those that a reversal has taken.
 func (p *promotion) selected(phases ...model.MirrorPhase) []*meta.Topic {
-	return slices.DeleteFunc(p.Topics(phases...), func(t *meta.Topic) bool { return !p.selects(t.Name) })
+	mirror := p.Meta()
+	return slices.DeleteFunc(p.Topics(phases...), func(t *meta.Topic) bool { return !p.selects(t.Name) || whyReversed(mirror, t) != "" })
 }
 
 func (p *promotion) selects(topic string) bool {
@@ -208,7 +209,10 @@ func (p *promotion) promote(ctx context.Context) error {
 	if done {
 		plan = p.planRepetition
 	}
-	if err := plan(ctx); err != nil || p.request.DryRun {
+	err := plan(ctx)
+	_, warnings := p.reversedTopics()
+	p.result.Warnings = append(p.result.Warnings, warnings...)
+	if err != nil || p.request.DryRun {
 		return err
 	}
 	// Topics that are promoted already are fenced too: producers may have appeared at the source since their promotion.

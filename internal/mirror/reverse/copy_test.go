@@ -204,6 +204,10 @@ func TestOneTopicGoesBackAndMovesAgain(t *testing.T) {
 	}
 	s.write(s.east.Client(), "follows", "x")
 	s.expect(s.west, "follows", "0x")
+	_, err := brokertest.Mirrors(t, s.west.Addr).Promote(s.ctx, "m", mirrorjob.Promote{IdleMs: 20})
+	if err == nil || !strings.Contains(err.Error(), "gone back") {
+		t.Fatalf("promoting everything, though a topic stays closed: %v", err)
+	}
 	s.promoteFenced("follows")
 
 	// The other topics need not go the same way.

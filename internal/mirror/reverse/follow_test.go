@@ -141,8 +141,12 @@ func TestAnUnfinishedReversalIsShownAndCanBeGivenUp(t *testing.T) {
 	if err := brokertest.Mirrors(t, s.west.Addr).Delete(s.ctx, "m", mirrorjob.Delete{}); err == nil || !strings.Contains(err.Error(), "run it again") {
 		t.Fatalf("deleting the only record of the reversal: %v", err)
 	}
+	_, err := brokertest.Mirrors(t, s.west.Addr).Promote(s.ctx, "m", mirrorjob.Promote{Fence: true})
+	if err == nil || !strings.Contains(err.Error(), "--reopen") {
+		t.Fatalf("promoting in the middle of the reversal: %v", err)
+	}
 	west := client.Options{Servers: []string{s.west.Addr}, Timeout: time.Minute}
-	_, err := reverse.Reopen(s.ctx, reverse.Options{Mirror: "m", Promoted: west})
+	_, err = reverse.Reopen(s.ctx, reverse.Options{Mirror: "m", Promoted: west})
 	require.NoError(t, err)
 	s.write(s.east.Client(), "orders", "again")
 	if warnings := s.mirrorStatus(s.west).Warnings; s.east.Image().Mirrors.Len() > 0 || strings.Contains(fmt.Sprint(warnings), "run it again") {
@@ -162,7 +166,11 @@ func TestATopicDoesNotGoHomeWithoutItsSchemas(t *testing.T) {
 	one := reverse.Options{Topics: []string{"orders"}}
 	_, _, err := s.reverse(s.west, one)
 	require.NoError(t, err)
-	s.promote(s.west, false)
+	second, err := brokertest.Mirrors(t, s.west.Addr).Promote(s.ctx, "m", mirrorjob.Promote{IdleMs: 20})
+	require.NoError(t, err)
+	if len(second.Topics) != 1 || !strings.Contains(fmt.Sprint(second.Warnings), "orders stays as it is") {
+		t.Errorf("the reversed topic counts as promoted: %+v", second)
+	}
 	_, err = rest.Call[rest.Schema](s.ctx, schemaclient.Over(s.west.Client()), "POST", "/subjects/a/versions", rest.Schema{Text: `"int"`})
 	require.NoError(t, err)
 	_, err = brokertest.Mirrors(t, s.east.Addr).Run(s.ctx, mirrorjob.Request{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 20}})
