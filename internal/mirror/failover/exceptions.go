@@ -46,6 +46,15 @@ func (j *job) topicExceptions(p *plan, newest *target) (all []mirrorjob.LeftOut)
 	return all
 }
 
+// closedTopics names the topics that a failover of all topics leaves unwritable, because a reversal has closed them.
+func (j *job) closedTopics() (all []mirrorjob.LeftOut) {
+	for _, t := range j.selected(model.MirrorClosed) {
+		all = append(all, mirrorjob.LeftOut{Kind: "topic", Name: t.Name, Reason: "chronik mirror reverse has closed it, so it takes no " +
+			"writes here, and lacks what the source has taken since"})
+	}
+	return all
+}
+
 // uncopied returns the source's topics that the mirror selects and has no copy of, as of its last contact.
 func (j *job) uncopied(newest *target) []string {
 	mirror := j.Meta()

@@ -65,6 +65,9 @@ func (o Job) Run(
 		return nil, err
 	}
 	if len(j.selected(model.MirrorFollowing, model.MirrorHeld)) == 0 {
+		if err := f.Accept.Require(j.closedTopics()); err != nil {
+			return nil, err
+		}
 		return j.earlierResult()
 	}
 	// Plan before holding the topics, so that a failover that cannot succeed does not stop the copying.

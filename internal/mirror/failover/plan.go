@@ -93,8 +93,8 @@ func (j *job) plan(ctx context.Context) (*plan, error) {
 	if err := j.keepWhatCannotBeTruncated(ctx, open, p.states); err != nil {
 		return nil, err
 	}
-	p.exceptions = slices.Concat(j.topicExceptions(p, all.newest), j.transactionExceptions(ctx, p), partitionExceptions(p),
-		j.schemaExceptions(ctx, p))
+	p.exceptions = slices.Concat(j.closedTopics(), j.topicExceptions(p, all.newest), j.transactionExceptions(ctx, p),
+		partitionExceptions(p), j.schemaExceptions(ctx, p))
 	return p, j.planGroups(ctx, p)
 }
 

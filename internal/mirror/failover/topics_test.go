@@ -7,13 +7,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -334,5 +337,25 @@ func TestResumeRefusesAFlagThatDoesNotHelpTheNamedTopic(t *testing.T) {
 	err = mirrors.Client{Cluster: s.target.Cluster}.Resume(s.target.ctx, mirrorName, mirrorjob.Resume{Topics: []string{"t"}, Truncate: true})
 	if err == nil || !strings.Contains(err.Error(), "chronik mirror failover") {
 		t.Errorf("resume returns %v", err)
+	}
+}
+
+func TestAFailoverOfAllTopicsNamesTheClosedOnes(t *testing.T) {
+	t.Parallel()
+	s := startPair(t, slog.DiscardHandler, "back", "other")
+	admin := mirrors.Client{Cluster: s.target.Cluster}
+	_, err := admin.Promote(s.target.ctx, mirrorName, mirrorjob.Promote{Topics: []string{"back"}, IdleMs: 20})
+	require.NoError(t, err)
+	r, err := reverse.Prepare(s.target.ctx, reverse.Options{
+		Mirror: mirrorName, Topics: []string{"back"}, Copy: true,
+		Promoted: client.Options{Servers: []string{s.targetNode.Addr}, Timeout: time.Minute},
+	})
+	require.NoError(t, err)
+	defer r.Close()
+	_, err = r.Run(s.target.ctx)
+	require.NoError(t, err)
+	s.needsConsent(mirrorjob.Failover{}, "topic:back")
+	if _, err := s.target.failover(s.target.ctx, mirrorjob.Failover{}); err == nil {
+		t.Error("a repetition needs no consent")
 	}
 }
