@@ -7,8 +7,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// reverse makes the former source a mirror. The operator first deletes the topics there that have no counterpart. The command
-// may refuse only for a log that cannot be cut back, whose topic the operator then deletes too.
+// reverse makes the former source a mirror. The operator first deletes the topics there that have no counterpart, and waits until
+// they are purged. The command may refuse only for a log that cannot be cut back, whose topic the operator then deletes too.
 func (w *world) reverse(arguments) bool {
 	if w.mirror.state != switched {
 		return false
@@ -22,7 +22,7 @@ func (w *world) reverse(arguments) bool {
 	w.onStandby(w.uncordon)
 	w.onStandby(w.abortLeftTransactions)
 	for _, t := range w.created {
-		if old := w.standbyTopic(t); old != nil && (t.deleted || len(old.Partitions) > len(t.partitions)) {
+		if old := w.standbyTopic(t); old == nil || t.deleted || len(old.Partitions) > len(t.partitions) {
 			w.onStandby(func() { w.discard(t) })
 		}
 	}
