@@ -288,6 +288,16 @@ func TestDeletedRecordsNeedADecision(t *testing.T) {
 	s.expect(s.east, "orders", "4e")
 }
 
+func TestRecordsInAPartitionThatOnlyKafkaHasAreAnException(t *testing.T) {
+	s := promoted(t, false)
+	_, err := kadm.NewClient(s.east.Client()).UpdatePartitions(s.ctx, 2, "orders")
+	require.NoError(t, err)
+	producer := s.east.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	require.NoError(t, producer.ProduceSync(s.ctx, &kgo.Record{Topic: "orders", Partition: 1}).FirstErr())
+	s.refusedCopy("duplicate:orders")
+	s.mustCopyBack(reverse.Options{Accept: mirrorjob.Consent{"duplicate"}})
+}
+
 func TestATransactionThatOnlyKafkaHasCommittedIsAnException(t *testing.T) {
 	s := mirrored(t)
 	producer := s.east.Client(kgo.TransactionalID("t"))

@@ -32,6 +32,10 @@ func (c *Copier) recordExceptions() (exceptions []mirrorjob.LeftOut) {
 				"what was produced again here will be there twice", all.records)
 			add("skip", "a group that has read new records here skips the %d records that only Kafka has", all.records)
 		}
+		if t.elsewhere > 0 {
+			add("duplicate", "Kafka has %d offsets in partitions that this cluster lacks, and they stay; "+
+				"what was produced again here will be there twice", t.elsewhere)
+		}
 		if all.disputed > 0 {
 			add("transaction", "%d transactions have ended differently at Kafka than here, and Kafka's outcome stays: "+
 				"records that are aborted here may be committed there, and so be duplicates", all.disputed)

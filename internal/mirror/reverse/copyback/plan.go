@@ -62,6 +62,8 @@ type TopicPlan struct {
 	NewTimestamps bool `json:"new_timestamps,omitempty"`
 
 	closed bool
+	// elsewhere counts the offsets in partitions that only Kafka has.
+	elsewhere int64
 	topicSettings
 }
 
@@ -97,7 +99,7 @@ func (c *Copier) Plan(ctx context.Context, topics []Topic) (*Plan, error) {
 			return nil, err
 		}
 	}
-	for _, step := range []func(context.Context) error{c.planErasures, c.estimate} {
+	for _, step := range []func(context.Context) error{c.countElsewhere, c.planErasures, c.estimate} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

@@ -64,6 +64,19 @@ func (c *Copier) findStrays(ctx context.Context, partitions []*partition) error 
 	return nil
 }
 
+// countElsewhere sets TopicPlan.elsewhere, except in the topics that were handed over.
+func (c *Copier) countElsewhere(ctx context.Context) error {
+	ends, err := ListOffsets(ctx, c.kafka.ListEndOffsets, topicsOf(c.existing())...)
+	for _, end := range ends {
+		for index, o := range end {
+			if first := c.partitions[partitionKey{o.Topic, 0}]; index >= first.of.Partitions && !first.handedOver {
+				first.of.elsewhere += o.Offset
+			}
+		}
+	}
+	return err
+}
+
 // compareMarker compares one of chronik's markers, which must come in order, with Kafka's for the same transaction.
 func (s *strays) compareMarker(b record.Batch) {
 	theirs, found := s.markers[b.ProducerID()]
