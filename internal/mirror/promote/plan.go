@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
@@ -29,8 +29,6 @@ const (
 const (
 	// optionalTimeout bounds a request to the source whose failure does not stop the command.
 	optionalTimeout = 3 * time.Second
-	// gapNotice is part of a partition's notice if it has skipped records.
-	gapNotice = "the source deleted its records from offset"
 )
 
 // plan brings the mirror's metadata and schemas up to date, as its loops do, and reviews the promotion while the source
@@ -180,8 +178,8 @@ func (p *promotion) copySchemas(ctx context.Context, reread bool) error {
 func (p *promotion) lostRecordsAndSchemas() (exceptions []mirrorjob.LeftOut) {
 	for _, t := range p.selected(model.MirrorFollowing, model.MirrorHeld) {
 		for n := range model.Partition(len(t.Partitions)) {
-			if notice := t.MirroredOf(n).Losses(); strings.Contains(notice, gapNotice) {
-				exceptions = append(exceptions, mirrorjob.LeftOut{Kind: partitionKind, Name: fmt.Sprintf("%s-%d", t.Name, n), Reason: notice})
+			if log := t.MirroredOf(n); rules.Incomplete(log) {
+				exceptions = append(exceptions, mirrorjob.LeftOut{Kind: partitionKind, Name: fmt.Sprintf("%s-%d", t.Name, n), Reason: log.Losses()})
 			}
 		}
 	}

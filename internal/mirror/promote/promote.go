@@ -359,7 +359,11 @@ func (p *promotion) finish(ctx context.Context, topics []*meta.Topic, last *snap
 	if err := p.review(ctx, last, skipped, slices.Concat(leftOut, p.lostRecordsAndSchemas())); err != nil {
 		return err
 	}
-	if err := p.copyStarts(ctx, topics, ends); err != nil {
+	starts, err := p.Offsets(ctx, site.Partitions(topics), site.Start)
+	if err == nil {
+		err = p.RaiseStarts(ctx, topics, starts, ends)
+	}
+	if err != nil {
 		return retriable(err)
 	}
 	// The job's timeout must not interrupt this command, because its outcome would then be unknown.

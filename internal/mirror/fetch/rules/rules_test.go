@@ -213,3 +213,15 @@ func TestScan(t *testing.T) {
 		t.Error("a torn batch has passed")
 	}
 }
+
+func TestOnlyWhatWasNeverCopiedMakesALogIncomplete(t *testing.T) {
+	recopy := func(start model.Offset) string {
+		return Decide(&Findings{Log: &model.MirroredLog{Halt: allowedRecopy}, Start: start, Floor: start, Common: 9, End: 9, SourceEnd: 9}).Text
+	}
+	gap := Decide(&Findings{Log: history(), OutOfRange: true, SourceStart: 5}).Text
+	for notice, want := range map[string]bool{recopy(0): false, recopy(5): true, gap: true, UncheckableNotice: true} {
+		if Incomplete(&model.MirroredLog{Notice: notice}) != want {
+			t.Errorf("%q: want %t", notice, want)
+		}
+	}
+}
