@@ -16,8 +16,8 @@ func mirroring() []Mistake {
 			Edit{mirrorDir + "/site/commit.go", `m.write(ctx, c, false, notes)`, `m.write(ctx, c, true, notes)`},
 		),
 		// confluentinc/kcp#381
-		modelled("last-commits-not-copied", "promotes topics without the groups' last commits", "offsets",
-			Edit{mirrorDir + "/promote/promote.go", `Phase: model.MirrorHeld, Offsets: last.groups.Offsets,`, `Phase: model.MirrorHeld,`},
+		modelled("last-commits-not-copied", "promotes topics and moves groups without the groups' last commits", "offsets",
+			Edit{mirrorDir + "/promote/idle.go", `return end.Offset, ok`, `return end.Offset, ok && false`},
 		),
 		// redpanda-data/redpanda#31659
 		modelled("producer-ids-shared", "hands out the producer ids that the source does", "producer-id",
