@@ -83,6 +83,14 @@ func TestALostLogIsKeptUntilTheOperatorDecides(t *testing.T) {
 	}
 }
 
+// The probe is then not out of range, and gets no batch.
+func TestASourceThatIsOneRecordShortAndTellsNoEpochHalts(t *testing.T) {
+	run(t, 1, func(s *source) { s.old = true; abc(s) }, func(n *node) {
+		n.apart(0, func() { n.log.clean(2); n.log.end-- })
+		n.wantHalt("--truncate", 3)
+	})
+}
+
 func TestAPermissionThatIsNotNeededCoversNoLaterLoss(t *testing.T) {
 	run(t, 1, abc, func(n *node) {
 		whole := *n.log

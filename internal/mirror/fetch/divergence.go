@@ -3,7 +3,6 @@ package fetch
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,7 +33,9 @@ var errMissingInResponse = errors.New("the partition is missing from the source'
 type probeResult struct {
 	task       *task
 	comparison rules.Comparison
-	outOfRange bool // the source has responded with OFFSET_OUT_OF_RANGE
+	outOfRange bool // the source has responded with OFFSET_OUT_OF_RANGE, or uncommitted is set
+	// uncommitted is set if the source's high watermark was below the probed offset. A new leader's may still rise.
+	uncommitted bool
 }
 
 func byName(a, b *task) int {
@@ -143,8 +144,8 @@ func (f *fetcher) checkProbe(results *fetchResults, a partitionResponse, batches
 			p.comparison = rules.Compare(ours, theirs)
 		}
 	case model.Offset(a.HighWatermark) < t.common:
-		return probeResult{}, false, fmt.Errorf("the source has committed only %d offsets, and %d are copied",
-			a.HighWatermark, t.common)
+		p.outOfRange, p.uncommitted = true, true
+		return p, false, nil
 	case results.bytes > 0: // other partitions may have used up the response's size limit
 		f.session.reset()
 		return probeResult{}, false, nil

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +19,8 @@ const (
 	latest   = -1
 	earliest = -2
 )
+
+var errWatermarkBehind = errors.New("the source's leader had not yet committed all that is copied")
 
 // findings collects the input of rules.Decide that is at hand. It suffices to tell whether the action is rules.Copy.
 func (f *fetcher) findings(p probeResult) *rules.Findings {
@@ -53,6 +56,10 @@ func (f *fetcher) resolveProbes(ctx context.Context, probes []probeResult) error
 	for _, p := range probes {
 		t := p.task
 		if !t.fetchable() {
+			continue
+		}
+		if p.uncommitted && ends[t] >= t.common { // unlike Fetch, ListOffsets fails until a new leader knows its high watermark
+			t.err = errWatermarkBehind
 			continue
 		}
 		found := f.findings(p)
