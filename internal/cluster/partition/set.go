@@ -238,6 +238,8 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		if err := s.setStraysAside(image); err != nil {
 			s.logger.Warn("Logs of partitions that were moved away may be left", "error", err)
 		}
+	} else if err := s.setEarlierCopiesAside(delta.Created); err != nil {
+		s.logger.Error("A new copy of a topic may have records of an earlier one; delete the topic here", "error", err)
 	}
 	s.setMoveRate(image)
 	placements := s.withinLimit(s.handleLosses(s.undelete(s.placements(delta, image))))

@@ -145,3 +145,27 @@ func TestAPurgedTopicLeavesNoEpochForItsID(t *testing.T) {
 		t.Errorf("the new partition counts as lost: %+v", losses)
 	}
 }
+
+// A node that was down while a topic was deleted and purged still has its log, when a mirror creates it again.
+func TestAMirrorsNewCopyDoesNotInheritAnOldLog(t *testing.T) {
+	before := newNode(t, vfs.NewMem())
+	before.startDisk()
+	before.apply(&meta.VersionRecord{Version: meta.Newest})
+	without := before.image
+	before.create(self)
+	before.commit("a")
+	before.stop()
+
+	n := newNode(t, before.fs)
+	require.NoError(t, n.set.loadNormalEpochs())
+	n.image = without
+	n.set.Apply(meta.Diff(nil, n.image), n.image)
+	n.startDisk()
+	only := []model.NodeID{self}
+	n.apply(&meta.TopicRecord{ID: topicID, Name: "t"},
+		&meta.PartitionRecord{Topic: topicID, Partition: meta.Partition{Replicas: only, ISR: only, Leader: self}},
+		phase(model.MirrorFollowing))
+	if end := n.partition().log().EndOffset(); end != 0 {
+		t.Errorf("the new copy ends at %d", end)
+	}
+}
