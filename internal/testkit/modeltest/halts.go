@@ -88,7 +88,10 @@ func (w *world) remedyFor(p *partition) (mirrorjob.Resume, error) {
 	}
 	if e := w.revivedIn(p, source, copied); e != nil {
 		w.count(mirrorMissesTombstone)
-		w.checkNotEqual(p, fmt.Sprintf("the copy has %s, whose key is deleted", e))
+		w.checkNotEqual(p, fmt.Sprintf("the copy has %s, whose key is deleted", e), func() bool { // an earlier resume may be at work
+			source, copied, err := w.readBoth(p)
+			return err == nil && w.revivedIn(p, source, copied) != nil
+		})
 	}
 	return allowed, nil
 }

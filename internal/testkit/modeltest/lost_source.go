@@ -147,5 +147,5 @@ func (w *world) checkKeptCopy(p *partition) {
 			w.fail(kindMirror, "the copy of %s has lost %s along with the source", p, e)
 		}
 	}
-	w.checkNotEqual(p, "the source has lost records")
+	w.checkNotEqual(p, "the source has lost records", func() bool { return true })
 }

@@ -176,10 +176,10 @@ func (w *world) differsForACause(p *partition) bool {
 	}))
 }
 
-// checkNotEqual requires that verify does not call a partition equal whose copy differs.
-func (w *world) checkNotEqual(p *partition, difference string) {
+// checkNotEqual requires that verify does not call a partition equal whose copy differs, before the command and after it.
+func (w *world) checkNotEqual(p *partition, difference string, remains func() bool) {
 	found, _ := w.verifyMirror() // an error claims nothing
-	if v, ok := found[p.String()]; ok && v.Equal() {
+	if v, ok := found[p.String()]; ok && v.Equal() && remains() {
 		w.report(kindVerify, "verify says %+v, although %s", v, difference)
 	}
 }
