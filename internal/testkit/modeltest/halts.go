@@ -96,12 +96,14 @@ func (w *world) remedyFor(p *partition) (mirrorjob.Resume, error) {
 	return allowed, nil
 }
 
+// mayHaveBeenApart reports whether anything may have kept the mirror from copying since its last check.
+func (w *world) mayHaveBeenApart() bool { return w.mirror.apart || !w.calm || !w.mirror.standby.calm }
+
 // mayMissDeletions reports whether the clusters may have been apart for longer than a compacted topic's delete.retention.ms
 // since the mirror's last check.
 func (w *world) mayMissDeletions(p *partition) bool {
-	m := w.mirror
-	return (m.apart || !w.calm || !m.standby.calm) && slices.ContainsFunc(p.topic.settings, func(s *settings) bool {
-		return s.compacts() && time.Since(m.checkedAt) >= s.args.duration("delete-retention-ms")
+	return w.mayHaveBeenApart() && slices.ContainsFunc(p.topic.settings, func(s *settings) bool {
+		return s.compacts() && time.Since(w.mirror.checkedAt) >= s.args.duration("delete-retention-ms")
 	})
 }
 

@@ -80,8 +80,12 @@ func (w *world) catchUp() {
 	w.awaitMirroredSchemas()
 }
 
-// checkpointAgeMax is how long a healthy mirror may take to have a checkpoint of an idle source.
-const checkpointAgeMax = 5 * time.Second
+const (
+	// checkpointAgeMax is how long a healthy mirror may take to have a checkpoint of an idle source.
+	checkpointAgeMax = 5 * time.Second
+	// schemaPauseMax is how long checkpoints pause after a fault has made the source's registry look slow.
+	schemaPauseMax = 10 * time.Second
+)
 
 // awaitSafeCopy waits until a failover would lose nothing.
 func (w *world) awaitSafeCopy() {
@@ -89,6 +93,9 @@ func (w *world) awaitSafeCopy() {
 	w.catchUp()
 	w.awaitMirroredSettings()
 	time.Sleep(checkpointAgeMax)
+	if w.registry != nil && w.mayHaveBeenApart() {
+		time.Sleep(schemaPauseMax)
+	}
 	w.noteSafe()
 }
 
