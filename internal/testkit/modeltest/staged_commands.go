@@ -177,7 +177,17 @@ func (w *world) reverseStaged(a arguments) bool {
 		}
 		return err
 	}
-	w.finishAt(old, func() error { return w.operate(true, healthyTimeout, run) })
+	attempt := func() error { return w.operate(true, healthyTimeout, run) }
+	w.finishAt(old, func() error {
+		err := attempt()
+		// The old side may have compacted records that only it has. The operator then deletes its topic, as the error says.
+		if _, uncuttable := errors.AsType[*reverse.UncuttableError](err); uncuttable && t.compacted && t.diverged {
+			w.deleteStaged(old, t)
+			w.must("reverse "+t.name+" anew", attempt)
+			return nil
+		}
+		return err
+	})
 	t.chainMayHalt = t.chainMayHalt || t.diverged || o.Copy
 	if o.Copy {
 		w.takeOver(t)
