@@ -71,6 +71,11 @@ func storedTail(p *point.Point, t *meta.Topic, n model.Partition) replica.Stored
 	if p == nil || int(n) >= len(p.Partitions[t.ID]) {
 		return replica.StoredTail{}
 	}
+	// A mirror creates a purged topic again with the same id. So an older point may have an earlier copy, and the records
+	// are fetched from the source instead.
+	if t.Mirror != nil && t.Mirror.Phase == model.MirrorFollowing && p.Time <= t.Mirror.Since {
+		return replica.StoredTail{}
+	}
 	part, then := &p.Partitions[t.ID][n], p.Image.Topics.ByID(t.ID)
 	tail := replica.StoredTail{End: part.Uploaded(), Epoch: part.Epoch, LeaderEpoch: then.Partitions[n].LeaderEpoch}
 	switch covered := part.Coverage == point.Covered; {
