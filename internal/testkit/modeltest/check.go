@@ -190,10 +190,16 @@ func (w *world) checkRecords(v *view) {
 		}
 		if there || !p.compactable(e, v.stable) {
 			w.report(e.batch.txn.kindOr(kindLost), "%s does not serve %s under read_committed (in the log: %t)", v, e, there)
-		} else if older := newest[e.key]; older != nil && !e.missed && !p.gaveUp(e.offset) && older.offset < e.offset {
+		} else if older := newest[e.key]; older != nil && !w.mayOutlive(older, e) && older.offset < e.offset {
 			w.report(kindDeletedKey, "%s serves %s, and no longer %s", v, older, e)
 		}
 	}
+}
+
+// mayOutlive reports whether a record may be served although a later one of its key is gone. A mirror that has missed a key's
+// last tombstone may keep an earlier one, which means the same.
+func (w *world) mayOutlive(older, e *entry) bool {
+	return e.missed || e.batch.partition.gaveUp(e.offset) || w.mirror != nil && older.tombstone
 }
 
 // checkStable checks that the last stable offset is where the first open transaction begins.
