@@ -157,8 +157,8 @@ func (p *promotion) observeGroups(ctx context.Context, topics []*meta.Topic, end
 		return nil, err
 	}
 	for id, subscribed := range p.subscriptions(ctx, s.listed) {
-		hasMembers := subscribed.any || len(subscribed.topics) > 0
-		if hasMembers && len(p.request.Topics) == 0 || slices.ContainsFunc(p.request.Topics, subscribed.has) {
+		hasMembers := subscribed.HasMembers()
+		if hasMembers && len(p.request.Topics) == 0 || slices.ContainsFunc(p.request.Topics, subscribed.Has) {
 			return nil, fmt.Errorf("group %q has members at the source; stop them", id)
 		}
 	}

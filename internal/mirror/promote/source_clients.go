@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -23,59 +24,16 @@ import (
 // transactionsShown bounds the transactions that a plan or an error names.
 const transactionsShown = 10
 
-// subscription is what a group's members consume. If they cannot be asked, it is any topic.
-type subscription struct {
-	topics []string
-	any    bool
-}
-
-func (s subscription) has(topic string) bool { return s.any || slices.Contains(s.topics, topic) }
-
 // subscriptions returns what the members of groups consume at the source. A group that has no members, or whose state
 // is unknown, consumes nothing.
-func (p *promotion) subscriptions(ctx context.Context, groups []site.Group) map[string]subscription {
+func (p *promotion) subscriptions(ctx context.Context, groups []site.Group) map[string]client.Subscription {
 	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	found := make(map[string]subscription)
-	unresolved := make(map[string]bool)
+	states := make(map[string]string, len(groups))
 	for _, g := range groups {
-		if g.State != "Empty" && g.State != "Dead" {
-			found[g.ID] = subscription{any: g.State != ""} // ListGroups has the state only since Kafka 2.6
-			unresolved[g.ID] = true
-		}
+		states[g.ID] = g.State
 	}
-	if len(unresolved) == 0 {
-		return found
-	}
-	classic, _ := p.Client.DescribeGroups(ctx, slices.Collect(maps.Keys(unresolved))...) // it may have some despite an error
-	for id, g := range classic {
-		if g.Err != nil || g.State == "Dead" {
-			continue
-		}
-		var s subscription
-		for _, member := range g.Members {
-			if joined, ok := member.Join.AsConsumer(); ok && len(joined.Topics) > 0 {
-				s.topics = append(s.topics, joined.Topics...)
-			} else {
-				s.any = true // as during a rebalance
-			}
-		}
-		found[id] = s
-		delete(unresolved, id)
-	}
-	if len(unresolved) == 0 {
-		return found
-	}
-	consumer, _ := p.Client.DescribeConsumerGroups(ctx, slices.Collect(maps.Keys(unresolved))...)
-	for id, g := range consumer {
-		var s subscription
-		for _, member := range g.Members {
-			s.topics = slices.Concat(s.topics, member.SubscribedTopics, member.Assignment.Topics(), member.TargetAssignment.Topics())
-		}
-		if g.Err == nil {
-			found[id] = s
-		}
-	}
+	found, _ := p.Client.Subscriptions(ctx, states)
 	return found
 }
 
@@ -88,7 +46,7 @@ func (p *promotion) consumedAtSource(ctx context.Context, s *snapshot) map[site.
 	}))
 	consumed := make(map[site.GroupTopic]bool)
 	for key := range s.positions {
-		if subscribed[key.Group].has(key.Topic) {
+		if subscribed[key.Group].Has(key.Topic) {
 			consumed[key] = true
 		}
 	}

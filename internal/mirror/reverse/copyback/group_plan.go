@@ -159,14 +159,14 @@ func (c *Copier) planGroup(ctx context.Context, g *groupPlan, listed, listedAtKa
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(unread, func(p *partition) bool { return consumed.has(p.topic) }); i >= 0 {
+	if i := slices.IndexFunc(unread, func(p *partition) bool { return consumed.Has(p.topic) }); i >= 0 {
 		g.problems = append(g.problems, fmt.Sprintf("it has members here, and what they still read of %s, "+
 			"it reads again at Kafka; stop them first", unread[i]))
 	}
 	if consumed, err = subscriptionOf(ctx, c.kafka, listedAtKafka, g.id); err != nil {
 		return err
 	}
-	inUse := func(o *commit) bool { return consumed.has(o.partition.topic) }
+	inUse := func(o *commit) bool { return consumed.Has(o.partition.topic) }
 	if i := slices.IndexFunc(g.commits, inUse); i >= 0 {
 		g.problems = append(g.problems, fmt.Sprintf("it has members at Kafka that consume %s, and keeps its offsets there; "+
 			"stop them first", g.commits[i].partition.topic))

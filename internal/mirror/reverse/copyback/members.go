@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,40 +12,14 @@ import (
 	"github.com/chronik/chronik/internal/client"
 )
 
-// subscription is what a group's members consume. If they do not say, it is any topic.
-type subscription struct {
-	topics []string
-	any    bool
-}
-
-func (s subscription) has(topic string) bool { return s.any || slices.Contains(s.topics, topic) }
-
 // subscriptionOf returns what a group's members consume in a cluster.
-func subscriptionOf(ctx context.Context, c *client.Cluster, listed kadm.ListedGroups, id string) (s subscription, _ error) {
-	g, exists := listed[id]
-	if !exists || g.State == "Empty" || g.State == "Dead" {
-		return s, nil
+func subscriptionOf(ctx context.Context, c *client.Cluster, listed kadm.ListedGroups, id string) (client.Subscription, error) {
+	states := map[string]string{}
+	if g, exists := listed[id]; exists {
+		states[id] = g.State
 	}
-	classic, err := c.DescribeGroups(ctx, id)
-	if d := classic[id]; err == nil && d.Err == nil && d.State != "Dead" {
-		for _, member := range d.Members {
-			if joined, ok := member.Join.AsConsumer(); ok && len(joined.Topics) > 0 {
-				s.topics = append(s.topics, joined.Topics...)
-			} else {
-				s.any = true // as during a rebalance
-			}
-		}
-		return s, nil
-	}
-	if g.State == "" { // Kafka before 2.6 lists no states, and has only classic groups
-		return s, errors.Join(err, classic[id].Err)
-	}
-	consumer, err := c.DescribeConsumerGroups(ctx, id)
-	for _, member := range consumer[id].Members {
-		s.topics = slices.Concat(s.topics, member.SubscribedTopics, member.Assignment.Topics(), member.TargetAssignment.Topics())
-	}
-	s.any = err != nil || consumer[id].Err != nil
-	return s, context.Cause(ctx)
+	found, err := c.Subscriptions(ctx, states)
+	return found[id], err
 }
 
 // commit commits offsets at Kafka, unless the group's members there consume one of their topics.
@@ -68,7 +41,7 @@ func (c *Copier) commit(ctx context.Context, group string, offsets kadm.Offsets)
 		return err
 	}
 	for topic := range offsets {
-		if consumed.has(topic) {
+		if consumed.Has(topic) {
 			return fmt.Errorf("it has members at Kafka that consume %s: %w", topic, kerr.NonEmptyGroup)
 		}
 	}
