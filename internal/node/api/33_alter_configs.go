@@ -73,8 +73,11 @@ func (c call) alterAllowed(
 // checkMirroredRetention refuses a client's change to the retention of a topic that follows a source. The mirror would
 // undo it.
 func (c call) checkMirroredRetention(command controller.AlterConfigs, r *controller.AlterResource) error {
-	t := c.image.Topics.ByName(r.Resource.Name)
-	if r.Resource.Type != meta.TopicResource || t == nil || t.Mirror == nil || t.Mirror.Phase != model.MirrorFollowing {
+	if r.Resource.Type != meta.TopicResource {
+		return nil
+	}
+	t, _ := c.quietly().topic(r.Resource.Name) // the right is checked, and the controller refuses a missing topic
+	if t == nil || t.Mirror == nil || t.Mirror.Phase != model.MirrorFollowing {
 		return nil
 	}
 	before := c.image.Configs.Of(r.Resource)
