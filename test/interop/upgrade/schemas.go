@@ -1,9 +1,11 @@
 package upgrade
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,25 +50,29 @@ func (d *upgradeData) beginsSchemas(c *harness.Check) {
 	d.create(c, carriedChecked, cluster.Size, "value.schema.validation=id")
 }
 
-// extendsSchemas registers a version, whose id is the round. Every node must know it and the first, and the topic's leader
-// must refuse the next id.
+// extendsSchemas registers a version. Every node must know it and the first, and the topic's leader must refuse the next id. The
+// ids are not the rounds: this build skips some, since the cluster has a mirror.
 func (d *upgradeData) extendsSchemas(c *harness.Check) {
 	const schema = `{"type":"record","name":"Carried","fields":[{"name":"round%d","type":"int","default":0}]}`
 	file := c.WriteFile(filepath.Join(d.Dir, "carried.avsc"), fmt.Sprintf(schema, d.round))
-	d.chronik(c, d.operators(), "schema", "register", carriedChecked+"-value", file)
+	registered := c.Exec(harness.ChronikLine(d.operators(), d.Bootstrap(), "schema", "register", carriedChecked+"-value", file))
+	row := regexp.MustCompile(`-value +\d+ +(\d+) `)
+	c.Matches(registered, row.String())
+	newest := c.Number(row.FindStringSubmatch(registered)[1])
 	for _, n := range d.Nodes {
-		for _, id := range []string{"1", strconv.Itoa(d.round)} {
-			c.Matches(c.Exec(harness.ChronikLine(d.operators(), n.Addr, "schema", "show", id, "--text")), `"round`+id+`"`)
+		for round, id := range map[int]int{1: 1, d.round: newest} {
+			c.Matches(c.Exec(harness.ChronikLine(d.operators(), n.Addr, "schema", "show", strconv.Itoa(id), "--text")),
+				fmt.Sprintf(`"round%d"`, round))
 		}
 	}
 	d.leads(c, 1+d.round%cluster.Size, carriedChecked)
 	withID := func(id int) *kgo.Record {
-		return &kgo.Record{Topic: carriedChecked, Value: []byte{0, 0, 0, 0, byte(id), 0}}
+		return &kgo.Record{Topic: carriedChecked, Value: append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), 0)}
 	}
-	d.write(c, d.plain, withID(1), withID(d.round))
+	d.write(c, d.plain, withID(1), withID(newest))
 	refused := d.client(c) // a refusal may cost a producer its sequence
 	defer refused.Close()
-	if err := d.send(c, refused, withID(d.round+1)); !errors.Is(err, kerr.InvalidRecord) {
+	if err := d.send(c, refused, withID(newest+1)); !errors.Is(err, kerr.InvalidRecord) {
 		c.Failf("a record of an unknown schema: %v", err)
 	}
 }
