@@ -205,7 +205,8 @@ func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) 
 				"no schema is copied, since this cluster's registry has other schemas with the same ids or versions. "+
 					"Delete those permanently"), nil
 		}
-		if !again {
+		// A drill may have unlocked the registry during this round. Its end needs the note, and acquire then takes no lock.
+		if !again && ShouldFollow(m.Image(), m.Name) {
 			if err := m.Note(ctx, map[string]string{ownNote: ""}); err != nil {
 				return Findings{}, err
 			}
