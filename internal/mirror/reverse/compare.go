@@ -44,7 +44,8 @@ type comparison struct {
 	// cut is set if the old side loses records of any topic in this reversal, or in another one of the mirror.
 	cut     bool
 	offsets []mirrorjob.OffsetChange
-	busy    []mirrorjob.LeftOut
+	// busy has the groups whose offsets cannot be reset, and doubtful those that keep an offset whose output may be cut.
+	busy, doubtful []mirrorjob.LeftOut
 }
 
 // compare compares the two sides' logs and groups. It returns an *UncuttableError if a log cannot be truncated.
@@ -75,7 +76,11 @@ func (r *Reversal) compare(ctx context.Context, old []mirrorjob.GroupOffset) (*c
 		return nil, err
 	}
 	c.cut = c.cut || checked.HasCut || len(c.truncations) > 0
-	return c, r.planOffsets(ctx, c, old)
+	if err := r.planOffsets(ctx, c, old); err != nil {
+		return nil, err
+	}
+	c.doubtful, err = r.doubtfulOffsets(ctx, c)
+	return c, err
 }
 
 // add adds the result of a partition's search. Partitions are added in order.

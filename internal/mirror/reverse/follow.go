@@ -68,9 +68,9 @@ func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorSta
 	if err := r.checkNoneHeld(); err != nil {
 		return err
 	}
-	oldOffsets, err := r.fetchOldOffsets(ctx)
+	oldOffsets, _, err := fetchOffsets(ctx, r.old) // holdAndSave reads them again, from the coordinators
 	if err != nil {
-		return err
+		return fmt.Errorf("the old side: %w", err)
 	}
 	c, err := r.compare(ctx, oldOffsets)
 	if err != nil {
@@ -83,7 +83,7 @@ func (r *Reversal) planFollow(ctx context.Context, mirrors []mirrorjob.MirrorSta
 
 // exceptionsOf returns the results of a comparison that need the operator's consent.
 func (r *Reversal) exceptionsOf(c *comparison) []mirrorjob.LeftOut {
-	exceptions := slices.Clone(c.busy)
+	exceptions := slices.Concat(c.busy, c.doubtful)
 	if !r.Plan.Follow.spec.OwnRetention() {
 		return exceptions
 	}

@@ -222,7 +222,10 @@ func TestAnOffsetWhoseOutputIsCutIsDeleted(t *testing.T) {
 	offsets.AddOffset("orders", 0, 2, -1)
 	require.NoError(t, admin.CommitAllOffsets(s.ctx, "app", offsets))
 	s.commit(s.east, 3)
-	_, _, err := s.reverse(s.west, reverse.Options{Topics: []string{"out"}, Save: t.TempDir()})
+	out := reverse.Options{Topics: []string{"out"}, Save: t.TempDir()}
+	s.refusedReversal(out, "offset:app offset:g", "in orders on the old side, and may have produced records that are cut; reverse those")
+	out.Accept = mirrorjob.Consent{"offset"}
+	_, _, err := s.reverse(s.west, out)
 	require.NoError(t, err)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
@@ -233,6 +236,41 @@ func TestAnOffsetWhoseOutputIsCutIsDeleted(t *testing.T) {
 		t.Errorf("app has %v", left)
 	}
 	s.expectOffset(s.east, 1)
+}
+
+// refusedReversal checks that a reversal fails with exactly these exceptions and with a text, and that it has not begun.
+func (s *sites) refusedReversal(o reverse.Options, want, text string) {
+	s.Helper()
+	plan, _, err := s.reverse(s.west, o)
+	var got []string
+	for _, e := range plan.LeftOut {
+		got = append(got, e.Kind+":"+e.Name)
+	}
+	if err == nil || !strings.Contains(err.Error(), text) || strings.Join(got, " ") != want || s.east.Image().Mirrors.Len() > 0 {
+		s.Fatalf("error %v, exceptions %v, want %s", err, got, want)
+	}
+}
+
+// The input goes on following, and then moves later than the output. Both sides have the same offset, which proves nothing.
+func TestAnOffsetThatNoReversalCanResetNeedsConsent(t *testing.T) {
+	s := mirrored(t)
+	s.addTopic("out")
+	s.runJob(s.west, mirrorjob.Request{Promote: &mirrorjob.Promote{Topics: []string{"out"}, IdleMs: 20}})
+	s.write(s.east.Client(), "out", "B", "C")
+	s.commit(s.east, 3)
+	s.expectOffset(s.west, 3)
+	s.refusedReversal(reverse.Options{Topics: []string{"out"}, Save: t.TempDir()}, "offset:g", "chronik group seek")
+	s.promoteTopics(s.west, "orders")
+	s.refusedReversal(reverse.Options{Save: t.TempDir()}, "offset:g", "chronik group seek")
+}
+
+func TestAnOffsetThatBothSidesHadAtTheMoveNeedsNoConsent(t *testing.T) {
+	s := mirrored(t)
+	s.addTopic("out")
+	s.promote(s.west, false)
+	s.write(s.east.Client(), "out", "stray")
+	_, _, err := s.reverse(s.west, reverse.Options{Topics: []string{"out"}, Save: t.TempDir()})
+	require.NoError(t, err)
 }
 
 func TestAGroupThatStayedKeepsItsProgress(t *testing.T) {

@@ -3,10 +3,15 @@ package reverse
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -110,21 +115,49 @@ func (r *Reversal) planOffsets(ctx context.Context, c *comparison, old []mirrorj
 	return nil
 }
 
-// fetchOldOffsets reads the offsets of the old side's consumer groups as a client. The plan has no other way, since the
-// topics are in no mirror there yet. It misses share groups, and the groups that the user may not describe.
-func (r *Reversal) fetchOldOffsets(ctx context.Context) (all []mirrorjob.GroupOffset, _ error) {
-	groups, err := r.old.ListGroups(ctx)
+// fetchOffsets reads the offsets of a cluster's groups as a client. The plan has no other way, since the topics are in no
+// mirror at the old side yet. It misses the groups that the user may not list. failed has those that it cannot read.
+func fetchOffsets(ctx context.Context, c *client.Cluster) (all []mirrorjob.GroupOffset, failed map[string]error, _ error) {
+	groups, err := c.ListGroups(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list the old side's groups: %w", err)
+		return nil, nil, fmt.Errorf("list the groups: %w", err)
 	}
-	for id, fetched := range r.old.FetchManyOffsets(ctx, groups.Groups()...) {
-		inUse := groups[id].State != "Empty" && groups[id].State != "Dead"
-		for _, o := range fetched.Fetched.Sorted() {
-			if o.Err == nil && o.At >= 0 {
-				at := mirrorjob.GroupPartition{Group: id, Topic: o.Topic, Partition: model.Partition(o.Partition)}
-				all = append(all, mirrorjob.GroupOffset{GroupPartition: at, Offset: model.Offset(o.At), InUse: inUse})
+	failed = map[string]error{}
+	add := func(id, topic string, partition int32, offset int64, err error) {
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			failed[id] = err
+		} else if err == nil && offset >= 0 {
+			at := mirrorjob.GroupPartition{Group: id, Topic: topic, Partition: model.Partition(partition)}
+			inUse := groups[id].State != "Empty" && groups[id].State != "Dead"
+			all = append(all, mirrorjob.GroupOffset{GroupPartition: at, Offset: model.Offset(offset), InUse: inUse})
+		}
+	}
+	var consumerGroups []string
+	for _, id := range groups.Groups() {
+		if groups[id].ProtocolType != "share" {
+			consumerGroups = append(consumerGroups, id)
+			continue
+		}
+		q := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
+		described, err := q.RequestWith(ctx, c)
+		if err != nil {
+			failed[id] = err
+			continue
+		}
+		for _, g := range described.Groups {
+			add(id, "", 0, -1, kerr.ErrorForCode(g.ErrorCode))
+			for _, t := range g.Topics {
+				for _, p := range t.Partitions {
+					add(id, t.Topic, p.Partition, p.StartOffset, kerr.ErrorForCode(p.ErrorCode))
+				}
 			}
 		}
 	}
-	return all, nil
+	for id, fetched := range c.FetchManyOffsets(ctx, consumerGroups...) {
+		add(id, "", 0, -1, fetched.Err)
+		for _, o := range fetched.Fetched.Sorted() {
+			add(id, o.Topic, o.Partition, o.At, o.Err)
+		}
+	}
+	return all, failed, nil
 }

@@ -164,6 +164,9 @@ func (w *world) reverseStaged(a arguments) bool {
 		Mirror: mirrorName, Topics: []string{t.name}, Copy: a["copy"] == 1 && !t.diverged && t.owner == 1, Save: w.t.TempDir(),
 		Address: clientAddresses(owner.nodes),
 	}
+	if t.diverged { // the other topics' groups never produce to this one, which the command cannot know
+		o.Accept = mirrorjob.Consent{"offset"}
+	}
 	run := func(ctx context.Context, host *inprocess.Host) error {
 		o.Promoted, o.Old = optionsOn(host, owner.nodes), optionsOn(host, old.nodes)
 		r, err := reverse.Prepare(ctx, o)
