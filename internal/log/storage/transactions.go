@@ -89,6 +89,7 @@ type OpenTxn struct {
 	Producer model.ProducerID
 	Epoch    model.ProducerEpoch
 	First    model.Offset // of its records here; may be below the log's start
+	Last     model.Offset // of its records so far
 	// Since is when this node got the transaction's first record, or opened the log.
 	Since model.Timestamp
 	// CoordinatorEpoch is that of the producer's last marker, or -1.
@@ -106,7 +107,13 @@ func (l *Log) OpenTransactions(to []OpenTxn) []OpenTxn {
 	t := l.write.producers
 	for _, o := range t.open {
 		p := t.byID[o.producer]
-		to = append(to, OpenTxn{Producer: p.id, Epoch: p.epoch, First: o.first, Since: o.since, CoordinatorEpoch: p.coordinatorEpoch})
+		last := o.first
+		if p.windowLen > 0 {
+			last = max(last, p.window[p.windowLen-1].lastOffset)
+		}
+		to = append(to, OpenTxn{
+			Producer: p.id, Epoch: p.epoch, First: o.first, Last: last, Since: o.since, CoordinatorEpoch: p.coordinatorEpoch,
+		})
 	}
 	return to
 }

@@ -292,7 +292,8 @@ func TestWhatIsKnownOfTransactionsInMemoryMovesWithTheLog(t *testing.T) {
 	if err != nil || !late.Duplicate {
 		t.Errorf("the marker of an earlier transaction: %+v, %v", late, err)
 	}
-	if open := m.log.OpenTransactions(nil); len(open) != 1 || open[0] != (OpenTxn{Producer: 2, First: 1, Since: testNow, CoordinatorEpoch: -1}) {
+	if open := m.log.OpenTransactions(nil); len(open) != 1 ||
+		open[0] != (OpenTxn{Producer: 2, First: 1, Last: 1, Since: testNow, CoordinatorEpoch: -1}) {
 		t.Errorf("open: %+v", open)
 	}
 }

@@ -130,6 +130,7 @@ func (f *fetcher) readPartition(results *fetchResults, a partitionResponse, own 
 		if halt != "" || err != nil {
 			return cmp.Or(err, errHalted)
 		}
+		pending.Batches = t.restoreMarkers(pending.Batches)
 	}
 	results.appends = append(results.appends, pending)
 	t.next = scanned.Next

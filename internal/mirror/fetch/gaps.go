@@ -22,6 +22,7 @@ import (
 // that they affect.
 //
 //   - A missed marker has to be found before the append, since the producer's next marker could commit aborted records.
+//     If its transaction has no record left here, the marker is simply replaced.
 //   - A missed tombstone leaves a key as it was. So the batches are appended, and an audit follows (audit.go).
 
 // compactionAgeMax is how long a fetcher relies on the settings that it has read from the source.
@@ -75,13 +76,30 @@ func within(since time.Time, d time.Duration) bool {
 	return !since.IsZero() && max(time.Since(since), time.Since(since.Round(0))) < d
 }
 
-// findMissedMarker returns the reason for a halt unless the source still has the first batch of each transaction at
-// risk, and therefore its marker.
+// restoreMarkers adds abort markers to batches with gaps, for the open transactions that have no record left in the log.
+func (t *task) restoreMarkers(batches []byte) []byte {
+	var aborts []record.Marker
+	for _, txn := range t.partition.OpenTransactions(nil) {
+		if txn.Last < t.partition.Offsets().Start {
+			aborts = append(aborts, record.Marker{
+				Type: record.ControlAbort, Timestamp: model.TimestampOf(time.Now()), ProducerID: txn.Producer, ProducerEpoch: txn.Epoch,
+				CoordinatorEpoch: max(txn.CoordinatorEpoch, 0),
+			})
+		}
+	}
+	return rules.RestoreMarkers(batches, t.next, aborts)
+}
+
+// findMissedMarker returns the reason for a halt unless the source still has a batch of each transaction at risk, and
+// therefore its marker. It asks for the first batch, or for the last if the first is below the log start.
 func (f *fetcher) findMissedMarker(t *task, batches []byte) (halt string, _ error) {
 	var open []rules.Txn
 	for _, txn := range t.partition.OpenTransactions(nil) {
-		if txn.First >= t.partition.Offsets().Start {
+		switch start := t.partition.Offsets().Start; {
+		case txn.First >= start:
 			open = append(open, rules.Txn{Producer: txn.Producer, First: txn.First})
+		case txn.Last >= start:
+			open = append(open, rules.Txn{Producer: txn.Producer, First: txn.Last})
 		}
 	}
 	for _, txn := range rules.AtRisk(open, batches, t.next) {

@@ -54,9 +54,7 @@ func Scan(batches []byte, next model.Offset, log *model.MirroredLog, own OwnProd
 			continue
 		}
 		if s.Next == next && b.BaseOffset() < next && isPlaceholder(b) { // it also stands for batches that the log has
-			shorter := record.NewBuilder(record.BuildOptions{BaseOffset: next, LeaderEpoch: b.LeaderEpoch()})
-			shorter.SetLastOffset(b.LastOffset())
-			s.Batches = append(shorter.Build(), rest...)
+			s.Batches = append(placeholderFrom(b, next), rest...)
 		}
 		// A gap counts towards the earlier epoch. A consumer that has read a record in it must not be sent back.
 		e := max(b.LeaderEpoch(), epoch)
@@ -74,4 +72,11 @@ func Scan(batches []byte, next model.Offset, log *model.MirroredLog, own OwnProd
 		s.Time = b.MaxTimestamp()
 	}
 	return s, nil
+}
+
+// placeholderFrom returns a placeholder for the offsets of b from an offset on.
+func placeholderFrom(b record.Batch, from model.Offset) record.Batch {
+	shorter := record.NewBuilder(record.BuildOptions{BaseOffset: from, LeaderEpoch: b.LeaderEpoch()})
+	shorter.SetLastOffset(b.LastOffset())
+	return shorter.Build()
 }
