@@ -28,13 +28,14 @@ type batchHeader struct {
 	epoch      model.LeaderEpoch
 	crc        uint32
 	rewritten  bool // compaction has rewritten the batch, which changes its CRC
+	empty      bool
 }
 
 func headerOf(b record.Batch) batchHeader {
 	return batchHeader{
 		base: int64(b.BaseOffset()), next: int64(b.NextOffset()), epoch: b.LeaderEpoch(), crc: b.CRC(),
 		producer:  record.Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence()},
-		rewritten: b.Count() <= b.LastOffsetDelta() || b.Attributes().DeleteHorizon(),
+		rewritten: b.Count() <= b.LastOffsetDelta() || b.Attributes().DeleteHorizon(), empty: b.Count() == 0,
 	}
 }
 
@@ -58,6 +59,8 @@ type commonPointSearch struct {
 	windowEnd int64
 	// common is an upper bound for the common point. It never rises, and is the result once the search has ended.
 	common int64
+	// unproven is the lowest old batch that neither a batch nor an epoch of the promoted cluster shows to be equal, or nil.
+	unproven *batchHeader
 	// differs is set once any batch has differed. done is set once a window had an equal batch, or reached floor.
 	differs, done bool
 	// promotedBatches and oldBatches are the two clusters' batches in the current window, in offset order.
@@ -66,6 +69,8 @@ type commonPointSearch struct {
 
 // compare compares the batches of the window [from, windowEnd), lowers common to the first difference, and moves the
 // window down. An old batch that compaction has removed from the promoted cluster is judged by its leader epoch alone.
+// If that is unknown too, it counts as different unless the search finds an equal batch: the old side may have lost its
+// log, and written other records at those offsets.
 func (s *commonPointSearch) compare(from int64) {
 	equalTo := int64(-1) // the end of the last equal batch in this window
 	promoted := s.promotedBatches
@@ -89,6 +94,8 @@ func (s *commonPointSearch) compare(from int64) {
 			}
 		case overlap || epoch != model.NoLeaderEpoch:
 			equalTo = old.next
+		case !old.empty && (s.unproven == nil || old.base < s.unproven.base):
+			s.unproven = &old
 		}
 		if s.differs && old.next > s.common {
 			break
@@ -98,6 +105,9 @@ func (s *commonPointSearch) compare(from int64) {
 		s.common = min(s.common, equalTo)
 	}
 	s.done = equalTo >= 0 || from == s.floor
+	if s.done && equalTo < 0 && s.unproven != nil {
+		s.common = min(s.common, max(s.unproven.base, s.oldStart))
+	}
 	s.windowEnd = from
 	s.promotedBatches = nil
 	s.oldBatches = nil

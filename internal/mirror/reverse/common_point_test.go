@@ -17,17 +17,20 @@ func TestCommonPoint(t *testing.T) {
 		ours, theirs []batchHeader
 		oldEnd, want int64
 	}{
-		"equal":                         {[]batchHeader{a, b, c}, []batchHeader{a, b, c, batch(10, 12, 1, 4)}, 12, 10},
-		"shorter":                       {[]batchHeader{a, b, c}, []batchHeader{a}, 4, 4},
-		"truncated and written again":   {[]batchHeader{a, b, c}, []batchHeader{a, batch(4, 7, 2, 5), batch(7, 12, 2, 6)}, 12, 4},
-		"the same bytes in a new epoch": {[]batchHeader{a, b, c}, []batchHeader{a, batch(4, 8, 2, 7), batch(8, 10, 2, 3)}, 10, 4},
-		"other bytes in the same epoch": {[]batchHeader{a, b, c}, []batchHeader{a, b, batch(8, 10, 1, 7)}, 10, 8},
-		"compacted there":               {[]batchHeader{a, b, c}, []batchHeader{thinned}, 10, 10},
-		"compacted here, and truncated": {[]batchHeader{a}, []batchHeader{a, b, batch(8, 10, 2, 7)}, 10, 8},
-		"nothing in common":             {[]batchHeader{a, b, c}, []batchHeader{batch(0, 10, 2, 7)}, 10, 0},
-		"an old format":                 {[]batchHeader{a, b, c}, []batchHeader{batch(9, 10, -1, 7)}, 10, 10},
+		"equal":                               {[]batchHeader{a, b, c}, []batchHeader{a, b, c, batch(10, 12, 1, 4)}, 12, 10},
+		"shorter":                             {[]batchHeader{a, b, c}, []batchHeader{a}, 4, 4},
+		"truncated and written again":         {[]batchHeader{a, b, c}, []batchHeader{a, batch(4, 7, 2, 5), batch(7, 12, 2, 6)}, 12, 4},
+		"the same bytes in a new epoch":       {[]batchHeader{a, b, c}, []batchHeader{a, batch(4, 8, 2, 7), batch(8, 10, 2, 3)}, 10, 4},
+		"other bytes in the same epoch":       {[]batchHeader{a, b, c}, []batchHeader{a, b, batch(8, 10, 1, 7)}, 10, 8},
+		"compacted there":                     {[]batchHeader{a, b, c}, []batchHeader{thinned}, 10, 10},
+		"compacted here, and truncated":       {[]batchHeader{a}, []batchHeader{a, b, batch(8, 10, 2, 7)}, 10, 8},
+		"nothing in common":                   {[]batchHeader{a, b, c}, []batchHeader{batch(0, 10, 2, 7)}, 10, 0},
+		"written again below the first epoch": {[]batchHeader{c}, []batchHeader{batch(0, 1, 2, 7), batch(1, 2, 2, 8)}, 2, 0},
+		"an old format":                       {[]batchHeader{a, b, c}, []batchHeader{batch(9, 10, -1, 7)}, 10, 10},
 	} {
-		s := &commonPointSearch{atPromotion: model.MirroredLog{End: 10, Epochs: []model.EpochStart{{Epoch: 1}}}, common: min(10, test.oldEnd)}
+		epochs := []model.EpochStart{{Epoch: 1, Start: model.Offset(test.ours[0].base)}}
+		s := &commonPointSearch{atPromotion: model.MirroredLog{End: 10, Epochs: epochs}}
+		s.common = min(10, test.oldEnd)
 		s.windowEnd = s.common
 		for window := int64(1); !s.done; window *= 2 {
 			from := max(s.windowEnd-window, 0)
