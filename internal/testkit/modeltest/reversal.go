@@ -39,6 +39,8 @@ func (w *world) reverse(arguments) bool {
 		err = w.runReverse()
 	}
 	if err != nil {
+		// The former source's retention goes on while the command runs.
+		uncuttable = slices.DeleteFunc(w.partitions(), func(p *partition) bool { return !slices.Contains(uncuttable, p) && !w.mayRefuseCut(p) })
 		if len(uncuttable) == 0 {
 			w.fail(kindSwitch, "a reversal fails without an obstacle: %v", err)
 		}
