@@ -68,7 +68,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	var shared storage.SharedIDs
 	if state.Mirror != nil {
 		ending := state.Mirror.Phase == model.MirrorClosed && a.Origin == storage.FromCoordinator && record.Batch(batches).Attributes().Control()
-		if err := CheckWritable(p.name.Topic, state.Mirror); err != nil && !ending {
+		if err := CheckWritable(p.set.image.Load(), p.name.Topic, p.topic, state.Mirror); err != nil && !ending {
 			return Pending{}, nil, err
 		}
 		shared = p.sharedIDs(state)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -15,7 +16,7 @@ import (
 
 // Errors of mirrored topics (ADR 36).
 var (
-	// ErrMirrored rejects a client's write to a topic that a mirror is copying from its source.
+	// ErrMirrored rejects a client's write to a topic that belongs to a mirror's source.
 	ErrMirrored = errors.New("topic is read-only")
 	// ErrHeld rejects a client's write while a promotion, a failover or a reversal of the topic is in progress.
 	ErrHeld = errors.New("topic is read-only for the moment")
@@ -27,10 +28,13 @@ var (
 
 // CheckWritable returns nil if clients may write to a topic with the mirror state m, which is nil for an ordinary
 // topic. Otherwise it returns ErrMirrored or ErrHeld, wrapped with advice for the operator.
-func CheckWritable(topic string, m *meta.TopicMirror) error {
+func CheckWritable(image *meta.Image, topic string, id model.TopicID, m *meta.TopicMirror) error {
 	switch {
 	case m == nil || m.Phase == model.MirrorPromoted:
 		return nil
+	case image.Returned(id, m):
+		return fmt.Errorf("%w: %s has gone back to the cluster at %s; write there, or see chronik mirror status %s",
+			ErrMirrored, topic, strings.Join(image.Mirrors.ByName(m.Name).Spec.Source, ","), m.Name)
 	case m.Phase == model.MirrorHeld || m.Phase == model.MirrorClosed:
 		return fmt.Errorf("%w: the mirror %s is handing %s over; if that lasts, see chronik mirror status %s",
 			ErrHeld, m.Name, topic, m.Name)

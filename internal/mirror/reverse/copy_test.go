@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse"
@@ -231,6 +233,24 @@ func TestOneTopicGoesBackAndMovesAgain(t *testing.T) {
 	s.mustCopyBack(one)
 	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 5f")
 	s.expectFences("follows stays")
+}
+
+func TestAReturnedTopicTellsProducersWhereItIs(t *testing.T) {
+	s := promoted(t, true)
+	s.mustCopyBack(reverse.Options{})
+	producer := s.west.Client(kgo.DisableIdempotentWrite(), kgo.RecordRetries(1))
+	err := producer.ProduceSync(s.ctx, &kgo.Record{Topic: "orders"}).FirstErr()
+	if !errors.Is(err, kerr.PolicyViolation) {
+		t.Fatal(err)
+	}
+	image := s.west.Image()
+	orders := image.Topics.ByName("orders")
+	if err := partition.CheckWritable(image, orders.Name, orders.ID, orders.Mirror); !strings.Contains(fmt.Sprint(err), s.east.Addr) {
+		t.Error(err)
+	}
+	_, err = s.reopen(reverse.Options{})
+	require.NoError(t, err)
+	s.write(producer, "orders", "d")
 }
 
 func TestACopyTouchesOnlyGroupsThatHaveMoved(t *testing.T) {

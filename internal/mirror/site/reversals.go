@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// reversalNote is the key prefix of the notes that have a topic's Reversal, by topic id.
-	reversalNote = "reversal/"
 	// ownNote lists the ids of the topics that this cluster had of its own at the mirror's first promotion. They have
 	// not moved here, so a reversal leaves them alone.
 	ownNote = "own-topics"
@@ -29,7 +27,7 @@ const (
 	// Reversing: the command has begun. The fence may be lifted, and the source may get the topic's records.
 	Reversing Reversal = "begun"
 	// Reversed: the source follows the promoted topic, or has got all records of the closed topic.
-	Reversed Reversal = "done"
+	Reversed Reversal = meta.ReversalDone
 	// Receiving: this cluster is the old side, and holds the topic until it is truncated and follows.
 	Receiving Reversal = "receiving"
 )
@@ -37,7 +35,7 @@ const (
 // ReversalOf returns the state of a topic's reversal. Unless it is NotReversed, records that the source gets are no sign
 // of a stray producer.
 func ReversalOf(mirror *meta.Mirror, t *meta.Topic) Reversal {
-	state := Reversal(mirror.Notes[reversalNote+t.ID.String()])
+	state := Reversal(mirror.Notes[meta.ReversalNote(t.ID)])
 	switch {
 	case In(t, mirror.Name, model.MirrorHeld) && state != NotReversed:
 		return Receiving
@@ -51,7 +49,7 @@ func ReversalOf(mirror *meta.Mirror, t *meta.Topic) Reversal {
 func (m *Mirror) NoteReversal(ctx context.Context, state Reversal, topics []*meta.Topic) error {
 	notes := make(map[string]string, len(topics))
 	for _, t := range topics {
-		notes[reversalNote+t.ID.String()] = string(state)
+		notes[meta.ReversalNote(t.ID)] = string(state)
 	}
 	return m.Note(ctx, notes)
 }

@@ -75,7 +75,7 @@ func (m *Mirror) NoteWayBacks(ctx context.Context, records []*WayBack, returned 
 		notes[promotedNote+w.Topic] = "1"
 		if returned {
 			notes[promotedNote+w.Topic] = ""
-			notes[reversalNote+t.ID.String()] = string(Reversed)
+			notes[meta.ReversalNote(t.ID)] = string(Reversed)
 		}
 	}
 	return m.Note(ctx, notes)

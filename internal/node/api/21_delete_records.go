@@ -66,7 +66,7 @@ func (c call) deletable(name model.TopicPartition) (*partition.Partition, error)
 	if err := c.h.checkWritable(topic); err != nil {
 		return nil, err
 	}
-	if err := partition.CheckWritable(topic.Name, topic.Mirror); err != nil {
+	if err := partition.CheckWritable(c.image, topic.Name, topic.ID, topic.Mirror); err != nil {
 		return nil, wire.Errorf(kerr.PolicyViolation, "%s", err)
 	}
 	if err := controller.CheckNoDrill(c.image, topic); err != nil {

@@ -131,7 +131,7 @@ func (c call) checkAdded(name model.TopicPartition, version int16) error {
 			return wire.Errorf(kerr.TopicAuthorizationFailed, "%s is internal: only the broker writes to it", name.Topic)
 		}
 		// A held topic is accepted: not every client retries this request, but all retry Produce.
-		if err := partition.CheckWritable(topic.Name, topic.Mirror); errors.Is(err, partition.ErrMirrored) {
+		if err := partition.CheckWritable(c.image, topic.Name, topic.ID, topic.Mirror); errors.Is(err, partition.ErrMirrored) {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ func (c call) checkSchemas(ctx context.Context, p *partition.Partition, topic st
 	if !state.Leading {
 		return partition.ErrNotLeader
 	}
-	if err := partition.CheckWritable(topic, state.Mirror); err != nil {
+	if err := partition.CheckWritable(c.image, topic, p.TopicID(), state.Mirror); err != nil {
 		return err
 	}
 	push.Send() // the request's earlier batches need not wait for the registry

@@ -60,10 +60,7 @@ func RunTeamMove(s *harness.Suite) {
 			}
 			c.NoError(isRefusal(m.tryWrite(c, m.Kafka.Site, shop.topic)))
 			c.NoError(isRefusal(m.tryWrite(c, m.Kafka.Site, search.topic)))
-			// A closed topic may be reopened, so its refusal is one that producers retry.
-			stray := m.NewClient(c, m.Chronik, kgo.DisableIdempotentWrite(), kgo.RecordRetries(2))
-			err := stray.ProduceSync(c.Ctx, &kgo.Record{Topic: billing.topic, Value: []byte("a stray record")}).FirstErr()
-			c.NoError(harness.ErrorUnless(err != nil, "the returned topic takes a write"))
+			c.NoError(isRefusal(m.tryWrite(c, m.Chronik, billing.topic)))
 			c.Lacks(m.mirror(c, "status "+mirrorName), `Diverged`, `Halted`, `Error`, `Warning`)
 		}},
 	})
