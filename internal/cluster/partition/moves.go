@@ -106,6 +106,9 @@ func (s *Set) beginMove(p *Partition, to *directory) error {
 	if err != nil {
 		return err
 	}
+	if p.State().Mirror != nil {
+		p.markIncarnation(future.Dir())
+	}
 	m := &move{partition: p, to: to, future: future}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	s.mu.Lock()

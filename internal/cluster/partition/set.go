@@ -242,7 +242,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		s.logger.Error("A new copy of a topic may have records of an earlier one; delete the topic here", "error", err)
 	}
 	s.setMoveRate(image)
-	placements := s.withinLimit(s.handleLosses(s.undelete(s.placements(delta, image))))
+	placements := s.withinLimit(s.handleLosses(s.undelete(s.withoutEarlierCopies(s.placements(delta, image)))))
 	s.makeDirs(placements)
 	if !s.started {
 		s.addStoredTails(image, placements)
@@ -308,12 +308,13 @@ func (s *Set) appendPlacements(all []placement, image *meta.Image, topic *meta.T
 	if self := image.Brokers.ByID(s.node); self != nil {
 		brokerEpoch = self.Epoch
 	}
+	incarnation := image.IncarnationOf(topic)
 	for _, number := range partitions {
 		if !slices.Contains(topic.Partitions[number].Replicas, s.node) {
 			continue
 		}
 		placed := placementOf(image, topic, number, &values)
-		placed.brokerEpoch = brokerEpoch
+		placed.brokerEpoch, placed.incarnation = brokerEpoch, incarnation
 		if err != nil {
 			s.setOffline(placed.name, err)
 			continue
@@ -359,6 +360,8 @@ type placement struct {
 	activeISR []model.NodeID
 	// brokerEpoch is of this run's registration.
 	brokerEpoch model.BrokerEpoch
+	// incarnation is the topic's; see earlier_copies.go.
+	incarnation uint64
 	// undeleted is the leader epoch in which the partition was last undeleted, or 0.
 	undeleted model.LeaderEpoch
 	// tiered is set if restore points may have its records. Only addStoredTails sets tail, or else tailUnknown.
@@ -394,6 +397,9 @@ func (s *Set) applyPlacement(to *placement) {
 		p = fresh
 	}
 	before := p.State()
+	if before.Mirror == nil && to.mirror != nil {
+		p.markIncarnation(p.path())
+	}
 	if err := p.applyRole(to); err != nil {
 		p.fail(ErrOffline)
 		s.stopMove(p)
@@ -452,6 +458,7 @@ func (s *Set) openLog(to *placement) (*Partition, error) {
 		}
 	}
 	p := newPartition(s, to.name, to.topic)
+	p.incarnation = to.incarnation
 	if s.options.StoredTails != nil {
 		holes, err := storage.ReadHoles(s.options.FS, at.dir(to.name))
 		if err != nil {

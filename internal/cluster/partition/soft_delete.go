@@ -169,7 +169,8 @@ func (s *Set) purgeSoftDeleted(image *meta.Image) {
 		}
 		topic := image.Topics.ByID(id)
 		for number, k := range logs {
-			if topic == nil || int(number) >= len(topic.Partitions) || !slices.Contains(topic.Partitions[number].Replicas, s.node) {
+			if topic == nil || int(number) >= len(topic.Partitions) || !slices.Contains(topic.Partitions[number].Replicas, s.node) ||
+				s.isEarlierCopy(k, image, topic) {
 				in[k.at] = append(in[k.at], k.SoftDeletedLog)
 			}
 		}
@@ -180,7 +181,10 @@ func (s *Set) purgeSoftDeleted(image *meta.Image) {
 		}
 		for _, k := range logs {
 			s.dropSoftDeleted(d, k)
-			s.normalEpochs.drop(partitionID{k.Topic, k.Partition})
+			topic := image.Topics.ByID(k.Topic)
+			if topic == nil || s.directoryOf(model.TopicPartition{Topic: topic.Name, Partition: k.Partition}, k.Topic) == nil {
+				s.normalEpochs.drop(partitionID{k.Topic, k.Partition}) // otherwise it is the epoch of a mirror's new copy
+			}
 		}
 	}
 }

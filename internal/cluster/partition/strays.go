@@ -40,36 +40,6 @@ func (s *Set) setStraysAside(image *meta.Image) error {
 	return nil
 }
 
-// setEarlierCopiesAside sets logs aside that have the id of a topic which a mirror has just created. A mirror gives a topic
-// the id that it has at the source, so the same id can come back after a purge. A node that was down during the deletion
-// and the purge still has the earlier logs, and would take their records for the source's.
-//
-// At the start every topic counts as created, so it must not run then.
-func (s *Set) setEarlierCopiesAside(created []*meta.Topic) error {
-	for _, topic := range created {
-		if topic.Mirror == nil || topic.Undeleted != nil {
-			continue
-		}
-		for _, number := range partitionNumbers(topic) {
-			name := model.TopicPartition{Topic: topic.Name, Partition: number}
-			d := s.directoryOf(name, topic.ID)
-			if d == nil {
-				continue
-			}
-			// First the epoch, since one without its log would count as a loss.
-			err := s.normalEpochs.forget(partitionID{topic.ID, number}, s.forgetCheckpoint)
-			if err == nil {
-				err = s.setAside(d.dir(name), "it belongs to an earlier copy of the topic")
-			}
-			if err != nil {
-				return err
-			}
-			s.removeLocation(name, d)
-		}
-	}
-	return nil
-}
-
 // movedAway returns the topic of a partition whose replicas are all on other nodes, or nil.
 func (s *Set) movedAway(name model.TopicPartition, image *meta.Image) *meta.Topic {
 	topic := image.Topics.ByName(name.Topic)

@@ -44,7 +44,8 @@ func (MirrorTopics) Name() string { return "MirrorTopics" }
 
 // Decide implements Command.
 func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
-	if _, err := findMirror(image, c.Mirror); err != nil {
+	m, err := findMirror(image, c.Mirror)
+	if err != nil {
 		return nil, nil, err
 	}
 	d := topicCreation{
@@ -53,7 +54,7 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	}
 	sameID := repeated(c.Topics, func(t MirrorTopic) model.TopicID { return t.ID })
 	result := TopicsMirrored{Errors: make([]*wire.Error, len(c.Topics))}
-	var records []meta.Record
+	records := image.ForgetIncarnations(m)
 	for i := range c.Topics {
 		var of []meta.Record
 		t := &c.Topics[i]
@@ -93,7 +94,7 @@ func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Re
 	}
 	records = append(records, &meta.TopicMirrorRecord{
 		Topic: created.ID, Mirror: mirror, Phase: model.MirrorFollowing, SourceID: t.ID, Since: model.TimestampOf(d.env.Now),
-	})
+	}, d.image.NewIncarnation(mirror, created.ID, d.env.Index))
 	return appendFloors(records, created.ID, 0, int(created.Partitions), t.SourceEpoch), nil
 }
 

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func TestACopyAnewDropsOnlyARemoteLogThatIsAlsoOnDisk(t *testing.T) {
@@ -22,6 +24,28 @@ func TestACopyAnewDropsOnlyARemoteLogThatIsAlsoOnDisk(t *testing.T) {
 		}
 		if ok := accepted(MirroredLogChange{Anew: true}); ok != (evicted == 0) || c.topic().RemoteOf(0).Exists() == ok {
 			t.Errorf("with the local start %d: %v, %+v", evicted, ok, c.topic().RemoteOf(0))
+		}
+	}
+}
+
+func TestEachCopyOfATopicHasAHigherIncarnation(t *testing.T) {
+	for _, version := range []meta.Version{meta.Version4, meta.Version5} {
+		c := softDeletingCluster(t)
+		older := *c.image
+		older.Version = version
+		c.image = &older
+		must[MirrorChanged](c, CreateMirror{Mirror: "m"})
+		var last uint64
+		for _, id := range []model.TopicID{{1}, {1}, {2}} {
+			must[TopicsMirrored](c, MirrorTopics{Mirror: "m", Topics: []MirrorTopic{{Name: "t", ID: id, Partitions: 1, ReplicationFactor: 1}}})
+			incarnation, notes := c.image.IncarnationOf(c.image.Topics.ByID(id)), c.image.Mirrors.ByName("m").Notes
+			if incarnation <= last || len(notes) != int(meta.Version5-version) {
+				t.Errorf("version %d: incarnation %d after %d, with the notes %v", version, incarnation, last, notes)
+			}
+			last = incarnation
+			var err error
+			c.image, _, err = c.image.Apply([]meta.Record{&meta.RemoveTopicRecord{ID: id}}, c.image.Index+1)
+			require.NoError(t, err)
 		}
 	}
 }

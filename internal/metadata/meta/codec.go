@@ -63,6 +63,7 @@ const (
 	TopicMirrorType
 	MirroredLogType
 	UncleanElectionType
+	IncarnationType
 )
 
 // layoutOf returns the layout in which records of a type are written under a metadata version.
@@ -129,6 +130,7 @@ var recordTypes = [...]func() Record{
 	ProducerRangeType:    func() Record { return new(ProducerRangeRecord) },
 	TopicMirrorType:      func() Record { return new(TopicMirrorRecord) },
 	MirroredLogType:      func() Record { return new(MirroredLogRecord) },
+	IncarnationType:      func() Record { return new(IncarnationRecord) },
 }
 
 // newRecord returns an empty record of a type, or nil if the type is unknown.

@@ -388,7 +388,8 @@ func clusterRecords() []Record {
 		&MirroredLogRecord{Topic: id(7), Index: 1, Log: model.MirroredLog{
 			Epochs: []model.EpochStart{{Epoch: 1, Start: 2}}, Floor: 3, Cut: model.LogCut{Offset: 4, Epoch: 5}, End: 6, Halt: "h", SkipGap: true, Notice: "n",
 		}},
-		&UncleanElectionRecord{Topic: id(7), Index: 1, Epoch: 2}, &UncleanElectionRecord{Topic: id(7), Index: 1, Epoch: 1, Doubtful: true})
+		&UncleanElectionRecord{Topic: id(7), Index: 1, Epoch: 2}, &UncleanElectionRecord{Topic: id(7), Index: 1, Epoch: 1, Doubtful: true},
+		&IncarnationRecord{Topic: id(7), Incarnation: 300})
 }
 
 // eachNewest encodes each record in the newest version, even after a VersionRecord that sets an earlier one.

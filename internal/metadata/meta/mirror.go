@@ -85,6 +85,8 @@ type TopicMirror struct {
 	SourceID model.TopicID
 	// Since is when the phase began.
 	Since model.Timestamp
+	// incarnation is set by an IncarnationRecord. Read it with Image.IncarnationOf.
+	incarnation uint64
 	// logs is indexed by partition. Entries may be nil or missing at the end, so read it with Topic.MirroredOf.
 	logs []*model.MirroredLog
 }
@@ -126,7 +128,7 @@ func sameMirroring(was, is *Topic, p model.Partition) bool {
 		return a == b
 	}
 	return a.Name == b.Name && a.Phase == b.Phase && a.SourceID == b.SourceID && a.Since == b.Since &&
-		was.MirroredOf(p).Equal(is.MirroredOf(p))
+		a.incarnation == b.incarnation && was.MirroredOf(p).Equal(is.MirroredOf(p))
 }
 
 // yieldMirrors yields the records that recreate the image's mirrors. It returns false if yield has stopped the
@@ -161,6 +163,9 @@ func (t *Topic) yieldMirror(yield func(Record) bool) bool {
 		return true
 	}
 	if !yield(t.Mirror.Record(t.ID)) {
+		return false
+	}
+	if n := t.Mirror.incarnation; n > 0 && !yield(&IncarnationRecord{Topic: t.ID, Incarnation: n}) {
 		return false
 	}
 	for n, log := range t.Mirror.logs {
