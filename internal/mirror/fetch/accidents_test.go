@@ -166,6 +166,52 @@ func TestAMissedTombstoneHalts(t *testing.T) {
 	}
 }
 
+func TestAMissedTombstoneHaltsAlthoughNeitherSideCompactsAnyMore(t *testing.T) {
+	for name, c := range map[string]struct{ before, retentionAfter string }{
+		"the policy is changed":        {"compact", "60000"},
+		"the retention is changed too": {"compact", "86400000"},
+		"it compacts only while apart": {"delete", "60000"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 1, func(s *source) { compacted(s); s.settings["cleanup.policy"] = c.before }, func(n *node) {
+				follow := func() {
+					for name, value := range n.source.settings {
+						n.apply(&meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: topic}, Name: name, Value: value})
+					}
+				}
+				follow()
+				n.change(func() { n.log.put(0, "a=1", "k=1") })
+				n.pause(true)
+				n.change(func() {
+					n.log.put(0, "k", "b=1")
+					n.log.clean(1, 2)
+					n.source.settings = map[string]string{"cleanup.policy": "delete", "delete.retention.ms": c.retentionAfter}
+				})
+				follow()
+				n.apart(2*deleteRetention, func() {})
+				n.pause(false)
+				pass(4 * time.Second)
+				n.wantHalt("the deletion of the key at offset 1", 4)
+			})
+		})
+	}
+}
+
+// Redpanda leaves gaps in any topic, and may have no delete.retention.ms.
+func TestGapsWithoutCompactionHaltNothing(t *testing.T) {
+	run(t, 1, func(s *source) { s.settings = map[string]string{"cleanup.policy": "delete"}; abc(s) }, func(n *node) {
+		for _, d := range []time.Duration{time.Minute, defaultDeleteRetention + time.Minute} {
+			n.apart(d, func() { n.log.add("d", "e"); n.log.clean(n.log.end - 2) })
+			n.wantCopy()
+			n.change(func() {
+				if audited := n.source.rereads > 0; audited != (d > defaultDeleteRetention) {
+					t.Errorf("after %s: %d fetches", d, n.source.rereads)
+				}
+			})
+		}
+	})
+}
+
 func TestCompactionAloneHaltsNothing(t *testing.T) {
 	run(t, 1, func(s *source) {
 		compacted(s)
@@ -239,7 +285,7 @@ func TestAMirrorThatKeepsUpReadsNothingTwice(t *testing.T) {
 			gap := func() { n.log.add("d", "e"); n.log.clean(n.log.end - 2) }
 			n.change(gap)
 			if policy == "delete" {
-				n.apart(2*deleteRetention, gap)
+				n.apart(deleteRetention/2, gap)
 			}
 			n.wantCopy()
 			n.change(func() {

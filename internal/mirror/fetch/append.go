@@ -260,6 +260,8 @@ func (f *fetcher) updateProgress(results *fetchResults, now time.Time) {
 		}
 		if t.next < progress.sourceEnd {
 			f.laggingTasks++
+		} else {
+			t.rememberCompaction()
 		}
 		newlyVerified = newlyVerified || !progress.verified
 		sourceStartAhead = sourceStartAhead || progress.sourceStart > t.partition.State().Start

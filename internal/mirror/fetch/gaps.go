@@ -25,8 +25,12 @@ import (
 //     If its transaction has no record left here, the marker is simply replaced.
 //   - A missed tombstone leaves a key as it was. So the batches are appended, and an audit follows (audit.go).
 
-// compactionAgeMax is how long a fetcher relies on the settings that it has read from the source.
-const compactionAgeMax = 5 * time.Second
+const (
+	// compactionAgeMax is how long a fetcher relies on the settings that it has read from the source.
+	compactionAgeMax = 5 * time.Second
+	// defaultDeleteRetention is Kafka's. It stands in for that of an uncompacted topic on a broker that has none.
+	defaultDeleteRetention = 24 * time.Hour
+)
 
 // sourceCompaction has the settings of a topic at the source. The local ones will not do: they may be overridden, or older.
 type sourceCompaction struct {
@@ -48,11 +52,6 @@ func (f *fetcher) judgeGaps(p *pendingAppend, sourceStart model.Offset) (halt st
 	if err != nil {
 		return "", err
 	}
-	// Other brokers than Kafka leave gaps in any topic, all the time.
-	mayCompact := source.compact || t.partition.Values().Compact || !source.known && t.next < t.backlogEnd
-	if !mayCompact {
-		return "", nil
-	}
 	completeAt := t.completeAt
 	checkpoint := f.current().Checkpoint
 	_, end, covered := checkpoint.Bounds(t.partition.TopicID(), t.partition.Name().Partition)
@@ -60,15 +59,30 @@ func (f *fetcher) judgeGaps(p *pendingAppend, sourceStart model.Offset) (halt st
 	if phase := t.partition.State().Mirror; covered && end <= o.End && phase != nil && checkpoint.Time > phase.Since {
 		completeAt = later(completeAt, checkpoint.Time.Time())
 	}
-	if !within(completeAt, source.deleteRetention) {
+	longApart := !within(completeAt, source.deleteRetention)
+	compacted := t.wasCompacted || t.partition.Values().Compact
+	// Other brokers than Kafka leave gaps in any topic, all the time. But the present policy says nothing of the time apart.
+	mayCompact := source.compact || compacted || source.known && longApart || !source.known && t.next < t.backlogEnd
+	if !mayCompact {
+		return "", nil
+	}
+	// A source that has stopped compacting may have got another delete.retention.ms along with its policy.
+	stopped := compacted && !source.compact && !within(completeAt, t.deleteRetention)
+	if longApart || stopped {
 		halt, err = f.findMissedMarker(t, p.Batches)
-		p.beyondAudit = o.Start < sourceStart && f.current().Spec.OwnRetention() && t.partition.Values().Compact
+		p.beyondAudit = o.Start < sourceStart && f.current().Spec.OwnRetention() && compacted
 	}
 	// The clock saves an audit only with a margin for the cleaner's pass, and for one connection, since the setting may
 	// have been lower in between. A source that is a mirror removes tombstones at the time that its own source has set.
 	recent := within(t.catchUp.at, source.deleteRetention/2) && t.sourceEpoch < controller.EpochJump
-	p.suspect = !recent || t.lacksEpochs
+	p.suspect = !recent || stopped || t.lacksEpochs
 	return halt, err
+}
+
+// rememberCompaction keeps the topic's settings for judgeGaps. It is called for a new task, and whenever the log has caught up.
+func (t *task) rememberCompaction() {
+	values := t.partition.Values()
+	t.wasCompacted, t.deleteRetention = values.Compact, values.DeleteRetention
 }
 
 // within reports whether less than d has passed since a time, also by the wall clock, which goes on in a suspended machine.
@@ -124,7 +138,7 @@ func (f *fetcher) compactionOf(topic string) (sourceCompaction, error) {
 		return c, nil
 	}
 	const policy, retention = "cleanup.policy", "delete.retention.ms"
-	c := sourceCompaction{asked: time.Now()}
+	c, hasRetention := sourceCompaction{asked: time.Now()}, false
 	r, err := roundTrip[*kmsg.DescribeConfigsResponse](f.conn, &kmsg.DescribeConfigsRequest{
 		Resources: []kmsg.DescribeConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{policy, retention},
@@ -144,8 +158,12 @@ func (f *fetcher) compactionOf(topic string) (sourceCompaction, error) {
 			case setting.Name == retention:
 				ms, _ := strconv.ParseInt(*setting.Value, 10, 64)
 				c.deleteRetention = time.Duration(min(ms, 1<<40)) * time.Millisecond
+				hasRetention = ms >= 0
 			}
 		}
+	}
+	if c.known && !c.compact && !hasRetention {
+		c.deleteRetention = defaultDeleteRetention
 	}
 	if f.compaction == nil {
 		f.compaction = make(map[string]sourceCompaction)

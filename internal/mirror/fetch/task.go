@@ -47,6 +47,10 @@ type task struct {
 
 	// completeAt is the newest value of attempt.catchUp.at in any attempt, or zero.
 	completeAt time.Time
+	// wasCompacted and deleteRetention are the topic's settings from when the log last had all records. The copied settings
+	// may change before the records from a time apart are fetched.
+	wasCompacted    bool
+	deleteRetention time.Duration
 	// suspectGaps counts the appends that may have lacked tombstones. audit is the comparison with the source's log that
 	// is under way or has failed last, or nil; see audit.go.
 	suspectGaps int
@@ -120,9 +124,11 @@ type progress struct {
 
 func newTask(mirror string, p *partition.Partition) *task {
 	const none = model.NoOffset
-	return &task{mirror: mirror, partition: p, progress: progress{
+	t := &task{mirror: mirror, partition: p, progress: progress{
 		sourceStart: none, sourceStable: none, sourceEnd: none, sourceEpoch: model.NoLeaderEpoch, catchUp: catchUp{at: time.Now()},
 	}}
+	t.rememberCompaction()
+	return t
 }
 
 // names returns the names that the remedies of a halt need.
