@@ -107,7 +107,7 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 	grown := make(chan struct{}, 1) // a new topic needs its ACLs at once
 	slow.Go(func() {
 		for ctx.Err() == nil {
-			if !fullyPromoted(m) {
+			if !m.FullyPromoted() {
 				_ = f.copyConfiguration(ctx, m) // Findings reports failed steps
 			}
 			select {
@@ -129,16 +129,9 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 	return ctx.Err()
 }
 
-// fullyPromoted reports whether the mirror was promoted, and has no topic left that follows, is held, or is to be
-// mirrored anew. Such a mirror copies nothing.
-func fullyPromoted(m *site.Mirror) bool {
-	return len(m.Topics(model.MirrorFollowing, model.MirrorHeld)) == 0 && site.AnyPromoted(m.Meta()) &&
-		!site.AwaitsReturned(m.Image(), m.Meta())
-}
-
 // round does the work of one interval: it syncs topics and groups.
 func (f *Follower) round(ctx context.Context, m *site.Mirror) {
-	if fullyPromoted(m) {
+	if m.FullyPromoted() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		clear(f.errors[:])

@@ -12,7 +12,7 @@ import (
 // RefreshTopics compares the source's current topics with this cluster's, and updates the pending and left-out topics in
 // status. It creates nothing, and does not contact the source once the mirror is fully promoted.
 func RefreshTopics(ctx context.Context, m *site.Mirror, status *mirrorjob.MirrorStatus) error {
-	if fullyPromoted(m) {
+	if m.FullyPromoted() {
 		return nil
 	}
 	d, err := m.DescribeOwn(ctx)

@@ -45,7 +45,7 @@ func (f *Follower) syncTopics(force bool) func(context.Context, *site.Mirror) (l
 		}
 		wanted, skipped := missingTopics(m, d)
 		addInitialSettings(ctx, m, wanted)
-		following := func() bool { return !fullyPromoted(m) && len(m.Topics(model.MirrorHeld)) == 0 }
+		following := func() bool { return !m.FullyPromoted() && len(m.Topics(model.MirrorHeld)) == 0 }
 		if err := m.Note(ctx, firstStarts(ctx, m, wanted)); err != nil {
 			return nil, fmt.Errorf("note where the source's logs start: %w", err)
 		}

@@ -17,6 +17,8 @@ func whyReversed(mirror *meta.Mirror, t *meta.Topic) string {
 	case t.Mirror.Phase == model.MirrorClosed, state == site.Reversing:
 		return fmt.Sprintf("its reversal is unfinished; finish it with chronik mirror reverse %s --topics %s, or add --reopen to give it up",
 			mirror.Name, t.Name)
+	case site.TakenBack(mirror, t):
+		return "it has been reversed, and the old side has promoted it since; to move it again, run chronik mirror reverse there"
 	case state == site.Reversed:
 		return fmt.Sprintf("it has been reversed; chronik mirror status %s on the old side shows which cluster owns it", mirror.Name)
 	}

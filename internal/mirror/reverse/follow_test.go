@@ -59,6 +59,15 @@ func (s *sites) expectCalm(b *brokertest.Broker) {
 	}
 }
 
+// awaitWarning waits until west's status has a warning with a text, or none at all if the text is empty.
+func (s *sites) awaitWarning(text string) {
+	s.Helper()
+	require.Until(s, "west warns: "+text, func() bool {
+		warnings := s.mirrorStatus(s.west).Warnings
+		return strings.Contains(fmt.Sprint(warnings), text) && (len(warnings) == 0) == (text == "")
+	})
+}
+
 func (s *sites) trimTo(b *brokertest.Broker, offset int64) {
 	s.Helper()
 	trim := kadm.Offsets{}
@@ -88,7 +97,14 @@ func TestOneTopicGoesHomeAndComesBackWhileTheRestFollows(t *testing.T) {
 	s.expectCalm(s.west)
 	s.expectCalm(s.east)
 
+	if owner := s.westTopic("orders").Owner; owner != mirrorjob.OwnerHere {
+		t.Errorf("while east follows, the owner is %s", owner)
+	}
 	s.promoteTopics(s.east, "orders")
+	s.awaitWarning("the source has promoted reversed topics (1, such as orders)")
+	if owner := s.westTopic("orders").Owner; owner != mirrorjob.OwnerSource {
+		t.Errorf("after the promotion at east, the owner is %s", owner)
+	}
 	s.write(s.east.Client(), "orders", "e")
 	s.commit(s.east, 5)
 	if _, _, err := s.reverse(s.west, one); err == nil || !strings.Contains(err.Error(), "run chronik mirror reverse there") {

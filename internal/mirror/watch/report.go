@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// Report adds the writes at the source to a status whose topics are those of image, and a warning for the topics that
-// could not be checked.
+// Report adds the writes at the source to a status whose topics are those of image, and warnings for the other findings
+// and for the topics that could not be checked.
 func (w *Watcher) Report(image *meta.Image, mirror *meta.Mirror, status *mirrorjob.MirrorStatus) {
 	last := w.last.Load()
 	var unchecked []string
@@ -42,4 +43,8 @@ func (w *Watcher) Report(image *meta.Image, mirror *meta.Mirror, status *mirrorj
 				"Keep producers away from it; if it is gone for good, run chronik mirror delete %s",
 			len(unchecked), unchecked[0], cmp.Or(last.err, errors.New("it has not described them")), mirror.Name)})
 	}
+	if last != nil {
+		status.Warnings = slices.Concat(status.Warnings, last.commitWarnings(image, mirror), last.newTopicWarnings(image, mirror, status.LeftOut))
+	}
+	status.Warnings = append(status.Warnings, last.ownerWarnings(image, mirror)...)
 }

@@ -1,4 +1,6 @@
 // Package watch looks for writes at a mirror's source to topics that are writable here. Nothing copies such records.
+// In the same rounds it looks for commits in those topics (commits.go), for topics that the source has created after the
+// last promotion (new_topics.go), and for reversed topics that the source has promoted (owners.go).
 //
 // Invariant: for each such topic, the mirror's status has the writes, or says that they are not checked. That holds while
 // the mirror is paused too. What was found is stored in the mirror's notes, so that the next controller reports it even
@@ -12,6 +14,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -31,6 +34,9 @@ const (
 	intervalMax = 5 * time.Second
 	// checkTimeout bounds the requests of one check, in case the source does not respond.
 	checkTimeout = 30 * time.Second
+	// commitsPause is how many times its own duration passes between two checks of the source's groups, at least. It spares
+	// a source with many groups.
+	commitsPause = 4
 	// writesNote is the key prefix of the notes that have a topic's writes, by topic id.
 	writesNote = "written/"
 )
@@ -46,6 +52,13 @@ type check struct {
 	// unchecked has the topics for which the source has not answered in full, and err the cause.
 	unchecked map[model.TopicID]bool
 	err       error
+
+	// commits has the source's groups in the topics, and commitsDue is when to ask for them again.
+	commits    map[model.TopicID]commits
+	commitsDue time.Time
+	newTopics  []string
+	// ownersErr is why the source has not said who owns the reversed topics.
+	ownersErr error
 }
 
 // watches reports whether a topic's writes belong here alone. In a drill they still belong to the source, and in a
@@ -62,7 +75,7 @@ func (w *Watcher) Run(ctx context.Context, m *site.Mirror) error {
 	return ctx.Err()
 }
 
-// round checks all watched topics once. It does not contact the source if there is none.
+// round checks all watched and reversed topics once. It does not contact the source if there is none.
 func (w *Watcher) round(ctx context.Context, m *site.Mirror) {
 	image := m.Image() // one image, so that the topics and the notes agree
 	mirror := image.Mirrors.ByName(m.Name)
@@ -70,11 +83,12 @@ func (w *Watcher) round(ctx context.Context, m *site.Mirror) {
 		return
 	}
 	topics := slices.DeleteFunc(image.Topics.OfMirror(m.Name), func(t *meta.Topic) bool { return !watches(mirror, t) })
+	reversed := slices.DeleteFunc(image.Topics.OfMirror(m.Name), func(t *meta.Topic) bool { return !site.HandedToMirror(mirror, t) })
 	next := &check{topics: make(map[model.TopicID]writes), unchecked: make(map[model.TopicID]bool)}
-	var seen map[string]sighting
-	if len(topics) > 0 {
-		seen, next.err = look(ctx, m, mirror, topics)
+	if last := w.last.Load(); last != nil {
+		next.commits, next.commitsDue, next.newTopics = last.commits, last.commitsDue, last.newTopics
 	}
+	seen, ownerNotes := next.ask(ctx, m, mirror, topics, reversed)
 	if ctx.Err() != nil {
 		return
 	}
@@ -92,8 +106,34 @@ func (w *Watcher) round(ctx context.Context, m *site.Mirror) {
 				"offsets", now.total(), "advice", "stop the topic's producers at the source, and point them to this cluster")
 		}
 	}
-	_ = m.Note(ctx, next.notes(mirror, topics)) // the next round tries again
+	notes := next.notes(mirror, topics)
+	maps.Copy(notes, ownerNotes)
+	_ = m.Note(ctx, notes) // the next round tries again
 	w.last.Store(next)
+}
+
+// ask makes a round's requests to the source, and fills in c, apart from the writes. It returns the sightings of the watched
+// topics, and the changes of the notes about the reversed ones. What the source does not answer stays as it was.
+func (c *check) ask(
+	ctx context.Context, m *site.Mirror, mirror *meta.Mirror, watched, reversed []*meta.Topic,
+) (seen map[string]sighting, ownerNotes map[string]string) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	d := new(site.Description)
+	if len(watched)+len(reversed) > 0 {
+		if d, c.err = m.DescribeOwn(ctx); c.err != nil {
+			c.ownersErr = c.err
+			return nil, nil
+		}
+	}
+	c.newTopics = newTopics(m, d)
+	seen, c.err = look(ctx, m, mirror, d, watched)
+	ownerNotes, c.ownersErr = lookForOwners(ctx, m, mirror, d, reversed)
+	if began := time.Now(); len(watched) > 0 && !began.Before(c.commitsDue) {
+		c.commits = lookForCommits(ctx, m, mirror, watched, seen, c.commits)
+		c.commitsDue = time.Now().Add(commitsPause * time.Since(began))
+	}
+	return seen, ownerNotes
 }
 
 // writesOf returns what is known of a topic: from c, which may be nil, or else from the notes.
@@ -141,13 +181,7 @@ func (c *check) notes(mirror *meta.Mirror, topics []*meta.Topic) map[string]stri
 
 // look asks the source where the topics end. Even with an error it returns the topics that the source has described, or
 // is known not to have.
-func look(ctx context.Context, m *site.Mirror, mirror *meta.Mirror, topics []*meta.Topic) (map[string]sighting, error) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	d, err := m.DescribeOwn(ctx)
-	if err != nil {
-		return nil, err
-	}
+func look(ctx context.Context, m *site.Mirror, mirror *meta.Mirror, d *site.Description, topics []*meta.Topic) (map[string]sighting, error) {
 	var partitions []model.TopicPartition
 	var unlisted []string
 	for _, t := range topics {

@@ -105,7 +105,7 @@ type Owner string
 
 // The owners.
 const (
-	// OwnerSource: the topic follows the source, is in a drill, or has been returned.
+	// OwnerSource: the topic follows the source, is in a drill, has been returned, or was reversed and then promoted there.
 	OwnerSource Owner = "source"
 	// OwnerNobody: the topic is held or closed, because a command that changes its owner has not ended.
 	OwnerNobody Owner = "nobody"

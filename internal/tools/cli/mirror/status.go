@@ -103,6 +103,9 @@ func stateOf(m mirrorjob.MirrorStatus) cli.Cell {
 			return t.Phase == phase.String() && t.Owner == mirrorjob.OwnerSource
 		})
 	}
+	warns := func(kind string) bool {
+		return slices.ContainsFunc(m.Warnings, func(w mirrorjob.Condition) bool { return w.Kind == kind })
+	}
 	switch s := mirrorjob.Summarize(m.Topics...); {
 	case s.WrittenAtSource > 0:
 		return cli.Bad("diverged")
@@ -110,9 +113,9 @@ func stateOf(m mirrorjob.MirrorStatus) cli.Cell {
 		return cli.Bad("halted")
 	case in(model.MirrorHeld):
 		return cli.Warn("held")
-	case slices.ContainsFunc(m.Warnings, func(w mirrorjob.Condition) bool { return w.Kind == mirrorjob.FenceKind }):
+	case warns(mirrorjob.FenceKind):
 		return cli.Bad("fenced")
-	case sourceOwns(model.MirrorPromoted):
+	case sourceOwns(model.MirrorPromoted) && warns("drill"):
 		return cli.Warn("drill")
 	case s.Following == 0 && in(model.MirrorPromoted):
 		return cli.Good("promoted")

@@ -1,0 +1,149 @@
+package watch
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/site"
+)
+
+const (
+	// commitWarningsMax bounds the warnings about groups that have committed at the source.
+	commitWarningsMax = 100
+	// unknownSum stands for a sum of offsets that could not be read.
+	unknownSum = -1
+)
+
+// commits is what is known about the source's groups in a promoted topic. It is immutable.
+type commits struct {
+	// since is when the topic became writable here.
+	since model.Timestamp
+	// first has each group's sum when this controller first saw it. It is nil before the first check.
+	first map[string]int64
+	// late has the groups that have committed at the source since the promotion.
+	late map[string]bool
+}
+
+// position is where a group is in a topic at the source.
+type position struct {
+	// sum adds up its offsets. copyable does so after lowering each to the log's end, as the mirror does when it copies them.
+	sum, copyable int64
+	// ran is set if the group had moved before the topic, and has gone on since.
+	ran bool
+}
+
+// after returns what is known after a check. atPromotion is the result of site.SumsAtPromotion. The groups in failed have
+// incomplete positions, or none.
+//
+// The sums at the promotion outlive a controller, but can be unknown, and miss a group that goes back. The first sums make
+// up for that.
+func (c commits) after(atPromotion map[string]int64, now map[string]position, failed map[string]error) commits {
+	next := commits{since: c.since, first: make(map[string]int64), late: make(map[string]bool)}
+	for id := range failed {
+		if first, seen := c.first[id]; seen {
+			next.first[id], next.late[id] = first, c.late[id]
+		} else if c.first == nil {
+			next.first[id] = unknownSum
+		}
+	}
+	for id, p := range now {
+		ahead := atPromotion != nil && atPromotion[id] >= 0 && p.copyable > atPromotion[id]
+		if failed[id] != nil {
+			next.late[id] = c.late[id] || ahead
+			continue
+		}
+		next.first[id] = c.first[id]
+		if c.first == nil || c.first[id] == unknownSum {
+			next.first[id] = p.sum
+		}
+		next.late[id] = ahead || p.ran || p.sum != next.first[id]
+	}
+	return next
+}
+
+// lookForCommits asks the source for its groups' offsets, and returns what is then known of the topics. If the source does
+// not list its groups, that is what was known before.
+func lookForCommits(
+	ctx context.Context, m *site.Mirror, mirror *meta.Mirror, topics []*meta.Topic, seen map[string]sighting, before map[model.TopicID]commits,
+) map[model.TopicID]commits {
+	groups, err := m.ListGroups(ctx)
+	if err != nil {
+		return before
+	}
+	ids := make(map[bool][]string)
+	for _, g := range groups {
+		if m.Filter.Group(g.ID) {
+			ids[g.Share] = append(ids[g.Share], g.ID)
+		}
+	}
+	offsets, failed := m.FetchOffsets(ctx, ids[false])
+	starts, sharesFailed := m.FetchShareStarts(ctx, ids[true])
+	maps.Copy(failed, sharesFailed)
+	positions := positionsOf(mirror, seen, offsets, starts)
+	found := make(map[model.TopicID]commits, len(topics))
+	for _, t := range topics {
+		known := before[t.ID]
+		if known.since != t.Mirror.Since {
+			known = commits{since: t.Mirror.Since}
+		}
+		w := site.WayBackOf(mirror, t)
+		switch _, answered := seen[t.Name]; {
+		case w != nil && w.Undoing: // the source still has the offsets that the way back has committed
+		case answered:
+			found[t.ID] = known.after(site.SumsAtPromotion(mirror, t.Name), positions[t.Name], failed)
+		default:
+			found[t.ID] = known
+		}
+	}
+	return found
+}
+
+// positionsOf returns the groups' positions in the topics that were seen, by topic and group. No sums of share groups are
+// noted at a promotion, so theirs count as not copyable.
+func positionsOf(mirror *meta.Mirror, seen map[string]sighting, offsets, starts site.GroupOffsets) map[string]map[string]position {
+	copyable := make(site.OffsetSums)
+	for id, committed := range offsets {
+		for p, c := range committed {
+			if ends := seen[p.Topic].ends; int(p.Partition) < len(ends) {
+				copyable[site.GroupTopic{Group: id, Topic: p.Topic}] += int64(max(min(c.Offset, ends[p.Partition]), 0))
+			}
+		}
+	}
+	positions := make(map[string]map[string]position, len(seen))
+	for topic := range seen {
+		positions[topic] = make(map[string]position)
+	}
+	for key, sum := range site.SumsOf(offsets, starts) {
+		if groups := positions[key.Topic]; groups != nil {
+			groups[key.Group] = position{sum: sum, copyable: copyable[key], ran: site.RanAtSource(mirror, key, sum)}
+		}
+	}
+	return positions
+}
+
+// commitWarnings returns a warning for each group that has committed at the source in promoted topics.
+func (c *check) commitWarnings(image *meta.Image, mirror *meta.Mirror) (warnings []mirrorjob.Condition) {
+	topics := make(map[string][]string)
+	for _, t := range image.Topics.OfMirror(mirror.Name) {
+		for id, late := range c.commits[t.ID].late {
+			if late && watches(mirror, t) && c.commits[t.ID].since == t.Mirror.Since {
+				topics[id] = append(topics[id], t.Name)
+			}
+		}
+	}
+	ids := slices.Sorted(maps.Keys(topics))
+	for _, id := range ids[:min(len(ids), commitWarningsMax)] {
+		warnings = append(warnings, mirrorjob.Condition{Kind: "group", Text: fmt.Sprintf(
+			"group %q has commits at the source that are not copied, in topics that are promoted (%d, such as %s), and may read those "+
+				"records again here: stop it there, correct its offsets here with chronik group seek, and end this warning with "+
+				"chronik group delete %[1]q --topic %[3]s --brokers %[4]s; if it is to stay there, add it to the mirror's --exclude-groups",
+			id, len(topics[id]), topics[id][0], strings.Join(mirror.Spec.Source, ","))})
+	}
+	return warnings
+}
