@@ -12,7 +12,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/mirror/failover"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
@@ -76,26 +75,14 @@ func (s *surveyed) factsOf(ctx context.Context, v *verification) (f facts, err e
 	case mirror.Spec.Paused:
 		f.stopped = "the mirror is paused"
 	}
-	f.keeps = s.whyItKeeps(t, name.Partition, ours.Start, f.catchesUp())
+	if mirror.Spec.OwnRetention() {
+		f.keeps = "the copy has a retention of its own"
+	}
+	f.rareCheckpoints = s.mirror.Interval() > retryTimeout
 	if ours.Start > start {
 		f.unexpired, err = s.unexpired(ctx, t, name.Partition, end)
 	}
 	return f, err
-}
-
-// whyItKeeps returns why a copy that starts at the given offset may have records that the source has deleted, or "".
-func (s *surveyed) whyItKeeps(t *meta.Topic, p model.Partition, start model.Offset, copying bool) string {
-	mirror := s.mirror.Meta()
-	if mirror.Spec.OwnRetention() {
-		return "the copy has a retention of its own"
-	}
-	// The start follows with the next checkpoint. The job waits for that, unless checkpoints are too rare.
-	rare := s.mirror.Interval() > retryTimeout/3
-	kept, _, ok := mirror.Checkpoint.Bounds(t.ID, p)
-	if ok && start >= kept && rare && copying && failover.Problem(mirror) == "" {
-		return "the copy keeps them until the next checkpoint"
-	}
-	return ""
 }
 
 // unexpired returns the offset below which the copy's retention may have deleted the source's records. Each cluster

@@ -42,6 +42,8 @@ type facts struct {
 	promotedAt model.Offset
 	// keeps is why the copy may start below the source, or "".
 	keeps string
+	// rareCheckpoints is set if the copy's start, which follows with a checkpoint, is not worth waiting for.
+	rareCheckpoints bool
 }
 
 func (f *facts) promoted() bool { return f.promotedAt != model.NoOffset }
@@ -216,17 +218,22 @@ func (v *verification) moveOn() {
 	if v.stage != awaitingStart {
 		return
 	}
-	if v.startsTooEarly() && v.latest.catchesUp() {
+	if v.startsTooEarly() && v.latest.catchesUp() && !v.latest.rareCheckpoints {
 		v.failure = "the copy's start has not followed the source's"
 		return
 	}
 	v.conclude()
 }
 
-// startsTooEarly reports whether the copy, without a reason, has records that the source had deleted at the beginning.
+// sourceStart returns the offset below which the source had deleted its records before they could be compared.
+func (v *verification) sourceStart() model.Offset {
+	return max(v.first.logs[atSource].Start, min(v.latest.logs[atSource].Start, v.result.From, v.target[here].End))
+}
+
+// startsTooEarly reports whether the copy, without a reason, has records that the source had deleted by then.
 func (v *verification) startsTooEarly() bool {
 	ours := v.latest.logs[here]
-	return v.latest.keeps == "" && ours.Start < min(v.first.logs[atSource].Start, ours.End)
+	return v.latest.keeps == "" && ours.Start < min(v.sourceStart(), ours.End)
 }
 
 // giveUp ends a verification that has made no progress for too long.
@@ -256,11 +263,15 @@ func (v *verification) conclude() {
 	defer v.finish()
 	r := &v.result
 	ours, theirs, end := v.latest.logs[here], v.first.logs[atSource], v.target[here].End
-	keptEnd := min(theirs.Start, ours.End, end)
+	start := v.sourceStart()
+	keptEnd := min(start, ours.End, end)
 	switch {
 	case v.startsTooEarly():
 		r.From, r.To = ours.Start, ours.Start
-		r.Difference = fmt.Sprintf("the source has deleted the records below offset %d, and the copy still has them", theirs.Start)
+		r.Difference = fmt.Sprintf("the source has deleted the records below offset %d, and the copy still has them", start)
+		if v.latest.catchesUp() {
+			r.Difference += "; it deletes them after the mirror's next checkpoint"
+		}
 	case !v.first.promoted() && end < theirs.End:
 		r.Error = fmt.Sprintf("the source's offsets up to %d are not copied: %s", theirs.End, cmp.Or(v.latest.stopped, "copying had stopped"))
 	case v.latest.halted:
@@ -268,11 +279,11 @@ func (v *verification) conclude() {
 	case v.first.promoted() && theirs.Stable < min(theirs.End, end):
 		r.To = max(r.From, theirs.Stable)
 		r.Error = "a transaction that has ended here is still open at the source"
-	case ours.Start < keptEnd && theirs.Start >= end:
+	case ours.Start < keptEnd && start >= end:
 		r.From, r.To = ours.Start, ours.Start
 		r.Error = "the source has deleted all the records that were copied"
 	case ours.Start < keptEnd:
-		r.Note = fmt.Sprintf("offsets %d to %d are only here: %s", ours.Start, keptEnd, v.latest.keeps)
+		r.Note = fmt.Sprintf("offsets %d to %d are only here, and not verified: %s", ours.Start, keptEnd, v.latest.keeps)
 	case theirs.Start < min(r.From, end):
 		r.Note = fmt.Sprintf("offsets %d to %d were deleted here", theirs.Start, min(r.From, end))
 	}

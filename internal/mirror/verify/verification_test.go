@@ -154,7 +154,7 @@ func TestVerdicts(t *testing.T) {
 		s.facts.unexpired, s.facts.keeps = 1, "why"
 		f("_ b=1", "a=1 b=1", "equal in 1-2 offsets 0 to 1 were deleted here")
 		f("_ _ c=1", "a=1 b=1 c=1", "differs at 1")
-		f("a=1 b=1", "_ b=1", "equal in 1-2 offsets 0 to 1 are only here: why")
+		f("a=1 b=1", "_ b=1", "equal in 1-2 offsets 0 to 1 are only here, and not verified: why")
 		f("a=1 b=1", "_ _", "unproved from 0: the source has deleted all")
 
 		s.facts = facts{promotedAt: model.NoOffset, stopped: "paused"}
@@ -188,6 +188,23 @@ func TestVerdicts(t *testing.T) {
 	f("a=1", ". a=2", "unproved from 1")
 	s.facts = facts{promotedAt: 2, keeps: "promoted"}
 	f(". b=1 a=2", "a=1 b=1", "equal in 0-2")
+}
+
+func TestRecordsThatTheSourceDeletesBeforeTheyAreComparedAreNotEqual(t *testing.T) {
+	v := verification{stage: unbegun}
+	for _, start := range []model.Offset{0, 2} {
+		v.learn(facts{logs: [2]bounds{{Stable: 3, End: 3}, {Start: start, Stable: 3, End: 3}}, promotedAt: model.NoOffset})
+	}
+	answer := v.next()
+	answer.To = 3
+	v.merge(&answer)
+	if v.stage != awaitingStart {
+		t.Fatalf("got %+v in stage %d", v.result, v.stage)
+	}
+	v.giveUp()
+	if !strings.Contains(v.result.Difference, "below offset 2") {
+		t.Errorf("got %+v", v.result)
+	}
 }
 
 // Producers write, the copy lags and both cleaners run between any two steps, with more keys than fit into memory. In

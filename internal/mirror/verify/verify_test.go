@@ -134,6 +134,36 @@ func TestWhatIsNotCopiedIsNotEqual(t *testing.T) {
 	await(t, jobs, "0-0the source has deleted the records below offset 2, and the copy still has them", leftOut)
 }
 
+func TestACopyThatStartsEarlierUntilARareCheckpointIsNotEqual(t *testing.T) {
+	t.Parallel()
+	source, target, ctx := startSource(t, 1), brokertest.Start(t, t.TempDir()), brokertest.Context(t)
+	jobs := target.Mirror("m", source, model.MirrorSpec{})
+	require.Until(t, "a checkpoint has the records", func() bool {
+		image := target.Image()
+		if topic := image.Topics.ByName("t"); topic != nil {
+			_, end, _ := image.Mirrors.ByName("m").Checkpoint.Bounds(topic.ID, 0)
+			return end == 3
+		}
+		return false
+	})
+	_, err := jobs.Run(ctx, mirrorjob.Request{Mirror: "m", Update: &mirrorjob.Update{IntervalMs: new(int64(600_000))}})
+	require.NoError(t, err)
+	require.Eventually(t, func() error { // one more checkpoint may be taken
+		write(t, source.Client(plain()...), 0, "more")
+		ends, err := kadm.NewClient(source.Client()).ListEndOffsets(ctx, "t")
+		require.NoError(t, err)
+		var before kadm.Offsets
+		before.AddOffset("t", 0, ends["t"][0].Offset-1, -1)
+		_, err = kadm.NewClient(source.Client()).DeleteRecords(ctx, before)
+		require.NoError(t, err)
+		r, err := jobs.Verify(ctx, "m", mirrorjob.Verify{})
+		if err == nil && !strings.HasSuffix(r.Partitions[0].Difference, "after the mirror's next checkpoint") {
+			err = fmt.Errorf("got %+v", r.Partitions)
+		}
+		return err
+	})
+}
+
 func TestTransactionsAreReadAsAConsumerReadsThem(t *testing.T) {
 	t.Parallel()
 	source, target, ctx := startSource(t, 1), brokertest.Start(t, t.TempDir()), brokertest.Context(t)

@@ -21,7 +21,9 @@ Each partition's leader reads both logs completely, throttled by the mirror's --
 every batch's checksum. Producers may go on writing.
 
 The command changes nothing. The exit code is 1 if a partition differs or is not proved equal, such
-as one that has halted, or whose topic the mirror selects but has left out.`
+as one that has halted, or whose topic the mirror selects but has left out. A partition is
+"equal in part" if only one side is expected to have some offsets, as when the copy has a retention
+of its own. The command then names the range that it has compared, and vouches for no other.`
 
 func verifyCommand(env *cli.Env) *cobra.Command {
 	var v mirrorjob.Verify
@@ -49,20 +51,24 @@ func verifyCommand(env *cli.Env) *cobra.Command {
 
 // verifyPage prints a row for each topic, and a line for each partition that differs or could not be compared.
 func verifyPage(page *cli.Page, r *mirrorjob.VerifyResult) {
-	var differ, unknown, compacted int64
+	var differ, unknown, partly, compacted int64
 	rows := page.Table("topic", "partitions", "equal offsets", "read", "result")
 	for rest := r.Partitions; len(rest) > 0; {
 		var offsets, read int64
 		n := 0
-		result := any(cli.Good("equal"))
+		var failed, limited bool
 		for ; n < len(rest) && rest[n].Topic == rest[0].Topic; n++ {
 			p := rest[n]
 			offsets += int64(p.To - p.From)
 			read += p.Bytes
 			compacted += p.OnlyHere + p.OnlyAtSource
-			if !p.Equal() {
-				result = cli.Bad("see below")
-			}
+			failed, limited = failed || !p.Equal(), limited || p.Note != ""
+		}
+		result := cli.Good("equal")
+		if failed {
+			result = cli.Bad("see below")
+		} else if limited {
+			result = cli.Warn("equal in part")
 		}
 		rows.Row(rest[0].Topic, n, offsets, printable.Bytes(read), result)
 		rest = rest[n:]
@@ -76,7 +82,8 @@ func verifyPage(page *cli.Page, r *mirrorjob.VerifyResult) {
 			unknown++
 			page.Line("%s %s-%d from offset %d on: %s", cli.Warn("Not compared:"), p.Topic, p.Partition, p.To, p.Error)
 		case p.Note != "":
-			page.Line("Not expected on both sides, and not compared: %s-%d: %s", p.Topic, p.Partition, p.Note)
+			partly++
+			page.Line("%s %s-%d from offset %d to %d; %s", cli.Warn("Equal in part:"), p.Topic, p.Partition, p.From, p.To, p.Note)
 		}
 	}
 	if compacted > 0 {
@@ -86,6 +93,9 @@ func verifyPage(page *cli.Page, r *mirrorjob.VerifyResult) {
 	if differ+unknown > 0 {
 		summary = cli.Bad
 	}
-	equal := int64(len(r.Partitions)) - differ - unknown
-	page.Line("%s", summary(fmt.Sprintf("Partitions equal: %d, different: %d, not compared: %d.", equal, differ, unknown)))
+	counts := fmt.Sprintf("Partitions equal: %d", int64(len(r.Partitions))-partly-differ-unknown)
+	if partly > 0 {
+		counts += fmt.Sprintf(", equal in part: %d", partly)
+	}
+	page.Line("%s", summary(fmt.Sprintf("%s, different: %d, not compared: %d.", counts, differ, unknown)))
 }
