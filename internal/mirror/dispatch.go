@@ -45,7 +45,7 @@ func (s *Service) runJob(ctx context.Context, j *job) (err error) {
 	case j.Update != nil:
 		_, err = runExclusive(ctx, s, j, &j, s.update)
 	case j.Resume != nil:
-		_, err = runExclusive(ctx, s, j, j.Resume, resume)
+		response.Resume, err = runExclusive(ctx, s, j, j.Resume, resume)
 	case j.Unfence != nil:
 		response.Unfence, err = runExclusive(ctx, s, j, j.Unfence, unfence)
 	case j.Delete != nil:

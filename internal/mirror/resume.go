@@ -1,8 +1,10 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -21,13 +23,18 @@ const (
 	// saving the records takes.
 	repairFailingMax = 30 * time.Second
 	repairPoll       = 200 * time.Millisecond
+	// retryWait is how long resume waits to learn whether a partition halts again.
+	retryWait = 5 * time.Second
 )
 
 // resume unpauses a mirror, and lets its halted partitions try again. It waits for the leaders of those that are to be
-// truncated or copied anew.
-func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, progress func(mirrorjob.Progress)) (*noResult, error) {
+// truncated or copied anew, and returns the partitions that do not follow the source afterwards.
+func resume(
+	ctx context.Context, m *site.Mirror, r mirrorjob.Resume, progress func(mirrorjob.Progress),
+) (*mirrorjob.ResumeResult, error) {
 	changes, repairs, err := planResume(m.Image(), m.Name, r)
 	if err == nil {
+		keepBeyondRepair(ctx, m, changes)
 		err = dropOffsets(ctx, m, changes)
 	}
 	if err == nil {
@@ -37,10 +44,13 @@ func resume(ctx context.Context, m *site.Mirror, r mirrorjob.Resume, progress fu
 		spec.Paused = false
 		_, err = m.Submit(ctx, controller.AlterMirror{Mirror: m.Name, Spec: spec})
 	}
+	if err == nil {
+		err = awaitRepairs(ctx, m, repairs, progress)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return nil, awaitRepairs(ctx, m, repairs, progress)
+	return awaitRetries(ctx, m, changes)
 }
 
 // planResume returns the changes of the halted partitions. repairs has those that a flag is meant for, and that therefore
@@ -85,6 +95,27 @@ func planResume(
 	return changes, repairs, nil
 }
 
+// keepBeyondRepair makes the changes leave those partitions halted as they are whose leaders would refuse to truncate them.
+// Otherwise dropOffsets would delete their groups' offsets for nothing, and these may be the last ones.
+func keepBeyondRepair(ctx context.Context, m *site.Mirror, changes []controller.MirroredLogChange) {
+	image := m.Image()
+	doubtful := map[model.TopicPartition]*controller.MirroredLogChange{}
+	for i, c := range changes {
+		if t := image.Topics.ByID(c.Topic); t != nil && *c.Halt != "" && rules.LostBeyondRepair(t.MirroredOf(c.Partition).Halt) {
+			doubtful[model.TopicPartition{Topic: t.Name, Partition: c.Partition}] = &changes[i]
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, retryWait)
+	defer cancel()
+	ends, _ := m.Offsets(ctx, slices.Collect(maps.Keys(doubtful)), site.End) // without an answer, the halt stands
+	for name, c := range doubtful {
+		t := image.Topics.ByID(c.Topic)
+		if end, ok := ends[name]; !ok || end < t.StartOf(c.Partition) || t.HasRemoteOnly(c.Partition) {
+			c.Halt = new(t.MirroredOf(c.Partition).Halt)
+		}
+	}
+}
+
 // dropOffsets deletes the copied offsets in the partitions that are to be truncated. The source's are copied again afterwards. An
 // offset that the source has lost would otherwise stay, and its group would skip the records that replace the truncated ones.
 func dropOffsets(ctx context.Context, m *site.Mirror, changes []controller.MirroredLogChange) error {
@@ -120,6 +151,42 @@ func dropOffsets(ctx context.Context, m *site.Mirror, changes []controller.Mirro
 		Phase: model.MirrorFollowing, Offsets: deletions(stored.Offsets), ShareStarts: deletions(stored.ShareStarts),
 	})
 	return err
+}
+
+// awaitRetries waits a little until each changed partition follows the source, has halted, or fails. It returns those that do not
+// follow.
+func awaitRetries(ctx context.Context, m *site.Mirror, changes []controller.MirroredLogChange) (*mirrorjob.ResumeResult, error) {
+	result := new(mirrorjob.ResumeResult)
+	for began := time.Now(); len(changes) > 0; {
+		states := m.Leaders.Report(ctx, m.Name)
+		image := m.Image()
+		*result = mirrorjob.ResumeResult{}
+		settled := true
+		for _, c := range changes {
+			t := image.Topics.ByID(c.Topic)
+			if t == nil {
+				continue
+			}
+			log, state := t.MirroredOf(c.Partition), states[fetch.ID{Topic: c.Topic, Partition: c.Partition}]
+			item := mirrorjob.LeftOut{Kind: "partition", Name: fmt.Sprintf("%s-%d", t.Name, c.Partition), Reason: log.Halt}
+			switch {
+			case log.Halt != "":
+				result.Halted = append(result.Halted, item)
+			case state.Verified, log.Unchecked() && state.Error == "": // copying goes on during an audit
+			default:
+				item.Reason = cmp.Or(state.Error, "its leader has not yet compared it with the source")
+				result.Retrying = append(result.Retrying, item)
+				settled = settled && state.Led && state.Error != ""
+			}
+		}
+		if settled || time.Since(began) > retryWait {
+			break
+		}
+		if err := retry.Sleep(ctx, repairPoll); err != nil {
+			return nil, err
+		}
+	}
+	return result, nil
 }
 
 // awaitRepairs waits until the leaders have carried out the operator's decisions. It fails if a partition is halted

@@ -1,7 +1,9 @@
 package brokertest
 
 import (
+	"fmt"
 	"log/slog"
+	"os"
 	"strings"
 	"testing"
 
@@ -45,6 +47,7 @@ func TestACopyThatHasMissedATombstoneIsCopiedAnew(t *testing.T) {
 	if _, err := f.mirrors.Promote(f.ctx, "m", mirrorjob.Promote{}); err == nil {
 		t.Fatal("the topic was promoted")
 	}
+	f.wantStillHalted("users-0", "resume m --topics users --recopy")
 	for _, r := range []mirrorjob.Resume{{Truncate: true}, {Recopy: true, Topics: []string{"absent"}}} {
 		if err := f.mirrors.Resume(f.ctx, "m", r); err == nil {
 			t.Errorf("%+v has succeeded", r)
@@ -54,6 +57,61 @@ func TestACopyThatHasMissedATombstoneIsCopiedAnew(t *testing.T) {
 	_, err := f.mirrors.Promote(f.ctx, "m", mirrorjob.Promote{})
 	require.NoError(t, err)
 	mustBe(t, firstKey(f.target), "other")
+}
+
+// wantStillHalted requires that a plain resume succeeds, and names one partition as halted, with a remedy.
+func (f *followed) wantStillHalted(partition, remedy string) {
+	f.t.Helper()
+	require.Eventually(f.t, func() error { // a slow leader is reported as retrying
+		r, err := f.mirrors.Run(f.ctx, mirrorjob.Request{Mirror: "m", Resume: &mirrorjob.Resume{}})
+		require.NoError(f.t, err)
+		if halted := r.Resume.Halted; len(halted) != 1 || halted[0].Name != partition || !strings.Contains(halted[0].Reason, remedy) {
+			return fmt.Errorf("resume returns %+v", r.Resume)
+		}
+		return nil
+	})
+}
+
+// The source comes back from a backup that ends below the copy's log start, which cannot go back.
+func TestTheRemedyForACopyThatCannotBeTruncatedWorks(t *testing.T) {
+	t.Parallel()
+	few, dir, backup := "offsets.topic.num.partitions=1", t.TempDir(), t.TempDir()
+	f := followedOf(t, Start(t, dir, few), Start(t, t.TempDir(), few, "delete.topic.grace.ms=0"))
+	require.NoError(t, f.write(f.source, "orders", 2))
+	f.source.Stop()
+	require.NoError(t, os.CopyFS(backup, os.DirFS(dir)))
+	f.source = Start(t, dir, few)
+	f.from = kadm.NewClient(f.source.Client())
+	require.NoError(t, f.write(f.source, "orders", 5))
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: "orders", At: 5})
+	_, err := f.from.DeleteRecords(f.ctx, offsets)
+	require.NoError(t, err)
+	f.commit(f.from, "g", 0, 6)
+	f.mirror(model.MirrorSpec{})
+	require.Until(t, "all is copied", func() bool { return f.committed("g", 0) == 6 && f.topic("orders").StartOf(0) == 5 })
+
+	f.source.Stop()
+	f.source = Start(t, backup, few)
+	_, err = f.mirrors.Run(f.ctx, mirrorjob.Request{Mirror: "m", Update: &mirrorjob.Update{Source: []string{f.source.Addr}}})
+	require.NoError(t, err)
+	require.Until(t, "the partition halts", func() bool { return f.topic("orders").MirroredOf(0).Halt != "" })
+	const remedy = "delete the topic here to have it copied again"
+	f.wantStillHalted("orders-0", remedy)
+	for _, r := range []mirrorjob.Resume{{Truncate: true}, {Recopy: true}} {
+		if err := f.mirrors.Resume(f.ctx, "m", r); !strings.Contains(fmt.Sprint(err), remedy) {
+			t.Errorf("%+v: %v", r, err)
+		}
+	}
+	mustBe(t, f.committed("g", 0), 6)
+
+	_, err = f.to.DeleteTopic(f.ctx, "orders")
+	require.NoError(t, err)
+	require.Until(t, "the topic is copied again", func() bool {
+		r, err := f.mirrors.Verify(f.ctx, "m", mirrorjob.Verify{})
+		require.NoError(t, err)
+		return r.Partitions[0].Equal() && r.Partitions[0].From == 0 && r.Partitions[0].To == 2
+	})
 }
 
 func TestOnlyRecordsThatAreGoneBeforeTheMirrorBeginsLeaveNoNotice(t *testing.T) {

@@ -113,6 +113,14 @@ type Resume struct {
 	Topics []string `json:"topics,omitempty"`
 }
 
+// ResumeResult lists the partitions that were halted, and do not follow the source after a Resume.
+type ResumeResult struct {
+	// Halted has those that are still halted, or halted again, each with the cause and the remedy.
+	Halted []LeftOut `json:"halted,omitempty"`
+	// Retrying has those whose leaders have yet to find out whether they can go on, each with the reason.
+	Retrying []LeftOut `json:"retrying,omitempty"`
+}
+
 // Delete deletes a mirror. Its topics stay.
 type Delete struct {
 	// Accept must cover each stray fence that cannot be lifted.

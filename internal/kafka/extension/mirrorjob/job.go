@@ -68,6 +68,7 @@ type Response struct {
 	Create *CreateResult `json:"create,omitempty"`
 	Status *StatusResult `json:"status,omitempty"`
 	Verify *VerifyResult `json:"verify,omitempty"`
+	Resume *ResumeResult `json:"resume,omitempty"`
 
 	Promote  *PromoteResult  `json:"promote,omitempty"`
 	Failover *FailoverResult `json:"failover,omitempty"`

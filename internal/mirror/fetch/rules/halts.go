@@ -22,6 +22,8 @@ const (
 	lostCause   = ": its topic was recreated, or it has " + lostMark
 	missedCause = "the copy has missed"
 
+	beyondRepairMark = "; this log starts beyond the source's end, or has records only in the object store"
+
 	allowedTruncation = "the source has " + lostMark + "; the copy is truncated as soon as the source answers"
 	allowedRecopy     = missedCause + " changes of the source; it is copied anew as soon as the source answers"
 )
@@ -74,6 +76,10 @@ func LosesRecords(halt, resumed string) bool {
 	return strings.Contains(halt, lostMark) && (resumed == allowedTruncation || resumed == allowedRecopy)
 }
 
+// LostBeyondRepair reports whether a halt says that the source has lost records, and that the copy can be neither truncated nor
+// copied anew.
+func LostBeyondRepair(halt string) bool { return strings.Contains(halt, lostCause+beyondRepairMark) }
+
 // Names has the names that the commands in a remedy need.
 type Names struct{ Mirror, Topic string }
 
@@ -83,9 +89,7 @@ func (n Names) Kept() string {
 		"after delete.topic.grace.ms", n.command("failover"))
 }
 
-func (n Names) beyondRepair() string {
-	return "; this log starts beyond the source's end, or has records only in the object store" + n.Kept()
-}
+func (n Names) beyondRepair() string { return beyondRepairMark + n.Kept() }
 
 func (n Names) repairWith(flag, effect string) string {
 	return fmt.Sprintf("; the copy is kept: run %s %s to %s, or %s to make the copy writable",

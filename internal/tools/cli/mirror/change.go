@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"reflect"
 
 	"github.com/spf13/cobra"
@@ -65,7 +66,11 @@ const resumeDescription = `Resume a paused mirror, and let its halted partitions
 the cause is gone, or a flag decides what to do. chronik mirror status names the flag for each.
 
 --truncate and --recopy remove records from the copy. The partition's leader first saves them to a
-file, which status names. The command waits for that, and each flag applies once.`
+file, which status names. The command waits for that, and each flag applies once.
+
+The command names each halted partition that does not follow the source afterwards, and why. With
+--topics, --truncate or --recopy, the exit code is then 1. Without them, 0 says only that the mirror
+is not paused and has tried again; chronik mirror status --wait fails while a partition is halted.`
 
 func resumeCommand(env *cli.Env) *cobra.Command {
 	var r mirrorjob.Resume
@@ -84,7 +89,7 @@ func resumeCommand(env *cli.Env) *cobra.Command {
 					return err
 				}
 			}
-			return change(cmd, env, mirrorjob.Request{Mirror: args[0], Resume: &r}, "resumed")
+			return resume(cmd, env, args[0], r)
 		},
 	}
 	c.Flags().BoolVar(&r.SkipGaps, "skip-gaps", false, "let halted partitions skip, once, records that the source has deleted")
@@ -96,4 +101,39 @@ func resumeCommand(env *cli.Env) *cobra.Command {
 		c.MarkFlagsMutuallyExclusive("groups", other)
 	}
 	return c
+}
+
+// resume runs chronik mirror resume. It fails for partitions that do not follow only if the operator has asked for them: the
+// plain command also ends a pause, and scripts rely on its exit code for that.
+func resume(cmd *cobra.Command, env *cli.Env, name string, r mirrorjob.Resume) error {
+	response, err := runWithProgress(cmd, env, func(c mirrors.Client) (mirrorjob.Response, error) {
+		return c.Run(cmd.Context(), mirrorjob.Request{Mirror: name, Resume: &r})
+	})
+	if err != nil {
+		return err
+	}
+	left := cmp.Or(response.Resume, new(mirrorjob.ResumeResult)) // an older controller sends none
+	err = env.Print(struct {
+		Mirror string `json:"mirror"`
+		Result string `json:"result"`
+		*mirrorjob.ResumeResult
+	}{name, "resumed", left}, func(p *cli.Page) { resumePage(p, name, left) })
+	if asked := len(r.Topics) > 0 || r.Truncate || r.Recopy; err == nil && asked && len(left.Halted)+len(left.Retrying) > 0 {
+		return cli.Exit(1)
+	}
+	return err
+}
+
+func resumePage(p *cli.Page, name string, left *mirrorjob.ResumeResult) {
+	for _, l := range left.Halted {
+		p.Line("%s %s: %s", cli.Bad("Still halted:"), l.Name, l.Reason)
+	}
+	for _, l := range left.Retrying {
+		p.Line("%s %s: %s", cli.Warn("Not copied yet, and may halt again:"), l.Name, l.Reason)
+	}
+	if n := len(left.Halted) + len(left.Retrying); n > 0 {
+		p.Line("Mirror %s is not paused. Partitions that do not follow the source: %d; see chronik mirror status %s.", name, n, name)
+	} else {
+		p.Line("Mirror %s is resumed.", name)
+	}
 }
