@@ -111,14 +111,12 @@ func (p *Partition) endMirroredTransactions(
 	base := log.EndOffset()
 	var failed error
 	for _, t := range log.OpenTransactions(nil) {
-		m := record.Marker{
-			Type: record.ControlAbort, Timestamp: now, ProducerID: t.Producer, ProducerEpoch: t.Epoch,
-			CoordinatorEpoch: max(t.CoordinatorEpoch, 0),
-		}
+		// The coordinator epoch is 0. The source's would fence this cluster's coordinator, if that has the same producer id.
+		m := record.Marker{Type: record.ControlAbort, Timestamp: now, ProducerID: t.Producer, ProducerEpoch: t.Epoch}
 		if slices.Contains(commit, t.Producer) {
 			m.Type = record.ControlCommit
 		}
-		how := storage.Append{LeaderEpoch: state.LeaderEpoch, Origin: storage.FromCoordinator, Now: now}
+		how := storage.Append{LeaderEpoch: state.LeaderEpoch, Origin: storage.FromCoordinator, Now: now, Marker: storage.MarkerInfo{OfSource: true}}
 		if _, failed = log.Append(record.ControlBatch(m), how); failed != nil {
 			break
 		}

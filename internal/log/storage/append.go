@@ -49,6 +49,11 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 		logAppendTime = a.Now
 	}
 	if dup != nil {
+		if b := record.Batch(batches); a.Origin == FromClient && b.ProducerID() < a.ProveBelow {
+			if err := l.proveRetry(b, dup, c); err != nil {
+				return Appended{}, err
+			}
+		}
 		if c.LogAppendTime {
 			logAppendTime = dup.timestamp
 		}

@@ -87,11 +87,13 @@ func (t *producerTable) forgetShared(b record.Batch, shared SharedIDs) {
 	if theirs > 0 {
 		p.contiguous = 0
 	}
-	if p.marker >= shared.End {
+	// A failover's marker is not below End either. It leaves the source producer's batches as the last ones of its epoch.
+	if p.marker >= shared.End && (theirs == 0 || p.windowLen > 0) {
 		return
 	}
 	p.coordinatorEpoch = -1
 	if p.windowLen == 0 && p.txnFirst == model.NoOffset {
+		t.expiredMarker = max(t.expiredMarker, p.sameEpochMarker)
 		delete(t.byID, p.id)
 	}
 }

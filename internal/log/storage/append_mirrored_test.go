@@ -112,3 +112,30 @@ func TestOnlySharedProducerIDsLoseTheirMirroredState(t *testing.T) {
 	f(produced(1, 0, 1, 1), false)
 	f(produced(1, 0, 0, 1), true)
 }
+
+func TestARetryOfAnAmbiguousProducerNeedsTheSameRecords(t *testing.T) {
+	batch := func(sequence model.Sequence, time model.Timestamp, value string) []byte {
+		b := record.NewBuilder(record.BuildOptions{Producer: &record.Producer{ID: 1, BaseSequence: sequence}})
+		b.Append(time, []byte("k"), []byte(value))
+		return b.Build()
+	}
+	for _, rewrites := range []bool{false, true} {
+		c := smallSegments()
+		c.ProducerIDExpiration, c.LogAppendTime = never, rewrites
+		c.Compression.Recompress, c.Compression.Codec = rewrites, record.CodecGzip
+		b, how := newFixture(t, vfs.NewMem(), c), Append{ProveBelow: 2}
+		for sequence := range model.Sequence(windowBatches + 1) {
+			b.mustAppend(batch(sequence, 1, "one"), how)
+		}
+		f := func(batch []byte, isRetry bool) {
+			t.Helper()
+			if got, err := b.log.Append(batch, how); got.Duplicate != isRetry || errors.Is(err, ErrOutOfOrderSequence) == isRetry {
+				t.Errorf("got %+v, %v", got, err)
+			}
+		}
+		f(batch(2, 1, "one"), true)
+		f(batch(2, 1, "other"), false)
+		f(batch(2, 2, "one"), rewrites)
+		f(batch(0, 1, "other"), false)
+	}
+}

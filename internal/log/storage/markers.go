@@ -18,6 +18,9 @@ type MarkerInfo struct {
 	// log. The marker then applies only to the transaction that was open at that point, and only if no batch was
 	// added to it since.
 	Seen model.Offset
+	// OfSource is set if the marker ends a transaction of a mirror's source. It is not fenced by that cluster's coordinator
+	// epochs.
+	OfSource bool
 }
 
 // isOutdated reports whether the producer's transaction has ended or grown since the sender inspected it.
@@ -72,7 +75,7 @@ func (t *producerTable) checkMarker(p *producer, b record.Batch, ending MarkerIn
 	if err != nil || !isMarker {
 		return nil, err
 	}
-	if m.coordinatorEpoch < p.coordinatorEpoch {
+	if m.coordinatorEpoch < p.coordinatorEpoch && !ending.OfSource {
 		return nil, fmt.Errorf("marker of coordinator epoch %d after %d: %w", m.coordinatorEpoch, p.coordinatorEpoch, ErrCoordinatorFenced)
 	}
 	epoch := b.ProducerEpoch()

@@ -80,6 +80,9 @@ type Append struct {
 	Marker                             MarkerInfo // of an end-transaction marker
 	// Shared is set in a log that was mirrored.
 	Shared SharedIDs
+	// ProveBelow is the exclusive upper bound of the producer ids that two clients may have. Their batches count as
+	// retries only if the log has the same records.
+	ProveBelow model.ProducerID
 }
 
 // Appended says where the batches of an append are.

@@ -26,7 +26,7 @@ const (
 // producer ids by a distance between these bounds. The distance is random, because the source may be a chronik cluster
 // that has raised its ids too.
 const (
-	producerJumpMin = 1 << 40
+	producerJumpMin = meta.ProducerJumpMin
 	producerJumpMax = 1 << 52
 )
 

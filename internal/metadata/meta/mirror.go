@@ -27,6 +27,14 @@ type ProducerRange struct {
 	Earlier model.ProducerID
 }
 
+// ProducerJumpMin is the least distance by which a cluster raises its producer ids for a mirror.
+const ProducerJumpMin = 1 << 40
+
+// AmbiguousBelow returns the exclusive upper bound of the ids that two clients of this cluster may have, or 0 if it never had
+// a mirror. All clusters begin with the same ids, and an idempotent producer that moves here keeps its id. It may come from
+// any source, or from a source's source.
+func (r ProducerRange) AmbiguousBelow() model.ProducerID { return min(r.First, ProducerJumpMin) }
+
 // Mirror is the metadata of a mirror, which copies topics and groups from another cluster, its source.
 type Mirror struct {
 	Name string
