@@ -140,7 +140,7 @@ func TestAReplicaKeepsItsSchemasIfTheSourceHasBegunAnew(t *testing.T) {
 	}
 	deleted := []stored.Entry{ours[0], {Key: stored.Key{Kind: stored.KindHighestID}, HighestID: ours[1].Schema.ID}}
 	ours = append(ours, deleted[1])
-	if p := schemacopy.Compare(deleted, ours, schemacopy.Replicate); len(p.Changes) != 1 || !p.Changes[0].Removed {
+	if p := schemacopy.Compare(deleted, ours, schemacopy.Replicate); len(p.Changes) != 2 || !p.Changes[0].Schema.Deleted || !p.Changes[1].Removed {
 		t.Errorf("after a deletion: %+v", p)
 	}
 	if p := schemacopy.Compare([]stored.Entry{version("c", 1, 1, "C")}, ours, schemacopy.Replicate); len(p.Changes) > 0 || len(p.Problems) != 1 {

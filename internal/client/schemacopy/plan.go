@@ -33,10 +33,12 @@ const (
 	Restore
 	// Merge is Import for a target that is followed. It also copies whether a version is soft-deleted.
 	Merge
-	// Replicate is Merge for a target that has only what came from the source. It removes what the source has deleted for
-	// good, unless they disagree about an id, or the source has forgotten that it gave one: it has then begun anew or was
-	// restored, and records need the old schemas.
+	// Replicate is Merge for a target that has only what came from the source. It removes the configs and modes that the
+	// source lacks, and turns such versions into kept ones (stored.IsKept). It does neither if they disagree about an id, or
+	// if the source has forgotten that it gave one: it has then begun anew or was restored.
 	Replicate
+	// Rejoin is Replicate for a target that has taken writes for a trial. It removes the versions that were registered then.
+	Rejoin
 )
 
 // Problem is an entry that is not copied.
@@ -53,7 +55,7 @@ func (p Problem) String() string { return p.Key.String() + ": " + p.Reason }
 type Plan struct {
 	// Changes is in the order in which it can be written.
 	Changes []stored.Entry
-	// Present counts the source's versions that the target has, and Own the target's that the source lacks.
+	// Present counts the source's versions that the target has, and Own the target's that the source lacks, except for kept ones.
 	Present, Own int
 	Problems     []Problem
 
@@ -88,7 +90,9 @@ func idOf(s *rest.Schema) contextID {
 // planner is the state of Compare.
 type planner struct {
 	Plan
-	had map[stored.Key]stored.Entry
+	// had has the target's entries, with the versions that the plan has stored so far. users has their keys by id.
+	had   map[stored.Key]stored.Entry
+	users map[contextID][]stored.Key
 	// ours has the target's schemas, and added those that the plan adds.
 	ours, added map[contextID]*rest.Schema
 	failed      map[stored.Key]Problem
@@ -99,35 +103,53 @@ var registryMode = stored.Key{Kind: stored.KindMode}
 // Compare returns what brings the source's entries into the target. Both are in the order of an export.
 func Compare(source, target []stored.Entry, purpose Purpose) *Plan {
 	p := planner{
-		Plan: Plan{purpose: purpose}, had: make(map[stored.Key]stored.Entry, len(target)),
+		Plan: Plan{purpose: purpose}, had: make(map[stored.Key]stored.Entry, len(target)), users: map[contextID][]stored.Key{},
 		ours: map[contextID]*rest.Schema{}, added: map[contextID]*rest.Schema{}, failed: map[stored.Key]Problem{},
 	}
 	for _, e := range target {
 		p.had[e.Key] = e
 		if e.Schema != nil {
-			p.ours[idOf(e.Schema)] = e.Schema
-			p.Own++
+			id := idOf(e.Schema)
+			p.ours[id], p.users[id] = e.Schema, append(p.users[id], e.Key)
+			p.countOwn(e.Schema, 1)
 		}
 	}
-	if purpose == Replicate && (slices.ContainsFunc(source, p.redefinesID) || p.forgetsID(source)) {
+	if purpose >= Replicate && (slices.ContainsFunc(source, p.redefinesID) || p.forgetsID(source)) {
 		p.purpose = Merge
 	}
-	offered := make(map[stored.Key]bool, len(source))
+	stays := make(map[stored.Key]bool, len(source))
+	if p.purpose >= Replicate {
+		p.keepDeleted(source, target, stays)
+	}
 	for _, e := range source {
-		offered[e.Key] = true
+		stays[e.Key] = true
 		if e.Schema != nil {
 			p.addVersion(e)
 		} else {
 			p.addSetting(e)
 		}
 	}
-	p.Own -= p.Present
 	for _, e := range slices.Backward(target) { // a version before those that it refers to
-		if p.purpose == Replicate && !offered[e.Key] && e.Kind != stored.KindHighestID && e.Key != registryMode {
+		if p.purpose >= Replicate && !stays[e.Key] && e.Kind != stored.KindHighestID && e.Key != registryMode {
 			p.Changes = append(p.Changes, stored.Entry{Key: e.Key, Removed: true})
 		}
 	}
 	return &p.Plan
+}
+
+// countOwn adds n to Own, unless a version is a kept one.
+func (p *planner) countOwn(s *rest.Schema, n int) {
+	if !stored.IsKept(s.Version, s.Deleted) {
+		p.Own += n
+	}
+}
+
+// put adds the change that stores a version.
+func (p *planner) put(e stored.Entry) {
+	if id, old := idOf(e.Schema), p.had[e.Key].Schema; old == nil || old.ID != id.id {
+		p.users[id] = append(p.users[id], e.Key)
+	}
+	p.Changes, p.had[e.Key] = append(p.Changes, e), e
 }
 
 // redefinesID reports whether the target has an entry's id for another schema.
@@ -136,20 +158,13 @@ func (p *planner) redefinesID(e stored.Entry) bool {
 		return false
 	}
 	other := p.ours[idOf(e.Schema)]
-	return other != nil && !same(other, e.Schema)
+	return other != nil && !sameButForKept(other, e.Schema)
 }
 
 // forgetsID reports whether the target has an id that the source has yet to give. A deletion does not lower the highest
 // id. Ids beyond idGap do not count, since the target has given those itself, as in a drill.
 func (p *planner) forgetsID(source []stored.Entry) bool {
-	highest := map[string]int32{}
-	for _, e := range source {
-		context, _ := stored.Split(e.Subject)
-		highest[context] = max(highest[context], e.HighestID)
-		if e.Schema != nil {
-			highest[context] = max(highest[context], e.Schema.ID)
-		}
-	}
+	highest := highestIDs(source)
 	for id := range p.ours {
 		if ahead := id.id - highest[id.context]; ahead > 0 && ahead < idGap {
 			return true
@@ -158,11 +173,27 @@ func (p *planner) forgetsID(source []stored.Entry) bool {
 	return false
 }
 
+// highestIDs returns the highest id that a registry has given in each context.
+func highestIDs(entries []stored.Entry) map[string]int32 {
+	highest := map[string]int32{}
+	for _, e := range entries {
+		context, _ := stored.Split(e.Subject)
+		highest[context] = max(highest[context], e.HighestID)
+		if e.Schema != nil {
+			highest[context] = max(highest[context], e.Schema.ID)
+		}
+	}
+	return highest
+}
+
 func (p *planner) addVersion(e stored.Entry) {
 	s, old := *e.Schema, p.had[e.Key].Schema
 	id, fail := idOf(&s), func(conflict bool, format string, args ...any) {
 		p.failed[e.Key] = Problem{Key: e.Key, Reason: fmt.Sprintf(format, args...), Conflict: conflict}
 		p.Problems = append(p.Problems, p.failed[e.Key])
+	}
+	if p.purpose >= Replicate && p.ours[id] != nil { // they differ at most in references to kept versions
+		p.setReferences(id, s.References)
 	}
 	known := p.ours[id]
 	if known == nil {
@@ -174,10 +205,11 @@ func (p *planner) addVersion(e stored.Entry) {
 		return
 	case old != nil && old.ID == s.ID:
 		p.Present++
+		p.countOwn(old, -1)
 		if old.Deleted == s.Deleted || p.purpose < Merge {
 			return
 		}
-	case old != nil && p.purpose != Replicate:
+	case old != nil && p.purpose < Replicate:
 		fail(true, "it has id %d, and that version exists with id %d", s.ID, old.ID)
 		return
 	default:
@@ -192,7 +224,7 @@ func (p *planner) addVersion(e stored.Entry) {
 		s.Metadata, s.RuleSet = known.Metadata, known.RuleSet
 	}
 	e.Schema, p.added[id] = &s, &s
-	p.Changes = append(p.Changes, e)
+	p.put(e)
 }
 
 func (p *planner) addSetting(e stored.Entry) {

@@ -54,13 +54,17 @@ func (r *Registry) snapshot(ctx context.Context, subject string, references ...r
 	})
 }
 
-// nextVersion counts past soft-deleted versions, and past missing ones that an imported schema refers to.
+// nextVersion counts past soft-deleted versions, and past missing ones that an imported schema refers to. Kept
+// versions count only if they are in the way.
 func (s *state) nextVersion(subject string) int32 {
 	next := int32(1)
-	if v := latest(s.versionsOf(subject), true); v != nil {
-		next = v.number + 1
+	for _, v := range slices.Backward(s.versionsOf(subject)) {
+		if !stored.IsKept(v.number, v.deleted) {
+			next = v.number + 1
+			break
+		}
 	}
-	for next > 0 && s.referrers[versionKey(subject, next)] != nil {
+	for next > 0 && (s.referrers[versionKey(subject, next)] != nil || s.version(versionKey(subject, next)) != nil) {
 		next++
 	}
 	return next

@@ -15,7 +15,7 @@ import (
 )
 
 // againNote is the key of the mirror's note that lets the next lock go on with an exact copy, although the registry has
-// taken writes in between. It is removed once the mirror holds the lock. Its value has the registry's highest ids, so
+// taken writes in between. It is removed once the copy is exact again. Its value has the registry's highest ids, so
 // that it is void once another id is given, as after a real failover that comes before the lock.
 const againNote = "schemas/again"
 
@@ -72,7 +72,7 @@ func Surplus(ctx context.Context, m *site.Mirror) (lost []mirrorjob.LeftOut, _ e
 		}
 	}
 	for _, e := range local.Entries {
-		if e.Schema != nil && ids[e.Key] != e.Schema.ID {
+		if e.Schema != nil && ids[e.Key] != e.Schema.ID && !stored.IsKept(e.Version, e.Schema.Deleted) {
 			lost = append(lost, mirrorjob.LeftOut{
 				Kind: "schema", Name: e.Key.String(), Reason: "the source does not have it, so it is deleted here",
 			})

@@ -22,6 +22,8 @@
 //     node may lead the registry: a note in the mirror's metadata asks for the gap until it is written.
 //  5. Nothing is removed from a registry that had schema versions of its own when it was locked. Those that it got
 //     between a failover and FollowAgain do not count.
+//  6. An id that was copied stays readable, whatever the source deletes (schemacopy.Replicate).
+//  7. A round changes no note once the registry has been unlocked during it.
 //
 // The package starts no goroutines. Lock order: Follower.mutex → RegistryLock.mutex.
 package schemas

@@ -66,6 +66,8 @@ type Follower struct {
 	// compared has the states from which the current findings were computed. While both are unchanged, a round has
 	// nothing to do.
 	compared registryStates
+	// releases is RegistryLock.releases at the start of the round.
+	releases uint64
 }
 
 // registryLocation is the URL or the topic of a source's registry. The zero value means chronik's built-in registry.
@@ -123,6 +125,17 @@ func (f *Follower) Copy(ctx context.Context, m *site.Mirror, reread bool) error 
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	for {
+		if err := f.copyOnce(ctx, m, reread); !errors.Is(err, errReleased) {
+			return err
+		}
+	}
+}
+
+// copyOnce is Copy, but stores no findings and returns errReleased if the registry is unlocked meanwhile. The caller holds
+// f.mutex.
+func (f *Follower) copyOnce(ctx context.Context, m *site.Mirror, reread bool) error {
+	f.releases = f.registryLock.releases.Load() // before ShouldFollow, which is false from before a release
 	spec := m.Opened().Spec
 	wanted := ShouldFollow(m.Image(), m.Name)
 	location := registryLocation{url: spec.SchemaRegistry, topic: spec.SchemaTopic}
@@ -143,8 +156,14 @@ func (f *Follower) Copy(ctx context.Context, m *site.Mirror, reread bool) error 
 	before := f.Findings()
 	began := time.Now().UTC()
 	found, err := f.round(timeoutCtx, m)
+	if f.registryLock.releases.Load() != f.releases { // the findings may be about a drill's schemas
+		err = errReleased
+	}
 	if err != nil {
 		f.compared = registryStates{}
+		if errors.Is(err, errReleased) {
+			return err
+		}
 		found = before
 		found.Err = fmt.Errorf("copy the source's schemas: %w", err)
 		if ctx.Err() != nil {
@@ -205,13 +224,12 @@ func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) 
 				"no schema is copied, since this cluster's registry has other schemas with the same ids or versions. "+
 					"Delete those permanently"), nil
 		}
-		// A drill may have unlocked the registry during this round. Its end needs the note, and acquire then takes no lock.
-		if !again && ShouldFollow(m.Image(), m.Name) {
-			if err := m.Note(ctx, map[string]string{ownNote: ""}); err != nil {
-				return Findings{}, err
-			}
+		var notes map[string]string
+		if !again {
+			notes = map[string]string{ownNote: "", againNote: ""}
 		}
-		if err := f.registryLock.acquire(ctx, m); err != nil {
+		acquire := func() error { return f.registryLock.acquire(ctx, m, notes) }
+		if err := f.registryLock.unlessReleased(ctx, f.releases, acquire); err != nil {
 			return Findings{}, err
 		}
 		if local, err = f.localReader.Read(ctx, localRegistry(m)); err != nil || local.Followed == "" {
@@ -257,13 +275,19 @@ func (f *Follower) write(ctx context.Context, m *site.Mirror, atSource, local *s
 			own = yes
 		}
 	}
-	if err := m.Note(ctx, map[string]string{ownNote: own, againNote: ""}); err != nil {
+	if err := f.note(ctx, m, ownNote, own); err != nil {
 		return found, err
 	}
-	if own == no {
+	switch {
+	case own == no && m.Meta().Notes[againNote] != "":
+		plan = schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Rejoin)
+	case own == no:
 		plan = schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Replicate)
 	}
 	if err := plan.Write(ctx, schemacopy.Writing{Target: m.Registry}); err != nil {
+		return found, err
+	}
+	if err := f.note(ctx, m, againNote, ""); err != nil {
 		return found, err
 	}
 	versions := atSource.Versions()
@@ -280,6 +304,11 @@ func (f *Follower) write(ctx context.Context, m *site.Mirror, atSource, local *s
 	}
 	found.Status = &mirrorjob.SchemaStatus{Versions: versions}
 	return found, nil
+}
+
+// note sets one of the mirror's notes, unless the registry was unlocked during the round.
+func (f *Follower) note(ctx context.Context, m *site.Mirror, key, value string) error {
+	return f.registryLock.unlessReleased(ctx, f.releases, func() error { return m.Note(ctx, map[string]string{key: value}) })
 }
 
 // incomplete returns findings that list problems, with an ErrIncomplete that includes remedy.

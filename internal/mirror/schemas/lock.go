@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,7 +70,12 @@ type RegistryLock struct {
 	// mutex serializes acquire and Release. It is held across requests, so it is a channel of capacity 1, whose waiters
 	// can be cancelled.
 	mutex chan struct{}
+	// releases counts the attempts to unlock the registry. It changes only under mutex.
+	releases atomic.Uint64
 }
+
+// errReleased ends a round during which the registry was unlocked.
+var errReleased = errors.New("the registry was unlocked meanwhile")
 
 // NewRegistryLock returns the RegistryLock for a cluster's registry.
 func NewRegistryLock(c *site.Cluster) *RegistryLock {
@@ -116,16 +122,31 @@ func (l *RegistryLock) firstPage(ctx context.Context) (stored.Page, error) {
 	return rest.Get[stored.Page](ctx, l.cluster.Registry, "/chronik/export")
 }
 
-// acquire locks the registry for a mirror. It does nothing if the registry is locked, or ShouldFollow is false.
-func (l *RegistryLock) acquire(ctx context.Context, m *site.Mirror) error {
+// unlessReleased calls do under the mutex. It returns errReleased instead if releases is no longer since.
+//
+// A round changes the notes only in this way. Otherwise a slow round could see the registry that a drill has unlocked, take
+// the drill's schemas for this cluster's own, and overwrite the notes by which the drill's end removes them.
+func (l *RegistryLock) unlessReleased(ctx context.Context, since uint64, do func() error) error {
 	select {
 	case l.mutex <- struct{}{}:
 		defer func() { <-l.mutex }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	if l.releases.Load() != since {
+		return errReleased
+	}
+	return do()
+}
+
+// acquire stores notes, and locks the registry for a mirror. It does neither if the registry is locked, or ShouldFollow is
+// false. The caller holds the mutex.
+func (l *RegistryLock) acquire(ctx context.Context, m *site.Mirror, notes map[string]string) error {
 	page, err := l.firstPage(ctx)
 	if err != nil || schemacopy.FollowedIn(page) != "" || !ShouldFollow(m.Image(), m.Name) {
+		return err
+	}
+	if err := m.Note(ctx, notes); err != nil {
 		return err
 	}
 	lock := stored.Entry{
@@ -192,6 +213,7 @@ func (l *RegistryLock) Release(ctx context.Context) (err error) {
 	if len(entries) == 0 {
 		return nil
 	}
+	l.releases.Add(1)
 	switch err := schemacopy.Send(ctx, l.cluster.Registry, stored.Import{Entries: entries, Follow: holder != ""}, false); {
 	case err != nil && t == nil:
 		// The registry's topic cannot be created now. That must not fail the job in a cluster that uses no schemas.

@@ -78,10 +78,18 @@ func (s side) remove(subject string) {
 	}
 }
 
+// wantSchema requires that an id is readable.
+func (s side) wantSchema(id int32, name string) {
+	s.t.Helper()
+	if got, err := rest.Get[rest.Schema](s.ctx, s.registry, fmt.Sprint("/schemas/ids/", id)); got.Text != fixed(name) {
+		s.t.Fatalf("id %d is %q, %v; want %s", id, got.Text, err, name)
+	}
+}
+
 func (s side) awaitSubjects(want string) {
 	s.t.Helper()
 	require.Until(s.t, "the subjects are "+want, func() bool {
-		got, _ := rest.Get[[]string](s.ctx, s.registry, "/subjects?deleted=true")
+		got, _ := rest.Get[[]string](s.ctx, s.registry, "/subjects")
 		return strings.Join(got, " ") == want
 	})
 }
@@ -120,6 +128,7 @@ func TestARegistryFollowsIsPromotedAndGoesBack(t *testing.T) {
 	west.register("a", "A", 1) // as a serializer does at its start
 	east.remove("gone")
 	west.awaitSubjects("a")
+	west.wantSchema(2, "G")
 	west.awaitStatus("it counts", func(s *mirrorjob.MirrorStatus) bool { return s.Schemas != nil && s.Schemas.Versions == 1 })
 
 	// Once the loop has done its first round, only the promotion copies.
@@ -138,6 +147,32 @@ func TestARegistryFollowsIsPromotedAndGoesBack(t *testing.T) {
 	east.run(promotion())
 	west.register("next", "W", given+1)
 	east.registerAfterGap("next", "E", given)
+}
+
+func TestASchemaThatTheSourceDeletesStaysReadable(t *testing.T) {
+	east, west := sides(t)
+	startDrill(east, west, func() {
+		east.register("orders-value", "Old", 2)
+		west.awaitSubjects("a orders-value")
+	})
+	west.registerAfterGap("trial", "T", 2)
+	west.register("trial-of-a", "A", 1)
+	east.remove("orders-value")
+	east.register("orders-value", "New", 3) // version 1 again
+	east.register("b", "B", 4)
+	west.run(mirrorjob.Request{Drill: &mirrorjob.Drill{End: true}})
+	west.awaitSubjects("a b orders-value")
+	west.run(promotion())
+	west.wantSchema(2, "Old")
+	west.wantSchema(3, "New")
+	if got, err := rest.Get[[]string](west.ctx, west.registry, "/subjects?deleted=true"); len(got) != 3 {
+		t.Errorf("the drill has left subjects: %v, %v", got, err)
+	}
+	next, err := rest.Call[rest.Schema](west.ctx, west.registry, "POST", "/subjects/orders-value/versions",
+		rest.Schema{Text: strings.Replace(fixed("New"), "{", `{"note":1,`, 1)})
+	if next.Version != 2 {
+		t.Errorf("the next version is %+v, %v", next, err)
+	}
 }
 
 func TestEveryOtherEndLeavesAGapInTheIDs(t *testing.T) {

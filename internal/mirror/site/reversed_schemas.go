@@ -39,7 +39,7 @@ func (m *Mirror) UnreversedSchemas(ctx context.Context) []mirrorjob.LeftOut {
 		has[e.Key] = true
 	}
 	for _, e := range atSource.Entries {
-		if e.Schema != nil && !has[e.Key] {
+		if e.Schema != nil && !has[e.Key] && !stored.IsKept(e.Version, e.Schema.Deleted) {
 			return exception("the source has " + e.Key.String() + ", which is not copied; repeat chronik mirror reverse there")
 		}
 	}

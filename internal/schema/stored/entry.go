@@ -62,6 +62,13 @@ func SchemaEntry(s rest.Schema) Entry {
 	return Entry{Key: Key{Kind: KindSchema, Subject: s.Subject, Version: s.Version}, Schema: &s}
 }
 
+// KeptAbove is below the numbers of kept versions, and far above those that a registry gives.
+const KeptAbove = 2_000_000_000
+
+// IsKept reports whether a version is a kept one: a mirror's source has deleted it permanently, and it only keeps its id
+// readable. It is soft-deleted, and does not count for the number of its subject's next version.
+func IsKept(number int32, deleted bool) bool { return deleted && number > KeptAbove }
+
 // Target returns the key of the version that a reference of one of parent's versions names.
 func Target(parent string, r rest.Reference) Key {
 	return Key{Kind: KindSchema, Subject: Qualify(parent, r.Subject), Version: r.Version}

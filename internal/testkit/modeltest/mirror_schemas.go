@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/schema/stored"
 )
 
 // awaitMirroredSchemas waits until the standby's registry equals the source's, and checks that it takes no new schema.
@@ -18,6 +19,7 @@ func (w *world) awaitMirroredSchemas() {
 	w.expect(kindMirror, func() (err error) {
 		var x exported
 		w.onStandby(func() { x, err = w.export(w.anyNode()) })
+		x.versions = slices.DeleteFunc(x.versions, isKept)
 		if err == nil && !x.equals(w.registry.state()) {
 			return fmt.Errorf("the mirror's registry has %+v instead of %s", x, w.registry.state())
 		}
@@ -29,6 +31,27 @@ func (w *world) awaitMirroredSchemas() {
 		if status == statusOK {
 			w.fail(kindReadOnly, "the mirror's registry takes a schema")
 		}
+	})
+}
+
+func isKept(v rest.Schema) bool { return stored.IsKept(v.Version, v.Deleted) }
+
+// deleteKeptSchemas deletes the versions that a mirror has kept although its source had deleted them, as an operator may.
+func (w *world) deleteKeptSchemas() {
+	if w.mirror == nil {
+		return
+	}
+	w.must("delete the kept schemas", func() error {
+		x, err := w.export(w.anyNode())
+		kept := slices.DeleteFunc(x.versions, func(v rest.Schema) bool { return !isKept(v) })
+		if err != nil || len(kept) == 0 {
+			return err
+		}
+		for _, v := range slices.Backward(kept) { // baseSubject is last
+			target := fmt.Sprint(rest.SubjectPath(v.Subject), "/versions/", v.Version, "?permanent=true")
+			_, _, _ = callRegistry[any](w, w.anyNode(), "DELETE", target, nil) // the next export shows what is left
+		}
+		return fmt.Errorf("it had %+v", kept)
 	})
 }
 

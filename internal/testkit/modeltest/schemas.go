@@ -313,6 +313,7 @@ func (w *world) takeBackSchemas(calm bool) {
 	if !calm {
 		r.known = 0
 	}
+	w.deleteKeptSchemas()
 	w.must("read the registry", func() error { return w.readRegistry(w.anyNode()) })
 	r.states, r.unanswered = r.states[:r.known+1], time.Time{}
 	w.checkRecordSchemas()

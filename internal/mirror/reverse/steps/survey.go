@@ -50,7 +50,7 @@ func missingSchemas(ctx context.Context, m *site.Mirror, stays func(topic string
 		return []mirrorjob.LeftOut{{Kind: "schema", Name: "all", Reason: "cannot read this cluster's registry: " + err.Error()}}
 	}
 	needed := slices.DeleteFunc(slices.Clone(here.Entries), func(e stored.Entry) bool {
-		if e.Schema == nil {
+		if e.Schema == nil || stored.IsKept(e.Version, e.Schema.Deleted) { // the old registry has deleted a kept one
 			return true
 		}
 		_, subject := stored.Split(e.Subject)
