@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -77,7 +76,7 @@ type backlog struct {
 	compacted, deleted int64
 	// recordsEnd follows the last committed record, or is the start of the backlog if there is none.
 	recordsEnd int64
-	// fillRounds is how often fillOnce has to run for the partition.
+	// fillRounds is how often fillOnce has to run for the partition, up to recordsEnd.
 	fillRounds int64
 }
 
@@ -195,7 +194,7 @@ func (c *Copier) countBacklogs(ctx context.Context) error {
 		Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
 			n := &c.partitions[partitionKey{r.Topic, r.Partition}].backlog
 			n.records++
-			n.fillRounds += (r.Offset - n.recordsEnd + fillersMax - 1) / fillersMax
+			n.fillRounds += roundsFor(r.Offset - n.recordsEnd)
 			n.recordsEnd = r.Offset + 1
 			return nil
 		},
@@ -253,35 +252,5 @@ func (c *Copier) planPartition(p *partition) error {
 			p.index, unused-n.markers, gapsMax)
 	}
 	t.Translated = cmp.Or(t.Translated, reason)
-	return nil
-}
-
-// estimate sets the plan's durations. The partitions are copied in step, so the one with the most gaps decides.
-func (c *Copier) estimate(ctx context.Context) error {
-	const (
-		bytesPerSecond = 20 << 20
-		// A round of markers with its batch takes about six requests in a row, and Kafka's time to write the markers.
-		requestsPerRound = 6
-		markerTime       = 4 * time.Millisecond
-	)
-	var roundTrips [9]time.Duration
-	for i := range roundTrips {
-		began := time.Now()
-		if _, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.kafka); err != nil {
-			return fmt.Errorf("describe Kafka: %w", err)
-		}
-		roundTrips[i] = time.Since(began)
-	}
-	slices.Sort(roundTrips[:])
-	roundTrip := roundTrips[len(roundTrips)/2]
-	var bytes, rounds int64
-	for _, p := range c.partitions {
-		bytes += p.backlog.bytes
-		if p.fillsGaps {
-			rounds = max(rounds, p.backlog.fillRounds)
-		}
-	}
-	c.plan.TranslatedSeconds = 1 + float64(bytes)/bytesPerSecond
-	c.plan.Seconds = c.plan.TranslatedSeconds + float64(rounds)*(requestsPerRound*roundTrip+markerTime).Seconds()
 	return nil
 }
