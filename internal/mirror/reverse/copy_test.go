@@ -428,6 +428,47 @@ func TestAStrayWriteDuringTheCopyIsAnException(t *testing.T) {
 	s.expect(s.east, "orders", "0a 1b 2c 3stray 4d")
 }
 
+func TestReopeningWhileKafkaIsDown(t *testing.T) {
+	s := promoted(t, true)
+	s.west.CreateTopic(s, "new", 1)
+	s.write(s.west.Client(), "new", "n")
+	s.write(s.west.Client(), "orders", "d")
+	s.commit(s.west, 4)
+	s.mustCopyBack(reverse.Options{})
+	s.east.Stop()
+	if _, err := s.reopen(reverse.Options{}); err == nil || !strings.Contains(err.Error(), "may have records that this cluster lacks") {
+		t.Fatalf("without consent: %v", err)
+	}
+	reopened, err := s.reopen(reverse.Options{Accept: mirrorjob.Consent{"records"}})
+	require.NoError(t, err)
+	if len(reopened.Failed) != 2 || reopened.Failed[0].Kind != "fence" || !strings.Contains(s.wayBackWarning(), "--reopen") {
+		t.Fatalf("%+v, %s", reopened, s.wayBackWarning())
+	}
+	s.write(s.west.Client(), "orders", "e")
+
+	s.east = brokertest.Start(t, s.east.Dir, "listeners=PLAINTEXT://"+s.east.Addr)
+	require.Until(t, "all is undone", func() bool {
+		reopened, err := s.reopen(reverse.Options{})
+		require.NoError(t, err)
+		return len(reopened.Failed) == 0
+	})
+	s.expectFences("orders")
+	s.expectAtKafka("g=1")
+	s.awaitWarning("")
+	if left := s.westTopic("new").WayBack.Changes(); left != "nothing" {
+		t.Errorf("of the topic that was deleted at Kafka, the status says: %s", left)
+	}
+	s.mustCopyBack(reverse.Options{})
+	s.expect(s.east, "orders", "0a 1b 2c 3d 4e")
+
+	s.east.Stop() // for good
+	_, err = s.reopen(reverse.Options{Accept: mirrorjob.Consent{mirrorjob.AcceptAll}})
+	require.NoError(t, err)
+	if got := s.westTopic("orders"); got.Owner != mirrorjob.OwnerHere || s.wayBackWarning() != "" {
+		t.Errorf("%+v, %s", got, s.wayBackWarning())
+	}
+}
+
 func TestReopeningNeedsNoKafkaAndWarnsOfWhatIsLeft(t *testing.T) {
 	s := promoted(t, true)
 	s.write(s.west.Client(), "orders", "d")

@@ -1,7 +1,9 @@
 package mirrorjob
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -76,11 +78,12 @@ type WayBack struct {
 
 // Changes lists the changes at Kafka, for the operator.
 func (w *WayBack) Changes() string {
-	changes := []string{"records copied"}
+	var changes []string
 	for _, c := range []struct {
 		made bool
 		text string
 	}{
+		{len(w.Ends) == 0 || slices.Max(w.Ends) > 0, "records copied"},
 		{w.Unfenced, "fence lifted"},
 		{w.Created, "topic created"},
 		{w.AddedPartitions > 0, fmt.Sprintf("%d partitions added", w.AddedPartitions)},
@@ -91,5 +94,5 @@ func (w *WayBack) Changes() string {
 			changes = append(changes, c.text)
 		}
 	}
-	return strings.Join(changes, ", ")
+	return cmp.Or(strings.Join(changes, ", "), "nothing")
 }

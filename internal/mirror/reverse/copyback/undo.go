@@ -81,7 +81,7 @@ func (c *Copier) undoTopic(ctx context.Context, t TopicPlan, w mirrorjob.WayBack
 			return err
 		})
 		if err == nil {
-			u.Changes = append(u.Changes, mirrorjob.WayBack{Topic: t.Topic})
+			u.Changes = append(u.Changes, mirrorjob.WayBack{Topic: t.Topic, Ends: make([]model.Offset, t.Partitions)})
 			return c.appendJournal(ctx, void...)
 		}
 		u.Failed = append(u.Failed, mirrorjob.LeftOut{Kind: "topic", Name: t.Topic, Reason: "cannot delete it at Kafka: " + err.Error()})

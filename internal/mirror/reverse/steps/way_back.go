@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -17,6 +19,9 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
+
+// sourceWaitMax is how long a reopening waits for a source that does not answer. The topics take no writes meanwhile.
+const sourceWaitMax = 10 * time.Second
 
 // CopyBack executes one of the steps that only a reversal to Kafka has.
 func CopyBack(ctx context.Context, m *site.Mirror, q mirrorjob.CopyBack, _ func(mirrorjob.Progress)) (*mirrorjob.CopyBackResult, error) {
@@ -124,7 +129,13 @@ func handOver(ctx context.Context, m *site.Mirror, q mirrorjob.CopyBack, names [
 // that it could not: the source may be down, which is a reason to stay. Undoing is set first, so that the status asks
 // for the rest after a crash.
 func reopen(ctx context.Context, m *site.Mirror, topics []*meta.Topic, accept mirrorjob.Consent) (open []mirrorjob.LeftOut, _ error) {
-	if err := accept.Require(writtenSinceReturn(ctx, m, topics)); err != nil {
+	reach := sync.OnceValue(func() error {
+		ctx, cancel := context.WithTimeout(ctx, sourceWaitMax)
+		defer cancel()
+		_, err := m.DescribeOwn(ctx)
+		return err
+	})
+	if err := accept.Require(writtenSinceReturn(ctx, m, topics, reach)); err != nil {
 		return nil, err
 	}
 	var records []*site.WayBack
@@ -143,7 +154,7 @@ func reopen(ctx context.Context, m *site.Mirror, topics []*meta.Topic, accept mi
 	if err := m.NoteWayBacks(ctx, records, false); err != nil {
 		return nil, err
 	}
-	failure := restoreFences(ctx, m, unfenced)
+	failure := restoreFences(ctx, m, unfenced, reach)
 	for _, w := range records {
 		if w.Unfenced && failure != nil {
 			open = append(open, mirrorjob.LeftOut{
@@ -163,9 +174,12 @@ func reopen(ctx context.Context, m *site.Mirror, topics []*meta.Topic, accept mi
 	return open, err
 }
 
-func restoreFences(ctx context.Context, m *site.Mirror, topics []string) error {
+func restoreFences(ctx context.Context, m *site.Mirror, topics []string, reach func() error) error {
 	if len(topics) == 0 {
 		return nil
+	}
+	if err := reach(); err != nil {
+		return err
 	}
 	apply, err := m.PlanFences(ctx, topics)
 	if err != nil {
@@ -175,14 +189,14 @@ func restoreFences(ctx context.Context, m *site.Mirror, topics []string) error {
 }
 
 // writtenSinceReturn returns an exception for each returned topic that has, or may have, new records at the source.
-func writtenSinceReturn(ctx context.Context, m *site.Mirror, topics []*meta.Topic) (exceptions []mirrorjob.LeftOut) {
+func writtenSinceReturn(ctx context.Context, m *site.Mirror, topics []*meta.Topic, reach func() error) (exceptions []mirrorjob.LeftOut) {
 	mirror := m.Meta()
 	returned := slices.DeleteFunc(slices.Clone(topics), func(t *meta.Topic) bool { return !site.Returned(mirror, t) })
 	if len(returned) == 0 {
 		return nil
 	}
 	var ends site.Offsets
-	_, err := m.DescribeOwn(ctx)
+	err := reach()
 	if err == nil {
 		ends, err = m.Offsets(ctx, site.Partitions(returned), site.End)
 	}
