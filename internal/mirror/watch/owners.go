@@ -2,10 +2,11 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -24,7 +25,7 @@ func lookForOwners(ctx context.Context, m *site.Mirror, mirror *meta.Mirror, d *
 	if len(topics) == 0 {
 		return notes, nil
 	}
-	theirs, err := mirrors.Client{Cluster: m.Client}.List(ctx, mirrorjob.Status{Brief: true})
+	theirs, err := listMirrors(ctx, m.Client)
 	if err != nil {
 		return nil, fmt.Errorf("ask the source for its mirrors: %w", err)
 	}
@@ -41,6 +42,31 @@ func lookForOwners(ctx context.Context, m *site.Mirror, mirror *meta.Mirror, d *
 		}
 	}
 	return notes, nil
+}
+
+// listMirrors asks a cluster's active controller for its mirrors, once. A node must not link the admin client.
+func listMirrors(ctx context.Context, c *client.Cluster) ([]mirrorjob.MirrorStatus, error) {
+	quorum, err := c.Quorum(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for request := (mirrorjob.Request{Status: &mirrorjob.Status{Brief: true}}); ; {
+		resp, err := request.Encode().RequestWith(ctx, c.Broker(quorum.LeaderID))
+		if err == nil {
+			err = client.ResponseError(resp.ErrorCode, resp.ErrorMessage)
+		}
+		if err != nil {
+			return nil, err
+		}
+		switch r, ok := mirrorjob.ParseResponse(resp); {
+		case ok && !r.Done:
+			request = mirrorjob.Request{Job: r.Job}
+		case ok && r.Status != nil:
+			return r.Status.Mirrors, nil
+		default:
+			return nil, errors.New("it does not support mirrors")
+		}
+	}
 }
 
 // ownerWarnings reports the topics that the source has taken back, and those for which that is not known.

@@ -129,7 +129,8 @@ func (c *check) ask(
 	c.newTopics = newTopics(m, d)
 	seen, c.err = look(ctx, m, mirror, d, watched)
 	ownerNotes, c.ownersErr = lookForOwners(ctx, m, mirror, d, reversed)
-	if began := time.Now(); len(watched) > 0 && !began.Before(c.commitsDue) {
+	began := time.Now()
+	if len(watched) > 0 && !began.Before(c.commitsDue) {
 		c.commits = lookForCommits(ctx, m, mirror, watched, seen, c.commits)
 		c.commitsDue = time.Now().Add(commitsPause * time.Since(began))
 	}
