@@ -121,7 +121,8 @@ func (c *check) ask(
 	defer cancel()
 	d := new(site.Description)
 	if len(watched)+len(reversed) > 0 {
-		if d, c.err = m.DescribeOwn(ctx); c.err != nil {
+		d, c.err = m.DescribeOwn(ctx)
+		if c.err != nil {
 			c.ownersErr = c.err
 			return nil, nil
 		}
