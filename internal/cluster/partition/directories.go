@@ -70,6 +70,9 @@ func (s *Set) scanDirectories() error {
 			}
 			if name, ok := storage.ParsePartitionDir(e.Name); ok && e.IsDir && e.Name != storage.MetadataLogDir {
 				found[name] = append(found[name], d)
+				if err := s.syncIfUnfinished(d, name); err != nil {
+					return err
+				}
 			}
 		}
 	}
@@ -91,6 +94,15 @@ func (s *Set) scanDirectories() error {
 		}
 	}
 	return nil
+}
+
+// syncIfUnfinished syncs a partition's directory that a killed process may have been making. Its partition.metadata would
+// pass for durable, and its absence after a power loss for a lost log. Recovery syncs the directories that have segments.
+func (s *Set) syncIfUnfinished(d *directory, name model.TopicPartition) error {
+	if d.CleanShutdown || d.Disk.HasSegments(name) {
+		return nil
+	}
+	return s.options.FS.SyncDir(d.dir(name))
 }
 
 // checkUnique returns an error if the same partition of the same topic is in several directories. Only an operator can

@@ -64,6 +64,15 @@ func openAs(fs vfs.FS, data string, logs ...string) (*Directories, error) {
 
 func newDisks(t *testing.T) disks { return disks{t: t, fs: vfs.NewMem(), node: 1} }
 
+func TestWhatAKilledProcessHasMadeIsDurableAtTheNextStart(t *testing.T) {
+	n := newDisks(t)
+	n.openAndClose("a")
+	require.NoError(t, n.fs.MkdirAll("a/orders-0"))
+	n.mustOpen("a")
+	_, err := n.fs.Crash().Stat("a/orders-0")
+	require.NoError(t, err)
+}
+
 func TestLogDirectoriesAreTheNodesAndKnown(t *testing.T) {
 	n := newDisks(t)
 	first := n.mustOpen("a", "b")

@@ -70,14 +70,17 @@ func lockDirectory(fsys vfs.FS, path, what, setting string) (*Directory, error) 
 }
 
 // removeCleanMarker durably removes the clean-shutdown marker, so that a crash from now on counts as one.
+//
+// It syncs the directory also if there is no marker. A killed process may have made a partition's directory without syncing
+// its name, and a power loss would take it with all the records that this run writes there.
 func (d *Directory) removeCleanMarker() error {
 	marker := filepath.Join(d.Path, CleanFile)
-	if _, err := d.fs.Stat(marker); err != nil {
-		d.Clean = false
-		return ignoreNotExist(err)
+	_, err := d.fs.Stat(marker)
+	d.Clean = err == nil
+	if d.Clean {
+		err = d.fs.Remove(marker)
 	}
-	d.Clean = true
-	if err := d.fs.Remove(marker); err != nil {
+	if ignoreNotExist(err) != nil {
 		return fmt.Errorf("remove %s: %w", marker, err)
 	}
 	return d.fs.SyncDir(d.Path)
