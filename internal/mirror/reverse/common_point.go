@@ -69,8 +69,8 @@ type commonPointSearch struct {
 
 // compare compares the batches of the window [from, windowEnd), lowers common to the first difference, and moves the
 // window down. An old batch that compaction has removed from the promoted cluster is judged by its leader epoch alone.
-// If that is unknown too, it counts as different unless the search finds an equal batch: the old side may have lost its
-// log, and written other records at those offsets.
+// If that is unknown too, it counts as different in a log that has no equal batch and shows a loss: the old side may have
+// written other records at those offsets.
 func (s *commonPointSearch) compare(from int64) {
 	equalTo := int64(-1) // the end of the last equal batch in this window
 	promoted := s.promotedBatches
@@ -105,7 +105,8 @@ func (s *commonPointSearch) compare(from int64) {
 		s.common = min(s.common, equalTo)
 	}
 	s.done = equalTo >= 0 || from == s.floor
-	if s.done && equalTo < 0 && s.unproven != nil {
+	hasLost := s.differs || s.oldEnd < int64(s.atPromotion.End)
+	if s.done && equalTo < 0 && hasLost && s.unproven != nil {
 		s.common = min(s.common, max(s.unproven.base, s.oldStart))
 	}
 	s.windowEnd = from

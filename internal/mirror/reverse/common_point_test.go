@@ -26,10 +26,11 @@ func TestCommonPoint(t *testing.T) {
 		"compacted here, and truncated":       {[]batchHeader{a}, []batchHeader{a, b, batch(8, 10, 2, 7)}, 10, 8},
 		"nothing in common":                   {[]batchHeader{a, b, c}, []batchHeader{batch(0, 10, 2, 7)}, 10, 0},
 		"written again below the first epoch": {[]batchHeader{c}, []batchHeader{batch(0, 1, 2, 7), batch(1, 2, 2, 8)}, 2, 0},
+		"compacted here, without epochs":      {[]batchHeader{batch(10, 11, 5, 7)}, []batchHeader{a, b, c}, 10, 10},
 		"an old format":                       {[]batchHeader{a, b, c}, []batchHeader{batch(9, 10, -1, 7)}, 10, 10},
 	} {
 		epochs := []model.EpochStart{{Epoch: 1, Start: model.Offset(test.ours[0].base)}}
-		s := &commonPointSearch{atPromotion: model.MirroredLog{End: 10, Epochs: epochs}}
+		s := &commonPointSearch{atPromotion: model.MirroredLog{End: 10, Epochs: epochs}, oldEnd: test.oldEnd}
 		s.common = min(10, test.oldEnd)
 		s.windowEnd = s.common
 		for window := int64(1); !s.done; window *= 2 {
