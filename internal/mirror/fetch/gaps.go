@@ -91,12 +91,13 @@ func within(since time.Time, d time.Duration) bool {
 }
 
 // restoreMarkers adds abort markers to batches with gaps, for the open transactions that have no record left in the log.
+// They have no timestamp, so that searches by time find what they find at the source.
 func (t *task) restoreMarkers(batches []byte) []byte {
 	var aborts []record.Marker
 	for _, txn := range t.partition.OpenTransactions(nil) {
 		if txn.Last < t.partition.Offsets().Start {
 			aborts = append(aborts, record.Marker{
-				Type: record.ControlAbort, Timestamp: model.TimestampOf(time.Now()), ProducerID: txn.Producer, ProducerEpoch: txn.Epoch,
+				Type: record.ControlAbort, Timestamp: model.NoTimestamp, ProducerID: txn.Producer, ProducerEpoch: txn.Epoch,
 				CoordinatorEpoch: max(txn.CoordinatorEpoch, 0),
 			})
 		}

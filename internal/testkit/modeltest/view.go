@@ -166,10 +166,11 @@ func (w *world) addBatch(v *view, b record.Batch, from int64, visible bool) (abo
 		s := served{offset: int64(r.Offset), timestamp: int64(r.Timestamp), epoch: int32(b.LeaderEpoch())}
 		if b.Attributes().Control() {
 			kind, _, err := record.ParseControl(r)
-			if other := v.partition.at[s.offset]; err != nil || other != nil && !v.partition.gaveUp(s.offset) {
+			aborts = kind == record.ControlAbort
+			other := v.partition.at[s.offset]
+			if err != nil || other != nil && !v.partition.gaveUp(s.offset) && !(aborts && w.mayRestoreMarker(v, b, other)) {
 				w.fail(kindDiverged, "%s has a marker at %d (%v) in the place of %v", v, s.offset, err, other)
 			}
-			aborts = kind == record.ControlAbort
 		} else {
 			s.entry = w.identify(v.String(), v.partition, r)
 			s.visible = visible
@@ -180,6 +181,16 @@ func (w *world) addBatch(v *view, b record.Batch, from int64, visible bool) (abo
 		}
 	})
 	return aborts
+}
+
+// mayRestoreMarker reports whether a mirror may have put a marker in the place of a record. The source must have compacted that
+// record away, and the marker's producer must have had a transaction below the log start.
+func (w *world) mayRestoreMarker(v *view, marker record.Batch, replaced *entry) bool {
+	p := v.partition
+	return w.mirror != nil && p.compacted() && (!replaced.committed() || p.compactable(replaced, v.end)) &&
+		slices.ContainsFunc(p.batches, func(b *batch) bool {
+			return b.txn != nil && b.producer.ID == marker.ProducerID() && b.entries[0].offset < v.start
+		})
 }
 
 func (w *world) eachRecord(source string, b record.Batch, each func(record.Record)) {
