@@ -74,7 +74,7 @@ func roundTrip(ctx context.Context, cluster *client.Cluster, n int64) (time.Dura
 		return 0, err
 	}
 	// One broker gets all probes, so that only the first has to connect. If it is down, any will do.
-	var to kmsg.Requestor = cluster.Broker(described.Brokers[0].NodeID)
+	to := cluster.Broker(described.Brokers[0].NodeID)
 	if _, err := probe.RequestWith(ctx, to); err != nil {
 		to = cluster
 	}
