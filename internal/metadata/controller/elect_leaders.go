@@ -26,6 +26,8 @@ type Election struct {
 	Unclean, Demanded, UncleanByDefault bool `json:",omitzero"`
 	// Doubtful marks a clean election that depends on an unconfirmed answer; see unconfirmed.go.
 	Doubtful bool `json:",omitzero"`
+	// LogEnd is the log end offset of a leader that is elected uncleanly. An earlier release leaves it out.
+	LogEnd *model.Offset `json:",omitzero"`
 }
 
 // LeadersElected is the result of ElectLeaders. The image shows the leaders.
@@ -49,7 +51,9 @@ func (c ElectLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		record := &meta.PartitionChangeRecord{Topic: e.Topic, Index: e.Partition, Elect: true, Leader: e.Leader}
 		if e.Unclean {
 			record.ISR, record.SetLost = []model.NodeID{e.Leader}, true
-			records = append(records, remoteLogWithoutRefill(image, image.Topics.ByID(e.Topic), e.Partition, record.ISR)...)
+			t := image.Topics.ByID(e.Topic)
+			records = append(records, remoteLogWithoutRefill(image, t, e.Partition, record.ISR)...)
+			records = append(records, lowerPromotedEnd(t, e.Partition, e.LogEnd)...)
 		}
 		records = append(records, record)
 		if (e.Unclean || e.Doubtful) && image.Version.RecordsUncleanElections() {
@@ -78,7 +82,7 @@ func (e *Election) isValid(image *meta.Image, p *meta.Partition, controller mode
 
 // since implements extendedCommand.
 func (c ElectLeaders) since() model.Protocol {
-	if slices.ContainsFunc(c.Elections, func(e Election) bool { return e.Doubtful }) {
+	if slices.ContainsFunc(c.Elections, func(e Election) bool { return e.Doubtful || e.LogEnd != nil }) {
 		return model.Protocol5
 	}
 	if slices.ContainsFunc(c.Elections, func(e Election) bool { return e.Unclean || e.Demanded || e.UncleanByDefault }) {
@@ -91,7 +95,7 @@ func (c ElectLeaders) since() model.Protocol {
 func (c ElectLeaders) before(model.Protocol) Command {
 	c.Elections = slices.Clone(c.Elections)
 	for i := range c.Elections {
-		c.Elections[i].Doubtful = false
+		c.Elections[i].Doubtful, c.Elections[i].LogEnd = false, nil
 	}
 	return c
 }

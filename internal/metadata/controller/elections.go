@@ -201,15 +201,17 @@ func (s *Supervisor) advanceElections(now time.Time, elections []*election) {
 		if winner == nil {
 			continue
 		}
+		var logEnd *model.Offset
 		if uncleanly {
 			e.noteUnclean(winner)
+			logEnd = new(winner.answer.LogEnd)
 		}
 		e.submitted, e.leader = now, winner.node
 		s.retryBy(now.Add(s.timing.Retry))
 		decided = append(decided, Election{
 			Topic: e.topic.ID, Partition: e.partition, LeaderEpoch: e.epoch, Leader: winner.node, BrokerEpoch: winner.epoch,
 			Unclean: uncleanly, Demanded: e.unclean.demanded, UncleanByDefault: s.local.UncleanByDefault,
-			Doubtful: !uncleanly && s.image.Version.RecordsUncleanElections() && len(s.awaitedMembers(e)) > 0,
+			Doubtful: !uncleanly && s.image.Version.RecordsUncleanElections() && len(s.awaitedMembers(e)) > 0, LogEnd: logEnd,
 		})
 	}
 	if len(decided) > 0 {

@@ -206,6 +206,22 @@ func (c *MirroredLogChange) records(t *meta.Topic, p *meta.Partition) (records [
 	return records, nil
 }
 
+// lowerPromotedEnd returns the record that moves a partition's end at its promotion down to where an unclean election leaves
+// the log. What is written from there on would otherwise count as the source's records. logEnd may be nil.
+func lowerPromotedEnd(t *meta.Topic, p model.Partition, logEnd *model.Offset) []meta.Record {
+	if logEnd == nil {
+		return nil
+	}
+	log := *t.MirroredOf(p)
+	end := max(*logEnd, t.StartOf(p), t.RemoteOf(p).End)
+	if end >= log.End {
+		return nil
+	}
+	log.End = end
+	log.Epochs = slices.DeleteFunc(slices.Clone(log.Epochs), func(e model.EpochStart) bool { return e.Start >= end })
+	return []meta.Record{&meta.MirroredLogRecord{Topic: t.ID, Index: p, Log: log}}
+}
+
 // addSourceEpoch appends e, after removing the entries that start at or after e.Start or have a higher epoch. If e's
 // epoch is recorded with an earlier start, that entry stays instead.
 func addSourceEpoch(epochs []model.EpochStart, e model.EpochStart) []model.EpochStart {

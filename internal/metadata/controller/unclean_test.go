@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // requestUnclean requests unclean elections, as an operator does through the active controller.
@@ -233,4 +234,24 @@ func TestUncleanElectionsThatAreNotHeld(t *testing.T) {
 func (st *scenario) unfences(node model.NodeID) {
 	st.t.Helper()
 	st.submit(UnfenceBroker{Node: node, Epoch: st.epoch(node)})
+}
+
+func TestAnUncleanElectionLowersTheEndAtThePromotion(t *testing.T) {
+	st := newScenario(t, 2, "a 0 1")
+	id := st.image.Topics.ByName("a").ID
+	promoted := model.MirroredLog{End: 20, Epochs: []model.EpochStart{{Epoch: 3}, {Epoch: 4, Start: 10}}}
+	var err error
+	st.image, _, err = st.image.Apply([]meta.Record{
+		&meta.TopicMirrorRecord{Topic: id, Mirror: "m", Phase: model.MirrorPromoted}, &meta.MirroredLogRecord{Topic: id, Log: promoted},
+	}, st.image.Index+1)
+	require.NoError(t, err)
+	st.propose(0, st.change("a", 0, nodes(0), nil))
+	st.fences(0)
+	st.requestUnclean("a")
+	st.expect("ask 1: a/1")
+	st.answers(1, "a 0 5")
+	st.expect("elect a=1 uncleanly")
+	if log := st.image.Topics.ByID(id).MirroredOf(0); log.End != 5 || len(log.Epochs) != 1 {
+		t.Errorf("%+v", log)
+	}
 }
