@@ -61,8 +61,9 @@ type checkpointer struct {
 	renewed, lastExact time.Time
 	// finalGaps has the offsets without a record at which logs of the source were found to end.
 	finalGaps map[fetch.ID]finalGap
-	// syncTime is how long the current attempt has spent copying schemas.
-	syncTime time.Duration
+	// lastSync is how long the last copy of the schemas took. syncTime is the shorter of the last two if the current attempt has
+	// made one, or else 0. A single slow copy, as across an outage, says nothing about the registry.
+	lastSync, syncTime time.Duration
 	// reachableSince is the start of the current series of attempts in which the source's leaders have responded. It is
 	// zero if they did not respond in the last attempt.
 	reachableSince time.Time

@@ -47,7 +47,8 @@ func (c *checkpointer) syncSchemas(ctx context.Context, d *detail, stored *targe
 		defer cancel()
 		began := time.Now()
 		err := c.registry.Copy(copying, c.Mirror, false)
-		c.syncTime = time.Since(began)
+		took := time.Since(began)
+		c.syncTime, c.lastSync = min(took, c.lastSync), took
 		leftOut := c.registry.Findings().LeftOut
 		switch {
 		case err != nil && copying.Err() != nil:
