@@ -187,10 +187,13 @@ func (w *world) detach(p *partition, lacksSchemas, lacksTombstones bool) {
 	}
 }
 
-// copiedEnd returns the offset below which a log has the source's records. A failover's markers follow them.
+// copiedEnd returns the offset below which a log has the source's records. A failover's markers follow them. Unlike those
+// that a mirror restores, they have timestamps.
 func (w *world) copiedEnd(p *partition) int64 {
 	l := w.mustReadLog(p)
-	i := slices.IndexFunc(l.batches, func(b record.Batch) bool { return b.Attributes().Control() && p.at[int64(b.BaseOffset())] != nil })
+	i := slices.IndexFunc(l.batches, func(b record.Batch) bool {
+		return b.Attributes().Control() && b.MaxTimestamp() != model.NoTimestamp && p.at[int64(b.BaseOffset())] != nil
+	})
 	if i < 0 {
 		return l.end
 	}

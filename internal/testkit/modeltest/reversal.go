@@ -81,7 +81,11 @@ func (w *world) mirrorAnew() bool {
 	w.onStandby(func() {
 		w.must("delete the mirror", func() error {
 			_, err := w.command(mirrorjob.Request{Delete: &mirrorjob.Delete{}})
-			if err != nil && !w.standbyHasMirror() {
+			if err == nil {
+				return nil
+			}
+			w.healStandby() // nodes that are starting have no metadata to look at
+			if !w.standbyHasMirror() {
 				return nil
 			}
 			return err
