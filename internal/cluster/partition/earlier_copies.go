@@ -90,11 +90,13 @@ func (s *Set) setCopyAside(name model.TopicPartition, topic model.TopicID) error
 			return err
 		}
 	}
-	if s.directoryOf(name, topic) == nil {
+	id := partitionID{topic, name.Partition}
+	hasLog := s.directoryOf(name, topic) != nil
+	if !hasLog && s.normalEpochs.of(id) == model.NoLeaderEpoch {
 		return nil
 	}
-	// First the epoch, since one without its log would count as a loss.
-	if err := s.normalEpochs.forget(partitionID{topic, name.Partition}, s.forgetCheckpoint); err != nil {
+	// First the epoch, since one without its log would count as a loss. A crash may have left one of a log that is gone.
+	if err := s.normalEpochs.forget(id, s.forgetCheckpoint); err != nil || !hasLog {
 		return err
 	}
 	return s.SetAside(name, topic, "it belongs to an earlier copy of the topic")

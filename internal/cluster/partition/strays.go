@@ -28,6 +28,9 @@ func (s *Set) setStraysAside(image *meta.Image) error {
 			if errors.Is(err, fs.ErrNotExist) || err == nil && id != topic.ID {
 				continue // there is no log, or an earlier topic's
 			}
+			if err == nil { // an epoch without its log would count as a loss, if a mirror brought the topic back
+				err = s.normalEpochs.forget(partitionID{id, name.Partition}, s.forgetCheckpoint)
+			}
 			if err == nil {
 				err = s.setAside(d.dir(name), "the partition was moved to other nodes")
 			}
