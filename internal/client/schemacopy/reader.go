@@ -44,6 +44,8 @@ type State struct {
 	Entries []stored.Entry
 	// Followed is the reason why a chronik registry takes no writes, if it is a mirror's copy.
 	Followed string
+	// IDRange is that of a chronik registry's export.
+	IDRange int
 	// Notes says what could not be read.
 	Notes []string
 
@@ -128,7 +130,7 @@ func (r *Reader) readExport(ctx context.Context, from From) (*State, error) {
 		case page.Unchanged && r.last != nil:
 			return r.last, nil
 		case first: // if a later page has another revision, the next Read starts over
-			state.revision, state.Followed = page.Revision, FollowedIn(page)
+			state.revision, state.Followed, state.IDRange = page.Revision, FollowedIn(page), page.IDRange
 		}
 		for _, e := range page.Entries {
 			size += sizeOf(e)

@@ -34,7 +34,8 @@ func (r *Registry) Export(ctx context.Context, after, revision string) (stored.P
 		}
 	}
 	return read(ctx, r, func(s *state) (stored.Page, error) {
-		page := stored.Page{Revision: fmt.Sprintf("%s-%d", s.life, s.revision)}
+		page := stored.Page{IDRange: stored.IDRangeOf(r.history().seed)}
+		page.Revision = fmt.Sprintf("%s-%d-%d", s.life, page.IDRange, s.revision)
 		if after == "" && revision == page.Revision {
 			page.Unchanged = true
 			return page, nil

@@ -93,10 +93,12 @@ type history struct {
 
 // mirrorGap returns how many ids a context skips so that it gives none that a mirror's source gives, which goes on from
 // the same highest id. The distance is random, because another copy of that source skips too. It is a share of the ids
-// that are left, at first 1 to 18 million, so that many switches do not use them up.
+// that are left, so that many switches do not use them up. At first it is 1 to 9.4 million in the lower range of
+// stored.IDRangeOf, and 11.5 to 20 million in the upper.
 func mirrorGap(highest int64, seed uint64) int64 {
 	left := max(math.MaxInt32-highest, 0)
-	return left>>11 + int64(seed%uint64(left>>7+1))
+	margin, width := left>>11, left>>8
+	return margin + int64(stored.IDRangeOf(seed)-1)*(width+2*margin) + int64(seed/2%uint64(width+1))
 }
 
 // newID returns an id that a context has never had.

@@ -295,7 +295,7 @@ func TestARegistrySkipsIDsOnceForEachSeed(t *testing.T) {
 	var seed atomic.Uint64
 	h := start(t, func(o *Options) { o.Seed = seed.Load })
 	h.register("a", avro("R"))
-	seed.Store(5)
+	seed.Store(10)
 	const gap = 1<<20 - 1 + 5
 	h.wantRegistered("b", avro("R"), 1, 1)
 	h.wantRegistered("c", avro("S"), gap+2, 1)

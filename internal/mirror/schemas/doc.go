@@ -8,7 +8,7 @@
 // unlocking leaves an id gap. For example, if ids up to 41 were copied, new schemas get ids above 1,000,041, so that a
 // record with the source's id 42 is never decoded with the wrong schema. The registry itself adds a random distance
 // before it gives its next id (registry.Options.Seed). That separates two copies of one source, and covers contexts that
-// do not exist yet, and a registry that was never locked.
+// do not exist yet, and a registry that was never locked. A source that skips too does so into another range (leaveIDRange).
 //
 // Invariants:
 //

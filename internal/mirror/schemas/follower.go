@@ -203,8 +203,11 @@ func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) 
 		return Findings{}, err
 	case strings.Contains(atSource.Followed, fromCluster(m.Image().ClusterID)):
 		return f.checkNotCircular(ctx, m)
-	case atSource != f.compared.source && atSource.Versions() == 0:
-		return Findings{}, nil // if the source has lost its schemas, the copies are kept
+	case atSource != f.compared.source && atSource.Versions() == 0: // if the source has lost its schemas, the copies are kept
+		if m.Image().Mirrors.Len() == 1 { // otherwise the mirror with the lock chooses
+			err = leaveIDRange(ctx, m, atSource.IDRange)
+		}
+		return Findings{}, err
 	}
 	local, err := f.localReader.Read(ctx, localRegistry(m))
 	if err != nil || f.compared == (registryStates{atSource, local}) {
@@ -233,6 +236,11 @@ func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) 
 			return Findings{}, err
 		}
 		if local, err = f.localReader.Read(ctx, localRegistry(m)); err != nil || local.Followed == "" {
+			return Findings{}, err
+		}
+	}
+	if holderOf(local.Followed) == m.Name {
+		if err := leaveIDRange(ctx, m, atSource.IDRange); err != nil {
 			return Findings{}, err
 		}
 	}

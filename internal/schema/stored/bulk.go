@@ -12,8 +12,10 @@ const (
 // Whatever exists from the first page to the last is in one of them, in a state that it had meanwhile. If the first and
 // the last page have the same Revision, the pages are the state of one moment.
 type Page struct {
-	// Revision changes with each write, and with the registry's leader.
+	// Revision changes with each write, with IDRange, and with the registry's leader.
 	Revision string `json:"revision"`
+	// IDRange is the result of IDRangeOf for the registry's seed.
+	IDRange int `json:"idRange,omitempty"`
 	// Unchanged says that Revision is the one that the request named. The page then has no entries.
 	Unchanged bool    `json:"unchanged,omitempty"`
 	Entries   []Entry `json:"entries,omitempty"`
@@ -21,6 +23,15 @@ type Page struct {
 	Next string `json:"next,omitempty"`
 	// Followed has the entries of KindFollowed, on the first page. They are no part of what is copied.
 	Followed []Entry `json:"followed,omitempty"`
+}
+
+// IDRangeOf returns into which of two distant ranges, 1 or 2, a registry with a seed skips its ids; or 0 if it skips none. Two
+// registries that skip from about the same id into different ranges give no id twice.
+func IDRangeOf(seed uint64) int {
+	if seed == 0 {
+		return 0
+	}
+	return 1 + int(seed%2)
 }
 
 // Import is the body of POST /chronik/import. Its entries are applied in order, and none if one is refused.
