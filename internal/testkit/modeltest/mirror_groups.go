@@ -133,10 +133,14 @@ func (w *world) checkMirroredOffsets() {
 }
 
 // checkNoLeftOffsets checks that a reversal has left no offset that only the former source has. The rest of its transaction may
-// be truncated, and the group would skip records after a promotion.
-func (w *world) checkNoLeftOffsets() {
+// be truncated, and the group would skip records after a promotion. Unless records may have been cut, a group keeps its
+// offsets in a topic in which it has none here.
+func (w *world) checkNoLeftOffsets(cut bool) {
 	for _, g := range w.groups {
 		for _, p := range w.partitions() {
+			if !cut && !slices.ContainsFunc(p.topic.partitions, func(p *partition) bool { return w.hasPosition(g, p) }) {
+				continue
+			}
 			w.expect(kindOffsets, func() error {
 				source, _, err := w.fetchPosition(g, p, true)
 				left := source
@@ -150,4 +154,13 @@ func (w *world) checkNoLeftOffsets() {
 			})
 		}
 	}
+}
+
+func (w *world) hasPosition(g *group, p *partition) (has bool) {
+	w.must("fetch an offset of "+g.name, func() error {
+		offset, _, err := w.fetchPosition(g, p, true)
+		has = offset != unknown
+		return err
+	})
+	return has
 }

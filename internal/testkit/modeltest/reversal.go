@@ -50,12 +50,14 @@ func (w *world) reverse(arguments) bool {
 		w.must("reverse the mirror", w.runReverse)
 	}
 	w.mirror.state, w.mirror.reversed = following, true
+	cut := false
 	for _, p := range w.partitions() {
+		cut = cut || p.truncated || p.diverged
 		p.truncated, p.diverged, p.topic.fenced = false, false, false
 	}
 	w.catchUp()
 	w.checkNoFence()
-	w.checkNoLeftOffsets()
+	w.checkNoLeftOffsets(cut)
 	return true
 }
 
