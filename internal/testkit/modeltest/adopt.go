@@ -2,6 +2,7 @@ package modeltest
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -269,6 +270,11 @@ func (w *world) configureAdopted(arguments) bool {
 		return false
 	}
 	w.adopted, t.tiered, t.validated = nil, w.cluster["tiered"] > 0, w.validated()
+	if w.store != nil && w.cluster["tiered"] != allTiered { // the default tiering has applied until now
+		first := &settings{args: maps.Clone(t.settings[0].args), sent: true}
+		first.args["tier"], first.args["local-ms"] = tierByDefault, 0
+		t.settings = slices.Insert(t.settings, 0, first)
+	}
 	w.must("change the settings of "+t.name, func() error { return w.putSettings(t) })
 	for _, p := range t.partitions {
 		p.since = time.Now()
