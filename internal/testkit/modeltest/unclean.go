@@ -40,6 +40,9 @@ func (w *world) electUncleanly(a arguments) bool {
 	w.crash(arguments{"node": old.id})
 	w.repair(heir)
 	w.forceLeader(at, heir, p.epoch)
+	for _, e := range p.entries() { // a failover may have kept earlier records with lostKey
+		e.replaced = e.replaced || e.key == fmt.Sprint("k", lostKey) && p.compactable(e, p.end)
+	}
 	p.loseFrom(kept, end)
 	for range a["written"] {
 		w.write(arguments{"partition": a["partition"], "acks": -1})
