@@ -1,10 +1,12 @@
 package modeltest
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/reverse"
 )
 
 // reverse makes the former source a mirror. The operator first deletes the topics there that have no counterpart, and waits until
@@ -39,15 +41,16 @@ func (w *world) reverse(arguments) bool {
 		err = w.runReverse()
 	}
 	if err != nil {
-		// The former source's retention goes on while the command runs.
-		uncuttable = slices.DeleteFunc(w.partitions(), func(p *partition) bool { return !slices.Contains(uncuttable, p) && !w.mayRefuseCut(p) })
-		if len(uncuttable) == 0 {
+		if !w.discardUncuttable(uncuttable) {
 			w.fail(kindSwitch, "a reversal fails without an obstacle: %v", err)
 		}
-		for _, p := range uncuttable {
-			w.onStandby(func() { w.discard(p.topic) })
-		}
-		w.must("reverse the mirror", w.runReverse)
+		w.must("reverse the mirror", func() error {
+			err := w.runReverse()
+			if _, refused := errors.AsType[*reverse.UncuttableError](err); refused {
+				w.discardUncuttable(nil)
+			}
+			return err
+		})
 	}
 	w.mirror.state, w.mirror.reversed = following, true
 	cut := false
@@ -59,6 +62,16 @@ func (w *world) reverse(arguments) bool {
 	w.checkNoFence()
 	w.checkNoLeftOffsets(cut)
 	return true
+}
+
+// discardUncuttable deletes the topics at the former source that it may be unable to cut back, and reports whether there are any.
+// It looks beyond the known partitions, since that cluster's retention goes on meanwhile.
+func (w *world) discardUncuttable(known []*partition) bool {
+	found := slices.DeleteFunc(w.partitions(), func(p *partition) bool { return !slices.Contains(known, p) && !w.mayRefuseCut(p) })
+	for _, p := range found {
+		w.onStandby(func() { w.discard(p.topic) })
+	}
+	return len(found) > 0
 }
 
 // mayRefuseCut reports whether the former source has records beyond the common point that it may be unable to truncate. It may
