@@ -147,7 +147,7 @@ func (w *stateWriter) leading(l *leaderState, compacted bool) {
 func (w *stateWriter) following(f *followerState, now role) {
 	w.num(int64(f.leader), int64(f.epoch), int64(f.leaderHighWatermark), int64(f.electedEnd))
 	w.stream(f.stream)
-	w.flags(f.saving)
+	w.flags(f.saving, f.compactedBeyond)
 	switch now {
 	case asking:
 		w.age(f.asked)

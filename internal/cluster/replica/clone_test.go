@@ -20,6 +20,7 @@ func (noLog) EpochEnd(model.LeaderEpoch) (model.LeaderEpoch, model.Offset) {
 	return model.NoLeaderEpoch, 0
 }
 func (noLog) RemovedTombstones() (model.Offset, int64) { return 1, 0 }
+func (noLog) CompactedTo() model.Offset                { return 0 }
 func (noLog) LastEpoch() model.LeaderEpoch             { return model.NoLeaderEpoch }
 
 // full is a replica in which no slice is empty.

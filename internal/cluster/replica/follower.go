@@ -19,6 +19,8 @@ type followerState struct {
 	// truncateTo and startOver describe the truncation in progress.
 	truncateTo model.Offset
 	startOver  bool
+	// compactedBeyond is set once a truncation has removed records that may have been committed, and have replaced earlier ones.
+	compactedBeyond bool
 	// saving is set while the normal epoch is being written.
 	saving bool
 	// asked is the time from which positionTimeout counts.
@@ -113,6 +115,11 @@ func (r *Replica) truncate(to model.Offset, startOver bool, then role) {
 		r.refuse()
 		return
 	}
+	r.follow.compactedBeyond = r.follow.compactedBeyond || !startOver && keep != Discard && to < r.log.CompactedTo()
+	r.beginTruncation(to, startOver, keep, then)
+}
+
+func (r *Replica) beginTruncation(to model.Offset, startOver bool, keep Keep, then role) {
 	r.role = truncating
 	r.follow.nextRole, r.follow.truncateTo, r.follow.startOver = then, to, startOver
 	kind := Truncate
@@ -144,7 +151,15 @@ func (r *Replica) Truncated(now time.Time) {
 	r.maybeReply()
 }
 
+// becomeReplicating follows the leader from where the logs agree. After an unclean election, a compacted log may lack values and
+// markers that it has removed for the sake of records which are now cut. It is emptied and copied again, unless the ISR counts on it.
 func (r *Replica) becomeReplicating() {
+	incomplete := r.follow.compactedBeyond && !r.trusted(r.self)
+	r.follow.compactedBeyond = false
+	if start := r.log.StartOffset(); incomplete && start < r.log.EndOffset() {
+		r.beginTruncation(start, false, Discard, asking)
+		return
+	}
 	r.role = replicating
 	r.acknowledge()
 }

@@ -47,6 +47,18 @@ func TestAFollowerDropsCommittedRecordsOnlyByADecision(t *testing.T) {
 	}
 }
 
+func TestAFollowerCopiesAgainWhatItHasCompactedForLostRecords(t *testing.T) {
+	v := view(other, 3, 1, "-", "i", "-")
+	v.Decisions.Unclean = 3
+	s := newGuardingFollower(t, v)
+	s.log.compactedTo = 5
+	s.fromLeader(Message{Kind: Agreed, End: 4})
+	s.wantEffects("cut to 4, keep a while")
+	s.log.truncate(4)
+	s.r.Truncated(s.now)
+	s.wantEffects("cut to 0")
+}
+
 // Once it has left the ISR the leader commits other records at its offsets, so it has to follow.
 func TestAFollowerRefusesUntilItLeavesTheISR(t *testing.T) {
 	s := newGuardingFollower(t, view(other, 3, 1, "i", "i", "i"))

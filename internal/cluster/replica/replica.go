@@ -19,6 +19,8 @@ type Log interface {
 	// RemovedTombstones is the offset below which compaction may have removed tombstones and
 	// transaction markers, all of them committed, and a number that changes with every such removal.
 	RemovedTombstones() (end model.Offset, count int64)
+	// CompactedTo is the offset below which records may have replaced earlier ones.
+	CompactedTo() model.Offset
 }
 
 // Options is the state that a Replica starts with when its log is opened.

@@ -15,11 +15,13 @@ type testLog struct {
 	epochs []model.LeaderEpoch // of each record, from start on
 	starts map[model.LeaderEpoch]model.Offset
 
-	removedTo model.Offset
-	removals  int64
+	removedTo   model.Offset
+	removals    int64
+	compactedTo model.Offset
 }
 
 func (l *testLog) RemovedTombstones() (model.Offset, int64) { return l.removedTo, l.removals }
+func (l *testLog) CompactedTo() model.Offset                { return l.compactedTo }
 
 func newTestLog(epochs ...model.LeaderEpoch) *testLog {
 	l := &testLog{starts: map[model.LeaderEpoch]model.Offset{}}

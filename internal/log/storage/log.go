@@ -79,13 +79,14 @@ type published struct {
 	// generation grows when bytes below end are about to change: when segments are truncated,
 	// removed or replaced. A read during which it changes starts again, since it may have got a
 	// mixture of old and new bytes.
-	generation  uint64
-	cleanedTo   model.Offset // how far the cleaner has come (compact.go)
-	truncations uint64       // counts truncations, which abort a pass of the cleaner
-	unstable    unstableTxns // what holds back the last stable offset
-	closed      bool
-	revision    int64 // of the manifest
-	cutting     bool  // the log is being truncated or started over: between beginCut and endCut
+	generation       uint64
+	cleanedTo        model.Offset // how far the cleaner has come (compact.go)
+	compactedAtCrash model.Offset // see CompactedAtCrash
+	truncations      uint64       // counts truncations, which abort a pass of the cleaner
+	unstable         unstableTxns // what holds back the last stable offset
+	closed           bool
+	revision         int64 // of the manifest
+	cutting          bool  // the log is being truncated or started over: between beginCut and endCut
 }
 
 // config returns the settings in force.

@@ -112,6 +112,9 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 		return err
 	}
 	l.cleanedTo = e.cleaned
+	if !r.cleanShutdown {
+		l.compactedAtCrash = l.CompactedTo()
+	}
 	// A release before 0.4 may have compacted the log, and does not record what it removes.
 	l.removal.raise(l.cleanedTo)
 	if err := l.forgetCompactionFrom(l.end); err != nil {

@@ -52,6 +52,25 @@ func (l *Log) RemovedTombstones() (end model.Offset, count int64) {
 	return model.Offset(l.removal.end.Load()), count
 }
 
+// CompactedTo returns an upper bound of the records that may have replaced earlier ones. Unlike CleanedTo it does not wait for the
+// cleaner, and covers the passes that a crash has kept from being recorded.
+func (l *Log) CompactedTo() model.Offset {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if l.config().Compact {
+		return l.active().base
+	}
+	return l.cleanedTo
+}
+
+// CompactedAtCrash returns CompactedTo as of a start after a crash, or 0. CleanedTo is recorded only some time after a pass, so it
+// may be too low then.
+func (l *Log) CompactedAtCrash() model.Offset {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.compactedAtCrash
+}
+
 // compactedEnd returns the offset below which compaction has removed something from a batch, or from
 // between it and the batch before, which ends at previous. It returns 0 if nothing is missing.
 func compactedEnd(previous model.Offset, b record.Batch) model.Offset {
@@ -104,7 +123,7 @@ func (l *Log) writeTombstoneRemoval(end model.Offset) error {
 func (l *Log) forgetCompactionFrom(end model.Offset) error {
 	l.mu.Lock()
 	lower := end < l.cleanedTo
-	l.cleanedTo = min(l.cleanedTo, end)
+	l.cleanedTo, l.compactedAtCrash = min(l.cleanedTo, end), min(l.compactedAtCrash, end)
 	l.truncations++
 	l.mu.Unlock()
 	if lower {

@@ -32,6 +32,7 @@ func (l *diskLog) LastEpoch() model.LeaderEpoch { return l.epochs.Last() }
 
 // RemovedTombstones implements replica.Log. Nothing is compacted.
 func (l *diskLog) RemovedTombstones() (model.Offset, int64) { return 0, 0 }
+func (l *diskLog) CompactedTo() model.Offset                { return 0 }
 
 // EpochEnd implements replica.Log.
 func (l *diskLog) EpochEnd(e model.LeaderEpoch) (model.LeaderEpoch, model.Offset) {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// lostKey is the key of records that will be lost. No other record has it, so compaction removes none for their sake.
+// lostKey is the key of records that will be lost. Others have it only if a failover has kept them.
 const lostKey = 20
 
 // electUncleanly has the source lose records that the mirror has had time to copy, and write others at their offsets. The
@@ -40,9 +40,6 @@ func (w *world) electUncleanly(a arguments) bool {
 	w.crash(arguments{"node": old.id})
 	w.repair(heir)
 	w.forceLeader(at, heir, p.epoch)
-	for _, e := range p.entries() { // a failover may have kept earlier records with lostKey
-		e.replaced = e.replaced || e.key == fmt.Sprint("k", lostKey) && p.compactable(e, p.end)
-	}
 	p.loseFrom(kept, end)
 	for range a["written"] {
 		w.write(arguments{"partition": a["partition"], "acks": -1})

@@ -46,6 +46,7 @@ func (l *partitionLog) LastEpoch() model.LeaderEpoch { return l.epochs.Last() }
 
 // RemovedTombstones implements replica.Log. The simulator removes no tombstones from logs.
 func (l *partitionLog) RemovedTombstones() (model.Offset, int64) { return 0, 0 }
+func (l *partitionLog) CompactedTo() model.Offset                { return 0 }
 
 // EpochEnd implements replica.Log.
 func (l *partitionLog) EpochEnd(e model.LeaderEpoch) (model.LeaderEpoch, model.Offset) {
