@@ -139,6 +139,13 @@ func (p *Partition) endMirroredTransactions(
 // If the cleaner is compacting this log, CheckTruncation waits until that pass ends.
 func (p *Partition) CheckTruncation(offset model.Offset) error {
 	cleaned := p.log().CleanedTo()
+	if bound := p.log().CompactedAtCrash(); bound > cleaned {
+		unrecorded, err := p.finalEnd(bound)
+		if err != nil {
+			return err
+		}
+		cleaned = max(cleaned, unrecorded)
+	}
 	o := p.Offsets()
 	remote := p.State().Remote
 	switch {
@@ -188,7 +195,7 @@ func (p *Partition) applyTruncation(to *placement) error {
 	}
 	log := p.log()
 	before := log.EndOffset()
-	if err := log.TruncateTo(to.view.Cut.Offset); err != nil {
+	if err := truncateMirrored(log, to.view.Cut.Offset); err != nil {
 		return err
 	}
 	p.set.logger.Info("Truncated a mirrored log", "partition", p.name, "from", before, "to", log.EndOffset())
@@ -197,6 +204,21 @@ func (p *Partition) applyTruncation(to *placement) error {
 	p.mu.durableEnd = log.DurableEnd()
 	p.mu.replica.CutDone()
 	return nil
+}
+
+// truncateMirrored truncates a log. If no record stays, it also forgets the producers rather than reopen a transaction, since the
+// source need not have its marker any more.
+func truncateMirrored(log *storage.Log, to model.Offset) error {
+	if start := log.StartOffset(); to == start {
+		stable, err := log.StableAt(start)
+		if err != nil {
+			return err
+		}
+		if stable < start {
+			return log.TruncateFullyAndStartAt(start)
+		}
+	}
+	return log.TruncateTo(to)
 }
 
 // belowCheckpoint caps an offset at the partition's end in the mirror's checkpoint, to which a failover would truncate

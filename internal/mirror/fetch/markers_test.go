@@ -48,6 +48,17 @@ func TestADeletedTransactionEndsWithoutItsMarker(t *testing.T) {
 	}
 }
 
+func TestACopyThatIsEmptiedReopensNoTransaction(t *testing.T) {
+	run(t, 1, func(s *source) { s.logs[0].put(7, "k=1"); s.logs[0].mark(7, record.ControlCommit) }, func(n *node) {
+		n.trimTo(1)
+		n.source.restart(func() { n.log.elect(1); n.log.put(0, "k=2", "k=3") })
+		pass(time.Minute)
+		n.resume("--truncate")
+		n.wantCopy()
+		n.wantNoOpenTransaction()
+	})
+}
+
 func emptiedMarker(producer model.ProducerID) record.Batch {
 	return record.ControlBatch(record.Marker{Type: record.ControlCommit, ProducerID: producer}).WithoutRecords()
 }
