@@ -39,6 +39,9 @@ func headerOf(b record.Batch) batchHeader {
 	}
 }
 
+// isPlaceholder reports whether the batch only stands for batches that compaction has removed. It tells nothing about them.
+func (h batchHeader) isPlaceholder() bool { return h.empty && h.producer.ID < 0 }
+
 // commonPointSearch finds a partition's common point: the offset below which the logs of the promoted cluster and of
 // the old side are equal. Usually that is the log end offset at the promotion. It is lower if the old side has
 // truncated its log since, or if the failover has written transaction markers. The search compares batch headers
@@ -75,7 +78,7 @@ func (s *commonPointSearch) compare(from int64) {
 	equalTo := int64(-1) // the end of the last equal batch in this window
 	promoted := s.promotedBatches
 	for _, old := range s.oldBatches {
-		for len(promoted) > 0 && promoted[0].next <= old.base {
+		for len(promoted) > 0 && (promoted[0].next <= old.base || promoted[0].isPlaceholder()) {
 			promoted = promoted[1:]
 		}
 		epoch := s.atPromotion.SourceEpochAt(model.Offset(old.base))

@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -11,6 +12,10 @@ func TestCommonPoint(t *testing.T) {
 		return batchHeader{base: base, next: next, epoch: epoch, crc: crc}
 	}
 	a, b, c := batch(0, 4, 1, 1), batch(4, 8, 1, 2), batch(8, 10, 1, 3)
+	plain, placeholder := batch(0, 1, 2, 7), batch(0, 1, 1, 8)
+	plain.producer.ID = model.NoProducerID
+	placeholder.producer, placeholder.empty, placeholder.rewritten = plain.producer, true, true
+	hasRecords := func(h batchHeader) bool { return !h.empty }
 	thinned := b
 	thinned.crc, thinned.rewritten = 9, true
 	for name, test := range map[string]struct {
@@ -27,9 +32,10 @@ func TestCommonPoint(t *testing.T) {
 		"nothing in common":                   {[]batchHeader{a, b, c}, []batchHeader{batch(0, 10, 2, 7)}, 10, 0},
 		"written again below the first epoch": {[]batchHeader{c}, []batchHeader{batch(0, 1, 2, 7), batch(1, 2, 2, 8)}, 2, 0},
 		"compacted here, without epochs":      {[]batchHeader{batch(10, 11, 5, 7)}, []batchHeader{a, b, c}, 10, 10},
+		"written again at a placeholder":      {[]batchHeader{placeholder, c}, []batchHeader{plain}, 1, 0},
 		"an old format":                       {[]batchHeader{a, b, c}, []batchHeader{batch(9, 10, -1, 7)}, 10, 10},
 	} {
-		epochs := []model.EpochStart{{Epoch: 1, Start: model.Offset(test.ours[0].base)}}
+		epochs := []model.EpochStart{{Epoch: 1, Start: model.Offset(test.ours[slices.IndexFunc(test.ours, hasRecords)].base)}}
 		s := &commonPointSearch{atPromotion: model.MirroredLog{End: 10, Epochs: epochs}, oldEnd: test.oldEnd}
 		s.common = min(10, test.oldEnd)
 		s.windowEnd = s.common
