@@ -27,6 +27,7 @@ func (w *world) failover(a arguments) bool {
 	}
 	result := w.completeFailover(calm)
 	w.switchSites()
+	w.mirror.failedOver = true
 	for _, p := range w.producers {
 		p.abandon()
 	}

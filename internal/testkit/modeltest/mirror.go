@@ -11,13 +11,14 @@ import (
 // mirror is a second cluster, and the state of the mirror between the two. The model always describes the cluster that
 // clients use. A promotion or a failover exchanges the two, so that all other operations and checks go on with the copy.
 type mirror struct {
-	standby  *site // the cluster that clients do not use
-	state    mirrorState
-	paused   bool // it may be
-	reversed bool // the standby has been the source
-	linkCut  bool // between all nodes
-	replaced bool // the source has come back as a new cluster
-	owners   map[int64]producerOwner
+	standby    *site // the cluster that clients do not use
+	state      mirrorState
+	paused     bool // it may be
+	reversed   bool // the standby has been the source
+	failedOver bool // the last switch was a failover
+	linkCut    bool // between all nodes
+	replaced   bool // the source has come back as a new cluster
+	owners     map[int64]producerOwner
 
 	// checked is the world's counter at the end of the mirror's last check, and checkedAt the time.
 	checked   int64

@@ -133,12 +133,12 @@ func (w *world) checkMirroredOffsets() {
 }
 
 // checkNoLeftOffsets checks that a reversal has left no offset that only the former source has. The rest of its transaction may
-// be truncated, and the group would skip records after a promotion. Unless records may have been cut, a group keeps its
+// be truncated, and the group would skip records after a promotion. A promotion loses no record, so after one a group keeps its
 // offsets in a topic in which it has none here.
-func (w *world) checkNoLeftOffsets(cut bool) {
+func (w *world) checkNoLeftOffsets() {
 	for _, g := range w.groups {
 		for _, p := range w.partitions() {
-			if !cut && !slices.ContainsFunc(p.topic.partitions, func(p *partition) bool { return w.hasPosition(g, p) }) {
+			if !w.mirror.failedOver && !slices.ContainsFunc(p.topic.partitions, func(p *partition) bool { return w.hasPosition(g, p) }) {
 				continue
 			}
 			w.expect(kindOffsets, func() error {

@@ -53,14 +53,12 @@ func (w *world) reverse(arguments) bool {
 		})
 	}
 	w.mirror.state, w.mirror.reversed = following, true
-	cut := false
 	for _, p := range w.partitions() {
-		cut = cut || p.truncated || p.diverged
 		p.truncated, p.diverged, p.topic.fenced = false, false, false
 	}
 	w.catchUp()
 	w.checkNoFence()
-	w.checkNoLeftOffsets(cut)
+	w.checkNoLeftOffsets()
 	return true
 }
 

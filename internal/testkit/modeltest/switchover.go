@@ -59,6 +59,7 @@ func (w *world) promote(a arguments) bool {
 		t.fenced = q.Fence && !t.deleted
 	}
 	w.switchSites()
+	w.mirror.failedOver = false
 	for _, t := range w.created {
 		if t.deleted {
 			w.discard(t)
