@@ -297,37 +297,6 @@ func TestAMirrorThatKeepsUpReadsNothingTwice(t *testing.T) {
 	}
 }
 
-func TestAMissedMarkerCommitsNothing(t *testing.T) {
-	for name, c := range map[string]struct {
-		apart   time.Duration
-		first   record.ControlType
-		cleaned []model.Offset
-		halts   bool
-	}{
-		"the marker is gone":               {2 * deleteRetention, record.ControlAbort, []model.Offset{0, 1, 2}, true},
-		"the marker aborts":                {2 * deleteRetention, record.ControlAbort, []model.Offset{0, 1}, false},
-		"the record is still there":        {2 * deleteRetention, record.ControlCommit, []model.Offset{1}, false},
-		"it was replaced a short time ago": {deleteRetention / 2, record.ControlCommit, []model.Offset{0, 1}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			run(t, 1, func(s *source) { compacted(s); s.logs[0].put(7, "k=1") }, func(n *node) {
-				n.apart(c.apart, func() {
-					n.log.put(7, "other=1")
-					n.log.mark(7, c.first)
-					n.log.put(7, "other=2", "k=2")
-					n.log.mark(7, record.ControlCommit)
-					n.log.clean(c.cleaned...)
-				})
-				if c.halts {
-					n.wantHalt("the outcome of the transaction at offset 0", 1)
-					n.resume("--recopy")
-				}
-				n.wantCopy()
-			})
-		})
-	}
-}
-
 func TestAnEpochThatIsCompactedAwayIsNoLoss(t *testing.T) {
 	run(t, 1, func(s *source) { compacted(s); s.logs[0].put(0, "a=1"); s.logs[0].elect(1); s.logs[0].put(0, "k=1") }, func(n *node) {
 		n.apart(0, func() { n.log.elect(2); n.log.put(0, "k=2"); n.log.clean(1) })
@@ -372,7 +341,7 @@ func TestAHaltReplacesTheLastError(t *testing.T) {
 }
 
 // A topic in a drill keeps its part of the checkpoint, whose time advances with the other topics.
-func TestACheckpointSaysNothingOfTheTimeThatATopicWasHeld(t *testing.T) {
+func TestAMarkerThatIsMissedWhileATopicIsHeldCommitsNothing(t *testing.T) {
 	run(t, 1, func(s *source) { compacted(s); s.logs[0].put(7, "k=aborted") }, func(n *node) {
 		enter := func(phase model.MirrorPhase) {
 			n.do(controller.SetMirrorPhase{Mirror: mirror, Phase: phase, Topics: []controller.PhasedTopic{{ID: topicID}}})
@@ -393,6 +362,8 @@ func TestACheckpointSaysNothingOfTheTimeThatATopicWasHeld(t *testing.T) {
 			Mirror: mirror, Held: []model.TopicID{topicID}, Checkpoint: &model.MirrorCheckpoint{Time: model.TimestampOf(time.Now())},
 		})
 		enter(model.MirrorFollowing)
-		n.wantHalt("the outcome of the transaction at offset 0", 1)
+		if got := n.committed(); !slices.Equal(got, []model.Offset{2}) {
+			t.Errorf("%v are committed", got)
+		}
 	})
 }

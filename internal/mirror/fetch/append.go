@@ -123,14 +123,16 @@ func (f *fetcher) readPartition(results *fetchResults, a partitionResponse, own 
 	pending := pendingAppend{task: t, Scanned: scanned}
 	if scanned.HasGaps || t.lacksEpochs {
 		t.compactionHorizon.Store(a.HighWatermark)
-		halt, err := f.judgeGaps(&pending, model.Offset(a.LogStartOffset))
+		if err := f.judgeGaps(&pending, model.Offset(a.LogStartOffset)); err != nil {
+			return err
+		}
+		halt, err := f.restoreMarkers(&pending, model.Offset(a.LogStartOffset))
 		if halt != "" {
 			results.halts = append(results.halts, haltChange(t, halt))
 		}
 		if halt != "" || err != nil {
 			return cmp.Or(err, errHalted)
 		}
-		pending.Batches = t.restoreMarkers(pending.Batches)
 	}
 	results.appends = append(results.appends, pending)
 	t.next = scanned.Next

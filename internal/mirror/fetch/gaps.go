@@ -13,7 +13,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/controller"
-	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 )
 
 // This file judges the gaps that the source's cleaner leaves in fetched batches. A gap may have had a tombstone or a
@@ -21,8 +20,8 @@ import (
 // (ADR 32). Two facts help: the cleaner keeps both for delete.retention.ms, and it removes them only after the records
 // that they affect.
 //
-//   - A missed marker has to be found before the append, since the producer's next marker could commit aborted records.
-//     If its transaction has no record left here, the marker is simply replaced.
+//   - A missed marker has to be found before the append, since the producer's next marker could commit aborted records
+//     (markers.go).
 //   - A missed tombstone leaves a key as it was. So the batches are appended, and an audit follows (audit.go).
 
 const (
@@ -40,17 +39,16 @@ type sourceCompaction struct {
 	deleteRetention time.Duration
 }
 
-// judgeGaps is called before batches with gaps are appended. It sets p.suspect and p.beyondAudit. If halt is not empty,
-// the partition has to halt for that reason instead.
-func (f *fetcher) judgeGaps(p *pendingAppend, sourceStart model.Offset) (halt string, _ error) {
+// judgeGaps is called before batches with gaps are appended. It sets p.suspect and p.beyondAudit.
+func (f *fetcher) judgeGaps(p *pendingAppend, sourceStart model.Offset) error {
 	t := p.task
 	o := t.partition.Offsets()
 	if o.Start == o.End {
-		return "", nil
+		return nil
 	}
 	source, err := f.compactionOf(t.partition.Name().Topic)
 	if err != nil {
-		return "", err
+		return err
 	}
 	completeAt := t.completeAt
 	checkpoint := f.current().Checkpoint
@@ -64,19 +62,16 @@ func (f *fetcher) judgeGaps(p *pendingAppend, sourceStart model.Offset) (halt st
 	// Other brokers than Kafka leave gaps in any topic, all the time. But the present policy says nothing of the time apart.
 	mayCompact := source.compact || compacted || source.known && longApart || !source.known && t.next < t.backlogEnd
 	if !mayCompact {
-		return "", nil
+		return nil
 	}
 	// A source that has stopped compacting may have got another delete.retention.ms along with its policy.
 	stopped := compacted && !source.compact && !within(completeAt, t.deleteRetention)
-	if longApart || stopped {
-		halt, err = f.findMissedMarker(t, p.Batches)
-		p.beyondAudit = o.Start < sourceStart && f.current().Spec.OwnRetention() && compacted
-	}
+	p.beyondAudit = (longApart || stopped) && o.Start < sourceStart && f.current().Spec.OwnRetention() && compacted
 	// The clock saves an audit only with a margin for the cleaner's pass, and for one connection, since the setting may
 	// have been lower in between. A source that is a mirror removes tombstones at the time that its own source has set.
 	recent := within(t.catchUp.at, source.deleteRetention/2) && t.sourceEpoch < controller.EpochJump
 	p.suspect = !recent || stopped || t.lacksEpochs
-	return halt, err
+	return nil
 }
 
 // rememberCompaction keeps the topic's settings for judgeGaps. It is called for a new task, and whenever the log has caught up.
@@ -88,45 +83,6 @@ func (t *task) rememberCompaction() {
 // within reports whether less than d has passed since a time, also by the wall clock, which goes on in a suspended machine.
 func within(since time.Time, d time.Duration) bool {
 	return !since.IsZero() && max(time.Since(since), time.Since(since.Round(0))) < d
-}
-
-// restoreMarkers adds abort markers to batches with gaps, for the open transactions that have no record left in the log.
-// They have no timestamp, so that searches by time find what they find at the source.
-func (t *task) restoreMarkers(batches []byte) []byte {
-	var aborts []record.Marker
-	for _, txn := range t.partition.OpenTransactions(nil) {
-		if txn.Last < t.partition.Offsets().Start {
-			aborts = append(aborts, record.Marker{
-				Type: record.ControlAbort, Timestamp: model.NoTimestamp, ProducerID: txn.Producer, ProducerEpoch: txn.Epoch,
-				CoordinatorEpoch: max(txn.CoordinatorEpoch, 0),
-			})
-		}
-	}
-	return rules.RestoreMarkers(batches, t.next, aborts)
-}
-
-// findMissedMarker returns the reason for a halt unless the source still has a batch of each transaction at risk, and
-// therefore its marker. It asks for the first batch, or for the last if the first is below the log start.
-func (f *fetcher) findMissedMarker(t *task, batches []byte) (halt string, _ error) {
-	var open []rules.Txn
-	for _, txn := range t.partition.OpenTransactions(nil) {
-		switch start := t.partition.Offsets().Start; {
-		case txn.First >= start:
-			open = append(open, rules.Txn{Producer: txn.Producer, First: txn.First})
-		case txn.Last >= start:
-			open = append(open, rules.Txn{Producer: txn.Producer, First: txn.Last})
-		}
-	}
-	for _, txn := range rules.AtRisk(open, batches, t.next) {
-		b, err := f.conn.batchAt(t, txn.First)
-		if err != nil {
-			return "", err
-		}
-		if b == nil || b.BaseOffset() > txn.First || b.ProducerID() != txn.Producer {
-			return t.missed(fmt.Sprintf("the outcome of the transaction at offset %d", txn.First)), nil
-		}
-	}
-	return "", nil
 }
 
 func (t *task) missed(what string) string {

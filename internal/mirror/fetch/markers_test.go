@@ -1,12 +1,15 @@
 package fetch
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // trimTo deletes the records below an offset on both sides.
@@ -63,18 +66,75 @@ func emptiedMarker(producer model.ProducerID) record.Batch {
 	return record.ControlBatch(record.Marker{Type: record.ControlCommit, ProducerID: producer}).WithoutRecords()
 }
 
-func TestAMissedMarkerOfAPartlyDeletedTransactionHalts(t *testing.T) {
-	run(t, 1, func(s *source) { compacted(s); s.logs[0].put(7, "k=1", "l=1") }, func(n *node) {
-		n.trimTo(1)
+// committed returns the offsets of the copy's records under read_committed.
+func (n *node) committed() (offsets []model.Offset) {
+	n.t.Helper()
+	n.wantNoOpenTransaction()
+	state, open := n.state(), map[model.ProducerID][]model.Offset{}
+	for from := state.Start; from < state.End; {
+		batches, _, next, err := n.Relay.Partitions.Find(topicID, 0).ReadLocal(from, state.End, 1, nil)
+		require.NoError(n.t, err)
+		b := record.Batch(batches)
+		require.NoError(n.t, rules.EachRecord(b, func(r record.Record) error {
+			if !b.Attributes().Control() {
+				open[b.ProducerID()] = append(open[b.ProducerID()], r.Offset)
+				return nil
+			}
+			kind, _, err := record.ParseControl(r)
+			if kind == record.ControlCommit {
+				offsets = append(offsets, open[b.ProducerID()]...)
+			}
+			delete(open, b.ProducerID())
+			return err
+		}))
+		from = next
+	}
+	return offsets
+}
+
+// The time apart is short in all cases: delete.retention.ms may have been lower meanwhile.
+func TestAMissedMarkerCommitsNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		start         model.Offset
+		first         record.ControlType
+		cleaned, want []model.Offset
+	}{
+		"the marker is gone":              {0, record.ControlAbort, []model.Offset{0, 1, 2, 3}, []model.Offset{4}},
+		"it began below the start":        {1, record.ControlAbort, []model.Offset{1, 2, 3}, []model.Offset{4}},
+		"the marker aborts":               {0, record.ControlAbort, []model.Offset{0, 1, 2}, []model.Offset{4}},
+		"its first record is there":       {0, record.ControlCommit, []model.Offset{2}, []model.Offset{0, 1, 4}},
+		"its last copied record is there": {0, record.ControlCommit, []model.Offset{0, 2}, []model.Offset{0, 1, 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 1, func(s *source) { compacted(s); s.logs[0].put(7, "k=1", "k=2") }, func(n *node) {
+				n.trimTo(c.start)
+				n.apart(time.Second, func() {
+					n.log.put(7, "k=3")
+					n.log.mark(7, c.first)
+					n.log.put(7, "k=4")
+					n.log.mark(7, record.ControlCommit)
+					n.log.clean(c.cleaned...)
+				})
+				n.wantCopy()
+				if got := n.committed(); !slices.Equal(got, c.want) {
+					t.Errorf("%v are committed, want %v", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestAMarkerThatHasNoPlaceHalts(t *testing.T) {
+	run(t, 1, func(s *source) { compacted(s); s.logs[0].put(7, "k=1"); s.logs[0].put(8, "l=1") }, func(n *node) {
 		n.apart(2*deleteRetention, func() {
-			n.log.mark(7, record.ControlAbort)
-			n.log.put(7, "k=2")
+			n.log.mark(8, record.ControlAbort)
 			n.log.mark(7, record.ControlCommit)
-			n.log.clean(1, 2)
+			n.log.put(8, "k=2")
+			n.log.mark(8, record.ControlCommit)
+			n.log.clean(0, 1, 2)
 		})
 		n.wantHalt("the outcome of the transaction at offset 1", 2)
 		n.resume("--recopy")
 		n.wantCopy()
-		n.wantNoOpenTransaction()
 	})
 }

@@ -184,12 +184,12 @@ func (w *world) addBatch(v *view, b record.Batch, from int64, visible bool) (abo
 }
 
 // mayRestoreMarker reports whether a mirror may have put a marker in the place of a record. The source must have compacted that
-// record away, and the marker's producer must have had a transaction below the log start.
+// record away, and the marker's producer must have had a transaction before it.
 func (w *world) mayRestoreMarker(v *view, marker record.Batch, replaced *entry) bool {
 	p := v.partition
 	return w.mirror != nil && p.compacted() && (!replaced.committed() || p.compactable(replaced, v.end)) &&
 		slices.ContainsFunc(p.batches, func(b *batch) bool {
-			return b.txn != nil && b.producer.ID == marker.ProducerID() && b.entries[0].offset < v.start
+			return b.txn != nil && b.producer.ID == marker.ProducerID() && b.entries[0].offset < replaced.offset
 		})
 }
 

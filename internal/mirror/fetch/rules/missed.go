@@ -9,33 +9,30 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// Txn is an open or aborted transaction of a log, with the offset of its first record.
+// Txn is an aborted transaction of a log, with the offset of its first record.
 type Txn struct {
 	Producer model.ProducerID
 	First    model.Offset
 }
 
-// AtRisk returns those of a log's open transactions whose marker may have been in a gap of the batches that continue the
-// log at next. The producer's next marker would then end them.
+// AtRisk reports whether the marker of a producer's open transaction may have been in a gap of the batches that continue the
+// log at next. The producer's next marker would then end it.
 //
 // That does no harm if it aborts. A marker is removed only after all records of its transaction, so a committed one has
 // none left that counts.
-func AtRisk(open []Txn, batches []byte, next model.Offset) []Txn {
+func AtRisk(producer model.ProducerID, batches []byte, next model.Offset) bool {
 	gap := false
-	ended := make(map[model.ProducerID]bool)
-	for b, rest, err := record.Split(batches); err == nil && len(open) > 0; b, rest, err = record.Split(rest) {
+	for b, rest, err := record.Split(batches); err == nil; b, rest, err = record.Split(rest) {
 		gap = gap || hasGap(next, b)
 		next = b.NextOffset()
-		kind, isMarker := markerOf(b)
-		if !isMarker || ended[b.ProducerID()] {
+		if b.ProducerID() != producer {
 			continue
 		}
-		ended[b.ProducerID()] = true
-		if !gap || kind == record.ControlAbort {
-			open = slices.DeleteFunc(open, func(t Txn) bool { return t.Producer == b.ProducerID() })
+		if kind, isMarker := markerOf(b); isMarker {
+			return gap && kind != record.ControlAbort
 		}
 	}
-	return open
+	return gap
 }
 
 // hasGap reports whether an offset from next to the end of b has no record.
