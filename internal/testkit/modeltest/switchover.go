@@ -220,3 +220,8 @@ func (w *world) arriveSettings(t *topic, complete bool) {
 	last.unknown = last.unknown || err != nil || t.tiered
 	last.copied = false
 }
+
+// mayBeShared reports whether this cluster has given a producer id before its first mirror.
+func (w *world) mayBeShared(id model.ProducerID) bool {
+	return id < w.image().Mirrors.Producers().Earlier
+}
