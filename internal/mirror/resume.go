@@ -74,7 +74,7 @@ func planResume(
 				continue
 			}
 			halt = rules.Resumed(halt, r.Truncate, r.Recopy)
-			changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: p, Halt: &halt, SkipGap: &r.SkipGaps})
+			changes = append(changes, controller.MirroredLogChange{Topic: t.ID, Partition: p, Halt: &halt, SkipGap: &r.SkipGaps, IfHalted: true})
 			if !r.Truncate && !r.Recopy {
 				continue
 			}

@@ -65,13 +65,15 @@ type MirroredLogChange struct {
 	// Halt, Notice and SkipGap replace the fields of model.MirroredLog with the same names.
 	Halt, Notice *string
 	SkipGap      *bool
+	// IfHalted makes the change void unless the partition is halted. An operator's permission must not outlast its halt.
+	IfHalted bool `json:",omitzero"`
 }
 
 // Name implements Command.
 func (AlterMirroredLogs) Name() string { return "AlterMirroredLogs" }
 
 func (c AlterMirroredLogs) since() model.Protocol {
-	if slices.ContainsFunc(c.Changes, func(change MirroredLogChange) bool { return change.Anew }) {
+	if slices.ContainsFunc(c.Changes, func(change MirroredLogChange) bool { return change.Anew || change.IfHalted }) {
 		return model.Protocol5
 	}
 	return model.Protocol4
@@ -81,7 +83,7 @@ func (c AlterMirroredLogs) since() model.Protocol {
 func (c AlterMirroredLogs) before(model.Protocol) Command {
 	c.Changes = slices.Clone(c.Changes)
 	for i := range c.Changes {
-		c.Changes[i].Anew = false
+		c.Changes[i].Anew, c.Changes[i].IfHalted = false, false
 	}
 	return c
 }
@@ -104,6 +106,7 @@ func (c AlterMirroredLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any,
 		case c.Node != model.NoNode && !fromLeader:
 			result.Errors[i] = wire.Errorf(kerr.NotLeaderForPartition, "%s-%d has another leader or epoch",
 				t.Name, change.Partition)
+		case change.IfHalted && t.MirroredOf(change.Partition).Halt == "":
 		default:
 			var of []meta.Record
 			of, result.Errors[i] = change.records(t, p)

@@ -28,6 +28,20 @@ func TestACopyAnewDropsOnlyARemoteLogThatIsAlsoOnDisk(t *testing.T) {
 	}
 }
 
+func TestAPermissionForAHaltThatIsOverIsVoid(t *testing.T) {
+	c, id := softDeletingCluster(t), model.TopicID{1}
+	must[MirrorChanged](c, CreateMirror{Mirror: "m"})
+	must[TopicsMirrored](c, MirrorTopics{Mirror: "m", Topics: []MirrorTopic{{Name: "t", ID: id, Partitions: 1, ReplicationFactor: 1}}})
+	for _, halt := range []string{"", "halted"} {
+		for _, change := range []MirroredLogChange{{Topic: id, Halt: &halt}, {Topic: id, SkipGap: new(true), IfHalted: true}} {
+			must[TopicsMirrored](c, AlterMirroredLogs{Node: model.NoNode, Changes: []MirroredLogChange{change}})
+		}
+		if log := c.image.Topics.ByID(id).MirroredOf(0); log.SkipGap != (halt != "") {
+			t.Errorf("%+v", log)
+		}
+	}
+}
+
 func TestEachCopyOfATopicHasAHigherIncarnation(t *testing.T) {
 	for _, version := range []meta.Version{meta.Version4, meta.Version5} {
 		c := softDeletingCluster(t)
