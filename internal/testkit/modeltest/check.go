@@ -153,6 +153,10 @@ func (w *world) examine(p *partition) (v *view) {
 			if err != nil {
 				return err
 			}
+			ends, err := w.epochEnds(v, v.earlierEpochs()...)
+			if err != nil {
+				return err
+			}
 			if time.Since(began) > 0 { // as when a read waits for room in a tiny cache
 				again, err := w.takeView(l, p)
 				if err != nil || again.start != v.start || again.stable != v.stable || !slices.Equal(again.records, v.records) {
@@ -160,7 +164,8 @@ func (w *world) examine(p *partition) (v *view) {
 				}
 			}
 			w.checkTimes(v, found)
-			return errors.Join(w.checkEpochs(v), w.checkLocalStart(v))
+			w.checkEpochs(v, ends)
+			return w.checkLocalStart(v)
 		})
 	})
 	return v
@@ -306,15 +311,11 @@ func (v *view) earlierEpochs() (epochs []int32) {
 	return slices.DeleteFunc(slices.Compact(epochs), func(epoch int32) bool { return epoch < v.partition.floor || epoch >= v.epoch })
 }
 
-// checkEpochs asks where each earlier leader epoch ends. Above the log start, the responses must match the records and
+// checkEpochs checks where each earlier leader epoch ends. Above the log start, the responses must match the records and
 // the responses of all other replicas.
-func (w *world) checkEpochs(v *view) error {
+func (w *world) checkEpochs(v *view, ends []epochEnd) {
 	p := v.partition
 	epochs := v.earlierEpochs()
-	ends, err := w.epochEnds(v, epochs...)
-	if err != nil {
-		return err
-	}
 	for i, now := range ends {
 		epoch := epochs[i]
 		for _, s := range v.records {
@@ -329,5 +330,4 @@ func (w *world) checkEpochs(v *view) error {
 			w.report(kindEpoch, "%s answers %+v for epoch %d, and a leader before it %+v (start %d)", v, now, epoch, before, v.start)
 		}
 	}
-	return nil
 }
