@@ -113,7 +113,11 @@ func (w *world) operatorOptions(bootstrap ...*node) client.Options {
 func optionsOn(host *inprocess.Host, bootstrap []*node) client.Options {
 	return client.Options{
 		Servers: clientAddresses(bootstrap), Timeout: clientTimeout,
-		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return host.Dial(ctx, address) },
+		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, clientTimeout) // as the default dialer does, so that a silent node is passed over
+			defer cancel()
+			return host.Dial(ctx, address)
+		},
 	}
 }
 
