@@ -50,10 +50,10 @@ func TestWhatBecomesOfARequest(t *testing.T) {
 	go func() { asked <- ask(t.Context(), 1) }()
 	<-begun
 	go b.stop()
-	<-ended
 	if err := <-asked; !errors.Is(err, ErrLost) {
 		t.Errorf("the node stopped: %v", err)
 	}
+	<-ended // only now, or the handler's error could be sent as an answer before the connection is closed
 	a.stop()
 	if err := ask(t.Context(), 1); !errors.Is(err, ErrNotSent) || !errors.Is(err, ErrStopped) {
 		t.Errorf("this node has stopped: %v", err)
