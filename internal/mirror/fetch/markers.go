@@ -12,7 +12,7 @@ import (
 
 // This file ends the open transactions whose markers may have been in a gap. The source's cleaner removes a marker only after all
 // records of its transaction. So the source either still has both, or an abort marker in the gap gives consumers here what they
-// see there. No clock is asked, since delete.retention.ms may have had any value while the mirror was away.
+// see there. The search follows every reconnection, however soon: delete.retention.ms may have had any value in between.
 
 // searchBytes is the size of the fetches that look for a transaction's batches at the source, after the first.
 const searchBytes = 1 << 20
