@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// MiBPerSecond is a rate at which whole topics can be read without disturbing producers (docs/reference/performance.md).
+	// MiBPerSecond is a rate at which whole topics can be read without disturbing producers (see make operator).
 	MiBPerSecond = 40
 	// burst is how far reading may be ahead of its rate. A short read is not slowed at all.
 	burst = 100 * time.Millisecond
