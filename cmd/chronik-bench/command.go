@@ -93,7 +93,7 @@ func complete(c *cobra.Command) {
 		"acks":        {"-1", "1", "0"},
 		"compression": {"none", "gzip", "snappy", "lz4", "zstd"},
 		"partitioner": {"sticky", "round-robin"},
-		"payload":     {"random", "zeros", "text"},
+		"payload":     {"random", "zeros", "text", "json"},
 		"keys":        {"none", "sequential", "random:1000"},
 		"format":      {"table", "json", "csv"},
 	} {

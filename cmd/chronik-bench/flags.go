@@ -37,6 +37,7 @@ func (f *flags) add(set *pflag.FlagSet) {
 	set.StringVar(&o.Topic, "topic", "chronik-bench", "`name` of the topic; created if it does not exist")
 	set.IntVar(&o.Partitions, "partitions", 0, "`number` of a new topic's partitions (0: the cluster's default)")
 	set.IntVar(&o.Replication, "replication-factor", 0, "`number` of a new topic's replicas (0: the cluster's default)")
+	set.StringArrayVar(&o.TopicConfig, "topic-config", nil, "`name=value` of a new topic's setting; may be repeated")
 	set.BoolVar(&o.Delete, "delete-topic", false, "delete the topic afterwards, if this run has created it")
 
 	set.StringVar(&f.mode, "mode", string(load.Produce),
@@ -47,11 +48,12 @@ func (f *flags) add(set *pflag.FlagSet) {
 	set.IntVar(&p.Concurrency, "concurrency", 128, "`number` of synchronous senders, which wait for each acknowledgement")
 	set.BoolVar(&p.Async, "async", false, "send at full speed, without waiting for acknowledgements")
 	set.IntVar(&p.Clients, "clients", 1, "`number` of clients, each with its own connections; the senders share them")
+	set.IntVar(&p.Consumers, "consumers", 1, "`number` of consumers beside the producers; each reads the whole topic")
 	set.IntVar(&p.Buffered, "buffered", 10_000, "with --async: maximum `records` in flight per client")
 	set.Float64Var(&p.Rate, "rate", 0, "total `records` per second to produce on a fixed schedule, or to consume (0: unlimited)")
 
 	set.IntVar(&p.Shape.Size, "message-size", 256, "`bytes` of a value")
-	set.StringVar(&f.payload, "payload", string(payload.Random), "`pattern` that values are filled with: random, zeros or text")
+	set.StringVar(&f.payload, "payload", string(payload.Random), "`pattern` that values are filled with: random, zeros, text or json")
 	set.Float64Var(&p.Shape.Compressibility, "compressibility", 0.5, "with --payload text: `share` of words that repeat, 0 to 1")
 	set.StringVar(&f.keys, "keys", "none", "`keys` of records: none, sequential or random:N for N different ones")
 	set.StringVar(&p.Compression, "compression", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
@@ -67,6 +69,7 @@ func (f *flags) add(set *pflag.FlagSet) {
 	set.DurationVar(&p.DeliveryTimeout, "delivery-timeout", 30*time.Second,
 		"`time` after which a record that is not acknowledged is an error")
 
+	set.BoolVar(&p.CountBatches, "count-batches", false, "also report the records in a batch and in a request")
 	set.BoolVar(&o.Verify, "verify", false, "read everything back afterwards, and count what is missing, duplicated or damaged")
 	set.StringVar(&f.require, "require", "", "`conditions` that decide the exit code, such as \"throughput>=40000,p99<=100ms,errors=0\"")
 	set.StringVar(&f.format, "format", string(output.Table), "`format` of the result: table, json or csv")

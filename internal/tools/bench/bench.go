@@ -43,7 +43,7 @@ func Run(ctx context.Context, o Options) (found *result.Result, err error) {
 	defer stop()
 	if r.target, err = target.Open(opening, o.Options, target.Spec{
 		Topic:      o.Topic,
-		Partitions: o.Partitions, Replication: o.Replication, Create: o.Plan.Produces(),
+		Partitions: o.Partitions, Replication: o.Replication, Create: o.Plan.Produces(), Settings: o.topicSettings(),
 	}); err != nil {
 		return nil, OrCause(opening, err)
 	}
@@ -143,6 +143,9 @@ func (r *run) announce() {
 		there = "was created"
 	}
 	r.note(fmt.Sprintf("topic %s %s: partitions %d, replicas %d, brokers %d", c.Topic, there, c.Partitions, c.Replication, c.Brokers))
+	if !r.target.Created && len(r.TopicConfig) > 0 {
+		r.note("--topic-config is for a new topic: this one keeps its settings")
+	}
 	r.note(fmt.Sprintf("%s: %s of warm-up, then %s", r.Plan.Mode, r.Plan.WarmUp, r.Plan.Duration))
 }
 
@@ -156,7 +159,7 @@ func (r *run) note(text string) {
 func (r *run) evaluate(ctx context.Context, m measured) (*result.Result, error) {
 	found := &result.Result{
 		Name: r.Name, Started: m.Started, Seconds: m.Seconds, WarmUp: r.Plan.WarmUp.Seconds(),
-		Settings: r.Settings, Machine: m.machine, Cluster: r.target.Cluster, Sides: m.Sides,
+		Settings: r.Settings, Machine: m.machine, Cluster: r.target.Cluster, Sides: m.Sides, Batching: m.Batching,
 	}
 	if r.Verify {
 		r.note("reading back what was acknowledged")

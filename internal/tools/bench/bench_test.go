@@ -303,3 +303,23 @@ func conditions(text string) []requirement.Condition {
 	}
 	return c
 }
+
+// Each consumer gets each record, batches are counted, and a new topic has the given settings.
+func TestConsumersBatchesAndTopicConfig(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir())
+	o := options(b, "t")
+	o.Plan.Mode, o.Plan.Consumers, o.Plan.WarmUp, o.Plan.Records = load.EndToEnd, 3, 0, 200
+	o.Plan.Shape, o.Plan.Compression, o.Plan.CountBatches = payload.Shape{Size: 1024, Pattern: payload.JSON}, "zstd", true
+	o.Early, o.Second = nil, nil
+	r := measure(t, o)
+	if got := r.Sides[1].Records; got != 600 {
+		t.Errorf("%d records were consumed", got)
+	}
+	if c := r.Batching; c.Records > 200 || c.PerBatch() < 1 || c.Bytes > c.Records*1024/2 {
+		t.Errorf("%+v", c)
+	}
+	o.Topic, o.TopicConfig = "other", []string{"flush.messages=never"}
+	if _, err := Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "flush.messages") {
+		t.Errorf("the setting did not reach the broker: %v", err)
+	}
+}

@@ -18,9 +18,10 @@ type Options struct {
 	client.Options
 	Name        string // of the result
 	Topic       string
-	Partitions  int  // of a new topic; 0 means the cluster's default
-	Replication int  // likewise
-	Delete      bool // delete the topic afterwards, if this run created it
+	Partitions  int      // of a new topic; 0 means the cluster's default
+	Replication int      // likewise
+	TopicConfig []string // of a new topic, as name=value
+	Delete      bool     // delete the topic afterwards, if this run created it
 	Plan        load.Plan
 	Verify      bool
 	Required    []requirement.Condition
@@ -48,6 +49,11 @@ func (o *Options) Check() error {
 	case o.Partitions > 1<<20 || o.Replication > 1<<10:
 		return errors.New("--partitions, --replication-factor: no cluster takes so many")
 	}
+	for _, setting := range o.TopicConfig {
+		if strings.Index(setting, "=") < 1 {
+			return fmt.Errorf("--topic-config %s: write name=value, such as flush.messages=1", setting)
+		}
+	}
 	if err := o.Plan.Check(); err != nil {
 		return err
 	}
@@ -62,6 +68,16 @@ func (o *Options) Check() error {
 		}
 	}
 	return nil
+}
+
+// topicSettings returns TopicConfig by name.
+func (o *Options) topicSettings() map[string]*string {
+	settings := map[string]*string{}
+	for _, setting := range o.TopicConfig {
+		name, value, _ := strings.Cut(setting, "=")
+		settings[name] = &value
+	}
+	return settings
 }
 
 func (o *Options) checkVerify() error {

@@ -79,6 +79,9 @@ func (r *run) openProducer(i, writers int) (*kgo.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.Plan.CountBatches {
+		opts = append(opts, kgo.WithHooks(&r.batches))
+	}
 	if r.Plan.Transactional {
 		opts = append(opts, kgo.TransactionalID(fmt.Sprintf("chronik-bench-%016x-%d", r.Run, i)))
 	}
@@ -134,15 +137,23 @@ func (r *run) openConsumers() error {
 			}
 		}
 	case Mixed, CatchUp:
-		return r.addConsumer(r.side(sideConsume), r.Starts, anyPartition, new(rateLimit))
+		return r.addTopicConsumers(r.side(sideConsume), r.Starts)
 	case EndToEnd:
-		return r.addConsumer(r.side(sideEndToEnd), r.Ends, anyPartition, new(rateLimit))
+		return r.addTopicConsumers(r.side(sideEndToEnd), r.Ends)
 	case Produce:
 	}
 	return nil
 }
 
-func anyPartition(int32) bool { return true }
+// addTopicConsumers adds the consumers that run beside the producers. Each reads all partitions.
+func (r *run) addTopicConsumers(side *measure.Collector, from map[int32]int64) error {
+	for range max(1, r.Plan.Consumers) {
+		if err := r.addConsumer(side, from, func(int32) bool { return true }, new(rateLimit)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // addConsumer adds a consumer of the wanted partitions, starting at the given offsets.
 func (r *run) addConsumer(side *measure.Collector, from map[int32]int64, wanted func(int32) bool, together *rateLimit) error {

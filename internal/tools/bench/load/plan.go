@@ -41,6 +41,10 @@ type Plan struct {
 	Async    bool
 	Clients  int
 	Buffered int
+	// Consumers is the number of consumers beside the producers, each of which reads the whole topic. 0 means 1.
+	Consumers int
+	// CountBatches counts batches and requests, which costs the client a goroutine for each request.
+	CountBatches bool
 
 	Transactional      bool
 	TransactionRecords int // of each transaction
@@ -103,6 +107,10 @@ func (p *Plan) Check() error {
 		return fmt.Errorf("--concurrency %d: must be at least 1", p.Concurrency)
 	case p.Clients < 1:
 		return fmt.Errorf("--clients %d: must be at least 1", p.Clients)
+	case p.Consumers < 0:
+		return fmt.Errorf("--consumers %d: must be at least 1", p.Consumers)
+	case p.Consumers > 1 && len(p.Mode.Sides()) == 1:
+		return fmt.Errorf("--consumers %d needs --mode end-to-end, mixed or catch-up", p.Consumers)
 	case p.Rate < 0:
 		return fmt.Errorf("--rate %g: must not be negative; 0 means unlimited", p.Rate)
 	case p.Buffered < 1:

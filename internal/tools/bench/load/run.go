@@ -44,10 +44,11 @@ type Second struct {
 
 // Outcome is what has been measured.
 type Outcome struct {
-	Started time.Time // the start of the measured time
-	Seconds float64   // its length; 0 if the run ended during the warm-up
-	Sides   []result.Side
-	Ledger  *verify.Ledger // what was acknowledged, the warm-up included
+	Started  time.Time // the start of the measured time
+	Seconds  float64   // its length; 0 if the run ended during the warm-up
+	Sides    []result.Side
+	Ledger   *verify.Ledger   // what was acknowledged, the warm-up included
+	Batching *result.Batching // nil without Plan.CountBatches
 }
 
 // run is the state of a running load.
@@ -62,6 +63,7 @@ type run struct {
 	senders    []interface{ run(context.Context) }
 	consumers  []*consumer
 	schedule   *schedule
+	batches    batchCounter
 	closing    sync.Once
 }
 
@@ -94,6 +96,7 @@ func Run(ctx context.Context, o Options) (Outcome, error) {
 	}
 
 	out := Outcome{Started: r.began.Add(r.window.Start()), Seconds: r.window.Length().Seconds(), Ledger: r.ledger}
+	out.Batching = r.batches.total()
 	for i, c := range r.collectors {
 		out.Sides = append(out.Sides, c.Side(r.names[i]))
 	}
@@ -161,7 +164,7 @@ func (r *run) resumeAfterWarmUp() {
 // arrivalTimeout is how long consumers may make no progress before the outstanding records count as errors.
 const arrivalTimeout = 10 * time.Second
 
-// awaitConsumers waits until all acknowledged records have been consumed, and counts those that do not arrive as errors.
+// awaitConsumers waits until each consumer has all acknowledged records, and counts those that do not arrive as errors.
 func (r *run) awaitConsumers(ctx context.Context) {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -171,7 +174,7 @@ func (r *run) awaitConsumers(ctx context.Context) {
 		for _, c := range r.consumers {
 			read += c.own.Load()
 		}
-		left := r.ledger.Acknowledged() - read
+		left := r.ledger.Acknowledged()*int64(len(r.consumers)) - read
 		if read != last {
 			last, since = read, time.Now()
 		}

@@ -17,6 +17,10 @@ func writeTable(w io.Writer, r *result.Result) error {
 	fmt.Fprintf(&b, "topic %s: %s of %s, on %s\n\n", r.Cluster.Topic,
 		plural(r.Cluster.Partitions, "partition"), plural(r.Cluster.Replication, "replica"), plural(r.Cluster.Brokers, "broker"))
 	figures(&b, r)
+	if c := r.Batching; c != nil {
+		fmt.Fprintf(&b, "\n%s records a batch, %s a request, %s bytes a record as sent\n",
+			rounded(c.PerBatch()), rounded(c.PerRequest()), rounded(float64(c.Bytes)/float64(c.Records)))
+	}
 	errorsByKind(&b, r)
 	joins(&b, r)
 	if v := r.Verified; v != nil {

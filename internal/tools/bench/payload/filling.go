@@ -3,6 +3,7 @@ package payload
 import (
 	"encoding/binary"
 	"fmt"
+	"strconv"
 )
 
 // Pattern is what values are filled with.
@@ -13,15 +14,16 @@ const (
 	Random Pattern = "random" // incompressible
 	Zeros  Pattern = "zeros"  // compresses to almost nothing
 	Text   Pattern = "text"   // as Shape.Compressibility says
+	JSON   Pattern = "json"   // events with fixed names and random values, cut off at the size
 )
 
 // ParsePattern reads the name of a pattern.
 func ParsePattern(name string) (Pattern, error) {
 	switch p := Pattern(name); p {
-	case Random, Zeros, Text:
+	case Random, Zeros, Text, JSON:
 		return p, nil
 	default:
-		return "", fmt.Errorf("%q is no pattern: random, zeros or text", name)
+		return "", fmt.Errorf("%q is no pattern: random, zeros, text or json", name)
 	}
 }
 
@@ -84,5 +86,20 @@ func (s *source) write(b []byte, share float64) {
 			word[wordBytes-1] = ' '
 		}
 		b = b[copy(b, word[:]):]
+	}
+}
+
+// writeEvents fills b with JSON objects, one on each line.
+func (s *source) writeEvents(b []byte) {
+	var space [160]byte
+	for len(b) > 0 {
+		r := s.next()
+		word := int(r%uint64(len(commonWords)/wordBytes)) * wordBytes
+		event := strconv.AppendUint(append(space[:0], `{"id":"`...), s.next(), 16)
+		event = strconv.AppendUint(append(event, `","customer":`...), r>>44, 10)
+		event = append(append(event, `,"type":"`...), commonWords[word:word+wordBytes-1]...)
+		event = strconv.AppendUint(append(event, `","amount":`...), r>>8&0xffff, 10)
+		event = append(event, `,"currency":"EUR","status":"confirmed"}`+"\n"...)
+		b = b[copy(b, event):]
 	}
 }

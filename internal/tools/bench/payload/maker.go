@@ -45,6 +45,8 @@ func (m *Maker) Make(s Slot, sequence uint64, due int64) {
 		m.source.fill(filling)
 	case Text:
 		m.source.write(filling, m.shape.Compressibility)
+	case JSON:
+		m.source.writeEvents(filling)
 	case Zeros: // the slot is zeroed already
 	}
 	m.keys.write(s.Key, sequence, &m.source)

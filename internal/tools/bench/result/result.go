@@ -23,7 +23,22 @@ type Result struct {
 	Verified *Verified         `json:"verified,omitempty"` // nil: nothing was read back
 	Required []Requirement     `json:"required,omitempty"`
 	Joins    []Join            `json:"joins,omitempty"`
+	Batching *Batching         `json:"batching,omitempty"` // nil: not counted
 }
+
+// Batching is how the producers grouped their records, the warm-up included.
+type Batching struct {
+	Records  int64 `json:"records"`
+	Batches  int64 `json:"batches"`
+	Requests int64 `json:"requests"`
+	Bytes    int64 `json:"bytes"` // of the records, after the codec
+}
+
+// PerBatch returns the mean number of records in a batch.
+func (b *Batching) PerBatch() float64 { return float64(b.Records) / float64(b.Batches) }
+
+// PerRequest returns the mean number of records in a produce request.
+func (b *Batching) PerRequest() float64 { return float64(b.Records) / float64(b.Requests) }
 
 // Join is the rebalance caused by one new member of a consumer group.
 type Join struct {
