@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,52 +19,74 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/machine"
 	"github.com/chronik/chronik/internal/tools/bench/nodes"
 	"github.com/chronik/chronik/internal/tools/bench/output"
+	"github.com/chronik/chronik/internal/tools/bench/publish"
 	"github.com/chronik/chronik/internal/tools/bench/report"
+	"github.com/chronik/chronik/internal/tools/bench/saved"
 )
 
-const compareDescription = `compare measures three nodes of Apache Kafka and three of chronik on this machine, and prints
-the figures with their ratios and ranges. The systems take turns, Kafka first. Each turn
-has new nodes on empty directories below $TMPDIR (default /tmp), which should be on the
-disk that you want to measure. Acknowledged records are read back and compared. Kafka is
-installed from Maven Central, with what it needs to run. That needs a checkout of chronik.
+const compareDescription = `compare measures Apache Kafka and chronik on this machine, and prints the figures with their
+ratios and ranges. The systems take turns, Kafka first, on new nodes below $TMPDIR (default
+/tmp), which should be on the disk that you want to measure. Acknowledged records are read
+back and compared. Kafka is installed from Maven Central. That needs a checkout of chronik.
+
+In each scenario Kafka is warmed up for three minutes, and on each load until its rate is
+steady and its JIT compilers are idle. Each result is saved at once, and replaces the saved
+one of the same load and system.
 
 Nothing else should run on the machine meanwhile. Progress and the minimum remaining time
 go to standard error. Ctrl+C stops the nodes, and writes the results so far.
 
-The loads for --only (start time and memory are always measured):
-  callers       128 synchronous senders, 256 B
-  one           one synchronous sender, 1 KiB
-  small, large  produce 100 B, or 1 KiB, at full speed
-  read          consume what large has produced
-  transaction   one producer, one record per transaction
-  transactions  the same with 32 producers
-  spread        the same over 6 partitions
-  hundreds      the same with 100 records per transaction
-  plain         the records of hundreds, without transactions
-  committed     latency until a read_committed consumer has a record
-  secured       a node with only TLS against one with SASL_SSL, 1,000 ACLs and quotas
-  queue, redelivery, heartbeats, join
-                see chronik-bench groups; only heartbeats uses --duration and --warm-up
-  partitions    all of these, with ten producers, keys, 1 KiB and a linger of 5 ms:
+The scenarios and their loads, for --only. All but single and secured have three nodes.
+  start           start time and idle memory; comes with each of the next six
+  cluster
+    round-robin, callers  128 synchronous senders, 256 B; round-robin or sticky partitioning
+    one                   one synchronous sender, 1 KiB
+    steady, backlog       keys, 20 MB/s, without and with a reader of a backlog on disk
+    few-full, keyed-full  keys, full speed over 3 and 288 partitions
+    full                  1 KiB at full speed
+  transactional
+    spread, transactions  32 producers, one record per transaction, 6 partitions or 1
+    transaction           the same with one producer
+    plain, hundreds       100 records at a time, without and with transactions
+    committed             latency until a read_committed consumer has a record
+  shares
+    queue, redelivery     see chronik-bench groups
+  throughput
+    small, large, read    produce 100 B or 1 KiB at full speed, and consume the latter
+  long            20 minutes at a fixed rate, with retention and compaction
+  failover        kill leaders
+  single          one node with a core of its own
+    single-round-robin, single-callers, single-one, single-full
+                          as in cluster
+    tail-1, tail-3, tail-30
+                          so many consumers at the tail of 96 partitions
+    lz4, zstd             compressed JSON, and a consumer
+    ladder                end-to-end latency at five rates
+  secured         a node with only TLS against one with SASL_SSL, 1,000 ACLs and quotas
+  keys            ten producers, keys, 1 KiB and a linger of 5 ms
     few, keyed, many      10,000 records a second over 3, 288 and 2,880 partitions
     light                 2,000 a second over 288 partitions
     java                  keyed, with the producers of Kafka's Java client
     slow-disk             keyed, with 3,000 disk writes a second for each node; needs
                           the right to make cgroups, and is skipped without it
-    few-full, keyed-full  full speed over 3 and 288 partitions
-    steady                20 MB/s over 3 partitions
-    backlog               steady, beside a consumer that reads a backlog from disk
-  failover      kill leaders
+  groups
+    heartbeats, join      see chronik-bench groups
+  partitions      keys, and the loads with keys of cluster
 
 Exit code: 0 success; 1 the comparison failed or was not finished; 2 invalid arguments; 3 a
 system lost, duplicated or damaged acknowledged records, or, with --strict, chronik missed
 a goal.`
 
-const compareExamples = `  # everything, about an hour
+const compareExamples = `  # everything, in about four hours
   chronik-bench compare --report benchmark.html
 
-  # keyed records over many partitions, in about ten minutes
-  chronik-bench compare --only partitions --turns 1 --duration 8
+  # in parts, and then into the manual
+  chronik-bench compare --only cluster,failover --turns 1
+  chronik-bench compare --only single --turns 1
+  chronik-bench compare --render .
+
+  # two builds of chronik, without Kafka
+  chronik-bench compare --only round-robin --systems chronik,before --before old/chronik-server
 
   # latency and failover alone, three turns each
   chronik-bench compare --only one,failover --turns 3
@@ -71,7 +94,7 @@ const compareExamples = `  # everything, about an hour
   # all output formats, and an exit code that says whether the goals were reached
   chronik-bench compare --duration 30 --report b.html --json b.json --table b.md --strict`
 
-// systems creates the systems to compare, of which the first is the baseline, and the Java client.
+// systems creates the systems to compare, and the Java client.
 type systems func(ctx context.Context, f *compareFlags) ([]comparison.System, javaProducers, error)
 
 func newCompareCommand(of systems) *cobra.Command {
@@ -87,15 +110,40 @@ func newCompareCommand(of systems) *cobra.Command {
 
 // kafkaAndChronik returns the real systems. Tests use fakes.
 func kafkaAndChronik(ctx context.Context, f *compareFlags) ([]comparison.System, javaProducers, error) {
-	server, err := f.findServer()
-	if err != nil {
-		return nil, nil, &usageError{err}
+	var all []comparison.System
+	if f.measures("chronik") {
+		server, err := findServer("server", f.server)
+		if err != nil {
+			return nil, nil, &usageError{err}
+		}
+		all = append(all, nodes.Chronik{Server: server})
 	}
-	kafka, err := nodes.InstallKafka(ctx, f.cache)
-	if err != nil {
-		return nil, nil, fmt.Errorf("get Apache Kafka: %w", err)
+	if f.measures("before") && f.before != "" {
+		server, err := findServer("before", f.before)
+		if err != nil {
+			return nil, nil, &usageError{err}
+		}
+		all = append(all, nodes.Chronik{Server: server, Before: true})
 	}
-	return []comparison.System{kafka, nodes.Chronik{Server: server}}, kafka.Producers, nil
+	install := sync.OnceValues(func() (nodes.Kafka, error) {
+		kafka, err := nodes.InstallKafka(ctx, f.cache)
+		if err != nil {
+			err = fmt.Errorf("get Apache Kafka: %w", err)
+		}
+		return kafka, err
+	})
+	java := func(bootstrap []string, s comparison.Shape) ([]string, error) {
+		kafka, err := install()
+		if err != nil {
+			return nil, err
+		}
+		return kafka.Producers(bootstrap, s), nil
+	}
+	if !f.measures("kafka") {
+		return all, java, nil
+	}
+	kafka, err := install()
+	return append([]comparison.System{kafka}, all...), java, err
 }
 
 // compare runs the compare command.
@@ -106,11 +154,17 @@ func compare(cmd *cobra.Command, f *compareFlags, of systems) error {
 	}
 	stderr := cmd.ErrOrStderr()
 	note := func(text string) { fmt.Fprintln(stderr, text) } //nolint:errcheck // progress output is best effort
+	if f.render != "" {
+		return publish.Write(f.render, saved.Dir(f.results), note)
+	}
 	ctx, release := cancelOnSignal(cmd.Context(), note)
 	defer release()
 	var java javaProducers
 	if o.Systems, java, err = of(ctx, f); err != nil {
 		return bench.OrCause(ctx, err)
+	}
+	if err := os.MkdirAll(f.results, 0o755); err != nil {
+		return &usageError{fmt.Errorf("--results: %w", err)}
 	}
 	if f.withLimits {
 		effort := limits.DefaultEffort()
@@ -124,7 +178,7 @@ func compare(cmd *cobra.Command, f *compareFlags, of systems) error {
 		note(fmt.Sprintf("%s %s (%s or more to go)", time.Now().Format(time.TimeOnly), what, left.Round(time.Second)))
 	}
 	found, failed := comparison.Run(ctx, o)
-	if len(found.Systems) == len(o.Systems) {
+	if len(found.Systems) > 0 {
 		if err := f.write(cmd.OutOrStdout(), found); err != nil {
 			return errors.Join(failed, err)
 		}

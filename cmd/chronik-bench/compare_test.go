@@ -31,7 +31,9 @@ func (s testSystem) Describe(context.Context) (report.System, error) {
 	return report.System{Name: s.name, Version: "1", About: "in the test's process"}, nil
 }
 
-func (s testSystem) Cluster(context.Context) (comparison.Cluster, error) { return s, nil }
+func (s testSystem) Cluster(context.Context, comparison.Layout) (comparison.Cluster, error) {
+	return s, nil
+}
 
 func (s testSystem) Node(context.Context, comparison.Security) (comparison.Node, error) {
 	return nil, errors.ErrUnsupported
@@ -48,13 +50,14 @@ func (s testSystem) Bootstrap() []string { return s.addrs }
 func (s testSystem) Usage() (comparison.Usage, error) {
 	return comparison.Usage{ResidentBytes: 30e6}, nil
 }
+func (s testSystem) DeleteTopic(context.Context, string) error         { return nil }
 func (s testSystem) LimitDisk(int) error                               { return errors.ErrUnsupported }
 func (s testSystem) DropCaches(context.Context) error                  { return nil }
 func (s testSystem) KillLeader(context.Context) (time.Duration, error) { return time.Second / 4, nil }
 func (s testSystem) Close() error                                      { return nil }
 
 // runCompare runs the compare command on the given systems.
-func runCompare(ctx context.Context, all []comparison.System, line ...string) (code int, stdout, stderr string) {
+func runCompare(ctx context.Context, t *testing.T, all []comparison.System, line ...string) (code int, stdout, stderr string) {
 	var out bytes.Buffer
 	var errs logtest.Buffer
 	c := newCommand()
@@ -66,7 +69,7 @@ func runCompare(ctx context.Context, all []comparison.System, line ...string) (c
 	c.AddCommand(newCompareCommand(func(context.Context, *compareFlags) ([]comparison.System, javaProducers, error) {
 		return all, nil, nil
 	}))
-	code = execute(ctx, c, append([]string{"compare", "--limits=false", "--settle", "0"}, line...), &out, &errs)
+	code = execute(ctx, c, append([]string{"compare", "--limits=false", "--settle", "0", "--results", t.TempDir()}, line...), &out, &errs)
 	return code, out.String(), errs.String()
 }
 
@@ -82,14 +85,14 @@ func TestCompare(t *testing.T) {
 	systems := []comparison.System{testSystem{name: "Kafka", addrs: addrs}, testSystem{name: "chronik", addrs: addrs}}
 	line := []string{"--only", "read,failover", "--turns", "1", "--duration", "1", "--warm-up", "0", "--losses", "2"}
 
-	code, out, errs := runCompare(t.Context(), systems, append(line, "--report", page, "--table", table, "--json", data)...)
+	code, out, errs := runCompare(t.Context(), t, systems, append(line, "--report", page, "--table", table, "--json", data)...)
 	if code != exitOK {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
 	wantContains(t, out, "1 KiB, at full speed, 12 partitions, records/s\n  Kafka ", "read 1 KiB, hot",
 		"longest of 2 a turn, s\n", " × Kafka", "all whole.")
 	wantContains(t, errs, "turn 1 of 1, chronik: kill -9 of a leader, 2 of 2 (0s or more to go)",
-		"turn 1 of 1, Kafka: start (2s or more to go)", "topic large was created", "reading back")
+		"turn 1 of 1, Kafka: start (2s or more to go)", "topic large-g0 was created", "reading back")
 	var found report.Comparison
 	text, err := os.ReadFile(data)
 	if err := errors.Join(err, json.Unmarshal(text, &found)); err != nil || len(found.Runs) != 4 || found.Unfinished != "" {
@@ -107,7 +110,7 @@ func TestCompare(t *testing.T) {
 	}
 
 	// Idle memory of 30 MB is too much.
-	code, _, errs = runCompare(t.Context(), systems, "--only", "failover", "--turns", "1", "--losses", "1", "--strict")
+	code, _, errs = runCompare(t.Context(), t, systems, "--only", "failover", "--turns", "1", "--losses", "1", "--strict")
 	if code != exitNotHeld || !strings.Contains(errs, "chronik-bench: memory of a node, before any load, ≤ 25 MB: missed\n") {
 		t.Errorf("exit code %d\n%s", code, errs)
 	}
@@ -119,8 +122,8 @@ func TestAnUnfinishedComparison(t *testing.T) {
 	systems := []comparison.System{testSystem{name: "Kafka"},
 		testSystem{name: "chronik", start: func(context.Context) error { return failure }}}
 	page := filepath.Join(t.TempDir(), "c.html")
-	code, out, errs := runCompare(t.Context(), systems, "--only", "failover", "--report", page)
-	if code != exitFailed || !strings.Contains(out, "NOT FINISHED: turn 1 of 2, chronik: no memory is left.") ||
+	code, out, errs := runCompare(t.Context(), t, systems, "--only", "failover", "--report", page)
+	if code != exitFailed || !strings.Contains(out, "NOT FINISHED: turn 1 of 2, chronik: no memory is left; turn 2") ||
 		!strings.Contains(out, "0.25") ||
 		!strings.Contains(errs, "chronik-bench: turn 1 of 2, chronik: no memory is left\n") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
@@ -130,7 +133,7 @@ func TestAnUnfinishedComparison(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if code, out, errs := runCompare(ctx, systems); code != exitFailed ||
+	if code, out, errs := runCompare(ctx, t, systems); code != exitFailed ||
 		!strings.Contains(out, "NOT FINISHED: turn 1 of 2, Kafka: context canceled") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
@@ -145,7 +148,7 @@ func TestCtrlCEndsAComparison(t *testing.T) {
 		return errors.Join(err, errors.New("some error that follows from it"))
 	}
 	systems := []comparison.System{testSystem{name: "Kafka"}, testSystem{name: "chronik", start: interrupted}}
-	code, out, errs := runCompare(t.Context(), systems, "--only", "failover")
+	code, out, errs := runCompare(t.Context(), t, systems, "--only", "failover")
 	if code != exitFailed || !strings.Contains(out, "NOT FINISHED: turn 1 of 2, chronik: interrupted.\n") ||
 		!strings.HasSuffix(errs, "ending what was started\nchronik-bench: turn 1 of 2, chronik: interrupted\n") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
@@ -154,7 +157,17 @@ func TestCtrlCEndsAComparison(t *testing.T) {
 
 // Every shape converts to valid options that describe the same load.
 func TestShapesAreCommandLines(t *testing.T) {
-	for _, s := range comparison.Shapes(comparison.DefaultWarmUp, comparison.DefaultLength) {
+	var shapes []comparison.Shape
+	for _, scenario := range comparison.Scenarios(comparison.DefaultSizes()) {
+		shapes = append(shapes, scenario.Shapes...)
+	}
+	for _, s := range shapes {
+		if !strings.Contains(compareDescription, " "+s.Short) {
+			t.Errorf("the help lacks %s", s.Short)
+		}
+		if s.Short == comparison.Start || s.Short == comparison.Failover {
+			continue
+		}
 		if s.Groups != "" {
 			if o, err := groupsOptions([]string{"a:1", "b:2", "c:3"}, s); err != nil || len(o.Servers) != 3 || o.Plan.WarmUp != s.WarmUp {
 				t.Errorf("%s: %+v, %v", s.Name, o, err)
@@ -173,8 +186,10 @@ func TestShapesAreCommandLines(t *testing.T) {
 			s.Transactions > 0 && (!p.Transactional || p.TransactionRecords != s.Transactions || p.Clients != s.Producers) {
 			t.Errorf("%s: %+v", s.Name, p)
 		}
-		if p.Rate != s.Rate || s.EndToEnd != (p.Mode == load.EndToEnd) || s.CatchUp != (p.Mode == load.CatchUp) ||
-			s.Keyed != (p.Keys.Bytes() > 0 && p.Linger == comparison.Linger && p.Clients == s.Producers) {
+		if p.Rate != s.Rate || (s.Consumers > 0) != (p.Mode == load.EndToEnd) || (s.Backlog > 0) != (p.Mode == load.CatchUp) ||
+			p.Consumers != max(1, s.Consumers) || s.RoundRobin != (p.Partitioner == "round-robin") || len(o.TopicConfig) != len(s.TopicConfig) ||
+			s.JSON != (p.Shape.Pattern == "json") || (s.Compression == "") != (p.Compression == "none") ||
+			(s.Keys > 0) != (p.Keys.Bytes() > 0 && p.Linger == comparison.Linger && p.Clients == s.Producers) {
 			t.Errorf("%s: %+v", s.Name, p)
 		}
 		if s.InFlight > 0 && (p.Buffered != s.InFlight || p.Clients != s.Producers) {
@@ -186,13 +201,18 @@ func TestShapesAreCommandLines(t *testing.T) {
 // Invalid command lines are rejected before anything is started.
 func TestWrongComparisons(t *testing.T) {
 	for line, want := range map[string]string{
-		"compare --turns 0":    "--turns 0: must be at least 1",
-		"compare --losses 0":   "--losses 0: ",
-		"compare --duration 0": "--duration 0s: ",
-		"compare --warm-up -1": "--warm-up -1s: ",
-		"compare --only big": `--only: "big" is none of callers, one, small, large, read, transaction, transactions, ` +
-			`spread, plain, hundreds, committed, secured, few, keyed, light, slow-disk, keyed-full, few-full, java, steady, backlog, many, ` +
-			`queue, redelivery, heartbeats, join, partitions, failover`,
+		"compare --turns 0":           "--turns 0: must be at least 1",
+		"compare --losses 0":          "--losses 0: ",
+		"compare --duration 0":        "--duration 0s: ",
+		"compare --warm-up -1":        "--warm-up -1s: ",
+		"compare --only big":          `--only: "big" is none of start, cluster, round-robin, callers, `,
+		"compare --systems other":     `--systems: "other" is none of `,
+		"compare --systems before":    "--systems before: give ",
+		"compare --jit-limit -1":      "--jit-limit -1s: ",
+		"compare --long-duration 0":   "--long-duration 0s: ",
+		"--consumers 2":               "--consumers 2 needs --mode ",
+		"--records 5 --mode consume":  "--records 5: ",
+		"--topic-config flush":        "--topic-config flush: write name=value",
 		"compare --jit-warm-up -1":    "--jit-warm-up -1s: ",
 		"compare --table no/dir/t.md": "--table: open no/dir/",
 		"compare --server no/such":    "--server no/such: there is no such program",

@@ -45,6 +45,7 @@ func (f *flags) add(set *pflag.FlagSet) {
 	set.Var(newSeconds(&p.Duration, 30*time.Second), "duration",
 		"`time` to measure, such as 30, 30s or 2m; consume and catch-up end early when all records are read")
 	set.Var(newSeconds(&p.WarmUp, 3*time.Second), "warm-up", "`time` to run before measuring (consume: 0s unless given)")
+	set.Int64Var(&p.Records, "records", 0, "`number` of records after which producing ends early, the warm-up included (0: no limit)")
 	set.IntVar(&p.Concurrency, "concurrency", 128, "`number` of synchronous senders, which wait for each acknowledgement")
 	set.BoolVar(&p.Async, "async", false, "send at full speed, without waiting for acknowledgements")
 	set.IntVar(&p.Clients, "clients", 1, "`number` of clients, each with its own connections; the senders share them")

@@ -31,19 +31,27 @@ func shapeFlags(bootstrap []string, s comparison.Shape) []string {
 	if s.Reads {
 		return append(args, "--mode", string(load.Consume))
 	}
-	if s.EndToEnd {
-		args = append(args, "--mode", string(load.EndToEnd))
+	for _, setting := range s.TopicConfig {
+		args = append(args, "--topic-config", setting)
 	}
-	if s.CatchUp {
-		args = append(args, "--mode", string(load.CatchUp))
+	when := func(wanted bool, more ...string) {
+		if wanted {
+			args = append(args, more...)
+		}
 	}
-	if s.Rate > 0 {
-		args = append(args, "--rate", strconv.FormatFloat(s.Rate, 'g', -1, 64))
-	}
+	when(s.Consumers > 0, "--mode", string(load.EndToEnd), "--consumers", strconv.Itoa(s.Consumers))
+	when(s.Backlog > 0, "--mode", string(load.CatchUp))
+	when(s.Rate > 0, "--rate", strconv.FormatFloat(s.Rate, 'g', -1, 64))
+	when(s.Records > 0, "--records", strconv.FormatInt(s.Records, 10))
+	when(s.JSON, "--payload", "json")
+	when(s.Compression != "", "--compression", s.Compression)
+	when(s.RoundRobin, "--partitioner", "round-robin")
+	when(s.CountBatches, "--count-batches")
+	when(s.Verify, "--verify")
 	switch {
-	case s.Keyed: // a system that cannot keep up should show it in its latency, and not by records that time out
+	case s.Keys > 0: // a system that cannot keep up should show it in its latency, and not by records that time out
 		args = append(args, "--idempotent", "--async", "--clients", strconv.Itoa(s.Producers),
-			"--keys", "random:1000000", "--linger", comparison.Linger.String(), "--delivery-timeout", "2m")
+			"--keys", fmt.Sprint("random:", s.Keys), "--linger", comparison.Linger.String(), "--delivery-timeout", "2m")
 	case s.Transactions > 0:
 		args = append(args, "--transactional", "--transaction-records", strconv.Itoa(s.Transactions),
 			"--clients", strconv.Itoa(s.Producers))
@@ -53,9 +61,6 @@ func shapeFlags(bootstrap []string, s comparison.Shape) []string {
 		args = append(args, "--idempotent", "--concurrency", strconv.Itoa(s.Callers))
 	default:
 		args = append(args, "--idempotent", "--async") // most clients are idempotent by default
-	}
-	if s.Verify {
-		args = append(args, "--verify")
 	}
 	return args
 }
@@ -84,7 +89,7 @@ func groupsOptions(bootstrap []string, s comparison.Shape) (groups.Options, erro
 }
 
 // javaProducers returns the command line of the program that has a shape's Java producers.
-type javaProducers func(bootstrap []string, s comparison.Shape) []string
+type javaProducers func(bootstrap []string, s comparison.Shape) ([]string, error)
 
 // shapeRunner returns a function that runs a shape against a cluster, and writes progress to stderr.
 func shapeRunner(stderr io.Writer, java javaProducers) comparison.Load {
@@ -103,10 +108,14 @@ func shapeRunner(stderr io.Writer, java javaProducers) comparison.Load {
 			return result.Result{}, err
 		}
 		if s.Java {
-			o.Program = java(bootstrap, s)
+			if o.Program, err = java(bootstrap, s); err != nil {
+				return result.Result{}, err
+			}
 		}
 		o.Second = output.NewProgress(stderr, progressSeconds(stderr)).Second
-		o.Note = note
+		if s.Verify { // the rounds of a warm-up have a line each already
+			o.Note = note
+		}
 		found, err := bench.Run(ctx, o)
 		if found == nil {
 			return result.Result{}, err

@@ -27,6 +27,7 @@ type run struct {
 	target     *target.Target
 	runID      uint64 // random; stamped on every record
 	endsBefore map[int32]int64
+	cleanup    *verify.Cleanup // nil unless a topic with compaction and retention is verified
 }
 
 // Run runs a benchmark with options that passed Check. If it fails after measuring, it returns both a result and an error.
@@ -118,6 +119,14 @@ func (r *run) load(ctx, opening context.Context) (measured, error) {
 		Plan: r.Plan, Client: r.clientOpts, Topic: r.Topic, Run: r.runID, Starts: starts, Ends: r.endsBefore,
 		Program: r.Program, Early: r.Early,
 	}
+	if retention, cleaned := r.cleanedAfter(); cleaned && r.Verify && r.target.Created {
+		r.cleanup = verify.NewCleanup(retention)
+		o.Hooks.Finished = func(record *kgo.Record, _ time.Duration, err error) {
+			if err == nil {
+				r.cleanup.Acknowledge(record)
+			}
+		}
+	}
 	if r.Second != nil {
 		o.Second = func(s load.Second) { r.Second(s.Number, s.Sides, s.Points) }
 	}
@@ -184,7 +193,7 @@ func (r *run) readBack(ctx context.Context, l *verify.Ledger) (result.Verified, 
 		return result.Verified{}, err
 	}
 	return verify.ReadBack(ctx, verify.Reading{
-		Client: r.clientOpts, Topic: r.Topic, From: r.endsBefore, To: after, Run: r.runID, Bytes: r.Plan.Shape.Size,
+		Client: r.clientOpts, Topic: r.Topic, From: r.endsBefore, To: after, Run: r.runID, Bytes: r.Plan.Shape.Size, Cleanup: r.cleanup,
 	}, l)
 }
 

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/tools/bench/load"
@@ -80,8 +82,22 @@ func (o *Options) topicSettings() map[string]*string {
 	return settings
 }
 
+// cleanedAfter returns the retention time, if TopicConfig sets one for a topic with both compaction and retention.
+func (o *Options) cleanedAfter() (retention time.Duration, cleaned bool) {
+	settings := o.topicSettings()
+	policy, text := settings["cleanup.policy"], settings["retention.ms"]
+	if policy == nil || text == nil || !strings.Contains(*policy, "compact") || !strings.Contains(*policy, "delete") {
+		return 0, false
+	}
+	ms, err := strconv.ParseUint(*text, 10, 40) // more bits would overflow a Duration
+	return time.Duration(ms) * time.Millisecond, err == nil
+}
+
 func (o *Options) checkVerify() error {
+	_, cleaned := o.cleanedAfter()
 	switch {
+	case cleaned && o.Plan.Transactional:
+		return errors.New("--verify cannot check transactions in a compacted topic: leave out --transactional")
 	case !o.Plan.Produces():
 		return errors.New("--verify: --mode consume sends nothing that could be read back")
 	case o.Plan.Acks == 0:

@@ -6,42 +6,51 @@ import (
 	"strings"
 )
 
-// The names that Choose accepts besides those of the shapes.
+// Names with a meaning of their own.
 const (
-	Partitions = "partitions" // all shapes with keyed records
+	Partitions = "partitions" // all shapes with ten producers of keyed records
+	Start      = "start"      // start time and idle memory
 	Failover   = "failover"   // the killing of leaders
+	Ladder     = "ladder"     // one load at rising rates
 )
 
 // Names returns all names that Choose accepts.
-func Names(all []Shape) []string {
+func Names(all []Scenario) []string {
 	var names []string
-	for _, s := range all {
-		names = append(names, s.Short)
+	for _, scenario := range all {
+		names = append(names, scenario.Name)
+		for _, s := range scenario.Shapes {
+			names = append(names, s.Short)
+		}
 	}
-	return append(slices.Compact(names), Partitions, Failover)
+	return append(slices.Compact(names), Partitions)
 }
 
-// Choose selects the named shapes, plus those that they depend on: the shapes that produce what one consumes, and the base
-// that one is compared with. No names select all. It also reports whether failover is selected.
-func Choose(all []Shape, names []string) (chosen []Shape, failover bool, err error) {
-	if len(names) == 0 {
-		return all, true, nil
-	}
+// Choose selects the named scenarios and shapes, and the base of each shape. No names select all. Start comes with every scenario
+// that runs on its nodes.
+func Choose(all []Scenario, names []string) ([]Scenario, error) {
 	for _, name := range names {
 		if !slices.Contains(Names(all), name) {
-			return nil, false, fmt.Errorf("%q is none of %s", name, strings.Join(Names(all), ", "))
+			return nil, fmt.Errorf("%q is none of %s", name, strings.Join(Names(all), ", "))
 		}
 	}
 	wanted := func(s Shape) bool {
-		return slices.Contains(names, s.Short) || s.Keyed && slices.Contains(names, Partitions)
+		return len(names) == 0 || slices.Contains(names, s.scenario) || slices.Contains(names, s.Short) ||
+			s.Keys > 0 && s.Producers == keyedProducers && slices.Contains(names, Partitions)
 	}
-	for _, s := range all {
-		needs := func(other Shape) bool {
-			return wanted(other) && ((other.Reads || other.CatchUp) && other.Topic == s.Topic || other.base == s.Short)
-		}
-		if wanted(s) || slices.ContainsFunc(all, needs) {
-			chosen = append(chosen, s)
+	var chosen []Scenario
+	for _, scenario := range all {
+		shapes := scenario.Shapes
+		scenario.Shapes = slices.DeleteFunc(slices.Clone(shapes), func(s Shape) bool {
+			needs := func(other Shape) bool { return wanted(other) && other.base == s.Short }
+			return s.Short != Start && !wanted(s) && !slices.ContainsFunc(shapes, needs)
+		})
+		if len(scenario.Shapes) > 0 {
+			chosen = append(chosen, scenario)
 		}
 	}
-	return chosen, slices.Contains(names, Failover), nil
+	if len(byNodes(chosen)[0]) == 1 && !wanted(chosen[0].Shapes[0]) {
+		return chosen[1:], nil
+	}
+	return chosen, nil
 }

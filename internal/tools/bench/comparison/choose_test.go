@@ -7,32 +7,38 @@ import (
 )
 
 func TestChoose(t *testing.T) {
-	all := Shapes(DefaultWarmUp, DefaultLength)
-	f := func(names, want string, failover bool) {
-		t.Helper()
-		chosen, losses, err := Choose(all, strings.Fields(names))
+	for names, want := range map[string]string{
+		"partitions":   "start steady backlog few-full keyed-full few keyed light slow-disk java many",
+		"many":         "few many",
+		"backlog":      "start steady backlog",
+		"small one":    "start one small",
+		"read":         "start large read",
+		"hundreds":     "start plain hundreds",
+		"transactions": "start transactions",
+		"failover":     "start failover",
+		"start":        "start",
+		"lz4 shares":   "start queue redelivery lz4",
+	} {
 		var got []string
-		for _, s := range chosen {
-			got = append(got, s.Short)
+		for _, scenario := range chosen(strings.Fields(names)...) {
+			for _, s := range scenario.Shapes {
+				got = append(got, s.Short)
+			}
 		}
-		if err != nil || losses != failover || !slices.Equal(got, strings.Fields(want)) {
-			t.Errorf("%q: %q and failover: %t, %v", names, got, losses, err)
+		if !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("%q: %q", names, got)
 		}
 	}
-	const keyed = "few keyed light slow-disk keyed-full few-full java steady backlog many"
-	f("partitions", keyed, false)
-	f("many", "few many", false)
-	f("backlog", "few few-full steady backlog", false)
-	f("", "callers one small large read transaction transactions spread plain hundreds committed secured secured secured "+
-		keyed+" queue redelivery heartbeats join", true)
-	f("small one", "one small", false)
-	f("read", "large read", false) // which has to be written before
-	f("hundreds", "plain hundreds", false)
-	f("failover", "", true)
-	if _, _, err := Choose(all, []string{"smal"}); err == nil ||
-		!strings.Contains(err.Error(), `"smal" is none of callers, one, small, large, read, transaction, transactions, `+
-			`spread, plain, hundreds, committed, secured, `+strings.ReplaceAll(keyed, " ", ", ")+
-			`, queue, redelivery, heartbeats, join, partitions, failover`) {
+	all := Scenarios(DefaultSizes())
+	if got := Names(chosen()); !slices.Equal(got, Names(all)) {
+		t.Errorf("no names: %q", got)
+	}
+	const released = "callers one small large read transaction transactions spread plain hundreds committed secured few keyed light " +
+		"slow-disk keyed-full few-full java steady backlog many queue redelivery heartbeats join partitions failover"
+	if _, err := Choose(all, strings.Fields(released)); err != nil {
+		t.Error(err)
+	}
+	if _, err := Choose(all, []string{"smal"}); err == nil || !strings.Contains(err.Error(), `"smal" is none of start, cluster, `) {
 		t.Error(err)
 	}
 }

@@ -1,17 +1,12 @@
-// Package comparison implements chronik-bench compare: it measures Apache Kafka and chronik, three nodes each, on one
-// machine and with the same client.
+// Package comparison implements chronik-bench compare: it measures Apache Kafka and chronik on one machine, with the same client.
 //
-// A machine's speed varies over time, so the systems take turns, A B A B. Each turn measures everything, on new nodes with
-// empty directories, while the other system is stopped:
+// A Shape is a kind of load, and its lines are the figures that it yields. A Scenario is a group of related shapes on one Layout of
+// nodes. A turn runs all scenarios of a layout on the same nodes of one system, so that JVMs stay warm:
 //
-//	start ─▶ first acknowledged record ─▶ idle memory ─▶ warm-up of a JIT ─▶ each Shape ─▶ leaders killed ─▶ Close
+//	start ─▶ for each scenario, for each shape: warm-up of the JVMs ─▶ measure ─▶ read back ─▶ save ─▶ Close
 //
-// A turn then measures the paired shapes on two single nodes (secured.go), and keyed records (keyed.go) and groups
-// (groups.go) on three new nodes each. Their partitions and members would slow down the other loads and the failover, and
-// after a failover the leaders are not evenly spread.
-//
-// A Shape is a kind of load. Its lines are the rows of the result: each names a figure, its better direction and its goals.
-// Each turn, or each round of a paired shape, adds one value to a line. Package report computes medians, ranges and ratios.
+// The systems take turns, A B A B, and only one has processes at a time. Pausing the other would not do: its nodes would fence each
+// other afterwards. Package saved keeps the measurements, and package report computes medians, ranges and ratios.
 //
 // System and Cluster run the processes (internal/tools/bench/nodes), and Load runs the client, so this package can be tested
 // without a broker.

@@ -20,25 +20,30 @@ type fakes struct {
 // fakeSystem is a system whose results follow from its speed and from the number of its turns.
 type fakeSystem struct {
 	*fakes
-	name   string
-	speed  float64
-	synced bool
-	jit    bool
-	noDisk bool // its directories are on no block device
-	turns  int
+	name     string
+	speed    float64
+	synced   bool
+	jit      bool
+	noDisk   bool // its directories are on no block device
+	role     report.Role
+	compiled time.Duration
+	turns    int
 }
 
 func (s *fakeSystem) Describe(context.Context) (report.System, error) {
-	return report.System{Name: s.name, Version: "1", Synced: s.synced, JIT: s.jit}, s.did("describe")
+	return report.System{Name: s.name, Version: "1", Synced: s.synced, JIT: s.jit, Role: s.role}, s.did("describe")
 }
 
-func (s *fakeSystem) Cluster(context.Context) (Cluster, error) {
+func (s *fakeSystem) Cluster(context.Context, Layout) (Cluster, error) {
 	if s.open != 0 {
 		return nil, errors.New("another cluster is open")
 	}
+	if err := s.did("cluster"); err != nil {
+		return nil, err
+	}
 	s.turns++
 	s.open++
-	return &fakeCluster{fakeSystem: s}, s.did("cluster")
+	return &fakeCluster{fakeSystem: s}, nil
 }
 
 func (s *fakeSystem) Node(_ context.Context, security Security) (Node, error) {
@@ -82,10 +87,14 @@ func (c *fakeCluster) Start(context.Context) (time.Duration, error) {
 
 func (c *fakeCluster) Usage() (Usage, error) {
 	c.samples++
-	return Usage{ResidentBytes: int64(c.turns) * 1e7, DiskCounted: !c.noDisk}, nil
+	return Usage{ResidentBytes: int64(c.turns) * 1e7, DiskCounted: !c.noDisk, Compiled: c.compiled}, nil
 }
 
 func (c *fakeCluster) DropCaches(context.Context) error { return c.did("settle") }
+
+func (c *fakeCluster) DeleteTopic(_ context.Context, topic string) error {
+	return c.did("delete " + topic)
+}
 
 func (c *fakeCluster) LimitDisk(writes int) error { return c.did(fmt.Sprint("limit ", writes)) }
 
@@ -106,9 +115,10 @@ func (f *fakes) load(systems ...*fakeSystem) Load {
 			if system.name != bootstrap[0] {
 				continue
 			}
-			side := result.Side{Name: "produce", Records: int64(1000 * system.speed * float64(system.turns)), Bytes: 1e9}
+			side := result.Side{Name: "produce", Records: int64(1000 * system.speed * float64(system.turns)), Bytes: 1e6}
+			side.Records = max(side.Records, int64(10*s.Rate))
 			side.Latency = result.Latency{P50: 1 / system.speed, P99: 10 / system.speed, Max: 100}
-			return result.Result{Name: "produce", Started: time.Now(), Seconds: 10, Sides: []result.Side{side}},
+			return result.Result{Name: "produce", Started: time.Now(), Seconds: 10, Sides: []result.Side{side, side}},
 				system.did(fmt.Sprint("load ", s.Topic))
 		}
 		return result.Result{}, errors.New("nobody is there")

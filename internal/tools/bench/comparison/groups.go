@@ -11,14 +11,15 @@ import (
 // heartbeatWarmUps multiplies the warm-up for heartbeats. They are few requests, and a JVM compiles only hot code.
 const heartbeatWarmUps = 5
 
-// groupShapes returns the loads of chronik-bench groups. The one that leaves the nodes the most to clean up comes last.
-func groupShapes(warmUp, length time.Duration) []Shape {
-	const joins = "one joins 1,000 members on 10,000 partitions: "
-	warmUp *= heartbeatWarmUps
+// queueRate is how many records a share group works off for each second of Sizes.Length.
+const queueRate = 200_000
+
+// shareShapes returns the loads of share groups.
+func shareShapes(z Sizes) []Shape {
 	return []Shape{
 		{
 			Name: "a share group of 12 works off records of 100 B, 6 partitions", Short: "queue",
-			Groups: "--members 12 --partitions 6 --records 2000000 --replication-factor 3",
+			Groups: fmt.Sprintf("--members 12 --partitions 6 --records %.0f --replication-factor 3", max(1, queueRate*z.Length.Seconds())),
 			lines: []line{
 				{what: "share group of 12, 100 B, 6 partitions: acknowledged and confirmed", unit: "records/s",
 					better: report.More, of: rate, goals: ratioGoal(2)},
@@ -32,6 +33,14 @@ func groupShapes(warmUp, length time.Duration) []Shape {
 					unit: "ms", better: report.Less, of: p99, goals: valueGoal(100)},
 			},
 		},
+	}
+}
+
+// groupShapes returns the loads of consumer groups. The one that leaves the nodes the most to clean up comes last.
+func groupShapes(z Sizes) []Shape {
+	const joins = "one joins 1,000 members on 10,000 partitions: "
+	warmUp, length := heartbeatWarmUps*z.WarmUp, z.Length
+	return []Shape{
 		{
 			Name: "heartbeats of 10,000 groups of one member", Short: "heartbeats", WarmUp: warmUp, Length: length,
 			Groups: fmt.Sprintf("--groups 10000 --warm-up %s --duration %s --replication-factor 3", warmUp, length),
@@ -42,7 +51,8 @@ func groupShapes(warmUp, length time.Duration) []Shape {
 		},
 		{
 			Name: "joins of a group of 1,000 members on 10,000 partitions", Short: "join", Length: 25 * time.Second,
-			Groups: "--members 1000 --partitions 10000 --joins 5 --replication-factor 1",
+			Groups:      "--members 1000 --partitions 10000 --joins 5 --replication-factor 1",
+			groupsRound: " --partitions 1000", // creating all of them again would take most of a round
 			lines: []line{
 				{what: joins + "heartbeat that computes the assignment, p50 of 5", unit: "ms",
 					better: report.Less, of: p50, goals: valueGoal(50)},
@@ -59,10 +69,10 @@ func groupShapes(warmUp, length time.Duration) []Shape {
 	}
 }
 
-const groupsNote = "Rows of groups were measured on three new nodes, with members that send the protocol's requests themselves, " +
+const groupsNote = "Rows of groups were measured with members that send the protocol's requests themselves, " +
 	"each on connections of its own. " +
 	"Members send heartbeats at the interval that the broker tells them, evenly spread. " +
-	"The share group works off 2,000,000 records in batches of 16 KiB, after as many to warm up. It fetches 500 at a time, and a " +
+	"The share group works off its records in batches of 16 KiB, after as many to warm up. It fetches 500 at a time, and a " +
 	"record counts " +
 	"when the broker has confirmed its acknowledgement. The 10,000 partitions have one replica each."
 

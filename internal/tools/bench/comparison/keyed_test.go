@@ -16,8 +16,7 @@ import (
 // only returns a change of the options to one turn of the named shapes.
 func only(names ...string) func(*Options) {
 	return func(o *Options) {
-		o.Shapes, _, _ = Choose(Shapes(0, DefaultLength), names)
-		o.Turns, o.Losses = 1, 0
+		o.Scenarios, o.Turns = chosen(names...), 1
 	}
 }
 
@@ -33,14 +32,13 @@ func values(t *testing.T, c report.Comparison, shape, figure string) [][]float64
 
 // The nodes are in their cgroups from the start, and the limit holds for its own shape alone, even if that fails.
 func TestSlowDiskIsLimitedForItsLoad(t *testing.T) {
-	_, f, err := compare(t.Context(), "", only("light", "slow-disk", "keyed-full"))
-	const want = "A close,A cluster,A start,A limit 0,A load keyed-288,A settle,A limit 3000,A load keyed-288,A limit 0," +
-		"A settle,A load keyed-288,A close"
+	_, f, err := compare(t.Context(), "", only("light", "slow-disk", "java"))
+	const want = "A start,A limit 0,A settle,A load keyed-288-g0,A settle,A limit 3000,A load keyed-288-g0,A limit 0,A settle"
 	if did := strings.Join(f.events, ","); err != nil || !strings.Contains(did, want) {
 		t.Errorf("%v after %s", err, did)
 	}
-	_, f, err = compare(t.Context(), "A load keyed-288", only("slow-disk"))
-	if did := strings.Join(f.events, ","); !errors.Is(err, errFake) || !strings.HasSuffix(did, "A load keyed-288,A limit 0,A close") {
+	_, f, err = compare(t.Context(), "A load keyed-288-g0", only("slow-disk"))
+	if did := strings.Join(f.events, ","); !errors.Is(err, errFake) || !strings.Contains(did, "A load keyed-288-g0,A limit 0,A close") {
 		t.Errorf("%v after %s", err, did)
 	}
 }
@@ -73,14 +71,13 @@ func TestDiskWritesAreLeftOutWithoutADevice(t *testing.T) {
 	}
 }
 
-// Latency grows with the partitions here, and the larger load has records that failed.
+// Latency grows with the partitions here.
 func TestShapesAreComparedWithTheirBase(t *testing.T) {
 	c, _, err := compare(t.Context(), "", func(o *Options) {
 		only("keyed")(o)
 		o.Load = func(_ context.Context, _ []string, s Shape) (result.Result, error) {
 			ms := float64(s.Partitions)
-			side := result.Side{Records: 1, Latency: result.Latency{P50: ms, P99: ms + 2, Max: ms + 2}}
-			side.Errors = map[string]int64{"late": int64(s.Partitions - 3)}
+			side := result.Side{Records: usualRate, Latency: result.Latency{P50: ms, P99: ms + 2, Max: ms + 2}}
 			return result.Result{Seconds: 1, Sides: []result.Side{side}}, nil
 		}
 	})
@@ -90,51 +87,43 @@ func TestShapesAreComparedWithTheirBase(t *testing.T) {
 			t.Errorf("%s: %v, not %g", figure, got, want)
 		}
 	}
-	if len(c.Remarks) != 2 || !strings.Contains(c.Remarks[1], "B, keys, 288 partitions, 10,000 a second: 285 records failed") {
-		t.Errorf("remarks %q", c.Remarks)
-	}
 }
 
-// Only a system with a JIT compiler is warmed up: once for each cluster that gets a load, and without a trace in the results.
-func TestJITIsWarmedUpOnce(t *testing.T) {
-	var first, last time.Duration
-	c, f, err := compare(t.Context(), "", func(o *Options) {
-		only("one", "transaction", "few", "light")(o)
-		o.Systems[0].(*fakeSystem).jit, o.JITWarmUp = true, time.Minute
-		o.Progress = func(_ string, left time.Duration) { first, last = max(first, left), left }
-	})
-	require.NoError(t, err)
-	var loads []string
-	for _, event := range f.events {
-		if system, topic, is := strings.Cut(event, " load "); is {
-			loads = append(loads, system+":"+topic)
-		}
-	}
-	const want = "A:keyed-12 A:warm-up A:caller A:transaction A:keyed-288 A:keyed-3 A:keyed-288 B:caller B:transaction B:keyed-3 B:keyed-288"
-	if got := strings.Join(loads, " "); got != want || len(c.Runs) != 8 {
-		t.Errorf("%d runs of the loads %s", len(c.Runs), got)
-	}
-	if first != 2*time.Minute+8*DefaultLength || last != 0 {
-		t.Errorf("%s were left at first, and %s at last", first, last)
-	}
-}
-
-// A system that is behind for all of the measured time has a latency, and the other system still gets its turn.
+// A system that is behind for all of the measured time has no latency, and that is no failure.
 func TestManyPartitionsArePrimedAndMayFallBehind(t *testing.T) {
 	var lengths []time.Duration
 	c, _, err := compare(t.Context(), "", func(o *Options) {
-		all := keyedShapes(time.Second, DefaultLength)
-		o.Shapes, o.Turns = all[len(all)-1:], 1
+		only("many")(o)
+		o.Scenarios[0].Shapes = o.Scenarios[0].Shapes[1:]
+		o.Scenarios[0].Shapes[0].WarmUp = time.Second
 		o.Load = func(_ context.Context, _ []string, s Shape) (result.Result, error) {
 			lengths = append(lengths, s.Length)
-			return result.Result{Seconds: 1, Sides: []result.Side{{Latency: result.Latency{P50: 2e4, Max: 3e4}}}}, result.ErrNoRecords
+			side := result.Side{Latency: result.Latency{P50: 2e4, Max: 3e4}, Errors: map[string]int64{"late": 7}}
+			return result.Result{Seconds: 1, Sides: []result.Side{side}}, result.ErrNoRecords
 		}
 	})
 	require.NoError(t, err)
-	if got := values(t, c, "2,880", "p50"); !slices.Equal(got[1], []float64{2e4}) {
-		t.Errorf("p50 %v", got)
+	if got := c.Rows[0].Cell(1); got != report.NotSustained || !strings.Contains(c.Remarks[1], "7 records failed") || len(c.MissedGoals()) != 1 {
+		t.Errorf("p50 %s, remarks %q, missed %q", got, c.Remarks, c.MissedGoals())
 	}
-	if want := []time.Duration{time.Second, DefaultLength, time.Second, DefaultLength}; !slices.Equal(lengths, want) {
+	if want := []time.Duration{time.Second, length, time.Second, length}; !slices.Equal(lengths, want) {
 		t.Errorf("loads of %v", lengths)
+	}
+}
+
+func TestProducersAndConsumersMustSustainARate(t *testing.T) {
+	for records, want := range map[[2]int64]bool{{1000, 3000}: true, {980, 2940}: true, {900, 3000}: false, {1000, 2000}: false} {
+		l := loaded{Result: result.Result{Seconds: 10, Sides: []result.Side{{Records: records[0]}, {Records: records[1]}}}}
+		if l.sustains(Shape{Rate: 100, Consumers: 3}) != want {
+			t.Errorf("%v: sustained is not %t", records, want)
+		}
+	}
+}
+
+func TestTheLongRunNeedsRetentionAndCompaction(t *testing.T) {
+	for v, want := range map[result.Verified]bool{{Expired: 1}: false, {Compacted: 1}: false, {Expired: 1, Compacted: 1}: true} {
+		if _, err := describeCleanup(&v); (err == nil) != want {
+			t.Errorf("%+v: %v", v, err)
+		}
 	}
 }

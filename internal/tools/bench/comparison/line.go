@@ -1,7 +1,7 @@
 package comparison
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/result"
@@ -15,6 +15,7 @@ type line struct {
 	of         func(loaded) (float64, bool) // computes the value from a load; false if it is unknown
 	bounded    bool                         // the value is a throughput, to which the machine's ceiling applies
 	optional   bool                         // the comparison goes on if the value is unknown
+	explains   bool                         // as in saved.Figure
 }
 
 // with returns the line with the given goals.
@@ -26,6 +27,8 @@ func (l line) with(goals []report.Goal) line {
 // overBase returns a line that divides this one's value by that of the shape's base, which the text describes.
 func (l line) overBase(text string, goal float64) line {
 	l.what, l.unit, l.of, l.goals = l.what+" over that "+text, "times", timesBase(l.of), valueGoal(goal)
+	l.optional = true // the base may have failed
+	l.explains = true
 	return l
 }
 
@@ -33,37 +36,42 @@ func (l line) overBase(text string, goal float64) line {
 func valueGoal(limit float64) []report.Goal { return []report.Goal{{Of: report.Value, Limit: limit}} }
 func ratioGoal(limit float64) []report.Goal { return []report.Goal{{Of: report.Ratio, Limit: limit}} }
 
-// startLine and the following lines measure the cluster itself, without a shape.
-func startLine() line {
-	return line{what: "start of three nodes, to the first acknowledged record", unit: "s", better: report.Less, goals: valueGoal(1)}
+// rateLine and the following lines are those that many shapes have.
+func rateLine() line {
+	return line{what: "acknowledged", unit: "records/s", better: report.More, of: rate}
 }
-
-func idleLine() line {
-	return line{what: "memory of a node, before any load", unit: "MB", better: report.Less, goals: valueGoal(25)}
-}
-
-// medianGapLine is the median failover time of a turn.
-func medianGapLine(losses int) line {
-	return line{
-		what: fmt.Sprintf("kill -9 of a leader, longest time without an acknowledgement: p50 of %d a turn", losses),
-		unit: "s", better: report.Less, goals: valueGoal(0.5),
-	}
-}
-
-// longestGapLine is the longest failover time of a turn. It has the goal for the p99, because a turn has too few failovers
-// to tell them apart.
-func longestGapLine(losses int) line {
-	return line{
-		what: fmt.Sprintf("kill -9 of a leader, longest time without an acknowledgement: longest of %d a turn", losses),
-		unit: "s", better: report.Less, goals: []report.Goal{{Name: "p99", Of: report.Value, Limit: 1}},
-	}
-}
+func p50Line() line   { return line{what: "p50", unit: "ms", better: report.Less, of: p50} }
+func p99Line() line   { return line{what: "p99", unit: "ms", better: report.Less, of: p99} }
+func coresLine() line { return line{what: "nodes' CPU", unit: "cores", better: report.Less, of: cores} }
 
 // loaded is the result of a shape's load, and the nodes' resource use during its measured time.
 type loaded struct {
 	result.Result
-	used used
-	base *loaded // of the shape's base in the same turn; nil if it has none
+	used  used
+	base  *loaded   // of the shape's base in the same turn; nil if it has none
+	waits []float64 // seconds until an acknowledgement, after the start or after each failover
+}
+
+// A fixed rate is sustained if producers and consumers end at most this far behind it: the longer of a time in seconds, and a share
+// of the measured time.
+const (
+	behindSecondsMax = 0.3
+	behindShareMax   = 0.01
+)
+
+// sustains reports whether the load kept up with the shape's fixed rate, if it has one, and no record failed.
+func (l loaded) sustains(s Shape) bool {
+	if s.Rate == 0 {
+		return true
+	}
+	due := s.Rate * (l.Seconds - max(behindSecondsMax, behindShareMax*l.Seconds))
+	copies := []int{1, s.Consumers} // by side
+	for i, side := range l.Sides {
+		if side.Failures() > 0 || float64(side.Records) < due*float64(copies[i]) {
+			return false
+		}
+	}
+	return true
 }
 
 // side returns the first side of the traffic, or nil if nothing was measured.
@@ -134,12 +142,32 @@ func (l loaded) latency(of func(result.Latency) float64) (float64, bool) {
 	return of(s.Latency), true
 }
 
-// p50EndToEnd is the median latency on the consumer's side.
-func p50EndToEnd(l loaded) (float64, bool) {
-	if len(l.Sides) < 2 || l.Sides[1].Latency.Max == 0 {
+// consumers returns the load as its consumers saw it.
+func (l loaded) consumers() loaded {
+	l.Sides = l.Sides[min(1, len(l.Sides)):]
+	return l
+}
+
+func p50EndToEnd(l loaded) (float64, bool) { return p50(l.consumers()) }
+func p99EndToEnd(l loaded) (float64, bool) { return p99(l.consumers()) }
+
+// worstMinute is the highest end-to-end p99 of any minute.
+func worstMinute(l loaded) (float64, bool) {
+	s := l.consumers().side()
+	if s == nil || len(s.MinuteP99) == 0 {
 		return 0, false
 	}
-	return l.Sides[1].Latency.P50, true
+	return slices.Max(s.MinuteP99), true
+}
+
+func perBatch(l loaded) (float64, bool)   { return l.batching((*result.Batching).PerBatch) }
+func perRequest(l loaded) (float64, bool) { return l.batching((*result.Batching).PerRequest) }
+
+func (l loaded) batching(of func(*result.Batching) float64) (float64, bool) {
+	if l.Batching == nil {
+		return 0, false
+	}
+	return of(l.Batching), true
 }
 
 func cpuPerRecord(l loaded) (float64, bool) {

@@ -14,14 +14,23 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/limits"
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/result"
+	"github.com/chronik/chronik/internal/tools/bench/saved"
 )
+
+const length = 10 * time.Second
+
+func chosen(names ...string) []Scenario {
+	scenarios, _ := Choose(Scenarios(Sizes{Length: length, Long: time.Minute, Losses: 4}), names)
+	return scenarios
+}
 
 // compare has two fake systems compared in two turns each.
 func compare(ctx context.Context, fail string, change func(*Options)) (report.Comparison, *fakes, error) {
 	f := &fakes{fail: fail}
-	a, b := &fakeSystem{fakes: f, name: "A", speed: 1}, &fakeSystem{fakes: f, name: "B", speed: 4}
+	a, b := &fakeSystem{fakes: f, name: "A", speed: 1, role: report.Baseline}, &fakeSystem{fakes: f, name: "B", speed: 4}
 	o := Options{
-		Title: "A and B", Systems: []System{a, b}, Shapes: Shapes(0, DefaultLength)[1:3], Turns: 2, Losses: 4, Load: f.load(a, b),
+		Title: "A and B", Systems: []System{a, b}, Scenarios: chosen("one", "small", Failover), Turns: 2, Load: f.load(a, b),
+		Save: func([]saved.Measurement) error { return nil }, Progress: func(string, time.Duration) {},
 		Machine: func() result.Machine {
 			return result.Machine{Cores: 2, LoadStart: strings.Join(f.events[max(0, len(f.events)-1):], "")}
 		},
@@ -40,22 +49,25 @@ func TestSystemsTakeTurns(t *testing.T) {
 		o.Progress = func(s string, at time.Duration) { told, left = append(told, s), append(left, at) }
 	})
 	require.NoError(t, err)
-	turn := func(name string) []string {
-		return []string{name + " cluster", name + " start", name + " load caller", name + " settle", name + " load small",
-			name + " lose", name + " lose", name + " lose", name + " lose", name + " close"}
+	turn := func(name string) (events []string) {
+		const all = "cluster,start,settle,load one-g0,delete one-g0,settle,load small-g1,delete small-g1,settle,lose,lose,lose,lose,close"
+		for event := range strings.SplitSeq(all, ",") {
+			events = append(events, name+" "+event)
+		}
+		return events
 	}
 	want := slices.Concat([]string{"A describe", "B describe"}, turn("A"), turn("B"), turn("A"), turn("B"))
 	if !slices.Equal(f.events, want) {
 		t.Errorf("did %q\nnot %q", f.events, want)
 	}
-	if len(told) != 4*7 || told[7] != "turn 1 of 2, B: start" || told[27] != "turn 2 of 2, B: kill -9 of a leader, 4 of 4" {
+	if len(told) != 4*10 || told[10] != "turn 1 of 2, B: start" || told[38] != "turn 2 of 2, B: kill -9 of a leader, 4 of 4" {
 		t.Errorf("progress messages %q", told)
 	}
 	// The estimate counts the two shapes of each turn.
-	if turn := 2 * DefaultLength; left[0] != 4*turn || left[2] != 4*turn-DefaultLength || left[7] != 3*turn || left[27] != 0 {
+	if turn := 2 * length; left[0] != 4*turn || left[3] != 4*turn-length || left[10] != 3*turn || left[38] != 0 {
 		t.Errorf("left %v", left)
 	}
-	if c.Machine.LoadStart != "" || c.Machine.LoadEnd != "B close" {
+	if c.Machine.LoadStart != "A start" || c.Machine.LoadEnd != "B lose" {
 		t.Errorf("machine %+v", c.Machine)
 	}
 	var runs []string
@@ -70,8 +82,8 @@ func TestSystemsTakeTurns(t *testing.T) {
 }
 
 func TestGroupsHaveNodesOfTheirOwn(t *testing.T) {
-	c, f, err := compare(t.Context(), "", func(o *Options) { o.Shapes, o.Turns, o.Losses = groupShapes(0, DefaultLength)[:2], 1, 1 })
-	const want = "A cluster,A start,A lose,A close,A cluster,A start,A load ,A settle,A load ,A close,B cluster"
+	c, f, err := compare(t.Context(), "", only("queue", "heartbeats"))
+	const want = "B load ,B close,A cluster,A start,A settle,A load ,A close,B cluster"
 	if did := strings.Join(f.events, ","); err != nil || !strings.Contains(did, want) {
 		t.Fatalf("%v after %s", err, did)
 	}
@@ -109,24 +121,27 @@ func TestLinesHaveAValueOfEachTurn(t *testing.T) {
 		t.Error(err)
 	}
 	var table bytes.Buffer
-	if err := report.WriteTable(&table, c); err != nil || !strings.Contains(table.String(), "≤ 0.4 × A: reached") {
+	if err := report.WriteTable(&table, c); err != nil || !strings.Contains(table.String(), "≤ 0.5 × A: reached") {
 		t.Errorf("%v in\n%s", err, &table)
 	}
 }
 
-// Whatever goes wrong, the cluster is closed, and what was found before is returned.
+// Whatever goes wrong, the cluster is closed, and all other loads are measured.
 func TestFailures(t *testing.T) {
-	for fail, values := range map[string]int{"B cluster": 1, "B start": 1, "B load caller": 1,
-		"B load small": 2, "B lose": 2, "B close": 2} {
-		c, f, err := compare(t.Context(), fail, nil)
-		if c.Unfinished == "" || !errors.Is(err, errFake) || !strings.Contains(err.Error(), "turn 1 of 2, B") {
-			t.Errorf("%s: %v", fail, err)
+	for fail, want := range map[string][2]int{"B cluster": {0, 0}, "B start": {0, 0}, "B load one-g0": {0, 2},
+		"B load small-g1": {2, 0}, "B lose": {2, 2}, "B close": {2, 2}} {
+		kept := map[string]int{} // the number of values, by system and load
+		c, f, err := compare(t.Context(), fail, func(o *Options) {
+			o.Save = func(turns []saved.Measurement) error {
+				kept[turns[0].System.Name+turns[0].Load] = len(turns) * len(turns[0].Figures[0].Values)
+				return nil
+			}
+		})
+		if c.Unfinished == "" || !errors.Is(err, errFake) || !strings.Contains(err.Error(), "turn 1 of 2, B") || f.open != 0 {
+			t.Errorf("%s: %v, %d open", fail, err, f.open)
 		}
-		if closed := f.events[len(f.events)-1] == "B close"; closed == (fail == "B cluster") {
-			t.Errorf("%s: %q", fail, f.events)
-		}
-		if n := len(c.Rows[0].Values[0]) + len(c.Rows[0].Values[1]); n != values {
-			t.Errorf("%s: %d values", fail, n)
+		if [2]int{kept["Bone"], kept["Bsmall"]} != want || kept["Aone"] != 2 {
+			t.Errorf("%s: saved %v", fail, kept)
 		}
 		if err := report.WriteComparison(io.Discard, c); err != nil {
 			t.Errorf("%s: %v", fail, err)
@@ -148,14 +163,14 @@ func TestInterruption(t *testing.T) {
 			return load(ctx, b, s)
 		}
 	})
-	if !errors.Is(err, interrupted) || c.Unfinished != "turn 1 of 2, A: interrupted" || len(c.Rows[0].Values[0]) != 0 || f.open != 0 {
+	if !errors.Is(err, interrupted) || c.Unfinished != "turn 1 of 2, A: interrupted" || len(c.Rows) != 2 || f.open != 0 {
 		t.Errorf("%v with %v, %d open", err, c.Rows[0], f.open)
 	}
 }
 
 func TestWhatCannotBeCompared(t *testing.T) {
 	for _, change := range []func(*Options){
-		func(o *Options) { o.Systems = o.Systems[:1] }, func(o *Options) { o.Turns = 0 }, func(o *Options) { o.Losses = -1 },
+		func(o *Options) { o.Systems = nil }, func(o *Options) { o.Turns = 0 },
 	} {
 		if _, f, err := compare(t.Context(), "", change); err == nil || len(f.events) > 0 {
 			t.Errorf("%v after %q", err, f.events)

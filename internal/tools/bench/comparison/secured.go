@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/result"
+	"github.com/chronik/chronik/internal/tools/bench/saved"
 )
 
 // SecuredTopics is the prefix of the paired shapes' topics.
@@ -43,18 +44,19 @@ func securedShapes() []Shape {
 	}
 	for i := range all {
 		s := &all[i]
-		s.Short, s.Paired = "secured", true
+		s.Short = "secured"
 		s.lines = []line{
 			{what: s.Name + ": TLS alone", unit: "records/s", better: report.More, of: rateOfBase},
 			{what: s.Name + ": SASL_SSL, 1,000 ACLs and quotas", unit: "records/s", better: report.More, of: rate},
-			{what: s.Name + ": that as a share of TLS alone", unit: "%", better: report.More, of: shareOfBase, goals: valueGoal(95)},
+			{what: s.Name + ": that as a share of TLS alone", unit: "%", better: report.More, of: shareOfBase,
+				explains: true, goals: valueGoal(95)},
 		}
 	}
 	return all
 }
 
 func securedNote() string {
-	return fmt.Sprintf("Rows of one node compare two single nodes of a system, so that no replication hides what security costs. "+
+	return fmt.Sprintf("Rows with TLS compare two single nodes of a system, so that no replication hides what security costs. "+
 		"One has TLS alone. "+
 		"The other has SCRAM-SHA-512 over TLS, a user who is no super user, 1,000 ACLs, and quotas that are too high to throttle. "+
 		"They were loaded by turns, A B B A, in %d rounds a turn, and a share is of two loads that followed each other. "+
@@ -65,37 +67,58 @@ func securedNote() string {
 type pair struct {
 	*turn
 	nodes [2]Node
-	runs  map[string]int // the index in found.Runs of each run's name
 }
 
-// runPair measures the paired shapes. The cluster must have been closed.
-func (t *turn) runPair(ctx context.Context) (err error) {
-	shapes := t.shapes(onPair)
-	if len(shapes) == 0 {
-		return nil
+// runPair measures shapes alternately on two single nodes. The node with only TLS is the other's base.
+func (t *turn) runPair(ctx context.Context, shapes []Shape) (err error) {
+	p := pair{turn: t}
+	var found []*saved.Measurement
+	for _, s := range shapes {
+		found = append(found, t.begin(s))
 	}
-	p := pair{turn: t, runs: make(map[string]int)}
 	order := []Security{TLSAlone, Secured}
 	for _, security := range order {
 		t.progress(fmt.Sprint("start of one node, ", security))
-		if p.nodes[security], err = t.Systems[t.system].Node(ctx, security); err != nil {
-			return orCause(ctx, err)
+		if p.nodes[security], err = t.system.Node(ctx, security); err != nil {
+			return err
 		}
 		defer func() { err = errors.Join(err, p.nodes[security].Close()) }()
+		if err := p.warmUp(ctx, p.nodes[security], shapes, found); err != nil {
+			return err
+		}
 	}
+	failures := make([]error, len(shapes))
 	for round := range rounds + 1 {
-		for _, s := range shapes {
-			if err := p.measureBoth(ctx, s, round, order); err != nil {
-				return orCause(ctx, fmt.Errorf("%s: %w", s.Name, err))
+		for i, s := range shapes {
+			if failures[i] == nil {
+				failures[i] = p.measureBoth(ctx, s, found[i], round, order)
 			}
 		}
 		slices.Reverse(order)
 	}
+	for i, s := range shapes {
+		t.finish(ctx, s, found[i], failures[i])
+	}
 	return nil
 }
 
+// warmUp warms a node up on each shape.
+func (p *pair) warmUp(ctx context.Context, node Node, shapes []Shape, found []*saved.Measurement) error {
+	d := driver{turn: p.turn, nodes: node}
+	for i, s := range shapes {
+		s.CommandConfig = node.CommandConfig()
+		if err := d.turnTo(ctx, s); err != nil {
+			return err
+		}
+		if err := d.warmUp(ctx, s, found[i]); err != nil {
+			return fmt.Errorf("%s: %w", s.Name, err)
+		}
+	}
+	return d.deleteTopic(ctx)
+}
+
 // measureBoth loads one node and then the other with a round's part of a shape.
-func (p *pair) measureBoth(ctx context.Context, s Shape, round int, order []Security) error {
+func (p *pair) measureBoth(ctx context.Context, s Shape, m *saved.Measurement, round int, order []Security) error {
 	p.progress(fmt.Sprintf("%s, round %d of %d", s.Name, round, rounds))
 	s.Topic, s.WarmUp = fmt.Sprint(s.Topic, "-", round), part(s.WarmUp, round)
 	if !s.Reads { // a consumer stops at the end of the round's records
@@ -106,7 +129,7 @@ func (p *pair) measureBoth(ctx context.Context, s Shape, round int, order []Secu
 	for _, security := range order {
 		node := p.nodes[security]
 		var err error
-		if found[security], err = p.load(ctx, s, security); err != nil {
+		if found[security], err = p.load(ctx, s, m, security); err != nil {
 			return err
 		}
 		// Write back now, so that the other node does not pay for this load. Records that are consumed next must stay
@@ -123,11 +146,11 @@ func (p *pair) measureBoth(ctx context.Context, s Shape, round int, order []Secu
 		return nil
 	}
 	found[Secured].base = &found[TLSAlone]
-	return p.addLines(s, found[Secured])
+	return addValues(m, s, found[Secured])
 }
 
 // load runs a shape on one node, and retries if no record fell into the measured time.
-func (p *pair) load(ctx context.Context, s Shape, security Security) (loaded, error) {
+func (p *pair) load(ctx context.Context, s Shape, m *saved.Measurement, security Security) (loaded, error) {
 	node := p.nodes[security]
 	s.CommandConfig = node.CommandConfig()
 	for try := 1; ; try++ {
@@ -137,7 +160,7 @@ func (p *pair) load(ctx context.Context, s Shape, security Security) (loaded, er
 		if err := errors.Join(err, ctx.Err()); err != nil && !again {
 			return loaded{}, err
 		}
-		p.keep(r)
+		keep(m, r)
 		if !again {
 			return loaded{Result: r}, nil
 		}
@@ -146,14 +169,13 @@ func (p *pair) load(ctx context.Context, s Shape, security Security) (loaded, er
 
 // keep replaces the previous round's result, because the report plots every result. The counts of verified records
 // accumulate.
-func (p *pair) keep(r result.Result) {
-	i, there := p.runs[r.Name]
-	if !there {
-		p.runs[r.Name] = len(p.found.Runs)
-		p.addRun(r)
+func keep(m *saved.Measurement, r result.Result) {
+	i := slices.IndexFunc(m.Runs, func(other result.Result) bool { return other.Name == r.Name })
+	if i < 0 {
+		m.Runs = append(m.Runs, r)
 		return
 	}
-	last := &p.found.Runs[i].Result
+	last := &m.Runs[i]
 	if r.Verified == nil {
 		r.Verified = last.Verified
 	} else if last.Verified != nil {

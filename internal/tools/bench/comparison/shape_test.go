@@ -11,31 +11,23 @@ import (
 
 // Report lines are unique and have valid goals, and a shape only reads a topic that an earlier one wrote.
 func TestShapes(t *testing.T) {
-	shapes := Shapes(3*time.Second, 8*time.Second)
-	written, lines := map[string]Shape{}, []line{startLine(), idleLine(), medianGapLine(5), longestGapLine(5)}
-	for _, s := range shapes {
-		lines = append(lines, s.lines...)
-		if s.Groups != "" {
-			continue
-		}
-		if len(s.lines) == 0 || s.Length != 8*time.Second || s.Partitions < 1 || s.RecordBytes < 1 {
-			t.Errorf("%+v", s)
-		}
-		before, there := written[s.Topic]
-		switch {
-		case s.Keyed:
-			if s.CatchUp && !there || !s.Verify || s.WarmUp < 3*time.Second {
+	var lines []line
+	names := map[string]bool{}
+	for _, scenario := range Scenarios(Sizes{WarmUp: 3 * time.Second, Length: 8 * time.Second, Long: 8 * time.Second, Losses: 5}) {
+		var before Shape
+		for _, s := range scenario.Shapes {
+			switch {
+			case names[s.Name] || len(s.lines) == 0:
+				t.Errorf("%s is there twice, or has no lines", s.Name)
+			case s.Topic == "":
+			case s.Length != 8*time.Second || s.Partitions < 1 || s.RecordBytes < 1 || !s.Reads && (!s.Verify || s.WarmUp < 3*time.Second):
 				t.Errorf("%+v", s)
+			case s.Topic == before.Topic && (before.Partitions != s.Partitions || before.RecordBytes != s.RecordBytes),
+				s.Reads && (before.Topic != s.Topic || before.main || s.Verify || s.WarmUp != 400*time.Millisecond):
+				t.Errorf("%+v follows %+v", s, before)
 			}
-		case there != s.Reads:
-			t.Errorf("%s: topic %s written before: %t", s.Name, s.Topic, there)
-		case s.Reads && (before.Partitions != s.Partitions || before.RecordBytes != s.RecordBytes ||
-			s.Verify || s.WarmUp != 400*time.Millisecond):
-			t.Errorf("%+v reads what %+v has written", s, before)
-		case !s.Reads && (!s.Verify || s.WarmUp != 3*time.Second):
-			t.Errorf("%+v", s)
+			lines, names[s.Name], before = append(lines, s.lines...), true, s
 		}
-		written[s.Topic] = s
 	}
 	c := report.Comparison{Systems: []report.System{{Name: "A"}, {Name: "B"}}}
 	seen := map[string]bool{}
@@ -56,7 +48,7 @@ func TestFiguresOfALoad(t *testing.T) {
 	l.base = &loaded{Result: result.Result{Seconds: 1, Sides: []result.Side{{Records: 500, Latency: result.Latency{P99: 8, Max: 9}}}}}
 	l.Seconds = 4
 	l.Sides = []result.Side{{Records: 1000, Bytes: 2e9, Latency: result.Latency{P50: 1, P99: 2, Max: 3}},
-		{Bytes: 8e8, Latency: result.Latency{P50: 7, Max: 8}}}
+		{Bytes: 8e8, MinuteP99: []float64{3, 6, 4}, Latency: result.Latency{P50: 7, Max: 8}}}
 	f := func(name string, of func(loaded) (float64, bool), want float64) {
 		t.Helper()
 		if got, known := of(l); !known || got != want {
@@ -77,6 +69,7 @@ func TestFiguresOfALoad(t *testing.T) {
 	f("cpu of a record", cpuPerRecord, 30)
 	f("p50 until it was read", p50EndToEnd, 7)
 	f("share of a core", shareOfCore, 750)
+	f("worst minute", worstMinute, 6)
 	f("cores", cores, 7.5)
 	f("disk writes", diskWrites, 25)
 	f("read beside the producers", consumedMB, 200)

@@ -2,67 +2,71 @@ package comparison
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"time"
+
+	"github.com/chronik/chronik/internal/tools/bench/result"
+	"github.com/chronik/chronik/internal/tools/bench/saved"
+	"github.com/chronik/chronik/internal/tools/bench/warmup"
 )
 
-// warmUpShapes returns the loads that get a JIT compiler through the code that the given shapes use: producing, replicating and
-// fetching, and transactions if they have any. The shapes are of one stage. Groups and pairs warm up by themselves.
-func warmUpShapes(shapes []Shape, length time.Duration) []Shape {
-	if len(shapes) == 0 || length == 0 {
-		return nil
-	}
-	var all []Shape
-	switch shapes[0].stage() {
-	case onKeyedNodes:
-		all = append(all, keyedShape("", "288 partitions", 288, usualRate))
-	case onCluster:
-		all = append(all, keyedShape("", "12 partitions", 12, usualRate))
-	case onPair, onGroupNodes:
-		return nil
-	}
-	all[0].EndToEnd, all[0].Verify = true, false
-	if slices.ContainsFunc(shapes, func(s Shape) bool { return s.Transactions > 0 }) {
-		all = append(all, Shape{Name: "transactions", Topic: "warm-up", Partitions: 6, RecordBytes: 100, Producers: 32, Transactions: 1})
-	}
-	for i := range all {
-		all[i].Length = length / time.Duration(len(all))
-	}
-	return all
-}
+// roundMax is the longest measured time of a round. A topic can be deleted only between rounds.
+const roundMax = 10 * time.Second
 
-// warmUps returns the loads that a system's new nodes get before the given shapes.
-func (r *run) warmUps(system int, shapes []Shape) []Shape {
-	if !r.found.Systems[system].JIT {
+// warmUp runs a shape on JVMs until it has settled, and adds the curve to m. The first shape of a scenario runs for JITWarmUp at
+// least. Later ones find most of their code compiled, and have shorter rounds.
+func (d *driver) warmUp(ctx context.Context, s Shape, m *saved.Measurement) error {
+	if !d.column.JIT || d.JITWarmUp == 0 {
 		return nil
 	}
-	return warmUpShapes(shapes, r.JITWarmUp)
-}
-
-// prime runs a shape for the length of its warm-up, if it is Primed, and discards the result.
-func (t *turn) prime(ctx context.Context, s Shape) error {
-	if !s.Primed || s.WarmUp == 0 {
-		return nil
-	}
-	s.WarmUp, s.Length, s.Verify = 0, s.WarmUp, false
-	if _, err := t.load(ctx, s); err != nil {
+	if err := d.fill(ctx, s); err != nil {
 		return err
 	}
-	return t.cluster.DropCaches(ctx)
+	s.Length, s.Verify = min(s.Length, roundMax), false
+	rule := warmup.AtLeast(d.JITWarmUp)
+	if d.warm {
+		s.Length /= 2
+		rule = warmup.Rule{Window: s.Length}
+	}
+	rule.Max = 2*rule.Min + d.JITLimit
+	if !s.Java { // whose producers are a new JVM in each round
+		s.WarmUp = min(s.WarmUp, s.Length/10)
+	}
+	s.Groups += s.groupsRound
+	left := d.left
+	curve, err := warmup.Run(ctx, warmup.Options{
+		Rule:  rule,
+		Round: func(ctx context.Context) (float64, error) { return d.round(ctx, s) },
+		Compilation: func() (time.Duration, error) {
+			u, err := d.nodes.Usage()
+			return u.Compiled, err
+		},
+		Progress: func(p warmup.Point) {
+			d.left = left - min(rule.Min, time.Duration(p.Seconds*float64(time.Second)))
+			d.progress(fmt.Sprintf("warm-up on %s, %s", s.Short, p))
+		},
+	})
+	if err != nil {
+		return fmt.Errorf("warm-up: %w", err)
+	}
+	d.progress(fmt.Sprintf("warm-up on %s: %s", s.Short, curve))
+	m.WarmUps, d.warm = append(m.WarmUps, curve), true
+	return nil
 }
 
-// warmUp loads the new nodes before the given shapes, and discards the results.
-func (t *turn) warmUp(ctx context.Context, shapes []Shape) error {
-	for _, s := range t.warmUps(t.system, shapes) {
-		t.progress("warm-up of the JIT compiler: " + s.Name)
-		if _, err := t.load(ctx, s); err != nil {
-			return fmt.Errorf("warm-up of the JIT compiler: %w", err)
-		}
-		if err := t.cluster.DropCaches(ctx); err != nil {
-			return err
-		}
-		t.left -= s.minDuration()
+// round runs a shape once, and returns its rate.
+func (d *driver) round(ctx context.Context, s Shape) (float64, error) {
+	if err := d.makeRoom(ctx, s); err != nil {
+		return 0, err
 	}
-	return nil
+	if err := d.fill(ctx, s); err != nil {
+		return 0, err
+	}
+	found, err := d.load(ctx, s)
+	if err != nil && !errors.Is(err, result.ErrNoRecords) { // a cold JVM may answer nothing for seconds
+		return 0, err
+	}
+	reached, _ := rate(loaded{Result: found})
+	return reached, nil
 }

@@ -52,6 +52,7 @@ func sampleUsage(c Cluster, do func()) ([]usageSample, error) {
 // used is the nodes' resource use over an interval.
 type used struct {
 	cpu           time.Duration
+	compiled      time.Duration
 	residentBytes int64 // the maximum
 	diskWrites    float64
 	diskCounted   bool
@@ -62,6 +63,7 @@ func usageBetween(samples []usageSample, from, to time.Time) used {
 	increase := func(of func(Usage) float64) float64 { return totalAt(samples, to, of) - totalAt(samples, from, of) }
 	u := used{
 		cpu:         time.Duration(increase(func(u Usage) float64 { return float64(u.CPU) })),
+		compiled:    time.Duration(increase(func(u Usage) float64 { return float64(u.Compiled) })),
 		diskWrites:  increase(func(u Usage) float64 { return float64(u.DiskWrites) }),
 		diskCounted: samples[0].DiskCounted,
 	}

@@ -107,6 +107,8 @@ func (p *Plan) Check() error {
 		return fmt.Errorf("--concurrency %d: must be at least 1", p.Concurrency)
 	case p.Clients < 1:
 		return fmt.Errorf("--clients %d: must be at least 1", p.Clients)
+	case p.Records < 0 || p.Records > 0 && p.Mode != Produce && p.Mode != EndToEnd:
+		return fmt.Errorf("--records %d: it is 0 or more, and needs --mode produce or end-to-end", p.Records)
 	case p.Consumers < 0:
 		return fmt.Errorf("--consumers %d: must be at least 1", p.Consumers)
 	case p.Consumers > 1 && len(p.Mode.Sides()) == 1:

@@ -2,6 +2,7 @@ package measure
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -125,7 +126,22 @@ func (c *Collector) Side(name string) result.Side {
 		side.Records += s.records
 		side.Bytes += s.bytes
 	}
+	for minute := range slices.Chunk(c.seconds[:min(length, len(c.seconds))], 60) {
+		side.MinuteP99 = append(side.MinuteP99, merged(minute).quantile(99))
+	}
 	return side
+}
+
+// merged returns the latencies of some seconds.
+func merged(seconds []second) *distribution {
+	all := newDistribution(coarse)
+	for _, s := range seconds {
+		if s.latency != nil {
+			all.counts.Merge(s.latency.counts)
+			all.sum, all.longest = all.sum+s.latency.sum, max(all.longest, s.latency.longest)
+		}
+	}
+	return all
 }
 
 func (s *second) point() result.Point {

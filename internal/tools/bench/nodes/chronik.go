@@ -2,7 +2,9 @@ package nodes
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
@@ -14,6 +16,7 @@ import (
 // Chronik is the comparison.System of chronik-server.
 type Chronik struct {
 	Server string // the path of the executable
+	Before bool   // it is an earlier build, which gets a column of its own
 }
 
 // Describe asks the program for its version.
@@ -22,17 +25,44 @@ func (c Chronik) Describe(ctx context.Context) (report.System, error) {
 	if err == nil && out.Code != 0 {
 		err = fmt.Errorf("%s version: exit code %d: %s", c.Server, out.Code, out.All())
 	}
-	return report.System{
+	if err != nil {
+		return report.System{}, err
+	}
+	s := report.System{
 		Name: "chronik", Version: strings.TrimSpace(strings.TrimPrefix(out.Stdout, "chronik-server ")),
-		Synced: true, About: "three nodes with defaults: a record is on the disk of every node that acknowledges it",
-	}, err
+		Synced: true, About: "nodes with defaults: a record is on the disk of every node that acknowledges it",
+	}
+	if c.Before {
+		s.Name, s.Role = "chronik before", report.Variant
+	}
+	if strings.Contains(s.Version, "unknown") || strings.Contains(s.Version, "modified") { // no commit tells such builds apart
+		program, err := os.ReadFile(c.Server)
+		if err != nil {
+			return s, err
+		}
+		s.Version += fmt.Sprintf(", SHA-256 %.4x", sha256.Sum256(program))
+	}
+	return s, nil
 }
 
 // Cluster makes nodes on empty directories.
-func (c Chronik) Cluster(context.Context) (comparison.Cluster, error) {
-	// Deleted topics are removed at once, so that they do not occupy the disk for longer than with Kafka.
-	nodes, err := cluster.Chronik(c.Server, "CHRONIK_DELETE_TOPIC_GRACE_MS=0")
-	return wrapCluster(nodes, err)
+func (c Chronik) Cluster(_ context.Context, layout comparison.Layout) (comparison.Cluster, error) {
+	prepare := cluster.Chronik
+	if layout == comparison.OneNode {
+		prepare = cluster.OneChronik
+	}
+	made, err := prepare(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	var flags []string
+	for _, setting := range append(promptCleanup(), "delete.topic.grace.ms=0") {
+		flags = append(flags, "-o", setting)
+	}
+	for _, node := range made.Nodes {
+		node.Configure(flags...)
+	}
+	return newNodes(made, false), nil
 }
 
 // Node starts a single node.
@@ -41,5 +71,5 @@ func (c Chronik) Node(ctx context.Context, security comparison.Security) (compar
 	if err != nil {
 		return nil, err
 	}
-	return startSingle(ctx, one, security)
+	return startSingle(ctx, newNodes(one, false), security)
 }

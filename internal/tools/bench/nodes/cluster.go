@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/disk"
+	"github.com/chronik/chronik/internal/tools/bench/warmup"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 )
@@ -25,21 +26,16 @@ const (
 // nodes implements comparison.Cluster.
 type nodes struct {
 	*cluster.Cluster
+	jvms    bool
+	release func() error // gives this process all cores again; nil if it has them
 	kills   int
 	disk    disk.Device
 	noDisk  error          // why disk is not known
 	cgroups []*disk.Cgroup // of the nodes, once LimitDisk has made them
 }
 
-func wrapCluster(c *cluster.Cluster, err error) (comparison.Cluster, error) {
-	if err != nil {
-		return nil, err
-	}
-	return newNodes(c), nil
-}
-
-func newNodes(c *cluster.Cluster) *nodes {
-	n := &nodes{Cluster: c}
+func newNodes(c *cluster.Cluster, jvms bool) *nodes {
+	n := &nodes{Cluster: c, jvms: jvms}
 	n.disk, n.noDisk = disk.Of(c.Dir)
 	return n
 }
@@ -48,13 +44,11 @@ func newNodes(c *cluster.Cluster) *nodes {
 func (n *nodes) Bootstrap() []string { return n.Addrs() }
 
 // Start starts all nodes at once, creates a topic with a replica on each, and produces one record. It returns the time
-// from the launch until that record was acknowledged, after waiting until every node listens.
+// from the launch until that record was acknowledged, after waiting until every node is in the ISR.
 func (n *nodes) Start(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
-	for _, node := range n.Nodes {
-		if err := node.Start(); err != nil {
-			return 0, err
-		}
+	if err := n.launch(); err != nil {
+		return 0, err
 	}
 	route := n.route(startTopic)
 	defer route.Close()
@@ -71,12 +65,35 @@ func (n *nodes) Start(ctx context.Context) (time.Duration, error) {
 			return 0, err
 		}
 	}
-	return took, nil
+	view, err := cluster.NewView(n.Cluster)
+	if err != nil {
+		return 0, err
+	}
+	defer view.Close()
+	_, err = view.AwaitTopic(ctx, startTopic, n.IDs(), cluster.FullISR)
+	return took, err
+}
+
+// launch starts the processes. A single node gets a core of its own.
+func (n *nodes) launch() (err error) {
+	if len(n.Nodes) == 1 {
+		n.release, err = onOwnCore(n.Nodes[0].Start)
+		return err
+	}
+	for _, node := range n.Nodes {
+		err = errors.Join(err, node.Start())
+	}
+	return err
 }
 
 // Usage returns the nodes' total CPU time, the memory of the largest, and the writes of their disk.
 func (n *nodes) Usage() (u comparison.Usage, err error) {
+	if err := n.UnexpectedExits(); err != nil {
+		return u, err
+	}
+	var pids []int
 	for _, node := range n.Nodes {
+		pids = append(pids, node.PID())
 		ticks, err := process.Ticks(node.PID())
 		if err != nil {
 			return u, err
@@ -87,6 +104,11 @@ func (n *nodes) Usage() (u comparison.Usage, err error) {
 		}
 		u.CPU += time.Duration(ticks * float64(time.Second) / process.TicksPerSecond)
 		u.ResidentBytes = max(u.ResidentBytes, int64(bytes))
+	}
+	if n.jvms {
+		if u.Compiled, err = warmup.JVMs(pids...)(); err != nil {
+			return u, err
+		}
 	}
 	if n.noDisk == nil {
 		u.DiskCounted = true
@@ -123,6 +145,9 @@ func (n *nodes) Close() (err error) {
 	}
 	for _, g := range n.cgroups {
 		err = errors.Join(err, g.Remove())
+	}
+	if n.release != nil {
+		err = errors.Join(err, n.release())
 	}
 	return errors.Join(err, n.removeData(), n.Cluster.Close(false))
 }

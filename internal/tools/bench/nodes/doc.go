@@ -1,4 +1,4 @@
-// Package nodes implements the systems that package comparison measures: three chronik or Apache Kafka processes with
+// Package nodes implements the systems that package comparison measures: one or three chronik or Apache Kafka processes with
 // default settings, run by internal/tools/nodes/cluster. It also runs single nodes, with only TLS or with SASL, ACLs and
 // quotas, to measure the cost of security.
 //

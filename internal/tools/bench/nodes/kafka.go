@@ -43,23 +43,33 @@ func (k Kafka) Producers(bootstrap []string, s comparison.Shape) []string {
 func (k Kafka) Describe(context.Context) (report.System, error) {
 	release, err := k.tools.Release()
 	return report.System{
-		Name: "Kafka", Version: release, JIT: true,
-		About: "three combined nodes (KRaft) with defaults and 1 GiB of heap each: a record is in the page cache of every node " +
+		Name: "Kafka", Version: release, JIT: true, Role: report.Baseline,
+		About: "combined nodes (KRaft) with defaults and 1 GiB of heap each: a record is in the page cache of every node " +
 			"that acknowledges it",
 	}, err
 }
 
 // Cluster makes nodes on formatted directories.
-func (k Kafka) Cluster(ctx context.Context) (comparison.Cluster, error) {
-	nodes, err := cluster.Kafka(ctx, k.tools)
-	return wrapCluster(nodes, err)
-}
-
-// Node starts a single node.
-func (k Kafka) Node(ctx context.Context, security comparison.Security) (comparison.Node, error) {
-	one, err := cluster.OneKafka(ctx, k.tools, settingsOf(security)...)
+func (k Kafka) Cluster(ctx context.Context, layout comparison.Layout) (comparison.Cluster, error) {
+	prepare := cluster.Kafka
+	if layout == comparison.OneNode {
+		prepare = cluster.OneKafka
+	}
+	c, err := prepare(ctx, k.tools, kafkaSettings()...)
 	if err != nil {
 		return nil, err
 	}
-	return startSingle(ctx, one, security)
+	return newNodes(c, true), nil
+}
+
+// kafkaSettings returns promptCleanup, in effect from the start instead of after half a minute.
+func kafkaSettings() []string { return append(promptCleanup(), "log.initial.task.delay.ms=1000") }
+
+// Node starts a single node.
+func (k Kafka) Node(ctx context.Context, security comparison.Security) (comparison.Node, error) {
+	one, err := cluster.OneKafka(ctx, k.tools, append(kafkaSettings(), settingsOf(security)...)...)
+	if err != nil {
+		return nil, err
+	}
+	return startSingle(ctx, newNodes(one, true), security)
 }

@@ -33,7 +33,7 @@ func TestChronik(t *testing.T) {
 	if err != nil || described.Name != "chronik" || described.Version == "" || strings.Contains(described.Version, "\n") {
 		t.Errorf("described as %+v, %v", described, err)
 	}
-	c, err := system.Cluster(t.Context())
+	c, err := system.Cluster(t.Context(), comparison.ThreeNodes)
 	require.NoError(t, err)
 	defer func() {
 		if err := c.Close(); err != nil {
@@ -102,6 +102,12 @@ func exerciseCluster(t *testing.T, c comparison.Cluster) {
 	before, err := c.Usage()
 	if err != nil || before.ResidentBytes < 1<<20 {
 		t.Errorf("usage %+v, %v", before, err)
+	}
+	for _, there := range []bool{true, false} {
+		if c.(*nodes).hasFilesOf(startTopic) != there {
+			t.Errorf("the topic has files: %t", !there)
+		}
+		require.NoError(t, c.DeleteTopic(t.Context(), startTopic))
 	}
 	if err := c.DropCaches(t.Context()); err != nil {
 		t.Error(err)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
-	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/setup"
 )
 
@@ -34,8 +33,8 @@ const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule req
 type single struct{ *nodes }
 
 // startSingle starts a node that was prepared with settingsOf. On failure it closes the node.
-func startSingle(ctx context.Context, c *cluster.Cluster, security comparison.Security) (comparison.Node, error) {
-	s := &single{newNodes(c)}
+func startSingle(ctx context.Context, n *nodes, security comparison.Security) (comparison.Node, error) {
+	s := &single{n}
 	if err := s.start(ctx, security); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

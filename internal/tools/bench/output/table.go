@@ -26,6 +26,9 @@ func writeTable(w io.Writer, r *result.Result) error {
 	if v := r.Verified; v != nil {
 		fmt.Fprintf(&b, "\nread back in %s s: %s acknowledged, %s read, %s missing, %s duplicated, %s damaged\n", rounded(v.Seconds),
 			grouped(v.Acknowledged), grouped(v.Read), grouped(v.Missing), grouped(v.Duplicated), grouped(v.Damaged))
+		if v.Expired+v.Compacted > 0 {
+			fmt.Fprintf(&b, "removed: %s keys by retention, %s younger records by compaction\n", grouped(v.Expired), grouped(v.Compacted))
+		}
 	}
 	required(&b, r)
 	_, err := io.WriteString(w, printable.Lines(b.String()))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/bench/result"
+	"github.com/chronik/chronik/internal/tools/bench/warmup"
 )
 
 // Comparison is the result of measuring systems in turn, on the same machine and with the same client.
@@ -20,6 +21,8 @@ type Comparison struct {
 	Rows    []Row    `json:"rows"`
 	Notes   []string `json:"notes"` // a paragraph each
 	Runs    []Run    `json:"runs"`  // the details, in the order in which they ran
+	// WarmUps are those of JVMs, one for each load and turn.
+	WarmUps []WarmUp `json:"warmUps,omitempty"`
 	// Limits are the machine's limits, if they were measured.
 	Limits []Limit `json:"limits,omitempty"`
 	// LimitsInBrief summarizes them in a sentence.
@@ -28,6 +31,13 @@ type Comparison struct {
 	Remarks []string `json:"remarks,omitempty"`
 	// Unfinished is the reason why the comparison ended early, if it did.
 	Unfinished string `json:"unfinished,omitempty"`
+}
+
+// WarmUp is the course of a system's warm-up on a load.
+type WarmUp struct {
+	System string       `json:"system"`
+	Load   string       `json:"load"`
+	Curve  warmup.Curve `json:"curve"`
 }
 
 // Limit is one of the machine's limits, as text.
@@ -44,8 +54,19 @@ type System struct {
 	// Synced is whether a record is on the disk before it is acknowledged.
 	Synced bool `json:"synced"`
 	// JIT is whether its code is compiled while it runs, so that new nodes are slow at first.
-	JIT bool `json:"jit,omitempty"`
+	JIT  bool `json:"jit,omitempty"`
+	Role Role `json:"role,omitempty"`
 }
+
+// Role says why a system is measured.
+type Role string
+
+// The roles. Goals apply only to a subject.
+const (
+	Subject  Role = ""
+	Baseline Role = "baseline"
+	Variant  Role = "variant" // another version or setting of one of the two
+)
 
 // Row is one thing that was measured.
 type Row struct {
@@ -58,6 +79,32 @@ type Row struct {
 	Goals  []Goal      `json:"goals,omitempty"`
 	// Ceilings is empty, or has the machine's ceiling for each system. 0 means unknown.
 	Ceilings []float64 `json:"ceilings,omitempty"`
+	// Notes is empty, or has a text for each system: why it has no value, or what is wrong with its values.
+	Notes []string `json:"notes,omitempty"`
+}
+
+// NotSustained is the note of a system that fell behind a load's fixed rate. It has missed the row's goals.
+const NotSustained = "not sustained"
+
+// Note returns a system's note, if it has one.
+func (r Row) Note(system int) string {
+	if system >= len(r.Notes) {
+		return ""
+	}
+	return r.Notes[system]
+}
+
+// Cell returns a system's median, range and note as text.
+func (r Row) Cell(system int) string {
+	values, note := spanOf(r.Values[system]), r.Note(system)
+	switch {
+	case note == "":
+		return values.text("")
+	case values.Known():
+		return values.text("") + ", " + note
+	default:
+		return note
+	}
 }
 
 // Better says whether higher or lower values are better.

@@ -83,14 +83,20 @@ func (c Comparison) verified(system string) *result.Verified {
 
 // checkGoal evaluates a goal for each system that it applies to.
 func (r compared) checkGoal(systems []System, g Goal) []goalResult {
-	first := min(1, len(systems)-1)
 	var all []goalResult
-	for i := first; i < len(systems); i++ {
+	for i, s := range systems {
+		// The first of two subjects is their baseline.
+		if s.Role != Subject || i == 0 && (g.Of == Ratio || len(systems) > 1 && systems[1].Role == Subject) {
+			continue
+		}
 		of := r.Spans[i]
 		if g.Of == Ratio {
 			of = r.Ratios[i-1]
 		}
 		j := goalResult{Goal: r.goalText(systems[0].Name, g), Outcome: outcomeOf(of, r.Better, g.Limit)}
+		if r.Note(i) == NotSustained {
+			j.Outcome = missed
+		}
 		if len(systems) > 2 {
 			j.System = systems[i].Name
 		}

@@ -26,3 +26,6 @@ func (c Comparison) DataErrors() []string {
 	}
 	return all
 }
+
+// ReadBack says how many of a system's records were read back, and what was wrong with them.
+func (c Comparison) ReadBack(system string) string { return integrity(c.verified(system)).Text }

@@ -49,8 +49,8 @@ func (r compared) cells() []string {
 	for _, s := range r.Ratios {
 		cells = append(cells, s.text(" ×"))
 	}
-	for i, s := range r.Spans {
-		cell := s.text("")
+	for i := range r.Spans {
+		cell := r.Cell(i)
 		if r.Shares[i] != "" {
 			cell += ", " + r.Shares[i]
 		}

@@ -32,12 +32,22 @@ func (v comparisonView) text() string {
 			if i > 0 && r.Ratios[i-1].Known() {
 				ratio = r.Ratios[i-1].text(" ×") + " " + v.Systems[0].Name
 			}
-			cells := []string{s.Name, r.Spans[i].text(""), ratio, r.Shares[i]}
+			cells := []string{s.Name, r.Cell(i), ratio, r.Shares[i]}
 			put("  %s", strings.TrimRight(strings.Join(cells, "\t"), "\t"))
 		}
 		for _, j := range r.GoalResults {
 			put("  %s", j.text())
 		}
+	}
+	if len(v.WarmUps) > 0 {
+		put("\nwarm-ups, with the rate of each round")
+	}
+	for _, w := range v.WarmUps {
+		var rates []string
+		for _, p := range w.Curve.Points {
+			rates = append(rates, Number(p.Rate))
+		}
+		put("  %s, %s\t%s\t%s", w.System, w.Load, w.Curve, strings.Join(rates, " "))
 	}
 	if len(v.Limits) > 0 {
 		put("\nthe machine itself")

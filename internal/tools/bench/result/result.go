@@ -76,6 +76,8 @@ type Side struct {
 	Latency Latency `json:"latency"`
 	// Over has one point for each second of the measured time.
 	Over []Point `json:"over"`
+	// MinuteP99 has the p99 of each minute of the measured time, in milliseconds. The last may be of less than a minute.
+	MinuteP99 []float64 `json:"minuteP99,omitempty"`
 }
 
 // Rate returns the throughput in records per second.
@@ -125,6 +127,10 @@ type Verified struct {
 	Duplicated   int64   `json:"duplicated"` // there more than once
 	Damaged      int64   `json:"damaged"`    // not what was sent
 	Seconds      float64 `json:"seconds"`
+	// Expired counts the keys whose last record retention has removed. Compacted counts the records within the retention time that
+	// compaction has removed. Both are known only of a topic with both policies.
+	Expired   int64 `json:"expired,omitempty"`
+	Compacted int64 `json:"compacted,omitempty"`
 }
 
 // Add adds what another run has read back.
@@ -134,6 +140,8 @@ func (v *Verified) Add(other Verified) {
 	v.Missing += other.Missing
 	v.Duplicated += other.Duplicated
 	v.Damaged += other.Damaged
+	v.Expired += other.Expired
+	v.Compacted += other.Compacted
 	v.Seconds += other.Seconds
 }
 

@@ -19,6 +19,8 @@ type Reading struct {
 	To     map[int32]int64
 	Run    uint64
 	Bytes  int // of each value
+	// Cleanup, if not nil, says which records may be absent.
+	Cleanup *Cleanup
 }
 
 // ReadBack reads a run's records and compares them with the ledger. Producing must have ended. It returns an error if the
@@ -31,10 +33,19 @@ func ReadBack(ctx context.Context, r Reading, l *Ledger) (result.Verified, error
 	}
 	t := newTally(r.Run, r.Bytes, l)
 	opts := append(slices.Clone(r.Client), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	if err := scan(ctx, opts, spans, func(record *kgo.Record) { t.add(record.Key, record.Value) }); err != nil {
+	visit := func(record *kgo.Record) {
+		t.add(record.Key, record.Value)
+		if r.Cleanup != nil {
+			r.Cleanup.read(record, time.Now())
+		}
+	}
+	if err := scan(ctx, opts, spans, visit); err != nil {
 		return result.Verified{}, fmt.Errorf("read back: %w", err)
 	}
 	v := t.result()
+	if r.Cleanup != nil {
+		r.Cleanup.judge(&v, time.Now())
+	}
 	v.Seconds = time.Since(began).Seconds()
 	return v, nil
 }

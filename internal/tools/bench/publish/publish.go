@@ -1,0 +1,93 @@
+// Package publish writes the saved results of a comparison into the manual: a table for each scenario, Kafka's warm-up, a plot of
+// latency against throughput, and a few rows for the README.
+package publish
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/manual"
+	"github.com/chronik/chronik/internal/tools/bench/saved"
+)
+
+const (
+	performancePage = "docs/reference/performance.md"
+	readmePage      = "README.md"
+	plotFile        = "latency-throughput.svg" // beside performancePage
+	// blockPrefix begins the names of all blocks.
+	blockPrefix = "compare-"
+)
+
+// block is the content of a marked place in a page. It is empty if nothing was measured for it.
+type block struct{ page, name, content string }
+
+// Write writes the results into the checkout at root. It writes nothing if they are of two versions of a system, or of two machines.
+// A block without results says so, so that no figure of another version remains. note is told what became of each block.
+func Write(root string, results saved.Dir, note func(string)) error {
+	var all []saved.Measurement
+	var blocks []block
+	for _, scenario := range comparison.Scenarios(comparison.DefaultSizes()) {
+		found, err := results.Read(scenario.Name)
+		if err != nil {
+			return err
+		}
+		content, err := scenarioTable(found)
+		if err != nil {
+			return err
+		}
+		all, blocks = append(all, found...), append(blocks, block{performancePage, scenario.Name, content})
+	}
+	if len(all) == 0 {
+		return fmt.Errorf("there are no results in %s: measure first, or choose another directory with --results", results)
+	}
+	whole, err := saved.Table(all)
+	if err := errors.Join(err, checkMachine(all)); err != nil {
+		return err
+	}
+	image := ""
+	if lines := ladderLines(all, whole); len(lines) > 0 {
+		if err := os.WriteFile(filepath.Join(root, filepath.Dir(performancePage), plotFile), []byte(plot(lines)), 0o644); err != nil {
+			return err
+		}
+		image = fmt.Sprintf("![%s](%s)", plotTitle, plotFile)
+	}
+	return writeBlocks(root, note, append(blocks,
+		block{performancePage, "setup", setup(whole)},
+		block{performancePage, "warm-up", warmUpTable(all)},
+		block{performancePage, "plot", image},
+		block{readmePage, "headline", headline(all, whole)},
+	))
+}
+
+func checkMachine(all []saved.Measurement) error {
+	first := all[0]
+	for _, m := range all {
+		if m.Machine.CPU != first.Machine.CPU || m.Machine.Cores != first.Machine.Cores {
+			return fmt.Errorf("%s and %s were measured on different machines: measure one of them again", first.Load, m.Load)
+		}
+	}
+	return nil
+}
+
+func writeBlocks(root string, note func(string), blocks []block) error {
+	for _, b := range blocks {
+		content, outcome := b.content, "written"
+		if content == "" {
+			content, outcome = "Not measured.", "not measured"
+		}
+		err := manual.Write(filepath.Join(root, b.page), blockPrefix+b.name, strings.TrimSpace(content))
+		switch {
+		case err == nil:
+			note(fmt.Sprintf("%s, %s%s: %s", b.page, blockPrefix, b.name, outcome))
+		case !errors.Is(err, manual.ErrNoBlock):
+			return err
+		case b.content != "":
+			note("left out: " + err.Error())
+		}
+	}
+	return nil
+}

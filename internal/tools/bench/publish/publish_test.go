@@ -1,0 +1,95 @@
+package publish
+
+import (
+	"encoding/xml"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/tools/bench/report"
+	"github.com/chronik/chronik/internal/tools/bench/saved"
+	"github.com/chronik/chronik/internal/tools/bench/warmup"
+)
+
+// checkout returns a directory with both pages, whose blocks have old figures.
+func checkout(t *testing.T) string {
+	root := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(root, filepath.Dir(performancePage)), 0o755))
+	for page, names := range map[string]string{performancePage: "single long warm-up plot", readmePage: "headline"} {
+		var text []byte
+		for name := range strings.FieldsSeq(names) {
+			text = fmt.Appendf(text, "<!-- figures compare-%s -->\nold\n<!-- end figures -->\n", name)
+		}
+		require.NoError(t, os.WriteFile(filepath.Join(root, page), text, 0o600))
+	}
+	return root
+}
+
+// step returns a step of the ladder. Without a latency, its rate was not sustained.
+func step(s report.System, rate int, ms ...float64) saved.Measurement {
+	m := saved.Measurement{Scenario: "single", Load: "ladder", Name: fmt.Sprint("at ", rate), Position: rate, Rate: float64(rate), System: s}
+	m.Figures = []saved.Figure{{What: m.Name + ": p99", Unit: "ms", Better: report.Less, Values: ms}}
+	if len(ms) == 0 {
+		m.Figures[0].Note = report.NotSustained
+	}
+	return m
+}
+
+func read(t *testing.T, root, page string) string {
+	text, err := os.ReadFile(filepath.Join(root, page))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestResultsOfSeveralRunsAreWritten(t *testing.T) {
+	root, dir := checkout(t), saved.Dir(t.TempDir())
+	kafka, chronik := report.System{Name: "Kafka", Role: report.Baseline}, report.System{Name: "chronik"}
+	warmed := step(kafka, 10, 4)
+	warmed.WarmUps = []warmup.Curve{{Points: []warmup.Point{{Seconds: 10, Rate: 5, Compiled: 9}, {Seconds: 20, Rate: 10, Compiled: 11}}}}
+	for _, turns := range [][]saved.Measurement{
+		{step(chronik, 30, 7)}, {step(chronik, 20, 99)}, {step(chronik, 20, 6)}, {step(chronik, 10, 5)},
+		{warmed}, {step(kafka, 20, 3)}, {step(kafka, 30, 1), step(kafka, 30), step(kafka, 30, 1)},
+	} {
+		require.NoError(t, dir.Save(turns))
+	}
+	var notes string
+	require.NoError(t, Write(root, dir, func(note string) { notes += note }))
+	const kafkaWins = "| at 20 | p99, ms | 3.00 | 6.00 | 2.00 |\n"
+	page := read(t, root, performancePage) + notes
+	for _, want := range []string{
+		kafkaWins + "| at 30 | p99, ms | not sustained | 7.00 | – |", "| 90 | 20 |", "not settled after 20 s", "Not measured.", plotFile,
+		"add the lines <!-- figures compare-setup -->",
+	} {
+		if !strings.Contains(page, want) {
+			t.Errorf("no %q in\n%s", want, page)
+		}
+	}
+	if readme := read(t, root, readmePage); !strings.Contains(readme, "--:|\n"+kafkaWins+"\n") {
+		t.Error(readme)
+	}
+	svg := read(t, root, "docs/reference/"+plotFile)
+	if err := xml.Unmarshal([]byte(svg), new(struct{})); err != nil || strings.Count(svg, "<circle") != 5 {
+		t.Errorf("%v in\n%s", err, svg)
+	}
+}
+
+func TestMixedResultsAreRefused(t *testing.T) {
+	for want, change := range map[string]func(*saved.Measurement){
+		"commit b":           func(m *saved.Measurement) { m.System.Version = "commit b" },
+		"different machines": func(m *saved.Measurement) { m.Machine.Cores = 64 },
+	} {
+		root, dir := checkout(t), saved.Dir(t.TempDir())
+		before, m := read(t, root, performancePage), step(report.System{Name: "chronik", Version: "commit a"}, 10, 1)
+		require.NoError(t, dir.Save([]saved.Measurement{m}))
+		m.Scenario = "long"
+		change(&m)
+		require.NoError(t, dir.Save([]saved.Measurement{m}))
+		err := Write(root, dir, func(string) {})
+		if err == nil || !strings.Contains(err.Error(), want) || read(t, root, performancePage) != before {
+			t.Errorf("%s: %v", want, err)
+		}
+	}
+}
