@@ -16,6 +16,9 @@ const (
 	batchBytesMax = 1_000_012
 	// batchOverhead is an upper bound for the size of a single-record batch without its value.
 	batchOverhead = 1024
+	// transactionRetry is the Java client's retry.backoff.ms. Kafka may refuse a record while it still completes the previous
+	// transaction, and franz-go retries only after new metadata, which by default it asks for every 5 s at most.
+	transactionRetry = 100 * time.Millisecond
 )
 
 // codec returns the named compression codec.
@@ -87,6 +90,7 @@ func (p *Plan) producer(topic string, buffered int) ([]kgo.Opt, error) {
 	}
 	switch {
 	case p.Transactional: // a transaction ends its records' retries itself
+		opts = append(opts, kgo.MetadataMinAge(transactionRetry))
 	case p.Idempotent:
 		// A record that timed out is not sent again, so it cannot be duplicated.
 		opts = append(opts, kgo.AllowIdempotentProduceCancellation())
