@@ -77,7 +77,7 @@ Exit code: 0 success; 1 the comparison failed or was not finished; 2 invalid arg
 system lost, duplicated or damaged acknowledged records, or, with --strict, chronik missed
 a goal.`
 
-const compareExamples = `  # everything, in about four hours
+const compareExamples = `  # everything, in several hours
   chronik-bench compare --report benchmark.html
 
   # in parts, and then into the manual

@@ -51,6 +51,7 @@ func (s *fakeSystem) Node(_ context.Context, security Security) (Node, error) {
 		return nil, err
 	}
 	s.open++
+	s.turns = 1
 	return fakeNode{&fakeCluster{fakeSystem: s}, security}, nil
 }
 

@@ -30,7 +30,8 @@ func (d *driver) warmUp(ctx context.Context, s Shape, m *saved.Measurement) erro
 		rule = warmup.Rule{Window: s.Length}
 	}
 	rule.Max = 2*rule.Min + d.JITLimit
-	if !s.Java { // whose producers are a new JVM in each round
+	// Java producers are a new JVM in each round, and keyed ones at full speed take seconds to fill their buffers.
+	if slowStart := s.Java || s.Keys > 0 && s.Rate == 0; !slowStart {
 		s.WarmUp = min(s.WarmUp, s.Length/10)
 	}
 	s.Groups += s.groupsRound

@@ -24,7 +24,8 @@ func onOwnCore(start func() error) (release func() error, err error) {
 		if !all.IsSet(core) {
 			continue
 		}
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			last.Set(core)
 			others.Clear(core)
 		}

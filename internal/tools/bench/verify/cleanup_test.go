@@ -29,7 +29,8 @@ func TestWhatMustRemainAfterCleanup(t *testing.T) {
 			c.read(record(int64(digit-'0')), now)
 		}
 		var got result.Verified
-		if c.judge(&got, now); got != want {
+		c.judge(&got, now)
+		if got != want {
 			t.Errorf("%s: %+v", offsets, got)
 		}
 	}

@@ -44,7 +44,8 @@ func Run(ctx context.Context, o Options) (Curve, error) {
 		if o.Progress != nil {
 			o.Progress(p)
 		}
-		if c.Settled = o.Rule.Settled(c.Points); c.Settled || p.Seconds >= o.Rule.Max.Seconds() {
+		c.Settled = o.Rule.Settled(c.Points)
+		if c.Settled || p.Seconds >= o.Rule.Max.Seconds() {
 			return c, nil
 		}
 	}

@@ -30,6 +30,7 @@ func (t *Tools) Format(clusterID, properties string) command.Line {
 // Broker returns the command line of a broker, with the heap size that Kafka's start script uses.
 func (t *Tools) Broker(properties string) []string {
 	return JVM{"java", "-Xmx1g", "-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+		"-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15",
 		"-Dlog4j2.configurationFile=" + filepath.Join(t.sources, "kafka", "log4j2.properties"),
 		"-cp", strings.Join(append([]string{filepath.Join(t.jars, "*")}, t.plugins...), string(filepath.ListSeparator))}.Broker(properties)
 }
