@@ -183,6 +183,41 @@ compare-mirror: build ## the part of compare that measures a mirror beside Mirro
 	@mkdir -p .cache
 	go run ./test measure mirroring -table .cache/mirroring.md $(ARGS)
 
+# The manual's figures are of one commit, by default the last that changed more than the manual. Its programs are built once, from
+# a clone, so the figures that one part writes into this checkout do not change what the next part measures.
+COMMIT ?= $(shell git log -1 --format=%h -- . ':!docs' ':!*.md' 2>/dev/null)
+MEASURED := .cache/performance/$(shell git rev-parse --short=12 '$(COMMIT)' 2>/dev/null)
+PARTS ?= compare tiering mirroring failover slow-disk many schemas large distant
+
+# Each part but compare is a scenario of test/measure, and writes the block of its name.
+PART_tiering := stress -tiering -bench $(MEASURED)/chronik-bench -only produce,read -columns kafka,directory -gib 2 -turns 1 -seconds 6
+PART_mirroring := mirroring -gib 1
+PART_failover := failover -client java -trials 3 -kinds 'nothing,leader killed,both killed,leader paused,leader cut off,leader restarted'
+PART_slow-disk := stress -only slow-disk -seconds 10
+PART_many := figures-many -idle 10s -settle 5s
+PART_schemas := figures-schemas -runs 1 -validated 800000
+PART_large := large -chronik $(MEASURED)/chronik
+PART_distant := distant
+
+# As root, on a machine with nothing else to do. A part that fails does not stop the others.
+.PHONY: performance performance-compare
+performance: $(MEASURED)/test ## measure the manual's figures, and write them into it: PARTS="compare tiering" COMMIT=hash ARGS=flags
+	@$(if $(PARTS),$(MAKE) --no-print-directory -k -j1 COMMIT=$(notdir $(MEASURED)) $(addprefix performance-,$(PARTS)))
+
+performance-compare: $(MEASURED)/test
+	$(MEASURED)/chronik-bench compare --results $(MEASURED)/compare $(ARGS)
+	$(MEASURED)/chronik-bench compare --results $(MEASURED)/compare --render .
+
+performance-%: $(MEASURED)/test
+	$(if $(PART_$*),,$(error there is no part $*; docs/reference/performance.md lists them))
+	$< measure $(PART_$*) -server $(MEASURED)/chronik-server -table $(MEASURED)/$*.md -block $* $(ARGS)
+
+$(MEASURED)/test:
+	commit=$$(git rev-parse --verify '$(COMMIT)') && clone=$$(mktemp -d) && trap 'rm -rf "$$clone"' EXIT && \
+	git clone -q --shared --no-checkout . "$$clone" && git -C "$$clone" checkout -q --detach $$commit && \
+	GOFLAGS=-buildvcs=true make -C "$$clone" build && CGO_ENABLED=0 go -C "$$clone" build -trimpath -o bin/ ./test && \
+	mkdir -p $(@D) && mv "$$clone"/bin/* $(@D)
+
 # Counting system calls needs strace and permission to trace; without them it reports what /proc has.
 profile: build ## load three nodes, and print what a batch costs them and where: SHAPE=callers|large|small|one|consume|transactions|partitions|partitions-full LENGTH=10 OUT=dir ARGS="-rate 2000"
 	go run ./test measure profile -server bin/chronik-server -shape $(SHAPE) -seconds $(LENGTH) -out '$(OUT)' $(ARGS)

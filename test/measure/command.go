@@ -2,6 +2,7 @@ package measure
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -14,8 +15,10 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/bench/machine"
+	"github.com/chronik/chronik/internal/tools/bench/warmup"
 	"github.com/chronik/chronik/test/measure/guard"
 	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 // scenario is a row of the table of scenarios.
@@ -112,14 +115,18 @@ type commandLine struct {
 	measurement measurement
 	env         harness.Env
 	tableFile   string
+	block       block
 }
 
 func (s scenario) parse(set *flag.FlagSet, args []string) (*commandLine, error) {
-	c := &commandLine{measurement: s.flags(set)}
+	c := &commandLine{measurement: s.flags(set), block: block{page: performancePage, args: append([]string{s.name}, args...)}}
 	set.StringVar(&c.env.Server, "server", "bin/chronik-server", "the `chronik-server` to measure")
 	set.StringVar(&c.env.Cache, "cache", ".cache/interop", "the `directory` that keeps what is installed")
 	set.BoolVar(&c.env.Keep, "keep", false, "keep the nodes' directories and logs, as after a failure")
 	set.StringVar(&c.tableFile, "table", "", "a `file` for a copy of the results, in Markdown")
+	set.StringVar(&c.block.name, "block", "", "the `name` of a block in "+performancePage+", which a successful run replaces")
+	least := set.Duration("jvm-warm-up", warmup.DefaultMin, "how long a JVM under measurement is warmed at least")
+	most := set.Duration("jvm-warm-up-max", 0, "when its warm-up ends without having settled (0: after three times the least)")
 	set.Usage = func() {
 		fmt.Fprintf(set.Output(), "%s measures %s.\n\nFlags:\n", s.name, s.what)
 		set.PrintDefaults()
@@ -128,13 +135,24 @@ func (s scenario) parse(set *flag.FlagSet, args []string) (*commandLine, error) 
 	if err := set.Parse(args); err != nil {
 		return nil, err
 	}
+	c.env.WarmUp = warmup.AtLeast(*least)
+	c.env.WarmUp.Max = cmp.Or(*most, c.env.WarmUp.Max)
+	if *least < 0 || c.env.WarmUp.Max < *least {
+		return nil, errors.New("-jvm-warm-up must be between 0 and -jvm-warm-up-max")
+	}
 	return c, c.measurement.Check()
 }
 
-// run measures. The results so far are printed and saved even if the measurement fails.
+// run measures. The results so far are printed and saved even if the measurement fails, but the manual gets only complete ones.
 func (c *commandLine) run(ctx context.Context, out, progress io.Writer) error {
+	if c.block.name != "" {
+		if err := c.block.prepare(ctx, c.env.Server); err != nil {
+			return fmt.Errorf("-block %s: %w", c.block.name, err)
+		}
+	}
 	var results bytes.Buffer
-	c.env.Out = io.MultiWriter(out, &results)
+	tables := &table.Collector{Writer: io.MultiWriter(out, &results)}
+	c.env.Out = tables
 	c.env.Progress = progress
 	began := time.Now()
 	fmt.Fprint(c.env.Out, c.env.Heading)
@@ -144,6 +162,9 @@ func (c *commandLine) run(ctx context.Context, out, progress io.Writer) error {
 		ending = "FAILED"
 	}
 	fmt.Fprintf(c.env.Out, "%s after %.0f s, load average %s.\n", ending, time.Since(began).Seconds(), machine.Load())
+	if c.block.name != "" && err == nil {
+		err = c.block.write(tables.ForManual(), time.Since(began))
+	}
 	if c.tableFile != "" {
 		err = errors.Join(err, os.WriteFile(c.tableFile, results.Bytes(), 0o644))
 	}
@@ -156,6 +177,13 @@ func heading(ctx context.Context, args []string) string {
 	if err != nil {
 		commit = []byte("unknown") // not a checkout
 	}
+	m := machine.Describe()
+	return fmt.Sprintf("`%s`\n\nCommit %s, %s. %s with %d cores, %s, load average %s.\n\n",
+		shellLine(args), bytes.TrimSpace(commit), time.Now().Format(time.DateOnly), m.CPU, m.Cores, m.Kernel, m.LoadStart)
+}
+
+// shellLine returns the command that runs this program with the given arguments.
+func shellLine(args []string) string {
 	line := "go run ./test measure"
 	for _, arg := range args {
 		if arg == "" || strings.ContainsAny(arg, " |*$()[]") {
@@ -163,9 +191,7 @@ func heading(ctx context.Context, args []string) string {
 		}
 		line += " " + arg
 	}
-	m := machine.Describe()
-	return fmt.Sprintf("`%s`\n\nCommit %s, %s. %s with %d cores, %s, load average %s.\n\n",
-		line, bytes.TrimSpace(commit), time.Now().Format(time.DateOnly), m.CPU, m.Cores, m.Kernel, m.LoadStart)
+	return line
 }
 
 // listFlag declares a flag whose value is names separated by commas. An empty value gives nil.

@@ -35,6 +35,7 @@ func TestCommandLinesAreChecked(t *testing.T) {
 		{"failover -kinds nothing,fire", "no kind"},
 		{"failover -client sarama", "-client sarama"},
 		{"mirroring -nodes 1 -record-bytes 8", ""},
+		{"mirroring -jvm-warm-up-max 1m", "-jvm-warm-up must be"},
 		{"mirroring -nodes 2", "-nodes 2"},
 
 		{"stress -only cold,slow -seconds 3", ""},

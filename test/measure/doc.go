@@ -1,10 +1,10 @@
 // Package measure is the program that measures chronik: go run ./test measure SCENARIO [flags]. It prints Markdown tables
-// for docs/reference/performance.md, headed by the commit and the machine. Progress goes to standard error.
+// headed by the commit and the machine, and -block writes them into docs/reference/performance.md. Progress goes to standard error.
 //
 // command.go has the table of scenarios. Each scenario has a file here, and a large one keeps its machinery in the
 // subpackage of the same name. All scenarios are built from the same parts:
 //
-//   - harness: clusters (through internal/tools/nodes/cluster), topics, and the nodes' resource use
+//   - harness: clusters (through internal/tools/nodes/cluster), topics, the JVMs' warm-up, and the nodes' resource use
 //   - internal/tools/bench/load: the load generator
 //   - internal/tools/bench/verify: the read-back
 //   - internal/tools/bench/outage: the time that a failover takes

@@ -8,7 +8,7 @@ import (
 )
 
 // failoverFlags configures the scenario failover, which injects each kind of fault several times while the Java client
-// and franz-go produce, and prints percentiles of the gaps between their acknowledgements.
+// and franz-go produce, and prints the median and range of the gaps between their acknowledgements.
 func failoverFlags(set *flag.FlagSet) measurement {
 	o := &failover.Options{}
 	set.StringVar(&o.Target, "target", "chronik", "what to measure: chronik or kafka")

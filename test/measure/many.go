@@ -88,7 +88,7 @@ func (s *many) Run(ctx context.Context, env *harness.Env) error {
 	s.usage = table.New("Idle nodes", "node 1", "node 2", "node 3")
 	defer s.usage.Print(env.Out)
 	defer s.steps.Print(env.Out)
-	variables := []string{"CHRONIK_DELETE_TOPIC_GRACE_MS=0"} // remove waits for the files to go
+	variables := []string{"CHRONIK_DELETE_TOPIC_GRACE_MS=0", "CHRONIK_LOG_SEGMENT_DELETE_DELAY_MS=0"} // remove waits for the files to go
 	return env.WithChronik(ctx, variables, func(c *harness.Cluster) (err error) {
 		s.nodes = c
 		// The client refreshes its metadata quickly, so that the nodes' time is measured and not its backoff.
@@ -192,7 +192,7 @@ func (s *many) produceToAll(ctx context.Context) error {
 			all = append(all, verify.Partition{Topic: topic, Index: i})
 		}
 	}
-	return s.timed("a record to each partition, acknowledged by all replicas", "", func() error { return s.produce(ctx, all) })
+	return s.timed("a record to each partition, with acks=all", "", func() error { return s.produce(ctx, all) })
 }
 
 // readBack checks that the topics hold exactly the acknowledged records, in order.
@@ -266,7 +266,7 @@ func (s *many) kill(who string, isController bool) func(context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.addStep(fmt.Sprintf("kill -9 of %s: others lead its %d partitions, by metadata", who, len(led)), moved).Set("goal", "2 s")
+		s.addStep(fmt.Sprintf("kill -9 of %s: others lead its %d partitions", who, len(led)), moved).Set("goal", "2 s")
 		s.addStep("… a record to each is acknowledged", written).Add("nodes' CPU, s", used.CPUSeconds())
 		return s.restart(ctx, victim)
 	}
@@ -297,15 +297,17 @@ func (s *many) stopCleanly(ctx context.Context) error {
 // restart starts a stopped node, and waits until it is in sync everywhere.
 func (s *many) restart(ctx context.Context, n *cluster.Node) error {
 	other := s.nodes.Running()[0].ID
-	if err := s.timed("… started again: listens", "", func() error { return s.nodes.Start(ctx, n.ID) }); err != nil {
-		return err
-	}
-	return s.timed("… then in all ISRs again", "", func() error { return s.awaitFullISR(ctx, other) })
+	return s.timed("… from its start until it is in all ISRs", "", func() error {
+		if err := s.nodes.Start(ctx, n.ID); err != nil {
+			return err
+		}
+		return s.awaitFullISR(ctx, other)
+	})
 }
 
 // remove deletes the topics and waits until their logs are gone.
 func (s *many) remove(ctx context.Context) error {
-	return s.timed("delete: no file is left (file.delete.delay.ms: 60 s)", "", func() error {
+	return s.timed("delete: no file is left", "", func() error {
 		err := s.timed("delete: answered", "", func() error {
 			deleted, err := s.admin.DeleteTopics(ctx, s.topics...)
 			return cmp.Or(err, deleted.Error())
@@ -365,9 +367,9 @@ func (s *many) emptyMemory(ctx context.Context) (err error) {
 	for i, m := range s.baseline {
 		node := fmt.Sprint("node ", i+1)
 		s.usage.Row("without partitions: resident, MiB").Add(node, m.resident/harness.MiB)
-		s.usage.Row("without partitions: anonymous, MiB").Add(node, m.anonymous/harness.MiB)
-		s.usage.Row("without partitions: live heap, MiB").Add(node, m.heap/harness.MiB)
-		s.usage.Row("without partitions: open files").Add(node, float64(m.files))
+		s.usage.Row("without partitions: anonymous, MiB").Detail().Add(node, m.anonymous/harness.MiB)
+		s.usage.Row("without partitions: live heap, MiB").Detail().Add(node, m.heap/harness.MiB)
+		s.usage.Row("without partitions: open files").Detail().Add(node, float64(m.files))
 	}
 	return err
 }
@@ -387,7 +389,7 @@ func (s *many) idleUsage(ctx context.Context) error {
 		node := fmt.Sprint("node ", i+1)
 		before := s.baseline[i]
 		s.usage.Row("per replica: resident, KiB").Add(node, perReplica(m.resident-before.resident))
-		s.usage.Row("per replica: anonymous, KiB").Add(node, perReplica(m.anonymous-before.anonymous)).Set("goal", "20")
+		s.usage.Row("per replica: anonymous, KiB").Detail().Add(node, perReplica(m.anonymous-before.anonymous)).Set("goal", "20")
 		s.usage.Row("per replica: live heap, KiB").Add(node, perReplica(m.heap-before.heap))
 		s.usage.Row("with partitions: resident, MiB").Add(node, m.resident/harness.MiB)
 		s.usage.Row("with partitions: open files").Add(node, float64(m.files))

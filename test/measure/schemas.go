@@ -29,6 +29,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 const (
@@ -49,6 +50,7 @@ const (
 type schemas struct {
 	series
 	count, validated int
+	costs            *table.Table // of validation
 
 	// The node of the current run, and its HTTP listener.
 	node     *harness.Single
@@ -71,7 +73,9 @@ func (s *schemas) Check() error {
 }
 
 func (s *schemas) Run(ctx context.Context, env *harness.Env) error {
-	return s.repeat(ctx, env, "Schemas",
+	s.costs = table.New("Validation")
+	defer s.costs.Print(env.Out)
+	return s.repeat(ctx, env, "The registry",
 		s.onNewNode(s.register, s.restart, s.lookUp),
 		s.onNewNode(s.validation(schema.Avro, "none", kgo.NoCompression())),
 		s.onNewNode(s.validation(schema.Avro, "lz4", kgo.Lz4Compression())),
@@ -151,7 +155,7 @@ func (s *schemas) restart(ctx context.Context) error {
 	if err := s.clients(ctx, 1, func(_ int, c *httpClient) error { return c.lookUp(ctx, s.count) }); err != nil {
 		return err
 	}
-	s.addTime("exec to the first look-up", time.Since(s.node.Began), fmt.Sprintf("%d schemas, %d to a subject", s.count, versionsPerSubject))
+	s.addTime("from the start to the first look-up", time.Since(s.node.Began), fmt.Sprintf("%d schemas, %d to a subject", s.count, versionsPerSubject))
 	return s.addResident("resident after the start", s.node.Cluster, "")
 }
 
@@ -200,13 +204,13 @@ func (s *schemas) validation(format schema.Format, codecName string, codec kgo.C
 				return fmt.Errorf("%s with value.schema.validation=%s: %w", format, level, err)
 			}
 		}
-		name := fmt.Sprintf("%s, compression %s: ", format, codecName)
+		row := s.costs.Row(fmt.Sprintf("%s, compression %s", format, codecName))
 		none := costs["none"]
-		s.add(name+"unchecked, MB/s", none.megabytes/none.seconds, "franz-go, acks=-1, one partition")
-		s.add(name+"id, %", 100*none.seconds/costs["id"].seconds, "of that throughput")
-		s.add(name+"payload, %", 100*none.seconds/costs["payload"].seconds, "of that throughput")
+		row.Add("unchecked, MB/s", none.megabytes/none.seconds)
+		row.Add("`id`, % of that", 100*none.seconds/costs["id"].seconds)
+		row.Add("`payload`, % of that", 100*none.seconds/costs["payload"].seconds)
 		extraCPU := max(costs["payload"].cpuSeconds-none.cpuSeconds, 1.0/process.TicksPerSecond)
-		s.add(name+"payload, MB/s", costs["payload"].megabytes/extraCPU, "for each core, by the node's additional CPU time")
+		row.Add("`payload`, MB per extra CPU second", costs["payload"].megabytes/extraCPU)
 		return nil
 	}
 }

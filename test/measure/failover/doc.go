@@ -7,6 +7,8 @@
 // acknowledgements. The times are printed next to their goals. The run fails only if a record is lost, duplicated or out of
 // order, or if the cluster does not recover.
 //
+// Kafka is warmed before the first trial, and again after each trial that has restarted a node, which takes minutes each time.
+//
 // One goroutine runs the trials. Each client has one that produces or, for Java, reads the process's output. The package
 // imports nothing of the broker.
 package failover

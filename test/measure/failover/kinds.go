@@ -53,7 +53,7 @@ func kinds() []kind {
 			heal: func(ctx context.Context, _ *run, injected time.Time, _ *cluster.Node) error {
 				return retry.Sleep(ctx, deadLength-time.Since(injected))
 			}},
-		{name: "leader killed", leads: true, inject: kill, heal: start, goal: "p50 ≤ 500, p99 ≤ 1000"},
+		{name: "leader killed", leads: true, inject: kill, heal: start, goal: "median ≤ 500, all ≤ 1000"},
 		{name: "controller killed", controls: true, writes: true, inject: kill, heal: start, goal: "≤ 1000"},
 		{name: "both killed", leads: true, controls: true, writes: true, inject: kill, heal: start, goal: "≤ 2000"},
 		{name: "leader paused", leads: true, silent: true, inject: pause, heal: resume, goal: "≤ 3000"},

@@ -1,11 +1,13 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/bench/outage"
+	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/measure/table"
 )
@@ -18,8 +20,8 @@ type series struct {
 
 const (
 	gapMeasure    = "longest gap"
-	aliveMeasure  = "… connections alive"
-	writeMeasure  = "until topic created"
+	aliveMeasure  = "without stale connections"
+	writeMeasure  = "until a topic is created"
 	inSyncMeasure = "back in sync after"
 )
 
@@ -76,17 +78,29 @@ func (k *kind) measured() string {
 	return gapMeasure
 }
 
-// printResults prints all series.
+// printResults prints a row for each kind and measure, with a column for each client.
 func (r *run) printResults() {
 	results := table.New("Failover of " + r.options.Target)
-	trials := map[string]int{}
 	for _, s := range r.series {
-		trials[s.kind+s.client] = max(trials[s.kind+s.client], len(s.values))
-		if s.measure == aliveMeasure && len(s.values) == trials[s.kind+s.client] {
-			continue // no trial was excluded, so it equals the row of the longest gap
+		if s.measure == aliveMeasure && len(s.values) == r.options.Trials {
+			continue // no trial was excluded, so it equals the longest gap
 		}
-		results.Append(s.kind).Set("measure", s.measure).Set("client", s.client).Add("trials", float64(len(s.values))).
-			AddPercentiles(s.values, 50, 90, 99, 100).Set("goal", s.goal)
+		name := s.kind
+		if s.measure != gapMeasure {
+			name += ": " + s.measure
+		}
+		row := results.Row(name).Set("goal", s.goal)
+		if s.measure == aliveMeasure || s.measure == inSyncMeasure {
+			row.Detail()
+		}
+		for _, value := range s.values {
+			row.Add(cmp.Or(s.client, "nodes")+", ms", stats.Milliseconds(value))
+		}
+	}
+	results.Notef("The longest gap between two acknowledgements, unless the row says otherwise: median and range of %d trials",
+		r.options.Trials)
+	if r.warmUp != "" {
+		results.Notef("The last warm-up: %s", r.warmUp)
 	}
 	results.Notef("%d records acknowledged, %d read back and compared", r.acknowledged, r.read)
 	results.Print(r.env.Out)

@@ -21,6 +21,9 @@ type run struct {
 	network *network // nil unless a kind cuts it
 	clients []chosenClient
 
+	warmed []int  // the process ids of Kafka's nodes at the last warm-up
+	warmUp string // how that went
+
 	series             []*series
 	done               []*trial // trials whose topics are not yet verified, oldest first
 	acknowledged, read int      // records
@@ -130,6 +133,9 @@ func (r *run) runTrials(ctx context.Context) error {
 			continue
 		}
 		for number := 1; number <= r.options.Trials; number++ {
+			if err := r.warm(ctx); err != nil {
+				return err
+			}
 			if err := r.runTrial(ctx, &k, number); err != nil {
 				return err
 			}

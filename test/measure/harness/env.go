@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/chronik/chronik/internal/tools/bench/warmup"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 )
@@ -23,6 +24,8 @@ type Env struct {
 	Server string // the path of chronik-server
 	Cache  string // the directory for installed programs
 	Keep   bool   // keep the nodes' directories even after a success
+
+	WarmUp warmup.Rule // when a JVM counts as warm
 
 	Heading  string    // the command line, commit and machine; already written to Out
 	Out      io.Writer // for results, in Markdown

@@ -61,3 +61,6 @@ func CheckVerified(topic string, v result.Verified) error {
 	}
 	return nil
 }
+
+// Sustained reports whether a side has kept up with a fixed rate. If not, its latency only says how long the run was.
+func Sustained(side *result.Side, seconds, rate float64) bool { return side.Rate(seconds) >= 0.95*rate }

@@ -95,28 +95,30 @@ func (m mirror) begin(ctx context.Context, t *target, from string, topics []stri
 }
 
 // mirrorMaker is MirrorMaker 2 in its dedicated mode. It copies only records, and has larger batches and fetches than by default.
+// A second flow copies farTopic through the proxy, so that one process serves both distances.
 type mirrorMaker struct{ s *source }
 
 func (mirrorMaker) String() string { return "MirrorMaker 2" }
 
 func (m mirrorMaker) nodes(ctx context.Context) (*cluster.Cluster, error) {
+	settings := append(harness.PromptDeletion(), "offsets.topic.num.partitions=1")
 	if m.s.Nodes == 1 {
-		return cluster.OneKafka(ctx, m.s.tools, "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1")
+		return cluster.OneKafka(ctx, m.s.tools, append(settings, "offsets.topic.replication.factor=1")...)
 	}
-	return cluster.Kafka(ctx, m.s.tools, "offsets.topic.num.partitions=1")
+	return cluster.Kafka(ctx, m.s.tools, settings...)
 }
 
-const mirrorMakerProperties = `clusters=from,to
-from.bootstrap.servers=%s
+// mirrorMakerProperties takes the target's addresses and the replication factor. The session outlasts the writing of a backlog.
+const mirrorMakerProperties = `clusters=near,far,to
 to.bootstrap.servers=%s
-from->to.enabled=true
-from->to.topics=%s
-to->from.enabled=false
+to.session.timeout.ms=600000
+to.rebalance.timeout.ms=600000
 replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy
 tasks.max=4
 emit.heartbeats.enabled=false
 emit.checkpoints.enabled=false
 sync.topic.acls.enabled=false
+sync.topic.configs.enabled=false
 offset-syncs.topic.location=target
 replication.factor=%d
 offset-syncs.topic.replication.factor=1
@@ -127,11 +129,17 @@ config.storage.replication.factor=1
 offset.storage.partitions=1
 status.storage.partitions=1
 plugin.discovery=service_load
-from.consumer.max.partition.fetch.bytes=4194304
-from.consumer.max.poll.records=5000
-from.consumer.receive.buffer.bytes=-1
-from->to.producer.override.batch.size=262144
-from->to.producer.override.send.buffer.bytes=-1
+`
+
+// flowProperties takes a source's alias, address and topics.
+const flowProperties = `%[1]s.bootstrap.servers=%[2]s
+%[1]s->to.enabled=true
+%[1]s->to.topics=%[3]s
+%[1]s.consumer.max.partition.fetch.bytes=4194304
+%[1]s.consumer.max.poll.records=5000
+%[1]s.consumer.receive.buffer.bytes=-1
+%[1]s->to.producer.override.batch.size=262144
+%[1]s->to.producer.override.send.buffer.bytes=-1
 `
 
 func (m mirrorMaker) begin(ctx context.Context, t *target, from string, topics []string) error {
@@ -140,9 +148,11 @@ func (m mirrorMaker) begin(ctx context.Context, t *target, from string, topics [
 		return err
 	}
 	file := filepath.Join(t.Dir, "mirror.properties")
-	properties := fmt.Appendf(nil, mirrorMakerProperties, from, strings.Join(t.addrs, ","), strings.Join(topics, ","), m.s.Nodes)
+	properties := fmt.Appendf(nil, mirrorMakerProperties, strings.Join(t.addrs, ","), m.s.Nodes)
+	properties = fmt.Appendf(properties, flowProperties, "near", from, strings.Join(topics, ","))
+	properties = fmt.Appendf(properties, flowProperties, "far", m.s.proxy.Addr(), farTopic)
 	if err := os.WriteFile(file, properties, 0o600); err != nil {
 		return err
 	}
-	return t.AddProgram("", nil, tools.MirrorMaker(file)...).Start()
+	return t.AddProgram("", nil, tools.MirrorMakerServer(file)...).Start()
 }

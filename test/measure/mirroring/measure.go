@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,99 +11,132 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/payload"
 	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 // liveRate is how many records a second are written while the lag is measured.
 const liveRate = 10_000
 
-// measure takes all figures but the pause.
-func (s *source) measure(ctx context.Context, c copier) error {
-	live := "live-" + strings.Fields(c.String())[0]
-	producer, err := s.producer(ctx, live, partitions)
-	if err != nil {
-		return err
-	}
-	defer producer.Close()
-	s.env.Logf("%s copies the backlog", c)
-	var nearRate float64
-	err = s.copying(ctx, c, s.node.Bootstrap(), []string{backlogTopic, live}, func(t *target) error {
-		rate, cpu, err := s.measureBacklog(ctx, t)
-		if err != nil {
+// measureMirrorMaker warms one MirrorMaker with its source and target, and takes all its figures. MirrorMaker is stopped by a
+// signal while a backlog is written, because a new process would be cold.
+func (s *source) measureMirrorMaker(ctx context.Context) error {
+	c := mirrorMaker{s}
+	return s.copying(ctx, c, s.node.Bootstrap(), []string{nearTopic, liveTopic}, func(t *target) error {
+		if err := s.warm(ctx, t); err != nil {
 			return err
 		}
-		nearRate = rate
-		s.record(c, "throughput, MB/s", "ratio ≥ 3", rate)
-		s.record(c, "CPU, s per GB", "ratio ≤ 0.1", cpu)
-		s.env.Logf("%s follows %d records a second", c, liveRate)
-		return s.measureLag(ctx, c, t, producer, live)
-	})
-	if err != nil {
-		return err
-	}
-	s.env.Logf("%s copies the backlog from %v away", c, distance)
-	return s.copying(ctx, c, s.proxy.Addr(), []string{backlogTopic}, func(t *target) error {
-		rate, _, err := s.measureBacklog(ctx, t)
-		if err == nil {
-			s.record(c, "throughput with 50 ms, MB/s", "", rate)
-			s.record(c, "the same, % of that without", "≥ 70", 100*rate/nearRate)
+		if err := s.measureLag(ctx, c, t, liveTopic); err != nil {
+			return err
 		}
-		return err
+		process := t.Nodes[len(t.Nodes)-1]
+		for _, topic := range []string{nearTopic, farTopic} {
+			if err := errors.Join(process.Pause(), s.writeBacklog(ctx, topic), process.Resume()); err != nil {
+				return err
+			}
+			if err := s.measureBacklog(ctx, c, t, topic, topic == farTopic); err != nil {
+				return err
+			}
+			if err := s.purge(ctx, t, topic); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
-// measureBacklog returns the MB of values that are copied per second, and the CPU seconds per GB of them.
-func (s *source) measureBacklog(ctx context.Context, t *target) (rate, cpu float64, _ error) {
-	if err := awaitRecords(ctx, t.admin, backlogTopic, partitions, 0); err != nil {
-		return 0, 0, err
+// measureMirror takes all of chronik's figures but the pause. Each distance gets a new target.
+func (s *source) measureMirror(ctx context.Context) error {
+	const backlog, live = "chronik-backlog", "chronik-live"
+	c := mirror{s}
+	if err := s.create(ctx, partitions, backlog, live); err != nil {
+		return err
 	}
-	before, err := reach(ctx, t.admin, backlogTopic, partitions, s.records/10)
+	if err := s.writeBacklog(ctx, backlog); err != nil {
+		return err
+	}
+	err := s.copying(ctx, c, s.node.Bootstrap(), []string{backlog, live}, func(t *target) error {
+		if err := s.measureBacklog(ctx, c, t, backlog, false); err != nil {
+			return err
+		}
+		return s.measureLag(ctx, c, t, live)
+	})
 	if err != nil {
-		return 0, 0, err
+		return err
 	}
-	if before > s.records*9/10 {
-		return 0, 0, errors.New("the backlog was copied before it could be timed; raise -gib")
-	}
-	used, err := t.Time(func() error { return awaitRecords(ctx, t.admin, backlogTopic, partitions, s.records) })
-	if err != nil {
-		return 0, 0, err
-	}
-	copied := float64(s.records-before) * float64(s.RecordBytes)
-	return copied / 1e6 / used.Took.Seconds(), used.CPUSeconds() / (copied / 1e9), t.checkCopy(ctx, backlogTopic, s.backlog)
+	return s.copying(ctx, c, s.proxy.Addr(), []string{backlog}, func(t *target) error { return s.measureBacklog(ctx, c, t, backlog, true) })
 }
 
-// measureLag runs an end-to-end load whose producer is at the source and whose consumer is at the target. A record counts
-// from when it was due, so that a stalled producer hides nothing.
-func (s *source) measureLag(ctx context.Context, c copier, t *target, producer *kgo.Client, topic string) error {
+// measureBacklog times the copying of the backlog at the end of a topic. Megabytes are those of the values.
+func (s *source) measureBacklog(ctx context.Context, c copier, t *target, topic string, far bool) error {
+	s.env.Logf("%s copies %s", c, topic)
+	end, err := reach(ctx, s.node.Admin, topic, partitions, 0)
+	if err != nil {
+		return err
+	}
+	before, err := reach(ctx, t.admin, topic, partitions, end-s.records*9/10)
+	if err != nil {
+		return err
+	}
+	if end-before < s.records/10 {
+		return errors.New("the backlog was copied before it could be timed; raise -gib")
+	}
+	used, err := t.Time(func() error { return awaitRecords(ctx, t.admin, topic, partitions, end) })
+	if err != nil {
+		return err
+	}
+	copied := float64(end-before) * float64(s.RecordBytes)
+	rate := copied / 1e6 / used.Took.Seconds()
+	if far {
+		s.record(c, fmt.Sprintf("… from a source %d ms away, MB/s", distance.Milliseconds()), "≥ 70 % of the first", rate)
+	} else {
+		s.record(c, fmt.Sprintf("copying a backlog of %g GiB, MB/s", s.GiB), "ratio ≥ 3", rate)
+		s.record(c, "… CPU of the target and the copier, s per GB", "ratio ≤ 0.1", used.CPUSeconds()/(copied/1e9))
+	}
+	return s.compare(ctx, t, topic)
+}
+
+// measureLag measures how long records take from the source to the target, if the copier keeps up.
+func (s *source) measureLag(ctx context.Context, c copier, t *target, topic string) error {
+	s.env.Logf("%s follows %d records a second", c, liveRate)
 	if err := awaitRecords(ctx, t.admin, topic, partitions, 0); err != nil {
 		return err
 	}
+	outcome, err := s.follow(ctx, t.Cluster, topic, time.Duration(s.Seconds*float64(time.Second)))
+	if err != nil {
+		return err
+	}
+	produced, consumed := &outcome.Sides[0], &outcome.Sides[1]
+	row := fmt.Sprintf("lag at %s records/s: p50, ms", table.Number(liveRate))
+	if harness.Sustained(consumed, outcome.Seconds, liveRate) {
+		s.record(c, row, "", consumed.Latency.P50)
+		s.record(c, "… p99, ms", "≤ 100", consumed.Latency.P99)
+		s.record(c, "… p99 of the source's acknowledgement alone, ms", "", produced.Latency.P99)
+	} else {
+		s.results.Row(row).Set(c.String(), "rate not sustained")
+	}
+	return s.compare(ctx, t, topic)
+}
+
+// follow runs an end-to-end load whose producer is at the source and whose consumer is at the given cluster. A record counts
+// from when it was due, so that a stalled producer hides nothing.
+func (s *source) follow(ctx context.Context, at *harness.Cluster, topic string, length time.Duration) (load.Outcome, error) {
 	plan := load.AsyncPlan(max(s.RecordBytes, payload.StampBytes), 5*liveRate)
 	plan.Mode = load.EndToEnd
 	plan.Rate = liveRate
-	plan.Duration = time.Duration(s.Seconds * float64(time.Second))
-	plan.WarmUp = plan.Duration / 2
+	plan.Duration = length
+	plan.WarmUp = length / 2
 	plan.ArrivalTimeout = stepMax
-	l, err := harness.NewLoad(ctx, t.Connection(), topic, plan)
+	l, err := harness.NewLoad(ctx, at.Connection(), topic, plan)
 	if err != nil {
-		return err
+		return load.Outcome{}, err
 	}
-	l.Producer = producer
+	if l.Producer, err = newProducer(s.node, topic); err != nil {
+		return load.Outcome{}, err
+	}
+	defer l.Producer.Close()
 	// The records of each millisecond go to one partition.
 	l.Hooks.Prepare = func(i int, r *kgo.Record) { r.Partition = int32(i / (liveRate / 1000) % partitions) }
-	running, cancel := context.WithTimeout(ctx, plan.WarmUp+plan.Duration+stepMax)
+	ctx, cancel := context.WithTimeout(ctx, plan.WarmUp+plan.Duration+stepMax)
 	defer cancel()
-	outcome, err := load.RunStrict(running, l.Options)
-	if err != nil {
-		return err
-	}
-	ack := outcome.Sides[0].Latency
-	lag := outcome.Sides[1].Latency
-	s.record(c, fmt.Sprintf("lag p99 at %d records/s, ms", liveRate), "≤ 100", lag.P99)
-	s.results.Notef("%s: the lag's median and p99 are %.2f and %.2f ms, of which the source's acknowledgement takes %.2f and %.2f ms",
-		c, lag.P50, lag.P99, ack.P50, ack.P99)
-	want, err := readDigest(ctx, s.node, topic)
-	if err != nil {
-		return err
-	}
-	return t.checkCopy(ctx, topic, want)
+	return load.RunStrict(ctx, l.Options)
 }

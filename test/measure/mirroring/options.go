@@ -40,11 +40,16 @@ func (o Options) Run(ctx context.Context, env *harness.Env) error {
 	s.results = table.New("Mirroring", mirrorMaker{}.String(), mirror{}.String(), "ratio")
 	defer s.results.Print(env.Out)
 	return s.run(ctx, func() (err error) {
-		if o.Only != "chronik" {
-			err = s.measure(ctx, mirrorMaker{s})
+		if err := s.create(ctx, partitions, nearTopic, farTopic, liveTopic); err != nil {
+			return err
+		}
+		if o.Only == "chronik" {
+			err = s.warm(ctx, nil)
+		} else {
+			err = s.measureMirrorMaker(ctx)
 		}
 		if o.Only != "mirrormaker" && ctx.Err() == nil {
-			err = errors.Join(err, s.measure(ctx, mirror{s}), s.measurePromotion(ctx))
+			err = errors.Join(err, s.measureMirror(ctx), s.measurePromotion(ctx))
 		}
 		return err
 	})

@@ -18,7 +18,10 @@ const wideTopic = "wide"
 // measurePromotion promotes with a fence while a client writes to all partitions, and moves the client when that is done.
 func (s *source) measurePromotion(ctx context.Context) error {
 	s.env.Logf("chronik promotes %d partitions", s.Promoted)
-	before, err := s.producer(ctx, wideTopic, s.Promoted)
+	if err := s.create(ctx, s.Promoted, wideTopic); err != nil {
+		return err
+	}
+	before, err := newProducer(s.node, wideTopic)
 	if err != nil {
 		return err
 	}

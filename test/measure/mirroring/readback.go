@@ -81,3 +81,12 @@ func (t *target) checkCopy(ctx context.Context, topic string, want digest) error
 	}
 	return err
 }
+
+// compare reads a topic back from the source and from the target.
+func (s *source) compare(ctx context.Context, t *target, topic string) error {
+	want, err := readDigest(ctx, s.node, topic)
+	if err != nil {
+		return err
+	}
+	return t.checkCopy(ctx, topic, want)
+}

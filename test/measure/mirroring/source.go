@@ -3,6 +3,7 @@ package mirroring
 import (
 	"context"
 	"fmt"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,7 +18,6 @@ import (
 )
 
 const (
-	backlogTopic = "backlog"
 	// partitions is how many the backlog and the topics for the lag have.
 	partitions = 12
 	distance   = 50 * time.Millisecond
@@ -35,10 +35,9 @@ type source struct {
 	node    *harness.Cluster
 	proxy   *delay.Proxy
 	records int64 // of the backlog
-	backlog digest
 }
 
-// run starts the node, writes the backlog, and calls do.
+// run starts the node, and calls do.
 func (s *source) run(ctx context.Context, do func() error) (err error) {
 	if s.tools, s.place, err = s.env.InstallKafka(ctx); err != nil {
 		return err
@@ -54,39 +53,35 @@ func (s *source) run(ctx context.Context, do func() error) (err error) {
 		return err
 	}
 	defer s.proxy.Close()
-	prepared, err := cluster.OneKafka(ctx, s.tools, "offsets.topic.replication.factor=1",
+	prepared, err := cluster.OneKafka(ctx, s.tools, append(harness.PromptDeletion(), "offsets.topic.replication.factor=1",
 		fmt.Sprintf("listeners=PLAINTEXT://%s,FAR://%s,CONTROLLER://%s", near, far, controller),
 		fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,FAR://%s", near, s.proxy.Addr()),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT,CONTROLLER:PLAINTEXT",
-		"controller.quorum.voters=1@"+controller)
+		"controller.quorum.voters=1@"+controller)...)
 	if err != nil {
 		return err
 	}
 	prepared.Node(1).Addr = near
-	return s.env.With(ctx, prepared, func(c *harness.Cluster) (err error) {
+	return s.env.With(ctx, prepared, func(c *harness.Cluster) error {
 		s.node = c
-		s.env.Logf("writing %d records of %d bytes", s.records, s.RecordBytes)
-		if err := s.fill(ctx); err != nil {
-			return fmt.Errorf("write the backlog: %w", err)
-		}
-		if s.backlog, err = readDigest(ctx, c, backlogTopic); err != nil {
-			return err
-		}
 		return do()
 	})
 }
 
-// producer creates a topic, and returns a client that writes to the partitions that records name.
-func (s *source) producer(ctx context.Context, topic string, count int, more ...kgo.Opt) (*kgo.Client, error) {
-	if err := s.node.CreateTopic(ctx, harness.Topic{Name: topic, Partitions: count}); err != nil {
-		return nil, err
+// create creates topics of count partitions each.
+func (s *source) create(ctx context.Context, count int, topics ...string) error {
+	for _, topic := range topics {
+		if err := s.node.CreateTopic(ctx, harness.Topic{Name: topic, Partitions: count}); err != nil {
+			return err
+		}
+		if err := awaitRecords(ctx, s.node.Admin, topic, count, 0); err != nil { // until Kafka has made the logs
+			return err
+		}
 	}
-	if err := awaitRecords(ctx, s.node.Admin, topic, count, 0); err != nil { // until Kafka has made the logs
-		return nil, err
-	}
-	return newProducer(s.node, topic, more...)
+	return nil
 }
 
+// newProducer returns a client that writes to the partitions that records name.
 func newProducer(c *harness.Cluster, topic string, more ...kgo.Opt) (*kgo.Client, error) {
 	return c.NewClient(append([]kgo.Opt{
 		kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
@@ -94,16 +89,26 @@ func newProducer(c *harness.Cluster, topic string, more ...kgo.Opt) (*kgo.Client
 	}, more...)...)
 }
 
-// fill writes the backlog: random values, in batches of up to 256 KiB.
-func (s *source) fill(ctx context.Context) error {
-	c, err := s.producer(ctx, backlogTopic, partitions, kgo.ProducerBatchMaxBytes(256<<10), kgo.ProducerLinger(quickly),
+// fill writes records with random values, in batches of up to 256 KiB.
+func (s *source) fill(ctx context.Context, topic string, records int64) error {
+	c, err := newProducer(s.node, topic, kgo.ProducerBatchMaxBytes(256<<10), kgo.ProducerLinger(quickly),
 		kgo.MaxBufferedRecords(50_000))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	_, err = load.Send(ctx, c, int(s.records), s.RecordBytes, load.Hooks{
+	_, err = load.Send(ctx, c, int(records), s.RecordBytes, load.Hooks{
 		Prepare: func(i int, r *kgo.Record) { r.Partition = int32(i % partitions) },
 	})
 	return err
+}
+
+// writeBacklog adds the backlog to a topic. It syncs the disk, so that the source's writing does not slow the copy.
+func (s *source) writeBacklog(ctx context.Context, topic string) error {
+	s.env.Logf("writing %d records of %d bytes", s.records, s.RecordBytes)
+	if err := s.fill(ctx, topic, s.records); err != nil {
+		return fmt.Errorf("write the backlog: %w", err)
+	}
+	syscall.Sync()
+	return nil
 }

@@ -83,17 +83,21 @@ func catchUp() workload {
 			if err := s.create(harness.Topic{Name: "behind", Partitions: 1}); err != nil {
 				return err
 			}
-			written, err := s.fill("behind", s.GiB/2*harness.GiB)
-			if err != nil {
-				return err
-			}
-			s.dropPageCache()
 			plan := s.plan()
 			plan.Async = true
 			plan.Buffered = 10_000
 			plan.Rate = catchUpRate
 			plan.Shape.Size = 1024
-			live, reader, err := s.readMeanwhile(traffic{topic: "behind", plan: plan}, "behind", written)
+			producers := traffic{topic: "behind", plan: plan}
+			if err := s.warm("producers", producers); err != nil {
+				return err
+			}
+			written, err := s.fill("behind", s.GiB/2*harness.GiB)
+			if err != nil {
+				return err
+			}
+			s.dropPageCache()
+			live, reader, err := s.readMeanwhile(producers, "behind", written)
 			if err != nil {
 				return err
 			}

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/bench/disk"
@@ -19,12 +18,13 @@ type env struct {
 	Options
 	ctx        context.Context
 	results    *table.Table
-	progress   io.Writer
+	shared     *harness.Env
 	name       string // of the workload
 	cluster    *harness.Cluster
 	meter      *meter.Meter
 	cgroups    []*disk.Cgroup // of the nodes, if the workload limits their disks
 	secured    *tls.Config    // the clients' TLS configuration, if the nodes have a TLS listener
+	warmed     []string       // the loads on which Kafka has been warmed
 	violations []string       // the guarantees that did not hold
 }
 
@@ -99,7 +99,7 @@ func (s *env) violation(format string, args ...any) {
 
 // note says what is being done.
 func (s *env) note(format string, args ...any) {
-	fmt.Fprintf(s.progress, "%s: %s\n", s.name, fmt.Sprintf(format, args...))
+	s.shared.Logf("%s: %s", s.name, fmt.Sprintf(format, args...))
 }
 
 // progressInterval is the time between two progress lines.

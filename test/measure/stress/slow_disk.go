@@ -16,7 +16,6 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/measure/harness"
-	"github.com/chronik/chronik/test/measure/table"
 )
 
 const (
@@ -76,7 +75,7 @@ func (s *env) measureSlowDisk(what string, node int) error {
 	plan.Buffered = slowDiskRate * phase
 	var fault errgroup.Group
 	var moved, back time.Duration
-	m, err := s.report(what, traffic{topic: slowDiskTopic, plan: plan, second: func(second load.Second) {
+	m, err := s.announce(what, traffic{topic: slowDiskTopic, plan: plan, second: func(second load.Second) {
 		if second.Number == phase-1 {
 			fault.Go(func() (err error) {
 				moved, back, err = s.slowDown(node)
@@ -87,21 +86,23 @@ func (s *env) measureSlowDisk(what string, node int) error {
 	if err = errors.Join(err, fault.Wait()); err != nil {
 		return err
 	}
+	verified, err := s.readBack(&m)
+	if err != nil {
+		return err
+	}
 	seconds := p99s(m.side(0).Over, 1000) // the records of an empty second have waited for at least that second
-	before := seconds[:phase]
-	during := seconds[phase : 2*phase]
-	after := seconds[2*phase:]
-	usual := stats.Median(before)
-	slowed := stats.Median(during[min(movedGoal, phase-1):])
-	for i, of := range [][]float64{before, during, after} {
-		s.say("%s: p99 of each second %s: median %s ms, worst %s ms", what, []string{"before", "while it is slow", "after"}[i],
-			table.Number(stats.Median(of)), table.Number(slices.Max(of)))
-	}
-	s.goal(what+": the node leads nothing after", moved.Seconds(), movedGoal, " s")
-	s.goal(fmt.Sprintf("%s: the median from second %d on, times that before", what, movedGoal), slowed/usual, slowedGoal, "")
+	from := min(movedGoal, phase-1)
+	s.results.Row("it goes on leading for, s").Add(what, moved.Seconds()).Set("goal", fmt.Sprint("≤ ", movedGoal))
+	s.results.Row("the longest wait of a record, s").Add(what, m.side(0).Latency.Max/1000)
+	s.results.Row("p99 before, ms").Add(what, stats.Median(seconds[:phase]))
+	s.results.Row(fmt.Sprintf("p99 once the disk has been slow for %d s, ms", from)).Add(what, stats.Median(seconds[phase+from:2*phase])).
+		Set("goal", fmt.Sprintf("≤ %d × before", slowedGoal))
+	s.results.Row("p99 after the disk's recovery, ms").Add(what, stats.Median(seconds[2*phase:]))
 	if moved < s.length() {
-		s.say("%s: the node leads its partitions again %s s after the recovery", what, table.Number(back.Seconds()))
+		s.results.Row("from the recovery until it leads again, s").Add(what, back.Seconds())
 	}
+	s.results.Row("records that failed").Add(what, float64(m.side(0).Failures()))
+	s.results.Row("records read back").Add(what, float64(verified.Read))
 	return nil
 }
 

@@ -42,7 +42,7 @@ func columns() []column {
 	}
 }
 
-// part is one measurement of the comparison. It starts as many clusters as it needs, one after the other.
+// part is one measurement of the comparison. It gets its nodes from trial.cluster.
 type part struct {
 	name, what string
 	run        func(*trial) error
@@ -58,14 +58,16 @@ func parts() []part {
 	}
 }
 
-// trial is a part in one column.
+// trial is the measurement of one column.
 type trial struct {
 	Options
 	column
 	ctx     context.Context
 	shared  *harness.Env
-	part    part
 	figures *table.Table
+
+	kafka  *env // the nodes that all parts of Kafka's column share
+	topics int  // how many have been created on them
 }
 
 // compareTiering measures the selected parts in all selected columns, and prints the table. A failure leaves its cells
@@ -79,20 +81,20 @@ func compareTiering(ctx context.Context, o Options, shared *harness.Env) error {
 	figures := table.New("Tiered storage", titles...)
 	defer figures.Print(shared.Out)
 	var failed []string
-	for _, p := range parts() {
-		for _, c := range columns() {
-			if !selected(o.Only, p.name) || !selected(o.Columns, c.name) || !selected(c.parts, p.name) {
-				continue
-			}
-			o.Target = c.target
-			err := p.run(&trial{Options: o, column: c, ctx: ctx, shared: shared, part: p, figures: figures})
-			if ctx.Err() != nil {
-				return errors.New("interrupted")
-			}
-			if err != nil {
-				shared.Logf("FAILED: %s", err)
-				failed = append(failed, p.name+" of "+c.name)
-			}
+	for _, c := range columns() {
+		chosen := slices.DeleteFunc(parts(), func(p part) bool { return !selected(o.Only, p.name) || !selected(c.parts, p.name) })
+		if !selected(o.Columns, c.name) || len(chosen) == 0 {
+			continue
+		}
+		o.Target = c.target
+		t := &trial{Options: o, column: c, ctx: ctx, shared: shared, figures: figures}
+		err := t.measure(chosen)
+		if ctx.Err() != nil {
+			return errors.New("interrupted")
+		}
+		if err != nil {
+			shared.Logf("FAILED: %s", err)
+			failed = append(failed, c.name)
 		}
 	}
 	if failed != nil {
@@ -101,21 +103,61 @@ func compareTiering(ctx context.Context, o Options, shared *harness.Env) error {
 	return nil
 }
 
+// measure runs parts. Kafka's nodes are warmed once, and serve all of them.
+func (t *trial) measure(chosen []part) error {
+	all := func() (err error) {
+		for _, p := range chosen {
+			t.shared.Logf("%s: %s", t.title, p.what)
+			if failure := p.run(t); failure != nil {
+				err = errors.Join(err, fmt.Errorf("%s: %w", p.name, failure))
+			}
+		}
+		return err
+	}
+	if t.isChronik() {
+		return all()
+	}
+	return t.onNewNodes(true, nil, func(s *tieredEnv) error {
+		t.kafka = s.env
+		if err := t.warm(); err != nil {
+			return err
+		}
+		return all()
+	})
+}
+
 // record adds a value to a row of the trial's column.
-func (t *trial) record(row, goal string, value float64) {
-	t.figures.Row(row).Add(t.title, value).Set("goal", goal)
+func (t *trial) record(row, goal string, value float64) *table.Row {
+	return t.figures.Row(row).Add(t.title, value).Set("goal", goal)
 }
 
 func (t *trial) isChronik() bool { return t.column.target == "chronik" }
 
-// cluster runs do on three new nodes, which have a new store if tiered is set.
-func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tieredEnv) error) (err error) {
+// cluster runs do, which creates its topic, on three nodes without other records. chronik's are new, and have the settings.
+// Kafka's keep running, so only the topic says whether it is tiered.
+func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tieredEnv) error) error {
+	if t.isChronik() {
+		return t.onNewNodes(tiered, settings, do)
+	}
+	t.topics++
+	s := &tieredEnv{env: t.kafka, topic: fmt.Sprint("tiered-", t.topics), tiered: tiered}
+	if err := do(s); err != nil {
+		return err
+	}
+	if _, err := s.cluster.Admin.DeleteTopic(t.ctx, s.topic); err != nil {
+		return fmt.Errorf("delete %s: %w", s.topic, err)
+	}
+	return nil
+}
+
+// onNewNodes runs do on three new nodes, which have a new store if tiered is set.
+func (t *trial) onNewNodes(tiered bool, settings map[string]string, do func(*tieredEnv) error) (err error) {
 	s := workload{
-		name: t.part.name, what: t.title + ", tiering off", prepare: checkBench,
+		name: t.name, what: t.title + ", tiering off", prepare: checkBench,
 		settings: map[string]string{"log.retention.check.interval.ms": "1000"},
 	}
 	maps.Copy(s.settings, settings)
-	e := &tieredEnv{tiered: tiered}
+	e := &tieredEnv{topic: "tiered", tiered: tiered}
 	if tiered {
 		s.what = t.title + ", tiering on"
 		dir, err := os.MkdirTemp(t.StoreDir, "store-")

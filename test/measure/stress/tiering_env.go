@@ -21,7 +21,6 @@ import (
 )
 
 const (
-	tieredTopic = "tiered"
 	// tieredRecordBytes is the size of the values.
 	tieredRecordBytes = 1024
 	// settleMax bounds the wait for copies, for local retention and for a replica.
@@ -35,16 +34,16 @@ const (
 // tieredEnv is the environment of a cluster in the comparison of tiered storage. It has one topic.
 type tieredEnv struct {
 	*env
+	topic  string
 	tiered bool
 	store  objstore.Store // nil unless it is chronik's
-
 }
 
 // createTopic creates the topic. A segment of every partition together have about so many bytes, which is how exact local
 // retention is.
 func (s *tieredEnv) createTopic(segmentsBytes float64, partitions int, on []int) error {
 	segmentBytes := min(max(int64(segmentsBytes)/int64(partitions), harness.MiB), harness.GiB)
-	return s.create(harness.Topic{Name: tieredTopic, Partitions: partitions, Replicas: on, Configs: map[string]string{
+	return s.create(harness.Topic{Name: s.topic, Partitions: partitions, Replicas: on, Configs: map[string]string{
 		"segment.bytes": strconv.FormatInt(segmentBytes, 10), "remote.storage.enable": strconv.FormatBool(s.tiered),
 		"file.delete.delay.ms": "0",
 	}})
@@ -52,10 +51,18 @@ func (s *tieredEnv) createTopic(segmentsBytes float64, partitions int, on []int)
 
 // flood returns traffic at full speed, which ends after so many bytes.
 func (s *tieredEnv) flood(bytes float64) traffic {
-	t := flood(tieredTopic, bytes)
+	t := flood(s.topic, bytes)
 	t.plan.Shape.Size = tieredRecordBytes
 	t.plan.Partitioner = "round-robin"
 	return t
+}
+
+// steady returns traffic at the rate at which latency is measured.
+func (s *tieredEnv) steady(length time.Duration) traffic {
+	plan := s.flood(0).plan
+	plan.Duration = length
+	plan.Rate = steadyRate
+	return traffic{topic: s.topic, plan: plan}
 }
 
 // write runs traffic that must not lose a record, and returns the bytes of its values too.
@@ -73,8 +80,8 @@ type listOffsets func(context.Context, ...string) (kadm.ListedOffsets, error)
 
 // share returns the share of the topic's records that lies below the listed offsets, each raised by plus.
 func (s *tieredEnv) share(list listOffsets, plus int64) (float64, error) {
-	listed, err := list(s.ctx, tieredTopic)
-	ends, endsErr := s.cluster.Admin.ListEndOffsets(s.ctx, tieredTopic)
+	listed, err := list(s.ctx, s.topic)
+	ends, endsErr := s.cluster.Admin.ListEndOffsets(s.ctx, s.topic)
 	if err := cmp.Or(err, endsErr, listed.Error(), ends.Error()); err != nil {
 		return 0, err
 	}
@@ -111,7 +118,7 @@ func (s *tieredEnv) await(what string, share func() (float64, error), least floa
 
 // evict has each partition keep about so many bytes on disk, and returns the share of records that are only remote then.
 func (s *tieredEnv) evict(bytes, least float64) (float64, error) {
-	if err := s.cluster.View.SetTopic(s.ctx, 1, tieredTopic, "local.retention.bytes", strconv.FormatInt(int64(bytes), 10)); err != nil {
+	if err := s.cluster.View.SetTopic(s.ctx, 1, s.topic, "local.retention.bytes", strconv.FormatInt(int64(bytes), 10)); err != nil {
 		return 0, err
 	}
 	if err := s.await("copy, and remove local segments", s.evictedShare, least); err != nil {
@@ -145,17 +152,17 @@ func (s *tieredEnv) requests(do func() error) (writes, reads float64, err error)
 // probe reads the first record at random places of what is only remote, alternately by offset and by time. It returns the
 // median time and the most requests.
 func (s *tieredEnv) probe(began time.Time, took time.Duration) (milliseconds, requestsMax float64, err error) {
-	topics, err := s.cluster.Admin.ListTopics(s.ctx, tieredTopic)
-	starts, startsErr := s.cluster.Admin.ListLocalLogStartOffsets(s.ctx, tieredTopic)
+	topics, err := s.cluster.Admin.ListTopics(s.ctx, s.topic)
+	starts, startsErr := s.cluster.Admin.ListLocalLogStartOffsets(s.ctx, s.topic)
 	if err := cmp.Or(err, startsErr, starts.Error()); err != nil {
 		return 0, 0, err
 	}
-	t := topics[tieredTopic]
+	t := topics[s.topic]
 	var times []float64
 	for i := range 2 * probesEach {
 		p := t.Partitions[int32(i%len(t.Partitions))]
 		_, reads, err := s.requests(func() (err error) {
-			offset := rand.Int64N(max(starts[tieredTopic][p.Partition].Offset, 1))
+			offset := rand.Int64N(max(starts[s.topic][p.Partition].Offset, 1))
 			asked := time.Now()
 			if i%2 == 1 {
 				if offset, err = s.offsetAt(p, began.Add(rand.N(took*3/4))); err != nil {

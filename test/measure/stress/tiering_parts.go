@@ -27,7 +27,7 @@ const (
 	readRow = "reading from the beginning, MB/s"
 )
 
-// produce alternates between clusters without and with a store. Segments are small, so that Kafka copies during the load.
+// produce alternates between tiering off and on. Segments are small, so that Kafka copies during the load.
 func (t *trial) produce() error {
 	for range t.Turns {
 		var rate, p99 [2]float64
@@ -40,26 +40,36 @@ func (t *trial) produce() error {
 				return err
 			}
 			t.record("producers at full speed, tiering "+state+", MB/s", "", rate[i])
-			t.record("producers at 20 MB/s, tiering "+state+", p99 in ms", "", p99[i])
+			if latency := "producers at 20 MB/s, tiering " + state + ", p99 in ms"; math.IsNaN(p99[i]) {
+				t.figures.Row(latency).Set(t.title, "rate not sustained")
+			} else {
+				t.record(latency, "", p99[i])
+			}
 		}
 		t.record("throughput with tiering, % of that without", "≥ 90", 100*rate[1]/rate[0])
-		t.record("p99 with tiering, times that without", "≤ 1.25", p99[1]/p99[0])
+		t.record("p99 with tiering, times that without", "≤ 1.25", p99[1]/p99[0]).Detail()
 	}
 	return nil
 }
 
+// produceOn returns the MB a second at full speed, and the p99 at steadyRate, which is NaN if the nodes fall behind.
 func (t *trial) produceOn(s *tieredEnv) (rate, p99 float64, err error) {
 	bytes := t.GiB / 2 * harness.GiB
 	if err := cmp.Or(s.checkDiskSpace(4*bytes), s.createTopic(bytes/16, t.Partitions, nil)); err != nil {
 		return 0, 0, err
 	}
-	plan := s.flood(0).plan
-	plan.WarmUp = min(warmUp, t.length())
-	plan.Duration = t.length()
-	plan.Rate = steadyRate
-	steady, err := s.report("at a fixed rate", traffic{topic: tieredTopic, plan: plan})
+	fixed := s.steady(t.length())
+	fixed.plan.WarmUp = min(warmUp, t.length()/2)
+	steady, _, err := s.write(fixed)
 	if err != nil {
 		return 0, 0, err
+	}
+	if err := s.conclude("at a fixed rate", &steady); err != nil {
+		return 0, 0, err
+	}
+	p99 = steady.side(0).Latency.P99
+	if !harness.Sustained(steady.side(0), steady.Seconds, steadyRate) {
+		p99 = math.NaN()
 	}
 	full, _, err := s.write(s.flood(bytes))
 	if err != nil {
@@ -72,7 +82,7 @@ func (t *trial) produceOn(s *tieredEnv) (rate, p99 float64, err error) {
 		}
 		t.record("in the store when the producers end, %", "", 100*copied)
 	}
-	return float64(full.side(0).Bytes) / 1e6 / full.Seconds, steady.side(0).Latency.P99, s.conclude("at full speed", &full)
+	return float64(full.side(0).Bytes) / 1e6 / full.Seconds, p99, s.conclude("at full speed", &full)
 }
 
 func (t *trial) read() error {
@@ -98,15 +108,15 @@ func (t *trial) read() error {
 			return err
 		}
 		t.record("written, GiB", "", bytes/harness.GiB)
-		t.record("of that only in the store, %", "", 100*remote)
+		t.record("of that only in the store, %", "", 100*remote).Detail()
 		t.record("first record at a random offset or time, ms", "", first)
 		if err := t.readFromStart(s, written.Ledger.Acknowledged(), remote); err != nil {
 			return err
 		}
 		if t.isChronik() {
-			t.record("first record, most requests", "≤ 3", requests)
+			t.record("first record, most requests", "≤ 3", requests).Detail()
 			t.record("PUT and LIST for each GiB written", "", writes/(bytes/harness.GiB))
-			t.record("GET for each GiB written", "", reads/(bytes/harness.GiB))
+			t.record("GET for each GiB written", "", reads/(bytes/harness.GiB)).Detail()
 		}
 		return s.conclude("written", &written)
 	})
@@ -121,7 +131,7 @@ func (t *trial) readFromStart(s *tieredEnv, records int64, remote float64) error
 	var megabytes, rate float64
 	_, reads, err := s.requests(func() error {
 		return s.step("read from the beginning", func() error {
-			r, err := s.readAll(s.ctx, tieredTopic)
+			r, err := s.readAll(s.ctx, s.topic)
 			if err != nil {
 				return err
 			}
@@ -143,13 +153,13 @@ func (t *trial) readFromStart(s *tieredEnv, records int64, remote float64) error
 		return nil
 	}
 	if peer := t.figures.Row(readRow).Median(columns()[0].title); !math.IsNaN(peer) && !t.minio {
-		t.record("reading, times Kafka's", "≥ 1.5", rate/peer)
+		t.record("reading, times Kafka's", "≥ 1.5", rate/peer).Detail()
 	}
 	own, err := s.storeRate()
 	if err != nil {
 		return err
 	}
-	t.record("the store alone, without nodes and consumer, MB/s", "", own)
+	t.record("the store alone, without nodes and consumer, MB/s", "", own).Detail()
 	t.record("reading, % of the store alone", "≥ 70", 100*rate/own)
 	t.record("GET for each GiB read", "", reads/(remote*megabytes*1e6/harness.GiB))
 	return nil
@@ -167,7 +177,7 @@ func (t *trial) replace() error {
 			if err == nil && s.tiered {
 				var remote float64
 				remote, err = s.evict(bytes/10/float64(t.Partitions), 0.8)
-				t.record("local when the replica is added, %", "", 100*(1-remote))
+				t.record("local when the replica is added, %", "", 100*(1-remote)).Detail()
 			}
 			if err != nil {
 				return err
@@ -192,11 +202,11 @@ func (t *trial) replace() error {
 func (s *tieredEnv) addReplicas(partitions int) (time.Duration, error) {
 	began := time.Now()
 	err := s.step("add replicas", func() error {
-		if err := s.cluster.Reassign(s.ctx, tieredTopic, partitions, s.cluster.IDs()); err != nil {
+		if err := s.cluster.Reassign(s.ctx, s.topic, partitions, s.cluster.IDs()); err != nil {
 			return err
 		}
 		return cluster.Await(s.ctx, settleMax, 20*time.Millisecond, func(ctx context.Context) error {
-			all, err := s.cluster.View.Topic(ctx, 1, tieredTopic)
+			all, err := s.cluster.View.Topic(ctx, 1, s.topic)
 			for i, p := range all {
 				if len(p.ISR) < cluster.Size {
 					return fmt.Errorf("partition %d has the ISR %v", i, p.ISR)
@@ -270,7 +280,7 @@ func (t *trial) quiet() error {
 		plan.Rate = float64(n) / quietInterval.Seconds()
 		write := func(length time.Duration) (measured, error) {
 			plan.Duration = length
-			m, _, err := s.write(traffic{topic: tieredTopic, plan: plan})
+			m, _, err := s.write(traffic{topic: s.topic, plan: plan})
 			return m, err
 		}
 		count := func(what string, per float64, do func() error) error {

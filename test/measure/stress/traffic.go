@@ -79,7 +79,7 @@ func (s *env) runTraffic(t traffic) (measured, error) {
 	if err != nil {
 		return measured{}, err
 	}
-	progress := output.NewProgress(s.progress, int(progressInterval.Seconds()))
+	progress := output.NewProgress(s.shared.Progress, int(progressInterval.Seconds()))
 	l.Early = t.early
 	l.Second = func(second load.Second) {
 		progress.Second(second.Number, second.Sides, second.Points)
@@ -119,8 +119,11 @@ func (s *env) report(what string, t traffic) (measured, error) {
 	return m, s.conclude(what, &m)
 }
 
-// announce measures traffic, and says so before.
+// announce measures traffic, and says so before. Kafka is warmed on it first.
 func (s *env) announce(what string, t traffic) (measured, error) {
+	if err := s.warm(what, t); err != nil {
+		return measured{}, err
+	}
 	s.note("%s: %s of warm-up, then %s at most", what, t.plan.WarmUp, t.plan.Duration)
 	return s.measure(t)
 }

@@ -41,7 +41,7 @@ func runWorkload(ctx context.Context, o Options, shared *harness.Env, s workload
 	if err != nil {
 		return err
 	}
-	e := &env{Options: o, ctx: ctx, progress: shared.Progress, name: s.name}
+	e := &env{Options: o, ctx: ctx, shared: shared, name: s.name}
 	e.results = table.New(fmt.Sprintf("%s (%s): %s", s.name, o.Target, s.what))
 	defer e.results.Print(out)
 	err = shared.Manage(ctx, nodes, func(c *harness.Cluster) error {
@@ -79,7 +79,7 @@ func (o *Options) newCluster(ctx context.Context, shared *harness.Env, s workloa
 	if err != nil {
 		return nil, err
 	}
-	var properties []string
+	properties := harness.PromptDeletion()
 	for name, value := range s.settings {
 		properties = append(properties, name+"="+value)
 	}

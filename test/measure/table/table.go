@@ -29,6 +29,7 @@ type Row struct {
 	name    string
 	texts   map[string]string
 	samples map[string][]float64
+	detail  bool
 }
 
 // New returns an empty table. The given columns come first, and other columns follow in the order of their first use.
@@ -93,6 +94,12 @@ func (r *Row) Set(column, text string) *Row {
 	return r
 }
 
+// Detail marks the row as one that the manual leaves out.
+func (r *Row) Detail() *Row {
+	r.detail = true
+	return r
+}
+
 // Median returns the median of a cell's samples, or NaN if the cell has none.
 func (r *Row) Median(column string) float64 { return stats.Median(r.samples[column]) }
 
@@ -121,7 +128,14 @@ func (t *Table) Print(out io.Writer) {
 	if len(t.rows)+len(t.notes) == 0 {
 		return
 	}
+	if c, ok := out.(*Collector); ok {
+		c.tables = append(c.tables, t)
+	}
 	fmt.Fprintf(out, "### %s\n\n", t.title)
+	t.printBody(out)
+}
+
+func (t *Table) printBody(out io.Writer) {
 	if len(t.rows) > 0 {
 		lines := t.formatColumn("", false, func(r *Row) string { return r.name })
 		for _, column := range t.columns {

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"io"
 	"math"
 	"strings"
 	"testing"
@@ -45,5 +46,17 @@ func TestACellShowsMedianLeastAndGreatest(t *testing.T) {
 		if got := row.cell("ms"); got != want {
 			t.Errorf("%v prints as %q, want %q", samples, got, want)
 		}
+	}
+}
+
+func TestTheManualGetsNoGoalsAndNoDetails(t *testing.T) {
+	figures := New("Title")
+	figures.Row("rate").Add("A", 3).Set("goal", "≥ 2")
+	figures.Row("files").Add("B", 7).Detail()
+	figures.Notef("one run")
+	out := &Collector{Writer: io.Discard}
+	figures.Print(out)
+	if got := out.ForManual(); got != "|      | A |\n|------|--:|\n| rate | 3 |\n\n- one run\n\n" {
+		t.Errorf("got\n%s", got)
 	}
 }
