@@ -190,8 +190,8 @@ MEASURED := .cache/performance/$(shell git rev-parse --short=12 '$(COMMIT)' 2>/d
 PARTS ?= compare tiering mirroring failover slow-disk many schemas large distant
 
 # Each part but compare is a scenario of test/measure, and writes the block of its name.
-PART_tiering := stress -tiering -bench $(MEASURED)/chronik-bench -only produce,read -columns kafka,directory -gib 2 -turns 1 -seconds 6
-PART_mirroring := mirroring -gib 1
+PART_tiering := stress -tiering -bench $(MEASURED)/chronik-bench -only produce,read -columns kafka,directory -gib 1.5 -turns 1 -seconds 6
+PART_mirroring := mirroring -gib 0.5 -seconds 8
 PART_failover := failover -client java -trials 3 -kinds 'nothing,leader killed,both killed,leader paused,leader cut off,leader restarted'
 PART_slow-disk := stress -only slow-disk -seconds 10
 PART_many := figures-many -idle 10s -settle 5s

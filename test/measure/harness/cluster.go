@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -73,4 +75,15 @@ func (c *Cluster) Connection() client.Options {
 // NewClient returns a client of the cluster, which the caller closes.
 func (c *Cluster) NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(c.Connection().Kafka(), opts...)...)
+}
+
+// AwaitBrokers waits until all nodes are live brokers. A topic that is created earlier has no leaders on the others.
+func (c *Cluster) AwaitBrokers(ctx context.Context) error {
+	return cluster.Await(ctx, createTimeout, 50*time.Millisecond, func(ctx context.Context) error {
+		up, err := cluster.Brokers(ctx, c.Node(1).Addr)
+		if err == nil && up < len(c.Nodes) {
+			err = fmt.Errorf("%d of %d nodes are up", up, len(c.Nodes))
+		}
+		return err
+	})
 }

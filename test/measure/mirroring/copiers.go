@@ -46,13 +46,7 @@ func (s *source) copying(ctx context.Context, c copier, from string, topics []st
 	}
 	err = s.env.With(ctx, nodes, func(started *harness.Cluster) error {
 		t := &target{Cluster: started, addrs: nodes.Addrs()}
-		err := cluster.Await(ctx, stepMax, quickly, func(ctx context.Context) error {
-			up, err := cluster.Brokers(ctx, t.addrs[0])
-			if err == nil && up < s.Nodes {
-				err = fmt.Errorf("%d of %d nodes are up", up, s.Nodes)
-			}
-			return err
-		})
+		err := started.AwaitBrokers(ctx)
 		if err != nil {
 			return err
 		}

@@ -34,6 +34,9 @@ func (s *env) open() error {
 	if err != nil {
 		return err
 	}
+	if err := s.cluster.AwaitBrokers(s.ctx); err != nil {
+		return err
+	}
 	var nodes []meter.Node
 	for _, n := range s.cluster.Nodes {
 		watched := meter.Node{ID: n.ID, PID: n.PID()}

@@ -121,6 +121,12 @@ func (s *env) slowDown(node int) (moved, back time.Duration, err error) {
 			return err
 		})
 	}
+	err = await(time.Second, func(_ int, partitions []cluster.Partition) bool {
+		return slices.ContainsFunc(partitions, func(p cluster.Partition) bool { return p.Leader == node })
+	})
+	if err != nil {
+		return 0, 0, fmt.Errorf("node %d leads nothing before its disk is slow: %w", node, err)
+	}
 	began := time.Now()
 	if err := limit.Limit(slowDiskWrites); err != nil {
 		return 0, 0, err

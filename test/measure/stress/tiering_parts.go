@@ -80,7 +80,7 @@ func (t *trial) produceOn(s *tieredEnv) (rate, p99 float64, err error) {
 		if err != nil {
 			return 0, 0, err
 		}
-		t.record("in the store when the producers end, %", "", 100*copied)
+		t.record("with tiering on, in the store when the producers end, %", "", 100*copied)
 	}
 	return float64(full.side(0).Bytes) / 1e6 / full.Seconds, p99, s.conclude("at full speed", &full)
 }
