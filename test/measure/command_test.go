@@ -76,7 +76,7 @@ func TestMakeRunsEveryScenario(t *testing.T) {
 	makefile, err := os.ReadFile("../../Makefile")
 	require.NoError(t, err)
 	for _, s := range scenarios() {
-		if !regexp.MustCompile(`test measure ` + s.name + `\s`).Match(makefile) {
+		if !regexp.MustCompile(`(test measure|PART_\S+ :=) ` + s.name + `\s`).Match(makefile) {
 			t.Errorf("no target runs %s", s.name)
 		}
 	}
