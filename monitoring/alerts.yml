@@ -90,7 +90,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} refuses producers with acks=all.'
-          description: 'An ISR is below min.insync.replicas. Run "chronik cluster health", and stop no other node.'
+          description: 'An ISR is below min.insync.replicas, or in one rack. Run "chronik cluster health", and stop no other node.'
 
       - alert: ChronikUnderReplicated
         expr: kafka_server_replicamanager_underreplicatedpartitions > 0

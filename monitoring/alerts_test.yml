@@ -100,7 +100,7 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, job: j, instance: a}
-            exp_annotations: {summary: 'a refuses producers with acks=all.', description: 'An ISR is below min.insync.replicas. Run "chronik cluster health", and stop no other node.'}
+            exp_annotations: {summary: 'a refuses producers with acks=all.', description: 'An ISR is below min.insync.replicas, or in one rack. Run "chronik cluster health", and stop no other node.'}
 
   - interval: 1m
     input_series:

@@ -128,6 +128,8 @@ func (p *Partition) checkAccepting(state *State, acks Acks) error {
 		return ErrNotLeader
 	case acks == AcksAll && len(state.ISR) < state.MinInsync:
 		return state.tooFewReplicas(state.ISR)
+	case acks == AcksAll && state.LacksSecondRack:
+		return oneRackError{state}
 	}
 	return nil
 }

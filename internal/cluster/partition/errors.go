@@ -18,7 +18,7 @@ var (
 	// ErrTooManyLogs: the process may not open more files.
 	ErrTooManyLogs = errors.New("too many logs for the limit of open files")
 	// ErrNotEnoughReplicas: the ISR is smaller than
-	// min.insync.replicas; nothing was appended.
+	// min.insync.replicas, or lacks a second rack; nothing was appended.
 	ErrNotEnoughReplicas = errors.New("ISR is smaller than min.insync.replicas")
 	// ErrOffline: the partition's log could not be opened, or its disk failed.
 	ErrOffline = errors.New("partition is offline")
@@ -38,6 +38,16 @@ type OffsetOutOfRangeError struct {
 func (e *OffsetOutOfRangeError) Error() string {
 	return fmt.Sprintf("offset %d is outside [%d, %d]", e.Asked, e.Start, e.End)
 }
+
+// oneRackError is the ErrNotEnoughReplicas of a partition that lacks a second rack.
+type oneRackError struct{ state *State }
+
+func (e oneRackError) Error() string {
+	return fmt.Sprintf("the in-sync replicas %v of the nodes %v are in one rack, and a record must be in two: "+
+		"bring back a replica in another rack, or accept the risk with min.insync.replicas=1", e.state.ISR, e.state.Replicas)
+}
+
+func (oneRackError) Unwrap() error { return ErrNotEnoughReplicas }
 
 // tooFewReplicas returns an ErrNotEnoughReplicas that tells the producer which replicas are
 // missing, and what helps.

@@ -113,6 +113,8 @@ type State struct {
 	// MinInsync is min.insync.replicas, but at most the number of replicas: a setting for topics
 	// with three replicas must not make those with one unwritable.
 	MinInsync int
+	// LacksSecondRack is set if commits need two racks, and the ISR is in one.
+	LacksSecondRack bool
 	// EpochStart is the log end at which this node became leader. The high watermark may be below
 	// it for a moment (KIP-207).
 	EpochStart model.Offset
@@ -218,7 +220,7 @@ func (p *Partition) applyRole(to *placement) error {
 	state := &State{
 		Partition: *to.next, Start: to.start, Remote: to.remote, Leading: leads, MinInsync: to.view.MinInsync,
 		EpochStart: p.mu.replica.ElectedEnd(), Mirror: to.mirror, Mirrored: to.mirrored,
-		Refilling: p.refill.Load() != nil, RefilledIn: prev.RefilledIn,
+		Refilling: p.refill.Load() != nil, RefilledIn: prev.RefilledIn, LacksSecondRack: to.view.LacksSecondRack(),
 	}
 	beforeElection := prev
 	if refilled != nil {

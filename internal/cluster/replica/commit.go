@@ -20,14 +20,22 @@ func (r *Replica) advanceHighWatermark() {
 // committed returns the offset that a commit quorum of the current ISR has. While an ISR change is pending, and so
 // may already be in force, a quorum of the proposed ISR must have it too.
 func (r *Replica) committed() model.Offset {
-	set := r.view.inSync()
-	current := r.quorumEnd(set, isr.CommitQuorum(set.count(), r.view.MinInsync))
+	current := r.committedBy(r.view.inSync())
 	p := &r.lead.pending
 	if !p.open {
 		return current
 	}
-	proposed := r.quorumEnd(p.members, isr.CommitQuorum(p.members.count(), r.view.MinInsync))
+	proposed := r.committedBy(p.members)
 	return min(current, proposed)
+}
+
+// committedBy returns the offset that a commit quorum of one ISR has.
+func (r *Replica) committedBy(set members) model.Offset {
+	end := r.quorumEnd(set, isr.CommitQuorum(set.count(), r.view.MinInsync))
+	if r.view.otherRacks == 0 {
+		return end
+	}
+	return min(end, r.secondRackEnd(set))
 }
 
 // ownEnd returns the offset up to which the leader counts itself for the high watermark. That is 0 until its normal

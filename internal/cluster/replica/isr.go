@@ -82,7 +82,7 @@ func (r *Replica) checkISR(now time.Time) {
 	if next != current {
 		next |= r.lastFollower(next)
 	}
-	if drops := current &^ next; drops != 0 && !r.safeToShrink(next) {
+	if drops := current &^ next; drops != 0 && !(r.safeToShrink(next) && r.keepsSecondRack(next)) {
 		next |= current // followers may still join, but the lagging ones have to stay
 	}
 	if next != current || readmits {

@@ -24,6 +24,9 @@ type View struct {
 	Cut model.LogCut
 	// Decisions is left to the caller too. Without it a follower takes its log start from the leader.
 	Decisions Decisions
+
+	// otherRacks has the replicas outside the leader's rack if commits need two racks, and is empty otherwise.
+	otherRacks members
 }
 
 // Member is one replica as the metadata knows it.
@@ -72,6 +75,9 @@ func ViewOf(p *meta.Partition, brokers meta.Brokers, minInsync int) View {
 			m.BrokerEpoch, m.Down = b.Epoch, b.Fenced || b.Leaving
 		}
 		v.Members[i] = m
+	}
+	if p.Leader != model.NoNode && p.NeedsTwoRacks(brokers, minInsync) {
+		v.requireTwoRacks(p, brokers)
 	}
 	return v
 }

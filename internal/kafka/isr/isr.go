@@ -13,3 +13,7 @@ func CommitQuorum(n, minInsync int) int { return max(Majority(n), minInsync) }
 // member of every majority. It derives from the majority and not from the commit quorum, so min.insync.replicas may
 // change at any moment without making an election unsafe.
 func ElectionAnswers(n int) int { return n - Majority(n) + 1 }
+
+// RacksMin is how many racks a partition's replicas must be in for its commits to need two. With fewer, the outage of any one
+// rack would stop all commits.
+const RacksMin = 3

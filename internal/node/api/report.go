@@ -171,7 +171,8 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 				live--
 			}
 		}
-		to.UnderMinISR = p.Leader != model.NoNode && live < min(minISR, len(p.Target()), p.ReplicaCount())
+		oneRack := p.NeedsTwoRacks(c.image.Brokers, minISR) && c.image.Brokers.InOneRack(p.ISR)
+		to.UnderMinISR = p.Leader != model.NoNode && (oneRack || live < min(minISR, len(p.Target()), p.ReplicaCount()))
 		if limited {
 			to.Moving = nodeinfo.Since{}
 		} else {

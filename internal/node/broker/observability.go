@@ -109,7 +109,8 @@ func (b *Broker) describePartitions(yield func(*metrics.Partition) bool) {
 		d = metrics.Partition{
 			Topic: p.Name().Topic, Partition: p.Name().Partition,
 			Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Replicas: state.Replicas, ISR: state.ISR, MinInsync: state.MinInsync,
-			LogStart: o.Start, HighWatermark: o.HighWatermark, LogEnd: o.End, Size: p.SizeBytes(),
+			LacksSecondRack: state.LacksSecondRack,
+			LogStart:        o.Start, HighWatermark: o.HighWatermark, LogEnd: o.End, Size: p.SizeBytes(),
 			Directory: p.Directory(), Uncleanable: b.partitions.Uncleanable(p) != nil, Remote: b.reportRemote(p),
 			Followers: d.Followers[:0],
 		}

@@ -15,7 +15,7 @@ func replicaFamilies() []family {
 			"Partitions that this node leads with a replica that is not in the ISR.",
 			func(s *scrape) int { return s.replicas.underReplicated }),
 		replicaManager("underminisrpartitioncount", "UnderMinIsrPartitionCount", gauge,
-			"Partitions that this node leads whose ISR is smaller than min.insync.replicas: acks=-1 is refused.",
+			"Partitions that this node leads whose ISR is smaller than min.insync.replicas, or lacks a required second rack: acks=-1 is refused.",
 			func(s *scrape) int { return s.replicas.underMinInsync }),
 		replicaManager("atminisrpartitioncount", "AtMinIsrPartitionCount", gauge,
 			"Partitions that this node leads whose ISR size equals min.insync.replicas.",

@@ -18,6 +18,8 @@ type Partition struct {
 	Replicas    []model.NodeID
 	ISR         []model.NodeID
 	MinInsync   int
+	// LacksSecondRack is set if commits need two racks, and the ISR is in one.
+	LacksSecondRack bool
 
 	// Offline is why the log cannot be opened. The fields below are zero then.
 	Offline error

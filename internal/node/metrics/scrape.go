@@ -212,5 +212,5 @@ func (r *replicas) collect(all Partitions, node model.NodeID) {
 	}
 }
 
-func (r *replica) underMinInsync() bool { return len(r.ISR) < r.MinInsync }
+func (r *replica) underMinInsync() bool { return len(r.ISR) < r.MinInsync || r.LacksSecondRack }
 func (r *replica) atMinInsync() bool    { return len(r.ISR) == r.MinInsync }

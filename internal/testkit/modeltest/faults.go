@@ -28,6 +28,21 @@ func (w *world) crash(a arguments) bool {
 	return true
 }
 
+// crashRack crashes all nodes in a node's rack. They stay down even if that exceeds faulty-max.
+func (w *world) crashRack(a arguments) bool {
+	rack := w.markFaulty(a).config.Rack
+	for _, n := range w.nodes {
+		if n.config.Rack != rack {
+			continue
+		}
+		if !slices.Contains(w.faulty, n) {
+			w.faulty = append(w.faulty, n)
+		}
+		n.process.crash(a["power"] == 1, w.nextNumber())
+	}
+	return true
+}
+
 // crashLater plans a node's crash before one of its next disk writes, and optionally that of all other nodes with it.
 func (w *world) crashLater(a arguments) bool {
 	p := w.markFaulty(a).process

@@ -104,6 +104,9 @@ func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 			"delete.topic.grace.ms":           cluster["grace-ms"],
 		})
 	}
+	if racks := cluster["racks"]; racks > 0 {
+		values["broker.rack"] = id % racks
+	}
 	if cluster["mirrored"]+cluster["staged"] > 0 {
 		values["delete.topic.grace.ms"] = mirroredGrace.Milliseconds()
 	}

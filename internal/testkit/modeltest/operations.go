@@ -41,7 +41,8 @@ func clusterLine() *operation {
 		oneOf("checkpoint-ms", 60_000, 1000), oneOf("internal-segment-ms", 3_600_000, 500),
 		oneOf("volume-kib", 0, 0, 32, 256), oneOf("log-dirs", 1, 1, 2), oneOf("reserve-kib", 0, 0, 64),
 		oneOf("snapshot-entries", 0, 5, 30),
-		oneOf("windows", 0), oneOf("tiered", 0), oneOf("mirrored", 0), oneOf("schemas", 0), oneOf("staged", 0), // Generate sets these
+		oneOf("windows", 0), oneOf("tiered", 0), oneOf("mirrored", 0), oneOf("schemas", 0), oneOf("staged", 0),
+		oneOf("racks", 0), // Generate sets these
 		oneOf("object-bytes", 1<<20, 1, 300), oneOf("cache-bytes", 1<<20, 1<<20, 1), oneOf("copy-ms", 700, 700, 2500, 3_600_000),
 		oneOf("bucket-lag-ms", 1000, 1000, 1000, 200, -1), oneOf("points-ms", 0, 2000), oneOf("grace-ms", 3_600_000, 3000),
 		oneOf("retention-check-ms", 700, 150))
@@ -155,6 +156,7 @@ func addedOperations() []*operation {
 		}, create.parameters...)...),
 		row("tune", 0, 0, (*world).tune,
 			oneOf("setting", 0, 1, 2, 3, 4, metricsSubscription), oneOf("value", 0, 1, 1, 2), oneOf("node", 0, 0, 1, 2, 3)),
+		row("crash-rack", 0, 0, (*world).crashRack, oneOf("node", 1, 1, 2, 3), oneOf("power", 0, 1, 1)),
 	}
 }
 

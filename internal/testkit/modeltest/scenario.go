@@ -121,13 +121,13 @@ func FaultyDisks(seed uint64) bool { return seed%2 == 1 && !Mirrored(seed) || se
 func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 }
 
 // Generate returns a seed's scenario. In one of three, settings of the nodes change now and then. If it is adopted, Kafka has
-// created its first topic.
+// created its first topic. Half of the clusters with more than three nodes have racks, and lose one.
 func Generate(seed uint64) Scenario {
 	if Staged(seed) {
 		return generateStaged(seed)
 	}
 	s, added := generateSteps(seed), addedOperations()
-	adopt, tune := added[0], added[1]
+	adopt, tune, crashRack := added[0], added[1], added[2]
 	g := generator{rand: rand.New(rand.NewPCG(seed, 1)), values: map[string][]int{}}
 	if g.rand.IntN(3) == 0 {
 		for range 1 + len(s.steps)/8 {
@@ -138,6 +138,10 @@ func Generate(seed uint64) Scenario {
 		first := g.step(adopt)
 		maps.Copy(first.args, s.steps[0].args)
 		s.steps[0] = first
+	}
+	if s.cluster.args["nodes"] > 3 && g.rand.IntN(2) == 0 {
+		s.cluster.args["racks"] = 3
+		s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(crashRack))
 	}
 	return s
 }

@@ -87,6 +87,7 @@ type partitionChecks struct {
 	LogMatching        logMatching
 	LeaderCompleteness leaderCompleteness
 	QuorumHolds        quorumHoldsHighWatermark
+	Racks              survivesRackLoss
 	NoDuplicates       noDuplicateIdempotent
 	Order              perPartitionOrder
 	NoAckedLoss        noAckedLoss
@@ -167,6 +168,9 @@ func (k *checkers) leaderCommitted(p *process, partition int, from, to model.Off
 		}
 	}
 	pc.QuorumHolds.check(k, p, partition, to)
+	if k.c.plan.racks != "" {
+		pc.Racks.check(k, p, partition, r.View().ISR(), to)
+	}
 }
 
 // followerCommitted is called when a follower's high watermark has moved.
@@ -254,23 +258,13 @@ type quorumHoldsHighWatermark struct{}
 
 func (quorumHoldsHighWatermark) check(k *checkers, p *process, partition int, to model.Offset) {
 	view := p.replicas[partition].machine.View()
-	relaxed := k.c.relaxed[partition]
 	holders, size := 0, 0
 	for _, m := range view.Members {
 		if !m.InSync {
 			continue
 		}
 		size++
-		log := k.c.nodes[m.Node].disk.logs[partition]
-		normal := k.c.nodes[m.Node].disk.normal[partition] >= view.LeaderEpoch
-		switch {
-		case log == nil: // emptied since it acknowledged
-			holders++
-		case k.c.nodes[m.Node].disk.dropped[partition] > view.LeaderEpoch:
-			// The node has dropped the replica in an epoch that the leader has not seen yet, and may have begun a new
-			// one. LeaderCompleteness checks that no record is lost by that.
-			holders++
-		case normal && (log.synced >= to || relaxed && log.EndOffset() >= to), k.c.nodes[m.Node].lost[partition]:
+		if k.c.nodes[m.Node].holds(partition, view.LeaderEpoch, to) {
 			holders++
 		}
 	}
@@ -278,6 +272,20 @@ func (quorumHoldsHighWatermark) check(k *checkers, p *process, partition int, to
 		k.fail("QuorumHoldsHighWatermark", "node %d commits partition %d to %d with %d of %d members in sync holding it, %d needed",
 			p.node.index, partition, to, holders, size, need)
 	}
+}
+
+// holds reports whether the leader of an epoch may count on a node to have a partition's records up to an offset.
+func (n *node) holds(partition int, e model.LeaderEpoch, to model.Offset) bool {
+	log := n.disk.logs[partition]
+	switch {
+	case log == nil, n.lost[partition]: // emptied or damaged since it acknowledged
+		return true
+	case n.disk.dropped[partition] > e:
+		// The node has dropped the replica in an epoch that the leader has not seen yet, and may have begun a new
+		// one. LeaderCompleteness checks that no record is lost by that.
+		return true
+	}
+	return n.disk.normal[partition] >= e && (log.synced >= to || n.c.relaxed[partition] && log.EndOffset() >= to)
 }
 
 type sequenceKey struct {

@@ -134,7 +134,7 @@ func (p *process) writeMarker(m transaction.Markers, to markerTarget, done func(
 func (p *process) appendMarker(m transaction.Markers, to markerTarget, done func(written bool)) (end model.Offset, written bool) {
 	h := p.replicas[to.partition]
 	epoch, accepts := p.accepts(h)
-	if !accepts || epoch != to.epoch || len(h.machine.View().ISR()) < h.machine.View().MinInsync {
+	if !accepts || epoch != to.epoch || lacksReplicas(h.machine.View()) {
 		done(false)
 		return 0, false
 	}

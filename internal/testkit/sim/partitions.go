@@ -418,6 +418,9 @@ func (p *process) recordProposal(i int, change *replica.Change) (delay time.Dura
 			}
 		}
 	}
+	if len(recent) == 0 { // a repeated proposal may be from before min.insync.replicas was raised
+		p.c.checkers.partitions[i].Racks.checkProposal(p.c.checkers, p, i, isr)
+	}
 	p.c.proposed[i] = append(recent, proposal{change.PartitionEpoch, isr})
 	p.c.ambush(onPropose, p.node, i)
 	return delay

@@ -18,7 +18,7 @@ type plan struct {
 	partitions, factor int
 	minInsync          int
 	relaxed            bool
-	racks              bool
+	racks              string // a letter for each node, repeated as needed; empty: none
 	producers          int
 	plainProducers     bool
 	pace               time.Duration
@@ -69,7 +69,7 @@ func newPlan(rng *rand.Rand, calm bool) *plan {
 	p.partitions = pick(rng, 1, 1, 2, 3)
 	p.minInsync = min(p.factor, pick(rng, 1, 1, 2, 2, 2, 3))
 	p.relaxed = p.factor > 1 && rng.IntN(4) == 0
-	p.racks = rng.IntN(3) == 0
+	p.racks = pick(rng, "abc", "", "")
 	p.producers = pick(rng, 1, 2, 2, 3)
 	p.plainProducers = rng.IntN(3) == 0
 	p.pace = millis(rng, 10, 20, 40, 100, 400, 3000)
@@ -101,6 +101,9 @@ func newPlan(rng *rand.Rand, calm bool) *plan {
 	case 2:
 		p.onlyUnclean()
 		return p
+	case 3:
+		p.onlyRacks(rng)
+		return p
 	}
 	for _, f := range faults() {
 		if rng.IntN(3) == 0 {
@@ -111,10 +114,10 @@ func newPlan(rng *rand.Rand, calm bool) *plan {
 }
 
 func (p *plan) rack(node int) string {
-	if !p.racks {
+	if p.racks == "" {
 		return ""
 	}
-	return string(rune('a' + node%3))
+	return string(p.racks[node%len(p.racks)])
 }
 
 func (p *plan) String() string {
@@ -123,9 +126,10 @@ func (p *plan) String() string {
 		names[i] = f.name
 	}
 	return p.transactional.String() + p.group.String() + p.tiered.String() + fmt.Sprintf(
-		"%d nodes, %d voters, %d partitions of %d replicas, min.insync %d, relaxed %t, sees death %t, prefers %t, raises %t, "+
+		"%d nodes, %d voters, racks %q, %d partitions of %d replicas, min.insync %d, relaxed %t, sees death %t, prefers %t, raises %t, "+
 			"faults [%s] every %s, ambushes %s, loss %g, double %g, breaks %g, stale %g, delays to %s, syncs to %s",
-		p.nodes, p.voters, p.partitions, p.factor, p.minInsync, p.relaxed, p.detectsDeadLeader, p.autoLeaderRebalance, p.upgradesMetadata,
+		p.nodes, p.voters, p.racks, p.partitions, p.factor, p.minInsync, p.relaxed,
+		p.detectsDeadLeader, p.autoLeaderRebalance, p.upgradesMetadata,
 		strings.Join(names, " "), p.every, p.ambushNames(), p.loss, p.double, p.breaks, p.stale, p.delayMax, p.syncMax)
 }
 

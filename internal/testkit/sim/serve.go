@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -67,12 +68,15 @@ func (p *process) produce(i int, b record.Batch, v storage.Verified, answer func
 	case sent != nil:
 		p.await(h, sent.End, acknowledge(sent.Base))
 		return
-	case len(h.machine.View().ISR()) < h.machine.View().MinInsync:
+	case lacksReplicas(h.machine.View()):
 		answer(produceAnswer{err: errNotEnoughReplicas})
 		return
 	}
 	p.write(i, h, b, as, acknowledge(h.log.EndOffset()))
 }
+
+// lacksReplicas reports whether a leader refuses acks=all.
+func lacksReplicas(v *replica.View) bool { return len(v.ISR()) < v.MinInsync || v.LacksSecondRack() }
 
 // refusalOf maps an error of the producer state to a produce response.
 func refusalOf(err error) produceAnswer {

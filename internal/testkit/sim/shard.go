@@ -244,7 +244,7 @@ func (s *shard[M]) checkAppend(b record.Batch, as storage.Append) *kerr.Error {
 	switch {
 	case s.closed, !accepts, epoch != s.epoch:
 		return kerr.NotCoordinator
-	case len(s.h.machine.View().ISR()) < s.h.machine.View().MinInsync:
+	case lacksReplicas(s.h.machine.View()):
 		return kerr.CoordinatorNotAvailable
 	}
 	if _, err := s.h.log.producers.Check(b, as, s.h.log.EndOffset()); errors.Is(err, storage.ErrProducerFenced) {

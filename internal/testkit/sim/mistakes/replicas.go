@@ -21,6 +21,9 @@ func commits() []Mistake {
 		simulated("hw-old-isr-only", "commits with the current ISR alone while an ISR change is pending",
 			Edit{commitGo, `if !p.open {`, `if true {`},
 		),
+		simulated("commit-in-one-rack", "commits with a quorum that is all in the leader's rack",
+			Edit{commitGo, `return min(end, r.secondRackEnd(set))`, `return end`},
+		),
 		simulated("leader-counts-unsynced", "counts the leader's records toward the commit before they are fsynced",
 			Edit{leaderGo, `
 		r.noteCaughtUp(now)`, `
@@ -64,6 +67,9 @@ func isrChanges() []Mistake {
 		),
 		simulated("shrink-below-floor", "shrinks the ISR although a majority of the rest lacks committed records",
 			Edit{isrGo, `return r.quorumEnd(next, isr.Majority(next.count())) >= r.maybeCommitted()`, `return true`},
+		),
+		simulated("shrink-drops-second-rack", "shrinks the ISR although its members in other racks lack committed records",
+			Edit{replicaDir + "/racks.go", `r.secondRackEnd(next) >= r.maybeCommitted()`, `true`},
 		),
 		simulated("readmit-below-floor", "clears a replica's Lost mark before it has all committed records again",
 			Edit{isrGo, `return r.hasCommitted(i) && p.stream.BrokerEpoch == m.BrokerEpoch`,
