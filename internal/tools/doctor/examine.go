@@ -38,6 +38,7 @@ func checks() []check {
 		{name: votersName, cluster: checkVoters},
 		{name: leadersName, cluster: checkLeaders},
 		{name: replicationName, cluster: checkReplication},
+		{name: "cluster.racks", cluster: checkRacks},
 		{name: storageName, cluster: checkStorage},
 		{name: "cluster.elections", cluster: checkElections},
 		{name: "cluster.version", cluster: checkVersion},

@@ -53,6 +53,7 @@ type Facts struct {
 type Node struct {
 	ID      int32
 	Address string // as advertised
+	Rack    string // empty: none, or not known
 	Down    bool   // fenced, so that the metadata does not offer it to clients; without a quorum, silent
 	// ReachErr is why it did not answer at Address. WrongNode describes who answered there instead.
 	ReachErr  error

@@ -92,6 +92,7 @@ const (
 
 	Offline         Kind = "partitions_offline"
 	UnderMinISR     Kind = "under_min_isr"
+	ISRInOneRack    Kind = "isr_in_one_rack"
 	ReplicasLost    Kind = "replicas_lost"
 	ReplicasStalled Kind = "replicas_stalled"
 	UnderReplicated Kind = "under_replicated"
@@ -143,6 +144,7 @@ func classes() map[Kind]class {
 		NodeSilent: {Nodes, Degraded, Warning},
 
 		Offline:         {Leaders, Unavailable, Critical},
+		ISRInOneRack:    {Replication, Unavailable, Critical},
 		UnderMinISR:     {Replication, Unavailable, Critical},
 		ReplicasLost:    {Replication, Degraded, Warning},
 		ReplicasStalled: {Replication, Degraded, Critical},

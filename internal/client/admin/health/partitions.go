@@ -158,7 +158,11 @@ func (e *examination) checkReplicas() {
 	add(Finding{
 		Kind: UnderMinISR, What: "fewer in-sync replicas than min.insync.replicas in ", Meaning: "Producers with acks=all are refused.",
 		Reason: "partitions below min.insync.replicas, which refuse acks=all: ",
-	}, func(p *survey.Partition) bool { return p.UnderMinISR(e.down) })
+	}, func(p *survey.Partition) bool { return p.UnderMinISR(e.down) && !p.LacksSecondRack(e.down) })
+	add(Finding{
+		Kind: ISRInOneRack, What: "all in-sync replicas are in one rack in ", Meaning: "Producers with acks=all are refused.",
+		Reason: "partitions that are in sync in only one rack, which refuse acks=all: ",
+	}, func(p *survey.Partition) bool { return p.LacksSecondRack(e.down) })
 	add(Finding{
 		Kind: UnderReplicated, What: "under-replicated: replicas are out of sync in ", Meaning: "The next failure may stop producers.",
 		Reason: "partitions with replicas out of sync: ",

@@ -25,6 +25,11 @@ func (p *Partition) UnderMinISR(down []int32) bool {
 	return !p.Offline(down) && (p.Refuses || len(p.InSync(down)) < min(p.MinISR, len(p.Replicas)-len(p.Adding)))
 }
 
+// LacksSecondRack reports whether the partition rejects acks=all although enough replicas are in sync: they are in one rack.
+func (p *Partition) LacksSecondRack(down []int32) bool {
+	return p.UnderMinISR(down) && p.MinISR > 1 && len(p.InSync(down)) >= p.MinISR
+}
+
 // UnderReplicated reports whether the partition has fewer in-sync replicas than it should.
 func (p *Partition) UnderReplicated(down []int32) bool {
 	return len(p.InSync(down)) < len(p.Replicas)-len(p.Adding)

@@ -158,7 +158,7 @@ func (v view) metadataAt(ctx context.Context, node kmsg.Requestor, topics []kmsg
 	}
 	metadata := &kmsg.MetadataResponse{ClusterID: &described.ClusterID}
 	for _, b := range described.Brokers {
-		metadata.Brokers = append(metadata.Brokers, kmsg.MetadataResponseBroker{NodeID: b.NodeID, Host: b.Host, Port: b.Port})
+		metadata.Brokers = append(metadata.Brokers, kmsg.MetadataResponseBroker{NodeID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack})
 	}
 	return metadata, nil
 }
@@ -167,27 +167,27 @@ func (v view) metadataAt(ctx context.Context, node kmsg.Requestor, topics []kmsg
 func (v *collector) nodes(ctx context.Context, topics []doctor.Topic) []doctor.Node {
 	var all []doctor.Node
 	known := make(map[int32]bool)
-	add := func(id int32, address string) {
+	add := func(id int32, address string, rack *string) {
 		if !known[id] {
-			known[id], all = true, append(all, doctor.Node{ID: id, Address: address, Down: address == ""})
+			known[id], all = true, append(all, doctor.Node{ID: id, Address: address, Rack: textOf(rack), Down: address == ""})
 		}
 	}
 	for _, b := range v.metadata.Brokers {
-		add(b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+		add(b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), b.Rack)
 	}
 	ask := kmsg.NewPtrDescribeClusterRequest()
 	ask.IncludeFencedBrokers = true
 	if described, err := ask.RequestWith(ctx, v.seed); err == nil { // Kafka reports fenced brokers since 4.0
 		for _, b := range described.Brokers {
 			if b.IsFenced {
-				add(b.NodeID, "")
+				add(b.NodeID, "", b.Rack)
 			}
 		}
 	}
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			for _, id := range p.Replicas {
-				add(id, "")
+				add(id, "", nil)
 			}
 		}
 	}
