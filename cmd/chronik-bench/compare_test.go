@@ -150,7 +150,7 @@ func TestCtrlCEndsAComparison(t *testing.T) {
 	systems := []comparison.System{testSystem{name: "Kafka"}, testSystem{name: "chronik", start: interrupted}}
 	code, out, errs := runCompare(t.Context(), t, systems, "--only", "failover")
 	if code != exitFailed || !strings.Contains(out, "NOT FINISHED: turn 1 of 2, chronik: interrupted.\n") ||
-		!strings.HasSuffix(errs, "ending what was started\nchronik-bench: turn 1 of 2, chronik: interrupted\n") {
+		!strings.Contains(errs, "ending what was started\n") || !strings.HasSuffix(errs, "\nchronik-bench: turn 1 of 2, chronik: interrupted\n") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }

@@ -17,8 +17,8 @@ const plotTitle = "End-to-end latency against throughput: one node, records of 1
 
 // The plot's size, and the edges of its area, in pixels.
 const (
-	width, height = 760, 420
-	left, right   = 70.0, 590.0
+	width, height = 790, 420
+	left, right   = 80.0, 600.0
 	top, bottom   = 50.0, 360.0
 )
 
