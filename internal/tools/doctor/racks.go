@@ -163,8 +163,10 @@ func (r racks) riskOf(t *Topic, p Partition, sizes map[string]int, chronik bool)
 	)
 	replicas := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.Adding, id) })
 	spread, balance := "Spread the replicas over the racks.", "chronik cluster balance --topics %s"
-	if !canSpread(len(replicas), sizes) {
+	if len(replicas) < isr.RacksMin {
 		spread, balance = "Use three replicas, each in another rack.", balance+" --replication-factor 3"
+	} else if !canSpread(len(replicas), sizes) {
+		spread = "First add nodes to the smaller racks, which have too few. Then spread the replicas."
 	}
 	switch {
 	case len(r.count(replicas)) < isr.RacksMin:
@@ -186,11 +188,11 @@ func (r racks) riskOf(t *Topic, p Partition, sizes map[string]int, chronik bool)
 	return rackRisk{}
 }
 
-// canSpread reports whether so many replicas fit into three or more racks of the given sizes, with a majority in none.
+// canSpread reports whether so many replicas fit into racks of the given sizes, with a majority in none.
 func canSpread(replicas int, sizes map[string]int) bool {
 	room := 0
 	for _, nodes := range sizes {
 		room += min(nodes, isr.Majority(replicas)-1)
 	}
-	return replicas >= isr.RacksMin && room >= replicas
+	return room >= replicas
 }

@@ -45,8 +45,8 @@ func TestRacksOfPartitions(t *testing.T) {
 	f(Warning, "fewer than three racks have replicas of partition t-0", layout("abca", 3, 2, 1, 2, 4))
 	f(Warning, "commits need no second rack", layout("abc", 3, 1, 1, 2, 3))
 	f(Warning, "leaves fewer replicas than", layout("abca", 3, 3, 1, 2, 3, 4))
-	f(Warning, "--replication-factor 3", layout("abcaa", 3, 3, 1, 2, 3, 4, 5))
-	f(Warning, "[chronik cluster balance --topics t]", layout("abcaab", 3, 3, 1, 2, 3, 4, 5))
+	f(Warning, "First add nodes", layout("abcaa", 3, 3, 1, 2, 3, 4, 5))
+	f(Warning, "over the racks. [chronik cluster balance --topics t]", layout("abcaab", 3, 3, 1, 2, 3, 4, 5))
 	inSync := func(nodes ...int32) func(testFacts) {
 		return func(c testFacts) {
 			layout("abca", 3, 2, 1, 2, 3, 4)(c)
