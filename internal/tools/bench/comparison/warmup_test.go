@@ -44,7 +44,8 @@ func TestJVMsAreWarmedUpOnEachLoad(t *testing.T) {
 			}
 		}
 		did := strings.Join(f.events, ",")
-		if strings.Count(did, "A start") != 1 || !strings.Contains(did, "A delete full-g2,A load full-g3,A delete full-g3,A settle,A load full-g4") {
+		if strings.Count(did, "A start") != 1 ||
+			!strings.Contains(did, "A delete full-g2,A load full-g3,A delete full-g3,A settle,A load full-g4") {
 			t.Error(did)
 		}
 	})

@@ -104,7 +104,8 @@ func warmUpSummary(system string, found []saved.Measurement) string {
 
 // setup names the date, the machine and the versions.
 func setup(c report.Comparison) string {
-	text := fmt.Sprintf("Measured on %s: %s with %d cores, %s.\n", c.Date.UTC().Format(time.DateOnly), c.Machine.CPU, c.Machine.Cores, c.Machine.Kernel)
+	text := fmt.Sprintf("Measured on %s: %s with %d cores, %s.\n",
+		c.Date.UTC().Format(time.DateOnly), c.Machine.CPU, c.Machine.Cores, c.Machine.Kernel)
 	for _, s := range c.Systems {
 		text += fmt.Sprintf("\n- **%s**, %s; %s.", s.Name, s.Version, s.About)
 	}
