@@ -44,6 +44,8 @@ func scenarios() []scenario {
 		{"figures-many", "three nodes with 10,000 partitions, three replicas each", manyFlags, ""},
 		{"metadata", "the metadata of 1,000,000 partitions, in this process", metadataFlags, ""},
 		{"failover", "how long clients wait when a node dies, is paused or restarts", failoverFlags, ""},
+		{"large", "30 nodes that lose a rack, restart in turn and are balanced, under load", largeFlags, ""},
+		{"distant", "three nodes with 2 ms and with 40 ms between them (needs root)", distantFlags, ""},
 		{"catchup", "how fast a returning follower catches up, and the latency meanwhile", catchupFlags, ""},
 		{"stress", "three nodes under extreme loads, or tiered storage beside Kafka's", stressFlags, stressHelp()},
 		{"mirroring", "a mirror beside MirrorMaker 2, from the same Kafka", mirroringFlags, ""},

@@ -6,16 +6,15 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/verify"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 // franzClient is franz-go with its defaults, and with records that go to the partition that they name.
@@ -24,22 +23,8 @@ type franzClient struct {
 	producer *kgo.Client
 	admin    *kadm.Client
 	sending  *load.Background
-	asked    metadataTimes
+	asked    harness.MetadataTimes
 	ended    endedConnections
-}
-
-// metadataMinAge is franz-go's default minimum time between two metadata fetches. A fault within that time would measure the
-// rest of it. franz-go fetches when a topic is new, and sometimes again 5 s later.
-const metadataMinAge = 5 * time.Second
-
-// metadataTimes records when a client last received metadata.
-type metadataTimes struct{ last atomic.Int64 }
-
-// OnBrokerRead implements kgo.HookBrokerRead.
-func (m *metadataTimes) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if key == int16(kmsg.Metadata) {
-		m.last.Store(time.Now().UnixNano())
-	}
 }
 
 // endedConnections notes when connections have ended, and to which node.
@@ -83,7 +68,7 @@ func (f *franzClient) name() string { return "franz-go" }
 
 // nextRefresh implements client.
 func (f *franzClient) nextRefresh() time.Time {
-	return time.Unix(0, f.asked.last.Load()).Add(metadataMinAge)
+	return f.asked.NextRefresh()
 }
 
 // hitStaleConnection implements client.

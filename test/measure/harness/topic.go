@@ -22,8 +22,8 @@ const createTimeout = 5 * time.Minute
 type Topic struct {
 	Name       string
 	Partitions int
-	// Replicas are those of every partition, the leader first. If nil, each node has a replica and the cluster spreads
-	// the leaders.
+	// Replicas are those of every partition, the leader first. If nil, the cluster places three replicas, or one
+	// on each node if it has fewer.
 	Replicas []int
 	Configs  map[string]string
 }
@@ -41,7 +41,7 @@ func (c *Cluster) CreateTopic(ctx context.Context, t Topic) error {
 		return errors.Is(err, kerr.InvalidReplicationFactor) || errors.Is(err, kerr.InvalidReplicaAssignment)
 	}
 	err = retry.Every(100*time.Millisecond).Do(ctx, unregistered, func() error {
-		response, err := t.request(len(c.Nodes)).RequestWith(ctx, creator)
+		response, err := t.request(min(len(c.Nodes), cluster.Size)).RequestWith(ctx, creator)
 		if err != nil {
 			return err
 		}
@@ -58,8 +58,8 @@ func (c *Cluster) CreateTopic(ctx context.Context, t Topic) error {
 	return err
 }
 
-func (t *Topic) request(nodes int) *kmsg.CreateTopicsRequest {
-	wanted := kmsg.CreateTopicsRequestTopic{Topic: t.Name, NumPartitions: int32(t.Partitions), ReplicationFactor: int16(nodes)}
+func (t *Topic) request(replicas int) *kmsg.CreateTopicsRequest {
+	wanted := kmsg.CreateTopicsRequestTopic{Topic: t.Name, NumPartitions: int32(t.Partitions), ReplicationFactor: int16(replicas)}
 	if t.Replicas != nil {
 		wanted.NumPartitions = -1
 		wanted.ReplicationFactor = -1
