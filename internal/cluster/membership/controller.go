@@ -132,6 +132,7 @@ func (f *ActiveController) Apply(delta meta.Delta, image *meta.Image) {
 // confirmation is as good, so all brokers share Raft's next heartbeat, unless the heartbeat is urgent.
 func (f *ActiveController) Heartbeat(ctx context.Context, beat controller.Heartbeat) (controller.HeartbeatAnswer, error) {
 	arrived := time.Now()
+	f.handle(func(s *controller.Supervisor, _ time.Time) { s.HeartbeatArrived(arrived, beat) })
 	prove := f.o.Quorum.ConfirmSoon
 	if f.urgent(beat) {
 		prove = f.o.Quorum.Confirm

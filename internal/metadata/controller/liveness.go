@@ -70,6 +70,14 @@ type HeartbeatAnswer struct {
 	Compare bool `json:",omitzero"`
 }
 
+// HeartbeatArrived renews a broker's session before the quorum has confirmed the controller. If the confirmation is slow, the
+// broker gives up on the heartbeat, and a controller that stalls would then fence every broker. This grants no lease.
+func (s *Supervisor) HeartbeatArrived(now time.Time, h Heartbeat) {
+	if w := s.brokers[h.Node]; w != nil && w.epoch == h.BrokerEpoch && now.After(w.heard) {
+		w.heard = now
+	}
+}
+
 // Heartbeat handles a broker's heartbeat. The session is renewed from the time the heartbeat arrived, not from now:
 // confirming that this node is still the active controller can take another heartbeat interval, which would delay the
 // failover of a broker that has fallen silent.

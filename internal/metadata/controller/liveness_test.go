@@ -189,3 +189,12 @@ func TestHeartbeatsSayWhatARunSupports(t *testing.T) {
 		t.Error("an unknown broker:", r)
 	}
 }
+
+func TestAHeartbeatKeepsTheSessionWhileItsConfirmationIsSlow(t *testing.T) {
+	st := newScenario(t, 3, "a 0 1 2")
+	st.expectWithin(session-1, "", 1, 2)
+	st.s.HeartbeatArrived(st.now, Heartbeat{Node: 0, BrokerEpoch: st.epoch(0)})
+	st.expectWithin(session-1, "", 1, 2)
+	st.s.HeartbeatArrived(st.now, Heartbeat{Node: 0, BrokerEpoch: st.epoch(0) - 1}) // of an earlier incarnation
+	st.expectWithin(1, "fence 0", 1, 2)
+}

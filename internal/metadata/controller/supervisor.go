@@ -13,8 +13,8 @@ import (
 // one once it has applied everything that was committed before its election. The next controller starts with a new
 // one, and loses nothing important: beyond the image, a Supervisor only knows heartbeats, questions and answers.
 //
-// It is a pure state machine. Its events are Apply, Heartbeat, ConnectionLost, ProbeRefused, ProbeAnswered, Answer and
-// Tick, each with the current time. After each event the caller carries out Effects. Commands and questions may be
+// It is a pure state machine. Its events are Apply, HeartbeatArrived, Heartbeat, ConnectionLost, ProbeRefused, ProbeAnswered,
+// Answer and Tick, each with the current time. After each event the caller carries out Effects. Commands and questions may be
 // lost, delayed or duplicated; they are reissued after Timing.Retry for as long as the image shows that they are
 // needed.
 //

@@ -87,6 +87,7 @@ func (p *process) handleHeartbeat(beat controller.Heartbeat, answer func(control
 		return
 	}
 	arrived := p.clock()
+	p.supervisor.HeartbeatArrived(arrived, beat)
 	done := func(r quorum.Reply) {
 		if r.Err != nil || p.supervisor == nil {
 			return
