@@ -181,8 +181,14 @@ func (m *Machine) Step(message *Message) error {
 	return err
 }
 
-// Campaign starts an election at once.
-func (m *Machine) Campaign() error { return m.node.Campaign() }
+// Campaign starts an election at once, unless this node has won a pre-vote and awaits the votes. Starting over would discard
+// those that are under way from distant or busy voters.
+func (m *Machine) Campaign() error {
+	if m.node.BasicStatus().RaftState == raft.StateCandidate {
+		return nil
+	}
+	return m.node.Campaign()
+}
 
 // TransferLeadership makes the leader transfer its leadership to the active voter with the longest log. The transfer is abandoned
 // after an election timeout. It does nothing on other nodes, if no other voter is active, or during a transfer, so

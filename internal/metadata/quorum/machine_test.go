@@ -236,3 +236,16 @@ func TestAFollowerThatHasLostItsLogIsProbedOnlyAfterHeartbeats(t *testing.T) {
 		t.Errorf("the heartbeat's response is answered with %v", sent)
 	}
 }
+
+func TestARepeatedCampaignKeepsTheVotesThatAreUnderWay(t *testing.T) {
+	s := newMachineDriver(t)
+	require.NoError(t, s.m.Campaign())
+	s.processReadies()
+	s.step(&raftpb.Message{Type: raftpb.MsgPreVoteResp.Enum(), From: new(uint64(2)), Term: new(s.m.term + 1)})
+	require.NoError(t, s.m.Campaign())
+	s.processReadies()
+	s.step(&raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), From: new(uint64(2)), Term: new(s.m.term)})
+	if !s.m.Leads() {
+		t.Errorf("role is %s", roleName(s.m.role))
+	}
+}
