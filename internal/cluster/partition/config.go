@@ -26,8 +26,11 @@ func logConfig(v settings.TopicValues) storage.Config {
 // compression returns the codec that the broker stores batches with. With "producer" it stores
 // them as they come.
 func compression(v settings.TopicValues) storage.Compression {
+	if v.CompressionType == "producer" { // the default, for which ParseCodec would format an error at each change of a role
+		return storage.Compression{}
+	}
 	codec, err := record.ParseCodec(v.CompressionType)
-	if err != nil { // "producer"
+	if err != nil {
 		return storage.Compression{}
 	}
 	return storage.Compression{Recompress: true, Codec: codec, Level: v.CompressionLevel}

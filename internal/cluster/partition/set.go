@@ -225,7 +225,7 @@ func (s *Set) All() func(yield func(*Partition) bool) {
 // be opened is offline: that is logged, and Offline returns why.
 func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	if len(delta.Brokers) > 0 {
-		delta.Changed = allExistingPartitions(delta, image) // every replica's view has the brokers that are up
+		delta.Changed = s.changedWithBrokers(delta, image)
 	}
 	s.startsInMetadata.Store(s.options.Metadata != nil && image.Version.HasLogStarts())
 	s.image.Store(image)
@@ -248,12 +248,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		s.addStoredTails(image, placements)
 	}
 	began := time.Now()
-	var group errgroup.Group
-	group.SetLimit(openParallelism)
-	for i := range placements {
-		group.Go(func() error { s.applyPlacement(&placements[i]); return nil })
-	}
-	_ = group.Wait() // the functions return no error
+	s.applyPlacements(placements)
 	s.started = true
 	s.reportRecovery(time.Since(began))
 	s.reconfigure(delta, image)
@@ -264,21 +259,6 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		signal(s.refillsDue)
 	}
 	signal(s.rescan)
-}
-
-// allExistingPartitions returns a delta with all partitions of all topics except the new ones.
-func allExistingPartitions(delta meta.Delta, image *meta.Image) []meta.TopicChange {
-	created := make(map[model.TopicID]bool, len(delta.Created))
-	for _, topic := range delta.Created {
-		created[topic.ID] = true
-	}
-	var all []meta.TopicChange
-	for topic := range image.Topics.All() {
-		if !created[topic.ID] {
-			all = append(all, meta.TopicChange{Topic: topic, Partitions: partitionNumbers(topic)})
-		}
-	}
-	return all
 }
 
 func partitionNumbers(topic *meta.Topic) []model.Partition {

@@ -3,11 +3,60 @@ package partition
 import (
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
+
+// changedWithBrokers returns delta.Changed, plus this node's partitions that have a replica on a changed broker, since a replica's
+// view says which members are up. Partitions that are not open get another try.
+func (s *Set) changedWithBrokers(delta meta.Delta, image *meta.Image) []meta.TopicChange {
+	created := make(map[model.TopicID]bool, len(delta.Created))
+	for _, topic := range delta.Created {
+		created[topic.ID] = true
+	}
+	changed := make(map[model.TopicID][]model.Partition, len(delta.Changed))
+	for _, change := range delta.Changed {
+		changed[change.Topic.ID] = change.Partitions
+	}
+	hasChanged := func(node model.NodeID) bool { return slices.Contains(delta.Brokers, node) }
+	var all []meta.TopicChange
+	for topic := range image.Topics.All() {
+		if created[topic.ID] {
+			continue
+		}
+		numbers := slices.Clone(changed[topic.ID])
+		for i := range topic.Partitions {
+			number, replicas := model.Partition(i), topic.Partitions[i].Replicas
+			if slices.Contains(replicas, s.node) && (slices.ContainsFunc(replicas, hasChanged) || s.Find(topic.ID, number) == nil) {
+				numbers = append(numbers, number)
+			}
+		}
+		if len(numbers) > 0 {
+			slices.Sort(numbers)
+			all = append(all, meta.TopicChange{Topic: topic, Partitions: slices.Compact(numbers)})
+		}
+	}
+	return all
+}
+
+// applyPlacements applies placements in parallel, since some wait for the disk. Most take less time than a new goroutine needs to
+// grow its stack, so each goroutine takes many.
+func (s *Set) applyPlacements(placements []placement) {
+	var taken atomic.Int64
+	var group sync.WaitGroup
+	for range min(openParallelism, len(placements)) {
+		group.Go(func() {
+			for i := taken.Add(1); i <= int64(len(placements)); i = taken.Add(1) {
+				s.applyPlacement(&placements[i-1])
+			}
+		})
+	}
+	group.Wait()
+}
 
 // withinLimit takes new partitions beyond Options.LogsMax offline, and leaves them out of the result. A process that
 // ran out of file descriptors could neither accept a connection nor roll a segment.

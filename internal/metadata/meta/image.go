@@ -172,8 +172,13 @@ func (p *Partition) Target() []model.NodeID { return p.Replicas[:len(p.Replicas)
 func (p *Partition) Equal(q *Partition) bool {
 	return p.PartitionEpoch == q.PartitionEpoch && p.LeaderEpoch == q.LeaderEpoch && p.Leader == q.Leader &&
 		p.PreferFirst == q.PreferFirst &&
-		slices.Equal(p.ISR, q.ISR) && slices.Equal(p.Lost, q.Lost) && slices.Equal(p.Replicas, q.Replicas) &&
-		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing)
+		sameNodes(p.ISR, q.ISR) && sameNodes(p.Lost, q.Lost) && sameNodes(p.Replicas, q.Replicas) &&
+		sameNodes(p.Adding, q.Adding) && sameNodes(p.Removing, q.Removing)
+}
+
+// sameNodes is slices.Equal. Successive images share most lists, and not reading those saves Diff two cache misses per partition.
+func sameNodes(a, b []model.NodeID) bool {
+	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
 }
 
 // ByName returns the topic with a name, or nil.
