@@ -10,9 +10,9 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// pingTimeout bounds the wait for a ping. A working network takes a fraction of a millisecond. A node that does
+// pingTimeout bounds the wait for a ping. It allows for a node in another region. A node that does
 // not answer may be paused, which the session timeout deals with.
-const pingTimeout = 20 * time.Millisecond
+const pingTimeout = 100 * time.Millisecond
 
 // Pinger checks whether nodes are alive. The connections of a killed process end one after another, so a client
 // may lose its connection and ask another node for the new leader before that node has noticed anything. A write
@@ -30,7 +30,12 @@ type Pinger struct {
 // pingRound is a ping in flight and the one queued after it. A new caller cannot use the ping in flight: its
 // response may be older than the failure that the caller has seen.
 type pingRound struct {
-	next chan struct{} // closed when the next ping has ended; nil: nobody waits for one
+	next *pingResult // nil: nobody waits for another ping
+}
+
+type pingResult struct {
+	done     chan struct{}
+	answered bool // read after done
 }
 
 // NewPinger returns a Pinger that calls missed with each node that cannot be reached.
@@ -41,47 +46,51 @@ func NewPinger(n Network, missed func(model.NodeID)) *Pinger {
 }
 
 // Check returns when a ping that was sent after the call has been answered, has failed or has timed out.
-// Concurrent callers share a ping.
-func (p *Pinger) Check(node model.NodeID) {
-	<-p.join(node)
+// It reports whether there was an answer. Concurrent callers share a ping.
+func (p *Pinger) Check(node model.NodeID) bool {
+	result := p.join(node)
+	<-result.done
+	return result.answered
 }
 
-func (p *Pinger) join(node model.NodeID) <-chan struct{} {
+func (p *Pinger) join(node model.NodeID) *pingResult {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r := p.mu.asked[node]
 	if r == nil {
 		r = &pingRound{}
 		p.mu.asked[node] = r
-		first := make(chan struct{})
+		first := &pingResult{done: make(chan struct{})}
 		go p.pingLoop(node, r, first) // ends within pingTimeout unless others join
 		return first
 	}
 	if r.next == nil {
-		r.next = make(chan struct{})
+		r.next = &pingResult{done: make(chan struct{})}
 	}
 	return r.next
 }
 
-func (p *Pinger) pingLoop(node model.NodeID, r *pingRound, answered chan struct{}) {
-	for answered != nil {
-		p.ping(node)
+func (p *Pinger) pingLoop(node model.NodeID, r *pingRound, result *pingResult) {
+	for result != nil {
+		result.answered = p.ping(node)
 		p.mu.Lock()
-		close(answered)
-		answered, r.next = r.next, nil
-		if answered == nil {
+		close(result.done)
+		result, r.next = r.next, nil
+		if result == nil {
 			delete(p.mu.asked, node)
 		}
 		p.mu.Unlock()
 	}
 }
 
-func (p *Pinger) ping(node model.NodeID) {
+func (p *Pinger) ping(node model.NodeID) (answered bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), pingTimeout)
 	defer cancel()
 	_, err := p.network.Request(ctx, node, KindPing, nil)
 	_, remote := errors.AsType[*peer.RemoteError](err) // from a release that does not know pings
-	if err != nil && !remote && ctx.Err() == nil {
+	answered = err == nil || remote
+	if !answered && ctx.Err() == nil {
 		p.missed(node)
 	}
+	return answered
 }

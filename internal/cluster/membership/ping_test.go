@@ -32,23 +32,24 @@ func (n *askedNode) Request(ctx context.Context, _ model.NodeID, _ peer.Kind, _ 
 
 func TestPingerReportsANodeWhoseConnectionEnds(t *testing.T) {
 	for name, c := range map[string]struct {
-		node   *askedNode
-		missed bool
+		node             *askedNode
+		missed, answered bool
 	}{
-		"answers":             {&askedNode{}, false},
-		"does not know how":   {&askedNode{err: &peer.RemoteError{Node: 2, Text: "what?"}}, false},
-		"is lost":             {&askedNode{err: peer.ErrLost}, true},
-		"cannot be sent to":   {&askedNode{err: peer.ErrNotSent}, true},
-		"does not say a word": {&askedNode{after: time.Hour}, false},
+		"answers":             {&askedNode{}, false, true},
+		"is far away":         {&askedNode{after: 40 * time.Millisecond}, false, true},
+		"does not know how":   {&askedNode{err: &peer.RemoteError{Node: 2, Text: "what?"}}, false, true},
+		"is lost":             {&askedNode{err: peer.ErrLost}, true, false},
+		"cannot be sent to":   {&askedNode{err: peer.ErrNotSent}, true, false},
+		"does not say a word": {&askedNode{after: time.Hour}, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				missed := false
 				p := NewPinger(c.node, func(model.NodeID) { missed = true })
 				began := time.Now()
-				p.Check(2)
-				if missed != c.missed || time.Since(began) > pingTimeout {
-					t.Errorf("missed %v after %v", missed, time.Since(began))
+				answered := p.Check(2)
+				if answered != c.answered || missed != c.missed || time.Since(began) > pingTimeout {
+					t.Errorf("answered %v, missed %v after %v", answered, missed, time.Since(began))
 				}
 			})
 		})

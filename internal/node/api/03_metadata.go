@@ -38,7 +38,7 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 		_, err := c.requestedTopic(r.Topics[i])
 		return err == nil
 	})
-	c = c.withImage(h.awaitElections(ctx, c.Received, c.image, c.requestedLeaders(r)))
+	c = c.withImage(h.awaitFailover(ctx, c.Received, c.image, c.requestedPartitions(r)))
 	resp := kmsg.NewPtrMetadataResponse()
 	resp.ClusterID = kmsg.StringPtr(c.image.ClusterID)
 	resp.ControllerID = int32(h.controllerID(c.image))
@@ -89,17 +89,17 @@ type metadataView struct {
 	serving map[model.NodeID]bool
 }
 
-// requestedLeaders returns a function that lists the leaders of the topics that a request names.
-func (c call) requestedLeaders(r *kmsg.MetadataRequest) func(*meta.Image) iter.Seq[model.NodeID] {
-	return func(image *meta.Image) iter.Seq[model.NodeID] {
-		return func(yield func(model.NodeID) bool) {
+// requestedPartitions returns a function that lists the partitions of the topics that a request names.
+func (c call) requestedPartitions(r *kmsg.MetadataRequest) func(*meta.Image) iter.Seq[*meta.Partition] {
+	return func(image *meta.Image) iter.Seq[*meta.Partition] {
+		return func(yield func(*meta.Partition) bool) {
 			for _, asked := range r.Topics {
 				topic, err := c.withImage(image).quietly().requestedTopic(asked)
 				if err != nil {
 					continue
 				}
 				for i := range topic.Partitions {
-					if !yield(topic.Partitions[i].Leader) {
+					if !yield(&topic.Partitions[i]) {
 						return
 					}
 				}

@@ -39,5 +39,10 @@ func (b *clustered) Suspected(node model.NodeID) bool {
 // suspect records that a node has just been found unreachable.
 func (b *clustered) suspect(node model.NodeID) { b.disconnected.Store(node, time.Now()) }
 
-// CheckPresence implements api.Others.
-func (b *clustered) CheckPresence(node model.NodeID) { b.pinger.Check(node) }
+// CheckPresence implements api.Others. An answer ends a suspicion from before the ping.
+func (b *clustered) CheckPresence(node model.NodeID) {
+	since, suspected := b.disconnected.Load(node)
+	if b.pinger.Check(node) && suspected {
+		b.disconnected.CompareAndDelete(node, since)
+	}
+}
