@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bufio"
 	"container/list"
 	"context"
 	"crypto/tls"
@@ -62,8 +63,9 @@ type conn struct {
 	state          connState
 	login          login
 	info           *ConnInfo
-	prefix         [4]byte // the length of the next frame
-	clientID       string  // of the last request
+	prefix         [4]byte       // the length of the next frame
+	buffered       *bufio.Reader // over nc; nil until the connection has sent bufferAfterRequests
+	clientID       string        // of the last request
 	lastRead       time.Time
 	lastFrameBytes int // the length of the last frame that was read while the connection was identified
 

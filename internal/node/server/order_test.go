@@ -309,3 +309,21 @@ func TestPanicCostsOneConnection(t *testing.T) {
 		})
 	}
 }
+
+// Frames end anywhere in the read buffer, which a connection gets in the middle of this stream.
+func TestPipelinedFramesArriveWholeThroughTheReadBuffer(t *testing.T) {
+	c := start(t, handlerFunc(echo), nil).dial(t)
+	body := func(i int32) []byte { return bytes.Repeat([]byte{byte(i)}, int(i*i)%(3*readBufferBytes)) }
+	var all []byte
+	for i := range int32(4 * bufferAfterRequests) {
+		all = append(all, frame(testVersion, i, body(i))...)
+	}
+	written := make(chan error, 1)
+	go func() { _, err := c.Write(all); written <- err }()
+	for i := range int32(4 * bufferAfterRequests) {
+		if !bytes.Equal(mustRead(t, c, i), body(i)) {
+			t.Fatalf("the body of request %d came back different", i)
+		}
+	}
+	require.NoError(t, <-written)
+}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bufio"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,6 +11,13 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/wire"
+)
+
+// A read buffer lets one system call read a small request together with its length, or several of them. A connection gets one only
+// after bufferAfterRequests, so that those which do little cost no memory for it. TLS has its own.
+const (
+	readBufferBytes     = 4 << 10
+	bufferAfterRequests = 64
 )
 
 // readRequests reads frames and starts their requests until the connection ends.
@@ -171,7 +179,9 @@ func (c *conn) start(f *inflight, size int) *endError {
 	}
 	f.req.Bare, c.login.bare = c.login.bare, false
 	c.server.counters.requests.Add(1)
-	c.published.requests.Add(1)
+	if c.published.requests.Add(1) == bufferAfterRequests && c.listener.TLS == nil {
+		c.buffered = bufio.NewReaderSize(c.nc, readBufferBytes)
+	}
 	c.published.bytesRead.Add(int64(len(c.prefix) + size))
 	if f.reply, err = c.callStart(&f.req); err != nil {
 		return handlerEnd(err)
@@ -218,13 +228,19 @@ func (c *conn) internClientID(id []byte) string {
 
 // readSome reads the bytes that are available, and waits for some until deadline.
 func (c *conn) readSome(p []byte, deadline time.Time) (int, error) {
-	if err := c.nc.SetReadDeadline(deadline); err != nil {
-		return 0, err
+	var from io.Reader = c.nc
+	if c.buffered != nil {
+		from = c.buffered
+	}
+	if c.buffered == nil || c.buffered.Buffered() == 0 || c.ctx.Err() != nil {
+		if err := c.nc.SetReadDeadline(deadline); err != nil { // it fails if the connection is closed
+			return 0, err
+		}
 	}
 	if c.server.draining.Load() { // see Server.draining
 		return 0, errDrain
 	}
-	n, err := c.nc.Read(p)
+	n, err := from.Read(p)
 	if n == 0 && err != nil && c.server.draining.Load() {
 		return 0, errDrain
 	}
