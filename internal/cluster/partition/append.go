@@ -105,7 +105,7 @@ func (p *Partition) replicate(
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !appended.Duplicate && p.mu.failed == nil {
-		if len(state.Replicas) > 1 && !appended.Rewritten {
+		if hasReaders := len(state.Replicas) > 1 || p.mu.watches != nil; hasReaders && !appended.Rewritten {
 			p.mu.recent.add(&p.set.recent, batches, appended.BaseOffset, appended.EndOffset)
 		}
 		now := time.Now()

@@ -4,10 +4,11 @@ import (
 	"sync"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// A leader keeps a copy of its newest small appends in memory, and sends them to followers from there. Reading a batch
-// back from the file costs two system calls and a checksum for each follower, however small it is.
+// A leader keeps a copy of its newest small appends in memory, and sends them to followers and to consumers at the tail from
+// there. Reading a batch back from the file costs two system calls and a checksum for each reader, however small it is.
 const (
 	// recentBufferBytes is the size of the copies of all partitions of a node. Followers in sync get a batch within
 	// milliseconds; those further behind are sent what is in the file.
@@ -94,4 +95,46 @@ func (a *recentAppends) read(buffer *recentBuffer, dst []byte, from model.Offset
 		end = e.end
 	}
 	return dst, end
+}
+
+// size returns the bytes of the batches in [from, to), or 0 unless read would find exactly those.
+func (a *recentAppends) size(from, to model.Offset) (bytes int) {
+	for i := range recentAppendsMax {
+		if e := &a.entries[(a.next+i)%recentAppendsMax]; e.size > 0 && e.base == from {
+			if from, bytes = e.end, bytes+e.size; from == to {
+				return bytes
+			}
+		}
+	}
+	return 0
+}
+
+// ReadRecent is Read for a consumer at the tail, without a system call. It returns all that the consumer may read, in the memory
+// that buffer gives for so many bytes. If it returns false, as it does if buffer returns nil, the caller uses Read.
+func (p *Partition) ReadRecent(r Read, buffer func(bytes int) []byte) (ReadResult, bool) {
+	result, bound, err := p.prepareRead(r)
+	if err != nil || bound == r.From {
+		return result, err == nil // there is nothing to read, and Read would say the same
+	}
+	if r.From < result.LocalStart {
+		return result, false
+	}
+	p.mu.Lock()
+	recent := p.mu.recent
+	p.mu.Unlock()
+	size := recent.size(r.From, bound)
+	if size == 0 || size > r.MaxBytes {
+		return result, false
+	}
+	aborted, valid := p.log().ValidateCopy(storage.Read{From: r.From, To: bound, Committed: r.Isolation == ReadCommitted})
+	if !valid {
+		return result, false
+	}
+	dst := buffer(size)
+	if dst == nil {
+		return result, false
+	}
+	batches, end := recent.read(&p.set.recent, dst, r.From, size)
+	result.Batches, result.Aborted = batches, aborted
+	return result, end == bound
 }

@@ -112,3 +112,50 @@ func TestRecentBatchesEndWithTheLeaderEpoch(t *testing.T) {
 	p.Receive(2, replica.Message{Kind: replica.Ack, Stream: stream, Epoch: 2}, nil)
 	wantSentAsLogged(t, p, 1000)
 }
+
+// ReadRecent returns exactly what Read does, or declines.
+func TestConsumersAtTheTailGetTheBytesOfTheLog(t *testing.T) {
+	f := func(want bool, from model.Offset, bytesMax int, sizes ...int) {
+		t.Helper()
+		n := newNode(t, vfs.NewMem())
+		n.startDisk()
+		p := n.create(self)
+		p.Watch(NewWatch())
+		for _, size := range sizes {
+			n.produce(p, AcksAll, strings.Repeat("a", size), "b")
+		}
+		r := Read{From: from, MaxBytes: bytesMax, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}
+		logged, err := p.Read(r)
+		require.NoError(t, err)
+		got, found := p.ReadRecent(r, newBuffer)
+		if found != want || found && (!bytes.Equal(got.Batches, logged.Batches) || got.Offsets != logged.Offsets) {
+			t.Errorf("found is %t, with %d bytes; the log has %d", found, len(got.Batches), len(logged.Batches))
+		}
+		p.set.recent.put(make([]byte, recentBufferBytes))
+		if _, found := p.ReadRecent(r, newBuffer); found {
+			t.Error("overwritten batches are found")
+		}
+	}
+	f(true, 0, 1<<20, 1, 2, 3)
+	f(true, 2, 1<<20, recentAppendBytesMax, 2, 3)
+	f(false, 1, 1<<20, 1, 2, 3)
+	f(false, 0, 100, 1, 2, 3)
+	f(false, 0, 1<<20, 1, recentAppendBytesMax, 3)
+	f(false, 0, 1<<20, make([]int, recentAppendsMax+1)...)
+}
+
+func newBuffer(size int) []byte { return make([]byte, 0, size) }
+
+func TestConsumersAtTheTailGetNothingUncommitted(t *testing.T) {
+	n, _ := withFakePeers(t)
+	p := n.create(self, 2)
+	other := follow(p, 1)
+	committed := n.append(p, AcksAll, "committed")
+	n.append(p, AcksNone, "not yet")
+	other.has(1)
+	require.NoError(t, n.wait(&committed))
+	got, found := p.ReadRecent(Read{MaxBytes: 1 << 20, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}, newBuffer)
+	if !found || len(got.Batches) != len(batch("committed")) {
+		t.Errorf("found is %t, with %q", found, got.Batches)
+	}
+}

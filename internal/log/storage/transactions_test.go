@@ -103,6 +103,9 @@ func (w *txnWorld) check(t *rapid.T) {
 func (w *txnWorld) checkAborted(from, to model.Offset) {
 	got, err := w.b.aborted(from, to)
 	w.b.must(err)
+	if ofCopy, valid := w.b.log.ValidateCopy(Read{From: from, To: to, Committed: true}); valid && from < to && !slices.Equal(ofCopy, got) {
+		w.t.Fatalf("[%d, %d): a copy has the aborted transactions %v, and the log %v", from, to, ofCopy, got)
+	}
 	for _, d := range w.ended {
 		told := slices.Contains(got, Aborted{ProducerID: d.producer, FirstOffset: d.first})
 		overlaps := d.aborted && d.first < to && d.last >= from

@@ -60,12 +60,11 @@ func startFetch(h *Handler, _ context.Context, req *server.Request, kreq kmsg.Re
 		return nil, fmt.Errorf("decoded %T for Fetch", kreq)
 	}
 	return func(ctx context.Context, dst []byte) ([]byte, error) {
-		f := &fetch{handler: h, recordBuffers: recordBuffers{memory: h.memory, req: req}, request: r}
-		f.growBuffer = f.grow
+		f := h.newFetch(req, r)
 		_, f.hurries = wire.Tagged(&r.UnknownTags, extension.UnpacedFetchTag)
 		// The records stay reserved until the client has read them. Otherwise a client that fetches and does not read
 		// would make room for ever more.
-		req.OnWritten = func() { f.release(); f.releaseLent() }
+		req.OnWritten = f.onWritten
 		resp, lent, err := f.run(ctx)
 		if err != nil {
 			return nil, err
@@ -110,17 +109,17 @@ func (f *fetch) run(ctx context.Context) (*kmsg.FetchResponse, fileRecords, erro
 	return resp, lent, nil
 }
 
-// overhead estimates the size of the response without its records. A larger response is rare, and only costs a copy.
+// overhead estimates the size of the response without the records that are inserted. A larger response is rare, and only costs a copy.
 func (f *fetch) overhead() int {
 	const each, once = 192, 4 << 10
-	return once + each*len(f.results)
+	return once + each*len(f.results) + min(f.bytes, copiedRecordBytesMax)
 }
 
 // response builds the response from the results that the fetch session has to send.
 func (f *fetch) response(plan fetchPlan) (*kmsg.FetchResponse, fileRecords) {
 	h, r := f.handler, f.request
-	lent := make(fileRecords, 0, len(f.results))
-	resp := kmsg.NewPtrFetchResponse()
+	resp := &f.resp
+	f.respPartitions = slices.Grow(f.respPartitions, len(f.results))
 	resp.SessionID = plan.sessionID
 	var leaders []int32
 	h.sessions.finish(plan, f.results)
@@ -129,8 +128,7 @@ func (f *fetch) response(plan fetchPlan) (*kmsg.FetchResponse, fileRecords) {
 		if result.omitted {
 			continue
 		}
-		appendFetched(resp, result)
-		lent = append(lent, result.lent)
+		f.addToResponse(result)
 		if hint := result.resp.CurrentLeader.LeaderID; hint >= 0 && r.Version >= 16 {
 			leaders = append(leaders, hint)
 		}
@@ -140,7 +138,7 @@ func (f *fetch) response(plan fetchPlan) (*kmsg.FetchResponse, fileRecords) {
 		b.NodeID, b.Host, b.Port, b.Rack = int32(l.node), l.endpoint.Host, int32(l.endpoint.Port), l.rack
 		resp.Brokers = append(resp.Brokers, b)
 	}
-	return resp, lent
+	return resp, f.lent
 }
 
 // fetch is one fetch in progress.
@@ -157,6 +155,11 @@ type fetch struct {
 	awaitsStore bool                     // a partition's records are being downloaded, or that has failed
 	growBuffer  func([]byte, int) []byte // recordBuffers.grow, which would be allocated for each read
 	hurries     bool                     // the request has extension.UnpacedFetchTag
+	onWritten   func()                   // finish, allocated once like growBuffer
+
+	resp           kmsg.FetchResponse
+	respPartitions []kmsg.FetchResponseTopicPartition // of all topics in resp
+	lent           fileRecords                        // for each of respPartitions
 }
 
 // poll reads until there is enough to answer.
@@ -281,7 +284,7 @@ func (f *fetch) readPartition(ctx context.Context, t *fetchPartition, left int) 
 		f.urgent = true
 		return result, nil
 	}
-	read, refused, err := f.readRecords(ctx, t.local, p, min(int(p.PartitionMaxBytes), left))
+	read, refused, err := f.readRecords(ctx, t, min(int(p.PartitionMaxBytes), left))
 	if err != nil {
 		return result, err
 	}
@@ -301,6 +304,7 @@ func (f *fetch) readPartition(ctx context.Context, t *fetchPartition, left int) 
 	setOffsets(out, read.Offsets)
 	t.offsets = read.Offsets
 	t.caughtUp = t.watched && read.Diverging == nil && model.Offset(p.FetchOffset) >= read.Bound(f.isolation())
+	t.atTail = t.atTail || t.caughtUp
 	if len(read.Batches) > 0 {
 		out.RecordBatches = read.Batches
 	}
@@ -328,15 +332,18 @@ func (f *fetch) isolation() partition.Isolation {
 
 // readRecords reads up to want bytes, or returns their range in a file for sendfile. refused is an error for the
 // client.
-func (f *fetch) readRecords(
-	ctx context.Context, from *partition.Partition, p *kmsg.FetchRequestTopicPartition, want int,
-) (read partition.ReadResult, refused, err error) {
-	first := f.bytes == 0
+func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (read partition.ReadResult, refused, err error) {
+	from, p, first := t.local, &t.params, f.bytes == 0
 	asked := partition.Read{
 		From: model.Offset(p.FetchOffset), MaxBytes: want, MinOneBatch: first,
 		Isolation: f.isolation(), AnyReplica: f.request.Version >= 11,
 		Epoch: model.LeaderEpoch(p.CurrentLeaderEpoch), LastEpoch: model.LeaderEpoch(p.LastFetchedEpoch),
 		Grow: f.growBuffer,
+	}
+	if t.atTail {
+		if read, found := from.ReadRecent(asked, f.recentBuffer); found {
+			return read, nil, nil
+		}
 	}
 	if f.req.SendsFiles() {
 		if read, lent := from.ReadFileRecords(asked); lent {
@@ -354,6 +361,16 @@ func (f *fetch) readRecords(
 		from.PaceSending(f.cold, len(read.Batches))
 	}
 	return read, refused, nil
+}
+
+// recentBuffer returns memory for records from the leader's recent appends, or nil if the budget has none to spare.
+func (f *fetch) recentBuffer(bytes int) []byte {
+	if bytes > f.share {
+		return nil
+	}
+	buffer := f.tryBuffer(bytes)
+	f.share -= cap(buffer)
+	return buffer
 }
 
 // preferredReplica returns an in-sync replica in the consumer's rack, if this node is the leader and in another rack
@@ -395,15 +412,16 @@ func (f *fetch) setError(out *kmsg.FetchResponseTopicPartition, t *fetchPartitio
 	}
 }
 
-// appendFetched adds a partition to its topic, which is the last one unless the
+// addToResponse adds a partition to its topic, which is the last one unless the
 // order of the session alternates between topics.
-func appendFetched(resp *kmsg.FetchResponse, r *fetchResult) {
-	key := r.partition.key
+func (f *fetch) addToResponse(r *fetchResult) {
+	resp, key := &f.resp, r.partition.key
 	if n := len(resp.Topics); n == 0 || resp.Topics[n-1].Topic != key.topic || resp.Topics[n-1].TopicID != key.id {
 		t := kmsg.NewFetchResponseTopic()
 		t.Topic, t.TopicID = key.topic, key.id
 		resp.Topics = append(resp.Topics, t)
 	}
 	t := &resp.Topics[len(resp.Topics)-1]
-	t.Partitions = append(t.Partitions, r.resp)
+	f.respPartitions, f.lent = append(f.respPartitions, r.resp), append(f.lent, r.lent)
+	t.Partitions = f.respPartitions[len(f.respPartitions)-len(t.Partitions)-1:]
 }

@@ -22,7 +22,10 @@ const (
 	fetchLeaderSize    = 4 + 4 + 1
 )
 
-// appendFetchResponse encodes like kmsg, but does not copy the records, which would cost as much as reading them. They
+// copiedRecordBytesMax is how many bytes of records a response copies. For so few, that is cheaper than a vectored write.
+const copiedRecordBytesMax = 8 << 10
+
+// appendFetchResponse encodes like kmsg, but copies few records, since that costs as much as reading them. The others
 // are sent from where they are (server.Request.Insert). It handles versions 4 to 18, and no field that only replicas
 // use.
 func appendFetchResponse(dst []byte, req *server.Request, resp *kmsg.FetchResponse, lent fileRecords) []byte {
@@ -61,6 +64,7 @@ func (l *fileRecords) next() *storage.FileRecords {
 type fetchEncoder struct {
 	encoder
 	lent    fileRecords // of the partitions that are not encoded yet
+	copied  int         // bytes of records
 	version int16
 	req     *server.Request
 }
@@ -111,9 +115,12 @@ func (e *fetchEncoder) records(batches []byte) {
 	} else {
 		e.dst = kbin.AppendInt32(e.dst, int32(n))
 	}
-	if lent != nil {
+	switch {
+	case lent != nil:
 		e.req.InsertFile(e.dst, lent.File, lent.Position, lent.Length)
-	} else {
+	case e.copied+n <= copiedRecordBytesMax:
+		e.dst, e.copied = append(e.dst, batches...), e.copied+n
+	default:
 		e.req.Insert(e.dst, batches)
 	}
 }

@@ -58,7 +58,7 @@ func someFetchResponse(r *rand.Rand) *kmsg.FetchResponse {
 func someFetchedPartition(r *rand.Rand, maybe func() bool) kmsg.FetchResponseTopicPartition {
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark, p.LastStableOffset, p.LogStartOffset = r.Int32(), r.Int64(), r.Int64(), r.Int64()
-	p.RecordBatches = make([]byte, r.IntN(300))
+	p.RecordBatches = bytes.Repeat([]byte{byte(p.Partition)}, r.IntN(300)+r.IntN(3)*copiedRecordBytesMax/2) // copied or inserted
 	if maybe() {
 		p.ErrorCode, p.PreferredReadReplica = int16(r.IntN(100)), r.Int32()
 	}

@@ -34,6 +34,8 @@ type fetchPartition struct {
 	// caughtUp is set if the last read found no records for the client, and no change has been seen since. The fetch
 	// then answers from offsets, without reading the replica again. It implies watched.
 	caughtUp bool
+	// atTail is set once a read has found no records for the client. Later reads then try the leader's recent appends first.
+	atTail bool
 	// offsets are the replica's offsets as of the last read.
 	offsets partition.Offsets
 }

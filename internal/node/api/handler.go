@@ -34,6 +34,7 @@ type Handler struct {
 	requests          [keyEnd]*requestCounts
 	topics            topicTable
 	produceStates     produceStatePool
+	fetches           sync.Pool // of *fetch
 	refused           refusedBatches
 	timeouts          timeoutPool
 	changes           change.History

@@ -64,6 +64,7 @@ type recordBuffers struct {
 	memory   *recordBudget
 	req      *server.Request
 	buffers  [][]byte
+	spare    []byte // the unused end of the last buffer that tryBuffer has taken
 	reserved int64
 }
 
@@ -93,10 +94,26 @@ func (m *recordBuffers) grow(buf []byte, n int) []byte {
 	return grown
 }
 
+// tryBuffer reserves n bytes and returns an empty buffer for them, or nil if they are not free. Small ones share a pooled buffer.
+func (m *recordBuffers) tryBuffer(n int) []byte {
+	if !m.memory.free.TryAcquire(int64(n)) {
+		return nil
+	}
+	m.memory.used.Add(int64(n))
+	m.reserved += int64(n)
+	if cap(m.spare) < n {
+		m.spare = m.grow(nil, max(n, shareBytesMin))
+	}
+	buffer := m.spare[:0:n]
+	m.spare = m.spare[n:n]
+	return buffer
+}
+
 func (m *recordBuffers) release() {
 	m.memory.release(m.reserved)
 	for _, b := range m.buffers {
 		m.req.Release(b)
 	}
-	m.buffers, m.reserved = m.buffers[:0], 0
+	clear(m.buffers)
+	m.buffers, m.spare, m.reserved = m.buffers[:0], nil, 0
 }
