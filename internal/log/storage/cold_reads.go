@@ -12,7 +12,7 @@ import (
 // favours reads: it reads megabytes ahead, and Linux's mq-deadline makes writes wait for reads. Sending some megabytes at
 // once also keeps CPUs busy for milliseconds.
 //
-// So read-ahead is turned off, and while logs are being synced, cold records are read and sent in pieces, with the pauses
+// So its read-ahead is turned off, and while logs are being synced, cold records are read and sent in pieces, with the pauses
 // that package pacing decides. On a virtual machine the first use of a page costs more than the read itself, so pages
 // behind a consumer are evicted and reused (docs/adr/0021).
 const (
@@ -124,12 +124,17 @@ func (c *coldReads) pause(admit func(c *pacing.Controller, now time.Time) time.T
 
 // readAt is trackedFile.ReadAt with pacing. cold is set if any of the bytes came from the disk.
 func (c *coldReads) readAt(s *logSegment, h *handle, p []byte, off int64, how *Read) (done int, cold bool, err error) {
+	end := off + int64(len(p))
+	prefetchedTo := s.takePrefetched(off, end)
 	for look := len(p); done < len(p); look = coldPieceBytes { // try all of it first
 		rest, at := p[done:], off+int64(done)
-		n := h.ReadCached(rest[:min(len(rest), look)], at)
+		n := 0
+		if at >= prefetchedTo {
+			n = h.ReadCached(rest[:min(len(rest), look)], at)
+		}
 		if n == 0 && look <= coldPieceBytes {
 			cold = true
-			s.noteFromDisk(off + int64(len(p)))
+			s.noteFromDisk(end)
 			n, err = c.piece(h, rest, at, how)
 			c.bytes.Add(int64(n))
 			if err != nil {
@@ -137,6 +142,9 @@ func (c *coldReads) readAt(s *logSegment, h *handle, p []byte, off int64, how *R
 			}
 		}
 		done += n
+	}
+	if cold {
+		s.prefetch(h, end, int64(len(p)), prefetchedTo, how.Reader)
 	}
 	return done, cold, nil
 }

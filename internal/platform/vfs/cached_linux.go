@@ -102,3 +102,17 @@ func InMemory(f *os.File, off, n int64) bool {
 	m, err := unix.Preadv2(int(f.Fd()), [][]byte{first[:]}, off, unix.RWF_NOWAIT)
 	return m == 1 && err == nil
 }
+
+// prefetchStep is the smallest usual limit of a device on one request for read-ahead. The kernel ignores what exceeds the limit, so
+// the rest is asked for again after each step.
+const prefetchStep = 256 << 10
+
+// Prefetch starts reading a range of a file into the page cache, and does not wait for it. It is a hint.
+func Prefetch(f *os.File, off, n int64) {
+	_ = onDescriptor(f, func(fd int) (err error) { // if it fails, a later read waits for the disk
+		for end := off + n; off < end && err == nil; off += prefetchStep {
+			err = unix.Fadvise(fd, off, end-off, unix.FADV_WILLNEED)
+		}
+		return err
+	})
+}

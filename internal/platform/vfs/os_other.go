@@ -37,6 +37,9 @@ func uncached(*os.File) {}
 // InMemory returns false: only Linux tells what is in memory.
 func InMemory(*os.File, int64, int64) bool { return false }
 
+// Prefetch does nothing: other systems keep their own read-ahead.
+func Prefetch(*os.File, int64, int64) {}
+
 // evict does nothing; it is only an optimization.
 func evict(*os.File, int64, int64) {}
 
