@@ -10,18 +10,63 @@ import (
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // proposalTimeout bounds the wait for one AlterISR command. Leaders propose again what is undecided by then.
 const proposalTimeout = 2 * time.Second
+
+// Fencing a broker causes elections, which clients wait for, and three times as many ISR changes, which commits seldom need. Both
+// take turns in the metadata log. So after a fencing that leaves many partitions without a leader, ISR changes wait for
+// delayPerElection each, and at most for proposalDelayMax.
+const (
+	delayingElectionsMin = 32
+	delayPerElection     = 2 * time.Millisecond
+	proposalDelayMax     = time.Second
+)
 
 // isrProposals batches ISR changes: those that arrive while a command is in flight form the next command.
 type isrProposals struct {
 	wake chan struct{} // capacity 1
 	mu   struct {
 		sync.Mutex
-		changes map[partitionKey]controller.ISRChange // the newest of each partition
+		changes   map[partitionKey]controller.ISRChange // the newest of each partition
+		notBefore time.Time
 	}
+}
+
+// delayFor makes proposals wait for so many new elections.
+func (p *isrProposals) delayFor(elections int) {
+	if elections < delayingElectionsMin {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delay := max(time.Until(p.mu.notBefore), 0) + time.Duration(elections)*delayPerElection
+	p.mu.notBefore = time.Now().Add(min(delay, proposalDelayMax))
+}
+
+// delay returns how much longer proposals wait.
+func (p *isrProposals) delay() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Until(p.mu.notBefore)
+}
+
+// electionsAfterFencing returns how many partitions a change has left without a leader, if it has fenced a broker.
+func electionsAfterFencing(delta meta.Delta, image *meta.Image) (elections int) {
+	if !slices.ContainsFunc(delta.Brokers, func(n model.NodeID) bool { b := image.Brokers.ByID(n); return b != nil && b.Fenced }) {
+		return 0
+	}
+	for _, change := range delta.Changed {
+		for _, i := range change.Partitions {
+			if change.Topic.Partitions[i].Leader == model.NoNode {
+				elections++
+			}
+		}
+	}
+	return elections
 }
 
 func (p *isrProposals) run(ctx context.Context, submit func(context.Context, []controller.ISRChange)) {
@@ -31,6 +76,12 @@ func (p *isrProposals) run(ctx context.Context, submit func(context.Context, []c
 		case <-ctx.Done():
 			return
 		}
+		for left := proposalDelayMax; left > 0 && p.delay() > 0; {
+			wait := min(left, p.delay())
+			if left -= wait; retry.Sleep(ctx, wait) != nil {
+				return
+			}
+		}
 		p.mu.Lock()
 		changes := slices.Collect(maps.Values(p.mu.changes))
 		clear(p.mu.changes)
@@ -39,6 +90,11 @@ func (p *isrProposals) run(ctx context.Context, submit func(context.Context, []c
 			submit(ctx, changes)
 		}
 	}
+}
+
+// Applying is called with each change of the metadata before the partitions apply it, and so before they propose ISR changes for it.
+func (m *Member) Applying(delta meta.Delta, image *meta.Image) {
+	m.proposals.delayFor(electionsAfterFencing(delta, image))
 }
 
 // Propose implements partition.Controller.

@@ -481,6 +481,7 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 		b.applyColdReadLimit(image)
 	}
 	b.restores.Apply(image)
+	b.member.Applying(delta, image)
 	b.partitions.Apply(delta, image)
 	b.applyTiering(delta, image)
 	b.mirrors.Apply(delta, image)
