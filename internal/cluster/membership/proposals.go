@@ -78,7 +78,8 @@ func (p *isrProposals) run(ctx context.Context, submit func(context.Context, []c
 		}
 		for left := proposalDelayMax; left > 0 && p.delay() > 0; {
 			wait := min(left, p.delay())
-			if left -= wait; retry.Sleep(ctx, wait) != nil {
+			left -= wait
+			if retry.Sleep(ctx, wait) != nil {
 				return
 			}
 		}
