@@ -83,7 +83,7 @@ func (t *turn) runScenario(ctx context.Context, d *driver, shapes []Shape) {
 func (t *turn) measure(ctx context.Context, d *driver, s Shape, m *saved.Measurement) error {
 	if s.DiskWrites > 0 && t.noLimit != nil {
 		m.Remarks = append(m.Remarks, fmt.Sprintf("The slow disk was skipped: %v.", t.noLimit))
-		return nil
+		return nil //nolint:nilerr // the remark reports it
 	}
 	if err := d.turnTo(ctx, s); err != nil {
 		return err

@@ -150,7 +150,7 @@ func TestEachMinuteHasItsP99(t *testing.T) {
 	c := NewCollector(NewWindow(0, 2*time.Minute))
 	r := c.Recorder()
 	for at := time.Duration(0); at < 2*time.Minute; at += time.Second {
-		r.Done(at, at+(1+at/time.Minute)*time.Millisecond, 1)
+		r.Done(at, at+time.Duration(1+int(at.Minutes()))*time.Millisecond, 1)
 	}
 	if got := c.Side("produce").MinuteP99; !slices.Equal(got, []float64{1, 2}) {
 		t.Errorf("%v", got)
