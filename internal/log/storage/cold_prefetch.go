@@ -1,8 +1,10 @@
 package storage
 
 import (
+	"path/filepath"
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -17,22 +19,30 @@ const (
 	prefetchPauseMax = 20 * time.Millisecond
 )
 
-// prefetchedRange is the bytes of a segment's file that were last prefetched, and not read since.
-type prefetchedRange struct{ from, to int64 }
+// prefetchedRange is the bytes of a segment's file that a reader has prefetched, and not read since.
+type prefetchedRange struct {
+	segment  model.Offset
+	from, to int64
+}
 
-// takePrefetched forgets the prefetched range and returns its end, if a read of [from, to) overlaps it. Otherwise it returns 0.
-func (s *logSegment) takePrefetched(from, to int64) int64 {
-	r := s.prefetched.Load()
-	if r == nil || from >= r.to || to <= r.from {
+// takePrefetched forgets what r has prefetched of a segment's log. It returns the end of that range if a read of [from, to)
+// overlaps it, and otherwise 0. r may be nil.
+func (r *ColdReader) takePrefetched(s *logSegment, from, to int64) int64 {
+	if r == nil || len(r.prefetched) == 0 {
 		return 0
 	}
-	s.prefetched.CompareAndSwap(r, nil)
-	return r.to
+	dir, _ := filepath.Split(s.path)
+	p := r.prefetched[dir]
+	delete(r.prefetched, dir)
+	if p.segment != s.base || from >= p.to || to <= p.from {
+		return 0
+	}
+	return p.to
 }
 
 // prefetch follows a cold read of n bytes that has ended at a position. The bytes below requested have been prefetched before.
-func (s *logSegment) prefetch(h *handle, position, n, requested int64, r *ColdReader) {
-	if file, ok := vfs.OSFile(h.File); ok && r != nil && r.paused < prefetchPauseMax {
+func (r *ColdReader) prefetch(s *logSegment, h *handle, position, n, requested int64) {
+	if file, ok := vfs.OSFile(h.File); ok && r.paused < prefetchPauseMax {
 		from, to := max(position, requested), min(position+min(prefetchFactor*n, prefetchBytesMax), s.size.Load())
 		// Records near the end are still in memory as they were written, and can go by sendfile.
 		if from < to && !vfs.InMemory(file, from, to-from) {
@@ -41,7 +51,12 @@ func (s *logSegment) prefetch(h *handle, position, n, requested int64, r *ColdRe
 			requested = to
 		}
 	}
-	if requested > position {
-		s.prefetched.Store(&prefetchedRange{position, requested})
+	if requested <= position {
+		return
 	}
+	if r.prefetched == nil {
+		r.prefetched = make(map[string]prefetchedRange)
+	}
+	dir, _ := filepath.Split(s.path)
+	r.prefetched[dir] = prefetchedRange{s.base, position, requested}
 }

@@ -37,3 +37,27 @@ func TestAColdReadPrefetchesUnlessItHasPaused(t *testing.T) {
 		}
 	}
 }
+
+func TestEachReaderOfASegmentIsChargedForItsPrefetch(t *testing.T) {
+	const size, apart = 100 << 10, 8
+	b := sendfileFixture(t)
+	b.needsCachestat()
+	for range 2 * apart {
+		b.appendLarge(size)
+	}
+	b.sync()
+	b.evict(0, 0)
+	var readers [2]ColdReader
+	for step := range 3 {
+		for i := range readers {
+			from := model.Offset(i*apart + step)
+			read, err := b.log.Read(Read{From: from, To: from + 1, MaxBytes: size + 100, Urgent: true, Reader: &readers[i]})
+			if err != nil || !read.Cold {
+				t.Errorf("read %d of reader %d is cold: %t: %v", step, i, read.Cold, err)
+			}
+			// Reading the prefetched bytes waits for them. Until they arrive, they are cold in any case.
+			_, err = b.log.active().file.ReadAt(make([]byte, 2*size), int64(from+1)*size)
+			b.must(err)
+		}
+	}
+}

@@ -39,6 +39,7 @@ type ColdReader struct {
 	prepaid    int           // charged by reads since the last PaceSending, in bytes
 	doublings  int           // see pieceBytes
 	unsent     []unsent
+	prefetched map[string]prefetchedRange // by the directory of the log
 }
 
 // unsent is the cold records from one disk that a response has yet to send, and what is to be charged for them.

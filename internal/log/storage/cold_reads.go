@@ -125,7 +125,7 @@ func (c *coldReads) pause(admit func(c *pacing.Controller, now time.Time) time.T
 // readAt is trackedFile.ReadAt with pacing. cold is set if any of the bytes came from the disk.
 func (c *coldReads) readAt(s *logSegment, h *handle, p []byte, off int64, how *Read) (done int, cold bool, err error) {
 	end := off + int64(len(p))
-	prefetchedTo := s.takePrefetched(off, end)
+	prefetchedTo := how.Reader.takePrefetched(s, off, end)
 	for look := len(p); done < len(p); look = coldPieceBytes { // try all of it first
 		rest, at := p[done:], off+int64(done)
 		n := 0
@@ -143,8 +143,8 @@ func (c *coldReads) readAt(s *logSegment, h *handle, p []byte, off int64, how *R
 		}
 		done += n
 	}
-	if cold {
-		s.prefetch(h, end, int64(len(p)), prefetchedTo, how.Reader)
+	if cold && how.Reader != nil {
+		how.Reader.prefetch(s, h, end, int64(len(p)), prefetchedTo)
 	}
 	return done, cold, nil
 }

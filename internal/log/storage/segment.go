@@ -25,12 +25,11 @@ type logSegment struct {
 	size atomic.Int64
 	// fromDisk is the position below which bytes may have been read back from the disk. Above it the page cache has
 	// exactly what this process wrote. It only grows.
-	fromDisk   atomic.Int64
-	prefetched atomic.Pointer[prefetchedRange] // or nil
-	offsets    indexFile
-	times      timeIndex
-	aborted    txnIndex
-	gaps       gapSums
+	fromDisk atomic.Int64
+	offsets  indexFile
+	times    timeIndex
+	aborted  txnIndex
+	gaps     gapSums
 
 	truncations int // how often the file was truncated; Log.mu guards it
 
