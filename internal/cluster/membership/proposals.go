@@ -11,7 +11,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // proposalTimeout bounds the wait for one AlterISR command. Leaders propose again what is undecided by then.
@@ -19,7 +18,7 @@ const proposalTimeout = 2 * time.Second
 
 // Fencing a broker causes elections, which clients wait for, and three times as many ISR changes, which commits seldom need. Both
 // take turns in the metadata log. So after a fencing that leaves many partitions without a leader, ISR changes wait for
-// delayPerElection each, and at most for proposalDelayMax.
+// delayPerElection each, and at most for proposalDelayMax. An urgent change ends the wait.
 const (
 	delayingElectionsMin = 32
 	delayPerElection     = 2 * time.Millisecond
@@ -32,6 +31,7 @@ type isrProposals struct {
 	mu   struct {
 		sync.Mutex
 		changes   map[partitionKey]controller.ISRChange // the newest of each partition
+		urgent    bool                                  // one of them is
 		notBefore time.Time
 	}
 }
@@ -51,7 +51,18 @@ func (p *isrProposals) delayFor(elections int) {
 func (p *isrProposals) delay() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.mu.urgent {
+		return 0
+	}
 	return time.Until(p.mu.notBefore)
+}
+
+func (p *isrProposals) add(c controller.ISRChange, urgent bool) {
+	p.mu.Lock()
+	p.mu.changes[partitionKey{c.Topic, c.Partition}] = c
+	p.mu.urgent = p.mu.urgent || urgent
+	p.mu.Unlock()
+	signal(p.wake)
 }
 
 // electionsAfterFencing returns how many partitions a change has left without a leader, if it has fenced a broker.
@@ -76,16 +87,18 @@ func (p *isrProposals) run(ctx context.Context, submit func(context.Context, []c
 		case <-ctx.Done():
 			return
 		}
-		for left := proposalDelayMax; left > 0 && p.delay() > 0; {
-			wait := min(left, p.delay())
-			left -= wait
-			if retry.Sleep(ctx, wait) != nil {
+		for latest := time.Now().Add(proposalDelayMax); p.delay() > 0 && time.Now().Before(latest); {
+			select {
+			case <-time.After(min(p.delay(), time.Until(latest))):
+			case <-p.wake:
+			case <-ctx.Done():
 				return
 			}
 		}
 		p.mu.Lock()
 		changes := slices.Collect(maps.Values(p.mu.changes))
 		clear(p.mu.changes)
+		p.mu.urgent = false
 		p.mu.Unlock()
 		if len(changes) > 0 {
 			submit(ctx, changes)
@@ -106,10 +119,7 @@ func (m *Member) Propose(topic model.TopicID, number model.Partition, change rep
 	for _, member := range change.ISR {
 		c.ISR = append(c.ISR, controller.ISRMember{Node: member.Node, BrokerEpoch: member.BrokerEpoch})
 	}
-	m.proposals.mu.Lock()
-	m.proposals.mu.changes[partitionKey{topic, number}] = c
-	m.proposals.mu.Unlock()
-	signal(m.proposals.wake)
+	m.proposals.add(c, change.Urgent)
 }
 
 func (m *Member) submitProposals(ctx context.Context, changes []controller.ISRChange) {

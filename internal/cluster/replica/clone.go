@@ -118,6 +118,7 @@ func (w *stateWriter) change(c *Change) {
 	for _, m := range c.ISR {
 		w.num(int64(m.Node), int64(m.BrokerEpoch))
 	}
+	w.flags(c.Urgent)
 	w.num(int64(len(c.Lost)))
 	for _, n := range c.Lost {
 		w.num(int64(n))

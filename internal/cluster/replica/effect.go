@@ -52,6 +52,8 @@ type Change struct {
 	PartitionEpoch model.PartitionEpoch
 	ISR            []ChangeMember
 	Lost           []model.NodeID
+	// Urgent is set if commits may have to wait for the change.
+	Urgent bool
 }
 
 // ChangeMember is a member of a proposed ISR.

@@ -174,8 +174,16 @@ func (r *Replica) safeToShrink(next members) bool {
 	return r.quorumEnd(next, isr.Majority(next.count())) >= r.maybeCommitted()
 }
 
+// commitsMeanwhile reports whether the members that stay in the ISR can commit by themselves while a change to next is pending.
+func (r *Replica) commitsMeanwhile(next members) bool {
+	current := r.view.inSync()
+	staying := current & next
+	hasRacks := r.view.otherRacks == 0 || staying&r.view.otherRacks != 0
+	return hasRacks && staying.count() >= isr.CommitQuorum(current.count(), r.view.MinInsync)
+}
+
 func (r *Replica) propose(next members, now time.Time) {
-	change := Change{LeaderEpoch: r.view.LeaderEpoch, PartitionEpoch: r.view.PartitionEpoch}
+	change := Change{LeaderEpoch: r.view.LeaderEpoch, PartitionEpoch: r.view.PartitionEpoch, Urgent: !r.commitsMeanwhile(next)}
 	for i := range r.view.Members {
 		if !next.has(i) {
 			continue

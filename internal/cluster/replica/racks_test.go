@@ -96,3 +96,21 @@ func TestAReassignmentKeepsTheSecondRack(t *testing.T) {
 		}
 	}
 }
+
+func TestAChangeIsUrgentIfCommitsWaitForIt(t *testing.T) {
+	f := func(layout string, want bool, down ...int) {
+		t.Helper()
+		s, v := leadsRacks(t, layout), rackView(t, layout, 2)
+		for _, i := range down {
+			v.Members[i].Down = true
+		}
+		s.apply(v)
+		if p := s.r.lead.pending; !p.open || p.change.Urgent != want {
+			t.Errorf("%s without %v: %+v", layout, down, p)
+		}
+	}
+	f("a b c", false, 2)
+	f("a a b b c", false, 2, 3)
+	f("a b c c", true, 2, 3)
+	f("a a a b c", true, 3, 4)
+}
