@@ -40,16 +40,26 @@ func (m *recordBudget) share() int {
 // it waits if mayWait is set, and otherwise returns 0.
 func (m *recordBudget) acquire(ctx context.Context, n int64, mayWait bool) (int64, error) {
 	n = min(n, m.limit)
-	if !m.free.TryAcquire(n) {
-		if !mayWait {
-			return 0, nil
-		}
-		if err := m.free.Acquire(ctx, n); err != nil {
-			return 0, err
-		}
+	if m.tryAcquire(n) {
+		return n, nil
+	}
+	if !mayWait {
+		return 0, nil
+	}
+	if err := m.free.Acquire(ctx, n); err != nil {
+		return 0, err
 	}
 	m.used.Add(n)
 	return n, nil
+}
+
+// tryAcquire reserves n bytes if they are free.
+func (m *recordBudget) tryAcquire(n int64) bool {
+	if !m.free.TryAcquire(n) {
+		return false
+	}
+	m.used.Add(n)
+	return true
 }
 
 func (m *recordBudget) release(n int64) {
@@ -96,10 +106,9 @@ func (m *recordBuffers) grow(buf []byte, n int) []byte {
 
 // tryBuffer reserves n bytes and returns an empty buffer for them, or nil if they are not free. Small ones share a pooled buffer.
 func (m *recordBuffers) tryBuffer(n int) []byte {
-	if !m.memory.free.TryAcquire(int64(n)) {
+	if !m.memory.tryAcquire(int64(n)) {
 		return nil
 	}
-	m.memory.used.Add(int64(n))
 	m.reserved += int64(n)
 	if cap(m.spare) < n {
 		m.spare = m.grow(nil, max(n, shareBytesMin))
