@@ -33,7 +33,7 @@ func (c Chronik) Describe(ctx context.Context) (report.System, error) {
 		Synced: true, About: "nodes with defaults: a record is on the disk of every node that acknowledges it",
 	}
 	if c.Before {
-		s.Name, s.Role = "chronik before", report.Variant
+		s.Name, s.Role = "chronik before", report.Earlier
 	}
 	if strings.Contains(s.Version, "unknown") || strings.Contains(s.Version, "modified") { // no commit tells such builds apart
 		program, err := os.ReadFile(c.Server)

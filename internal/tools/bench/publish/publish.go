@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/manual"
+	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/saved"
 )
 
@@ -26,7 +28,8 @@ const (
 type block struct{ page, name, content string }
 
 // Write writes the results into the checkout at root. It writes nothing if they are of two versions of a system, or of two machines.
-// A block without results says so, so that no figure of another version remains. note is told what became of each block.
+// So that no figure of another version remains, an earlier build is left out, and a block without results says so.
+// note is told what became of each block.
 func Write(root string, results saved.Dir, note func(string)) error {
 	var all []saved.Measurement
 	var blocks []block
@@ -35,6 +38,7 @@ func Write(root string, results saved.Dir, note func(string)) error {
 		if err != nil {
 			return err
 		}
+		found = slices.DeleteFunc(found, func(m saved.Measurement) bool { return m.System.Role == report.Earlier })
 		content, err := scenarioTable(found)
 		if err != nil {
 			return err

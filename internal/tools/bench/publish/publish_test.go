@@ -51,6 +51,7 @@ func TestResultsOfSeveralRunsAreWritten(t *testing.T) {
 	warmed.WarmUps = []warmup.Curve{{Points: []warmup.Point{{Seconds: 10, Rate: 5, Compiled: 9}, {Seconds: 20, Rate: 10, Compiled: 11}}}}
 	for _, turns := range [][]saved.Measurement{
 		{step(chronik, 30, 7)}, {step(chronik, 20, 99)}, {step(chronik, 20, 6)}, {step(chronik, 10, 5)},
+		{step(report.System{Name: "chronik before", Role: report.Earlier}, 20, 8)},
 		{warmed}, {step(kafka, 20, 3)}, {step(kafka, 30, 1), step(kafka, 30), step(kafka, 30, 1)},
 	} {
 		require.NoError(t, dir.Save(turns))

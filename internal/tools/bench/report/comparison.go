@@ -65,7 +65,8 @@ type Role string
 const (
 	Subject  Role = ""
 	Baseline Role = "baseline"
-	Variant  Role = "variant" // another version or setting of one of the two
+	Variant  Role = "variant" // another setting of one of the two
+	Earlier  Role = "earlier" // another build of the subject
 )
 
 // Row is one thing that was measured.

@@ -22,7 +22,7 @@ func Systems(all []Measurement) ([]report.System, error) {
 				other.Load, m.System.Name, other.System.Version, m.Load, m.System.Version)
 		}
 	}
-	order := []report.Role{report.Baseline, report.Subject, report.Variant}
+	order := []report.Role{report.Baseline, report.Subject, report.Variant, report.Earlier}
 	slices.SortStableFunc(systems, func(a, b report.System) int { return slices.Index(order, a.Role) - slices.Index(order, b.Role) })
 	return systems, nil
 }
