@@ -100,7 +100,7 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 	if err != nil {
 		return nil, err
 	}
-	nodes := cluster.Options{Target: e.target, Nodes: plan.Nodes, Work: res.dir, Disk: e.disk}
+	nodes := cluster.Options{Target: e.target, Nodes: plan.Nodes, Work: res.dir, Disk: e.disk, Racks: p.Seed%3 != 0}
 	if p.Tiered && e.target.HasStore() {
 		if res.store, err = newStore(res.dir); err != nil {
 			return nil, errors.Join(err, h.Close())

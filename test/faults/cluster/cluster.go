@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -37,6 +38,8 @@ type Options struct {
 	Disk []string
 	// Settings are added to those of each node, as name=value.
 	Settings []string
+	// Racks puts each node into a rack of its own, so that commits need two racks (ADR 43).
+	Racks bool
 }
 
 // Each node has its own network namespace, so all use the same ports.
@@ -57,8 +60,12 @@ func New(o Options) (*Cluster, error) {
 	c := &Cluster{net: network}
 	var specs []launcher.Spec
 	for id := 1; id <= o.Nodes; id++ {
+		settings := slices.Clone(o.Settings)
+		if o.Racks {
+			settings = append(settings, fmt.Sprint("broker.rack=rack-", id))
+		}
 		specs = append(specs, launcher.Spec{
-			ID: id, Place: c.place(id), Port: clientPort, ClusterPort: peerPort, Settings: o.Settings,
+			ID: id, Place: c.place(id), Port: clientPort, ClusterPort: peerPort, Settings: settings,
 			DataDir: filepath.Join(DiskDir(o.Work, id), "data"), LogPath: NodeDir(o.Work, id) + ".log",
 		})
 	}
