@@ -18,7 +18,9 @@ func PromptDeletion() []string {
 func (c *Cluster) Purge(ctx context.Context, topics ...string) error {
 	retain := func(ms string) error {
 		for _, topic := range topics {
-			if err := c.View.SetTopic(ctx, 1, topic, "retention.ms", ms); err != nil {
+			// Kafka's controller can stall for seconds after a load, while the disk writes the load's records.
+			set := func(ctx context.Context) error { return c.View.SetTopic(ctx, 1, topic, "retention.ms", ms) }
+			if err := cluster.Await(ctx, createTimeout, 100*time.Millisecond, set); err != nil {
 				return fmt.Errorf("purge %s: %w", topic, err)
 			}
 		}
