@@ -294,9 +294,12 @@ func (s *many) stopCleanly(ctx context.Context) error {
 	return s.restart(ctx, n)
 }
 
-// restart starts a stopped node, and waits until it is in sync everywhere.
+// restart starts a stopped node once it has left all ISRs, and waits until it is in sync everywhere.
 func (s *many) restart(ctx context.Context, n *cluster.Node) error {
 	other := s.nodes.Running()[0].ID
+	if _, err := s.awaitPartitions(ctx, other, func(p cluster.Partition) bool { return !slices.Contains(p.ISR, n.ID) }); err != nil {
+		return err
+	}
 	return s.timed("… from its start until it is in all ISRs", "", func() error {
 		if err := s.nodes.Start(ctx, n.ID); err != nil {
 			return err
