@@ -67,7 +67,7 @@ func TestEachSettingReachesItsGroupValue(t *testing.T) {
 		want := GroupValues{
 			Consumer: ConsumerValues{Membership{true, 5 * s, 45 * s, s, math.MaxInt32}, []string{"uniform", "range"}, true, true},
 			Share: ShareValues{Membership: Membership{true, 5 * s, 45 * s, s, 200}, LockDuration: 30 * s, DeliveryLimit: 5,
-				LocksMax: 2000, SessionsMax: 2000, Renew: true, DeadLetter: DeadLetter{Prefix: "dlq."}},
+				LocksMax: 2000, SessionsMax: 2000, Renew: true, DeadLetter: DeadLetter{Prefix: "dlq."}, Backoff: Backoff{Max: 900 * s}},
 			Streams: StreamsValues{Membership: Membership{true, 5 * s, 45 * s, s, math.MaxInt32}, InitialRebalanceDelay: 3 * s,
 				TaskOffsetInterval: 60 * s, Warmups: 2, AcceptableRecoveryLag: 10_000},
 		}
@@ -93,6 +93,9 @@ func TestEachSettingReachesItsGroupValue(t *testing.T) {
 		"errors.deadletterqueue.topic.name.prefix=", func(v *GroupValues) {
 			v.Share.DeadLetter = DeadLetter{Topic: "d", CopyRecord: true}
 		})
+	f("share.retry.backoff.ms=1000 share.retry.backoff.max.ms=5000 share.delivery.delay.ms=2000", "", func(v *GroupValues) {
+		v.Share.Backoff, v.Share.Delay = Backoff{s, 5 * s}, 2*s
+	})
 	f("streams.num.standby.replicas=1 streams.num.warmup.replicas=4 streams.acceptable.recovery.lag=9", "", func(v *GroupValues) {
 		v.Streams.Standbys, v.Streams.Warmups, v.Streams.AcceptableRecoveryLag = 1, 4, 9
 	})
@@ -108,6 +111,31 @@ func TestEachSettingReachesItsGroupValue(t *testing.T) {
 		v.Consumer.Assignors = []string{"range"}
 	})
 	f("", "group.share.session.timeout.ms=3000", func(v *GroupValues) { v.Share.SessionTimeout, v.Share.HeartbeatInterval = 3*s, s })
+}
+
+func TestBackoffDoublesUpToItsMaximum(t *testing.T) {
+	const s, most = time.Second, math.MaxInt32 * time.Millisecond
+	f := func(b Backoff, deliveryLimit int, want time.Duration) {
+		t.Helper()
+		if got := b.Total(deliveryLimit); got != want {
+			t.Errorf("%+v with %d deliveries waits %v, want %v", b, deliveryLimit, got, want)
+		}
+	}
+	f(Backoff{0, s}, 5, 0)
+	f(Backoff{s, 900 * s}, 5, 15*s)
+	f(Backoff{s, 3 * s}, 5, 9*s)
+	f(Backoff{5 * s, s}, 3, 2*s)
+	f(Backoff{most, most}, 100, 99*most)
+}
+
+func TestOnlyKafkasGroupSettingsAreListedUnlessSet(t *testing.T) {
+	kafka := strings.Join(names(t, "kafka-4.4-group-settings.txt"), "\n")
+	for _, e := range (Layers{}).GroupSettings() {
+		set, _ := Layers{Group: map[string]string{e.Name: e.Default}}.GroupSetting(e.Name)
+		if e.Listed() != strings.Contains(kafka, "group|"+e.Name+"|") || !set.Listed() {
+			t.Errorf("%s: listed %t, and %t if it is set", e.Name, e.Listed(), set.Listed())
+		}
+	}
 }
 
 // What clients are shown and what the coordinator uses come from the same layer.

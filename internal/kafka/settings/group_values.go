@@ -45,6 +45,28 @@ type ShareValues struct {
 	Renew         bool
 	Reset         OffsetReset
 	DeadLetter    DeadLetter
+	Backoff       Backoff
+	Delay         time.Duration // the age below which no record is delivered
+}
+
+// Backoff says how long a share group's records wait between deliveries. They do not wait if First is 0.
+type Backoff struct{ First, Max time.Duration }
+
+// After returns the wait after a record's nth delivery has failed.
+func (b Backoff) After(deliveries int) time.Duration {
+	wait := b.First
+	for ; deliveries > 1 && 0 < wait && wait < b.Max; deliveries-- {
+		wait *= 2
+	}
+	return min(wait, b.Max)
+}
+
+// Total returns the sum of the waits before a record's last delivery. A shorter outage of the consumers archives no record.
+func (b Backoff) Total(deliveryLimit int) (total time.Duration) {
+	for n := 1; n < deliveryLimit; n++ {
+		total += b.After(n)
+	}
+	return total
 }
 
 // DeadLetter says what happens to records that a share group rejects or has delivered too often (KIP-1191).
@@ -91,6 +113,8 @@ func (l Layers) GroupValues() GroupValues {
 			ReadCommitted: l.text("share.isolation.level") == "read_committed",
 			Renew:         l.text("share.renew.acknowledge.enable") != "false",
 			Reset:         reset,
+			Backoff:       Backoff{Milliseconds(l.number("share.retry.backoff.ms")), Milliseconds(l.number("share.retry.backoff.max.ms"))},
+			Delay:         Milliseconds(l.number("share.delivery.delay.ms")),
 			DeadLetter: DeadLetter{
 				Topic:      l.text("errors.deadletterqueue.topic.name"),
 				Prefix:     l.text("errors.deadletterqueue.topic.name.prefix"),
