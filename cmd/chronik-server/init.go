@@ -18,6 +18,8 @@ a client.properties for the administrator. It starts nothing and overwrites noth
 Clients authenticate with a certificate (mTLS, port 9092) or a password (SCRAM, port 9292),
 and are authorized by ACLs. Nodes authenticate each other with certificates (port 9192).
 Metrics and debug pages require a token (port 19092). All ports use TLS.
+The audit log is on, passwords are checked again every hour, and the secrets in mirrors
+and restore points are encrypted.
 
 The files refer to each other by absolute paths: choose a --dir that can exist on all hosts.
 For the systemd service of the .deb and .rpm, run it as root with --dir /etc/chronik/secure.
@@ -134,6 +136,9 @@ func (i *initFlags) addUser(d *setup.Directory, args []string) (string, error) {
 
 func (i *initFlags) addNode(d *setup.Directory, args []string) (string, error) {
 	h, err := d.AddNode(args[0], i.days)
+	if !d.HasSealingKeys() {
+		return nodeSteps(h) + withoutSealingKeys, err
+	}
 	return nodeSteps(h), err
 }
 

@@ -20,12 +20,16 @@ Nodes use them within two seconds, and most clients once they are restarted.
 `
 	afterNewCA = "New CAs are trusted beside the old ones.\n" + handOut +
 		"When all have them, go on with \"init renew\", and after that with \"init drop-old-ca\".\n"
+	withoutSealingKeys = "This directory has no sealing keys. If the other nodes have mirror.secret.key, remote.restore.secret.key,\n" +
+		"audit.log.destination or connections.max.reauth.ms, copy those lines to the new node before you start it.\n"
 	afterDrop = "Only the newest CAs are trusted.\n" + handOut +
 		"Open connections stay. To end those of old certificates, restart the nodes one by one.\n"
 )
 
 const firstStepsTemplate = `{expiries}
 {authority} can make more certificates. Keep it safe; no node needs it.
+Back it up: it also has the key without which users cannot be restored from an object store.
+Each node writes an audit log to audit.log in its data directory.
 
 {start}
 The administrator's file for --command-config is {client}:

@@ -17,7 +17,7 @@ import (
 const (
 	// Administrator is the name of the first user, a super user.
 	Administrator = "admin"
-	// AuthorityFile holds the CAs' private keys. No node needs it.
+	// AuthorityFile holds the CAs' private keys, and the secrets that nodes share. No node needs it.
 	AuthorityFile = "authority.json"
 
 	usersDir = "users"
@@ -28,6 +28,8 @@ const (
 type state struct {
 	Plan                         Plan
 	DelegationSecret, AdminToken string
+	// The sealing keys, which a directory of an earlier release lacks.
+	MirrorSecret, RestoreSecret string `json:",omitempty"`
 	// All Generations are trusted, and the first one signs. There are two during a CA rotation.
 	Generations []generation
 }
@@ -49,7 +51,10 @@ func Create(path string, plan Plan, days int) (nodes []Holder, administrator Hol
 	if err != nil {
 		return nil, Holder{}, err
 	}
-	d := &Directory{state: state{Plan: plan, DelegationSecret: newSecret(), AdminToken: newSecret(), Generations: []generation{first}}}
+	d := &Directory{state: state{
+		Plan: plan, Generations: []generation{first},
+		DelegationSecret: newSecret(), AdminToken: newSecret(), MirrorSecret: newSecret(), RestoreSecret: newSecret(),
+	}}
 	if d.path, err = claim(path); err != nil {
 		return nil, Holder{}, err
 	}
@@ -129,8 +134,13 @@ func (s *state) valid() bool {
 			}
 		}
 	}
-	return len(s.Generations) > 0 && s.DelegationSecret != "" && s.AdminToken != "" && s.Plan.check() == nil
+	return len(s.Generations) > 0 && s.DelegationSecret != "" && s.AdminToken != "" && s.Plan.check() == nil &&
+		(s.MirrorSecret == "") == (s.RestoreSecret == "")
 }
+
+// HasSealingKeys reports whether new nodes get mirror.secret.key and remote.restore.secret.key. If the first nodes have
+// got none, later ones must not: the others could not open what they seal.
+func (d *Directory) HasSealingKeys() bool { return d.state.MirrorSecret != "" }
 
 func (d *Directory) save() error {
 	text, err := json.MarshalIndent(d.state, "", "  ")

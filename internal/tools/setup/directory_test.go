@@ -108,6 +108,41 @@ func TestAnAddedNodeJoinsWithTheSecretOfTheOthers(t *testing.T) {
 	}
 }
 
+func TestAllNodesAuditReauthenticateAndSealAlike(t *testing.T) {
+	d, other := create(t, "localhost", "localhost"), create(t, "localhost")
+	must(d.Renew(30))
+	must(d.AddAuthority())
+	must(must(Open(d.path)).AddNode("localhost", 30))
+	d = must(Open(d.path))
+	first, foreign := settingsOf(d.node(1).File(ServerFile)), settingsOf(other.node(1).File(ServerFile))
+	for id := 1; id <= 3; id++ {
+		got := settingsOf(d.node(id).File(ServerFile))
+		if got["audit.log.destination"] != "file" || got["connections.max.reauth.ms"] != "3600000" {
+			t.Errorf("node %d has %v", id, got)
+		}
+		for _, key := range []string{"mirror.secret.key", "remote.restore.secret.key"} {
+			if len(got[key]) < 32 || got[key] != first[key] || got[key] == foreign[key] {
+				t.Errorf("node %d has %s=%s, node 1 has %s, and another cluster %s", id, key, got[key], first[key], foreign[key])
+			}
+		}
+	}
+	if first["mirror.secret.key"] == first["remote.restore.secret.key"] {
+		t.Error("one key has two purposes")
+	}
+}
+
+func TestANodeGetsNoSealingKeysThatTheOthersLack(t *testing.T) {
+	d := create(t, "localhost")
+	d.state.MirrorSecret, d.state.RestoreSecret = "", ""
+	require.NoError(t, d.save())
+	got := settingsOf(must(must(Open(d.path)).AddNode("localhost", 30)).File(ServerFile))
+	for _, key := range []string{"mirror.secret.key", "remote.restore.secret.key"} {
+		if _, has := got[key]; has {
+			t.Errorf("the node has %s", key)
+		}
+	}
+}
+
 func TestWhatIsRefusedChangesNothing(t *testing.T) {
 	d := create(t, "localhost")
 	before := privateFiles(t, d)

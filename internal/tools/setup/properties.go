@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 )
 
-const serverTemplate = `# This file holds a secret. "chronik-server config describe NAME" explains a setting.
+const serverTemplate = `# This file holds secrets. "chronik-server config describe NAME" explains a setting.
 node.id={id}
 log.dir={data}
 
@@ -42,6 +42,19 @@ admin.ssl.keystore.location={keystore}
 admin.token.file={token}
 `
 
+// sealedTemplate follows serverTemplate, except in a directory that has no sealing keys.
+const sealedTemplate = `
+# Logins, denials and changes go to audit.log in log.dir.
+audit.log.destination=file
+
+# Passwords and tokens are checked again every hour, so a deleted user loses its connections.
+connections.max.reauth.ms=3600000
+
+# These encrypt mirrors' logins, and users' keys in restore points. All nodes need the same, and so does a restore.
+mirror.secret.key={mirror secret}
+remote.restore.secret.key={restore secret}
+`
+
 // serverProperties returns a node's server.properties. If bootstraps is not set, the node joins an existing cluster.
 func (d *Directory) serverProperties(node int, bootstraps bool) string {
 	plan, h := d.state.Plan, d.node(node)
@@ -53,6 +66,10 @@ func (d *Directory) serverProperties(node int, bootstraps bool) string {
 	if d.service != nil {
 		data = serviceData
 	}
+	template := serverTemplate
+	if d.HasSealingKeys() {
+		template += sealedTemplate
+	}
 	return strings.NewReplacer(
 		"{id}", strconv.Itoa(node), "{data}", escaped(filepath.Join(data, h.Name)),
 		"{ssl}", plan.Address(node, SSLPort), "{ssl bind}", plan.bind(node, SSLPort),
@@ -61,8 +78,8 @@ func (d *Directory) serverProperties(node int, bootstraps bool) string {
 		"{peers}", strings.Join(peers, ","), "{bootstrap}", strconv.FormatBool(bootstraps),
 		"{keystore}", escaped(h.File(KeystoreFile)), "{token}", escaped(h.File(TokenFile)),
 		"{nodes}", escaped(h.File(NodesCAFile)), "{users}", escaped(h.File(UsersCAFile)),
-		"{secret}", d.state.DelegationSecret,
-	).Replace(serverTemplate)
+		"{secret}", d.state.DelegationSecret, "{mirror secret}", d.state.MirrorSecret, "{restore secret}", d.state.RestoreSecret,
+	).Replace(template)
 }
 
 // ClientProperties returns the settings of a client that authenticates with the user's certificate.
