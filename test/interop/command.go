@@ -56,7 +56,7 @@ func parseOptions(args []string) harness.Options {
 	set.StringVar(&suite, "suite", "", "suites to run, by comma (empty: all): "+strings.Join(suiteNames(), ", "))
 	set.StringVar(&o.Dashboards, "dashboards", "",
 		"directory with Grafana's files in jmx/, strimzi/ or reporter/, whose expressions -suite dashboards runs")
-	set.BoolVar(&o.Long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer, tiering")
+	set.BoolVar(&o.Long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer, tiering, tenants")
 	set.BoolVar(&o.CI, "ci", false, "leave out acceptance and the suites that run nightly, and upgrade only from the newest release")
 	set.IntVar(&o.Kafka, "kafka", 0, "run the same suites against so many nodes of Apache Kafka, one or three, to see that they are fair")
 	_ = set.Parse(args) // or it exits
