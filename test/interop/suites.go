@@ -25,6 +25,7 @@ import (
 	"github.com/chronik/chronik/test/interop/schemas"
 	"github.com/chronik/chronik/test/interop/security"
 	"github.com/chronik/chronik/test/interop/streams"
+	"github.com/chronik/chronik/test/interop/tenants"
 	"github.com/chronik/chronik/test/interop/tiering"
 	"github.com/chronik/chronik/test/interop/transactions"
 	"github.com/chronik/chronik/test/interop/upgrade"
@@ -86,6 +87,7 @@ func suites() []suite {
 		{name: "shares", install: groups.Install, run: groups.RunShares, stage: ownNodes, nightly: true},
 		{name: "security", install: security.Install, run: security.Run, stage: ownNodes},
 		{name: "kerberos", install: security.InstallKerberos, run: security.RunKerberos, stage: ownNodes},
+		{name: "tenants", install: toolchain.InstallNothing, run: tenants.Run, stage: ownNodes},
 		{name: "tiering", install: tiering.Install, run: tiering.Run, stage: ownNodes},
 		{name: "mirror", install: toolchain.InstallMovers, run: mirroring.RunMirror(sites.NewestKafka()), stage: ownNodes},
 		{name: "mirror-3.9", install: sites.Kafka39().Install, run: mirroring.RunMirror(sites.Kafka39()), stage: ownNodes, nightly: true},
