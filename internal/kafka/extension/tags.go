@@ -1,5 +1,6 @@
 // Package extension lists everything that chronik adds to Kafka's protocol and to its coordinators' records. An extension
 // is a tagged field (KIP-482), which Kafka and older nodes skip. docs/reference/extensions.md is generated from Table.
+// resources.go has the types of config resources that Kafka lacks.
 //
 // The larger payloads have packages of their own:
 //

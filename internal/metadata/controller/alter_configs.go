@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -8,8 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -118,20 +121,51 @@ func (c AlterConfigs) alter(image *meta.Image, r *AlterResource, room *configRoo
 			}
 		}
 	}
-	if resource.Type == meta.GroupResource {
-		more := settingsBytes(resource, after) - settingsBytes(resource, before)
-		if more > max(room.groupBytes, 0) {
-			return nil, wire.Errorf(kerr.PolicyViolation,
-				"The settings of all groups may take %d MiB: delete those of groups that are no longer used.", groupSettingsBytesMax>>20)
-		}
-		room.groupBytes -= more
-	}
-	if resource.Type == meta.SubscriptionResource && len(before) == 0 && len(after) > 0 {
-		if err := room.takeSubscription(); err != nil {
-			return nil, err
-		}
+	if err := room.take(image, resource, before, after); err != nil {
+		return nil, err
 	}
 	return configRecords(resource, before, after), nil
+}
+
+// configRoom is what one command may still add.
+type configRoom struct {
+	groupBytes, subscriptions, policies, principalGroups, memberships int
+	joined                                                            map[string]int // how many principal groups the command has added each member to
+}
+
+func roomIn(image *meta.Image) configRoom {
+	groups, memberships := image.Configs.PrincipalGroups()
+	return configRoom{
+		groupBytes:      groupSettingsBytesMax - image.Configs.GroupBytes(),
+		subscriptions:   subscriptionsMax - image.Configs.Subscriptions().Len(),
+		policies:        topicpolicy.PoliciesMax - image.Configs.TopicPolicies().Len(),
+		principalGroups: extension.PrincipalGroupsMax - groups,
+		memberships:     extension.MembershipsMax - memberships,
+		joined:          make(map[string]int),
+	}
+}
+
+// take makes room for the change of a resource.
+func (r *configRoom) take(image *meta.Image, resource meta.Resource, before, after map[string]string) *wire.Error {
+	switch isNew := len(before) == 0 && len(after) > 0; {
+	case resource.Type == meta.GroupResource:
+		more := settingsBytes(resource, after) - settingsBytes(resource, before)
+		if more > max(r.groupBytes, 0) {
+			return wire.Errorf(kerr.PolicyViolation,
+				"The settings of all groups may take %d MiB: delete those of groups that are no longer used.", groupSettingsBytesMax>>20)
+		}
+		r.groupBytes -= more
+	case resource.Type == meta.PrincipalGroupResource:
+		return r.takeMembers(image, before, after)
+	case resource.Type == meta.SubscriptionResource && isNew:
+		return r.takeSubscription()
+	case resource.Type == meta.TopicPolicyResource && isNew:
+		if r.policies <= 0 {
+			return wire.Errorf(kerr.PolicyViolation, "There may be %d topic policies: delete one first.", topicpolicy.PoliciesMax)
+		}
+		r.policies--
+	}
+	return nil
 }
 
 func settingsBytes(r meta.Resource, values map[string]string) (bytes int) {
@@ -159,7 +193,13 @@ func (c AlterConfigs) After(r *AlterResource, before map[string]string) (map[str
 			return nil, err
 		}
 	}
-	if r.Resource == (meta.Resource{Type: meta.BrokerResource}) {
+	switch {
+	case r.Resource.Type == meta.PrincipalGroupResource:
+		return after, checkMembers(after)
+	case r.Resource.Type == meta.TopicPolicyResource:
+		policy, err := topicpolicy.Parse(r.Resource.Name, after)
+		return policy.Rules(), refusal(kerr.InvalidConfig, err)
+	case r.Resource == meta.Resource{Type: meta.BrokerResource}:
 		if err := checkClusterWide(after, before); err != nil {
 			return nil, err
 		}
@@ -189,6 +229,10 @@ func checkResource(image *meta.Image, r meta.Resource) (meta.Resource, *wire.Err
 			return r, notRegistered(model.NodeID(node))
 		}
 		r.Name = strconv.FormatInt(node, 10)
+	case meta.PrincipalGroupResource:
+		return r, cmp.Or(CheckGroupsAndPolicies(image.Version), refusal(kerr.InvalidRequest, extension.CheckGroupName(r.Name)))
+	case meta.TopicPolicyResource:
+		return r, cmp.Or(CheckGroupsAndPolicies(image.Version), refusal(kerr.InvalidRequest, topicpolicy.CheckPrefix(r.Name)))
 	case meta.SubscriptionResource:
 		return r, checkSubscriptionName(r.Name)
 	case meta.GroupResource:

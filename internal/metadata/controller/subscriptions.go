@@ -9,7 +9,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/wire"
-	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 const (
@@ -17,13 +16,6 @@ const (
 	subscriptionsMax         = 256
 	subscriptionNameBytesMax = 1024
 )
-
-// configRoom is what one command may still add.
-type configRoom struct{ groupBytes, subscriptions int }
-
-func roomIn(image *meta.Image) configRoom {
-	return configRoom{groupSettingsBytesMax - image.Configs.GroupBytes(), subscriptionsMax - image.Configs.Subscriptions().Len()}
-}
 
 // takeSubscription makes room for a new subscription.
 func (r *configRoom) takeSubscription() *wire.Error {

@@ -77,6 +77,10 @@ type editor struct {
 	byMetric    tableEdit[nameKey, *Topic]
 	softDeleted tableEdit[idKey, *SoftDeletedTopic]
 	configs     tableEdit[Resource, map[string]string]
+	byMember    tableEdit[nameKey, []string]
+	policies    tableEdit[nameKey, TopicPolicy]
+
+	changedPolicies map[string]bool // by prefix
 
 	ownTopics  map[model.TopicID]bool
 	ownConfigs map[Resource]bool
@@ -93,6 +97,8 @@ func newEditor(i *Image, index uint64) *editor {
 		byMetric:    edit(i.Topics.byMetric),
 		softDeleted: edit(i.SoftDeleted.byID),
 		configs:     edit(i.Configs.byResource),
+		byMember:    edit(i.Configs.principalGroups.byMember),
+		policies:    edit(i.Configs.topicPolicies.byPrefix),
 	}
 	e.next.Index = index
 	return e
@@ -102,6 +108,8 @@ func (e *editor) finish() *Image {
 	e.next.Topics = Topics{byName: e.byName.table, byID: e.byID.table, byMetric: e.byMetric.table}
 	e.next.SoftDeleted = SoftDeletedTopics{byID: e.softDeleted.table}
 	e.next.Configs.byResource = e.configs.table
+	e.next.Configs.principalGroups.byMember = e.byMember.table
+	e.next.Configs.topicPolicies = e.finishPolicies()
 	return &e.next
 }
 
@@ -195,6 +203,9 @@ func (r *VersionRecord) apply(e *editor) error {
 		e.anyTopic(func(t *Topic) bool { return len(t.Unclean) > 0 }) {
 		return fmt.Errorf("version %s cannot hold the unclean elections that there were", r.Version)
 	}
+	if !r.Version.HasGroupsAndPolicies() && e.byMember.length+e.policies.length+len(e.changedPolicies) > 0 {
+		return fmt.Errorf("version %s cannot hold the principal groups or topic policies that there are", r.Version)
+	}
 	e.next.Version = r.Version
 	return nil
 }
@@ -231,6 +242,9 @@ func (r *PartitionRecord) apply(e *editor) error {
 		return fmt.Errorf("partition %d of topic %q: %w", r.Index, t.Name, err)
 	}
 	t.Partitions = append(t.Partitions, r.Partition)
+	if _, live := e.byID.get(idKey(t.ID)); live {
+		e.countPartitions(t.Name, 1)
+	}
 	return nil
 }
 
@@ -292,6 +306,7 @@ func (r *RemoveTopicRecord) apply(e *editor) error {
 	if !ok {
 		return fmt.Errorf("there is no topic with id %s", r.ID)
 	}
+	e.countPartitions(t.Name, -len(t.Partitions))
 	e.byName.delete(nameKey(t.Name))
 	e.byID.delete(idKey(t.ID))
 	if collision, ok := collisionName(t.Name); ok {
@@ -326,6 +341,15 @@ func (r *ConfigRecord) apply(e *editor) error {
 		if !r.Remove {
 			e.next.Configs.groupBytes += SettingBytes(r.Resource, r.Name, r.Value)
 		}
+	}
+	if r.Resource.Type == PrincipalGroupResource {
+		e.indexMember(r, len(values))
+	}
+	if r.Resource.Type == TopicPolicyResource {
+		if e.changedPolicies == nil {
+			e.changedPolicies = make(map[string]bool)
+		}
+		e.changedPolicies[r.Resource.Name] = true
 	}
 	if r.Remove {
 		delete(values, r.Name)

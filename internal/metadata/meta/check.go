@@ -102,7 +102,7 @@ func (i *Image) Check() error {
 			return fmt.Errorf("%T: %w", r, err)
 		}
 	}
-	return nil
+	return i.Configs.topicPolicies.check(topics)
 }
 
 func (i *Image) checkTopic(t *Topic) error {

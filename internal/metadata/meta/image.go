@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/quota"
@@ -303,10 +304,13 @@ const (
 	GroupResource  ResourceType = 32
 	// SubscriptionResource is a subscription to clients' metrics, which Kafka calls CLIENT_METRICS.
 	SubscriptionResource ResourceType = 16
+	// PrincipalGroupResource and TopicPolicyResource are not Kafka's.
+	PrincipalGroupResource = ResourceType(extension.PrincipalGroupResource)
+	TopicPolicyResource    = ResourceType(extension.TopicPolicyResource)
 )
 
 // Resource names what settings belong to: a topic, a broker ("" is the
-// default for all brokers), a group or a subscription.
+// default for all brokers), a group, a subscription, a principal group or a topic policy.
 type Resource struct {
 	Type ResourceType
 	Name string
@@ -314,9 +318,11 @@ type Resource struct {
 
 // Configs holds the settings that were altered at run time.
 type Configs struct {
-	byResource    table[Resource, map[string]string]
-	groupBytes    int
-	subscriptions *Subscriptions
+	byResource      table[Resource, map[string]string]
+	groupBytes      int
+	subscriptions   *Subscriptions
+	principalGroups principalGroups
+	topicPolicies   TopicPolicies
 }
 
 // GroupBytes is the sum of SettingBytes over the settings of all groups.

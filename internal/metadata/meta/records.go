@@ -185,10 +185,14 @@ type ConfigRecord struct {
 func (*ConfigRecord) Type() RecordType { return ConfigType }
 
 func (r *ConfigRecord) since() Version {
-	if r.Resource.Type == SubscriptionResource {
+	switch r.Resource.Type {
+	case PrincipalGroupResource, TopicPolicyResource:
+		return Version5
+	case SubscriptionResource:
 		return Version4
+	default:
+		return Version1
 	}
-	return Version1
 }
 
 func (r *ConfigRecord) encode(b []byte, _ uint64) []byte {

@@ -138,6 +138,7 @@ func (r *UndeleteTopicRecord) apply(e *editor) error {
 	}
 	e.softDeleted.delete(idKey(r.ID))
 	e.putTopic(t)
+	e.countPartitions(t.Name, len(t.Partitions))
 	if len(softDeleted.Settings) > 0 {
 		e.configs.set(Resource{Type: TopicResource, Name: t.Name}, softDeleted.Settings)
 	}

@@ -2,14 +2,18 @@ package api
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/security/acl"
 )
@@ -20,16 +24,24 @@ import (
 // source, type, documentation and synonyms. The empty broker name stands for the defaults of all
 // brokers, and lists only what has been altered. Settings of Kafka that do nothing here
 // say so in their documentation. broker-loggers are the packages that the node logs from
-// (KIP-412).
+// (KIP-412). Principal groups and topic policies are extensions.
 // Versions: v0 says only whether a value is the default; v1 source and synonyms (KIP-226);
 // v3 type and documentation (KIP-569); v4 flexible.
 
 func (h *Handler) describeConfigs(_ context.Context, c call, r *kmsg.DescribeConfigsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeConfigsResponse()
-	plain := make(defaultTopicConfigs)
+	plain, described := make(defaultTopicConfigs), make(map[string]bool)
 	for _, asked := range r.Resources {
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = asked.ResourceType, asked.ResourceName
+		if asked.ResourceType == extension.PrincipalGroupResource { // it may be large, and so must not be repeated
+			if described[asked.ResourceName] {
+				out.ErrorCode, out.ErrorMessage = kerr.InvalidRequest.Code, new("Each principal group must appear at most once.")
+				resp.Resources = append(resp.Resources, out)
+				continue
+			}
+			described[asked.ResourceName] = true
+		}
 		factor, isPlain := c.hasDefaultConfigs(&asked)
 		if isPlain && plain[factor] != nil {
 			out.Configs = plain[factor]
@@ -68,10 +80,17 @@ func (c call) hasDefaultConfigs(asked *kmsg.DescribeConfigsRequestResource) (fac
 	return len(topic.Partitions[0].Target()), true
 }
 
+const (
+	groupsNote       = "for principal groups, DESCRIBE on the CLUSTER instead"
+	alterConfigsNote = "for principal groups, ALTER on the CLUSTER instead; " + deadLetterNote
+)
+
 // checkConfigs checks the right on a resource's settings. Resources other than topics and groups need the right on the
-// cluster.
-func (c call) checkConfigs(resource meta.Resource) error {
+// cluster. Principal groups decide what ACLs mean, so they need the same right as ACLs do, which is asForACLs.
+func (c call) checkConfigs(resource meta.Resource, asForACLs acl.Operation) error {
 	switch resource.Type {
+	case meta.PrincipalGroupResource:
+		return c.require(asForACLs, acl.Cluster, acl.ClusterName)
 	case meta.TopicResource:
 		return c.check(acl.Topic, resource.Name)
 	case meta.GroupResource:
@@ -83,7 +102,7 @@ func (c call) checkConfigs(resource meta.Resource) error {
 
 // effectiveSettings authorizes a resource and resolves its settings.
 func (c call) effectiveSettings(resource meta.Resource) ([]settings.Effective, error) {
-	if err := c.checkConfigs(resource); err != nil {
+	if err := c.checkConfigs(resource, acl.Describe); err != nil {
 		return nil, err
 	}
 	switch resource.Type {
@@ -100,6 +119,8 @@ func (c call) effectiveSettings(resource meta.Resource) ([]settings.Effective, e
 			return nil, wire.Errorf(kerr.InvalidRequest, "a subscription to client metrics has a name")
 		}
 		return settings.SubscriptionSettings(c.image.Configs.Of(resource)), nil
+	case meta.PrincipalGroupResource, meta.TopicPolicyResource:
+		return storedSettings(c.image, resource)
 	case brokerLoggerResource:
 		return c.h.loggerSettings(resource.Name)
 	case meta.GroupResource:
@@ -112,6 +133,25 @@ func (c call) effectiveSettings(resource meta.Resource) ([]settings.Effective, e
 		return c.image.GroupLayers(resource.Name, c.h.Node, c.h.Static).GroupSettings(), nil
 	}
 	return nil, wire.Errorf(kerr.InvalidRequest, "resources of type %d have no settings here", resource.Type)
+}
+
+// storedSettings returns the members of a principal group, or the rules of a topic policy. Kafka has no source for
+// them, so they have source 0.
+func storedSettings(image *meta.Image, resource meta.Resource) (all []settings.Effective, _ error) {
+	if err := controller.CheckGroupsAndPolicies(image.Version); err != nil {
+		return nil, err
+	}
+	values := image.Configs.Of(resource)
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		all = append(all, settings.Effective{Definition: &settings.Definition{Name: name, Type: settings.String}, Value: values[name]})
+	}
+	if resource.Type == meta.TopicPolicyResource && len(values) > 0 {
+		all = append(all, settings.Effective{
+			Definition: &settings.Definition{Name: topicpolicy.Total, Type: settings.Int, Own: true}, Source: settings.FromDefault,
+			Value: strconv.Itoa(image.Configs.TopicPolicies().ByPrefix(resource.Name).Partitions),
+		})
+	}
+	return all, nil
 }
 
 func (h *Handler) effectiveBroker(image *meta.Image, name string) ([]settings.Effective, error) {

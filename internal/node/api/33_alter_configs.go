@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 // AlterConfigs (key 33), v0–v2.
@@ -43,7 +44,7 @@ func (c call) alterAllowed(
 	ctx context.Context, command controller.AlterConfigs, alter func(context.Context, controller.AlterConfigs) []error,
 ) []error {
 	check := func(r controller.AlterResource) error {
-		if err := c.checkConfigs(r.Resource); err != nil {
+		if err := c.checkConfigs(r.Resource, acl.Alter); err != nil {
 			return err
 		}
 		for _, op := range r.Ops {

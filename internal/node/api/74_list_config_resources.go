@@ -10,17 +10,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 // ListConfigResources (key 74), v0–v1 (KIP-1142).
 //
 // Behaviour: returns the names of topics, brokers, groups that have settings, and subscriptions to client metrics.
-// v0 asks for the subscriptions only.
+// v0 asks for the subscriptions only. Principal groups and topic policies are listed only if their types are asked for.
 
 // brokerLoggerResource is the resource type whose settings are not in the metadata.
 const brokerLoggerResource = 8
 
-func (h *Handler) listConfigResources(_ context.Context, c call, r *kmsg.ListConfigResourcesRequest) (kmsg.Response, error) {
+func (h *Handler) listConfigResources(ctx context.Context, c call, r *kmsg.ListConfigResourcesRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	types := r.ResourceTypes
 	if r.Version == 0 {
@@ -30,7 +31,16 @@ func (h *Handler) listConfigResources(_ context.Context, c call, r *kmsg.ListCon
 		types = []int8{int8(meta.TopicResource), int8(meta.BrokerResource), brokerLoggerResource, int8(meta.SubscriptionResource),
 			int8(meta.GroupResource)}
 	}
-	for _, resourceType := range types {
+	if c.quietly().checkListing(types) != nil { // another node may have granted the right a moment ago
+		if err := c.withCommittedImage(ctx).checkListing(types); err != nil {
+			resp.ErrorCode = wireCode(err)
+			return resp, nil
+		}
+	}
+	for i, resourceType := range types {
+		if slices.Contains(types[:i], resourceType) {
+			continue
+		}
 		names, ok := configResourceNames(c.image, resourceType)
 		if !ok {
 			resp.ErrorCode = kerr.UnsupportedVersion.Code
@@ -46,6 +56,20 @@ func (h *Handler) listConfigResources(_ context.Context, c call, r *kmsg.ListCon
 	return resp, nil
 }
 
+// checkListing checks the rights on the cluster that listing resources of some types needs.
+func (c call) checkListing(types []int8) error {
+	for _, resourceType := range types {
+		needed := acl.DescribeConfigs
+		if resourceType == int8(meta.PrincipalGroupResource) {
+			needed = acl.Describe
+		}
+		if err := c.require(needed, acl.Cluster, acl.ClusterName); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // configResourceNames lists the resources of a type; false for an unknown type.
 func configResourceNames(image *meta.Image, resourceType int8) ([]string, bool) {
 	var names []string
@@ -58,6 +82,11 @@ func configResourceNames(image *meta.Image, resourceType int8) ([]string, bool) 
 		for b := range image.Brokers.All() {
 			names = append(names, strconv.Itoa(int(b.ID)))
 		}
+	case int8(meta.PrincipalGroupResource), int8(meta.TopicPolicyResource):
+		if !image.Version.HasGroupsAndPolicies() {
+			return nil, false
+		}
+		fallthrough
 	case int8(meta.GroupResource), int8(meta.SubscriptionResource):
 		for resource := range image.Configs.All() {
 			if int8(resource.Type) == resourceType {

@@ -114,7 +114,8 @@ func configResource(t kmsg.ConfigResourceType, name string) meta.Resource {
 func (c *changeTracker) recordSettings(of meta.Resource, names []string, o outcome) {
 	types := map[meta.ResourceType]change.ResourceType{
 		meta.TopicResource: change.Topic, meta.BrokerResource: change.Broker, meta.GroupResource: change.Group,
-		meta.SubscriptionResource: change.Subscription,
+		meta.SubscriptionResource: change.Subscription, meta.PrincipalGroupResource: change.PrincipalGroup,
+		meta.TopicPolicyResource: change.TopicPolicy,
 	}
 	resource := types[of.Type].Named(of.Name)
 	if of == (meta.Resource{Type: meta.BrokerResource}) {

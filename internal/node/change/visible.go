@@ -50,7 +50,7 @@ func (r Resource) allowed(op acl.Operation, allows Rights) bool {
 			}
 		}
 		return true
-	case Cluster, Broker, Node, Feature, User, QuotaEntity, Mirror, Registry, Subscription:
+	case Cluster, Broker, Node, Feature, User, QuotaEntity, Mirror, Registry, Subscription, PrincipalGroup, TopicPolicy:
 		return allows(op, acl.Cluster, acl.ClusterName)
 	}
 	return false

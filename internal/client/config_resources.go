@@ -1,0 +1,131 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ErrResourceType means that a cluster has no config resources of a type.
+var ErrResourceType = errors.New("the cluster lacks this feature: it is Apache Kafka, or needs newer nodes and chronik cluster upgrade")
+
+// ConfigResources are the resources of one type that exist only as their settings: principal groups, topic policies,
+// subscriptions to client metrics, and the settings of groups.
+type ConfigResources struct {
+	// Node answers all requests. A single node, such as Cluster.Seed, has applied a change when it answers.
+	Node kmsg.Requestor
+	Type kmsg.ConfigResourceType
+}
+
+// Names lists the resources, sorted. The error may be ErrResourceType.
+func (r ConfigResources) Names(ctx context.Context) (names []string, _ error) {
+	resp, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(r.Type)}}).RequestWith(ctx, r.Node)
+	switch {
+	case err != nil && strings.Contains(err.Error(), "broker is too old"): // kgo does not export this error
+		return nil, ErrResourceType
+	case err != nil:
+		return nil, err
+	case resp.ErrorCode == kerr.UnsupportedVersion.Code, resp.Version == 0 && r.Type != kmsg.ConfigResourceTypeClientMetrics:
+		return nil, ErrResourceType // version 0 lists subscriptions, whatever it is asked for
+	}
+	for _, resource := range resp.ConfigResources {
+		names = append(names, resource.Name)
+	}
+	slices.Sort(names)
+	return names, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// All returns what is set for each resource, without defaults. The error may be ErrResourceType.
+func (r ConfigResources) All(ctx context.Context) (map[string]map[string]string, error) {
+	names, err := r.Names(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r.Read(ctx, names)
+}
+
+// Read returns what is set for the named resources, and leaves out those that have nothing. If settings are named, it
+// returns only those, and also their defaults.
+func (r ConfigResources) Read(ctx context.Context, names []string, settings ...string) (map[string]map[string]string, error) {
+	const perRequest = 1000
+	all := make(map[string]map[string]string)
+	for part := range slices.Chunk(names, perRequest) {
+		ask := kmsg.NewPtrDescribeConfigsRequest()
+		for _, name := range part {
+			ask.Resources = append(ask.Resources,
+				kmsg.DescribeConfigsRequestResource{ResourceType: r.Type, ResourceName: name, ConfigNames: settings})
+		}
+		resp, err := ask.RequestWith(ctx, r.Node)
+		if err != nil {
+			return nil, err
+		}
+		for _, resource := range resp.Resources {
+			if err := ResponseError(resource.ErrorCode, resource.ErrorMessage); err != nil {
+				return nil, r.explain(ctx, err)
+			}
+			values := make(map[string]string)
+			for _, c := range resource.Configs {
+				inherited := c.Source >= kmsg.ConfigSourceDynamicBrokerConfig && c.Source <= kmsg.ConfigSourceDefaultConfig
+				if c.Value != nil && (!inherited || len(settings) > 0) {
+					values[c.Name] = *c.Value
+				}
+			}
+			if len(values) > 0 {
+				all[resource.ResourceName] = values
+			}
+		}
+	}
+	return all, nil
+}
+
+// Alter sets settings of a resource, and deletes those whose value is nil, all or none. The error may be ErrResourceType.
+func (r ConfigResources) Alter(ctx context.Context, name string, values map[string]*string) error {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: r.Type, ResourceName: name}
+	for _, setting := range slices.Sorted(maps.Keys(values)) {
+		op := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: setting, Value: values[setting]}
+		if op.Value == nil {
+			op.Op = kmsg.IncrementalAlterConfigOpDelete
+		}
+		resource.Configs = append(resource.Configs, op)
+	}
+	ask := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	resp, err := ask.RequestWith(ctx, r.Node)
+	if err != nil {
+		return err
+	}
+	for _, result := range resp.Resources {
+		err = errors.Join(err, ResponseError(result.ErrorCode, result.ErrorMessage))
+	}
+	return r.explain(ctx, err)
+}
+
+// Replace gives a resource exactly these settings, in one step. No settings delete it. The error may be ErrResourceType.
+func (r ConfigResources) Replace(ctx context.Context, name string, values map[string]string) error {
+	resource := kmsg.AlterConfigsRequestResource{ResourceType: r.Type, ResourceName: name}
+	for _, setting := range slices.Sorted(maps.Keys(values)) {
+		resource.Configs = append(resource.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: setting, Value: new(values[setting])})
+	}
+	resp, err := (&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{resource}}).RequestWith(ctx, r.Node)
+	if err != nil {
+		return err
+	}
+	for _, result := range resp.Resources {
+		err = errors.Join(err, ResponseError(result.ErrorCode, result.ErrorMessage))
+	}
+	return r.explain(ctx, err)
+}
+
+// explain returns ErrResourceType if that is the cause of err. Kafka and earlier releases have no code of its own for it.
+func (r ConfigResources) explain(ctx context.Context, err error) error {
+	if errors.Is(err, kerr.InvalidRequest) || errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, kerr.UnknownServerError) {
+		if _, listing := r.Names(ctx); errors.Is(listing, ErrResourceType) {
+			return listing
+		}
+	}
+	return err
+}
