@@ -40,7 +40,7 @@ func (c call) checkRequestRights(kreq kmsg.Request) error {
 		if r.TransactionalID != nil {
 			break
 		}
-		if c.h.Authorizer.AllowsAny(c.image.ACLs, c.subject(), acl.Write, acl.Topic) {
+		if c.h.Authorizer.AllowsAny(c.image.ACLs, withGroups(c.image, c.subject()), acl.Write, acl.Topic) {
 			return nil
 		}
 		return c.require(acl.IdempotentWrite, acl.Cluster, acl.ClusterName)
@@ -194,9 +194,18 @@ func (c call) hasRight(op acl.Operation, on acl.ResourceType, name string) bool 
 	return !c.aclsEnforced || c.h.Allows(c.image, c.subject(), op, on, name)
 }
 
-// Allows reports whether a principal at an address has a right. It records nothing.
+// Allows reports whether a subject has a right. It looks up who.Listed itself, and records nothing.
 func (h *Handler) Allows(image *meta.Image, who acl.Subject, op acl.Operation, on acl.ResourceType, name string) bool {
-	return !h.enforcesACLs(image) || h.Authorizer.Allows(image.ACLs, who, op, on, name)
+	return !h.enforcesACLs(image) || h.Authorizer.Allows(image.ACLs, withGroups(image, who), op, on, name)
+}
+
+// withGroups returns a subject with the groups that count in an image. None count until all nodes know of groups, so
+// that all decide alike.
+func withGroups(image *meta.Image, who acl.Subject) acl.Subject {
+	if image.Version < meta.Version5 {
+		who.Claim = ""
+	}
+	return who
 }
 
 // quietly returns a copy of the call that does not record denials, for checks whose result the client does not get.
@@ -214,7 +223,9 @@ func (c call) withoutACLs() call {
 
 func (c call) rule() *rule { return &c.h.byKey[c.Key].rule }
 
-func (c call) subject() acl.Subject { return acl.Subject{Principal: c.Conn.Principal, Host: c.Conn.IP} }
+func (c call) subject() acl.Subject {
+	return acl.Subject{Principal: c.Conn.Principal, Host: c.Conn.IP, Claim: c.Conn.Claim}
+}
 
 // authorizationErrorOf returns the code for a type of resource, and the word that Kafka's message begins with.
 func authorizationErrorOf(on acl.ResourceType) (*kerr.Error, string) {

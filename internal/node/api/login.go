@@ -118,7 +118,7 @@ func (l *login) step(ctx context.Context, req *server.Request, message []byte) (
 	}
 	if identity != nil {
 		l.exchange, l.identity = nil, identity
-		req.Authenticate(identity.Principal, l.mechanism, identity.ByToken)
+		req.Authenticate(identity.Principal, identity.Claim, l.mechanism, identity.ByToken)
 		l.audit(req, nil)
 	}
 	return reply, nil
@@ -140,6 +140,8 @@ func (l *login) audit(req *server.Request, f *sasl.Failure) {
 			e.Details = map[string]string{"credential": "delegation token"}
 		} else if name := l.identity.KerberosName; name != "" {
 			e.Details = map[string]string{"kerberos_principal": name}
+		} else {
+			e.Details = audit.GroupsDetail(l.identity.Claim)
 		}
 	} else {
 		e.Result, e.Reason = audit.Failure, f.Reason

@@ -12,32 +12,62 @@ import (
 type Config struct {
 	SuperUsers   []model.Principal // super.users
 	AllowIfNoACL bool              // allow.everyone.if.no.acl.found
+	ReadsClaims  bool              // a listener has sasl.oauthbearer.groups.claim.name
 }
 
 // Authorizer decides by its Config and the Set that each call passes.
-type Authorizer struct{ config Config }
+type Authorizer struct {
+	config      Config
+	superGroups []string // the names of the groups among the super users
+}
 
 // NewAuthorizer returns an authorizer with its own copy of the configuration.
 func NewAuthorizer(c Config) *Authorizer {
 	c.SuperUsers = slices.Clone(c.SuperUsers)
-	return &Authorizer{c}
+	a := &Authorizer{config: c}
+	for _, p := range c.SuperUsers {
+		if p.Type == groupType {
+			a.superGroups = append(a.superGroups, p.Name)
+		}
+	}
+	return a
 }
 
-// Subject is a client's principal and address. The address's zone is ignored.
+// Subject is a client's principal, address and groups. The address's zone is ignored.
 type Subject struct {
 	Principal model.Principal
 	Host      netip.Addr
+	// Listed has the names of the cluster's groups that list the principal.
+	Listed []string
+	Claim  Claim
+}
+
+// IsSuperUser reports whether super.users names a subject, or one of its groups.
+func (a *Authorizer) IsSuperUser(who *Subject) bool {
+	return slices.Contains(a.config.SuperUsers, who.Principal) || who.hasGroups() && a.inSuperGroup(who)
+}
+
+func (a *Authorizer) inSuperGroup(who *Subject) bool {
+	if len(a.superGroups) == 0 {
+		return false
+	}
+	for name := range who.Groups {
+		if slices.Contains(a.superGroups, name) {
+			return true
+		}
+	}
+	return false
 }
 
 // Allows reports whether a subject may perform an operation on a resource. It does not allocate.
 func (a *Authorizer) Allows(s Set, who Subject, op Operation, t ResourceType, name string) bool {
-	if slices.Contains(a.config.SuperUsers, who.Principal) {
+	if a.IsSuperUser(&who) {
 		return true
 	}
 	if !t.specific() {
 		return false
 	}
-	q := query{who, op}
+	q := query{&who, op, a.possibleGroups(s, &who, t)}
 	v := q.match(s.of(t).Get(wildcard).literal)
 	radix.VisitPrefixes(s.of(t), name, func(prefix string, r resource) {
 		v |= q.match(r.prefixed)
@@ -57,7 +87,7 @@ const probeName = "hardcode"
 
 // AllowsAny reports whether a subject may perform an operation on at least one resource of a type, like Kafka's
 // authorizeByResourceType: an idempotent producer must be able to write somewhere. It may visit every name that has
-// bindings of the subject's principal or of User:*.
+// bindings of the subject's principal, of its groups or of User:*.
 func (a *Authorizer) AllowsAny(s Set, who Subject, op Operation, t ResourceType) bool {
 	if a.Allows(s, who, op, t, probeName) {
 		return true
@@ -65,11 +95,11 @@ func (a *Authorizer) AllowsAny(s Set, who Subject, op Operation, t ResourceType)
 	if !t.specific() {
 		return false
 	}
-	q := query{who, op}
+	q := query{&who, op, a.possibleGroups(s, &who, t)}
 	if v := q.match(s.of(t).Get(wildcard).literal); v&(allowed|denied) != 0 {
 		return v&denied == 0
 	}
-	for _, principal := range [...]string{who.Principal.Name, wildcard} {
+	for principal := range who.keys {
 		for name := range s.namesOf(t, principal).All {
 			if q.allowedAt(s.of(t), name) {
 				return true
@@ -77,6 +107,13 @@ func (a *Authorizer) AllowsAny(s Set, who Subject, op Operation, t ResourceType)
 		}
 	}
 	return false
+}
+
+// keys yields the keys under which a Set has the bindings that can allow the subject something.
+func (s *Subject) keys(yield func(string) bool) {
+	if yield(s.Principal.Name) && yield(wildcard) {
+		s.Groups(yield)
+	}
 }
 
 // allowedAt reports whether a binding with a name allows the operation without being overridden by a denial. As in
@@ -87,17 +124,30 @@ func (q *query) allowedAt(resources *radix.Tree[resource], name string) bool {
 	return prefixes&denied == 0 && (prefixes&allowed != 0 || q.match(resources.Get(name).literal)&(allowed|denied) == allowed)
 }
 
-// DeniesAll reports whether a principal has no right on any resource of a type, because no binding names it. If it
-// returns false, the principal may still have none.
-func (a *Authorizer) DeniesAll(s Set, who model.Principal, t ResourceType) bool {
-	return !a.config.AllowIfNoACL && !slices.Contains(a.config.SuperUsers, who) &&
-		s.namesOf(t, who.Name) == nil && s.namesOf(t, wildcard) == nil
+// DeniesAll reports whether a subject has no right on any resource of a type, because no binding names it. If it
+// returns false, the subject may still have none.
+func (a *Authorizer) DeniesAll(s Set, who Subject, t ResourceType) bool {
+	for principal := range who.keys {
+		if s.namesOf(t, principal) != nil {
+			return false
+		}
+	}
+	return !a.config.AllowIfNoACL && !a.IsSuperUser(&who)
+}
+
+// possibleGroups returns the groups whose denials apply to a subject although it is not known to be in them.
+func (a *Authorizer) possibleGroups(s Set, who *Subject, t ResourceType) *radix.Tree[int] {
+	if !a.config.ReadsClaims || who.Claim != UnknownClaim || s.types == nil {
+		return nil
+	}
+	return s.types[t].deniedGroups
 }
 
 // query is a subject and an operation to match against bindings.
 type query struct {
-	Subject
-	operation Operation
+	*Subject
+	operation      Operation
+	possibleGroups *radix.Tree[int]
 }
 
 // matchResult is a set of flags that says how bindings match a query.
@@ -110,12 +160,26 @@ const (
 	denied
 )
 
-// match matches the query against the bindings of one resource pattern, as its principal and as User:*.
+// match matches the query against the bindings of one resource pattern, as its principal, as User:* and as its groups.
 func (q *query) match(p *principals) matchResult {
 	if p == nil {
 		return 0
 	}
-	return hasBindings | q.matchAs(p, q.Principal) | q.matchAs(p, model.Principal{Type: "User", Name: wildcard})
+	v := hasBindings | q.matchAs(p, q.Principal) | q.matchAs(p, model.Principal{Type: "User", Name: wildcard})
+	if q.hasGroups() {
+		v |= q.matchGroups(p)
+	}
+	return v
+}
+
+func (q *query) matchGroups(p *principals) (v matchResult) {
+	for name := range q.Groups {
+		v |= q.matchAs(p, model.Principal{Type: groupType, Name: name})
+	}
+	for name := range q.possibleGroups.All {
+		v |= q.matchAs(p, model.Principal{Type: groupType, Name: name}) & denied
+	}
+	return v
 }
 
 func (q *query) matchAs(p *principals, as model.Principal) (v matchResult) {

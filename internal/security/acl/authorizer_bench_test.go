@@ -22,10 +22,10 @@ type shape struct {
 
 func shapes() []shape {
 	service := func(i int) Subject {
-		return Subject{user(fmt.Sprintf("CN=service-%d,OU=platform,O=example", i)), alice().Host}
+		return Subject{Principal: user(fmt.Sprintf("CN=service-%d,OU=platform,O=example", i)), Host: alice().Host}
 	}
 	from := func(address netip.Addr, host string) (Binding, writer) {
-		return rule(Allow, Write, "orders").from(host), writer{Subject{user("alice"), address}, "orders"}
+		return rule(Allow, Write, "orders").from(host), writer{Subject{Principal: user("alice"), Host: address}, "orders"}
 	}
 	return []shape{
 		{"topics", func(i int) (Binding, writer) {

@@ -10,7 +10,7 @@ import (
 
 func user(name string) model.Principal { return model.Principal{Type: "User", Name: name} }
 
-func alice() Subject { return Subject{user("alice"), netip.MustParseAddr("10.1.2.3")} }
+func alice() Subject { return Subject{Principal: user("alice"), Host: netip.MustParseAddr("10.1.2.3")} }
 
 // rule is of alice and a topic; a name that ends in "…" is a prefix.
 func rule(p Permission, op Operation, name string) Binding {

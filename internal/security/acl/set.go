@@ -22,6 +22,8 @@ type ofType struct {
 	resources *radix.Tree[resource]
 	// byPrincipal has the names of the resources that have bindings of a principal. Its key is that of principals.
 	byPrincipal *radix.Tree[*radix.Tree[bool]]
+	// deniedGroups counts the denials of each group.
+	deniedGroups *radix.Tree[int]
 }
 
 type (
@@ -121,20 +123,24 @@ func (s *Set) put(b Binding, wanted bool) {
 	}
 	p := s.find(b)
 	var filed *entries
+	step := 1
 	switch {
 	case p.found == wanted:
 		return
 	case wanted:
-		s.count++
 		filed = new(slices.Concat(p.entries[:p.index], entries{p.entry}, p.entries[p.index:]))
 	default:
-		s.count--
+		step = -1
 		if len(p.entries) > 1 {
 			filed = new(slices.Concat(p.entries[:p.index], p.entries[p.index+1:]))
 		}
 	}
 	*p.resource.of(b.Pattern) = p.principals.With(p.principal, p.hosts.With(p.hostKey, filed))
 	t := &s.types[b.Type]
+	s.count += step
+	if group, ok := b.Group(); ok && b.Permission == Deny && group != wildcard {
+		t.deniedGroups = t.deniedGroups.With(group, t.deniedGroups.Get(group)+step)
+	}
 	t.resources = t.resources.With(b.Name, p.resource)
 	names := t.byPrincipal.Get(p.principal)
 	if named := p.resource.literal.Get(p.principal) != nil || p.resource.prefixed.Get(p.principal) != nil; named != names.Get(b.Name) {

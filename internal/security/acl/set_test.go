@@ -94,7 +94,7 @@ func TestCandidatesIncludeWhatAFilterMatches(t *testing.T) {
 
 // AllowsAny is compared with Allows on each name that has a binding, and on a longer one for its prefix.
 func TestAllowsAnyIfSomeNameIsAllowed(t *testing.T) {
-	a, who := NewAuthorizer(Config{}), Subject{user("a"), netip.MustParseAddr("10.0.0.1")}
+	a, who := NewAuthorizer(Config{}), Subject{Principal: user("a"), Host: netip.MustParseAddr("10.0.0.1")}
 	rapid.Check(t, func(t *rapid.T) {
 		bindings := rapid.SliceOf(rapid.Custom(anyBinding)).Draw(t, "set")
 		for i := range bindings {
@@ -106,7 +106,7 @@ func TestAllowsAnyIfSomeNameIsAllowed(t *testing.T) {
 		want := slices.ContainsFunc(bindings, func(b Binding) bool {
 			return a.Allows(set, who, Read, Topic, b.Name) || a.Allows(set, who, Read, Topic, b.Name+"z")
 		})
-		if got := a.AllowsAny(set, who, Read, Topic); got != want || want && a.DeniesAll(set, who.Principal, Topic) {
+		if got := a.AllowsAny(set, who, Read, Topic); got != want || want && a.DeniesAll(set, who, Topic) {
 			t.Fatalf("%t, want %t", got, want)
 		}
 	})

@@ -26,5 +26,5 @@ func (b bearer) first(ctx context.Context, message string) (progress, *Failure) 
 	if authzID != "" && authzID != grant.Subject {
 		return progress{}, authzIDFailure(grant.Subject)
 	}
-	return progress{identity: &Identity{Principal: userNamed(grant.Subject), Expires: grant.Expires}}, nil
+	return progress{identity: &Identity{Principal: userNamed(grant.Subject), Claim: grant.Groups, Expires: grant.Expires}}, nil
 }

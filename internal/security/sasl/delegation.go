@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/credential"
 )
 
@@ -49,7 +50,7 @@ func (d *delegation) account(id string) account {
 	if err != nil {
 		return account{keys: unknown, refusal: err.Error()}
 	}
-	return account{keys: keys, identity: Identity{Principal: token.Owner, ByToken: true, Expires: token.Expiry.Time()}}
+	return account{keys: keys, identity: Identity{Principal: token.Owner, Claim: acl.UnknownClaim, ByToken: true, Expires: token.Expiry.Time()}}
 }
 
 func (d *delegation) keys(id string, salt []byte) (credential.SCRAM, error) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/credential"
 )
 
@@ -19,6 +20,7 @@ const refusedTokenAge = 10 * time.Second
 // Verdict is the result of checking a password or a token that a client has sent as it is, as it does over HTTP.
 type Verdict struct {
 	Principal model.Principal
+	Claim     acl.Claim
 	// Failure is nil if the client is that principal.
 	Failure *Failure
 	// Holds reports whether the verdict may be used again. It is cheap, and may be called concurrently.
@@ -83,7 +85,7 @@ func (a *Authenticator) CheckToken(ctx context.Context, token string) (v Verdict
 	} else if _, identity, err := exchange.Step(ctx, []byte("n,,\x01auth=Bearer "+token+"\x01\x01")); err != nil {
 		v.Failure = err.(*Failure) //nolint:errorlint // as Step says
 	} else {
-		v.Principal, until = identity.Principal, identity.Expires
+		v.Principal, v.Claim, until = identity.Principal, identity.Claim, identity.Expires
 	}
 	v.Holds = func() bool { return until.IsZero() || time.Now().Before(until) }
 	return v

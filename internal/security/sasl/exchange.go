@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 const (
@@ -28,6 +29,7 @@ type Exchange interface {
 // Identity is who a client has proved to be.
 type Identity struct {
 	Principal model.Principal
+	Claim     acl.Claim // the groups that an OAuth token names
 	ByToken   bool      // authenticated by one of the principal's delegation tokens
 	Expires   time.Time // when the session ends; zero: never
 	// KerberosName is the principal that was mapped to Principal, with GSSAPI.

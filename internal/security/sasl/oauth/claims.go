@@ -9,12 +9,15 @@ import (
 
 	"github.com/go-jose/go-jose/v4/json"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
-// Grant is the subject and expiry of a valid token.
+// Grant is the subject, expiry and groups of a valid token.
 type Grant struct {
 	Subject string
 	Expires time.Time
+	Groups  acl.Claim
 }
 
 // ErrScope is the error for a token that is valid except for a missing scope.
@@ -44,6 +47,10 @@ func (c Config) grant(claims []byte, now time.Time) (Grant, error) {
 	if !now.Before(g.Expires) {
 		// The token is valid only because of the clock skew. Its session must not end before it begins.
 		g.Expires = g.Expires.Add(c.ClockSkew)
+	}
+	var err error
+	if g.Groups, err = c.groups(all); err != nil {
+		return g, fmt.Errorf("the token's claim %q (sasl.oauthbearer.groups.claim.name): %w", c.GroupsClaim, err)
 	}
 	return g, nil
 }

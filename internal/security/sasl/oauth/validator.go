@@ -25,6 +25,8 @@ type Config struct {
 	RequiredScopes  []string      // required.scope: a token has all of them
 	SubjectClaim    string        // sub.claim.name
 	ScopeClaim      string        // scope.claim.name
+	GroupsClaim     string        // groups.claim.name; empty: tokens give no groups
+	GroupsDelimiter string        // groups.claim.delimiter
 	// Trust has the CAs of JWKSURL. If it is not given, they are the system's.
 	Trust certificate.Source
 }
