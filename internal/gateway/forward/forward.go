@@ -27,6 +27,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 const (
@@ -62,6 +63,7 @@ type User struct {
 	Address netip.Addr
 	// Principal is set if the gateway's node has authenticated the user.
 	Principal model.Principal
+	Claim     acl.Claim `json:",omitempty"` // of the token that the user has logged in with
 }
 
 // IsLoggedIn reports whether the connection gets the principal, without a login of its own.

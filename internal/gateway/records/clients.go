@@ -98,7 +98,7 @@ func (cs *clients) with(c *call, p purpose, use func(*lease) error) error {
 			return c.Context().Err()
 		}
 	}
-	l, err := cs.take(owner{forward.User{Address: c.Address, Principal: c.Principal}, p}, c.Registry)
+	l, err := cs.take(owner{forward.User{Address: c.Address, Principal: c.Principal, Claim: c.Claim}, p}, c.Registry)
 	if err != nil {
 		return err
 	}

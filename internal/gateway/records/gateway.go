@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 //go:embed openapi.json
@@ -37,6 +38,7 @@ type Options struct {
 // Caller is the sender of a request.
 type Caller struct {
 	Principal model.Principal
+	Claim     acl.Claim
 	Address   netip.Addr
 	// LoggedIn reports whether the caller's credentials are still valid. Long polls and streams ask again.
 	LoggedIn func() bool

@@ -26,6 +26,7 @@ func ownNames() []string {
 		"sasl.oauthbearer.allow.unverified.audience", "sasl.oauthbearer.allow.unverified.issuer", // Kafka 4.4's
 		"allow.everyone.if.no.acl.found", "super.users", // of its authorizer
 		"sasl.oauthbearer.jwks.endpoint.truststore.location", "sasl.oauthbearer.required.scope",
+		"sasl.oauthbearer.groups.claim.delimiter", "sasl.oauthbearer.groups.claim.name",
 		"log.cold.read.bytes.per.second", "log.dir.reserve.bytes", "delete.topic.grace.ms", "advertised.admin.url",
 		"log.scrub.bytes.per.second", "log.scrub.interval.ms",
 		"balancer.check.interval.seconds", "balancer.enable", "balancer.max.bytes.per.second", "coordinator.max.bytes.per.user",

@@ -30,7 +30,8 @@ func (c call) askRegistry(ctx context.Context, carrier *kmsg.DescribeClusterRequ
 		port = uint16(remote.Port)
 	}
 	caller := registry.Caller{
-		Principal: c.Conn.Principal, Address: netip.AddrPortFrom(c.Conn.IP, port), Listener: c.Conn.Listener, ClientID: c.ClientID,
+		Principal: c.Conn.Principal, Claim: c.Conn.Claim, Address: netip.AddrPortFrom(c.Conn.IP, port),
+		Listener: c.Conn.Listener, ClientID: c.ClientID,
 	}
 	ctx, cancel := context.WithCancel(ctx) // which stops the stopwatch: the registry charges its work itself
 	defer cancel()

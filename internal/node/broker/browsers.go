@@ -79,7 +79,7 @@ func acceptTicket(req *server.Request, user forward.User) (server.Reply, error) 
 		return nil, err
 	}
 	if user.IsLoggedIn() {
-		req.Authenticate(user.Principal, "", false)
+		req.Authenticate(user.Principal, user.Claim, "", false)
 	}
 	return func(_ context.Context, dst []byte) ([]byte, error) {
 		return forward.Accepted(req.Version).AppendTo(wire.AppendResponseHeader(dst, req.Key, req.Version, req.CorrelationID)), nil

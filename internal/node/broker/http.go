@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/node/httpapi"
 	"github.com/chronik/chronik/internal/node/registry"
 	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 // buildHTTP binds http.addr and builds its server, if it is set. Connections queue in the system until that runs.
@@ -52,8 +53,8 @@ func (b *Broker) buildHTTP(ctx context.Context) (err error) {
 }
 
 // registryFor returns the registry as a caller at http.addr sees it.
-func (b *Broker) registryFor(principal model.Principal, from netip.AddrPort) rest.Transport {
-	caller := registry.Caller{Principal: principal, Address: from, Listener: httpapi.Listener, ClientID: records.ClientID}
+func (b *Broker) registryFor(principal model.Principal, claim acl.Claim, from netip.AddrPort) rest.Transport {
+	caller := registry.Caller{Principal: principal, Claim: claim, Address: from, Listener: httpapi.Listener, ClientID: records.ClientID}
 	return func(ctx context.Context, r rest.Request) (rest.Response, error) {
 		return b.registry.Serve(ctx, caller, r), nil
 	}

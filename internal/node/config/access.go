@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	authorizerSetting = "authorizer.class.name"
-	everyoneSetting   = "allow.everyone.if.no.acl.found"
-	superUsersSetting = "super.users"
+	authorizerSetting  = "authorizer.class.name"
+	everyoneSetting    = "allow.everyone.if.no.acl.found"
+	superUsersSetting  = "super.users"
+	groupsClaimSetting = oauthPrefix + "groups.claim.name"
 )
 
 // authorizer returns the configuration of ACLs, or nil if they are not enforced.
@@ -28,7 +29,10 @@ func (s *security) authorizer() (*acl.Config, error) {
 		return nil, nil
 	case settings.StandardAuthorizer, "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer":
 		users, err := s.superUsers()
-		return &acl.Config{SuperUsers: users, AllowIfNoACL: boolean(s.given, everyoneSetting)}, err
+		namesClaim := func(name string) bool { return strings.HasSuffix(name, groupsClaimSetting) && s.given.text(name) != "" }
+		return &acl.Config{
+			SuperUsers: users, AllowIfNoACL: boolean(s.given, everyoneSetting), ReadsClaims: slices.ContainsFunc(s.given.names(), namesClaim),
+		}, err
 	default:
 		return nil, s.fault(fmt.Errorf("%s set to %s, and chronik runs no Java classes; write %s to have ACLs enforced",
 			namedAt(s.given, []string{authorizerSetting}), class, settings.StandardAuthorizer), "every client may do everything")
@@ -49,7 +53,7 @@ func (s *security) superUsers() ([]model.Principal, error) {
 				return nil, err
 			}
 		default:
-			if kind != "User" || strings.Contains(name, "User:") {
+			if kind != "User" && kind != "Group" || strings.Contains(name, "User:") || strings.Contains(name, acl.GroupPrefix) {
 				s.warn("%s: %s: no client is called %q; write User:alice;User:bob", v.Origin, superUsersSetting, kind+":"+name)
 			}
 			all = append(all, model.Principal{Type: kind, Name: name})

@@ -112,6 +112,8 @@ func (s listenerSettings) oauth(modules []jaas.Module) (*oauth.Config, error) {
 		RequiredScopes:  items(s.text(oauthPrefix + "required.scope")),
 		SubjectClaim:    s.text(oauthPrefix + "sub.claim.name"),
 		ScopeClaim:      s.text(oauthPrefix + "scope.claim.name"),
+		GroupsClaim:     s.text(groupsClaimSetting),
+		GroupsDelimiter: s.text(oauthPrefix + "groups.claim.delimiter"),
 		Trust:           s.providerTrust(modules),
 	}
 	if c.JWKSURL == "" {

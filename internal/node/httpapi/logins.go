@@ -171,6 +171,7 @@ func (l *logins) record(shown credentials, v sasl.Verdict, mechanism string, fro
 	if f := v.Failure; f == nil {
 		l.accepted.Add(1)
 		e.Principal, e.Result = v.Principal.String(), audit.Success
+		e.Details = audit.GroupsDetail(v.Claim)
 	} else {
 		l.refused.Add(1)
 		l.Logger.Info("a login at http.addr has failed", "user", f.User, "remote", e.Address, "reason", f.Reason)

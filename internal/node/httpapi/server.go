@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/httpserver"
 	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/certificate"
 	"github.com/chronik/chronik/internal/security/sasl"
 )
@@ -56,7 +57,7 @@ type Options struct {
 	// Authenticator checks passwords and tokens. It is nil if none are taken.
 	Authenticator *sasl.Replaceable
 	// Registry returns the Schema Registry as a caller sees it.
-	Registry func(model.Principal, netip.AddrPort) rest.Transport
+	Registry func(model.Principal, acl.Claim, netip.AddrPort) rest.Transport
 	// Records is closed by Run.
 	Records *records.Gateway
 	// Audit may be nil.
@@ -133,10 +134,10 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, service int) e
 	}
 	content := s.bodies.Open(r, who.Principal)
 	defer content.Release()
-	registry := s.options.Registry(who.Principal, from)
+	registry := s.options.Registry(who.Principal, who.Claim, from)
 	if service == forRecords {
 		return s.options.Records.Serve(w, r, content, records.Caller{
-			Principal: who.Principal, Address: from.Addr(), LoggedIn: who.Holds, Registry: registry,
+			Principal: who.Principal, Claim: who.Claim, Address: from.Addr(), LoggedIn: who.Holds, Registry: registry,
 		})
 	}
 	request := rest.Request{Method: r.Method, Target: r.URL.RequestURI(), NewFields: takesNewFields(r)}

@@ -13,11 +13,13 @@ import (
 	"github.com/chronik/chronik/internal/kafka/codec"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 // A peer request of membership.KindRegistry and its response are below. A reader ignores what follows.
 //
 //	request   text principal's type | text its name | bytes address | text listener | text client id | rest.Request
+//	          | text claim, since Protocol5
 //	response  int8 answered | int64 work in nanoseconds | rest.Response
 //	          int8 notBegun or uncertain | text cause
 const (
@@ -42,7 +44,7 @@ func (s *Service) forward(ctx context.Context, to relay.Target, q *request) (ans
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer relay.CancelWhenReplaced(ctx, cancel, s.Relay, to).Stop()
-	body, err := s.Relay.Send(ctx, model.Protocol4, to.Leader, membership.KindRegistry, q.Append(q.caller.append(nil)))
+	body, err := s.Relay.Send(ctx, model.Protocol4, to.Leader, membership.KindRegistry, q.Append(q.caller.append(nil)).Text(string(q.caller.Claim)))
 	switch {
 	case errors.As(err, new(*peer.ProtocolError)), errors.As(err, new(*peer.RemoteError)):
 		return answer{Response: refusal(rest.Errorf(rest.ForwardingFailed,
@@ -70,6 +72,9 @@ func (q *request) mayBeSlow() bool { return q.route.needs != needsRead || q.want
 func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
 	r := codec.NewReader(body)
 	caller, asked := readCaller(r), rest.ReadRequest(r)
+	if r.More() {
+		caller.Claim = acl.Claim(r.Text())
+	}
 	if err := r.Err(); err != nil {
 		return nil, fmt.Errorf("decode a request to the schema registry: %w", err)
 	}

@@ -54,7 +54,7 @@ func (c *call) resource(scope string) change.Resource {
 }
 
 func (c *call) has(r right) bool {
-	who := acl.Subject{Principal: c.caller.Principal, Host: c.caller.Address.Addr().Unmap()}
+	who := acl.Subject{Principal: c.caller.Principal, Host: c.caller.Address.Addr().Unmap(), Claim: c.caller.Claim}
 	return c.caller.isNode() || c.s.Access().Allows(c.image, who, r.op, r.on, r.name)
 }
 

@@ -38,6 +38,7 @@ const (
 // Caller is who sends a request. Without a Principal it is the node itself, which has all rights and no quota.
 type Caller struct {
 	Principal model.Principal
+	Claim     acl.Claim
 	Address   netip.AddrPort
 	// Listener and ClientID are for the audit log. Quotas may also depend on ClientID.
 	Listener, ClientID string

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 // Request is one request as it came off a connection: its header parsed, its
@@ -116,6 +117,7 @@ type ConnInfo struct {
 	Remote    net.Addr
 	IP        netip.Addr // of Remote; invalid where the transport has none
 	Principal model.Principal
+	Claim     acl.Claim // the groups that the last login has given the principal
 	// Authenticated means that the client has proved the principal, by SASL or a certificate. ByToken means that it has
 	// used a delegation token.
 	Authenticated, ByToken bool

@@ -48,7 +48,7 @@ func (c *conn) handshake() *endError {
 		c.reportTLSAuthentication(err)
 		return &endError{ClosedHandshake, err}
 	}
-	c.becomeAuthenticated(model.Principal{Type: "User", Name: user}, "", false)
+	c.becomeAuthenticated(model.Principal{Type: "User", Name: user}, "", "", false)
 	c.reportTLSAuthentication(nil)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 // loginFramesMax is how many frames a client may send before it has authenticated. SCRAM takes
@@ -48,12 +49,12 @@ func (c *conn) checkLoginFrame(size int) *endError {
 // Start may call it.
 func (r *Request) ExpectBareToken() { r.conn.login.bare = true }
 
-// Authenticate sets the principal of the connection's later requests. Only Start may call it.
-func (r *Request) Authenticate(p model.Principal, mechanism string, byToken bool) {
+// Authenticate sets the principal and the claim of the connection's later requests. Only Start may call it.
+func (r *Request) Authenticate(p model.Principal, claim acl.Claim, mechanism string, byToken bool) {
 	if timer := r.conn.login.timer; timer != nil { // a listener without SASL has none
 		timer.Stop()
 	}
-	r.conn.becomeAuthenticated(p, mechanism, byToken)
+	r.conn.becomeAuthenticated(p, claim, mechanism, byToken)
 	s := r.conn.server
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,9 +73,9 @@ func (r *Request) Reject(why error) {
 var ErrNoLogin = errors.New("the client has to authenticate")
 
 // becomeAuthenticated replaces the ConnInfo: requests in flight keep the old one.
-func (c *conn) becomeAuthenticated(p model.Principal, mechanism string, byToken bool) {
+func (c *conn) becomeAuthenticated(p model.Principal, claim acl.Claim, mechanism string, byToken bool) {
 	info := *c.info
-	info.Principal, info.Authenticated, info.ByToken, info.Mechanism = p, true, byToken, mechanism
+	info.Principal, info.Claim, info.Authenticated, info.ByToken, info.Mechanism = p, claim, true, byToken, mechanism
 	c.state, c.info = stateIdentified, &info
 	c.listener.logins.Add(1)
 }

@@ -21,7 +21,7 @@ func withLogin(o *Options) {
 		return handlerFunc(func(_ context.Context, r *Request) (Reply, error) {
 			switch string(r.Body) {
 			case "right":
-				r.Authenticate(model.Principal{Type: "User", Name: "alice"}, "PLAIN", false)
+				r.Authenticate(model.Principal{Type: "User", Name: "alice"}, "", "PLAIN", false)
 			case "wrong":
 				r.Reject(errors.New("wrong password"))
 			}
