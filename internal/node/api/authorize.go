@@ -202,9 +202,10 @@ func (h *Handler) Allows(image *meta.Image, who acl.Subject, op acl.Operation, o
 // withGroups returns a subject with the groups that count in an image. None count until all nodes know of groups, so
 // that all decide alike.
 func withGroups(image *meta.Image, who acl.Subject) acl.Subject {
-	if image.Version < meta.Version5 {
+	if !image.Version.HasGroupsAndPolicies() {
 		who.Claim = ""
 	}
+	who.Listed = image.Configs.GroupsOf(who.Principal)
 	return who
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -132,16 +133,21 @@ func (b *Broker) hasHostACLs(principal string) bool {
 	if a == nil || slices.ContainsFunc(a.SuperUsers, func(p model.Principal) bool { return p.String() == principal }) {
 		return false
 	}
-	s := &b.browsers
+	s, image := &b.browsers, b.quorum.Image()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if acls := b.quorum.Image().ACLs; acls != s.acls {
+	if acls := image.ACLs; acls != s.acls {
 		s.acls, s.byHost = acls, map[string]bool{}
 		for binding := range acls.All() {
 			if binding.Host != "*" {
 				s.byHost[binding.Principal] = true
+				if _, ok := binding.Group(); ok && a.ReadsClaims { // anybody's token may name the group
+					s.byHost["User:*"] = true
+				}
 			}
 		}
 	}
-	return s.byHost[principal] || s.byHost["User:*"]
+	groups := image.Configs.GroupsOf(model.Principal{Type: "User", Name: strings.TrimPrefix(principal, "User:")})
+	return s.byHost[principal] || s.byHost["User:*"] ||
+		slices.ContainsFunc(groups, func(name string) bool { return s.byHost[acl.GroupPrefix+name] })
 }

@@ -54,6 +54,9 @@ func (b *Broker) startSecurity(running *stages) {
 	if inForce := b.quorum.Image().Version; b.config.Authorizer != nil && !inForce.HasSecurity() {
 		b.logger.Warn("authorizer.class.name is set, and ACLs are not in force yet: every client may do everything",
 			"reason", &meta.VersionNeededError{Needed: meta.Version3, InForce: inForce})
+	} else if b.config.Authorizer != nil && b.config.Authorizer.ReadsClaims && !inForce.HasGroupsAndPolicies() {
+		b.logger.Warn("sasl.oauthbearer.groups.claim.name is set, and groups do not count yet: their ACLs allow and deny nothing",
+			"reason", &meta.VersionNeededError{Needed: meta.Version5, InForce: inForce})
 	}
 }
 
