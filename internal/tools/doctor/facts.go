@@ -33,6 +33,8 @@ type Facts struct {
 	// ACLs is empty if there is no authorizer.
 	ACLs    []access.Binding
 	ACLsErr error
+	// UserGroups has the members of the groups that ACLs can name. It is read only if one does, and nil if groups do not count.
+	UserGroups map[string][]string
 	// Groups has only the groups whose lag has a cause to report.
 	Groups    []*groups.Summary
 	GroupsErr error

@@ -129,6 +129,7 @@ func mustAgree() []string {
 		"allow.everyone.if.no.acl.found", "authorizer.class.name", "default.replication.factor", "log.cleaner.enable", "num.partitions",
 		"broker.session.timeout.ms", "replica.lag.time.max.ms", "sasl.enabled.mechanisms", "socket.request.max.bytes",
 		"schema.subject.rights", "ssl.client.auth", "ssl.principal.mapping.rules", "super.users",
+		"sasl.oauthbearer.groups.claim.delimiter", "sasl.oauthbearer.groups.claim.name",
 	}
 	for _, d := range settings.Topic() {
 		names = append(names, d.Fallbacks...)

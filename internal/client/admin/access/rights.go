@@ -1,4 +1,4 @@
-// Package access reads and changes a cluster's ACLs, SCRAM users and quotas, for the command line and the console.
+// Package access reads and changes a cluster's ACLs, SCRAM users, their groups and quotas, for the command line and the console.
 package access
 
 import (

@@ -28,6 +28,14 @@ func (b Binding) ACL() acl.Binding {
 	}
 }
 
+// BindingOf is the reverse of Binding.ACL.
+func BindingOf(b acl.Binding) Binding {
+	return Binding{
+		Type: kmsg.ACLResourceType(b.Type), Name: b.Name, Pattern: kmsg.ACLResourcePatternType(b.Pattern), Principal: b.Principal,
+		Host: b.Host, Operation: kmsg.ACLOperation(b.Operation), Permission: kmsg.ACLPermissionType(b.Permission),
+	}
+}
+
 // Unmatchable says in whole sentences why an ACL cannot match the requests that it seems meant for, or returns "".
 // Brokers accept such ACLs, as Kafka's do. One that denies then protects nothing.
 func Unmatchable(b acl.Binding) string {
@@ -36,15 +44,16 @@ func Unmatchable(b acl.Binding) string {
 }
 
 func principalProblem(principal string) string {
-	name, isUser := strings.CutPrefix(principal, "User:")
+	kind, name, _ := strings.Cut(principal, ":")
+	isUser := kind == "User"
 	switch {
-	case !isUser:
-		return "This principal matches no client. Those of clients begin with User:, in that spelling."
+	case !isUser && kind+":" != acl.GroupPrefix:
+		return "This principal matches no client. Those of clients begin with User:, and those of groups with Group:, in that spelling."
 	case name == "" || name != strings.TrimSpace(name):
 		return "This principal matches no client: its name is empty, or begins or ends with a space."
-	case name != "*" && strings.HasSuffix(name, "*"):
+	case principal != "User:*" && strings.HasSuffix(name, "*"):
 		return "The * in this principal is no wildcard. Only User:* is one."
-	case isSpacedSubject(name):
+	case isUser && isSpacedSubject(name):
 		return "This principal matches no certificate. Write its subject without spaces after the commas."
 	}
 	return ""

@@ -22,6 +22,7 @@ func TestACLsThatCannotMatchAreRecognised(t *testing.T) {
 	for principal, want := range map[string]string{
 		"User:*": "", "User:CN=*.example.com": "", `User:CN=Shop\, Inc.,O=b`: "", "User:Smith, Ann": "", "user:ann": "begin with User:",
 		"User: ann": "a space", "User:app-*": "no wildcard", "User:CN=a, O=b": "without spaces",
+		"Group:ops": "", "Group:CN=a, O=b": "", "group:ops": "with Group:", "Group:*": "no wildcard", "Group:": "is empty",
 	} {
 		f(want, func(b *acl.Binding) { b.Principal = principal })
 	}

@@ -17,6 +17,8 @@ func Routes() []endpoint.Route {
 		endpoint.Get("users", listUsers),
 		endpoint.Post("users/password", setPassword),
 		endpoint.Post("users/delete", deleteUser),
+		endpoint.Get("users/groups", listGroups),
+		endpoint.Post("users/groups/alter", alterGroup),
 		endpoint.Get("acls", listACLs),
 		endpoint.Get("acls/policy", showPolicy),
 		endpoint.Get("acls/check", checkRight),

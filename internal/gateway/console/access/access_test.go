@@ -25,11 +25,18 @@ func parse(lines ...string) (all []acl.Binding) {
 }
 
 func TestDecisionsNameTheACLThatDecides(t *testing.T) {
-	all := parse("ALLOW * READ a-", "DENY bob READ a-1", "ALLOW ann WRITE b 10.0.0.0/8", "ALLOW ann CREATE kafka-cluster")
+	all := parse("ALLOW * READ a-", "DENY bob READ a-1", "ALLOW ann WRITE b 10.0.0.0/8", "ALLOW ann CREATE kafka-cluster",
+		"ALLOW Group:dev WRITE d", "DENY Group:guests ALL d")
+	p := access.Policy{
+		Open: true, SuperUsers: []string{"User:root", "Group:ops"}, Groups: map[string][]string{"dev": {"User:ann"}, "ops": {"User:oli"}},
+	}
+	var claim acl.Claim
 	f := func(asked string, allowed bool, words string, by ...acl.Binding) {
 		t.Helper()
-		v := sampleQuestion(parse("ALLOW " + asked)[0]).decide(policy{Open: true, SuperUsers: []string{"User:root"}}, all)
-		if v.Allowed != allowed || !strings.Contains(v.Reason+strings.Join(v.Notes, ""), words) || !slices.Equal(v.By, rulesOf(by)) {
+		q := sampleQuestion(p, parse("ALLOW " + asked)[0])
+		q.Who.Claim = claim
+		v := q.Decide(p, all)
+		if v.Allowed != allowed || !strings.Contains(v.Reason+strings.Join(v.Notes, ""), words) || !slices.Equal(v.By, by) {
 			t.Errorf("got %+v", v)
 		}
 	}
@@ -42,18 +49,27 @@ func TestDecisionsNameTheACLThatDecides(t *testing.T) {
 	f("ann WRITE b", false, "depends on the client's address")
 	f("ann WRITE b 10.1.2.3", true, "allows it", all[2])
 	f("ann CREATE b", true, "on the cluster", all[3])
+	f("ann WRITE d", true, "User:ann is in Group:dev by the cluster's list", all[4])
+	f("bob WRITE d", false, "None")
+	f("oli WRITE a-1", true, "in Group:ops by")
+	p.ReadsClaims = true
+	f("ann WRITE d", true, "depends on the groups in the client's OAuth token", all[4])
+	claim, _ = acl.NewClaim([]string{"guests"})
+	f("ann WRITE d", false, "in Group:guests by the claim", all[5])
+	claim = acl.UnknownClaim
+	f("ann WRITE d", false, "A delegation token does not show", all[5])
 }
 
 func TestEffectsOfACLs(t *testing.T) {
 	// An ACL that exists is removed, and any other is added.
-	f := func(p policy, changed, want string, existing ...string) {
+	f := func(p access.Policy, changed, want string, existing ...string) {
 		t.Helper()
 		e := compare(p, parse(existing...), parse(changed), slices.Contains(existing, changed)).effect(parse(changed), "User:me")
 		if got := strings.Join(e.Warnings, " "); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("warnings %q, want %q", got, want)
 		}
 	}
-	open, closed := policy{Open: true}, policy{}
+	open, closed := access.Policy{Open: true}, access.Policy{}
 	const read, manage = "ALLOW ann READ a-1", "ALLOW me ALTER kafka-cluster"
 	f(open, read, "first ACL")
 	f(closed, read, "")
@@ -69,9 +85,13 @@ func TestEffectsOfACLs(t *testing.T) {
 	f(closed, read+" 10.0.0.1", "")
 	f(closed, read+"*", "no wildcard")
 	f(closed, manage, "lock yourself out", manage)
-	f(policy{SuperUsers: []string{"User:me"}}, manage, "", manage)
+	f(access.Policy{SuperUsers: []string{"User:me"}}, manage, "", manage)
 	f(open, "ALLOW ann DESCRIBE kafka-cluster", "lock yourself out")
 	f(closed, "DENY * ALL kafka-cluster 10.0.0.0/8", "connects from 10.0.0.0/8", manage)
+	const ofGroup = "ALLOW Group:ops ALTER kafka-cluster"
+	member := access.Policy{Groups: map[string][]string{"ops": {"User:me"}}}
+	f(member, ofGroup, "lock yourself out", ofGroup)
+	f(member, manage, "", manage, ofGroup)
 }
 
 func TestARemovalIsNeverAFilter(t *testing.T) {

@@ -136,10 +136,7 @@ func alterACLs(ctx context.Context, c endpoint.Call, change aclChange) (done, er
 	}
 	var sent []access.Binding
 	for _, b := range all {
-		sent = append(sent, access.Binding{
-			Type: kmsg.ACLResourceType(b.Type), Name: b.Name, Pattern: kmsg.ACLResourcePatternType(b.Pattern), Principal: b.Principal,
-			Host: b.Host, Operation: kmsg.ACLOperation(b.Operation), Permission: kmsg.ACLPermissionType(b.Permission),
-		})
+		sent = append(sent, access.BindingOf(b))
 	}
 	send := access.CreateACLs
 	if change.Remove {

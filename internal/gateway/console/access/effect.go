@@ -20,7 +20,7 @@ type effect struct {
 
 // comparison holds all ACLs before and after a change.
 type comparison struct {
-	policy        policy
+	policy        access.Policy
 	before, after []acl.Binding
 }
 
@@ -33,14 +33,14 @@ func previewACLs(ctx context.Context, c endpoint.Call) (effect, error) {
 	if err != nil {
 		return effect{}, err
 	}
-	p, all, err := currentACLs(ctx, c)
+	p, all, err := currentRules(ctx, c)
 	if err != nil {
 		return effect{}, err
 	}
 	return compare(p, all, changed, change.Remove).effect(changed, c.Principal), nil
 }
 
-func compare(p policy, before, changed []acl.Binding, remove bool) comparison {
+func compare(p access.Policy, before, changed []acl.Binding, remove bool) comparison {
 	after := slices.DeleteFunc(slices.Clone(before), func(b acl.Binding) bool { return slices.Contains(changed, b) })
 	if !remove {
 		after = append(after, changed...)
@@ -54,6 +54,9 @@ func (c comparison) effect(changed []acl.Binding, self string) effect {
 	for _, b := range changed {
 		note, warning := c.forPrincipal(b)
 		notes, warnings = append(notes, note), append(warnings, c.forOthers(b), warning)
+		if len(c.policy.Settings) > 0 { // otherwise tokens may give the group members
+			notes = append(notes, c.policy.WhyEmpty(b))
+		}
 	}
 	notes = append(notes, "The change applies at once, on open connections too.", c.policy.Caveat)
 	return effect{rulesOf(changed), distinct(notes), distinct(warnings)}
@@ -70,15 +73,16 @@ func distinct(sentences []string) []string {
 }
 
 // sampleQuestion returns a question to which b applies, and as few other ACLs as possible.
-func sampleQuestion(b acl.Binding) question {
+func sampleQuestion(p access.Policy, b acl.Binding) access.Question {
 	const unnamed = "\x00"
-	q := question{acl.Subject{Principal: principalOf(b.Principal), Host: addressIn(b.Host)}, b.Operation, b.Type, b.Name}
+	q := access.Question{Who: p.Subject(b.Principal), Operation: b.Operation, On: b.Type, Name: b.Name}
+	q.Who.Host = addressIn(b.Host)
 	switch {
 	case b.Type == acl.Cluster:
 	case b.Pattern == acl.Prefixed:
-		q.name += unnamed
+		q.Name += unnamed
 	case b.Name == "*":
-		q.name = unnamed
+		q.Name = unnamed
 	}
 	return q
 }
@@ -92,8 +96,8 @@ func addressIn(host string) netip.Addr {
 
 // forPrincipal says what changes for those whom the ACL names.
 func (c comparison) forPrincipal(b acl.Binding) (note, warning string) {
-	q, added := sampleQuestion(b), slices.Contains(c.after, b)
-	before, after := q.allowed(c.policy, c.before...), q.allowed(c.policy, c.after...)
+	q, added := sampleQuestion(c.policy, b), slices.Contains(c.after, b)
+	before, after := q.Allowed(c.policy, c.before...), q.Allowed(c.policy, c.after...)
 	right := b.Operation.String() + " on the " + noun(b.Type)
 	switch unmatchable := access.Unmatchable(b); {
 	case unmatchable != "" && added:
@@ -102,9 +106,9 @@ func (c comparison) forPrincipal(b acl.Binding) (note, warning string) {
 		return unmatchable, ""
 	case added && slices.Contains(c.before, b):
 		return "The ACL for " + right + " exists already.", ""
-	case slices.Contains(c.policy.SuperUsers, b.Principal):
+	case c.policy.Authorizer().IsSuperUser(&q.Who):
 		return "The user is a super user, and may do everything either way.", ""
-	case !after && q.decide(c.policy, c.after).Allowed: // decide also counts CREATE and DELETE on the cluster
+	case !after && q.Decide(c.policy, c.after).Allowed: // decide also counts CREATE and DELETE on the cluster
 		return "", "The permission " + b.Operation.String() + " on the cluster still allows it for every topic."
 	case added && b.Permission == acl.Deny:
 		return "", "The operation is refused from then on, whatever the resource's other ACLs allow."
@@ -131,29 +135,30 @@ func noun(t acl.ResourceType) string {
 
 // forOthers warns about a resource's first and last ACL, if resources without ACLs are open to everyone.
 func (c comparison) forOthers(b acl.Binding) string {
-	q, resource := sampleQuestion(b), "the "+noun(b.Type)
-	if q.name != b.Name {
+	q, resource := sampleQuestion(c.policy, b), "the "+noun(b.Type)
+	if q.Name != b.Name {
 		resource = "each matching " + noun(b.Type) + " that has no other"
 	}
-	switch had, has := len(q.resourceACLs(c.before)) > 0, len(q.resourceACLs(c.after)) > 0; {
+	switch had, has := len(q.ResourceACLs(c.before)) > 0, len(q.ResourceACLs(c.after)) > 0; {
 	case !c.policy.Open || had == has:
 		return ""
 	case has:
-		return "This is the first ACL of " + resource + ". Everybody may use it now (" + everyoneSetting +
+		return "This is the first ACL of " + resource + ". Everybody may use it now (" + access.EveryoneSetting +
 			"). Afterwards only super users may, and those whom an ACL allows."
 	default:
-		return "This is the last ACL of " + resource + ". Without it everybody may do everything there (" + everyoneSetting + ")."
+		return "This is the last ACL of " + resource + ". Without it everybody may do everything there (" + access.EveryoneSetting + ")."
 	}
 }
 
 // lockout warns if the user would lose the permissions needed to undo the change. The address from which the brokers see
 // the console is unknown, so it tries each address that an ACL names.
 func (c comparison) lockout(self string) string {
-	q := question{on: acl.Cluster, name: acl.ClusterName}
-	before, after, authorizer := q.resourceACLs(c.before), q.resourceACLs(c.after), c.policy.authorizer()
+	q := access.Question{Who: c.policy.Subject(self), On: acl.Cluster, Name: acl.ClusterName}
+	before, after, authorizer := q.ResourceACLs(c.before), q.ResourceACLs(c.after), c.policy.Authorizer()
 	manages := func(s acl.Set, host string) bool {
-		who := acl.Subject{Principal: principalOf(self), Host: addressIn(host)}
-		return authorizer.Allows(s, who, acl.Alter, q.on, q.name) && authorizer.Allows(s, who, acl.Describe, q.on, q.name)
+		who := q.Who
+		who.Host = addressIn(host)
+		return authorizer.Allows(s, who, acl.Alter, q.On, q.Name) && authorizer.Allows(s, who, acl.Describe, q.On, q.Name)
 	}
 	was, will := acl.Set{}.With(before, nil), acl.Set{}.With(after, nil)
 	const warning = "You lock yourself out: you can no longer manage ACLs here, nor undo this."

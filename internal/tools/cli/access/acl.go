@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -22,7 +23,8 @@ func aclCommand(env *cli.Env) *cobra.Command {
 		Long: "Create an ACL for every combination of the flags, which may be repeated.\nThe ACLs allow, unless --deny is given. " +
 			"A deny ACL takes precedence over allow ACLs.\nAn ACL that can never match is created too, with a warning.",
 		Example: `  chronik acl create --principal alice --producer --consumer --topic orders --group billing
-  chronik acl create --principal bob --operation read,describe --topic logs- --pattern prefixed`,
+  chronik acl create --principal bob --operation read,describe --topic logs- --pattern prefixed
+  chronik acl create --principal Group:payments --producer --topic payments. --pattern prefixed`,
 	}), onACLs(env, &selection{}, warning(env, access.FindACLs), &cobra.Command{
 		Use:   "list",
 		Short: "List the ACLs that match the flags, or all",
@@ -34,7 +36,7 @@ func aclCommand(env *cli.Env) *cobra.Command {
 		Use:     "delete",
 		Short:   "Delete the ACLs that list shows for the same flags",
 		Example: "  chronik acl delete --principal alice --topic orders",
-	}))
+	}), explainCommand(env))
 	return c
 }
 
@@ -58,6 +60,27 @@ func sentence(b access.Binding) string {
 	return fmt.Sprintf("%s %s from %s to %s %s %s (%s)", b.Permission, b.Principal, b.Host, b.Operation, b.Type, b.Name, b.Pattern)
 }
 
+var aclHeaders = []string{"principal", "host", "permission", "operation", "type", "name", "pattern"}
+
+func aclRows(rows *cli.Rows, all []access.Binding) {
+	for _, b := range all {
+		rows.Row(b.Principal, b.Host, b.Permission, b.Operation, b.Type, b.Name, b.Pattern)
+	}
+}
+
+// readRules returns all that one of the cluster's nodes decides by.
+func readRules(ctx context.Context, env *cli.Env) (access.Policy, []acl.Binding, error) {
+	cluster, err := env.Connect(ctx)
+	if err != nil {
+		return access.Policy{}, nil, err
+	}
+	metadata, err := cluster.BrokerMetadata(ctx)
+	if len(metadata.Brokers) == 0 {
+		return access.Policy{}, nil, cmp.Or(err, errors.New("no node of the cluster is available"))
+	}
+	return access.ReadRules(ctx, cluster, metadata.Brokers[0].NodeID)
+}
+
 // onACLs completes an acl subcommand: it adds the selection's flags, runs act on the selected ACLs and prints the result.
 func onACLs(env *cli.Env, s *selection, act aclAction, c *cobra.Command) *cobra.Command {
 	c.Args = cobra.NoArgs
@@ -75,10 +98,7 @@ func onACLs(env *cli.Env, s *selection, act aclAction, c *cobra.Command) *cobra.
 			return err
 		}
 		return errors.Join(err, env.Print(append([]access.Binding{}, done...), func(p *cli.Page) {
-			rows := table(p, cmd, "principal", "host", "permission", "operation", "type", "name", "pattern")
-			for _, b := range done {
-				rows.Row(b.Principal, b.Host, b.Permission, b.Operation, b.Type, b.Name, b.Pattern)
-			}
+			aclRows(table(p, cmd, aclHeaders...), done)
 		}))
 	}
 	return s.addFlags(env, c)

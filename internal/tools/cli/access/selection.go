@@ -31,32 +31,39 @@ func (s *selection) patterns() []string {
 	return []string{"any", "literal", "prefixed", "match"}
 }
 
-// addFlags adds the flags to c. Values are not split at commas: certificate subjects contain commas, and splitting would
-// drop an empty shell variable, which would widen a filter.
+// addFlags adds all flags to c.
 func (s *selection) addFlags(env *cli.Env, c *cobra.Command) *cobra.Command {
-	f := c.Flags()
-	f.SortFlags = false
-	f.StringArrayVar(&s.principals, "principal", nil, "`name` of a user, or Type:name; * matches all")
-	f.StringArrayVar(&s.hosts, "host", nil, "`address` of the client; * matches all")
-	f.StringArrayVar(&s.topics, "topic", nil, "`name` of a topic; * matches all")
-	f.StringArrayVar(&s.groups, "group", nil, "`name` of a group")
-	f.StringArrayVar(&s.transactionalIDs, "transactional-id", nil, "transactional `id`")
-	f.StringArrayVar(&s.tokens, "delegation-token", nil, "`id` of a delegation token")
-	f.StringArrayVar(&s.users, "user-principal", nil, "`User:name` that delegation tokens are made for")
-	f.BoolVar(&s.cluster, "cluster", false, "the cluster itself")
+	f := s.addRequestFlags(env, c).Flags()
 	f.StringVar(&s.pattern, "pattern", s.patterns()[0], "`type` of the resources' names: "+strings.Join(s.patterns(), ", "))
-	f.StringArrayVar(&s.operations, "operation", nil, "`name,...` of operations, such as read, write, describe or all")
-	f.BoolVar(&s.producer, "producer", false, "write, describe and create on topics; write and describe on transactional ids")
-	f.BoolVar(&s.consumer, "consumer", false, "read and describe on topics; read on groups")
 	f.BoolVar(&s.deny, "deny", false, "ACLs that deny")
 	if !s.creates {
 		f.BoolVar(&s.allow, "allow", false, "ACLs that allow")
 		c.MarkFlagsMutuallyExclusive("allow", "deny")
 	}
+	cli.CompleteFlag(c, "pattern", cli.Words(s.patterns()...))
+	return c
+}
+
+// addRequestFlags adds the flags that also describe a request.
+// Values are not split at commas: certificate subjects contain commas, and splitting would
+// drop an empty shell variable, which would widen a filter.
+func (s *selection) addRequestFlags(env *cli.Env, c *cobra.Command) *cobra.Command {
+	f := c.Flags()
+	f.SortFlags = false
+	f.StringArrayVar(&s.principals, "principal", nil, "`name` of a user, or Group:name; * matches all")
+	f.StringArrayVar(&s.hosts, "host", nil, "`address` of the client; * matches all")
+	f.StringArrayVar(&s.topics, "topic", nil, "`name` of a topic; * matches all")
+	f.StringArrayVar(&s.groups, "group", nil, "`name` of a consumer group")
+	f.StringArrayVar(&s.transactionalIDs, "transactional-id", nil, "transactional `id`")
+	f.StringArrayVar(&s.tokens, "delegation-token", nil, "`id` of a delegation token")
+	f.StringArrayVar(&s.users, "user-principal", nil, "`User:name` that delegation tokens are made for")
+	f.BoolVar(&s.cluster, "cluster", false, "the cluster itself")
+	f.StringArrayVar(&s.operations, "operation", nil, "`name,...` of operations, such as read, write, describe or all")
+	f.BoolVar(&s.producer, "producer", false, "write, describe and create on topics; write and describe on transactional ids")
+	f.BoolVar(&s.consumer, "consumer", false, "read and describe on topics; read on groups")
 	cli.CompleteFlag(c, "principal", completeUsers(env))
 	cli.CompleteFlag(c, "topic", env.CompleteTopics)
 	cli.CompleteFlag(c, "group", env.CompleteGroups)
-	cli.CompleteFlag(c, "pattern", cli.Words(s.patterns()...))
 	cli.CompleteFlag(c, "operation", cli.Words(strings.Split(operationNames, ", ")...))
 	return c
 }

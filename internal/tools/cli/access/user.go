@@ -16,7 +16,7 @@ import (
 )
 
 func userCommand(env *cli.Env) *cobra.Command {
-	c := &cobra.Command{Use: "user", Short: "Manage SCRAM users and their passwords"}
+	c := &cobra.Command{Use: "user", Short: "Manage SCRAM users, their passwords, and groups of users"}
 	c.AddCommand(withPassword(env, true, &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a user with a password",
@@ -32,7 +32,7 @@ func userCommand(env *cli.Env) *cobra.Command {
 			"works. --mechanism adds mechanisms. Authenticated connections stay open.",
 		Example:           "  chronik user alter alice",
 		ValidArgsFunction: completeUsers(env),
-	}), listUsersCommand(env), deleteUserCommand(env))
+	}), listUsersCommand(env), deleteUserCommand(env), groupCommand(env))
 	return c
 }
 
@@ -150,7 +150,7 @@ func deleteUserCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:               "delete NAME",
 		Short:             "Delete a user",
-		Long:              "Delete a user's SCRAM credentials. ACLs, quotas and authenticated connections stay.",
+		Long:              "Delete a user's SCRAM credentials. ACLs, quotas, groups and authenticated connections stay.",
 		Example:           "  chronik user delete alice",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeUsers(env),

@@ -65,6 +65,7 @@ func Cluster(ctx context.Context, o client.Options, admin Admin) *doctor.Facts {
 	if errors.Is(f.ACLsErr, kerr.SecurityDisabled) {
 		f.ACLsErr = nil
 	}
+	readUserGroups(ctx, v.seed, f)
 	all.Wait()
 	f.Quorum.Lost = cmp.Or(v.lost, lostUnnoticed(f))
 	if f.Quorum.Lost == nil {

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { useResource } from "../../app/api";
 import { href, useQuery } from "../../app/router";
 import { Badge, Button, type Column, Loaded, Notice, Page, Table } from "../../ui";
-import { type AclList, type ListedAcl, type Policy, refreshMs } from "../api";
+import { type AclList, type ListedAcl, type Policy, refreshMs, type UserGroup } from "../api";
 import { AddDialog, ChangeDialog } from "./ChangeDialog";
 import { CheckDialog } from "./CheckDialog";
 import { PolicyCard } from "./PolicyCard";
@@ -39,6 +39,8 @@ export function AclsPage() {
   const principal = useQuery()[0].get("principal") ?? "";
   const list = useResource<AclList>("acls", {}, refreshMs);
   const policy = useResource<Policy>("acls/policy", {}, refreshMs);
+  const groups = useResource<UserGroup[] | null>("users/groups", {}, refreshMs).data ?? [];
+  const own = new Set([principal, "User:*", ...groups.filter((g) => g.members.includes(principal)).map((g) => `Group:${g.name}`)]);
   const [dialog, open] = useState<ComponentChild>(null);
   const close = () => open(null);
   const remove = ({ warning: _, ...acl }: ListedAcl) =>
@@ -51,7 +53,9 @@ export function AclsPage() {
     );
   const actions = list.data?.enforced && (
     <>
-      <Button onClick={() => open(<CheckDialog principal={principal} onClose={close} />)}>Check a permission</Button>
+      <Button onClick={() => open(<CheckDialog principal={principal} readsClaims={policy.data?.reads_claims} onClose={close} />)}>
+        Check a permission
+      </Button>
       <Button kind="primary" changes onClick={() => open(<AddDialog principal={principal} onClose={close} />)}>
         Add ACLs
       </Button>
@@ -73,7 +77,7 @@ export function AclsPage() {
               <Table<ListedAcl>
                 id="acls"
                 label="ACLs"
-                rows={acls.filter((acl) => !principal || [principal, "User:*"].includes(acl.principal))}
+                rows={acls.filter((acl) => !principal || own.has(acl.principal))}
                 rowKey={(acl) => JSON.stringify(acl)}
                 columns={[
                   ...columns,

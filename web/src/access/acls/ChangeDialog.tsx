@@ -58,7 +58,7 @@ export function AddDialog({ principal, onClose }: { principal: string; onClose: 
   return (
     <ChangeDialog change={change} onClose={onClose}>
       <Columns>
-        <UserField label="User" hint="* is everybody." {...bind("principal")} />
+        <UserField label="User" hint="* is everybody, Group:NAME a group." {...bind("principal")} />
         <Choice label="Permissions" options={purposes} {...bind("purpose")} />
       </Columns>
       {!change.role && <RightFields type={bind("type")} operation={bind("operation")} withAll />}

@@ -5,8 +5,8 @@ import { TextField, UserField, useForm } from "../fields";
 import { clusterName, RightFields, resourceTypes } from "./RightFields";
 import { Sentences } from "./Sentence";
 
-export function CheckDialog({ principal, onClose }: { principal: string; onClose: () => void }) {
-  const [form, bind] = useForm({ principal, host: "", type: "TOPIC", operation: "READ", name: "" });
+export function CheckDialog({ principal, readsClaims, onClose }: { principal: string; readsClaims?: boolean; onClose: () => void }) {
+  const [form, bind] = useForm({ principal, host: "", type: "TOPIC", operation: "READ", name: "", claimed: "" });
   const name = form.type === "CLUSTER" ? clusterName : form.name;
   const decision = usePreview<Decision>("acls/check", form.principal && name ? { q: JSON.stringify({ ...form, name }) } : null);
   return (
@@ -15,6 +15,7 @@ export function CheckDialog({ principal, onClose }: { principal: string; onClose
         <UserField label="User" hint="Without a login it is ANONYMOUS." {...bind("principal")} />
         <TextField label="From address" hint="Optional." {...bind("host")} />
       </Columns>
+      {readsClaims && <TextField label="Groups in the OAuth token" hint="Optional. Separate them by commas." {...bind("claimed")} />}
       <RightFields type={bind("type")} operation={bind("operation")} />
       {form.type !== "CLUSTER" && <TextField label={resourceTypes[form.type]} {...bind("name")} />}
       <Preview of={decision} title="Answer" waiting="Name a user and a resource.">

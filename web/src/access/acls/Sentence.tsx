@@ -50,6 +50,7 @@ function Subject({ principal, permission }: Acl) {
   if (principal === "User:*") return <>{allows ? "Everybody" : "Nobody"} may</>;
   return (
     <>
+      {principal.startsWith("Group:") && "Members of "}
       <Name value={principal} /> {allows ? "may" : "may not"}
     </>
   );

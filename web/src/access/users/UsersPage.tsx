@@ -3,16 +3,18 @@ import { useResource } from "../../app/api";
 import { plural } from "../../app/format";
 import { href } from "../../app/router";
 import { Badge, Button, type Column, Loaded, Page, Table, Text } from "../../ui";
-import { type AclList, type Policy, type Quota, refreshMs, type User } from "../api";
+import { type AclList, type Policy, type Quota, refreshMs, type User, type UserGroup } from "../api";
 import { type Account, accountsOf } from "./accounts";
 import { DeleteDialog, PasswordDialog } from "./dialogs";
+import { Groups } from "./Groups";
 
 export function UsersPage() {
   const users = useResource<User[]>("users", {}, refreshMs);
   const policy = useResource<Policy>("acls/policy", {}, refreshMs).data;
   const acls = useResource<AclList>("acls", {}, refreshMs).data;
   const quotas = useResource<Quota[]>("quotas", {}, refreshMs).data;
-  const accounts = accountsOf(users.data ?? [], policy?.super_users, acls?.acls, quotas);
+  const groups = useResource<UserGroup[] | null>("users/groups", {}, refreshMs).data ?? undefined;
+  const accounts = accountsOf(users.data ?? [], policy?.super_users, acls?.acls, quotas, groups);
   const [editing, edit] = useState<{ account?: Account }>();
   const [deleting, setDeleting] = useState<Account>();
 
@@ -27,6 +29,7 @@ export function UsersPage() {
       sort: (a) => a.name,
     },
     { title: "Mechanisms", cell: (a) => a.mechanisms.join(", ") || <span class="muted">No SCRAM password</span>, minor: true },
+    { title: "Groups", cell: (a) => (a.groups.length > 0 ? <Text value={a.groups.join(", ")} /> : "–"), minor: true },
     {
       title: "ACLs",
       cell: (a) =>
@@ -80,7 +83,7 @@ export function UsersPage() {
       }
     >
       <p class="muted">
-        The cluster keeps the passwords of SCRAM users. Users of certificates, OAuth or PLAIN are listed only if an ACL, a quota or
+        The cluster keeps the passwords of SCRAM users. Users of certificates, OAuth or PLAIN are listed only if an ACL, a quota, a group or
         super.users names them.
       </p>
       <Loaded of={users}>
@@ -91,11 +94,12 @@ export function UsersPage() {
             rows={accounts}
             rowKey={(a) => a.name}
             columns={columns}
-            filter={(a) => a.name}
+            filter={(a) => [a.name, ...a.groups.map((name) => `Group:${name}`)].join(" ")}
             empty="There are no users."
           />
         )}
       </Loaded>
+      {groups && <Groups groups={groups} policy={policy} acls={acls?.acls} />}
       {users.data && policy?.caveat && <p class="hint">{policy.caveat}</p>}
       {editing && <PasswordDialog account={editing.account} accounts={accounts} onClose={() => edit(undefined)} />}
       {deleting && <DeleteDialog account={deleting} onClose={() => setDeleting(undefined)} />}

@@ -74,9 +74,11 @@ export function PasswordDialog({ account, accounts, onClose }: PasswordProps) {
 
 /** ACLs belong to a principal, whether or not it has a password. */
 function Inheritance({ account }: { account?: Account }) {
-  if (account?.superUser) return <Notice tone="warn">This name is in super.users. Whoever has the password may do everything.</Notice>;
+  if (account?.superUser) return <Notice tone="warn">This name is a super user. Whoever has the password may do everything.</Notice>;
   if (account?.acls)
     return <Notice tone="warn">This name has {plural(account.acls, "ACL")} already. The user gets those permissions.</Notice>;
+  if (account?.groups.length)
+    return <Notice tone="warn">This name is in {plural(account.groups.length, "group")} already. The user gets those permissions.</Notice>;
   return <p class="hint">A new user may do what everybody may. ACLs grant further permissions.</p>;
 }
 
@@ -96,10 +98,9 @@ export function DeleteDialog({ account: { name, superUser }, onClose }: { accoun
     <FormDialog title={`Delete user ${name}`} submit="Delete" danger onSubmit={submit} onClose={onClose}>
       <p>The SCRAM password stops working at once. A certificate, a token or a PLAIN password of this name still works.</p>
       <p>
-        {connectionsStay}{" "}
-        {superUser ? "The name stays in super.users." : "Where ACLs are on, one that denies stops their requests at once."}
+        {connectionsStay} {superUser ? "The name stays a super user." : "Where ACLs are on, one that denies stops their requests at once."}
       </p>
-      <p>ACLs and quotas stay. A new user of this name would get them.</p>
+      <p>ACLs, quotas and groups stay. A new user of this name would get them.</p>
       <OwnUser name={name}>You cannot log in with it again.</OwnUser>
     </FormDialog>
   );
