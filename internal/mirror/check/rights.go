@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/follow"
@@ -35,7 +36,7 @@ func (l *Logins) whyNobody(principal string, scramUsers []string) (text, remedy 
 	_, hasSCRAM := slices.BinarySearch(scramUsers, name)
 	switch {
 	case !isUser:
-		return "Principals of other types than User will match nobody here", replace
+		return "Principals of other types than User and Group will match nobody here", replace
 	case name == "*", l.SCRAM && hasSCRAM, slices.Contains(l.Plain, name):
 	case confluentAccount.MatchString(name):
 		return "Principals that look like Confluent Cloud's accounts will match nobody here", replace + ", or users with these names"
@@ -61,13 +62,17 @@ func (c *checker) checkRights(ctx context.Context) {
 	if !c.spec.NoACLs && len(c.acls) > 0 {
 		atSource, _, err := c.SourceACLs(ctx)
 		if err == nil {
-			err = follow.AddGroups(ctx, c.Mirror, scope, atSource)
+			err = follow.AddSource(ctx, c.Mirror, scope, atSource)
 		}
 		c.reportFailure(err, requirement{"ACLs", "DESCRIBE on the cluster", mirrorjob.Warning, "they are not copied"})
 		plan = scope.PlanACLs(atSource)
 	}
 	for _, skipped := range plan.Skipped {
 		c.add(mirrorjob.Warning, kindAccess, "ACLs cannot be copied", "chronik mirror status will say why", skipped.Name)
+	}
+	for _, group := range plan.Unlisted {
+		c.add(mirrorjob.Warning, kindAccess, "Lists of groups are not copied, and these lack members here",
+			"add them with chronik user group add; until then they have the groups' denials here, and not their rights", group.Name)
 	}
 	c.reportWithheld("ACLs", plan.Withheld)
 	var principals []string
@@ -85,7 +90,7 @@ func (c *checker) checkRights(ctx context.Context) {
 			principals = append(principals, "User:"+user)
 		}
 	}
-	c.reportNobodies(slices.Concat(principals, plan.WithheldFrom))
+	c.reportNobodies(scope, slices.Concat(principals, plan.WithheldFrom))
 }
 
 func (c *checker) reportWithheld(what string, withheld []mirrorjob.LeftOut) {
@@ -99,12 +104,21 @@ func (c *checker) reportWithheld(what string, withheld []mirrorjob.LeftOut) {
 	}
 }
 
-func (c *checker) reportNobodies(principals []string) {
+func (c *checker) reportNobodies(scope *rights.Scope, principals []string) {
 	scramUsers := slices.Sorted(slices.Values(c.Image().Users.Names()))
 	slices.Sort(principals)
 	for _, principal := range slices.Compact(principals) {
-		if text, remedy := c.logins.whyNobody(principal, scramUsers); text != "" {
-			c.add(mirrorjob.Warning, kindAccess, text, remedy, principal)
+		switch group, isGroup := strings.CutPrefix(principal, acl.GroupPrefix); {
+		case !isGroup:
+			if text, remedy := c.logins.whyNobody(principal, scramUsers); text != "" {
+				c.add(mirrorjob.Warning, kindAccess, text, remedy, principal)
+			}
+		case access.NamesClaim(scope.Static):
+			c.add(mirrorjob.Note, kindAccess, "ACLs of groups will apply to all whose OAuth tokens name these groups here",
+				"see that the names mean the same as at the source", principal)
+		case len(scope.Listed[group])+len(scope.ListedAtSource[group]) == 0:
+			c.add(mirrorjob.Warning, kindAccess, "Groups will have no members here, so their ACLs will allow and deny nothing",
+				"list the members with chronik user group add, or set "+access.ClaimSetting, principal)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestPrincipalsThatWillMatchNobody(t *testing.T) {
 	logins = Logins{SCRAM: true, Plain: []string{"bob"}}
 	f("", "User:* User:ann User:bob User:sa-known")
 	f("Confluent", "User:12345 User:sa-8n2kq1 User:u-4vxk7p User:pool-Ab3x")
-	f("other types", "Group:admins UserV2:sa-8n2kq1")
+	f("other types", "Role:admins UserV2:sa-8n2kq1")
 	f("no listener", "User:eve User:CN=eve")
 	f("anonymous", "User:ANONYMOUS")
 	logins = Logins{Anonymous: true, Subjects: true}

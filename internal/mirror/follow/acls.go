@@ -47,7 +47,7 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 		return leftOutIfRefused("acl", fmt.Errorf("describe the source's ACLs: %w", err))
 	}
 	scope := ScopeOf(m)
-	if err := AddGroups(ctx, m, scope, atSource); err != nil {
+	if err := AddSource(ctx, m, scope, atSource); err != nil {
 		return nil, err
 	}
 	plan := scope.PlanACLs(atSource)
@@ -65,7 +65,8 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 	if err := removeACLs(ctx, m, plan.Remove); err != nil {
 		return nil, fmt.Errorf("delete ACLs: %w", err)
 	}
-	return slices.Concat(doubtful, plan.Skipped, refused, explainWithheld(plan.Withheld)), noteWithheld(ctx, m, "acl", plan.Withheld)
+	return slices.Concat(doubtful, plan.Skipped, plan.Unlisted, refused, explainWithheld(plan.Withheld)),
+		noteWithheld(ctx, m, "acl", plan.Withheld)
 }
 
 // createACLs creates ACLs, of which the DENYs come first. It returns those that are not created, and among them the

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -15,14 +18,19 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
-// ScopeOf returns a mirror's scope, without the groups.
+// ScopeOf returns a mirror's scope, without what AddSource adds.
 func ScopeOf(m *site.Mirror) *rights.Scope {
 	image, mirror := m.Image(), m.Meta()
 	s := &rights.Scope{
 		Choice: site.Rights(mirror), Spec: mirror.Spec, Static: m.Static, Here: image.ACLs,
 		SelectsTopic: func(name string) bool { return m.Filter.Topic(site.Topic{Name: name}) }, SelectsGroup: m.Filter.Group,
 		IsCopy: func(b acl.Binding) bool { return mirror.Notes[aclNoteKey(b)] != "" },
-		Topics: make(map[string]rights.Standing), Groups: make(map[string]rights.Standing),
+		Topics: make(map[string]rights.Standing), Groups: make(map[string]rights.Standing), Listed: make(rights.Lists),
+	}
+	for r, members := range image.Configs.All() {
+		if r.Type == meta.PrincipalGroupResource {
+			s.Listed[r.Name] = slices.Sorted(maps.Keys(members))
+		}
 	}
 	for _, name := range site.PromotedNames(mirror) {
 		s.Topics[name] = rights.Moved
@@ -40,8 +48,23 @@ func ScopeOf(m *site.Mirror) *rights.Scope {
 	return s
 }
 
-// AddGroups adds the groups of both clusters to a scope, if its decisions depend on them.
-func AddGroups(ctx context.Context, m *site.Mirror, s *rights.Scope, atSource acl.Set) error {
+// AddSource adds to a scope what its decisions on the source's ACLs depend on.
+func AddSource(ctx context.Context, m *site.Mirror, s *rights.Scope, atSource acl.Set) (err error) {
+	for b := range atSource.All() {
+		if _, ok := b.Group(); ok {
+			s.ListedAtSource, err = access.Groups(ctx, m.Optional())
+			break
+		}
+	}
+	// A source that has lists shows them to all who may read its ACLs. Kafka may refuse the question itself.
+	if err != nil && !errors.Is(err, client.ErrResourceType) && !site.Refused(err) {
+		return fmt.Errorf("list the source's groups of users: %w", err)
+	}
+	return addGroups(ctx, m, s, atSource)
+}
+
+// addGroups adds the consumer groups of both clusters to a scope, if its decisions depend on them.
+func addGroups(ctx context.Context, m *site.Mirror, s *rights.Scope, atSource acl.Set) error {
 	needed := false
 	for _, all := range []acl.Set{atSource, s.Here} {
 		for b := range all.Candidates(acl.Filter{Type: acl.Group}) {

@@ -25,6 +25,8 @@ type Plan struct {
 	Skipped, Withheld []mirrorjob.LeftOut
 	// WithheldFrom has the principal of each entry of Withheld.
 	WithheldFrom []string
+	// Unlisted has the principal groups that lack members here, who then lack the rights that they have at the source.
+	Unlisted []mirrorjob.LeftOut
 }
 
 func leftOut(b acl.Binding, reason string) mirrorjob.LeftOut {
@@ -37,10 +39,11 @@ func (s *Scope) PlanACLs(atSource acl.Set) Plan {
 	var p Plan
 	if s.Choice.Narrow() {
 		p.Wanted, p.Skipped = s.narrow(atSource)
-		p.Withheld, p.WithheldFrom = s.withheld(atSource, UsersOf(p.Wanted))
+		p.Withheld, p.WithheldFrom = s.withheld(atSource, s.usersOf(p.Wanted))
 	} else {
 		p.Wanted = s.unchanged(atSource)
 	}
+	s.matchLists(&p)
 	s.dropUnsafe(&p)
 	wanted := acl.Set{}.With(p.Wanted, nil)
 	p.Create = slices.DeleteFunc(slices.Collect(wanted.All()), s.Here.Has)
@@ -131,7 +134,7 @@ func (s *Scope) withheld(atSource acl.Set, users map[string]bool) (all []mirrorj
 			continue
 		}
 		var reason string
-		switch ofApplication := s.wholeCluster() || users[b.Principal] || users["User:*"] || b.Principal == "User:*"; {
+		switch ofApplication := s.wholeCluster() || users[b.Principal] || users["User:*"] || isOfSeveral(b); {
 		case b.Type != acl.Topic && b.Type != acl.Group && b.Type != acl.TransactionalID:
 			reason = "it applies to the whole cluster"
 		case !ofApplication && b.Name != "*" && b.Type != acl.Topic:
@@ -240,25 +243,15 @@ func WithoutLimited(all, missing []acl.Binding) (_ []acl.Binding, skipped []mirr
 	return all, skipped
 }
 
-// Limits reports whether a DENY may override an ALLOW for some request. It ignores hosts, so it errs towards true.
+// Limits reports whether a DENY may override an ALLOW for some request. It ignores hosts and who is in a group,
+// so it errs towards true.
 func Limits(denial, allow acl.Binding) bool {
 	covers := func(a, b acl.Binding) bool {
 		return a.Name == b.Name || (a.Pattern == acl.Literal && a.Name == "*") || (a.Pattern == acl.Prefixed && strings.HasPrefix(b.Name, a.Name))
 	}
 	isDescribe := denial.Operation == acl.Describe || denial.Operation == acl.DescribeConfigs // which other operations imply
 	operations := denial.Operation == allow.Operation || denial.Operation == acl.All || allow.Operation == acl.All || isDescribe
-	principals := denial.Principal == allow.Principal || denial.Principal == "User:*" || allow.Principal == "User:*"
+	principals := denial.Principal == allow.Principal || isOfSeveral(denial) || isOfSeveral(allow)
 	return denial.Permission == acl.Deny && allow.Permission == acl.Allow && denial.Type == allow.Type && operations && principals &&
 		(covers(denial, allow) || covers(allow, denial))
-}
-
-// UsersOf returns the principals that ACLs allow something on a topic.
-func UsersOf(all []acl.Binding) map[string]bool {
-	users := make(map[string]bool)
-	for _, b := range all {
-		if b.Type == acl.Topic && b.Permission == acl.Allow {
-			users[b.Principal] = true
-		}
-	}
-	return users
 }

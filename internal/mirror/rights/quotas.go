@@ -15,7 +15,7 @@ func (s *Scope) Users(all acl.Set) map[string]bool {
 			applying = append(applying, applyingTo(all, acl.Topic, name)...)
 		}
 	}
-	return UsersOf(applying)
+	return s.usersOf(applying)
 }
 
 // WhyQuotaIsWithheld returns why the quotas of an entity need model.RightsAll, or "". A quota applies to all topics, so

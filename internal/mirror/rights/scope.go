@@ -34,6 +34,8 @@ type Scope struct {
 	// Here has this cluster's ACLs, and IsCopy tells those that the mirror has created.
 	Here   acl.Set
 	IsCopy func(acl.Binding) bool
+	// Listed and ListedAtSource have the principal groups of the two clusters.
+	Listed, ListedAtSource Lists
 }
 
 // wholeCluster reports whether the mirror has no list of topics. Then the source's applications all belong to it.
