@@ -4,6 +4,7 @@
 //   - objstore is the interface to object stores, with backends for S3, Azure, a directory and memory.
 //   - sendfile, tuning and host use the kernel: zero-copy sends, garbage collection and timers, facts about the machine.
 //   - errno recognizes the errors of sockets, also on Windows.
+//   - fips refuses or exempts what GODEBUG=fips140=only would panic at.
 //   - logging has the loggers' names and levels; histogram counts latencies; release has the version.
 //   - bounded, loopback, plaintext, printable, properties and units handle input that others have chosen.
 //   - turns shares a bounded resource among users; retry has sleeps and backoff; jobs runs work that a client polls.

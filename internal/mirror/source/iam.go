@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/platform/bounded"
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/security/sasl/jaas"
 )
 
@@ -124,6 +125,9 @@ func iamOptions(login mirrorjob.Login) (client.Options, error) {
 	}
 	if login[accessKey] == "" || login[secretKey] == "" {
 		return client.Options{}, fmt.Errorf("%s needs %s and %s", iamMechanism, accessKey, secretKey)
+	}
+	if err := fips.CheckSize("a secret key", len(login[secretKey]), fips.KeyBytesMin-len("AWS4")); err != nil { // it signs with that prefix
+		return client.Options{}, fmt.Errorf("%s: %w", iamMechanism, err)
 	}
 	o, err := client.InlinedOptions(rest)
 	keys := aws.Auth{

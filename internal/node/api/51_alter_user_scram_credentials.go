@@ -1,15 +1,18 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/security/credential"
 )
 
@@ -27,8 +30,12 @@ func (h *Handler) alterUserSCRAMCredentials(ctx context.Context, c call, r *kmsg
 		command.Changes = append(command.Changes,
 			controller.CredentialChange{User: storedName(d.Name), Mechanism: credential.Mechanism(d.Mechanism), Remove: true})
 	}
+	unapproved := make(map[string]error)
 	for i, u := range r.Upsertions {
-		one := credentialChangeOf(u)
+		one, err := credentialChangeOf(u)
+		if err != nil {
+			unapproved[one.User] = wire.Errorf(kerr.UnacceptableCredential, "%v", err)
+		}
 		r.Upsertions[i].Iterations = one.Iterations // for the changeTracker
 		command.Changes = append(command.Changes, one)
 	}
@@ -39,7 +46,7 @@ func (h *Handler) alterUserSCRAMCredentials(ctx context.Context, c call, r *kmsg
 		if !answered[asked.User] {
 			answered[asked.User] = true
 			out := kmsg.AlterUserSCRAMCredentialsResponseResult{User: asked.User}
-			out.ErrorCode, out.ErrorMessage = itemError(err, result.Errs, i)
+			out.ErrorCode, out.ErrorMessage = itemError(cmp.Or(err, unapproved[asked.User]), result.Errs, i)
 			resp.Results = append(resp.Results, out)
 		}
 	}
@@ -47,14 +54,18 @@ func (h *Handler) alterUserSCRAMCredentials(ctx context.Context, c call, r *kmsg
 }
 
 // credentialChangeOf derives the keys if the mechanism and the salted password are valid. The controller refuses a
-// change without keys.
-func credentialChangeOf(u kmsg.AlterUserSCRAMCredentialsRequestUpsertion) controller.CredentialChange {
+// change without keys. An error says that this node may use only what FIPS 140-3 approves, and has derived none.
+func credentialChangeOf(u kmsg.AlterUserSCRAMCredentialsRequestUpsertion) (controller.CredentialChange, error) {
 	out := controller.CredentialChange{User: storedName(u.Name), Mechanism: credential.Mechanism(u.Mechanism), Iterations: u.Iterations}
 	if text, saved := wire.Tagged(&u.UnknownTags, extension.SCRAMKeysTag); saved {
 		importKeys(&out, text)
 	} else if slices.Contains(meta.Mechanisms(), out.Mechanism) && len(u.SaltedPassword) > 0 {
+		if err := cmp.Or(fips.CheckSize("a salted password", len(u.SaltedPassword), fips.KeyBytesMin),
+			fips.CheckSize("a salt", len(u.Salt), fips.SaltBytesMin)); err != nil {
+			return out, err
+		}
 		keys := credential.FromSaltedPassword(out.Mechanism, u.Salt, u.SaltedPassword, int(u.Iterations))
 		out.Salt, out.StoredKey, out.ServerKey = keys.Salt, keys.StoredKey, keys.ServerKey
 	}
-	return out
+	return out, nil
 }

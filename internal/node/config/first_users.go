@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/security/credential"
 )
 
@@ -89,11 +90,13 @@ func firstUserKeys(m credential.Mechanism, fields map[string]string) (keys crede
 	case (fields["password"] == "") == (fields["saltedpassword"] == ""):
 		return keys, errors.New("it needs either a password or a saltedpassword; " + firstUserForm)
 	case fields["password"] != "":
-		salted, err = pbkdf2.Key(m.NewHash, fields["password"], salt, iterations, size)
+		if salted, err = pbkdf2.Key(m.NewHash, fields["password"], salt, iterations, size); err != nil {
+			return keys, err
+		}
 	default:
 		if salted, err = base64.StdEncoding.DecodeString(fields["saltedpassword"]); err != nil || len(salted) != size || fields["salt"] == "" {
 			return keys, fmt.Errorf("saltedpassword must be %d bytes in base64, and needs its salt", size)
 		}
 	}
-	return credential.FromSaltedPassword(m, salt, salted, iterations), err
+	return credential.FromSaltedPassword(m, salt, salted, iterations), fips.CheckSize("a salt", len(salt), fips.SaltBytesMin)
 }

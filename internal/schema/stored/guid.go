@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
@@ -90,7 +91,7 @@ func hashOf(s *rest.Schema, c Contract, marker string) GUID {
 	if c.RuleSet != nil {
 		add(c.RuleSet.EnableAt)
 	}
-	return md5.Sum(data)
+	return fips.Exempt(func() GUID { return md5.Sum(data) })
 }
 
 // ParseGUID is the inverse of String.

@@ -9,6 +9,8 @@ import (
 	"crypto/sha512"
 	"fmt"
 	"hash"
+
+	"github.com/chronik/chronik/internal/platform/fips"
 )
 
 // Mechanism is a kind of SCRAM, by its number on Kafka's wire (KIP-554).
@@ -48,6 +50,9 @@ func (m Mechanism) Sum(data []byte) []byte {
 
 // HMAC is HMAC of RFC 5802.
 func (m Mechanism) HMAC(key []byte, text string) []byte {
+	if len(key) == 0 && fips.Only() { // the seed of a cluster without users, whose decoys hide nobody
+		return fips.Exempt(func() []byte { return m.HMAC(key, text) })
+	}
 	h := hmac.New(m.NewHash, key)
 	h.Write([]byte(text))
 	return h.Sum(nil)

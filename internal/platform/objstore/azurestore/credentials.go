@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/httpstore"
 )
@@ -91,6 +92,8 @@ func readAccount(c objstore.Config) (account, error) {
 		a.signature = strings.TrimPrefix(fields["sharedaccesssignature"], "?")
 	} else if a.key, err = base64.StdEncoding.DecodeString(key); err != nil {
 		return a, refusal("the account's key is not in Base64", "correct "+source)
+	} else if err := fips.CheckSize("an account's key", len(a.key), fips.KeyBytesMin); err != nil {
+		return a, refusal(err.Error(), "correct "+source)
 	}
 	return a, nil
 }

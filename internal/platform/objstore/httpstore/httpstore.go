@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
@@ -118,7 +119,7 @@ func Quote(text string) string {
 
 // MD5 returns the value of Content-MD5, the one checksum that every store verifies.
 func MD5(data []byte) string {
-	sum := md5.Sum(data)
+	sum := fips.Exempt(func() [md5.Size]byte { return md5.Sum(data) })
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/httpstore"
 )
@@ -55,6 +56,17 @@ func refusal(problem, remedy string) fetchFunc {
 	}
 }
 
+// approved refuses a secret key that is too short for FIPS 140-3. A signature's first key is that with a prefix.
+func approved(source string, fetch fetchFunc) fetchFunc {
+	return func(ctx context.Context) (credentials.Value, time.Time, error) {
+		v, expires, err := fetch(ctx)
+		if short := fips.CheckSize("a secret key", len(v.SecretAccessKey), fips.KeyBytesMin-len("AWS4")); err == nil && short != nil {
+			return refusal(short.Error(), "correct "+source)(ctx)
+		}
+		return v, expires, err
+	}
+}
+
 func fromEnvironment(c objstore.Config) fetchFunc {
 	env := func(name string) string { return strings.TrimSpace(c.Env(name)) } // a Kubernetes secret often ends with a newline
 	v := credentials.Value{AccessKeyID: env("AWS_ACCESS_KEY_ID"), SecretAccessKey: env("AWS_SECRET_ACCESS_KEY"),
@@ -71,7 +83,11 @@ func fromFile(file, profile string, client *http.Client) fetchFunc {
 			return runProcess(ctx, line)
 		}
 		provider := credentials.FileAWSCredentials{Filename: file, Profile: profile}
-		v, err := provider.RetrieveWithCredContext(&credentials.CredContext{Client: client, Context: ctx})
+		var v credentials.Value
+		err := fips.Exempt(func() (err error) { // the file of a single sign-on is named by a SHA-1
+			v, err = provider.RetrieveWithCredContext(&credentials.CredContext{Client: client, Context: ctx})
+			return err
+		})
 		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 			return v, time.Time{}, &objstore.RefusedError{Problem: err.Error(), Remedy: "correct remote.storage.credentials.file"}
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/httpstore"
 )
@@ -44,7 +45,7 @@ func New(at objstore.Location, c objstore.Config, transport *http.Transport) (*S
 		return nil, errors.New("remote.storage.endpoint and remote.storage.region give no valid URL")
 	}
 	source, fetch := chooseCredentials(c, transport)
-	s := &Store{keys: httpstore.NewCredentials(fetch), source: source, bucket: at.Bucket, prefix: at.Path}
+	s := &Store{keys: httpstore.NewCredentials(approved(source, fetch)), source: source, bucket: at.Bucket, prefix: at.Path}
 	guard := &httpstore.Guard{Transport: transport, Genuine: genuine, Renew: s.keys.Renew,
 		Rejections: []string{"ExpiredToken", "TokenRefreshRequired", "InvalidToken", "InvalidTokenId", "InvalidAccessKeyId"}}
 	s.client, err = minio.NewCore(endpoint.Host, &minio.Options{
@@ -151,6 +152,10 @@ func (s *Store) Delete(ctx context.Context, keys []string) error {
 		}
 		objects[i].Key = s.prefix + key
 	}
+	return fips.Exempt(func() error { return s.remove(ctx, objects) }) // the library computes the request's Content-MD5
+}
+
+func (s *Store) remove(ctx context.Context, objects []minio.ObjectInfo) error {
 	results, err := s.client.RemoveObjectsWithIter(ctx, s.bucket, slices.Values(objects), minio.RemoveObjectsOptions{})
 	if err != nil {
 		return s.explain("DeleteObject", "", err)
