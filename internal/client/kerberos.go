@@ -53,7 +53,7 @@ const jaasFileProperty = "java.security.auth.login.config"
 // javaProperty returns a property that Kafka's tools would get.
 func javaProperty(name string) string { return jaas.Property(os.Getenv("KAFKA_OPTS"), name) }
 
-// kerberosLogin returns a login by a keytab, or else by kinit's ticket cache.
+// kerberosLogin returns a login by a keytab, by kinit's ticket cache, or with useTicketCache by both.
 func (s settings) kerberosLogin() (sasl.Mechanism, error) {
 	if text, inlined := s[kerberosInlined]; inlined {
 		return openInlinedKerberos(text)
@@ -62,9 +62,11 @@ func (s settings) kerberosLogin() (sasl.Mechanism, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Of several files in KRB5_CONFIG, the first counts.
-	systems, _, _ := strings.Cut(os.Getenv("KRB5_CONFIG"), string(os.PathListSeparator))
-	conf, err := kerberos.ReadConf(cmp.Or(s.get(kerberosConf), javaProperty("java.security.krb5.conf"), systems))
+	files := []string{cmp.Or(s.get(kerberosConf), javaProperty("java.security.krb5.conf"))}
+	if files[0] == "" {
+		files = strings.Split(os.Getenv("KRB5_CONFIG"), string(os.PathListSeparator))
+	}
+	conf, err := kerberos.ReadConf(files[0], files[1:]...)
 	if err != nil {
 		return nil, fmt.Errorf("krb5.conf: %w", err)
 	}
@@ -77,13 +79,17 @@ func (s settings) kerberosLogin() (sasl.Mechanism, error) {
 		}
 		i.Client = &name
 	}
-	switch {
-	case keytab == "":
+	if keytab == "" || strings.EqualFold(module.Options["useTicketCache"], "true") {
 		i.Cache, err = kerberos.CacheFile(cmp.Or(module.Options["ticketCache"], os.Getenv("KRB5CCNAME")))
+	}
+	if keytab != "" && i.Client != nil {
+		i.Keys = func() ([]kerberos.Key, error) { return kerberos.ReadKeys(keytab, *i.Client) }
+	}
+	switch {
+	case keytab == "", i.Cache != "": // the keytab is needed only once the cache fails
 	case i.Client == nil:
 		err = fmt.Errorf(`a keytab needs a principal: add principal="NAME@REALM" to %s, or set %s`, jaasLine, kerberosPrincipal)
 	default:
-		i.Keys = func() ([]kerberos.Key, error) { return kerberos.ReadKeys(keytab, *i.Client) }
 		_, err = i.Keys()
 	}
 	return gssapiLogin{i}, err

@@ -103,8 +103,8 @@ func (a *Acceptor) accept(token []byte, replays *Replays, result *Accepted) erro
 	return result.answer(ticket.Key, proof)
 }
 
-// open decrypts a ticket. As in Java, a key of another version is tried if the keytab lacks the ticket's: Windows'
-// ktpass often writes a wrong one.
+// open decrypts a ticket. It tries each key of the ticket's version, of which a keytab may have several. If there is
+// none, it tries those of other versions: Windows' ktpass often writes a wrong one.
 func (a *Acceptor) open(t *messages.Ticket) (*messages.EncTicketPart, error) {
 	service, version := nameOf(t.SName, t.Realm), uint32(t.EncPart.KVNO)
 	if !a.serves(service) {
@@ -122,11 +122,18 @@ func (a *Acceptor) open(t *messages.Ticket) (*messages.EncTicketPart, error) {
 	if len(keys) == 0 {
 		return nil, fmt.Errorf("the keytab %s has no key of %.200q with the ticket's encryption type %d", a.Keytab, service, t.EncPart.EType)
 	}
-	key := keys[max(0, slices.IndexFunc(keys, func(k Key) bool { return k.Version == version }))]
-	plain, err := decrypt(t.EncPart, key.encryptionKey(), keyusage.KDC_REP_TICKET)
+	if slices.ContainsFunc(keys, func(k Key) bool { return k.Version == version }) {
+		keys = slices.DeleteFunc(keys, func(k Key) bool { return k.Version != version })
+	}
+	var plain []byte
+	for _, key := range keys {
+		if plain, err = decrypt(t.EncPart, key.encryptionKey(), keyusage.KDC_REP_TICKET); err == nil {
+			break
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the ticket has key version %d, and %s in %s does not decrypt it: the keytab or the ticket is outdated, "+
-			"or the ticket is forged", version, key, a.Keytab)
+			"or the ticket is forged", version, keys[0], a.Keytab)
 	}
 	var ticket messages.EncTicketPart
 	if ticket.Unmarshal(plain) != nil {

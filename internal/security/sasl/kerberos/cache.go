@@ -29,12 +29,12 @@ func CacheFile(name string) (string, error) {
 func readCache(path string) ([]*ticket, error) {
 	content, err := readFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("no keytab is given, and there is no ticket cache: %w; run kinit, with KRB5CCNAME=FILE:PATH "+
-			"if klist shows a cache that is no file", err)
+		return nil, fmt.Errorf("there is no ticket cache: %w; run kinit, with KRB5CCNAME=FILE:PATH "+
+			"if klist shows a cache that is no file, or give a keytab and its principal", err)
 	}
 	tickets, err := parseCache(content)
 	if err != nil || len(tickets) == 0 {
-		return nil, fmt.Errorf("%s is no ticket cache, or has no ticket with an AES session key; run kinit", path)
+		return nil, fmt.Errorf("%s is no ticket cache, or has no ticket with an %s session key; run kinit", path, aesName())
 	}
 	slices.SortStableFunc(tickets, func(a, b *ticket) int { return b.ends.Compare(a.ends) })
 	return tickets, nil

@@ -1,13 +1,13 @@
 package kerberos
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -31,29 +31,29 @@ type Conf struct {
 	LookUpKDCs   bool                `json:"look_up_kdcs,omitempty"` // in DNS, for realms without KDCs
 	KDCs         map[string][]string `json:"kdcs,omitempty"`         // by realm
 	Realms       map[string]string   `json:"realms,omitempty"`       // by host, or by .domain
+	Paths        map[string][]string `json:"paths,omitempty"`        // the realms between two, by their names with a space between
 }
 
 // ReadConf reads a krb5.conf and the files that it includes. Without a path it reads DefaultConfFile, if that exists.
-func ReadConf(path string) (Conf, error) {
+// Of several files it reads those that exist, as MIT Kerberos does with the list in KRB5_CONFIG.
+func ReadConf(path string, further ...string) (Conf, error) {
 	r := confReader{defaults: map[string]string{}, conf: Conf{KDCs: map[string][]string{}, Realms: map[string]string{}}}
-	if _, err := os.Stat(DefaultConfFile); path == "" && !errors.Is(err, fs.ErrNotExist) {
-		path = DefaultConfFile
-	}
-	if path != "" {
-		if err := r.read(path); err != nil {
+	optional := path == "" || len(further) > 0
+	for _, file := range append([]string{cmp.Or(path, DefaultConfFile)}, further...) {
+		if _, err := os.Stat(file); optional && errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err := r.read(file); err != nil {
 			return Conf{}, err
 		}
 	}
 	c := r.conf
-	c.DefaultRealm, c.ClockSkew = r.defaults["default_realm"], defaultClockSkew
-	c.LookUpKDCs = !slices.Contains([]string{"false", "no", "n", "off", "nil", "0"}, strings.ToLower(r.defaults["dns_lookup_kdc"]))
+	c.DefaultRealm, c.ClockSkew = firstWord(r.defaults["default_realm"]), defaultClockSkew
+	c.LookUpKDCs = !slices.Contains([]string{"false", "no", "n", "off", "nil", "0"}, strings.ToLower(firstWord(r.defaults["dns_lookup_kdc"])))
 	if skew, given := r.defaults["clockskew"]; given {
-		if _, err := strconv.Atoi(skew); err == nil {
-			skew += "s"
-		}
 		var err error
-		if c.ClockSkew, err = time.ParseDuration(skew); err != nil || c.ClockSkew <= 0 {
-			return Conf{}, fmt.Errorf("%s: clockskew is no positive number of seconds", path)
+		if c.ClockSkew, err = parseClockSkew(skew); err != nil {
+			return Conf{}, fmt.Errorf("%s: %w", cmp.Or(path, DefaultConfFile), err)
 		}
 	}
 	return c, nil
@@ -113,7 +113,7 @@ func (r *confReader) read(path string) error {
 		case strings.HasPrefix(value, "{"):
 			at = append(at, name)
 		case value != "":
-			r.add(at, name, strings.Trim(strings.Fields(value)[0], `"*`))
+			r.add(at, name, value)
 		}
 		last = name
 	}
@@ -143,10 +143,24 @@ func (r *confReader) add(at []string, name, value string) {
 	case slices.Equal(at, []string{"libdefaults"}) && r.defaults[name] == "":
 		r.defaults[name] = value
 	case slices.Equal(at, []string{"domain_realm"}) && r.conf.Realms[strings.ToLower(name)] == "":
-		r.conf.Realms[strings.ToLower(name)] = value
+		r.conf.Realms[strings.ToLower(name)] = firstWord(value)
 	case len(at) == 2 && at[0] == "realms" && name == "kdc":
-		r.conf.KDCs[at[1]] = append(r.conf.KDCs[at[1]], value)
+		r.conf.KDCs[at[1]] = append(r.conf.KDCs[at[1]], firstWord(value))
+	case len(at) == 2 && at[0] == "capaths" && firstWord(value) != ".":
+		if r.conf.Paths == nil {
+			r.conf.Paths = map[string][]string{}
+		}
+		realms, _, _ := strings.Cut(value, "#")
+		r.conf.Paths[at[1]+" "+name] = append(r.conf.Paths[at[1]+" "+name], strings.Fields(realms)...) // Java takes several on a line
 	}
+}
+
+// firstWord returns a value without its quotes, and without what follows it.
+func firstWord(value string) string {
+	if words := strings.Fields(value); len(words) > 0 {
+		return strings.Trim(words[0], `"*`)
+	}
+	return ""
 }
 
 // readFile returns an error that names the file once.

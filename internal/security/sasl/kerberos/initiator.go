@@ -19,8 +19,8 @@ type Initiator struct {
 	Service string
 	// Client is the principal. With a ticket cache it may be nil, for whoever has run kinit.
 	Client *Name
-	// Keys returns the client's keys, the newest first. If it is nil, the file Cache has the tickets. Both are read anew
-	// for each ticket.
+	// Keys returns the client's keys, the newest first, and the file Cache has kinit's tickets. One may be missing. As in
+	// Java, the keys are used if the cache is of no use. Both are read anew for each ticket.
 	Keys  func() ([]Key, error)
 	Cache string
 
@@ -57,7 +57,7 @@ func (i *Initiator) ticketFor(ctx context.Context, host string) (*ticket, error)
 	if held.isValid() && time.Since(held.since) < min(ticketReuseMax, held.ends.Sub(held.since)/2) {
 		return held.ticket, nil
 	}
-	t, err := i.fetch(ctx, Name{[]string{i.Service, host}, i.Conf.realmOf(host)})
+	t, err := i.fetch(ctx, host)
 	if err != nil {
 		if !held.isValid() {
 			return nil, err
@@ -73,10 +73,22 @@ func (i *Initiator) ticketFor(ctx context.Context, host string) (*ticket, error)
 	return t, nil
 }
 
-func (i *Initiator) fetch(ctx context.Context, service Name) (*ticket, error) {
-	if i.Keys == nil {
-		return i.fetchByCache(ctx, service)
+func (i *Initiator) fetch(ctx context.Context, host string) (*ticket, error) {
+	if i.Cache == "" {
+		return i.fetchByKeys(ctx, host)
 	}
+	t, noTicket := i.fetchByCache(ctx, host)
+	if noTicket == nil || i.Keys == nil {
+		return t, noTicket
+	}
+	t, err := i.fetchByKeys(ctx, host)
+	if err != nil && err.Error() != noTicket.Error() {
+		err = fmt.Errorf("%w (and before that: %w)", err, noTicket)
+	}
+	return t, err
+}
+
+func (i *Initiator) fetchByKeys(ctx context.Context, host string) (*ticket, error) {
 	keys, err := i.Keys()
 	if err != nil {
 		return nil, err
@@ -85,10 +97,10 @@ func (i *Initiator) fetch(ctx context.Context, service Name) (*ticket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("log in as %s: %w", i.Client, err)
 	}
-	return i.Conf.serviceTicket(ctx, granting, service)
+	return i.Conf.serviceTicket(ctx, granting, i.Service, host)
 }
 
-func (i *Initiator) fetchByCache(ctx context.Context, service Name) (*ticket, error) {
+func (i *Initiator) fetchByCache(ctx context.Context, host string) (*ticket, error) {
 	tickets, err := readCache(i.Cache)
 	if err != nil {
 		return nil, err
@@ -101,13 +113,13 @@ func (i *Initiator) fetchByCache(ctx context.Context, service Name) (*ticket, er
 	if granting != nil {
 		granting = i.keepRenewed(granting)
 	}
-	if t := find(tickets, service.Components...); t.isValid() {
+	if t := find(tickets, i.Service, host); t.isValid() {
 		return t, nil
 	}
 	if !granting.isValid() {
 		return nil, fmt.Errorf("the tickets of %s in %s have expired; run kinit", client, i.Cache)
 	}
-	return i.Conf.serviceTicket(ctx, granting, service)
+	return i.Conf.serviceTicket(ctx, granting, i.Service, host)
 }
 
 // keepRenewed returns a ticket-granting ticket, or its renewal if that ends later. A renewable ticket is renewed, in
@@ -136,5 +148,5 @@ func (i *Initiator) keepRenewed(t *ticket) *ticket {
 
 func (i *Initiator) renew(t *ticket) (_ *ticket, err error) {
 	defer catch(&err)
-	return i.Conf.exchange(context.Background(), t, nameOf(t.SName, t.Realm), true)
+	return i.Conf.exchange(context.Background(), t, t.SName.NameString, renewal)
 }

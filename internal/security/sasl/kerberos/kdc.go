@@ -1,6 +1,7 @@
 package kerberos
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/crypto"
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
+	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/iana/patype"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
@@ -26,8 +28,13 @@ const (
 	kdcTimeout = 3 * time.Second
 	// kdcAnswerBytesMax is far above the largest tickets, those of Active Directory.
 	kdcAnswerBytesMax = 1 << 20
-	// referralsMax bounds the realms on the way to a service.
-	referralsMax = 8
+	// keySetsMax bounds the keys of one version and type that a login tries, since each wrong one counts towards a lockout.
+	keySetsMax = 4
+)
+
+var (
+	errOtherKey      = errors.New("the KDC's answer is for another key; is the keytab outdated?")
+	errForeignAnswer = errors.New("the KDC's answer does not belong to the request")
 )
 
 // ticket is a ticket as its client has it.
@@ -40,6 +47,9 @@ type ticket struct {
 
 func (t *ticket) isValid() bool { return t != nil && time.Now().Before(t.ends) }
 
+// grants returns the realm that takes a ticket-granting ticket.
+func (t *ticket) grants() string { return t.SName.NameString[1] }
+
 // requestOptions returns what the library puts into requests.
 func requestOptions(keyTypes []int32) *config.Config {
 	return &config.Config{LibDefaults: config.LibDefaults{
@@ -48,14 +58,35 @@ func requestOptions(keyTypes []int32) *config.Config {
 	}}
 }
 
-// logIn gets a ticket-granting ticket with the newest of a client's keys.
-func (c *Conf) logIn(ctx context.Context, client Name, keys []Key) (*ticket, error) {
-	byType := map[int32]types.EncryptionKey{}
-	for _, k := range keys {
-		if k.Version == keys[0].Version {
-			byType[k.Type] = k.encryptionKey()
+// logIn gets a ticket-granting ticket with the newest of a client's keys. A keytab may have several of that version and
+// of one type, as when the principal was made anew, or the salt was not known. They are tried from the last.
+func (c *Conf) logIn(ctx context.Context, client Name, keys []Key) (t *ticket, err error) {
+	var sets [keySetsMax]map[int32]types.EncryptionKey
+	for _, k := range slices.Backward(keys) {
+		at := slices.IndexFunc(sets[:], func(set map[int32]types.EncryptionKey) bool {
+			return set[k.Type].KeyValue == nil || bytes.Equal(set[k.Type].KeyValue, k.Value)
+		})
+		if at < 0 || k.Version != keys[0].Version || !slices.Contains(aesTypes(), k.Type) {
+			continue
+		}
+		if sets[at] == nil {
+			sets[at] = map[int32]types.EncryptionKey{}
+		}
+		sets[at][k.Type] = k.encryptionKey()
+	}
+	err = checkAES("its key", keys[0].Type) // the result if none is usable
+	for _, set := range sets {
+		if set == nil {
+			break
+		}
+		if t, err = c.logInBy(ctx, client, set); !errors.Is(err, errOtherKey) && !isRefusal(err, errorcode.KDC_ERR_PREAUTH_FAILED) {
+			break
 		}
 	}
+	return t, err
+}
+
+func (c *Conf) logInBy(ctx context.Context, client Name, byType map[int32]types.EncryptionKey) (*ticket, error) {
 	keyTypes := slices.DeleteFunc(aesTypes(), func(t int32) bool { return byType[t].KeyValue == nil })
 	// The KDC also chooses the session key's type from this list, so the other types follow.
 	others := slices.DeleteFunc(aesTypes(), func(t int32) bool { return slices.Contains(keyTypes, t) })
@@ -108,26 +139,22 @@ func timestampBy(key types.EncryptionKey) (types.PADataSequence, error) {
 	return types.PADataSequence{{PADataType: patype.PA_ENC_TIMESTAMP, PADataValue: value}}, err
 }
 
-// serviceTicket gets a ticket for a service. If that has no realm, the client's KDC says which it is.
-func (c *Conf) serviceTicket(ctx context.Context, granting *ticket, service Name) (t *ticket, err error) {
-	for range referralsMax {
-		wanted := service
-		if service.Realm != "" && service.Realm != granting.SName.NameString[1] {
-			wanted.Components = []string{grantingService, service.Realm}
-		}
-		if t, err = c.exchange(ctx, granting, wanted, false); err != nil || t.SName.NameString[0] != grantingService {
-			return t, err
-		}
-		granting = t
-	}
-	return nil, fmt.Errorf("more than %d realms refer to each other", referralsMax)
-}
+// wish is what a request with a ticket-granting ticket asks for.
+type wish int
+
+const (
+	asNamed    wish = iota // a ticket for the service
+	orReferral             // that, or one for the realm that has the service's host
+	renewal
+)
 
 // exchange shows a ticket-granting ticket to the realm that it is for.
-func (c *Conf) exchange(ctx context.Context, granting *ticket, wanted Name, renew bool) (*ticket, error) {
-	realm := granting.SName.NameString[1]
-	request, err := messages.NewTGSReq(granting.client.principal(), realm, requestOptions(aesTypes()), granting.Ticket, granting.key,
-		wanted.principal(), renew)
+func (c *Conf) exchange(ctx context.Context, granting *ticket, service []string, w wish) (*ticket, error) {
+	realm, options, wanted := granting.grants(), requestOptions(aesTypes()), Name{Components: service}.principal()
+	if w == orReferral { // MIT's KDC refers only with both
+		options.LibDefaults.Canonicalize, wanted.NameType = true, nametype.KRB_NT_SRV_HST
+	}
+	request, err := messages.NewTGSReq(granting.client.principal(), realm, options, granting.Ticket, granting.key, wanted, w == renewal)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +192,7 @@ func withClientRealm(message []byte, t *ticket) ([]byte, error) {
 func openReply(reply *messages.KDCRepFields, asked *messages.KDCReqBody, client Name, key types.EncryptionKey, usage uint32) (*ticket, error) {
 	plain, err := decrypt(reply.EncPart, key, usage)
 	if err != nil {
-		return nil, errors.New("the KDC's answer is for another key; is the keytab outdated?")
+		return nil, errOtherKey
 	}
 	var part messages.EncKDCRepPart
 	if part.Unmarshal(plain) != nil || len(part.SName.NameString) != 2 {
@@ -177,7 +204,7 @@ func openReply(reply *messages.KDCRepFields, asked *messages.KDCReqBody, client 
 	}
 	if part.Nonce != asked.Nonce || !service.is(wanted) || !part.SName.Equal(reply.Ticket.SName) ||
 		!client.is(nameOf(reply.CName, reply.CRealm)) {
-		return nil, errors.New("the KDC's answer does not belong to the request")
+		return nil, errForeignAnswer
 	}
 	return &ticket{reply.Ticket, nameOf(reply.CName, reply.CRealm), part.Key, part.EndTime, part.RenewTill},
 		checkAES("the session key", part.Key.KeyType)

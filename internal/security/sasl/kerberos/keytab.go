@@ -11,19 +11,33 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
+
+	"github.com/chronik/chronik/internal/platform/fips"
 )
 
-// aesTypes lists the supported encryption types, the preferred first. RC4 and DES are broken (RFC 8429).
+// aesTypes lists the supported encryption types, the preferred first. RC4 and DES are broken (RFC 8429), and FIPS 140-3
+// mode has no SHA-1.
 func aesTypes() []int32 {
+	if fips.Only() {
+		return []int32{etypeID.AES256_CTS_HMAC_SHA384_192, etypeID.AES128_CTS_HMAC_SHA256_128}
+	}
 	return []int32{etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA384_192, etypeID.AES128_CTS_HMAC_SHA1_96,
 		etypeID.AES128_CTS_HMAC_SHA256_128}
+}
+
+// aesName describes aesTypes.
+func aesName() string {
+	if fips.Only() {
+		return "AES (with GODEBUG=fips140=only: aes256-sha2 or aes128-sha2)"
+	}
+	return "AES"
 }
 
 func checkAES(what string, keyType int32) error {
 	if slices.Contains(aesTypes(), keyType) {
 		return nil
 	}
-	return fmt.Errorf("%s has encryption type %d, and only AES is supported; give the principal AES keys at the KDC", what, keyType)
+	return fmt.Errorf("%s has encryption type %d, and only %s is supported; give the principal such keys at the KDC", what, keyType, aesName())
 }
 
 // Key is a principal's long-term key. Its JSON is part of a mirror's stored login.
@@ -67,7 +81,7 @@ func readKeys(path, described string, wanted func(Name) bool) ([]Key, error) {
 		return !isAES || !wanted(k.owner)
 	})
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("the keytab %s has no AES key of %s; it has such keys of %s", path, described,
+		return nil, fmt.Errorf("the keytab %s has no %s key of %s; it has such keys of %s", path, aesName(), described,
 			cmp.Or(strings.Join(owners, ", "), "nobody"))
 	}
 	slices.SortStableFunc(keys, func(a, b Key) int { return cmp.Compare(b.Version, a.Version) })
