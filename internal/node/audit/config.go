@@ -9,6 +9,7 @@ const TopicName = controller.AuditTopic
 type Config struct {
 	Destination Destination
 	File        string // the path, where the destination is File
+	RotateBytes int64  // see FileSink
 	Kinds       []Kind
 }
 

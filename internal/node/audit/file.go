@@ -12,13 +12,22 @@ import (
 
 // FileSink appends lines to a file. It opens the file for each write, so logrotate may rename, remove or truncate it
 // without a signal.
-type FileSink struct{ Path string }
+type FileSink struct {
+	Path string
+	// RotateBytes, unless it is 0, is the size at which the file replaces Path.old, so that events cannot fill the disk.
+	RotateBytes int64
+}
 
 // Check implements Sink. It makes the file.
 func (s FileSink) Check() error { return s.Write(context.Background(), nil) }
 
 // Write implements Sink.
 func (s FileSink) Write(_ context.Context, lines [][]byte) error {
+	if info, err := os.Lstat(s.Path); err == nil && s.RotateBytes > 0 && info.Mode().IsRegular() && info.Size() >= s.RotateBytes {
+		if err := os.Rename(s.Path, s.Path+".old"); err != nil {
+			return fmt.Errorf("audit.log.file.rotate.bytes: %w", err)
+		}
+	}
 	file, err := os.OpenFile(s.Path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o600)
 	if err == nil {
 		err = errors.Join(appendLines(file, lines), file.Close())

@@ -23,7 +23,7 @@ func (b *Broker) newAudit() (*audit.Log, error) {
 	case audit.None:
 		return nil, nil
 	case audit.File:
-		sink = audit.FileSink{Path: c.File}
+		sink = audit.FileSink{Path: c.File, RotateBytes: c.RotateBytes}
 		if err := sink.Check(); err != nil {
 			return nil, err
 		}

@@ -104,6 +104,7 @@ func auditing(g given) audit.Config {
 	switch g.text("audit.log.destination") {
 	case "file":
 		c.Destination, c.File = audit.File, cmp.Or(g.text("audit.log.file"), filepath.Join(dataDir(g), "audit.log"))
+		c.RotateBytes = integer(g, "audit.log.file.rotate.bytes")
 	case "topic":
 		c.Destination = audit.Topic
 	default:

@@ -44,8 +44,9 @@ admin.token.file={token}
 
 // sealedTemplate follows serverTemplate, except in a directory that has no sealing keys.
 const sealedTemplate = `
-# Logins, denials and changes go to audit.log in log.dir.
+# Logins, denials and changes go to audit.log in log.dir. At 1 GiB it replaces audit.log.old.
 audit.log.destination=file
+audit.log.file.rotate.bytes=1073741824
 
 # Passwords and tokens are checked again every hour, so a deleted user loses its connections.
 connections.max.reauth.ms=3600000
