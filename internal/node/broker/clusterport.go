@@ -14,7 +14,6 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/errno"
-	"github.com/chronik/chronik/internal/security/certificate"
 )
 
 // bindCluster opens the cluster port. Addresses after the first are skipped if this machine does not have them.
@@ -126,14 +125,10 @@ func clusterTLS(c *config.ClusterTLS, stores *certificates) (*peer.TLS, error) {
 		return nil, nil
 	}
 	security := &peer.TLS{Optional: c.Optional}
-	options := certificate.Options{
-		Listener: "between nodes", ClientAuth: tls.RequireAndVerifyClientCert,
-		Identity: c.Identity(), Trust: c.Trust(),
-	}
 	if c.Stores != nil {
-		options.Identity, options.Trust, security.Admit = c.Stores.Identity, c.Stores.Trust, c.Stores.Admit
+		security.Admit = c.Stores.Admit
 	}
-	store, err := stores.open("the cluster port", options)
+	store, err := stores.open("the cluster port", c.Options())
 	if err != nil {
 		return nil, err
 	}

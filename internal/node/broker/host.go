@@ -23,7 +23,7 @@ func (b *Broker) hostPage() host.Page {
 		Warnings: b.config.Warnings, InImage: system.InImage(), Certificates: b.certificates.inUse(), OldestVersions: make(map[string]int16),
 	}
 	p.Files.OpenMax, p.Files.Logs, p.Files.LogsMax = int64(b.files), int64(b.openLogs()), int64(b.files.logs())
-	p.Unapplied = b.dynamic.unapplied()
+	p.Unapplied, p.WiderTrust = b.dynamic.unapplied(), b.certificates.widerTrust()
 	p.Memory.LimitBytes = b.config.Memory.AvailableBytes
 	for _, l := range b.config.Listeners {
 		if a := b.authenticators[l.Name]; a != nil {

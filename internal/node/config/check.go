@@ -14,15 +14,8 @@ func (c *Config) Check(log *slog.Logger) error {
 	if len(c.Refusals) > 0 {
 		return errors.New(strings.Join(c.Refusals, "; "))
 	}
-	stores := []*certificate.Options{c.Admin.TLS}
-	for _, l := range c.Listeners {
-		stores = append(stores, l.TLS)
-	}
-	for _, o := range stores {
-		if o == nil {
-			continue
-		}
-		if _, err := certificate.Open(*o, log); err != nil {
+	for _, o := range c.ports() {
+		if _, err := certificate.Open(o, log); err != nil {
 			return err
 		}
 	}
@@ -32,4 +25,24 @@ func (c *Config) Check(log *slog.Logger) error {
 	own := NodeStores{Identity: c.Cluster.TLS.Identity(), Trust: c.Cluster.TLS.Trust()}
 	_, err := own.verifyOwn(hostOf(c.Cluster.Advertised))
 	return err
+}
+
+// ports returns the stores of all ports that speak TLS.
+func (c *Config) ports() (all []certificate.Options) {
+	add := func(o *certificate.Options) {
+		if o != nil {
+			all = append(all, *o)
+		}
+	}
+	add(c.Admin.TLS)
+	for _, l := range c.Listeners {
+		add(l.TLS)
+	}
+	if c.HTTP != nil {
+		add(c.HTTP.TLS)
+	}
+	if c.Cluster != nil && c.Cluster.TLS != nil {
+		all = append(all, c.Cluster.TLS.Options())
+	}
+	return all
 }

@@ -54,6 +54,7 @@ type Balancer struct {
 type ClusterTLS struct {
 	CertificateFile, KeyFile, CAFile       string
 	StorePassword, KeyPassword, CAPassword string
+	StrictTrust                            bool // see certificate.Source
 	// Optional also allows plaintext connections from and to other nodes.
 	Optional bool
 	// Stores, if not nil, replaces the files.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"slices"
@@ -140,8 +141,17 @@ func (n *NodeStores) verifyOwn(host string) (*x509.Certificate, error) {
 	return chain[0], nil
 }
 
+// Options returns the stores of the cluster port.
+func (c *ClusterTLS) Options() certificate.Options {
+	o := certificate.Options{Listener: "between nodes", ClientAuth: tls.RequireAndVerifyClientCert, Identity: c.Identity(), Trust: c.Trust()}
+	if c.Stores != nil {
+		o.Identity, o.Trust = c.Stores.Identity, c.Stores.Trust
+	}
+	return o
+}
+
 // Trust returns the source of CAFile. It skips unparsable certificates, as released versions do.
 func (c *ClusterTLS) Trust() certificate.Source {
-	return certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile, SkipDamaged: true,
+	return certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile, SkipDamaged: true, Strict: c.StrictTrust,
 		PasswordSetting: "cluster.ssl.truststore.password", StorePassword: c.CAPassword}
 }

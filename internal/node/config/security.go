@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -126,8 +127,9 @@ func (s *security) decide(c *Config, from sources) (err error) {
 		return err
 	}
 	c.Limits.Admission = s.admission(c.Listeners)
+	s.decideTrust(c)
 	s.listUnused(c.Listeners)
-	return s.checkSecretFiles()
+	return cmp.Or(checkKeySizes(s.given), s.checkSecretFiles())
 }
 
 // protect configures the TLS and SASL that a listener's protocol requires.

@@ -161,7 +161,7 @@ func (s listenerSettings) store(store string) (certificate.Source, error) {
 	}
 	file, name, _ := s.get(store + ".location")
 	password, err := s.password(store + ".password")
-	return certificate.Source{Setting: name, File: strings.TrimSpace(file.Text), StorePassword: password.Text}, err
+	return certificate.Source{Setting: name, File: strings.TrimSpace(file.Text), StorePassword: password.Text, Strict: strictTrust(s.given)}, err
 }
 
 // checkType checks the store type of certificates that are given as text, which must be PEM.

@@ -14,6 +14,8 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+
+	"github.com/chronik/chronik/internal/platform/fips"
 )
 
 // iterationsMax limits the work that a key file can cause at startup or in a handshake to a few seconds. OpenSSL uses
@@ -93,10 +95,22 @@ func derivePBKDF2(derivation pkix.AlgorithmIdentifier, password string, size int
 	if size = cmp.Or(size, d.KeyBytes); prf == nil || size < sizeMin || size > sizeMax {
 		return nil, errScheme
 	}
-	if err := checkIterations(d.Iterations); err != nil {
+	if err := cmp.Or(checkApproved("its PBKDF2", prf), checkIterations(d.Iterations)); err != nil {
 		return nil, err
 	}
+	if len(d.Salt) < fips.SaltBytesMin && fips.Only() { // OpenSSL 3.0 writes eight bytes
+		return nil, fips.Refuse(fmt.Sprintf("its salt of %d bytes", len(d.Salt)),
+			"use a PEM key without a password, or a PKCS#12 store that keytool of Java 17 or later has written")
+	}
 	return pbkdf2.Key(prf, password, d.Salt, d.Iterations, size)
+}
+
+// checkApproved refuses SHA-1 if only what FIPS 140-3 approves may be used.
+func checkApproved(use string, newHash func() hash.Hash) error {
+	if newHash().Size() != sha1.Size {
+		return nil
+	}
+	return fips.Refuse(use+" with SHA-1", approvedStore)
 }
 
 func checkIterations(n int) error {
@@ -131,12 +145,18 @@ func pseudorandom(oid asn1.ObjectIdentifier) func() hash.Hash {
 	switch oid.String() {
 	case "", "1.2.840.113549.2.7":
 		return sha1.New
+	case "1.2.840.113549.2.8":
+		return sha256.New224
 	case "1.2.840.113549.2.9":
 		return sha256.New
 	case "1.2.840.113549.2.10":
 		return sha512.New384
 	case "1.2.840.113549.2.11":
 		return sha512.New
+	case "1.2.840.113549.2.12":
+		return sha512.New512_224
+	case "1.2.840.113549.2.13":
+		return sha512.New512_256
 	}
 	return nil
 }

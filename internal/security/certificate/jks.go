@@ -10,23 +10,33 @@ import (
 	"unicode"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
+
+	"github.com/chronik/chronik/internal/platform/fips"
 )
 
 // openJKS reads the entries of a JKS store. Its password only protects the checksum, which, as in Java, is not
 // verified if no password is given.
 func (s Source) openJKS(content []byte) (keystore.KeyStore, error) {
 	store := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
-	if err := store.Load(bytes.NewReader(withoutPassword(content)), nil); err != nil {
+	if err := fips.Exempt(func() error { return store.Load(bytes.NewReader(withoutPassword(content)), nil) }); err != nil {
 		return store, s.damagedJKS(err)
 	}
 	if s.StorePassword == "" {
 		return store, nil
+	}
+	if err := s.checkJKSApproved(); err != nil {
+		return store, err
 	}
 	password, err := jksPassword(s.passwordSetting(), s.StorePassword)
 	if err == nil && keystore.New().Load(bytes.NewReader(content), password) != nil {
 		err = s.wrongPassword()
 	}
 	return store, err
+}
+
+// checkJKSApproved must precede each use of a store's passwords, which protect it with SHA-1.
+func (s Source) checkJKSApproved() error {
+	return fips.Refuse(s.where()+", a JKS store with a password,", approvedStore)
 }
 
 // withoutPassword returns a store with the checksum for the empty password, since the library always verifies one. A
@@ -58,7 +68,7 @@ func (s Source) damagedJKS(err error) error {
 func (i Identity) keyOfJKS(content []byte) (keyEntry, error) {
 	s := i.Chain
 	store, err := s.openJKS(content)
-	if err != nil {
+	if err := cmp.Or(err, s.checkJKSApproved()); err != nil {
 		return keyEntry{}, err
 	}
 	aliases := slices.DeleteFunc(store.Aliases(), store.IsTrustedCertificateEntry)

@@ -2,12 +2,17 @@ package certificate
 
 import (
 	"cmp"
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/rsa"
 	"crypto/tls"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/chronik/chronik/internal/platform/fips"
 )
 
 // Identity is a certificate chain, the owner's certificate first, and its private key. If they
@@ -21,6 +26,28 @@ type Identity struct {
 
 // Load reads and checks an identity. It may be called concurrently.
 func (i Identity) Load() (tls.Certificate, error) {
+	certificate, err := i.load()
+	if err != nil {
+		return certificate, err
+	}
+	return certificate, i.checkKeyApproved(certificate.PrivateKey)
+}
+
+// checkKeyApproved refuses a key with which no handshake would succeed if only what FIPS 140-3 approves may be used.
+func (i Identity) checkKeyApproved(key crypto.PrivateKey) error {
+	const rsaBitsMin, curveBitsMin = 2048, 256
+	var bits int
+	if k, ok := key.(*rsa.PrivateKey); ok && (k.N.BitLen() < rsaBitsMin || k.N.BitLen()%2 != 0) {
+		bits = k.N.BitLen()
+	} else if k, ok := key.(*ecdsa.PrivateKey); ok && k.Params().BitSize < curveBitsMin {
+		bits = k.Params().BitSize
+	} else {
+		return nil
+	}
+	return fips.Refuse(fmt.Sprintf("%s: a key of %d bits", i.Key.where(), bits), "make one with RSA of 2048 bits, or ECDSA on P-256")
+}
+
+func (i Identity) load() (tls.Certificate, error) {
 	chain, err := i.Chain.read()
 	if err != nil {
 		return tls.Certificate{}, err

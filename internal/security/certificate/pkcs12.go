@@ -7,12 +7,23 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/platform/fips"
 )
 
 // pkcs12Store is the content of a store. Certificates are in DER, and in any order.
 type pkcs12Store struct {
 	keys            []typed
 	trusted, others [][]byte // with and without Java's mark
+	entries         []javaEntry
+}
+
+// javaEntry is a certificate or an encrypted key, with the attributes by which Java makes entries of them.
+type javaEntry struct {
+	certificate  []byte // nil for a key
+	marked       bool
+	keyID, alias string
 }
 
 func (s Source) openPKCS12(content []byte) (*pkcs12Store, error) {
@@ -21,20 +32,32 @@ func (s Source) openPKCS12(content []byte) (*pkcs12Store, error) {
 		return nil, s.unusablePKCS12(err)
 	}
 	store := new(pkcs12Store)
+	encryptedKeys := 0
 	for _, bag := range bags {
+		e := javaEntry{marked: bag.isTrusted(), keyID: bag.text(keyIDAttribute), alias: strings.ToLower(bag.text(aliasAttribute))}
 		switch bag.Type.String() {
-		case plainKeyBag, encryptedKeyBag:
+		case plainKeyBag: // Java ignores it
 			store.keys = append(store.keys, bag)
+			continue
+		case encryptedKeyBag:
+			store.keys = append(store.keys, bag)
+			encryptedKeys++
 		case certificateBag:
-			switch der, err := certificateOf(&bag); {
-			case err != nil:
-				return nil, s.unusablePKCS12(err)
-			case bag.isTrusted():
-				store.trusted = append(store.trusted, der)
-			default:
-				store.others = append(store.others, der)
+			if e.certificate, err = certificateOf(&bag); err != nil || len(e.certificate) == 0 {
+				return nil, s.unusablePKCS12(errBER)
 			}
+			if e.marked {
+				store.trusted = append(store.trusted, e.certificate)
+			} else {
+				store.others = append(store.others, e.certificate)
+			}
+		default:
+			continue
 		}
+		if isFirst := e.certificate == nil || len(store.trusted)+len(store.others) == 1; e.keyID == "" && encryptedKeys == 1 && isFirst {
+			e.keyID = "01" // Java's id for the first key and the first certificate after it, if they have none
+		}
+		store.entries = append(store.entries, e)
 	}
 	return store, nil
 }
@@ -92,37 +115,12 @@ func isIssuer(issuer, of *x509.Certificate) bool {
 		(len(issuer.SubjectKeyId) == 0 || len(of.AuthorityKeyId) == 0 || bytes.Equal(issuer.SubjectKeyId, of.AuthorityKeyId))
 }
 
-// trustedOfPKCS12 returns the certificates of a truststore. If a keystore serves as one, then, as in Java, the key's
-// own certificate is trusted and the rest of its chain is not, unless it was also imported separately.
-func (s Source) trustedOfPKCS12(content []byte) (trusted [][]byte, dropped []error, err error) {
-	store, err := s.openPKCS12(content)
-	if err != nil {
-		return nil, nil, err
-	}
-	trusted, left := store.trusted, store.others
-	for _, bag := range store.keys {
-		der, _ := keyOf(&bag, s.StorePassword) // a key that does not open has no chain
-		key, _ := x509.ParsePKCS8PrivateKey(der)
-		if chain, rest := cutChain(key, left); len(chain) > 0 {
-			trusted, left = append(trusted, chain[0].Raw), rest
-		}
-	}
-	switch {
-	case len(store.keys) == 1 && len(left) < len(store.others):
-		return append(trusted, left...), nil, nil
-	case len(left) == 0:
-		return trusted, nil, nil
-	}
-	err = fmt.Errorf("%s has %d certificates that are not marked as trusted; import them with `keytool -importcert`", s.where(), len(left))
-	if len(trusted) == 0 {
-		return nil, nil, err
-	}
-	return trusted, []error{err}, nil
-}
-
 func (s Source) unusablePKCS12(err error) error {
 	if errors.Is(err, errPassword) {
 		return s.wrongPassword()
+	}
+	if _, unapproved := errors.AsType[*fips.Error](err); unapproved {
+		return fmt.Errorf("%s: %w", s.where(), err)
 	}
 	return fmt.Errorf("%s is a PKCS#12 store that is damaged or cannot be used: %w; export it again", s.where(), err)
 }

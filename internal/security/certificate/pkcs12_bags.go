@@ -17,19 +17,38 @@ const (
 	certificateBag   = "1.2.840.113549.1.12.10.1.3"
 	// trustedAttribute marks what was imported with keytool -importcert. Java trusts no other certificate by itself.
 	trustedAttribute = "2.16.840.1.113894.746875.1.1"
+	aliasAttribute   = "1.2.840.113549.1.9.20"
+	keyIDAttribute   = "1.2.840.113549.1.9.21"
 )
 
 // typed is a value with its type: a ContentInfo, a SafeBag or a CertBag. Only a SafeBag has attributes.
 type typed struct {
 	Type       asn1.ObjectIdentifier
-	Value      asn1.RawValue                          `asn1:"explicit,tag:0"`
-	Attributes []struct{ Type asn1.ObjectIdentifier } `asn1:"optional,set"`
+	Value      asn1.RawValue  `asn1:"explicit,tag:0"`
+	Attributes []bagAttribute `asn1:"optional,set"`
+}
+
+type bagAttribute struct {
+	Type   asn1.ObjectIdentifier
+	Values []asn1.RawValue `asn1:"optional,set"`
 }
 
 func (t *typed) decode(to any) error { return unmarshalBER(t.Value.Bytes, to) }
 
 func (t *typed) isTrusted() bool {
-	return slices.ContainsFunc(t.Attributes, func(a struct{ Type asn1.ObjectIdentifier }) bool { return a.Type.String() == trustedAttribute })
+	return slices.ContainsFunc(t.Attributes, func(a bagAttribute) bool { return a.Type.String() == trustedAttribute })
+}
+
+// text returns the first value of an attribute, or "".
+func (t *typed) text(oid string) string {
+	for _, a := range t.Attributes {
+		if a.Type.String() == oid && len(a.Values) > 0 {
+			text := string(a.Values[0].Bytes)
+			_, _ = asn1.Unmarshal(a.Values[0].FullBytes, &text) // an alias is in UTF-16, and an id stays as it is
+			return text
+		}
+	}
+	return ""
 }
 
 // readBags returns the bags of a store (section 4). As in Java, a store needs no MAC, and one that it has is not

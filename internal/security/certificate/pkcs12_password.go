@@ -2,8 +2,7 @@ package certificate
 
 import (
 	"bytes"
-	"crypto/cipher"
-	"crypto/des"
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha1"
 	"crypto/sha256"
@@ -71,34 +70,12 @@ func (p pkcs12Password) derive(h hash.Hash, params pbeParams, purpose byte, size
 	return key[:size]
 }
 
-// decrypt decrypts a key or a list of bags, with PBES2 or one of the older schemes of appendix C.
+// decrypt decrypts a key or a list of bags.
 func (p pkcs12Password) decrypt(scheme pkix.AlgorithmIdentifier, data []byte) ([]byte, error) {
-	var keyBytes int
-	newCipher := func(key []byte) (cipher.Block, error) { return newRC2(key), nil }
-	switch scheme.Algorithm.String() {
-	case pbes2:
+	if scheme.Algorithm.String() == pbes2 {
 		return decryptPBES2(scheme, data, p.text)
-	case "1.2.840.113549.1.12.1.3":
-		keyBytes, newCipher = 24, des.NewTripleDESCipher
-	case "1.2.840.113549.1.12.1.5":
-		keyBytes = 16
-	case "1.2.840.113549.1.12.1.6":
-		keyBytes = 5
-	default:
-		return nil, fmt.Errorf("its encryption %s is none of AES, Triple DES and RC2", scheme.Algorithm)
 	}
-	var params pbeParams
-	if !parameters(scheme, &params) {
-		return nil, errBER
-	}
-	if err := checkIterations(params.Iterations); err != nil {
-		return nil, err
-	}
-	block, err := newCipher(p.derive(sha1.New(), params, forCipher, keyBytes))
-	if err != nil {
-		return nil, err
-	}
-	return decryptCBC(block, p.derive(sha1.New(), params, forVector, block.BlockSize()), data)
+	return p.decryptLegacy(scheme, data)
 }
 
 // macData is MacData (section 4).
@@ -132,6 +109,9 @@ func (p pkcs12Password) macKey(m *macData) (newHash func() hash.Hash, key []byte
 		if !parameters(m.MAC.Scheme, &params) || pseudorandom(params.Scheme.Algorithm) == nil {
 			return nil, nil, errScheme
 		}
+		if err := checkApproved("its MAC", pseudorandom(params.Scheme.Algorithm)); err != nil {
+			return nil, nil, err
+		}
 		key, err = derivePBKDF2(params.Derivation, p.text, 0)
 		return pseudorandom(params.Scheme.Algorithm), key, err
 	case "1.3.14.3.2.26":
@@ -142,10 +122,16 @@ func (p pkcs12Password) macKey(m *macData) (newHash func() hash.Hash, key []byte
 		newHash = sha512.New384
 	case "2.16.840.1.101.3.4.2.3":
 		newHash = sha512.New
+	case "2.16.840.1.101.3.4.2.4":
+		newHash = sha256.New224
+	case "2.16.840.1.101.3.4.2.5":
+		newHash = sha512.New512_224
+	case "2.16.840.1.101.3.4.2.6":
+		newHash = sha512.New512_256
 	default:
-		return nil, nil, fmt.Errorf("its MAC %s is none of SHA-1, SHA-256, SHA-384 and SHA-512", m.MAC.Scheme.Algorithm)
+		return nil, nil, fmt.Errorf("its MAC %s is neither SHA-1 nor of the SHA-2 family", m.MAC.Scheme.Algorithm)
 	}
-	if err := checkIterations(m.Iterations); err != nil {
+	if err := cmp.Or(checkApproved("its MAC", newHash), checkIterations(m.Iterations)); err != nil {
 		return nil, nil, err
 	}
 	return newHash, p.derive(newHash(), pbeParams{m.Salt, m.Iterations}, forMAC, newHash().Size()), nil

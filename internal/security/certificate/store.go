@@ -51,8 +51,8 @@ type Store struct {
 
 // loaded is what the files had at one time. It is immutable.
 type loaded struct {
-	config  *tls.Config
-	trusted []*x509.Certificate // those in config.ClientCAs
+	config *tls.Config
+	trust  Trust // what config.ClientCAs is made of
 }
 
 // Open reads the files, and fails if they cannot be used.
@@ -116,7 +116,13 @@ func (s *Store) Certificates() (chain, trusted []*x509.Certificate) {
 			chain = append(chain, c)
 		}
 	}
-	return chain, now.trusted
+	return chain, now.trust.Certificates
+}
+
+// WiderTrust says which of the CAs that a handshake would trust now Java would not, or returns nil.
+func (s *Store) WiderTrust() error {
+	s.maybeRenew()
+	return s.current.Load().trust.Wider
 }
 
 // load makes a configuration from the files.
@@ -141,9 +147,9 @@ func (o *Options) load(log *slog.Logger) (*loaded, error) {
 	if err != nil {
 		return nil, err
 	}
-	trust.LogDropped(log)
+	trust.Log(log)
 	c.ClientCAs = trust.Pool()
-	return &loaded{c, trust.Certificates}, nil
+	return &loaded{c, trust}, nil
 }
 
 func (s *Store) stamps() []stamp {

@@ -1,12 +1,15 @@
 package certificate
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
+
+	"github.com/chronik/chronik/internal/platform/fips"
 )
 
 // suites13 lists Go's TLS 1.3 suites. Go cannot enable only some of them.
@@ -18,7 +21,7 @@ const advice13 = "TLS 1.3 cannot be served with only some of its suites: name al
 // CipherSuites returns the suites of ssl.cipher.suites, or nil for an empty list. It skips those that Go lacks or
 // considers insecure, since lists made for Java have many. That only narrows the list, and at least one must remain.
 func CipherSuites(names []string) ([]uint16, error) {
-	served := tls.CipherSuites()
+	served := slices.DeleteFunc(tls.CipherSuites(), func(s *tls.CipherSuite) bool { return !isOffered(s.ID) })
 	var ids []uint16
 	for _, name := range names {
 		at := slices.IndexFunc(served, func(s *tls.CipherSuite) bool { return s.Name == name })
@@ -30,9 +33,15 @@ func CipherSuites(names []string) ([]uint16, error) {
 		}
 	}
 	if len(names) > 0 && len(ids) == 0 {
-		return nil, errors.New("none of the cipher suites is supported; add those of TLS 1.3, or some with ECDHE and AES-GCM or ChaCha20")
+		return nil, cmp.Or(fips.Refuse("a list without ECDHE and AES-GCM", "add such a suite, or those of TLS 1.3 with AES"),
+			errors.New("none of the cipher suites is supported; add those of TLS 1.3, or some with ECDHE and AES-GCM or ChaCha20"))
 	}
 	return ids, nil
+}
+
+// isOffered reports whether Go offers one of its secure suites. Of these, FIPS 140-3 approves those with AES-GCM.
+func isOffered(id uint16) bool {
+	return !fips.Only() || strings.Contains(tls.CipherSuiteName(id), "_GCM_")
 }
 
 func looksLikeSuite(name string) bool {
@@ -45,14 +54,9 @@ func (o *Options) narrowVersions(log *slog.Logger) error {
 	if len(o.CipherSuites) == 0 {
 		return nil
 	}
-	named13 := 0
-	for _, id := range suites13 {
-		if slices.Contains(o.CipherSuites, id) {
-			named13++
-		}
-	}
+	isNamed := func(id uint16) bool { return slices.Contains(o.CipherSuites, id) }
 	enabled13 := o.MaxVersion == 0 || o.MaxVersion >= tls.VersionTLS13
-	serves13 := enabled13 && named13 == len(suites13)
+	serves13 := enabled13 && !slices.ContainsFunc(suites13[:], func(id uint16) bool { return isOffered(id) && !isNamed(id) })
 	serves12 := o.MinVersion <= tls.VersionTLS12 &&
 		slices.ContainsFunc(o.CipherSuites, func(id uint16) bool { return !slices.Contains(suites13[:], id) })
 	switch {
@@ -64,7 +68,7 @@ func (o *Options) narrowVersions(log *slog.Logger) error {
 		o.MinVersion = tls.VersionTLS13
 	case !serves13:
 		o.MaxVersion = tls.VersionTLS12
-		if enabled13 && named13 > 0 {
+		if enabled13 && slices.ContainsFunc(suites13[:], isNamed) {
 			log.Warn("TLS 1.3 is disabled, to stay within ssl.cipher.suites", "listener", o.Listener, "advice", advice13)
 		}
 	}

@@ -12,6 +12,8 @@ type Trust struct {
 	Certificates []*x509.Certificate
 	// Dropped says what else the store has, and why that is not trusted.
 	Dropped []error
+	// Wider, if not nil, says which of the certificates Java would not trust.
+	Wider error
 }
 
 // Pool returns the certificates for crypto/tls.
@@ -30,6 +32,14 @@ func (t Trust) LogDropped(log *slog.Logger) {
 	}
 }
 
+// Log warns of each entry that is not trusted, and of those that Java would not trust.
+func (t Trust) Log(log *slog.Logger) {
+	t.LogDropped(log)
+	if t.Wider != nil {
+		log.Warn("A truststore trusts more than it would in Java", "reason", t.Wider)
+	}
+}
+
 // Authorities is Trust for callers that have no log.
 func (s Source) Authorities() (*x509.CertPool, error) {
 	t, err := s.Trust()
@@ -42,11 +52,10 @@ func (s Source) Authorities() (*x509.CertPool, error) {
 // Trust reads CA certificates. It drops those that Go cannot use, as bundles made for Java have some. A damaged one is
 // an error unless SkipDamaged is set, since with only part of a file clients could be locked out by mistake.
 func (s Source) Trust() (Trust, error) {
-	all, dropped, err := s.trusted()
+	all, t, err := s.trusted()
 	if err != nil {
 		return Trust{}, err
 	}
-	t := Trust{Dropped: dropped}
 	for i, der := range all {
 		c, err := x509.ParseCertificate(der)
 		switch {
@@ -82,28 +91,28 @@ func isWellFormed(der []byte) bool {
 	return err == nil
 }
 
-// trusted returns the certificates in DER.
-func (s Source) trusted() (all [][]byte, dropped []error, err error) {
+// trusted returns the certificates in DER, and a Trust with the notes about them.
+func (s Source) trusted() (all [][]byte, notes Trust, err error) {
 	content, err := s.read()
 	if err != nil {
-		return nil, nil, err
+		return nil, notes, err
 	}
 	switch formatOf(content) {
 	case jksFormat:
 		all, err = s.trustedOfJKS(content)
-		return all, nil, err
+		return all, notes, err
 	case pkcs12Format:
 		return s.trustedOfPKCS12(content)
 	case jceksFormat:
-		return nil, nil, s.refuseJCEKS()
+		return nil, notes, s.refuseJCEKS()
 	}
 	if countBlocks(content).blocks == 0 {
-		return nil, nil, s.noPEM()
+		return nil, notes, s.noPEM()
 	}
 	all = certificatesOfPEM(content)
 	if begun := len(certificateStart.FindAll(content, -1)); begun > len(all) {
-		dropped = append(dropped, fmt.Errorf("%s: %d of %d certificates are damaged, or do not begin with -----BEGIN CERTIFICATE-----; "+
-			"export them again with `openssl x509`", s.where(), begun-len(all), begun))
+		notes.Dropped = append(notes.Dropped, fmt.Errorf("%s: %d of %d certificates are damaged, or do not begin with "+
+			"-----BEGIN CERTIFICATE-----; export them again with `openssl x509`", s.where(), begun-len(all), begun))
 	}
-	return all, dropped, nil
+	return all, notes, nil
 }

@@ -35,7 +35,7 @@ func updateCommand(env *cli.Env) *cobra.Command {
 		Example: "  chronik mirror update old --rate 0 --topics 'orders.*,clicks'\n  chronik mirror update cloud --source-config cloud.properties",
 		Args:    oneMirrorName, ValidArgsFunction: completeMirrors(env),
 	}
-	flags := addSpecFlags(c).addRuntimeFlags()
+	flags := addSpecFlags(env, c).addRuntimeFlags()
 	unset := c.Flags().StringSlice("unset", nil, "`names` of --set overrides to remove, so that the source's values apply again")
 	cli.AllowEmpty(c.Flags(), "topics", "exclude-topics", "groups", "exclude-groups", "schema-topic")
 	c.RunE = func(cmd *cobra.Command, args []string) error {

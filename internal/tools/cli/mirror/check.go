@@ -25,7 +25,7 @@ func checkCommand(env *cli.Env) *cobra.Command {
 		Example: "  chronik mirror check --source $KAFKA\n  chronik mirror check --source-config cloud.properties --topics 'invoices.*'",
 		Args:    cobra.NoArgs,
 	}
-	flags := addSpecFlags(c)
+	flags := addSpecFlags(env, c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		spec, login, err := flags.parseNew()
 		if err != nil {

@@ -30,7 +30,7 @@ func createCommand(env *cli.Env) *cobra.Command {
 			"  chronik mirror create cloud --source-config cloud.properties --exclude-topics 'test-.*'",
 		Args: oneMirrorName, ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	flags := addSpecFlags(c).addRuntimeFlags()
+	flags := addSpecFlags(env, c).addRuntimeFlags()
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		spec, login, err := flags.parseNew()
 		if err != nil {

@@ -22,6 +22,7 @@ const intervalMin, intervalMax = 10 * time.Millisecond, time.Hour
 
 // specFlags are the flags that describe a mirror, for check, create and update.
 type specFlags struct {
+	env      *cli.Env
 	set      *pflag.FlagSet
 	spec     model.MirrorSpec
 	file     string
@@ -29,8 +30,8 @@ type specFlags struct {
 	interval time.Duration
 }
 
-func addSpecFlags(c *cobra.Command) *specFlags {
-	f := &specFlags{set: c.Flags()}
+func addSpecFlags(env *cli.Env, c *cobra.Command) *specFlags {
+	f := &specFlags{env: env, set: c.Flags()}
 	s := &f.spec
 	f.set.StringSliceVar(&s.Source, "source", nil, "`host:port,...` of the source's brokers, as this cluster's nodes reach them")
 	f.set.StringVar(&f.file, "source-config", "", "`file` of Kafka client properties, for the source's brokers, TLS and SASL")
@@ -91,6 +92,9 @@ func (f *specFlags) parse() (s model.MirrorSpec, login mirrorjob.Login, err erro
 	login, servers, err := source.Resolve(f.file)
 	if err != nil {
 		return s, nil, fmt.Errorf("--source-config: %w", err)
+	}
+	if values, err := client.ReadSettings(f.file); err == nil {
+		f.env.WarnOfWiderTrust(f.file, values)
 	}
 	if len(s.Source) == 0 {
 		s.Source = servers
