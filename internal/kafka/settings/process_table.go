@@ -33,6 +33,8 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc:  "The kinds of events that the audit log records."},
 	{Name: "audit.log.file", Type: String, Null: true,
 		Doc: "The file for audit.log.destination=file. If unset, audit.log in the data directory."},
+	{Name: "audit.log.file.rotate.bytes", Type: Long, Default: "0", rule: atLeast(0),
+		Doc: "The size at which the audit log's file gets the suffix .old, and replaces the previous such file; 0 means never."},
 	{Name: "bootstrap", Type: Boolean, Default: "false",
 		Doc: "Whether a node with an empty data directory starts a new cluster with its peers. It has no effect once there is data."},
 	{Name: "cluster.ssl.ca.file", Type: String, Null: true,
@@ -182,4 +184,7 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "Whether startup fails if other users can read a file with keys or passwords. It is only a warning in a configuration that " +
 			"has no SASL, Java keystores, cipher suites, mapping rules, audit log or protected admin listener, " +
 			"and does not set this setting."},
+	{Name: "ssl.truststore.pkcs12.strict", Type: Boolean, Default: "false",
+		Doc: "Whether all PKCS#12 truststores of the node trust only what they do in Java. If false, a keystore that serves as a " +
+			"truststore also trusts CAs without the mark of keytool -importcert, and the node warns of them."},
 })

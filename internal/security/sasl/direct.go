@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/credential"
 )
@@ -49,6 +50,8 @@ func (a *Authenticator) CheckPassword(ctx context.Context, user, password string
 		}
 		if right := isPassword(m, keys, password); right && known {
 			v.Principal, v.Failure = principal, nil
+		} else if short := fips.CheckSize("the user's salt", len(keys.Salt), fips.SaltBytesMin); short != nil {
+			v.Failure.Reason = short.Error()
 		} else if known {
 			v.Failure.Reason = wrongPassword
 		}

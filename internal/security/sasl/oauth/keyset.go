@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/chronik/chronik/internal/platform/fips"
 )
 
 // keysTriedMax limits the signature checks for a token that does not name its key.
@@ -23,7 +25,11 @@ type keySet []jose.JSONWebKey
 
 // verify returns the claims of a token that one of the keys has signed. Keys and URLs in the token itself are ignored.
 func (s keySet) verify(token string) ([]byte, error) {
-	signed, err := jose.ParseSignedCompact(token, algorithms)
+	var signed *jose.JSONWebSignature
+	err := fips.Exempt(func() (err error) { // the library takes the SHA-1 of a certificate in the token
+		signed, err = jose.ParseSignedCompact(token, algorithms)
+		return err
+	})
 	if err != nil {
 		return nil, errors.New("the token is not a JWT signed with RSA, ECDSA or EdDSA")
 	}
